@@ -7,18 +7,22 @@ import {
 } from "@nats-io/transport-node";
 import { Clock } from "./clock.ts";
 import { decodeJson, encodeJson } from "./cluster/bigint_json.ts";
-import { CopyFollower } from "./cluster/copy_follower.ts";
-import { HeldStore } from "./cluster/held_store.ts";
-import { JetStreamLog } from "./cluster/jetstream_log.ts";
-import { NodeExchange } from "./cluster/node_exchange.ts";
-import type { Heartbeat } from "./cluster/membership.ts";
+import { CopyFollower } from "./cluster/replication/tracking_invalidator.ts";
+import { HeldStore } from "./cluster/replication/replica_store.ts";
+import { JetStreamLog } from "./cluster/nats/jetstream_log.ts";
+import { NodeExchange } from "./cluster/nats/message_relay.ts";
+import type { Heartbeat } from "./cluster/replication/membership.ts";
 import { Node, type NodeSnapshots, type SnapshotPlace } from "./cluster/node.ts";
-import type { SlotTransfer } from "./cluster/slot_keeper.ts";
-import type { LedgerEntry } from "./cluster/slot_ledger.ts";
-import { decodeQuestion, encodeQuestion, type SlotAnswer } from "./cluster/slot_messages.ts";
-import { createTransfer } from "./cluster/slot_transfer.ts";
-import { SnapshotShelf } from "./cluster/snapshot_shelf.ts";
-import { WaitFollower } from "./cluster/wait_follower.ts";
+import type { SlotTransfer } from "./cluster/migration/slot_manager.ts";
+import type { LedgerEntry } from "./cluster/migration/slot_table.ts";
+import {
+  decodeQuestion,
+  encodeQuestion,
+  type SlotAnswer,
+} from "./cluster/migration/migration_messages.ts";
+import { createTransfer } from "./cluster/nats/slot_transfer.ts";
+import { SnapshotShelf } from "./cluster/nats/snapshot_store.ts";
+import { WaitFollower } from "./cluster/replication/blocked_key_notifier.ts";
 import type { WalkAnswer, WalkMessage } from "./cluster_keeper.ts";
 import type { Config } from "./config/config.ts";
 import { clockKindOf } from "./config/eviction_policies.ts";

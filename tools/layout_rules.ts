@@ -16,10 +16,25 @@ export interface Offence {
   readonly what: string;
 }
 
-/** What each folder of `src/` may import besides its own files: imports point down. */
+const REPLICATION_IMPORTS: readonly string[] = [
+  "persistence",
+  "store",
+  "wal",
+  "process",
+  "config",
+  "bytes",
+];
+
+/**
+ * The layers of `src/`, and the layers that each may import besides its own files. A layer is a
+ * folder with its subfolders, except those that have an entry of their own.
+ */
 export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
-  cli: ["telemetry", "cluster", "wal", "rdb", "process", "config", "bytes"],
-  cluster: ["persistence", "store", "wal", "process", "config", "bytes"],
+  cli: ["telemetry", "cluster/migration", "wal", "rdb", "process", "config", "bytes"],
+  cluster: ["cluster/migration", "cluster/replication", ...REPLICATION_IMPORTS],
+  "cluster/nats": ["cluster/migration", "cluster/replication", ...REPLICATION_IMPORTS],
+  "cluster/migration": ["cluster/replication", ...REPLICATION_IMPORTS],
+  "cluster/replication": REPLICATION_IMPORTS,
   server: [
     "engine",
     "commands",
@@ -96,6 +111,12 @@ const SPEAK_THROUGH_SEAMS: readonly string[] = [
   "scripts",
   "users",
 ];
+
+/** Wire formats that import nothing, and the layers that may import each from outside its own. */
+const WIRE_FORMATS: Readonly<Record<string, readonly string[]>> = {
+  "src/cluster/bigint_json.ts": ["cluster/nats", "cluster/migration"],
+  "src/cluster/node_command.ts": ["cluster/nats", "server"],
+};
 
 /** Entries of threads, those too that this version does not have. */
 export const THREAD_ENTRIES: readonly string[] = [
@@ -218,7 +239,8 @@ function importOffence(path: string, specifier: string): string | null {
   const target = resolved(path, specifier);
   if (!target.startsWith("src/")) return `imports ${target}, which is outside src/`;
   if (THREAD_ENTRIES.includes(path)) return null;
-  const from = folderOf(path), to = folderOf(target);
+  if (path in WIRE_FORMATS) return `imports ${target}: it imports nothing`;
+  const from = layerOf(path), to = layerOf(target);
   if (from === "") {
     return ROOT_LEAVES.includes(path) ? `imports ${target}: it imports nothing` : null;
   }
@@ -227,18 +249,21 @@ function importOffence(path: string, specifier: string): string | null {
     return `imports ${target}: ${STORE_DOOR} is the store's only door`;
   }
   if (from === to || MAY_IMPORT[from]?.includes(to) === true) return null;
+  if (WIRE_FORMATS[target]?.includes(from) === true) return null;
   if (SEAMS.has(target) && SPEAK_THROUGH_SEAMS.includes(from)) return null;
   return `imports ${target}: ${from} may not import ${to === "" ? "an entry" : to}`;
 }
 
-/** The folder right below `src/`, "" for a file of the root. */
-function folderOf(path: string): string {
-  return path.split("/").length > 2 ? path.split("/")[1]! : "";
+/** The innermost folder of `path` that is a layer, else its top folder; "" for a file of the root. */
+function layerOf(path: string): string {
+  const folders = path.split("/").slice(1, -1);
+  while (folders.length > 1 && !(folders.join("/") in MAY_IMPORT)) folders.pop();
+  return folders.join("/");
 }
 
 /** Why a file may not be where it is, or null: the root is for threads' entries and what everybody needs. */
 function placeOffence(path: string): string | null {
-  const folder = folderOf(path);
+  const folder = layerOf(path);
   if (folder !== "") return folder in MAY_IMPORT ? null : "its folder is not in the layout";
   return THREAD_ENTRIES.includes(path) || ROOT_LEAVES.includes(path)
     ? null

@@ -1,7 +1,7 @@
 // `mayfly cluster ...`: shows a cluster's groups, and has slots moved when there are more of them, or fewer.
 import { Command, CommanderError } from "commander";
 import { rangesText, slotCount, type SlotRange, SLOTS, slotsOf } from "../bytes/slots.ts";
-import { planMoves } from "../cluster/slot_plan.ts";
+import { planMoves } from "../cluster/migration/rebalance_plan.ts";
 import { SUBCOMMANDS } from "../config/subcommands.ts";
 import { GROUPS_MAX } from "../limits.ts";
 import {

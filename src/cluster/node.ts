@@ -25,11 +25,11 @@ import {
   NODE_PRIMARY,
   NODE_REPLICA,
 } from "../process/cluster_board.ts";
-import type { HeldStore } from "./held_store.ts";
+import type { HeldStore } from "./replication/replica_store.ts";
 import { FRAME_GROUPS } from "../wal/files/frame.ts";
 import type { PartSource } from "../wal/writer/log_writer.ts";
 import type { Ring } from "../wal/ring.ts";
-import { Applier } from "./applier.ts";
+import { Applier } from "./replication/applier.ts";
 import {
   type Batch,
   BATCH_PART,
@@ -40,16 +40,21 @@ import {
   encodeText,
   NO_RECORD,
   writeBatchHead,
-} from "./batch.ts";
-import { Batcher, type Taken } from "./batcher.ts";
-import type { GroupLog } from "./group_log.ts";
-import { beginsHistory, GroupMember, type Renewal, type StateOrders } from "./group_member.ts";
-import { LogLink } from "./log_link.ts";
-import { Heartbeats } from "./heartbeats.ts";
-import type { Heartbeat } from "./membership.ts";
-import { SlotKeeper, type SlotTransfer } from "./slot_keeper.ts";
-import type { LedgerEntry, SlotRecord } from "./slot_ledger.ts";
-import type { SlotAnswer, SlotQuestion } from "./slot_messages.ts";
+} from "./replication/batch.ts";
+import { Batcher, type Taken } from "./replication/batcher.ts";
+import type { GroupLog } from "./replication/replication_log.ts";
+import {
+  beginsHistory,
+  GroupMember,
+  type Renewal,
+  type StateOrders,
+} from "./replication/group_member.ts";
+import { LogLink } from "./replication/log_driver.ts";
+import { Heartbeats } from "./replication/heartbeats.ts";
+import type { Heartbeat } from "./replication/membership.ts";
+import { SlotKeeper, type SlotTransfer } from "./migration/slot_manager.ts";
+import type { LedgerEntry, SlotRecord } from "./migration/slot_table.ts";
+import type { SlotAnswer, SlotQuestion } from "./migration/migration_messages.ts";
 
 /** More than any arena holds: a replica has what its primary has, and evicts nothing by itself. */
 const REPLICA_LIMIT_BYTES = 2 ** 42;

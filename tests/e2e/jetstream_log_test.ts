@@ -1,8 +1,8 @@
 // The group's log on a real nats-server: conditions, reading, interruptions and trimming.
 import assert from "node:assert/strict";
 import { connect } from "@nats-io/transport-node";
-import { REFUSED, UNKNOWN } from "../../src/cluster/group_log.ts";
-import { JetStreamLog } from "../../src/cluster/jetstream_log.ts";
+import { REFUSED, UNKNOWN } from "../../src/cluster/replication/replication_log.ts";
+import { JetStreamLog } from "../../src/cluster/nats/jetstream_log.ts";
 import { NatsServers } from "../support/nats_servers.ts";
 import { needs } from "../support/needs.ts";
 

@@ -1,6 +1,6 @@
 // Slots that move between groups while clients write, primaries fall, and messages are lost or come again.
 import assert from "node:assert/strict";
-import { SLOT_ABSENT, SLOT_OWNED } from "../../src/cluster/slot_ledger.ts";
+import { SLOT_ABSENT, SLOT_OWNED } from "../../src/cluster/migration/slot_table.ts";
 import { SimulatedSlots } from "../support/simulated_slots.ts";
 import { randomFrom } from "../support/store_access.ts";
 

@@ -1,15 +1,15 @@
 // Nodes of a cluster within a test: their memory, rings and engines are real, the logs are lists, and messages are calls.
 import { listedBytes } from "../../src/bytes/listed_bytes.ts";
-import { CopyFollower } from "../../src/cluster/copy_follower.ts";
-import { HeldStore } from "../../src/cluster/held_store.ts";
+import { CopyFollower } from "../../src/cluster/replication/tracking_invalidator.ts";
+import { HeldStore } from "../../src/cluster/replication/replica_store.ts";
 import {
   type GroupLog,
   type LogLook,
   type LogReading,
   REFUSED,
-} from "../../src/cluster/group_log.ts";
+} from "../../src/cluster/replication/replication_log.ts";
 import { Node } from "../../src/cluster/node.ts";
-import { WaitFollower } from "../../src/cluster/wait_follower.ts";
+import { WaitFollower } from "../../src/cluster/replication/blocked_key_notifier.ts";
 import { EffectRecorder } from "../../src/persistence/effect_recorder.ts";
 import { FollowedLoader } from "../../src/persistence/followed_loader.ts";
 import { writeSnapshot } from "../../src/persistence/snapshot_writer.ts";

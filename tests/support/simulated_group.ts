@@ -12,16 +12,16 @@ import {
   isSameEpoch,
   NO_RECORD,
   writeBatchHead,
-} from "../../src/cluster/batch.ts";
+} from "../../src/cluster/replication/batch.ts";
 import {
   beginsHistory,
   GroupMember,
   type Renewal,
   type StateOrders,
-} from "../../src/cluster/group_member.ts";
-import { progress } from "../../src/cluster/history.ts";
-import { LogLink } from "../../src/cluster/log_link.ts";
-import { Membership } from "../../src/cluster/membership.ts";
+} from "../../src/cluster/replication/group_member.ts";
+import { progress } from "../../src/cluster/replication/log_history.ts";
+import { LogLink } from "../../src/cluster/replication/log_driver.ts";
+import { Membership } from "../../src/cluster/replication/membership.ts";
 import { HEARTBEAT_MS, LEASE_MS, RENEW_MS } from "../../src/limits.ts";
 import { FRAME_GROUPS } from "../../src/wal/files/frame.ts";
 import { SimulatedGroupLog, type SimulatedLogLink } from "./simulated_group_log.ts";

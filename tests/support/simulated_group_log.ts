@@ -8,7 +8,7 @@ import {
   type LogRecord,
   REFUSED,
   UNKNOWN,
-} from "../../src/cluster/group_log.ts";
+} from "../../src/cluster/replication/replication_log.ts";
 import type { SimulatedTime } from "./simulated_time.ts";
 import type { Random } from "./store_access.ts";
 

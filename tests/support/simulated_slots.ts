@@ -4,16 +4,16 @@
 // out when it is refused. Keys hold the number of the write that made them.
 import assert from "node:assert/strict";
 import { slotsOf } from "../../src/bytes/slots.ts";
-import { type SlotCopy, SlotGiver } from "../../src/cluster/slot_giver.ts";
+import { type SlotCopy, SlotGiver } from "../../src/cluster/migration/outgoing_migration.ts";
 import {
   SLOT_OFFERED,
   SLOT_OWNED,
   SlotLedger,
   type SlotMove,
   type SlotRecord,
-} from "../../src/cluster/slot_ledger.ts";
-import type { SlotAnswer, SlotQuestion } from "../../src/cluster/slot_messages.ts";
-import { SlotTaker } from "../../src/cluster/slot_taker.ts";
+} from "../../src/cluster/migration/slot_table.ts";
+import type { SlotAnswer, SlotQuestion } from "../../src/cluster/migration/migration_messages.ts";
+import { SlotTaker } from "../../src/cluster/migration/incoming_migration.ts";
 import { SimulatedTime } from "./simulated_time.ts";
 import type { Random } from "./store_access.ts";
 

@@ -2,7 +2,7 @@
 import { ConsistencyChoice } from "../../commands/connection/consistency_choice.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { HTTP_WRITERS_KEPT_MAX, NODE_DELIVERY_MS } from "../../limits.ts";
-import { answerTo, decodeCommand } from "../../process/node_command.ts";
+import { answerTo, decodeCommand } from "../../cluster/node_command.ts";
 import { NODE_TOPIC, type NodeInboxes } from "../../process/node_inboxes.ts";
 import { ReplyBuffer } from "../../protocol/reply_buffer.ts";
 import { RespWriter } from "../../protocol/resp_writer.ts";

@@ -6,7 +6,7 @@ import {
   type NodeCommand,
   replyOf,
   setAsk,
-} from "../../process/node_command.ts";
+} from "../../cluster/node_command.ts";
 import { NODE_TOPIC, type NodeInboxes } from "../../process/node_inboxes.ts";
 
 export class NodeQuestions {

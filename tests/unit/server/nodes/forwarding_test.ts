@@ -1,8 +1,8 @@
 // Two groups of one node each, whose workers reach each other without a network: commands run where their keys are.
 import assert from "node:assert/strict";
 import { rangesOf, slotOf, SLOTS } from "../../../../src/bytes/slots.ts";
-import { NodeExchange } from "../../../../src/cluster/node_exchange.ts";
-import type { PostLine } from "../../../../src/cluster/node_post.ts";
+import { NodeExchange } from "../../../../src/cluster/nats/message_relay.ts";
+import type { PostLine } from "../../../../src/cluster/nats/message_transport.ts";
 import {
   ClusterBoard,
   createClusterMemory,

@@ -1,0 +1,72 @@
+// From batches to memory: applies what another node has changed, group by group, to a store that clients read meanwhile.
+import type { EntryLoader } from "../../persistence/entry_loader.ts";
+import { EffectReader } from "../../wal/encoding/effect_reader.ts";
+import { GROUP_HEAD_BYTES, groupBytes } from "../../wal/record.ts";
+import type { HeldStore } from "./replica_store.ts";
+import { type Batch, BATCH_PART, type Epoch, isSameEpoch } from "./batch.ts";
+
+/** Whole words are read past the end of effects. */
+const SLACK_BYTES = 8;
+
+export class Applier {
+  readonly #store: HeldStore;
+  readonly #loader: EntryLoader;
+  /** Pieces of a group whose end has not come, and the epoch that they are of. */
+  #pieces: Uint8Array[] = [];
+  #epoch: Epoch | null = null;
+  #bytes = new Uint8Array(65_536);
+  #view = new DataView(this.#bytes.buffer);
+  #reader = new EffectReader(this.#bytes);
+
+  constructor(store: HeldStore, loader: EntryLoader) {
+    this.#store = store;
+    this.#loader = loader;
+  }
+
+  /** Memory is replaced. */
+  reset(): void {
+    this.#pieces = [];
+  }
+
+  /** Gives why the effects cannot be applied, or null. */
+  apply({ kind, bytes, start, end, groups, epoch }: Batch): string | null {
+    // Whoever led before has left a group without its end: nobody was told that it is there.
+    if (this.#epoch === null || !isSameEpoch(this.#epoch, epoch)) this.#pieces = [];
+    this.#epoch = epoch;
+    this.#pieces.push(bytes.subarray(start, end));
+    if (kind === BATCH_PART && groups === 0) return null;
+    const length = this.#fill(this.#pieces.splice(0)), view = this.#view;
+    for (let at = 0; at < length;) {
+      const groupLength = groupBytes(view.getInt32(at, true), view.getInt32(at + 4, true));
+      const groupEnd = at + GROUP_HEAD_BYTES + groupLength;
+      if (groupLength < 0 || groupEnd > length) return "a batch holds no group of effects";
+      const refused = this.#applyGroup(at + GROUP_HEAD_BYTES, groupEnd);
+      if (refused !== null) return refused;
+      at = (groupEnd + 7) & ~7;
+    }
+    return this.#loader.endFrame();
+  }
+
+  #applyGroup(start: number, end: number): string | null {
+    if (start === end) return null;
+    const loader = this.#loader, take = () => loader.take(this.#bytes, this.#view, start, end);
+    if (this.#reader.next(start, end) === end) return take();
+    // What is gathered belongs to earlier groups.
+    return loader.endFrame() ?? this.#store.changeAtOnce(() => take() ?? loader.endFrame());
+  }
+
+  #fill(pieces: readonly Uint8Array[]): number {
+    const length = pieces.reduce((bytes, piece) => bytes + piece.length, 0);
+    if (this.#bytes.length < length + SLACK_BYTES) {
+      this.#bytes = new Uint8Array(length + SLACK_BYTES);
+      this.#view = new DataView(this.#bytes.buffer);
+      this.#reader = new EffectReader(this.#bytes);
+    }
+    let at = 0;
+    for (const piece of pieces) {
+      this.#bytes.set(piece, at);
+      at += piece.length;
+    }
+    return length;
+  }
+}

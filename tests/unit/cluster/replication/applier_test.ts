@@ -1,0 +1,69 @@
+// What the log of a group brings, on a node that follows: whole groups of effects, and none that it does not know.
+import assert from "node:assert/strict";
+import { Applier } from "../../../../src/cluster/replication/applier.ts";
+import { type Batch, BATCH_PART, NO_RECORD } from "../../../../src/cluster/replication/batch.ts";
+import { HeldStore } from "../../../../src/cluster/replication/replica_store.ts";
+import { EntryLoader } from "../../../../src/persistence/entry_loader.ts";
+import { EffectWriter } from "../../../../src/wal/encoding/effect_writer.ts";
+import { FRAME_GROUPS } from "../../../../src/wal/files/frame.ts";
+import { GROUP_HEAD_BYTES, groupFirstWord, groupSecondWord } from "../../../../src/wal/record.ts";
+import { type Effect, put, writeEffect } from "../../../support/log_maker.ts";
+import { StoreAccess } from "../../../support/store_access.ts";
+import { createStoreMemory } from "../../../../src/store/store.ts";
+
+const NO_KIND = 111;
+
+function groupOf(...effects: readonly Effect[]): Uint8Array {
+  const writer = new EffectWriter(1024);
+  for (const effect of effects) writeEffect(writer, effect);
+  const { length } = writer, bytes = new Uint8Array((GROUP_HEAD_BYTES + length + 7) & ~7);
+  const view = new DataView(bytes.buffer);
+  view.setInt32(0, groupFirstWord(length, false), true);
+  view.setInt32(4, groupSecondWord(length), true);
+  bytes.set(writer.bytes.subarray(0, length), GROUP_HEAD_BYTES);
+  return bytes;
+}
+
+function batchOf(bytes: Uint8Array, kind: number = FRAME_GROUPS, groups = 1): Batch {
+  const { epoch, number } = NO_RECORD, times = { oldestMs: 0, clockMs: 0 };
+  const place = { bytes, start: 0, end: bytes.length };
+  return { kind, group: 1, epoch, number, groups, claim: null, ...times, ...place };
+}
+
+function createNode() {
+  const access = new StoreAccess(
+    createStoreMemory({ maxmemoryBytes: 2 ** 24, maxValueBytes: 2 ** 20 }),
+  );
+  const store = new HeldStore(access.memory),
+    applier = new Applier(store, new EntryLoader(store, 1024));
+  const get = (key: string) => {
+    const value = access.get(key);
+    return value === null ? null : new TextDecoder().decode(value);
+  };
+  return { applier, get };
+}
+
+Deno.test("a node that meets a change which it does not know says so, and applies nothing of that group", () => {
+  const { applier, get } = createNode();
+  assert.equal(applier.apply(batchOf(groupOf(put("before", "1")))), null);
+  const newer = groupOf(put("new", "1"));
+  // The first byte of an effect tells of its parts, the second what it is.
+  newer[GROUP_HEAD_BYTES + 1] = NO_KIND;
+  const bytes = new Uint8Array([...groupOf(put("beside", "1")), ...newer]);
+  assert.equal(applier.apply(batchOf(bytes, FRAME_GROUPS, 2)), `effect of unknown kind ${NO_KIND}`);
+  assert.equal(get("before"), "1");
+  assert.equal(get("new"), null);
+});
+
+Deno.test("a group that comes in pieces is applied with its last one, or not at all", () => {
+  const { applier, get } = createNode(), bytes = groupOf(put("a", "1"), put("b", "2"));
+  assert.equal(applier.apply(batchOf(bytes.slice(0, 9), BATCH_PART, 0)), null);
+  assert.equal(get("a"), null);
+  assert.equal(applier.apply(batchOf(bytes.slice(9), BATCH_PART, 1)), null);
+  assert.deepEqual([get("a"), get("b")], ["1", "2"]);
+  assert.equal(applier.apply(batchOf(groupOf(put("c", "3")).slice(0, 9), BATCH_PART, 0)), null);
+  // Another leads before the rest has come.
+  const next = { ...batchOf(groupOf(put("d", "4"))), epoch: { number: 1, id: 1n } };
+  assert.equal(applier.apply(next), null);
+  assert.deepEqual([get("c"), get("d")], [null, "4"]);
+});

@@ -1,0 +1,57 @@
+// Nodes of a group hold the same, whatever clients do: random commands of all types, keys that expire while they are changed,
+// and more values than memory takes; also once another leads.
+import assert from "node:assert/strict";
+import fc from "fast-check";
+import { commandSequences } from "../../../contract/random_commands.ts";
+import { fill, holdTheSame, latin1, LocalClient } from "../../../support/local_client.ts";
+import { LocalCluster, type LocalNode, until } from "../../../support/local_node.ts";
+import { randomFrom } from "../../../support/store_access.ts";
+
+const SEQUENCES = 40;
+Deno.test({
+  name: "replicas hold what their primary has, after expiry, eviction and a change of primary",
+  // What waits on shared memory has no end of its own.
+  sanitizeOps: false,
+  sanitizeResources: false,
+  async fn() {
+    const seed = Number(Deno.env.get("MAYFLY_SIM_SEED") ?? Date.now() & 0x7fffffff);
+    console.log(`seed ${seed}`);
+    const flags = ["--maxmemory", "4mb", "--maxmemory-policy", "allkeys-lru"];
+    await using cluster = new LocalCluster();
+    const first = cluster.add(1, ...flags), second = cluster.add(1, ...flags);
+    await until("one leads", () => first.node.member.role === "primary" && second.isReady);
+    const sequences = fc.sample(commandSequences, { seed, numRuns: SEQUENCES });
+    const run = async (node: LocalNode, from: number) => {
+      const client = new LocalClient(node);
+      for (const words of sequences.slice(from, from + SEQUENCES / 2).flat()) {
+        await client.command(...words.map(latin1));
+      }
+      await client.command("DISCARD");
+      await client.command("SELECT", "0");
+      await fill(client, randomFrom(seed + from));
+    };
+    await run(first, 0);
+    await holdTheSame([first, second], `seed ${seed}, at first`);
+    assert.match(first.run("info stats"), /evicted_keys:[1-9]/);
+    // A client of the replica that waits gets what comes.
+    const reads = second.path.lateReplies("xread block 5000 streams news $\r\n");
+    first.run("xadd news 1-1 field value");
+    assert.match(await reads, /news[^]*1-1[^]*value/);
+    assert.match(second.run("info replication"), /cluster_loads:0\r/);
+    // And one that keeps a copy is told when it is old.
+    const { path } = second, pushed: string[] = [];
+    path.session.push = (bytes) => void pushed.push(new TextDecoder().decode(bytes));
+    path.engine.services.sessions.set(path.session.id, path.session);
+    second.run("hello 3", "client tracking on", "get copied", "get other");
+    first.run("set copied 1");
+    await until("the copy is taken back", () => pushed.length > 0);
+    assert.match(pushed.join(), /^>2\r\n\$10\r\ninvalidate\r\n\*1\r\n\$6\r\ncopied\r\n$/);
+    second.run("client tracking off", "hello 2");
+    assert.ok(await first.node.leave(1000));
+    await until("the other one leads", () => second.node.member.role === "primary");
+    await run(second, SEQUENCES / 2);
+    const third = cluster.add(1, ...flags);
+    await until("a new node is there", () => third.isReady);
+    await holdTheSame([second, third], `seed ${seed}, after a change of primary`);
+  },
+});

@@ -1,0 +1,44 @@
+// What a replica's workers hear of keys that clients keep copies of.
+import assert from "node:assert/strict";
+import { listedBytes } from "../../../../src/bytes/listed_bytes.ts";
+import { CopyFollower } from "../../../../src/cluster/replication/tracking_invalidator.ts";
+
+const turn = () => new Promise((resolve) => setTimeout(resolve, 0));
+
+Deno.test("CopyFollower tells of each key, and of all where some could not be told or are too many", async () => {
+  const told: string[][] = [];
+  let hasCopies = false, isFull = false;
+  const follower = new CopyFollower({
+    hasCopies: () => hasCopies,
+    send: (keys) => {
+      if (isFull) return Promise.resolve(isFull = false);
+      const names = Array.from(listedBytes(keys, 0, keys.length), (key) => key);
+      told.push(names.map((name) => new TextDecoder().decode(name).slice(0, 9)));
+      return Promise.resolve(true);
+    },
+  });
+  const change = (key: string) => {
+    const bytes = new TextEncoder().encode(`..${key}`);
+    follower.changed(0, new DataView(bytes.buffer), 2, bytes.length);
+  };
+  const heard = async () => {
+    await turn();
+    return told.splice(0);
+  };
+  change("nobody");
+  follower.replaced();
+  assert.deepEqual(await heard(), []);
+  hasCopies = true;
+  change("a");
+  change("b");
+  assert.deepEqual(await heard(), [["a", "b"]]);
+  isFull = true;
+  change("c");
+  assert.deepEqual(await heard(), [[]], "all keys, since one was lost");
+  for (let i = 0; i < 3; i++) change("x".repeat(500_000));
+  assert.deepEqual(await heard(), [[]]);
+  change("d");
+  assert.deepEqual(await heard(), [["d"]]);
+  follower.replaced();
+  assert.deepEqual(await heard(), [[]]);
+});
