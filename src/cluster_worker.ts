@@ -261,6 +261,7 @@ function createLoader(
   store.accessClock.at(Date.now());
   const clockKind = clockKindOf(evictionPolicy, isAdmitting);
   const loader = new FollowedLoader(store, start.config.keyBytesMax, clockKind, compressMinBytes);
+  loader.longNames.onWarning = (text) => say("warning", text);
   const copies = new CopyFollower({
     hasCopies: trackerLook(start.messagesMemory as MessagesMemory),
     send: (keys) => inboxes.send(0, NODE_TOPIC.changedCopies, keys, NODE_DELIVERY_MS),

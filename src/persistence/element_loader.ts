@@ -50,7 +50,7 @@ export abstract class ElementLoader<V extends OpenValue> {
   protected abstract prepare(reader: EffectReader, shard: Shard, key: KeyRange): boolean;
 
   /** Changes the open value by an element, as an effect of this kind says; gives why it cannot. */
-  protected abstract apply(kind: number, element: ElementReader): string | null;
+  protected abstract apply(kind: number, element: ElementReader, key: KeyRange): string | null;
 
   /** The buffer of the effects that follow, readable to 8 bytes past each. */
   begin(bytes: Uint8Array, view: DataView): void {
@@ -68,7 +68,7 @@ export abstract class ElementLoader<V extends OpenValue> {
       ref = entries.setExpiry(shard, ref, reader.expiresAtMs);
       if (ref !== 0) problem = this.change(reader, shard, ref, key, stamp);
     } else if (this.prepare(reader, shard, key)) {
-      problem = this.#applyAll(reader);
+      problem = this.#applyAll(reader, key);
       if (problem === null) value.link(key, stamp);
       else value.discard();
     }
@@ -86,7 +86,7 @@ export abstract class ElementLoader<V extends OpenValue> {
   ): string | null {
     const { value } = this;
     value.openForChange(shard, ref, shard.slot, key.hash, NO_EXPIRY);
-    const problem = this.#applyAll(reader);
+    const problem = this.#applyAll(reader, key);
     this.store.noteAccess(shard, value.slot, stamp);
     if (value.count === 0) entries.noteExpiry(shard, key.hash, LONG_AGO_MS);
     return problem;
@@ -99,7 +99,7 @@ export abstract class ElementLoader<V extends OpenValue> {
     return elements;
   }
 
-  #applyAll(reader: EffectReader): string | null {
+  #applyAll(reader: EffectReader, key: KeyRange): string | null {
     const elements = this.elementsOf(reader), { kind } = reader, { nameBytesMax } = this;
     const isChecked = kind !== REMOVE_FIELDS && kind !== EXPIRE_FIELDS;
     for (let i = 0; i < reader.elementCount; i++) {
@@ -108,7 +108,7 @@ export abstract class ElementLoader<V extends OpenValue> {
       if (isChecked && nameBytes > nameBytesMax) {
         return `${this.elementName} has ${nameBytes} bytes, at most ${nameBytesMax}`;
       }
-      const problem = this.apply(kind, elements);
+      const problem = this.apply(kind, elements, key);
       if (problem !== null) return problem;
     }
     return null;

@@ -4,6 +4,7 @@
 // an absent key is ignored and counted: a later one explains it. Puts are gathered in small groups, so that the
 // loads of their index lines and records overlap.
 import { BY_RECENCY } from "../config/eviction_policies.ts";
+import { KEY_BYTES_BOUND } from "../config/flags.ts";
 import { LOAD_GROUP } from "../limits.ts";
 import { EffectReader } from "../wal/encoding/effect_reader.ts";
 import type { GroupTarget } from "../wal/files/frame_groups.ts";
@@ -38,6 +39,7 @@ import {
   type ValueRange,
 } from "../store/store.ts";
 import { compressValue, expandValue } from "../bytes/value_codec.ts";
+import { LongNames } from "./long_names.ts";
 import { createDecoders } from "./value_codecs.ts";
 
 /** Redis's longest: nothing that a command makes is longer. */
@@ -53,6 +55,7 @@ export class EntryLoader implements GroupTarget {
   effects = 0;
   ignored = 0;
   table: Uint8Array | null = null;
+  readonly longNames: LongNames;
 
   readonly #store: Store;
   readonly #decoders;
@@ -90,7 +93,8 @@ export class EntryLoader implements GroupTarget {
   ) {
     this.#compressMinBytes = compressMinBytes;
     this.#store = store;
-    this.#decoders = createDecoders(store);
+    this.longNames = new LongNames(keyBytesMax);
+    this.#decoders = createDecoders(store, this.longNames);
     this.#loader = store.createLoader(LOAD_GROUP);
     this.#keyBytesMax = keyBytesMax;
     this.#clockKind = clockKind;
@@ -147,15 +151,16 @@ export class EntryLoader implements GroupTarget {
 
   #apply(reader: EffectReader): string | null {
     const { kind } = reader, { parts, types } = EFFECT_KINDS[kind]!;
-    if (kind === PUT || kind === PUT_SOFT || (parts & OPEN_LIST) !== 0) {
-      const keyBytes = reader.keyEnd - reader.keyStart;
-      if (keyBytes > this.#keyBytesMax) {
-        return `a key of ${keyBytes} bytes, --max-key-bytes is ${this.#keyBytesMax}`;
+    const keyBytes = reader.keyEnd - reader.keyStart;
+    if (keyBytes > this.#keyBytesMax && keyBytes <= KEY_BYTES_BOUND) {
+      if (kind === PUT || kind === PUT_SOFT || (parts & OPEN_LIST) !== 0) {
+        this.longNames.reportAboveLimit(reader.database, this.#keyBytesOf(reader));
       }
     }
     if (kind === PUT_SOFT || kind === PUT && reader.elements === null) {
       const { type } = reader;
       if (type !== VALUE_STRING && type !== VALUE_JSON) return `value of unknown type ${type}`;
+      if (keyBytes > KEY_BYTES_BOUND) return this.#storeGathered() ?? this.#putRenamed(reader);
       const i = this.#count++;
       this.#hash[i] = this.#store.hash(
         this.#view,
@@ -190,6 +195,16 @@ export class EntryLoader implements GroupTarget {
     return null;
   }
 
+  /** Stores a string whose key is shortened. Gathered puts need their keys in the frame's buffer. */
+  #putRenamed(reader: EffectReader): string | null {
+    const { kind, type, expiresAtMs, valueStart: start, valueEnd: end } = reader;
+    const value = { bytes: this.#bytes, view: this.#view, start, end };
+    const softEndsAtMs = kind === PUT_SOFT ? reader.softEndsAtMs : 0;
+    this.#stamp = this.#newStamp();
+    const isStored = this.#put(this.keyOf(reader), value, expiresAtMs, type, softEndsAtMs);
+    return isStored ? null : noMemory(end - start);
+  }
+
   #keepLibrary(reader: EffectReader): string | null {
     const { functions } = this.#store, bytes = this.#bytes;
     const name = decoder.decode(bytes.slice(reader.keyStart, reader.keyEnd));
@@ -203,7 +218,9 @@ export class EntryLoader implements GroupTarget {
     const { searches } = this.#store, bytes = this.#bytes;
     const name = decoder.decode(bytes.slice(keyStart, keyEnd));
     if (valueStart === valueEnd) searches.remove(database, name);
-    else if (!searches.put(database, name, bytes.slice(valueStart, valueEnd))) {
+    else if (!isJson(bytes.slice(valueStart, valueEnd))) {
+      return `the definition of the search index ${name} is not JSON`;
+    } else if (!searches.put(database, name, bytes.slice(valueStart, valueEnd))) {
       return `no memory for the search index ${name}`;
     }
     return null;
@@ -211,12 +228,12 @@ export class EntryLoader implements GroupTarget {
 
   /** Gives the key a value of elements, or adds elements to what it has. */
   #make(reader: EffectReader, type: number): string | null {
-    return this.#decoders[type]!.make(reader, this.#keyOf(reader), this.#newStamp());
+    return this.#decoders[type]!.make(reader, this.keyOf(reader), this.#newStamp());
   }
 
   /** Changes elements of the key's value, if that is of one of the types. */
   #changeElements(reader: EffectReader, types: readonly number[]): string | null {
-    const store = this.#store, key = this.#keyOf(reader), shard = store.shardOf(key.hash);
+    const store = this.#store, key = this.keyOf(reader), shard = store.shardOf(key.hash);
     let problem: string | null = null;
     store.lockChange(shard);
     const ref = entries.findKey(shard, key), type = ref === 0 ? 0 : record.typeOf(shard, ref);
@@ -235,7 +252,7 @@ export class EntryLoader implements GroupTarget {
     const bytes = this.#bytes.subarray(reader.valueStart, reader.valueEnd);
     const end = offset + bytes.length;
     if (end > VALUE_BYTES_MAX) return `a value of ${end} bytes`;
-    const key = this.#keyOf(reader), shard = store.shardOf(key.hash);
+    const key = this.keyOf(reader), shard = store.shardOf(key.hash);
     store.lockChange(shard);
     let ref = entries.findKey(shard, key);
     if (ref === 0 || record.typeOf(shard, ref) !== TYPE_STRING) {
@@ -273,18 +290,26 @@ export class EntryLoader implements GroupTarget {
     return isGrown ? null : noMemory(newBytes);
   }
 
-  #keyOf(reader: EffectReader): KeyRange {
+  /** The key under which the effect's entry is stored; valid until the next call. */
+  protected keyOf(reader: EffectReader): KeyRange {
     const key = this.#key;
     key.view = this.#view;
     key.database = reader.database;
     key.start = reader.keyStart;
     key.end = reader.keyEnd;
-    key.hash = this.#store.hash(this.#view, key.start, key.end, key.database);
+    if (key.end - key.start > KEY_BYTES_BOUND) {
+      Object.assign(key, this.longNames.shortenKey(key.database, this.#keyBytesOf(reader)));
+    }
+    key.hash = this.#store.hash(key.view, key.start, key.end, key.database);
     return key;
   }
 
+  #keyBytesOf({ keyStart, keyEnd }: EffectReader): Uint8Array {
+    return this.#bytes.subarray(keyStart, keyEnd);
+  }
+
   #changeFound(reader: EffectReader): string | null {
-    const store = this.#store, key = this.#keyOf(reader), shard = store.shardOf(key.hash);
+    const store = this.#store, key = this.keyOf(reader), shard = store.shardOf(key.hash);
     let problem: string | null = null;
     store.lockChange(shard);
     const ref = entries.findKey(shard, key);
@@ -365,6 +390,14 @@ export class EntryLoader implements GroupTarget {
 function valueOf(bytes: Uint8Array): ValueRange {
   const view = new DataView(bytes.buffer);
   return { bytes, view, start: 0, end: bytes.length - VALUE_SLACK_BYTES };
+}
+
+function isJson(bytes: Uint8Array): boolean {
+  try {
+    return JSON.parse(decoder.decode(bytes)) !== null;
+  } catch {
+    return false;
+  }
 }
 
 function noMemory(valueBytes: number): string {

@@ -17,14 +17,12 @@ export class FollowedLoader extends EntryLoader {
   /** What was taken since the last end of a frame: start, end, and so on. */
   readonly #ranges: number[] = [];
   #bytesTaken: Uint8Array = new Uint8Array(0);
-  #viewTaken: DataView = new DataView(this.#bytesTaken.buffer);
 
   override take(bytes: Uint8Array, view: DataView, start: number, end: number): string | null {
     const problem = super.take(bytes, view, start, end);
     // Asked afterwards: the effects themselves may begin an index.
     if (problem === null && this.followers.some((each) => each.isWaiting())) {
       this.#bytesTaken = bytes;
-      this.#viewTaken = view;
       this.#ranges.push(start, end);
     }
     return problem;
@@ -37,12 +35,11 @@ export class FollowedLoader extends EntryLoader {
     for (let i = 0; i < ranges.length; i += 2) {
       for (let at = ranges[i]; at < ranges[i + 1];) {
         at = reader.next(at, ranges[i + 1]);
-        const { kind, database, keyStart, keyEnd } = reader;
+        const { kind } = reader;
         if ((EFFECT_KINDS[kind]!.parts & KEY) === 0) continue;
         if (kind === LIBRARY || kind === SEARCH_INDEX) continue;
-        for (const follower of this.followers) {
-          follower.changed(database, this.#viewTaken, keyStart, keyEnd);
-        }
+        const { database, view, start, end } = this.keyOf(reader);
+        for (const follower of this.followers) follower.changed(database, view, start, end);
       }
     }
     return null;

@@ -34,7 +34,8 @@ export async function helpLoading(options: LoadHelperOptions): Promise<void> {
     options.clockKind,
     options.compressMinBytes,
   );
-  let groups = 0, effects = 0;
+  let groups = 0, effects = 0, hasWarning = false;
+  loader.longNames.onWarning = () => hasWarning = true;
   try {
     const file = disk.openToRead(snapshotName(options.snapshotSequence()));
     try {
@@ -43,6 +44,8 @@ export async function helpLoading(options: LoadHelperOptions): Promise<void> {
       if ("error" in decoded) return turns.trouble();
       const share = new SnapshotShare(file, decoded.ok.segmentId, loader, turns);
       while (share.step()) {
+        // Only the WAL thread reports: it reads the snapshot again when this frame is not counted.
+        if (hasWarning) return turns.trouble();
         turns.told(share.groups - groups, loader.effects - effects);
         groups = share.groups;
         effects = loader.effects;

@@ -42,6 +42,7 @@ export function load(options: LoadingOptions): RecoveryResult {
   setCounting(lfuLogFactor, lfuDecayMinutes, wallMs);
   const clockKind = clockKindOf(evictionPolicy, isAdmitting);
   const loader = new EntryLoader(store, options.keyBytesMax, clockKind, compressMinBytes);
+  loader.longNames.onWarning = (text) => options.log("warning", text);
   store.accessClock.at(wallMs);
   // What has expired or is too much goes at the end: before, a later effect may say otherwise.
   store.account.limitBytes = LOAD_LIMIT_BYTES;

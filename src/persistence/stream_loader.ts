@@ -16,6 +16,7 @@ import { MERGE_ROWS, REMOVE_ROWS, SET_ROWS } from "../wal/effect_kinds.ts";
 import type { EffectReader } from "../wal/encoding/effect_reader.ts";
 import type { ElementReader } from "../wal/encoding/element_reader.ts";
 import { ElementLoader } from "./element_loader.ts";
+import type { LongNames } from "./long_names.ts";
 
 const WRONG_ROW = "a row of a stream is not well formed";
 const [LETTER_C, LETTER_G, LETTER_P, LETTER_S] = [..."cgps"].map((each) => each.charCodeAt(0));
@@ -24,25 +25,27 @@ export class StreamLoader extends ElementLoader<Stream> {
   readonly #name = new streamRows.RowWords();
   readonly #value = new streamRows.RowWords();
   readonly #lastId = new Id();
+  readonly #longNames: LongNames;
 
-  constructor(store: Store) {
+  constructor(store: Store, longNames: LongNames) {
     super(store, TYPE_STREAM, store.createStream(), "a stream");
+    this.#longNames = longNames;
   }
 
   protected override prepare(reader: EffectReader, shard: Shard, key: KeyRange): boolean {
     return this.value.prepare(shard, key, reader.expiresAtMs);
   }
 
-  protected override apply(kind: number, row: ElementReader): string | null {
+  protected override apply(kind: number, row: ElementReader, key: KeyRange): string | null {
     const name = this.#name.begin(this.bytes, row.nameStart, row.nameEnd);
     const value = this.#value.begin(this.bytes, row.valueStart, row.valueEnd);
-    const isDone = kind === REMOVE_ROWS ? this.#remove() : this.#set(kind, row);
+    const isDone = kind === REMOVE_ROWS ? this.#remove() : this.#set(kind, row, key);
     if (!name.isSound || !value.isSound) return WRONG_ROW;
     return isDone ? null : this.noMemory;
   }
 
   /** False: there is no memory. */
-  #set(kind: number, row: ElementReader): boolean {
+  #set(kind: number, row: ElementReader, key: KeyRange): boolean {
     const stream = this.value, { groups } = stream, name = this.#name, value = this.#value;
     const { first } = name;
     if (first === LETTER_S) {
@@ -55,12 +58,14 @@ export class StreamLoader extends ElementLoader<Stream> {
       if (first === LETTER_G) {
         stream.raiseNextNumber(number + 1);
         const lastId = value.id(), entriesRead = value.number();
-        return value.isSound && groups.put({ number, lastId, entriesRead, name: value.rest() });
+        const groupName = this.#longNames.streamName("consumer group", value.rest(), key);
+        return value.isSound && groups.put({ number, lastId, entriesRead, name: groupName });
       }
       if (first === LETTER_C) {
         const own = name.number(), seenAtMs = value.time();
         stream.raiseNextNumber(own + 1);
-        return groups.putConsumer(number, { number: own, seenAtMs, name: value.rest() });
+        const consumerName = this.#longNames.streamName("consumer", value.rest(), key);
+        return groups.putConsumer(number, { number: own, seenAtMs, name: consumerName });
       }
       const id = name.id(), consumer = value.number(), deliveries = value.number();
       const deliveredAtMs = value.time();

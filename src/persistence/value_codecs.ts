@@ -20,6 +20,7 @@ import { SetEffects } from "./set_effects.ts";
 import { SetLoader } from "./set_loader.ts";
 import { ListEffects } from "./list_effects.ts";
 import { ListLoader } from "./list_loader.ts";
+import type { LongNames } from "./long_names.ts";
 import type { BlockSink, PinnedElement } from "./pinned_element.ts";
 import { SortedSetEffects } from "./sorted_set_effects.ts";
 import { SortedSetLoader } from "./sorted_set_loader.ts";
@@ -70,7 +71,7 @@ export interface ValueDecoder {
 
 interface ValueCodec {
   encoder(store: Store): ValueEncoder;
-  decoder(store: Store): ValueDecoder;
+  decoder(store: Store, longNames: LongNames): ValueDecoder;
 }
 
 /** By type. */
@@ -93,7 +94,7 @@ const VALUE_CODECS: Readonly<Record<number, ValueCodec>> = {
   },
   [TYPE_STREAM]: {
     encoder: (store) => new StreamEffects(store.createStream()),
-    decoder: (store) => new StreamLoader(store),
+    decoder: (store, longNames) => new StreamLoader(store, longNames),
   },
 };
 
@@ -103,8 +104,11 @@ export function createEncoders(store: Store): readonly (ValueEncoder | undefined
 }
 
 /** One decoder for each type; undefined: the value is bytes, or the type is unknown. */
-export function createDecoders(store: Store): readonly (ValueDecoder | undefined)[] {
-  return byType((codec) => codec.decoder(store));
+export function createDecoders(
+  store: Store,
+  longNames: LongNames,
+): readonly (ValueDecoder | undefined)[] {
+  return byType((codec) => codec.decoder(store, longNames));
 }
 
 function byType<T>(create: (codec: ValueCodec) => T): readonly (T | undefined)[] {

@@ -65,6 +65,7 @@ import { EvictionState } from "./policy/eviction_state.ts";
 import { Evictor, NONE_SPARED, type VictimSink } from "./policy/evictor.ts";
 import { type AwaitedKey, type WaitEntry, WaitTable } from "./tables/wait_table.ts";
 import { Stream } from "./stream/stream.ts";
+import { STREAM_NAME_BYTES_MAX } from "./stream/stream_groups.ts";
 import * as streamRows from "./stream/row_text.ts";
 import type { StreamRow } from "./stream/row_text.ts";
 import { type Consumer, type Group, type Pending, UNKNOWN_READ } from "./stream/group_state.ts";
@@ -89,6 +90,7 @@ export {
   type Group,
   type Pending,
   Stream,
+  STREAM_NAME_BYTES_MAX,
   type StreamRow,
   streamRows,
   UNKNOWN_READ,

@@ -14,7 +14,7 @@ import type { Consumer, Group, Named, Pending } from "./group_state.ts";
 import { readId, writeId } from "./row_ids.ts";
 import { RowKey } from "./row_key.ts";
 import { consumerRow, groupRow, pendingRow, type StreamRow } from "./row_text.ts";
-import { RowTree } from "./row_tree.ts";
+import { ROW_BYTES_MAX, RowTree } from "./row_tree.ts";
 
 const GROUPS = 1;
 const CONSUMERS = 2;
@@ -24,6 +24,8 @@ const WORD_MAX = 2 ** 32 - 1;
 const GROUP_WORDS = 6;
 const CONSUMER_WORDS = 2;
 const PENDING_BYTES = 16;
+/** The longest name of a group or a consumer: it shares one row with the words before it. */
+export const STREAM_NAME_BYTES_MAX = ROW_BYTES_MAX - GROUP_WORDS * 4;
 const FIRST = new StreamId();
 const LAST = new StreamId().setMax();
 

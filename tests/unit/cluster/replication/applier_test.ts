@@ -34,13 +34,14 @@ function createNode() {
   const access = new StoreAccess(
     createStoreMemory({ maxmemoryBytes: 2 ** 24, maxValueBytes: 2 ** 20 }),
   );
-  const store = new HeldStore(access.memory),
-    applier = new Applier(store, new EntryLoader(store, 1024));
+  const store = new HeldStore(access.memory), loader = new EntryLoader(store, 1024);
+  const applier = new Applier(store, loader), warnings: string[] = [];
+  loader.longNames.onWarning = (text) => warnings.push(text);
   const get = (key: string) => {
     const value = access.get(key);
     return value === null ? null : new TextDecoder().decode(value);
   };
-  return { applier, get };
+  return { applier, get, warnings };
 }
 
 Deno.test("a node that meets a change which it does not know says so, and applies nothing of that group", () => {
@@ -66,4 +67,15 @@ Deno.test("a group that comes in pieces is applied with its last one, or not at 
   const next = { ...batchOf(groupOf(put("d", "4"))), epoch: { number: 1, id: 1n } };
   assert.equal(applier.apply(next), null);
   assert.deepEqual([get("c"), get("d")], [null, "4"]);
+});
+
+Deno.test("a replica applies keys that exceed a limit, with one warning for each", () => {
+  const { applier, get, warnings } = createNode();
+  const lowered = "l".repeat(2000), long = "k".repeat(40_000);
+  const group = groupOf(put(lowered, "1"), put(long, "2"), put(long, "3"), put("other", "4"));
+  assert.equal(applier.apply(batchOf(group)), null);
+  assert.equal(warnings.length, 2);
+  assert.match(warnings[0], /exceeds --max-key-bytes 1024/);
+  const [, renamed] = /renamed to "([^"]+)"/.exec(warnings[1])!;
+  assert.deepEqual([get(lowered), get(renamed), get("other")], ["1", "3", "4"]);
 });
