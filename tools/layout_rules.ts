@@ -30,7 +30,17 @@ const REPLICATION_IMPORTS: readonly string[] = [
  * folder with its subfolders, except those that have an entry of their own.
  */
 export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
-  cli: ["telemetry", "cluster/migration", "wal", "rdb", "process", "config", "bytes"],
+  cli: [
+    "telemetry",
+    "cluster/migration",
+    "persistence",
+    "store",
+    "wal",
+    "rdb",
+    "process",
+    "config",
+    "bytes",
+  ],
   cluster: ["cluster/migration", "cluster/replication", ...REPLICATION_IMPORTS],
   "cluster/nats": ["cluster/migration", "cluster/replication", ...REPLICATION_IMPORTS],
   "cluster/migration": ["cluster/replication", ...REPLICATION_IMPORTS],
@@ -134,6 +144,7 @@ export const THREAD_ENTRIES: readonly string[] = [
  */
 export const LATE_PARTS: readonly string[] = [
   "src/cli/tools.ts",
+  "src/cli/wal/trial_start.ts",
   "src/config/command_line.ts",
   "src/config/file_parameters.ts",
   "src/persistence/worker_log.ts",

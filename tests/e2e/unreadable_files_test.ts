@@ -53,3 +53,24 @@ Deno.test("mayfly ends with 1 and one line on each file that it may not read", a
     await Deno.remove(folder, { recursive: true });
   }
 });
+
+Deno.test("wal verify and startup both fail on a directory or last segment that is read-only", async () => {
+  const folder = await Deno.makeTempDir(), data = `${folder}/data`;
+  try {
+    await Deno.writeTextFile(`${folder}/lines`, LINE);
+    await runBound(["wal", "load", `${folder}/lines`, data]);
+    for (const path of [data, `${data}/wal-0000000000000001.log`]) {
+      await Deno.chmod(path, 0o500);
+      for (const args of [["wal", "verify", data], [...SERVE, "on", "--data-dir", data]]) {
+        const { code, stderr } = await runBound(args);
+        assert.equal(code, 1, stderr);
+        assert.match(stderr, /cannot be written: permission denied/i);
+      }
+      assert.equal((await runBound(["wal", "verify", "--no-load", data])).code, 0);
+      await Deno.chmod(path, 0o700);
+    }
+  } finally {
+    await Deno.chmod(data, 0o700).catch(() => {});
+    await Deno.remove(folder, { recursive: true });
+  }
+});

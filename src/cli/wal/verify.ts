@@ -1,9 +1,17 @@
-// `mayfly wal verify`: what lies in each file of a directory, and what a start would say to it. Changes nothing.
+// `mayfly wal verify`: describes each file of a data directory, then runs the server's own recovery on it.
+import type { Config } from "../../config/config.ts";
 import { counted } from "../../config/counted.ts";
+import type { DirectoryDisk } from "../../wal/disk/disk.ts";
+import { isMistake } from "../../wal/disk/disk_errors.ts";
 import { type FileScan, scanFile } from "../../wal/files/file_scan.ts";
 import { EffectReader } from "../../wal/encoding/effect_reader.ts";
 import type { GroupTarget } from "../../wal/files/frame_groups.ts";
-import { coveredSegments, recover, type Recovered } from "../../wal/recovery/recovery.ts";
+import {
+  coveredSegments,
+  recover,
+  type Recovered,
+  type RecoveryResult,
+} from "../../wal/recovery/recovery.ts";
 import { AFTER_FAILURE, sequenceOfName } from "../../wal/files/segment.ts";
 import { ToolFailure, type ToolOutput } from "../tool_failure.ts";
 import {
@@ -12,44 +20,95 @@ import {
   EXIT_DAMAGED,
   EXIT_FAILED,
   EXIT_TORN,
+  type LockedDirectory,
   openStopped,
 } from "./directory.ts";
+import type * as TrialStart from "./trial_start.ts";
 
-/** Prints a line per file and one about all; throws the exit code for a tear and for damage. */
-export function walVerify(path: string, output: ToolOutput): void {
+/** Startup removes files with this ending, should one be left behind. */
+const PROBE_NAME = "verify.tmp";
+
+/**
+ * Prints a line per file and a summary. Throws the exit code for a torn write, and if a server with
+ * `config` would not start. Without `config` only the files' structure is checked, in constant memory.
+ */
+export async function walVerify(
+  path: string,
+  config: Config | null,
+  output: ToolOutput,
+): Promise<void> {
   using directory = openStopped(path);
-  const { disk, snapshots, segments } = directory, names = [...snapshots, ...segments];
-  // Each file is read twice: as it is, and as a start reads it.
-  const allBytes = 2 * bytesOf(disk, names);
-  const progress = byteProgress(output.progress, "verifying", allBytes);
-  const sequence = snapshots.length === 0 ? 0 : sequenceOfName(snapshots.at(-1)!, "snapshot")!;
-  const unread = [
-    ...snapshots.slice(0, -1),
-    ...segments.slice(0, coveredSegments(segments, sequence)),
-  ];
-  let doneBytes = 0, newer = "";
-  const lines: string[] = [];
-  for (const name of names) {
-    const file = disk.openToRead(name);
-    try {
-      const scan = scanFile(file, () => {}, (bytes) => progress(doneBytes += bytes));
-      lines.push(`${name}: ${describe(scan)}${unread.includes(name) ? "; not needed" : ""}\n`);
-      if (scan.isNewer && newer === "") newer = `${path}/${name}: ${scan.problem}`;
-    } finally {
-      file.close();
-    }
+  const { disk, snapshots, segments } = directory;
+  // Each file is read twice: to describe it, and to recover from it.
+  const fileBytes = bytesOf(disk, [...snapshots, ...segments]);
+  const progress = byteProgress(output.progress, "verifying", 2 * fileBytes);
+  const { lines, newer } = describeFiles(directory, progress);
+  const onProgress = (doneBytes: number) => progress(fileBytes + doneBytes);
+  let result: RecoveryResult;
+  if (config === null) result = recover(disk, new EffectCheck(), onProgress);
+  else {
+    // The other tools do not need the store.
+    const { tryStart }: typeof TrialStart = await import("./trial_start.ts" as string);
+    const onWarning = (text: string) => void lines.push(`warning: ${text}`);
+    result = tryStart(disk, config, { onProgress, onWarning });
   }
-  const halfBytes = allBytes / 2;
-  const result = recover(disk, new EffectCheck(), (done) => progress(halfBytes + done));
-  progress(allBytes);
-  for (const line of lines) output.print(line);
-  if (newer !== "") throw new ToolFailure(EXIT_FAILED, `${newer}: a newer mayfly wrote it`);
+  progress(2 * fileBytes);
+  for (const line of lines) output.print(`${line}\n`);
   if ("error" in result) {
+    if (newer !== null) throw new ToolFailure(EXIT_FAILED, `${newer}: a newer mayfly wrote it`);
     throw new ToolFailure(EXIT_DAMAGED, result.error.replace("mayfly wal verify tells more, ", ""));
   }
+  if (config !== null) checkWritable(disk, result.ok);
   output.print(`a start takes ${summary(result.ok)}\n`);
   const { cut } = result.ok;
   if (cut !== null) throw new ToolFailure(EXIT_TORN, tornText(path, cut));
+}
+
+/** One line per file. `newer` names the first needed file that this version cannot read. */
+function describeFiles(
+  { disk, snapshots, segments }: LockedDirectory,
+  progress: (doneBytes: number) => void,
+): { lines: string[]; newer: string | null } {
+  const sequence = snapshots.length === 0 ? 0 : sequenceOfName(snapshots.at(-1)!, "snapshot")!;
+  const obsolete = new Set([
+    ...snapshots.slice(0, -1),
+    ...segments.slice(0, coveredSegments(segments, sequence)),
+  ]);
+  let doneBytes = 0, newer: string | null = null;
+  const describeFile = (name: string) => {
+    const file = disk.openToRead(name);
+    try {
+      const scan = scanFile(file, () => {}, (bytes) => progress(doneBytes += bytes));
+      if (scan.isNewer && !obsolete.has(name)) newer ??= `${disk.path}/${name}: ${scan.problem}`;
+      return describe(scan);
+    } finally {
+      file.close();
+    }
+  };
+  const lines = [...snapshots, ...segments].map((name) => {
+    const note = obsolete.has(name) ? "; not needed" : "";
+    try {
+      return `${name}: ${describeFile(name)}${note}`;
+    } catch (error) {
+      // Recovery decides whether the file matters.
+      if (isMistake(error)) throw error;
+      return `${name}: ${(error as Error).message}${note}`;
+    }
+  });
+  return { lines, newer };
+}
+
+/** Startup syncs or truncates the last segment, and creates and removes files. */
+function checkWritable(disk: DirectoryDisk, { segments }: Recovered["ok"]): void {
+  try {
+    if (segments.length > 0) disk.open(segments.at(-1)!).close();
+    disk.create(PROBE_NAME).close();
+    disk.remove(PROBE_NAME);
+  } catch (error) {
+    if (isMistake(error)) throw error;
+    const why = (error as Error).message;
+    throw new ToolFailure(EXIT_FAILED, `${disk.path} is intact, but cannot be written: ${why}`);
+  }
 }
 
 /** What a tear is, in a line, for all tools. */

@@ -1,5 +1,9 @@
 // `mayfly wal ...`: tools for the directory of a server that does not run; says what there is, does none of it.
 import { Command, CommanderError } from "commander";
+import { type Config, parseConfig } from "../../config/config.ts";
+import type { FlagName } from "../../config/flags.ts";
+import { readEnvironment, readHostFacts } from "../../process/host.ts";
+import { readConfigText } from "../config_store.ts";
 import { walDump } from "./dump.ts";
 import { walLoad } from "./load.ts";
 import { walRepair } from "./repair.ts";
@@ -18,15 +22,41 @@ Exit codes:
      a start cuts the tear off
   4  verify, dump: damage; a start is refused`;
 
+/** The server's flags that affect loading, with their placeholders. */
+const LOAD_FLAGS: readonly (readonly [FlagName, string])[] = [
+  ["config", "<file>"],
+  ["maxmemory", "<size>"],
+  ["max-key-bytes", "<bytes>"],
+  ["max-value-bytes", "<size>"],
+  ["compress-min-bytes", "<size>"],
+  ["workers", "<count>"],
+];
+
+function verifyCommand(output: ToolOutput): Command {
+  const verify = new Command("verify").argument("<directory>")
+    .description("Check every frame and load the data as a server would at startup")
+    .option("--no-load", "check only the files, which needs little memory");
+  const texts = new Map<FlagName, string>();
+  for (const [name, placeholder] of LOAD_FLAGS) {
+    verify.option(`--${name} ${placeholder}`, "as for the server", (text) => texts.set(name, text));
+  }
+  return verify.action((directory: string, { load }: { load: boolean }) =>
+    walVerify(directory, load ? serverConfig(texts) : null, output)
+  );
+}
+
+/** What a server would run with, given these flags and this environment. */
+function serverConfig(texts: ReadonlyMap<FlagName, string>): Config {
+  const parsed = parseConfig(texts, readEnvironment(), readHostFacts(), readConfigText);
+  if ("ok" in parsed) return parsed.ok;
+  throw new CommanderError(parsed.isOfMachine === true ? 1 : 2, "mayfly.wal", parsed.error);
+}
+
 /** The command with its four tools. */
 export function walCommand(output: ToolOutput): Command {
   const wal = new Command("wal").description(SUBCOMMANDS.wal).usage("<command>")
     .argument("[tool]").addHelpText("after", AFTER_TOOLS);
-  wal.addCommand(
-    new Command("verify").argument("<directory>")
-      .description("Check every frame of log and snapshot; name damage by file and offset")
-      .action((directory: string) => walVerify(directory, output)),
-  );
+  wal.addCommand(verifyCommand(output));
   wal.addCommand(
     new Command("dump").argument("<directory>")
       .description("Print all effects as lines of JSON: the snapshot's first, then the log's")
