@@ -1,23 +1,68 @@
-// What the gate was asked for on its command line: a run, its help, or a mistake in words. It starts nothing.
+// Parses the command line of the test runner.
 
-import { type Mode, MODES } from "./gate_steps.ts";
+import { parseArgs } from "node:util";
+import { MODES, type Selection } from "./gate_steps.ts";
 
-const HELP = `usage: deno task ${MODES.join("|")}, without arguments
+const HELP = `usage: deno task ${MODES.join("|")} [PATH...] [OPTIONS]
 
-  quick  format, lint, types, unit tests
-  test   and the contract, e2e, crash and sim tests
-  ok     and the benches at toy size
+  quick      format, lint, types, and the fast unit tests
+  test       quick, and every feature end to end
+  test:long  simulations, crash loops and fault injection
+  test:all   test and test:long
+  ok         test:all, and the benchmarks at toy size
 
-One file: deno test -A --no-check tests/e2e/protocol_test.ts
-A skipped test counts as failed with CI=true in the environment.`;
+  PATH                run only the test files whose path contains this text
+  --filter TEXT       run only the tests whose title contains TEXT, or matches /REGEX/
+  --jobs N            run N files at a time
+  --list              print the selected steps without running them
+  --verbose           print a line for every file
+  --require-programs  fail, instead of skipping, when a test needs a missing program
 
-/** The mode alone; \`--help\` anywhere gives the help, and anything else what was wrong, with the help. */
+MAYFLY_TEST_SEED=random draws a fresh seed for the randomized tests; a number replays one.`;
+
+export interface GateArguments extends Selection {
+  readonly jobs: number | undefined;
+  readonly list: boolean;
+  readonly verbose: boolean;
+  readonly requirePrograms: boolean;
+}
+
+/** The options, or a text to print: the help, or an error followed by the help. */
 export function readGateArguments(
   args: readonly string[],
-): { readonly mode: Mode } | { readonly text: string; readonly isHelp: boolean } {
+): GateArguments | { readonly text: string; readonly isHelp: boolean } {
   if (args.includes("--help") || args.includes("-h")) return { text: HELP, isHelp: true };
-  const mode = MODES.find((each) => each === args[0]);
-  if (mode !== undefined && args.length === 1) return { mode };
-  const wrong = mode === undefined ? args[0] ?? "nothing" : args.slice(1).join(" ");
-  return { text: `cannot run the gate: received ${wrong}\n${HELP}`, isHelp: false };
+  try {
+    return parse(args);
+  } catch (error) {
+    return { text: `cannot run the tests: ${(error as Error).message}\n${HELP}`, isHelp: false };
+  }
+}
+
+function parse(args: readonly string[]): GateArguments {
+  const { values, positionals: [task, ...paths] } = parseArgs({
+    args: [...args],
+    allowPositionals: true,
+    options: {
+      filter: { type: "string" },
+      jobs: { type: "string" },
+      list: { type: "boolean", default: false },
+      verbose: { type: "boolean", default: false },
+      "require-programs": { type: "boolean", default: false },
+    },
+  });
+  const mode = MODES.find((each) => each === task);
+  if (mode === undefined) throw new Error(`unknown task: received ${task ?? "nothing"}`);
+  if (values.jobs !== undefined && !/^[1-9]\d*$/.test(values.jobs)) {
+    throw new Error(`--jobs takes a positive integer: received ${values.jobs}`);
+  }
+  return {
+    mode,
+    paths: paths.map((path) => path.replaceAll("\\", "/").replace(/^\.\//, "")),
+    title: values.filter,
+    jobs: values.jobs === undefined ? undefined : Number(values.jobs),
+    list: values.list,
+    verbose: values.verbose,
+    requirePrograms: values["require-programs"],
+  };
 }

@@ -1,11 +1,19 @@
-// The steps of the gate in their order: what each runs, how long it may take, which run holds it.
-// Pure: it must not start anything, and learns from its caller which folders hold files.
+// The steps of each test task: static checks, one process per test file, and benchmarks.
 
-/** `quick` while working, `test` before a commit, `ok` before a release. */
-export const MODES = ["quick", "test", "ok"] as const;
+import type { Suite, TestFile } from "./test_suites.ts";
+
+export const MODES = ["quick", "test", "test:long", "test:all", "ok"] as const;
 export type Mode = (typeof MODES)[number];
 
-/** One step. `tests` steps are counted test by test, all others as one. */
+export interface Selection {
+  readonly mode: Mode;
+  /** If any are given, only files whose path contains one of them run. */
+  readonly paths: readonly string[];
+  /** Passed to `deno test --filter`. */
+  readonly title: string | undefined;
+}
+
+/** One Deno process. A `tests` step is counted test by test, any other step as one test. */
 export interface Step {
   readonly name: string;
   readonly args: readonly string[];
@@ -14,86 +22,65 @@ export interface Step {
   readonly env: Readonly<Record<string, string>>;
 }
 
-/** A step that cannot run yet, and why. */
-export interface MissingStep {
-  readonly name: string;
-  readonly reason: string;
-}
+const MODE_SUITES: Readonly<Record<Mode, readonly Suite[]>> = {
+  quick: ["quick"],
+  test: ["quick", "test"],
+  "test:long": ["long"],
+  "test:all": ["quick", "test", "long"],
+  ok: ["quick", "test", "long"],
+};
 
-/** Time limits are several times what a step takes on two shared cores: they catch hangs. */
-const CHECK_TIMEOUT_MS = 180_000;
-const UNIT_TIMEOUT_MS = 480_000;
-const TESTS_TIMEOUT_MS = 1_200_000;
-const BENCH_TIMEOUT_MS = 600_000;
+/** Catches hangs: several times what the slowest step takes on two busy cores. */
+const TIMEOUT_MS = 900_000;
 
-/** The benches read this and run at a size that proves they work, not how fast. */
-const TOY_ENV = { MAYFLY_BENCH_TOY: "1" };
-
-/**
- * What the server does by functions inside the runtime is tested a second time by its public ones alone: no other test
- * takes them, and they are needed when the runtime changes.
- */
+/** The server's fallbacks for Deno's internal functions run only with this variable set. */
 const PUBLIC_RUNTIME_ENV = { MAYFLY_PUBLIC_RUNTIME: "yes" };
-const PUBLIC_RUNTIME_TESTS = ["http", "protocol", "last_reply", "large_value"]
+export const PUBLIC_RUNTIME_TESTS = ["http", "protocol", "last_reply", "large_value"]
   .map((name) => `tests/e2e/${name}_test.ts`);
 
-/**
- * How many files of tests run side by side, whatever the machine: those that start processes wait for them, for clocks and for
- * disks much of the time, but more of them at once would wait for each other.
- */
-const PROCESS_TESTS_ENV = { DENO_JOBS: "3" };
+const TOY_ENV = { MAYFLY_BENCH_TOY: "1" };
 
-const SOURCE_FOLDERS = ["src", "tests", "bench", "tools"];
-const TEST_FOLDERS: readonly { readonly path: string; readonly from: Mode }[] = [
-  { path: "tests/unit", from: "quick" }, // the layout test is one of these
-  { path: "tests/contract", from: "test" },
-  { path: "tests/e2e", from: "test" },
-  { path: "tests/crash", from: "test" },
-  { path: "tests/sim", from: "test" },
+const CHECKS = [
+  plainStep("types", ["check", "--quiet", "--frozen", "src", "tests", "bench", "tools"]),
+  plainStep("format", ["fmt", "--check"]),
+  plainStep("lint", ["lint"]),
+];
+
+const BENCHMARKS = [
+  plainStep("bench", ["bench", "-A", "--frozen", "--no-check", "bench/"], TOY_ENV),
+  plainStep("bench:peers", ["run", "-A", "--frozen", "bench/peers/main.ts"], TOY_ENV),
 ];
 
 /**
- * The steps of `mode` that can run, and those that cannot. `filesIn(path, suffix)` tells whether a
- * folder (or one below it) holds a file whose name ends in `suffix`.
+ * The selected steps in the order in which they start. A filter selects tests only. Throws if a
+ * path matches no file of the task, because a typo must not look like a pass.
  */
-export function gateSteps(
-  mode: Mode,
-  filesIn: (path: string, suffix: string) => boolean,
-): { steps: Step[]; missing: MissingStep[] } {
-  const steps: Step[] = [];
-  const missing: MissingStep[] = [];
-  const one = (name: string, args: string[], timeoutMs: number, env: Step["env"] = {}) =>
-    steps.push({ name, args, tests: false, timeoutMs, env });
-  const includes = (from: Mode) => MODES.indexOf(from) <= MODES.indexOf(mode);
-
-  one("fmt", ["fmt", "--check"], CHECK_TIMEOUT_MS);
-  one("lint", ["lint"], CHECK_TIMEOUT_MS);
-  const folders = SOURCE_FOLDERS.filter((path) => filesIn(path, ".ts"));
-  one("check", ["check", "--quiet", "--frozen", ...folders], CHECK_TIMEOUT_MS);
-
-  for (const { path, from } of TEST_FOLDERS) {
-    if (!includes(from)) continue;
-    if (filesIn(path, "_test.ts")) {
-      const args = ["test", "-A", "--frozen", "--no-check", "--parallel", path];
-      const env = path === "tests/unit" ? {} : PROCESS_TESTS_ENV;
-      const timeoutMs = path === "tests/unit" ? UNIT_TIMEOUT_MS : TESTS_TIMEOUT_MS;
-      steps.push({ name: path, args, tests: true, timeoutMs, env });
-    } else missing.push({ name: path, reason: "no *_test.ts file in it yet" });
+export function gateSteps(selection: Selection, files: readonly TestFile[]): Step[] {
+  const { mode, paths, title } = selection, suites = MODE_SUITES[mode];
+  const inTask = files.filter(({ suite }) => suites.includes(suite));
+  for (const part of paths) {
+    if (inTask.some(({ path }) => path.includes(part))) continue;
+    const other = files.find(({ path }) => path.includes(part));
+    const hint = other === undefined ? "" : `; \`deno task test:all ${part}\` runs ${other.path}`;
+    throw new Error(`no test file of \`${mode}\` matches "${part}"${hint}`);
   }
-  if (includes("test") && filesIn("tests/e2e", "_test.ts")) {
-    const args = ["test", "-A", "--frozen", "--no-check", ...PUBLIC_RUNTIME_TESTS];
-    const env = PUBLIC_RUNTIME_ENV;
-    const timeoutMs = TESTS_TIMEOUT_MS;
-    steps.push({ name: "public runtime", args, tests: true, timeoutMs, env });
-  }
-  if (!includes("ok")) return { steps, missing };
+  const selected = inTask
+    .filter(({ path }) => paths.length === 0 || paths.some((part) => path.includes(part)))
+    // Slow files first, so that no core is idle at the end.
+    .sort((a, b) => suites.indexOf(b.suite) - suites.indexOf(a.suite));
+  const tests = selected.flatMap(({ path }) => testSteps(path, title));
+  if (paths.length > 0 || title !== undefined) return tests;
+  return [...suites.includes("quick") ? CHECKS : [], ...tests, ...mode === "ok" ? BENCHMARKS : []];
+}
 
-  if (filesIn("bench", "_bench.ts")) {
-    one("bench", ["bench", "-A", "--frozen", "--no-check", "bench/"], BENCH_TIMEOUT_MS, TOY_ENV);
-  } else missing.push({ name: "bench", reason: "no *_bench.ts file in bench/ yet" });
-  if (filesIn("bench/peers", "main.ts")) {
-    const args = ["run", "-A", "--frozen", "bench/peers/main.ts"];
-    one("bench:peers", args, BENCH_TIMEOUT_MS, TOY_ENV);
-  } else missing.push({ name: "bench:peers", reason: "no bench/peers/main.ts yet" });
-  return { steps, missing };
+function testSteps(path: string, title: string | undefined): Step[] {
+  const filter = title === undefined ? [] : [`--filter=${title}`];
+  const args = ["test", "-A", "--frozen", "--no-check", ...filter, path];
+  const step = { ...plainStep(path, args), tests: true };
+  if (!PUBLIC_RUNTIME_TESTS.includes(path)) return [step];
+  return [step, { ...step, name: `${path} (public runtime)`, env: PUBLIC_RUNTIME_ENV }];
+}
+
+function plainStep(name: string, args: readonly string[], env: Step["env"] = {}): Step {
+  return { name, args, tests: false, timeoutMs: TIMEOUT_MS, env };
 }

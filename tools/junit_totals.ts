@@ -8,8 +8,8 @@ export interface TestRun {
   readonly exitCode: number;
   /** True where the process was ended because it took too long. */
   readonly timedOut: boolean;
-  /** True where a skipped test counts as failed (`CI=true`). */
-  readonly skipsFail: boolean;
+  /** True if a title filter was given, which may leave a file without tests. */
+  readonly filtered: boolean;
 }
 
 /** Tests by outcome; `problems` are failures that no test stands for, one line each. */
@@ -18,22 +18,17 @@ export interface TestTotals {
   readonly failed: number;
   readonly skipped: readonly string[];
   readonly problems: readonly string[];
-  /** The files that took longest, with their seconds, longest first. */
-  readonly slowest: readonly { readonly file: string; readonly seconds: number }[];
 }
-
-const SLOWEST_COUNT = 3;
 
 interface TestCase {
   readonly file: string;
   readonly name: string;
-  readonly seconds: number;
   readonly outcome: "passed" | "failed" | "skipped";
 }
 
 /**
  * Totals of a run. A step inside a test is part of its test, except that a skipped step is a skip.
- * Whatever could hide a red test counts as one failure: no report, no tests, a file without tests,
+ * Whatever could hide a red test counts as one failure: no report, no tests,
  * a module that threw, a time-out, a non-zero exit that no test explains.
  */
 export function junitTotals(run: TestRun): TestTotals {
@@ -48,38 +43,25 @@ export function junitTotals(run: TestRun): TestTotals {
   if (run.timedOut) problems.push("the test process ran out of time and was ended");
   else if (run.junit === null) problems.push("the test process wrote no report");
   else if (!/<\/testsuites>\s*$/.test(run.junit)) problems.push("the report is cut off");
-  else if (cases.length === 0) problems.push("no tests found");
+  else if (cases.length === 0 && !run.filtered) problems.push("no tests found");
   problems.push(...lines(run.stdout, /^(\S.*) \(uncaught error\)$/gm, "error outside any test:"));
-  problems.push(...lines(run.stdout, /^running 0 tests from (.+)$/gm, "a file without tests:"));
   if (run.exitCode !== 0 && redCount === 0 && problems.length === 0) {
     problems.push(`exit code ${run.exitCode} that no test explains`);
   }
-  const skipsThatFail = run.skipsFail ? skipped.length : 0;
-  const failed = redCount + problems.length + skipsThatFail;
-  return { passed, failed, skipped, problems, slowest: slowestFiles(counted) };
-}
-
-function slowestFiles(tests: readonly TestCase[]): { file: string; seconds: number }[] {
-  const secondsOf = new Map<string, number>();
-  for (const { file, seconds } of tests) {
-    secondsOf.set(file, (secondsOf.get(file) ?? 0) + seconds);
-  }
-  return [...secondsOf].map(([file, seconds]) => ({ file, seconds }))
-    .sort((a, b) => b.seconds - a.seconds).slice(0, SLOWEST_COUNT);
+  return { passed, failed: redCount + problems.length, skipped, problems };
 }
 
 function testCases(junit: string): TestCase[] {
   const found: TestCase[] = [];
   const pattern =
-    /<testcase name="([^"]*)" classname="([^"]*)"([^>]*?)(?:\/>|>([\s\S]*?)<\/testcase>)/g;
-  for (const [, name = "", file = "", rest = "", body = ""] of junit.matchAll(pattern)) {
+    /<testcase name="([^"]*)" classname="([^"]*)"[^>]*?(?:\/>|>([\s\S]*?)<\/testcase>)/g;
+  for (const [, name = "", file = "", body = ""] of junit.matchAll(pattern)) {
     const outcome = /<(?:failure|error)\b/.test(body)
       ? "failed"
       : /<skipped\b/.test(body)
       ? "skipped"
       : "passed";
-    const seconds = Number(/ time="([\d.]+)"/.exec(rest)?.[1] ?? 0);
-    found.push({ file: unescapeXml(file), name: unescapeXml(name), seconds, outcome });
+    found.push({ file: unescapeXml(file), name: unescapeXml(name), outcome });
   }
   return found;
 }

@@ -1,100 +1,113 @@
-// The gate: runs the steps of `quick`, `test` or `ok`, shows why a step is red and ends with
-// `N passed, N failed` as the last line. It must not know what a step checks.
+// The test runner behind `deno task quick`, `test`, `test:long`, `test:all` and `ok`. It runs each
+// test file in its own process, shows progress, and ends with `N passed, N failed, N skipped`.
 
-import { failureReport } from "./failure_report.ts";
-import { readGateArguments } from "./gate_arguments.ts";
+import { parseSeed, SEED_VARIABLE } from "../tests/support/seed_variable.ts";
+import { type GateArguments, readGateArguments } from "./gate_arguments.ts";
+import { GateReport } from "./gate_report.ts";
 import { gateSteps, type Step } from "./gate_steps.ts";
-import { junitTotals } from "./junit_totals.ts";
+import { ROOT } from "./serve_task.ts";
 import { killRunningSteps, runStep } from "./step_process.ts";
+import { findTestFiles } from "./test_suites.ts";
 
-const skipsFail = Deno.env.get("CI") === "true";
-const total = { passed: 0, failed: 0 };
-const STOOD_AT_LINES = 8;
+/** Tests that start servers often wait, so one job more than cores keeps the cores busy. */
+const DEFAULT_JOBS = Math.min(navigator.hardwareConcurrency + 1, 6);
+const IS_TERMINAL = Deno.stdout.isTerminal();
+const PROGRESS_INTERVAL_MS = IS_TERMINAL ? 500 : 10_000;
+const ERASE_LINE = IS_TERMINAL ? "\r\x1b[K" : "";
 
-/** Prints the last line and ends the process: 0 where something passed and nothing failed. */
-function finish(): never {
-  console.log(`${total.passed} passed, ${total.failed} failed`);
-  Deno.exit(total.failed === 0 && total.passed > 0 ? 0 : 1);
+function print(line: string): void {
+  console.log("%s", ERASE_LINE + line);
 }
 
-function filesIn(path: string, suffix: string): boolean {
-  try {
-    for (const entry of Deno.readDirSync(path)) {
-      if (entry.isFile && entry.name.endsWith(suffix)) return true;
-      if (entry.isDirectory && filesIn(`${path}/${entry.name}`, suffix)) return true;
+/** On a terminal, each progress line replaces the one before. */
+function printProgress(line: string): void {
+  if (!IS_TERMINAL) return print(line);
+  const text = ERASE_LINE + line.slice(0, Math.max(Deno.consoleSize().columns, 40) - 1);
+  Deno.stdout.writeSync(new TextEncoder().encode(text));
+}
+
+async function runSteps(
+  steps: readonly Step[],
+  options: GateArguments,
+  report: GateReport,
+  folder: string,
+): Promise<void> {
+  const seed = String(parseSeed(Deno.env.get(SEED_VARIABLE)));
+  const jobs = options.jobs ?? DEFAULT_JOBS, running = new Set<string>();
+  print(`${options.mode}: ${steps.length} steps, ${jobs} at a time, ${SEED_VARIABLE}=${seed}`);
+  const startedAtMs = performance.now();
+  const secondsSince = (atMs: number) => (performance.now() - atMs) / 1000;
+  let done = 0;
+  const timer = setInterval(() => {
+    const names = [...running].map((name) => name.replace(/^tests\/|_test\.ts/g, "")).join(", ");
+    const elapsed = secondsSince(startedAtMs).toFixed(0);
+    printProgress(`[${done}/${steps.length}] ${elapsed} s, ${report.failed} failed: ${names}`);
+  }, PROGRESS_INTERVAL_MS);
+
+  const queue = steps.entries();
+  await Promise.all(Array.from({ length: jobs }, async () => {
+    for (const [index, step] of queue) {
+      const junitPath = `${folder}/${index}.xml`, stepStartedAtMs = performance.now();
+      const args = step.tests ? [...step.args, `--junit-path=${junitPath}`] : step.args;
+      running.add(step.name);
+      const outcome = await runStep(args, { ...step.env, [SEED_VARIABLE]: seed }, step.timeoutMs);
+      running.delete(step.name);
+      done++;
+      const junit = await Deno.readTextFile(junitPath).catch(() => null);
+      const seconds = secondsSince(stepStartedAtMs);
+      const passed = report.add(step, { ...outcome, junit, seconds });
+      if (passed && !options.verbose) continue;
+      print(`${passed ? "ok    " : "FAILED"} ${step.name} (${seconds.toFixed(1)} s)`);
     }
+  }));
+  clearInterval(timer);
+  print(`${options.mode} took ${secondsSince(startedAtMs).toFixed(0)} s`);
+}
+
+async function main(): Promise<never> {
+  const options = readGateArguments(Deno.args);
+  if ("text" in options) {
+    console.log(options.text);
+    Deno.exit(options.isHelp ? 0 : 2);
+  }
+  Deno.chdir(ROOT);
+  let steps: Step[];
+  try {
+    parseSeed(Deno.env.get(SEED_VARIABLE));
+    steps = gateSteps(options, findTestFiles(ROOT));
   } catch (error) {
-    if (!(error instanceof Deno.errors.NotFound)) throw error;
+    console.log(`cannot run the tests: ${(error as Error).message}`);
+    Deno.exit(2);
   }
-  return false;
-}
-
-async function runOne(step: Step, reportPath: string): Promise<void> {
-  const startedAtMs = Date.now();
-  const args = step.tests ? [...step.args, `--junit-path=${reportPath}`] : step.args;
-  const { exitCode, output, timedOut } = await runStep(args, step.env, step.timeoutMs);
-  const seconds = ((Date.now() - startedAtMs) / 1000).toFixed(1);
-  if (!step.tests) {
-    const green = exitCode === 0 && !timedOut;
-    total[green ? "passed" : "failed"]++;
-    console.log(`${green ? "ok    " : "FAILED"} ${step.name} (${seconds} s)`);
-    if (timedOut) console.log(`  ended after its limit of ${step.timeoutMs / 1000} s`);
-    if (!green) console.log(output);
-    return;
+  if (options.list) {
+    for (const { name } of steps) console.log(name);
+    Deno.exit(0);
   }
-  const junit = await Deno.readTextFile(reportPath).catch(() => null);
-  const counts = junitTotals({ junit, stdout: output, exitCode, timedOut, skipsFail });
-  total.passed += counts.passed;
-  total.failed += counts.failed;
-  const verdict = counts.failed === 0 ? "ok    " : "FAILED";
-  console.log(
-    `${verdict} ${step.name}: ${counts.passed} passed, ${counts.failed} failed, ` +
-      `${counts.skipped.length} skipped (${seconds} s)`,
-  );
-  for (const reason of new Set(output.match(/^needs: .*$/gm))) console.log(`  ${reason}`);
-  for (const title of counts.skipped) console.log(`  skipped: ${title}`);
-  const slowest = counts.slowest.map(({ file, seconds }) => `${file} ${seconds.toFixed(0)} s`);
-  if (slowest.length > 0) console.log(`  slowest: ${slowest.join(", ")}`);
-  if (skipsFail && counts.skipped.length > 0) console.log("  with CI=true a skip is a failure");
-  for (const problem of counts.problems) console.log(`  ${problem}`);
-  if (counts.failed > 0) console.log(failureReport(output));
-  if (timedOut) console.log(`  it stood at: ${lastLines(output)}`);
-}
 
-function lastLines(output: string): string {
-  return output.trimEnd().split("\n").slice(-STOOD_AT_LINES).join("\n    ");
-}
-
-async function main(args: readonly string[]): Promise<never> {
-  const asked = readGateArguments(args);
-  if (!("mode" in asked)) {
-    console.log(asked.text);
-    if (asked.isHelp) Deno.exit(0);
-    total.failed++;
-    finish();
-  }
+  const { requirePrograms, title } = options;
+  const report = new GateReport({ requirePrograms, filtered: !!title, os: Deno.build.os });
   const folder = await Deno.makeTempDir({ prefix: "mayfly_gate_" });
+  const finish = (): never => {
+    killRunningSteps();
+    Deno.removeSync(folder, { recursive: true });
+    if (report.passed + report.failed + report.skipped === 0) {
+      report.fail("the filter", `no test's title matches "${title}"`);
+    }
+    for (const line of report.lines()) print(line);
+    Deno.exit(report.failed === 0 ? 0 : 1);
+  };
   for (const signal of ["SIGINT", "SIGTERM"] as const) {
     Deno.addSignalListener(signal, () => {
-      killRunningSteps();
-      Deno.removeSync(folder, { recursive: true });
-      console.log(`ended by ${signal}`);
-      total.failed++;
+      report.fail("the test runner", `interrupted by ${signal}`);
       finish();
     });
   }
   try {
-    const { steps, missing } = gateSteps(asked.mode, filesIn);
-    for (const [index, step] of steps.entries()) {
-      await runOne(step, `${folder}/report_${index}.xml`);
-    }
-    for (const { name, reason } of missing) console.log(`left out ${name}: ${reason}`);
+    await runSteps(steps, options, report, folder);
   } catch (error) {
-    console.log("the runner itself failed:", error);
-    total.failed++;
+    report.fail("the test runner", Deno.inspect(error));
   }
-  await Deno.remove(folder, { recursive: true }).catch(() => {});
-  finish();
+  return finish();
 }
 
-await main(Deno.args);
+await main();

@@ -11,6 +11,8 @@ export interface StepOutcome {
 /** A step prints a few kilobytes; what runs wild is cut here instead of filling the memory. */
 const OUTPUT_BYTES_MAX = 8 << 20;
 
+const IS_WINDOWS = Deno.build.os === "windows";
+
 const running = new Set<number>();
 
 /**
@@ -28,7 +30,8 @@ export async function runStep(
     stdin: "null",
     stdout: "piped",
     stderr: "piped",
-    detached: true, // its own process group, so that servers which a test left behind end with it
+    // Its own process group, so that servers which a test left behind end with it.
+    detached: !IS_WINDOWS,
   }).spawn();
   running.add(child.pid);
   let timedOut = false;
@@ -44,7 +47,8 @@ export async function runStep(
   ]);
   const status = await child.status;
   clearTimeout(timer);
-  killGroup(child.pid); // stray children would hold the pipes open, and `drained` with them
+  // Stray children would hold the pipes open. On Windows the id of an ended process names nothing.
+  if (!IS_WINDOWS) killGroup(child.pid);
   running.delete(child.pid);
   await drained;
   const text = await new Blob(collected as BlobPart[]).text();
@@ -58,10 +62,17 @@ export function killRunningSteps(): void {
 }
 
 function killGroup(pid: number): void {
+  if (IS_WINDOWS) {
+    const args = ["/pid", String(pid), "/t", "/f"];
+    new Deno.Command("taskkill", { args, stdout: "null", stderr: "null" }).outputSync();
+    return;
+  }
   try {
     Deno.kill(-pid, "SIGKILL");
   } catch (error) {
     if (error instanceof Deno.errors.NotFound || error instanceof TypeError) return;
+    // macOS answers EPERM for a group that holds only zombies.
+    if (error instanceof Deno.errors.PermissionDenied) return;
     if (error instanceof Error && /ESRCH|No such process/.test(error.message)) return;
     throw error;
   }

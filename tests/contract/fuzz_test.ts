@@ -1,5 +1,5 @@
 // Random commands with good and bad arguments, sent to redis-server and to mayfly: the same replies, and no
-// connection lost. MAYFLY_FUZZ_RUNS sets how many sequences; FUZZ_SEED replays one.
+// connection lost. MAYFLY_FUZZ_RUNS sets how many sequences; MAYFLY_TEST_SEED replays one.
 
 import assert from "node:assert/strict";
 import fc from "fast-check";
@@ -9,6 +9,7 @@ import { startRedis } from "../support/redis_server.ts";
 import { connect, encodeCommand, type RespClient } from "../support/resp_client.ts";
 import { startServer } from "../support/server.ts";
 import { commandSequences, inFull } from "./random_commands.ts";
+import { SEED } from "../support/seed.ts";
 
 const RUNS = Number(Deno.env.get("MAYFLY_FUZZ_RUNS") ?? 1_500);
 const END = "end-of-fuzz-9a1c";
@@ -61,7 +62,7 @@ Deno.test({
       }
       return { expectedFrom, actualFrom };
     }));
-    const seed = Number(Deno.env.get("FUZZ_SEED") ?? Date.now() & 0x7fffffff);
+    const seed = SEED;
     console.log(`seed ${seed}, ${RUNS} sequences`);
     await fc.assert(
       fc.asyncProperty(commandSequences, fc.nat(1), async (commands, which) => {

@@ -7,6 +7,7 @@ import { connect, plain, type RespClient } from "../support/resp_client.ts";
 import { startServer } from "../support/server.ts";
 import { USER_CALLS } from "./calls_users.ts";
 import { commandSequences } from "./random_commands.ts";
+import { SEED } from "../support/seed.ts";
 
 Deno.test({
   name: "users may do what they may in redis-server, and are refused in its words",
@@ -61,7 +62,7 @@ Deno.test({
     await using redis = await startRedis();
     await using server = await startServer({ workers: 1 });
     using expected = await connect(redis.port), received = await connect(server.port);
-    const seed = Number(Deno.env.get("FUZZ_SEED") ?? Date.now() & 0x7fffffff);
+    const seed = SEED;
     const rules = fc.array(rule, { minLength: 1, maxLength: 6 });
     await fc.assert(
       fc.asyncProperty(rules, commandSequences, async (rules, commands) => {

@@ -1,18 +1,17 @@
 // A disk that fails at any operation, for a while, under log, rotation and snapshot: writes stop, the cure comes by
 // itself, and whatever power cut falls before, during or after it, what was promised is there.
 //
-// MAYFLY_POWER_CUT_SEEDS says how many lives are gone through (2), MAYFLY_CRASH_SEED the first of them.
+// MAYFLY_POWER_CUT_SEEDS says how many lives are gone through (2), MAYFLY_TEST_SEED the first of them.
 
 import assert from "node:assert/strict";
 import { LOG_WORKING } from "../../src/wal/ring.ts";
 import { type Operation, SimulatedDisk, Stopped } from "../support/simulated_disk.ts";
 import { check, openSmallStore, Promises, SimulatedLog } from "../support/simulated_log.ts";
 import { type Random, randomFrom } from "../support/store_access.ts";
+import { SEED } from "../support/seed.ts";
 
 const SEEDS = Number(Deno.env.get("MAYFLY_POWER_CUT_SEEDS") ?? "2");
-const FIRST_SEED = Number(
-  Deno.env.get("MAYFLY_CRASH_SEED") ?? Math.floor(Math.random() * 2 ** 31),
-);
+const FIRST_SEED = SEED;
 const STEPS = 50;
 /** Tries of a cure, each one step of log or keeper, once the disk works again. */
 const CURES_MAX = 10;

@@ -1,12 +1,13 @@
 // A real disk that fills under a real server: writes are refused, reads go on, service resumes, nothing is lost.
 
 import assert from "node:assert/strict";
-import { canMountTmpfs } from "../support/needs.ts";
+import { needsTmpfs } from "../support/needs.ts";
 import { assertSameBytes, payload } from "../support/payload.ts";
 import { connect, plain, type RespClient } from "../support/resp_client.ts";
 import { freePort, runMayfly, startServer } from "../support/server.ts";
 import { readInfo, until } from "../support/server_numbers.ts";
 
+const TMPFS = needsTmpfs();
 const DISK_MIB = 48;
 /** Given back later: the cure is a snapshot, which needs room beside what is there. */
 const BALLAST_MIB = 30;
@@ -52,88 +53,92 @@ async function tellingAll(test: () => Promise<void>): Promise<void> {
 }
 
 function fullDiskTest(fsync: "always" | "interval"): void {
-  Deno.test(`server refuses writes while the disk is full, and resumes, under --fsync ${fsync}`, async () => {
-    using disk = new SmallDisk(DISK_MIB);
-    const ballast = `${disk.path}/ballast`, dataDir = `${disk.path}/data`;
-    Deno.writeFileSync(ballast, new Uint8Array(BALLAST_MIB << 20));
-    const flags = ["--persistence", "on", "--data-dir", dataDir, "--fsync", fsync];
-    const server = await startServer({ workers: 1, flags });
-    const base = `http://127.0.0.1:${server.httpPort}`, written: number[] = [];
-    const set = async (client: RespClient, i: number) => {
-      const reply = plain(await client.command("SET", `key:${i}`, payload(VALUE_BYTES, i)));
-      if (reply === "+OK") written.push(i);
-      return reply;
-    };
-    try {
-      let refused: unknown = null;
-      for (let i = 0; refused === null && i < WRITES_MAX; i++) {
-        using client = await connect(server.port);
-        // Under `always` the write that the disk refused is not answered: its outcome is unknown.
-        const reply = await set(client, i).catch((error) => {
-          assert.match(String(error), /the server closed|reset/);
-          return "+OK";
-        });
-        if (reply !== "+OK") refused = reply;
-      }
-      assert.match(String(refused), /^-MISCONF .*(?:No space left|ENOSPC)/);
-      using client = await connect(server.port);
-      assertSameBytes(await client.command("GET", "key:0"), payload(VALUE_BYTES, 0));
-      assert.equal((await readInfo(client)).text("aof_last_write_status"), "err");
-      assert.match(String(plain(await client.command("DEL", "key:0"))), /^-MISCONF /);
-      // Over HTTP the same: not ready, for this reason, no writes, but reads.
-      const unready = await fetch(`${base}/readyz`);
-      assert.equal(unready.status, 503);
-      assert.match(
-        (await unready.json()).reason,
-        /^writes are refused: .*(?:No space left|ENOSPC)/,
-      );
-      const put = await fetch(`${base}/v1/keys/key:0`, { method: "PUT", body: "x" });
-      assert.equal(put.status, 503);
-      assert.match((await put.json()).detail, /^MISCONF /);
-      const got = await fetch(`${base}/v1/keys/key:0`);
-      assertSameBytes(await got.bytes(), payload(VALUE_BYTES, 0));
-
-      Deno.removeSync(ballast);
-      const readiness = async () => {
-        const { status, body } = await fetch(`${base}/readyz`);
-        await body?.cancel();
-        return status;
+  Deno.test(
+    `server refuses writes while the disk is full, and resumes, under --fsync ${fsync}`,
+    TMPFS,
+    async () => {
+      using disk = new SmallDisk(DISK_MIB);
+      const ballast = `${disk.path}/ballast`, dataDir = `${disk.path}/data`;
+      Deno.writeFileSync(ballast, new Uint8Array(BALLAST_MIB << 20));
+      const flags = ["--persistence", "on", "--data-dir", dataDir, "--fsync", fsync];
+      const server = await startServer({ workers: 1, flags });
+      const base = `http://127.0.0.1:${server.httpPort}`, written: number[] = [];
+      const set = async (client: RespClient, i: number) => {
+        const reply = plain(await client.command("SET", `key:${i}`, payload(VALUE_BYTES, i)));
+        if (reply === "+OK") written.push(i);
+        return reply;
       };
-      await until("the server is ready again", readiness, (status) => status === 200);
-      // What the failure took with it is waited for by nobody: the next reader comes before any writer.
-      assertSameBytes(await client.command("GET", "key:0"), payload(VALUE_BYTES, 0));
-      assert.equal(await set(client, 10_000), "+OK");
-      assert.equal((await readInfo(client)).text("aof_last_write_status"), "ok");
-      const ready = await fetch(`${base}/readyz`);
-      assert.deepEqual([ready.status, await ready.text()], [200, '{"status":"ready"}']);
-      assert.equal(await set(client, 10_001), "+OK");
-      // The last two may be lost under `interval`; all from before the failure must be there.
-      if (fsync === "interval") written.length -= 2;
-      await server.kill();
-      await using again = await startServer({ workers: 1, flags });
-      using reader = await connect(again.port);
-      for (const i of written) {
-        assertSameBytes(
-          await reader.command("GET", `key:${i}`),
-          payload(VALUE_BYTES, i),
-          `key:${i}`,
+      try {
+        let refused: unknown = null;
+        for (let i = 0; refused === null && i < WRITES_MAX; i++) {
+          using client = await connect(server.port);
+          // Under `always` the write that the disk refused is not answered: its outcome is unknown.
+          const reply = await set(client, i).catch((error) => {
+            assert.match(String(error), /the server closed|reset/);
+            return "+OK";
+          });
+          if (reply !== "+OK") refused = reply;
+        }
+        assert.match(String(refused), /^-MISCONF .*(?:No space left|ENOSPC)/);
+        using client = await connect(server.port);
+        assertSameBytes(await client.command("GET", "key:0"), payload(VALUE_BYTES, 0));
+        assert.equal((await readInfo(client)).text("aof_last_write_status"), "err");
+        assert.match(String(plain(await client.command("DEL", "key:0"))), /^-MISCONF /);
+        // Over HTTP the same: not ready, for this reason, no writes, but reads.
+        const unready = await fetch(`${base}/readyz`);
+        assert.equal(unready.status, 503);
+        assert.match(
+          (await unready.json()).reason,
+          /^writes are refused: .*(?:No space left|ENOSPC)/,
         );
+        const put = await fetch(`${base}/v1/keys/key:0`, { method: "PUT", body: "x" });
+        assert.equal(put.status, 503);
+        assert.match((await put.json()).detail, /^MISCONF /);
+        const got = await fetch(`${base}/v1/keys/key:0`);
+        assertSameBytes(await got.bytes(), payload(VALUE_BYTES, 0));
+
+        Deno.removeSync(ballast);
+        const readiness = async () => {
+          const { status, body } = await fetch(`${base}/readyz`);
+          await body?.cancel();
+          return status;
+        };
+        await until("the server is ready again", readiness, (status) => status === 200);
+        // What the failure took with it is waited for by nobody: the next reader comes before any writer.
+        assertSameBytes(await client.command("GET", "key:0"), payload(VALUE_BYTES, 0));
+        assert.equal(await set(client, 10_000), "+OK");
+        assert.equal((await readInfo(client)).text("aof_last_write_status"), "ok");
+        const ready = await fetch(`${base}/readyz`);
+        assert.deepEqual([ready.status, await ready.text()], [200, '{"status":"ready"}']);
+        assert.equal(await set(client, 10_001), "+OK");
+        // The last two may be lost under `interval`; all from before the failure must be there.
+        if (fsync === "interval") written.length -= 2;
+        await server.kill();
+        await using again = await startServer({ workers: 1, flags });
+        using reader = await connect(again.port);
+        for (const i of written) {
+          assertSameBytes(
+            await reader.command("GET", `key:${i}`),
+            payload(VALUE_BYTES, i),
+            `key:${i}`,
+          );
+        }
+      } catch (error) {
+        throw new Error(`${(error as Error).message}\n${server.output().stderr}`, { cause: error });
+      } finally {
+        await server.kill();
       }
-    } catch (error) {
-      throw new Error(`${(error as Error).message}\n${server.output().stderr}`, { cause: error });
-    } finally {
-      await server.kill();
-    }
-  });
+    },
+  );
 }
 
-if (canMountTmpfs()) {
-  fullDiskTest("always");
-  fullDiskTest("interval");
-}
+fullDiskTest("always");
+fullDiskTest("interval");
 
-if (canMountTmpfs()) {
-  Deno.test("a small disk takes any number of writes that replace each other", () =>
+Deno.test(
+  "a small disk takes any number of writes that replace each other",
+  TMPFS,
+  () =>
     tellingAll(async () => {
       using disk = new SmallDisk(24);
       const flags = ["--persistence", "on", "--data-dir", disk.path];
@@ -151,9 +156,13 @@ if (canMountTmpfs()) {
       assert.equal(info.number("log_failures"), 0);
       assert.ok(info.number("rdb_saves") > 0);
       assert.ok(info.number("log_bytes") > 3 * 24 * 2 ** 20);
-    }));
+    }),
+);
 
-  Deno.test("a disk that hardly holds the data twice takes any number of writes, as fast as they come", () =>
+Deno.test(
+  "a disk that hardly holds the data twice takes any number of writes, as fast as they come",
+  TMPFS,
+  () =>
     tellingAll(async () => {
       using disk = new SmallDisk(256);
       const flags = ["--persistence", "on", "--data-dir", disk.path];
@@ -170,9 +179,13 @@ if (canMountTmpfs()) {
       const info = await readInfo(client);
       assert.equal(info.number("log_failures"), 0);
       assert.ok(info.number("rdb_saves") > 1);
-    }));
+    }),
+);
 
-  Deno.test("server ends with 1 when it is stopped while the log cannot be written", async () => {
+Deno.test(
+  "server ends with 1 when it is stopped while the log cannot be written",
+  TMPFS,
+  async () => {
     using disk = new SmallDisk(8);
     const flags = ["--persistence", "on", "--data-dir", disk.path, "--fsync", "interval"];
     const server = await startServer({ workers: 1, flags });
@@ -187,9 +200,13 @@ if (canMountTmpfs()) {
     } finally {
       await server.kill();
     }
-  });
+  },
+);
 
-  Deno.test("a start is refused where what it has to let go finds no room on the disk", async () => {
+Deno.test(
+  "a start is refused where what it has to let go finds no room on the disk",
+  TMPFS,
+  async () => {
     using disk = new SmallDisk(48);
     const dataDir = `${disk.path}/data`, ballast = `${disk.path}/ballast`;
     const flags = ["--persistence", "on", "--data-dir", dataDir, "--workers", "1"];
@@ -217,14 +234,14 @@ if (canMountTmpfs()) {
     const { code, stderr } = await runMayfly(["serve", "--port", String(freePort()), ...small]);
     assert.equal(code, 1, stderr);
     assert.match(stderr, new RegExp(`--data-dir ${dataDir} cannot be written: No space left`));
-  });
+  },
+);
 
-  Deno.test("a start is refused on a directory that cannot be written", async () => {
-    using disk = new SmallDisk(4);
-    disk.remountReadOnly();
-    const flags = ["--persistence", "on", "--data-dir", disk.path, "--workers", "1"];
-    const { code, stderr } = await runMayfly(["serve", "--port", String(freePort()), ...flags]);
-    assert.equal(code, 1, stderr);
-    assert.match(stderr, new RegExp(`--data-dir ${disk.path} cannot be used: Read-only`));
-  });
-}
+Deno.test("a start is refused on a directory that cannot be written", TMPFS, async () => {
+  using disk = new SmallDisk(4);
+  disk.remountReadOnly();
+  const flags = ["--persistence", "on", "--data-dir", disk.path, "--workers", "1"];
+  const { code, stderr } = await runMayfly(["serve", "--port", String(freePort()), ...flags]);
+  assert.equal(code, 1, stderr);
+  assert.match(stderr, new RegExp(`--data-dir ${disk.path} cannot be used: Read-only`));
+});

@@ -1,6 +1,6 @@
 // What a kill must not split, bring back or put in another order: large groups, older lives of keys, one key's writers.
 //
-// MAYFLY_CRASH_SEED is the seed of the moments at which servers are killed (random, printed).
+// MAYFLY_TEST_SEED is the seed of the moments at which servers are killed.
 
 import assert from "node:assert/strict";
 import { DataDirectory } from "../support/data_directory.ts";
@@ -8,8 +8,8 @@ import { connect, plain, type RespClient } from "../support/resp_client.ts";
 import { startServer } from "../support/server.ts";
 import { until } from "../support/server_numbers.ts";
 import { randomFrom } from "../support/store_access.ts";
+import { SEED } from "../support/seed.ts";
 
-const SEED = Number(Deno.env.get("MAYFLY_CRASH_SEED") ?? Math.floor(Math.random() * 2 ** 31));
 const GROUP_KEYS = 1000;
 /** Of a value: groups that fit a frame, that are longer than one, and that are too long for the ring. */
 const FILLER_CHARS = [20, 1500, 4000];

@@ -5,8 +5,8 @@ import { connect, plain, type RespClient } from "../support/resp_client.ts";
 import { startServer } from "../support/server.ts";
 import { anySize, checkSizedValue, sizedValue } from "../support/sized_values.ts";
 import { randomFrom } from "../support/store_access.ts";
+import { SEED } from "../support/seed.ts";
 
-const SEED = Number(Deno.env.get("MAYFLY_SIM_SEED") ?? Date.now() % 1_000_000);
 const WRITERS = 4, ROUNDS = 2, ROUND_MS = 1_200, KEYS = 60;
 const MAXMEMORY_MIB = 48;
 

@@ -1,15 +1,15 @@
 // Servers that are killed at random moments under load: what was acknowledged is there after the next start.
 //
-// MAYFLY_CRASH_ROUNDS says how many rounds (50), MAYFLY_CRASH_SEED which (random, printed).
+// MAYFLY_CRASH_ROUNDS says how many rounds (50), MAYFLY_TEST_SEED which.
 
 import assert from "node:assert/strict";
 import { connect, plain } from "../support/resp_client.ts";
 import { RecordedClient } from "../support/recorded_client.ts";
 import { startServer } from "../support/server.ts";
 import { randomFrom } from "../support/store_access.ts";
+import { SEED } from "../support/seed.ts";
 
 const ROUNDS = Number(Deno.env.get("MAYFLY_CRASH_ROUNDS") ?? "50");
-const SEED = Number(Deno.env.get("MAYFLY_CRASH_SEED") ?? Math.floor(Math.random() * 2 ** 31));
 const CLIENTS = 20;
 /**
  * The default interval is 100 ms, and a kill takes less: writing is not held up by syncing. The rest is for threads that

@@ -8,6 +8,7 @@ import { EffectWriter } from "../../src/wal/encoding/effect_writer.ts";
 import { ByteDisk } from "../support/byte_disk.ts";
 import { LogMaker, put, SERVER_ID, StateModel, writeEffect } from "../support/log_maker.ts";
 import { randomFrom } from "../support/store_access.ts";
+import { SEED } from "../support/seed.ts";
 
 interface FrameAt {
   readonly offset: number;
@@ -91,7 +92,6 @@ function checkLastFile(
 }
 
 const FLIPS = [1, 2, 4, 8, 16, 32, 64, 128, 0xff];
-const SEED = Number(Deno.env.get("MAYFLY_SIM_SEED") ?? Date.now() % 1_000_000);
 
 for (const isClosed of [false, true]) {
   const how = isClosed ? "closed in order" : "left by a crash";
@@ -201,7 +201,7 @@ Deno.test("recover() gives a prefix or refuses where pieces of a log are zero, m
   const frames = framesOf(whole, 3);
   let refused = 0, cut = 0;
   for (let round = 0; round < 3000; round++) {
-    const bytes = whole.slice(), label = `MAYFLY_SIM_SEED=${SEED}, round ${round}`;
+    const bytes = whole.slice(), label = `MAYFLY_TEST_SEED=${SEED}, round ${round}`;
     // As pages that reach the disk in any order: whole words of 8 bytes, as frames lie.
     const at = random.below(whole.length / 8) * 8, count = 8 + random.below(12) * 16;
     const from = random.below(whole.length / 8) * 8;

@@ -7,6 +7,7 @@ import { DataDirectory, wholeState } from "../support/data_directory.ts";
 import { connect, encodeCommand } from "../support/resp_client.ts";
 import { startServer } from "../support/server.ts";
 import { infoNumber } from "../support/server_numbers.ts";
+import { SEED } from "../support/seed.ts";
 
 const SEQUENCES = Number(Deno.env.get("MAYFLY_REPLAY_RUNS") ?? 60);
 /** Expiries closer than this, as of the first look, could pass before the second. */
@@ -114,7 +115,7 @@ Deno.test("a restart after kill -9 gives back what the contract's calls left", a
 
 Deno.test("a restart after kill -9 gives back what random commands left, with snapshots between", async () => {
   using data = new DataDirectory();
-  const seed = Number(Deno.env.get("FUZZ_SEED") ?? Date.now() & 0x7fffffff);
+  const seed = SEED;
   console.log(`seed ${seed}`);
   const flags = data.flags("always");
   const rounds = 6, sequences = fc.sample(commandSequences, { seed, numRuns: SEQUENCES });

@@ -3,6 +3,7 @@
 
 import assert from "node:assert/strict";
 import { FLAG_NAMES, flagTerm } from "../../src/config/flags.ts";
+import { needsLinux } from "../support/needs.ts";
 import { runMayfly, type RunningServer, startServer } from "../support/server.ts";
 import { connect } from "../support/resp_client.ts";
 import { permissionFlags, readServeTask, ROOT } from "../support/serve_task.ts";
@@ -170,7 +171,7 @@ async function assertHidesPassword(server: RunningServer): Promise<void> {
 
 Deno.test({
   name: "mayfly takes its password from the environment and shows it nowhere",
-  ignore: Deno.build.os !== "linux", // Reads /proc.
+  ...needsLinux("/proc"),
   fn: async () => {
     await using server = await startServer({ workers: 1, env: { MAYFLY_REQUIREPASS: PASSWORD } });
     await assertHidesPassword(server);
@@ -179,7 +180,7 @@ Deno.test({
 
 Deno.test({
   name: "mayfly takes its password from a file and shows it nowhere",
-  ignore: Deno.build.os !== "linux", // Reads /proc.
+  ...needsLinux("/proc"),
   fn: async () => {
     const path = await Deno.makeTempFile();
     try {

@@ -6,8 +6,8 @@ import { startServer } from "../support/server.ts";
 import { infoNumber, readStats } from "../support/server_numbers.ts";
 import { randomFrom } from "../support/store_access.ts";
 import { sentence } from "../support/text_value.ts";
+import { SEED } from "../support/seed.ts";
 
-const SEED = Number(Deno.env.get("MAYFLY_CRASH_SEED") ?? Math.floor(Math.random() * 2 ** 31));
 const ON = ["--compress-min-bytes", "512"];
 
 function texts(count: number, bytes: number): string[] {

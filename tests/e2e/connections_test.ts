@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import net from "node:net";
 import { DataDirectory } from "../support/data_directory.ts";
+import { needsLinux, needsPlatform } from "../support/needs.ts";
 import { connect, plain, RespClient } from "../support/resp_client.ts";
 import { startServer } from "../support/server.ts";
 import { socketTimer } from "../support/socket_timer.ts";
@@ -23,11 +24,10 @@ function descriptorLimit(): number {
   }
 }
 
-const limit = descriptorLimit();
-const crowd = { ignore: limit < DESCRIPTORS_MIN };
-if (crowd.ignore) {
-  console.log(`needs: ${DESCRIPTORS_MIN} open files, the limit is ${limit} (ulimit -n)`);
-}
+const crowd = needsPlatform(
+  descriptorLimit() >= DESCRIPTORS_MIN,
+  `a limit of ${DESCRIPTORS_MIN} open files (ulimit -n)`,
+);
 
 async function connectMany(port: number, count: number): Promise<RespClient[]> {
   const clients: RespClient[] = [];
@@ -147,7 +147,7 @@ Deno.test("server takes the next client at once after many that left before it t
 
 Deno.test({
   name: "server has the system ask silent clients after tcp-keepalive, 300 s by default",
-  ignore: Deno.build.os !== "linux",
+  ...needsLinux("/proc"),
   fn: async () => {
     await using server = await startServer({ workers: 1 });
     const timerOfNext = async () => {

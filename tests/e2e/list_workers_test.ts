@@ -1,10 +1,13 @@
 // Lists that one worker changes while others read them without a lock: each reply is the list as it was at one moment.
 import assert from "node:assert/strict";
 import { connect, plain, type Reply, type RespClient } from "../support/resp_client.ts";
+import { SEED } from "../support/seed.ts";
 import { startServer } from "../support/server.ts";
+import { randomFrom } from "../support/store_access.ts";
 
 const SECONDS = Number(Deno.env.get("MAYFLY_SIM_SECONDS") ?? 1);
 const READERS = 6;
+const random = randomFrom(SEED);
 
 /** The list has whole numbers in their order, and nothing but that, at any moment. */
 async function change(client: RespClient, key: string, isOver: () => boolean): Promise<number> {
@@ -43,8 +46,8 @@ async function change(client: RespClient, key: string, isOver: () => boolean): P
 async function read(client: RespClient, key: string, isOver: () => boolean): Promise<number> {
   let elements = 0;
   while (!isOver()) {
-    const from = `${Math.floor(Math.random() * 60)}`,
-      back = `-${1 + Math.floor(Math.random() * 90)}`;
+    const from = `${random.below(60)}`,
+      back = `-${1 + random.below(90)}`;
     const ranges = await client.pipeline([
       ["LRANGE", key, from, `${Number(from) + 100}`],
       ["LRANGE", key, back, "-1"],

@@ -6,9 +6,9 @@ import { type Argument, connect, plain } from "../support/resp_client.ts";
 import { startServer } from "../support/server.ts";
 import { readInfo, until } from "../support/server_numbers.ts";
 import { randomFrom } from "../support/store_access.ts";
+import { SEED } from "../support/seed.ts";
 
 const CLIENTS = 4, KEYS = 6000, PIPELINE = 16;
-const SEED = Number(Deno.env.get("MAYFLY_SIM_SEED") ?? Date.now() % 1_000_000);
 /** Each is set as the one before is kept to. */
 const CHANGES: readonly (readonly [maxmemory: string, compressMinBytes: string])[] = [
   ["16mb", "512"],

@@ -2,6 +2,7 @@
 // there is none.
 
 import assert from "node:assert/strict";
+import { needsPlatform } from "../support/needs.ts";
 import { connect, plain } from "../support/resp_client.ts";
 import { startServer } from "../support/server.ts";
 import { infoNumber, until } from "../support/server_numbers.ts";
@@ -132,8 +133,7 @@ Deno.test("server takes large requests only behind the password, in one pipeline
 /** An IPv4 address of this machine that other machines could reach, if it has one. */
 const REMOTE_ADDRESS = Deno.networkInterfaces()
   .find(({ family, address }) => family === "IPv4" && !address.startsWith("127."))?.address;
-const remote = { ignore: REMOTE_ADDRESS === undefined };
-if (remote.ignore) console.log("needs: an IPv4 address beside loopback");
+const remote = needsPlatform(REMOTE_ADDRESS !== undefined, "an IPv4 address other than loopback");
 
 Deno.test({
   name: "server refuses remote clients in protected mode and serves loopback",

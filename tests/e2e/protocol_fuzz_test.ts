@@ -1,5 +1,5 @@
 // Whole and broken requests of every command with random arguments: no crash, no hang, no reply that a client
-// cannot read. MAYFLY_FUZZ_MS sets for how long, FUZZ_SEED replays one run.
+// cannot read. MAYFLY_FUZZ_MS sets for how long, MAYFLY_TEST_SEED replays one run.
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { ROWS, SUBCOMMANDS } from "../../src/commands/table.ts";
@@ -7,6 +7,7 @@ import { extensionCommand } from "../support/random_extensions.ts";
 import { ErrorReply, ReplyParser } from "../support/reply_parser.ts";
 import { connect, encodeCommand, plain } from "../support/resp_client.ts";
 import { startServer } from "../support/server.ts";
+import { SEED } from "../support/seed.ts";
 
 const FUZZ_MS = Number(Deno.env.get("MAYFLY_FUZZ_MS") ?? 15_000);
 /** They end or hold up the server for others, or change what all of them rely on. */
@@ -75,9 +76,9 @@ Deno.test("random requests, whole and damaged, get replies that can be read", as
     workers: 2,
     flags: ["--inline-reply", "resp", "--maxmemory", "64mb"],
   });
-  const seed = Number(Deno.env.get("FUZZ_SEED") ?? Date.now() & 0x7fffffff);
+  const seed = SEED;
   const endsAtMs = performance.now() + FUZZ_MS;
-  console.log(`FUZZ_SEED=${seed}`);
+  console.log(`MAYFLY_TEST_SEED=${seed}`);
   let round = 0, replies = 0, errors = 0;
   for (; performance.now() < endsAtMs; round++) {
     await fc.assert(

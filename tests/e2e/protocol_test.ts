@@ -4,6 +4,7 @@
 import assert from "node:assert/strict";
 import { payload } from "../support/payload.ts";
 import { connect, encodeCommand, plain } from "../support/resp_client.ts";
+import { SEED } from "../support/seed.ts";
 import { type RunningServer, startServer } from "../support/server.ts";
 
 let server: RunningServer;
@@ -97,7 +98,7 @@ Deno.test("server gives the same replies to input that comes byte by byte", asyn
 
 Deno.test("server gives the same replies to input cut at random", async () => {
   for (let round = 0; round < 30; round++) {
-    let state = Math.floor(Math.random() * 2 ** 31) | 1;
+    let state = (SEED + round * 7_919) % 2 ** 31 | 1;
     const seed = state;
     const next = (below: number) => {
       state = (Math.imul(state, 48_271) >>> 0) % 2_147_483_647;

@@ -2,6 +2,7 @@
 // worker changes meanwhile.
 import assert from "node:assert/strict";
 import { connect, plain } from "../support/resp_client.ts";
+import { SEED } from "../support/seed.ts";
 import { startServer } from "../support/server.ts";
 
 const CLIENTS = 12;
@@ -20,7 +21,7 @@ function randomOf(seed: number): () => number {
 
 Deno.test("each command of a pipeline has its reply while the other worker changes the same shards", async () => {
   await using server = await startServer({ workers: 2 });
-  const seed = Date.now() | 0;
+  const seed = SEED;
   await Promise.all(Array.from({ length: CLIENTS }, async (_, number) => {
     using client = await connect(server.port);
     const random = randomOf(seed + number), model = new Map<string, string>();

@@ -1,5 +1,6 @@
 // A container of 256 MiB with half of it for entries: full, after traffic of all kinds, the process fits into it.
 import assert from "node:assert/strict";
+import { needsLinux } from "../support/needs.ts";
 import { connect, plain } from "../support/resp_client.ts";
 import { startServer } from "../support/server.ts";
 
@@ -16,7 +17,7 @@ function anonymousMib(pid: number): number {
 
 Deno.test({
   name: "a full server of 128 MB with its log fits into 256 MiB, after large values over HTTP, too",
-  ignore: Deno.build.os !== "linux", // Reads /proc.
+  ...needsLinux("/proc"),
   fn: fitsSmallContainer,
 });
 

@@ -1,12 +1,13 @@
 // A full cache whose values change their sizes all day: it refuses none, has what was stored last, and stays in its memory.
 import assert from "node:assert/strict";
 import { DataDirectory } from "../support/data_directory.ts";
+import { needsLinux } from "../support/needs.ts";
 import { connect, plain } from "../support/resp_client.ts";
 import { startServer } from "../support/server.ts";
 import { anySize, checkSizedValue, sizedValue } from "../support/sized_values.ts";
 import { randomFrom } from "../support/store_access.ts";
+import { SEED } from "../support/seed.ts";
 
-const SEED = Number(Deno.env.get("MAYFLY_SIM_SEED") ?? Date.now() % 1_000_000);
 const MIB = 2 ** 20, MAXMEMORY_MIB = 128;
 /** With and without the log, what each phase stores; 0: values of any size. */
 const PHASES = { on: [1_000, 8_000_000, 17_000, 0], off: [8_000_000, 0] };
@@ -26,13 +27,13 @@ for (const log of ["on", "off"] as const) {
   Deno.test({
     name:
       `a full cache takes values of ever other sizes, and stays in its memory, with the log ${log}`,
-    ignore: Deno.build.os !== "linux", // Reads /proc.
+    ...needsLinux("/proc"),
     fn: () => changeSizes(log),
   });
 }
 
 async function changeSizes(log: keyof typeof PHASES): Promise<void> {
-  const label = `MAYFLY_SIM_SEED=${SEED}`, random = randomFrom(SEED);
+  const label = `MAYFLY_TEST_SEED=${SEED}`, random = randomFrom(SEED);
   const part = () => random.below(2 ** 30) / 2 ** 30;
   using data = new DataDirectory();
   const flags = [

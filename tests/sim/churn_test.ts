@@ -4,9 +4,9 @@
 import assert from "node:assert/strict";
 import { openStore, randomFrom } from "../support/store_access.ts";
 import { checkInvariants } from "../support/store_invariants.ts";
+import { SEED } from "../support/seed.ts";
 
 const CYCLES = Number(Deno.env.get("MAYFLY_SIM_CYCLES") ?? 5);
-const SEED = Number(Deno.env.get("MAYFLY_SIM_SEED") ?? Date.now() % 1_000_000);
 const KEYS = 20_000, CHANGES_PER_PHASE = 20_000;
 /** Each phase of a cycle writes values of about so many bytes; all cycles have the same phases. */
 const PHASE_BYTES = [300, 40, 1500, 120, 4000, 20, 700, 300];

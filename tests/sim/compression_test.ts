@@ -16,8 +16,8 @@ import { checkInvariants } from "../support/store_invariants.ts";
 import { stateOf } from "../support/store_state.ts";
 import { sentence } from "../support/text_value.ts";
 import { encodeCommand } from "../support/resp_client.ts";
+import { SEED } from "../support/seed.ts";
 
-const SEED = Number(Deno.env.get("MAYFLY_SIM_SEED") ?? Date.now() % 1_000_000);
 const COMMANDS = 500;
 const FLAGS = ["--compress-min-bytes", "512", "--maxmemory", "32mb"];
 const RING_BYTES = 2 ** 22;
@@ -141,7 +141,7 @@ function joined(commands: readonly (readonly (string | Uint8Array)[])[]): Uint8A
 }
 
 Deno.test("random commands give the same replies, states and logs where values lie compressed", () => {
-  const random = randomFrom(SEED), label = `MAYFLY_SIM_SEED=${SEED}`;
+  const random = randomFrom(SEED), label = `MAYFLY_TEST_SEED=${SEED}`;
   const compressing = new CompressingPath(), plain = new EnginePath(null, FLAGS.slice(2));
   const both = (commands: (string | Uint8Array)[][]) => {
     const request = joined(commands);

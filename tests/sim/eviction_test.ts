@@ -4,9 +4,9 @@ import { createStoreMemory } from "../../src/store/store.ts";
 import { StoreAccess } from "../support/store_access.ts";
 import { checkInvariants } from "../support/store_invariants.ts";
 import type { EvictionReport, EvictionTask } from "./eviction_worker.ts";
+import { SEED } from "../support/seed.ts";
 
 const THREADS = 4, DURATION_MS = 4000, HANG_MS = 60_000;
-const SEED = Number(Deno.env.get("MAYFLY_SIM_SEED") ?? Date.now() % 1_000_000);
 
 Deno.test("four threads write to a full store and let entries go by every policy, and it stays whole", async () => {
   console.log(`seed ${SEED}`);

@@ -1,15 +1,15 @@
 // Four threads give keys times and sweep each other's: nothing is gone early, nothing stays, and the index of expiry
-// is sound afterwards. MAYFLY_SIM_SECONDS and MAYFLY_SIM_SEED set duration and seed.
+// is sound afterwards. MAYFLY_SIM_SECONDS and MAYFLY_TEST_SEED set duration and seed.
 import assert from "node:assert/strict";
 import { createStoreMemory } from "../../src/store/store.ts";
 import { StoreAccess } from "../support/store_access.ts";
 import { checkInvariants } from "../support/store_invariants.ts";
 import type { ExpiryReport, ExpiryTask } from "./expiry_worker.ts";
+import { SEED } from "../support/seed.ts";
 
 const THREADS = 4;
 const HANG_MS = 30_000;
 const SECONDS = Number(Deno.env.get("MAYFLY_SIM_SECONDS") ?? 3);
-const SEED = Number(Deno.env.get("MAYFLY_SIM_SEED") ?? Date.now() % 1_000_000);
 
 async function simulate(task: Omit<ExpiryTask, "thread">): Promise<ExpiryReport[]> {
   const url = new URL("./expiry_worker.ts", import.meta.url);
@@ -45,7 +45,7 @@ Deno.test("four threads that sweep each other's keys lose none early and keep no
     lockStart: -4_000,
   });
   const reports = await simulate({ memory, durationMs: SECONDS * 1000, seed: SEED });
-  const { store } = new StoreAccess(memory), label = `MAYFLY_SIM_SEED=${SEED}`;
+  const { store } = new StoreAccess(memory), label = `MAYFLY_TEST_SEED=${SEED}`;
   const sum = (what: "lasting" | "swept" | "found" | "gone") =>
     reports.reduce((total, report) => total + report[what], 0);
   console.log(`${label}: ${sum("swept")} swept, ${sum("found")} found, ${sum("gone")} gone`);

@@ -14,8 +14,8 @@ import { WriterLoop } from "../../src/wal/writer/writer_loop.ts";
 import { FullDisk } from "../support/full_disk.ts";
 import { SERVER_ID } from "../support/log_maker.ts";
 import { openStore, type Random, randomFrom } from "../support/store_access.ts";
+import { SEED } from "../support/seed.ts";
 
-const SEED = Number(Deno.env.get("MAYFLY_SIM_SEED") ?? Date.now() % 1_000_000);
 const MIB = 2 ** 20;
 const RUNS = 8, STEPS = 100_000;
 /** How often each run writes as much as it keeps. */
@@ -163,7 +163,7 @@ function live(server: CrampedServer, dataBytes: number, laps: number, label: str
 Deno.test("a disk of three times the data takes any number of writes, however late its keeper looks", () => {
   console.log(`seed ${SEED}`);
   for (let run = 0; run < RUNS; run++) {
-    const random = randomFrom(SEED + run), label = `MAYFLY_SIM_SEED=${SEED + run}`;
+    const random = randomFrom(SEED + run), label = `MAYFLY_TEST_SEED=${SEED + run}`;
     const longest = [2000, 15_000, 100_000, 700_000][random.below(4)];
     const dataBytes = (2 + random.below(5)) * MIB, sizes: number[] = [];
     for (let bytes = 0; bytes < dataBytes; bytes += sizes.at(-1)!) {
@@ -174,7 +174,7 @@ Deno.test("a disk of three times the data takes any number of writes, however la
 });
 
 Deno.test("a snapshot's reserve is no space beside that snapshot, whenever the log uses what it may", () => {
-  const random = randomFrom(SEED), label = `MAYFLY_SIM_SEED=${SEED}`, dataBytes = 80 * MIB;
+  const random = randomFrom(SEED), label = `MAYFLY_TEST_SEED=${SEED}`, dataBytes = 80 * MIB;
   // So much that the log's own reserve does not make up for space that is reckoned twice; and all writes come late.
   const sizes = Array.from({ length: dataBytes / 100_000 }, () => 100_000);
   live(new CrampedServer(random, sizes, dataBytes * 2.56, 300, 1), dataBytes, 4, label);

@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { type LogFaults, NO_FAULTS } from "../support/simulated_group_log.ts";
 import { SimulatedGroup } from "../support/simulated_group.ts";
 import { randomFrom } from "../support/store_access.ts";
+import { SEED } from "../support/seed.ts";
 
-const SEED = Number(Deno.env.get("MAYFLY_SIM_SEED") ?? Date.now() % 1_000_000);
 const HISTORIES = Number(Deno.env.get("MAYFLY_SIM_HISTORIES") ?? 100);
 const NODES = 3;
 const STEPS = 60;
@@ -117,7 +117,7 @@ function histories(what: string, disturbances: Disturbances, isAllKept: boolean)
         const lost = isAllKept ? acknowledged.filter((change) => !held.has(change)) : [];
         assert.deepEqual(lost, [], "acknowledged changes are gone");
       } catch (error) {
-        (error as Error).message += `\nMAYFLY_SIM_HISTORIES=1 MAYFLY_SIM_SEED=${seed}`;
+        (error as Error).message += `\nMAYFLY_SIM_HISTORIES=1 MAYFLY_TEST_SEED=${seed}`;
         throw error;
       }
     }

@@ -1,16 +1,16 @@
 // Four real threads on the hashes of one store: no torn field, no half of a pair, each thread's own hashes equal to its
-// model, invariants afterwards. MAYFLY_SIM_SECONDS and MAYFLY_SIM_SEED set duration and seed.
+// model, invariants afterwards. MAYFLY_SIM_SECONDS and MAYFLY_TEST_SEED set duration and seed.
 import assert from "node:assert/strict";
 import { createStoreMemory, type StoreMemory } from "../../src/store/store.ts";
 import { StoreAccess } from "../support/store_access.ts";
 import { checkInvariants } from "../support/store_invariants.ts";
 import type { HashReport, HashTask } from "./hash_load.ts";
+import { SEED } from "../support/seed.ts";
 
 const THREADS = 4;
 /** A thread that is this late goes in circles. */
 const HANG_MS = 30_000;
 const SECONDS = Number(Deno.env.get("MAYFLY_SIM_SECONDS") ?? 5);
-const SEED = Number(Deno.env.get("MAYFLY_SIM_SEED") ?? Date.now() % 1_000_000);
 
 async function simulate(
   memory: StoreMemory,
@@ -67,7 +67,7 @@ for (
 ) {
   Deno.test(`four threads tear and lose no field of a hash (${maxmemoryMib} MiB)`, async () => {
     const memory = newMemory(maxmemoryMib * 2 ** 20), { store } = new StoreAccess(memory);
-    const label = `MAYFLY_SIM_SEED=${SEED}, ${maxmemoryMib} MiB`;
+    const label = `MAYFLY_TEST_SEED=${SEED}, ${maxmemoryMib} MiB`;
     const reports = await simulate(memory, SECONDS * 500, false), counts = countsOf(reports);
     console.log(`${label}: ${JSON.stringify(counts)}, moved ${store.totals().recordsMoved}`);
     const offences = reports.reduce((total, report) => total + report.offences, 0);
@@ -81,5 +81,5 @@ for (
 Deno.test("the simulation with hashes turns red when readers skip their check", async () => {
   const reports = await simulate(newMemory(16 * 2 ** 20), 1_500, true);
   const offences = reports.reduce((total, report) => total + report.offences, 0);
-  assert.ok(offences > 0, `MAYFLY_SIM_SEED=${SEED}: ${JSON.stringify(countsOf(reports))}`);
+  assert.ok(offences > 0, `MAYFLY_TEST_SEED=${SEED}: ${JSON.stringify(countsOf(reports))}`);
 });

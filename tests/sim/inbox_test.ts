@@ -1,11 +1,11 @@
 // Real threads send to each other's inboxes across every wrap, while some readers are busy: nothing is lost, doubled or
 // torn, each connection's messages keep their order, and what is sent under one lock has one order for all readers.
-// MAYFLY_SIM_SEED sets the seed, MAYFLY_SIM_MESSAGES how long it runs.
+// MAYFLY_TEST_SEED sets the seed, MAYFLY_SIM_MESSAGES how long it runs.
 import assert from "node:assert/strict";
 import { createInboxMemory } from "../../src/process/inbox.ts";
 import { type InboxTask, LOG_WORDS } from "./inbox_worker.ts";
+import { SEED } from "../support/seed.ts";
 
-const SEED = Number(Deno.env.get("MAYFLY_SIM_SEED") ?? Date.now() % 1_000_000);
 const MESSAGES = Number(Deno.env.get("MAYFLY_SIM_MESSAGES") ?? 1000);
 const WORKERS = 3;
 const CONNECTIONS = 3;

@@ -1,14 +1,14 @@
 // Clients of three workers that miss the same keys, and that give up, leave or come late: nobody computes a value while there
-// is one, and nobody waits for ever. MAYFLY_SIM_SECONDS and MAYFLY_SIM_SEED set duration and seed.
+// is one, and nobody waits for ever. MAYFLY_SIM_SECONDS and MAYFLY_TEST_SEED set duration and seed.
 import assert from "node:assert/strict";
 import { createStoreMemory } from "../../src/store/store.ts";
 import { runEngineWorkers } from "../support/engine_workers.ts";
 import { StoreAccess } from "../support/store_access.ts";
 import { checkInvariants } from "../support/store_invariants.ts";
 import type { LeaseReport, LeaseTask } from "./lease_worker.ts";
+import { SEED } from "../support/seed.ts";
 
 const SECONDS = Number(Deno.env.get("MAYFLY_SIM_SECONDS") ?? 2);
-const SEED = Number(Deno.env.get("MAYFLY_SIM_SEED") ?? Date.now() % 1_000_000);
 /** A thread that is this late waits for something that never comes. */
 const HANG_MS = 30_000;
 const TTL_MS = 40;
@@ -18,7 +18,7 @@ const LATE_MS_MAX = 3_000;
 const APART_MS = 5;
 
 Deno.test("clients of several workers compute each value once, whoever gives up or leaves", async () => {
-  const label = `MAYFLY_SIM_SEED=${SEED}`,
+  const label = `MAYFLY_TEST_SEED=${SEED}`,
     store = createStoreMemory({
       maxmemoryBytes: 2 ** 26,
       maxValueBytes: 2 ** 20,

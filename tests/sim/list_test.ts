@@ -1,5 +1,5 @@
 // Lists of the store against a model, while segments split and join, forms change and parts are moved by compaction.
-// MAYFLY_SIM_SEED repeats a run.
+// MAYFLY_TEST_SEED repeats a run.
 import assert from "node:assert/strict";
 import { joinPieces } from "../../src/bytes/piecewise_bytes.ts";
 import { hasRemnants } from "../../src/store/memory/remnants.ts";
@@ -12,9 +12,9 @@ import {
   valueRange,
 } from "../support/store_access.ts";
 import { checkInvariants } from "../support/store_invariants.ts";
+import { SEED } from "../support/seed.ts";
 
-const SEED = Number(Deno.env.get("MAYFLY_SIM_SEED") ?? Date.now() % 1_000_000);
-const LABEL = `MAYFLY_SIM_SEED=${SEED}`;
+const LABEL = `MAYFLY_TEST_SEED=${SEED}`;
 
 class ListUnderTest {
   readonly list: List;

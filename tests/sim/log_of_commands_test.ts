@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { command, ReplayedPath } from "../support/replayed_path.ts";
 import { type Random, randomFrom } from "../support/store_access.ts";
+import { SEED } from "../support/seed.ts";
 
-const SEED = Number(Deno.env.get("MAYFLY_SIM_SEED") ?? Date.now() % 1_000_000);
 const COMMANDS = 3000;
 
 function randomCommand(random: Random): string {
@@ -72,7 +72,7 @@ function randomCommand(random: Random): string {
 }
 
 Deno.test("the log of random commands on hashes and sets leads to their state, replayed once or twice", () => {
-  const random = randomFrom(SEED), label = `MAYFLY_SIM_SEED=${SEED}`, logged = new ReplayedPath();
+  const random = randomFrom(SEED), label = `MAYFLY_TEST_SEED=${SEED}`, logged = new ReplayedPath();
   for (let i = 0; i < COMMANDS; i++) {
     const isGroup = random.below(10) === 0, count = isGroup ? 1 + random.below(5) : 1;
     const commands = Array.from({ length: count }, () => randomCommand(random)).join("");

@@ -10,9 +10,9 @@ import { SERVER_ID } from "../support/log_maker.ts";
 import { LoggedPath } from "../support/logged_path.ts";
 import { type Random, randomFrom, StoreAccess } from "../support/store_access.ts";
 import { checkInvariants } from "../support/store_invariants.ts";
+import { SEED } from "../support/seed.ts";
 
-const SEED = Number(Deno.env.get("MAYFLY_SIM_SEED") ?? Date.now() % 1_000_000);
-const LABEL = `MAYFLY_SIM_SEED=${SEED}`;
+const LABEL = `MAYFLY_TEST_SEED=${SEED}`;
 const RING_BYTES = 2 ** 20;
 const COMMANDS = 700;
 const LATE_MS = 2 ** 42;

@@ -9,8 +9,8 @@ import { SERVER_ID } from "../support/log_maker.ts";
 import { command, ReplayedPath } from "../support/replayed_path.ts";
 import { type Random, randomFrom, StoreAccess } from "../support/store_access.ts";
 import { stateOf } from "../support/store_state.ts";
+import { SEED } from "../support/seed.ts";
 
-const SEED = Number(Deno.env.get("MAYFLY_SIM_SEED") ?? Date.now() % 1_000_000);
 const COMMANDS = 2500;
 
 function randomCommand(random: Random, count: number): string {
@@ -56,7 +56,7 @@ function randomCommand(random: Random, count: number): string {
 }
 
 Deno.test("the log of random commands on streams leads to their state, replayed once or twice", () => {
-  const random = randomFrom(SEED), label = `MAYFLY_SIM_SEED=${SEED}`, logged = new ReplayedPath();
+  const random = randomFrom(SEED), label = `MAYFLY_TEST_SEED=${SEED}`, logged = new ReplayedPath();
   for (let i = 1; i <= COMMANDS; i++) {
     const isGroup = random.below(10) === 0, count = isGroup ? 1 + random.below(5) : 1;
     const commands = Array.from({ length: count }, () => randomCommand(random, i)).join("");
@@ -89,7 +89,7 @@ function replayedFrom(logged: ReplayedPath, first: number): string {
 }
 
 Deno.test("snapshots of streams that change meanwhile lead to them, with the log behind them", () => {
-  const random = randomFrom(SEED + 1), label = `MAYFLY_SIM_SEED=${SEED}`;
+  const random = randomFrom(SEED + 1), label = `MAYFLY_TEST_SEED=${SEED}`;
   const logged = new ReplayedPath(), { disk, path: { engine: { store } } } = logged;
   const table = Uint8Array.from({ length: 16 }, (_, i) => i);
   const run = (...words: (string | number)[]) => logged.run(command(...words));

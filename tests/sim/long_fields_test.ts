@@ -11,8 +11,8 @@ import { SERVER_ID } from "../support/log_maker.ts";
 import { type Random, randomFrom, StoreAccess } from "../support/store_access.ts";
 import { checkInvariants } from "../support/store_invariants.ts";
 import { stateOf } from "../support/store_state.ts";
+import { SEED } from "../support/seed.ts";
 
-const SEED = Number(Deno.env.get("MAYFLY_SIM_SEED") ?? Date.now() % 1_000_000);
 const RING_BYTES = 2 ** 20;
 const COMMANDS = 500;
 /** Where a value is stored in another way: inside its segment, in one part, in two, in a block; and both sides of that. */
@@ -140,7 +140,7 @@ function randomValue(random: Random, number: number): string {
 }
 
 Deno.test("fields of any length are as a Map has them, and as the log leads to, whatever is done with them", () => {
-  const random = randomFrom(SEED), label = `MAYFLY_SIM_SEED=${SEED}`, logged = new LongFields();
+  const random = randomFrom(SEED), label = `MAYFLY_TEST_SEED=${SEED}`, logged = new LongFields();
   const keys = ["a", "b", "c"],
     model = new Map(keys.map((key) => [key, new Map<string, string>()]));
   // Names of a few lengths: a value of some bytes may find no room beside the longest.

@@ -1,5 +1,5 @@
 // Ordered trees against a sorted array, while their leaves split, join and are moved by compaction; then with readers without
-// lock on other threads. MAYFLY_SIM_SECONDS and MAYFLY_SIM_SEED set duration and seed.
+// lock on other threads. MAYFLY_SIM_SECONDS and MAYFLY_TEST_SEED set duration and seed.
 import assert from "node:assert/strict";
 import { copyTree, HEIGHT, TREE_WORDS } from "../../src/store/ordered/tree_parts.ts";
 import * as L from "../../src/store/layout.ts";
@@ -9,12 +9,12 @@ import { knowNumbers, type Numbered, NumberTrees, TYPE_NUMBERS } from "../suppor
 import { openStore, type Random, randomFrom, StoreAccess } from "../support/store_access.ts";
 import { checkInvariants } from "../support/store_invariants.ts";
 import type { TreeReport, TreeTask } from "./ordered_tree_worker.ts";
+import { SEED } from "../support/seed.ts";
 
-const SEED = Number(Deno.env.get("MAYFLY_SIM_SEED") ?? Date.now() % 1_000_000);
 const SECONDS = Number(Deno.env.get("MAYFLY_SIM_SECONDS") ?? 2);
 const READERS = 2;
 const STRINGS = 3_000;
-const LABEL = `MAYFLY_SIM_SEED=${SEED}`;
+const LABEL = `MAYFLY_TEST_SEED=${SEED}`;
 
 knowNumbers();
 

@@ -1,11 +1,11 @@
 // Real threads append to one ring while another takes from it, across every wrap: nothing is lost, doubled or torn,
-// and each producer's groups keep their order. MAYFLY_SIM_SEED sets the seed, MAYFLY_SIM_GROUPS how long it runs.
+// and each producer's groups keep their order. MAYFLY_TEST_SEED sets the seed, MAYFLY_SIM_GROUPS how long it runs.
 import assert from "node:assert/strict";
 import { createRingMemory, Ring, unitsOf } from "../../src/wal/ring.ts";
 import { groupOf } from "./checked_group.ts";
 import type { RingTask } from "./ring_worker.ts";
+import { SEED } from "../support/seed.ts";
 
-const SEED = Number(Deno.env.get("MAYFLY_SIM_SEED") ?? Date.now() % 1_000_000);
 const GROUPS = Number(Deno.env.get("MAYFLY_SIM_GROUPS") ?? 20_000);
 const PRODUCERS = 3;
 /** Small, so that it fills and wraps thousands of times. */
@@ -89,7 +89,7 @@ const STARTS: readonly { readonly name: string; readonly cursorStart: number }[]
 for (const { name, cursorStart } of STARTS) {
   Deno.test(`Ring loses, doubles and tears nothing between threads from cursors ${name}`, async () => {
     const memory = createRingMemory(RING_BYTES, cursorStart), ring = new Ring(memory);
-    const label = `MAYFLY_SIM_SEED=${SEED}`, next = Array.from({ length: PRODUCERS }, () => 0);
+    const label = `MAYFLY_TEST_SEED=${SEED}`, next = Array.from({ length: PRODUCERS }, () => 0);
     const producers = startProducers(memory), endMs = performance.now() + HANG_MS;
     let failure: unknown = null, taken = 0, batches = 0;
     producers.done.catch((error) => failure = error);

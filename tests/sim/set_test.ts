@@ -1,12 +1,12 @@
 // Sets of the store against a model, while they are numbers, then names, in one piece and in parts that compaction moves.
-// MAYFLY_SIM_SEED repeats a run.
+// MAYFLY_TEST_SEED repeats a run.
 import assert from "node:assert/strict";
 import { entries, type KeyRange, type MemberSet } from "../../src/store/store.ts";
 import { openStore, type Random, randomFrom, type StoreAccess } from "../support/store_access.ts";
 import { checkInvariants } from "../support/store_invariants.ts";
+import { SEED } from "../support/seed.ts";
 
-const SEED = Number(Deno.env.get("MAYFLY_SIM_SEED") ?? Date.now() % 1_000_000);
-const LABEL = `MAYFLY_SIM_SEED=${SEED}`;
+const LABEL = `MAYFLY_TEST_SEED=${SEED}`;
 
 class SetUnderTest {
   readonly set: MemberSet;

@@ -1,5 +1,5 @@
 // Four real threads on one store: no torn value, no lost update, final state equal to each writer's model,
-// invariants afterwards. MAYFLY_SIM_SECONDS and MAYFLY_SIM_SEED set duration and seed; with
+// invariants afterwards. MAYFLY_SIM_SECONDS and MAYFLY_TEST_SEED set duration and seed; with
 // MAYFLY_SIM_BREAK=confirm readers skip their check, and the simulation must turn red.
 import assert from "node:assert/strict";
 import { createStoreMemory, type StoreMemory } from "../../src/store/store.ts";
@@ -12,6 +12,7 @@ import {
   type LoadReport,
   type LoadTask,
 } from "./shared_memory_load.ts";
+import { SEED } from "../support/seed.ts";
 
 const THREADS = 4;
 /** A thread that is this late goes in circles. */
@@ -25,7 +26,6 @@ const ANYWHERE = [
   "bulkPhases",
 ];
 const SECONDS = Number(Deno.env.get("MAYFLY_SIM_SECONDS") ?? 5);
-const SEED = Number(Deno.env.get("MAYFLY_SIM_SEED") ?? Date.now() % 1_000_000);
 const ROUNDS_MAX = 5;
 const BREAK = Deno.env.get("MAYFLY_SIM_BREAK") === "confirm" ? "confirm" : "";
 
@@ -125,7 +125,7 @@ for (const { mix, maxmemoryMib, shardCount, part, happened } of RUNS) {
     for (let round = 0; round < ROUNDS_MAX && (round === 0 || missing.length > 0); round++) {
       const memory = newMemory(maxmemoryMib * 2 ** 20, shardCount);
       const access = new StoreAccess(memory), seed = SEED + round;
-      const label = `MAYFLY_SIM_SEED=${seed}, ${mix}, ${maxmemoryMib} MiB`;
+      const label = `MAYFLY_TEST_SEED=${seed}, ${mix}, ${maxmemoryMib} MiB`;
       const durationMs = SECONDS * 1_000 * part * 2 ** round;
       console.log(label);
       const reports = await simulate(memory, { durationMs, broken: BREAK, mix, seed });
@@ -142,7 +142,7 @@ for (const { mix, maxmemoryMib, shardCount, part, happened } of RUNS) {
     assert.deepEqual(
       missing,
       [],
-      `MAYFLY_SIM_SEED=${SEED}: did not happen in ${ROUNDS_MAX} rounds`,
+      `MAYFLY_TEST_SEED=${SEED}: did not happen in ${ROUNDS_MAX} rounds`,
     );
   });
 }
@@ -150,7 +150,7 @@ for (const { mix, maxmemoryMib, shardCount, part, happened } of RUNS) {
 for (const broken of ["", "confirm"] as const) {
   const what = broken === "" ? "finds nothing" : "turns red";
   Deno.test(`the simulation ${what} on hot keys when readers skip ${broken || "no"} check`, async () => {
-    const memory = newMemory(64 * 2 ** 20), label = `MAYFLY_SIM_SEED=${SEED}`;
+    const memory = newMemory(64 * 2 ** 20), label = `MAYFLY_TEST_SEED=${SEED}`;
     const reports = await simulate(memory, { durationMs: 1_000, broken, mix: "hot", seed: SEED });
     const offences = reports.reduce((total, report) => total + report.offences, 0);
     console.log(`${label}: ${offences} offences in ${sum(reports, "reads")} reads`);

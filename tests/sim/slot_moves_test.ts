@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { SLOT_ABSENT, SLOT_OWNED } from "../../src/cluster/migration/slot_table.ts";
 import { SimulatedSlots } from "../support/simulated_slots.ts";
 import { randomFrom } from "../support/store_access.ts";
+import { SEED } from "../support/seed.ts";
 
-const SEED = Number(Deno.env.get("MAYFLY_SIM_SEED") ?? Date.now() % 1_000_000);
 const HISTORIES = Number(Deno.env.get("MAYFLY_SIM_HISTORIES") ?? 25);
 const GROUPS = 3;
 const SLOTS_USED = 8;
@@ -64,7 +64,7 @@ for (const isDisturbed of [false, true]) {
       try {
         moved += await runHistory(seed, isDisturbed);
       } catch (error) {
-        (error as Error).message += `\nMAYFLY_SIM_HISTORIES=1 MAYFLY_SIM_SEED=${seed}`;
+        (error as Error).message += `\nMAYFLY_SIM_HISTORIES=1 MAYFLY_TEST_SEED=${seed}`;
         throw error;
       }
     }

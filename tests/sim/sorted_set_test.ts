@@ -1,13 +1,13 @@
 // Sorted sets of the store against a model, while segments split and join, forms change and parts are moved by compaction.
-// MAYFLY_SIM_SEED repeats a run.
+// MAYFLY_TEST_SEED repeats a run.
 import assert from "node:assert/strict";
 import { entries, type KeyRange, type SortedSet } from "../../src/store/store.ts";
 import { openStore, type Random, randomFrom, type StoreAccess } from "../support/store_access.ts";
 import { compareBytes } from "../support/sorted_set_invariants.ts";
 import { checkInvariants } from "../support/store_invariants.ts";
+import { SEED } from "../support/seed.ts";
 
-const SEED = Number(Deno.env.get("MAYFLY_SIM_SEED") ?? Date.now() % 1_000_000);
-const LABEL = `MAYFLY_SIM_SEED=${SEED}`;
+const LABEL = `MAYFLY_TEST_SEED=${SEED}`;
 
 type Scored = readonly [member: string, score: number];
 

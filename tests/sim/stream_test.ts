@@ -1,13 +1,13 @@
-// Streams of the store against a model, while leaves split, join and are moved by compaction. MAYFLY_SIM_SEED repeats a run.
+// Streams of the store against a model, while leaves split, join and are moved by compaction. MAYFLY_TEST_SEED repeats a run.
 import assert from "node:assert/strict";
 import { readStreamId, StreamId } from "../../src/bytes/stream_id.ts";
 import { hasRemnants } from "../../src/store/memory/remnants.ts";
 import { entries, type KeyRange, type Stream } from "../../src/store/store.ts";
 import { openStore, type Random, randomFrom, type StoreAccess } from "../support/store_access.ts";
 import { checkInvariants } from "../support/store_invariants.ts";
+import { SEED } from "../support/seed.ts";
 
-const SEED = Number(Deno.env.get("MAYFLY_SIM_SEED") ?? Date.now() % 1_000_000);
-const LABEL = `MAYFLY_SIM_SEED=${SEED}`;
+const LABEL = `MAYFLY_TEST_SEED=${SEED}`;
 const encoder = new TextEncoder();
 
 function idOf(text: string): StreamId {

@@ -1,17 +1,17 @@
 // Clients of three workers that wait for the same keys, while all workers bring values: each value is taken once, none is
-// lost, and nothing of a wait is left. MAYFLY_SIM_SECONDS and MAYFLY_SIM_SEED set duration and seed.
+// lost, and nothing of a wait is left. MAYFLY_SIM_SECONDS and MAYFLY_TEST_SEED set duration and seed.
 import assert from "node:assert/strict";
 import { createInboxMemory } from "../../src/process/inbox.ts";
 import { createStoreMemory } from "../../src/store/store.ts";
 import { EnginePath } from "../support/engine_path.ts";
 import type { WaitingReport, WaitingTask } from "./waiting_worker.ts";
+import { SEED } from "../support/seed.ts";
 
 const WORKERS = 3;
 const KEYS = Array.from({ length: 12 }, (_, i) => `queue:${i}`);
 /** A thread that is this late waits for something that never comes. */
 const HANG_MS = 30_000;
 const SECONDS = Number(Deno.env.get("MAYFLY_SIM_SECONDS") ?? 2);
-const SEED = Number(Deno.env.get("MAYFLY_SIM_SEED") ?? Date.now() % 1_000_000);
 
 Deno.test("clients that wait on several workers get each value once", async () => {
   const inboxes = Array.from({ length: WORKERS }, () => createInboxMemory());
@@ -20,7 +20,7 @@ Deno.test("clients that wait on several workers get each value once", async () =
     maxValueBytes: 2 ** 20,
     shardCount: 4,
   });
-  const url = new URL("./waiting_worker.ts", import.meta.url), label = `MAYFLY_SIM_SEED=${SEED}`;
+  const url = new URL("./waiting_worker.ts", import.meta.url), label = `MAYFLY_TEST_SEED=${SEED}`;
   const workers = inboxes.map(() => new Worker(url, { type: "module" }));
   const timers: ReturnType<typeof setTimeout>[] = [];
   try {

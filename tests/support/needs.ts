@@ -1,61 +1,85 @@
-// Finds the programs that a test needs. A test without its program is skipped with a reason, which
-// the gate prints, and counts as failed under CI=true. It must not know how to install anything.
+// What a test requires of the machine. A test whose requirement is not met is skipped, and the
+// reason is printed in the form that tools/gate_report.ts reads.
+
+import { delimiter, join } from "node:path";
 
 /** Spread into a test's definition: `Deno.test({ name, ...needs("redis-cli"), fn })`. */
 export interface Need {
   readonly ignore: boolean;
-  /** Why the test is skipped; empty where it runs. */
+  /** Why the test is skipped; empty if it runs. */
   readonly reason: string;
 }
 
-const told = new Set<string>();
+const MET: Need = { ignore: false, reason: "" };
+const IS_WINDOWS = Deno.build.os === "windows";
+const printed = new Set<string>();
 
-/**
- * Looks for every one of `programs` on PATH; `a|b` means that either will do. Prints one line per
- * missing program and process.
- */
+function unmet(kind: "program" | "platform", ...names: string[]): Need {
+  for (const name of names) {
+    const line = `needs ${kind}: ${name}`;
+    if (!printed.has(line)) console.log(line);
+    printed.add(line);
+  }
+  return { ignore: true, reason: `needs ${names.join(", ")}` };
+}
+
+/** Requires all of `programs` on PATH; `a|b` accepts either. */
 export function needs(...programs: string[]): Need {
-  const missing = missingPrograms(programs);
-  return missing.length === 0 ? HERE : absent(`needs: ${missing.join(", ")} is not on PATH`);
+  const missing = missingPrograms(programs).map((choice) => choice.split("|")[0]);
+  return missing.length === 0 ? MET : unmet("program", ...missing);
 }
 
-const HERE: Need = { ignore: false, reason: "" };
-
-function absent(reason: string): Need {
-  if (!told.has(reason)) console.log(reason);
-  told.add(reason);
-  return { ignore: true, reason };
+/** Requires Linux. `feature` is what the test uses of it, such as "/proc". */
+export function needsLinux(feature: string): Need {
+  return needsPlatform(Deno.build.os === "linux", `Linux, for ${feature}`);
 }
 
-/** The same for PHP with its module for Redis. */
+/** Requires any system but Windows. `feature` is what the test uses of it, such as "SIGSTOP". */
+export function needsUnix(feature: string): Need {
+  return needsPlatform(!IS_WINDOWS, `Linux or macOS, for ${feature}`);
+}
+
+/** Requires something that no package provides; `what` completes "needs ...". */
+export function needsPlatform(isMet: boolean, what: string): Need {
+  return isMet ? MET : unmet("platform", what);
+}
+
+/** Requires all of them. Spreading two needs into one definition would keep only the last. */
+export function needsAll(...all: Need[]): Need {
+  return all.find(({ ignore }) => ignore) ?? MET;
+}
+
+/** Requires PHP with phpredis. */
 export function needsPhpRedis(): Need {
-  const program = needs("php");
-  if (program.ignore) return program;
-  const args = ["-r", 'exit(extension_loaded("redis") ? 0 : 1);'];
-  const { success } = new Deno.Command("php", { args, stdout: "null", stderr: "null" })
-    .outputSync();
-  return success ? HERE : absent("needs: php has no module redis");
+  const php = needs("php");
+  if (php.ignore) return php;
+  const isLoaded = succeeds("php", "-r", 'exit(extension_loaded("redis") ? 0 : 1);');
+  return isLoaded ? MET : unmet("program", "php module redis");
 }
 
-/** The system's Python, to which packages of the system belong; another may come first on PATH. */
+/** The system's packages belong to the system's Python, which may not be first on PATH. */
 const PYTHONS = ["/usr/bin/python3", "python3"];
 
-/** The Python 3 that has the module; null: none has. */
+/** A Python 3 that has the module, or null. */
 export function pythonWith(name: string): string | null {
-  const args = ["-c", `import ${name}`], run = { args, stdout: "null", stderr: "null" } as const;
-  return PYTHONS.find((path) => {
-    try {
-      return new Deno.Command(path, run).outputSync().success;
-    } catch (error) {
-      if (error instanceof Deno.errors.NotFound) return false;
-      throw error;
-    }
-  }) ?? null;
+  return PYTHONS.find((path) => succeeds(path, "-c", `import ${name}`)) ?? null;
 }
 
-/** The same for a module of Python 3. */
+/** Requires a module of Python 3. */
 export function needsPythonModule(name: string): Need {
-  return pythonWith(name) !== null ? HERE : absent(`needs: python3 has no module ${name}`);
+  return pythonWith(name) !== null ? MET : unmet("program", `python3 module ${name}`);
+}
+
+/** Requires the privilege to mount a tmpfs. */
+export function needsTmpfs(): Need {
+  const path = Deno.makeTempDirSync();
+  try {
+    const works = succeeds("mount", "-t", "tmpfs", "-o", "size=1m", "mayfly-test", path) &&
+      succeeds("umount", path);
+    return needsPlatform(works, "root on Linux, to mount a tmpfs");
+  } finally {
+    Deno.removeSync(path);
+  }
 }
 
 /** Those of `programs` of which no alternative is on PATH. */
@@ -63,43 +87,30 @@ export function missingPrograms(programs: readonly string[]): string[] {
   return programs.filter((choice) => choice.split("|").every((name) => findProgram(name) === null));
 }
 
-/** Path of the first executable file called `name` in the folders of `path`, or null. */
+/** The first executable called `name` in the folders of `path`, or null. */
 export function findProgram(
   name: string,
   path: string = Deno.env.get("PATH") ?? "",
 ): string | null {
-  for (const folder of path.split(":")) {
+  for (const folder of path.split(delimiter)) {
     if (folder === "") continue;
+    const file = join(folder, IS_WINDOWS ? `${name}.exe` : name);
     try {
-      const info = Deno.statSync(`${folder}/${name}`);
-      if (info.isFile && ((info.mode ?? 0) & 0o111) !== 0) return `${folder}/${name}`;
-    } catch (error) {
-      if (!(error instanceof Deno.errors.NotFound || error instanceof Deno.errors.NotADirectory)) {
-        throw error;
-      }
+      const info = Deno.statSync(file);
+      if (info.isFile && (IS_WINDOWS || ((info.mode ?? 0) & 0o111) !== 0)) return file;
+    } catch {
+      // Missing, or in a folder that this user cannot read.
     }
   }
   return null;
 }
 
-/**
- * Whether a small file system in memory can be mounted here. That is a right and no program, so nothing that CI
- * installs can give it: a test that needs it is left out with the reason printed, and not counted as skipped.
- */
-export function canMountTmpfs(): boolean {
-  const path = Deno.makeTempDirSync();
+function succeeds(program: string, ...args: string[]): boolean {
   try {
-    const run = (program: string, ...args: string[]) =>
-      findProgram(program) !== null &&
-      new Deno.Command(program, { args, stdout: "null", stderr: "null" }).outputSync().success;
-    if (run("mount", "-t", "tmpfs", "-o", "size=1m", "mayfly-test", path)) {
-      return run("umount", path);
-    }
-  } finally {
-    Deno.removeSync(path);
+    return new Deno.Command(program, { args, stdout: "null", stderr: "null" }).outputSync().success;
+  } catch (error) {
+    if (error instanceof Deno.errors.NotFound) return false;
+    if (error instanceof Deno.errors.PermissionDenied) return false;
+    throw error;
   }
-  const reason = "left out: a tmpfs cannot be mounted here (that takes root)";
-  if (!told.has(reason)) console.log(reason);
-  told.add(reason);
-  return false;
 }

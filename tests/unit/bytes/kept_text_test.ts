@@ -1,3 +1,4 @@
+// suite: test
 // Text that keeps any bytes, there and back.
 import assert from "node:assert/strict";
 import fc from "fast-check";

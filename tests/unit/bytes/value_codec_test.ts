@@ -10,8 +10,8 @@ import {
 } from "../../../src/runtime/zstd_contexts.ts";
 import { randomFrom } from "../../support/store_access.ts";
 import { sentence } from "../../support/text_value.ts";
+import { SEED } from "../../support/seed.ts";
 
-const SEED = Number(Deno.env.get("MAYFLY_SIM_SEED") ?? Date.now() % 1_000_000);
 const STORED_MAX = 16_384;
 
 function text(bytes: number, seed = SEED): Uint8Array<ArrayBuffer> {
@@ -55,7 +55,7 @@ Deno.test("expandValue() gives null for damaged bytes, and never more than was d
     const damaged = stored.slice();
     damaged[random.below(damaged.length)] ^= 1 << random.below(8);
     const found = expandValue(damaged);
-    assert.ok(found === null || found.length === 3000, `MAYFLY_SIM_SEED=${SEED}`);
+    assert.ok(found === null || found.length === 3000, `MAYFLY_TEST_SEED=${SEED}`);
   }
 });
 

@@ -1,3 +1,4 @@
+// suite: test
 // What MEMORY tells of holes, and that they are closed: by MEMORY PURGE, and by the work in the background.
 import assert from "node:assert/strict";
 import { EnginePath } from "../../support/engine_path.ts";

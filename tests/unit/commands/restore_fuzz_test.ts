@@ -1,11 +1,13 @@
+// suite: test
 // RESTORE of payloads that were damaged before their checksum was made: a value or an error, and a store that is whole.
-// MAYFLY_FUZZ_RUNS sets how many, FUZZ_SEED replays them.
+// MAYFLY_FUZZ_RUNS sets how many, MAYFLY_TEST_SEED replays them.
 import assert from "node:assert/strict";
 import { writeFooter } from "../../../src/rdb/footer.ts";
 import { EnginePath } from "../../support/engine_path.ts";
 import { encodeCommand } from "../../support/resp_client.ts";
 import { randomFrom, StoreAccess } from "../../support/store_access.ts";
 import { checkInvariants } from "../../support/store_invariants.ts";
+import { SEED } from "../../support/seed.ts";
 
 const RUNS = Number(Deno.env.get("MAYFLY_FUZZ_RUNS") ?? 1_000);
 const FOOTER_BYTES = 10, CHECK_EACH = 500;
@@ -73,9 +75,9 @@ const READS = [
 ];
 
 Deno.test("RESTORE gives an error or a whole value for payloads that are damaged under a right checksum", async () => {
-  const seed = Number(Deno.env.get("FUZZ_SEED") ?? Date.now() & 0x7fffffff),
+  const seed = SEED,
     random = randomFrom(seed);
-  console.log(`FUZZ_SEED=${seed}`);
+  console.log(`MAYFLY_TEST_SEED=${seed}`);
   const path = new EnginePath(null, ["--maxmemory", "64mb"]),
     { store } = new StoreAccess(path.memory);
   const run = (text: string) => path.allReplies(encodeCommand(text.split(" ")));
@@ -104,9 +106,12 @@ Deno.test("RESTORE gives an error or a whole value for payloads that are damaged
       for (let reads = 3; reads > 0; reads--) await run(READS[random.below(READS.length)]);
       if (i % CHECK_EACH === 0) checkInvariants(store);
     } catch (error) {
-      throw new Error(`FUZZ_SEED=${seed}, payload ${i}: ${payload.subarray(0, 100).toHex()}`, {
-        cause: error,
-      });
+      throw new Error(
+        `MAYFLY_TEST_SEED=${seed}, payload ${i}: ${payload.subarray(0, 100).toHex()}`,
+        {
+          cause: error,
+        },
+      );
     }
   }
   checkInvariants(store);

@@ -1,3 +1,4 @@
+// suite: test
 // The look-up of command names: every name in any case, and nothing that only looks like one.
 import assert from "node:assert/strict";
 import fc from "fast-check";

@@ -1,3 +1,4 @@
+// suite: test
 // The background sweep with clocks that are made up: what a slice removes, and how long it rests afterwards.
 import assert from "node:assert/strict";
 import { ExpirySweeper } from "../../../src/engine/expiry_sweeper.ts";

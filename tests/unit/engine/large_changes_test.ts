@@ -1,3 +1,4 @@
+// suite: test
 // Every command that may store a megabyte, in a full cache: alone, within EXEC and by a script, with a log and without.
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
@@ -6,6 +7,7 @@ import { ForgetfulDisk } from "../../support/forgetful_disk.ts";
 import { LoggedPath } from "../../support/logged_path.ts";
 import { ReplayedPath } from "../../support/replayed_path.ts";
 import { randomFrom } from "../../support/store_access.ts";
+import { SEED } from "../../support/seed.ts";
 
 const LONG = 1_200_000, RING_BYTES = 2 ** 23;
 const long = "v".repeat(LONG),
@@ -146,7 +148,7 @@ for (const isLogged of [false, true]) {
 }
 
 Deno.test("what transactions change and evict in a full cache is the same after a restart", async () => {
-  const seed = Number(Deno.env.get("MAYFLY_SIM_SEED") ?? Date.now() % 1_000_000);
+  const seed = SEED;
   const random = randomFrom(seed);
   const flags = ["--maxmemory", "4mb", "--maxmemory-policy", "allkeys-random"];
   const logged = new ReplayedPath(flags), { path } = logged;

@@ -1,3 +1,4 @@
+// suite: test
 // What scripts ask of the engine: calls that take long, and replies that Lua has no memory for.
 import assert from "node:assert/strict";
 import { ROWS, SUBCOMMANDS } from "../../../src/commands/table.ts";

@@ -1,3 +1,4 @@
+// suite: test
 // Large values over a full cache whose log does not keep pace: writes wait for it, and evict no more than they need.
 import assert from "node:assert/strict";
 import { ForgetfulDisk } from "../../support/forgetful_disk.ts";

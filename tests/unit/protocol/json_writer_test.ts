@@ -1,3 +1,4 @@
+// suite: test
 // JsonWriter and ValueWriter: what JSON.parse makes of any replies, over chunks of every small size, with rewinds.
 import assert from "node:assert/strict";
 import fc from "fast-check";

@@ -1,3 +1,4 @@
+// suite: test
 // The RESP side of parseRequests(): whole and cut input, limits, errors, values that arrive out of line.
 import assert from "node:assert/strict";
 import fc from "fast-check";

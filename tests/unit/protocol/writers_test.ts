@@ -1,3 +1,4 @@
+// suite: test
 // RespWriter and TextWriter byte for byte, over chunks of every small size, with marks and rewinds.
 import assert from "node:assert/strict";
 import fc from "fast-check";

@@ -1,8 +1,9 @@
-// Files of Redis that are damaged where no checksum tells: entries, or an error that says so. FUZZ_SEED replays a run.
+// Files of Redis that are damaged where no checksum tells: entries, or an error that says so. MAYFLY_TEST_SEED replays a run.
 import assert from "node:assert/strict";
 import { RdbFileReader } from "../../../src/rdb/file_reader.ts";
 import { stringPayload } from "../../../src/rdb/payload.ts";
 import { randomFrom } from "../../support/store_access.ts";
+import { SEED } from "../../support/seed.ts";
 
 const RUNS = Number(Deno.env.get("MAYFLY_FUZZ_RUNS") ?? 1_500);
 const FOOTER_BYTES = 10;
@@ -50,8 +51,8 @@ function entriesOf(file: Uint8Array, pieceBytes: number): number {
 }
 
 Deno.test("RdbFileReader gives entries or an error for files that are damaged anywhere", () => {
-  const seed = Number(Deno.env.get("FUZZ_SEED") ?? Date.now() & 0x7fffffff);
-  console.log(`FUZZ_SEED=${seed}`);
+  const seed = SEED;
+  console.log(`MAYFLY_TEST_SEED=${seed}`);
   const random = randomFrom(seed), whole = wholeFile(), count = values().length;
   assert.equal(entriesOf(whole, 1000), count);
   let refused = 0;
@@ -64,7 +65,11 @@ Deno.test("RdbFileReader gives entries or an error for files that are damaged an
       entriesOf(file, 1 + random.below(5000));
     } catch (error) {
       refused++;
-      assert.equal((error as Error).constructor, Error, `FUZZ_SEED=${seed}, ${run}: ${error}`);
+      assert.equal(
+        (error as Error).constructor,
+        Error,
+        `MAYFLY_TEST_SEED=${seed}, ${run}: ${error}`,
+      );
     }
   }
   assert.ok(refused > 0 && refused < RUNS);

@@ -2,11 +2,12 @@
 
 import assert from "node:assert/strict";
 import { keepAlive } from "../../../src/runtime/keepalive.ts";
+import { needsLinux } from "../../support/needs.ts";
 import { socketTimer } from "../../support/socket_timer.ts";
 
 Deno.test({
   name: "keepAlive() arms the system's timer with the time given, and leaves the socket as it was",
-  ignore: Deno.build.os !== "linux",
+  ...needsLinux("/proc"),
   async fn() {
     using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
     const { port } = listener.addr;

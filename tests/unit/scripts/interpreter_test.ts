@@ -1,3 +1,4 @@
+// suite: test
 // Scripts that would take too much of something: each ends with an error that says so, and the next one runs.
 import assert from "node:assert/strict";
 import { SCRIPT_MEMORY_BYTES_MIN } from "../../../src/limits.ts";

@@ -1,3 +1,4 @@
+// suite: test
 // The loop over rows: its WebAssembly is that of its text, and counts as the plain version does.
 import assert from "node:assert/strict";
 import { assemble, codeFile, TEXTS } from "../../../tools/assemble_wat.ts";

@@ -1,3 +1,4 @@
+// suite: test
 // Searches over rows that come, change and go, against a plain scan of the same vectors; and what rows leave behind.
 import assert from "node:assert/strict";
 import { ALLKEYS_RANDOM } from "../../../src/config/eviction_policies.ts";

@@ -3,15 +3,13 @@ import assert from "node:assert/strict";
 import { listenTls } from "../../../src/server/tls/tls_listener.ts";
 import { makeCertificates } from "../../support/certificates.ts";
 import { freePort } from "../../support/free_port.ts";
-import { needs } from "../../support/needs.ts";
+import { needs, needsAll, needsLinux } from "../../support/needs.ts";
 import { socketTimer } from "../../support/socket_timer.ts";
-
-const { ignore } = needs("openssl");
 
 Deno.test({
   name:
     "listenTls() has the system ask silent clients that showed a certificate, after the time given",
-  ignore: ignore || Deno.build.os !== "linux",
+  ...needsAll(needsLinux("/proc"), needs("openssl")),
   async fn() {
     const folder = await Deno.makeTempDir({ prefix: "mayfly-tls-" });
     try {

@@ -1,3 +1,4 @@
+// suite: test
 // Entries against a model: random operations on small stores, a Map beside them, invariants after each
 // phase. It must not know how anything is laid out.
 import assert from "node:assert/strict";

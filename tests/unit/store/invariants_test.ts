@@ -1,3 +1,4 @@
+// suite: test
 // The checker of invariants itself: each kind of damage, done by hand, must turn it red.
 import assert from "node:assert/strict";
 import * as L from "../../../src/store/layout.ts";

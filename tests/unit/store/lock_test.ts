@@ -1,3 +1,4 @@
+// suite: test
 // The shard's lock and the sequence in it: wraps, readers' checks, waiters, exactness under real threads.
 import assert from "node:assert/strict";
 import * as L from "../../../src/store/layout.ts";

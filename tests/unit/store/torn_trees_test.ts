@@ -1,3 +1,4 @@
+// suite: test
 // Lists and sorted sets that are read without lock while their memory is torn in every way: each look ends, and stays within the
 // views. Streams and hashes are in `torn_read_test.ts`.
 import assert from "node:assert/strict";

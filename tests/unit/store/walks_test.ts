@@ -1,3 +1,4 @@
+// suite: test
 // Walks over a small database beside a large one, and a random key of it.
 import assert from "node:assert/strict";
 import * as L from "../../../src/store/layout.ts";

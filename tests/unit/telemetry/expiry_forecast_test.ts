@@ -1,3 +1,4 @@
+// suite: test
 // What is foretold of expiry against what was stored: counted whole, and estimated from a sample.
 import assert from "node:assert/strict";
 import { countForecast, forecastInSteps } from "../../../src/telemetry/forecast_walk.ts";

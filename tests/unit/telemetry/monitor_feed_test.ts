@@ -1,3 +1,4 @@
+// suite: test
 // Tests of the feed for MONITOR without a server: who gets lines, and that nobody is told for ever.
 
 import assert from "node:assert/strict";

@@ -7,7 +7,7 @@ import { PodDisruptionBudget } from "kubernetes-models/policy/v1/PodDisruptionBu
 import { Service } from "kubernetes-models/v1/Service";
 import { parse, parseAllDocuments } from "yaml";
 import { environmentName, FLAG_NAMES } from "../../../src/config/flags.ts";
-import { findProgram, needs } from "../../support/needs.ts";
+import { findProgram, needs, needsPlatform } from "../../support/needs.ts";
 import { ROOT } from "../../support/serve_task.ts";
 
 const read = (path: string) => Deno.readTextFileSync(`${ROOT}${path}`);
@@ -148,10 +148,9 @@ Deno.test("workflows pin the runtime that the tests run with, and run only what 
   }
 });
 
-Deno.test("actionlint finds nothing in the workflows", async () => {
-  // Debian does not have it, so not every machine can.
-  const program = findProgram("actionlint");
-  if (program === null) return console.log("left out: actionlint is not on PATH");
-  const { success, stdout } = await new Deno.Command(program, { cwd: ROOT }).output();
+const actionlint = needsPlatform(findProgram("actionlint") !== null, "actionlint (not in Debian)");
+
+Deno.test("actionlint finds nothing in the workflows", actionlint, async () => {
+  const { success, stdout } = await new Deno.Command("actionlint", { cwd: ROOT }).output();
   assert.ok(success, new TextDecoder().decode(stdout));
 });

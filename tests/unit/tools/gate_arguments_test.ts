@@ -1,28 +1,53 @@
-// What `deno task test` takes: a word too many must not start the whole gate.
+// The test runner's command line.
 
 import assert from "node:assert/strict";
 import { readGateArguments } from "../../../tools/gate_arguments.ts";
+import { MODES } from "../../../tools/gate_steps.ts";
 
-Deno.test("readGateArguments() takes a mode alone", () => {
-  for (const mode of ["quick", "test", "ok"]) assert.deepEqual(readGateArguments([mode]), { mode });
+const DEFAULTS = {
+  paths: [],
+  title: undefined,
+  jobs: undefined,
+  list: false,
+  verbose: false,
+  requirePrograms: false,
+};
+
+Deno.test("readGateArguments() takes a task without options", () => {
+  for (const mode of MODES) assert.deepEqual(readGateArguments([mode]), { ...DEFAULTS, mode });
 });
 
-Deno.test("readGateArguments() gives the help for --help and -h wherever they stand", () => {
+Deno.test("readGateArguments() takes paths, a title filter and options in any order", () => {
+  const args = ["test", ".\\tests\\e2e", "--filter", "GET", "tls", "--jobs=2", "--verbose"];
+  assert.deepEqual(readGateArguments([...args, "--require-programs"]), {
+    mode: "test",
+    paths: ["tests/e2e", "tls"],
+    title: "GET",
+    jobs: 2,
+    list: false,
+    verbose: true,
+    requirePrograms: true,
+  });
+});
+
+Deno.test("readGateArguments() returns the help for --help and -h in any position", () => {
   for (const args of [["test", "--help"], ["--help"], ["ok", "x", "-h"]]) {
     const asked = readGateArguments(args);
     assert.ok("text" in asked && asked.isHelp);
-    assert.match(asked.text, /^usage: deno task quick\|test\|ok/);
+    assert.match(asked.text, /^usage: deno task quick\|test\|test:long/);
   }
 });
 
-Deno.test("readGateArguments() names what it does not know instead of running everything", () => {
-  const cases = [[["test", "tests/unit"], "tests/unit"], [["fast"], "fast"], [
-    [],
-    "nothing",
-  ]] as const;
+Deno.test("readGateArguments() names a bad argument instead of running everything", () => {
+  const cases = [
+    [["test", "--fast"], "--fast"],
+    [["test", "--jobs", "0"], "received 0"],
+    [["fast"], "received fast"],
+    [[], "received nothing"],
+  ] as const;
   for (const [args, wrong] of cases) {
     const asked = readGateArguments(args);
     assert.ok("text" in asked && !asked.isHelp);
-    assert.match(asked.text, new RegExp(`^cannot run the gate: received ${wrong}\nusage: `));
+    assert.match(asked.text, new RegExp(`^cannot run the tests: .*${wrong}.*\nusage: `));
   }
 });

@@ -1,43 +1,62 @@
-// Tests of the gate's plan: which steps each run holds and which are left out.
+// Which steps each test task runs.
 
 import assert from "node:assert/strict";
-import { gateSteps } from "../../../tools/gate_steps.ts";
+import { gateSteps, type Mode, PUBLIC_RUNTIME_TESTS } from "../../../tools/gate_steps.ts";
+import { ROOT } from "../../../tools/serve_task.ts";
+import { findTestFiles, suiteOf, type TestFile } from "../../../tools/test_suites.ts";
 
-const everything = () => true;
+const UNIT = "tests/unit/a_test.ts", E2E = "tests/e2e/b_test.ts", SIM = "tests/sim/c_test.ts";
+const FILES: TestFile[] = [UNIT, E2E, SIM].map((path) => ({ path, suite: suiteOf(path, "") }));
+const CHECKS = ["types", "format", "lint"];
 
-Deno.test("gateSteps() holds the static checks and the unit tests in quick", () => {
-  const { steps, missing } = gateSteps("quick", everything);
-  assert.deepEqual(steps.map((step) => step.name), ["fmt", "lint", "check", "tests/unit"]);
-  assert.deepEqual(missing, []);
+function names(mode: Mode, paths: string[] = [], title?: string): string[] {
+  return gateSteps({ mode, paths, title }, FILES).map(({ name }) => name);
+}
+
+Deno.test("gateSteps() gives each task its suites, slow files first", () => {
+  assert.deepEqual(names("quick"), [...CHECKS, UNIT]);
+  assert.deepEqual(names("test"), [...CHECKS, E2E, UNIT]);
+  assert.deepEqual(names("test:long"), [SIM]);
+  assert.deepEqual(names("test:all"), [...CHECKS, SIM, E2E, UNIT]);
+  assert.deepEqual(names("ok"), [...CHECKS, SIM, E2E, UNIT, "bench", "bench:peers"]);
 });
 
-Deno.test("gateSteps() adds the other test folders in test and the benches in ok", () => {
-  const folders = ["tests/contract", "tests/e2e", "tests/crash", "tests/sim"];
-  const names = (mode: "test" | "ok") => gateSteps(mode, everything).steps.map((one) => one.name);
-  assert.deepEqual(names("test").slice(4), [...folders, "public runtime"]);
-  assert.deepEqual(names("ok").slice(4), [...folders, "public runtime", "bench", "bench:peers"]);
+Deno.test("gateSteps() runs only tests under a filter", () => {
+  assert.deepEqual(names("ok", ["e2e", "a_test"]), [E2E, UNIT]);
+  const [step, ...others] = gateSteps({ mode: "quick", paths: [], title: "GET" }, FILES);
+  assert.ok(step.args.includes("--filter=GET"));
+  assert.deepEqual(others, []);
 });
 
-Deno.test("gateSteps() runs files that are there by the runtime's public functions alone", () => {
-  const step = gateSteps("test", everything).steps.find(({ name }) => name === "public runtime")!;
-  assert.equal(step.env.MAYFLY_PUBLIC_RUNTIME, "yes");
-  const files = step.args.filter((each) => each.endsWith(".ts"));
-  assert.ok(files.length > 0);
-  for (const file of files) assert.ok(Deno.statSync(file).isFile, file);
+Deno.test("gateSteps() rejects a path that matches nothing, and names a task that has it", () => {
+  assert.throws(() => names("test", ["e2e", "typo"]), /no test file of `test` matches "typo"$/);
+  assert.throws(() => names("test", ["sim"]), /`deno task test:all sim` runs tests\/sim\/c_test/);
 });
 
-Deno.test("gateSteps() runs benches at toy size and every step frozen and within a limit", () => {
-  for (const step of gateSteps("ok", everything).steps) {
+Deno.test("test and test:long together run every test file exactly once", () => {
+  const files = findTestFiles(ROOT);
+  const run = (["test", "test:long"] as const)
+    .flatMap((mode) => gateSteps({ mode, paths: [], title: undefined }, files))
+    .filter(({ tests }) => tests);
+  const paths = (isPublic: boolean) =>
+    run.filter(({ env }) => (env.MAYFLY_PUBLIC_RUNTIME === "yes") === isPublic)
+      .map(({ args }) => args.at(-1)).sort();
+  assert.ok(files.some(({ path }) => import.meta.url.endsWith(path)));
+  assert.deepEqual(paths(false), files.map(({ path }) => path).sort());
+  assert.deepEqual(paths(true), PUBLIC_RUNTIME_TESTS.toSorted());
+});
+
+Deno.test("gateSteps() runs benchmarks at toy size, and every step frozen and with a limit", () => {
+  for (const step of gateSteps({ mode: "ok", paths: [], title: undefined }, FILES)) {
     assert.ok(step.timeoutMs > 0 && step.timeoutMs <= 1_200_000, step.name);
     if (step.name.startsWith("bench")) assert.equal(step.env.MAYFLY_BENCH_TOY, "1");
-    if (!["fmt", "lint"].includes(step.name)) assert.ok(step.args.includes("--frozen"), step.name);
+    if (!["format", "lint"].includes(step.name)) assert.ok(step.args.includes("--frozen"));
   }
 });
 
-Deno.test("gateSteps() names what it leaves out and checks only folders that hold files", () => {
-  const { steps, missing } = gateSteps("ok", (path) => path === "tools" || path === "tests/unit");
-  assert.deepEqual(steps.map((step) => step.name), ["fmt", "lint", "check", "tests/unit"]);
-  assert.deepEqual(steps[2]!.args, ["check", "--quiet", "--frozen", "tools"]);
-  const names = ["tests/contract", "tests/e2e", "tests/crash", "tests/sim", "bench", "bench:peers"];
-  assert.deepEqual(missing.map((one) => one.name), names);
+Deno.test("suiteOf() prefers a file's suite line to its folder", () => {
+  assert.equal(suiteOf("tests/new_folder/a_test.ts", ""), "test");
+  assert.equal(suiteOf("tests/crash/a_test.ts", ""), "long");
+  assert.equal(suiteOf(UNIT, "// Title.\r\n// suite: long\r\n"), "long");
+  assert.throws(() => suiteOf(UNIT, "// suite: slow\n"), /a_test.ts: unknown suite "slow"/);
 });

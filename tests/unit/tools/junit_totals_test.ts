@@ -18,7 +18,7 @@ function report(...cases: string[]): string {
 }
 
 function totals(run: Partial<TestRun>) {
-  const clean = { junit: "", stdout: "", exitCode: 0, timedOut: false, skipsFail: false };
+  const clean = { junit: "", stdout: "", exitCode: 0, timedOut: false, filtered: false };
   return junitTotals({ ...clean, ...run });
 }
 
@@ -29,30 +29,7 @@ Deno.test("junitTotals() counts each outcome", () => {
     failed: 2,
     skipped: ["./a_test.ts: e"],
     problems: [],
-    slowest: [{ file: "./a_test.ts", seconds: 0.002 }],
   });
-});
-
-Deno.test("junitTotals() names the slowest files, a step's time only with its test", () => {
-  const slow = (name: string, file: string, seconds: number) =>
-    PASSED.replace('"a"', `"${name}"`).replace("./a_test.ts", file).replace("0.001", `${seconds}`);
-  const junit = report(
-    slow("a", "./a_test.ts", 2),
-    slow("a &gt; step", "./a_test.ts", 2),
-    slow("b", "./b_test.ts", 3),
-    slow("c", "./c_test.ts", 1),
-    slow("d", "./d_test.ts", 0.5),
-  );
-  assert.deepEqual(totals({ junit }).slowest, [
-    { file: "./b_test.ts", seconds: 3 },
-    { file: "./a_test.ts", seconds: 2 },
-    { file: "./c_test.ts", seconds: 1 },
-  ]);
-});
-
-Deno.test("junitTotals() counts a skip as failed where skips fail", () => {
-  const { passed, failed } = totals({ junit: report(PASSED, SKIPPED), skipsFail: true });
-  assert.deepEqual({ passed, failed }, { passed: 1, failed: 1 });
 });
 
 Deno.test("junitTotals() counts a step with its test, and a skipped step as a skip", () => {
@@ -74,6 +51,7 @@ Deno.test("junitTotals() fails a run that left no report, a cut one, or one with
   assert.deepEqual(totals({ junit: null }).failed, 1);
   assert.deepEqual(totals({ junit: whole.slice(0, -20) }).problems, ["the report is cut off"]);
   assert.deepEqual(totals({ junit: report() }).problems, ["no tests found"]);
+  assert.deepEqual(totals({ junit: report(), filtered: true }).problems, []);
 });
 
 Deno.test("junitTotals() fails a run that took too long, whatever passed before", () => {
@@ -86,13 +64,12 @@ Deno.test("junitTotals() fails an exit code that no test explains, and only then
   assert.deepEqual(totals({ junit: report(PASSED, FAILED), exitCode: 1 }).failed, 1);
 });
 
-Deno.test("junitTotals() counts a module that threw and a file without tests once each", () => {
+Deno.test("junitTotals() counts a module that threw once", () => {
   const heading = "./b_test.ts (uncaught error)\n";
-  const stdout = `running 0 tests from ./c_test.ts\n${heading}error: x\n\n${heading}`;
+  const stdout = `${heading}error: x\n\n${heading}`;
   const { failed, problems } = totals({ junit: report(PASSED), stdout, exitCode: 1 });
-  assert.equal(failed, 2);
+  assert.equal(failed, 1);
   assert.deepEqual(problems, [
     "error outside any test: ./b_test.ts",
-    "a file without tests: ./c_test.ts",
   ]);
 });

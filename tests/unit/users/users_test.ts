@@ -1,3 +1,4 @@
+// suite: test
 // Users without a server: rules, their text, what a batch of commands may do, and passwords.
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";

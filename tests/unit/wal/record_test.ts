@@ -1,3 +1,4 @@
+// suite: test
 // Effects as MessagePack: what is written is read back, any library reads it, and what is broken is refused.
 import { decodeMulti, ExtData } from "@msgpack/msgpack";
 import fc from "fast-check";

@@ -1,3 +1,4 @@
+// suite: test
 // Import and export without a port: entries of every type through a file and from engine to engine, over connections that
 // break, and files that are damaged.
 import assert from "node:assert/strict";

@@ -1,3 +1,4 @@
+// suite: test
 // Values of all types move with their slots, whole, and with what belongs to them: times, scores, groups of readers.
 import assert from "node:assert/strict";
 import { LocalCluster, until } from "../../../support/local_node.ts";

@@ -1,3 +1,4 @@
+// suite: test
 // Slots move between groups whose memory is full, while keys expire on both sides and some are flushed.
 import assert from "node:assert/strict";
 import { slotOf } from "../../../../src/bytes/slots.ts";
@@ -6,6 +7,7 @@ import { LocalCluster, type LocalNode, until } from "../../../support/local_node
 import { ErrorReply, type Reply } from "../../../support/reply_parser.ts";
 import { type Argument, plain } from "../../../support/resp_client.ts";
 import { randomFrom } from "../../../support/store_access.ts";
+import { SEED } from "../../../support/seed.ts";
 
 const MIDDLE = 8192;
 const TRIES_MAX = 3000;
@@ -42,7 +44,7 @@ Deno.test({
   sanitizeOps: false,
   sanitizeResources: false,
   async fn() {
-    const seed = Number(Deno.env.get("MAYFLY_SIM_SEED") ?? Date.now() & 0x7fffffff);
+    const seed = SEED;
     console.log(`seed ${seed}`);
     const random = randomFrom(seed), kept = new Map<string, string>();
     const flags = ["--maxmemory", "8mb", "--maxmemory-policy", "volatile-lru"];

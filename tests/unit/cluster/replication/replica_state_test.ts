@@ -1,3 +1,4 @@
+// suite: test
 // Nodes of a group hold the same, whatever clients do: random commands of all types, keys that expire while they are changed,
 // and more values than memory takes; also once another leads.
 import assert from "node:assert/strict";
@@ -6,6 +7,7 @@ import { commandSequences } from "../../../contract/random_commands.ts";
 import { fill, holdTheSame, latin1, LocalClient } from "../../../support/local_client.ts";
 import { LocalCluster, type LocalNode, until } from "../../../support/local_node.ts";
 import { randomFrom } from "../../../support/store_access.ts";
+import { SEED } from "../../../support/seed.ts";
 
 const SEQUENCES = 40;
 Deno.test({
@@ -14,7 +16,7 @@ Deno.test({
   sanitizeOps: false,
   sanitizeResources: false,
   async fn() {
-    const seed = Number(Deno.env.get("MAYFLY_SIM_SEED") ?? Date.now() & 0x7fffffff);
+    const seed = SEED;
     console.log(`seed ${seed}`);
     const flags = ["--maxmemory", "4mb", "--maxmemory-policy", "allkeys-lru"];
     await using cluster = new LocalCluster();

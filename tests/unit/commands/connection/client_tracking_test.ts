@@ -1,3 +1,4 @@
+// suite: test
 // CLIENT TRACKING with prefixes: as many as its client likes, of which none may begin with another.
 import assert from "node:assert/strict";
 import { EnginePath } from "../../../support/engine_path.ts";

@@ -1,3 +1,4 @@
+// suite: test
 // Positions in sorted sets: Redis's bits and digits, and searches beside a look at every member.
 import assert from "node:assert/strict";
 import { cellAt, positionOf, scoreOf, STEPS_MAX } from "../../../../src/commands/geo/cells.ts";

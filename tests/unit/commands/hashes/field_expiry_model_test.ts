@@ -1,8 +1,10 @@
+// suite: test
 // The commands for the time to live of fields beside a model of Redis 8's: random ones, over few keys and fields, with
-// moments that are long past or far away. FUZZ_SEED replays a run.
+// moments that are long past or far away. MAYFLY_TEST_SEED replays a run.
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { EnginePath } from "../../../support/engine_path.ts";
+import { SEED } from "../../../support/seed.ts";
 
 const RUNS = 1_000;
 const FAR = [33_177_117_420_123, 33_177_117_420_999, 40_000_000_000_000];
@@ -168,7 +170,7 @@ function encoded(reply: Reply): string {
 }
 
 Deno.test("commands for the time to live of fields give the replies of a model of Redis 8's", () => {
-  const seed = Number(Deno.env.get("FUZZ_SEED") ?? Date.now() & 0x7fffffff),
+  const seed = SEED,
     path = new EnginePath();
   console.log(`seed ${seed}`);
   fc.assert(

@@ -1,3 +1,4 @@
+// suite: test
 // Commands on hashes in pipelines, where look-ahead has seen their fields: they do what they do one by one.
 import assert from "node:assert/strict";
 import { EffectLines } from "../../../support/effect_lines.ts";
@@ -5,8 +6,8 @@ import { EnginePath } from "../../../support/engine_path.ts";
 import { pathAt } from "../../../support/timed_path.ts";
 import { type Random, randomFrom, StoreAccess } from "../../../support/store_access.ts";
 import { stateOf } from "../../../support/store_state.ts";
+import { SEED } from "../../../support/seed.ts";
 
-const SEED = Number(Deno.env.get("MAYFLY_SIM_SEED") ?? Date.now() % 1_000_000);
 const BATCHES = 700;
 const BATCH_MAX = 24;
 const LONG_NAME = "name of more than thirty bytes in all";
@@ -26,7 +27,7 @@ Deno.test("commands on fields in a pipeline reply, tell and store what they do o
     );
     const got = batched.replies(requests.join(""));
     const wanted = requests.map((each1) => each.replies(each1)).join("");
-    const where = `MAYFLY_SIM_SEED=${SEED}, batch ${batch}: ${JSON.stringify(requests)}`;
+    const where = `MAYFLY_TEST_SEED=${SEED}, batch ${batch}: ${JSON.stringify(requests)}`;
     assert.equal(got, wanted, where);
     // Changes of one shard that follow each other are one group, and each is one by itself where they come alone.
     const told = toldBatch.take().replaceAll(" ) (", "");
@@ -34,8 +35,8 @@ Deno.test("commands on fields in a pipeline reply, tell and store what they do o
     changes += told.split("fields ").length - 1;
   }
   const state = stateOf(new StoreAccess(batched.memory), null);
-  assert.equal(state, stateOf(new StoreAccess(each.memory), null), `MAYFLY_SIM_SEED=${SEED}`);
-  assert.ok(changes > 300, `MAYFLY_SIM_SEED=${SEED}: ${changes} commands changed fields`);
+  assert.equal(state, stateOf(new StoreAccess(each.memory), null), `MAYFLY_TEST_SEED=${SEED}`);
+  assert.ok(changes > 300, `MAYFLY_TEST_SEED=${SEED}: ${changes} commands changed fields`);
 });
 
 Deno.test("a pipeline finds no field of a hash that has expired and is still there", () => {

@@ -1,3 +1,4 @@
+// suite: test
 // JSON documents: what their commands reply, what other commands see of them, and what log and snapshots keep.
 import assert from "node:assert/strict";
 import { EntryLoader } from "../../../../src/persistence/entry_loader.ts";

@@ -1,11 +1,12 @@
+// suite: test
 // Results with many members, which are stored at once: as a sorted set that was filled one by one, and changed like one.
 import assert from "node:assert/strict";
 import { Store } from "../../../../src/store/store.ts";
 import { EnginePath } from "../../../support/engine_path.ts";
 import { type Random, randomFrom } from "../../../support/store_access.ts";
 import { checkInvariants } from "../../../support/store_invariants.ts";
+import { SEED } from "../../../support/seed.ts";
 
-const SEED = Number(Deno.env.get("MAYFLY_SIM_SEED") ?? Date.now() % 1_000_000);
 const MEMBERS = 3_000;
 const PER_COMMAND = 50;
 
@@ -46,7 +47,7 @@ async function check(path: EnginePath, key: string, expected: Scores): Promise<v
 }
 
 Deno.test("ZUNIONSTORE of many members leaves a sorted set that is found, ranked and changed as any", async () => {
-  console.log(`MAYFLY_SIM_SEED=${SEED}`);
+  console.log(`MAYFLY_TEST_SEED=${SEED}`);
   const random = randomFrom(SEED), path = new EnginePath(), store = new Store(path.memory);
   const a = makeScores(random), b = makeScores(random);
   await add(path, "a", a);

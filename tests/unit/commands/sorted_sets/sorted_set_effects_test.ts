@@ -1,3 +1,4 @@
+// suite: test
 // What is logged of changes of sorted sets: one that is new as a whole, its members one by one, the last of them as a removal.
 import assert from "node:assert/strict";
 import { EffectLines } from "../../../support/effect_lines.ts";

@@ -1,3 +1,4 @@
+// suite: test
 // SORT and SORT_RO: what they reply, store and log, and what becomes of changes that come while they sort.
 import assert from "node:assert/strict";
 import type { Store } from "../../../../src/store/store.ts";

@@ -1,3 +1,4 @@
+// suite: test
 // Stream commands where redis-server cannot be asked: long entries, times, memory, and how much they walk over.
 import assert from "node:assert/strict";
 import { EnginePath } from "../../../support/engine_path.ts";

@@ -1,3 +1,4 @@
+// suite: test
 // VECGET: vectors of keys that are there, absent, of another length or type, however they are stored.
 import { Buffer } from "node:buffer";
 import assert from "node:assert/strict";

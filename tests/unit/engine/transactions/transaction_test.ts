@@ -1,3 +1,4 @@
+// suite: test
 // MULTI, EXEC, DISCARD and WATCH over one worker's engine: replies, groups in the log, what breaks a watch.
 import assert from "node:assert/strict";
 import { EnginePath } from "../../../support/engine_path.ts";

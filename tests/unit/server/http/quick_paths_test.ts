@@ -1,3 +1,4 @@
+// suite: test
 // The short ways of HTTP give what the long ones give: the look-up of one key, headers and bodies of requests.
 import assert from "node:assert/strict";
 import { COMMAND_NAMES } from "../../../../src/engine/command_numbers.ts";

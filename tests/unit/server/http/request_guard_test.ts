@@ -1,3 +1,4 @@
+// suite: test
 // Who HTTP answers: passwords, names, addresses, pages of other origins; and bodies that are anything at all.
 import assert from "node:assert/strict";
 import fc from "fast-check";

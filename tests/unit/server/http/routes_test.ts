@@ -1,3 +1,4 @@
+// suite: test
 // The routes of HTTP over a store of their own, without a socket: statuses, bodies, headers, byte for byte.
 import assert from "node:assert/strict";
 import { COUNTER } from "../../../../src/telemetry/metrics.ts";

@@ -1,3 +1,4 @@
+// suite: test
 // Blocks: what is pinned stays as it was, whatever becomes of its key; every page comes back.
 import assert from "node:assert/strict";
 import * as L from "../../../../src/store/layout.ts";

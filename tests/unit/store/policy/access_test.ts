@@ -1,3 +1,4 @@
+// suite: test
 // What the 16 bits beside each entry tell when their clock has gone round, and how counts of uses grow and decay.
 import assert from "node:assert/strict";
 import {

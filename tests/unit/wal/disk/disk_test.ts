@@ -1,3 +1,4 @@
+// suite: test
 // The real directory behind log and snapshots where the file system or the process is short of something.
 import assert from "node:assert/strict";
 import { DirectoryDisk, lockDirectory } from "../../../../src/wal/disk/disk.ts";

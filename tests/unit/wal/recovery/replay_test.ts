@@ -1,3 +1,4 @@
+// suite: test
 // Replay into a real store: twice, and onto snapshots that are newer than where it begins, ends in the same state.
 import assert from "node:assert/strict";
 import { DirectoryWriter } from "../../../../src/wal/files/directory_writer.ts";
@@ -26,8 +27,8 @@ import {
   randomFrom,
   type StoreAccess,
 } from "../../../support/store_access.ts";
+import { SEED } from "../../../support/seed.ts";
 
-const SEED = Number(Deno.env.get("MAYFLY_SIM_SEED") ?? Date.now() % 1_000_000);
 const GROUPS = 60;
 const KEYS = 8;
 /** Beyond what a record holds in line: a block. */
@@ -148,7 +149,7 @@ function replay(disk: ByteDisk, access: StoreAccess, times = 1): string {
 }
 
 Deno.test("EntryLoader comes to the model's state from a log, and to the same from two replays", () => {
-  const random = randomFrom(SEED), model = new StateModel(), label = `MAYFLY_SIM_SEED=${SEED}`;
+  const random = randomFrom(SEED), model = new StateModel(), label = `MAYFLY_TEST_SEED=${SEED}`;
   const groups = randomGroups(random, model, 3);
   const disk = makeLog(groups);
   assert.ok(disk.list().length > 2, "several segments");
@@ -157,7 +158,7 @@ Deno.test("EntryLoader comes to the model's state from a log, and to the same fr
 });
 
 Deno.test("a log replayed onto a snapshot from later than its beginning comes to the same state", () => {
-  const random = randomFrom(SEED + 1), label = `MAYFLY_SIM_SEED=${SEED}`;
+  const random = randomFrom(SEED + 1), label = `MAYFLY_TEST_SEED=${SEED}`;
   const end = new StateModel(), groups = randomGroups(random, end, 1);
   const whole = makeLog(groups, 1 + random.below(600));
   for (let walked = 0; walked <= GROUPS; walked += 6) {

@@ -1,3 +1,4 @@
+// suite: test
 // Bodies of commands: piece by piece they mean what they mean as a whole, and others have their turn between the pieces.
 import assert from "node:assert/strict";
 import { commandsOf } from "../../../../../src/server/http/json/command_body.ts";

@@ -1,0 +1,9 @@
+// fast-check with the tests' seed as its default. The import map resolves "fast-check" to this
+// file, so no property test can draw its seed from the clock.
+
+import fc from "fast-check-unseeded";
+import { SEED } from "./seed.ts";
+
+fc.configureGlobal({ seed: SEED });
+
+export default fc;

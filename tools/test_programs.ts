@@ -1,0 +1,45 @@
+// The external programs that tests use, and the packages that provide them.
+
+interface Packages {
+  readonly apt?: string;
+  readonly brew?: string;
+}
+
+/** By the name that a test passes to `needs()`, or that `tests/support/needs.ts` gives a module. */
+export const TEST_PROGRAMS: Readonly<Record<string, Packages>> = {
+  "chromium": { apt: "chromium" },
+  "curl": { apt: "curl", brew: "curl" },
+  "memcached": { apt: "memcached", brew: "memcached" },
+  "nats-server": { apt: "nats-server", brew: "nats-server" },
+  "nc": { apt: "netcat-openbsd" },
+  "openssl": { apt: "openssl", brew: "openssl" },
+  "php": { apt: "php-cli php-redis", brew: "php" },
+  "php module redis": { apt: "php-redis" },
+  "prlimit": { apt: "util-linux" },
+  "promtool": { apt: "prometheus", brew: "prometheus" },
+  "ps": { apt: "procps" },
+  "python3 module celery": { apt: "python3-celery" },
+  "python3 module redis": { apt: "python3-redis" },
+  "redis-benchmark": { apt: "redis-tools", brew: "redis" },
+  "redis-cli": { apt: "redis-tools", brew: "redis" },
+  "redis-server": { apt: "redis-server", brew: "redis" },
+  "systemd-analyze": { apt: "systemd" },
+};
+
+/** Lines that say how to install `programs` on this operating system. */
+export function installAdvice(programs: readonly string[], os: string): string[] {
+  if (programs.length === 0) return [];
+  const manager = os === "linux" ? "apt" : os === "darwin" ? "brew" : null;
+  const packages = new Set<string>(), others: string[] = [];
+  for (const program of programs) {
+    const names = manager === null ? undefined : TEST_PROGRAMS[program]?.[manager];
+    if (names === undefined) others.push(program);
+    else for (const name of names.split(" ")) packages.add(name);
+  }
+  const command = manager === "apt" ? "sudo apt-get install" : "brew install";
+  return [
+    "To run the tests that were skipped for a missing program:",
+    ...packages.size === 0 ? [] : [`  ${command} ${[...packages].sort().join(" ")}`],
+    ...others.length === 0 ? [] : [`  install ${others.sort().join(", ")}`],
+  ];
+}
