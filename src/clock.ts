@@ -9,6 +9,7 @@
 //   translate. They do nothing until the clock is put back for the first time, and a restart begins with no difference.
 //
 // Summer time does not matter: all moments are milliseconds since 1970, UTC.
+import { loadFloat } from "./runtime/seqlock.ts";
 
 /** Shared memory for the latest moment any thread has seen, what the clock is corrected by, and a lock for both. */
 export function createClockMemory(): SharedArrayBuffer {
@@ -61,9 +62,10 @@ export class Clock {
   nowMs(): number {
     const cells = this.#cells, latest = cells[LATEST];
     // In this order: a step that another thread notices in between makes this too early a moment, never too late a one.
-    const aheadMs = cells[AHEAD], ms = this.readWallMs() + aheadMs;
+    const aheadMs = loadFloat(cells, AHEAD), ms = this.readWallMs() + aheadMs;
     const passedMs = ms - latest;
-    if (passedMs < 0 && passedMs >= -THREADS_APART_MS) return latest;
+    // An unchanged time is not stored: that would take the cache line from every other core.
+    if (passedMs <= 0 && passedMs >= -THREADS_APART_MS) return latest;
     if (passedMs < 0 || passedMs > LONG_MS) return this.#look(ms);
     cells[LATEST] = ms;
     return ms;

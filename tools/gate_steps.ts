@@ -38,6 +38,20 @@ const PUBLIC_RUNTIME_ENV = { MAYFLY_PUBLIC_RUNTIME: "yes" };
 export const PUBLIC_RUNTIME_TESTS = ["http", "protocol", "last_reply", "large_value"]
   .map((name) => `tests/e2e/${name}_test.ts`);
 
+/** The simulations with real threads run a second time with the memory barriers of arm64. */
+const BARRIERS_ENV = { MAYFLY_TEST_PLATFORM: `${Deno.build.os}-aarch64` };
+const BARRIER_TESTS = [
+  "eviction",
+  "expiry",
+  "hash",
+  "lease",
+  "ordered_tree",
+  "ring",
+  "shared_memory",
+  "waiting",
+]
+  .map((name) => `tests/sim/${name}_test.ts`);
+
 const TOY_ENV = { MAYFLY_BENCH_TOY: "1" };
 
 const CHECKS = [
@@ -77,6 +91,9 @@ function testSteps(path: string, title: string | undefined): Step[] {
   const filter = title === undefined ? [] : [`--filter=${title}`];
   const args = ["test", "-A", "--frozen", "--no-check", ...filter, path];
   const step = { ...plainStep(path, args), tests: true };
+  if (BARRIER_TESTS.includes(path)) {
+    return [step, { ...step, name: `${path} (arm64 barriers)`, env: BARRIERS_ENV }];
+  }
   if (!PUBLIC_RUNTIME_TESTS.includes(path)) return [step];
   return [step, { ...step, name: `${path} (public runtime)`, env: PUBLIC_RUNTIME_ENV }];
 }

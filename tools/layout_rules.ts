@@ -102,6 +102,9 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
 const ROOT_LEAVES: readonly string[] = ["limits.ts", "clock.ts", "session.ts", "version.ts"]
   .map((name) => `src/${name}`);
 
+/** Platform differences, which every file may import, the root's leaves included. */
+const PORTABILITY: readonly string[] = ["src/runtime/platform.ts", "src/runtime/seqlock.ts"];
+
 /**
  * Seams of `protocol` and `wal` that the engine, the commands and telemetry speak through: interfaces, and the ring
  * that the engine appends to, with its board. A new one is named here on purpose.
@@ -249,7 +252,7 @@ function importOffence(path: string, specifier: string): string | null {
   }
   const target = resolved(path, specifier);
   if (!target.startsWith("src/")) return `imports ${target}, which is outside src/`;
-  if (THREAD_ENTRIES.includes(path)) return null;
+  if (THREAD_ENTRIES.includes(path) || PORTABILITY.includes(target)) return null;
   if (path in WIRE_FORMATS) return `imports ${target}: it imports nothing`;
   const from = layerOf(path), to = layerOf(target);
   if (from === "") {

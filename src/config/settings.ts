@@ -8,6 +8,7 @@ import {
   SCRIPT_MEMORY_BYTES_MAX,
   SCRIPT_MEMORY_BYTES_MIN,
 } from "../limits.ts";
+import { loadAcquire, loadFloat, storeFloat } from "../runtime/seqlock.ts";
 import { isAdmissionOf } from "./eviction_policies.ts";
 import { LOG_LEVELS, type LogLevel } from "./flags.ts";
 import { LIVE_SETTINGS, type LiveCells } from "./live_settings.ts";
@@ -206,9 +207,9 @@ export class Settings {
     Atomics.store(this.#int32, ACTIVE_EXPIRE, isOn ? 1 : 0);
   }
 
-  /** When the pause of clients ends, in ms since 1970; a plain load, looked at once per batch. */
+  /** When the pause of clients ends, in ms since 1970; read once per batch. */
   get pauseEndsAtMs(): number {
-    return this.#float64[PAUSE_ENDS_AT]!;
+    return loadFloat(this.#float64, PAUSE_ENDS_AT);
   }
   get pausesOnlyWrites(): boolean {
     return Atomics.load(this.#int32, PAUSE_WRITES) !== 0;
@@ -217,12 +218,12 @@ export class Settings {
   /** Holds back all commands, or only those that write, until then; 0 ends it. */
   pause(endsAtMs: number, onlyWrites: boolean): void {
     Atomics.store(this.#int32, PAUSE_WRITES, onlyWrites ? 1 : 0);
-    this.#float64[PAUSE_ENDS_AT] = endsAtMs;
+    storeFloat(this.#float64, PAUSE_ENDS_AT, endsAtMs);
   }
 
-  /** Changes whenever the table of databases does; a plain load, looked at once per batch. */
+  /** Changes whenever the table of databases does; read once per batch. */
   get databaseVersion(): number {
-    return this.#int32[DATABASE_VERSION]!;
+    return loadAcquire(this.#int32, DATABASE_VERSION);
   }
 
   /** The database, as entries know it, that clients mean by `number` (0 to 15). */

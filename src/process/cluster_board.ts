@@ -3,6 +3,7 @@
 // The cluster's thread writes all of it but the asking for its clock; workers read. It knows no log and no store.
 
 import type { SlotRange } from "../bytes/slots.ts";
+import { loadFloat, readSequenced, storeFloat, writeSequenced } from "../runtime/seqlock.ts";
 import { SLOT_BOARD_BYTES, SlotBoard } from "./slot_board.ts";
 
 export const NODE_LOADING = 0;
@@ -106,18 +107,18 @@ export class ClusterBoard {
 
   /** By the monotonic clock of the cluster's thread. */
   get leaseEndsAtMs(): number {
-    return this.#numbers[LEASE_ENDS_AT]!;
+    return loadFloat(this.#numbers, LEASE_ENDS_AT);
   }
   set leaseEndsAtMs(ms: number) {
-    this.#numbers[LEASE_ENDS_AT] = ms;
+    storeFloat(this.#numbers, LEASE_ENDS_AT, ms);
   }
 
   /** What expires later stays in memory: a change that is on its way may find it alive. */
   get expiryBoundMs(): number {
-    return this.#numbers[EXPIRY_BOUND]!;
+    return loadFloat(this.#numbers, EXPIRY_BOUND);
   }
   set expiryBoundMs(ms: number) {
-    this.#numbers[EXPIRY_BOUND] = ms;
+    storeFloat(this.#numbers, EXPIRY_BOUND, ms);
   }
 
   /** Of the cluster's thread, often: answers who has asked for its clock. */
@@ -140,10 +141,10 @@ export class ClusterBoard {
 
   /** Place in the log of the last record that holds changes of this primary. */
   get acceptedSequence(): number {
-    return this.#numbers[ACCEPTED]!;
+    return loadFloat(this.#numbers, ACCEPTED);
   }
   set acceptedSequence(sequence: number) {
-    this.#numbers[ACCEPTED] = sequence;
+    storeFloat(this.#numbers, ACCEPTED, sequence);
   }
 
   /** The place in the ring before which all replicas have applied everything. */
@@ -180,25 +181,23 @@ export class ClusterBoard {
   }
 
   get facts(): GroupFacts | null {
-    for (let i = 0; i < TEXT_TRIES_MAX; i++) {
-      const version = Atomics.load(this.#words, TEXT_VERSION);
-      if (version === this.#factsVersion) return this.#facts;
-      const bytes = this.#text.slice(0, Atomics.load(this.#words, TEXT_LENGTH));
-      if ((version & 1) !== 0 || Atomics.load(this.#words, TEXT_VERSION) !== version) continue;
-      this.#facts = bytes.length === 0 ? null : JSON.parse(new TextDecoder().decode(bytes));
-      this.#factsVersion = version;
-      return this.#facts;
-    }
+    const words = this.#words;
+    if (Atomics.load(words, TEXT_VERSION) === this.#factsVersion) return this.#facts;
+    const copy = () => this.#text.slice(0, words[TEXT_LENGTH]);
+    const read = readSequenced(words, TEXT_VERSION, TEXT_TRIES_MAX, copy);
+    if (read === null) return this.#facts;
+    this.#facts = read.value.length === 0 ? null : JSON.parse(new TextDecoder().decode(read.value));
+    this.#factsVersion = read.sequence;
     return this.#facts;
   }
 
   tell(facts: GroupFacts): void {
     const bytes = new TextEncoder().encode(JSON.stringify(facts));
     if (bytes.length > TEXT_BYTES_MAX) return;
-    Atomics.add(this.#words, TEXT_VERSION, 1);
-    this.#text.set(bytes);
-    Atomics.store(this.#words, TEXT_LENGTH, bytes.length);
-    Atomics.add(this.#words, TEXT_VERSION, 1);
+    writeSequenced(this.#words, TEXT_VERSION, () => {
+      this.#text.set(bytes);
+      this.#words[TEXT_LENGTH] = bytes.length;
+    });
   }
 }
 

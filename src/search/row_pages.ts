@@ -2,6 +2,7 @@
 //
 // Its directory is a page of numbers of 16 bits: pages of chains, places of the rows that were removed last (32 bits each),
 // pages of codes, and pages of rows.
+import { loadAcquire, loadAfterReads, storeRelease } from "../runtime/seqlock.ts";
 import { ROW_PAGE_BYTES } from "./row_layout.ts";
 import * as M from "./row_memory.ts";
 import type { RowMemory } from "./row_memory.ts";
@@ -21,17 +22,18 @@ const PLACES_READ_MAX = PLACES * 3 / 4;
 export class RowPages {
   constructor(readonly memory: RowMemory, readonly slot: number) {}
 
-  /** One of the numbers in its slot; a plain load. */
+  /** One of the numbers in its slot. The rows and pages that it counts are visible afterwards. */
   number(word: number): number {
-    return this.memory.words[this.slot + word];
+    return loadAcquire(this.memory.words, this.slot + word);
   }
 
   add(word: number, count: number): void {
     Atomics.add(this.memory.words, this.slot + word, count);
   }
 
+  /** Loaded after the rows read so far: a search that missed a row because it moved finds it at its new place. */
   get count(): number {
-    return this.number(M.ROWS);
+    return loadAfterReads(this.memory.words, this.slot + M.ROWS);
   }
 
   /** Bytes of memory that it has. */
@@ -61,7 +63,8 @@ export class RowPages {
    */
   placesSince(removals: number): number[] | null {
     // The number begins anew after 2^32.
-    const count = (this.number(M.REMOVALS) - removals) | 0, { words } = this.memory;
+    const { words } = this.memory;
+    const count = (loadAfterReads(words, this.slot + M.REMOVALS) - removals) | 0;
     if (count > PLACES_READ_MAX || count < 0) return null;
     return Array.from({ length: count }, (_, i) => words[this.#placeWord(removals + i)]);
   }
@@ -69,7 +72,7 @@ export class RowPages {
   // ---- with the rows locked ---------------------------------------------------------------------------
 
   protected set(word: number, value: number): void {
-    this.memory.words[this.slot + word] = value;
+    storeRelease(this.memory.words, this.slot + word, value);
   }
 
   protected chainPageAt(number: number): number {

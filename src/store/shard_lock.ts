@@ -2,11 +2,13 @@
 //
 // Bit 0: changing. Bit 1: held for reading (other lock holders wait, readers without lock go on).
 // The other 30 bits count changes. Source of the idea: seqlocks (Lameter, 2005), with writer lock and
-// sequence merged. x86-64 only for several threads: docs/architecture.md has the rules of the memory model.
+// sequence merged. The barriers that arm64 needs come from `runtime/seqlock.ts`.
+import * as seqlock from "../runtime/seqlock.ts";
 import * as L from "./layout.ts";
 
 // Copies, which the compiler takes as constants: those of other modules are looked up at each use.
 const { LOCK, LOCK_WAITS, WAITERS } = L;
+const { afterMark, loadAcquire, loadAfterReads } = seqlock;
 
 const CHANGING = 1;
 const READING = 2;
@@ -19,8 +21,8 @@ const TIMEOUTS_MAX = 60;
 const pause: (count?: number) => void = (Atomics as { pause?: (count?: number) => void }).pause ??
   (() => {});
 
-// The first guess at the word and the last look at the waiters are plain loads: an Atomics call costs 20 to
-// 40 ns, a wrong guess fails the exchange, and the store before the look is a full barrier.
+// On x86-64 the first guess at the word and the last look at the waiters are plain loads: an Atomics call costs
+// 20 to 40 ns, a wrong guess fails the exchange, and the store before the look is a full barrier.
 
 /** Begins a change: from here to `unlockChange()` readers without lock repeat what they read. */
 export function lockChange(words: Int32Array): void {
@@ -29,12 +31,13 @@ export function lockChange(words: Int32Array): void {
     (value & (CHANGING | READING)) !== 0 ||
     Atomics.compareExchange(words, LOCK, value, value | CHANGING) !== value
   ) acquire(words, CHANGING);
+  afterMark(words, LOCK);
 }
 
 export function unlockChange(words: Int32Array): void {
   // Only the holder changes the word while it is held.
   Atomics.store(words, LOCK, ((words[LOCK] & ~CHANGING) + COUNT_STEP) | 0);
-  if (words[WAITERS] !== 0) Atomics.notify(words, LOCK, 1);
+  if (loadAcquire(words, WAITERS) !== 0) Atomics.notify(words, LOCK, 1);
 }
 
 /** Keeps others from changing, and lets readers without lock go on. */
@@ -50,11 +53,11 @@ export function unlockReading(words: Int32Array): void {
 }
 
 /**
- * The sequence for a read without lock; odd while a change is under way. A plain load: were it older than it
- * could be, the read would only be repeated; what must not be merged or moved is the second look.
+ * The sequence for a read without lock; odd while a change is under way. A plain load on x86-64: a stale value
+ * only causes a retry.
  */
 export function beginRead(words: Int32Array): number {
-  return words[LOCK];
+  return loadAcquire(words, LOCK);
 }
 
 /** How often the shard was changed, as a number that wraps; for whoever holds the lock. */
@@ -64,10 +67,10 @@ export function changesOf(words: Int32Array): number {
 
 /** Whether nothing changed since `begun` was read, and nothing was changing then. */
 export function confirmRead(words: Int32Array, begun: number): boolean {
-  return ((Atomics.load(words, LOCK) ^ begun) & ~READING) === 0 && (begun & CHANGING) === 0;
+  return ((loadAfterReads(words, LOCK) ^ begun) & ~READING) === 0 && (begun & CHANGING) === 0;
 }
 
-/** The same by a plain load, for use after an Atomics operation that came after all that was read. */
+/** The same by a plain load, for use after a `confirmRead()` that came after all that was read. */
 export function confirmReadAfter(words: Int32Array, begun: number): boolean {
   return ((words[LOCK] ^ begun) & ~READING) === 0;
 }
@@ -90,6 +93,7 @@ export function tryHold(words: Int32Array): boolean {
   const value = Atomics.load(words, LOCK);
   if ((value & (CHANGING | READING)) !== 0) return false;
   if (Atomics.compareExchange(words, LOCK, value, value | CHANGING) !== value) return false;
+  afterMark(words, LOCK);
   heldHere.push(words);
   return true;
 }

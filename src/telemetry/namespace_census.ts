@@ -1,6 +1,7 @@
 // Keys and bytes by namespace, estimated from a rotating sample of the entries: the estimate, and the board in shared
 // memory on which one thread puts it for all. It must not know the store.
 import { CENSUS_BOARD_BYTES, CENSUS_NAMESPACES_MAX, NAMESPACES_TOLD_MAX } from "../limits.ts";
+import { readSequenced, writeSequenced } from "../runtime/seqlock.ts";
 
 /** What a namespace holds, about. */
 export interface NamespaceSize {
@@ -53,6 +54,8 @@ export class NamespaceEstimate {
   }
 }
 
+const SEQUENCE = 0;
+const LENGTH = 1;
 const WORDS_BYTES = 8;
 const READ_TRIES_MAX = 8;
 const encoder = new TextEncoder();
@@ -62,7 +65,7 @@ export function createCensusMemory(): SharedArrayBuffer {
   return new SharedArrayBuffer(WORDS_BYTES + CENSUS_BOARD_BYTES);
 }
 
-/** One thread writes, any reads: the version is odd while the text changes, and a reader repeats what it read. */
+/** One thread writes and any may read, under a seqlock. */
 export class CensusBoard {
   readonly #words: Int32Array;
   readonly #text: Uint8Array;
@@ -79,20 +82,15 @@ export class CensusBoard {
       told = told.slice(0, Math.floor(told.length / 2));
       bytes = encoder.encode(JSON.stringify(told));
     }
-    Atomics.add(this.#words, 0, 1);
-    Atomics.store(this.#words, 1, bytes.length);
-    this.#text.set(bytes);
-    Atomics.add(this.#words, 0, 1);
+    writeSequenced(this.#words, SEQUENCE, () => {
+      this.#words[LENGTH] = bytes.length;
+      this.#text.set(bytes);
+    });
   }
 
   read(): NamespaceSize[] {
-    for (let tries = 0; tries < READ_TRIES_MAX; tries++) {
-      const version = Atomics.load(this.#words, 0);
-      if (version === 0) return [];
-      if ((version & 1) !== 0) continue;
-      const bytes = this.#text.slice(0, Atomics.load(this.#words, 1));
-      if (Atomics.load(this.#words, 0) === version) return JSON.parse(decoder.decode(bytes));
-    }
-    return [];
+    const copy = () => this.#text.slice(0, this.#words[LENGTH]);
+    const read = readSequenced(this.#words, SEQUENCE, READ_TRIES_MAX, copy);
+    return read === null || read.sequence === 0 ? [] : JSON.parse(decoder.decode(read.value));
   }
 }

@@ -6,6 +6,7 @@
 // A slot: one line of words (version, bytes of the name), the name, and cells of float64. The version is odd while
 // another name moves in, so that a reader of another thread repeats what it read.
 import { NAMESPACE_BYTES_MAX, NAMESPACE_SLOTS, NAMESPACES_TOLD_MAX } from "../limits.ts";
+import { readSequenced, writeSequenced } from "../runtime/seqlock.ts";
 
 const VERSION = 0;
 const NAME_BYTES = 1;
@@ -126,11 +127,11 @@ export class WorkerNamespaceMetrics {
     }
     this.#slotOf.set(key, slot);
     this.#keyOf[slot] = key;
-    Atomics.add(words, slot * WORDS + VERSION, 1);
-    Atomics.store(words, slot * WORDS + NAME_BYTES, count);
-    names.set(bytes.subarray(start, start + count), slot * NAMESPACE_BYTES_MAX);
-    this.#clear(slot);
-    Atomics.add(words, slot * WORDS + VERSION, 1);
+    writeSequenced(words, slot * WORDS + VERSION, () => {
+      words[slot * WORDS + NAME_BYTES] = count;
+      names.set(bytes.subarray(start, start + count), slot * NAMESPACE_BYTES_MAX);
+      this.#clear(slot);
+    });
     return slot;
   }
 }
@@ -193,14 +194,9 @@ const decoder = new TextDecoder();
 
 /** Null for a slot that no name has, or whose name changes too often to be read. */
 function nameAt({ words, names }: Table, slot: number): string | null {
-  for (let tries = 0; tries < READ_TRIES_MAX; tries++) {
-    const version = Atomics.load(words, slot * WORDS + VERSION);
-    if (version === 0) return null;
-    if ((version & 1) !== 0) continue;
-    const count = Math.min(NAMESPACE_BYTES_MAX, Atomics.load(words, slot * WORDS + NAME_BYTES));
-    const at = slot * NAMESPACE_BYTES_MAX;
-    const name = names.slice(at, at + count);
-    if (Atomics.load(words, slot * WORDS + VERSION) === version) return decoder.decode(name);
-  }
-  return null;
+  const at = slot * NAMESPACE_BYTES_MAX;
+  const copy = () =>
+    names.slice(at, at + Math.min(NAMESPACE_BYTES_MAX, words[slot * WORDS + NAME_BYTES]));
+  const read = readSequenced(words, slot * WORDS + VERSION, READ_TRIES_MAX, copy);
+  return read === null || read.sequence === 0 ? null : decoder.decode(read.value);
 }

@@ -3,6 +3,7 @@
 // It is stored in front of the ring's data. The segment's words are written by the holder of the writer's role, each other
 // number by one thread. A request counts up one word and its answer another, so that nothing is lost between threads that
 // block.
+import { loadFloat, storeFloat } from "../runtime/seqlock.ts";
 import { LOAD_TURNS_WORDS } from "./recovery/load_turns.ts";
 
 /** In front of the ring's data. */
@@ -147,15 +148,15 @@ export class LogBoard {
   }
 
   number(name: LogNumber): number {
-    return this.#numbers[NUMBERS + LOG_NUMBER[name]];
+    return loadFloat(this.#numbers, NUMBERS + LOG_NUMBER[name]);
   }
 
   setNumber(name: LogNumber, value: number): void {
-    this.#numbers[NUMBERS + LOG_NUMBER[name]] = value;
+    storeFloat(this.#numbers, NUMBERS + LOG_NUMBER[name], value);
   }
 
   addNumber(name: LogNumber, value: number): void {
-    this.#numbers[NUMBERS + LOG_NUMBER[name]] += value;
+    this.setNumber(name, this.number(name) + value);
   }
 
   /** Counts a sync by the time that it took. */

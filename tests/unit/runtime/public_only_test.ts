@@ -82,5 +82,8 @@ Deno.test("every file that reaches into the runtime asks the switch, itself or b
     return text.includes("isPublicOnly") || text.includes("runtimeCore");
   };
   assert.ok(texts.size > 5);
-  for (const name of texts.keys()) assert.ok(asks(name), name);
+  const usePublicFunctionsOnly = ["platform.ts", "seqlock.ts"];
+  for (const name of texts.keys()) {
+    assert.ok(asks(name) || usePublicFunctionsOnly.includes(name), name);
+  }
 });

@@ -37,13 +37,22 @@ Deno.test("test and test:long together run every test file exactly once", () => 
   const files = findTestFiles(ROOT);
   const run = (["test", "test:long"] as const)
     .flatMap((mode) => gateSteps({ mode, paths: [], title: undefined }, files))
-    .filter(({ tests }) => tests);
+    .filter(({ tests, env }) => tests && env.MAYFLY_TEST_PLATFORM === undefined);
   const paths = (isPublic: boolean) =>
     run.filter(({ env }) => (env.MAYFLY_PUBLIC_RUNTIME === "yes") === isPublic)
       .map(({ args }) => args.at(-1)).sort();
   assert.ok(files.some(({ path }) => import.meta.url.endsWith(path)));
   assert.deepEqual(paths(false), files.map(({ path }) => path).sort());
   assert.deepEqual(paths(true), PUBLIC_RUNTIME_TESTS.toSorted());
+});
+
+Deno.test("gateSteps() repeats a thread simulation with the barriers of arm64", () => {
+  const selection = { mode: "test:long", paths: ["sim/shared_memory"], title: undefined } as const;
+  const steps = gateSteps(selection, findTestFiles(ROOT));
+  assert.deepEqual(steps.map(({ env }) => env.MAYFLY_TEST_PLATFORM?.split("-")[1]), [
+    undefined,
+    "aarch64",
+  ]);
 });
 
 Deno.test("gateSteps() runs benchmarks at toy size, and every step frozen and with a limit", () => {
