@@ -55,6 +55,11 @@ export const EXIT_ENVIRONMENT = 1;
 export const EXIT_BROKEN_INVARIANT = 70;
 /** Checks, one a second, without a new heartbeat before a worker counts as dead. */
 export const SILENT_CHECKS_MAX = 30;
+/**
+ * The same while the process starts. A worker has no heartbeat while it loads modules or data, which takes minutes under
+ * emulation or on overloaded cores, so the count also restarts whenever another worker begins to listen.
+ */
+export const START_CHECKS_MAX = 600;
 const CHECK_INTERVAL_MS = 1000;
 /** How long workers may take to answer what is in flight. */
 const STOP_MS_MAX = 5000;
@@ -207,16 +212,22 @@ export class Supervisor {
     const { settings, waitsForDisk, onCheck } = this.#options;
     const last = new Int32Array(this.#workerCount);
     const silentChecks = new Int32Array(this.#workerCount);
+    let listening = 0, wasStarting = true;
     this.#checks = setInterval(() => {
       onCheck?.();
+      const isStarting = settings.state === ProcessState.STARTING;
+      if (isStarting !== wasStarting || this.#listening.size !== listening) silentChecks.fill(0);
+      wasStarting = isStarting;
+      listening = this.#listening.size;
       for (let i = 0; i < this.#workerCount; i++) {
         const beat = settings.heartbeat(i);
         const isSilent = beat === last[i] && waitsForDisk?.(i) !== true;
         silentChecks[i] = isSilent ? silentChecks[i]! + 1 : 0;
         last[i] = beat;
-        if (silentChecks[i]! <= SILENT_CHECKS_MAX) continue;
+        if (silentChecks[i]! <= (isStarting ? START_CHECKS_MAX : SILENT_CHECKS_MAX)) continue;
+        const what = isStarting ? "did not finish starting" : "gave no sign of life";
         this.fail(
-          `worker-${i} gave no sign of life in ${silentChecks[i]} checks, one each ` +
+          `worker-${i} ${what} in ${silentChecks[i]} checks, one each ` +
             `${checkIntervalMs} ms: heartbeat ${beat}`,
           EXIT_BROKEN_INVARIANT,
         );

@@ -6,6 +6,7 @@ import { Logger } from "../../../src/process/logger.ts";
 import { createSettingsMemory, ProcessState, Settings } from "../../../src/config/settings.ts";
 import {
   SILENT_CHECKS_MAX,
+  START_CHECKS_MAX,
   Supervisor,
   type WorkerThread,
 } from "../../../src/process/supervisor.ts";
@@ -143,10 +144,11 @@ Deno.test("Supervisor ends with 1 for the environment and 70 for a broken invari
 });
 
 Deno.test("Supervisor ends with 70 when one heartbeat stands still, and not before", async () => {
-  const { supervisor, settings, lines, end } = open(1);
+  const { supervisor, settings, workers, lines, end } = open(1);
   const beating = setInterval(() => settings.beat(0), 1);
   try {
     supervisor.start();
+    for (const worker of workers) worker.say({ type: "listening" });
     const exitCode = await end;
     assert.equal(exitCode, 70);
     assert.match(lines[0]!, /^error worker-1 gave no sign of life/);
@@ -158,18 +160,41 @@ Deno.test("Supervisor ends with 70 when one heartbeat stands still, and not befo
 
 Deno.test("Supervisor bears with a worker that waits for the disk, as long as it does", async () => {
   let looks = 0;
-  const { supervisor, settings, lines, end } = open(1, (worker) => {
+  const { supervisor, settings, workers, lines, end } = open(1, (worker) => {
     return worker === 1 && looks++ < SILENT_CHECKS_MAX * 3;
   });
   const beating = setInterval(() => settings.beat(0), 1);
   try {
     supervisor.start();
+    for (const worker of workers) worker.say({ type: "listening" });
     assert.equal(await end, 70);
     assert.match(lines[0]!, /^error worker-1 gave no sign of life/);
     assert.ok(looks > SILENT_CHECKS_MAX * 3, `ended after ${looks} looks`);
   } finally {
     clearInterval(beating);
   }
+});
+
+Deno.test("Supervisor does not take a slow start for a dead worker", async () => {
+  let checks = 0;
+  const { supervisor, workers, lines, end } = open(1, (worker) => {
+    if (worker === 0 && ++checks === SILENT_CHECKS_MAX * 3) {
+      for (const each of workers) each.say({ type: "listening" });
+    }
+    return false;
+  });
+  const first = await Promise.race([supervisor.start().then(() => "ready"), end]);
+  assert.equal(first, "ready", lines.join());
+  // The silence of the start does not count against the running server.
+  assert.equal(await end, 70);
+  assert.ok(checks > SILENT_CHECKS_MAX * 4, `ended after ${checks} checks`);
+});
+
+Deno.test("Supervisor ends with 70 when a worker never finishes starting", async () => {
+  const { supervisor, lines, end } = open(1);
+  supervisor.start();
+  assert.equal(await end, 70);
+  assert.match(lines[0]!, new RegExp(`did not finish starting in ${START_CHECKS_MAX + 1} checks`));
 });
 
 Deno.test("Supervisor writes a worker's line and gives its place back", async () => {
