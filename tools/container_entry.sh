@@ -1,12 +1,17 @@
 #!/bin/sh
-# What the container image runs: mayfly, told the limit of the container's memory where the runtime cannot find it.
-#
-# With cgroup v1 the path that a process is told of its group is the host's, and leads nowhere in the container.
+# The container image's entry point: passes the container's limits on to mayfly.
 limit_file=${1:?the file with the limit}
 shift
+
+# With cgroup v1 the runtime looks for the memory limit under the host's path, which does not exist in the container.
 if [ -z "$MAYFLY_MEMORY_LIMIT" ] && [ -r "$limit_file" ]; then
   limit=$(cat "$limit_file")
   # Without a limit the number is near 2^63.
   [ ${#limit} -gt 15 ] || export MAYFLY_MEMORY_LIMIT="$limit"
 fi
+
+# Each client needs an open file. `deno run` raises the soft limit to the hard one, but a compiled executable does not,
+# and container runtimes may set it as low as 1024.
+ulimit -S -n "$(ulimit -H -n)" 2>/dev/null
+
 exec mayfly "$@"

@@ -40,6 +40,11 @@ spec:
                 secretKeyRef:
                   name: mayfly
                   key: password
+            # Without a CPU limit the server would count all cores of the node.
+            - name: MAYFLY_WORKERS
+              valueFrom:
+                resourceFieldRef:
+                  resource: requests.cpu
             - name: MAYFLY_MEMORY_LIMIT
               valueFrom:
                 resourceFieldRef:

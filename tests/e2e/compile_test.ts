@@ -110,6 +110,25 @@ Deno.test("Dockerfile copies what is there, runs as a user without rights and ch
   );
 });
 
+Deno.test({
+  name: "container_entry.sh raises the soft limit of open files to the hard one",
+  ignore: Deno.build.os === "windows", // Needs a POSIX shell.
+  async fn() {
+    const folder = await Deno.makeTempDir();
+    try {
+      await Deno.writeTextFile(`${folder}/mayfly`, "#!/bin/sh\nulimit -S -n\n", { mode: 0o755 });
+      const limited = 'ulimit -S -n 100 && ulimit -H -n 200 && exec sh "$0" /nonexistent';
+      const { stdout } = await new Deno.Command("sh", {
+        args: ["-c", limited, `${ROOT}tools/container_entry.sh`],
+        env: { PATH: `${folder}:${Deno.env.get("PATH")}` },
+      }).output();
+      assert.equal(new TextDecoder().decode(stdout), "200\n");
+    } finally {
+      await Deno.remove(folder, { recursive: true });
+    }
+  },
+});
+
 Deno.test("container_entry.sh tells mayfly a limit that is one, unless the user did", async () => {
   const folder = await Deno.makeTempDir();
   try {
