@@ -13,6 +13,8 @@ RUN npm install --global deno@2.9.6
 COPY deno.json deno.lock ./
 COPY src ./src
 COPY tools ./tools
+# Tracing cannot be switched on after compilation.
+ARG OTEL_DENO=false
 RUN deno task compile
 
 FROM debian:bookworm-slim

@@ -20,6 +20,7 @@ import { TlsFiles } from "./server/tls/tls_files.ts";
 import { type LineTexts, readPlainLine } from "./config/plain_line.ts";
 import { TOOLS } from "./config/subcommands.ts";
 import {
+  absolutePath,
   isTerminal,
   readEnvironment,
   readHostFacts,
@@ -49,6 +50,12 @@ import type { ClientPlaces, StartMessage } from "./process/worker_messages.ts";
 import { createSettingsMemory, Settings } from "./config/settings.ts";
 import { createRowMemory } from "./search/row_memory.ts";
 import { createStoreMemory } from "./store/store_memory.ts";
+import { EVICTION_POLICIES } from "./config/eviction_policies.ts";
+import { startupLines } from "./process/startup_log.ts";
+import { isTracingIgnored } from "./runtime/active_span.ts";
+import { platform } from "./runtime/platform.ts";
+import { acceptsHttpAndTls, acceptsTcp } from "./runtime/shared_port.ts";
+import { VERSION } from "./version.ts";
 import { stopOnSignals } from "./process/stop_signals.ts";
 import { EXIT_BROKEN_INVARIANT, EXIT_ENVIRONMENT, Supervisor } from "./process/supervisor.ts";
 
@@ -107,11 +114,6 @@ async function serve(): Promise<void> {
     lowestLevel: () => settings.logLevel,
     emit: writeRecord,
   });
-  for (const notice of config.notices) logger.info(notice);
-  for (const host of skipped) {
-    logger.info(`not listening on ${host}: the machine lacks this address family`);
-  }
-
   const clients = limitClients(config, settings, logger);
   const usersMemory = createUsersMemory(usersText(config.requirepass, readUsers(config.userFile)));
   const ring = openRing(config);
@@ -121,6 +123,11 @@ async function serve(): Promise<void> {
   const clusterMemory = config.cluster === null ? null : createClusterMemory();
   const nodeInboxes = clusterMemory === null ? [] : createNodeInboxes(config.workerCount);
   const memory = reserveMemory(config, ring?.capacityBytes ?? 0);
+  logStartup(config, settings, ring, logger);
+  for (const notice of config.notices) logger.info(notice);
+  for (const host of skipped) {
+    logger.info(`not listening on ${host}: the machine lacks this address family`);
+  }
   let log: LogThreads | null = null;
   const supervisor: Supervisor = new Supervisor({
     spawn: (name) => spawnThread("worker", name),
@@ -187,6 +194,22 @@ async function serve(): Promise<void> {
         : "no password is set and protected mode is off: every machine that reaches the port is served",
     );
   }
+}
+
+function logStartup(config: Config, settings: Settings, ring: Ring | null, logger: Logger): void {
+  const lines = startupLines(config, {
+    version: VERSION,
+    runtime: `Deno ${Deno.version.deno}, ${platform.name}`,
+    processId: Deno.pid,
+    dataDir: ring === null ? config.dataDir : absolutePath(config.dataDir),
+    fsync: ring === null ? config.fsync : FSYNC_NAMES[ring.fsync],
+    fsyncIntervalMs: ring?.intervalMs ?? config.fsyncIntervalMs,
+    evictionPolicy: EVICTION_POLICIES[settings.evictionPolicy],
+    sharesTcp: acceptsTcp(1),
+    sharesHttpAndTls: acceptsHttpAndTls(1),
+    lacksTracing: isTracingIgnored(),
+  });
+  for (const line of lines) logger.info(line);
 }
 
 /** Proves the ports free. Gives the configuration with real hosts and ports, and the hosts left out; or the end of the process. */

@@ -104,7 +104,7 @@ async function start(message: StartMessage): Promise<void> {
   const { tcp, http } = createServers(message, parts, services, log, engine, sweeper);
   const refused = openPlainPorts(config, workerIndex, tcp, http);
   if (refused !== null) return refuse(refused);
-  const tls = await createTlsPorts(config, settings, tcp, http, parts.logger);
+  const tls = await createTlsPorts(config, workerIndex, settings, tcp, http, parts.logger);
   const opened = tls?.open() ?? Promise.resolve();
   const endChores = startChores(parts, services, log, nodes, engine, sweeper);
   stop = async () => {

@@ -1,8 +1,9 @@
 // Has servers that start at the same moment take turns at a port, between the proof that it is free and the moment when
 // the workers listen on it: they share their port by SO_REUSEPORT, so the system would let two servers share it too.
 //
-// The turn is a socket without a file, which the system frees with the process. Linux alone has them; elsewhere there are no
-// turns.
+// The turn is a socket without a file, which the system frees with the process. Only Linux has such sockets, and only there
+// can two servers share a port.
+import { platform } from "../runtime/platform.ts";
 import { type Listen, type ProbedPorts, probePorts } from "./port_probe.ts";
 
 /** How long another server may take from its proof until it listens. */
@@ -61,6 +62,7 @@ export class PortClaims {
 }
 
 function takeName(path: string): { close(): void } | null {
+  if (!platform.hasReusePort) return { close() {} };
   try {
     return Deno.listen({ transport: "unix", path });
   } catch (error) {

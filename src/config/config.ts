@@ -1,6 +1,7 @@
 // Turns what command line and environment say into a checked Config; it is pure: host facts, texts and
 // variables come in, a value or one line of error goes out, and nothing is read, printed or ended.
 
+import { type Platform, platform } from "../runtime/platform.ts";
 import { counted } from "./counted.ts";
 import {
   environmentName,
@@ -10,7 +11,6 @@ import {
   type FlagRows,
   FLAGS,
   MAXMEMORY_BYTES_MAX,
-  WORKERS_MAX,
 } from "./flags.ts";
 import { type FileSettings, parseConfigFile } from "./config_file.ts";
 import { isLoopback } from "./loopback.ts";
@@ -32,10 +32,14 @@ export interface HostFacts {
   readonly memoryBytes: number;
   /** In a container that has no limit, or one that cannot be read, as those of cgroup v1. */
   readonly isLimitUnknown?: boolean;
+  /** For tests; otherwise the platform of this process. */
+  readonly platform?: Platform;
 }
 
 const CLUSTER_LOGIN =
   "names a user or a token on the command line, which every user sees in ps: use MAYFLY_CLUSTER or --cluster-credentials";
+
+const ALL_PORTS_OFF = "all ports are off: nobody could reach the server";
 
 type ValueOf<Row> =
   | (Row extends { readonly parse: (text: string) => infer Value } ? Exclude<Value, undefined>
@@ -136,6 +140,12 @@ export function parseConfig(
     );
   }
   const { memoryLimitBytes, ...settings } = values as Given;
+  if (settings.unixSocket !== null && !(facts.platform ?? platform).hasUnixSockets) {
+    const unsupported = "--unix-socket is not supported on this platform";
+    settings.unixSocket = null;
+    if (portTrouble(settings) === ALL_PORTS_OFF) return { error: unsupported, isOfMachine: true };
+    notices.push(`${unsupported} and is ignored`);
+  }
   const trouble = portTrouble(settings) ?? tlsTrouble(settings);
   if (trouble !== null) return { error: trouble };
   const sizes = sizesFor(settings, memoryLimitBytes, facts, notices);
@@ -163,7 +173,7 @@ function portTrouble({ port, httpPort, tlsPort, httpsPort, unixSocket }: Settled
     return `--${other[0]} and --${flag} are both ${number}: give two ports`;
   }
   const isReachable = unixSocket !== null || ports.some(([, number]) => number !== null);
-  return isReachable ? null : "all ports are off: nobody could reach the server";
+  return isReachable ? null : ALL_PORTS_OFF;
 }
 
 function tlsTrouble(
@@ -206,8 +216,7 @@ function sizesFor(
 ): Sizes {
   const isDefault = given.maxmemoryBytes === 0;
   const granted = Math.min(facts.memoryBytes, limitBytes ?? Infinity);
-  const workerCount = given.workerCount ??
-    Math.min(WORKERS_MAX, defaultWorkers(facts.coreCount, granted));
+  const workerCount = given.workerCount ?? defaultWorkers(facts.coreCount, granted);
   const fitting = defaultMaxmemory(granted, workerCount);
   const maxmemoryDefaultBytes = Math.min(MAXMEMORY_BYTES_MAX, Math.max(CACHE_BYTES_MIN, fitting));
   const maxmemoryBytes = isDefault ? maxmemoryDefaultBytes : given.maxmemoryBytes;

@@ -137,7 +137,7 @@ export const FLAGS = {
     group: "Network",
     fallback: null,
     absent: null,
-    byDefault: "cores - 1, fewer if memory is short",
+    byDefault: "cores - 1, at most 8, fewer if memory is short",
     help: "serving threads",
   },
   "max-clients": {

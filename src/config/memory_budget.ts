@@ -23,6 +23,11 @@ const KERNEL_PART = 1 / 16;
 export const CACHE_BYTES_MIN = 16 * MIB;
 /** Workers beyond this part of the memory would take from the cache more than they give. */
 const WORKERS_PART = 1 / 4;
+/**
+ * All writes pass through one WAL ring and one writer thread, each worker costs memory, and a typical pool of 16 connections
+ * reaches only 10 of 16 workers. More than this pays off for some workloads only, so it has to be asked for.
+ */
+export const DEFAULT_WORKERS_MAX = 8;
 
 /** What the whole process may take with such a cache. */
 export function processBytes(maxmemoryBytes: number, workerCount: number): number {
@@ -44,8 +49,8 @@ export function defaultMaxmemory(grantedBytes: number, workerCount: number): num
   return Math.floor(Math.min(grantedBytes / 2, fitting));
 }
 
-/** One less than the cores, as far as the memory bears them; at least 1. */
+/** One less than the cores, as far as the memory allows; from 1 to `DEFAULT_WORKERS_MAX`. */
 export function defaultWorkers(coreCount: number, grantedBytes: number): number {
   const bearable = Math.floor(grantedBytes * WORKERS_PART / WORKER_BYTES);
-  return Math.max(1, Math.min(coreCount - 1, bearable));
+  return Math.max(1, Math.min(coreCount - 1, bearable, DEFAULT_WORKERS_MAX));
 }

@@ -80,6 +80,15 @@ export function readVariable(name: string): string | undefined {
   }
 }
 
+/** The absolute form of an existing path, or the path itself on a file system that cannot resolve it. */
+export function absolutePath(path: string): string {
+  try {
+    return Deno.realPathSync(path);
+  } catch {
+    return path;
+  }
+}
+
 /** Whether somebody watches standard error. */
 export function isTerminal(): boolean {
   return Deno.stderr.isTerminal();

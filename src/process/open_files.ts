@@ -3,6 +3,7 @@
 // them, which finds the usual limits of 256 and 1024, and the rest is tried for as clients come.
 import type { Config } from "../config/config.ts";
 import { LINGERING_SOCKETS_MAX } from "../limits.ts";
+import { NULL_DEVICE } from "../runtime/platform.ts";
 import type { ClientPlaces } from "./worker_messages.ts";
 
 /** How many connections of HTTP have a file kept for them; they come on top of `--max-clients`. */
@@ -142,9 +143,8 @@ function filesOfThreads(
 /** Opens up to `wanted` files, and closes them; gives how many there were. */
 export function countSpareFiles(wanted: number): number {
   const files: Deno.FsFile[] = [];
-  const path = Deno.build.os === "windows" ? "NUL" : "/dev/null";
   try {
-    while (files.length < wanted) files.push(Deno.openSync(path));
+    while (files.length < wanted) files.push(Deno.openSync(NULL_DEVICE));
     return wanted;
   } catch (error) {
     // Anything else tells nothing about the limit.

@@ -19,6 +19,12 @@ const ACTIVE_SPAN = Symbol.for("OpenTelemetry Context Key SPAN");
 /** Gives the active span, if there is one; null unless the runtime traces. */
 export const activeSpan: (() => Span | undefined) | null = findSpans();
 
+/** Whether OTEL_DENO asks an executable for tracing in vain: `deno compile` fixes that switch at compile time. */
+export function isTracingIgnored(): boolean {
+  if (!Deno.build.standalone || API in globalThis) return false;
+  return Deno.env.get("OTEL_DENO")?.toLowerCase() === "true";
+}
+
 function findSpans(): (() => Span | undefined) | null {
   if (isPublicOnly) return null;
   const api = (globalThis as unknown as Record<symbol, Partial<TelemetryApi> | undefined>)[API];

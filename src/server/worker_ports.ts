@@ -2,6 +2,7 @@
 import type { Config } from "../config/config.ts";
 import type { Settings } from "../config/settings.ts";
 import type { Logger } from "../process/logger.ts";
+import { acceptsHttpAndTls, acceptsTcp } from "../runtime/shared_port.ts";
 import type { HttpServer } from "./http/http_server.ts";
 import type { TcpServer } from "./tcp/tcp_server.ts";
 import { TlsFiles } from "./tls/tls_files.ts";
@@ -18,11 +19,11 @@ export function openPlainPorts(
   let place = "";
   try {
     for (const host of hosts) {
-      if (port !== null) {
+      if (port !== null && acceptsTcp(workerIndex)) {
         place = `${host}, port ${port}`;
         tcp.listen(host, port);
       }
-      if (httpPort === null) continue;
+      if (httpPort === null || !acceptsHttpAndTls(workerIndex)) continue;
       place = `${host}, HTTP port ${httpPort}`;
       http.listen(host, httpPort);
     }
@@ -36,16 +37,17 @@ export function openPlainPorts(
   }
 }
 
-/** The ports that need a certificate, not open yet. Null: there is none, and what speaks TLS is not loaded. */
+/** The ports that need a certificate, not open yet. Null if this worker has none; the TLS code is then not loaded. */
 export async function createTlsPorts(
   config: Config,
+  workerIndex: number,
   settings: Settings,
   tcp: TcpServer,
   http: HttpServer,
   logger: Logger,
 ): Promise<TlsParts.TlsPorts | null> {
   const files = TlsFiles.of(config);
-  if (files === null) return null;
+  if (files === null || !acceptsHttpAndTls(workerIndex)) return null;
   const parts: typeof TlsParts = await import("./tls/tls_ports.ts" as string);
   return new parts.TlsPorts({
     config,
@@ -53,6 +55,7 @@ export async function createTlsPorts(
     keepaliveS: () => settings.tcpKeepaliveS,
     serve: (listener) => tcp.serve(listener),
     serveHttps: (host, port, texts) => http.listen(host, port, texts),
+    closeHttps: (host) => http.closeSecure(host),
     log: (level, text) => logger[level](text),
   });
 }

@@ -220,6 +220,7 @@ for (const signal of ["SIGTERM", "SIGINT"] as const) {
       connection.close();
       await reading;
       const lines = stderr.trimEnd().split("\n").map((line) => JSON.parse(line).message as string);
+      assert.match(lines.splice(0, 3).join(), /^mayfly .*,data directory .*,eviction policy /);
       assert.match(lines[0]!, /^loaded: 0 entries in /);
       assert.ok(lines.some((line) => READY.test(line)));
       assert.equal(lines.at(-1), "stopped");

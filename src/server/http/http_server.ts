@@ -1,6 +1,7 @@
 // The listening side of HTTP in one worker: Deno.serve on the shared port, the sweep over slow clients, the stop. What
 // answers is loaded with the first request, since a server of TCP alone has no use for it.
 import { CONNECTION_SWEEP_MS, HTTP_STOP_MS_MAX, LOG_LINES_PER_SWEEP_MAX } from "../../limits.ts";
+import { platform } from "../../runtime/platform.ts";
 import type { TlsTexts } from "../tls/tls_files.ts";
 import { problem } from "./problem.ts";
 import type * as RequestParts from "./request_service.ts";
@@ -47,15 +48,15 @@ export class HttpServer {
   }
 
   /**
-   * Listens on one host; other workers do the same, and the kernel shares the clients out. With `tls` by HTTPS, in the place
-   * of what did so on that host with an older certificate. Throws if it cannot.
+   * Listens on one host. With `tls` it serves HTTPS, and replaces the listener that has an older certificate. Throws if it
+   * cannot.
    */
   listen(hostname: string, port: number, tls: TlsTexts | null = null): void {
     const serve = (service: Service) =>
       Deno.serve({
         hostname,
         port,
-        reusePort: true,
+        reusePort: platform.hasReusePort,
         ...tls === null ? {} : { cert: tls.cert, key: tls.key },
         onListen: () => {},
         onError: (error) => {
@@ -75,6 +76,15 @@ export class HttpServer {
     if (tls !== null) this.#secure.set(hostname, server);
     if (old !== undefined) this.#replaced(old);
     this.#sweepTimer ??= setInterval(() => this.#sweep(), CONNECTION_SWEEP_MS);
+  }
+
+  /** Frees the HTTPS port of a host for a listener with a new certificate. Requests in flight are answered. */
+  closeSecure(hostname: string): void {
+    const old = this.#secure.get(hostname);
+    if (old === undefined) return;
+    this.#secure.delete(hostname);
+    this.#replaced(old);
+    void old.stop();
   }
 
   /** Its clients are asked to connect anew, and it ends once they have had the time for it. */

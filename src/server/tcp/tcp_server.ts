@@ -35,6 +35,7 @@ import { Connection } from "./connection.ts";
 import { SendRound } from "./send_round.ts";
 import { UnreadLimits } from "./unread_limits.ts";
 import type { Acceptor } from "../tls/renewed_listener.ts";
+import { listenShared } from "../../runtime/shared_port.ts";
 import { socketOf } from "../../runtime/socket.ts";
 import type { Chore, ConnectionHost } from "./connection_host.ts";
 
@@ -142,9 +143,9 @@ export class TcpServer {
     };
   }
 
-  /** Listens on one host; other workers do the same, and the kernel shares the clients out. Throws if it cannot. */
+  /** Listens on one host, on a port that the workers share. Throws if it cannot. */
   listen(hostname: string, port: number): void {
-    this.serve(Deno.listen({ hostname, port, reusePort: true }));
+    this.serve(listenShared(hostname, port));
   }
 
   /** Listens on a unix socket, which one worker alone can; the path is free. Throws if it cannot. */

@@ -12,7 +12,8 @@ export interface Acceptor {
 }
 
 export class RenewedListener implements Acceptor {
-  #current: Acceptor;
+  /** Null between `vacate()` and `renew()`. */
+  #current: Acceptor | null;
   #isClosed = false;
   readonly #ended = new WeakSet<Acceptor>();
   readonly #waiting: ((accepted: Promise<Deno.Conn>) => void)[] = [];
@@ -39,7 +40,14 @@ export class RenewedListener implements Acceptor {
     this.#current = listener;
     void this.#take(listener);
     // Where clients come more often, `#take()` has ended it by then.
-    setTimeout(() => this.#end(old), TLS_LISTENERS_OVERLAP_MS);
+    if (old !== null) setTimeout(() => this.#end(old), TLS_LISTENERS_OVERLAP_MS);
+  }
+
+  /** Frees the port until `renew()`, for platforms on which two listeners cannot share it. */
+  vacate(): void {
+    const old = this.#current;
+    this.#current = null;
+    if (old !== null) this.#end(old);
   }
 
   /** Closes one with a successor; once more does nothing. */
@@ -51,7 +59,7 @@ export class RenewedListener implements Acceptor {
 
   close(): void {
     this.#isClosed = true;
-    this.#current.close();
+    this.#current?.close();
   }
 
   /** Each listener has one call of `accept()` under way; what comes while nobody asks waits. */

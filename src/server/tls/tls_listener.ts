@@ -3,6 +3,7 @@
 import { createServer, type TLSSocket } from "node:tls";
 import type { Config } from "../../config/config.ts";
 import { SECONDS_MAX } from "../../runtime/keepalive.ts";
+import { platform } from "../../runtime/platform.ts";
 import type { Acceptor } from "./renewed_listener.ts";
 import { SocketConn } from "./socket_conn.ts";
 import type { TlsTexts } from "./tls_files.ts";
@@ -20,7 +21,7 @@ export function listenTls(
 ): Promise<Acceptor> {
   const { cert, key } = texts;
   if (asks !== "no") return listenAsking(hostname, port, texts, asks === "yes", keepaliveS);
-  const options = { hostname, port, cert, key, reusePort: true };
+  const options = { hostname, port, cert, key, reusePort: platform.hasReusePort };
   return Promise.resolve(Deno.listenTls(options));
 }
 
@@ -63,7 +64,10 @@ function listenAsking(
       waiting.shift()?.reject(error);
     });
     // Its types lack what the runtime has.
-    const options = { host, port, reusePort: true } as { host: string; port: number };
+    const options = { host, port, reusePort: platform.hasReusePort } as {
+      host: string;
+      port: number;
+    };
     server.listen(options, () => resolve(acceptor));
   });
 }

@@ -1,9 +1,14 @@
 // The ports for TLS of one worker: opens them, and takes new certificates without a restart.
 import type { Config } from "../../config/config.ts";
 import { TLS_LOOK_MS } from "../../limits.ts";
+import { platform } from "../../runtime/platform.ts";
 import { type Acceptor, RenewedListener } from "./renewed_listener.ts";
 import type { TlsFiles, TlsTexts } from "./tls_files.ts";
 import { listenTls } from "./tls_listener.ts";
+
+/** The runtime releases a closed listener's port a few turns of the event loop later. */
+const REBIND_PAUSE_MS = 2;
+const REBIND_TRIES_MAX = 500;
 
 interface TlsPortsOptions {
   readonly config: Config;
@@ -14,6 +19,8 @@ interface TlsPortsOptions {
   serve(listener: Acceptor): void;
   /** Serves HTTP with this certificate on one host, in the place of what did so before. Throws if it cannot. */
   serveHttps(host: string, port: number, texts: TlsTexts): void;
+  /** Stops listening for HTTPS on one host. */
+  closeHttps(host: string): void;
   log(level: "info" | "warning", text: string): void;
 }
 
@@ -21,6 +28,8 @@ export class TlsPorts {
   readonly #options: TlsPortsOptions;
   readonly #listeners = new Map<string, RenewedListener>();
   #timer: ReturnType<typeof setInterval> | undefined;
+  /** The old listeners are closed and not all new ones are open yet. */
+  #isVacant = false;
 
   constructor(options: TlsPortsOptions) {
     this.#options = options;
@@ -38,18 +47,34 @@ export class TlsPorts {
     clearInterval(this.#timer);
   }
 
-  /** Files that do not belong together are being written: the old ones serve until they do. */
+  /** A certificate and a key that do not match are still being written: the old ones serve until they do. */
   async #look(): Promise<void> {
     const { files, log } = this.#options;
-    if (!files.isChanged) return;
+    if (!files.isChanged && !this.#isVacant) return;
     const texts = files.read();
     try {
       if ("error" in texts) throw new Error(texts.error);
+      if (!platform.hasReusePort) await this.#vacate(texts);
       await this.#listen(texts);
+      this.#isVacant = false;
       log("info", "the new certificate is served");
     } catch (error) {
       const reason = (error as Error).message.split("\n")[0];
-      log("warning", `the new certificate is not served, the old one is: ${reason}`);
+      const state = this.#isVacant
+        ? "cannot reopen the TLS ports, will retry"
+        : "the new certificate is not served, the old one is";
+      log("warning", `${state}: ${reason}`);
+    }
+  }
+
+  /** Closes the listeners, once a trial on a free port has shown that the new certificate is usable. */
+  async #vacate(texts: TlsTexts): Promise<void> {
+    const { config: { hosts, tlsAuthClients }, closeHttps } = this.#options;
+    (await listenTls(hosts[0], 0, texts, tlsAuthClients, () => 0)).close();
+    this.#isVacant = true;
+    for (const host of hosts) {
+      this.#listeners.get(host)?.vacate();
+      closeHttps(host);
     }
   }
 
@@ -58,7 +83,9 @@ export class TlsPorts {
     const { hosts, tlsPort, httpsPort, tlsAuthClients } = config;
     for (const host of hosts) {
       if (tlsPort !== null) {
-        const listener = await listenTls(host, tlsPort, texts, tlsAuthClients, keepaliveS);
+        const listener = await this.#bind(() =>
+          listenTls(host, tlsPort, texts, tlsAuthClients, keepaliveS)
+        );
         const known = this.#listeners.get(host);
         if (known !== undefined) known.renew(listener);
         else {
@@ -67,7 +94,21 @@ export class TlsPorts {
           serve(renewed);
         }
       }
-      if (httpsPort !== null) serveHttps(host, httpsPort, texts);
+      if (httpsPort !== null) await this.#bind(() => serveHttps(host, httpsPort, texts));
+    }
+  }
+
+  /** Runs `listen`, and retries while a listener that was just closed still holds the port. */
+  async #bind<T>(listen: () => T | Promise<T>): Promise<T> {
+    for (let tries = 1;; tries++) {
+      try {
+        return await listen();
+      } catch (error) {
+        const isTaken = error instanceof Deno.errors.AddrInUse ||
+          (error as { code?: string }).code === "EADDRINUSE";
+        if (!isTaken || !this.#isVacant || tries === REBIND_TRIES_MAX) throw error;
+        await new Promise((resolve) => setTimeout(resolve, REBIND_PAUSE_MS));
+      }
     }
   }
 }

@@ -1,5 +1,6 @@
 // The real directory of log and snapshots: the only file of the log that may use Deno's file functions.
-import { isSyncUnsupported } from "./disk_errors.ts";
+import { platform } from "../../runtime/platform.ts";
+import { isDirectoryUnwritable, isSyncUnsupported } from "./disk_errors.ts";
 import type { Disk, DiskFile } from "./disk_seam.ts";
 import { SpareFiles } from "./spare_files.ts";
 
@@ -39,7 +40,14 @@ export class DirectoryDisk implements Disk {
   }
 
   syncDirectory(): void {
-    const directory = this.#spares.use(() => Deno.openSync(this.path, { read: true }));
+    const write = platform.syncNeedsWriteAccess;
+    let directory: Deno.FsFile;
+    try {
+      directory = this.#spares.use(() => Deno.openSync(this.path, { read: true, write }));
+    } catch (error) {
+      if (write && isDirectoryUnwritable(error)) return;
+      throw error;
+    }
     try {
       directory.syncSync();
     } catch (error) {
@@ -142,7 +150,7 @@ export function lockDirectory(
     const file = Deno.openSync(`${path}/LOCK`, { read: true, write: true, create: true });
     // flock, which ends with the process: a killed server leaves no obstacle.
     if (!file.tryLockSync(true)) {
-      const holder = new TextDecoder().decode(readAll(file)).trim();
+      const holder = holderOf(file);
       file.close();
       const by = /^\d+$/.test(holder) ? ` (process ${holder})` : "";
       return {
@@ -163,7 +171,12 @@ export function lockDirectory(
   }
 }
 
-function readAll(file: Deno.FsFile): Uint8Array {
+/** The process id in a lock file; empty on Windows, where a locked file cannot be read. */
+function holderOf(file: Deno.FsFile): string {
   const bytes = new Uint8Array(32);
-  return bytes.subarray(0, file.readSync(bytes) ?? 0);
+  try {
+    return new TextDecoder().decode(bytes.subarray(0, file.readSync(bytes) ?? 0)).trim();
+  } catch {
+    return "";
+  }
 }

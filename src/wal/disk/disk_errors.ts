@@ -24,6 +24,11 @@ export function isSyncUnsupported(error: unknown): boolean {
   return ["EINVAL", "EBADF", "ENOSYS", "ENOTSUP", "EOPNOTSUPP"].includes(codeOf(error));
 }
 
+/** The file system does not open a directory for writing, so on Windows it cannot be synced. */
+export function isDirectoryUnwritable(error: unknown): boolean {
+  return ["EISDIR", "EACCES", "EPERM"].includes(codeOf(error));
+}
+
 /** A mistake of this program, no trouble of the disk. The runtime gives a TypeError for the system's EINVAL, too. */
 export function isMistake(error: unknown): boolean {
   return (error instanceof TypeError || error instanceof RangeError) && codeOf(error) === "";

@@ -154,7 +154,7 @@ Deno.test("parseConfig() leaves room for the whole process, and takes half where
   for (const [coreCount, memoryBytes] of halves) {
     const config = accepted([], {}, { coreCount, memoryBytes });
     assert.equal(config.maxmemoryBytes, memoryBytes / 2);
-    assert.equal(config.workerCount, Math.max(1, coreCount - 1));
+    assert.equal(config.workerCount, Math.min(8, Math.max(1, coreCount - 1)));
   }
 });
 
