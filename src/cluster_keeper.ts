@@ -1,4 +1,4 @@
-// The thread that walks over a node's memory for a snapshot, so that the cluster's own thread never stands still.
+// A cluster node's snapshot thread. It scans the store, so that the cluster thread never blocks.
 import { slotOf, type SlotRange, slotsOf } from "./bytes/slots.ts";
 import { Clock } from "./clock.ts";
 import { Settings } from "./config/settings.ts";
@@ -9,19 +9,19 @@ import { failureText } from "./process/thread_failure.ts";
 import { record, Store, type StoreMemory } from "./store/store.ts";
 import { DirectoryDisk } from "./wal/disk/disk.ts";
 
-/** Walk now, into a file of the directory whose name has this sequence. */
+/** Requests a snapshot file in `directory`, named by `sequence`. */
 export interface WalkMessage {
   readonly type: "walk";
   readonly start: LogThreadStart;
   readonly directory: string;
   readonly sequence: number;
-  /** Keys of these slots alone; of all of them, or only those that are named. */
+  /** Restricts the snapshot to these slots, and to the given keys unless they are null. */
   readonly part?: {
     readonly slots: readonly SlotRange[];
     readonly keys: readonly KeyName[] | null;
   };
 }
-/** The file's name, or why there is none. */
+/** The file's name, or an error message. */
 export type WalkAnswer = { readonly file: string } | { readonly error: string };
 
 interface WorkerScope {
@@ -29,7 +29,7 @@ interface WorkerScope {
   postMessage(message: WalkAnswer): void;
 }
 const scope = self as unknown as WorkerScope;
-/** Work between two rests, and the rest: other threads get their share of two cores. */
+/** The scan sleeps briefly after each slice of work, to leave CPU for other threads. */
 const WORK_MS = 2;
 const REST_MS = 0.5;
 
@@ -41,7 +41,6 @@ scope.onmessage = ({ data }) => {
   }
 };
 
-/** The part of the store that has these slots. */
 function partOf({ slots, keys }: NonNullable<WalkMessage["part"]>): SnapshotPart {
   const all = new Set(slotsOf(slots));
   return {

@@ -1,4 +1,4 @@
-// JSON whose whole numbers of 64 bits survive: ids of epochs in heartbeats and notes.
+// JSON that preserves bigints, for the 64-bit epoch IDs in heartbeats and snapshot manifests.
 const BIGINT = /^\d+n$/;
 
 export function encodeJson(value: unknown): Uint8Array<ArrayBuffer> {
@@ -6,7 +6,7 @@ export function encodeJson(value: unknown): Uint8Array<ArrayBuffer> {
   return new TextEncoder().encode(text);
 }
 
-/** Throws if it is no JSON. */
+/** Throws on invalid JSON. */
 export function decodeJson<Value>(bytes: Uint8Array): Value {
   return JSON.parse(
     new TextDecoder().decode(bytes),

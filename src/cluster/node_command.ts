@@ -1,8 +1,8 @@
-// A command on its way to another node, and its reply on the way back, as bytes; it knows no command.
+// The wire format of a command that is forwarded to another node, and of its reply.
 //
-//   both      40 bytes: the node that asks | int32 worker · number of the question
-//   command   int32 group · level of consistency · database · count | each argument: int32 length, bytes
-//   answer    the reply in RESP3
+//   both      40 bytes: ID of the requesting node | int32 worker · request number
+//   command   int32 group · consistency level · database · count | each argument: int32 length, bytes
+//   reply     RESP3
 
 const NODE_BYTES = 40;
 const WORKER_AT = 40;
@@ -17,11 +17,11 @@ const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
 export interface NodeCommand {
-  /** Whose keys they are. */
+  /** The shard group that owns the keys. */
   readonly group: number;
   readonly level: number;
   readonly database: number;
-  /** The command's name first. */
+  /** Starts with the command's name. */
   readonly args: readonly Uint8Array[];
 }
 
@@ -60,7 +60,7 @@ export function groupOf(bytes: Uint8Array): number {
   return viewOf(bytes).getInt32(GROUP_AT, true);
 }
 
-/** The answer to a question, for the node that asked it. */
+/** Prefixes a reply with the return address of its request. */
 export function answerTo(question: Uint8Array, reply: Uint8Array): Uint8Array {
   const bytes = new Uint8Array(REPLY_AT + reply.length);
   bytes.set(question.subarray(0, REPLY_AT));
@@ -72,7 +72,7 @@ export function replyOf(answer: Uint8Array): Uint8Array {
   return answer.subarray(REPLY_AT);
 }
 
-/** By which the answer finds back: the cluster's thread knows the node, the worker its own questions. */
+/** Sets the return address. The cluster thread adds the node, the worker the rest. */
 export function setNode(bytes: Uint8Array, node: string): void {
   encoder.encodeInto(node, bytes.subarray(0, NODE_BYTES));
 }

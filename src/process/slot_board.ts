@@ -15,19 +15,24 @@ const WORKERS_MAX = 256;
 const IS_SHARED = 0;
 const VERSION = 1;
 const OWN_GROUP = 2;
+const STRAY_KEYS = 3;
+const IS_STRAY_DROP_REQUESTED = 4;
 /** One cache line for each worker: odd while it runs commands. */
 const WORKERS_AT = 16;
 const WORKER_WORDS = 16;
 const OWNERS_AT_BYTES = (WORKERS_AT + WORKERS_MAX * WORKER_WORDS) * 4;
-export const SLOT_BOARD_BYTES = OWNERS_AT_BYTES + SLOTS * 2;
+const STRAYS_AT_BYTES = OWNERS_AT_BYTES + SLOTS * 2;
+export const SLOT_BOARD_BYTES = STRAYS_AT_BYTES + SLOTS;
 
 export class SlotBoard {
   readonly #words: Int32Array;
   readonly #owners: Uint16Array;
+  readonly #hasStrayKeys: Uint8Array;
 
   constructor(memory: SharedArrayBuffer, offsetBytes = 0) {
     this.#words = new Int32Array(memory, offsetBytes, OWNERS_AT_BYTES / 4);
     this.#owners = new Uint16Array(memory, offsetBytes + OWNERS_AT_BYTES, SLOTS);
+    this.#hasStrayKeys = new Uint8Array(memory, offsetBytes + STRAYS_AT_BYTES, SLOTS);
   }
 
   /** Whether other groups have slots, so that commands have to be looked at. */
@@ -51,6 +56,33 @@ export class SlotBoard {
   /** Resolves once anything is no longer as it was at that version. */
   async changed(version: number, timeoutMs: number): Promise<void> {
     await Atomics.waitAsync(this.#words, VERSION, version, timeoutMs).value;
+  }
+
+  // ---- stray keys: those in slots that the group neither owns nor is importing ----------------------
+
+  /** As of the cluster thread's last scan. */
+  get strayKeyCount(): number {
+    return Atomics.load(this.#words, STRAY_KEYS);
+  }
+
+  hasStrayKeys(slot: number): boolean {
+    return this.#hasStrayKeys[slot] !== 0;
+  }
+
+  /** `slots` has a 1 for each slot with stray keys. */
+  setStrayKeys(count: number, slots: Uint8Array): void {
+    this.#hasStrayKeys.set(slots);
+    Atomics.store(this.#words, STRAY_KEYS, count);
+  }
+
+  /** Asks the cluster thread to delete the stray keys. */
+  requestStrayKeyDrop(): void {
+    Atomics.store(this.#words, IS_STRAY_DROP_REQUESTED, 1);
+  }
+
+  /** Whether that was requested since the last call. */
+  takeStrayKeyDrop(): boolean {
+    return Atomics.exchange(this.#words, IS_STRAY_DROP_REQUESTED, 0) !== 0;
   }
 
   // ---- workers --------------------------------------------------------------------------------------

@@ -20,7 +20,7 @@ Deno.test({
       const log = new JetStreamLog(connection, { stream: "MAYFLY_t_1", subject: "mayfly.t.1" });
       assert.equal(await log.open(), 1);
       assert.equal(await log.open(), 1, "a stream that is there is taken as it is");
-      assert.deepEqual(await log.look(0), { first: 0, last: 0, record: null });
+      assert.deepEqual(await log.inspect(0), { first: 0, last: 0, record: null });
       const reading = log.read(1);
       assert.equal(await log.append(0, bytesOf("a")), 1);
       assert.equal(await log.append(0, bytesOf("late")), REFUSED);
@@ -42,15 +42,15 @@ Deno.test({
       }
       again.stop();
       assert.equal(await log.trim(102), true);
-      const look = await log.look(0);
+      const look = await log.inspect(0);
       assert.deepEqual([look?.first, look?.last, look?.record?.length], [102, 102, large.length]);
-      assert.equal((await log.look(5))?.record, null);
+      assert.equal((await log.inspect(5))?.record, null);
       const behind = log.read(5);
       assert.equal((await behind.next())?.sequence, 102, "reading goes on behind what was trimmed");
       await servers.stop();
       assert.equal(await behind.next(), null, "a lost connection ends the reading");
       assert.equal(await log.append(102, bytesOf("c")), UNKNOWN);
-      assert.equal(await log.look(0), null);
+      assert.equal(await log.inspect(0), null);
     } finally {
       await connection.close();
       await servers.stop().catch(() => {});

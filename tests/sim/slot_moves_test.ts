@@ -46,12 +46,12 @@ async function runHistory(seed: number, isDisturbed: boolean): Promise<number> {
     assert.ok(owner !== null, `nobody serves slot ${slot} in the end`);
     all.read(slot);
     for (const { primary, number } of all.groups) {
-      const state = primary.ledger.stateOf(slot);
+      const state = primary.slotTable.stateOf(slot);
       assert.equal(state, primary === owner ? SLOT_OWNED : SLOT_ABSENT, `slot ${slot}`);
       assert.ok(primary === owner || !primary.values.has(slot), `a key is left in group ${number}`);
     }
   }
-  return all.groups.filter(({ primary }) => primary.ledger.nextMove([[0, SLOTS_USED - 1]]) > 2)
+  return all.groups.filter(({ primary }) => primary.slotTable.nextMove([[0, SLOTS_USED - 1]]) > 2)
     .length;
 }
 

@@ -1,15 +1,15 @@
 // Nodes of a cluster within a test: their memory, rings and engines are real, the logs are lists, and messages are calls.
 import { listedBytes } from "../../src/bytes/listed_bytes.ts";
-import { CopyFollower } from "../../src/cluster/replication/tracking_invalidator.ts";
-import { HeldStore } from "../../src/cluster/replication/replica_store.ts";
+import { TrackingInvalidator } from "../../src/cluster/replication/tracking_invalidator.ts";
+import { ReplicaStore } from "../../src/cluster/replication/replica_store.ts";
 import {
-  type GroupLog,
-  type LogLook,
-  type LogReading,
+  type LogInfo,
+  type LogReader,
   REFUSED,
+  type ReplicationLog,
 } from "../../src/cluster/replication/replication_log.ts";
 import { Node } from "../../src/cluster/node.ts";
-import { WaitFollower } from "../../src/cluster/replication/blocked_key_notifier.ts";
+import { BlockedKeyNotifier } from "../../src/cluster/replication/blocked_key_notifier.ts";
 import { EffectRecorder } from "../../src/persistence/effect_recorder.ts";
 import { FollowedLoader } from "../../src/persistence/followed_loader.ts";
 import { writeSnapshot } from "../../src/persistence/snapshot_writer.ts";
@@ -35,7 +35,7 @@ export async function until(what: string, isSo: () => boolean): Promise<void> {
 }
 
 /** A log that never fails. */
-class ListLog implements GroupLog {
+class ListLog implements ReplicationLog {
   readonly #records: Uint8Array[] = [];
   #grown: (() => void)[] = [];
 
@@ -47,12 +47,12 @@ class ListLog implements GroupLog {
     return this.#records.length;
   }
 
-  look(sequence: number): Promise<LogLook> {
+  inspect(sequence: number): Promise<LogInfo> {
     const last = this.#records.length, record = this.#records[(sequence || 1) - 1] ?? null;
     return Promise.resolve({ first: last === 0 ? 0 : 1, last, record });
   }
 
-  read(from: number): LogReading {
+  read(from: number): LogReader {
     let next = Math.max(1, from), hasStopped = false;
     return {
       next: async () => {
@@ -96,7 +96,10 @@ export class LocalCluster implements AsyncDisposable {
 export class LocalNode {
   readonly node: Node;
   readonly path: EnginePath;
-  readonly store: HeldStore;
+  readonly store: ReplicaStore;
+  readonly board = new ClusterBoard(createClusterMemory());
+  /** What the node has written to the server log. */
+  readonly logLines: string[] = [];
   isReady = false;
 
   constructor(
@@ -106,11 +109,10 @@ export class LocalNode {
     index: number,
     flags: readonly string[],
   ) {
-    const ring = new Ring(createRingMemory(RING_BYTES)),
-      board = new ClusterBoard(createClusterMemory());
+    const ring = new Ring(createRingMemory(RING_BYTES)), { board } = this;
     const record = (store: Store) => new EffectRecorder(store, ring);
     this.path = new EnginePath(record, flags, null, board);
-    const store = this.store = new HeldStore(this.path.memory);
+    const store = this.store = new ReplicaStore(this.path.memory);
     const { settings } = this.path.engine.services,
       { clock } = this.path.engine,
       { disk } = cluster;
@@ -118,9 +120,9 @@ export class LocalNode {
     const loader = new FollowedLoader(store, KEY_BYTES_MAX), { waits } = this.path.engine;
     const { messages } = this.path.engine.services;
     loader.followers = [
-      new WaitFollower(store, (database, key) => waits.wake(key, database)),
-      new CopyFollower({
-        hasCopies: () => messages.trackerCount > 0,
+      new BlockedKeyNotifier(store, (database, key) => waits.wake(key, database)),
+      new TrackingInvalidator({
+        hasTrackingClients: () => messages.trackerCount > 0,
         send: (keys) => {
           for (const key of listedBytes(keys, 0, keys.length)) {
             messages.tracking.changedElsewhere(key);
@@ -148,8 +150,8 @@ export class LocalNode {
       effects: new EffectRecorder(store, ring),
       snapshots: {
         load: () => Promise.resolve(null),
-        begin: () => Promise.resolve(null),
-        make: () => Promise.reject(new Error("there is no place for snapshots")),
+        seed: () => Promise.resolve(null),
+        save: () => Promise.reject(new Error("there is no place for snapshots")),
       },
       transfer: {
         send: (slots, keys) => {
@@ -169,19 +171,19 @@ export class LocalNode {
         receive: (note, use) => use(disk.openToRead(new TextDecoder().decode(note))),
         drop: (note) => disk.remove(new TextDecoder().decode(note)),
       },
-      ask: async (to, question) => {
+      ask: async (to, request) => {
         for (const { group, node } of cluster.nodes) {
-          const answer = group === to ? await node.slots.answer(question) : null;
+          const answer = group === to ? await node.slots.answer(request) : null;
           if (answer !== null) return answer;
         }
         return null;
       },
-      makeRoom: (bytes) => this.path.engine.makeRoom(bytes),
-      tellSlots: (entries) => {
-        for (const { node } of others()) node.hearSlots(group, entries);
+      evictFor: (bytes) => this.path.engine.makeRoom(bytes),
+      announceSlots: (entries) => {
+        for (const { node } of others()) node.onSlotTable(group, entries);
       },
       beat: (heartbeat) => {
-        for (const { node } of cluster.nodes) node.hear(heartbeat, group);
+        for (const { node } of cluster.nodes) node.onHeartbeat(heartbeat, group);
       },
       onReady: () => {
         settings.state = ProcessState.READY;
@@ -190,7 +192,7 @@ export class LocalNode {
       onBroken: (why) => {
         throw new Error(why);
       },
-      say: () => {},
+      say: (level, text) => void this.logLines.push(`${level}: ${text}`),
     });
   }
 

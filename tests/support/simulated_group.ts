@@ -5,22 +5,18 @@
 import assert from "node:assert/strict";
 import {
   type Batch,
-  BATCH_HEAD_BYTES,
-  type CountedRecord,
+  BATCH_HEADER_BYTES,
+  type CommittedRecord,
   decodeBatch,
   encodeEmpty,
   isSameEpoch,
   NO_RECORD,
-  writeBatchHead,
+  writeBatchHeader,
 } from "../../src/cluster/replication/batch.ts";
-import {
-  beginsHistory,
-  GroupMember,
-  type Renewal,
-  type StateOrders,
-} from "../../src/cluster/replication/group_member.ts";
-import { progress } from "../../src/cluster/replication/log_history.ts";
-import { LogLink } from "../../src/cluster/replication/log_driver.ts";
+import { GroupMember } from "../../src/cluster/replication/group_member.ts";
+import type { Renewal, StateActions } from "../../src/cluster/replication/member_actions.ts";
+import { beginsHistory, compareProgress } from "../../src/cluster/replication/log_history.ts";
+import { LogDriver } from "../../src/cluster/replication/log_driver.ts";
 import { Membership } from "../../src/cluster/replication/membership.ts";
 import { HEARTBEAT_MS, LEASE_MS, RENEW_MS } from "../../src/limits.ts";
 import { FRAME_GROUPS } from "../../src/wal/files/frame.ts";
@@ -35,7 +31,7 @@ const COPY_MS = 300;
 interface Snapshot {
   readonly changes: readonly number[];
   /** Null: those of whoever loads it. */
-  readonly records: readonly CountedRecord[] | null;
+  readonly records: readonly CommittedRecord[] | null;
 }
 
 export class SimulatedGroup {
@@ -111,7 +107,7 @@ export class SimulatedGroup {
     this.log.trim(sequence);
   }
 
-  compare(last: CountedRecord, changes: readonly number[]): void {
+  compare(last: CommittedRecord, changes: readonly number[]): void {
     const place = `${last.sequence}, epoch ${last.epoch.number} ${last.epoch.id}, ${last.number}`;
     const state = changes.join(), other = this.#states.get(place);
     if (other === undefined) this.#states.set(place, state);
@@ -121,7 +117,7 @@ export class SimulatedGroup {
   }
 }
 
-export class SimulatedNode implements StateOrders {
+export class SimulatedNode implements StateActions {
   readonly node: string;
   readonly member: GroupMember;
   readonly members = new Membership();
@@ -144,7 +140,7 @@ export class SimulatedNode implements StateOrders {
     this.#rate = 0.95 + random.below(101) / 1000;
     this.#beganMs = random.below(1_000_000);
     this.link = log.connect();
-    const link = new LogLink(this.link, () => this.nowMs);
+    const link = new LogDriver(this.link, () => this.nowMs);
     this.member = new GroupMember({
       node: this.node,
       group: GROUP,
@@ -157,7 +153,7 @@ export class SimulatedNode implements StateOrders {
     const hear = (run: () => void) => {
       if (!this.hasEnded) group.watch(run);
     };
-    link.serve({
+    link.attach({
       checked: (look, nowMs) => hear(() => this.member.checked(look, nowMs)),
       read: (sequence, bytes, nowMs) => hear(() => this.member.read(sequence, bytes, nowMs)),
       interrupted: (nowMs) => hear(() => this.member.interrupted(nowMs)),
@@ -202,15 +198,15 @@ export class SimulatedNode implements StateOrders {
     this.#acknowledge(to);
   }
 
-  lead(isRenewed: boolean): void {
+  becomePrimary(isRenewed: boolean): void {
     this.leads = true;
     if (isRenewed) {
       this.#sentTo = null;
       this.#acknowledge(this.changes.length);
-    } else if (this.member.isFree && this.#sentTo !== null) this.#send(this.#sentTo);
+    } else if (this.member.canSend && this.#sentTo !== null) this.#send(this.#sentTo);
   }
 
-  yield(): boolean {
+  stepDown(): boolean {
     this.leads = false;
     return this.changes.length > this.accepted;
   }
@@ -252,7 +248,7 @@ export class SimulatedNode implements StateOrders {
   /** Offers the group what this node held before, where there is no record yet. */
   #beginWithDirectory(): boolean {
     const { log, directories, kept } = this.group, held = directories.get(this.index);
-    if (held === undefined || this.link.isCut || log.look(0).last > 0) return false;
+    if (held === undefined || this.link.isCut || log.inspect(0).last > 0) return false;
     const name = `of-${this.node}`;
     kept.set(name, { changes: held, records: null });
     this.changes = [...held];
@@ -268,9 +264,10 @@ export class SimulatedNode implements StateOrders {
     }
     const peers = nodes.filter(({ member, link }) => !link.isCut && member.role !== "loading");
     if (peers.length > 0) {
-      return peers.reduce((a, b) => progress(a.member.last, b.member.last) < 0 ? b : a).copy();
+      return peers.reduce((a, b) => compareProgress(a.member.last, b.member.last) < 0 ? b : a)
+        .copy();
     }
-    return beginsHistory(log.look(0))
+    return beginsHistory(log.inspect(0))
       ? { changes: [], records: [NO_RECORD] }
       : kept.get("latest") ?? null;
   }
@@ -281,7 +278,7 @@ export class SimulatedNode implements StateOrders {
     if (this.hasEnded) return;
     this.group.time.after(TICK_MS, () => this.link.hear(() => this.#tick()));
     this.member.tick(this.nowMs);
-    if (!this.member.isFree) return;
+    if (!this.member.canSend) return;
     if (this.changes.length > this.accepted) this.#send(this.changes.length);
     else if (this.nowMs - this.#sentAtMs >= RENEW_MS) this.#send(this.accepted);
   }
@@ -296,10 +293,10 @@ export class SimulatedNode implements StateOrders {
     };
     let bytes = encodeEmpty(facts);
     if (sent.length > 0) {
-      bytes = new Uint8Array(BATCH_HEAD_BYTES + sent.length * 8);
+      bytes = new Uint8Array(BATCH_HEADER_BYTES + sent.length * 8);
       const view = new DataView(bytes.buffer);
-      sent.forEach((change, i) => view.setUint32(BATCH_HEAD_BYTES + i * 8, change, true));
-      writeBatchHead(bytes, { ...facts, groups: sent.length });
+      sent.forEach((change, i) => view.setUint32(BATCH_HEADER_BYTES + i * 8, change, true));
+      writeBatchHeader(bytes, { ...facts, groups: sent.length });
     }
     this.#sentTo = to;
     this.#sentAtMs = this.nowMs;
@@ -314,7 +311,7 @@ export class SimulatedNode implements StateOrders {
     const heartbeat = { node, address: "", role: member.role, last: member.last };
     for (const other of nodes) {
       if (other === this || other.link.isCut || random.below(50) === 0) continue;
-      time.after(1, () => other.link.hear(() => other.members.hear(heartbeat, other.nowMs)));
+      time.after(1, () => other.link.hear(() => other.members.onHeartbeat(heartbeat, other.nowMs)));
     }
   }
 

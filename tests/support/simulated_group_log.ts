@@ -2,11 +2,11 @@
 // twice or long after nobody waits for them, conditions that were looked at too early, servers that are behind, and an end
 // that is lost. All of it comes from a seed and happens in simulated time.
 import {
-  type GroupLog,
-  type LogLook,
-  type LogReading,
+  type LogInfo,
+  type LogReader,
   type LogRecord,
   REFUSED,
+  type ReplicationLog,
   UNKNOWN,
 } from "../../src/cluster/replication/replication_log.ts";
 import type { SimulatedTime } from "./simulated_time.ts";
@@ -72,7 +72,7 @@ export class SimulatedGroupLog {
     return this.last;
   }
 
-  look(sequence: number): LogLook {
+  inspect(sequence: number): LogInfo {
     const isBehind = this.happens(this.faults.behind);
     const last = isBehind ? Math.max(this.#first - 1, this.last - this.random.below(5)) : this.last;
     const at = sequence === 0 ? this.#first : sequence;
@@ -97,7 +97,7 @@ export class SimulatedGroupLog {
 }
 
 /** One node's way to the log. */
-export class SimulatedLogLink implements GroupLog {
+export class SimulatedLogLink implements ReplicationLog {
   readonly #log: SimulatedGroupLog;
   readonly #readings = new Set<SimulatedReading>();
   #isCut = false;
@@ -129,16 +129,16 @@ export class SimulatedLogLink implements GroupLog {
     });
   }
 
-  look(sequence: number): Promise<LogLook | null> {
+  inspect(sequence: number): Promise<LogInfo | null> {
     const log = this.#log;
-    return this.#ask<LogLook | null>(null, (answer) => {
+    return this.#ask<LogInfo | null>(null, (answer) => {
       log.time.after(this.#travelMs(), () => {
-        if (log.isUp && !this.#isCut) answer(log.look(sequence));
+        if (log.isUp && !this.#isCut) answer(log.inspect(sequence));
       });
     });
   }
 
-  read(from: number): LogReading {
+  read(from: number): LogReader {
     const reading = new SimulatedReading(from, this);
     this.#readings.add(reading);
     this.#deliver(reading);
@@ -199,7 +199,7 @@ export class SimulatedLogLink implements GroupLog {
   }
 }
 
-class SimulatedReading implements LogReading {
+class SimulatedReading implements LogReader {
   isBusy = false;
   readonly #records: LogRecord[] = [];
   #hasEnded = false;

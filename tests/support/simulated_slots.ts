@@ -4,16 +4,22 @@
 // out when it is refused. Keys hold the number of the write that made them.
 import assert from "node:assert/strict";
 import { slotsOf } from "../../src/bytes/slots.ts";
-import { type SlotCopy, SlotGiver } from "../../src/cluster/migration/outgoing_migration.ts";
+import {
+  OutgoingMigration,
+  type SlotCopy,
+} from "../../src/cluster/migration/outgoing_migration.ts";
 import {
   SLOT_OFFERED,
   SLOT_OWNED,
-  SlotLedger,
   type SlotMove,
   type SlotRecord,
+  SlotTable,
 } from "../../src/cluster/migration/slot_table.ts";
-import type { SlotAnswer, SlotQuestion } from "../../src/cluster/migration/migration_messages.ts";
-import { SlotTaker } from "../../src/cluster/migration/incoming_migration.ts";
+import type {
+  MigrationRequest,
+  MigrationResponse,
+} from "../../src/cluster/migration/migration_messages.ts";
+import { IncomingMigration } from "../../src/cluster/migration/incoming_migration.ts";
 import { SimulatedTime } from "./simulated_time.ts";
 import type { Random } from "./store_access.ts";
 
@@ -112,10 +118,10 @@ export class SlotGroup {
 
 export class SlotNode {
   readonly values = new Map<number, number>();
-  readonly ledger: SlotLedger;
-  readonly taker: SlotTaker;
+  readonly slotTable: SlotTable;
+  readonly incoming: IncomingMigration;
   hasEnded = false;
-  #isLeading = true;
+  #isPrimary = true;
   #held = new Set<number>();
   #taken = new Set<number>();
   #lastAppendMs = 0;
@@ -123,31 +129,32 @@ export class SlotNode {
 
   constructor(readonly group: SlotGroup) {
     const { all, number, log } = group, { random } = all;
-    this.ledger = new SlotLedger(number === 1);
+    this.slotTable = new SlotTable(number === 1);
     for (const entry of log) {
-      if ("record" in entry) this.ledger.apply(entry.record);
+      if ("record" in entry) this.slotTable.apply(entry.record);
       else this.#store(entry.values);
     }
     const shared = {
-      ledger: this.ledger,
-      isLeading: () => this.#isLeading,
+      slotTable: this.slotTable,
+      isPrimary: () => this.#isPrimary,
       log: (record: SlotRecord) => this.#append({ record }),
       remove: async (slots: SlotMove["slots"]) => {
         await this.#removeStrangers(new Set(slotsOf(slots)));
       },
     };
-    this.taker = new SlotTaker({
+    this.incoming = new IncomingMigration({
       ...shared,
+      areEmpty: (slots) => Promise.resolve(!slotsOf(slots).some((slot) => this.values.has(slot))),
       put: (bytes) => {
         const [slot, value] = JSON.parse(new TextDecoder().decode(bytes));
         void this.change(new Map([[slot, value]]));
         return Promise.resolve(true);
       },
     });
-    const giver = new SlotGiver({
+    const outgoing = new OutgoingMigration({
       ...shared,
       group: number,
-      ask: (to, question) => this.#ask(to, question),
+      ask: (to, request) => this.#ask(to, request),
       copy: (slots) => this.#copy(new Set(slotsOf(slots))),
       hold: (slots) => {
         this.#held = new Set(slotsOf(slots));
@@ -160,19 +167,17 @@ export class SlotNode {
       randomId: () => String(random.below(2 ** 31)),
       pause: (ms) => this.#after(ms),
     });
-    // Leftovers of a copy to the one who led before.
-    const underWay = () => new Set(slotsOf(this.taker.slots));
-    void this.#removeStrangers(null, underWay).then(() => giver.run());
+    void this.incoming.cleanUp().then(() => outgoing.run());
   }
 
   serves(slot: number): boolean {
-    const state = this.ledger.stateOf(slot);
+    const state = this.slotTable.stateOf(slot);
     return (state === SLOT_OWNED || state === SLOT_OFFERED) && !this.#held.has(slot);
   }
 
   /** As a person asks for it; the ledger refuses what does not fit. */
   offer(record: SlotRecord): void {
-    if (!SlotLedger.from(this.ledger.entries).apply(record)) return;
+    if (!SlotTable.from(this.slotTable.entries).apply(record)) return;
     void this.#append({ record });
   }
 
@@ -185,8 +190,8 @@ export class SlotNode {
 
   /** All keys were removed, also those that are on their way here. */
   lose(): void {
-    const coming = new Set(slotsOf(this.taker.slots));
-    this.taker.lose();
+    const coming = new Set(slotsOf(this.incoming.slots));
+    this.incoming.abort();
     void this.#removeStrangers(coming);
     for (const copy of this.#copies) copy.isBroken = true;
   }
@@ -199,12 +204,10 @@ export class SlotNode {
   }
 
   async #removeStrangers(
-    among: ReadonlySet<number> | null,
-    except: () => ReadonlySet<number> = () => new Set(),
+    among: ReadonlySet<number>,
   ): Promise<void> {
     const gone = [...this.values.keys()].filter((slot) =>
-      !this.serves(slot) && !this.#held.has(slot) && (among?.has(slot) ?? true) &&
-      (among !== null || this.ledger.stateOf(slot) === 0) && !except().has(slot)
+      !this.serves(slot) && !this.#held.has(slot) && among.has(slot)
     );
     if (gone.length > 0) await this.change(new Map(gone.map((slot) => [slot, null])));
   }
@@ -239,21 +242,21 @@ export class SlotNode {
         const isAccepted = this.group.primary === this;
         if (isAccepted) {
           this.group.log.push(entry);
-          if ("record" in entry) assert.ok(this.ledger.apply(entry.record), entry.record.step);
-        } else this.#isLeading = false;
+          if ("record" in entry) assert.ok(this.slotTable.apply(entry.record), entry.record.step);
+        } else this.#isPrimary = false;
         if (!this.hasEnded) resolve(isAccepted);
       })
     );
   }
 
-  #ask(to: number, question: SlotQuestion): Promise<SlotAnswer | null> {
+  #ask(to: number, request: MigrationRequest): Promise<MigrationResponse | null> {
     const { all } = this.group, { time, random } = all;
     const isLost = () => random.below(100) < all.lost;
     return new Promise((resolve) => {
       time.after(ANSWER_MS_MAX, () => this.hasEnded || resolve(null));
       const deliver = () => {
         const node = all.groups[to - 1]!.answering;
-        void node.taker.answer(question).then((answer) => {
+        void node.incoming.answer(request).then((answer) => {
           if (answer === null || isLost()) return;
           time.after(random.below(MESSAGE_MS), () => this.hasEnded || resolve(answer));
         });

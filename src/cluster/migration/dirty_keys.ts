@@ -1,4 +1,4 @@
-// The keys of some slots that a primary changes, out of the groups that it sends to its log.
+// Collects the keys of migrating slots that change while the slots are being copied.
 import { slotOf, type SlotRange, SLOTS, slotsOf } from "../../bytes/slots.ts";
 import { latin1 } from "../../bytes/latin1.ts";
 import type { KeyName } from "../../persistence/snapshot_writer.ts";
@@ -8,15 +8,15 @@ import { GROUP_HEAD_BYTES, groupBytes } from "../../wal/record.ts";
 
 const OF_KEY = DATABASE | KEY;
 
-export class KeyNotes {
-  /** Whether all keys of a database were removed: then a copy is worth nothing. */
+export class DirtyKeys {
+  /** A database was flushed, which invalidates the copy. */
   isFlushed = false;
-  readonly #isNoted = new Uint8Array(SLOTS);
-  /** By database and bytes, as Latin-1. */
+  readonly #isTracked = new Uint8Array(SLOTS);
+  /** By database and key, as Latin-1. */
   readonly #keys = new Map<string, KeyName>();
 
   constructor(slots: readonly SlotRange[]) {
-    for (const slot of slotsOf(slots)) this.#isNoted[slot] = 1;
+    for (const slot of slotsOf(slots)) this.#isTracked[slot] = 1;
   }
 
   get count(): number {
@@ -24,32 +24,32 @@ export class KeyNotes {
   }
 
   has(bytes: Uint8Array, start: number, end: number): boolean {
-    return this.#isNoted[slotOf(bytes, start, end)] !== 0;
+    return this.#isTracked[slotOf(bytes, start, end)] !== 0;
   }
 
-  /** Notes the keys of whole groups, each with its head. */
-  note(bytes: Uint8Array, start: number, end: number): void {
+  /** Adds the keys of the WAL records in `bytes[start..end)`, which include their headers. */
+  scan(bytes: Uint8Array, start: number, end: number): void {
     const view = new DataView(bytes.buffer, bytes.byteOffset), reader = new EffectReader(bytes);
     for (let at = start; at < end;) {
       const groupEnd = at + GROUP_HEAD_BYTES +
         groupBytes(view.getInt32(at, true), view.getInt32(at + 4, true));
       for (let effect = at + GROUP_HEAD_BYTES; effect < groupEnd;) {
         effect = reader.next(effect, groupEnd);
-        if (effect < 0) throw new Error(`a primary sent what it cannot read: ${reader.error}`);
-        this.#noteKey(bytes, reader);
+        if (effect < 0) throw new Error(`cannot decode a WAL record in the ring: ${reader.error}`);
+        this.#addKey(bytes, reader);
       }
       at = start + (groupEnd - start + 7 & ~7);
     }
   }
 
-  /** All since the last call. */
+  /** Returns the keys collected since the last call. */
   take(): KeyName[] {
     const keys = [...this.#keys.values()];
     this.#keys.clear();
     return keys;
   }
 
-  #noteKey(bytes: Uint8Array, { kind, database, keyStart, keyEnd }: EffectReader): void {
+  #addKey(bytes: Uint8Array, { kind, database, keyStart, keyEnd }: EffectReader): void {
     if (kind === FLUSH) this.isFlushed = true;
     const isOfKey = (EFFECT_KINDS[kind]!.parts & OF_KEY) === OF_KEY && kind !== SEARCH_INDEX;
     if (!isOfKey || !this.has(bytes, keyStart, keyEnd)) return;

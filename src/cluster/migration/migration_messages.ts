@@ -1,39 +1,39 @@
-// What the primaries of two groups say to each other while slots move.
+// The messages between two groups' primaries during a slot migration.
 import type { SlotRange } from "../../bytes/slots.ts";
 import { decodeJson, encodeJson } from "../bigint_json.ts";
 
-/** Which slots move, from which group, by which number; `id` is another one for each attempt. */
-export interface SlotAttempt {
+/** One attempt to move slots. Each attempt has a new `id`. */
+export interface MigrationAttempt {
   readonly id: string;
   readonly from: number;
   readonly slots: readonly SlotRange[];
   readonly move: number;
 }
 
-export type SlotQuestion =
-  /** Make ready for the slots' keys. */
-  | ({ readonly type: "begin" } & SlotAttempt)
-  /** Some of them; pieces are numbered from 0 on. */
+export type MigrationRequest =
+  /** Prepares the destination for the keys. */
+  | ({ readonly type: "begin" } & MigrationAttempt)
+  /** Delivers a piece of the copy. Pieces are numbered from 0. */
   | {
     readonly type: "put";
     readonly id: string;
     readonly piece: number;
     readonly bytes: Uint8Array;
   }
-  /** All is there, and the giver no longer serves them. */
-  | ({ readonly type: "take"; readonly pieces: number } & SlotAttempt);
+  /** The copy is complete, and the source no longer serves the slots. */
+  | ({ readonly type: "take"; readonly pieces: number } & MigrationAttempt);
 
-/** `declined` after `take`: the group has not taken the slots, and never will by that number. */
-export type SlotAnswer = "ok" | "taken" | "declined";
+/** After `take`, `declined` means that the slots will never be taken under that move number. */
+export type MigrationResponse = "ok" | "taken" | "declined";
 
-/** What a piece is found by is a text itself. */
-export function encodeQuestion(question: SlotQuestion): Uint8Array {
-  if (question.type !== "put") return encodeJson(question);
-  return encodeJson({ ...question, bytes: new TextDecoder().decode(question.bytes) });
+/** A piece's `bytes` are its manifest, which is text. */
+export function encodeMigrationRequest(request: MigrationRequest): Uint8Array {
+  if (request.type !== "put") return encodeJson(request);
+  return encodeJson({ ...request, bytes: new TextDecoder().decode(request.bytes) });
 }
 
-export function decodeQuestion(bytes: Uint8Array): SlotQuestion {
-  const question = decodeJson<SlotQuestion>(bytes);
-  if (question.type !== "put") return question;
-  return { ...question, bytes: new TextEncoder().encode(question.bytes as unknown as string) };
+export function decodeMigrationRequest(bytes: Uint8Array): MigrationRequest {
+  const request = decodeJson<MigrationRequest>(bytes);
+  if (request.type !== "put") return request;
+  return { ...request, bytes: new TextEncoder().encode(request.bytes as unknown as string) };
 }

@@ -1,88 +1,95 @@
-// The side of a move that has the slots: copies their keys to another group while clients go on, then hands over.
+// The source side of a slot migration: copies the keys while clients write, then hands the slots
+// over.
 //
-// It keeps nothing that its group's log does not say, so the next primary goes on: an offer begins anew, and for slots
-// that were given the other group says whether it has them.
+// All durable state is in the replication log, so a new primary can continue. It restarts the copy
+// of offered slots, and asks the destination whether it took the given ones.
 import { SLOT_ASKS_MAX, SLOT_RETRY_MS, SLOTS_PER_MOVE } from "../../limits.ts";
 import type { SlotRange } from "../../bytes/slots.ts";
 import {
   SLOT_GIVEN,
   SLOT_OFFERED,
-  type SlotLedger,
   type SlotMove,
   type SlotRecord,
+  type SlotTable,
 } from "./slot_table.ts";
-import type { SlotAnswer, SlotQuestion } from "./migration_messages.ts";
+import type { MigrationRequest, MigrationResponse } from "./migration_messages.ts";
 
-/** A copy under way: what changes meanwhile comes again. */
+/** A copy in progress. Keys that change during it are sent again. */
 export interface SlotCopy {
   /**
-   * The next piece; null: that was all. While commands go on, a little may be left. Undefined: the copy is worth nothing any
-   * more.
+   * Returns the next piece, null at the end, or undefined if the copy is invalid. Until commands
+   * are held, a few changed keys may remain at the end.
    */
   next(isHeld: boolean): Promise<Uint8Array | null | undefined>;
   end(): void;
 }
 
-export interface GiverOptions {
+export interface OutgoingOptions {
   readonly group: number;
-  readonly ledger: SlotLedger;
-  readonly isLeading: () => boolean;
-  /** Appends to the group's log. True: it counts, and the ledger has it; false: this node does not lead any more. */
+  readonly slotTable: SlotTable;
+  readonly isPrimary: () => boolean;
+  /**
+   * Appends to the replication log. True once committed and applied; false if no longer primary.
+   */
   log(record: SlotRecord): Promise<boolean>;
-  /** Null: no answer in time. */
-  ask(group: number, question: SlotQuestion): Promise<SlotAnswer | null>;
+  /** Sends a request to a group's primary. Null on a timeout. */
+  ask(group: number, request: MigrationRequest): Promise<MigrationResponse | null>;
   copy(slots: readonly SlotRange[]): SlotCopy;
   /**
-   * Commands for these slots wait from now on. Resolves once none is under way, and all changes before are accepted; false:
-   * not in time.
+   * Pauses commands for these slots. Resolves once running ones have ended and their changes are
+   * committed, or to false on a timeout.
    */
   hold(slots: readonly SlotRange[]): Promise<boolean>;
-  /** They go on, by what the ledger says of their slots; those that were `taken` are another group's. */
+  /** Resumes commands. The `taken` slots now belong to the destination. */
   release(taken: SlotMove | null): void;
-  /** Removes the keys of slots that this group no longer has. */
+  /** Deletes the keys of slots that the destination has taken. */
   remove(slots: readonly SlotRange[]): Promise<void>;
   randomId(): string;
   pause(ms: number): Promise<void>;
 }
 
-export class SlotGiver {
-  readonly #options: GiverOptions;
+export class OutgoingMigration {
+  readonly #options: OutgoingOptions;
 
-  constructor(options: GiverOptions) {
+  constructor(options: OutgoingOptions) {
     this.#options = options;
   }
 
-  /** Moves what the ledger offers, as long as the node leads. */
+  /** Migrates the offered slots for as long as the node is primary. */
   async run(): Promise<void> {
-    const { ledger, isLeading, pause } = this.#options;
-    while (isLeading()) {
-      const given = ledger.find(SLOT_GIVEN);
+    const { slotTable, isPrimary, pause } = this.#options;
+    while (isPrimary()) {
+      const given = slotTable.find(SLOT_GIVEN);
       if (given !== null) {
         if (!await this.#settle(given, "", 0)) await pause(SLOT_RETRY_MS);
         continue;
       }
-      const offered = ledger.find(SLOT_OFFERED, SLOTS_PER_MOVE);
+      const offered = slotTable.find(SLOT_OFFERED, SLOTS_PER_MOVE);
       if (offered === null || !await this.#move(offered)) await pause(SLOT_RETRY_MS);
     }
   }
 
-  /** Gives whether the other group has the slots, so that the next ones may follow at once. */
+  /** Returns whether the destination has taken the slots. */
   async #move({ slots, peer }: SlotMove): Promise<boolean> {
-    const { group, ledger, isLeading, log, ask, copy, hold, release, randomId } = this.#options;
-    const move = ledger.nextMove(slots), id = randomId(), copying = copy(slots);
+    const { group, slotTable, isPrimary, log, ask, copy, hold, release, randomId } = this.#options;
+    const move = slotTable.nextMove(slots), id = randomId(), copying = copy(slots);
     let isHeld = false, pieces = 0;
     const putAll = async () => {
       for (;;) {
         const bytes = await copying.next(isHeld);
         if (bytes === null) return true;
         if (bytes === undefined) return false;
-        let answer: SlotAnswer | null = null;
-        // The same piece again is no mistake. Commands that are held do not wait for that.
-        for (let asks = isHeld ? SLOT_ASKS_MAX : 1; answer === null && isLeading(); asks++) {
-          answer = await ask(peer, { type: "put", id, piece: pieces, bytes });
-          if (asks >= SLOT_ASKS_MAX) break;
+        let response: MigrationResponse | null = null;
+        // Pieces are idempotent, but held commands must not wait for retries.
+        for (
+          let attempts = isHeld ? SLOT_ASKS_MAX : 1;
+          response === null && isPrimary();
+          attempts++
+        ) {
+          response = await ask(peer, { type: "put", id, piece: pieces, bytes });
+          if (attempts >= SLOT_ASKS_MAX) break;
         }
-        if (answer !== "ok") return false;
+        if (response !== "ok") return false;
         pieces++;
       }
     };
@@ -99,18 +106,18 @@ export class SlotGiver {
     }
   }
 
-  /** Nobody serves the slots until the other group has said whether it does. */
+  /** The slots are not served until the destination says whether it has taken them. */
   async #settle(given: SlotMove, id: string, pieces: number): Promise<boolean> {
-    const { group, isLeading, log, ask, release, remove, pause } = this.#options;
+    const { group, isPrimary, log, ask, release, remove, pause } = this.#options;
     const { slots, peer, move } = given;
-    while (isLeading()) {
-      const answer = await ask(peer, { type: "take", id, from: group, slots, move, pieces });
-      if (answer === "taken") {
+    while (isPrimary()) {
+      const response = await ask(peer, { type: "take", id, from: group, slots, move, pieces });
+      if (response === "taken") {
         release(given);
         await remove(slots);
         return await log({ step: "leave", slots, peer, move });
       }
-      if (answer === "declined") {
+      if (response === "declined") {
         if (await log({ step: "keep", slots, peer, move })) release(null);
         return false;
       }

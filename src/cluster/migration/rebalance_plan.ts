@@ -1,4 +1,4 @@
-// Which slots have to move for the groups to have what the ring gives them; it moves none.
+// Plans the slot moves that give each shard group its share of the hash ring.
 import { rangesOf, type SlotRange, SLOTS } from "../../bytes/slots.ts";
 import { ringOwners } from "./hash_ring.ts";
 
@@ -8,7 +8,7 @@ export interface PlannedMove {
   readonly slots: readonly SlotRange[];
 }
 
-/** From the present owner of each slot (0: none) to what the ring gives these groups. */
+/** Plans the moves from the current `owners` (0 for none) to a ring of `groups`. */
 export function planMoves(owners: ArrayLike<number>, groups: readonly number[]): PlannedMove[] {
   const wanted = ringOwners(groups), pairs = new Map<string, readonly [number, number]>();
   for (let slot = 0; slot < SLOTS; slot++) {

@@ -1,4 +1,4 @@
-// Takes in the keys of slots that come from another group: out of a snapshot's file into memory, and into this group's log.
+// Loads a partial snapshot from another shard group into the store and the replication log.
 import { GROUP_HEAD_BYTES, groupBytes } from "../../wal/record.ts";
 import type { EntryLoader } from "../../persistence/entry_loader.ts";
 import type { DiskFile } from "../../wal/disk/disk_seam.ts";
@@ -6,19 +6,19 @@ import { FRAME_GROUPS, FRAME_SNAPSHOT_END } from "../../wal/files/frame.ts";
 import { FrameFile } from "../../wal/files/frame_file.ts";
 import { decodeFileHeader, FILE_HEADER_BYTES } from "../../wal/files/segment.ts";
 
-/** Others may take what was evicted for this. */
+/** Clients may use up the memory that was freed for the import. */
 const MEMORY_TRIES = 100;
 
 export interface ImportTarget {
   readonly loader: EntryLoader;
-  /** Has a group sent to the log, with its head; resolves once there is room for more, false: the node leads no more. */
+  /** Queues a WAL record for the log and applies backpressure. False if no longer primary. */
   send(group: Uint8Array): Promise<boolean>;
   pause(): Promise<void>;
-  /** Has entries evicted until there is memory for so many bytes, where the policy lets any go; a moment later. */
-  makeRoom(bytes: number): void;
+  /** Asks a worker to evict this many bytes, if the policy allows. Asynchronous. */
+  evictFor(bytes: number): void;
 }
 
-/** Gives why not all of the file could be taken in, or null. */
+/** Returns why the file could not be imported completely, or null. */
 export async function importSlots(file: DiskFile, target: ImportTarget): Promise<string | null> {
   const head = new Uint8Array(FILE_HEADER_BYTES);
   const decoded = decodeFileHeader(head.subarray(0, file.read(head, 0)));
@@ -35,7 +35,7 @@ export async function importSlots(file: DiskFile, target: ImportTarget): Promise
 
 async function importFrame(
   { bytes, view, payloadStart, payloadEnd }: FrameFile,
-  { loader, send, pause, makeRoom }: ImportTarget,
+  { loader, send, pause, evictFor }: ImportTarget,
 ): Promise<string | null> {
   for (let at = payloadStart; at < payloadEnd;) {
     const start = at + GROUP_HEAD_BYTES;
@@ -44,12 +44,12 @@ async function importFrame(
     const take = () => loader.take(bytes, view, start, end) ?? loader.endFrame();
     let problem = take();
     for (let tries = 0; problem?.startsWith("no memory") && tries < MEMORY_TRIES; tries++) {
-      makeRoom(end - start);
+      evictFor(end - start);
       await pause();
       problem = take();
     }
     if (problem !== null) return problem;
-    if (!await send(bytes.slice(at, next))) return "the node leads no more";
+    if (!await send(bytes.slice(at, next))) return "this node is no longer primary";
     at = next;
   }
   return null;

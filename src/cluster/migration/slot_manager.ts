@@ -1,341 +1,259 @@
-// The slots of a node's group: what its log says of them, who has the others, and moves in both directions while it leads.
-import { rangesOf, type SlotRange, SLOTS, slotsOf } from "../../bytes/slots.ts";
+// Maintains a node's slot table and, on the primary, runs slot migrations against its store.
+import { rangesOf, type SlotRange, slotsOf } from "../../bytes/slots.ts";
 import type { Clock } from "../../clock.ts";
+import { counted } from "../../config/counted.ts";
 import { SLOT_HOLD_MS_MAX } from "../../limits.ts";
 import type { EffectRecorder } from "../../persistence/effect_recorder.ts";
 import type { EntryLoader } from "../../persistence/entry_loader.ts";
 import type { KeyName } from "../../persistence/snapshot_writer.ts";
-import { HELD, NO_GROUP, type SlotBoard } from "../../process/slot_board.ts";
+import type { SlotBoard } from "../../process/slot_board.ts";
 import type { Store } from "../../store/store.ts";
 import type { DiskFile } from "../../wal/disk/disk_seam.ts";
 import type { Ring } from "../../wal/ring.ts";
 import type { Batcher } from "../replication/batcher.ts";
-import { KeyNotes } from "./dirty_keys.ts";
-import { type SlotCopy, SlotGiver } from "./outgoing_migration.ts";
+import { sleep } from "../replication/sleep.ts";
+import { DirtyKeys } from "./dirty_keys.ts";
+import { IncomingMigration } from "./incoming_migration.ts";
+import type { MigrationRequest, MigrationResponse } from "./migration_messages.ts";
+import { OutgoingMigration, type SlotCopy } from "./outgoing_migration.ts";
 import { importSlots } from "./slot_import.ts";
-import {
-  type LedgerEntry,
-  SLOT_ABSENT,
-  SLOT_GIVEN,
-  SlotLedger,
-  type SlotMove,
-  type SlotRecord,
-} from "./slot_table.ts";
-import type { SlotAnswer, SlotQuestion } from "./migration_messages.ts";
+import { SlotOwners } from "./slot_owners.ts";
 import { removeSlots } from "./slot_removal.ts";
-import { SlotTaker } from "./incoming_migration.ts";
+import { type SlotRecord, SlotTable, type SlotTableEntry } from "./slot_table.ts";
+import { StrayKeys } from "./stray_keys.ts";
 
-/** So few changed keys are copied while commands wait. */
+/** Commands are paused for the last round once no more than this many keys are dirty. */
 const KEYS_HELD_MAX = 1000;
-/** Where keys change as fast as they are copied, another round does not help. */
+/** More rounds do not help if keys change as fast as they are copied. */
 const ROUNDS_MAX = 5;
-/** Groups that were taken in and not sent; each is about 1 MB. */
-const GROUPS_AHEAD_MAX = 4;
-const PAUSE_MS = 5;
+/** Imported WAL records, of about 1 MB each, that may wait for the log. */
+const RECORDS_AHEAD_MAX = 4;
+const POLL_MS = 5;
 
-/** How keys get from one group to another. */
+/** Carries keys from one shard group to another. `send` and `receive` throw on failure. */
 export interface SlotTransfer {
-  /**
-   * Keeps a part of what memory holds where other groups can read it: all keys of the slots, or these alone. Gives what they
-   * find it by. Throws if it cannot.
-   */
+  /** Uploads all keys of the slots, or only the given ones. Returns a manifest for `receive`. */
   send(slots: readonly SlotRange[], keys: readonly KeyName[] | null): Promise<Uint8Array>;
-  /** Opens what another group has sent, for `use` alone. Throws if it cannot. */
-  receive<Result>(note: Uint8Array, use: (file: DiskFile) => Promise<Result>): Promise<Result>;
-  /** It is not needed any more. */
-  drop(note: Uint8Array): void;
+  /** Downloads a partial snapshot. The file exists only during `use`. */
+  receive<Result>(manifest: Uint8Array, use: (file: DiskFile) => Promise<Result>): Promise<Result>;
+  /** Deletes an upload. */
+  drop(manifest: Uint8Array): void;
 }
 
-export interface KeeperOptions {
+export interface SlotManagerOptions {
   readonly group: number;
   readonly board: SlotBoard;
   readonly store: Store;
   readonly ring: Ring;
   readonly batcher: Batcher;
   readonly loader: EntryLoader;
-  /** Records what this thread changes while the node leads. */
+  /** Logs the cluster thread's own changes. */
   readonly effects: EffectRecorder;
   readonly clock: Clock;
   readonly transfer: SlotTransfer;
-  readonly isLeading: () => boolean;
+  readonly isPrimary: () => boolean;
   /** See ImportTarget. */
-  makeRoom(bytes: number): void;
+  evictFor(bytes: number): void;
   log(record: SlotRecord): Promise<boolean>;
-  ask(group: number, question: SlotQuestion): Promise<SlotAnswer | null>;
+  ask(group: number, request: MigrationRequest): Promise<MigrationResponse | null>;
   say(level: "info" | "warning", text: string): void;
 }
 
-const pause = (ms: number) => new Promise<void>((resolve) => setTimeout(resolve, ms));
+export class SlotManager {
+  readonly #options: SlotManagerOptions;
+  readonly #owners: SlotOwners;
+  readonly #strayKeys: StrayKeys;
+  /** One for each outgoing copy in progress. */
+  readonly #dirtyKeys = new Set<DirtyKeys>();
+  #incoming: IncomingMigration | null = null;
+  /** Changes whenever the node becomes primary or steps down. */
+  #term = 0;
 
-export class SlotKeeper {
-  readonly #options: KeeperOptions;
-  #ledger: SlotLedger;
-  /** What the primaries of other groups say. */
-  readonly #others = new Map<number, SlotLedger>();
-  /** Where slots went that this group had: their new owner may not have been heard of yet. */
-  readonly #wentTo = new Uint16Array(SLOTS);
-  readonly #isHeld = new Uint8Array(SLOTS);
-  readonly #isTaken = new Uint8Array(SLOTS);
-  #owners = new Uint16Array(SLOTS);
-  #taker: SlotTaker | null = null;
-  /** Each time that this node leads is another one. */
-  #reign = 0;
-
-  constructor(options: KeeperOptions) {
+  constructor(options: SlotManagerOptions) {
     this.#options = options;
-    this.#ledger = new SlotLedger(options.group === 1);
-    this.#show();
+    this.#owners = new SlotOwners(options.group, options.board);
+    this.#strayKeys = new StrayKeys(options, this.#owners.table);
   }
 
-  get entries(): LedgerEntry[] {
-    return this.#ledger.entries;
+  get entries(): SlotTableEntry[] {
+    return this.#owners.table.entries;
   }
 
-  /** Memory is that of a snapshot; null: nothing has happened yet. */
-  load(entries: readonly LedgerEntry[] | null): void {
-    this.#ledger = entries === null
-      ? new SlotLedger(this.#options.group === 1)
-      : SlotLedger.from(entries);
-    this.#show();
+  get slotsByGroup(): ReadonlyMap<number, readonly SlotRange[]> {
+    return this.#owners.slotsByGroup;
   }
 
-  /** A record of the group's log counts. */
+  /** Takes the slot table of a snapshot, or the initial one for null. */
+  load(entries: readonly SlotTableEntry[] | null): void {
+    this.#owners.load(entries);
+    this.#strayKeys.reset(this.#owners.table);
+  }
+
+  /** Applies a committed record of this group's log. */
   apply(record: SlotRecord): void {
-    for (const slot of slotsOf(record.slots)) {
-      this.#isTaken[slot] = 0;
-      if (record.step === "leave") this.#wentTo[slot] = record.peer;
-    }
-    this.#ledger.apply(record);
-    this.#show();
+    this.#owners.apply(record);
   }
 
-  /** Another group's primary says which slots it has. */
-  hear(group: number, entries: readonly LedgerEntry[]): void {
-    this.#others.set(group, SlotLedger.from(entries));
-    this.#show();
+  /** Receives another group's slot table. */
+  onSlotTable(group: number, entries: readonly SlotTableEntry[]): void {
+    this.#owners.setOtherTable(group, entries);
   }
 
-  /** The slots of each group that has some. */
-  get shares(): ReadonlyMap<number, readonly SlotRange[]> {
-    const owners = this.#owners, groups = new Set(owners);
-    groups.delete(NO_GROUP);
-    return new Map(
-      [...groups].sort((a, b) => a - b).map((
-        group,
-      ) => [group, rangesOf((slot) => owners[slot] === group)]),
-    );
+  /** Call several times a second while the node serves clients. */
+  tick(): void {
+    if (this.#options.board.takeStrayKeyDrop()) void this.#dropStrayKeys();
+    this.#strayKeys.tick();
   }
 
-  // ---- while the node leads -------------------------------------------------------------------------
+  // ---- on the primary ----------------------------------------------------------------------------
 
-  lead(): void {
-    const reign = ++this.#reign, { group, log, ask } = this.#options, ledger = this.#ledger;
-    const isLeading = () => this.#reign === reign && this.#options.isLeading();
-    const remove = async (isGone: (slot: number) => boolean) => {
-      await removeSlots({ ...this.#options, mayGoOn: isLeading }, isGone);
+  becomePrimary(): void {
+    this.#term++;
+    const { group, log, ask } = this.#options, owners = this.#owners, isPrimary = this.#inTerm();
+    const shared = {
+      slotTable: owners.table,
+      isPrimary,
+      // A removal stops when the term ends, so the record that follows it must not be logged.
+      log: (record: SlotRecord) => isPrimary() ? log(record) : Promise.resolve(false),
+      remove: async (slots: readonly SlotRange[]) => {
+        const all = new Set(slotsOf(slots));
+        await removeSlots({ ...this.#options, mayGoOn: isPrimary }, (slot) => all.has(slot));
+      },
     };
-    const ofSlots = (slots: readonly SlotRange[]) => {
-      const all = new Set(slotsOf(slots));
-      return (slot: number) => all.has(slot);
-    };
-    const taker = new SlotTaker({
-      ledger,
-      isLeading,
-      log,
-      remove: (slots) => remove(ofSlots(slots)),
-      put: (note) => this.#put(note, isLeading),
+    const incoming = this.#incoming = new IncomingMigration({
+      ...shared,
+      areEmpty: (slots) => this.#strayKeys.areAbsentFrom(slots),
+      put: (manifest) => this.#import(manifest, isPrimary),
     });
-    this.#taker = taker;
-    this.#isTaken.fill(0);
-    this.#isHeld.fill(0);
-    this.#watch();
-    const giver = new SlotGiver({
+    const outgoing = new OutgoingMigration({
+      ...shared,
       group,
-      ledger,
-      isLeading,
-      log,
       ask,
       copy: (slots) => this.#copy(slots),
       hold: (slots) => this.#hold(slots),
-      release: (taken) => this.#release(taken),
-      remove: (slots) => remove(ofSlots(slots)),
+      release: (taken) => owners.release(taken),
       randomId: () => crypto.randomUUID(),
-      pause,
+      pause: sleep,
     });
-    this.#show();
-    void this.#clean(remove, taker).then(() => giver.run());
+    owners.startTerm();
+    this.#watchChanges(incoming);
+    this.#strayKeys.scanSoon();
+    void incoming.cleanUp().then(() => outgoing.run());
   }
 
-  yield(): void {
-    this.#reign++;
-    this.#taker = null;
+  stepDown(): void {
+    this.#term++;
+    this.#incoming = null;
     this.#options.batcher.watch = null;
   }
 
-  /** What another group's primary asks; null: this node does not lead. */
-  async answer(question: SlotQuestion): Promise<SlotAnswer | null> {
-    const { ring, isLeading } = this.#options, { tail } = ring;
-    // Whether all keys were removed since is known once the ring was read up to here.
+  /** Answers another group's primary. Null if this node is not primary. */
+  async answer(request: MigrationRequest): Promise<MigrationResponse | null> {
+    const { ring, isPrimary } = this.#options, { tail } = ring;
+    // A flush that aborts the import is noticed only when its record leaves the ring.
     while (!ring.isSynced(tail)) {
-      if (!isLeading()) return null;
-      await pause(PAUSE_MS);
+      if (!isPrimary()) return null;
+      await sleep(POLL_MS);
     }
-    return await this.#taker?.answer(question) ?? null;
+    return await this.#incoming?.answer(request) ?? null;
   }
 
-  /** A person has slots moved to another group; gives why not, or null. */
+  /** Starts to migrate slots to the group `peer`. Returns an error message, or null. */
   async offer(slots: readonly SlotRange[], peer: number): Promise<string | null> {
-    const { group, log, isLeading } = this.#options;
-    if (!isLeading()) return "this node does not lead its group: ask the primary";
+    const { group, log, isPrimary } = this.#options;
+    if (!isPrimary()) return "this node does not lead its group: ask the primary";
     if (peer === group) return "the group has these slots itself";
-    // What was asked for before goes on.
-    const ledger = this.#ledger, asked = new Set(slotsOf(slots));
-    const left = rangesOf((slot) => asked.has(slot) && ledger.peerOf(slot) !== peer);
+    // Repeating an offer is harmless.
+    const { table } = this.#owners, wanted = new Set(slotsOf(slots));
+    const left = rangesOf((slot) => wanted.has(slot) && table.peerOf(slot) !== peer);
     if (left.length === 0) return null;
     const record = { step: "offer", slots: left, peer, move: 0 } as const;
-    if (!SlotLedger.from(this.entries).apply(record)) {
+    if (!SlotTable.from(this.entries).apply(record)) {
       return "the group does not have all of these slots, or moves them already";
     }
     return await log(record) ? null : "this node does not lead its group any more";
   }
 
-  /** Keys of slots that the group does not have: of copies to the primary before. */
-  async #clean(
-    remove: (isGone: (slot: number) => boolean) => Promise<void>,
-    taker: SlotTaker,
-  ): Promise<void> {
-    const ledger = this.#ledger;
-    if (ledger.isWhole) return;
-    const isComing = (slot: number) =>
-      taker.slots.some(([first, last]) => slot >= first && slot <= last);
-    await remove((slot) => ledger.stateOf(slot) === SLOT_ABSENT && !isComing(slot));
+  /** Returns a test for whether the node is still primary in the current term. */
+  #inTerm(): () => boolean {
+    const term = this.#term;
+    return () => this.#term === term && this.#options.isPrimary();
   }
 
-  // ---- from here ------------------------------------------------------------------------------------
+  async #dropStrayKeys(): Promise<void> {
+    const { table } = this.#owners, mayGoOn = this.#inTerm();
+    const count = await removeSlots({ ...this.#options, mayGoOn }, (slot) => table.isForeign(slot));
+    this.#options.say("warning", `dropped ${counted(count, "stray key")} on request`);
+    this.#strayKeys.scanSoon();
+  }
 
-  /** Copies that are under way. */
-  readonly #notes = new Set<KeyNotes>();
-
-  /** Follows what changes: for copies from here, and for those to here, which a flush makes worthless. */
-  #watch(): void {
-    const all = new KeyNotes([]);
+  /** Tracks dirty keys for outgoing copies, and flushes, which abort an import. */
+  #watchChanges(incoming: IncomingMigration): void {
+    const flushes = new DirtyKeys([]);
     this.#options.batcher.watch = (bytes, start, end) => {
-      for (const notes of this.#notes) notes.note(bytes, start, end);
-      if (this.#taker === null || this.#taker.slots.length === 0) return;
-      all.note(bytes, start, end);
-      if (all.isFlushed) this.#taker.lose();
-      all.isFlushed = false;
+      for (const dirtyKeys of this.#dirtyKeys) dirtyKeys.scan(bytes, start, end);
+      if (incoming.slots.length === 0) return;
+      flushes.scan(bytes, start, end);
+      if (flushes.isFlushed) incoming.abort();
+      flushes.isFlushed = false;
     };
   }
 
   #copy(slots: readonly SlotRange[]): SlotCopy {
-    const { transfer, say } = this.#options, notes = new KeyNotes(slots), sent: Uint8Array[] = [];
-    this.#notes.add(notes);
+    const { transfer, say } = this.#options, dirty = new DirtyKeys(slots), sent: Uint8Array[] = [];
+    this.#dirtyKeys.add(dirty);
     const next = async (isHeld: boolean) => {
-      if (notes.isFlushed) return undefined;
-      const isFirst = sent.length === 0, isLittle = notes.count <= KEYS_HELD_MAX;
-      if (!isFirst && (isHeld ? notes.count === 0 : isLittle || sent.length > ROUNDS_MAX)) {
+      if (dirty.isFlushed) return undefined;
+      const isFirst = sent.length === 0, areFew = dirty.count <= KEYS_HELD_MAX;
+      if (!isFirst && (isHeld ? dirty.count === 0 : areFew || sent.length > ROUNDS_MAX)) {
         return null;
       }
       try {
-        const note = await transfer.send(slots, isFirst ? null : notes.take());
-        sent.push(note);
-        return note;
+        const manifest = await transfer.send(slots, isFirst ? null : dirty.take());
+        sent.push(manifest);
+        return manifest;
       } catch (error) {
-        say("warning", `slots cannot be copied: ${(error as Error).message}`);
+        say("warning", `cannot copy slots: ${(error as Error).message}`);
         return undefined;
       }
     };
     return {
       next,
       end: () => {
-        this.#notes.delete(notes);
-        for (const note of sent) transfer.drop(note);
+        this.#dirtyKeys.delete(dirty);
+        for (const manifest of sent) transfer.drop(manifest);
       },
     };
   }
 
   async #hold(slots: readonly SlotRange[]): Promise<boolean> {
     const { board, ring } = this.#options, endMs = performance.now() + SLOT_HOLD_MS_MAX;
-    for (const slot of slotsOf(slots)) this.#isHeld[slot] = 1;
-    this.#show();
+    this.#owners.hold(slots);
     const runs = board.runs();
     while (!board.hasPassed(runs)) {
       if (performance.now() > endMs) return false;
-      await pause(1);
+      await sleep(1);
     }
     const { tail } = ring;
     while (!ring.isSynced(tail)) {
       if (performance.now() > endMs) return false;
-      await pause(1);
+      await sleep(1);
     }
     return true;
   }
 
-  #release(taken: SlotMove | null): void {
-    this.#isHeld.fill(0);
-    if (taken !== null) {
-      for (const slot of slotsOf(taken.slots)) {
-        this.#isTaken[slot] = 1;
-        this.#wentTo[slot] = taken.peer;
-      }
-    }
-    this.#show();
-  }
-
-  // ---- to here --------------------------------------------------------------------------------------
-
-  async #put(note: Uint8Array, isLeading: () => boolean): Promise<boolean> {
-    const { transfer, loader, batcher, say, makeRoom } = this.#options;
-    const send = async (group: Uint8Array) => {
-      batcher.insert(group);
-      while (batcher.insertedCount > GROUPS_AHEAD_MAX && isLeading()) await pause(1);
-      return isLeading();
+  async #import(manifest: Uint8Array, isPrimary: () => boolean): Promise<boolean> {
+    const { transfer, loader, batcher, say, evictFor } = this.#options;
+    const send = async (record: Uint8Array) => {
+      batcher.insert(record);
+      while (batcher.insertedCount > RECORDS_AHEAD_MAX && isPrimary()) await sleep(1);
+      return isPrimary();
     };
-    const target = { loader, send, makeRoom, pause: () => pause(PAUSE_MS) };
-    try {
-      const problem = await transfer.receive(note, (file) => importSlots(file, target));
-      while (batcher.insertedCount > 0 && isLeading()) await pause(1);
-      if (problem !== null) say("warning", `slots cannot be taken in: ${problem}`);
-      return problem === null;
-    } catch (error) {
-      say("warning", `slots cannot be taken in: ${(error as Error).message}`);
-      return false;
-    }
-  }
-
-  // ---- who has what ---------------------------------------------------------------------------------
-
-  /** Tells workers, and keeps it for clients of other nodes. */
-  #show(): void {
-    const { group, board } = this.#options, ledger = this.#ledger;
-    this.#owners = Uint16Array.from({ length: SLOTS }, (_, slot) => {
-      const state = ledger.stateOf(slot);
-      if (state === SLOT_ABSENT) return this.#elsewhere(slot, 1) ?? this.#wentTo[slot]!;
-      if (state !== SLOT_GIVEN) return group;
-      // A replica learns from the other group that it has taken the slot.
-      return this.#isTaken[slot] !== 0
-        ? this.#wentTo[slot]!
-        : this.#elsewhere(slot, ledger.moveOf(slot)) ?? group;
-    });
-    board.tell(
-      group,
-      this.#owners.map((owner, slot) =>
-        owner === group && (this.#isHeld[slot] !== 0 || ledger.stateOf(slot) === SLOT_GIVEN)
-          ? HELD
-          : owner
-      ),
-    );
-  }
-
-  /** The other group that has taken the slot last, by that move or a later one; null: none is known. */
-  #elsewhere(slot: number, leastMove: number): number | null {
-    let owner: number | null = null, move = leastMove;
-    for (const [group, ledger] of this.#others) {
-      if (ledger.stateOf(slot) === SLOT_ABSENT || ledger.moveOf(slot) < move) continue;
-      owner = group;
-      move = ledger.moveOf(slot) + 1;
-    }
-    return owner;
+    const target = { loader, send, evictFor, pause: () => sleep(POLL_MS) };
+    const error = await transfer.receive(manifest, (file) => importSlots(file, target))
+      .catch(({ message }: Error) => message);
+    while (batcher.insertedCount > 0 && isPrimary()) await sleep(1);
+    if (error !== null) say("warning", `cannot import slots: ${error}`);
+    return error === null;
   }
 }

@@ -1,23 +1,24 @@
-// Which slots a group has, as its own log says: each record changes some of them, and every reader comes to the same.
+// A shard group's slot ownership, derived from the records of its replication log.
 //
-// A slot moves by one record in each group's log. Whatever fails between, at most one of the two serves it:
+// A slot moves by one record in each group's log. Whatever fails in between, at most one group
+// serves it:
 //
-//   the giver's log     offer ──> give ──────────────> leave     (or keep, if the other one has refused)
-//   the taker's log                     take or refuse
+//   source        offer ──> give ──────────────> leave     (keep, if the destination refused)
+//   destination                   take or refuse
 //
-// Moves of a slot are numbered. A group that has taken or refused a number takes no lower one, however late it is asked.
+// Moves of a slot are numbered. A group that has taken or refused a number never takes a lower one.
 import { rangesOf, type SlotRange, SLOTS, slotsOf } from "../../bytes/slots.ts";
 
 export const SLOT_ABSENT = 0;
 export const SLOT_OWNED = 1;
-/** Served, and about to move to another group. */
+/** Still served, and being copied to another group. */
 export const SLOT_OFFERED = 2;
-/** No longer served: the other group may have taken it. Its keys are still there. */
+/** No longer served, because the destination may have taken it. Its keys remain. */
 export const SLOT_GIVEN = 3;
 
 export type SlotStep = "offer" | "withdraw" | "give" | "keep" | "leave" | "take" | "refuse";
 
-/** Some slots on their way to or from another group. */
+/** Slots that move to or from the group `peer`. */
 export interface SlotMove {
   readonly slots: readonly SlotRange[];
   readonly peer: number;
@@ -26,14 +27,25 @@ export interface SlotMove {
 
 export interface SlotRecord extends SlotMove {
   readonly step: SlotStep;
+  /** Replaces the set of slots that are being imported; see `importRecord()`. */
+  readonly importing?: readonly SlotRange[];
 }
 
-/** Slots that have all of this in common. */
-export interface LedgerEntry extends SlotMove {
+/** Slots with the same state, move number and peer. */
+export interface SlotTableEntry extends SlotMove {
   readonly state: number;
+  /** The slots that are being imported, in an entry of their own without `slots`. */
+  readonly importing?: readonly SlotRange[];
 }
 
-/** From which state to which. */
+/**
+ * A record that marks absent slots as being imported, in place of those marked before. Its step
+ * applies to no slot, so that a node which does not know `importing` ignores the record.
+ */
+export function importRecord(importing: readonly SlotRange[]): SlotRecord {
+  return { step: "refuse", slots: [], peer: 0, move: 0, importing };
+}
+
 const STEPS: Readonly<Record<SlotStep, readonly [from: number, to: number]>> = {
   offer: [SLOT_OWNED, SLOT_OFFERED],
   withdraw: [SLOT_OFFERED, SLOT_OWNED],
@@ -43,51 +55,66 @@ const STEPS: Readonly<Record<SlotStep, readonly [from: number, to: number]>> = {
   take: [SLOT_ABSENT, SLOT_OWNED],
   refuse: [SLOT_ABSENT, SLOT_ABSENT],
 };
-/** Steps that begin a move, and so need a number that none of the slots has had. */
-const BEGINS_MOVE: ReadonlySet<SlotStep> = new Set(["give", "take", "refuse"]);
+/** Steps that need a higher move number than any of their slots has had. */
+const STARTS_MOVE: ReadonlySet<SlotStep> = new Set(["give", "take", "refuse"]);
 
-export class SlotLedger {
+export class SlotTable {
   readonly #states = new Uint8Array(SLOTS);
-  /** The last move that the slot was part of. */
+  /** Each slot's last move number. */
   readonly #moves = new Uint32Array(SLOTS);
-  /** Of slots that are offered or given. */
+  /** The destination of each offered or given slot. */
   readonly #peers = new Uint16Array(SLOTS);
+  /** 1 for absent slots whose keys here are copies from an unfinished migration. */
+  readonly #isImporting = new Uint8Array(SLOTS);
 
-  /** A cluster's first group begins with all slots. */
+  /** The first group of a cluster starts with all slots. */
   constructor(hasAll: boolean) {
     if (!hasAll) return;
     this.#states.fill(SLOT_OWNED);
     this.#moves.fill(1);
   }
 
-  static from(entries: readonly LedgerEntry[]): SlotLedger {
-    const ledger = new SlotLedger(false);
-    for (const { slots, state, move, peer } of entries) {
-      for (const slot of slotsOf(slots)) ledger.#set(slot, state, move, peer);
+  static from(entries: readonly SlotTableEntry[]): SlotTable {
+    const slotTable = new SlotTable(false);
+    for (const { slots, state, move, peer, importing } of entries) {
+      if (importing !== undefined) slotTable.#markImporting(importing);
+      for (const slot of slotsOf(slots)) slotTable.#set(slot, state, move, peer);
     }
-    return ledger;
+    return slotTable;
   }
 
-  /** All that it knows, for snapshots and for other groups. */
-  get entries(): LedgerEntry[] {
+  /** The whole table, for snapshots and for other groups. */
+  get entries(): SlotTableEntry[] {
     const kinds = new Map<number, number>();
     for (let slot = 0; slot < SLOTS; slot++) {
       const kind = this.#kind(slot);
       if (kind !== 0 && !kinds.has(kind)) kinds.set(kind, slot);
     }
-    return [...kinds].map(([kind, first]) => ({
+    const entries: SlotTableEntry[] = [...kinds].map(([kind, first]) => ({
       state: this.#states[first]!,
       move: this.#moves[first]!,
       peer: this.#peers[first]!,
       slots: rangesOf((slot) => this.#kind(slot) === kind),
     }));
+    const { importing } = this;
+    if (importing.length === 0) return entries;
+    return [...entries, { state: SLOT_ABSENT, move: 0, peer: 0, slots: [], importing }];
+  }
+
+  get importing(): SlotRange[] {
+    return rangesOf((slot) => this.#isImporting[slot] !== 0);
+  }
+
+  /** Whether this group should have no keys in the slot. */
+  isForeign(slot: number): boolean {
+    return this.#states[slot] === SLOT_ABSENT && this.#isImporting[slot] === 0;
   }
 
   stateOf(slot: number): number {
     return this.#states[slot]!;
   }
 
-  /** The group that a slot is offered or given to, 0 for none. */
+  /** The destination of an offered or given slot, else 0. */
   peerOf(slot: number): number {
     return this.#peers[slot]!;
   }
@@ -96,18 +123,18 @@ export class SlotLedger {
     return this.#moves[slot]!;
   }
 
-  get isWhole(): boolean {
+  get ownsAll(): boolean {
     return this.#states.every((state) => state === SLOT_OWNED);
   }
 
-  /** A number for a move of these slots. */
+  /** The lowest unused move number for these slots. */
   nextMove(slots: readonly SlotRange[]): number {
     let last = 0;
     for (const slot of slotsOf(slots)) last = Math.max(last, this.#moves[slot]!);
     return last + 1;
   }
 
-  /** Up to `slotsMax` slots in that state which go to one group; null: there are none. */
+  /** Finds up to `slotsMax` slots in `state` with the same destination and move number. */
   find(state: number, slotsMax = SLOTS): SlotMove | null {
     const first = this.#states.indexOf(state);
     if (first < 0) return null;
@@ -117,13 +144,13 @@ export class SlotLedger {
     return { slots, peer: this.#peers[first]!, move: this.#moves[first]! };
   }
 
-  /** Whether this group has none of the slots, and no keys of them left from a time when it had. */
+  /** Whether all of the slots are absent. */
   isAbsent(slots: readonly SlotRange[]): boolean {
     for (const slot of slotsOf(slots)) if (this.#states[slot] !== SLOT_ABSENT) return false;
     return true;
   }
 
-  /** Whether this group has taken the slots with that move, or one that came after it. */
+  /** Whether this group has taken the slots in that move or a later one. */
   hasTaken({ slots, move }: SlotMove): boolean {
     for (const slot of slotsOf(slots)) {
       const last = this.#moves[slot]!;
@@ -132,9 +159,10 @@ export class SlotLedger {
     return true;
   }
 
-  /** Takes a record of the group's log; false: it does not count, since the slots are not as it supposes. */
-  apply({ step, slots, peer, move }: SlotRecord): boolean {
-    const [from, to] = STEPS[step], isNew = BEGINS_MOVE.has(step);
+  /** Applies a record. Returns false, and changes nothing, if a slot is in the wrong state. */
+  apply({ step, slots, peer, move, importing }: SlotRecord): boolean {
+    if (importing !== undefined) this.#markImporting(importing);
+    const [from, to] = STEPS[step], isNew = STARTS_MOVE.has(step);
     for (const slot of slotsOf(slots)) {
       if (this.#states[slot] !== from || isNew && this.#moves[slot]! >= move) return false;
     }
@@ -149,9 +177,17 @@ export class SlotLedger {
     this.#states[slot] = state;
     this.#moves[slot] = move;
     this.#peers[slot] = peer;
+    if (state !== SLOT_ABSENT) this.#isImporting[slot] = 0;
   }
 
-  /** All that it knows of a slot, in one number. */
+  #markImporting(slots: readonly SlotRange[]): void {
+    this.#isImporting.fill(0);
+    for (const slot of slotsOf(slots)) {
+      if (this.#states[slot] === SLOT_ABSENT) this.#isImporting[slot] = 1;
+    }
+  }
+
+  /** Encodes the move number, state and peer of a slot as one number. */
   #kind(slot: number): number {
     return (this.#moves[slot]! * 4 + this.#states[slot]!) * 2 ** 16 + this.#peers[slot]!;
   }

@@ -1,58 +1,57 @@
-// What a node's workers have for other nodes, and others for them: the cluster's thread passes it on, and reads only to whom
-// it goes.
+// Relays Pub/Sub messages and forwarded commands between this node's workers and other nodes.
 import { NODE_DELIVERY_MS, NODE_MESSAGES_WAITING_BYTES_MAX } from "../../limits.ts";
 import { groupOf, nodeOf, setNode, workerOf } from "../node_command.ts";
 import { NODE_TOPIC, type NodeInboxes } from "../../process/node_inboxes.ts";
-import { NodePost, type PostLine } from "./message_transport.ts";
+import { MessageTransport, type PubSub } from "./message_transport.ts";
 
-/** The address that all nodes have; those of a group have its number. */
+/** The address of all nodes. A shard group's address is its number. */
 const ALL = "all";
 
-export interface ExchangeOptions {
-  readonly line: PostLine;
+export interface RelayOptions {
+  readonly pubSub: PubSub;
   readonly root: string;
   readonly node: string;
   readonly group: number;
-  readonly pieceBytesMax: number;
+  readonly chunkBytesMax: number;
   readonly inboxes: NodeInboxes;
-  isLeading(): boolean;
+  isPrimary(): boolean;
 }
 
-export class NodeExchange {
-  readonly #options: ExchangeOptions;
-  /** By worker: what is on its way there goes one after the other. */
+export class MessageRelay {
+  readonly #options: RelayOptions;
+  /** The last delivery to each worker, which keeps deliveries in order. */
   readonly #last: Promise<unknown>[] = [];
   #waitingBytes = 0;
   #nextWorker = 0;
 
-  constructor(options: ExchangeOptions) {
+  constructor(options: RelayOptions) {
     const { inboxes: { reader }, node, group } = options;
     this.#options = options;
-    const post = new NodePost({
+    const transport = new MessageTransport({
       ...options,
       addresses: [ALL, `${group}`],
-      take: (topic, bytes, from) => this.#take(topic, bytes, from),
+      onMessage: (topic, bytes, from) => this.#onMessage(topic, bytes, from),
     });
-    const pass = (topic: number, to: (bytes: Uint8Array) => string) =>
+    const relay = (topic: number, to: (bytes: Uint8Array) => string) =>
       reader.listen(topic, (bytes, start, end) => {
         const message = bytes.slice(start, end);
-        post.send(to(message), topic, message);
+        transport.send(to(message), topic, message);
       });
-    pass(NODE_TOPIC.messages, () => ALL);
-    pass(NODE_TOPIC.groupMessages, () => `${group}`);
-    pass(NODE_TOPIC.command, (command) => {
+    relay(NODE_TOPIC.messages, () => ALL);
+    relay(NODE_TOPIC.groupMessages, () => `${group}`);
+    relay(NODE_TOPIC.command, (command) => {
       setNode(command, node);
       return `${groupOf(command)}`;
     });
-    pass(NODE_TOPIC.answer, nodeOf);
+    relay(NODE_TOPIC.answer, nodeOf);
   }
 
-  #take(topic: number, bytes: Uint8Array, from: string): void {
-    const { node, isLeading, inboxes: { cluster } } = this.#options;
+  #onMessage(topic: number, bytes: Uint8Array, from: string): void {
+    const { node, isPrimary, inboxes: { cluster } } = this.#options;
     if (topic === NODE_TOPIC.answer) return this.#deliver(workerOf(bytes), topic, bytes);
     if (topic === NODE_TOPIC.command) {
-      // All of the group hear it, and one leads.
-      if (isLeading()) this.#deliver(this.#nextWorker++ % cluster, topic, bytes);
+      // The whole group receives it, and only the primary runs it.
+      if (isPrimary()) this.#deliver(this.#nextWorker++ % cluster, topic, bytes);
     } else if (from !== node) this.#deliver(0, topic, bytes);
   }
 

@@ -1,28 +1,29 @@
-// Tells when a NATS server is to be left for another: it is cut off from the other servers, and nothing comes of what it is
-// asked. It may not know that itself: who led the log before goes on answering questions about it for a while, so only
-// records count. It knows no connection.
+// Detects a NATS server that is partitioned from its peers.
+//
+// Such a server may keep answering queries about a stream, so only appended or delivered records
+// count as success.
 import { LOG_SERVER_MS } from "../../limits.ts";
 
-export class ServerWatch {
-  readonly #leave: () => void;
-  /** When the first request was sent of which nothing has come; null: there was none since the last record. */
+export class ServerWatchdog {
+  readonly #reconnect: () => void;
+  /** When the first failed request since the last success was sent; null if there is none. */
   #silentSinceMs: number | null = null;
 
-  constructor(leave: () => void) {
-    this.#leave = leave;
+  constructor(reconnect: () => void) {
+    this.#reconnect = reconnect;
   }
 
-  /** The log has taken a record, or sent one. */
-  hear(): void {
+  /** A record was appended or delivered. */
+  recordSuccess(): void {
     this.#silentSinceMs = null;
   }
 
-  /** A request that was sent at that time had no answer. */
-  miss(sentAtMs: number, nowMs: number): void {
+  /** A request sent at `sentAtMs` has failed. */
+  recordFailure(sentAtMs: number, nowMs: number): void {
     this.#silentSinceMs ??= sentAtMs;
     if (nowMs - this.#silentSinceMs < LOG_SERVER_MS) return;
-    // The next one has as long.
+    // The next server gets the full time again.
     this.#silentSinceMs = null;
-    this.#leave();
+    this.#reconnect();
   }
 }

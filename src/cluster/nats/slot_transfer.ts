@@ -1,33 +1,40 @@
-// Keys on their way to another group: parts of a snapshot, kept beside the snapshots of the group that gives them.
+// Transfers migrating keys as partial snapshots in the source group's snapshot stream.
 import type { SlotRange } from "../../bytes/slots.ts";
 import type { KeyName } from "../../persistence/snapshot_writer.ts";
 import type { Disk } from "../../wal/disk/disk_seam.ts";
 import { decodeJson, encodeJson } from "../bigint_json.ts";
 import type { SlotTransfer } from "../migration/slot_manager.ts";
-import type { SnapshotNote, SnapshotShelf } from "./snapshot_store.ts";
+import type { SnapshotManifest, SnapshotStore } from "./snapshot_store.ts";
 
 interface TransferOptions {
-  /** For files that pass through. */
+  /** Holds temporary files. */
   readonly disk: Disk;
-  /** Writes a part of memory into a file there, and gives its name. */
+  /** Writes a partial snapshot to `disk` and returns its name. */
   walk(
     part: { readonly slots: readonly SlotRange[]; readonly keys: readonly KeyName[] | null },
   ): Promise<string>;
-  shelfOf(group: number): SnapshotShelf;
+  snapshotStoreOf(group: number): SnapshotStore;
   readonly group: number;
 }
 
-type TransferNote = SnapshotNote & { readonly group: number };
+type TransferManifest = SnapshotManifest & { readonly group: number };
 
-export function createTransfer({ disk, walk, shelfOf, group }: TransferOptions): SlotTransfer {
+export function createTransfer(
+  { disk, walk, snapshotStoreOf, group }: TransferOptions,
+): SlotTransfer {
   return {
     async send(slots, keys) {
       const name = await walk({ slots, keys });
       try {
         const file = disk.openToRead(name), id = `slots-${crypto.randomUUID()}`;
         try {
-          const note = await shelfOf(group).put(file, { id, name, records: null, coveredBy: 0 });
-          return encodeJson({ ...note, group } satisfies TransferNote);
+          const manifest = await snapshotStoreOf(group).upload(file, {
+            id,
+            name,
+            records: null,
+            coveredBy: 0,
+          });
+          return encodeJson({ ...manifest, group } satisfies TransferManifest);
         } finally {
           file.close();
         }
@@ -36,10 +43,10 @@ export function createTransfer({ disk, walk, shelfOf, group }: TransferOptions):
       }
     },
     async receive(bytes, use) {
-      const note = decodeJson<TransferNote>(bytes), name = `${note.id}.tmp`;
+      const manifest = decodeJson<TransferManifest>(bytes), name = `${manifest.id}.tmp`;
       const file = disk.create(name);
       try {
-        await shelfOf(note.group).take(note, file);
+        await snapshotStoreOf(manifest.group).download(manifest, file);
         return await use(file);
       } finally {
         file.close();
@@ -47,9 +54,9 @@ export function createTransfer({ disk, walk, shelfOf, group }: TransferOptions):
       }
     },
     drop(bytes) {
-      const note = decodeJson<TransferNote>(bytes);
-      // What is left takes space, and nothing else.
-      shelfOf(note.group).drop(note).catch(() => {});
+      const manifest = decodeJson<TransferManifest>(bytes);
+      // Leftover chunks only waste space.
+      snapshotStoreOf(manifest.group).drop(manifest).catch(() => {});
     },
   };
 }

@@ -1,36 +1,36 @@
-// From batches to memory: applies what another node has changed, group by group, to a store that clients read meanwhile.
+// Applies a primary's batches to a replica's store, one WAL record at a time, while clients read.
 import type { EntryLoader } from "../../persistence/entry_loader.ts";
 import { EffectReader } from "../../wal/encoding/effect_reader.ts";
 import { GROUP_HEAD_BYTES, groupBytes } from "../../wal/record.ts";
-import type { HeldStore } from "./replica_store.ts";
+import type { ReplicaStore } from "./replica_store.ts";
 import { type Batch, BATCH_PART, type Epoch, isSameEpoch } from "./batch.ts";
 
-/** Whole words are read past the end of effects. */
+/** The loader reads whole words past the end of the effects. */
 const SLACK_BYTES = 8;
 
 export class Applier {
-  readonly #store: HeldStore;
+  readonly #store: ReplicaStore;
   readonly #loader: EntryLoader;
-  /** Pieces of a group whose end has not come, and the epoch that they are of. */
+  /** The parts of an incomplete WAL record, and their epoch. */
   #pieces: Uint8Array[] = [];
   #epoch: Epoch | null = null;
   #bytes = new Uint8Array(65_536);
   #view = new DataView(this.#bytes.buffer);
   #reader = new EffectReader(this.#bytes);
 
-  constructor(store: HeldStore, loader: EntryLoader) {
+  constructor(store: ReplicaStore, loader: EntryLoader) {
     this.#store = store;
     this.#loader = loader;
   }
 
-  /** Memory is replaced. */
+  /** Called when the store is reloaded. */
   reset(): void {
     this.#pieces = [];
   }
 
-  /** Gives why the effects cannot be applied, or null. */
+  /** Returns why the effects cannot be applied, or null. */
   apply({ kind, bytes, start, end, groups, epoch }: Batch): string | null {
-    // Whoever led before has left a group without its end: nobody was told that it is there.
+    // An incomplete record of the previous primary was never acknowledged.
     if (this.#epoch === null || !isSameEpoch(this.#epoch, epoch)) this.#pieces = [];
     this.#epoch = epoch;
     this.#pieces.push(bytes.subarray(start, end));
@@ -51,8 +51,8 @@ export class Applier {
     if (start === end) return null;
     const loader = this.#loader, take = () => loader.take(this.#bytes, this.#view, start, end);
     if (this.#reader.next(start, end) === end) return take();
-    // What is gathered belongs to earlier groups.
-    return loader.endFrame() ?? this.#store.changeAtOnce(() => take() ?? loader.endFrame());
+    // Buffered puts belong to earlier records, so they are stored first.
+    return loader.endFrame() ?? this.#store.changeAtomically(() => take() ?? loader.endFrame());
   }
 
   #fill(pieces: readonly Uint8Array[]): number {

@@ -1,16 +1,18 @@
-// From the ring to batches: what a primary's workers have changed, in pieces that fit a record of the group's log.
+// Cuts the WAL records in a primary's ring into batches that fit the replication log.
 import { FRAME_GROUPS } from "../../wal/files/frame.ts";
 import type { PartSource } from "../../wal/writer/log_writer.ts";
 import { GROUP_HEAD_BYTES, groupFirstWord, groupSecondWord, NIL } from "../../wal/record.ts";
 import { type Ring, unitsOf } from "../../wal/ring.ts";
-import { BATCH_HEAD_BYTES, BATCH_PART } from "./batch.ts";
+import { BATCH_HEADER_BYTES, BATCH_PART } from "./batch.ts";
 
-/** A batch that lacks only its head, for which `bytes` has room in front. */
-export interface Taken {
+/** A batch whose header is not written yet; `bytes` has space for it. */
+export interface PendingBatch {
   readonly bytes: Uint8Array<ArrayBuffer>;
   readonly kind: number;
   readonly groups: number;
-  /** The place in the ring before which all is accepted with this batch; null: the group's last piece says it. */
+  /**
+   * The ring is committed up to here with this batch. Null for all but the last part of a record.
+   */
   readonly cursor: number | null;
 }
 
@@ -18,42 +20,42 @@ export class Batcher {
   readonly #ring: Ring;
   readonly #parts: PartSource;
   readonly #payloadBytesMax: number;
-  /** A group that is longer than a record, and how much of it was taken. */
-  #long: Uint8Array | null = null;
-  #done = 0;
-  /** Groups that do not come from the ring, and go before what is in there. */
+  /** A WAL record that exceeds one batch, and how much of it has been sent. */
+  #oversized: Uint8Array | null = null;
+  #sentBytes = 0;
+  /** Records that bypass the ring. They are sent before its contents. */
   readonly #inserted: Uint8Array[] = [];
-  /** Sees the groups of the ring before they are sent: `bytes[start..end)`, each with its head. */
+  /** Observes the ring's records, `bytes[start..end)` with their headers, before they are sent. */
   watch: ((bytes: Uint8Array, start: number, end: number) => void) | null = null;
 
   constructor(ring: Ring, parts: PartSource, recordBytesMax: number) {
     this.#ring = ring;
     this.#parts = parts;
-    this.#payloadBytesMax = (recordBytesMax - BATCH_HEAD_BYTES) & ~7;
+    this.#payloadBytesMax = (recordBytesMax - BATCH_HEADER_BYTES) & ~7;
   }
 
-  /** Has a group sent, with its head and padded, that this node's thread has applied by itself. */
+  /** Queues a record, with header and padding, that the cluster thread has applied itself. */
   insert(group: Uint8Array): void {
     this.#inserted.push(group);
   }
 
-  /** How many of them were not taken yet. */
+  /** Inserted records that are still queued. */
   get insertedCount(): number {
     return this.#inserted.length;
   }
 
-  /** Whether a group has begun whose end is not taken. */
-  get isWithin(): boolean {
-    return this.#long !== null;
+  /** Whether only some parts of a record have been taken. */
+  get isMidRecord(): boolean {
+    return this.#oversized !== null;
   }
 
-  /** Takes what is published out of the ring, as much as fits; null: there is nothing. */
-  next(): Taken | null {
-    if (this.#long === null && this.#inserted.length > 0) {
-      this.#long = this.#inserted.shift()!;
-      this.#done = 0;
+  /** Takes as many published records as fit a batch. Returns null if there are none. */
+  next(): PendingBatch | null {
+    if (this.#oversized === null && this.#inserted.length > 0) {
+      this.#oversized = this.#inserted.shift()!;
+      this.#sentBytes = 0;
     }
-    if (this.#long !== null) return this.#nextPart(this.#long);
+    if (this.#oversized !== null) return this.#nextPart(this.#oversized);
     const ring = this.#ring, end = ring.tail, { head } = ring;
     let cursor = head, groups = 0, bytes = 0;
     while (cursor !== end) {
@@ -65,18 +67,18 @@ export class Batcher {
       bytes += units * 8;
       groups++;
     }
-    if (groups === 0) return this.#takeLong();
-    const batch = new Uint8Array(BATCH_HEAD_BYTES + bytes);
-    ring.copy(head, cursor, batch, BATCH_HEAD_BYTES);
+    if (groups === 0) return this.#takeOversized();
+    const batch = new Uint8Array(BATCH_HEADER_BYTES + bytes);
+    ring.copy(head, cursor, batch, BATCH_HEADER_BYTES);
     ring.consume(cursor);
-    this.watch?.(batch, BATCH_HEAD_BYTES, batch.length);
+    this.watch?.(batch, BATCH_HEADER_BYTES, batch.length);
     return { bytes: batch, kind: FRAME_GROUPS, groups, cursor };
   }
 
-  /** What is in the ring goes nowhere: memory is replaced. */
+  /** Drops everything unsent, before the store is reloaded. */
   discard(): void {
     const ring = this.#ring;
-    this.#long = null;
+    this.#oversized = null;
     this.#inserted.length = 0;
     while (!ring.isEmpty) {
       const lengthBytes = ring.groupAt(ring.head);
@@ -87,18 +89,18 @@ export class Batcher {
     ring.setSynced(ring.head);
   }
 
-  #takeLong(): Taken | null {
+  #takeOversized(): PendingBatch | null {
     const ring = this.#ring;
     if (ring.isEmpty) return null;
     const lengthBytes = ring.groupAt(ring.head);
     if (lengthBytes < 0) return null;
-    this.#long = this.#takeGroup(lengthBytes);
-    this.#done = 0;
-    this.watch?.(this.#long, 0, this.#long.length);
-    return this.#nextPart(this.#long);
+    this.#oversized = this.#takeGroup(lengthBytes);
+    this.#sentBytes = 0;
+    this.watch?.(this.#oversized, 0, this.#oversized.length);
+    return this.#nextPart(this.#oversized);
   }
 
-  /** The ring's first group as a frame has it, with all that it refers to. */
+  /** Takes the ring's first record and inlines the blocks that it refers to. */
   #takeGroup(lengthBytes: number): Uint8Array {
     const ring = this.#ring, units = unitsOf(lengthBytes), hasParts = ring.hasParts(ring.head);
     const cursor = (ring.head + units) | 0, group = new Uint8Array(units * 8);
@@ -121,13 +123,13 @@ export class Batcher {
     return whole;
   }
 
-  #nextPart(long: Uint8Array): Taken {
-    const end = Math.min(long.length, this.#done + this.#payloadBytesMax);
-    const bytes = new Uint8Array(BATCH_HEAD_BYTES + end - this.#done);
-    bytes.set(long.subarray(this.#done, end), BATCH_HEAD_BYTES);
-    this.#done = end;
-    const isLast = end === long.length;
-    if (isLast) this.#long = null;
+  #nextPart(oversized: Uint8Array): PendingBatch {
+    const end = Math.min(oversized.length, this.#sentBytes + this.#payloadBytesMax);
+    const bytes = new Uint8Array(BATCH_HEADER_BYTES + end - this.#sentBytes);
+    bytes.set(oversized.subarray(this.#sentBytes, end), BATCH_HEADER_BYTES);
+    this.#sentBytes = end;
+    const isLast = end === oversized.length;
+    if (isLast) this.#oversized = null;
     return {
       bytes,
       kind: BATCH_PART,

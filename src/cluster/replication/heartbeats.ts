@@ -1,12 +1,11 @@
-// What a node tells all others of itself twice a second, and what it knows of them: who lives, who leads, and how far the
-// replicas are for whom a reply waits. It decides nothing about the log.
+// Sends this node's heartbeats, and tracks the other nodes' health, roles and replication progress.
 import {
   type ClusterBoard,
   type GroupOfSlots,
   type MemberFacts,
 } from "../../process/cluster_board.ts";
 import type { Ring } from "../../wal/ring.ts";
-import { AppliedPlaces } from "./replica_progress.ts";
+import { ReplicaProgress } from "./replica_progress.ts";
 import { isSameEpoch } from "./batch.ts";
 import type { GroupMember } from "./group_member.ts";
 import { healthOf, type Heartbeat, Membership, type Peer } from "./membership.ts";
@@ -14,9 +13,9 @@ import { healthOf, type Heartbeat, Membership, type Peer } from "./membership.ts
 export interface HeartbeatOptions {
   readonly node: string;
   readonly address: string;
-  /** Where clients of HTTP reach this node; null: nowhere. */
+  /** The address for HTTP clients; null without HTTP. */
   readonly http: string | null;
-  /** The cluster's. */
+  /** The cluster's name. */
   readonly name: string;
   readonly group: number;
   readonly ring: Ring;
@@ -24,88 +23,90 @@ export interface HeartbeatOptions {
   readonly beat: (heartbeat: Heartbeat) => void;
 }
 
-type Told = Pick<GroupMember, "role" | "last" | "skipped">;
+type MemberStatus = Pick<GroupMember, "role" | "last" | "skipped">;
 
 export class Heartbeats {
-  /** Nodes of the own group. */
+  /** The nodes of this shard group. */
   readonly members = new Membership();
   readonly #options: HeartbeatOptions;
-  readonly #told: () => Told;
-  /** Nodes of other groups, by its number. */
-  readonly #neighbours = new Map<number, Membership>();
-  readonly #places = new AppliedPlaces();
-  /** Replicas are asked with each record up to this place in the ring; null: nobody waits for them. */
-  #asksTo: number | null = null;
-  /** The record at which the primary wants to hear of this replica. */
-  #reportsAt = Infinity;
+  readonly #status: () => MemberStatus;
+  /** By group number. */
+  readonly #otherGroups = new Map<number, Membership>();
+  readonly #progress = new ReplicaProgress();
+  /**
+   * Replicas are polled after each batch up to this ring cursor; null if no reply waits for them.
+   */
+  #pollUntil: number | null = null;
+  /** The sequence at which this replica must report to the primary. */
+  #reportAt = Infinity;
 
-  /** `told` gives what there is to say of this node at the moment. */
-  constructor(options: HeartbeatOptions, told: () => Told) {
+  /** `status` returns this node's current state. */
+  constructor(options: HeartbeatOptions, status: () => MemberStatus) {
     this.#options = options;
-    this.#told = told;
+    this.#status = status;
   }
 
-  hear(heartbeat: Heartbeat, group: number, nowMs: number): void {
+  onHeartbeat(heartbeat: Heartbeat, group: number, nowMs: number): void {
     if (group !== this.#options.group) {
-      const members = this.#neighbours.get(group) ?? new Membership();
-      this.#neighbours.set(group, members);
-      return members.hear(heartbeat, nowMs);
+      const members = this.#otherGroups.get(group) ?? new Membership();
+      this.#otherGroups.set(group, members);
+      return members.onHeartbeat(heartbeat, nowMs);
     }
-    this.members.hear(heartbeat, nowMs);
+    this.members.onHeartbeat(heartbeat, nowMs);
     if (heartbeat.node === this.#options.node) return;
-    if (heartbeat.isAsking === true && this.#told().role !== "primary") {
-      this.#reportsAt = heartbeat.last.sequence;
+    if (heartbeat.isAsking === true && this.#status().role !== "primary") {
+      this.#reportAt = heartbeat.last.sequence;
       this.report();
     }
-    this.#lookEverywhere(nowMs);
+    this.#updateReplicaProgress(nowMs);
   }
 
-  // ---- how far the replicas are -----------------------------------------------------------------------
+  // ---- replication progress ---------------------------------------------------------------------
 
-  /** This node leads from the last record on. */
-  lead(): void {
+  /** Called when this node becomes primary. */
+  becomePrimary(): void {
     const { ring, board } = this.#options, cursor = ring.synced;
-    this.#places.lead({ sequence: this.#told().last.sequence, cursor });
+    this.#progress.becomePrimary({ sequence: this.#status().last.sequence, cursor });
     board.everywhere = (cursor - 1) | 0;
   }
 
-  /** The last record has all of the ring up to this place. */
+  /** The last committed record covers the ring up to `cursor`. */
   accept(cursor: number): void {
-    this.#places.accept({ sequence: this.#told().last.sequence, cursor });
+    this.#progress.accept({ sequence: this.#status().last.sequence, cursor });
   }
 
-  /** Asks the replicas how far they are, if a reply waits for that. */
-  ask(nowMs: number): void {
+  /** Polls the replicas if a reply waits for them. */
+  pollReplicas(nowMs: number): void {
     const { board, ring } = this.#options;
-    // Who waits for a place has seen it in the ring before.
-    if (board.takeEverywhereWanted()) this.#asksTo = ring.tail;
-    if (this.#asksTo === null) return;
-    if (ring.isSynced(this.#asksTo)) this.#asksTo = null;
+    // A waiting reply's cursor is at or before the current tail.
+    if (board.takeEverywhereWanted()) this.#pollUntil = ring.tail;
+    if (this.#pollUntil === null) return;
+    if (ring.isSynced(this.#pollUntil)) this.#pollUntil = null;
     this.#send(true);
-    this.#lookEverywhere(nowMs);
+    this.#updateReplicaProgress(nowMs);
   }
 
-  /** Whether the primary wants to hear of a record that this replica did not have. */
-  get isAsked(): boolean {
-    return this.#reportsAt !== Infinity;
+  /** Whether the primary awaits a report for a record that this replica has not reached. */
+  get isPolled(): boolean {
+    return this.#reportAt !== Infinity;
   }
 
-  /** Says how far this replica is, once it is where the primary asked for that. */
+  /** Sends the awaited report once this replica has reached the record. */
   report(): void {
-    if (this.#told().last.sequence < this.#reportsAt) return;
-    this.#reportsAt = Infinity;
+    if (this.#status().last.sequence < this.#reportAt) return;
+    this.#reportAt = Infinity;
     this.#send(false);
   }
 
-  /** Whether the replicas have all that a reply waits for. */
-  #lookEverywhere(nowMs: number): void {
-    const { role, last: { epoch } } = this.#told(), { node, board } = this.#options;
+  /** Publishes the cursor that all replicas have applied. */
+  #updateReplicaProgress(nowMs: number): void {
+    const { role, last: { epoch } } = this.#status(), { node, board } = this.#options;
     if (role !== "primary") return;
     const replicas = [...this.members.peers].filter((peer) =>
       peer.node !== node && peer.role !== "loading" && healthOf(peer, nowMs) !== "dead"
     );
-    // Who has not counted this node's claim has nothing of what it did since.
-    const cursor = this.#places.reach(
+    // A replica in another epoch has none of this primary's changes.
+    const cursor = this.#progress.appliedByAll(
       replicas.map(({ last }) => isSameEpoch(last.epoch, epoch) ? last.sequence : 0),
     );
     if (cursor === board.everywhere) return;
@@ -113,49 +114,49 @@ export class Heartbeats {
     board.tellProgress();
   }
 
-  // ---- what others and clients are told ---------------------------------------------------------------
+  // ---- topology ---------------------------------------------------------------------------------
 
-  /** Tells the other nodes, and the own workers. `shares`: the slots of each group. */
+  /** Sends a heartbeat, and publishes the topology to this node's workers. */
   beat(
-    shares: ReadonlyMap<number, GroupOfSlots["slots"]>,
+    slotsByGroup: ReadonlyMap<number, GroupOfSlots["slots"]>,
     loads: number,
     nowMs: number,
   ): void {
-    const { node, name, board } = this.#options, { role, last, skipped } = this.#told();
+    const { node, name, board } = this.#options, { role, last, skipped } = this.#status();
     this.#send(false);
-    this.#lookEverywhere(nowMs);
+    this.#updateReplicaProgress(nowMs);
     const members = [
-      { node, ...this.#ways, role, health: "alive" as const, sequence: last.sequence },
+      { node, ...this.#addresses, role, health: "alive" as const, sequence: last.sequence },
       ...[...this.members.peers].filter((peer) => peer.node !== node)
         .map((peer) => factsOf(peer, nowMs)),
     ];
-    const groups = this.#groups(shares, members, nowMs);
+    const groups = this.#groups(slotsByGroup, members, nowMs);
     board.tell({ name, epoch: last.epoch.number, groups, members, skipped, loads });
   }
 
-  /** All groups of the cluster that have nodes or slots. */
+  /** All shard groups that have nodes or slots. */
   #groups(
-    shares: ReadonlyMap<number, GroupOfSlots["slots"]>,
+    slotsByGroup: ReadonlyMap<number, GroupOfSlots["slots"]>,
     own: readonly MemberFacts[],
     nowMs: number,
   ): GroupOfSlots[] {
     const { group } = this.#options;
-    const numbers = new Set([group, ...this.#neighbours.keys(), ...shares.keys()]);
+    const numbers = new Set([group, ...this.#otherGroups.keys(), ...slotsByGroup.keys()]);
     return [...numbers].sort((a, b) => a - b).map((number) => ({
       number,
-      slots: shares.get(number) ?? [],
+      slots: slotsByGroup.get(number) ?? [],
       members: number === group
         ? own
-        : [...this.#neighbours.get(number)?.peers ?? []].map((peer) => factsOf(peer, nowMs)),
+        : [...this.#otherGroups.get(number)?.peers ?? []].map((peer) => factsOf(peer, nowMs)),
     }));
   }
 
   #send(isAsking: boolean): void {
-    const { node, beat } = this.#options, { role, last } = this.#told();
-    beat({ node, ...this.#ways, role, last, ...isAsking ? { isAsking } : {} });
+    const { node, beat } = this.#options, { role, last } = this.#status();
+    beat({ node, ...this.#addresses, role, last, ...isAsking ? { isAsking } : {} });
   }
 
-  get #ways() {
+  get #addresses() {
     const { address, http } = this.#options;
     return http === null ? { address } : { address, http };
   }

@@ -1,42 +1,43 @@
-// Carries a member's orders to the log of its group, and the log's answers back; it judges nothing.
-import type { GroupLog, LogReading } from "./replication_log.ts";
-import type { GroupMember, LogOrders } from "./group_member.ts";
+// Performs a member's log actions asynchronously and feeds the results back to it.
+import type { LogReader, ReplicationLog } from "./replication_log.ts";
+import type { GroupMember } from "./group_member.ts";
+import type { LogActions } from "./member_actions.ts";
 
-export class LogLink implements LogOrders {
-  readonly #log: GroupLog;
+export class LogDriver implements LogActions {
+  readonly #log: ReplicationLog;
   readonly #nowMs: () => number;
   #member!: Pick<GroupMember, "checked" | "read" | "interrupted" | "answered">;
   #checks = 0;
-  #reading: LogReading | null = null;
+  #reader: LogReader | null = null;
 
-  constructor(log: GroupLog, nowMs: () => number) {
+  constructor(log: ReplicationLog, nowMs: () => number) {
     this.#log = log;
     this.#nowMs = nowMs;
   }
 
-  /** Whose orders come, and who gets the answers. */
-  serve(member: Pick<GroupMember, "checked" | "read" | "interrupted" | "answered">): void {
+  /** Sets the member that receives the results. */
+  attach(member: Pick<GroupMember, "checked" | "read" | "interrupted" | "answered">): void {
     this.#member = member;
   }
 
   check(sequence: number): void {
     const number = ++this.#checks;
-    void this.#log.look(sequence).then((look) => {
-      // Of two that are under way only the later one is waited for.
-      if (number === this.#checks) this.#member.checked(look, this.#nowMs());
+    void this.#log.inspect(sequence).then((logInfo) => {
+      // A later check supersedes this one.
+      if (number === this.#checks) this.#member.checked(logInfo, this.#nowMs());
     });
   }
 
   follow(from: number): void {
-    this.rest();
-    const reading = this.#log.read(from);
-    this.#reading = reading;
-    void this.#carry(reading);
+    this.stopReading();
+    const reader = this.#log.read(from);
+    this.#reader = reader;
+    void this.#consume(reader);
   }
 
-  rest(): void {
-    this.#reading?.stop();
-    this.#reading = null;
+  stopReading(): void {
+    this.#reader?.stop();
+    this.#reader = null;
   }
 
   append(expected: number, bytes: Uint8Array): void {
@@ -45,14 +46,14 @@ export class LogLink implements LogOrders {
     );
   }
 
-  async #carry(reading: LogReading): Promise<void> {
+  async #consume(reader: LogReader): Promise<void> {
     for (;;) {
-      const record = await reading.next();
-      if (this.#reading !== reading) return;
+      const record = await reader.next();
+      if (this.#reader !== reader) return;
       if (record === null) break;
       this.#member.read(record.sequence, record.bytes, this.#nowMs());
     }
-    this.#reading = null;
+    this.#reader = null;
     this.#member.interrupted(this.#nowMs());
   }
 }

@@ -1,68 +1,76 @@
-// The reader that judges: which records of a group's log count. It knows neither time nor the nodes that wrote them.
+// Decides which records of the replication log are committed.
 //
-// JetStream looks at an append's condition before Raft orders it, so what is in the log proves nothing by itself. Every
-// reader applies this rule to the same records in the same order, and so all come to the same state:
+// JetStream tests an append's condition before Raft orders it, so presence in the log proves
+// nothing. All readers apply these rules to the same records in the same order, and so agree:
 //
-//   a batch counts if it has the epoch of the record that counted last, and the next number;
-//   a claim counts if its epoch is higher, and it names the record that counted last.
-import { type Batch, type CountedRecord, isSameEpoch, isSameRecord, NO_RECORD } from "./batch.ts";
+//   a batch commits if it has the epoch of the last committed record and the next number;
+//   a claim commits if its epoch is higher and it names the last committed record.
+import {
+  type Batch,
+  type CommittedRecord,
+  decodeBatch,
+  isSameEpoch,
+  isSameRecord,
+  NO_RECORD,
+} from "./batch.ts";
+import type { LogInfo } from "./replication_log.ts";
 
-/** What a record is to its reader. */
-export const COUNTS = 0;
-/** A repeated or late record, or a claim that lost: no reader counts it. */
+/** The results of `classify()`. */
+export const COMMITTED = 0;
+/** A duplicate, a late record or a losing claim. All readers skip it. */
 export const SKIPPED = 1;
 /**
- * Written by a primary whose claim this reader has not counted, or behind a batch that it has not seen: the log may hold
- * another history than the one that this reader has followed.
+ * Follows a claim or batch that this reader has not committed. The log may hold a different
+ * history.
  */
 export const FOREIGN = 2;
 
-/** Records that are remembered. Once there are so many, every second one of the older half is forgotten. */
-const REMEMBERED_MAX = 512;
-/** How many of them a reader goes back that no longer trusts its end. */
-const RETREAT_RECORDS = 32;
+/** At this many retained records, every second one of the older half is dropped. */
+const RETAINED_MAX = 512;
+/** How many retained records a reader rewinds when it distrusts the log's tail. */
+const REWIND_RECORDS = 32;
 
-export class History {
-  #last: CountedRecord;
-  readonly #records: CountedRecord[];
+export class LogHistory {
+  #last: CommittedRecord;
+  readonly #records: CommittedRecord[];
 
-  /** Begins behind the last of these records, which are those that another history remembers. */
-  constructor(records: readonly CountedRecord[] = [NO_RECORD]) {
+  /** Continues after the last of `records`, which come from another history. */
+  constructor(records: readonly CommittedRecord[] = [NO_RECORD]) {
     this.#records = [...records];
     this.#last = records.at(-1)!;
   }
 
-  /** The record that counted last. */
-  get last(): CountedRecord {
+  /** The last committed record. */
+  get last(): CommittedRecord {
     return this.#last;
   }
 
-  /** A copy of some that counted, in their order, and of the last: close together towards the end. */
-  get records(): readonly CountedRecord[] {
+  /** A sample of the committed records, denser towards the end, including the last. */
+  get records(): readonly CommittedRecord[] {
     return [...this.#records];
   }
 
-  judge(sequence: number, { epoch, number, claim }: Batch): number {
+  classify(sequence: number, { epoch, number, claim }: Batch): number {
     const last = this.#last;
     const isNext = claim === null
       ? number === last.number + 1 && isSameEpoch(epoch, last.epoch)
       : epoch.number > last.epoch.number && isSameRecord(claim.after, last);
     if (isNext) {
-      this.count({ sequence, epoch, number });
-      return COUNTS;
+      this.commit({ sequence, epoch, number });
+      return COMMITTED;
     }
     if (claim !== null || epoch.number < last.epoch.number) return SKIPPED;
     return isSameEpoch(epoch, last.epoch) && number <= last.number ? SKIPPED : FOREIGN;
   }
 
-  /** The writer's own record, which is known to be the next that counts. */
-  count(record: CountedRecord): void {
+  /** Adds a record that is known to be the next committed one. */
+  commit(record: CommittedRecord): void {
     this.#last = record;
     const all = this.#records;
     all.push(record);
-    if (all.length <= REMEMBERED_MAX) return;
-    const older = all.splice(0, REMEMBERED_MAX / 2);
-    // The last one of each epoch stays: it tells which batches the epoch had.
+    if (all.length <= RETAINED_MAX) return;
+    const older = all.splice(0, RETAINED_MAX / 2);
+    // The last record of each epoch is retained, because `contains()` needs it.
     all.unshift(
       ...older.filter(({ epoch }, i) =>
         i % 2 === 1 || !isSameEpoch(epoch, (older[i + 1] ?? all[0]!).epoch)
@@ -70,23 +78,42 @@ export class History {
     );
   }
 
-  /** This history as it was well before a sequence, but not before the first one that the log still has. */
-  upTo(sequence: number, first: number): History {
+  /** This history rewound to well before `sequence`, but not before the log's `first` record. */
+  upTo(sequence: number, first: number): LogHistory {
     const records = this.#records.filter((record) => record.sequence <= sequence);
     const held = records.filter((record) => record.sequence >= first).length;
-    records.length -= Math.max(0, Math.min(RETREAT_RECORDS, held - 1));
-    return new History(records.length === 0 ? [NO_RECORD] : records);
+    records.length -= Math.max(0, Math.min(REWIND_RECORDS, held - 1));
+    return new LogHistory(records.length === 0 ? [NO_RECORD] : records);
   }
 
-  /** Whether this history has the batch, wherever it is in the log: nobody writes two by one number. */
-  knows({ epoch, number }: CountedRecord): boolean {
+  /** Whether the batch is committed here, at any sequence. Epoch and number identify a batch. */
+  contains({ epoch, number }: CommittedRecord): boolean {
     return this.#records.some((record) =>
       record.number >= number && isSameEpoch(record.epoch, epoch)
     );
   }
 }
 
-/** Above 0 if `a` is further than `b`. Sequences do not tell, where a log has lost its end and grown again. */
-export function progress(a: CountedRecord, b: CountedRecord): number {
+/**
+ * Positive if `a` is ahead of `b`. Sequences cannot tell, since a log may lose its tail and regrow.
+ */
+export function compareProgress(a: CommittedRecord, b: CommittedRecord): number {
   return a.epoch.number - b.epoch.number || a.number - b.number;
+}
+
+/** Whether replay can start at the log's first record, which `LogInfo` must hold. */
+export function beginsHistory({ first, record }: LogInfo): boolean {
+  if (first <= 1) return true;
+  const claim = record === null ? null : decodeBatch(record)?.claim;
+  return claim?.after.sequence === 0;
+}
+
+/** Whether the log holds this committed record at its sequence. */
+export function containsRecord(position: CommittedRecord, logInfo: LogInfo): boolean {
+  // An empty log can start a new history.
+  if (position.sequence === 0) return beginsHistory(logInfo) || logInfo.last < logInfo.first;
+  const { record } = logInfo;
+  const batch = record === null ? null : decodeBatch(record);
+  return batch !== null && batch.number === position.number &&
+    isSameEpoch(batch.epoch, position.epoch);
 }

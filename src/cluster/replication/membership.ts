@@ -1,40 +1,40 @@
-// Who belongs to a group, as one node sees it: heartbeats and time in, states out. It sends nothing.
+// One node's view of a shard group's members and their health, from their heartbeats.
 import { DEAD_MS, FORGET_MS, SUSPECT_MS } from "../../limits.ts";
-import { type CountedRecord, type Epoch, isSameEpoch } from "./batch.ts";
+import { type CommittedRecord, type Epoch, isSameEpoch } from "./batch.ts";
 
 export type Role = "loading" | "replica" | "primary";
 export type Health = "alive" | "suspect" | "dead";
 
-/** What each node tells the others of itself. */
+/** The wire format of a heartbeat. */
 export interface Heartbeat {
   readonly node: string;
-  /** Where clients reach it. */
+  /** The address for RESP clients. */
   readonly address: string;
-  /** And where by HTTP. */
+  /** The address for HTTP clients. */
   readonly http?: string;
   readonly role: Role;
-  /** The record that counted last, to it. */
-  readonly last: CountedRecord;
-  /** Replicas are to say at once when they have come to `last`. */
+  /** The sender's last committed record. */
+  readonly last: CommittedRecord;
+  /** Asks replicas to send a heartbeat as soon as they reach `last`. */
   readonly isAsking?: boolean;
 }
 
 export interface Peer extends Heartbeat {
-  /** When it was heard last, by this node's monotonic clock. */
-  readonly heardAtMs: number;
+  /** By this node's monotonic clock. */
+  readonly lastSeenAtMs: number;
 }
 
 export class Membership {
   readonly #peers = new Map<string, Peer>();
 
-  hear(heartbeat: Heartbeat, nowMs: number): void {
-    this.#peers.set(heartbeat.node, { ...heartbeat, heardAtMs: nowMs });
-    for (const [node, { heardAtMs }] of this.#peers) {
-      if (nowMs - heardAtMs > FORGET_MS) this.#peers.delete(node);
+  onHeartbeat(heartbeat: Heartbeat, nowMs: number): void {
+    this.#peers.set(heartbeat.node, { ...heartbeat, lastSeenAtMs: nowMs });
+    for (const [node, { lastSeenAtMs }] of this.#peers) {
+      if (nowMs - lastSeenAtMs > FORGET_MS) this.#peers.delete(node);
     }
   }
 
-  /** All that are not forgotten. */
+  /** Peers seen within FORGET_MS. */
   get peers(): Iterable<Peer> {
     return this.#peers.values();
   }
@@ -43,12 +43,12 @@ export class Membership {
     return this.#peers.get(node) ?? null;
   }
 
-  /** Those heard of within `SUSPECT_MS`. */
+  /** Peers seen within SUSPECT_MS. */
   alive(nowMs: number): Peer[] {
     return [...this.#peers.values()].filter((peer) => healthOf(peer, nowMs) === "alive");
   }
 
-  /** Who leads in this epoch, by its own word; null if nobody does that is alive. */
+  /** The live peer that reports itself as primary of this epoch, if any. */
   primary(epoch: Epoch, nowMs: number): Peer | null {
     return this.alive(nowMs).find(({ role, last }) =>
       role === "primary" && isSameEpoch(last.epoch, epoch)
@@ -56,7 +56,7 @@ export class Membership {
   }
 }
 
-export function healthOf({ heardAtMs }: Peer, nowMs: number): Health {
-  const silentMs = nowMs - heardAtMs;
+export function healthOf({ lastSeenAtMs }: Peer, nowMs: number): Health {
+  const silentMs = nowMs - lastSeenAtMs;
   return silentMs < SUSPECT_MS ? "alive" : silentMs < DEAD_MS ? "suspect" : "dead";
 }

@@ -1,37 +1,37 @@
-// How far all replicas have come, as a place in the primary's ring: what they report in, a cursor out.
+// Converts the log sequences that replicas report into a cursor in the primary's ring.
 
-/** Beyond so many, a place counts as reached a little later than it is. */
-const PLACES_MAX = 1024;
+/** Beyond this many, positions are merged and so reported slightly late. */
+const POSITIONS_MAX = 1024;
 
-interface Place {
-  /** Of the record in the group's log, and the end in the ring of what it holds. */
+interface Position {
+  /** A record's sequence in the replication log, and the ring cursor after its contents. */
   sequence: number;
   cursor: number;
 }
 
-export class AppliedPlaces {
+export class ReplicaProgress {
   #reached = 0;
-  readonly #places: Place[] = [];
+  readonly #positions: Position[] = [];
 
-  /** The node leads from this record on: nobody is known to have it, and what memory shows, yet. */
-  lead(place: Place): void {
-    this.#places.splice(0, Infinity, { ...place });
-    this.#reached = (place.cursor - 1) | 0;
+  /** The node is primary from this record on. No replica is known to have applied it yet. */
+  becomePrimary(position: Position): void {
+    this.#positions.splice(0, Infinity, { ...position });
+    this.#reached = (position.cursor - 1) | 0;
   }
 
-  /** The log has taken what was in the ring up to there. */
-  accept(place: Place): void {
-    const places = this.#places;
-    if (places.length < PLACES_MAX) places.push({ ...place });
-    else Object.assign(places.at(-1)!, place);
+  /** The ring is committed up to this position. */
+  accept(position: Position): void {
+    const positions = this.#positions;
+    if (positions.length < POSITIONS_MAX) positions.push({ ...position });
+    else Object.assign(positions.at(-1)!, position);
   }
 
-  /** Gives the end of what all replicas have that the node counts, by the last sequence of each. */
-  reach(applied: Iterable<number>): number {
-    const least = Math.min(...applied), places = this.#places;
+  /** Returns the cursor that all replicas have reached, given the last sequence of each. */
+  appliedByAll(applied: Iterable<number>): number {
+    const least = Math.min(...applied), positions = this.#positions;
     let count = 0;
-    while (count < places.length && places[count]!.sequence <= least) count++;
-    if (count > 0) this.#reached = places.splice(0, count).at(-1)!.cursor;
+    while (count < positions.length && positions[count]!.sequence <= least) count++;
+    if (count > 0) this.#reached = positions.splice(0, count).at(-1)!.cursor;
     return this.#reached;
   }
 }

@@ -1,7 +1,7 @@
-// The store as the cluster's thread sees it: a group of several changes is applied with all shards locked.
+// The cluster thread's view of the store, which can apply several changes atomically.
 import { type Shard, Store } from "../../store/store.ts";
 
-export class HeldStore extends Store {
+export class ReplicaStore extends Store {
   override lockChange(shard: Shard): void {
     if (!this.isHeld(shard)) super.lockChange(shard);
   }
@@ -10,10 +10,10 @@ export class HeldStore extends Store {
     if (!this.isHeld(shard)) super.unlockChange(shard);
   }
 
-  /** Runs `change`, of which other threads see all or nothing. */
-  changeAtOnce<Result>(change: () => Result): Result {
+  /** Runs `change` with all shards locked. */
+  changeAtomically<Result>(change: () => Result): Result {
     const { shards } = this;
-    // In the order in which every thread takes several.
+    // Ascending order prevents deadlocks.
     for (const shard of shards) this.hold(shard);
     try {
       return change();

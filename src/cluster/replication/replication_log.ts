@@ -1,51 +1,50 @@
-// The log of a group, as everything else in the cluster sees it: records in one order, each appended under a condition.
+// The interface of a shard group's replication log: ordered records with conditional appends.
 //
-// It imports nothing: the simulated log of the tests has the same shape as the real one.
+// It imports nothing, so that tests can simulate it.
 
-/** A record and its place; sequences begin with 1. */
+/** Sequences start at 1. */
 export interface LogRecord {
   readonly sequence: number;
   readonly bytes: Uint8Array;
 }
 
-/** The sequences of the first and the last record; of an empty log `last` is `first - 1`, or both are 0. */
-export interface LogEnds {
+/** The first and last sequence. In an empty log `last` is `first - 1`, or both are 0. */
+export interface LogRange {
   readonly first: number;
   readonly last: number;
 }
 
-/** The condition did not hold when the log looked at it. */
+/** The expected sequence did not match. */
 export const REFUSED = -1;
-/** No answer came in time: the record may have been appended, and may still be. */
+/** The append timed out. The record may have been appended, or may still be. */
 export const UNKNOWN = -2;
 
-/** Records in their order, as long as the log can be reached. */
-export interface LogReading {
+/** Reads records in order while the log is reachable. */
+export interface LogReader {
   /**
-   * The next record, once there is one. Null: the reading was interrupted. What the log holds may have changed then, also
-   * before the place that was reached.
+   * Waits for the next record. Null means an interruption, after which even records that were
+   * already read may have changed.
    */
   next(): Promise<LogRecord | null>;
   stop(): void;
 }
 
-/** What a log tells of itself. */
-export interface LogLook extends LogEnds {
-  /** The bytes of the record that was asked for; null: the log has none there. */
+export interface LogInfo extends LogRange {
+  /** The requested record; null if the log has none at that sequence. */
   readonly record: Uint8Array | null;
 }
 
-export interface GroupLog {
+export interface ReplicationLog {
   /**
-   * Appends a record if `expected` is the sequence of the last one. Gives the record's own sequence, or why there is none.
-   * A log may look at the condition too early: who appends believes only `expected + 1`.
+   * Appends a record if `expected` is the last sequence. Returns its sequence, REFUSED or UNKNOWN.
+   * The log may test the condition too early, so only `expected + 1` proves success.
    */
   append(expected: number, bytes: Uint8Array): Promise<number>;
   /**
-   * The log's ends, and then the record at a sequence, 0 for the first one: if it is what the caller expects, all that was
-   * behind it belongs to the same log. Null: no answer.
+   * Reads the log's range, then the record at `sequence` (0 for the first). If that is the expected
+   * record, the whole range belongs to the same history. Returns null on a timeout.
    */
-  look(sequence: number): Promise<LogLook | null>;
-  /** Reads from a sequence on, or from the first record behind it. */
-  read(from: number): LogReading;
+  inspect(sequence: number): Promise<LogInfo | null>;
+  /** Reads from the first record at or after `from`. */
+  read(from: number): LogReader;
 }

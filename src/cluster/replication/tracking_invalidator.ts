@@ -1,31 +1,30 @@
-// Tells a replica's workers which keys the log has changed while clients keep copies of some. It knows neither the clients nor
-// how their workers are reached.
+// Sends a replica's workers the keys that the log changes, for client-side caching.
 import { listBytes } from "../../bytes/listed_bytes.ts";
 
-/** More changes count as one of all keys. */
+/** A longer backlog is replaced by an invalidation of all keys. */
 const WAITING_BYTES_MAX = 2 ** 20;
 const ALL = new Uint8Array(0);
 
-export interface CopyFollowerOptions {
-  /** Whether any client of this node keeps copies. */
-  hasCopies(): boolean;
-  /** A list of keys; empty: all keys. False: it could not be sent. */
+export interface InvalidatorOptions {
+  /** Whether any client of this node has tracking enabled. */
+  hasTrackingClients(): boolean;
+  /** Sends a list of keys, empty for all keys. Resolves to false if that fails. */
   send(keys: Uint8Array): Promise<boolean>;
 }
 
-export class CopyFollower {
-  readonly #options: CopyFollowerOptions;
+export class TrackingInvalidator {
+  readonly #options: InvalidatorOptions;
   #keys: Uint8Array[] = [];
   #waitingBytes = 0;
   #areAll = false;
   #isSending = false;
 
-  constructor(options: CopyFollowerOptions) {
+  constructor(options: InvalidatorOptions) {
     this.#options = options;
   }
 
   isWaiting(): boolean {
-    return this.#options.hasCopies();
+    return this.#options.hasTrackingClients();
   }
 
   changed(_database: number, view: DataView, start: number, end: number): void {
@@ -36,7 +35,7 @@ export class CopyFollower {
     void this.#sendAll();
   }
 
-  /** All keys are gone at once, or others. */
+  /** All keys were flushed or replaced. */
   replaced(): void {
     if (!this.isWaiting()) return;
     this.#areAll = true;
@@ -46,14 +45,14 @@ export class CopyFollower {
   async #sendAll(): Promise<void> {
     if (this.#isSending) return;
     this.#isSending = true;
-    // What comes in the same turn goes along.
+    // Batches the changes of this turn of the event loop.
     await Promise.resolve();
     while (this.#areAll || this.#keys.length > 0) {
       const message = this.#areAll ? ALL : listBytes(this.#keys);
       this.#areAll = false;
       this.#keys = [];
       this.#waitingBytes = 0;
-      // Without a message the copy would stay for good.
+      // After a lost message the cached values would stay stale forever.
       if (!await this.#options.send(message)) this.#areAll = true;
     }
     this.#isSending = false;

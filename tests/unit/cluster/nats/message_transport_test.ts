@@ -1,35 +1,37 @@
 // Messages between nodes over a line that takes short ones: whole, in order, and none where a piece is lost.
 import assert from "node:assert/strict";
-import { NodePost, type PostLine } from "../../../../src/cluster/nats/message_transport.ts";
+import { MessageTransport, type PubSub } from "../../../../src/cluster/nats/message_transport.ts";
 
 /** All that is sent is heard at once, but for what `isLost`. */
-function createLine(isLost: (piece: number) => boolean): PostLine {
+function createLine(isLost: (chunk: number) => boolean): PubSub {
   const listeners: [RegExp, (subject: string, bytes: Uint8Array) => void][] = [];
-  let pieces = 0;
+  let chunks = 0;
   return {
     publish(subject, bytes) {
-      if (isLost(pieces++)) return;
-      for (const [pattern, take] of listeners) if (pattern.test(subject)) take(subject, bytes);
+      if (isLost(chunks++)) return;
+      for (const [pattern, onMessage] of listeners) {
+        if (pattern.test(subject)) onMessage(subject, bytes);
+      }
     },
-    listen(subject, take) {
+    subscribe(subject, onMessage) {
       listeners.push([
         new RegExp(`^${subject.replaceAll(".", "\\.").replaceAll("*", "[^.]+")}$`),
-        take,
+        onMessage,
       ]);
     },
   };
 }
 
-function createNodes(isLost: (piece: number) => boolean = () => false) {
-  const line = createLine(isLost), heard: string[] = [];
+function createNodes(isLost: (chunk: number) => boolean = () => false) {
+  const pubSub = createLine(isLost), heard: string[] = [];
   const nodes = ["a", "b", "c"].map((node, i) =>
-    new NodePost({
-      line,
+    new MessageTransport({
+      pubSub,
       root: "mayfly.test",
       node,
       addresses: ["all", String(i >> 1)],
-      pieceBytesMax: 16,
-      take: (topic, bytes, from) =>
+      chunkBytesMax: 16,
+      onMessage: (topic, bytes, from) =>
         heard.push(`${node} ${topic} ${new TextDecoder().decode(bytes)} ${from}`),
     })
   );
@@ -50,8 +52,8 @@ Deno.test("NodePost sends to one node, to a group's and to all", () => {
 
 Deno.test("NodePost gives no message that lacks a piece, and the next one whole", () => {
   for (const lost of [0, 1, 4]) {
-    const send = createNodes((piece) => piece === lost);
-    assert.deepEqual(send(0, "c", "hello, how are you"), [], `piece ${lost}`);
+    const send = createNodes((chunk) => chunk === lost);
+    assert.deepEqual(send(0, "c", "hello, how are you"), [], `chunk ${lost}`);
     assert.deepEqual(send(0, "c", "fine, thank you"), ["c 7 fine, thank you a"]);
   }
 });

@@ -1,27 +1,27 @@
 // When a node leaves a NATS server for another.
 import assert from "node:assert/strict";
-import { ServerWatch } from "../../../../src/cluster/nats/server_watchdog.ts";
+import { ServerWatchdog } from "../../../../src/cluster/nats/server_watchdog.ts";
 import { LOG_SERVER_MS } from "../../../../src/limits.ts";
 
 Deno.test("a server of which nothing comes is left, and one that has a record now and then is kept", () => {
   let left = 0;
-  const watch = new ServerWatch(() => left++);
-  const miss = (sentAtMs: number, nowMs: number) => {
-    watch.miss(sentAtMs, nowMs);
+  const watch = new ServerWatchdog(() => left++);
+  const recordFailure = (sentAtMs: number, nowMs: number) => {
+    watch.recordFailure(sentAtMs, nowMs);
     return left;
   };
   const later = 9 * LOG_SERVER_MS;
-  assert.equal(miss(0, 1), 0);
-  assert.equal(miss(2, LOG_SERVER_MS - 1), 0);
-  watch.hear();
-  assert.equal(miss(later, later + 1), 0, "it was idle, and not silent");
-  assert.equal(miss(later + 2, later + LOG_SERVER_MS), 1);
+  assert.equal(recordFailure(0, 1), 0);
+  assert.equal(recordFailure(2, LOG_SERVER_MS - 1), 0);
+  watch.recordSuccess();
+  assert.equal(recordFailure(later, later + 1), 0, "it was idle, and not silent");
+  assert.equal(recordFailure(later + 2, later + LOG_SERVER_MS), 1);
   assert.equal(
-    miss(later + LOG_SERVER_MS, later + LOG_SERVER_MS + 1),
+    recordFailure(later + LOG_SERVER_MS, later + LOG_SERVER_MS + 1),
     1,
     "the next one has as long",
   );
   // One request that was waited for as long says as much as several.
-  watch.hear();
-  assert.equal(miss(2 * later, 2 * later + LOG_SERVER_MS), 2);
+  watch.recordSuccess();
+  assert.equal(recordFailure(2 * later, 2 * later + LOG_SERVER_MS), 2);
 });

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { Applier } from "../../../../src/cluster/replication/applier.ts";
 import { type Batch, BATCH_PART, NO_RECORD } from "../../../../src/cluster/replication/batch.ts";
-import { HeldStore } from "../../../../src/cluster/replication/replica_store.ts";
+import { ReplicaStore } from "../../../../src/cluster/replication/replica_store.ts";
 import { EntryLoader } from "../../../../src/persistence/entry_loader.ts";
 import { EffectWriter } from "../../../../src/wal/encoding/effect_writer.ts";
 import { FRAME_GROUPS } from "../../../../src/wal/files/frame.ts";
@@ -34,7 +34,7 @@ function createNode() {
   const access = new StoreAccess(
     createStoreMemory({ maxmemoryBytes: 2 ** 24, maxValueBytes: 2 ** 20 }),
   );
-  const store = new HeldStore(access.memory), loader = new EntryLoader(store, 1024);
+  const store = new ReplicaStore(access.memory), loader = new EntryLoader(store, 1024);
   const applier = new Applier(store, loader), warnings: string[] = [];
   loader.longNames.onWarning = (text) => warnings.push(text);
   const get = (key: string) => {

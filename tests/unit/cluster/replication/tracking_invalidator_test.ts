@@ -1,15 +1,15 @@
 // What a replica's workers hear of keys that clients keep copies of.
 import assert from "node:assert/strict";
 import { listedBytes } from "../../../../src/bytes/listed_bytes.ts";
-import { CopyFollower } from "../../../../src/cluster/replication/tracking_invalidator.ts";
+import { TrackingInvalidator } from "../../../../src/cluster/replication/tracking_invalidator.ts";
 
 const turn = () => new Promise((resolve) => setTimeout(resolve, 0));
 
 Deno.test("CopyFollower tells of each key, and of all where some could not be told or are too many", async () => {
   const told: string[][] = [];
-  let hasCopies = false, isFull = false;
-  const follower = new CopyFollower({
-    hasCopies: () => hasCopies,
+  let hasTrackingClients = false, isFull = false;
+  const follower = new TrackingInvalidator({
+    hasTrackingClients: () => hasTrackingClients,
     send: (keys) => {
       if (isFull) return Promise.resolve(isFull = false);
       const names = Array.from(listedBytes(keys, 0, keys.length), (key) => key);
@@ -28,7 +28,7 @@ Deno.test("CopyFollower tells of each key, and of all where some could not be to
   change("nobody");
   follower.replaced();
   assert.deepEqual(await heard(), []);
-  hasCopies = true;
+  hasTrackingClients = true;
   change("a");
   change("b");
   assert.deepEqual(await heard(), [["a", "b"]]);

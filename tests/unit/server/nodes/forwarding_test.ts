@@ -1,8 +1,8 @@
 // Two groups of one node each, whose workers reach each other without a network: commands run where their keys are.
 import assert from "node:assert/strict";
 import { rangesOf, slotOf, SLOTS } from "../../../../src/bytes/slots.ts";
-import { NodeExchange } from "../../../../src/cluster/nats/message_relay.ts";
-import type { PostLine } from "../../../../src/cluster/nats/message_transport.ts";
+import { MessageRelay } from "../../../../src/cluster/nats/message_relay.ts";
+import type { PubSub } from "../../../../src/cluster/nats/message_transport.ts";
 import {
   ClusterBoard,
   createClusterMemory,
@@ -17,14 +17,14 @@ import { EnginePath } from "../../../support/engine_path.ts";
 const turn = () => new Promise<void>((resolve) => setTimeout(resolve, 0));
 const isOfFirst = (slot: number) => slot < SLOTS / 2;
 
-class Post implements PostLine {
+class Post implements PubSub {
   readonly #listeners: [RegExp, (subject: string, bytes: Uint8Array) => void][] = [];
 
   publish(subject: string, bytes: Uint8Array): void {
     for (const [pattern, take] of this.#listeners) if (pattern.test(subject)) take(subject, bytes);
   }
 
-  listen(subject: string, take: (subject: string, bytes: Uint8Array) => void): void {
+  subscribe(subject: string, take: (subject: string, bytes: Uint8Array) => void): void {
     const pattern = subject.replaceAll(".", "\\.").replaceAll("*", "[^.]+");
     this.#listeners.push([new RegExp(`^${pattern}$`), take]);
   }
@@ -65,14 +65,14 @@ function createNode(line: Post, group: number, flags: readonly string[]) {
   });
   Object.assign(services, { nodes: link });
   const inboxes = new NodeInboxes(memories, null, turn);
-  new NodeExchange({
-    line,
+  new MessageRelay({
+    pubSub: line,
     root: "mayfly.test",
     node: `n${group}`,
     group,
-    pieceBytesMax: 1000,
+    chunkBytesMax: 1000,
     inboxes,
-    isLeading: () => true,
+    isPrimary: () => true,
   });
   void inboxes.reader.run();
   link.serve(path.engine, null, (error) => {

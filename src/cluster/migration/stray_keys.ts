@@ -1,0 +1,136 @@
+// Finds and reports stray keys: keys in slots that the shard group neither owns nor is importing.
+//
+// No other group has a copy of them, so they are deleted only on an operator's request.
+import { rangesOf, rangesText, slotOf, type SlotRange, SLOTS, slotsOf } from "../../bytes/slots.ts";
+import type { Clock } from "../../clock.ts";
+import { counted } from "../../config/counted.ts";
+import { SNAPSHOT_CHAINS_PER_HOLD } from "../../limits.ts";
+import type { SlotBoard } from "../../process/slot_board.ts";
+import { record, type Store } from "../../store/store.ts";
+import { sleep } from "../replication/sleep.ts";
+import type { SlotTable } from "./slot_table.ts";
+
+/** How long a scan runs before it yields to the event loop. */
+const SLICE_MS = 2;
+/** Stray keys can expire or be flushed, so they are recounted, using at most 5 % of a core. */
+const RECOUNT_MS_MIN = 2000;
+const RECOUNT_FACTOR = 20;
+/** Slot ranges that a warning lists. */
+const RANGES_LISTED_MAX = 10;
+
+export interface StrayKeyOptions {
+  readonly store: Store;
+  readonly clock: Clock;
+  readonly board: SlotBoard;
+  say(level: "info" | "warning", text: string): void;
+}
+
+export class StrayKeys {
+  readonly #options: StrayKeyOptions;
+  #slotTable: SlotTable;
+  /** The results of the last scan: the number of keys, and 1 for each slot that has some. */
+  #count = 0;
+  #slots = new Uint8Array(SLOTS);
+  #scanAtMs = 0;
+  #lastScan: Promise<unknown> = Promise.resolve();
+  #hasReportedBlock = false;
+
+  constructor(options: StrayKeyOptions, slotTable: SlotTable) {
+    this.#options = options;
+    this.#slotTable = slotTable;
+  }
+
+  /** The store is being reloaded, with this table. Aborts a running scan. */
+  reset(slotTable: SlotTable): void {
+    this.#slotTable = slotTable;
+    this.scanSoon();
+  }
+
+  scanSoon(): void {
+    this.#scanAtMs = 0;
+  }
+
+  /** Starts a scan if one is due. Call only while the store is consistent with the slot table. */
+  tick(): void {
+    if (performance.now() >= this.#scanAtMs) void this.#scan();
+  }
+
+  /** Whether a complete scan finds no stray key in these slots. Logs a warning if it finds some. */
+  async areAbsentFrom(slots: readonly SlotRange[]): Promise<boolean> {
+    const isBlocked = () => slotsOf(slots).some((slot) => this.#slots[slot] !== 0);
+    // The source retries often. Known stray keys are recounted by `tick()`.
+    if (!isBlocked() && !await this.#scan()) return false;
+    if (!isBlocked()) return true;
+    if (!this.#hasReportedBlock) {
+      this.#hasReportedBlock = true;
+      const text = `cannot import slots ${listed(slots)} until their stray keys are dropped`;
+      this.#options.say("warning", text);
+    }
+    return false;
+  }
+
+  /** Scans after any running scan. Resolves to false if the store was reloaded meanwhile. */
+  #scan(): Promise<boolean> {
+    const slotTable = this.#slotTable;
+    this.#scanAtMs = Infinity;
+    const scan = this.#lastScan.then(async () => {
+      const startMs = performance.now(), slots = new Uint8Array(SLOTS);
+      const count = slotTable.ownsAll ? 0 : await this.#countInto(slots, slotTable);
+      if (slotTable !== this.#slotTable) return false;
+      this.#publish(count, slots);
+      if (count > 0) {
+        const waitMs = Math.max(RECOUNT_MS_MIN, (performance.now() - startMs) * RECOUNT_FACTOR);
+        this.#scanAtMs = Math.min(this.#scanAtMs, performance.now() + waitMs);
+      }
+      return true;
+    });
+    return this.#lastScan = scan;
+  }
+
+  async #countInto(slots: Uint8Array, slotTable: SlotTable): Promise<number> {
+    const { store, clock } = this.#options;
+    let count = 0, sliceEndMs = performance.now() + SLICE_MS;
+    for (const shard of store.shards) {
+      let cursor = 0;
+      do {
+        if (performance.now() >= sliceEndMs) {
+          await sleep(0);
+          sliceEndMs = performance.now() + SLICE_MS;
+        }
+        if (slotTable !== this.#slotTable) return count;
+        const nowMs = clock.nowMs();
+        cursor = store.walk(shard, cursor, SNAPSHOT_CHAINS_PER_HOLD, (_, ref) => {
+          const start = record.keyStartOf(shard, ref);
+          const slot = slotOf(shard.u8, start, start + record.keyBytesOf(shard, ref));
+          if (!slotTable.isForeign(slot) || record.isExpired(shard, ref, nowMs)) return;
+          slots[slot] = 1;
+          count++;
+        });
+      } while (cursor !== 0);
+    }
+    return count;
+  }
+
+  #publish(count: number, slots: Uint8Array<ArrayBuffer>): void {
+    const { board, say } = this.#options, before = this.#count;
+    this.#count = count;
+    this.#slots = slots;
+    board.setStrayKeys(count, slots);
+    if (count > before) {
+      say(
+        "warning",
+        `found ${counted(count, "stray key")} in slots that this shard group does not own ` +
+          `(${listed(rangesOf((slot) => slots[slot] !== 0))}): clients cannot reach them. Save ` +
+          "them with `mayfly export --stray-keys`, then run `mayfly cluster drop-stray-keys`",
+      );
+    } else if (count === 0 && before > 0) {
+      this.#hasReportedBlock = false;
+      say("info", "no stray keys remain");
+    }
+  }
+}
+
+function listed(ranges: readonly SlotRange[]): string {
+  const more = ranges.length > RANGES_LISTED_MAX ? " ..." : "";
+  return rangesText(ranges.slice(0, RANGES_LISTED_MAX)) + more;
+}

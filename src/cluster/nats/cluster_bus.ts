@@ -1,0 +1,85 @@
+// The messages between nodes over core NATS: heartbeats, slot tables and migration requests.
+import type { Msg, NatsConnection } from "@nats-io/transport-node";
+import { SLOT_ANSWER_MS } from "../../limits.ts";
+import { decodeJson, encodeJson } from "../bigint_json.ts";
+import {
+  decodeMigrationRequest,
+  encodeMigrationRequest,
+  type MigrationRequest,
+  type MigrationResponse,
+} from "../migration/migration_messages.ts";
+import type { SlotTableEntry } from "../migration/slot_table.ts";
+import type { Heartbeat } from "../replication/membership.ts";
+import type { PubSub } from "./message_transport.ts";
+import { groupOfSubject, subjectOf } from "./subjects.ts";
+
+export interface BusListener {
+  onHeartbeat(heartbeat: Heartbeat, group: number): void;
+  onSlotTable(group: number, entries: readonly SlotTableEntry[]): void;
+  /** Null sends no response: every node of the group gets the request, and the primary answers. */
+  onRequest(request: MigrationRequest): Promise<MigrationResponse | null>;
+}
+
+export class ClusterBus implements PubSub {
+  readonly #connection: NatsConnection;
+  readonly #cluster: string;
+  readonly #group: number;
+
+  constructor(connection: NatsConnection, cluster: string, group: number) {
+    this.#connection = connection;
+    this.#cluster = cluster;
+    this.#group = group;
+  }
+
+  listen(listener: BusListener): void {
+    const cluster = this.#cluster;
+    this.subscribe(subjectOf(cluster, "*", "beat"), (subject, bytes) => {
+      listener.onHeartbeat(decodeJson(bytes), groupOfSubject(subject));
+    });
+    this.subscribe(subjectOf(cluster, "*", "slots"), (subject, bytes) => {
+      listener.onSlotTable(groupOfSubject(subject), decodeJson(bytes));
+    });
+    this.#onMessage(subjectOf(cluster, this.#group, "ask"), async (message) => {
+      const response = await listener.onRequest(decodeMigrationRequest(message.data));
+      if (response !== null) message.respond(encodeJson(response));
+    });
+  }
+
+  sendHeartbeat(heartbeat: Heartbeat): void {
+    this.publish(subjectOf(this.#cluster, this.#group, "beat"), encodeJson(heartbeat));
+  }
+
+  announceSlots(entries: readonly SlotTableEntry[]): void {
+    this.publish(subjectOf(this.#cluster, this.#group, "slots"), encodeJson(entries));
+  }
+
+  /** Sends a request to a group's primary. Null if it has none, or on a timeout. */
+  async request(group: number, request: MigrationRequest): Promise<MigrationResponse | null> {
+    try {
+      const { data } = await this.#connection.request(
+        subjectOf(this.#cluster, group, "ask"),
+        encodeMigrationRequest(request),
+        { timeout: SLOT_ANSWER_MS },
+      );
+      return decodeJson<MigrationResponse>(data);
+    } catch {
+      return null;
+    }
+  }
+
+  publish(subject: string, bytes: Uint8Array): void {
+    if (!this.#connection.isClosed()) this.#connection.publish(subject, bytes);
+  }
+
+  subscribe(pattern: string, onMessage: (subject: string, bytes: Uint8Array) => void): void {
+    this.#onMessage(pattern, ({ subject, data }) => onMessage(subject, data));
+  }
+
+  #onMessage(pattern: string, onMessage: (message: Msg) => void): void {
+    this.#connection.subscribe(pattern, {
+      callback: (error, message) => {
+        if (error === null) onMessage(message);
+      },
+    });
+  }
+}

@@ -1,0 +1,118 @@
+// Reads a JetStream stream in order, and ends at the first gap, silence or disconnect.
+//
+// The client library's consumers hide such interruptions, which a reader of the replication log
+// has to know about.
+import type { Msg, NatsConnection, Subscription } from "@nats-io/transport-node";
+import { LOG_ANSWER_MS, LOG_BEAT_MS } from "../../limits.ts";
+import type { LogReader, LogRecord } from "../replication/replication_log.ts";
+import type { JetStreamResponse, StreamNames } from "./jetstream_api.ts";
+
+const encoder = new TextEncoder();
+
+/** Notified of each record, and when the consumer ends. */
+export interface ConsumerListener {
+  onRecord(): void;
+  onEnd(): void;
+}
+
+/** An ephemeral push consumer. The server deletes it soon after the subscription ends. */
+export class StreamConsumer implements LogReader {
+  readonly #connection: NatsConnection;
+  readonly #records: LogRecord[] = [];
+  readonly #subscription: Subscription;
+  readonly #listener: ConsumerListener | null;
+  #delivered = 0;
+  #lastMessageAtMs = performance.now();
+  readonly #timer: ReturnType<typeof setInterval>;
+  #hasEnded = false;
+  #waiting: ((record: LogRecord | null) => void) | null = null;
+
+  constructor(
+    connection: NatsConnection,
+    { stream, subject, from }: StreamNames & { readonly from: number },
+    listener: ConsumerListener | null = null,
+  ) {
+    this.#connection = connection;
+    this.#listener = listener;
+    const inbox = `_INBOX.mayfly.${crypto.randomUUID()}`;
+    this.#subscription = connection.subscribe(inbox, {
+      callback: (error, message) => error === null ? this.#receive(message) : this.end(),
+    });
+    this.#timer = setInterval(() => {
+      if (performance.now() - this.#lastMessageAtMs > 3 * LOG_BEAT_MS) this.end();
+    }, LOG_BEAT_MS);
+    const config = {
+      deliver_subject: inbox,
+      filter_subject: subject,
+      deliver_policy: "by_start_sequence",
+      opt_start_seq: Math.max(1, from),
+      ack_policy: "none",
+      replay_policy: "instant",
+      max_deliver: 1,
+      flow_control: true,
+      idle_heartbeat: LOG_BEAT_MS * 1e6,
+      inactive_threshold: 10 * LOG_BEAT_MS * 1e6,
+      mem_storage: true,
+      num_replicas: 1,
+    };
+    const body = encoder.encode(JSON.stringify({ stream_name: stream, config }));
+    const options = { timeout: 2 * LOG_ANSWER_MS };
+    connection.request(`$JS.API.CONSUMER.CREATE.${stream}`, body, options).then(
+      (reply) => reply.json<JetStreamResponse>().error !== undefined && this.end(),
+      () => this.end(),
+    );
+  }
+
+  next(): Promise<LogRecord | null> {
+    const record = this.#records.shift();
+    if (record !== undefined) return Promise.resolve(record);
+    if (this.#hasEnded) return Promise.resolve(null);
+    return new Promise((resolve) => this.#waiting = resolve);
+  }
+
+  stop(): void {
+    this.#records.length = 0;
+    this.end();
+  }
+
+  end(): void {
+    if (this.#hasEnded) return;
+    this.#hasEnded = true;
+    clearInterval(this.#timer);
+    this.#subscription.unsubscribe();
+    this.#listener?.onEnd();
+    this.#waiting?.(null);
+  }
+
+  #receive(message: Msg): void {
+    this.#lastMessageAtMs = performance.now();
+    const { headers: status, reply } = message;
+    if (status !== undefined && status.code !== 0) {
+      // Flow control requests need a reply. A heartbeat may name one that was missed.
+      const stalled = status.get("Nats-Consumer-Stalled");
+      if (stalled !== "") this.#connection.publish(stalled);
+      else if (reply) message.respond();
+      else if (status.code !== 100) this.end();
+      else this.#compare(Number(status.get("Nats-Last-Consumer")));
+      return;
+    }
+    // $JS.ACK.stream.consumer.deliveries.sequence.delivered.time.pending, with domain and account before the stream
+    const parts = reply?.split(".") ?? [], at = parts.length >= 11 ? 7 : 5;
+    const sequence = Number(parts[at]), delivered = Number(parts[at + 1]);
+    if (delivered !== this.#delivered + 1) return this.end();
+    this.#delivered = delivered;
+    this.#listener?.onRecord();
+    const record = { sequence, bytes: message.data };
+    if (this.#waiting === null) this.#records.push(record);
+    else {
+      const response = this.#waiting;
+      this.#waiting = null;
+      response(record);
+    }
+  }
+
+  /** Ends the consumer if the server has delivered messages that did not arrive. */
+  #compare(delivered: number): void {
+    if (delivered > this.#delivered) this.end();
+  }
+}
