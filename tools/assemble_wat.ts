@@ -1,5 +1,5 @@
 // Assembles the texts of WebAssembly in `src/` into the source files that workers load them from:
-// `deno run -A tools/assemble_wat.ts` after a change of a text. A test says when that was forgotten.
+// `deno run -A -c tests/deno.json tools/assemble_wat.ts` after a change of a text. A test says when that was forgotten.
 import wabt from "wabt";
 
 const FOLDER = new URL("../src/", import.meta.url);

@@ -52,17 +52,23 @@ const BARRIER_TESTS = [
 ]
   .map((name) => `tests/sim/${name}_test.ts`);
 
+/** Tests and benchmarks have their own dependency list, so that the server does not download it. */
+const CONFIG = "--config=tests/deno.json";
+
+/** Runs before all other steps, whose time limits do not allow for downloads. */
+export const INSTALL_ARGS = ["install", CONFIG];
+
 const TOY_ENV = { MAYFLY_BENCH_TOY: "1" };
 
 const CHECKS = [
-  plainStep("types", ["check", "--quiet", "--frozen", "src", "tests", "bench", "tools"]),
+  plainStep("types", ["check", "--quiet", CONFIG, "src", "tests", "bench", "tools"]),
   plainStep("format", ["fmt", "--check"]),
   plainStep("lint", ["lint"]),
 ];
 
 const BENCHMARKS = [
-  plainStep("bench", ["bench", "-A", "--frozen", "--no-check", "bench/"], TOY_ENV),
-  plainStep("bench:peers", ["run", "-A", "--frozen", "bench/peers/main.ts"], TOY_ENV),
+  plainStep("bench", ["bench", "-A", CONFIG, "--no-check", "bench/"], TOY_ENV),
+  plainStep("bench:peers", ["run", "-A", CONFIG, "bench/peers/main.ts"], TOY_ENV),
 ];
 
 /**
@@ -89,7 +95,7 @@ export function gateSteps(selection: Selection, files: readonly TestFile[]): Ste
 
 function testSteps(path: string, title: string | undefined): Step[] {
   const filter = title === undefined ? [] : [`--filter=${title}`];
-  const args = ["test", "-A", "--frozen", "--no-check", ...filter, path];
+  const args = ["test", "-A", CONFIG, "--no-check", ...filter, path];
   const step = { ...plainStep(path, args), tests: true };
   if (BARRIER_TESTS.includes(path)) {
     return [step, { ...step, name: `${path} (arm64 barriers)`, env: BARRIERS_ENV }];

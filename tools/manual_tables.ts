@@ -1,4 +1,5 @@
 // Puts the tables that come from the code between their markers in the manual's pages: with `--write` into the files.
+import { fileURLToPath } from "node:url";
 import { commandTables, differenceTable } from "./command_tables.ts";
 import { flagTables } from "./flag_table.ts";
 
@@ -23,7 +24,7 @@ export function withTables(page: string, text: string): string {
 
 if (import.meta.main && Deno.args[0] === "--write") {
   for (const page of GENERATED_PAGES) {
-    const path = new URL(`../${page}`, import.meta.url).pathname;
+    const path = fileURLToPath(new URL(`../${page}`, import.meta.url));
     await Deno.writeTextFile(path, withTables(page, await Deno.readTextFile(path)));
   }
 }

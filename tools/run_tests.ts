@@ -4,7 +4,7 @@
 import { parseSeed, SEED_VARIABLE } from "../tests/support/seed_variable.ts";
 import { type GateArguments, readGateArguments } from "./gate_arguments.ts";
 import { GateReport } from "./gate_report.ts";
-import { gateSteps, type Step } from "./gate_steps.ts";
+import { gateSteps, INSTALL_ARGS, type Step } from "./gate_steps.ts";
 import { ROOT } from "./serve_task.ts";
 import { killRunningSteps, runStep } from "./step_process.ts";
 import { findTestFiles } from "./test_suites.ts";
@@ -24,6 +24,12 @@ function printProgress(line: string): void {
   if (!IS_TERMINAL) return print(line);
   const text = ERASE_LINE + line.slice(0, Math.max(Deno.consoleSize().columns, 40) - 1);
   Deno.stdout.writeSync(new TextEncoder().encode(text));
+}
+
+/** Deno shows the progress of downloads itself. */
+async function installPackages(): Promise<boolean> {
+  const command = new Deno.Command(Deno.execPath(), { args: INSTALL_ARGS, stdin: "null" });
+  return (await command.spawn().status).success;
 }
 
 async function runSteps(
@@ -103,7 +109,8 @@ async function main(): Promise<never> {
     });
   }
   try {
-    await runSteps(steps, options, report, folder);
+    if (await installPackages()) await runSteps(steps, options, report, folder);
+    else report.fail("packages", `\`deno ${INSTALL_ARGS.join(" ")}\` failed`);
   } catch (error) {
     report.fail("the test runner", Deno.inspect(error));
   }

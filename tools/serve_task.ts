@@ -1,8 +1,10 @@
 // Reads deno.json's `serve` task, the one place that says what the server is granted, for tests,
 // benches and the compiled executable. It must not start anything.
 
+import { fileURLToPath } from "node:url";
+
 /** Folder that holds deno.json. */
-export const ROOT = new URL("../", import.meta.url).pathname;
+export const ROOT = fileURLToPath(new URL("../", import.meta.url));
 
 /** The serve task of this tree's deno.json. */
 export function readServeTask(): string {

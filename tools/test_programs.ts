@@ -9,6 +9,7 @@ interface Packages {
 export const TEST_PROGRAMS: Readonly<Record<string, Packages>> = {
   "chromium": { apt: "chromium" },
   "curl": { apt: "curl", brew: "curl" },
+  "git": { apt: "git", brew: "git" },
   "memcached": { apt: "memcached", brew: "memcached" },
   "nats-server": { apt: "nats-server", brew: "nats-server" },
   "nc": { apt: "netcat-openbsd" },

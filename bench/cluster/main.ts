@@ -1,5 +1,6 @@
 // `deno task bench:cluster`: what a cluster's levels of consistency cost, and how it grows under load. NATS servers, nodes and
 // clients share this machine: compare within a run.
+import { fileURLToPath } from "node:url";
 import { Command } from "commander";
 import {
   ClusterProcesses,
@@ -56,7 +57,9 @@ async function withNodes(
 
 async function compareLevels(): Promise<void> {
   printHead();
-  for (const peer of await findPeers([new URL("../..", import.meta.url).pathname], scratchDir)) {
+  for (
+    const peer of await findPeers([fileURLToPath(new URL("../..", import.meta.url))], scratchDir)
+  ) {
     if (peer.name !== "mayfly") continue;
     const server = await peer.start({ workers: 1 });
     const alone = { ...server, helperPids: [] };

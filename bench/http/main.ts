@@ -3,6 +3,7 @@
 //   deno task bench:http [--rounds 5] [--seconds 2] [--only mget]
 //
 // Both run with one thread for JavaScript; wrk shares the machine, so compare within a run.
+import { fileURLToPath } from "node:url";
 import { Command } from "commander";
 import { wholeNumber } from "../../src/cli/client_options.ts";
 import { freePort, startServer } from "../../tests/support/server.ts";
@@ -107,7 +108,7 @@ async function run(rounds: number, seconds: number, only: string): Promise<void>
     ...["run", "--no-config", "--allow-net"],
     // The engine is set as the server's is.
     ...permissionFlags(readServeTask()).filter((flag) => flag.startsWith("--v8-flags=")),
-    ...[new URL("./bare_handler.ts", import.meta.url).pathname, String(barePort)],
+    ...[fileURLToPath(new URL("./bare_handler.ts", import.meta.url)), String(barePort)],
   ]);
   try {
     await using server = await startServer({ workers: 1 });

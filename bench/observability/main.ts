@@ -6,6 +6,7 @@
 // commands, keeps histograms, namespaces and history, and has a dashboard open all the time. The other has the two
 // modules that do so replaced by silent ones through an import map: nothing else differs. CPU is that of all threads,
 // user and system. The client shares the machine, so only the ratio within a pair is told, and the median of all.
+import { pathToFileURL } from "node:url";
 import { Command } from "commander";
 import { wholeNumber } from "../../src/cli/client_options.ts";
 import { ROOT, serveTaskArguments } from "../../tools/serve_task.ts";
@@ -85,7 +86,7 @@ async function isReady(httpPort: number): Promise<boolean> {
 /** The same configuration, with the silent modules in the place of the server's. */
 async function silentConfig(folder: string): Promise<string> {
   const config = JSON.parse(await Deno.readTextFile(`${ROOT}deno.json`));
-  const url = (path: string) => new URL(path, `file://${ROOT}`).href;
+  const url = (path: string) => new URL(path, pathToFileURL(ROOT)).href;
   for (const [module, silent] of Object.entries(SILENT)) {
     config.imports[url(module)] = url(`bench/observability/${silent}`);
   }

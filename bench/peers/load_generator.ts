@@ -1,5 +1,6 @@
 // Starts the project's own load generator in a process of its own and reads what it found; knows no
 // servers beyond a port.
+import { fileURLToPath } from "node:url";
 import { type Child, runChild, startChild } from "./children.ts";
 import type { Protocol } from "./requests.ts";
 
@@ -122,7 +123,7 @@ export async function holdConnections(spec: LoadSpec): Promise<HeldConnections> 
 }
 
 function clientArguments(spec: LoadSpec): string[] {
-  const entry = new URL("./load_client.ts", import.meta.url).pathname;
+  const entry = fileURLToPath(new URL("./load_client.ts", import.meta.url));
   return ["run", "--no-prompt", "--allow-net", "--allow-read", entry, JSON.stringify(spec)];
 }
 

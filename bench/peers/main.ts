@@ -1,5 +1,6 @@
 // The command `deno task bench:peers`: options, the run of all groups, the report, the exit code;
 // measures nothing itself.
+import { fileURLToPath } from "node:url";
 import { groupChart, SCHEMES } from "./chart.ts";
 import { Command, InvalidArgumentError } from "commander";
 import { judge, type Judgement } from "./bars.ts";
@@ -11,7 +12,7 @@ import { type Failure, groupTable, markdownReport, type Report } from "./report.
 import type { Bench, Sample, Sizes } from "./workload.ts";
 import { FULL_SIZES, selectGroups, TOY_SIZES, WORKLOAD_GROUPS } from "./workloads.ts";
 
-const PROJECT_DIR = new URL("../..", import.meta.url).pathname;
+const PROJECT_DIR = fileURLToPath(new URL("../..", import.meta.url));
 
 interface Options {
   readonly only?: string;

@@ -1,4 +1,5 @@
 // `deno task bench:recipes`: what the recipes of docs/inference.md save, beside the usual ways, in Python with redis-py.
+import { fileURLToPath } from "node:url";
 import { pythonWith } from "../../tests/support/needs.ts";
 import { startServer } from "../../tests/support/server.ts";
 import { describeMachine } from "../peers/machine.ts";
@@ -10,7 +11,7 @@ if (python === null) {
 }
 console.log(describeMachine());
 await using server = await startServer({ workers: 1 });
-const script = new URL("recipes.py", import.meta.url).pathname;
+const script = fileURLToPath(new URL("recipes.py", import.meta.url));
 const { code } = await new Deno.Command(python, {
   args: [script, String(server.port), String(server.pid)],
   stdout: "inherit",

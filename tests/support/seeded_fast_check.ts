@@ -1,4 +1,4 @@
-// fast-check with the tests' seed as its default. The import map resolves "fast-check" to this
+// fast-check with the tests' seed as its default. tests/deno.json resolves "fast-check" to this
 // file, so no property test can draw its seed from the clock.
 
 import fc from "fast-check-unseeded";

@@ -1,5 +1,6 @@
 // Celery, the job queue of Python, where Python has it: a worker and jobs of all kinds.
 import assert from "node:assert/strict";
+import { fileURLToPath } from "node:url";
 import { needsPythonModule, pythonWith } from "../../support/needs.ts";
 import { startServer } from "../../support/server.ts";
 
@@ -8,7 +9,7 @@ Deno.test({
   ...needsPythonModule("celery"),
   fn: async () => {
     await using server = await startServer({ workers: 2 });
-    const script = new URL("celery_jobs.py", import.meta.url).pathname;
+    const script = fileURLToPath(new URL("celery_jobs.py", import.meta.url));
     const { code, stdout, stderr } = await new Deno.Command(pythonWith("celery")!, {
       args: [script],
       env: { MAYFLY_PORT: String(server.port), PYTHONDONTWRITEBYTECODE: "1" },

@@ -1,5 +1,6 @@
 // The client library redis-py, where Python has it: a script asks, and says what was not as it should be.
 import assert from "node:assert/strict";
+import { fileURLToPath } from "node:url";
 import { needsPythonModule, pythonWith } from "../../support/needs.ts";
 import { startServer } from "../../support/server.ts";
 
@@ -16,7 +17,7 @@ for (const [name, file] of Object.entries(SCRIPTS)) {
     ...needsPythonModule("redis"),
     fn: async () => {
       await using server = await startServer({ workers: 2 });
-      const script = new URL(file, import.meta.url).pathname;
+      const script = fileURLToPath(new URL(file, import.meta.url));
       const { code, stdout, stderr } = await new Deno.Command(pythonWith("redis")!, {
         args: [script, String(server.port)],
       }).output();

@@ -1,12 +1,13 @@
 // The switch that turns off what reaches into the runtime: each file of the folder asks it, and gives the same without.
 import assert from "node:assert/strict";
+import { pathToFileURL } from "node:url";
 import { ROOT } from "../../support/serve_task.ts";
 
 const FOLDER = `${ROOT}src/runtime/`;
 
 /** Tells which short ways are taken, and what the functions give. */
 const PROGRAM = `
-  const of = (name) => import(${JSON.stringify(`file://${FOLDER}`)} + name + ".ts");
+  const of = (name) => import(${JSON.stringify(pathToFileURL(FOLDER).href)} + name + ".ts");
   const { runtimeCore } = await of("core"), { isShort } = await of("response_parts");
   const { asciiText, utf8Text } = await of("byte_text"), { quickResponse } = await of("response_parts");
   const { headerOf, wholeText } = await of("request_parts");

@@ -9,7 +9,11 @@ import { type IndexedStore, indexedStore, vectorField } from "../../support/inde
 Deno.test("WebAssembly in source files is what its texts are assembled to", async () => {
   for (const name of Object.keys(TEXTS)) {
     const code = Deno.readTextFileSync(codeFile(name));
-    assert.equal(code, await assemble(name), "run deno run -A tools/assemble_wat.ts");
+    assert.equal(
+      code,
+      await assemble(name),
+      "run deno run -A -c tests/deno.json tools/assemble_wat.ts",
+    );
   }
 });
 

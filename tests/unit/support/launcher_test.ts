@@ -1,11 +1,12 @@
 // Tests of the launcher that the end-to-end tests stand on, against a stand-in for the server.
 
 import assert from "node:assert/strict";
+import { fileURLToPath } from "node:url";
 import { runMayfly, startServer } from "../../support/server.ts";
 import { permissionFlags, readServeTask } from "../../support/serve_task.ts";
 import { findProgram, missingPrograms, needs } from "../../support/needs.ts";
 
-const mainPath = new URL("../../support/answering_server.ts", import.meta.url).pathname;
+const mainPath = fileURLToPath(new URL("../../support/answering_server.ts", import.meta.url));
 
 Deno.test("startServer() gives a server that answered, and stop() its exit code", async () => {
   const server = await startServer({ mainPath, workers: 3, flags: ["--load", "--extra", "a b"] });

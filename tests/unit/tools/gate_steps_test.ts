@@ -55,11 +55,12 @@ Deno.test("gateSteps() repeats a thread simulation with the barriers of arm64", 
   ]);
 });
 
-Deno.test("gateSteps() runs benchmarks at toy size, and every step frozen and with a limit", () => {
+Deno.test("gateSteps() runs benchmarks at toy size, and every step with locked packages and a limit", () => {
   for (const step of gateSteps({ mode: "ok", paths: [], title: undefined }, FILES)) {
     assert.ok(step.timeoutMs > 0 && step.timeoutMs <= 1_200_000, step.name);
     if (step.name.startsWith("bench")) assert.equal(step.env.MAYFLY_BENCH_TOY, "1");
-    if (!["format", "lint"].includes(step.name)) assert.ok(step.args.includes("--frozen"));
+    if (["format", "lint"].includes(step.name)) continue;
+    assert.ok(step.args.includes("--config=tests/deno.json"), step.name);
   }
 });
 

@@ -2,9 +2,10 @@
 // first test reads the real tree; the others show on made-up sources that every rule turns red.
 
 import assert from "node:assert/strict";
+import { fileURLToPath } from "node:url";
 import { LATE_PARTS, layoutOffences, type SourceFile } from "../../../tools/layout_rules.ts";
 
-const ROOT = new URL("../../../", import.meta.url).pathname;
+const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
 
 function sourceFiles(folder: string): SourceFile[] {
   const found: SourceFile[] = [];
@@ -35,6 +36,12 @@ Deno.test("layoutOffences() finds nothing in this tree", () => {
   const found = layoutOffences(files);
   const list = found.map(({ path, line, what }) => `${path}:${line}: ${what}`).join("\n");
   assert.equal(list, "", `${found.length} offences:\n${list}`);
+});
+
+Deno.test("no file takes a URL's pathname for a file's path, which breaks at spaces and on Windows", () => {
+  const found = ["src", "tests", "bench", "tools"].flatMap(sourceFiles)
+    .filter(({ text }) => /import\.meta\.url\s*\)\s*\.pathname|`file:\/\/\$\{/.test(text));
+  assert.deepEqual(found.map(({ path }) => path), [], "use fileURLToPath() and pathToFileURL()");
 });
 
 Deno.test("LATE_PARTS has all that the sources load by a name which Deno does not see", () => {

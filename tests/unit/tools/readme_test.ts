@@ -2,6 +2,7 @@
 // somewhere.
 
 import assert from "node:assert/strict";
+import { pathToFileURL } from "node:url";
 import { dirname, normalize } from "node:path/posix";
 import { FLAG_NAMES } from "../../../src/config/flags.ts";
 import { parseConfig } from "../../support/parsed_config.ts";
@@ -76,7 +77,7 @@ Deno.test("the page on development has each folder of src/, with what it may imp
 
 Deno.test("the page on development has a profile's example that runs", async () => {
   const [, text] = /^```ts\n([^]*?)^```$/m.exec(readPage("docs/development.md"))!;
-  const short = text.replaceAll('"./', `"file://${ROOT}`).replace("500_000", "10");
+  const short = text.replaceAll('"./', `"${pathToFileURL(ROOT)}`).replace("500_000", "10");
   assert.notEqual(short, text);
   await import(`data:application/typescript,${encodeURIComponent(short)}`);
 });

@@ -1,0 +1,46 @@
+// A checkout works wherever users put it, and with the line-ending settings of Git for Windows.
+
+import assert from "node:assert/strict";
+import { cpSync } from "node:fs";
+import { join } from "node:path";
+import { needs } from "../support/needs.ts";
+import { ROOT } from "../support/serve_task.ts";
+
+async function run(program: string, args: string[], cwd: string): Promise<string> {
+  const env = { NO_COLOR: "1" };
+  const { success, stdout, stderr } = await new Deno.Command(program, { args, cwd, env }).output();
+  const text = new TextDecoder().decode(stdout);
+  assert.ok(success, `${args.join(" ")}\n${text}${new TextDecoder().decode(stderr)}`);
+  return text;
+}
+
+async function withCopy(paths: string[], use: (folder: string) => Promise<void>): Promise<void> {
+  const parent = await Deno.makeTempDir({ prefix: "mayfly-checkout-" });
+  try {
+    const folder = join(parent, "my prøjects", "mayfly");
+    for (const path of paths) cpSync(ROOT + path, join(folder, path), { recursive: true });
+    await use(folder);
+  } finally {
+    await Deno.remove(parent, { recursive: true });
+  }
+}
+
+Deno.test("the test task runs in a path with spaces and non-ASCII letters", () =>
+  withCopy(["deno.json", "deno.lock", "package.json", "tests", "tools"], async (folder) => {
+    const args = ["task", "test", "support/launcher", "--filter", "startServer()"];
+    assert.match(await run(Deno.execPath(), args, folder), /\n3 passed, 0 failed, 0 skipped\n$/);
+  }));
+
+Deno.test("a clone with core.autocrlf has the same bytes as the repository", needs("git"), () => {
+  const files = ["tools/container_entry.sh", "src/main.ts", "tests/fixtures/redis-8.6.rdb"];
+  return withCopy([".gitattributes", ...files], async (folder) => {
+    const git = (...args: string[]) => run("git", ["-c", "core.autocrlf=true", ...args], folder);
+    await git("init", "--quiet");
+    await git("add", ".");
+    await git("checkout-index", "--all", "--prefix=clone/");
+    for (const path of files) {
+      const cloned = Deno.readFileSync(join(folder, "clone", path));
+      assert.ok(cloned.toHex() === Deno.readFileSync(ROOT + path).toHex(), `${path} has changed`);
+    }
+  });
+});

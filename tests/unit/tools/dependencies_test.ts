@@ -1,0 +1,43 @@
+// The server's dependency list (deno.json) and that of tests and benchmarks (tests/deno.json).
+// `deno task` downloads everything in the root lock file, so the two lists have separate locks.
+
+import assert from "node:assert/strict";
+import { ROOT } from "../../support/serve_task.ts";
+
+const read = (path: string) => JSON.parse(Deno.readTextFileSync(ROOT + path));
+const server = read("deno.json"), tests = read("tests/deno.json");
+const UPDATE = "update both lists, then run `deno install --frozen=false` in . and in tests/";
+
+/** Required by @hono/zod-openapi as peer dependencies, whether or not src/ imports them. */
+const PEERS = ["hono", "zod"];
+
+function sourcesIn(folder: string): string {
+  return [...Deno.readDirSync(folder)].map(({ name, isDirectory }) => {
+    if (isDirectory) return sourcesIn(`${folder}/${name}`);
+    return name.endsWith(".ts") ? Deno.readTextFileSync(`${folder}/${name}`) : "";
+  }).join("\n");
+}
+
+Deno.test("deno.json lists only packages that the server imports", () => {
+  const sources = sourcesIn(`${ROOT}src`);
+  const unused = Object.keys(server.imports).filter((name) =>
+    !PEERS.includes(name) && !new RegExp(`(?:from |import\\()"${name}["/]`).test(sources)
+  );
+  assert.deepEqual(unused, [], "these belong in tests/deno.json only");
+});
+
+Deno.test("tests run the server's code with the server's packages and settings", () => {
+  for (const [name, specifier] of Object.entries(server.imports)) {
+    assert.equal(tests.imports[name], specifier, `${name}: ${UPDATE}`);
+  }
+  const locked = read("tests/deno.lock").npm;
+  for (const id of Object.keys(read("deno.lock").npm)) assert.ok(id in locked, `${id}: ${UPDATE}`);
+  for (const setting of ["unstable", "nodeModulesDir", "compilerOptions"]) {
+    assert.deepEqual(tests[setting], server[setting], setting);
+  }
+  assert.equal(tests.fmt.lineWidth, server.fmt.lineWidth);
+});
+
+Deno.test("both lock files are frozen", () => {
+  assert.deepEqual([server.lock, tests.lock], [{ frozen: true }, { frozen: true }]);
+});
