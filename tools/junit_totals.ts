@@ -37,6 +37,8 @@ export function junitTotals(run: TestRun): TestTotals {
   const passed = counted.filter((one) => one.outcome === "passed").length;
   const redCount = counted.filter((one) => one.outcome === "failed").length;
   const skipped = counted.filter((one) => one.outcome === "skipped")
+    // The report also marks what a filter left out as skipped; the output does not name those.
+    .filter((one) => !run.filtered || run.stdout.includes(`${one.name} ... ignored`))
     .map((one) => `${one.file}: ${one.name}`);
 
   const problems: string[] = [];

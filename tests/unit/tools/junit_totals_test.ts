@@ -32,6 +32,12 @@ Deno.test("junitTotals() counts each outcome", () => {
   });
 });
 
+Deno.test("junitTotals() does not count what a filter left out as skipped", () => {
+  const junit = report(SKIPPED, SKIPPED.replace('"e"', '"g"'));
+  const { skipped } = totals({ junit, stdout: "g ... ignored (0ms)\n", filtered: true });
+  assert.deepEqual(skipped, ["./a_test.ts: g"]);
+});
+
 Deno.test("junitTotals() counts a step with its test, and a skipped step as a skip", () => {
   const step = FAILED.replace("b &gt; c &amp; d", "a &gt; step");
   const skippedStep = SKIPPED.replace('"e"', '"a &gt; other"');
