@@ -33,7 +33,7 @@ const ENTRIES: readonly (readonly [string, string | Uint8Array, number])[] = [
 const TABLE = [0, 1, 2, 7, 4, 5, 6, 3, 8, 9, 10, 11, 12, 13, 14, 15];
 
 Deno.test("there is a directory of each format version, this one's too", () => {
-  const found = Array.from(Deno.readDirSync(FIXTURES)).filter((each) => each.isDirectory);
+  const found = Array.from(Deno.readDirSync(FIXTURES)).filter(({ name }) => /^data-v/.test(name));
   assert.deepEqual(
     found.map(({ name }) => name).sort(),
     VERSIONS.map((version) => `data-v${version}`),
