@@ -45,12 +45,15 @@ async function beginGroup(group: NodeGroup, directory: string) {
 async function writeAtAll(first: RunningServer, second: RunningServer): Promise<void> {
   const writer = await connect(first.port), reader = await connect(second.port);
   assert.equal(plain(await writer.command("CLIENT", "CONSISTENCY", "ALL")), "+OK");
-  const beganMs = performance.now();
+  const roundsMs: number[] = [];
   for (let i = 0; i < ROUNDS; i++) {
+    const beganMs = performance.now();
     assert.equal(plain(await writer.command("SET", "text", String(i))), "+OK");
+    roundsMs.push(performance.now() - beganMs);
     assert.equal(plain(await reader.command("GET", "text")), String(i));
   }
-  const tookMs = (performance.now() - beganMs) / ROUNDS;
+  // The lower quartile: a busy machine slows down some rounds, a missing request slows down all.
+  const tookMs = roundsMs.sort((a, b) => a - b)[ROUNDS >> 2];
   assert.ok(tookMs < SLOW_MS, `a write at ALL takes ${tookMs} ms: nobody asks the replica`);
   writer.close();
   reader.close();

@@ -258,11 +258,12 @@ const MSET_ARITY = "-ERR wrong number of arguments for 'mset' command";
 
 test("MSET of 1,500 values of 20,000 bytes is gathered without copying it over and over", async () => {
   const value = payload(20_000, 29), keys = Array.from({ length: 1500 }, (_, i) => `g${i}`);
-  const startMs = performance.now();
+  const serverCpuMs = async () => (await readInfo(client)).number("used_cpu_user") * 1000;
+  const startMs = await serverCpuMs();
   assert.equal(plain(await client.command("MSET", ...keys.flatMap((key) => [key, value]))), "+OK");
   // 30 MB, copied at each of 1,500 arguments, would be 22 GB: more than ten times as long.
-  const tookMs = performance.now() - startMs;
-  assert.ok(tookMs < 3000, `took ${tookMs} ms`);
+  const tookMs = await serverCpuMs() - startMs;
+  assert.ok(tookMs < 1500, `took ${tookMs} ms of CPU`);
   for (const got of await client.pipeline(keys.map((key) => ["GET", key]))) {
     assertSameBytes(got, value);
   }

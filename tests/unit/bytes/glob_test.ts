@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { globMatches, PATTERN_BYTES_MAX } from "../../../src/bytes/glob.ts";
+import { cpuMs } from "../../support/cpu_time.ts";
 
 function bytes(latin1: string): Uint8Array {
   return Uint8Array.from(latin1, (char) => char.charCodeAt(0));
@@ -86,10 +87,10 @@ Deno.test("globMatches() of stars and single letters agrees with a regular expre
 
 Deno.test("globMatches() does work of at most pattern times text for many stars", () => {
   const pattern = bytes("a*".repeat(PATTERN_BYTES_MAX / 2 - 1) + "b");
-  const startMs = performance.now();
+  const startMs = cpuMs();
   assert.ok(!globMatches(pattern, bytes("a".repeat(4096))));
   const hard = bytes("*" + "a".repeat(2000) + "b");
   assert.ok(!globMatches(hard, bytes("a".repeat(10_000))));
   // 20 million steps: far below a second; trying every star again would outlast the machine.
-  assert.ok(performance.now() - startMs < 5000);
+  assert.ok(cpuMs() - startMs < 5000);
 });

@@ -2,6 +2,7 @@
 // What scripts ask of the engine: calls that take long, and replies that Lua has no memory for.
 import assert from "node:assert/strict";
 import { ROWS, SUBCOMMANDS } from "../../../src/commands/table.ts";
+import { cpuMs } from "../../support/cpu_time.ts";
 import { EnginePath } from "../../support/engine_path.ts";
 
 /** A path whose worker has run its first script. */
@@ -22,9 +23,9 @@ Deno.test("a script of slow commands ends at the limit, though Lua itself has ha
       "while true do redis.call('bitpos', 'c', 1) end",
     ]
   ) {
-    const began = performance.now(), reply = path.replies(`EVAL "${loop}" 0\r\n`);
+    const began = cpuMs(), reply = path.replies(`EVAL "${loop}" 0\r\n`);
     assert.match(reply, /^-ERR the script ran for more than busy-reply-threshold, 50 ms/, loop);
-    assert.ok(performance.now() - began < 2000, loop);
+    assert.ok(cpuMs() - began < 2000, loop);
   }
   assert.equal(path.replies(`EVAL "return redis.call('strlen', 'a')" 0\r\n`), ":3000\r\n");
 });

@@ -9,6 +9,7 @@ import { Interpreter } from "../../../src/scripts/interpreter.ts";
 import { loadLuaModule } from "../../../src/scripts/lua_module.ts";
 import type { ScriptHost } from "../../../src/scripts/redis_functions.ts";
 import { ReplyChunkPool } from "../../../src/server/chunk_pool.ts";
+import { cpuMs } from "../../support/cpu_time.ts";
 
 const MS_MAX = 50;
 /** Where something else is to end the script. */
@@ -83,9 +84,9 @@ Deno.test("a call that would take for ever ends at the limit: patterns, searches
       "local s, t = string.rep('x', 1e5), {} for i = 1, 3000 do t[i] = s end table.sort(t)",
     ]
   ) {
-    const began = performance.now(), reply = scripts.run(script, MS_MAX);
+    const began = cpuMs(), reply = scripts.run(script, MS_MAX);
     assert.equal(reply, "-ERR it took too long script: f, on @user_script:1.\r\n", script);
-    assert.ok(performance.now() - began < 100 * MS_MAX, script);
+    assert.ok(cpuMs() - began < 100 * MS_MAX, script);
     assert.equal(scripts.run("return {string.find('a-b', '%-()')}"), "*3\r\n:2\r\n:2\r\n:3\r\n");
   }
 });

@@ -114,27 +114,33 @@ for (
     ["unlockReading", lockReading, unlockReading],
   ] as const
 ) {
-  Deno.test(`${what}() wakes who waits, long before the waiter's own time is over`, async () => {
+  Deno.test(`${what}() wakes a thread that sleeps on the lock`, async () => {
     const words = header(0), counter = new SharedArrayBuffer(64);
-    const tookMs: number[] = [];
-    for (let round = 0; round < 3; round++) {
-      lock(words);
-      const isDone = runThreads(1, { words: words.buffer, counter, rounds: 1, readingEvery: 2 });
-      for (let polls = 0; Atomics.load(words, L.WAITERS) === 0; polls++) {
-        assert.ok(polls < 10_000, "nobody waits");
-        await new Promise((resolve) => setTimeout(resolve, 1));
+    const { notify } = Atomics;
+    let woken = 0, rounds = 0;
+    Atomics.notify = ((...args: [Int32Array, number, number]) => {
+      const count = notify(...args);
+      woken += count;
+      return count;
+    }) as typeof notify;
+    try {
+      // A waiter registers just before it sleeps, so a round may unlock too early to wake it.
+      for (; woken === 0; rounds++) {
+        assert.ok(rounds < 20, "no waiter was ever woken");
+        lock(words);
+        const isDone = runThreads(1, { words: words.buffer, counter, rounds: 1, readingEvery: 2 });
+        for (let polls = 0; Atomics.load(words, L.WAITERS) === 0; polls++) {
+          assert.ok(polls < 10_000, "nobody waits");
+          await new Promise((resolve) => setTimeout(resolve, 1));
+        }
+        await new Promise((resolve) => setTimeout(resolve, 5));
+        unlock(words);
+        await isDone;
       }
-      // The waiter has said that it waits; a little later it does.
-      await new Promise((resolve) => setTimeout(resolve, 5));
-      const startedMs = performance.now();
-      unlock(words);
-      await isDone;
-      tookMs.push(performance.now() - startedMs);
+    } finally {
+      Atomics.notify = notify;
     }
-    assert.equal(new Int32Array(counter)[0], 3);
-    // Who is not woken sleeps for a second.
-    const shortestMs = Math.min(...tookMs);
-    assert.ok(shortestMs < 500, `woken after ${tookMs.map(Math.round)} ms`);
+    assert.equal(new Int32Array(counter)[0], rounds);
   });
 }
 

@@ -215,9 +215,11 @@ Deno.test("INFO namespaces tells how long clients compute, and what hits have sa
 Deno.test("GETLEASE waits no longer than asked, and never in a transaction", async () => {
   const { clients: [a, b] } = open(2);
   tokenOf(await a.run("GETLEASE k"));
-  const beganMs = performance.now();
-  assert.equal(await b.run("GETLEASE k WAIT 10"), "busy nil 0 -2");
-  assert.ok(performance.now() - beganMs < 1_000);
+  const wait = b.run("GETLEASE k WAIT 10");
+  // Timers fire in the order of their deadlines, however late the machine runs them.
+  await settled([]);
+  await new Promise((resolve) => setTimeout(resolve, 50));
+  assert.deepEqual(await settled([wait]), ["busy nil 0 -2"]);
   for (const line of ["MULTI", "GETLEASE k WAIT 5000", "GETLEASE new WAIT 5000"]) await b.run(line);
   assert.match(await b.run("EXEC"), /^busy nil 0 -2 lease nil [0-9]+ -2$/);
 });

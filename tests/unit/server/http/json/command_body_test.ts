@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { commandsOf } from "../../../../../src/server/http/json/command_body.ts";
 import { CommandBody } from "../../../../../src/server/http/json/json_schemas.ts";
 import { listPieces } from "../../../../../src/server/http/json/list_pieces.ts";
+import { cpuMs } from "../../../../support/cpu_time.ts";
 import { randomFrom } from "../../../../support/store_access.ts";
 
 function whole(text: string): unknown {
@@ -88,18 +89,18 @@ Deno.test("commandsOf() lets others have their turn while it looks at a long lis
     text = JSON.stringify(
       Array.from({ length: count }, (_, i) => ["SET", `key:${i}`, i]),
     );
-  let turns = 0, longestMs = 0, sinceMs = performance.now();
+  let turns = 0, longestMs = 0, sinceMs = cpuMs();
   const body = await commandsOf(text, () => {
     turns++;
-    longestMs = Math.max(longestMs, performance.now() - sinceMs);
-    return Promise.resolve().then(() => void (sinceMs = performance.now()));
+    longestMs = Math.max(longestMs, cpuMs() - sinceMs);
+    return Promise.resolve().then(() => void (sinceMs = cpuMs()));
   });
   assert.ok(typeof body !== "string" && body.isList);
   assert.equal(body.commands.length, count);
   assert.deepEqual(body.commands.at(-1), ["SET", `key:${count - 1}`, `${count - 1}`]);
   assert.equal(turns, Math.floor(text.length / 65_536));
   // Some milliseconds; the schema took seconds for all.
-  assert.ok(longestMs < 500, `${longestMs} ms without a turn`);
+  assert.ok(longestMs < 500, `${longestMs} ms of CPU without a turn`);
   const words = JSON.stringify(["DEL", ...Array.from({ length: count }, (_, i) => `key:${i}`)]);
   const one = await commandsOf(words, () => Promise.resolve());
   assert.ok(typeof one !== "string" && !one.isList);
