@@ -31,12 +31,39 @@ jobs:
       - uses: actions/checkout@v4
       - run: .ci/run
 
+  platforms:
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm, macos-15, macos-15-intel, windows-2025]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 45
+    defaults:
+      run:
+        shell: bash
+        working-directory: my prøjects/mayfly
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          path: my prøjects/mayfly
+      - name: The server runs with default settings
+        run: npx --yes deno@2.9.6 run -A tools/smoke_check.ts
+      - run: npx --yes deno@2.9.6 task compile
+      - name: The executable runs with default settings
+        run: npx --yes deno@2.9.6 run -A tools/smoke_check.ts dist/mayfly serve
+      - run: npx --yes deno@2.9.6 task test
+      - name: Threads share memory correctly on a weakly ordered processor
+        if: runner.arch == 'ARM64'
+        run: npx --yes deno@2.9.6 task test:long tests/sim
+
   audit:
     runs-on: ubuntu-24.04
     timeout-minutes: 10
     steps:
       - uses: actions/checkout@v4
       - run: npx --yes deno@2.9.6 audit --level=high
+      - run: npx --yes deno@2.9.6 audit --level=high
+        working-directory: tests
 
   analysis:
     runs-on: ubuntu-24.04

@@ -28,24 +28,25 @@ jobs:
           docker stop mayfly
           test "$(docker inspect --format '{{.State.ExitCode}}' mayfly)" = 0
 
-      - name: Known faults in the image
-        uses: aquasecurity/trivy-action@0.33.1
+      - name: Scan the image for known vulnerabilities
+        uses: aquasecurity/trivy-action@57a97c7e7821a5776cebc9bb87c984fa69cba8f1 # v0.35.0
         with:
           image-ref: mayfly
           severity: CRITICAL,HIGH
           ignore-unfixed: true
           exit-code: "1"
 
-      - name: A cluster to be thrown away
+      - name: Create a temporary cluster
         uses: helm/kind-action@v1.12.0
 
       - name: The manifests work there
         run: |
-          kind load docker-image mayfly --name chart-testing
+          # Kubernetes always pulls an untagged image, but uses a local one that has a tag.
+          docker tag mayfly mayfly:ci
+          kind load docker-image mayfly:ci --name chart-testing
           kubectl create secret generic mayfly --from-literal=password=secret
-          kubectl apply --filename deploy/kubernetes/common.yaml --filename deploy/kubernetes/stateful.yaml
-          kubectl patch statefulset mayfly --type json --patch \
-            '[{"op":"add","path":"/spec/template/spec/containers/0/imagePullPolicy","value":"Never"}]'
+          kubectl apply --filename deploy/kubernetes/common.yaml
+          sed 's/image: mayfly$/image: mayfly:ci/' deploy/kubernetes/stateful.yaml | kubectl apply --filename -
           kubectl rollout status statefulset/mayfly --timeout 180s
           kubectl port-forward service/mayfly 16379:6379 &
           sleep 3

@@ -15,21 +15,17 @@ jobs:
           - { runner: ubuntu-24.04, name: mayfly-linux-x86_64 }
           - { runner: ubuntu-24.04-arm, name: mayfly-linux-aarch64 }
           - { runner: macos-15, name: mayfly-macos-aarch64 }
+          - { runner: macos-15-intel, name: mayfly-macos-x86_64 }
+          - { runner: windows-2025, name: mayfly-windows-x86_64.exe }
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v4
       - run: npx --yes deno@2.9.6 task compile
-      - name: It serves
-        run: |
-          dist/mayfly serve --workers 1 --persistence off &
-          for _ in $(seq 30); do
-            dist/mayfly ping && break
-            sleep 1
-          done
-          dist/mayfly ping
-          kill %1
-          mv dist/mayfly "$NAME"
+      - name: The executable runs with default settings
+        run: npx --yes deno@2.9.6 run -A tools/smoke_check.ts dist/mayfly serve
+      - run: mv dist/mayfly* "$NAME"
+        shell: bash
         env:
           NAME: ${{ matrix.name }}
       - uses: actions/upload-artifact@v4
@@ -70,6 +66,8 @@ jobs:
       - run: |
           registry=$(npm config get registry)
           npm config set "${registry#https:}:_authToken" "$NPM_TOKEN"
+          # Provenance requires package.json to name the repository that publishes it.
+          npm pkg set repository.type=git "repository.url=git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git"
           npm publish --provenance --access public
         env:
           NPM_TOKEN: ${{ secrets.NPM_TOKEN }}

@@ -3,11 +3,12 @@
 import assert from "node:assert/strict";
 import { cpSync } from "node:fs";
 import { join } from "node:path";
+import { freePort } from "../support/free_port.ts";
 import { needs } from "../support/needs.ts";
 import { ROOT } from "../support/serve_task.ts";
 
-async function run(program: string, args: string[], cwd: string): Promise<string> {
-  const env = { NO_COLOR: "1" };
+async function run(program: string, args: string[], cwd: string, more = {}): Promise<string> {
+  const env = { NO_COLOR: "1", ...more };
   const { success, stdout, stderr } = await new Deno.Command(program, { args, cwd, env }).output();
   const text = new TextDecoder().decode(stdout);
   assert.ok(success, `${args.join(" ")}\n${text}${new TextDecoder().decode(stderr)}`);
@@ -25,10 +26,18 @@ async function withCopy(paths: string[], use: (folder: string) => Promise<void>)
   }
 }
 
+Deno.test("the serve task keeps data across a restart in a path with spaces and non-ASCII letters", () =>
+  withCopy(["deno.json", "deno.lock", "package.json", "src"], async (folder) => {
+    const ports = { MAYFLY_PORT: `${freePort()}`, MAYFLY_HTTP_PORT: `${freePort()}` };
+    await run(Deno.execPath(), ["run", "-A", `${ROOT}tools/smoke_check.ts`], folder, ports);
+    const files = [...Deno.readDirSync(join(folder, "data"))];
+    assert.ok(files.some(({ name }) => name.startsWith("snapshot-")));
+  }));
+
 Deno.test("the test task runs in a path with spaces and non-ASCII letters", () =>
   withCopy(["deno.json", "deno.lock", "package.json", "tests", "tools"], async (folder) => {
-    const args = ["task", "test", "support/launcher", "--filter", "startServer()"];
-    assert.match(await run(Deno.execPath(), args, folder), /\n3 passed, 0 failed, 0 skipped\n$/);
+    const args = ["task", "test", "support/launcher", "--filter", "runMayfly()"];
+    assert.match(await run(Deno.execPath(), args, folder), /\n1 passed, 0 failed, 0 skipped\n$/);
   }));
 
 Deno.test("a clone with core.autocrlf has the same bytes as the repository", needs("git"), () => {

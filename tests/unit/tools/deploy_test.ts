@@ -139,11 +139,13 @@ Deno.test("workflows pin the runtime that the tests run with, and run only what 
     }
     const { tasks } = JSON.parse(read("deno.json"));
     for (const [, task] of text.matchAll(/ task ([a-z:]+)/g)) assert.ok(task in tasks, task);
-    for (const [path] of text.matchAll(/(?:deploy\/[a-z/]+\.yaml|\.ci\/run)\b/g)) {
+    for (const [path] of text.matchAll(/(?:deploy\/[a-z/]+\.yaml|tools\/\w+\.ts|\.ci\/run)\b/g)) {
       assert.ok(Deno.statSync(`${ROOT}${path}`).isFile, path);
     }
     for (const [job, { steps }] of Object.entries<Manifest>(jobs)) {
-      for (const { uses = "a@v1" } of steps) assert.match(uses, /@v?\d/, `${name}, ${job}`);
+      for (const { uses = "a@v1" } of steps) {
+        assert.match(uses, /@(?:v\d[\d.]*|[\da-f]{40})$/, `${name}, ${job}`);
+      }
     }
   }
 });
