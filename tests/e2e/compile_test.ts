@@ -1,32 +1,66 @@
 // The executable and the container: what `deno task compile` embeds, and what the Dockerfile builds on.
 
 import assert from "node:assert/strict";
+import { cpSync } from "node:fs";
 import { compileArguments, downloadHint } from "../../tools/compile.ts";
 import { LATE_PARTS, THREAD_ENTRIES } from "../../tools/layout_rules.ts";
+import { readCompiledContents } from "../support/compiled_contents.ts";
+import { needsUnix } from "../support/needs.ts";
 import { permissionFlags, readServeTask, ROOT } from "../support/serve_task.ts";
 
-Deno.test("deno task compile embeds every thread's entry, and neither tests nor documents", async () => {
-  const directory = await Deno.makeTempDir({ prefix: "mayfly-compile-" });
+/** What the Dockerfile copies into its build stage. */
+function dockerSources(): string[] {
+  return [...Deno.readTextFileSync(`${ROOT}Dockerfile`).matchAll(/^COPY (?!--from)(.+) \S+$/gm)]
+    .flatMap(([, sources]) => sources.split(" "));
+}
+
+/** Files below `folder` that exist at run time: all but modules of types and WebAssembly text. */
+function runTimeFiles(folder: string): string[] {
+  return [...Deno.readDirSync(ROOT + folder)].flatMap(({ name, isDirectory }) => {
+    const path = `${folder}/${name}`;
+    if (isDirectory) return runTimeFiles(path);
+    if (/\.(?:wat|d\.ts)$/.test(name)) return [];
+    const code = /^(?:export )?(?:const|let|class|function|async|await)\b/m;
+    return !name.endsWith(".ts") || code.test(Deno.readTextFileSync(ROOT + path)) ? [path] : [];
+  });
+}
+
+Deno.test("deno task compile embeds the whole server and its settings, and nothing else", async () => {
+  const directory = await Deno.makeTempDir({ prefix: "mayfly compile " });
   try {
-    const output = `${directory}/mayfly`;
-    const { code, stdout, stderr } = await new Deno.Command(Deno.execPath(), {
-      args: ["run", "-A", "tools/compile.ts", output],
-      cwd: ROOT,
-      // Any executable can stand for the runtime as long as nobody runs what comes out.
+    for (const path of dockerSources()) {
+      cpSync(ROOT + path, `${directory}/${path}`, { recursive: true });
+    }
+    const { code, stderr } = await new Deno.Command(Deno.execPath(), {
+      args: ["task", "compile"],
+      cwd: directory,
+      // Deno stands in for denort, which cannot be downloaded everywhere. The result does not run.
       env: { DENORT_BIN: Deno.execPath(), NO_COLOR: "1" },
     }).output();
-    const text = new TextDecoder().decode(stdout) + new TextDecoder().decode(stderr);
-    assert.equal(code, 0, text);
-    assert.ok((await Deno.stat(output)).size > 1_000_000);
-    const tree = text.slice(text.indexOf("Embedded Files"));
-    for (
-      const name of ["main.ts", "worker.ts", "worker_log.ts", "commander", "dashboard", "uplot"]
-    ) {
-      assert.ok(tree.includes(name), `${name} is not embedded:\n${tree}`);
+    assert.equal(code, 0, new TextDecoder().decode(stderr));
+    const [executable] = Deno.readDirSync(`${directory}/dist`);
+    const { files, metadata } = readCompiledContents(`${directory}/dist/${executable.name}`);
+
+    assert.deepEqual(runTimeFiles("src").filter((path) => !files.includes(path)), []);
+    for (const part of ["/liblua5.1.wasm", "/uPlot.iife.min.js", "/commander/", "/nats-core/"]) {
+      assert.ok(files.some((path) => path.includes(part)), `${part} is not embedded`);
     }
-    assert.doesNotMatch(tree, /README|Dockerfile|fast-check|playwright|axe-core/);
-    const atRoot = [...tree.matchAll(/^[├└]─[─┬] ([^ /]+)/gm)].map(([, name]) => name);
-    assert.deepEqual(atRoot, [".deno_compile_node_modules", "package.json", "src"]);
+    const isForeign = (path: string) =>
+      !/^(?:src|\.deno_compile_node_modules)\//.test(path) || /\/(?:fast-check|wabt)\//.test(path);
+    assert.deepEqual(files.filter(isForeign), []);
+
+    const flags = permissionFlags(readServeTask());
+    for (const [name, list] of flags.map((flag) => flag.slice(2).split(/=(.*)/))) {
+      const values = list?.split(",") ?? [];
+      if (name === "v8-flags") assert.deepEqual(metadata.v8_flags.slice(-values.length), values);
+      else assert.deepEqual(metadata.permissions[name.replace("-", "_")], values, name);
+    }
+    assert.deepEqual([metadata.permissions.allow_run, metadata.permissions.allow_ffi], [
+      null,
+      null,
+    ]);
+    const { unstable } = JSON.parse(Deno.readTextFileSync(`${ROOT}deno.json`));
+    assert.deepEqual(metadata.unstable_config.features.toSorted(), unstable.toSorted());
   } finally {
     await Deno.remove(directory, { recursive: true });
   }
@@ -112,7 +146,7 @@ Deno.test("Dockerfile copies what is there, runs as a user without rights and ch
 
 Deno.test({
   name: "container_entry.sh raises the soft limit of open files to the hard one",
-  ignore: Deno.build.os === "windows", // Needs a POSIX shell.
+  ...needsUnix("a POSIX shell"),
   async fn() {
     const folder = await Deno.makeTempDir();
     try {
@@ -129,26 +163,33 @@ Deno.test({
   },
 });
 
-Deno.test("container_entry.sh tells mayfly a limit that is one, unless the user did", async () => {
-  const folder = await Deno.makeTempDir();
-  try {
-    await Deno.writeTextFile(
-      `${folder}/mayfly`,
-      '#!/bin/sh\necho "${MAYFLY_MEMORY_LIMIT-none} $*"\n',
-      { mode: 0o755 },
-    );
-    const run = async (limit: string, env: Record<string, string> = {}) => {
-      await Deno.writeTextFile(`${folder}/limit`, limit);
-      const { stdout } = await new Deno.Command("sh", {
-        args: [`${ROOT}tools/container_entry.sh`, `${folder}/limit`, "wal", "verify", "a b"],
-        env: { ...env, PATH: `${folder}:${Deno.env.get("PATH")}` },
-      }).output();
-      return new TextDecoder().decode(stdout);
-    };
-    assert.equal(await run("268435456\n"), "268435456 wal verify a b\n");
-    assert.equal(await run("9223372036854771712\n"), "none wal verify a b\n");
-    assert.equal(await run("268435456\n", { MAYFLY_MEMORY_LIMIT: "1gb" }), "1gb wal verify a b\n");
-  } finally {
-    await Deno.remove(folder, { recursive: true });
-  }
-});
+Deno.test(
+  "container_entry.sh tells mayfly a limit that is one, unless the user did",
+  needsUnix("a POSIX shell"),
+  async () => {
+    const folder = await Deno.makeTempDir();
+    try {
+      await Deno.writeTextFile(
+        `${folder}/mayfly`,
+        '#!/bin/sh\necho "${MAYFLY_MEMORY_LIMIT-none} $*"\n',
+        { mode: 0o755 },
+      );
+      const run = async (limit: string, env: Record<string, string> = {}) => {
+        await Deno.writeTextFile(`${folder}/limit`, limit);
+        const { stdout } = await new Deno.Command("sh", {
+          args: [`${ROOT}tools/container_entry.sh`, `${folder}/limit`, "wal", "verify", "a b"],
+          env: { ...env, PATH: `${folder}:${Deno.env.get("PATH")}` },
+        }).output();
+        return new TextDecoder().decode(stdout);
+      };
+      assert.equal(await run("268435456\n"), "268435456 wal verify a b\n");
+      assert.equal(await run("9223372036854771712\n"), "none wal verify a b\n");
+      assert.equal(
+        await run("268435456\n", { MAYFLY_MEMORY_LIMIT: "1gb" }),
+        "1gb wal verify a b\n",
+      );
+    } finally {
+      await Deno.remove(folder, { recursive: true });
+    }
+  },
+);
