@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { crc32 } from "node:zlib";
 import { DataDirectory } from "../support/data_directory.ts";
+import { needsUnix } from "../support/needs.ts";
 import { connect, plain, type RespClient } from "../support/resp_client.ts";
 import { freePort, runMayfly, startServer } from "../support/server.ts";
 import { infoNumber, until, untilInfo } from "../support/server_numbers.ts";
@@ -24,16 +25,20 @@ async function assertFilled(port: number, prefix: string, count = COUNT): Promis
 }
 
 for (const fsync of ["never", "interval", "always"] as const) {
-  Deno.test(`server keeps everything on SIGTERM under --fsync ${fsync}`, async () => {
-    using data = new DataDirectory();
-    const flags = data.flags(fsync);
-    const server = await startServer({ workers: 2, flags });
-    await fill(server.port, "a");
-    assert.equal(await server.stop(), 0);
-    await using again = await startServer({ workers: 2, flags });
-    await assertFilled(again.port, "a");
-    assert.doesNotMatch(again.output().stderr, /not closed in order|torn/);
-  });
+  Deno.test(
+    `server keeps everything on SIGTERM under --fsync ${fsync}`,
+    needsUnix("signals"),
+    async () => {
+      using data = new DataDirectory();
+      const flags = data.flags(fsync);
+      const server = await startServer({ workers: 2, flags });
+      await fill(server.port, "a");
+      assert.equal(await server.stop(), 0);
+      await using again = await startServer({ workers: 2, flags });
+      await assertFilled(again.port, "a");
+      assert.doesNotMatch(again.output().stderr, /not closed in order|torn/);
+    },
+  );
 }
 
 for (const how of ["NOSAVE", "SAVE"]) {

@@ -1,7 +1,7 @@
 // Clients hold every descriptor that the server may have: log and snapshots still get their files.
 
 import assert from "node:assert/strict";
-import { needs } from "../support/needs.ts";
+import { needs, needsAll, needsLinux } from "../support/needs.ts";
 import { connect, plain, type RespClient } from "../support/resp_client.ts";
 import { startServer } from "../support/server.ts";
 import { until } from "../support/server_numbers.ts";
@@ -17,7 +17,7 @@ function openFiles(pid: number): number[] {
 for (const fsync of ["always", "interval"]) {
   Deno.test({
     name: `log and snapshots go on where clients hold all descriptors, under --fsync ${fsync}`,
-    ...needs("prlimit"),
+    ...needsAll(needsLinux("/proc"), needs("prlimit")),
     fn: async () => {
       const dataDir = Deno.makeTempDirSync({ prefix: "mayfly-files-" });
       const flags = ["--persistence", "on", "--data-dir", dataDir, "--fsync", fsync];

@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { FLAG_NAMES, flagTerm } from "../../src/config/flags.ts";
-import { needsLinux } from "../support/needs.ts";
+import { needsLinux, needsUnix } from "../support/needs.ts";
 import { runMayfly, type RunningServer, startServer } from "../support/server.ts";
 import { connect } from "../support/resp_client.ts";
 import { permissionFlags, readServeTask, ROOT } from "../support/serve_task.ts";
@@ -194,63 +194,73 @@ Deno.test({
 });
 
 for (const signal of ["SIGTERM", "SIGINT"] as const) {
-  Deno.test(`mayfly says which port it took for 0 and ends with 0 on ${signal}`, async () => {
-    const folder = await Deno.makeTempDir();
-    const child = new Deno.Command(Deno.execPath(), {
-      args: [
-        "run",
-        ...permissionFlags(readServeTask()),
-        `${ROOT}src/main.ts`,
-        ...["--port", "0", "--http-port", "0", "--workers", "1", "--log-format", "json"],
-      ],
-      env: { MAYFLY_DATA_DIR: `${folder}/data` },
-      stdout: "null",
-      stderr: "piped",
-    }).spawn();
-    let stderr = "";
-    const reading = (async () => {
-      for await (const text of child.stderr.pipeThrough(new TextDecoderStream())) stderr += text;
-    })();
-    try {
-      await until("the ready line", () => /"ready: .*\n/.test(stderr));
-      const port = Number(/"ready: 127\.0\.0\.1:(\d+),/.exec(stderr)?.[1]);
-      const connection = await Deno.connect({ hostname: "127.0.0.1", port });
-      child.kill(signal);
-      assert.equal((await child.status).code, 0);
-      connection.close();
-      await reading;
-      const lines = stderr.trimEnd().split("\n").map((line) => JSON.parse(line).message as string);
-      assert.match(lines.splice(0, 3).join(), /^mayfly .*,data directory .*,eviction policy /);
-      assert.match(lines[0]!, /^loaded: 0 entries in /);
-      assert.ok(lines.some((line) => READY.test(line)));
-      assert.equal(lines.at(-1), "stopped");
-      assert.deepEqual(
-        Array.from(Deno.readDirSync(`${folder}/data`), (each) => each.name).sort(),
-        ["LOCK", "wal-0000000000000001.log"],
-      );
-    } finally {
+  Deno.test(
+    `mayfly says which port it took for 0 and ends with 0 on ${signal}`,
+    needsUnix("signals"),
+    async () => {
+      const folder = await Deno.makeTempDir();
+      const child = new Deno.Command(Deno.execPath(), {
+        args: [
+          "run",
+          ...permissionFlags(readServeTask()),
+          `${ROOT}src/main.ts`,
+          ...["--port", "0", "--http-port", "0", "--workers", "1", "--log-format", "json"],
+        ],
+        env: { MAYFLY_DATA_DIR: `${folder}/data` },
+        stdout: "null",
+        stderr: "piped",
+      }).spawn();
+      let stderr = "";
+      const reading = (async () => {
+        for await (const text of child.stderr.pipeThrough(new TextDecoderStream())) stderr += text;
+      })();
       try {
-        child.kill("SIGKILL");
-      } catch {
-        // It has ended, as it should.
+        await until("the ready line", () => /"ready: .*\n/.test(stderr));
+        const port = Number(/"ready: 127\.0\.0\.1:(\d+),/.exec(stderr)?.[1]);
+        const connection = await Deno.connect({ hostname: "127.0.0.1", port });
+        child.kill(signal);
+        assert.equal((await child.status).code, 0);
+        connection.close();
+        await reading;
+        const lines = stderr.trimEnd().split("\n").map((line) =>
+          JSON.parse(line).message as string
+        );
+        assert.match(lines.splice(0, 3).join(), /^mayfly .*,data directory .*,eviction policy /);
+        assert.match(lines[0]!, /^loaded: 0 entries in /);
+        assert.ok(lines.some((line) => READY.test(line)));
+        assert.equal(lines.at(-1), "stopped");
+        assert.deepEqual(
+          Array.from(Deno.readDirSync(`${folder}/data`), (each) => each.name).sort(),
+          ["LOCK", "wal-0000000000000001.log"],
+        );
+      } finally {
+        try {
+          child.kill("SIGKILL");
+        } catch {
+          // It has ended, as it should.
+        }
+        await Deno.remove(folder, { recursive: true });
       }
-      await Deno.remove(folder, { recursive: true });
-    }
-  });
+    },
+  );
 }
 
-Deno.test("mayfly shows nothing of a password that is no text", async () => {
-  // Deno itself can give a process only variables that are text.
-  const run = `MAYFLY_REQUIREPASS=$(printf 'hunter\\377') exec "$0" "$@"`;
-  const command = ["run", ...permissionFlags(readServeTask()), "src/main.ts"];
-  for (const [tool, code] of [["serve", 2], ["ping", 1]] as const) {
-    const output = await new Deno.Command("sh", {
-      args: ["-c", run, Deno.execPath(), ...command, tool],
-      cwd: ROOT,
-      env: { NO_COLOR: "1" },
-    }).output();
-    const stderr = new TextDecoder().decode(output.stderr);
-    assert.deepEqual([output.code, stderr.includes("hunter")], [code, false], stderr);
-    assert.match(stderr, /^mayfly: MAYFLY_REQUIREPASS is not UTF-8 text[^\n]+\n$/);
-  }
-});
+Deno.test(
+  "mayfly shows nothing of a password that is no text",
+  needsUnix("a POSIX shell"),
+  async () => {
+    // Deno itself can give a process only variables that are text.
+    const run = `MAYFLY_REQUIREPASS=$(printf 'hunter\\377') exec "$0" "$@"`;
+    const command = ["run", ...permissionFlags(readServeTask()), "src/main.ts"];
+    for (const [tool, code] of [["serve", 2], ["ping", 1]] as const) {
+      const output = await new Deno.Command("sh", {
+        args: ["-c", run, Deno.execPath(), ...command, tool],
+        cwd: ROOT,
+        env: { NO_COLOR: "1" },
+      }).output();
+      const stderr = new TextDecoder().decode(output.stderr);
+      assert.deepEqual([output.code, stderr.includes("hunter")], [code, false], stderr);
+      assert.match(stderr, /^mayfly: MAYFLY_REQUIREPASS is not UTF-8 text[^\n]+\n$/);
+    }
+  },
+);

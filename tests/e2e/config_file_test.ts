@@ -1,6 +1,7 @@
 // --config: a file of settings below flags and variables, refused with its line, and CONFIG REWRITE into it.
 
 import assert from "node:assert/strict";
+import { needsUnix } from "../support/needs.ts";
 import { connect, plain } from "../support/resp_client.ts";
 import { ROOT } from "../support/serve_task.ts";
 import { runMayfly, startServer } from "../support/server.ts";
@@ -45,26 +46,30 @@ Deno.test("server reads --config below variables and flags, and rewrites it", as
   });
 });
 
-Deno.test("CONFIG REWRITE leaves what is as it was, follows a link, and keeps who may read the file", async () => {
-  const text = '# sizes\nmaxmemory  64mb\nttl-rule "a:*=5"\nttl-rule b:*=6\nrequirepass secret\n';
-  await withFile(text, async (path) => {
-    const link = `${path}.link`;
-    await Deno.chmod(path, 0o600);
-    await Deno.symlink(path, link);
-    await using server = await startServer({ flags: ["--config", link] });
-    using client = await connect(server.port);
-    assert.equal(plain(await client.command("AUTH", "secret")), "+OK");
-    assert.equal(plain(await client.command("CONFIG", "REWRITE")), "+OK");
-    assert.equal(await Deno.readTextFile(path), text);
-    await client.command("CONFIG", "SET", "maxmemory", "32mb", "default-ttl", "9");
-    assert.equal(plain(await client.command("CONFIG", "REWRITE")), "+OK");
-    const changed = text.replace("64mb", "33554432");
-    assert.equal(await Deno.readTextFile(path), `${changed}default-ttl 9\n`);
-    assert.ok((await Deno.lstat(link)).isSymlink);
-    assert.equal((await Deno.stat(path)).mode! & 0o777, 0o600);
-    await Deno.remove(link);
-  });
-});
+Deno.test(
+  "CONFIG REWRITE leaves what is as it was, follows a link, and keeps who may read the file",
+  needsUnix("file modes"),
+  async () => {
+    const text = '# sizes\nmaxmemory  64mb\nttl-rule "a:*=5"\nttl-rule b:*=6\nrequirepass secret\n';
+    await withFile(text, async (path) => {
+      const link = `${path}.link`;
+      await Deno.chmod(path, 0o600);
+      await Deno.symlink(path, link);
+      await using server = await startServer({ flags: ["--config", link] });
+      using client = await connect(server.port);
+      assert.equal(plain(await client.command("AUTH", "secret")), "+OK");
+      assert.equal(plain(await client.command("CONFIG", "REWRITE")), "+OK");
+      assert.equal(await Deno.readTextFile(path), text);
+      await client.command("CONFIG", "SET", "maxmemory", "32mb", "default-ttl", "9");
+      assert.equal(plain(await client.command("CONFIG", "REWRITE")), "+OK");
+      const changed = text.replace("64mb", "33554432");
+      assert.equal(await Deno.readTextFile(path), `${changed}default-ttl 9\n`);
+      assert.ok((await Deno.lstat(link)).isSymlink);
+      assert.equal((await Deno.stat(path)).mode! & 0o777, 0o600);
+      await Deno.remove(link);
+    });
+  },
+);
 
 Deno.test("server keeps its password, and CONFIG REWRITE the file, whichever editor saved it", async () => {
   const text = "# cache\r\nrequirepass secret\r\nmax-clients 50\r\n", marked = `\ufeff${text}`;

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import net from "node:net";
 import { DataDirectory } from "../support/data_directory.ts";
-import { needsLinux, needsPlatform } from "../support/needs.ts";
+import { needsLinux, needsPlatform, needsUnix } from "../support/needs.ts";
 import { connect, plain, RespClient } from "../support/resp_client.ts";
 import { startServer } from "../support/server.ts";
 import { socketTimer } from "../support/socket_timer.ts";
@@ -96,54 +96,65 @@ Deno.test("server refuses one connection too many and takes the next when one ha
   assert.equal(plain(await fourth.command("PING")), "+PONG");
 });
 
-Deno.test("server with too few open files takes fewer clients, and has files left for log and snapshot", async () => {
-  using data = new DataDirectory();
-  await using server = await startServer({
-    workers: 1,
-    flags: [...data.flags("always"), "--http-port", "off"],
-    openFilesMax: 150,
-  });
-  using witness = await connect(server.port);
-  const allowed = await infoNumber(witness, "maxclients");
-  assert.ok(allowed > 10 && allowed < 130, `${allowed} clients`);
-  assert.match(server.output().stderr, new RegExp(`--max-clients is ${allowed} instead of 10000`));
-  assert.match(
-    String(plain(await witness.command("CONFIG", "SET", "maxclients", "10000"))),
-    new RegExp(`^-ERR CONFIG SET failed .*'maxclients'.* try with ${allowed}$`),
-  );
-  assert.equal(await infoNumber(witness, "maxclients"), allowed);
-  const clients = await connectMany(server.port, 150);
-  try {
-    await untilInfo(witness, "connected_clients", allowed);
-    assert.equal(plain(await witness.command("SAVE")), "+OK");
-    assert.equal(plain(await witness.command("SET", "k", "v")), "+OK");
-  } finally {
-    for (const client of clients) client.close();
-  }
-  assert.doesNotMatch(server.output().stderr, /cannot accept|ERROR/);
-});
-
-Deno.test("server takes the next client at once after many that left before it took them", async () => {
-  await using server = await startServer({ workers: 1 });
-  using witness = await connect(server.port);
-  Deno.kill(server.pid, "SIGSTOP");
-  try {
-    for (let i = 0; i < 200; i++) {
-      const client = net.connect(server.port, "127.0.0.1");
-      await new Promise((resolve) => client.once("connect", resolve));
-      const closed = new Promise((resolve) => client.once("close", resolve));
-      client.resetAndDestroy();
-      await closed;
+Deno.test(
+  "server with too few open files takes fewer clients, and has files left for log and snapshot",
+  needsUnix("ulimit"),
+  async () => {
+    using data = new DataDirectory();
+    await using server = await startServer({
+      workers: 1,
+      flags: [...data.flags("always"), "--http-port", "off"],
+      openFilesMax: 150,
+    });
+    using witness = await connect(server.port);
+    const allowed = await infoNumber(witness, "maxclients");
+    assert.ok(allowed > 10 && allowed < 130, `${allowed} clients`);
+    assert.match(
+      server.output().stderr,
+      new RegExp(`--max-clients is ${allowed} instead of 10000`),
+    );
+    assert.match(
+      String(plain(await witness.command("CONFIG", "SET", "maxclients", "10000"))),
+      new RegExp(`^-ERR CONFIG SET failed .*'maxclients'.* try with ${allowed}$`),
+    );
+    assert.equal(await infoNumber(witness, "maxclients"), allowed);
+    const clients = await connectMany(server.port, 150);
+    try {
+      await untilInfo(witness, "connected_clients", allowed);
+      assert.equal(plain(await witness.command("SAVE")), "+OK");
+      assert.equal(plain(await witness.command("SET", "k", "v")), "+OK");
+    } finally {
+      for (const client of clients) client.close();
     }
-  } finally {
-    Deno.kill(server.pid, "SIGCONT");
-  }
-  // A pause for each of them would take longer than a client waits.
-  using next = await connect(server.port);
-  assert.equal(plain(await next.command("PING")), "+PONG");
-  assert.doesNotMatch(server.output().stderr, /cannot accept/);
-  assert.equal(plain(await witness.command("PING")), "+PONG");
-});
+    assert.doesNotMatch(server.output().stderr, /cannot accept|ERROR/);
+  },
+);
+
+Deno.test(
+  "server takes the next client at once after many that left before it took them",
+  needsUnix("SIGSTOP"),
+  async () => {
+    await using server = await startServer({ workers: 1 });
+    using witness = await connect(server.port);
+    Deno.kill(server.pid, "SIGSTOP");
+    try {
+      for (let i = 0; i < 200; i++) {
+        const client = net.connect(server.port, "127.0.0.1");
+        await new Promise((resolve) => client.once("connect", resolve));
+        const closed = new Promise((resolve) => client.once("close", resolve));
+        client.resetAndDestroy();
+        await closed;
+      }
+    } finally {
+      Deno.kill(server.pid, "SIGCONT");
+    }
+    // A pause for each of them would take longer than a client waits.
+    using next = await connect(server.port);
+    assert.equal(plain(await next.command("PING")), "+PONG");
+    assert.doesNotMatch(server.output().stderr, /cannot accept/);
+    assert.equal(plain(await witness.command("PING")), "+PONG");
+  },
+);
 
 Deno.test({
   name: "server has the system ask silent clients after tcp-keepalive, 300 s by default",
@@ -213,34 +224,38 @@ Deno.test("server forgets a thousand clients that CLIENT KILL ends", async () =>
   }
 });
 
-Deno.test("server outlives running out of descriptors and accepts again when some are free", async () => {
-  await using server = await startServer({ workers: 1, openFilesMax: 150 });
-  using witness = await connect(server.port);
-  /** How many of 30 new clients have an answer while all of them are there. */
-  const served = async () => {
-    const clients = await Promise.all(
-      Array.from({ length: 30 }, () => connect(server.port, { timeoutMs: 1000 })),
-    );
-    // Those that were not accepted wait in the kernel's queue.
-    const replies = await Promise.allSettled(clients.map((client) => client.command("PING")));
-    for (const client of clients) client.close();
-    return replies.filter(({ status }) => status === "fulfilled").length;
-  };
-  // Nothing limits the number of HTTP's connections: those of clients that have vanished may take all files.
-  const others: Deno.Conn[] = [];
-  try {
-    const { stderr } = server.output();
-    await until("no descriptor is left", async () => {
-      try {
-        others.push(await Deno.connect({ hostname: "127.0.0.1", port: server.httpPort }));
-      } catch {
-        // HTTP does not listen for a moment, since it found none.
-      }
-      return server.output().stderr.slice(stderr.length);
-    }, (text) => text.includes("Too many open files"));
-    assert.equal(plain(await witness.command("PING")), "+PONG");
-    await until("the server answers them all", served, (count) => count === 30, 60_000);
-  } finally {
-    for (const other of others) other.close();
-  }
-});
+Deno.test(
+  "server outlives running out of descriptors and accepts again when some are free",
+  needsUnix("ulimit"),
+  async () => {
+    await using server = await startServer({ workers: 1, openFilesMax: 150 });
+    using witness = await connect(server.port);
+    /** How many of 30 new clients have an answer while all of them are there. */
+    const served = async () => {
+      const clients = await Promise.all(
+        Array.from({ length: 30 }, () => connect(server.port, { timeoutMs: 1000 })),
+      );
+      // Those that were not accepted wait in the kernel's queue.
+      const replies = await Promise.allSettled(clients.map((client) => client.command("PING")));
+      for (const client of clients) client.close();
+      return replies.filter(({ status }) => status === "fulfilled").length;
+    };
+    // Nothing limits the number of HTTP's connections: those of clients that have vanished may take all files.
+    const others: Deno.Conn[] = [];
+    try {
+      const { stderr } = server.output();
+      await until("no descriptor is left", async () => {
+        try {
+          others.push(await Deno.connect({ hostname: "127.0.0.1", port: server.httpPort }));
+        } catch {
+          // HTTP does not listen for a moment, since it found none.
+        }
+        return server.output().stderr.slice(stderr.length);
+      }, (text) => text.includes("Too many open files"));
+      assert.equal(plain(await witness.command("PING")), "+PONG");
+      await until("the server answers them all", served, (count) => count === 30, 60_000);
+    } finally {
+      for (const other of others) other.close();
+    }
+  },
+);

@@ -3,6 +3,7 @@
 
 import assert from "node:assert/strict";
 import { DataDirectory } from "../support/data_directory.ts";
+import { needsUnix } from "../support/needs.ts";
 import { assertSameBytes, payload } from "../support/payload.ts";
 import { connect, plain } from "../support/resp_client.ts";
 import { startServer } from "../support/server.ts";
@@ -13,82 +14,95 @@ const EXIT_MS_MAX = 10_000;
 const MIB = 1 << 20;
 
 for (const signal of ["SIGTERM", "SIGINT"] as const) {
-  Deno.test(`server sends every reply it owes on ${signal}, then closes and ends with 0`, async () => {
-    await using server = await startServer({ workers: 2, flags: ["--maxmemory", "1gb"] });
-    const value = payload(16 * MIB, 1), small = payload(500, 2), count = 30_000;
-    using witness = await connect(server.port);
-    using reader = await connect(server.port, { timeoutMs: 20_000 });
-    using pipeliner = await connect(server.port, { timeoutMs: 20_000 });
-    using idle = await connect(server.port);
-    assert.equal(plain(await witness.command("SET", "big", value)), "+OK");
-    assert.equal(plain(await witness.command("SET", "small", small)), "+OK");
-    assert.equal(plain(await idle.command("PING")), "+PONG");
-    await reader.send("GET big\r\n");
-    await reader.readRaw(`$${value.length}\r\n`);
-    await pipeliner.send("GET small\r\n".repeat(count));
-    // Most of them run only once their client reads.
-    await until("all GETs have run or wait", async () => {
-      const clients = `${plain(await witness.command("CLIENT", "LIST"))}`;
-      const [, waiting] = clients.match(`:${pipeliner.localPort} .* qbuf=(\\d+) `)!;
-      return await infoNumber(witness, "keyspace_hits") + Number(waiting) / "GET small\r\n".length;
-    }, (gets) => gets === count + 1);
-    Deno.kill(server.pid, signal);
-    await idle.ended(); // has nothing owed
-    await until("no worker accepts any more", async () => {
-      try {
-        (await connect(server.port)).close();
-        return false;
-      } catch (error) {
-        return error instanceof Deno.errors.ConnectionRefused;
+  Deno.test(
+    `server sends every reply it owes on ${signal}, then closes and ends with 0`,
+    needsUnix("signals"),
+    async () => {
+      await using server = await startServer({ workers: 2, flags: ["--maxmemory", "1gb"] });
+      const value = payload(16 * MIB, 1), small = payload(500, 2), count = 30_000;
+      using witness = await connect(server.port);
+      using reader = await connect(server.port, { timeoutMs: 20_000 });
+      using pipeliner = await connect(server.port, { timeoutMs: 20_000 });
+      using idle = await connect(server.port);
+      assert.equal(plain(await witness.command("SET", "big", value)), "+OK");
+      assert.equal(plain(await witness.command("SET", "small", small)), "+OK");
+      assert.equal(plain(await idle.command("PING")), "+PONG");
+      await reader.send("GET big\r\n");
+      await reader.readRaw(`$${value.length}\r\n`);
+      await pipeliner.send("GET small\r\n".repeat(count));
+      // Most of them run only once their client reads.
+      await until("all GETs have run or wait", async () => {
+        const clients = `${plain(await witness.command("CLIENT", "LIST"))}`;
+        const [, waiting] = clients.match(`:${pipeliner.localPort} .* qbuf=(\\d+) `)!;
+        return await infoNumber(witness, "keyspace_hits") +
+          Number(waiting) / "GET small\r\n".length;
+      }, (gets) => gets === count + 1);
+      Deno.kill(server.pid, signal);
+      await idle.ended(); // has nothing owed
+      await until("no worker accepts any more", async () => {
+        try {
+          (await connect(server.port)).close();
+          return false;
+        } catch (error) {
+          return error instanceof Deno.errors.ConnectionRefused;
+        }
+      }, (isRefused) => isRefused);
+      const reply = new Uint8Array([...new TextEncoder().encode("$500\r\n"), ...small, 13, 10]);
+      // Looked at afterwards: the server waits for seconds only.
+      const [large, replies] = await Promise.all([
+        reader.readRaw(value.length),
+        pipeliner.readRaw(count * reply.length),
+      ]);
+      assertSameBytes(large, value);
+      assert.equal((await reader.readToEnd()).length, 2);
+      for (let at = 0; at < replies.length; at += reply.length) {
+        assertSameBytes(replies.subarray(at, at + reply.length), reply, `reply at ${at}`);
       }
-    }, (isRefused) => isRefused);
-    const reply = new Uint8Array([...new TextEncoder().encode("$500\r\n"), ...small, 13, 10]);
-    // Looked at afterwards: the server waits for seconds only.
-    const [large, replies] = await Promise.all([
-      reader.readRaw(value.length),
-      pipeliner.readRaw(count * reply.length),
-    ]);
-    assertSameBytes(large, value);
-    assert.equal((await reader.readToEnd()).length, 2);
-    for (let at = 0; at < replies.length; at += reply.length) {
-      assertSameBytes(replies.subarray(at, at + reply.length), reply, `reply at ${at}`);
-    }
-    await pipeliner.ended();
-    assert.equal(await server.exit(EXIT_MS_MAX), 0);
-    const { stderr } = server.output();
-    assert.match(stderr, new RegExp(`stopping: ${signal}\n(?:.*\n)*.* stopped\n$`), stderr);
-  });
+      await pipeliner.ended();
+      assert.equal(await server.exit(EXIT_MS_MAX), 0);
+      const { stderr } = server.output();
+      assert.match(stderr, new RegExp(`stopping: ${signal}\n(?:.*\n)*.* stopped\n$`), stderr);
+    },
+  );
 }
 
-Deno.test("server outlives SIGHUP, and takes a second signal within a second for the first", async () => {
-  using data = new DataDirectory();
-  const server = await startServer({ workers: 1, flags: data.flags("interval") });
-  using client = await connect(server.port);
-  Deno.kill(server.pid, "SIGHUP");
-  await until("it is logged", () => Promise.resolve(server.output().stderr), (text) => {
-    return text.includes("SIGHUP is ignored");
-  });
-  assert.equal(plain(await client.command("SET", "k", "v")), "+OK");
-  // Two kinds, since one kind would count once where the process has not seen the first.
-  Deno.kill(server.pid, "SIGINT");
-  Deno.kill(server.pid, "SIGTERM");
-  assert.equal(await server.exit(EXIT_MS_MAX), 0);
-  assert.match(server.output().stderr, / stopped\n$/);
-});
+Deno.test(
+  "server outlives SIGHUP, and takes a second signal within a second for the first",
+  needsUnix("signals"),
+  async () => {
+    using data = new DataDirectory();
+    const server = await startServer({ workers: 1, flags: data.flags("interval") });
+    using client = await connect(server.port);
+    Deno.kill(server.pid, "SIGHUP");
+    await until("it is logged", () => Promise.resolve(server.output().stderr), (text) => {
+      return text.includes("SIGHUP is ignored");
+    });
+    assert.equal(plain(await client.command("SET", "k", "v")), "+OK");
+    // Two kinds, since one kind would count once where the process has not seen the first.
+    Deno.kill(server.pid, "SIGINT");
+    Deno.kill(server.pid, "SIGTERM");
+    assert.equal(await server.exit(EXIT_MS_MAX), 0);
+    assert.match(server.output().stderr, / stopped\n$/);
+  },
+);
 
-Deno.test("server ends at once on a signal that comes over a second after the first", async () => {
-  const server = await startServer({ workers: 1, flags: ["--maxmemory", "1gb"] });
-  using client = await connect(server.port);
-  assert.equal(plain(await client.command("SET", "k", payload(MIB, 1))), "+OK");
-  // Who never reads keeps an orderly end waiting for longer than that.
-  await client.send("GET k\r\n".repeat(40));
-  using witness = await connect(server.port);
-  await until("all have run", () => infoNumber(witness, "keyspace_hits"), (hits) => hits === 40);
-  Deno.kill(server.pid, "SIGTERM");
-  await new Promise((resolve) => setTimeout(resolve, 1100));
-  Deno.kill(server.pid, "SIGINT");
-  assert.equal(await server.exit(EXIT_MS_MAX), 128 + 2);
-});
+Deno.test(
+  "server ends at once on a signal that comes over a second after the first",
+  needsUnix("signals"),
+  async () => {
+    const server = await startServer({ workers: 1, flags: ["--maxmemory", "1gb"] });
+    using client = await connect(server.port);
+    assert.equal(plain(await client.command("SET", "k", payload(MIB, 1))), "+OK");
+    // Who never reads keeps an orderly end waiting for longer than that.
+    await client.send("GET k\r\n".repeat(40));
+    using witness = await connect(server.port);
+    await until("all have run", () => infoNumber(witness, "keyspace_hits"), (hits) => hits === 40);
+    Deno.kill(server.pid, "SIGTERM");
+    await new Promise((resolve) => setTimeout(resolve, 1100));
+    Deno.kill(server.pid, "SIGINT");
+    assert.equal(await server.exit(EXIT_MS_MAX), 128 + 2);
+  },
+);
 
 Deno.test("server does not wait for ever for a client that never reads", async () => {
   await using server = await startServer({ workers: 1, flags: ["--maxmemory", "1gb"] });

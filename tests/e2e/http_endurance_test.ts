@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { connect as connectSocket } from "node:net";
 import { SocketPeer } from "../support/http_client.ts";
-import { needs } from "../support/needs.ts";
+import { needs, needsAll, needsLinux } from "../support/needs.ts";
 import { connect, plain, type RespClient } from "../support/resp_client.ts";
 import { startServer } from "../support/server.ts";
 
@@ -107,7 +107,7 @@ Deno.test("/ws ends a client that does not authenticate, in the midst of a messa
 
 Deno.test({
   name: "HTTP closes connections that bring no request where files run out, and listens again",
-  ...needs("prlimit"),
+  ...needsAll(needsLinux("/proc"), needs("prlimit")),
   async fn() {
     await using server = await startServer({ workers: 2 });
     const url = `http://${HOSTNAME}:${server.httpPort}/healthz`;

@@ -1,6 +1,7 @@
 // Other ways in than TCP and RESP: the unix socket, and the words of text that other systems' clients expect.
 
 import assert from "node:assert/strict";
+import { needsUnix } from "../support/needs.ts";
 import { plain, RespClient } from "../support/resp_client.ts";
 import { ROOT } from "../support/serve_task.ts";
 import { runMayfly, startServer } from "../support/server.ts";
@@ -18,31 +19,35 @@ async function connectUnix(path: string): Promise<RespClient> {
   return new RespClient(await Deno.connect({ transport: "unix", path }) as never, 5_000);
 }
 
-Deno.test("server listens on --unix-socket, shows its clients and removes it at its end", async () => {
-  await inFolder(async (folder) => {
-    const path = `${folder}/mayfly.sock`;
-    {
-      await using server = await startServer({
-        workers: 2,
-        flags: ["--unix-socket", path, "--unix-socket-perm", "700"],
-      });
-      const client = await connectUnix(path);
-      assert.equal(plain(await client.command("SET", "k", "v")), "+OK");
-      assert.match(
-        String(plain(await client.command("CLIENT", "LIST"))),
-        new RegExp(`addr=${path}:0 `),
-      );
-      assert.equal((await Deno.stat(path)).mode! & 0o777, 0o700);
-      assert.equal((await runMayfly(["ping", "--unix-socket", path])).code, 0);
-      const second = await runMayfly(["serve", "--port", "0", "--unix-socket", path]);
-      assert.equal(second.code, 1);
-      assert.match(second.stderr, /is in use: a server answers there/);
-      client.close();
-      assert.equal(await server.stop(), 0);
-    }
-    await assert.rejects(Deno.stat(path), Deno.errors.NotFound);
-  });
-});
+Deno.test(
+  "server listens on --unix-socket, shows its clients and removes it at its end",
+  needsUnix("Unix sockets"),
+  async () => {
+    await inFolder(async (folder) => {
+      const path = `${folder}/mayfly.sock`;
+      {
+        await using server = await startServer({
+          workers: 2,
+          flags: ["--unix-socket", path, "--unix-socket-perm", "700"],
+        });
+        const client = await connectUnix(path);
+        assert.equal(plain(await client.command("SET", "k", "v")), "+OK");
+        assert.match(
+          String(plain(await client.command("CLIENT", "LIST"))),
+          new RegExp(`addr=${path}:0 `),
+        );
+        assert.equal((await Deno.stat(path)).mode! & 0o777, 0o700);
+        assert.equal((await runMayfly(["ping", "--unix-socket", path])).code, 0);
+        const second = await runMayfly(["serve", "--port", "0", "--unix-socket", path]);
+        assert.equal(second.code, 1);
+        assert.match(second.stderr, /is in use: a server answers there/);
+        client.close();
+        assert.equal(await server.stop(), 0);
+      }
+      await assert.rejects(Deno.stat(path), Deno.errors.NotFound);
+    });
+  },
+);
 
 Deno.test("server takes over the unix socket of a killed server, and no other file", async () => {
   await inFolder(async (folder) => {

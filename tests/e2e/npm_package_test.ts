@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { VERSION } from "../../src/version.ts";
 import { launchArguments } from "../../tools/npm_package.ts";
-import { needs } from "../support/needs.ts";
+import { needs, needsAll, needsUnix } from "../support/needs.ts";
 import { connect, plain } from "../support/resp_client.ts";
 import { permissionFlags, readServeTask, ROOT } from "../support/serve_task.ts";
 import { freePort } from "../support/server.ts";
@@ -36,7 +36,7 @@ Deno.test("launchArguments() grants what the serve task grants, and every unstab
 Deno.test({
   name:
     "mayfly runs from its npm package in an empty folder, scripts included, and ends with SIGTERM",
-  ...needs("npm"),
+  ...needsAll(needsUnix("signals"), needs("npm")),
   async fn() {
     const folder = await Deno.makeTempDir({ prefix: "mayfly-npm-" });
     try {

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { connect as connectTls } from "node:tls";
 import { makeCertificates, renewCertificate } from "../support/certificates.ts";
-import { needs } from "../support/needs.ts";
+import { needs, needsLinux } from "../support/needs.ts";
 import { connect, plain } from "../support/resp_client.ts";
 import { freePort, runMayfly, startServer } from "../support/server.ts";
 import { readStats, until } from "../support/server_numbers.ts";
@@ -33,7 +33,7 @@ for (const platform of ["darwin-aarch64", "windows-x86_64", "linux-aarch64"]) {
   const hasReusePort = platform.startsWith("linux");
   Deno.test({
     name: `as ${platform}, several workers serve RESP and HTTP and keep data over a restart`,
-    ignore: hasReusePort && Deno.build.os !== "linux", // Needs SO_REUSEPORT.
+    ...hasReusePort ? needsLinux("SO_REUSEPORT") : {},
     fn: () =>
       withFolder(async (folder) => {
         const env = { MAYFLY_TEST_PLATFORM: platform };

@@ -1,5 +1,6 @@
 // Files that the server's user may not read: one line that says so, and exit code 1.
 import assert from "node:assert/strict";
+import { needsUnix } from "../support/needs.ts";
 import { permissionFlags, readServeTask, ROOT } from "../support/serve_task.ts";
 
 /** Runs the executable as a user who has to mind the modes of files; root is one without two of its rights. */
@@ -29,48 +30,58 @@ const CASES: readonly [what: string, args: (path: string) => string[]][] = [
   ["lines", (path) => ["wal", "load", path, `${path}.new`]],
 ];
 
-Deno.test("mayfly ends with 1 and one line on each file that it may not read", async () => {
-  const folder = await Deno.makeTempDir();
-  try {
-    for (const name of ["settings", "password", "lines"]) {
-      await Deno.writeTextFile(`${folder}/${name}`, LINE);
-    }
-    const made = await runBound(["wal", "load", `${folder}/lines`, `${folder}/data`]);
-    assert.equal(made.code, 0, made.stderr);
-    await Deno.mkdir(`${folder}/directory`);
-    const segment = [...Deno.readDirSync(`${folder}/data`)].find(({ name }) => /^wal-/.test(name))!;
-    const paths = new Map([["segment", `${folder}/data/${segment.name}`]]);
-    for (const [what, args] of CASES) {
-      const path = paths.get(what) ?? `${folder}/${what}`;
-      await Deno.chmod(path, 0);
-      const { code, stderr } = await runBound(args(path));
-      assert.equal(code, 1, stderr);
-      assert.match(stderr, /^[^\n]*permission denied[^\n]*\n$/i);
-      assert.ok(stderr.includes(path), stderr);
-    }
-  } finally {
-    await Deno.chmod(`${folder}/directory`, 0o700).catch(() => {});
-    await Deno.remove(folder, { recursive: true });
-  }
-});
-
-Deno.test("wal verify and startup both fail on a directory or last segment that is read-only", async () => {
-  const folder = await Deno.makeTempDir(), data = `${folder}/data`;
-  try {
-    await Deno.writeTextFile(`${folder}/lines`, LINE);
-    await runBound(["wal", "load", `${folder}/lines`, data]);
-    for (const path of [data, `${data}/wal-0000000000000001.log`]) {
-      await Deno.chmod(path, 0o500);
-      for (const args of [["wal", "verify", data], [...SERVE, "on", "--data-dir", data]]) {
-        const { code, stderr } = await runBound(args);
-        assert.equal(code, 1, stderr);
-        assert.match(stderr, /cannot be written: permission denied/i);
+Deno.test(
+  "mayfly ends with 1 and one line on each file that it may not read",
+  needsUnix("file modes"),
+  async () => {
+    const folder = await Deno.makeTempDir();
+    try {
+      for (const name of ["settings", "password", "lines"]) {
+        await Deno.writeTextFile(`${folder}/${name}`, LINE);
       }
-      assert.equal((await runBound(["wal", "verify", "--no-load", data])).code, 0);
-      await Deno.chmod(path, 0o700);
+      const made = await runBound(["wal", "load", `${folder}/lines`, `${folder}/data`]);
+      assert.equal(made.code, 0, made.stderr);
+      await Deno.mkdir(`${folder}/directory`);
+      const segment = [...Deno.readDirSync(`${folder}/data`)].find(({ name }) =>
+        /^wal-/.test(name)
+      )!;
+      const paths = new Map([["segment", `${folder}/data/${segment.name}`]]);
+      for (const [what, args] of CASES) {
+        const path = paths.get(what) ?? `${folder}/${what}`;
+        await Deno.chmod(path, 0);
+        const { code, stderr } = await runBound(args(path));
+        assert.equal(code, 1, stderr);
+        assert.match(stderr, /^[^\n]*permission denied[^\n]*\n$/i);
+        assert.ok(stderr.includes(path), stderr);
+      }
+    } finally {
+      await Deno.chmod(`${folder}/directory`, 0o700).catch(() => {});
+      await Deno.remove(folder, { recursive: true });
     }
-  } finally {
-    await Deno.chmod(data, 0o700).catch(() => {});
-    await Deno.remove(folder, { recursive: true });
-  }
-});
+  },
+);
+
+Deno.test(
+  "wal verify and startup both fail on a directory or last segment that is read-only",
+  needsUnix("file modes"),
+  async () => {
+    const folder = await Deno.makeTempDir(), data = `${folder}/data`;
+    try {
+      await Deno.writeTextFile(`${folder}/lines`, LINE);
+      await runBound(["wal", "load", `${folder}/lines`, data]);
+      for (const path of [data, `${data}/wal-0000000000000001.log`]) {
+        await Deno.chmod(path, 0o500);
+        for (const args of [["wal", "verify", data], [...SERVE, "on", "--data-dir", data]]) {
+          const { code, stderr } = await runBound(args);
+          assert.equal(code, 1, stderr);
+          assert.match(stderr, /cannot be written: permission denied/i);
+        }
+        assert.equal((await runBound(["wal", "verify", "--no-load", data])).code, 0);
+        await Deno.chmod(path, 0o700);
+      }
+    } finally {
+      await Deno.chmod(data, 0o700).catch(() => {});
+      await Deno.remove(folder, { recursive: true });
+    }
+  },
+);

@@ -1,7 +1,10 @@
 // Ports for the servers of tests, chosen before they listen. Files of tests run side by side, and two mayflies on one port would
 // share its clients.
 
-const CLAIMS_FOLDER = `${Deno.env.get("TMPDIR") ?? "/tmp"}/mayfly_test_ports`;
+import { tmpdir } from "node:os";
+
+/** One per user, because another user's folder would not be writable. */
+const CLAIMS_FOLDER = `${tmpdir()}/mayfly_test_ports_${Deno.uid() ?? 0}`;
 /** Far longer than a server takes until it listens. */
 const CLAIM_MS = 120_000;
 /** Below those that the system gives away: until a server listens, any connection of a client could take its port. */

@@ -7,7 +7,9 @@ import { permissionFlags, readServeTask, ROOT } from "./serve_task.ts";
 
 export { freePort };
 
-const START_TIMEOUT_MS = 20_000;
+/** On Windows, a signal sent to another process kills it. */
+const HAS_SIGNALS = Deno.build.os !== "windows";
+const START_TIMEOUT_MS = 60_000;
 const STOP_TIMEOUT_MS = 20_000;
 const PROBE_TIMEOUT_MS = 1_000;
 const PROBE_PAUSE_MS = 20;
@@ -41,7 +43,7 @@ export interface Output {
 }
 
 /**
- * Starts a server and waits, at most 20 s, until it answers PING with anything but LOADING.
+ * Starts a server and waits, at most 60 s, until it answers PING with anything but LOADING.
  * Throws with the server's output where it ends or stays silent.
  */
 export async function startServer(options: ServerOptions = {}): Promise<RunningServer> {
@@ -102,10 +104,25 @@ export class RunningServer {
     this.port = port;
   }
 
-  /** SIGTERM; gives the exit code. Throws with the output where it has not ended after 20 s. */
+  /**
+   * Shuts the server down gracefully and returns its exit code. Throws with the output if it has
+   * not exited after 20 s.
+   */
   async stop(): Promise<number> {
-    this.#process.signal("SIGTERM");
+    if (HAS_SIGNALS) this.#process.signal("SIGTERM");
+    else await this.#sendShutdown();
     return await this.exit(STOP_TIMEOUT_MS);
+  }
+
+  async #sendShutdown(): Promise<void> {
+    try {
+      using client = await connect(this.port);
+      const { password } = this.#process;
+      if (password !== undefined) await client.command("AUTH", password);
+      await client.command("SHUTDOWN");
+    } catch {
+      // The connection closes without a reply, or the server has exited already.
+    }
   }
 
   /** SIGKILL, and waits until the process is gone. */
@@ -139,6 +156,8 @@ export class RunningServer {
    */
   async [Symbol.asyncDispose](): Promise<void> {
     if (this.#exitSeen) return;
+    // SHUTDOWN may need credentials or a certificate that only the test has.
+    if (!HAS_SIGNALS && await this.#process.exitWithin(0) === null) return await this.kill();
     const code = await this.stop();
     if (code !== 0) {
       const { stderr } = this.output();
@@ -156,6 +175,7 @@ class MayflyProcess {
   readonly pid: number;
   /** Resolves once the process has ended and its output is read to the end. */
   readonly exit: Promise<number>;
+  readonly password: string | undefined;
   readonly #child: Deno.ChildProcess;
   readonly #output = { stdout: "", stderr: "" };
   #ended = false;
@@ -190,6 +210,7 @@ class MayflyProcess {
       stderr: "piped",
     }).spawn();
     this.pid = this.#child.pid;
+    this.password = options.env?.MAYFLY_REQUIREPASS;
     const drained = Promise.all([
       this.#collect(this.#child.stdout, "stdout"),
       this.#collect(this.#child.stderr, "stderr"),

@@ -7,6 +7,7 @@ import {
   countSpareFiles,
   findClientPlaces,
 } from "../../../src/process/open_files.ts";
+import { needsLinux } from "../../support/needs.ts";
 
 const CONFIG = {
   workerCount: 2,
@@ -95,10 +96,9 @@ Deno.test("clientsAllowed() tries for more than the start did, and never where t
   assert.equal(clientsAllowed(short, 5000, 5, never), short.clientsMax);
 });
 
-Deno.test("countSpareFiles() gives back what it opened", () => {
+Deno.test("countSpareFiles() gives back what it opened", needsLinux("/proc"), () => {
   const first = countSpareFiles(200);
   assert.equal(first, 200);
-  if (Deno.build.os !== "linux") return;
   const files = () => [...Deno.readDirSync("/proc/self/fd")].length, before = files();
   countSpareFiles(200);
   assert.equal(files(), before);

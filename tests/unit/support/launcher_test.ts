@@ -4,22 +4,26 @@ import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
 import { runMayfly, startServer } from "../../support/server.ts";
 import { permissionFlags, readServeTask } from "../../support/serve_task.ts";
-import { findProgram, missingPrograms, needs } from "../../support/needs.ts";
+import { findProgram, missingPrograms, needs, needsUnix } from "../../support/needs.ts";
 
 const mainPath = fileURLToPath(new URL("../../support/answering_server.ts", import.meta.url));
 
-Deno.test("startServer() gives a server that answered, and stop() its exit code", async () => {
-  const server = await startServer({ mainPath, workers: 3, flags: ["--load", "--extra", "a b"] });
-  const args = JSON.parse(server.output().stdout.trim());
-  const port = String(server.port);
-  assert.deepEqual(args.slice(0, 3), ["serve", "--port", port]);
-  const httpPort = String(server.httpPort);
-  assert.deepEqual(args.slice(3, 7), ["--persistence", "off", "--http-port", httpPort]);
-  assert.deepEqual(args.slice(7), ["--workers", "3", "--load", "--extra", "a b"]);
-  assert.equal(Deno.readTextFileSync(`/proc/${server.pid}/cmdline`).includes("\0run\0"), true);
-  assert.equal(await server.stop(), 0);
-  assert.equal(await server.stop(), 0, "stop() again gives the same code");
-});
+Deno.test(
+  "startServer() gives a server that answered, and stop() its exit code",
+  needsUnix("signals"),
+  async () => {
+    const server = await startServer({ mainPath, workers: 3, flags: ["--load", "--extra", "a b"] });
+    const args = JSON.parse(server.output().stdout.trim());
+    const port = String(server.port);
+    assert.deepEqual(args.slice(0, 3), ["serve", "--port", port]);
+    const httpPort = String(server.httpPort);
+    assert.deepEqual(args.slice(3, 7), ["--persistence", "off", "--http-port", httpPort]);
+    assert.deepEqual(args.slice(7), ["--workers", "3", "--load", "--extra", "a b"]);
+    assert.equal(server.output().stderr.trim(), `pid ${server.pid}`, "no wrapper process");
+    assert.equal(await server.stop(), 0);
+    assert.equal(await server.stop(), 0, "stop() again gives the same code");
+  },
+);
 
 Deno.test("startServer() tells why where the server ends at once", async () => {
   await assert.rejects(startServer({ mainPath, flags: ["--refuse"] }), (error: Error) => {
@@ -35,14 +39,18 @@ Deno.test("startServer() takes an error reply for an answer", async () => {
   assert.ok(server.pid > 0);
 });
 
-Deno.test("RunningServer throws when disposed after an end that nobody asked for", async () => {
-  const env = { MAYFLY_EXIT_CODE: "70" };
-  const server = await startServer({ mainPath, env });
-  await assert.rejects(server[Symbol.asyncDispose](), /exit code 70/);
-  const killed = await startServer({ mainPath });
-  await killed.kill();
-  await killed[Symbol.asyncDispose]();
-});
+Deno.test(
+  "RunningServer throws when disposed after an end that nobody asked for",
+  needsUnix("signals"),
+  async () => {
+    const env = { MAYFLY_EXIT_CODE: "70" };
+    const server = await startServer({ mainPath, env });
+    await assert.rejects(server[Symbol.asyncDispose](), /exit code 70/);
+    const killed = await startServer({ mainPath });
+    await killed.kill();
+    await killed[Symbol.asyncDispose]();
+  },
+);
 
 Deno.test("runMayfly() gives code and output, and ends what goes on for too long", async () => {
   const ended = await runMayfly(["--refuse"], { mainPath });
@@ -77,18 +85,22 @@ Deno.test("readServeTask() grants the server no run, no ffi and not everything",
   }
 });
 
-Deno.test("findProgram() finds executables only, and missingPrograms() names the others", () => {
-  const folder = Deno.makeTempDirSync();
-  try {
-    Deno.writeTextFileSync(`${folder}/tool`, "", { mode: 0o755 });
-    Deno.writeTextFileSync(`${folder}/text`, "", { mode: 0o644 });
-    assert.equal(findProgram("tool", `/nowhere::${folder}`), `${folder}/tool`);
-    assert.equal(findProgram("text", folder), null);
-    assert.equal(findProgram("other", folder), null);
-  } finally {
-    Deno.removeSync(folder, { recursive: true });
-  }
-  const either = "no-such-program-a|no-such-program-b";
-  assert.deepEqual(missingPrograms(["sh", "no-such-program-a|sh", either]), [either]);
-  assert.deepEqual(needs("sh", "no-such-program-a|sh"), { ignore: false, reason: "" });
-});
+Deno.test(
+  "findProgram() finds executables only, and missingPrograms() names the others",
+  needsUnix("file modes"),
+  () => {
+    const folder = Deno.makeTempDirSync();
+    try {
+      Deno.writeTextFileSync(`${folder}/tool`, "", { mode: 0o755 });
+      Deno.writeTextFileSync(`${folder}/text`, "", { mode: 0o644 });
+      assert.equal(findProgram("tool", `/nowhere::${folder}`), `${folder}/tool`);
+      assert.equal(findProgram("text", folder), null);
+      assert.equal(findProgram("other", folder), null);
+    } finally {
+      Deno.removeSync(folder, { recursive: true });
+    }
+    const either = "no-such-program-a|no-such-program-b";
+    assert.deepEqual(missingPrograms(["sh", "no-such-program-a|sh", either]), [either]);
+    assert.deepEqual(needs("sh", "no-such-program-a|sh"), { ignore: false, reason: "" });
+  },
+);

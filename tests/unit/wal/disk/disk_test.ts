@@ -3,17 +3,22 @@
 import assert from "node:assert/strict";
 import { DirectoryDisk, lockDirectory } from "../../../../src/wal/disk/disk.ts";
 import { isMistake, isSyncUnsupported } from "../../../../src/wal/disk/disk_errors.ts";
+import { needsLinux } from "../../../support/needs.ts";
 
 /** Linux refuses to sync its directories, with EINVAL, as some shared folders do. */
 const UNSYNCABLE = "/proc";
 
-Deno.test("syncDirectory() takes a file system for good that cannot sync directories", () => {
-  {
-    using directory = Deno.openSync(UNSYNCABLE, { read: true });
-    assert.throws(() => directory.syncSync(), { code: "EINVAL" });
-  }
-  new DirectoryDisk(UNSYNCABLE).syncDirectory();
-});
+Deno.test(
+  "syncDirectory() takes a file system for good that cannot sync directories",
+  needsLinux("/proc"),
+  () => {
+    {
+      using directory = Deno.openSync(UNSYNCABLE, { read: true });
+      assert.throws(() => directory.syncSync(), { code: "EINVAL" });
+    }
+    new DirectoryDisk(UNSYNCABLE).syncDirectory();
+  },
+);
 
 Deno.test("syncDirectory() throws what is a trouble of the disk", () => {
   const path = Deno.makeTempDirSync();
@@ -22,17 +27,21 @@ Deno.test("syncDirectory() throws what is a trouble of the disk", () => {
   assert.ok(!isSyncUnsupported(Object.assign(new Error("Input/output error"), { code: "EIO" })));
 });
 
-Deno.test("isMistake() tells the system's EINVAL, which is a TypeError, from a mistake of the program", () => {
-  using directory = Deno.openSync(UNSYNCABLE, { read: true });
-  try {
-    directory.syncSync();
-    assert.fail("it was synced");
-  } catch (error) {
-    assert.ok(error instanceof TypeError);
-    assert.ok(!isMistake(error));
-  }
-  assert.ok(isMistake(new TypeError("undefined is not a function")));
-});
+Deno.test(
+  "isMistake() tells the system's EINVAL, which is a TypeError, from a mistake of the program",
+  needsLinux("/proc"),
+  () => {
+    using directory = Deno.openSync(UNSYNCABLE, { read: true });
+    try {
+      directory.syncSync();
+      assert.fail("it was synced");
+    } catch (error) {
+      assert.ok(error instanceof TypeError);
+      assert.ok(!isMistake(error));
+    }
+    assert.ok(isMistake(new TypeError("undefined is not a function")));
+  },
+);
 
 Deno.test("a directory whose lock was released can be locked at once, also while processes are started", async () => {
   const directory = Deno.makeTempDirSync();
