@@ -1,6 +1,6 @@
 // What clients of a cluster see while its nodes fall: they read and write all the time, and afterwards it can be told whether
 // that was right.
-import type { Reply } from "../src/cli/resp_reply.ts";
+import type { Reply } from "../src/cli/client/connection.ts";
 import { ChaosClient, type Outcome, REFUSED } from "./chaos_client.ts";
 import { findContradiction, type Operation } from "./register_history.ts";
 

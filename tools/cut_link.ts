@@ -1,6 +1,6 @@
 // A way between two programs of this machine that can be cut as a network is: nobody is told, and what was sent comes once it
 // is mended. It knows nothing of what it carries.
-import { writeAll } from "../src/cli/client_options.ts";
+import { writeAll } from "../src/cli/client/socket.ts";
 
 const HOST = "127.0.0.1";
 const READ_BYTES = 65_536;

@@ -4,7 +4,7 @@
 //
 // One server with one worker; the client shares the machine, so it is the server's CPU time that counts.
 import { Command } from "commander";
-import { wholeNumber } from "../../src/cli/client_options.ts";
+import { wholeNumber } from "../../src/cli/client/client_options.ts";
 import { connect, encodeCommand, plain, type RespClient } from "../../tests/support/resp_client.ts";
 import { startServer } from "../../tests/support/server.ts";
 import { infoNumber } from "../../tests/support/server_numbers.ts";

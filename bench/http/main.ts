@@ -5,7 +5,7 @@
 // Both run with one thread for JavaScript; wrk shares the machine, so compare within a run.
 import { fileURLToPath } from "node:url";
 import { Command } from "commander";
-import { wholeNumber } from "../../src/cli/client_options.ts";
+import { wholeNumber } from "../../src/cli/client/client_options.ts";
 import { freePort, startServer } from "../../tests/support/server.ts";
 import { findProgram } from "../../tests/support/needs.ts";
 import { permissionFlags, readServeTask } from "../../tools/serve_task.ts";

@@ -8,7 +8,7 @@
 // user and system. The client shares the machine, so only the ratio within a pair is told, and the median of all.
 import { pathToFileURL } from "node:url";
 import { Command } from "commander";
-import { wholeNumber } from "../../src/cli/client_options.ts";
+import { wholeNumber } from "../../src/cli/client/client_options.ts";
 import { ROOT, serveTaskArguments } from "../../tools/serve_task.ts";
 import { killChildren, startChild } from "../peers/children.ts";
 import { describeMachine } from "../peers/machine.ts";

@@ -1,6 +1,8 @@
 // Fills a server with hashes of one shape over one connection, and checks a sample of them; measures nothing.
-import { ReplyScanner } from "../../src/cli/reply_scanner.ts";
-import { type LoadConnection, openSocket, readReplies, writeAll } from "./load_connection.ts";
+import { ReplyScanner } from "../../src/cli/client/reply_scanner.ts";
+import { readReplies } from "../../src/cli/client/closed_loop.ts";
+import { writeAll } from "../../src/cli/client/socket.ts";
+import { type LoadConnection, openSocket } from "./load_connection.ts";
 import { numberedKey, request, sendRequests } from "./request_loader.ts";
 
 const READ_BYTES = 64 * 1024;

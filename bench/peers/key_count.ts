@@ -1,7 +1,6 @@
-// Asks a server that speaks RESP how many keys it holds, again and again over one connection; measures nothing.
-import { openSocket, writeAll } from "./load_connection.ts";
-
-const REQUEST = new TextEncoder().encode("*1\r\n$6\r\nDBSIZE\r\n");
+// Polls a RESP server's number of keys over one connection.
+import { Connection } from "../../src/cli/client/connection.ts";
+import { openTcp } from "../../src/cli/client/socket.ts";
 
 export interface KeyCount {
   ask(): Promise<number>;
@@ -9,20 +8,11 @@ export interface KeyCount {
 }
 
 export async function openKeyCount(port: number): Promise<KeyCount> {
-  const socket = await openSocket(port);
-  const buffer = new Uint8Array(64), decoder = new TextDecoder();
+  const open = () => openTcp({ hostname: "127.0.0.1", port });
+  const connection = new Connection({ name: `port ${port}`, login: null, open });
+  await connection.open();
   return {
-    ask: async () => {
-      await writeAll(socket, REQUEST);
-      let text = "";
-      while (!text.endsWith("\r\n")) {
-        const bytes = await socket.read(buffer);
-        if (bytes === 0) throw new Error("the server closed a connection");
-        text += decoder.decode(buffer.subarray(0, bytes));
-      }
-      if (!/^:\d+\r\n$/.test(text)) throw new Error(`DBSIZE got ${JSON.stringify(text)}`);
-      return Number(text.slice(1));
-    },
-    close: () => socket.close(),
+    ask: async () => await connection.ask(["DBSIZE"]) as number,
+    close: () => connection.close(),
   };
 }

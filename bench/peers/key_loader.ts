@@ -1,7 +1,9 @@
 // Fills a server with keys, deletes them and checks what it holds, pipelined over one connection;
 // measures nothing.
-import { openSocket, readReplies, writeAll } from "./load_connection.ts";
-import { ReplyScanner } from "../../src/cli/reply_scanner.ts";
+import { readReplies } from "../../src/cli/client/closed_loop.ts";
+import { writeAll } from "../../src/cli/client/socket.ts";
+import { openSocket } from "./load_connection.ts";
+import { ReplyScanner } from "../../src/cli/client/reply_scanner.ts";
 import { keyPicker, keyText, type Protocol, RequestWriter, valueText } from "./requests.ts";
 
 // Replies of a batch are a few kilobytes: they fit the socket's buffers, so writing first and

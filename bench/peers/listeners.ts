@@ -1,6 +1,7 @@
 // Connections that are sent messages of their own accord; knows no channel and no command.
 import type { Socket } from "../../src/runtime/socket.ts";
-import { openSocket, writeAll } from "./load_connection.ts";
+import { writeAll } from "../../src/cli/client/socket.ts";
+import { openSocket } from "./load_connection.ts";
 
 const READ_BYTES = 64 * 1024;
 const SECONDS_MAX = 30;

@@ -1,7 +1,7 @@
 // The load generator's process: one specification as its argument, one line of JSON as its result;
 // knows a port and a protocol.
 import { openConnections } from "./load_connection.ts";
-import { runClosedLoop } from "./load_closed.ts";
+import { runClosed } from "./load_closed.ts";
 import { runLargeValues } from "./load_large.ts";
 import { runPaced } from "./load_paced.ts";
 import type { LoadSpec } from "./load_generator.ts";
@@ -12,7 +12,7 @@ if (import.meta.main) {
     if (spec.mode === "hold") await hold(spec);
     else {
       const run = spec.mode === "closed"
-        ? runClosedLoop
+        ? runClosed
         : spec.mode === "paced"
         ? runPaced
         : runLargeValues;

@@ -1,12 +1,6 @@
-// The load generator's closed loop: send a batch, await its replies, send the next, on every
-// connection; knows no pace.
-import {
-  type LoadConnection,
-  loadResult,
-  openConnections,
-  readReplies,
-  writeAll,
-} from "./load_connection.ts";
+// Runs a `closed` load specification on the closed-loop generator.
+import { runClosedLoop } from "../../src/cli/client/closed_loop.ts";
+import { loadResult, openConnections } from "./load_connection.ts";
 import type { LoadResult, LoadSpec } from "./load_generator.ts";
 import { keyPicker, ManyGetWriter, RequestWriter } from "./requests.ts";
 import { LatencyHistogram } from "./statistics.ts";
@@ -15,7 +9,7 @@ import { LatencyHistogram } from "./statistics.ts";
  * Runs the specification's warm-up and then its recorded seconds. A batch's latency counts for each
  * of its requests.
  */
-export async function runClosedLoop(spec: LoadSpec): Promise<LoadResult> {
+export async function runClosed(spec: LoadSpec): Promise<LoadResult> {
   const connections = await openConnections(spec);
   const histogram = new LatencyHistogram();
   const recordFromMs = performance.now() + spec.warmSeconds * 1000;
@@ -23,22 +17,19 @@ export async function runClosedLoop(spec: LoadSpec): Promise<LoadResult> {
   let operationsTotal = 0;
   let lastMs = recordFromMs;
 
-  const replies = spec.pipeline + (spec.closing === undefined ? 0 : 1);
-  const drive = async (connection: LoadConnection, seed: number) => {
-    const fill = batchWriter(spec, seed);
-    for (let nowMs = performance.now(); nowMs < endMs;) {
-      const sentMs = nowMs;
-      await writeAll(connection.socket, fill());
-      await readReplies(connection, replies);
-      nowMs = performance.now();
-      operationsTotal += spec.pipeline;
-      if (sentMs >= recordFromMs) {
-        histogram.record((nowMs - sentMs) * 1000, spec.pipeline);
+  await runClosedLoop(connections, (index) => {
+    const fill = batchWriter(spec, 0x9e3779b9 + index * 7919);
+    return {
+      replyCount: spec.pipeline + (spec.closing === undefined ? 0 : 1),
+      next: (nowMs) => nowMs < endMs ? fill() : null,
+      onReplies: (sentAtMs, nowMs) => {
+        operationsTotal += spec.pipeline;
+        if (sentAtMs < recordFromMs) return;
+        histogram.record((nowMs - sentAtMs) * 1000, spec.pipeline);
         lastMs = nowMs;
-      }
-    }
-  };
-  await Promise.all(connections.map((connection, i) => drive(connection, 0x9e3779b9 + i * 7919)));
+      },
+    };
+  });
   return loadResult(connections, histogram, {
     operationsTotal,
     seconds: (lastMs - recordFromMs) / 1000,

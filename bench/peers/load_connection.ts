@@ -1,5 +1,10 @@
 // One connection of the load generator: a socket, its reply scanner and its buffers; knows no pace.
-import { ReplyScanner } from "../../src/cli/reply_scanner.ts";
+import {
+  type LoadConnection as AnyLoadConnection,
+  readReplies,
+} from "../../src/cli/client/closed_loop.ts";
+import { openTcp, writeAll } from "../../src/cli/client/socket.ts";
+import { ReplyScanner } from "../../src/cli/client/reply_scanner.ts";
 import { type Socket, socketOf } from "../../src/runtime/socket.ts";
 import { RequestWriter } from "./requests.ts";
 import type { LoadResult, LoadSpec } from "./load_generator.ts";
@@ -11,12 +16,8 @@ const READ_BYTES_FEW = 64 * 1024;
 const READ_BYTES_MANY = 512;
 const MANY_CONNECTIONS = 1000;
 
-export interface LoadConnection {
-  /** The server's own way to a socket: a generator that costs more than what it drives would measure itself. */
-  readonly socket: Socket;
-  readonly scanner: ReplyScanner;
-  readonly readBuffer: Uint8Array;
-}
+/** With the server's own fast socket: a generator that costs more than its target measures itself. */
+export type LoadConnection = AnyLoadConnection<Socket>;
 
 /** Opens all connections and has each answered once, so that none waits in the backlog any more. */
 export async function openConnections(spec: LoadSpec): Promise<LoadConnection[]> {
@@ -55,27 +56,7 @@ export async function openConnections(spec: LoadSpec): Promise<LoadConnection[]>
 
 /** A connection to a server on this machine that sends what is written at once. */
 export async function openSocket(port: number): Promise<Socket> {
-  const conn = await Deno.connect({ hostname: "127.0.0.1", port });
-  conn.setNoDelay(true);
-  return socketOf(conn);
-}
-
-/** Writes every byte; the buffer must not change until it resolves. */
-export async function writeAll(socket: Socket, bytes: Uint8Array): Promise<void> {
-  let written = await socket.write(bytes);
-  while (written < bytes.length) written += await socket.write(bytes.subarray(written));
-}
-
-/** Reads until `count` replies have ended. Throws when the server closes before. */
-export async function readReplies(connection: LoadConnection, count: number): Promise<void> {
-  let left = count;
-  while (left > 0) {
-    const bytes = await connection.socket.read(connection.readBuffer);
-    if (bytes === 0) {
-      throw new Error(`the server closed a connection that awaited ${left} replies`);
-    }
-    left -= connection.scanner.feed(connection.readBuffer.subarray(0, bytes));
-  }
+  return socketOf(await openTcp({ hostname: "127.0.0.1", port }));
 }
 
 /** Sums up what the connections saw. */

@@ -1,14 +1,10 @@
 // The load generator's large values: one connection that writes a value and reads it back in a
 // loop; knows no small ones.
-import {
-  type LoadConnection,
-  loadResult,
-  openSocket,
-  readReplies,
-  writeAll,
-} from "./load_connection.ts";
+import { readReplies } from "../../src/cli/client/closed_loop.ts";
+import { writeAll } from "../../src/cli/client/socket.ts";
+import { type LoadConnection, loadResult, openSocket } from "./load_connection.ts";
 import type { LoadResult, LoadSpec } from "./load_generator.ts";
-import { ReplyScanner } from "../../src/cli/reply_scanner.ts";
+import { ReplyScanner } from "../../src/cli/client/reply_scanner.ts";
 import { largeValueRequests } from "./requests.ts";
 import { LatencyHistogram } from "./statistics.ts";
 

@@ -1,7 +1,9 @@
 // PUBLISH to 1, 50 and 1,000 subscribers: server CPU per delivered message; knows no bars.
-import { ReplyScanner } from "../../src/cli/reply_scanner.ts";
+import { ReplyScanner } from "../../src/cli/client/reply_scanner.ts";
 import { Listeners } from "./listeners.ts";
-import { type LoadConnection, openSocket, readReplies, writeAll } from "./load_connection.ts";
+import { readReplies } from "../../src/cli/client/closed_loop.ts";
+import { writeAll } from "../../src/cli/client/socket.ts";
+import { type LoadConnection, openSocket } from "./load_connection.ts";
 import type { RunningServer } from "./peers.ts";
 import { request } from "./request_loader.ts";
 import { type Bench, measured, withServer, type WorkloadGroup } from "./workload.ts";

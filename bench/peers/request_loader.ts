@@ -1,6 +1,8 @@
 // Sends any requests over one connection, as fast as their replies come; measures nothing.
-import { ReplyScanner } from "../../src/cli/reply_scanner.ts";
-import { type LoadConnection, openSocket, readReplies, writeAll } from "./load_connection.ts";
+import { ReplyScanner } from "../../src/cli/client/reply_scanner.ts";
+import { readReplies } from "../../src/cli/client/closed_loop.ts";
+import { writeAll } from "../../src/cli/client/socket.ts";
+import { type LoadConnection, openSocket } from "./load_connection.ts";
 
 // Replies of a batch fit the socket's buffers, so writing first and reading after is safe.
 const BATCH_REQUESTS = 100;

@@ -1,7 +1,7 @@
 // Writes the requests that the load generator and the loader send, in RESP and in memcached's text
 // protocol; knows no sockets.
 
-import type { Protocol } from "../../src/cli/reply_scanner.ts";
+import type { Protocol } from "../../src/cli/client/reply_scanner.ts";
 
 export type { Protocol };
 

@@ -5,7 +5,7 @@
 // Times are CPU of the server, so that what else the machine does counts little. Five vectors at a time are wordings of one
 // question, near each other; a hit is right if a plain scan of float32 finds the same.
 import { Command } from "commander";
-import { wholeNumber } from "../../src/cli/client_options.ts";
+import { wholeNumber } from "../../src/cli/client/client_options.ts";
 import { connect, plain, type RespClient } from "../../tests/support/resp_client.ts";
 import { startServer } from "../../tests/support/server.ts";
 import { describeMachine } from "../peers/machine.ts";

@@ -6,18 +6,13 @@ import { SUBCOMMANDS } from "../config/subcommands.ts";
 import { GROUPS_MAX } from "../limits.ts";
 import {
   addClientOptions,
-  clientLogin,
   type ClientOptions,
-  clientTarget,
-  encodeRequest,
-  openClient,
+  endpointOf,
   wholeNumber,
-  writeAll,
-} from "./client_options.ts";
-import { parseReply, type Reply } from "./resp_reply.ts";
+} from "./client/client_options.ts";
+import { askOnce, type Reply } from "./client/connection.ts";
 import type { ToolOutput } from "./tool_failure.ts";
 
-const READ_BYTES = 65_536;
 /** Between two looks at how far the slots are. */
 const LOOK_MS = 250;
 const PRIMARY_MS_MAX = 15_000;
@@ -97,7 +92,7 @@ async function share(
   for (const { from, to, slots } of moves) {
     const { host, port } = primaryOf(groups, from);
     const { unixSocket: _, ...others } = options;
-    await ask({ ...others, host, port }, [
+    await askOnce(endpointOf({ ...others, host, port }), [
       "CLUSTER",
       "GIVE",
       `${to}`,
@@ -157,7 +152,7 @@ function statusText(groups: readonly GroupLine[]): string {
 }
 
 async function groupsOf(options: ClientOptions): Promise<GroupLine[]> {
-  const groups = await ask(options, ["CLUSTER", "GROUPS"]) as readonly Reply[];
+  const groups = await askOnce(endpointOf(options), ["CLUSTER", "GROUPS"]) as readonly Reply[];
   return groups.map((each) => {
     const { group, slots, nodes } = fieldsOf(each);
     return {
@@ -184,31 +179,4 @@ function fieldsOf(reply: Reply): Record<string, Reply> {
   const list = reply as readonly Reply[], fields: Record<string, Reply> = {};
   for (let i = 0; i < list.length; i += 2) fields[list[i] as string] = list[i + 1]!;
   return fields;
-}
-
-async function ask(options: ClientOptions, words: readonly string[]): Promise<Reply> {
-  const login = clientLogin(options), target = clientTarget(options);
-  const socket = await openClient(options).catch((error: Error) => {
-    throw new Error(`cannot reach ${target}: ${error.message.split("\n")[0]}`);
-  });
-  try {
-    let reply: Reply = null;
-    for (const command of [...login === null ? [] : [login], words]) {
-      await writeAll(socket, encodeRequest(command));
-      let bytes = new Uint8Array(0), found: Reply | undefined;
-      const piece = new Uint8Array(READ_BYTES);
-      while ((found = parseReply(bytes)) === undefined) {
-        const count = await socket.read(piece);
-        if (count === null) throw new Error(`${target} closed the connection`);
-        const longer = new Uint8Array(bytes.length + count);
-        longer.set(bytes);
-        longer.set(piece.subarray(0, count), bytes.length);
-        bytes = longer;
-      }
-      reply = found;
-    }
-    return reply;
-  } finally {
-    socket.close();
-  }
 }

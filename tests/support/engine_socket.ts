@@ -1,6 +1,6 @@
 // A connection to an engine in this thread, for tools that take sockets: no port, no other process.
 import { Buffer } from "node:buffer";
-import { type ClientSocket, encodeRequest } from "../../src/cli/client_options.ts";
+import { type ClientSocket, encodeRequest } from "../../src/cli/client/socket.ts";
 import type { EnginePath } from "./engine_path.ts";
 
 const SELECT = /^\*2\r\n\$6\r\nSELECT\r\n\$\d+\r\n(\d+)\r\n$/;

@@ -5,18 +5,16 @@ import { createMetricsMemory, Metrics, WorkerMetrics } from "../../telemetry/met
 import { SUBCOMMANDS } from "../../config/subcommands.ts";
 import {
   addClientOptions,
-  clientLogin,
   type ClientOptions,
-  type ClientSocket,
-  clientTarget,
-  encodeRequest,
-  openClient,
+  endpointOf,
   wholeNumber,
-  writeAll,
-} from "../client_options.ts";
+} from "../client/client_options.ts";
+import { runClosedLoop } from "../client/closed_loop.ts";
+import { Connection, type Endpoint } from "../client/connection.ts";
+import { type ClientSocket, encodeRequest } from "../client/socket.ts";
 import { loadPage } from "./load_page.ts";
 import { type LoadInterval, runPacedLoad } from "./paced_load.ts";
-import { ReplyScanner } from "../reply_scanner.ts";
+import { ReplyScanner } from "../client/reply_scanner.ts";
 import type { ToolOutput } from "../tool_failure.ts";
 
 interface BenchOptions extends ClientOptions {
@@ -84,13 +82,13 @@ export function benchCommand(output: ToolOutput): Command {
     .option("--html <file>", "write the load's report as a page with charts")
     .option("--json", "print a line of JSON for each command", false)
     .action(async (options: BenchOptions) => {
-      const login = clientLogin(options);
+      const endpoint = endpointOf(options);
       if (options.seconds !== undefined) {
-        return await load({ ...options, seconds: options.seconds }, login, output);
+        return await load({ ...options, seconds: options.seconds }, endpoint, output);
       }
       let errors = 0, firstError = "";
       for (const kind of options.command) {
-        const result = await measure(kind, options, login, output.progress);
+        const result = await measure(kind, options, endpoint, output.progress);
         output.print(options.json ? `${JSON.stringify(result)}\n` : describe(result, options));
         errors += result.errors;
         firstError ||= result.firstError;
@@ -105,7 +103,7 @@ export function benchCommand(output: ToolOutput): Command {
 /** A steady load; throws in one line if any reply was an error or a client was lost. */
 async function load(
   options: BenchOptions & { readonly seconds: number },
-  login: readonly string[] | null,
+  endpoint: Endpoint,
   { print, progress }: ToolOutput,
 ): Promise<void> {
   const parts: LoadInterval[] = [];
@@ -119,13 +117,13 @@ async function load(
         `${counted(errors, "error")}, p50 ${median} ms, p99 ${high} ms, max ${longest} ms\n`,
     );
   };
-  const all = await runPacedLoad(options, () => open(options, login), (interval) => {
+  const all = await runPacedLoad(options, () => open(endpoint), (interval) => {
     parts.push(interval);
     tell(interval, `${interval.seconds} s`);
   });
   tell(all, "all");
   if (options.html !== undefined) {
-    const title = `${clientTarget(options)}: ${counted(options.clients, "client")}`;
+    const title = `${endpoint.name}: ${counted(options.clients, "client")}`;
     Deno.writeTextFileSync(options.html, loadPage(title, all, parts));
   }
   if (all.errors > 0) throw new Error(`${counted(all.errors, "request")} failed`);
@@ -144,46 +142,42 @@ function parseKinds(text: string): Kind[] {
 async function measure(
   kind: Kind,
   options: BenchOptions,
-  login: readonly string[] | null,
+  endpoint: Endpoint,
   progress: ToolOutput["progress"],
 ): Promise<BenchResult> {
   const memory = createMetricsMemory(1), times = new WorkerMetrics(memory, 0);
   const sockets = await Promise.all(
-    Array.from({ length: options.clients }, () => open(options, login)),
+    Array.from({ length: options.clients }, () => open(endpoint)),
   );
-  const scanners = sockets.map(() => new ReplyScanner("resp", -1));
-  let left = options.requests, done = 0, maxMs = 0;
-  const make = requestMaker(kind, options);
+  const connections = sockets.map((socket) => ({
+    socket,
+    scanner: new ReplyScanner("resp", -1),
+    readBuffer: new Uint8Array(READ_BYTES),
+  }));
+  const scanners = connections.map(({ scanner }) => scanner), make = requestMaker(kind, options);
   const startMs = performance.now();
-  let toldMs = startMs;
-  const client = async (socket: ClientSocket, scanner: ReplyScanner) => {
-    const buffer = new Uint8Array(READ_BYTES);
-    while (left > 0) {
-      const count = Math.min(options.pipeline, left);
-      left -= count;
-      const sentMs = performance.now();
-      await writeAll(socket, make(count));
-      for (let awaited = count; awaited > 0;) {
-        const bytes = await socket.read(buffer);
-        if (bytes === null) throw new Error("the server closed a connection");
-        awaited -= scanner.feed(buffer.subarray(0, bytes));
-      }
-      const nowMs = performance.now(), tookMs = nowMs - sentMs;
-      // The histogram takes times for their shares: each request here has waited for all of them.
+  let left = options.requests, done = 0, maxMs = 0, shownAtMs = startMs;
+  const createSource = () => ({
+    replyCount: 0,
+    next() {
+      this.replyCount = Math.min(options.pipeline, left);
+      left -= this.replyCount;
+      return this.replyCount === 0 ? null : make(this.replyCount);
+    },
+    onReplies(sentAtMs: number, nowMs: number) {
+      const count = this.replyCount, tookMs = nowMs - sentAtMs;
+      // The histogram divides a time among its requests, but each one waited for the whole batch.
       times.observe(tookMs * 1e6 * count, count, 1);
       maxMs = Math.max(maxMs, tookMs);
       done += count;
-      if (progress !== null && nowMs - toldMs >= PROGRESS_MS) {
-        toldMs = nowMs;
-        const perSecond = Math.round(done / (nowMs - startMs) * 1000);
-        progress(
-          `${kind}: ${Math.floor(done / options.requests * 100)} %, ${perSecond} per second`,
-        );
-      }
-    }
-  };
+      if (progress === null || nowMs - shownAtMs < PROGRESS_MS) return;
+      shownAtMs = nowMs;
+      const perSecond = Math.round(done / (nowMs - startMs) * 1000);
+      progress(`${kind}: ${Math.floor(done / options.requests * 100)} %, ${perSecond} per second`);
+    },
+  });
   try {
-    await Promise.all(sockets.map((socket, i) => client(socket, scanners[i])));
+    await runClosedLoop(connections, createSource);
   } finally {
     for (const socket of sockets) socket.close();
     progress?.("");
@@ -202,25 +196,10 @@ async function measure(
   };
 }
 
-async function open(options: BenchOptions, login: readonly string[] | null): Promise<ClientSocket> {
-  let socket: ClientSocket;
-  try {
-    socket = await openClient(options);
-  } catch (error) {
-    const why = (error as Error).message.split("\n")[0];
-    throw new Error(`cannot reach ${clientTarget(options)}: ${why}`, { cause: error });
-  }
-  if (login !== null) {
-    const scanner = new ReplyScanner("resp", -1), buffer = new Uint8Array(1024);
-    await writeAll(socket, encodeRequest(login));
-    for (let replies = 0; replies === 0;) {
-      const bytes = await socket.read(buffer);
-      if (bytes === null) throw new Error("the server closed a connection");
-      replies = scanner.feed(buffer.subarray(0, bytes));
-    }
-    if (scanner.errors > 0) throw new Error(`AUTH was refused: ${scanner.firstError}`);
-  }
-  return socket;
+async function open(endpoint: Endpoint): Promise<ClientSocket> {
+  const connection = new Connection(endpoint);
+  await connection.open();
+  return connection.detach();
 }
 
 /** Gives requests of `count` commands with keys at random. */
@@ -234,17 +213,7 @@ function requestMaker(kind: Kind, options: BenchOptions): (count: number) => Uin
     incr: () => ["INCR", `bench:counter:${Math.floor(Math.random() * options.keys)}`],
     ping: () => ["PING"],
   };
-  return (count) => {
-    if (count === 1) return encodeRequest(words[kind]());
-    const parts = Array.from({ length: count }, () => encodeRequest(words[kind]()));
-    const whole = new Uint8Array(parts.reduce((total, part) => total + part.length, 0));
-    let at = 0;
-    for (const part of parts) {
-      whole.set(part, at);
-      at += part.length;
-    }
-    return whole;
-  };
+  return (count) => encodeRequest(...Array.from({ length: count }, words[kind]));
 }
 
 function describe(result: BenchResult, { clients, pipeline }: BenchOptions): string {

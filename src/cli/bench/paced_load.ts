@@ -3,13 +3,9 @@
 //
 // A time counts from when its request was due: one that a slow server holds back is not left out.
 import { bucketOf, BUCKETS, Latency } from "../../telemetry/histogram.ts";
-import {
-  type ClientOptions,
-  type ClientSocket,
-  encodeRequest,
-  writeAll,
-} from "../client_options.ts";
-import { ReplyScanner } from "../reply_scanner.ts";
+import type { ClientOptions } from "../client/client_options.ts";
+import { type ClientSocket, encodeRequest, writeAll } from "../client/socket.ts";
+import { ReplyScanner } from "../client/reply_scanner.ts";
 
 export interface PacedOptions extends ClientOptions {
   readonly clients: number;

@@ -3,11 +3,15 @@ import { Command, Option } from "commander";
 import { counted } from "../../config/counted.ts";
 import { SUBCOMMANDS } from "../../config/subcommands.ts";
 import { RdbFileWriter } from "../../rdb/file_writer.ts";
-import { addClientOptions, type ClientOptions, wholeNumber } from "../client_options.ts";
+import {
+  addClientOptions,
+  type ClientOptions,
+  endpointOf,
+  wholeNumber,
+} from "../client/client_options.ts";
 import { LeftOut } from "./left_out.ts";
 import { NewFile } from "./new_file.ts";
 import { ProgressLine } from "./progress_line.ts";
-import { linkOptions } from "./server_link.ts";
 import { DATABASE_MAX, ServerSource, type SourceReader } from "./server_source.ts";
 import type { ToolOutput } from "../tool_failure.ts";
 
@@ -33,7 +37,7 @@ export function exportCommand(output: ToolOutput): Command {
     )
     .action(async (path: string, options: ExportOptions) => {
       const choice = { database: options.db ?? null, match: options.match ?? null };
-      const source = new ServerSource(linkOptions(options), choice);
+      const source = new ServerSource(endpointOf(options), choice);
       try {
         output.print(await write(path, source, new ProgressLine(output.progress)));
       } finally {

@@ -3,13 +3,17 @@ import { Command, Option } from "commander";
 import { globMatches } from "../../bytes/glob.ts";
 import { counted } from "../../config/counted.ts";
 import { SUBCOMMANDS } from "../../config/subcommands.ts";
-import { addClientOptions, type ClientOptions, wholeNumber } from "../client_options.ts";
+import {
+  addClientOptions,
+  type ClientOptions,
+  endpointOf,
+  wholeNumber,
+} from "../client/client_options.ts";
 import { openFile } from "./file_source.ts";
 import type { ImportSource } from "./import_source.ts";
 import { ImportTally, ImportTarget } from "./import_target.ts";
 import { LiveSource } from "./live_source.ts";
 import { ProgressLine } from "./progress_line.ts";
-import { linkOptions } from "./server_link.ts";
 import { DATABASE_MAX, parseAddress, ServerSource } from "./server_source.ts";
 import { ToolFailure, type ToolOutput } from "../tool_failure.ts";
 
@@ -35,7 +39,7 @@ export function importCommand(output: ToolOutput): Command {
     )
     .option("--replace", "replace keys that are there already", false)
     .action(async (from: string, options: ImportOptions) => {
-      const tally = new ImportTally(), link = linkOptions(options);
+      const tally = new ImportTally(), link = endpointOf(options);
       const targets = Array.from({ length: CONNECTIONS }, () => new ImportTarget(link, tally));
       const line = new ProgressLine(output.progress);
       let source: ImportSource | null = null;

@@ -1,8 +1,9 @@
 // The server that entries are brought to, and what came of them.
 import type { CommandBatch } from "./command_batch.ts";
 import { LeftOut } from "./left_out.ts";
-import { ERROR, STATUS } from "./reply_reader.ts";
-import { type LinkOptions, Refusal, ServerLink } from "./server_link.ts";
+import { ERROR, STATUS } from "../client/reply_reader.ts";
+import { ErrorReply } from "../client/connection.ts";
+import { RetryingConnection, type RetryingEndpoint } from "./retrying_connection.ts";
 
 /** What came of the entries. */
 export class ImportTally {
@@ -15,11 +16,11 @@ export class ImportTally {
 }
 
 export class ImportTarget {
-  readonly link: ServerLink;
+  readonly link: RetryingConnection;
   readonly #tally: ImportTally;
 
-  constructor(options: LinkOptions, tally: ImportTally) {
-    this.link = new ServerLink(options);
+  constructor(options: RetryingEndpoint, tally: ImportTally) {
+    this.link = new RetryingConnection(options);
     this.#tally = tally;
   }
 
@@ -41,10 +42,10 @@ export class ImportTarget {
   async loadLibrary(code: Uint8Array, replaces: boolean): Promise<void> {
     const text = new TextDecoder().decode(code), words = replaces ? ["REPLACE"] : [];
     try {
-      await this.link.steadily(() => this.link.ask(["FUNCTION", "LOAD", ...words, text]));
+      await this.link.withRetries(() => this.link.request(["FUNCTION", "LOAD", ...words, text]));
       this.#tally.libraries++;
     } catch (error) {
-      if (!(error instanceof Refusal)) throw error;
+      if (!(error instanceof ErrorReply)) throw error;
       if (/already exists/.test(error.reason)) this.#tally.kept++;
       else this.#tally.leftOut.add(error.reason, text.split("\n", 1)[0]);
     }

@@ -2,13 +2,14 @@
 // Several readers share one walk over its keys, so that server and tool work at the same time.
 import { readVariable } from "../../process/host.ts";
 import { readFunctions } from "../../rdb/functions.ts";
-import { openClient } from "../client_options.ts";
+import { openClient } from "../client/client_options.ts";
 import { batchWord, CommandBatch } from "./command_batch.ts";
 import type { FunctionsFound } from "./import_source.ts";
 import { readPasswordFile } from "../password_file.ts";
-import { ERROR } from "./reply_reader.ts";
+import { ERROR } from "../client/reply_reader.ts";
 import { SeenKeys } from "./seen_keys.ts";
-import { type LinkOptions, Refusal, ServerLink } from "./server_link.ts";
+import { ErrorReply } from "../client/connection.ts";
+import { RetryingConnection, type RetryingEndpoint } from "./retrying_connection.ts";
 
 const SCAN_COUNT = "500";
 const PASSWORD_VARIABLE = "MAYFLY_SOURCE_PASSWORD";
@@ -38,7 +39,7 @@ export type TakeEntry = (
 ) => void | Promise<void>;
 
 /** `redis://user@host:port/database`, or `rediss://` for TLS. Throws in one line. */
-export function parseAddress(address: string): { link: LinkOptions; database: number | null } {
+export function parseAddress(address: string): { link: RetryingEndpoint; database: number | null } {
   const url = new URL(address), host = url.hostname.replace(/^\[(.*)\]$/, "$1");
   if (url.password !== "") {
     throw new Error(`a password in the address is seen by others: use ${PASSWORD_VARIABLE}`);
@@ -75,7 +76,7 @@ function sourcePassword(): string | null {
 export class ServerSource {
   /** Told of keys that the source does not give. */
   onRefused: (key: string, reason: string) => void = () => {};
-  readonly #link: LinkOptions;
+  readonly #link: RetryingEndpoint;
   readonly #choice: SourceChoice;
   readonly #seen = new SeenKeys();
   readonly #readers: SourceReader[] = [];
@@ -84,7 +85,7 @@ export class ServerSource {
   #cursor: string | null = "0";
   #finding: Promise<unknown> = Promise.resolve();
 
-  constructor(link: LinkOptions, choice: SourceChoice) {
+  constructor(link: RetryingEndpoint, choice: SourceChoice) {
     this.#link = link;
     this.#choice = choice;
     this.#database = choice.database ?? 0;
@@ -92,7 +93,7 @@ export class ServerSource {
 
   /** Connects a reader. Throws in one line. */
   async reader(): Promise<SourceReader> {
-    const reader = new SourceReader(this, new ServerLink(this.#link));
+    const reader = new SourceReader(this, new RetryingConnection(this.#link));
     this.#readers.push(reader);
     await reader.link.open();
     return reader;
@@ -105,9 +106,9 @@ export class ServerSource {
   async functions(): Promise<FunctionsFound> {
     const { link } = this.#readers[0], { replies } = link;
     try {
-      await link.steadily(() => link.ask(["FUNCTION", "DUMP"]));
+      await link.withRetries(() => link.request(["FUNCTION", "DUMP"]));
     } catch (error) {
-      if (!(error instanceof Refusal)) throw error;
+      if (!(error instanceof ErrorReply)) throw error;
       return { codes: [], refusal: NO_FUNCTIONS.test(error.reason) ? null : error.reason };
     }
     const payload = replies.bytes.subarray(replies.start, replies.end);
@@ -116,13 +117,13 @@ export class ServerSource {
   }
 
   /** Finds some keys that no reader has had, one search at a time; null: there are no more. */
-  find(link: ServerLink, keys: CommandBatch): Promise<number | null> {
+  find(link: RetryingConnection, keys: CommandBatch): Promise<number | null> {
     const found = this.#finding.then(() => this.#find(link, keys));
     this.#finding = found.catch(() => {});
     return found;
   }
 
-  async #find(link: ServerLink, keys: CommandBatch): Promise<number | null> {
+  async #find(link: RetryingConnection, keys: CommandBatch): Promise<number | null> {
     keys.clear();
     while (keys.count === 0) {
       if (this.#cursor === null) {
@@ -132,9 +133,9 @@ export class ServerSource {
         this.#seen.clear();
       }
       try {
-        await link.steadily(() => this.#scan(link, keys));
+        await link.withRetries(() => this.#scan(link, keys));
       } catch (error) {
-        const isLast = error instanceof Refusal && NO_DATABASE.test(error.reason);
+        const isLast = error instanceof ErrorReply && NO_DATABASE.test(error.reason);
         if (!isLast || this.#choice.database !== null) throw error;
         this.#cursor = null;
         this.#database = DATABASE_MAX;
@@ -144,16 +145,16 @@ export class ServerSource {
   }
 
   /** One SCAN; keys that came before a break stay, and what was seen is not taken again. */
-  async #scan(link: ServerLink, keys: CommandBatch): Promise<void> {
+  async #scan(link: RetryingConnection, keys: CommandBatch): Promise<void> {
     const { match } = this.#choice, { replies } = link;
     await link.select(this.#database);
     const filter = match === null ? [] : ["MATCH", match];
-    await link.ask(["SCAN", this.#cursor!, ...filter, "COUNT", SCAN_COUNT]);
-    await link.part();
+    await link.request(["SCAN", this.#cursor!, ...filter, "COUNT", SCAN_COUNT]);
+    await link.readPart();
     const cursor = replies.text();
-    await link.part();
+    await link.readPart();
     for (let left = replies.number; left > 0; left--) {
-      if (!replies.next()) await link.part();
+      if (!replies.next()) await link.readPart();
       const { bytes, start, end } = replies;
       if (!this.#seen.add(bytes, start, end)) continue;
       keys.entry(PTTL, 2);
@@ -171,7 +172,7 @@ export class SourceReader {
   readonly #keys = new CommandBatch();
   #database = 0;
 
-  constructor(source: ServerSource, readonly link: ServerLink) {
+  constructor(source: ServerSource, readonly link: RetryingConnection) {
     this.#source = source;
   }
 

@@ -2,12 +2,12 @@
 // Import and export without a port: entries of every type through a file and from engine to engine, over connections that
 // break, and files that are damaged.
 import assert from "node:assert/strict";
-import type { ClientSocket } from "../../../../src/cli/client_options.ts";
+import type { ClientSocket } from "../../../../src/cli/client/socket.ts";
 import { FileSource } from "../../../../src/cli/transfer/file_source.ts";
 import { ImportTally, ImportTarget } from "../../../../src/cli/transfer/import_target.ts";
 import type { ImportSource } from "../../../../src/cli/transfer/import_source.ts";
 import { LiveSource } from "../../../../src/cli/transfer/live_source.ts";
-import type { LinkOptions } from "../../../../src/cli/transfer/server_link.ts";
+import type { RetryingEndpoint } from "../../../../src/cli/transfer/retrying_connection.ts";
 import { parseAddress, ServerSource } from "../../../../src/cli/transfer/server_source.ts";
 import { RdbFileWriter } from "../../../../src/rdb/file_writer.ts";
 import { stringPayload } from "../../../../src/rdb/payload.ts";
@@ -58,7 +58,10 @@ const encoder = new TextEncoder();
 const encode = (text: string) => encoder.encode(text);
 const everything = { database: null, match: null };
 
-function linkTo(path: EnginePath, change = (socket: EngineSocket) => socket.socket): LinkOptions {
+function linkTo(
+  path: EnginePath,
+  change = (socket: EngineSocket) => socket.socket,
+): RetryingEndpoint {
   return {
     name: "engine",
     login: null,
@@ -100,7 +103,7 @@ function fileOf(bytes: Uint8Array, pieceBytes = 10_007): FileSource {
   });
 }
 
-async function bring(source: ImportSource, link: LinkOptions): Promise<ImportTally> {
+async function bring(source: ImportSource, link: RetryingEndpoint): Promise<ImportTally> {
   const tally = new ImportTally(), targets = [1, 2].map(() => new ImportTarget(link, tally));
   await Promise.all(
     targets.map((target) => source.carry((batch, database) => target.store(batch, database))),

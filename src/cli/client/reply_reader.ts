@@ -1,5 +1,4 @@
-// Replies as a connection brings them, one part after the other: where each is in the buffer, and no copy. It knows no
-// command.
+// A zero-copy RESP2 reader. It yields one part at a time: a scalar, or the header of an array.
 import { parseInteger } from "../../bytes/number_format.ts";
 
 const BUFFER_BYTES = 262_144;
@@ -7,7 +6,7 @@ const NEWLINE = 10;
 const NULL_TEXT = 95;
 const decoder = new TextDecoder();
 
-/** The first byte of a part says what it is. */
+/** Kinds of parts, by their first byte. */
 export const STATUS = 43;
 export const ERROR = 45;
 export const INTEGER = 58;
@@ -15,28 +14,28 @@ export const BULK = 36;
 export const LIST = 42;
 
 export interface ByteSource {
-  /** Fills a part of what it is given; null: the connection has ended. */
+  /** Resolves to the number of bytes read, or null at the end. */
   read(into: Uint8Array): Promise<number | null>;
 }
 
 export class ReplyReader {
-  /** What was read last; `more()` moves it. */
-  bytes = new Uint8Array(BUFFER_BYTES);
-  /** Of the part that `next()` found: what it is, and where its text is in `bytes`. */
+  /** The read buffer. `more()` may move its contents or replace it. */
+  bytes = new Uint8Array(0);
+  /** The current part's kind, and the offsets of its text in `bytes`. */
   kind = 0;
   start = 0;
   end = 0;
-  /** An integer, the bytes of a string, or the parts of a list; −1 for one that is null. */
+  /** An integer's value, or the length of a string or array; -1 for a null. */
   number = 0;
   #at = 0;
   #filled = 0;
-  /** Bytes from `#at` on without which there is no next part. */
+  /** The next part needs at least this many bytes from `#at`. */
   #needed = 0;
 
-  /** `name`: who answers, for messages. */
+  /** `name` identifies the server in messages. */
   constructor(readonly name: string) {}
 
-  /** Finds the next part; false: `more()` has to read it first. Throws for what is no protocol of Redis. */
+  /** Advances to the next part. False if `more()` is needed first. Throws on invalid RESP. */
   next(): boolean {
     const { bytes } = this, filled = this.#filled, from = this.#at;
     let at = from;
@@ -61,17 +60,23 @@ export class ReplyReader {
     return true;
   }
 
-  /** Forgets what is there: another connection begins. */
+  /** Discards buffered bytes, for a new connection. */
   clear(): void {
     this.#at = this.#filled = 0;
   }
 
-  /** The text of the part that was found. */
+  /** Whether the current part is a null. */
+  get isNull(): boolean {
+    const { kind } = this;
+    return kind === NULL_TEXT || (kind === BULK || kind === LIST) && this.number < 0;
+  }
+
+  /** The text of the current part. */
   text(): string {
     return decoder.decode(this.bytes.subarray(this.start, this.end));
   }
 
-  /** Reads until there may be a next part; false: the connection has ended. */
+  /** Reads until the next part may be complete. False if the connection has ended. */
   async more(source: ByteSource): Promise<boolean> {
     const needed = this.#needed, old = this.bytes;
     if (needed > old.length) this.bytes = new Uint8Array(needed + BUFFER_BYTES);

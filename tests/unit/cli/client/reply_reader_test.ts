@@ -1,6 +1,6 @@
 // Replies in parts: the same whether they come whole or byte by byte.
 import assert from "node:assert/strict";
-import { ReplyReader } from "../../../../src/cli/transfer/reply_reader.ts";
+import { ReplyReader } from "../../../../src/cli/client/reply_reader.ts";
 
 const LONG = "x".repeat(300_000);
 const REPLIES =

@@ -1,0 +1,186 @@
+// The tools' RESP2 connection to a server.
+import { ERROR, INTEGER, LIST, ReplyReader } from "./reply_reader.ts";
+import { type ClientSocket, encodeRequest, writeAll } from "./socket.ts";
+
+/** A decoded reply. Strings are decoded as UTF-8. */
+export type Reply = string | number | null | readonly Reply[];
+
+/** A server, and how to log in to it. */
+export interface Endpoint {
+  /** For messages. */
+  readonly name: string;
+  /** The AUTH command; null if none is needed. */
+  readonly login: readonly string[] | null;
+  open(): Promise<ClientSocket>;
+}
+
+/** The server could not be reached, or the connection was lost. */
+export class ConnectionError extends Error {
+  constructor(readonly connection: Connection, message: string) {
+    super(message);
+  }
+}
+
+/** An error reply; `reason` is its text. */
+export class ErrorReply extends Error {
+  constructor(server: string, command: string, readonly reason: string) {
+    super(`${server} refused ${command}: ${reason}`);
+  }
+}
+
+/** All errors have one-line messages that name the server. */
+export class Connection implements Disposable {
+  readonly name: string;
+  /** The part of a reply that `readPart()` or `request()` has read last. */
+  readonly replies: ReplyReader;
+  readonly #endpoint: Endpoint;
+  #socket: ClientSocket | null = null;
+  #isClosed = false;
+
+  constructor(endpoint: Endpoint) {
+    this.#endpoint = endpoint;
+    this.name = endpoint.name;
+    this.replies = new ReplyReader(endpoint.name);
+  }
+
+  get isOpen(): boolean {
+    return this.#socket !== null;
+  }
+
+  /** Whether `close()` was called. */
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
+  /** Connects and logs in, unless it is connected. */
+  async open(): Promise<void> {
+    if (this.isOpen) return;
+    const { name, login, open } = this.#endpoint;
+    this.#socket = await open().catch((error: Error) => {
+      throw new ConnectionError(this, `cannot reach ${name}: ${error.message.split("\n")[0]}`);
+    });
+    this.replies.clear();
+    try {
+      if (this.#isClosed) throw new ConnectionError(this, `the connection to ${name} was closed`);
+      if (login !== null) await this.request(login);
+    } catch (error) {
+      this.disconnect();
+      throw error;
+    }
+  }
+
+  /** Drops the socket. `open()` may follow. */
+  disconnect(): void {
+    try {
+      this.#socket?.close();
+    } catch {
+      // A failed socket may be closed already.
+    }
+    this.#socket = null;
+  }
+
+  /** Closes for good. Pending operations fail. */
+  close(): void {
+    this.#isClosed = true;
+    this.disconnect();
+  }
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
+  /** Hands over the logged-in socket, for load generation. */
+  detach(): ClientSocket {
+    const socket = this.#connected();
+    this.#socket = null;
+    return socket;
+  }
+
+  /** Sends a command and returns its reply. Throws an ErrorReply for an error. */
+  ask(command: readonly string[]): Promise<Reply> {
+    return this.pipeline([command]);
+  }
+
+  /** Sends the commands together and returns the last reply. Throws the first ErrorReply. */
+  async pipeline(commands: readonly (readonly string[])[]): Promise<Reply> {
+    await this.write(encodeRequest(...commands));
+    const errors: ErrorReply[] = [];
+    let reply: Reply = null;
+    for (const [name] of commands) {
+      reply = await this.#readReply((text) => errors.push(new ErrorReply(this.name, name, text)));
+    }
+    if (errors.length > 0) throw errors[0];
+    return reply;
+  }
+
+  /** Sends a command and reads the first part of its reply. Throws an ErrorReply for an error. */
+  async request(command: readonly string[]): Promise<void> {
+    await this.write(encodeRequest(command));
+    await this.readPart();
+    if (this.replies.kind !== ERROR) return;
+    throw new ErrorReply(this.name, command[0], this.replies.text());
+  }
+
+  /** The buffer must not change until the promise resolves. */
+  async write(bytes: Uint8Array): Promise<void> {
+    await writeAll(this.#connected(), bytes).catch((error: Error) => this.#fail(error));
+  }
+
+  /** Advances `replies` to the next part. */
+  async readPart(): Promise<void> {
+    while (!this.replies.next()) {
+      const hasMore = await this.replies.more(this.#connected()).catch((error) =>
+        this.#fail(error)
+      );
+      if (!hasMore) throw new ConnectionError(this, `${this.name} closed the connection`);
+    }
+  }
+
+  /** Reads a whole reply even if it holds errors, so that the connection stays usable. */
+  async #readReply(onError: (text: string) => void): Promise<Reply> {
+    await this.readPart();
+    const { replies } = this, { kind, number } = replies;
+    if (kind === INTEGER) return number;
+    if (replies.isNull) return null;
+    if (kind === ERROR) onError(replies.text());
+    if (kind !== LIST) return replies.text();
+    const list: Reply[] = [];
+    while (list.length < number) list.push(await this.#readReply(onError));
+    return list;
+  }
+
+  #connected(): ClientSocket {
+    if (this.#socket === null) throw new ConnectionError(this, `not connected to ${this.name}`);
+    return this.#socket;
+  }
+
+  #fail(error: Error): never {
+    throw new ConnectionError(this, `${this.name}: ${error.message}`);
+  }
+}
+
+/** Sends one command on a connection of its own. */
+export async function askOnce(endpoint: Endpoint, command: readonly string[]): Promise<Reply> {
+  using connection = new Connection(endpoint);
+  await connection.open();
+  return await connection.ask(command);
+}
+
+/** Runs `work`, and closes the connection and throws if it takes longer than `timeoutMs`. */
+export async function withTimeout<Result>(
+  connection: Connection,
+  timeoutMs: number,
+  work: () => Promise<Result>,
+): Promise<Result> {
+  const { promise: late, reject } = Promise.withResolvers<never>();
+  const timer = setTimeout(() => {
+    const message = `${connection.name} did not answer within ${timeoutMs} ms`;
+    reject(new ConnectionError(connection, message));
+    connection.close();
+  }, timeoutMs);
+  try {
+    return await Promise.race([work(), late]);
+  } finally {
+    clearTimeout(timer);
+  }
+}
