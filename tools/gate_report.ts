@@ -12,8 +12,8 @@ const LAST_LINES_COUNT = 8;
 export interface ReportOptions {
   /** A test that is skipped for a missing program counts as a failure. */
   readonly requirePrograms: boolean;
-  /** A title filter is in effect, so a file may run no tests. */
-  readonly filtered: boolean;
+  /** The user gave a title filter, so a file may run no tests. */
+  readonly mayBeEmpty: boolean;
   readonly os: string;
 }
 
@@ -41,7 +41,7 @@ export class GateReport {
   add(step: Step, result: StepResult): boolean {
     const failedBefore = this.failed;
     this.#durations.push({ name: step.name, seconds: result.seconds });
-    if (step.tests) this.#addTests(step.name, result);
+    if (step.tests) this.#addTests(step, result);
     else if (result.exitCode === 0 && !result.timedOut) this.passed++;
     else this.fail(step.name, result.output + (result.timedOut ? "\nran out of time" : ""));
     return this.failed === failedBefore;
@@ -70,9 +70,10 @@ export class GateReport {
     ];
   }
 
-  #addTests(name: string, { junit, output, exitCode, timedOut }: StepResult): void {
-    const { filtered, requirePrograms } = this.#options;
-    const totals = junitTotals({ junit, stdout: output, exitCode, timedOut, filtered });
+  #addTests({ name, args }: Step, { junit, output, exitCode, timedOut }: StepResult): void {
+    const { mayBeEmpty, requirePrograms } = this.#options;
+    const filtered = args.some((arg) => arg.startsWith("--filter"));
+    const totals = junitTotals({ junit, stdout: output, exitCode, timedOut, filtered, mayBeEmpty });
     this.passed += totals.passed;
     if (totals.failed > 0) {
       const lastLines = timedOut ? output.trimEnd().split("\n").slice(-LAST_LINES_COUNT) : [];

@@ -1,6 +1,6 @@
 // The steps of each test task: static checks, one process per test file, and benchmarks.
 
-import type { Suite, TestFile } from "./test_suites.ts";
+import { LONG_TITLES, OTHER_TITLES, type Suite, SUITES, type TestFile } from "./test_suites.ts";
 
 export const MODES = ["quick", "test", "test:long", "test:all", "ok"] as const;
 export type Mode = (typeof MODES)[number];
@@ -77,7 +77,9 @@ const BENCHMARKS = [
  */
 export function gateSteps(selection: Selection, files: readonly TestFile[]): Step[] {
   const { mode, paths, title } = selection, suites = MODE_SUITES[mode];
-  const inTask = files.filter(({ suite }) => suites.includes(suite));
+  const inTask = files.filter(({ suite, hasLongTests }) =>
+    suites.includes(suite) || (hasLongTests && suites.includes("long"))
+  );
   for (const part of paths) {
     if (inTask.some(({ path }) => path.includes(part))) continue;
     const other = files.find(({ path }) => path.includes(part));
@@ -87,10 +89,17 @@ export function gateSteps(selection: Selection, files: readonly TestFile[]): Ste
   const selected = inTask
     .filter(({ path }) => paths.length === 0 || paths.some((part) => path.includes(part)))
     // Slow files first, so that no core is idle at the end.
-    .sort((a, b) => suites.indexOf(b.suite) - suites.indexOf(a.suite));
-  const tests = selected.flatMap(({ path }) => testSteps(path, title));
+    .sort((a, b) => SUITES.indexOf(b.suite) - SUITES.indexOf(a.suite));
+  const tests = selected.flatMap((file) => testSteps(file.path, title ?? titlesOf(file, suites)));
   if (paths.length > 0 || title !== undefined) return tests;
   return [...suites.includes("quick") ? CHECKS : [], ...tests, ...mode === "ok" ? BENCHMARKS : []];
+}
+
+/** The title filter that selects the file's tests of `suites`; none if all belong to them. */
+function titlesOf(file: TestFile, suites: readonly Suite[]): string | undefined {
+  if (!file.hasLongTests) return undefined;
+  if (!suites.includes(file.suite)) return LONG_TITLES;
+  return suites.includes("long") ? undefined : OTHER_TITLES;
 }
 
 function testSteps(path: string, title: string | undefined): Step[] {

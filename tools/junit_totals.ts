@@ -8,8 +8,10 @@ export interface TestRun {
   readonly exitCode: number;
   /** True where the process was ended because it took too long. */
   readonly timedOut: boolean;
-  /** True if a title filter was given, which may leave a file without tests. */
+  /** True if a title filter was given. */
   readonly filtered: boolean;
+  /** True if it is no failure that no test ran. */
+  readonly mayBeEmpty: boolean;
 }
 
 /** Tests by outcome; `problems` are failures that no test stands for, one line each. */
@@ -45,7 +47,9 @@ export function junitTotals(run: TestRun): TestTotals {
   if (run.timedOut) problems.push("the test process ran out of time and was ended");
   else if (run.junit === null) problems.push("the test process wrote no report");
   else if (!/<\/testsuites>\s*$/.test(run.junit)) problems.push("the report is cut off");
-  else if (cases.length === 0 && !run.filtered) problems.push("no tests found");
+  else if (passed + redCount + skipped.length === 0 && !run.mayBeEmpty) {
+    problems.push("no tests found");
+  }
   problems.push(...lines(run.stdout, /^(\S.*) \(uncaught error\)$/gm, "error outside any test:"));
   if (run.exitCode !== 0 && redCount === 0 && problems.length === 0) {
     problems.push(`exit code ${run.exitCode} that no test explains`);

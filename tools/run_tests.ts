@@ -91,7 +91,7 @@ async function main(): Promise<never> {
   }
 
   const { requirePrograms, title } = options;
-  const report = new GateReport({ requirePrograms, filtered: !!title, os: Deno.build.os });
+  const report = new GateReport({ requirePrograms, mayBeEmpty: !!title, os: Deno.build.os });
   const folder = await Deno.makeTempDir({ prefix: "mayfly_gate_" });
   const finish = (): never => {
     killRunningSteps();

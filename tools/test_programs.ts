@@ -10,7 +10,6 @@ export const TEST_PROGRAMS: Readonly<Record<string, Packages>> = {
   "chromium": { apt: "chromium" },
   "curl": { apt: "curl", brew: "curl" },
   "git": { apt: "git", brew: "git" },
-  "memcached": { apt: "memcached", brew: "memcached" },
   "nats-server": { apt: "nats-server", brew: "nats-server" },
   "nc": { apt: "netcat-openbsd" },
   "openssl": { apt: "openssl", brew: "openssl" },
@@ -18,12 +17,12 @@ export const TEST_PROGRAMS: Readonly<Record<string, Packages>> = {
   "php module redis": { apt: "php-redis" },
   "prlimit": { apt: "util-linux" },
   "promtool": { apt: "prometheus", brew: "prometheus" },
-  "ps": { apt: "procps" },
   "python3 module celery": { apt: "python3-celery" },
   "python3 module redis": { apt: "python3-redis" },
   "redis-benchmark": { apt: "redis-tools", brew: "redis" },
   "redis-cli": { apt: "redis-tools", brew: "redis" },
   "redis-server": { apt: "redis-server", brew: "redis" },
+  "stdbuf": { apt: "coreutils", brew: "coreutils" },
   "systemd-analyze": { apt: "systemd" },
 };
 

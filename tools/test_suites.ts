@@ -1,4 +1,5 @@
 // Finds the test files and assigns each to a suite, by its folder or by a `// suite: NAME` line.
+// A single test moves to the long suite by a title that starts with "[long] ".
 
 /** `quick` is part of `test`; `long` is not. */
 export const SUITES = ["quick", "test", "long"] as const;
@@ -8,7 +9,12 @@ export interface TestFile {
   /** Relative to the project root, with forward slashes. */
   readonly path: string;
   readonly suite: Suite;
+  readonly hasLongTests: boolean;
 }
+
+/** Values for `deno test --filter`. Every title matches exactly one of them. */
+export const LONG_TITLES = "/^\\[/";
+export const OTHER_TITLES = "/^[^\\[]/";
 
 /** Files in any other folder belong to `test`. */
 const FOLDER_SUITES: Readonly<Record<string, Suite>> = {
@@ -18,7 +24,11 @@ const FOLDER_SUITES: Readonly<Record<string, Suite>> = {
 };
 
 /** Throws if the file's `// suite:` line names an unknown suite. */
-export function suiteOf(path: string, source: string): Suite {
+export function testFile(path: string, source: string): TestFile {
+  return { path, suite: suiteOf(path, source), hasLongTests: /["'`]\[long\] /.test(source) };
+}
+
+function suiteOf(path: string, source: string): Suite {
   const named = /^\/\/ suite: (.*?)\r?$/m.exec(source)?.[1];
   if (named === undefined) return FOLDER_SUITES[path.split("/")[1]] ?? "test";
   const suite = SUITES.find((each) => each === named);
@@ -33,6 +43,6 @@ export function findTestFiles(root: string, folder = "tests"): TestFile[] {
     const path = `${folder}/${name}`;
     if (isDirectory) return findTestFiles(root, path);
     if (!name.endsWith("_test.ts")) return [];
-    return [{ path, suite: suiteOf(path, Deno.readTextFileSync(root + path)) }];
+    return [testFile(path, Deno.readTextFileSync(root + path))];
   });
 }

@@ -1,3 +1,4 @@
+// suite: long
 // Random commands with good and bad arguments, sent to redis-server and to mayfly: the same replies, and no
 // connection lost. MAYFLY_FUZZ_RUNS sets how many sequences; MAYFLY_TEST_SEED replays one.
 

@@ -199,6 +199,29 @@ Deno.test({
         });
       }
     }
+    await t.step("calls with a reason to differ do", async () => {
+      using expectedFrom = await connect(redis.port);
+      using actualFrom = await connect(mayfly.port);
+      for (const [call, reason] of Object.entries(DIFFERENCES)) {
+        if (call.startsWith("SHUTDOWN")) continue; // tests/contract/commands_test.ts has it
+        const expected = await rawReply(expectedFrom, call);
+        const actual = await rawReply(actualFrom, call);
+        assert.notEqual(actual, expected, `${call} does not differ any more (${reason})`);
+      }
+    });
+  },
+});
+
+Deno.test({
+  name: "[long] mayfly replies as redis-server does to transactions, and to each call within one",
+  ...needs("redis-server"),
+  fn: async (t) => {
+    using data = new DataDirectory();
+    await using redis = await startRedis({ isLogged: true });
+    await using mayfly = await startServer({
+      workers: 2,
+      flags: ["--max-clients", "10000", ...data.flags("interval")],
+    });
     for (const version of ["2", "3"]) {
       for (const [group, transactions] of Object.entries(TRANSACTIONS)) {
         await t.step(`${group} in RESP${version}`, async () => {
@@ -212,16 +235,6 @@ Deno.test({
         });
       }
     }
-    await t.step("calls with a reason to differ do", async () => {
-      using expectedFrom = await connect(redis.port);
-      using actualFrom = await connect(mayfly.port);
-      for (const [call, reason] of Object.entries(DIFFERENCES)) {
-        if (call.startsWith("SHUTDOWN")) continue; // tests/contract/commands_test.ts has it
-        const expected = await rawReply(expectedFrom, call);
-        const actual = await rawReply(actualFrom, call);
-        assert.notEqual(actual, expected, `${call} does not differ any more (${reason})`);
-      }
-    });
   },
 });
 

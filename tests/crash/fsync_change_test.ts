@@ -1,3 +1,4 @@
+// suite: test
 // CONFIG SET appendfsync while clients wait for the log: every reply comes, and in time, whatever the policy is by then.
 import assert from "node:assert/strict";
 import { DataDirectory } from "../support/data_directory.ts";

@@ -1,3 +1,4 @@
+// suite: test
 // A small log broken at every byte and cut at every length: recovery never gives a wrong state, and never throws.
 import assert from "node:assert/strict";
 import { readFrameHeader } from "../../src/wal/files/frame.ts";

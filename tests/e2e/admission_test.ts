@@ -26,7 +26,7 @@ async function present(client: RespClient, prefix: string, count: number): Promi
   return plain(await client.command("EXISTS", ...keys)) as number;
 }
 
-Deno.test("server with --admission tinylfu answers every SET, keeps what is used, and logs what it refuses", async () => {
+Deno.test("[long] server with --admission tinylfu answers every SET, keeps what is used, and logs what it refuses", async () => {
   using data = new DataDirectory();
   const flags = [...data.flags("always"), "--maxmemory", String(16 * MIB)];
   const server = await startServer({ workers: 2, flags: [...flags, "--admission", "tinylfu"] });

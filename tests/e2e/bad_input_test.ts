@@ -1,3 +1,4 @@
+// suite: long
 // What the server does with input that is wrong, hostile or at its limits: a clear error, the end of
 // that connection alone, and nothing left behind.
 

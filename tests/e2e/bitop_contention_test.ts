@@ -1,3 +1,4 @@
+// suite: long
 // BITOP over large values that others write all the while: it answers, and its result is of one moment.
 import assert from "node:assert/strict";
 import { connect, type RespClient } from "../support/resp_client.ts";

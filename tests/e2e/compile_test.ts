@@ -25,7 +25,7 @@ function runTimeFiles(folder: string): string[] {
   });
 }
 
-Deno.test("deno task compile embeds the whole server and its settings, and nothing else", async () => {
+Deno.test("[long] deno task compile embeds the whole server and its settings, and nothing else", async () => {
   const directory = await Deno.makeTempDir({ prefix: "mayfly compile " });
   try {
     for (const path of dockerSources()) {

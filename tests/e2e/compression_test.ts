@@ -121,7 +121,7 @@ Deno.test("CONFIG SET compress-min-bytes holds from the next write on, and refus
   assert.match(String(await set("lots")), /memory value/);
 });
 
-Deno.test("clients of three workers that write, change and read the same compressed values see whole ones", async () => {
+Deno.test("[long] clients of three workers that write, change and read the same compressed values see whole ones", async () => {
   await using server = await startServer({ workers: 3, flags: ON });
   const KEYS = 4, READS_MIN = 50, values = texts(KEYS, 3000), longs = texts(KEYS, 25_000);
   const isWhole = (i: number, found: string) =>
@@ -169,7 +169,7 @@ Deno.test("clients of three workers that write, change and read the same compres
   assert.equal(await compressedValues(first), 0);
 });
 
-Deno.test("what was compressed is there after a kill, in servers with compression and without", async () => {
+Deno.test("[long] what was compressed is there after a kill, in servers with compression and without", async () => {
   using data = new DataDirectory();
   const flags = data.flags("always");
   const values = texts(60, 2500), changed = values.map((value) => `${value}+tail`);

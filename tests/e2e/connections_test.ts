@@ -39,7 +39,7 @@ async function connectMany(port: number, count: number): Promise<RespClient[]> {
 }
 
 Deno.test({
-  name: "server keeps 10,000 idle connections cheaply and answers each of them",
+  name: "[long] server keeps 10,000 idle connections cheaply and answers each of them",
   ...crowd,
   fn: async () => {
     await using server = await startServer({
@@ -225,7 +225,7 @@ Deno.test("server forgets a thousand clients that CLIENT KILL ends", async () =>
 });
 
 Deno.test(
-  "server outlives running out of descriptors and accepts again when some are free",
+  "[long] server outlives running out of descriptors and accepts again when some are free",
   needsUnix("ulimit"),
   async () => {
     await using server = await startServer({ workers: 1, openFilesMax: 150 });

@@ -113,7 +113,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "the dashboard saves what was not edited byte for byte, under any key",
+  name: "[long] the dashboard saves what was not edited byte for byte, under any key",
   ...needs("chromium"),
   async fn() {
     await using server = await startServer();
@@ -245,7 +245,7 @@ Deno.test({
 
 Deno.test({
   name:
-    "the dashboard shows the fields of a hash and when they end, and the elements of other collections",
+    "[long] the dashboard shows the fields of a hash and when they end, and the elements of other collections",
   ...needs("chromium"),
   async fn() {
     await using server = await startServer();
@@ -284,7 +284,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "the dashboard's browser of keys stays in its place while tables grow",
+  name: "[long] the dashboard's browser of keys stays in its place while tables grow",
   ...needs("chromium"),
   async fn() {
     await using server = await startServer();
@@ -307,7 +307,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "the dashboard shows nothing of one key while another is chosen that cannot be read",
+  name: "[long] the dashboard shows nothing of one key while another is chosen that cannot be read",
   ...needs("chromium"),
   async fn() {
     await using server = await startServer();
@@ -335,7 +335,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "the dashboard says that the server is gone, and goes on by itself when it is back",
+  name: "[long] the dashboard says that the server is gone, and goes on by itself when it is back",
   ...needs("chromium"),
   async fn() {
     const port = freePort(), httpPort = freePort();
@@ -392,7 +392,7 @@ Deno.test({
 
 Deno.test({
   name:
-    "the dashboard has no fault that axe finds, fits a phone, and hides keys under --dashboard-readonly",
+    "[long] the dashboard has no fault that axe finds, fits a phone, and hides keys under --dashboard-readonly",
   ...needs("chromium"),
   async fn() {
     await using open = await startServer();

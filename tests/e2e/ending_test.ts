@@ -104,7 +104,7 @@ Deno.test(
   },
 );
 
-Deno.test("server does not wait for ever for a client that never reads", async () => {
+Deno.test("[long] server does not wait for ever for a client that never reads", async () => {
   await using server = await startServer({ workers: 1, flags: ["--maxmemory", "1gb"] });
   using client = await connect(server.port);
   assert.equal(plain(await client.command("SET", "k", payload(MIB, 1))), "+OK");

@@ -33,7 +33,7 @@ async function present(client: RespClient, prefix: string, count: number): Promi
   return plain(await client.command("EXISTS", ...keys)) as number;
 }
 
-Deno.test("server keeps what is used under every policy that looks at use", async () => {
+Deno.test("[long] server keeps what is used under every policy that looks at use", async () => {
   for (const policy of ["allkeys-lru", "allkeys-lfu", "volatile-lru", "volatile-lfu"]) {
     const options = policy.startsWith("volatile") ? ["EX", "1000"] : [];
     await using server = await startServer({
@@ -81,7 +81,7 @@ Deno.test("server lets only keys that expire go under volatile policies, the nex
   }
 });
 
-Deno.test("server makes room for values of another size, for large ones, MSET and APPEND", async () => {
+Deno.test("[long] server makes room for values of another size, for large ones, MSET and APPEND", async () => {
   await using server = await startServer({ workers: 2, flags: LEAST });
   using client = await connect(server.port, { timeoutMs: 30_000 });
   const sizes = [10, 5000, 100, 15_000, 1, 700, 60_000, 3_000_000, 40];
@@ -140,7 +140,7 @@ Deno.test("CONFIG SET maxmemory below what is in use lets entries go until the r
   assert.equal(await infoNumber(client, "evicted_keys"), evicted);
 });
 
-Deno.test("a kill brings no key back that was let go, and a smaller maxmemory cuts what is loaded", async () => {
+Deno.test("[long] a kill brings no key back that was let go, and a smaller maxmemory cuts what is loaded", async () => {
   using data = new DataDirectory();
   const flags = data.flags("always"), keys = 45_000;
   const server = await startServer({ workers: 2, flags: [...flags, "--maxmemory", "32mb"] });
@@ -191,7 +191,7 @@ async function presentKeys(client: RespClient, count: number): Promise<number[]>
   return found;
 }
 
-Deno.test("a burst of large values from many clients is taken, and leaves a full cache", async () => {
+Deno.test("[long] a burst of large values from many clients is taken, and leaves a full cache", async () => {
   using data = new DataDirectory();
   await using server = await startServer({
     workers: 2,
@@ -212,7 +212,7 @@ Deno.test("a burst of large values from many clients is taken, and leaves a full
   assert.ok(await infoNumber(client, "used_memory") > 48 * MIB);
 });
 
-Deno.test("EXEC on a full cache makes the room that its commands need", async () => {
+Deno.test("[long] EXEC on a full cache makes the room that its commands need", async () => {
   using data = new DataDirectory();
   await using server = await startServer({
     workers: 2,

@@ -36,7 +36,7 @@ async function storm(client: RespClient, count: number): Promise<number> {
 const size = async (client: RespClient) => plain(await client.command("DBSIZE")) as number;
 
 for (const workers of [1, 4]) {
-  Deno.test(`keys that expire together are gone soon, from ${workers} workers, and others stay`, async () => {
+  Deno.test(`[long] keys that expire together are gone soon, from ${workers} workers, and others stay`, async () => {
     await using server = await startServer({ workers, flags: ["--maxmemory", "256mb"] });
     using client = await connect(server.port);
     using reader = await connect(server.port);
@@ -159,7 +159,7 @@ Deno.test("after kill -9 every key has the moment that the rules and the jitter 
   assert.deepEqual(await moments(client), before);
 });
 
-Deno.test("a storm with a log under it and kill -9 in its midst brings nothing back that expired", async () => {
+Deno.test("[long] a storm with a log under it and kill -9 in its midst brings nothing back that expired", async () => {
   using data = new DataDirectory();
   const flags = [...data.flags("always"), "--maxmemory", "256mb"];
   const count = 30_000, remade = Array.from({ length: 300 }, (_, i) => `storm:${i * 90}`);

@@ -1,3 +1,4 @@
+// suite: long
 // Hashes under several workers: what commands of many connections do at once to the same hashes is neither lost nor torn,
 // a full server lets whole hashes go, and a scan misses nothing while others write.
 import assert from "node:assert/strict";

@@ -1,3 +1,4 @@
+// suite: long
 // HTTP goes on, whatever clients send or do not send: impossible hosts, an end before the answer, no password, more
 // connections than the process may have files.
 import assert from "node:assert/strict";

@@ -63,7 +63,7 @@ Deno.test("every worker serves HTTP on one port, over the data that TCP serves",
   }
 });
 
-Deno.test("HTTP takes and gives 64 MiB, and a client that leaves half way holds nothing", async () => {
+Deno.test("[long] HTTP takes and gives 64 MiB, and a client that leaves half way holds nothing", async () => {
   await using server = await startServer({
     workers: 1,
     flags: ["--maxmemory", "512mb", "--max-value-bytes", "64mb"],
@@ -100,7 +100,7 @@ Deno.test("HTTP takes and gives 64 MiB, and a client that leaves half way holds 
   await tooLong.body?.cancel();
 });
 
-Deno.test("HTTP cuts an endless body off at its limit and serves others meanwhile", async () => {
+Deno.test("[long] HTTP cuts an endless body off at its limit and serves others meanwhile", async () => {
   await using server = await startServer({ workers: 1, flags: ["--max-value-bytes", "1mb"] });
   for (const path of ["/v1/keys/a", "/v1/mget", "/put"]) {
     using socket = await Deno.connect({ hostname: "127.0.0.1", port: server.httpPort });
@@ -132,7 +132,7 @@ Deno.test("HTTP cuts an endless body off at its limit and serves others meanwhil
   }
 });
 
-Deno.test("HTTP waits for a body that comes byte by byte, and serves others meanwhile", async () => {
+Deno.test("[long] HTTP waits for a body that comes byte by byte, and serves others meanwhile", async () => {
   await using server = await startServer({ workers: 1 });
   using socket = await Deno.connect({ hostname: "127.0.0.1", port: server.httpPort });
   await send(socket, "PUT /v1/keys/slow HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 20\r\n\r\n");
@@ -255,7 +255,7 @@ function frame(text: string): Uint8Array {
   return Uint8Array.of(0x81, 0x80 | payload.length, 0, 0, 0, 0, ...payload);
 }
 
-Deno.test("/ws lets go of a client that does not answer its close", async () => {
+Deno.test("[long] /ws lets go of a client that does not answer its close", async () => {
   await using server = await startServer({ workers: 1 });
   using client = await connect(server.port);
   await client.command("SET", "a", "x".repeat(100_000));
@@ -311,7 +311,7 @@ Deno.test("/ws drops a client that asks and does not read, and serves the others
   );
 });
 
-Deno.test("/ws drops who leaves most unread where all leave too much, and nobody else", async () => {
+Deno.test("[long] /ws drops who leaves most unread where all leave too much, and nobody else", async () => {
   // All clients together may leave a quarter of it.
   await using server = await startServer({ workers: 1, flags: ["--maxmemory", "32mb"] });
   using client = await connect(server.port);

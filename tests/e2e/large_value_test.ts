@@ -354,7 +354,7 @@ test("server goes on behind a large value where the commands after it let others
   }
 });
 
-Deno.test("values of up to 512 MiB are taken by default, and no request takes more memory than the cache allows", async () => {
+Deno.test("[long] values of up to 512 MiB are taken by default, and no request takes more memory than the cache allows", async () => {
   await using server = await startServer({ workers: 1, flags: ["--maxmemory", "400mb"] });
   using client = await connect(server.port, { timeoutMs: TIMEOUT_MS });
   const limit = await client.command("CONFIG", "GET", "proto-max-bulk-len") as Uint8Array[];

@@ -1,3 +1,4 @@
+// suite: long
 // Lists that one worker changes while others read them without a lock: each reply is the list as it was at one moment.
 import assert from "node:assert/strict";
 import { connect, plain, type Reply, type RespClient } from "../support/resp_client.ts";

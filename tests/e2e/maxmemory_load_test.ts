@@ -1,3 +1,4 @@
+// suite: long
 // maxmemory is lowered and raised, and compression switched, under clients that write: every write is stored, every value
 // whole, what is in use fits soon, and a kill leaves nothing else.
 import assert from "node:assert/strict";

@@ -1,3 +1,4 @@
+// suite: long
 // What the server says that entries take, against what the system says that the process has come to take.
 import assert from "node:assert/strict";
 import { connect, plain, type RespClient } from "../support/resp_client.ts";

@@ -94,7 +94,7 @@ Deno.test("server refuses a value larger than maxmemory, keeps reading, and take
   await empty();
 });
 
-Deno.test("server full of small keys reads, deletes and stores again", async () => {
+Deno.test("[long] server full of small keys reads, deletes and stores again", async () => {
   const value = payload(64, 5), stored = await fill("s", value);
   assert.ok(stored > 100_000, `${stored} keys of 64 bytes in 16 MiB`);
   assert.equal(plain(await client.command("DBSIZE")), stored);
@@ -120,7 +120,7 @@ Deno.test("server full of small keys reads, deletes and stores again", async () 
   await assertWithinLimit();
 });
 
-Deno.test("memory of deleted keys is used again for values of another size", async () => {
+Deno.test("[long] memory of deleted keys is used again for values of another size", async () => {
   await empty();
   const small = await fill("a", payload(64, 9));
   await deleteAll("a", small);

@@ -1,3 +1,4 @@
+// suite: long
 // Whole and broken requests of every command with random arguments: no crash, no hang, no reply that a client
 // cannot read. MAYFLY_FUZZ_MS sets for how long, MAYFLY_TEST_SEED replays one run.
 import assert from "node:assert/strict";

@@ -1,3 +1,4 @@
+// suite: long
 // Pipelines of reads and writes by many clients at once: each gets every reply, in its order, whatever the other
 // worker changes meanwhile.
 import assert from "node:assert/strict";

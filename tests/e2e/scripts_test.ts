@@ -29,7 +29,7 @@ async function withClients(
   }
 }
 
-Deno.test("scripts of clients of all workers, with keys that they do not declare, are whole for every reader", async () => {
+Deno.test("[long] scripts of clients of all workers, with keys that they do not declare, are whole for every reader", async () => {
   await using server = await startServer({ workers: 3 });
   await withClients(server.port, async ([setUp, ...clients]) => {
     const names = Array.from({ length: ACCOUNTS }, (_, i) => `account:${i}`);

@@ -1,3 +1,4 @@
+// suite: long
 // What a real server does beyond FT.SEARCH: rows that are grouped and computed, other names of indexes, fields that come later, tags,
 // and users with some of the keys.
 import assert from "node:assert/strict";

@@ -198,7 +198,7 @@ Deno.test("server closes idle clients after --idle-timeout and no others", async
   assert.equal(info.number("client_output_buffer_limit_disconnections"), 0);
 });
 
-Deno.test("server gives a late reader many large values, and keeps few copies of them meanwhile", async () => {
+Deno.test("[long] server gives a late reader many large values, and keeps few copies of them meanwhile", async () => {
   const flags = ["--client-output-bytes-max", "4mb", "--maxmemory", "1gb"];
   await using server = await startServer({ workers: 1, flags });
   using other = await connect(server.port);
@@ -213,7 +213,7 @@ Deno.test("server gives a late reader many large values, and keeps few copies of
   await untilInfo(other, "pinned_blocks", 0);
 });
 
-Deno.test("server gathers little of what one read asked for", async () => {
+Deno.test("[long] server gathers little of what one read asked for", async () => {
   await using server = await startServer({
     workers: 1,
     flags: ["--client-output-bytes-max", "1mb", "--write-timeout", "1", "--maxmemory", "1gb"],
@@ -232,7 +232,7 @@ Deno.test("server gathers little of what one read asked for", async () => {
   assert.ok(grown < 80 * MIB, `RSS grew by ${grown}`);
 });
 
-Deno.test("server gives a client that reads all of a long MGET, in little memory, and what comes behind it", async () => {
+Deno.test("[long] server gives a client that reads all of a long MGET, in little memory, and what comes behind it", async () => {
   const flags = ["--client-output-bytes-max", "16mb", "--maxmemory", "1gb"];
   await using server = await startServer({ workers: 1, flags });
   using other = await connect(server.port);
@@ -298,7 +298,7 @@ Deno.test("server finishes a long reply before it stops", async () => {
   await stopped;
 });
 
-Deno.test("server replies with an error to what EXEC has beyond the limit, and goes on", async () => {
+Deno.test("[long] server replies with an error to what EXEC has beyond the limit, and goes on", async () => {
   const flags = ["--client-output-bytes-max", "16mb", "--maxmemory", "1gb"];
   await using server = await startServer({ workers: 1, flags });
   using other = await connect(server.port);
@@ -320,7 +320,7 @@ Deno.test("server replies with an error to what EXEC has beyond the limit, and g
   assert.ok(grown < 150 * MIB, `grown by ${Math.round(grown / MIB)} MiB for a gigabyte asked for`);
 });
 
-Deno.test("server replies with all of a hash of 300 MB, also within a transaction", async () => {
+Deno.test("[long] server replies with all of a hash of 300 MB, also within a transaction", async () => {
   await using server = await startServer({ workers: 1, flags: ["--maxmemory", "1gb"] });
   using client = await connect(server.port);
   const value = payload(100_000, 1), count = 3_000;
@@ -374,7 +374,7 @@ Deno.test("server gives others their turn between the slow commands of a pipelin
   assert.equal(plain(await other.command("GET", "done")), "1");
 });
 
-Deno.test("server's memory stays bounded under 200 clients with 1 MiB of unread replies each", async () => {
+Deno.test("[long] server's memory stays bounded under 200 clients with 1 MiB of unread replies each", async () => {
   await using server = await startServer({ workers: 1, flags: ["--maxmemory", "2gb"] });
   using other = await connect(server.port);
   const valueBytes = 8192, each = MIB, count = 200;
@@ -403,7 +403,7 @@ Deno.test("server's memory stays bounded under 200 clients with 1 MiB of unread 
   await untilInfo(other, "clients_output_buffer_bytes", 0);
 });
 
-Deno.test("server keeps all clients' replies below their limit and drops none that reads", async () => {
+Deno.test("[long] server keeps all clients' replies below their limit and drops none that reads", async () => {
   // A quarter of 16 MiB for all clients: 300 writes under way at once hold more than that in buffers.
   await using server = await startServer({ workers: 1, flags: ["--maxmemory", "16mb"] });
   using other = await connect(server.port);

@@ -1,3 +1,4 @@
+// suite: long
 // A container of 256 MiB with half of it for entries: full, after traffic of all kinds, the process fits into it.
 import assert from "node:assert/strict";
 import { needsLinux } from "../support/needs.ts";

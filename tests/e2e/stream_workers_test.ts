@@ -1,3 +1,4 @@
+// suite: long
 // Streams that clients of several workers write, read and share out among them: each reply is the stream as it was at one moment,
 // each entry goes to one consumer, and a server that was killed has all that it had replied.
 import assert from "node:assert/strict";

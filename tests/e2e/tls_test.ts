@@ -7,6 +7,9 @@ import { freePort, runMayfly, startServer } from "../support/server.ts";
 
 const RENEWAL_MS_MAX = 20_000;
 
+/** The default limit of `mayfly ping` is too short for a handshake on a busy machine. */
+const PATIENT = ["--timeout", "15000"];
+
 Deno.test({
   name: "a certificate is renewed while clients connect by TLS, and none of them is refused",
   ...needs("openssl"),
@@ -33,7 +36,15 @@ Deno.test({
       const answer = await fetch(`https://localhost:${httpsPort}/get?key=a`, { client });
       assert.equal((await answer.json()).message, "Key not found.");
       const { code, stdout } = await runMayfly(
-        ["ping", "--tls", "--tls-ca-cert-file", `${folder}/ca.pem`, "--port", `${port}`],
+        [
+          "ping",
+          ...PATIENT,
+          "--tls",
+          "--tls-ca-cert-file",
+          `${folder}/ca.pem`,
+          "--port",
+          `${port}`,
+        ],
       );
       assert.deepEqual([code, stdout], [0, "PONG\n"]);
 
@@ -96,7 +107,13 @@ Deno.test({
         [server.port, /does not speak TLS/],
       ];
       for (const [asked, text] of cases) {
-        const { code, stderr } = await runMayfly(["ping", "--tls", "--port", `${asked}`]);
+        const { code, stderr } = await runMayfly([
+          "ping",
+          ...PATIENT,
+          "--tls",
+          "--port",
+          `${asked}`,
+        ]);
         assert.equal(code, 1);
         assert.match(stderr, text);
       }

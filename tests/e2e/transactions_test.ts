@@ -10,7 +10,7 @@ const WAIT_MS = 10_000;
 /** A cache that is full soon, and lets nothing go. */
 const FULL_FLAGS = ["--maxmemory", "16mb", "--maxmemory-policy", "noeviction"];
 
-Deno.test("transfers with WATCH of clients of all workers keep the sum that readers with EXEC see", async () => {
+Deno.test("[long] transfers with WATCH of clients of all workers keep the sum that readers with EXEC see", async () => {
   await using server = await startServer({ workers: 3 });
   using setUp = await connect(server.port);
   const names = Array.from({ length: ACCOUNTS }, (_, i) => `account:${i}`);
@@ -276,7 +276,7 @@ Deno.test("a client of WebSocket has its own transactions", async () => {
   }
 });
 
-Deno.test("without memory EXEC refuses large values whole, and answers OOM for what finds none", async () => {
+Deno.test("[long] without memory EXEC refuses large values whole, and answers OOM for what finds none", async () => {
   await using server = await startServer({ workers: 1, flags: FULL_FLAGS });
   using client = await connect(server.port);
   const value = new Uint8Array(6_000_000).fill(7);
@@ -293,7 +293,7 @@ Deno.test("without memory EXEC refuses large values whole, and answers OOM for w
   assert.equal(plain(await client.command("SET", "small", "1")), "+OK");
 });
 
-Deno.test("a full cache answers OOM within EXEC, and its server goes on", async () => {
+Deno.test("[long] a full cache answers OOM within EXEC, and its server goes on", async () => {
   await using server = await startServer({ workers: 2, flags: FULL_FLAGS });
   using client = await connect(server.port);
   const value = new Uint8Array(12_000).fill(1);
@@ -321,7 +321,7 @@ Deno.test("a full cache answers OOM within EXEC, and its server goes on", async 
   assert.equal(plain(await other.command("PING")), "+PONG");
 });
 
-Deno.test("EXEC over a full cache lets old entries go, as single commands do", async () => {
+Deno.test("[long] EXEC over a full cache lets old entries go, as single commands do", async () => {
   const directory = await Deno.makeTempDir({ prefix: "mayfly-transactions-" });
   try {
     const flags = ["--maxmemory", "16mb", "--maxmemory-policy", "allkeys-lru"];

@@ -1,3 +1,4 @@
+// suite: long
 // A full cache whose values change their sizes all day: it refuses none, has what was stored last, and stays in its memory.
 import assert from "node:assert/strict";
 import { DataDirectory } from "../support/data_directory.ts";

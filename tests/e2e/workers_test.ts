@@ -150,7 +150,7 @@ Deno.test("MGET never sees half of an MSET while both workers do nothing else", 
   await Promise.all([...writers, ...readers]);
 });
 
-Deno.test("MGET never sees half of an MSET, and EXISTS never half of a DEL", async () => {
+Deno.test("[long] MGET never sees half of an MSET, and EXISTS never half of a DEL", async () => {
   const keys = Array.from({ length: 400 }, (_, i) => `both:${i}`);
   assert.equal(plain(await pool[0]!.command("FLUSHALL")), "+OK");
   let writing = true;

@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // SUNIONSTORE with a large set, to which the others are added.
 import assert from "node:assert/strict";
 import { Store } from "../../../src/store/store.ts";

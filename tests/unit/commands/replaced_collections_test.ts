@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // What takes the place of a large collection, or removes it, leaves its memory to be freed later: a shard is not held for that.
 import assert from "node:assert/strict";
 import { Store } from "../../../src/store/store.ts";

@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // RESTORE of payloads that were damaged before their checksum was made: a value or an error, and a store that is whole.
 // MAYFLY_FUZZ_RUNS sets how many, MAYFLY_TEST_SEED replays them.
 import assert from "node:assert/strict";

@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // Changes that reply with the old value, over a full cache that lets entries go for them: one worker's engine.
 import assert from "node:assert/strict";
 import { EffectLines } from "../../support/effect_lines.ts";

@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // Every command that may store a megabyte, in a full cache: alone, within EXEC and by a script, with a log and without.
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";

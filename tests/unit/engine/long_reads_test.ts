@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // Reads of large values: in turns with other clients, and still of one moment.
 import assert from "node:assert/strict";
 import type { CommandContext } from "../../../src/commands/context/context.ts";

@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // Entries against a model: random operations on small stores, a Map beside them, invariants after each
 // phase. It must not know how anything is laid out.
 import assert from "node:assert/strict";

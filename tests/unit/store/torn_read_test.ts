@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // A read without lock over memory that is torn in every way: it ends, stays within the views and stores
 // into nothing but the clock array.
 import assert from "node:assert/strict";

@@ -13,7 +13,7 @@ function result(bodies: string[], rest: Partial<StepResult> = {}): StepResult {
 }
 
 function newReport(options: Partial<ReportOptions> = {}): GateReport {
-  return new GateReport({ requirePrograms: false, filtered: false, os: "linux", ...options });
+  return new GateReport({ requirePrograms: false, mayBeEmpty: false, os: "linux", ...options });
 }
 
 const NO_REDIS = result(["", "<skipped/>"], { output: "needs program: redis-cli\n" });

@@ -3,10 +3,16 @@
 import assert from "node:assert/strict";
 import { gateSteps, type Mode, PUBLIC_RUNTIME_TESTS } from "../../../tools/gate_steps.ts";
 import { ROOT } from "../../../tools/serve_task.ts";
-import { findTestFiles, suiteOf, type TestFile } from "../../../tools/test_suites.ts";
+import {
+  findTestFiles,
+  LONG_TITLES,
+  OTHER_TITLES,
+  type TestFile,
+  testFile,
+} from "../../../tools/test_suites.ts";
 
 const UNIT = "tests/unit/a_test.ts", E2E = "tests/e2e/b_test.ts", SIM = "tests/sim/c_test.ts";
-const FILES: TestFile[] = [UNIT, E2E, SIM].map((path) => ({ path, suite: suiteOf(path, "") }));
+const FILES: TestFile[] = [UNIT, E2E, SIM].map((path) => testFile(path, ""));
 const CHECKS = ["types", "format", "lint"];
 
 function names(mode: Mode, paths: string[] = [], title?: string): string[] {
@@ -37,7 +43,8 @@ Deno.test("test and test:long together run every test file exactly once", () => 
   const files = findTestFiles(ROOT);
   const run = (["test", "test:long"] as const)
     .flatMap((mode) => gateSteps({ mode, paths: [], title: undefined }, files))
-    .filter(({ tests, env }) => tests && env.MAYFLY_TEST_PLATFORM === undefined);
+    .filter(({ tests, env }) => tests && env.MAYFLY_TEST_PLATFORM === undefined)
+    .filter(({ args }) => !args.includes(`--filter=${LONG_TITLES}`));
   const paths = (isPublic: boolean) =>
     run.filter(({ env }) => (env.MAYFLY_PUBLIC_RUNTIME === "yes") === isPublic)
       .map(({ args }) => args.at(-1)).sort();
@@ -64,7 +71,21 @@ Deno.test("gateSteps() runs benchmarks at toy size, and every step with locked p
   }
 });
 
-Deno.test("suiteOf() prefers a file's suite line to its folder", () => {
+Deno.test("gateSteps() splits a file that has long tests between test and test:long", () => {
+  const longTitle = "[long]" + " a"; // In two parts, or this file would have long tests.
+  const files = [testFile(E2E, `Deno.test("${longTitle}")`)];
+  const filters = (mode: Mode) =>
+    gateSteps({ mode, paths: [E2E], title: undefined }, files)
+      .map(({ args }) => args.find((arg) => arg.startsWith("--filter="))?.slice(9));
+  const modes = ["test", "test:long", "test:all"] as const;
+  assert.deepEqual(modes.map(filters), [[OTHER_TITLES], [LONG_TITLES], [undefined]]);
+  const matches = (title: string) =>
+    [OTHER_TITLES, LONG_TITLES].map((filter) => new RegExp(filter.slice(1, -1)).test(title));
+  assert.deepEqual(["a [b]", longTitle].map(matches), [[true, false], [false, true]]);
+});
+
+Deno.test("testFile() prefers a file's suite line to its folder", () => {
+  const suiteOf = (path: string, source: string) => testFile(path, source).suite;
   assert.equal(suiteOf("tests/new_folder/a_test.ts", ""), "test");
   assert.equal(suiteOf("tests/crash/a_test.ts", ""), "long");
   assert.equal(suiteOf(UNIT, "// Title.\r\n// suite: long\r\n"), "long");

@@ -19,7 +19,7 @@ function report(...cases: string[]): string {
 
 function totals(run: Partial<TestRun>) {
   const clean = { junit: "", stdout: "", exitCode: 0, timedOut: false, filtered: false };
-  return junitTotals({ ...clean, ...run });
+  return junitTotals({ ...clean, mayBeEmpty: false, ...run });
 }
 
 Deno.test("junitTotals() counts each outcome", () => {
@@ -57,7 +57,8 @@ Deno.test("junitTotals() fails a run that left no report, a cut one, or one with
   assert.deepEqual(totals({ junit: null }).failed, 1);
   assert.deepEqual(totals({ junit: whole.slice(0, -20) }).problems, ["the report is cut off"]);
   assert.deepEqual(totals({ junit: report() }).problems, ["no tests found"]);
-  assert.deepEqual(totals({ junit: report(), filtered: true }).problems, []);
+  assert.deepEqual(totals({ junit: report(), mayBeEmpty: true }).problems, []);
+  assert.equal(totals({ junit: report(SKIPPED), filtered: true }).failed, 1);
 });
 
 Deno.test("junitTotals() fails a run that took too long, whatever passed before", () => {

@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // Slots move between groups whose memory is full, while keys expire on both sides and some are flushed.
 import assert from "node:assert/strict";
 import { slotOf } from "../../../../src/bytes/slots.ts";

@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // Nodes of a group hold the same, whatever clients do: random commands of all types, keys that expire while they are changed,
 // and more values than memory takes; also once another leads.
 import assert from "node:assert/strict";

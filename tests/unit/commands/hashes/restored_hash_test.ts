@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // RESTORE of hashes: many fields at once, in the form that the hash is going to have, and names that come twice.
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";

@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // Results with many members, which are stored at once: as a sorted set that was filled one by one, and changed like one.
 import assert from "node:assert/strict";
 import { Store } from "../../../../src/store/store.ts";
