@@ -1,3 +1,4 @@
+// suite: test
 // Keys in slots that a shard group does not own are reported and kept; leftovers of an import are not.
 import assert from "node:assert/strict";
 import { slotOf, SLOTS } from "../../../../src/bytes/slots.ts";
@@ -66,5 +67,5 @@ Deno.test("a new primary deletes only the keys of an unfinished import", OPTIONS
   await until("the import is cleaned up", () => next.node.slots.entries.length === 0);
   await until("the stray key is counted", () => next.board.slots.strayKeyCount > 0);
   assert.equal(next.board.slots.strayKeyCount, 1);
-  assert.equal(next.run("keys *"), "*1\r\n$1\r\nb\r\n");
+  assert.equal(await next.path.lateReplies("keys *\r\n"), "*1\r\n$1\r\nb\r\n");
 });
