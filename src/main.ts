@@ -42,14 +42,24 @@ import { createClusterMemory } from "./process/cluster_board.ts";
 import { createNodeInboxes } from "./process/node_inboxes.ts";
 import { LogThreads } from "./process/wal_threads.ts";
 import { Logger, singleLine } from "./process/logger.ts";
-import { formatMemorySize } from "./config/memory_size.ts";
-import { createMessagesMemory } from "./messages/messages_memory.ts";
+import {
+  chooseReservation,
+  maxmemoryCeiling,
+  type Reservation,
+  reservationError,
+} from "./config/reservation.ts";
+import { canReserve } from "./process/memory_probe.ts";
+import { createMessagesMemory, messagesReservationBytes } from "./messages/messages_memory.ts";
 import { createMetricsMemory } from "./telemetry/metrics.ts";
 import { ClientFiles, findClientPlaces } from "./process/open_files.ts";
 import type { ClientPlaces, StartMessage } from "./process/worker_messages.ts";
 import { createSettingsMemory, Settings } from "./config/settings.ts";
-import { createRowMemory } from "./search/row_memory.ts";
-import { createStoreMemory } from "./store/store_memory.ts";
+import { createRowMemory, rowReservationBytes } from "./search/row_memory.ts";
+import {
+  createStoreMemory,
+  type StoreOptions,
+  storeReservationBytes,
+} from "./store/store_memory.ts";
 import { EVICTION_POLICIES } from "./config/eviction_policies.ts";
 import { startupLines } from "./process/startup_log.ts";
 import { isTracingIgnored } from "./runtime/active_span.ts";
@@ -62,11 +72,8 @@ import { EXIT_BROKEN_INVARIANT, EXIT_ENVIRONMENT, Supervisor } from "./process/s
 const EXIT_USAGE = 2;
 /** Threads' entries are beside this one: `.ts` in the source, `.js` in the npm package. */
 const ENDING = import.meta.url.slice(import.meta.url.lastIndexOf("."));
-/**
- * CONFIG SET maxmemory may go up to this many times the start's value: the banks reserve address space for at least that
- * much.
- */
-const MAXMEMORY_GROWTH_MAX = 2;
+/** The WAL and snapshot threads, or the two of a cluster node. */
+const BACKGROUND_THREADS = 2;
 
 /** Refuses to start with one line on standard error. */
 function refuse(text: string, exitCode: number): never {
@@ -101,7 +108,7 @@ async function readOtherLine(): Promise<LineTexts> {
 
 async function serve(): Promise<void> {
   const startedAtMs = Date.now();
-  const asked = await readConfig();
+  const { config: asked, reservation } = fitReservation(await readConfig());
   const claims = new PortClaims(), { config, skipped } = await claimPorts(claims, asked);
   const tls = TlsFiles.of(config)?.read() ?? null;
   if (tls !== null && "error" in tls) refuse(tls.error, EXIT_ENVIRONMENT);
@@ -122,7 +129,7 @@ async function serve(): Promise<void> {
   }
   const clusterMemory = config.cluster === null ? null : createClusterMemory();
   const nodeInboxes = clusterMemory === null ? [] : createNodeInboxes(config.workerCount);
-  const memory = reserveMemory(config, ring?.capacityBytes ?? 0);
+  const memory = reserveMemory(config, reservation, ring?.capacityBytes ?? 0);
   logStartup(config, settings, ring, logger);
   for (const notice of config.notices) logger.info(notice);
   for (const host of skipped) {
@@ -140,7 +147,7 @@ async function serve(): Promise<void> {
       clusterMemory,
       nodeInboxes,
       clientPlaces: clients.places,
-      maxmemoryBytesCeiling: MAXMEMORY_GROWTH_MAX * config.maxmemoryBytes,
+      maxmemoryBytesCeiling: maxmemoryCeiling(reservation),
       startedAtMs,
       runId: createRunId(),
     },
@@ -344,34 +351,55 @@ async function claimPort(
   return probed.ok.port;
 }
 
+/** Decides how much memory to reserve, which may lower a default maxmemory; or ends the process. */
+function fitReservation(config: Config): { config: Config; reservation: Reservation } {
+  const { memoryBytes } = readHostFacts();
+  const chosen = chooseReservation({
+    maxmemoryBytes: config.maxmemoryBytes,
+    isDefault: config.isMaxmemoryDefault,
+    loadBytes: config.isPersistent ? logBytesOf(config.dataDir) : 0,
+    committedFromBytes: platform.commitsReservations ? memoryBytes : null,
+    bytesOf: (reservation) => reservationBytes(config, reservation),
+    isGranted: (bytes) => canReserve(bytes, config.workerCount + BACKGROUND_THREADS, memoryBytes),
+  });
+  if ("error" in chosen) refuse(chosen.error, EXIT_ENVIRONMENT);
+  const { ok: reservation, notice } = chosen;
+  const notices = notice === null ? config.notices : [...config.notices, notice];
+  return {
+    config: { ...config, maxmemoryBytes: reservation.maxmemoryBytes, notices },
+    reservation,
+  };
+}
+
+function storeOptions(
+  { valueBytesMax, workerCount }: Config,
+  reservation: Reservation,
+): StoreOptions {
+  return { ...reservation, maxValueBytes: valueBytesMax, workerCount, isServing: true };
+}
+
+function reservationBytes(config: Config, reservation: Reservation): number {
+  const { maxmemoryBytes } = reservation;
+  return storeReservationBytes(storeOptions(config, reservation)) +
+    messagesReservationBytes(maxmemoryBytes) + rowReservationBytes(maxmemoryBytes);
+}
+
 function reserveMemory(
   config: Config,
+  reservation: Reservation,
   ringBytes: number,
 ): Pick<StartMessage, "storeMemory" | "metricsMemory" | "messagesMemory" | "searchMemory"> {
-  const { maxmemoryBytes, valueBytesMax: maxValueBytes, workerCount, isPersistent } = config;
-  const loadBytes = isPersistent ? logBytesOf(config.dataDir) : 0;
   try {
     return {
-      storeMemory: createStoreMemory({
-        maxmemoryBytes,
-        maxValueBytes,
-        loadBytes,
-        ringBytes,
-        workerCount,
-        isServing: true,
-      }),
-      metricsMemory: createMetricsMemory(workerCount),
-      messagesMemory: createMessagesMemory(),
-      searchMemory: createRowMemory(maxmemoryBytes),
+      storeMemory: createStoreMemory({ ...storeOptions(config, reservation), ringBytes }),
+      metricsMemory: createMetricsMemory(config.workerCount),
+      messagesMemory: createMessagesMemory(config.maxmemoryBytes),
+      searchMemory: createRowMemory(config.maxmemoryBytes),
     };
   } catch (error) {
     // What V8 throws when the system grants no address space.
     if (!(error instanceof RangeError)) throw error;
-    const size = formatMemorySize(maxmemoryBytes);
-    refuse(
-      `cannot reserve memory for --maxmemory ${size}: ${error.message}; choose less`,
-      EXIT_ENVIRONMENT,
-    );
+    refuse(reservationError(reservation, reservationBytes(config, reservation)), EXIT_ENVIRONMENT);
   }
 }
 

@@ -56,6 +56,8 @@ export interface Config extends Omit<Given, "memoryLimitBytes" | "workerCount"> 
   readonly workerCount: number;
   /** What a maxmemory of 0 stands for. */
   readonly maxmemoryDefaultBytes: number;
+  /** No maxmemory was given. */
+  readonly isMaxmemoryDefault: boolean;
   /** True if any of the hosts is not a loopback address. */
   readonly listensBeyondLoopback: boolean;
   /** For the log at the start: what was read otherwise than the user may expect. */
@@ -205,7 +207,10 @@ function readValue(flag: Flag<unknown>, text: string): { ok: unknown } | { error
   return refusal === null ? { ok: value } : { error: refusal };
 }
 
-type Sizes = Pick<Config, "workerCount" | "maxmemoryBytes" | "maxmemoryDefaultBytes">;
+type Sizes = Pick<
+  Config,
+  "workerCount" | "maxmemoryBytes" | "maxmemoryDefaultBytes" | "isMaxmemoryDefault"
+>;
 
 /** Workers and cache as they are given, or as the machine bears them. */
 function sizesFor(
@@ -237,5 +242,5 @@ function sizesFor(
         "if it has a limit, say it with --memory-limit",
     );
   }
-  return { workerCount, maxmemoryBytes, maxmemoryDefaultBytes };
+  return { workerCount, maxmemoryBytes, maxmemoryDefaultBytes, isMaxmemoryDefault: isDefault };
 }

@@ -55,14 +55,18 @@ const WAIT_MS = 100;
  * then there are no search indexes.
  */
 export function createRowMemory(maxmemoryBytes: number): WebAssembly.Memory | null {
-  const bytes = Math.max(BYTES_MIN, Math.min(BYTES_MAX, 2 ** Math.ceil(Math.log2(maxmemoryBytes))));
-  const pages = bytes / ROW_PAGE_BYTES;
+  const pages = rowReservationBytes(maxmemoryBytes) / ROW_PAGE_BYTES;
   try {
     return new WebAssembly.Memory({ initial: pages, maximum: pages, shared: true });
   } catch (error) {
     if (error instanceof RangeError) return null;
     throw error;
   }
+}
+
+/** The address space that `createRowMemory()` reserves. */
+export function rowReservationBytes(maxmemoryBytes: number): number {
+  return Math.max(BYTES_MIN, Math.min(BYTES_MAX, 2 ** Math.ceil(Math.log2(maxmemoryBytes))));
 }
 
 export class RowMemory {

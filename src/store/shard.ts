@@ -11,45 +11,55 @@ import * as L from "./layout.ts";
 /** Of the arena: entries for six or more buckets would fit nowhere. */
 const BYTES_PER_BUCKET = 128;
 
-/** The shared memory that one shard has for itself; can be posted to another thread. */
+/** Regions start at a multiple of this within their buffer, which keeps the alignment that `layout.ts` counts on. */
+const REGION_ALIGN_BYTES = 4096;
+/** Shards share a buffer up to this size. Linux refuses a single mapping that is larger than RAM and swap. */
+const BUFFER_BYTES_MAX = 2 ** 30;
+
+/** The part of a shared buffer that one shard has for itself; can be posted to another thread. */
 export interface ShardMemory {
   readonly bucketCount: number;
-  /** The header's words, then the buckets. */
-  readonly buckets: SharedArrayBuffer;
-  /** The index of expiry. */
-  readonly bounds: SharedArrayBuffer;
-  readonly watches: SharedArrayBuffer;
-  /** How often keys were used, and which came last: touched only under `--admission`. */
-  readonly admission: SharedArrayBuffer;
+  readonly buffer: SharedArrayBuffer;
+  readonly start: number;
+}
+
+/** Byte offsets in a shard's memory: header and buckets | expiry index | watches | admission sketch and window. */
+function regionsOf(bucketCount: number) {
+  const align = (bytes: number) => Math.ceil(bytes / REGION_ALIGN_BYTES) * REGION_ALIGN_BYTES;
+  const reachBytes = bucketCount * BYTES_PER_BUCKET;
+  const bounds = align((L.BUCKET_BASE + bucketCount * L.BUCKET_WORDS) * 4);
+  const watches = bounds + align(L.ALIGN_BYTES + L.boundLevels(bucketCount)[3] * 8);
+  const admission = watches + align(L.WATCH_TABLE_BYTES);
+  const end = admission + align((sketchEnd(reachBytes) + windowWords(reachBytes)) * 4);
+  return { bounds, watches, admission, end };
+}
+
+/** The address space of one shard. */
+export function shardBytes(reachBytes: number): number {
+  return regionsOf(reachBytes / BYTES_PER_BUCKET).end;
 }
 
 /**
- * Reserves the memory of one shard: an index for as many entries as `reachBytes` of an arena can hold (a power of two, at
- * most 1 GiB). Throws RangeError if address space runs out.
+ * Reserves `count` shards, each with an index for `reachBytes` of an arena (a power of two, at most 1 GiB). Throws
+ * RangeError if the system refuses.
  */
-export function createShardMemory(reachBytes: number): ShardMemory {
-  const bucketCount = reachBytes / BYTES_PER_BUCKET;
-  const memory: ShardMemory = {
-    bucketCount,
-    buckets: reserve((L.BUCKET_BASE + bucketCount * L.BUCKET_WORDS) * 4),
-    bounds: reserve(L.ALIGN_BYTES + L.boundLevels(bucketCount)[3] * 8),
-    watches: new SharedArrayBuffer(L.WATCH_TABLE_BYTES),
-    admission: reserve((sketchEnd(reachBytes) + windowWords(reachBytes)) * 4),
-  };
-  const header = new Int32Array(memory.buckets);
-  header[L.BUCKETS] = L.BUCKETS_AT_START;
-  header[L.HIGH_MASK] = L.BUCKETS_AT_START * 2 - 1;
-  header[L.OVERFLOW_LOW] = bucketCount;
-  header[L.ADDED_MASK] = ADDED_AT_ONCE - 1;
-  return memory;
-}
-
-/**
- * Memory that costs nothing until it is used. In a shorter one the C library may give memory that was used before, and fills
- * it with zeros, so that all of it is touched: a second store of 512 MB took as much before it had an entry.
- */
-function reserve(bytes: number): SharedArrayBuffer {
-  return new SharedArrayBuffer(Math.max(bytes, MAPPED_BYTES_MIN));
+export function createShardMemories(count: number, reachBytes: number): ShardMemory[] {
+  const bucketCount = reachBytes / BYTES_PER_BUCKET, bytes = shardBytes(reachBytes);
+  const shards: ShardMemory[] = [], perBuffer = Math.floor(BUFFER_BYTES_MAX / bytes);
+  while (shards.length < count) {
+    const countHere = Math.min(perBuffer, count - shards.length);
+    // The C library may serve a shorter buffer from used memory and zero it, which makes all of it resident.
+    const buffer = new SharedArrayBuffer(Math.max(countHere * bytes, MAPPED_BYTES_MIN));
+    for (let start = 0; start < countHere * bytes; start += bytes) {
+      const header = new Int32Array(buffer, start, L.HEADER_WORDS);
+      header[L.BUCKETS] = L.BUCKETS_AT_START;
+      header[L.HIGH_MASK] = L.BUCKETS_AT_START * 2 - 1;
+      header[L.OVERFLOW_LOW] = bucketCount;
+      header[L.ADDED_MASK] = ADDED_AT_ONCE - 1;
+      shards.push({ bucketCount, buffer, start });
+    }
+  }
+  return shards;
 }
 
 export class Shard {
@@ -110,33 +120,30 @@ export class Shard {
     readonly banks: Banks,
     memory: ShardMemory,
   ) {
-    const { bucketCount } = memory, reachBytes = bucketCount * BYTES_PER_BUCKET;
-    this.buckets = new Int32Array(
-      memory.buckets,
-      0,
-      L.BUCKET_BASE + bucketCount * L.BUCKET_WORDS,
-    );
+    const { bucketCount, buffer, start } = memory, reachBytes = bucketCount * BYTES_PER_BUCKET;
+    const regions = regionsOf(bucketCount), levels = L.boundLevels(bucketCount);
+    this.buckets = new Int32Array(buffer, start, L.BUCKET_BASE + bucketCount * L.BUCKET_WORDS);
     this.words = this.buckets;
-    this.clocks = new Uint16Array(memory.buckets);
-    this.bounds = new Float64Array(memory.bounds, L.ALIGN_BYTES);
-    this.bank = number & (banks.homeCount - 1);
+    this.clocks = new Uint16Array(buffer, start, this.buckets.length * 2);
+    this.bounds = new Float64Array(buffer, start + regions.bounds + L.ALIGN_BYTES, levels[3]);
+    this.bank = number % banks.homeCount;
     this.firstPage = this.bank << banks.pageShift;
     this.pages = banks.pages;
     this.i32 = banks.i32[this.bank];
     this.f64 = banks.f64[this.bank];
     this.u8 = banks.u8[this.bank];
     this.view = banks.views[this.bank];
-    this.watches = new Int32Array(memory.watches);
+    this.watches = new Int32Array(buffer, start + regions.watches, L.WATCH_TABLE_BYTES / 4);
     this.bucketMask = bucketCount - 1;
-    [this.boundsFirst, this.boundsSecond, this.boundsThird] = L.boundLevels(bucketCount);
-    this.sketch = new Int32Array(memory.admission, 0, sketchEnd(reachBytes));
+    [this.boundsFirst, this.boundsSecond, this.boundsThird] = levels;
+    this.sketch = new Int32Array(buffer, start + regions.admission, sketchEnd(reachBytes));
     this.sketchBlocksMax = sketchBlocksMax(reachBytes);
     this.window = new Int32Array(
-      memory.admission,
-      sketchEnd(reachBytes) * 4,
+      buffer,
+      start + regions.admission + sketchEnd(reachBytes) * 4,
       windowWords(reachBytes),
     );
     this.unitMask = (1 << banks.pageShift) * L.PAGE_UNITS - 1;
-    this.pageMask = (banks.count << banks.pageShift) - 1;
+    this.pageMask = (banks.u8.length << banks.pageShift) - 1;
   }
 }

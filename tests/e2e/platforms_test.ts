@@ -130,6 +130,25 @@ function serialOf(port: number, ca: string): Promise<string> {
   });
 }
 
+Deno.test({
+  name: "the default maxmemory starts under a commit limit equal to the machine's memory",
+  ...needsLinux("ulimit -d"),
+  fn: () =>
+    withFolder(async (folder) => {
+      const dataBytesMax = Deno.systemMemoryInfo().total;
+      const flags = ["--persistence", "on", "--data-dir", folder];
+      await using server = await startServer({ dataBytesMax, flags, workers: 1 });
+      using client = await connect(server.port);
+      assert.equal(plain(await client.command("SET", "a", "x".repeat(10_000_000))), "+OK");
+      assert.equal(plain(await client.command("SAVE")), "+OK");
+      assert.match(server.output().stderr, /the system limits reserved memory: maxmemory is/);
+
+      const refused = await runMayfly(["--port", "0", "--maxmemory", "1024gb"], { dataBytesMax });
+      assert.equal(refused.code, 1);
+      assert.match(refused.stderr, /^mayfly: cannot reserve .* for --maxmemory 1 TiB: .*ulimit -d/);
+    }),
+});
+
 Deno.test("the startup log names version, data directory, fsync policy and eviction policy", async () => {
   await withFolder(async (folder) => {
     await using server = await startServer({

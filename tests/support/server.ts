@@ -35,6 +35,8 @@ export interface ServerOptions {
   readonly mainPath?: string;
   /** The limit of open files that the server gets (`ulimit -n`). */
   readonly openFilesMax?: number;
+  /** The limit of writable mappings that the server gets (`ulimit -d`). */
+  readonly dataBytesMax?: number;
 }
 
 export interface Output {
@@ -73,7 +75,9 @@ export async function startServer(options: ServerOptions = {}): Promise<RunningS
  */
 export async function runMayfly(
   args: readonly string[],
-  options: Pick<ServerOptions, "env" | "mainPath"> & { readonly timeoutMs?: number } = {},
+  options: Pick<ServerOptions, "env" | "mainPath" | "dataBytesMax"> & {
+    readonly timeoutMs?: number;
+  } = {},
 ): Promise<Output & { readonly code: number }> {
   const process = new MayflyProcess(args, options);
   const timeoutMs = options.timeoutMs ?? START_TIMEOUT_MS;
@@ -182,15 +186,19 @@ class MayflyProcess {
 
   constructor(
     args: readonly string[],
-    options: Pick<ServerOptions, "env" | "mainPath" | "openFilesMax">,
+    options: Pick<ServerOptions, "env" | "mainPath" | "openFilesMax" | "dataBytesMax">,
   ) {
     const inherited = Object.entries(Deno.env.toObject())
       .filter(([name]) => !name.startsWith("MAYFLY_") || name === PUBLIC_RUNTIME);
-    const { openFilesMax } = options;
-    const limited = ["-c", 'ulimit -n "$0" && exec "$@"', String(openFilesMax), Deno.execPath()];
-    this.#child = new Deno.Command(openFilesMax === undefined ? Deno.execPath() : "sh", {
+    const { openFilesMax, dataBytesMax } = options;
+    const limits = [
+      ...openFilesMax === undefined ? [] : [`ulimit -n ${openFilesMax}`],
+      ...dataBytesMax === undefined ? [] : [`ulimit -d ${Math.floor(dataBytesMax / 1024)}`],
+    ];
+    const limited = ["-c", `${limits.join(" && ")} && exec "$0" "$@"`, Deno.execPath()];
+    this.#child = new Deno.Command(limits.length === 0 ? Deno.execPath() : "sh", {
       args: [
-        ...openFilesMax === undefined ? [] : limited,
+        ...limits.length === 0 ? [] : limited,
         "run",
         ...permissionFlags(readServeTask()),
         options.mainPath ?? `${ROOT}src/main.ts`,

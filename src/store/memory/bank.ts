@@ -9,6 +9,7 @@
 // have only blocks, once the homes are nearly full: when `maxmemory` was raised, and clients and the log hold much beside.
 import { createSharedBytes, openSharedMemory, type SharedBytes } from "../../bytes/shared_copy.ts";
 import * as L from "../layout.ts";
+import { powerOfTwo } from "../store_plan.ts";
 
 /** The shared memory of all banks; can be posted to another thread. */
 export interface BankMemory {
@@ -32,7 +33,7 @@ const BITS = LINE_WORDS;
 const BLOCKS_PART = 3 / 4;
 
 /**
- * Reserves `bankCount` banks of `bankBytes`, both powers of two, at most 1 GiB each; `isQuick` as of `createSharedBytes()`.
+ * Reserves `bankCount` banks of `bankBytes`, a power of two of at most 1 GiB; `isQuick` as of `createSharedBytes()`.
  * Throws RangeError if address space runs out.
  */
 export function createBankMemory(
@@ -54,8 +55,10 @@ export function createBankMemory(
       L.ALIGN_BYTES + bankBytes + L.ARENA_SLACK_BYTES,
       isQuick,
     ),
-    // One more than there are: a torn block may look at the one behind the last.
-    pages: new SharedArrayBuffer(L.ALIGN_BYTES + (pageCount * bankCount + 1) * L.PAGE_WORDS * 4),
+    // For every masked page number, and one more: a torn block may look at the one after the last.
+    pages: new SharedArrayBuffer(
+      L.ALIGN_BYTES + (pageCount * powerOfTwo(bankCount) + 1) * L.PAGE_WORDS * 4,
+    ),
     taken,
     homeCount,
   };
@@ -68,7 +71,8 @@ function takenWords(pageCount: number): number {
 /** All banks as a thread sees them: the views are made once, and serve all shards. */
 export class Banks {
   readonly homeCount: number;
-  /** By bank. */
+  readonly count: number;
+  /** By bank, repeated up to a power of two so that a masked torn page number always finds a view. */
   readonly i32: readonly Int32Array<SharedArrayBuffer>[];
   readonly f64: readonly Float64Array<SharedArrayBuffer>[];
   readonly u8: readonly Uint8Array<SharedArrayBuffer>[];
@@ -81,11 +85,11 @@ export class Banks {
   readonly #words: number;
 
   constructor(memory: BankMemory) {
-    const arenas = memory.arenas.map((arena) => ({
-      buffer: openSharedMemory(arena.memory),
-      start: arena.start,
-      length: arena.length,
-    }));
+    const arenas = Array.from({ length: powerOfTwo(memory.arenas.length) }, (_, bank) => {
+      const { memory: shared, start, length } = memory.arenas[bank % memory.arenas.length];
+      return { buffer: openSharedMemory(shared), start, length };
+    });
+    this.count = memory.arenas.length;
     this.homeCount = memory.homeCount;
     this.i32 = arenas.map(({ buffer, start, length }) => new Int32Array(buffer, start, length / 4));
     this.f64 = arenas.map(({ buffer, start, length }) =>
@@ -99,10 +103,6 @@ export class Banks {
     this.pageMask = (1 << this.pageShift) - 1;
     this.#taken = new Int32Array(memory.taken, L.ALIGN_BYTES);
     this.#words = takenWords(1 << this.pageShift);
-  }
-
-  get count(): number {
-    return this.i32.length;
   }
 
   /** Takes the lowest free page of a bank, −1 if it has none. */

@@ -15,7 +15,7 @@ import { countInterest } from "../interests.ts";
 import type { Shard } from "../shard.ts";
 
 /** Of address space: memory is taken as leases are. With 16 shards 8,000 of each at once. */
-const TABLE_WORDS = 2 ** 22;
+export const LEASE_TABLE_BYTES = 2 ** 24;
 const TOKENS = 0;
 const HEADER_WORDS = 16;
 
@@ -56,8 +56,8 @@ export interface LeasedKey {
   readonly bytes: Uint8Array;
 }
 
-export function createLeaseMemory(): SharedArrayBuffer {
-  const memory = new SharedArrayBuffer((HEADER_WORDS + TABLE_WORDS) * 4);
+export function createLeaseMemory(tableBytes: number): SharedArrayBuffer {
+  const memory = new SharedArrayBuffer(HEADER_WORDS * 4 + tableBytes);
   // A token of an earlier life of the server is not one of this life's first ones.
   crypto.getRandomValues(new Uint8Array(4)).forEach((byte, i) => new Uint8Array(memory)[i] = byte);
   return memory;
@@ -78,7 +78,7 @@ export class LeaseTable implements ChangeListener {
     this.#moments = new Float64Array(memory);
     this.#bytes = new Uint8Array(memory);
     this.#shards = shards;
-    this.#partWords = TABLE_WORDS / shards.length;
+    this.#partWords = (this.#words.length - HEADER_WORDS) / shards.length;
   }
 
   /** A token that nobody else gets: above 0. */

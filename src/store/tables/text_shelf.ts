@@ -14,7 +14,7 @@ const CHANGES = 3;
 const HEADER_BYTES = 64;
 const HEAD_BYTES = 16;
 /** Of address space: memory is taken as texts come. */
-const SHELF_BYTES = 67_108_864;
+export const SHELF_BYTES = 67_108_864;
 const WAIT_MS = 100;
 
 export function createShelfMemory(sizeBytes: number = SHELF_BYTES): SharedArrayBuffer {

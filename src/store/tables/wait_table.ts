@@ -12,8 +12,9 @@ import { countInterest } from "../interests.ts";
 import * as L from "../layout.ts";
 import type { Shard } from "../shard.ts";
 
-/** Of address space: memory is taken as clients come. With 16 shards 130,000 of them may wait for one key. */
-const TABLE_WORDS = 2 ** 26;
+/** Address space per shard, enough for 130,000 clients that wait for one key. More than 16 shards divide the same total. */
+const PART_BYTES = 2 ** 24;
+const PARTS_MAX = 16;
 /** What clients can wait for. */
 const AWAITED_TYPES = [L.TYPE_STRING, L.TYPE_LIST, L.TYPE_SORTED_SET, L.TYPE_STREAM];
 const TICKETS = 0;
@@ -49,8 +50,12 @@ const KEY_ARGUMENT = 12;
 const ARGUMENTS = 13;
 const HEAD_WORDS = 14;
 
-export function createWaitMemory(): SharedArrayBuffer {
-  return new SharedArrayBuffer((HEADER_WORDS + TABLE_WORDS) * 4);
+export function waitTableBytes(shardCount: number): number {
+  return Math.min(shardCount, PARTS_MAX) * PART_BYTES;
+}
+
+export function createWaitMemory(tableBytes: number): SharedArrayBuffer {
+  return new SharedArrayBuffer(HEADER_WORDS * 4 + tableBytes);
 }
 
 /** A key with its hash, as `KeyRange`; `type`: of the values that are waited for. */
@@ -83,7 +88,7 @@ export class WaitTable {
   constructor(memory: SharedArrayBuffer, shardCount: number) {
     this.#words = new Int32Array(memory);
     this.#bytes = new Uint8Array(memory);
-    this.#partWords = TABLE_WORDS / shardCount;
+    this.#partWords = (this.#words.length - HEADER_WORDS) / shardCount;
   }
 
   /** The next ticket: above all before it, until it wraps; never 0. */

@@ -108,6 +108,7 @@ Deno.test("parseConfig() gives the documented defaults without flags and with se
     httpOrigins: [],
     isDashboardReadonly: false,
     dataDir: "./data",
+    isMaxmemoryDefault: true,
     isPersistent: true,
     fileParameters: [],
     fsync: "interval",

@@ -1,0 +1,86 @@
+// Chooses how much address space to reserve at startup, given what the system grants. Pure: sizes and probes are arguments.
+//
+// Reserved pages cost nothing until they are used, unless the system enforces a commit limit: Windows always does, Linux
+// under `ulimit -d` or `vm.overcommit_memory=2`.
+import { CACHE_BYTES_MIN } from "./memory_budget.ts";
+import { formatMemorySize } from "./memory_size.ts";
+
+export interface Reservation {
+  readonly maxmemoryBytes: number;
+  /** CONFIG SET cannot raise maxmemory above its value at startup. */
+  readonly isCompact: boolean;
+  /** Size of the data files for which there is room even if their data exceeds maxmemory. */
+  readonly loadBytes: number;
+}
+
+export interface ReservationRequest {
+  readonly maxmemoryBytes: number;
+  /** The user gave no --maxmemory, so a smaller one will do. */
+  readonly isDefault: boolean;
+  readonly loadBytes: number;
+  /** Where every reservation is committed, the memory of the machine; otherwise null. */
+  readonly committedFromBytes: number | null;
+  bytesOf(reservation: Reservation): number;
+  /** Whether the system would grant so many bytes and still leave the runtime its share. */
+  isGranted(bytes: number): boolean;
+}
+
+/** CONFIG SET can raise maxmemory to this multiple of its value at startup, unless the reservation is compact. */
+const GROWTH_MAX = 2;
+/** A default maxmemory that does not fit shrinks in steps of this factor. */
+const SHRINK_FACTOR = 7 / 8;
+/** A default leaves the rest of a committed machine's memory to other programs. */
+const COMMITTED_PART = 1 / 2;
+
+/** The largest reservation that the system grants, with a line for the server log if that is less than the usual one. */
+export function chooseReservation(
+  request: ReservationRequest,
+): { readonly ok: Reservation; readonly notice: string | null } | { readonly error: string } {
+  const { maxmemoryBytes, committedFromBytes, bytesOf, isGranted } = request;
+  const all = candidates(request);
+  const share = (committedFromBytes ?? Infinity) * COMMITTED_PART;
+  // A given maxmemory is never lowered, and the size of the data files is no reason to lower a default.
+  const isModest = (each: Reservation) =>
+    (!request.isDefault && each.isCompact) || each === all.at(-1) ||
+    bytesOf({ ...each, loadBytes: 0 }) <= share;
+  const ok = all.find((each) => isModest(each) && isGranted(bytesOf(each)));
+  if (ok === undefined) return { error: reservationError(all.at(-1)!, bytesOf(all.at(-1)!)) };
+  if (!ok.isCompact) return { ok, notice: null };
+  const size = formatMemorySize(ok.maxmemoryBytes);
+  const lowered = ok.maxmemoryBytes === maxmemoryBytes
+    ? ""
+    : ` instead of ${formatMemorySize(maxmemoryBytes)}`;
+  return {
+    ok,
+    notice:
+      `the system limits reserved memory: maxmemory is ${size}${lowered}, and CONFIG SET cannot raise it`,
+  };
+}
+
+/** The most that CONFIG SET maxmemory can grant. */
+export function maxmemoryCeiling({ maxmemoryBytes, isCompact }: Reservation): number {
+  return isCompact ? maxmemoryBytes : maxmemoryBytes * GROWTH_MAX;
+}
+
+export function reservationError({ maxmemoryBytes }: Reservation, bytes: number): string {
+  return `cannot reserve ${formatMemorySize(bytes)} of address space for --maxmemory ${
+    formatMemorySize(maxmemoryBytes)
+  }: ` +
+    "choose a smaller --maxmemory, or raise the limit (ulimit -d, ulimit -v, vm.overcommit_memory, or the page file on Windows)";
+}
+
+/** In order of preference. */
+function candidates({ maxmemoryBytes, isDefault, loadBytes }: ReservationRequest): Reservation[] {
+  const sizes = [maxmemoryBytes];
+  while (isDefault && sizes.at(-1)! > CACHE_BYTES_MIN) {
+    sizes.push(Math.max(CACHE_BYTES_MIN, Math.floor(sizes.at(-1)! * SHRINK_FACTOR)));
+  }
+  // The files are often several times the size of their data, which then fits anyway.
+  const loads = loadBytes === 0 ? [0] : [loadBytes, 0];
+  return [
+    { maxmemoryBytes, isCompact: false, loadBytes },
+    ...sizes.flatMap((maxmemoryBytes) =>
+      loads.map((loadBytes) => ({ maxmemoryBytes, isCompact: true, loadBytes }))
+    ),
+  ];
+}
