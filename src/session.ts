@@ -18,6 +18,8 @@ export const CONSISTENCY_ALL = 5;
 export interface SessionConsistency {
   /** Of the command that runs, or ran last. */
   readonly running: number;
+  /** The level of the command that starts next. */
+  readonly upcoming: number;
   /** A command begins to run. Gives whether those behind it have the same level. */
   step(): boolean;
   /** All levels together that commands had since the last call; those of that call where none has run. */
@@ -57,6 +59,8 @@ export interface SessionTracking {
 /** What a user may do whose rights are limited. */
 export interface SessionRights {
   readonly userName: string;
+  /** Whether any selector permits reading this key. */
+  mayRead(key: Uint8Array): boolean;
 }
 
 /** Who a client is and what it has chosen. One per connection. */
@@ -83,6 +87,8 @@ export interface Session {
   consistency: SessionConsistency | null;
   /** Null while its user may do everything. */
   rights: SessionRights | null;
+  /** The version of the users that `rights` reflects. The engine renews stale rights. Infinity for internal sessions. */
+  rightsVersion: number;
   name: string;
   libraryName: string;
   libraryVersion: string;

@@ -4,12 +4,12 @@ import { Bus } from "./process/bus.ts";
 import { readUserFile, writeUserFile } from "./cli/user_file.ts";
 import { Clock } from "./clock.ts";
 import { registerClientAnswers } from "./commands/connection/client_commands.ts";
-import { usualLevel } from "./commands/connection/consistency_choice.ts";
+import { usualLevel } from "./commands/cluster/consistency_choice.ts";
 import { clientLine } from "./commands/connection/client_line.ts";
 import { registerUserAnswers } from "./commands/connection/user_answers.ts";
-import { ruledCommands } from "./commands/ruled_commands.ts";
+import { COMMANDS } from "./commands/table.ts";
 import { DenialLog } from "./users/denial_log.ts";
-import { DEFAULT_USER, Users } from "./users/users.ts";
+import { Users } from "./users/users.ts";
 import { createObservers } from "./engine/observers.ts";
 import { startEviction } from "./engine/eviction_turns.ts";
 import { ExpirySweeper, startSweeping } from "./engine/expiry_sweeper.ts";
@@ -30,7 +30,7 @@ import { PasswordBrake } from "./server/password_brake.ts";
 import { ReplyChunkPool } from "./server/chunk_pool.ts";
 import { HttpServer } from "./server/http/http_server.ts";
 import { ReplyGate } from "./server/reply_gate.ts";
-import type { NodeLink } from "./server/nodes/node_link.ts";
+import type { NodeLink } from "./cluster/routing/node_link.ts";
 import { createTlsPorts, openPlainPorts } from "./server/worker_ports.ts";
 import type * as WorkerLog from "./persistence/worker_log.ts";
 import { LoopTurns } from "./server/loop_turns.ts";
@@ -41,7 +41,7 @@ import { Searches } from "./search/searches.ts";
 import { ClusterBoard, SharedLease } from "./process/cluster_board.ts";
 import { ProcessState, Settings } from "./config/settings.ts";
 import { setCounting, Store, type StoreMemory, whileWaiting } from "./store/store.ts";
-import { tellFailures } from "./process/thread_failure.ts";
+import { failureText, tellFailures } from "./process/thread_failure.ts";
 import type {
   MessageFromWorker,
   MessageToWorker,
@@ -99,7 +99,7 @@ async function start(message: StartMessage): Promise<void> {
   const nodes = await linkNodes(message, parts, log.cluster);
   const services = createServices(message, parts, log, nodes);
   const silent = new SilentWriter(new ReplyChunkPool());
-  const engine = new Engine(store, services, clock, metrics, log.recorder, silent);
+  const engine = new Engine(store, services, clock, metrics, log.recorder, silent, nodes?.router);
   const sweeper = createSweeper(parts, services);
   const { tcp, http } = createServers(message, parts, services, log, engine, sweeper);
   const refused = openPlainPorts(config, workerIndex, tcp, http);
@@ -124,6 +124,12 @@ async function start(message: StartMessage): Promise<void> {
   log.lease?.measure();
   if (log.ring !== null) setCounting(settings.lfuLogFactor, settings.lfuDecayMinutes, Date.now());
   log.helpLoading();
+}
+
+/** Has main end the process. Until then this worker blocks, so that it serves nothing from a damaged store. */
+function abort(error: unknown): never {
+  scope.postMessage({ type: "failed", error: failureText(error), environment: false });
+  for (;;) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
 }
 
 /** Tells main why this worker cannot serve: something that the user can change. */
@@ -159,7 +165,7 @@ function openParts(message: StartMessage) {
     allMetrics: new Metrics(metricsMemory),
     sessions,
     bus,
-    users: new Users(message.usersMemory, ruledCommands),
+    users: new Users(message.usersMemory, () => COMMANDS),
     messages: new Messages(
       message.messagesMemory as MessagesMemory,
       bus,
@@ -210,7 +216,7 @@ async function linkNodes(
   cluster: ClusterBoard | null,
 ): Promise<NodeLink | null> {
   if (cluster === null) return null;
-  const parts = await import("./server/nodes/node_link.ts");
+  const parts = await import("./cluster/routing/node_link.ts");
   return new parts.NodeLink({
     memories: nodeInboxes,
     workerIndex,
@@ -234,7 +240,8 @@ function createServices(
   const brake = new PasswordBrake(metrics.counters);
   const services: Services = {
     config,
-    nodes,
+    relay: nodes?.relay ?? null,
+    abort,
     settings,
     ring: onDisk,
     cluster,
@@ -319,9 +326,6 @@ function createServers(
     counters: metrics.counters,
     get hasPassword() {
       return !users.isOpen;
-    },
-    get newcomerRights() {
-      return users.rightsOf(DEFAULT_USER);
     },
     gate: log.createGate(),
     chore: sweeper,

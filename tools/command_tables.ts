@@ -1,8 +1,8 @@
-// The manual's tables of commands, out of the rows, their facts and the calls that differ from Redis's; no file is written.
-import { syntaxOf } from "../src/commands/server/argument_docs.ts";
-import { factsOf } from "../src/commands/command_facts.ts";
-import type { CommandRow } from "../src/commands/command_row.ts";
-import { ROWS, SUBCOMMANDS } from "../src/commands/table.ts";
+// The manual's tables of commands, generated from the definitions and the calls that differ from Redis's; no file is written.
+import type { Command } from "../src/commands/command.ts";
+import { type CommandArgument, parseSyntax } from "../src/commands/command_syntax.ts";
+import { listedSubcommands } from "../src/commands/define_command.ts";
+import { COMMANDS } from "../src/commands/table.ts";
 import { DIFFERENCES } from "../tests/contract/redis_calls.ts";
 import { code, escaped } from "./markdown.ts";
 
@@ -55,11 +55,11 @@ export function commandTables(): string {
   for (const group of GROUPS) {
     lines.push("", `### ${TITLES[group]}`, "");
     if (group !== "cluster") lines.push("| command | arguments | what it does |", "|---|---|---|");
-    const rows = ROWS.filter((row) => row.group === group);
+    const rows = COMMANDS.topLevel.filter(({ definition }) => definition.group === group);
     for (const row of rows.sort((a, b) => a.name < b.name ? -1 : 1)) {
-      const subcommands = SUBCOMMANDS.get(row.name);
+      const subcommands = listedSubcommands(row);
       if (group === "cluster") continue;
-      if (subcommands === undefined) lines.push(line(row));
+      if (subcommands.length === 0) lines.push(line(row));
       else lines.push(...subcommands.map(line));
     }
     if (group === "cluster") {
@@ -86,9 +86,31 @@ export function differenceTable(): string {
   ].join("\n");
 }
 
-function line(row: CommandRow): string {
+function line(row: Command): string {
   const name = row.name.replace("|", " ").toUpperCase();
-  const own = OWN_VERSION.test(row.since) ? " (not in Redis)" : "";
-  const syntax = syntaxOf(factsOf(row).arguments ?? []);
-  return `| ${code(name)}${own} | ${syntax === "" ? "" : code(syntax)} | ${escaped(row.summary)} |`;
+  const own = OWN_VERSION.test(row.definition.since) ? " (not in Redis)" : "";
+  const syntax = syntaxOf(parseSyntax(row.definition.syntax ?? ""));
+  return `| ${code(name)}${own} | ${syntax === "" ? "" : code(syntax)} | ${
+    escaped(row.definition.summary)
+  } |`;
+}
+
+/** `key value [NX | XX] [EX seconds | PX milliseconds]`: the notation of Redis's documentation. */
+function syntaxOf(all: readonly CommandArgument[]): string {
+  return all.map(syntaxOfArgument).join(" ");
+}
+
+function syntaxOfArgument(argument: CommandArgument): string {
+  const { name, type, token, isOptional, arguments: parts = [] } = argument;
+  const choices = parts.map(syntaxOfArgument).join(" | ");
+  const value = type === "oneof"
+    ? isOptional ? choices : `<${choices}>`
+    : type === "block"
+    ? syntaxOf(parts)
+    : name;
+  let text = type === "pure-token" ? token! : token === undefined ? value : `${token} ${value}`;
+  if (argument.isMultiple) {
+    text += ` [${token === undefined || argument.isTokenRepeated ? text : name} ...]`;
+  }
+  return isOptional ? `[${text}]` : text;
 }

@@ -45,6 +45,17 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   "cluster/nats": ["cluster/migration", "cluster/replication", ...REPLICATION_IMPORTS],
   "cluster/migration": ["cluster/replication", ...REPLICATION_IMPORTS],
   "cluster/replication": REPLICATION_IMPORTS,
+  "cluster/routing": [
+    "cluster",
+    "server",
+    "engine",
+    "commands",
+    "messages",
+    "process",
+    "protocol",
+    "config",
+    "bytes",
+  ],
   server: [
     "engine",
     "commands",
@@ -110,6 +121,7 @@ const PORTABILITY: readonly string[] = ["src/runtime/platform.ts", "src/runtime/
  * that the engine appends to, with its board. A new one is named here on purpose.
  */
 const SEAMS: ReadonlySet<string> = new Set([
+  "src/protocol/key_spec.ts",
   "src/protocol/reply_writer.ts",
   "src/protocol/request_batch.ts",
   "src/wal/effect_kinds.ts",

@@ -211,7 +211,7 @@ export const SEARCH_IN_SEVERAL_GROUPS =
 export const SLOT_NOT_SERVED = "CLUSTERDOWN Hash slot not served";
 /** Whether the error says that a command's keys are not here. */
 export function isElsewhere(refusal: string): boolean {
-  return refusal.startsWith("MOVED ") || refusal === SLOT_NOT_SERVED;
+  return refusal.startsWith("MOVED ") || refusal === SLOT_NOT_SERVED || refusal === CROSS_SLOT;
 }
 
 export const NO_SUCH_LEVEL = "ERR the levels of consistency are ONE, QUORUM, ALL and STRONG";
@@ -277,10 +277,19 @@ export function sortTooLarge(bytesMax: number): string {
   return `TOOLARGE the elements to sort, or what they are sorted by, take more than ${bytesMax} bytes`;
 }
 
-export const PREFIX_DENIED =
-  "NOPERM this user has no permissions to access all keys with that prefix";
 export const INDEX_DENIED = "NOPERM User does not have the required permissions to query the index";
 /** SORT's BY and GET reach keys of any name. */
 export function patternDenied(option: "BY" | "GET"): string {
   return `ERR ${option} option of SORT denied due to insufficient ACL permissions.`;
 }
+
+export function patternInOtherSlots(option: "BY" | "GET"): string {
+  return `ERR ${option} option of SORT denied in Cluster mode when keys formed by the pattern may be in different slots.`;
+}
+
+export function nameTooLong(label: string, bytes: number, bytesMax: number): string {
+  return `ERR ${label} is too long: ${bytes} bytes, at most ${bytesMax}`;
+}
+
+/** For a handler that threw an exception. */
+export const INTERNAL_ERROR = "ERR internal error while running the command; see the server log";

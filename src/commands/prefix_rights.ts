@@ -1,21 +1,21 @@
-// Rights of users for commands that reach keys which no argument names: all that begin in some way.
-import type { KeyAccess } from "../users/ruled_command.ts";
-import type { Rights } from "../users/rights.ts";
+// Permission checks for keys that a command reaches without naming them: those of a search index, or of a SORT pattern.
+import type { KeyAccess, Rights } from "../users/rights.ts";
 import type { CommandContext } from "./context/context.ts";
 
 export const READS: KeyAccess = { reads: true, writes: false };
 export const CHANGES: KeyAccess = { reads: true, writes: true };
+/** The prefix of every key. */
+export const EVERY_KEY: readonly Uint8Array[] = [new Uint8Array(0)];
 
-/** Whether the client may use every key that begins with one of the prefixes; if not, `error` is the reply. */
+/** Whether the running command may access every key with one of the prefixes. If not, replies with `error`. */
 export function mayUsePrefixes(
   c: CommandContext,
   prefixes: readonly Uint8Array[],
-  use: KeyAccess,
+  access: KeyAccess,
   error: string,
 ): boolean {
   const rights = c.session.rights as Rights | null;
-  if (rights === null) return true;
-  const isAllowed = rights.mayUsePrefixes(c.argText(0).toLowerCase(), prefixes, use);
-  if (!isAllowed) c.reply.error(error);
-  return isAllowed;
+  if (rights === null || rights.mayUsePrefixes(c.command, c, prefixes, access)) return true;
+  c.reply.error(error);
+  return false;
 }

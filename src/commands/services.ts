@@ -3,7 +3,6 @@ import type { Bus } from "../process/bus.ts";
 import type { Config } from "../config/config.ts";
 import type { Parameter } from "../config/parameter_kinds.ts";
 import type { Messages } from "../messages/messages.ts";
-import type { OtherNodes } from "./other_nodes.ts";
 import type { Searches } from "../search/searches.ts";
 import type { Sessions } from "../session.ts";
 import type { LatencyEvents } from "../telemetry/latency_events.ts";
@@ -19,6 +18,12 @@ export interface UserFile {
   write(text: string): string | null;
 }
 
+/** Sends Pub/Sub messages to the other nodes of a cluster. */
+export interface MessageRelay {
+  /** Returns a promise if so much is queued that a publisher should wait for it. */
+  publish(kind: number, channel: Uint8Array, data: Uint8Array): Promise<unknown> | null;
+}
+
 export interface Services extends ServerFacts {
   readonly config: Config;
   readonly parameters: readonly Parameter[];
@@ -30,8 +35,8 @@ export interface Services extends ServerFacts {
   readonly messages: Messages;
   /** Search indexes. */
   readonly searches: Searches;
-  /** The cluster's other nodes; null on a server by itself. */
-  readonly nodes: OtherNodes | null;
+  /** Null on a standalone server. */
+  readonly relay: MessageRelay | null;
   readonly bus: Bus;
   readonly sessions: Sessions;
   readonly workerIndex: number;
@@ -39,7 +44,9 @@ export interface Services extends ServerFacts {
   /** Operating system and architecture. */
   readonly systemName: string;
   /** Writes a line into the server's log. */
-  log(level: "debug" | "info" | "warning", text: string): void;
+  log(level: "debug" | "info" | "warning" | "error", text: string): void;
+  /** Ends the process because an invariant is broken. This worker runs nothing more. */
+  abort(error: unknown): never;
   /** Tells main that this worker is alive, from within what keeps it from its event loop for long. */
   signOfLife(): void;
   /** Resolves once what this worker's sockets had waiting was served. */

@@ -11,19 +11,11 @@ import { SLOW_BATCH_MS } from "../limits.ts";
 import type { ReplyWriter } from "../protocol/reply_writer.ts";
 import { BATCH_COMMANDS_MAX, type RequestBatch } from "../protocol/request_batch.ts";
 import type { Session } from "../session.ts";
-import {
-  ARITIES,
-  COMMAND_NAMES,
-  commandNumber,
-  IS_CONTAINER,
-  IS_FAST,
-  IS_UNWATCHED,
-} from "./command_numbers.ts";
-import { hasArity } from "../commands/command_row.ts";
+import type { Command } from "../commands/command.ts";
 import type { CommandContext, Finish } from "../commands/context/context.ts";
 import type { Services } from "../commands/services.ts";
 import { keepCommands } from "../telemetry/kept_commands.ts";
-import { ROWS } from "../commands/table.ts";
+import { COMMANDS } from "../commands/table.ts";
 
 /**
  * Every batch is timed until this many were, then every eighth, which counts for eight: two looks at the clock
@@ -39,7 +31,7 @@ const FINE_SLOW_LOG_US = 1000;
 /** Short scripts that are timed together at most: a look at the clock takes a tenth of one's time. */
 const SHORT_SCRIPTS_MAX = 16;
 const SHORT_SCRIPTS_MS = 1;
-const decoder = new TextDecoder();
+const TABLE = COMMANDS.all;
 
 export class BatchAccounts {
   /** Whether each command of the batch is timed by itself, and runs by itself. */
@@ -155,7 +147,7 @@ export class BatchAccounts {
   noteAlone(
     c: CommandContext,
     command: number,
-    rowIndex: number,
+    number: number,
     sinceMs: number,
     isShort: boolean,
   ): void {
@@ -168,30 +160,20 @@ export class BatchAccounts {
     this.#isAlone[command] = 1;
     this.#aloneCount++;
     this.#aloneMs += elapsedMs;
-    const number = numberOf(c.batch, command, rowIndex);
     this.metrics.observe(elapsedMs * 1e6, count, 1);
-    if (number < 0 || !isArityRight(number, c.batch, command)) return;
     this.metrics.commands.observe(number, ms * 1e6, count, 1);
     this.#noteSlow(c.session, c.batch, command, number, ms);
   }
 
   /** A queued command that EXEC has just run, alone in the context's batch, with what it replied from there on. */
-  noteQueued(c: CommandContext, rowIndex: number, reply: ReplyWriter, errorsBefore: number): void {
-    const number = numberOf(c.batch, 0, rowIndex);
-    if (number < 0) return;
+  noteQueued(c: CommandContext, number: number, reply: ReplyWriter, errorsBefore: number): void {
     this.metrics.commands.count(number, 1);
     this.#countErrorsOf(number, reply, errorsBefore);
-    if (this.#isMonitored) this.noteMonitored(c, 0, rowIndex);
+    if (this.#isMonitored) this.noteMonitored(c, 0, number);
   }
 
   /** For a command that parks: its end, which counts the error that it replies as the command's. */
-  countingLate(
-    parked: Promise<Finish>,
-    batch: RequestBatch,
-    command: number,
-    rowIndex: number,
-  ): Promise<Finish> {
-    const number = numberOf(batch, command, rowIndex);
+  countingLate(parked: Promise<Finish>, number: number): Promise<Finish> {
     return parked.then((finish) => (reply) => {
       const { errors } = reply.out, before = errors.length;
       finish(reply);
@@ -200,18 +182,18 @@ export class BatchAccounts {
   }
 
   /** The time that such a command took, alone in `batch`, beside what was noted when it parked. */
-  noteLate(session: Session, batch: RequestBatch, rowIndex: number, ms: number): void {
+  noteLate(session: Session, batch: RequestBatch, { number }: Command, ms: number): void {
     const { slowLogSlowerThanUs: slowUs } = this.services.settings;
-    this.metrics.commands.observe(rowIndex, ms * 1e6, 1, 1);
+    this.metrics.commands.observe(number, ms * 1e6, 1, 1);
     if (slowUs < 0 || ms * 1000 < slowUs) return;
-    this.#log(session, batch, Int32Array.of(0), Int32Array.of(rowIndex), ms);
+    this.#log(session, batch, Int32Array.of(0), Int32Array.of(number), ms);
   }
 
   #countErrorsOf(number: number, { out: { errors } }: ReplyWriter, before: number): void {
     if (errors.length <= before) return;
     this.metrics.countErrors(errors.texts.slice(before));
     errors.length = before;
-    if (number >= 0) this.metrics.commands.fail(number);
+    this.metrics.commands.fail(number);
   }
 
   /** A look-up of the key that is argument `at` of the batch. */
@@ -227,11 +209,10 @@ export class BatchAccounts {
   }
 
   /** Tells monitors of a command that ran, in the database in which it ended, as Redis does. */
-  noteMonitored(c: CommandContext, command: number, rowIndex: number): void {
-    const number = numberOf(c.batch, command, rowIndex);
-    if (number < 0 || IS_UNWATCHED[number] !== 0) return;
-    if (!isArityRight(number, c.batch, command)) return;
-    this.services.monitor.note(c.batch, command, COMMAND_NAMES[number], c.session, this.#nowMs);
+  noteMonitored(c: CommandContext, index: number, number: number): void {
+    const command = TABLE[number];
+    if (command.has("admin")) return;
+    this.services.monitor.note(c.batch, index, command.definition.secrets, c.session, this.#nowMs);
   }
 
   /** What the commands of this batch that ran by themselves took so far. */
@@ -269,7 +250,7 @@ export class BatchAccounts {
       const rowIndex = rowOf[first];
       let end = first + 1;
       while (end < next && rowOf[end] === rowIndex) end++;
-      if (rowIndex >= 0) this.#count(batch, rowIndex, first, end, restNs);
+      if (rowIndex >= 0) this.#countRun(rowIndex, first, end, restNs);
       first = end;
     }
     if (this.#wasSlow && restCount > 0) {
@@ -295,8 +276,7 @@ export class BatchAccounts {
       let command = batch.commandCount - 1;
       while (command >= 0 && batch.commandArg[command] !== firsts[i]) command--;
       if (command < 0 || rowOf[command] < 0) continue;
-      const number = numberOf(batch, command, rowOf[command]);
-      if (number < 0) continue;
+      const number = rowOf[command];
       if (isRejection(texts[i], number, batch, command)) {
         this.metrics.commands.reject(number);
       } else this.metrics.commands.fail(number);
@@ -305,15 +285,6 @@ export class BatchAccounts {
   }
 
   /** Counts the commands from `first` to before `end`, all of one row. */
-  #count(batch: RequestBatch, rowIndex: number, first: number, end: number, restNs: number): void {
-    if (IS_CONTAINER[rowIndex] !== 0) {
-      for (let command = first; command < end; command++) {
-        const number = numberOf(batch, command, rowIndex);
-        if (number >= 0) this.#countRun(number, command, command + 1, restNs);
-      }
-    } else this.#countRun(rowIndex, first, end, restNs);
-  }
-
   #countRun(number: number, first: number, end: number, restNs: number): void {
     const commands = this.metrics.commands;
     commands.count(number, end - first);
@@ -338,8 +309,7 @@ export class BatchAccounts {
   ): void {
     for (let i = from; i < next; i++) {
       if (this.#isAlone[i] + this.#isRefused[i] !== 0 || rowOf[i] < 0) continue;
-      const number = numberOf(batch, i, rowOf[i]);
-      if (number >= 0) this.#noteSlow(session, batch, i, number, restMs);
+      this.#noteSlow(session, batch, i, rowOf[i], restMs);
       return;
     }
   }
@@ -353,7 +323,7 @@ export class BatchAccounts {
   ): void {
     const { settings, latencyEvents } = this.services, slowUs = settings.slowLogSlowerThanUs;
     if (settings.latencyThresholdMs > 0) {
-      latencyEvents.note(IS_FAST[number] !== 0 ? "fast-command" : "command", ms, this.#nowMs);
+      latencyEvents.note(TABLE[number].has("fast") ? "fast-command" : "command", ms, this.#nowMs);
     }
     if (slowUs < 0 || ms * 1000 < slowUs) return;
     // Where all are logged, what ran with others is in there already.
@@ -379,12 +349,8 @@ export class BatchAccounts {
     const commands = new Int32Array(next - first), numbers = new Int32Array(next - first);
     let count = 0;
     for (let command = first; command < next; command++) {
-      let number = rowOf[command];
+      const number = rowOf[command];
       if (number < 0 || this.#isRefused[command] !== 0) continue;
-      if (IS_CONTAINER[number] !== 0) {
-        number = numberOf(batch, command, number);
-        if (number < 0 || !isArityRight(number, batch, command)) continue;
-      }
       commands[count] = command;
       numbers[count++] = number;
     }
@@ -417,19 +383,10 @@ export class BatchAccounts {
       argumentsOf: keepCommands(
         batch,
         commands.subarray(skipped),
-        (index) => COMMAND_NAMES[numbers[skipped + index]],
+        (index) => TABLE[numbers[skipped + index]].definition.secrets,
       ),
     });
   }
-}
-
-/** The number that a command is counted by; −1 for a subcommand that there is not. */
-function numberOf(batch: RequestBatch, command: number, rowIndex: number): number {
-  if (IS_CONTAINER[rowIndex] === 0) return rowIndex;
-  const at = batch.commandArg[command] + 1;
-  if (at >= batch.commandArg[command + 1]) return rowIndex;
-  const word = decoder.decode(batch.bytes.slice(batch.argStart[at], batch.argEnd[at]));
-  return commandNumber(`${ROWS[rowIndex].name}|${word.toLowerCase()}`) ?? -1;
 }
 
 /** Whether an error says that its command was not let run. */
@@ -439,5 +396,5 @@ function isRejection(text: string, number: number, batch: RequestBatch, command:
 
 function isArityRight(number: number, batch: RequestBatch, command: number): boolean {
   const count = batch.commandArg[command + 1] - batch.commandArg[command];
-  return hasArity({ arity: ARITIES[number] }, count);
+  return TABLE[number].hasArity(count);
 }

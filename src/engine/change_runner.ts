@@ -2,8 +2,8 @@
 //
 // A handler that cannot end says in the context what it lacks: memory, a value in a block, log space. What can be had
 // with the lock held is had at once; for the rest the lock is released first. Within EXEC it stays held.
-import * as R from "../commands/command_row.ts";
-import { type CommandRow, lastKeyOf } from "../commands/command_row.ts";
+import type { Command } from "../commands/command.ts";
+import { CHANGE } from "../commands/command_definition.ts";
 import type { CommandContext } from "../commands/context/context.ts";
 import { set } from "../commands/strings/strings.ts";
 import {
@@ -16,7 +16,8 @@ import type { RequestBatch } from "../protocol/request_batch.ts";
 import { INLINE_VALUE_BYTES_MAX, type Shard, type Store } from "../store/store.ts";
 import { COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";
 import type { EffectLog } from "../wal/effects.ts";
-import type { CommandChecks } from "./command_checks.ts";
+import type { Admission } from "./admission.ts";
+import { keysOf } from "./command_keys.ts";
 import type { CommandRoom } from "./command_room.ts";
 import { effectBytes } from "./effect_bytes.ts";
 import type { HeldShards } from "./held_shards.ts";
@@ -30,6 +31,8 @@ export interface KeyService {
   readonly isDue: boolean;
   /** With these shards locked for changes, theirs among them. */
   serve(shards: HeldShards): void;
+  /** Serves them later instead, with nothing locked now. */
+  postpone(): void;
 }
 
 /** For the commands of one worker. */
@@ -45,7 +48,9 @@ export class ChangeRunner {
   readonly #context: CommandContext;
   readonly #store: Store;
   readonly #effects: EffectLog | null;
-  readonly #checks: CommandChecks;
+  readonly #admission: Admission;
+  /** The number of each command of the batch. */
+  readonly #numbers: Int16Array;
   readonly #room: CommandRoom;
   readonly #metrics: WorkerMetrics;
   readonly #shards: HeldShards;
@@ -53,7 +58,8 @@ export class ChangeRunner {
   constructor(
     context: CommandContext,
     effects: EffectLog | null,
-    checks: CommandChecks,
+    admission: Admission,
+    numbers: Int16Array,
     room: CommandRoom,
     metrics: WorkerMetrics,
     shards: HeldShards,
@@ -61,7 +67,8 @@ export class ChangeRunner {
     this.#context = context;
     this.#store = context.store;
     this.#effects = effects;
-    this.#checks = checks;
+    this.#admission = admission;
+    this.#numbers = numbers;
     this.#room = room;
     this.#metrics = metrics;
     this.#shards = shards;
@@ -72,19 +79,17 @@ export class ChangeRunner {
    * micro-batch. Nothing is reordered, so nobody sees a client's later write before an earlier one. Gives the number of
    * the command to go on with.
    */
-  run(row: CommandRow, next: number, count: number): number {
+  run(row: Command, next: number, count: number): number {
     const c = this.#context, store = this.#store;
     const shard = store.shardOf(c.batch.argHash[c.first + row.firstKey]);
     if (
       row.valueArgument > 0 && c.staging.isStaged(c.batch, c.first + row.valueArgument) &&
-      (row.flags & R.APPENDS) === 0
+      !row.appends
     ) {
       if (this.#isToWait()) return next - 1;
       if (!this.#room.stageArguments(row)) return next;
     }
-    c.isOutOfMemory = false;
-    c.needsBlock = 0;
-    c.prepare = null;
+    c.clearRetry();
     store.lockChange(shard);
     c.isLocked = true;
     let group = 1;
@@ -92,7 +97,7 @@ export class ChangeRunner {
       c.reply.mark();
       this.#runHandler(row);
       if (c.isOutOfMemory) {
-        this.#shards.setKeys(c, row, row.firstKey, row.firstKey);
+        this.#shards.setKeys(c, row);
         this.#runAgain(row);
       }
       // What is staged stands for an argument of this command: the next one must not take it for its own.
@@ -105,7 +110,7 @@ export class ChangeRunner {
       c.argCount = c.batch.commandArg[++next] - c.first;
     }
     if (this.keys.isDue) {
-      this.#shards.setKeys(c, row, row.firstKey, row.firstKey);
+      this.#shards.setKeys(c, row);
       this.keys.serve(this.#shards);
     }
     c.isLocked = false;
@@ -120,7 +125,7 @@ export class ChangeRunner {
         this.#dropMade();
         return next - 1;
       }
-      this.#shards.setKeys(c, row, row.firstKey, row.firstKey);
+      this.#shards.setKeys(c, row);
       this.#runAgain(row);
       this.#endTries();
     }
@@ -129,9 +134,9 @@ export class ChangeRunner {
   }
 
   /** Runs a command of kind CHANGE_EACH for its keys `from` to `to`, all at one moment. */
-  runGroup(row: CommandRow, from: number, to: number): void {
+  runGroup(row: Command, from: number, to: number): void {
     const c = this.#context, effects = this.#effects;
-    this.#shards.setKeys(c, row, from, to);
+    this.#shards.setRange(c, row, from, to);
     // What was reserved for the whole command may be less than what all groups of a long one need.
     effects?.admitBlocking(effectBytes(c.batch, c.first + from, to - from + 1), c.nowMs);
     this.#lock();
@@ -141,28 +146,25 @@ export class ChangeRunner {
   }
 
   /** Runs a command of kind CHANGE_ALL. */
-  runAll(row: CommandRow): void {
+  runAll(row: Command): void {
     const c = this.#context;
     if (this.#isToWait()) return;
     if (row.valueArgument !== 0 && !this.#room.stageArguments(row)) return;
-    const last = lastKeyOf(row, c.batch, c.first, c.argCount);
     if (row.prepare !== undefined && !row.prepare(c)) return;
-    this.#shards.setKeys(c, row, row.firstKey, last);
+    this.#shards.setKeys(c, row);
     if (c.targetIndex !== 0) this.#shards.add(c.targetHash);
     c.reply.mark();
-    c.isOutOfMemory = false;
-    c.needsBlock = 0;
-    c.prepare = null;
+    c.clearRetry();
     this.#runLocked(row);
     this.#runAgain(row);
-    this.#countGroup(Math.floor((last - row.firstKey) / row.keyStep) + 1);
+    this.#countGroup(keysOf(c, row).count);
     this.#endTries();
     this.#dropMade();
     c.targetIndex = 0;
   }
 
   /** Runs a change within EXEC, which holds the shards; false: it found no memory, and was refused. */
-  runHeld(row: CommandRow): boolean {
+  runHeld(row: Command): boolean {
     const c = this.#context;
     c.reply.mark();
     row.run(c);
@@ -174,7 +176,7 @@ export class ChangeRunner {
    * The one loop that runs a change again: as long as it does not end, and what it lacks can be had. Under its shard's
    * lock that is memory alone, and the caller goes on without the lock.
    */
-  #runAgain(row: CommandRow): void {
+  #runAgain(row: Command): void {
     const c = this.#context;
     for (let helps = 0, evictions = 0; c.isOutOfMemory;) {
       if (isShortOfMemory(c)) {
@@ -196,7 +198,7 @@ export class ChangeRunner {
   }
 
   /** Evicts entries for a change that found no memory; `tries` counts from 0. False: in vain. */
-  #evict(row: CommandRow, tries: number): boolean {
+  #evict(row: Command, tries: number): boolean {
     const c = this.#context, room = this.#room;
     if (!c.isLocked || (c.isInTransaction && (tries > 0 || c.wantedBytes > 0))) {
       return tries < RECLAIM_TRIES_MAX && room.reclaim(row, tries);
@@ -211,12 +213,12 @@ export class ChangeRunner {
   }
 
   /** Makes what a change asked for beside memory; false: in vain. */
-  #provide(row: CommandRow): boolean {
+  #provide(row: Command): boolean {
     return this.#room.sparing(row, () => this.#make(row));
   }
 
-  #make(row: CommandRow): boolean {
-    const c = this.#context, isOfOneKey = row.kind === R.CHANGE;
+  #make(row: Command): boolean {
+    const c = this.#context, isOfOneKey = row.kind === CHANGE;
     if (c.needsBlock !== 0) {
       c.staging.discard();
       const isStaged = c.stageResult(isOfOneKey ? row.firstKey : c.needsBlock);
@@ -267,9 +269,9 @@ export class ChangeRunner {
     this.#metrics.counters[writesGrouped] += changes;
   }
 
-  /** As `CommandChecks.following()`, under the lock of a shard: only a change whose key is of that shard. */
-  #following(running: CommandRow, command: number, locked: Shard): CommandRow | null {
-    const row = this.#checks.following(running, command);
+  /** As `Admission.admitNext()`, under the lock of a shard: only a change whose key is of that shard. */
+  #following(running: Command, command: number, locked: Shard): Command | null {
+    const row = this.#admission.admitNext(running, this.#numbers, command);
     if (row === null) return null;
     const c = this.#context, { batch } = c, first = batch.commandArg[command];
     if ((batch.argHash[first + row.firstKey] & this.#store.shardMask) !== locked.number) {
@@ -281,13 +283,14 @@ export class ChangeRunner {
     return this.#effects.admit(effectBytes(batch, first, argCount), c.nowMs) ? row : null;
   }
 
-  #runHandler(row: CommandRow): void {
+  #runHandler(row: Command): void {
     // By its name, so that the compiler can look into it.
     if (row.run === runSet) runSet(this.#context);
     else row.run(this.#context);
+    this.#store.endUnloggedChange();
   }
 
-  #runLocked(row: CommandRow): void {
+  #runLocked(row: Command): void {
     this.#lock();
     this.#runHandler(row);
     if (this.#context.isOutOfMemory) this.#runAgain(row);

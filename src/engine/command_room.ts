@@ -8,10 +8,11 @@ import type { EffectLog } from "../wal/effects.ts";
 import { RECORDER_CREDIT_BYTES } from "../limits.ts";
 import { COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";
 import { accessStamp, Evictor, NONE_SPARED, setCounting } from "../store/store.ts";
-import { type CommandRow, hasArity, lastKeyOf } from "../commands/command_row.ts";
+import type { Command } from "../commands/command.ts";
 import type { CommandContext, Finish } from "../commands/context/context.ts";
 import { effectBytes, scatteredEffectBytes } from "./effect_bytes.ts";
 import { EvictionLog } from "./eviction_log.ts";
+import { keyHashesOf } from "./command_keys.ts";
 
 /** Removals of more than a thousand entries. No more, because a worker that goes idle keeps what it has reserved. */
 const REMOVALS_RESERVED_BYTES = RECORDER_CREDIT_BYTES / 2;
@@ -61,9 +62,9 @@ export class CommandRoom {
   }
 
   /** What the object that it copies or moves takes there beside that. */
-  copiedBytes(row: CommandRow): number {
+  copiedBytes(row: Command): number {
     const c = this.#context;
-    return hasArity(row, c.argCount) ? copiedBytes(c, row.firstKey, c.session.database) : 0;
+    return copiedBytes(c, row.firstKey, c.session.database);
   }
 
   /** A change found too little room there for what it would tell: asks for it. False: there is none. */
@@ -91,7 +92,7 @@ export class CommandRoom {
   // ---- in memory ------------------------------------------------------------------------------------
 
   /** Puts the large values among the command's arguments into blocks; false: refused, the reply is written. */
-  stageArguments(row: CommandRow): boolean {
+  stageArguments(row: Command): boolean {
     const c = this.#context;
     if (this.tryToStage(row)) return true;
     c.reply.mark();
@@ -100,7 +101,7 @@ export class CommandRoom {
   }
 
   /** The same without a reply. */
-  tryToStage(row: CommandRow): boolean {
+  tryToStage(row: Command): boolean {
     const { staging, batch, first, argCount, nowMs } = this.#context;
     const isStaged = this.sparing(
       row,
@@ -111,14 +112,12 @@ export class CommandRoom {
   }
 
   /** Evicts from the shards of a change's keys, which are locked; `tries` counts from 0. False: nothing could go. */
-  evictHeld(row: CommandRow, tries: number): boolean {
-    const { evictor } = this, c = this.#context, { argHash } = c.batch;
-    const first = c.first + row.firstKey;
-    const last = c.first + lastKeyOf(row, c.batch, c.first, c.argCount);
+  evictHeld(row: Command, tries: number): boolean {
+    const { evictor } = this, c = this.#context;
     evictor.spared = this.#keysOf(row);
     let isMade = false, before = -1;
-    for (let key = first; key <= last; key += row.keyStep) {
-      const shard = c.store.shardOf(argHash[key]);
+    for (const hash of keyHashesOf(c, row)) {
+      const shard = c.store.shardOf(hash);
       if (shard.number === before) continue;
       before = shard.number;
       if (evictor.makeRoom(shard, tries)) isMade = true;
@@ -134,7 +133,7 @@ export class CommandRoom {
    * Makes room in all shards for a change, whose keys go only where nothing else does, and reserves it until `endChange()`;
    * `tries` counts from 0. False: there is none to make.
    */
-  reclaim(row: CommandRow, tries: number): boolean {
+  reclaim(row: Command, tries: number): boolean {
     // In how many pages a change has its parts is not known before: each try has more of them.
     const { limitBytes } = this.#context.store.account;
     const spareBytes = Math.min(2 ** tries * SPARE_BYTES, limitBytes * SPARE_PART);
@@ -142,7 +141,7 @@ export class CommandRoom {
   }
 
   /** `make()`, for which the keys of the running command go only where nothing else does. */
-  sparing(row: CommandRow, make: () => boolean): boolean {
+  sparing(row: Command, make: () => boolean): boolean {
     this.evictor.spared = this.#keysOf(row);
     const isMade = make();
     this.evictor.spared = NONE_SPARED;
@@ -155,15 +154,9 @@ export class CommandRoom {
   }
 
   /** What a command reads or writes is not what has to go for it: a large hash may be most of its shard. */
-  #keysOf(row: CommandRow): readonly number[] {
-    const { batch, first, argCount } = this.#context, last = lastKeyOf(row, batch, first, argCount);
-    // MSET and its like replace all that they name.
-    if (row.valueArgument < 0) return NONE_SPARED;
-    const hashes: number[] = [];
-    for (let key = row.firstKey; key <= last; key += row.keyStep) {
-      hashes.push(batch.argHash[first + key]);
-    }
-    return hashes;
+  #keysOf(row: Command): readonly number[] {
+    // MSET and similar commands replace all their keys.
+    return row.valueArgument < 0 ? NONE_SPARED : keyHashesOf(this.#context, row);
   }
 
   #reclaim(spareBytes: number): boolean {

@@ -49,29 +49,18 @@ function receivedBytes(batch: RequestBatch, first: number, argCount: number): nu
   return lengthBytes <= LONG_VALUE_BYTES_MAX ? lengthBytes : 0;
 }
 
-/** Commands whose effects hold nothing but their arguments and a number. */
-const SHORT: ReadonlySet<string> = new Set(
-  ("set setnx setex psetex getset getex getdel mset msetnx msetex put del unlink delete delex " +
-    "incr decr incrby decrby increx expire pexpire expireat pexpireat persist flushdb flushall " +
-    "swapdb hset hmset hsetnx hdel hincrby hexpire hpexpire hexpireat hpexpireat hpersist hgetex hgetdel hsetex " +
-    "sadd srem smove lpush rpush lpushx rpushx lpop rpop lset xadd xack xdel")
-    .split(" "),
-);
+/** What a command flagged `small_effects` logs in addition to its arguments. */
 const SHORT_EFFECT_BYTES = 320;
-
-export function isLoggedShort(name: string): boolean {
-  return SHORT.has(name);
-}
 
 /** The same for a command among others in a group, which may be many. */
 export function queuedEffectBytes(
   batch: RequestBatch,
   first: number,
   argCount: number,
-  name: string,
+  hasSmallEffects: boolean,
 ): number {
   const bytes = effectBytes(batch, first, argCount);
-  return isLoggedShort(name) ? bytes - EFFECT_BYTES_PER_COMMAND + SHORT_EFFECT_BYTES : bytes;
+  return hasSmallEffects ? bytes - EFFECT_BYTES_PER_COMMAND + SHORT_EFFECT_BYTES : bytes;
 }
 
 /** What large arguments take on the disk, though the log only refers to them in memory. */

@@ -5,52 +5,48 @@
 import { BatchAccounts } from "./batch_accounts.ts";
 import { ALONE_FROM } from "./command_numbers.ts";
 import { ChangeRunner } from "./change_runner.ts";
-import { CommandChecks } from "./command_checks.ts";
+import { Admission, wait } from "./admission.ts";
+import { CommandFailures } from "./command_failures.ts";
+import { lastKeyOf } from "./command_keys.ts";
 import { CommandRoom, roomMade } from "./command_room.ts";
-import * as R from "../commands/command_row.ts";
-import {
-  type CommandRow,
-  hasArity,
-  isWrite,
-  lastKeyOf,
-  mayWrite,
-  placedRow,
-} from "../commands/command_row.ts";
+import * as paths from "./entry_path.ts";
+import type { Decision, Router } from "./router.ts";
+import type { Command } from "../commands/command.ts";
+import * as K from "../commands/command_definition.ts";
 import { CommandContext, type Finish } from "../commands/context/context.ts";
 import type { UnblockQuestion } from "../commands/connection/client_modes.ts";
 import { selectDatabase } from "../commands/databases.ts";
-import { isElsewhere } from "../commands/error_replies.ts";
+import { INTERNAL_ERROR, isElsewhere } from "../commands/error_replies.ts";
 import type { Services } from "../commands/services.ts";
-import { hashKeys, HeldCommands } from "./held_commands.ts";
+import { HeldCommands } from "./held_commands.ts";
 import { HeldShards } from "./held_shards.ts";
 import { KeysLeft } from "./keys_left.ts";
 import { LongReader } from "./long_reads.ts";
 import { LookAhead } from "./look_ahead.ts";
-import { ROWS } from "../commands/table.ts";
+import { COMMANDS } from "../commands/table.ts";
 import { ScriptRunner } from "./scripts/script_runner.ts";
-import { RUNS_IN_MULTI } from "./transactions/queue.ts";
-import { EXEC, TransactionRunner } from "./transactions/runner.ts";
+import { TransactionRunner } from "./transactions/runner.ts";
 import { tellMisses } from "./miss_events.ts";
 import { endCaching, noteReads } from "./read_notes.ts";
 import { PrefixRemoval } from "./prefix_removal.ts";
 import { ReadRunner } from "./read_runner.ts";
 import { SingleReader } from "./single_read.ts";
-import { SlotGuard } from "./slot_guard.ts";
 import { KeyServer } from "./waiters/key_server.ts";
 import { WaitingClients } from "./waiters/waiting_clients.ts";
 import type { Clock } from "../clock.ts";
 import type { EffectLog } from "../wal/effects.ts";
-import { BATCH_TURN_MS, KEYS_PER_GROUP, PAUSE_LOOK_MS } from "../limits.ts";
+import { BATCH_TURN_MS, KEYS_PER_GROUP } from "../limits.ts";
 import { COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";
 import type { DroppingWriter, ReplyWriter } from "../protocol/reply_writer.ts";
 import { RequestBatch, STYLE_TEXT } from "../protocol/request_batch.ts";
 import { REPLY_ON, REPLY_SKIP, type Session } from "../session.ts";
-import { DENIED_FROM, type Rights } from "../users/rights.ts";
+import type { Rights } from "../users/rights.ts";
 import { NOT_NOTED, type Shard, type StagedBlock, type Store } from "../store/store.ts";
 
 // Copies, which the compiler takes as constants: those of other modules are looked up at each use.
-const { CHANGE, KEYLESS, READ } = R;
-const TEXT = STYLE_TEXT, ON = REPLY_ON, SKIP = REPLY_SKIP, TABLE = ROWS, ALONE = ALONE_FROM;
+const { CHANGE, READ, UNLOCKED } = K, { FROM_CLIENT, QUEUEING } = paths;
+const EXEC = COMMANDS.get("exec");
+const TEXT = STYLE_TEXT, ON = REPLY_ON, SKIP = REPLY_SKIP, TABLE = COMMANDS.all, ALONE = ALONE_FROM;
 
 /**
  * What a run of a batch ended with: all of it done, a command that waits, the connection's end, or as many replies as the
@@ -61,9 +57,6 @@ export const PARKED = 1;
 export const CLOSE = 2;
 export const FULL = 3;
 export type Outcome = typeof DONE | typeof PARKED | typeof CLOSE | typeof FULL;
-
-/** By row: 1 for what needs the interpreter of scripts. */
-const IS_SCRIPTED = Uint8Array.from(ROWS, (row) => (row.flags & R.SCRIPTS) !== 0 ? 1 : 0);
 
 /** In the place of a command's row once it is queued: it has not run. */
 const QUEUED = -2;
@@ -91,17 +84,19 @@ export class Engine {
   readonly #transactions: TransactionRunner;
   readonly #scripts: ScriptRunner;
   readonly #room: CommandRoom;
-  readonly #checks: CommandChecks;
-  /** Null on a server by itself. */
-  readonly #slots: SlotGuard | null;
+  readonly #admission: Admission;
+  readonly #failures: CommandFailures;
+  /** Null on a standalone server. */
+  readonly #router: Router | null;
   readonly #reads: ReadRunner;
   readonly #changes: ChangeRunner;
   /** Clients that wait for keys. */
   readonly waits: KeyServer;
   /** Holds a group of what `keysLeft` told of; made when it is first needed. */
   #batchLeft: RequestBatch | null = null;
-  /** What is left of CLIENT PAUSE as the batch begins; not above 0: nothing. */
-  #pausedMs = 0;
+  /** Where the reply of the running command starts, and how many elements of its array are missing; for `#recover()`. */
+  #replyStart = 0;
+  #repliesOwed = 0;
 
   constructor(
     readonly store: Store,
@@ -110,6 +105,7 @@ export class Engine {
     readonly metrics: WorkerMetrics,
     effects: EffectLog | null,
     readonly silent: DroppingWriter,
+    router: Router | null = null,
   ) {
     this.#effects = effects;
     this.#ahead = new LookAhead(store);
@@ -118,15 +114,14 @@ export class Engine {
     this.single = new SingleReader(store, services, clock, metrics, this.#accounts);
     this.#context = new CommandContext(store, services, effects);
     this.#room = new CommandRoom(this.#context, effects, metrics);
-    this.#checks = new CommandChecks(this.#context, effects, this.#room, this.#rowOf);
-    const { cluster } = services;
-    this.#slots = cluster === null ? null : new SlotGuard(this.#context, cluster);
-    this.#checks.slots = this.#slots;
+    this.#router = router;
+    this.#admission = new Admission(this.#context, effects, this.#room, router);
+    this.#failures = new CommandFailures(this.#context, metrics);
     const shards = new HeldShards(store);
     this.#reads = new ReadRunner(
       this.#context,
       this.#ahead,
-      this.#checks,
+      this.#admission,
       this.#accounts,
       metrics,
       shards,
@@ -134,12 +129,13 @@ export class Engine {
     this.#changes = new ChangeRunner(
       this.#context,
       effects,
-      this.#checks,
+      this.#admission,
+      this.#rowOf,
       this.#room,
       metrics,
       shards,
     );
-    const held = new HeldCommands(this.#context, this.#changes);
+    const held = new HeldCommands(this.#context, this.#changes, this.#failures);
     this.#transactions = new TransactionRunner(
       effects,
       this.#accounts,
@@ -147,12 +143,13 @@ export class Engine {
       silent,
       this.#room,
       held,
+      this.#admission,
       this.#context,
     );
     this.#scripts = new ScriptRunner(
       this.#context,
       effects,
-      this.#ahead,
+      this.#admission,
       this.#accounts,
       this.#room,
       held,
@@ -162,7 +159,6 @@ export class Engine {
     this.#context.scripts = this.#scripts;
     this.#context.longReads = new LongReader(
       this.#context,
-      this.#ahead,
       this.#accounts,
       silent,
       () => this.#prepareAlone(),
@@ -177,6 +173,7 @@ export class Engine {
       effects,
       this.#room,
       held,
+      this.#admission,
       new WaitingClients(store, metrics),
       silent,
       () => this.#prepareAlone(),
@@ -220,15 +217,11 @@ export class Engine {
       c.argCount = batch.commandArg[next + 1] - c.first;
       c.isText = batch.commandStyle[next] === TEXT;
       c.reply = session.replyMode !== ON ? this.silent : c.isText ? text : resp;
-      const isQueueing = session.transaction !== null && session.transaction.isOpen;
-      const awaited = rowIndex < 0 ? null : this.#awaited(rowIndex, isQueueing);
-      if (awaited !== null) this.#park(awaited);
-      else if (session.tracking === null) {
-        next = this.#runLoaded(rowIndex, next, from, isQueueing);
-      } else {
-        if (rowIndex >= 0 && !isQueueing) noteReads(c, rowIndex);
-        next = this.#runLoaded(rowIndex, next, from, isQueueing);
-        endCaching(c, rowIndex);
+      const row = rowIndex < 0 ? null : TABLE[rowIndex];
+      try {
+        next = this.#runLoaded(row, next, from);
+      } catch (error) {
+        next = this.#recover(error, session, batch, next, resp, text);
       }
       if (resp.out.isFull && this.outcome === DONE && next < count) this.outcome = FULL;
     }
@@ -245,11 +238,19 @@ export class Engine {
     c.isText = left.isText;
     c.first = 0;
     this.#accounts.notesLookups = false;
-    reply.continueArray?.(left.count * (left.row.repliesPerKey ?? 1));
-    while (left.count > 0 && !out.isFull) {
-      const count = left.load(batch, this.store, session.database);
-      this.#ahead.loadedTo = 0;
-      this.#reads.runGroup(left.row, 1, count);
+    reply.continueArray?.(left.count * (left.row.definition.repliesPerKey ?? 1));
+    try {
+      while (left.count > 0 && !out.isFull) {
+        const count = left.load(batch, this.store, session.database);
+        this.#ahead.loadedTo = 0;
+        this.#reads.runGroup(left.row, 1, count);
+      }
+    } catch (error) {
+      this.#failures.report(error, left.row.name);
+      this.#failures.clearContext();
+      c.isLocked = false;
+      // Part of the reply has been sent.
+      session.kill();
     }
     reply.continueArray?.(0);
     counters[COUNTER.hits] += c.hits;
@@ -266,22 +267,19 @@ export class Engine {
     resp.out.errors.running = c;
     this.silent.out.errors.running = c;
     this.#enter(session, batch, resp, nowMs);
-    this.#pausedMs = settings.pauseEndsAtMs - nowMs;
     this.isParkedSilent = false;
     session.lastCommandAtMs = nowMs;
     this.outcome = DONE;
     if (session.databaseVersion !== settings.databaseVersion) {
       selectDatabase(session, settings, session.databaseNumber);
     }
-    this.#pass(session, batch, from);
-    this.#checks.begin();
-    if (this.#slots !== null) this.#slots.begin();
-  }
-
-  /** Finds out what the commands from number `from` on are, and whether the client may run them. */
-  #pass(session: Session, batch: RequestBatch, from: number): void {
+    const { users } = this.services;
+    if (session.rightsVersion < users.version) {
+      session.rights = users.rightsOf(session.user);
+      session.rightsVersion = users.version;
+    }
     this.#ahead.pass(batch, from, session.database);
-    if (session.rights !== null) (session.rights as Rights).pass(batch, from, this.#rowOf);
+    this.#admission.begin();
   }
 
   #enter(session: Session, batch: RequestBatch, reply: ReplyWriter, nowMs: number): void {
@@ -313,7 +311,8 @@ export class Engine {
     resp: ReplyWriter,
   ): void {
     const c = this.#context, accounts = this.#accounts, { counters } = this.metrics;
-    if (this.#slots !== null) this.#slots.end();
+    this.#admission.end();
+    c.forgetPins();
     if (this.#effects !== null) this.#effects.settle();
     if (c.compressor.count !== 0) c.compressor.run();
     if (this.store.listeners.isWaiting) this.store.listeners.unlocked();
@@ -332,155 +331,188 @@ export class Engine {
     counters[COUNTER.misses] += c.misses;
   }
 
-  /** What the command that is loaded has to wait for before it runs; null: nothing. It is asked again afterwards. */
-  #awaited(rowIndex: number, isQueueing: boolean): Promise<Finish> | null {
-    if (IS_SCRIPTED[rowIndex] !== 0) {
-      const loaded = this.#scripts.prepare();
-      if (loaded !== null) return loaded.then(() => () => {});
-    }
-    if (this.#slots !== null && this.#slots.isNeeded) {
-      const comes = this.#slots.awaited(rowIndex, isQueueing);
-      if (comes !== null) return comes;
-    }
-    if (this.#pausedMs > 0 && this.#isHeldBack(rowIndex)) return pauseOver(this.#pausedMs);
-    if (this.#effects !== null && !this.#checks.admits(rowIndex, isQueueing)) {
-      return roomMade(this.#effects);
-    }
-    return isQueueing && rowIndex === EXEC ? this.#transactions.prepare(this.#context) : null;
-  }
-
-  /** Whether CLIENT PAUSE holds a command back: CLIENT itself always runs, or nobody could end it. */
-  #isHeldBack(rowIndex: number): boolean {
-    const row = ROWS[rowIndex];
-    if (rowIndex === EXEC && this.#transactions.queue.writes(this.#context.session)) return true;
-    return this.services.settings.pausesOnlyWrites
-      ? isWrite(row) || mayWrite(row)
-      : row.name !== "client";
+  /** Admits the loaded command, and has it wait for the interpreter or for what EXEC needs before it locks. */
+  #admit(row: Command | null, isQueueing: boolean): Decision {
+    const path = isQueueing && row?.isQueued ? QUEUEING : FROM_CLIENT;
+    const decision = this.#admission.admit(row, path);
+    if (decision !== null || row!.kind !== UNLOCKED) return decision;
+    const task = row!.needsLua
+      ? this.#scripts.prepare()?.then(() => () => {})
+      : isQueueing && row === EXEC
+      ? this.#transactions.prepare(this.#context)
+      : null;
+    return task == null ? null : wait(task);
   }
 
   /**
-   * Runs the command that is loaded, number `command` of the batch that began at `from`, or queues or refuses it; and
-   * with it those behind it that can run in a group. Gives the number of the command to go on with.
+   * Runs, queues, forwards or rejects the loaded command, which is number `index` of the batch that began at `from`.
+   * Commands that follow it may run in the same group. Returns the index of the command to continue with.
    */
-  #runLoaded(rowIndex: number, command: number, from: number, isQueueing: boolean): number {
-    const c = this.#context, accounts = this.#accounts, checks = this.#checks;
-    const { session, reply } = c, { replyMode } = session;
-    const isLevel = session.consistency === null || session.consistency.step();
-    const { misses } = c;
-    const isAlone = rowIndex >= 0 && (accounts.isEach || c.argCount >= ALONE[rowIndex]);
-    const aloneAtMs = isAlone ? accounts.beginAlone(c, this.#rowOf, from, command) : 0;
-    // Only this command's reply is skipped, so it forms no group with those behind it.
+  #runLoaded(row: Command | null, index: number, from: number): number {
+    const c = this.#context, { session } = c, { replyMode, transaction } = session;
+    const isQueueing = transaction !== null && transaction.isOpen;
+    const decision = this.#admit(row, isQueueing);
+    if (decision !== null && typeof decision !== "string" && !decision.isReply) {
+      this.#park(decision.task);
+      return index;
+    }
+    const isSameLevel = session.consistency === null || session.consistency.step();
     if (replyMode === SKIP) session.replyMode = ON;
-    // And of a client that keeps copies each read is noted by itself.
-    const isGroup = isLevel && !isAlone && session.tracking === null && replyMode !== SKIP &&
-      !(c.isText && checks.boundsText);
-    let refusal = checks.refusal(rowIndex, isQueueing);
-    if (this.#slots !== null && this.#slots.isNeeded && rowIndex >= 0) {
-      refusal = this.#slots.judge(rowIndex, isQueueing, refusal);
-      c.parked = this.#slots.forward(rowIndex, isQueueing, refusal);
-      if (c.parked !== null) {
-        this.#parkRun(rowIndex, command, replyMode !== ON);
-        return command + 1;
-      }
-    }
-    let next = command + 1;
-    if (refusal !== null) {
-      this.#refuse(rowIndex, command, refusal, isQueueing);
-      return next;
-    }
-    const row = TABLE[rowIndex], { kind } = row;
-    if (isQueueing && RUNS_IN_MULTI[rowIndex] === 0) {
-      this.#queue(rowIndex, command);
-      return next;
-    }
+    let next = index + 1;
+    if (typeof decision === "string") this.#reject(row, index, decision, isQueueing);
+    else if (decision !== null) {
+      c.parked = decision.task;
+      this.#parkRun(row!, replyMode !== ON);
+    } else if (isQueueing && row!.isQueued) this.#queue(row!, index);
+    else next = this.#runAdmitted(row!, index, from, replyMode, isSameLevel);
+    if (session.tracking !== null && next > index) endCaching(c, row);
+    return next;
+  }
+
+  #runAdmitted(
+    row: Command,
+    index: number,
+    from: number,
+    replyMode: number,
+    isSameLevel: boolean,
+  ): number {
+    const c = this.#context, accounts = this.#accounts, { session, reply, misses } = c;
+    const isAlone = accounts.isEach || c.argCount >= ALONE[row.number], { kind } = row;
+    const aloneAtMs = isAlone ? accounts.beginAlone(c, this.#rowOf, from, index) : 0;
+    if (session.tracking !== null) noteReads(c, row);
+    // A skipped reply and a tracked read concern one command, so these form no group.
+    const isGroup = isSameLevel && !isAlone && session.tracking === null && replyMode !== SKIP &&
+      this.#admission.allowsGroups;
+    let next = index + 1;
     const groupEnd = isGroup ? c.batch.commandCount : next;
     if (kind === READ) {
-      if (checks.isKeyShort(row)) next = this.#reads.run(row, next, groupEnd);
-      if (c.parked !== null) this.#parkRun(this.#rowOf[next - 1], next - 1, replyMode !== ON);
-    } else if (kind === CHANGE) {
-      if (checks.isKeyShort(row)) next = this.#changes.run(row, next, groupEnd);
-    } else {
-      const placed = row.findKeys === undefined ? row : this.#placeKeys(row);
-      const isShort = checks.areKeysShort(placed);
-      if (isShort && kind === KEYLESS) {
-        this.#runKeyless(rowIndex, command, replyMode !== ON);
-      } else if (isShort) {
-        this.#runSeveralKeys(placed);
-        if (c.isParkedBefore) {
-          c.isParkedBefore = false;
-          session.replyMode = replyMode;
-          this.#park(c.parked!);
-          c.parked = null;
-          return command;
-        }
-        if (c.parked !== null) this.#parkRun(rowIndex, command, replyMode !== ON);
+      next = this.#reads.run(row, next, groupEnd);
+      if (c.parked !== null) this.#parkRun(TABLE[this.#rowOf[next - 1]], replyMode !== ON);
+    } else if (kind === CHANGE) next = this.#changes.run(row, next, groupEnd);
+    else {
+      reply.mark();
+      this.#replyStart = reply.out.markedAt;
+      this.#repliesOwed = 0;
+      if (kind === UNLOCKED) this.#runUnlocked(row, index);
+      else this.#runSeveralKeys(row);
+      if (c.isParkedBefore) {
+        c.isParkedBefore = false;
+        session.replyMode = replyMode;
+        this.#parkBefore(row);
+        return index;
       }
+      if (c.parked !== null) this.#parkRun(row, replyMode !== ON);
+      if (session.isClosing && kind === UNLOCKED) this.outcome = CLOSE;
     }
     if (this.#changes.isStarved) {
       this.#changes.isStarved = false;
       session.replyMode = replyMode;
       this.#park(roomMade(this.#effects!));
-      return kind === CHANGE ? next : command;
+      return kind === CHANGE ? next : index;
     }
     if (isAlone) {
-      const isShort = IS_SCRIPTED[rowIndex] !== 0 && this.#scripts.takeShort();
-      if (!isShort || !accounts.noteShort(c.batch, this.#rowOf, command, aloneAtMs)) {
-        accounts.noteAlone(c, next - 1, rowIndex, aloneAtMs, isShort);
+      const isShort = row.needsLua && this.#scripts.takeShort();
+      if (!isShort || !accounts.noteShort(c.batch, this.#rowOf, index, aloneAtMs)) {
+        accounts.noteAlone(c, next - 1, row.number, aloneAtMs, isShort);
       }
       if (c.misses > misses) tellMisses(c, row);
-      if (accounts.isMonitored) accounts.noteMonitored(c, next - 1, rowIndex);
+      if (accounts.isMonitored) accounts.noteMonitored(c, next - 1, row.number);
       const isOver = this.outcome !== DONE || next === c.batch.commandCount;
       if (!isOver && this.#hasHadItsTurn(reply)) this.#park(this.othersTurn());
     }
     return next;
   }
 
-  /** The row with the places of the keys of the command that is loaded, which are hashed only now. */
-  #placeKeys(row: CommandRow): CommandRow {
-    const c = this.#context, { batch, first, argCount } = c;
-    const placed = placedRow(row, batch, first, argCount);
-    batch.argSlot.fill(0, first, first + argCount);
-    hashKeys(this.store, c, placed, c.session.database);
-    return placed;
+  #runUnlocked(row: Command, index: number): void {
+    const c = this.#context, { session, batch } = c, { database } = session;
+    // CLIENT INFO and CLIENT LIST show it.
+    session.lastCommand = row.name;
+    row.run(c);
+    // Keys are hashed together with their database.
+    if (session.database !== database) this.#ahead.pass(batch, index + 1, session.database);
   }
 
-  #runKeyless(rowIndex: number, command: number, isSilent: boolean): void {
-    const c = this.#context, { session, batch } = c, { database, rights } = session;
-    ROWS[rowIndex].run(c);
-    if (session.database !== database || session.rights !== rights) {
-      this.#pass(session, batch, command + 1);
-    }
-    if (c.parked !== null) this.#parkRun(rowIndex, command, isSilent);
-    if (session.isClosing) this.outcome = CLOSE;
-  }
-
-  /** The command has run, and its reply comes later. */
-  #parkRun(rowIndex: number, command: number, isSilent: boolean): void {
+  /**
+   * Handles an exception from command `index` of the batch, or from a later one in its group. Completed changes stay and
+   * are logged. Returns the index of the command to continue with.
+   */
+  #recover(
+    error: unknown,
+    session: Session,
+    batch: RequestBatch,
+    index: number,
+    resp: ReplyWriter,
+    text: ReplyWriter,
+  ): number {
     const c = this.#context;
+    if (c.batch === batch) { while (batch.commandArg[index] < c.first) index++; }
+    const row = TABLE[this.#rowOf[index]] as Command | undefined;
+    this.#failures.report(error, row?.name ?? "(unknown)");
+    this.#effects?.publish();
+    this.#room.evictor.endBeside();
+    this.store.releaseChangeLocks();
+    this.waits.postpone();
+    c.session = session;
+    c.batch = batch;
+    c.first = batch.commandArg[index];
+    c.isLocked = c.isInTransaction = c.isParkedBefore = false;
+    const isSilent = c.reply === this.silent;
+    const reply = c.reply = isSilent
+      ? this.silent
+      : batch.commandStyle[index] === TEXT
+      ? text
+      : resp;
+    this.#failures.clearContext();
+    if (row === EXEC) this.#transactions.queue.end(session);
+    const isSingle = row?.kind === READ || row?.kind === CHANGE;
+    if (c.parked !== null) this.#parkRun(row!, isSilent);
+    else if (isSingle || reply.out.markedAt === this.#replyStart) reply.error(INTERNAL_ERROR);
+    else if (this.#repliesOwed > 0) {
+      for (let i = 0; i < this.#repliesOwed; i++) reply.error(INTERNAL_ERROR);
+    } else {
+      // The start of the reply cannot be taken back, and the client could not parse what follows.
+      session.isClosing = true;
+      this.outcome = CLOSE;
+    }
+    return index + 1;
+  }
+
+  /** The command has run, and replies later. */
+  #parkRun(row: Command, isSilent: boolean): void {
+    const c = this.#context, task = this.#failures.guard(c.parked!, row.name, c.session);
     this.isParkedSilent = isSilent;
-    this.#park(this.#accounts.countingLate(c.parked!, c.batch, command, rowIndex));
+    this.#park(this.#accounts.countingLate(task, row.number));
     c.parked = null;
   }
 
-  #queue(rowIndex: number, command: number): void {
-    const c = this.#context, { queue } = this.#transactions, row = ROWS[rowIndex];
-    if (this.#checks.areKeysShort(row) && queue.add(c, command, rowIndex)) {
-      this.#rowOf[command] = QUEUED;
+  /** The command runs again after its preparation. If that fails, the connection closes, since it would fail again. */
+  #parkBefore(row: Command): void {
+    const c = this.#context, { session } = c;
+    this.#park(c.parked!.catch((error): Finish => {
+      session.isClosing = true;
+      return this.#failures.reportLate(error, row.name);
+    }));
+    c.parked = null;
+  }
+
+  #queue(row: Command, index: number): void {
+    const c = this.#context, { queue } = this.#transactions;
+    if (queue.add(c, index, row)) {
+      this.#rowOf[index] = QUEUED;
       c.session.lastCommand = row.name;
     } else queue.abort(c.session);
   }
 
-  /** Replies with an error in the place of the command that is loaded; a transaction is then not run either. */
-  #refuse(rowIndex: number, command: number, refusal: string, isQueueing: boolean): void {
+  /** Replies with the error that rejects the loaded command. An open transaction is aborted. */
+  #reject(row: Command | null, index: number, error: string, isQueueing: boolean): void {
     const c = this.#context, { queue } = this.#transactions;
-    if (rowIndex <= DENIED_FROM) this.#rowOf[command] = rowIndex = DENIED_FROM - rowIndex;
-    if (rowIndex >= 0) this.#accounts.noteRefused(command);
-    if (rowIndex === EXEC && !hasArity(ROWS[EXEC], c.argCount)) {
-      queue.refuseExec(c, ROWS[EXEC].name);
+    if (row !== null) this.#accounts.noteRefused(index);
+    if (row === EXEC && !EXEC.hasArity(c.argCount)) {
+      queue.refuseExec(c, EXEC.name);
       return;
     }
-    c.reply.error(refusal);
-    if (rowIndex === EXEC && isElsewhere(refusal)) queue.end(c.session);
+    c.reply.error(error);
+    if (row === EXEC && isElsewhere(error)) queue.end(c.session);
     else if (isQueueing) queue.abort(c.session);
   }
 
@@ -507,10 +539,9 @@ export class Engine {
    * in the read buffer, and refused or stored when it is whole).
    */
   stageOpenBulk(session: Session, batch: RequestBatch): StagedBlock | null {
-    const first = batch.argCount, rowIndex = this.#ahead.rowNamed(batch, first);
-    if (rowIndex < 0 || !session.isAuthenticated) return null;
-    const row = ROWS[rowIndex];
-    if (row.kind !== R.CHANGE || row.firstKey !== 1 || (row.flags & R.APPENDS) !== 0) return null;
+    const first = batch.argCount, row = COMMANDS.resolve(batch, first, 1);
+    if (row === null || !session.isAuthenticated) return null;
+    if (row.kind !== CHANGE || row.firstKey !== 1 || row.appends) return null;
     const rights = session.rights as Rights | null;
     if (rights !== null && !rights.mayChange(row.name, batch, first + 1)) return null;
     if (row.valueArgument !== batch.openBulkArgument) return null;
@@ -525,9 +556,7 @@ export class Engine {
 
   /** Call it once a second: clients of a node that no longer leads, or no longer has what they wait for, look elsewhere. */
   followCluster(): void {
-    if (this.#slots === null) return;
-    this.#slots.noteRole();
-    this.#slots.redirectWaits(this.waits.clients);
+    this.#router?.redirectClients(this.waits.clients);
   }
 
   /** A session has ended: what it has queued, watched and subscribed to is let go. */
@@ -538,14 +567,10 @@ export class Engine {
     this.#transactions.queue.end(session);
   }
 
-  /** The name for CLIENT LIST; a container's row has noted its subcommand already. */
-  #noteLast(session: Session, command: number): void {
-    const row = this.#rowOf[command];
-    if (row === QUEUED) return;
-    const name = row < 0 ? "" : ROWS[row].name;
-    if (!session.lastCommand.startsWith(name) || session.lastCommand[name.length] !== "|") {
-      session.lastCommand = name;
-    }
+  /** Records the name that CLIENT LIST shows. */
+  #noteLast(session: Session, index: number): void {
+    const number = this.#rowOf[index];
+    if (number !== QUEUED) session.lastCommand = number < 0 ? "" : TABLE[number].name;
   }
 
   /** Work ahead of need on one shard, between batches: gives whether there is more to do. */
@@ -567,23 +592,24 @@ export class Engine {
     if (this.store.listeners.isWaiting) this.store.listeners.unlocked();
   }
 
-  #runSeveralKeys(row: CommandRow): void {
+  #runSeveralKeys(row: Command): void {
     const c = this.#context;
-    if (row.kind === R.CHANGE_ALL) {
+    if (row.kind === K.CHANGE_ALL) {
       this.#changes.runAll(row);
       return;
     }
-    const last = lastKeyOf(row, c.batch, c.first, c.argCount);
-    if (row.kind === R.READ_ALL) {
-      this.#reads.runAll(row, last);
+    if (row.kind === K.READ_ALL) {
+      this.#reads.runAll(row);
       return;
     }
+    const last = lastKeyOf(c, row), { repliesPerKey = 1 } = row.definition;
     c.count = 0;
     if (row.begin!(c, Math.floor((last - row.firstKey) / row.keyStep) + 1) === false) return;
     const step = KEYS_PER_GROUP * row.keyStep;
     for (let from = row.firstKey; from <= last; from += step) {
       const to = Math.min(last, from + step - 1);
-      if (row.kind === R.READ_EACH) this.#reads.runGroup(row, from, to);
+      this.#repliesOwed = (Math.floor((last - from) / row.keyStep) + 1) * repliesPerKey;
+      if (row.kind === K.READ_EACH) this.#reads.runGroup(row, from, to);
       else this.#changes.runGroup(row, from, to);
       // Only MGET replies before its end, so no other has been the one to fill them.
       if (c.reply.out.isFull && to < last) {
@@ -595,17 +621,10 @@ export class Engine {
       // Where replies cannot wait they are seen only when the command is done: gigabytes are not gathered.
       if (c.reply.out.segmentBytes > this.services.settings.clientOutputBytesMax) {
         const keys = Math.floor((last - to) / row.keyStep);
-        for (let i = keys * (row.repliesPerKey ?? 1); i > 0; i--) c.reply.nil();
+        for (let i = keys * repliesPerKey; i > 0; i--) c.reply.nil();
         break;
       }
     }
     row.run(c);
   }
-}
-
-/** Resolves when the pause may be over; the command then asks again, because it may have been ended or changed. */
-function pauseOver(leftMs: number): Promise<Finish> {
-  return new Promise((resolve) =>
-    setTimeout(() => resolve(() => {}), Math.min(leftMs, PAUSE_LOOK_MS))
-  );
 }

@@ -3,9 +3,9 @@
 import { KEYS_PER_GROUP } from "../limits.ts";
 import type { RequestBatch } from "../protocol/request_batch.ts";
 import type { BatchAccounts } from "./batch_accounts.ts";
-import type { CommandRow } from "../commands/command_row.ts";
+import type { Command } from "../commands/command.ts";
 import type { CommandContext } from "../commands/context/context.ts";
-import { ROWS } from "../commands/table.ts";
+import { COMMANDS } from "../commands/table.ts";
 
 /** Two counts in one number: hits, and above them misses. */
 const MISS = 2 ** 20;
@@ -39,7 +39,7 @@ export class GroupLookups {
     this.#hits = hits;
     this.#misses = misses;
     for (let command = first; command < next; command++) {
-      const key = batch.commandArg[command] + ROWS[rowOf[command]].firstKey;
+      const key = batch.commandArg[command] + COMMANDS.all[rowOf[command]].firstKey;
       this.#count(batch, key, command - first);
     }
   }
@@ -47,7 +47,7 @@ export class GroupLookups {
   /** The same for a group of keys of one command. */
   countKeys(
     { batch, first }: CommandContext,
-    row: CommandRow,
+    row: Command,
     from: number,
     to: number,
     hits: number,

@@ -1,101 +1,98 @@
-// Runs one command whose shards are held already, with others before and after it at the same moment: within EXEC, and for
-// scripts. It takes no lock and waits for nothing.
-import * as R from "../commands/command_row.ts";
-import { type CommandRow, lastKeyOf } from "../commands/command_row.ts";
+// Runs one admitted command whose shards are already held: in EXEC, in a script, or for a blocked client. It takes no
+// lock and waits for nothing.
+import type { Command } from "../commands/command.ts";
+import * as K from "../commands/command_definition.ts";
 import type { CommandContext, Finish } from "../commands/context/context.ts";
-import { ROWS } from "../commands/table.ts";
-import type { Store } from "../store/store.ts";
+import { INTERNAL_ERROR } from "../commands/error_replies.ts";
+import type { ChangeRunner } from "./change_runner.ts";
+import type { CommandFailures } from "./command_failures.ts";
+import { lastKeyOf } from "./command_keys.ts";
+import type { HeldShards } from "./held_shards.ts";
 import { tellMisses } from "./miss_events.ts";
 import { noteReads } from "./read_notes.ts";
-import type { ChangeRunner } from "./change_runner.ts";
-import type { HeldShards } from "./held_shards.ts";
 
-/** For the commands of one worker. */
+/** One per worker. */
 export class HeldCommands {
   readonly #context: CommandContext;
   readonly #changes: ChangeRunner;
+  readonly #failures: CommandFailures;
 
-  constructor(context: CommandContext, changes: ChangeRunner) {
+  constructor(context: CommandContext, changes: ChangeRunner, failures: CommandFailures) {
     this.#context = context;
     this.#changes = changes;
+    this.#failures = failures;
   }
 
   /**
-   * Runs the command that is loaded; false: it found no memory, and was refused. `row`: that of the subcommand, if it is one;
-   * `finish`: its reply, where others were asked for it. Reads end once replies take more than `outputBytesMax`.
+   * Runs the loaded command. Returns false if it was rejected for lack of memory. `finish` is the reply of a command that
+   * has queried other workers beforehand. A read of many keys stops when the replies exceed `outputBytesMax`.
    */
-  run(row: CommandRow, rowIndex: number, finish: Finish | null, outputBytesMax: number): boolean {
+  run(command: Command, finish: Finish | null, outputBytesMax: number): boolean {
     const c = this.#context, { misses } = c;
-    const isDone = this.#run(row, rowIndex, finish, outputBytesMax);
-    if (c.misses > misses) tellMisses(c, row);
-    return isDone;
+    c.reply.mark();
+    try {
+      const isDone = this.#run(command, finish, outputBytesMax);
+      c.store.endUnloggedChange();
+      if (c.misses > misses) tellMisses(c, command);
+      return isDone;
+    } catch (error) {
+      this.#failures.report(error, command.name);
+      this.#failures.clearContext();
+      c.isLocked = true;
+      c.reply.error(INTERNAL_ERROR);
+      return true;
+    }
   }
 
-  #run(row: CommandRow, rowIndex: number, finish: Finish | null, outputBytesMax: number): boolean {
+  #run(command: Command, finish: Finish | null, outputBytesMax: number): boolean {
     const c = this.#context;
     c.needsLock = false;
-    c.isOutOfMemory = false;
-    c.needsBlock = 0;
-    c.prepare = null;
-    if (c.session.tracking !== null) noteReads(c, rowIndex);
-    switch (row.kind) {
-      case R.KEYLESS:
+    c.clearRetry();
+    if (c.session.tracking !== null) noteReads(c, command);
+    switch (command.kind) {
+      case K.UNLOCKED:
         if (finish !== null) finish(c.reply);
-        else ROWS[rowIndex].run(c);
+        else command.run(c);
         return true;
-      case R.READ:
-      case R.READ_ALL: {
-        row.run(c);
+      case K.READ:
+      case K.READ_ALL: {
+        command.run(c);
         const rest = c.afterUnlock;
         c.afterUnlock = null;
         rest?.();
         return true;
       }
-      case R.READ_EACH:
-      case R.CHANGE_EACH:
-        this.#runEach(row, outputBytesMax);
+      case K.READ_EACH:
+      case K.CHANGE_EACH:
+        this.#runEach(command, outputBytesMax);
         return true;
       default:
-        return (row.prepare !== undefined && !row.prepare(c)) || this.#changes.runHeld(row);
+        return command.prepare?.(c) === false || this.#changes.runHeld(command);
     }
   }
 
-  /** After the last command, with these shards held still: clients may wait for what has changed. */
+  /** Serves blocked clients after the last command, while `shards` are still held. */
   serveKeys(shards: HeldShards): void {
     if (this.#changes.keys.isDue) this.#changes.keys.serve(shards);
   }
 
-  /** What the command leaves for nobody: memory that it did not take, plain bytes of values that it read. */
+  /** Frees what the command no longer needs: unused staged memory and decompressed values. */
   end(): void {
     const c = this.#context;
     c.staging.discard();
+    c.forgetPins();
     if (!c.plainValues.isEmpty) c.plainValues.forget();
     c.targetIndex = 0;
   }
 
-  #runEach(row: CommandRow, outputBytesMax: number): void {
-    const c = this.#context, last = lastKeyOf(row, c.batch, c.first, c.argCount), { reply } = c;
+  #runEach(command: Command, outputBytesMax: number): void {
+    const c = this.#context, last = lastKeyOf(c, command), { firstKey, keyStep } = command;
     c.count = 0;
-    if (row.begin!(c, Math.floor((last - row.firstKey) / row.keyStep) + 1) === false) return;
-    for (let key = row.firstKey; key <= last; key += row.keyStep) {
-      row.each!(c, key);
-      if (row.kind === R.READ_EACH && reply.out.segmentBytes > outputBytesMax) break;
+    if (command.begin!(c, Math.floor((last - firstKey) / keyStep) + 1) === false) return;
+    for (let key = firstKey; key <= last; key += keyStep) {
+      command.each!(c, key);
+      if (command.kind === K.READ_EACH && c.reply.out.segmentBytes > outputBytesMax) break;
     }
-    row.run(c);
-  }
-}
-
-/** Hashes the keys of the command that is loaded, as those of a database. */
-export function hashKeys(
-  store: Store,
-  { batch, first, argCount }: CommandContext,
-  row: CommandRow,
-  database: number,
-): void {
-  if (row.firstKey === 0) return;
-  const last = first + lastKeyOf(row, batch, first, argCount),
-    { view, argStart, argEnd, argHash } = batch;
-  for (let at = first + row.firstKey; at <= last; at += row.keyStep) {
-    argHash[at] = store.hash(view, argStart[at], argEnd[at], database);
+    command.run(c);
   }
 }

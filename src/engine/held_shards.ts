@@ -1,9 +1,10 @@
 // A set of shards that one command, or one transaction, needs at once; runs nothing.
 //
 // Locks are always taken in ascending order of the shards' numbers, so that no two workers wait for each other.
-import type { CommandRow } from "../commands/command_row.ts";
+import type { Command } from "../commands/command.ts";
 import type { CommandContext } from "../commands/context/context.ts";
 import type { Shard, Store } from "../store/store.ts";
+import { keysOf } from "./command_keys.ts";
 
 /** Filled anew for each use, by `setKeys()` or by `clear()` and `add()`; then one of the pairs below. */
 export class HeldShards {
@@ -38,9 +39,9 @@ export class HeldShards {
   }
 
   /** Instead of what was there: the shards of keys `from` to `to` of the loaded command. */
-  setKeys(
+  setRange(
     { batch: { argHash }, first }: CommandContext,
-    row: CommandRow,
+    row: Command,
     from: number,
     to: number,
   ): void {
@@ -51,6 +52,17 @@ export class HeldShards {
     for (let key = from; key <= to; key += row.keyStep) {
       roundOf[argHash[first + key] & mask] = round;
     }
+  }
+
+  /** Replaces the set with the shards of all keys of the loaded command. */
+  setKeys(c: CommandContext, command: Command): void {
+    this.clear();
+    this.addKeys(c, command);
+  }
+
+  addKeys(c: CommandContext, command: Command): void {
+    const { count, positions } = keysOf(c, command), { batch: { argHash }, first } = c;
+    for (let i = 0; i < count; i++) this.add(argHash[first + positions[i]]);
   }
 
   /** Whether the shard of the key with this hash is in the set. */
@@ -105,8 +117,11 @@ export class HeldShards {
       store.keep(shard);
       kept.push(shard);
     });
-    use();
-    for (const shard of kept.reverse()) store.endKeep(shard);
+    try {
+      use();
+    } finally {
+      for (const shard of kept.reverse()) store.endKeep(shard);
+    }
   }
 
   /** Keeps others from changing them. */

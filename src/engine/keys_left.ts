@@ -1,5 +1,5 @@
 // The keys of a long read whose replies had to wait for the client: copied, since its request makes room for the next.
-import type { CommandRow } from "../commands/command_row.ts";
+import type { Command } from "../commands/command.ts";
 import type { CommandContext } from "../commands/context/context.ts";
 import { KEYS_PER_GROUP } from "../limits.ts";
 import type { RequestBatch } from "../protocol/request_batch.ts";
@@ -19,7 +19,7 @@ export class KeysLeft {
   /** Of the command that is loaded: its keys from argument `from` to `last`. */
   constructor(
     { batch, first, isText }: CommandContext,
-    readonly row: CommandRow,
+    readonly row: Command,
     from: number,
     last: number,
   ) {

@@ -2,12 +2,12 @@
 //
 // Replies are gathered aside while the key is watched. If it was changed before the last piece, what was gathered is
 // dropped, and the command runs anew; after some changes it runs to its end at once.
-import type { CommandRow } from "../commands/command_row.ts";
+import type { Command } from "../commands/command.ts";
 import type { CommandContext, Finish, LongRead, LongReads } from "../commands/context/context.ts";
 import { readWhole } from "../commands/context/long_read.ts";
 import { withTurns } from "../commands/context/turns.ts";
 import { momentTooLarge } from "../commands/error_replies.ts";
-import { ROWS } from "../commands/table.ts";
+import { COMMANDS } from "../commands/table.ts";
 import { LONG_READ_TRIES_MAX, LONG_READ_TURN_MS } from "../limits.ts";
 import { NODE_PRIMARY } from "../process/cluster_board.ts";
 import type { DroppingWriter, ReplyWriter } from "../protocol/reply_writer.ts";
@@ -15,15 +15,13 @@ import { RequestBatch } from "../protocol/request_batch.ts";
 import type { Session } from "../session.ts";
 import type { KeyWatch, Shard } from "../store/store.ts";
 import type { BatchAccounts } from "./batch_accounts.ts";
-import { hashKeys } from "./held_commands.ts";
+import { hashKeys } from "./command_keys.ts";
 import { loadArguments } from "./loaded_arguments.ts";
-import type { LookAhead } from "./look_ahead.ts";
 
 /** A command that reads much, with its arguments copied: its request makes room for the next. */
 interface Reader {
   readonly session: Session;
-  readonly rowIndex: number;
-  readonly row: CommandRow;
+  readonly row: Command;
   readonly args: readonly Uint8Array[];
   /** What it took so far. */
   ms: number;
@@ -43,7 +41,6 @@ interface Course {
 /** For the commands of one worker. One of them reads at a time, so that one reply at most is gathered here. */
 export class LongReader implements LongReads {
   readonly #context: CommandContext;
-  readonly #ahead: LookAhead;
   readonly #accounts: BatchAccounts;
   readonly #silent: DroppingWriter;
   readonly #prepare: () => void;
@@ -59,13 +56,11 @@ export class LongReader implements LongReads {
   /** `prepare` makes the context ready for commands between two batches. */
   constructor(
     context: CommandContext,
-    ahead: LookAhead,
     accounts: BatchAccounts,
     silent: DroppingWriter,
     prepare: () => void,
   ) {
     this.#context = context;
-    this.#ahead = ahead;
     this.#accounts = accounts;
     this.#silent = silent;
     this.#prepare = prepare;
@@ -79,11 +74,11 @@ export class LongReader implements LongReads {
     // Replies of other protocols cannot be moved from one buffer to another.
     if (c.isInTransaction || c.reply.keeping === undefined) return readWhole(read, c.reply);
     const { batch, first, argCount, session } = c, { bytes, argStart, argEnd } = batch;
-    const rowIndex = this.#ahead.rowNamed(batch, first), args: Uint8Array[] = [];
+    const row = COMMANDS.resolve(batch, first, argCount)!, args: Uint8Array[] = [];
     for (let at = first; at < first + argCount; at++) {
       args.push(bytes.slice(argStart[at], argEnd[at]));
     }
-    const reader = { session, rowIndex, row: ROWS[rowIndex], args, ms: 0 };
+    const reader = { session, row, args, ms: 0 };
     const gathered = this.#last.then(() => this.#gather(reader));
     this.#last = gathered.catch(() => {});
     c.park(gathered);
@@ -100,7 +95,7 @@ export class LongReader implements LongReads {
     const end = read?.end?.bind(read);
     if (end !== undefined) await withTurns(services, session, () => end(reply), LONG_READ_TURN_MS);
     // Of a client that left before its turn nothing was read.
-    if (reader.ms > 0) this.#accounts.noteLate(session, this.#batch, reader.rowIndex, reader.ms);
+    if (reader.ms > 0) this.#accounts.noteLate(session, this.#batch, reader.row, reader.ms);
     if (session.isClosing) out.discard();
     const errors = out.errors.texts.splice(0), segments = out.takeSegments();
     out.errors.length = 0;
@@ -149,7 +144,7 @@ export class LongReader implements LongReads {
   /** Reads pieces until it is time, with the shard locked; it changes nothing, so the lock is released also where it throws. */
   #readSome(
     course: Course,
-    row: CommandRow,
+    row: Command,
     shard: Shard,
     watch: KeyWatch,
     endsAtMs: number,
@@ -177,7 +172,7 @@ export class LongReader implements LongReads {
   }
 
   /** Runs the handler: it replies, or gives what it reads in pieces. */
-  #ask(row: CommandRow): LongRead | null {
+  #ask(row: Command): LongRead | null {
     this.#isAsking = true;
     this.#asked = null;
     try {
@@ -196,7 +191,7 @@ export class LongReader implements LongReads {
     c.isText = false;
     reply.useVersion(session.protocolVersion);
     this.#prepare();
-    hashKeys(c.store, c, row, session.database);
+    hashKeys(c, row, session.database);
   }
 
   #lock(shard: Shard): void {

@@ -2,15 +2,19 @@
 // the cache misses overlap (8 % on pipelines, more on large data). Runs nothing and takes no lock.
 import { BATCH_COMMANDS_MAX, type RequestBatch } from "../protocol/request_batch.ts";
 import type { KeyLoader, Store } from "../store/store.ts";
-import { type CommandRow, lastKeyOf, ONE_FIELD } from "../commands/command_row.ts";
-import { ROWS } from "../commands/table.ts";
-import { CommandLookup } from "./command_lookup.ts";
+import type { Command } from "../commands/command.ts";
+import { ONE_FIELD } from "../commands/command_definition.ts";
+import { COMMANDS } from "../commands/table.ts";
+import { findArguments } from "../protocol/key_spec.ts";
 
-/** What is asked of each row, beside the rows: the pass goes over all commands. */
-const FIRST_KEY = Int8Array.from(ROWS, (row) => row.firstKey);
-const LAST_KEY = Int8Array.from(ROWS, (row) => row.lastKey);
-const KEY_STEP = Int8Array.from(ROWS, (row) => row.keyStep);
-const LOADS_AHEAD = Int8Array.from(ROWS, (row) => row.loadsAhead ?? 0);
+const TABLE = COMMANDS.all, LOOKUP = COMMANDS.lookup;
+/** By command number: the position of its only key, NO_KEYS, SEVERAL_KEYS or CONTAINER. */
+const NO_KEYS = 0, SEVERAL_KEYS = -1, CONTAINER = -2;
+const KEY_AT = Int8Array.from(TABLE, ({ subcommands, hasOneKey, firstKey, keys }) => {
+  if (subcommands !== null) return CONTAINER;
+  return hasOneKey ? firstKey : keys.length === 0 ? NO_KEYS : SEVERAL_KEYS;
+});
+const PREFETCH = Int8Array.from(TABLE, ({ definition }) => definition.prefetch ?? 0);
 
 export class LookAhead {
   /** Row of each command of the batch, −1 if there is none of that name. */
@@ -20,7 +24,6 @@ export class LookAhead {
 
   readonly #store: Store;
   readonly #loader: KeyLoader;
-  readonly #lookup = new CommandLookup(ROWS.map((row) => row.name));
   /** Arguments that are keys, of the batch or of a group: those that are loaded together. */
   readonly #keyArg = new Int32Array(BATCH_COMMANDS_MAX);
   /** Arguments that are keys of hashes: four times the argument, and what is loaded of the hash. */
@@ -31,43 +34,42 @@ export class LookAhead {
     this.#loader = store.createLoader(BATCH_COMMANDS_MAX);
   }
 
-  /** The row of the command whose name is argument `at` of the batch, −1 if there is none. */
-  rowNamed({ view, bytes, argStart, argEnd }: RequestBatch, at: number): number {
-    return this.#lookup.find(view, bytes, argStart[at], argEnd[at]);
-  }
-
   /** Finds each command's row and hashes its keys; and, when there are several keys, starts loading them. */
   pass(batch: RequestBatch, from: number, database: number): void {
     const { view, bytes, argStart, argEnd, argHash, argSlot, commandArg, commandCount } = batch;
     const store = this.#store, rowOf = this.rowOf, keyArg = this.#keyArg;
     const hashArg = this.#hashArg;
-    let keys = 0, rowIndex = -1, lastWord = 0, lastBytes = -1, hashes = 0, loadsAhead = 0;
+    let keys = 0, named = -1, lastWord = 0, lastBytes = -1, hashes = 0;
     for (let i = from; i < commandCount; i++) {
-      const first = commandArg[i];
+      const first = commandArg[i], argCount = commandArg[i + 1] - first;
       const start = argStart[first], end = argEnd[first];
       const word = view.getInt32(start, true);
-      // Pipelines repeat one command: its name is compared with the one before, first of all.
+      // Pipelines repeat one command, so the name is first compared with the previous one.
       if (word !== lastWord || end - start !== lastBytes) {
-        rowIndex = this.#lookup.find(view, bytes, start, end);
+        named = LOOKUP.find(view, bytes, start, end);
         lastWord = word;
         lastBytes = end - start <= 4 ? end - start : -1;
-        loadsAhead = rowIndex < 0 ? 0 : LOADS_AHEAD[rowIndex];
       }
-      rowOf[i] = rowIndex;
-      if (rowIndex < 0) continue;
-      const firstKey = FIRST_KEY[rowIndex];
-      if (firstKey === 0) continue;
-      const last = LAST_KEY[rowIndex] === firstKey
-        ? Math.min(first + firstKey, commandArg[i + 1] - 1)
-        : first + lastKeyOf(ROWS[rowIndex], batch, first, commandArg[i + 1] - first);
-      for (let at = first + firstKey; at <= last; at += KEY_STEP[rowIndex]) {
+      const number = rowOf[i] = named >= 0 && KEY_AT[named] === CONTAINER
+        ? COMMANDS.resolve(batch, first, argCount)?.number ?? -1
+        : named;
+      if (number < 0) continue;
+      const keyAt = KEY_AT[number];
+      if (keyAt > 0 && keyAt < argCount) {
+        const at = first + keyAt, prefetch = PREFETCH[number];
         argHash[at] = store.hash(view, argStart[at], argEnd[at], database);
         argSlot[at] = 0;
         if (keys < keyArg.length) keyArg[keys++] = at;
-      }
-      // With a field's name there are three arguments, without two.
-      if (loadsAhead !== 0 && commandArg[i + 1] - first > 3 - loadsAhead) {
-        hashArg[hashes++] = (first + firstKey) * 4 + loadsAhead;
+        // A field name makes three arguments; a whole hash needs two.
+        if (prefetch !== 0 && argCount > 3 - prefetch) hashArg[hashes++] = at * 4 + prefetch;
+      } else if (keyAt === SEVERAL_KEYS) {
+        const { count, positions } = findArguments(TABLE[number].keys, batch, first, argCount);
+        for (let key = 0; key < count; key++) {
+          const at = first + positions[key];
+          argHash[at] = store.hash(view, argStart[at], argEnd[at], database);
+          argSlot[at] = 0;
+          if (keys < keyArg.length) keyArg[keys++] = at;
+        }
       }
     }
     this.loadedTo = keys < keyArg.length ? batch.argCount : keyArg[keys - 1];
@@ -78,7 +80,7 @@ export class LookAhead {
   }
 
   /** Loads keys `from` to `to` of the command whose name is argument `first`, as the pass did with its first ones. */
-  loadGroup(batch: RequestBatch, row: CommandRow, first: number, from: number, to: number): void {
+  loadGroup(batch: RequestBatch, row: Command, first: number, from: number, to: number): void {
     let keys = 0;
     for (let key = from; key <= to; key += row.keyStep) this.#keyArg[keys++] = first + key;
     this.#load(batch, keys);

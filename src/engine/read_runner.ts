@@ -2,11 +2,11 @@
 //
 // A handler runs between two looks at the sequence of its key's shard. If that moved, the reply is taken back and the
 // handler runs again; after a while it runs under the lock.
-import type { CommandRow } from "../commands/command_row.ts";
+import type { Command } from "../commands/command.ts";
 import type { CommandContext } from "../commands/context/context.ts";
 import { momentTooLarge } from "../commands/error_replies.ts";
 import { get } from "../commands/strings/strings.ts";
-import { ROWS } from "../commands/table.ts";
+import { COMMANDS } from "../commands/table.ts";
 import {
   PLAIN_ROUNDS_MAX,
   READ_GROUP_TRIES_MAX,
@@ -16,10 +16,11 @@ import {
 import type { Store } from "../store/store.ts";
 import { COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";
 import type { BatchAccounts } from "./batch_accounts.ts";
-import type { CommandChecks } from "./command_checks.ts";
+import type { Admission } from "./admission.ts";
 import { GroupLookups } from "./group_lookups.ts";
 import type { HeldShards } from "./held_shards.ts";
 import type { LookAhead } from "./look_ahead.ts";
+import { keysOf } from "./command_keys.ts";
 
 // Copies, which the compiler takes as constants: those of other modules are looked up at each use.
 const runGet = get, GROUP_MAX = READS_PER_GROUP;
@@ -31,7 +32,7 @@ export class ReadRunner {
   readonly #context: CommandContext;
   readonly #store: Store;
   readonly #ahead: LookAhead;
-  readonly #checks: CommandChecks;
+  readonly #admission: Admission;
   readonly #accounts: BatchAccounts;
   readonly #metrics: WorkerMetrics;
   readonly #shards: HeldShards;
@@ -43,7 +44,7 @@ export class ReadRunner {
   constructor(
     context: CommandContext,
     ahead: LookAhead,
-    checks: CommandChecks,
+    admission: Admission,
     accounts: BatchAccounts,
     metrics: WorkerMetrics,
     shards: HeldShards,
@@ -51,7 +52,7 @@ export class ReadRunner {
     this.#context = context;
     this.#store = context.store;
     this.#ahead = ahead;
-    this.#checks = checks;
+    this.#admission = admission;
     this.#accounts = accounts;
     this.#metrics = metrics;
     this.#shards = shards;
@@ -64,7 +65,7 @@ export class ReadRunner {
    * the plain looks before it, and x86-64 keeps the order of loads. Gives the number of the command to go on
    * with; the one before it may have parked.
    */
-  run(row: CommandRow, next: number, count: number): number {
+  run(row: Command, next: number, count: number): number {
     const c = this.#context, store = this.#store, batch = c.batch, shards = this.#groupShard;
     const begun = this.#groupBegun, hits = c.hits, misses = c.misses, first = next - 1;
     const notesLookups = this.#accounts.notesLookups, { rowOf } = this.#ahead;
@@ -83,11 +84,16 @@ export class ReadRunner {
       shards[group] = shard.number;
       begun[group++] = sequence;
       // By its name, so that the compiler can look into it: saves 40 of 350 ns.
-      if (row.run === runGet) runGet(c);
-      else row.run(c);
+      try {
+        if (row.run === runGet) runGet(c);
+        else row.run(c);
+      } catch {
+        // See `#runUnlocked()`.
+        c.needsLock = true;
+      }
       if (notesLookups) this.#lookups.note(group - 1, c);
       if (group === GROUP_MAX || next === count || out.isFull) break;
-      const following = this.#checks.following(row, next);
+      const following = this.#admission.admitNext(row, rowOf, next);
       if (following === null) break;
       row = following;
       c.first = batch.commandArg[next];
@@ -121,7 +127,7 @@ export class ReadRunner {
     while (command < next && c.parked === null) {
       c.first = batch.commandArg[command];
       c.argCount = batch.commandArg[command + 1] - c.first;
-      this.#read(ROWS[this.#ahead.rowOf[command]]);
+      this.#read(COMMANDS.all[this.#ahead.rowOf[command]]);
       if (this.#accounts.notesLookups) this.#lookups.note(command - first, c);
       command++;
     }
@@ -129,7 +135,7 @@ export class ReadRunner {
     return command;
   }
 
-  #read(row: CommandRow): void {
+  #read(row: Command): void {
     const c = this.#context, values = c.plainValues, hits = c.hits, misses = c.misses;
     this.#readOnce(row);
     for (let rounds = 1; values.isAsked; rounds++) {
@@ -140,6 +146,15 @@ export class ReadRunner {
     if (!this.#isTooLarge()) return;
     c.reply.rewind();
     c.reply.error(momentTooLarge(c.services.settings));
+  }
+
+  /** Torn data can make a handler throw. It then runs again under the lock, where an exception is a real fault. */
+  #runUnlocked(row: Command): void {
+    try {
+      row.run(this.#context);
+    } catch {
+      this.#context.needsLock = true;
+    }
   }
 
   /** Whether what was replied since the mark is more than a client may leave unread. */
@@ -159,7 +174,7 @@ export class ReadRunner {
     if (rounds >= PLAIN_ROUNDS_MAX) c.plainValues.isAtOnce = true;
   }
 
-  #readOnce(row: CommandRow): void {
+  #readOnce(row: Command): void {
     const c = this.#context, store = this.#store, values = c.plainValues;
     const shard = store.shardOf(c.batch.argHash[c.first + row.firstKey]);
     const hits = c.hits, misses = c.misses;
@@ -168,7 +183,7 @@ export class ReadRunner {
     for (let tries = 0; tries < READ_TRIES_MAX; tries++) {
       const begun = store.beginRead(shard);
       if ((begun & 1) === 0) {
-        row.run(c);
+        this.#runUnlocked(row);
         if (store.confirmRead(shard, begun)) {
           if (!c.needsLock || values.isAsked) return;
           break;
@@ -200,10 +215,10 @@ export class ReadRunner {
     }
   }
 
-  /** Runs a command of kind READ_ALL, whose last key is argument `last`. */
-  runAll(row: CommandRow, last: number): void {
+  /** Runs a command of kind READ_ALL. */
+  runAll(row: Command): void {
     const c = this.#context, values = c.plainValues, hits = c.hits, misses = c.misses;
-    this.#shards.setKeys(c, row, row.firstKey, last);
+    this.#shards.setKeys(c, row);
     this.#readAllOnce(row);
     for (let rounds = 1; values.isAsked; rounds++) {
       this.#expandAsked(rounds, hits, misses);
@@ -215,19 +230,19 @@ export class ReadRunner {
       c.reply.rewind();
       c.reply.error(momentTooLarge(c.services.settings));
     }
-    if (this.#accounts.notesLookups && last >= row.firstKey) {
-      const first = c.first + row.firstKey;
-      this.#accounts.noteLookup(c.batch, first, c.hits - hits, c.misses - misses);
-    }
+    if (!this.#accounts.notesLookups) return;
+    const { count, positions } = keysOf(c, row);
+    if (count === 0) return;
+    this.#accounts.noteLookup(c.batch, c.first + positions[0], c.hits - hits, c.misses - misses);
   }
 
-  #readAllOnce(row: CommandRow): void {
+  #readAllOnce(row: Command): void {
     const c = this.#context, shards = this.#shards, hits = c.hits, misses = c.misses;
     c.reply.mark();
     c.needsLock = false;
     for (let tries = 0; tries < READ_GROUP_TRIES_MAX; tries++) {
       if (shards.beginRead()) {
-        row.run(c);
+        this.#runUnlocked(row);
         const isWhole = shards.confirmRead();
         if (isWhole && !c.needsLock) return;
         if (c.plainValues.isAsked) c.plainValues.forgetAsked();
@@ -253,7 +268,7 @@ export class ReadRunner {
   }
 
   /** Runs a command of kind READ_EACH for its keys `from` to `to`, all at one moment. */
-  runGroup(row: CommandRow, from: number, to: number): void {
+  runGroup(row: Command, from: number, to: number): void {
     const c = this.#context, values = c.plainValues;
     const hits = c.hits, misses = c.misses, count = c.count;
     this.#runGroupOnce(row, from, to);
@@ -266,19 +281,24 @@ export class ReadRunner {
     if (!values.isEmpty) values.forget();
   }
 
-  #runGroupOnce(row: CommandRow, from: number, to: number): void {
+  #runGroupOnce(row: Command, from: number, to: number): void {
     const c = this.#context, shards = this.#shards;
     const hits = c.hits, misses = c.misses, count = c.count;
     // The first keys of the batch were loaded ahead; a long command's other groups are when their turn comes.
     if (c.first + to > this.#ahead.loadedTo) {
       this.#ahead.loadGroup(c.batch, row, c.first, from, to);
     }
-    shards.setKeys(c, row, from, to);
+    shards.setRange(c, row, from, to);
     c.reply.mark();
     c.needsLock = false;
     for (let tries = 0; tries < READ_GROUP_TRIES_MAX; tries++) {
       if (shards.beginRead()) {
-        this.#eachKey(row, from, to);
+        try {
+          this.#eachKey(row, from, to);
+        } catch {
+          // See `#runUnlocked()`.
+          c.needsLock = true;
+        }
         const isWhole = shards.confirmRead();
         if (isWhole && !c.needsLock) return;
         // Under the lock it is asked for again, with all the others.
@@ -302,7 +322,7 @@ export class ReadRunner {
     shards.unlockReading();
   }
 
-  #eachKey(row: CommandRow, from: number, to: number): void {
+  #eachKey(row: Command, from: number, to: number): void {
     const c = this.#context, notesLookups = this.#accounts.notesLookups;
     let keys = 0;
     for (let key = from; key <= to && !c.needsLock; key += row.keyStep) {

@@ -18,7 +18,7 @@ import {
   TYPE_STRING,
 } from "../store/store.ts";
 import type { BatchAccounts } from "./batch_accounts.ts";
-import { commandNumber } from "./command_numbers.ts";
+import { COMMANDS } from "../commands/table.ts";
 import { CommandContext } from "../commands/context/context.ts";
 import type { Services } from "../commands/services.ts";
 
@@ -34,7 +34,7 @@ const SINGLE_VALUE_GAP = 11;
 const KEY_BYTES_MAX = 256;
 /** Room for text behind the value; and the store loads, and this stores, whole words. */
 const SLACK_BYTES = 16;
-const GET = commandNumber("get")!;
+const GET = COMMANDS.get("get").number;
 /** Characters that stand for something else in URLs, or have to be quoted in JSON: `"`, `%`, `&`, `+`, `?`, `\`. */
 const IS_SPECIAL = new Uint8Array(128).fill(1, 0, 32);
 for (const special of '"%&+?\\\x7f') IS_SPECIAL[special.charCodeAt(0)] = 1;
@@ -86,7 +86,8 @@ export class SingleReader {
     }
     const nowMs = this.clock.nowMs();
     if (
-      settings.pauseEndsAtMs > nowMs || !session.isAuthenticated ||
+      settings.pauseEndsAtMs > nowMs || !session.isAuthenticated || session.rights !== null ||
+      session.rightsVersion < this.services.users.version ||
       session.databaseVersion !== settings.databaseVersion ||
       settings.state === ProcessState.STARTING
     ) return UNSURE;

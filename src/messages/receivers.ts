@@ -53,9 +53,9 @@ export class Receivers {
   /** Any key has changed: told to those who listen to its prefix. */
   tellByPrefix(writer: number, key: Uint8Array): void {
     for (const receiver of this.#all.values()) {
-      if (receiver.prefixes?.some((prefix) => beginsWith(key, prefix))) {
-        this.#tell(receiver, writer, key);
-      }
+      if (!receiver.prefixes?.some((prefix) => beginsWith(key, prefix))) continue;
+      // The name of a key is data too.
+      if (receiver.session.rights?.mayRead(key) !== false) this.#tell(receiver, writer, key);
     }
   }
 

@@ -8,8 +8,6 @@ import type { ReplyBuffer, ValueSource } from "./reply_buffer.ts";
 import { clampLength, copyBytes, PIECE_BYTES_MAX, utf8 } from "./reply_copy.ts";
 import type { ReplyWriter } from "./reply_writer.ts";
 
-/** Arrays within arrays: COMMAND DOCS has about ten; more is a handler's mistake. */
-const NESTING_MAX = 32;
 /** Up to here a text is looked at byte by byte as it is copied; longer ones are decoded and quoted whole. */
 const LOOP_BYTES_MAX = 16_384;
 /** Quotes, brackets and separators around one element, and the slack of word stores. */
@@ -60,14 +58,14 @@ export class JsonWriter implements ReplyWriter {
   #frameBytes: readonly Uint8Array[] = frameBytes(RESULT_FRAME);
   /** Of each array and map that is open: elements still to come, how many came, and which it is. */
   #depth = 0;
-  readonly #left = new Int32Array(NESTING_MAX + 1);
-  readonly #done = new Int32Array(NESTING_MAX + 1);
-  readonly #isMap = new Uint8Array(NESTING_MAX + 1);
+  readonly #left: number[] = [0];
+  readonly #done: number[] = [0];
+  readonly #isMap: number[] = [0];
   #markCount = 0;
   #markDepth = 0;
-  readonly #markLeft = new Int32Array(NESTING_MAX + 1);
-  readonly #markDone = new Int32Array(NESTING_MAX + 1);
-  readonly #markIsMap = new Uint8Array(NESTING_MAX + 1);
+  readonly #markLeft: number[] = [0];
+  readonly #markDone: number[] = [0];
+  readonly #markIsMap: number[] = [0];
 
   constructor(readonly out: ReplyBuffer) {}
 
@@ -269,11 +267,6 @@ export class JsonWriter implements ReplyWriter {
       out.bytes[out.position++] = isMap === 1 ? CLOSE_MAP : CLOSE_ARRAY;
       this.#end();
       return;
-    }
-    if (this.#depth === NESTING_MAX) {
-      throw new Error(
-        `Cannot nest a reply: received more than ${NESTING_MAX} arrays in each other`,
-      );
     }
     const depth = ++this.#depth;
     this.#left[depth] = elements;

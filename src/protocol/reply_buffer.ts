@@ -125,6 +125,11 @@ export class ReplyBuffer {
     this.#markErrors = this.errors.length;
   }
 
+  /** Identifies the position of the mark, to tell whether it has moved. */
+  get markedAt(): number {
+    return this.#markSegments * 2 ** 32 + this.#markPosition;
+  }
+
   /** Takes back everything since the mark. */
   rewind(): void {
     while (this.segments.length > this.#markSegments) {

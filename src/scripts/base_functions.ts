@@ -11,6 +11,7 @@ import {
 } from "./lua_api.ts";
 import type { LuaMachine } from "./lua_machine.ts";
 import type { Library } from "./libraries/library.ts";
+import { joinBytes } from "../bytes/piecewise_bytes.ts";
 
 export const READ_ONLY = "Attempt to modify a readonly table";
 /** What a bytecode begins with. */
@@ -37,7 +38,7 @@ export function createBaseFunctions(lua: LuaMachine, real: number, plainNext: nu
   };
   const load = (l: LuaState, text: Uint8Array, name: string): number => {
     // Behind a blank it is a text that begins with a strange character.
-    const source = text[0] === ESCAPE ? Uint8Array.of(BLANK, ...text) : text;
+    const source = text[0] === ESCAPE ? joinBytes([Uint8Array.of(BLANK), text]) : text;
     const error = lua.compile(l, source, name);
     if (error === null) return 1;
     api.lua_pushnil(l);

@@ -28,6 +28,7 @@ export abstract class ClientSession implements Session {
   databaseNumber = 0;
   user = "default";
   rights: SessionRights | null = null;
+  rightsVersion = -1;
   name = "";
   libraryName = "";
   libraryVersion = "";

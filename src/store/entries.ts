@@ -57,6 +57,7 @@ import type { Shard } from "./shard.ts";
 import { stringValue } from "./string/string_value.ts";
 import { dropOutside, freeRemnants } from "./memory/value_memory.ts";
 import { valueTypeOf } from "./value_types.ts";
+import { KEY_BYTES_BOUND } from "../config/flags.ts";
 
 // Copies, which the compiler takes as constants: those of other modules are looked up at each use.
 const { FLAGS_ELSEWHERE, TYPE_MASK, TYPE_STRING } = L;
@@ -573,6 +574,9 @@ function writeHeader(
 ): void {
   const i32 = shard.i32, view = key.view;
   const keyBytes = key.end - key.start;
+  if (keyBytes > KEY_BYTES_BOUND) {
+    throw new RangeError(`Cannot store a key: ${keyBytes} bytes, at most ${KEY_BYTES_BOUND}`);
+  }
   let word = ref * 2;
   i32[word] = (keyBytes << L.KEY_SHIFT) | flags | (key.database << L.DATABASE_SHIFT) |
     L.TYPE_STRING;

@@ -99,6 +99,8 @@ export class Shard {
   lastBucket = 0;
   /** Set by `sweepExpired()`: how late the first of the entries was that it removed, in ms. */
   lateMs = 0;
+  /** Whether this thread has locked it for changes through the `Store`. */
+  isLockedHere = false;
   /** Set by `hintedRecord()`: first byte of the value found. */
   valueStart = 0;
   /** Set by `hintedField()`: word of the slot of the field found. */

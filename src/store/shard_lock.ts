@@ -5,6 +5,7 @@
 // sequence merged. The barriers that arm64 needs come from `runtime/seqlock.ts`.
 import * as seqlock from "../runtime/seqlock.ts";
 import * as L from "./layout.ts";
+import { beginMutation, endMutation } from "./mutation.ts";
 
 // Copies, which the compiler takes as constants: those of other modules are looked up at each use.
 const { LOCK, LOCK_WAITS, WAITERS } = L;
@@ -40,14 +41,25 @@ export function unlockChange(words: Int32Array): void {
   if (loadAcquire(words, WAITERS) !== 0) Atomics.notify(words, LOCK, 1);
 }
 
+/** The shards that this thread has locked for reading. */
+const readHere: Int32Array[] = [];
+
+/** After an exception: releases every lock that this thread holds for reading. */
+export function unlockAllReading(): void {
+  while (readHere.length > 0) unlockReading(readHere.at(-1)!);
+}
+
 /** Keeps others from changing, and lets readers without lock go on. */
 export function lockReading(words: Int32Array): void {
   if (heldHere.length > 0 && heldHere.includes(words)) return;
   acquire(words, READING);
+  readHere.push(words);
 }
 
 export function unlockReading(words: Int32Array): void {
   if (heldHere.length > 0 && heldHere.includes(words)) return;
+  const last = readHere.pop()!;
+  if (last !== words) readHere[readHere.indexOf(words)] = last;
   Atomics.store(words, LOCK, Atomics.load(words, LOCK) & ~READING);
   if (Atomics.load(words, WAITERS) !== 0) Atomics.notify(words, LOCK, 1);
 }
@@ -131,13 +143,15 @@ export function isHeld(words: Int32Array): boolean {
   return heldHere.includes(words);
 }
 
-/** `lockChange()`, unless this thread holds the shard. */
+/** Begins a mutation with `lockChange()`, unless this thread holds the shard. */
 export function enterChange(words: Int32Array): void {
   if (!heldHere.includes(words)) lockChange(words);
+  beginMutation();
 }
 
 /** Ends what `enterChange()` began. */
 export function leaveChange(words: Int32Array): void {
+  endMutation();
   if (!heldHere.includes(words)) unlockChange(words);
 }
 

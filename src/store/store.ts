@@ -71,6 +71,7 @@ import type { StreamRow } from "./stream/row_text.ts";
 import { type Consumer, type Group, type Pending, UNKNOWN_READ } from "./stream/group_state.ts";
 import { addWatch, hasChanged, removeWatch, type WatchMark } from "./tables/watch_table.ts";
 import { countListener, isWanted } from "./interests.ts";
+import * as mutation from "./mutation.ts";
 
 export type { AwaitedKey, ChangeEvent, ChangeListener, LeasedKey, WaitEntry, WaitTable };
 export { createStoreMemory, type StoreMemory };
@@ -95,6 +96,7 @@ export {
   streamRows,
   UNKNOWN_READ,
 };
+export { mutating };
 export { whileWaiting } from "./shard_lock.ts";
 /** What a record, and a hash that is not opened, say, and changes of entries: for use within a section. */
 export { compressed, entries, hashes, record };
@@ -111,6 +113,7 @@ export const TYPE_STREAM = L.TYPE_STREAM;
 
 // Copies, which the compiler takes as constants: those of other modules are looked up at each use.
 const { EVACUATING, REMNANTS, WATCHES } = L;
+const { beginMutation, beginUnloggedChange, endMutation, endUnloggedChange, mutating } = mutation;
 const { beginRead, confirmRead, confirmReadAfter, lockChange, unlockChange } = lock;
 
 /** Records moved at the end of a change while a page is being emptied: keeps a change short. */
@@ -206,13 +209,15 @@ export class Store {
 
   lockChange(shard: Shard): void {
     lockChange(shard.words);
+    shard.isLockedHere = true;
   }
 
   /** Ends a change; frees a few parts first that removed values have left, or moves records if a page is being emptied. */
   unlockChange(shard: Shard): void {
     if ((shard.words[EVACUATING] | shard.words[REMNANTS]) !== 0) {
-      entries.moveRecords(shard, this.#k0, this.#k1, MOVES_PER_CHANGE);
+      this.moveRecords(shard, MOVES_PER_CHANGE);
     }
+    shard.isLockedHere = false;
     unlockChange(shard.words);
   }
 
@@ -241,6 +246,7 @@ export class Store {
   /** `lockChange()` for a transaction: until `release()` this thread's functions below may be called as well. */
   hold(shard: Shard): void {
     lock.hold(shard.words);
+    shard.isLockedHere = true;
   }
 
   /** Ends what `hold()` began, as `unlockChange()` does. */
@@ -252,8 +258,11 @@ export class Store {
   /** For what is called with the shard locked for changes, and would take that lock itself: it goes through. */
   withinChange(shard: Shard, use: () => void): void {
     this.keep(shard);
-    use();
-    this.endKeep(shard);
+    try {
+      use();
+    } finally {
+      this.endKeep(shard);
+    }
   }
 
   /** From here to `endKeep()` as within `withinChange()`. */
@@ -272,7 +281,8 @@ export class Store {
 
   /** `hold()` for a thread that holds other shards, and so must not wait; false: another thread has it. */
   tryHold(shard: Shard): boolean {
-    return lock.tryHold(shard.words);
+    if (!lock.tryHold(shard.words)) return false;
+    return shard.isLockedHere = true;
   }
 
   /** Whether this thread holds shards for a transaction: nothing may be done then that takes others' locks. */
@@ -283,6 +293,37 @@ export class Store {
   /** Counts that a reader without lock has to repeat what it read of the shard. */
   noteRetry(shard: Shard): void {
     Atomics.add(shard.words, L.READ_RETRIES, 1);
+  }
+
+  // ---- surviving exceptions; see `mutation.ts` ------------------------------------------------------
+
+  beginUnloggedChange(): void {
+    beginUnloggedChange();
+  }
+
+  endUnloggedChange(): void {
+    endUnloggedChange();
+  }
+
+  get isMutating(): boolean {
+    return mutation.isMutating();
+  }
+
+  /** Whether this thread has a shard locked through `lockChange()` or `hold()`. */
+  get hasChangeLocks(): boolean {
+    return this.shards.some((shard) => shard.isLockedHere);
+  }
+
+  releaseReadLocks(): void {
+    lock.unlockAllReading();
+  }
+
+  /** The effects of the changes must have been published. */
+  releaseChangeLocks(): void {
+    for (const shard of this.shards) {
+      while (lock.isHeld(shard.words)) lock.release(shard.words);
+      if (shard.isLockedHere) this.unlockChange(shard);
+    }
   }
 
   // ---- within a section -----------------------------------------------------------------------------
@@ -315,8 +356,10 @@ export class Store {
     const ref = entries.findKey(shard, key);
     if (ref === 0) return 0;
     if (!record.isExpired(shard, ref, nowMs)) return ref;
+    beginMutation();
     if (this.isObserved(shard)) tellRecord(shard, "expired", ref);
     entries.removeFound(shard, ref);
+    endMutation();
     shard.words[L.EXPIRED_COUNT]++;
     return 0;
   }
@@ -444,7 +487,9 @@ export class Store {
 
   /** Moves records out of the page that is being emptied; the caller holds the lock for changes. */
   moveRecords(shard: Shard, movesMax: number): void {
+    beginMutation();
     entries.moveRecords(shard, this.#k0, this.#k1, movesMax);
+    endMutation();
   }
 
   /** The hash of a record's key; under the lock. */
@@ -458,7 +503,7 @@ export class Store {
 
   /** Pages for a large value of that shard, to be filled and then linked, or discarded; null if no room. */
   stage(shard: Shard, lengthBytes: number): StagedBlock | null {
-    return stageBlock(shard, lengthBytes);
+    return mutating(() => stageBlock(shard, lengthBytes));
   }
 
   /**
@@ -476,17 +521,17 @@ export class Store {
     const units = Math.ceil(lengthBytes / L.PAGE_BYTES) * L.PAGE_ACCOUNT_UNITS;
     const taken = account.takenByClients(units);
     if (taken > 0) makeSure(Math.ceil(taken / L.PAGE_ACCOUNT_UNITS));
-    return stageBlock(shard, lengthBytes, L.BLOCK_RECEIVED);
+    return mutating(() => stageBlock(shard, lengthBytes, L.BLOCK_RECEIVED));
   }
 
   /** The same for effects, which the log frees. */
   stageForLog(shard: Shard, lengthBytes: number): StagedBlock | null {
-    return stageBlock(shard, lengthBytes, L.BLOCK_OF_LOG);
+    return mutating(() => stageBlock(shard, lengthBytes, L.BLOCK_OF_LOG));
   }
 
   /** What was received is to be stored: `makeRoom()` is called until there is memory for it, or gives false as this does. */
   charge(block: StagedBlock, makeRoom: () => boolean): boolean {
-    return chargeBlock(block, makeRoom);
+    return mutating(() => chargeBlock(block, makeRoom));
   }
 
   /**
@@ -498,10 +543,10 @@ export class Store {
     const before = this.account.usedBytes;
     let removed = 0;
     for (const shard of this.shards) {
-      lock.lockChange(shard.words);
+      lock.enterChange(shard.words);
       removed += sweepExpired(shard, SWEEP_ENTRIES, nowMs);
       this.#compact(shard, MOVES_PER_RECLAIM);
-      lock.unlockChange(shard.words);
+      lock.leaveChange(shard.words);
     }
     return removed > 0 || this.account.usedBytes < before;
   }

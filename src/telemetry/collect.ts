@@ -77,6 +77,7 @@ export function collect(services: ServerFacts, store: Store, nowMs: number): Met
     receivedBytes: counter("bytesIn"),
     sentBytes: counter("bytesOut"),
     protocolErrors: counter("protocolErrors"),
+    handlerExceptions: counter("handlerExceptions"),
     outOfMemory: counter("outOfMemory"),
     passwordFailures: counter("passwordFailures"),
     slowCommands: counter("slowCommands"),

@@ -1,7 +1,7 @@
 // Commands of a batch as the slow log keeps them: their bytes are copied together, and only who asks for them has each
 // argument cut out. A copy for each argument took eight times as long as the commands of a pipeline themselves.
 import type { RequestBatch } from "../protocol/request_batch.ts";
-import { slowArguments } from "./slow_arguments.ts";
+import { type Secrets, slowArguments } from "./slow_arguments.ts";
 
 /** A command may have so many bytes on average that they are copied whole; longer ones are cut at once. */
 const BYTES_KEPT_MAX = 1024;
@@ -10,7 +10,7 @@ const BYTES_KEPT_MAX = 1024;
 export function keepCommands(
   batch: RequestBatch,
   commands: Int32Array,
-  nameOf: (index: number) => string,
+  secretsOf: (index: number) => Secrets,
 ): (index: number) => Uint8Array[] {
   const { argStart, argEnd, commandArg } = batch;
   const first = commands[0], last = commands[commands.length - 1];
@@ -18,7 +18,7 @@ export function keepCommands(
   const start = argStart[argFrom], end = argEnd[argTo - 1];
   const isStaged = batch.stagedArg >= argFrom && batch.stagedArg < argTo;
   if (isStaged || end - start > BYTES_KEPT_MAX * commands.length) {
-    const cut = Array.from(commands, (command, i) => slowArguments(batch, command, nameOf(i)));
+    const cut = Array.from(commands, (command, i) => slowArguments(batch, command, secretsOf(i)));
     return (index) => cut[index];
   }
   const bytes = batch.bytes.slice(start, end);
@@ -35,6 +35,6 @@ export function keepCommands(
       stagedArg: -1,
       stagedValue: null,
     };
-    return slowArguments(alone, 0, nameOf(index));
+    return slowArguments(alone, 0, secretsOf(index));
   };
 }

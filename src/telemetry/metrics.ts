@@ -33,6 +33,7 @@ export const COUNTERS = [
   "readRetries",
   "readLocks",
   "outOfMemory",
+  "handlerExceptions",
   "passwordFailures",
   "outputBytesNow",
   "inputBytesNow",

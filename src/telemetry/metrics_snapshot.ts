@@ -124,6 +124,7 @@ export interface MetricsSnapshot {
   readonly sentBytes: number;
   readonly protocolErrors: number;
   readonly outOfMemory: number;
+  readonly handlerExceptions: number;
   readonly passwordFailures: number;
   readonly slowCommands: number;
   readonly monitorLinesLeftOut: number;

@@ -12,7 +12,7 @@ import {
 import { COUNTER, type Metrics, type WorkerMetrics } from "./metrics.ts";
 import type { RequestBatch } from "../protocol/request_batch.ts";
 import type { Session, Sessions } from "../session.ts";
-import { redactedArguments } from "./redaction.ts";
+import type { Secrets } from "./slow_arguments.ts";
 
 /** How long other workers may take to have space for lines, before these are left out. */
 const SEND_MS_MAX = 2000;
@@ -66,7 +66,7 @@ export class MonitorFeed {
   note(
     batch: RequestBatch,
     command: number,
-    name: string,
+    secrets: Secrets,
     session: Session,
     nowMs: number,
   ): void {
@@ -75,7 +75,7 @@ export class MonitorFeed {
       return;
     }
     const { address, databaseNumber } = session;
-    const line = monitorLine(batch, command, name, address, databaseNumber, nowMs);
+    const line = monitorLine(batch, command, secrets, address, databaseNumber, nowMs);
     if (this.#waiting.length === 0) queueMicrotask(() => this.#flush());
     this.#waiting.push(line);
     this.#waitingCharacters += line.length;
@@ -145,19 +145,19 @@ function withoutMarks(resp: Uint8Array<ArrayBuffer>): Uint8Array<ArrayBuffer> {
 export function monitorLine(
   batch: RequestBatch,
   command: number,
-  name: string,
+  secrets: Secrets,
   address: string,
   databaseNumber: number,
   nowMs: number,
 ): string {
   const first = batch.commandArg[command], count = batch.commandArg[command + 1] - first;
-  const hidden = redactedArguments(batch, command, name);
+  const hidden = new Set(secrets?.({ batch, first, argCount: count }));
   const wallMs = toWallMs(nowMs), seconds = Math.floor(wallMs / 1000);
   const micros = String(Math.floor((wallMs % 1000) * 1000)).padStart(6, "0");
   let line = `${seconds}.${micros} [${databaseNumber} ${address}]`;
   for (let i = 0; i < count && line.length < MONITOR_LINE_CHARACTERS_MAX; i++) {
     const at = first + i;
-    if (hidden?.has(i)) line += ' "(redacted)"';
+    if (hidden.has(i)) line += ' "(redacted)"';
     else if (batch.stagedArg === at) {
       line += ` "... (${batch.stagedValue!.lengthBytes} more bytes)"`;
     } else line += ` ${quoted(batch.bytes, batch.argStart[at], batch.argEnd[at])}`;

@@ -244,6 +244,10 @@ function families(s: MetricsSnapshot): Family[] {
       ALONE,
       s.outOfMemory,
     ]),
+    counter("mayfly_handler_exceptions", "Commands that failed with an internal error.", [
+      ALONE,
+      s.handlerExceptions,
+    ]),
     counter("mayfly_password_failures", "Wrong passwords, over all protocols.", [
       ALONE,
       s.passwordFailures,

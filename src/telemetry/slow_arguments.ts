@@ -1,7 +1,7 @@
 // A command's arguments as the slow log tells them.
 import { SLOW_LOG_ARGUMENT_BYTES_MAX, SLOW_LOG_ARGUMENTS_MAX } from "../limits.ts";
+import type { Invocation } from "../protocol/key_spec.ts";
 import type { RequestBatch } from "../protocol/request_batch.ts";
-import { redactedArguments } from "./redaction.ts";
 
 const encoder = new TextEncoder();
 
@@ -11,15 +11,22 @@ export type KeptArguments = Pick<
   "bytes" | "argStart" | "argEnd" | "commandArg" | "stagedArg" | "stagedValue"
 >;
 
+/** Returns the positions of a command's secret arguments; undefined if it has none. */
+export type Secrets = ((invocation: Invocation) => readonly number[]) | undefined;
+
 /** Passwords hidden, long ones cut, in Redis's words. */
-export function slowArguments(batch: KeptArguments, command: number, name: string): Uint8Array[] {
+export function slowArguments(
+  batch: KeptArguments,
+  command: number,
+  secrets: Secrets,
+): Uint8Array[] {
   const first = batch.commandArg[command], count = batch.commandArg[command + 1] - first;
-  const hidden = redactedArguments(batch, command, name);
+  const hidden = new Set(secrets?.({ batch, first, argCount: count }));
   const shown = count > SLOW_LOG_ARGUMENTS_MAX ? SLOW_LOG_ARGUMENTS_MAX - 1 : count;
   const args: Uint8Array[] = [];
   for (let i = 0; i < shown; i++) {
     const at = first + i;
-    if (hidden?.has(i)) args.push(encoder.encode("(redacted)"));
+    if (hidden.has(i)) args.push(encoder.encode("(redacted)"));
     else if (batch.stagedArg === at) {
       args.push(encoder.encode(`... (${batch.stagedValue!.lengthBytes} more bytes)`));
     } else args.push(cut(batch.bytes.subarray(batch.argStart[at], batch.argEnd[at])));

@@ -44,6 +44,7 @@ export function statsJson(services: ServerFacts, store: Store, nowMs: number): s
     admission: ADMISSIONS[services.settings.admission],
     admission_rejected_keys: totals.rejected,
     admission_admitted_keys: totals.admitted,
+    handler_exceptions: metrics.counter("handlerExceptions"),
     out_of_memory_replies: metrics.counter("outOfMemory"),
     compressed_values: totals.compressedValues,
     compressed_saved_bytes: totals.compressedSavedBytes,

@@ -1,5 +1,5 @@
 // Names that rules may have: commands, subcommands and categories; it knows no user.
-import { FOREIGN_COMMANDS } from "./foreign_commands.ts";
+import { FOREIGN_COMMANDS, PARTIAL_CONTAINERS } from "./foreign_commands.ts";
 import type { RuledCommand, RuledCommands } from "./ruled_command.ts";
 
 export class CommandNames {
@@ -16,12 +16,13 @@ export class CommandNames {
       all.push(name);
       for (const category of categories) this.#categories.get(category)?.push(name);
     };
-    for (const row of commands.rows) {
-      add(row);
-      if (row.subcommands === null) continue;
-      const subcommands = [...row.subcommands.values()];
+    for (const command of commands.all) {
+      if (command.name.includes("|")) continue;
+      add(command);
+      if (command.subcommands === null) continue;
+      const subcommands = [...command.subcommands.values()];
       subcommands.forEach(add);
-      this.#containers.set(row.name, subcommands.map(({ name }) => name));
+      this.#containers.set(command.name, subcommands.map(({ name }) => name));
     }
     this.all = all;
     this.#known = new Set(all);
@@ -31,7 +32,8 @@ export class CommandNames {
   named(name: string): readonly string[] | null {
     if (this.#known.has(name)) return [name, ...this.#containers.get(name) ?? []];
     // Rules that were written for Redis name what is not here, too.
-    return FOREIGN_COMMANDS.has(name.split("|", 1)[0]) ? [] : null;
+    const [command] = name.split("|", 1);
+    return FOREIGN_COMMANDS.has(command) || PARTIAL_CONTAINERS.has(command) ? [] : null;
   }
 
   inCategory(name: string): readonly string[] | null {

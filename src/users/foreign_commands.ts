@@ -1,17 +1,19 @@
-// Commands of Redis that may be missing here. Rules that name them are taken, so that a file of users can be brought as it
-// is; a rule has its effect once the command is there.
+// Redis commands that this server does not have. Rules may name them, so that an ACL file from Redis loads unchanged.
 
-export const FOREIGN_COMMANDS: ReadonlySet<string> = new Set(
-  ("asking bgrewriteaof bgsave blmove blmpop blpop brpop brpoplpush bzmpop bzpopmax bzpopmin " +
-    "cluster debug failover geoadd geodist geohash geopos georadius georadius_ro georadiusbymember " +
-    "georadiusbymember_ro geosearch geosearchstore lindex linsert llen lmove lmpop lpop lpos lpush " +
-    "lpushx lrange lrem lset ltrim migrate module pfadd pfcount pfdebug pfmerge pfselftest psync " +
-    "readonly readwrite replconf replicaof restore-asking rpop rpoplpush rpush rpushx sadd scard " +
-    "sdiff sdiffstore sentinel sinter sintercard sinterstore sismember slaveof smembers smismember " +
-    "smove sort sort_ro spop srandmember srem sscan sunion sunionstore sync waitaof xack xadd " +
-    "xautoclaim xclaim xdel xgroup xinfo xlen xpending xrange xread xreadgroup xrevrange xsetid xtrim " +
-    "zadd zcard zcount zdiff zdiffstore zincrby zinter zintercard zinterstore zlexcount zmpop zmscore " +
-    "zpopmax zpopmin zrandmember zrange zrangebylex zrangebyscore zrangestore zrank zrem " +
-    "zremrangebylex zremrangebyrank zremrangebyscore zrevrange zrevrangebylex zrevrangebyscore " +
-    "zrevrank zscan zscore zunion zunionstore").split(" "),
-);
+export const FOREIGN_COMMANDS: ReadonlySet<string> = new Set([
+  "failover",
+  "migrate",
+  "pfdebug",
+  "pfselftest",
+  "psync",
+  "replconf",
+  "replicaof",
+  "restore-asking",
+  "sentinel",
+  "slaveof",
+  "sync",
+  "waitaof",
+]);
+
+/** Containers that have more subcommands in Redis than here. */
+export const PARTIAL_CONTAINERS: ReadonlySet<string> = new Set(["cluster", "debug", "module"]);

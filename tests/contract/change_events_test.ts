@@ -1,7 +1,6 @@
 // What listeners hear of changes, beside the keyspace notifications of redis-server for the same calls.
 import assert from "node:assert/strict";
-import { isWrite } from "../../src/commands/command_row.ts";
-import { ROWS } from "../../src/commands/table.ts";
+import { COMMANDS } from "../../src/commands/table.ts";
 import type { ChangeListener } from "../../src/store/store.ts";
 import { EnginePath } from "../support/engine_path.ts";
 import { needs } from "../support/needs.ts";
@@ -9,7 +8,11 @@ import { startRedis } from "../support/redis_server.ts";
 import { connect, encodeCommand, type RespClient } from "../support/resp_client.ts";
 import { type Call, CALL_GROUPS, wordsOf } from "./redis_calls.ts";
 
-const WRITES = new Set(ROWS.filter(isWrite).map(({ name }) => name));
+const WRITES = new Set(
+  COMMANDS.all.filter((each) => each.isWrite && !each.needsLua).map(({ name }) =>
+    name.split("|")[0]
+  ),
+);
 /** They change whole databases, which listeners hear of otherwise; or nothing that a reader of the key would see. */
 const WITHOUT_EVENTS = ["flushall", "flushdb", "swapdb", "xack"];
 /** Not in redis-server 7.0; `change_listener_test.ts` has their events. */

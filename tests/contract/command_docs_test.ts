@@ -1,7 +1,7 @@
 // COMMAND DOCS and COMMAND beside redis-server: the same for every command that both have, but for what is listed here.
 
 import assert from "node:assert/strict";
-import { COMMAND_DETAILS } from "../../src/commands/command_facts.ts";
+import { COMMANDS } from "../../src/commands/table.ts";
 import { needs } from "../support/needs.ts";
 import { startRedis } from "../support/redis_server.ts";
 import { connect, plain } from "../support/resp_client.ts";
@@ -98,7 +98,8 @@ Deno.test({
     using actualFrom = await connect(mayfly.port);
     const expected = byName(plain(await expectedFrom.command("COMMAND", "DOCS")) as unknown[]);
     const actual = byName(plain(await actualFrom.command("COMMAND", "DOCS")) as unknown[]);
-    assert.deepEqual([...actual.keys()].sort(), Object.keys(COMMAND_DETAILS).sort());
+    const names = COMMANDS.all.map(({ name }) => name).filter((name) => !name.endsWith("|help"));
+    assert.deepEqual([...actual.keys()].sort(), names.sort());
     let compared = 0;
     for (const [name, fields] of actual) {
       const own = expected.get(name);

@@ -3,7 +3,7 @@
 // cannot read. MAYFLY_FUZZ_MS sets for how long, MAYFLY_TEST_SEED replays one run.
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { ROWS, SUBCOMMANDS } from "../../src/commands/table.ts";
+import { COMMANDS } from "../../src/commands/table.ts";
 import { extensionCommand } from "../support/random_extensions.ts";
 import { ErrorReply, ReplyParser } from "../support/reply_parser.ts";
 import { connect, encodeCommand, plain } from "../support/resp_client.ts";
@@ -17,11 +17,8 @@ const LEFT_OUT =
 const RUNS_PER_ROUND = 25;
 
 const encoder = new TextEncoder();
-const NAMES = [
-  ...ROWS.map((row) => row.name),
-  ...[...SUBCOMMANDS.values()].flat().map((row) => row.name),
-]
-  .filter((name) => !LEFT_OUT.test(name) && !SUBCOMMANDS.has(name));
+const NAMES = COMMANDS.all.map(({ name }) => name)
+  .filter((name) => !LEFT_OUT.test(name) && COMMANDS.get(name).subcommands === null);
 const WORDS = (
   "NX XX GT LT GET SET EX PX EXAT PXAT KEEPTTL PERSIST REPLACE ABSTTL IDLETIME FREQ DB MATCH COUNT TYPE LEN IDX " +
   "MINMATCHLEN WITHMATCHLEN BIT BYTE AND OR XOR NOT OVERFLOW WRAP SAT FAIL INCRBY u8 i64 u63 #1 AUTH SETNAME " +

@@ -32,12 +32,14 @@ import { createMessagesMemory } from "../../src/messages/messages_memory.ts";
 import { parseConfig } from "./parsed_config.ts";
 import { Searches } from "../../src/search/searches.ts";
 import type { ClusterBoard } from "../../src/process/cluster_board.ts";
-import { ruledCommands } from "../../src/commands/ruled_commands.ts";
+import { COMMANDS } from "../../src/commands/table.ts";
 import { DenialLog } from "../../src/users/denial_log.ts";
 import { createUsersMemory } from "../../src/users/user_board.ts";
 import { Users, usersText } from "../../src/users/users.ts";
 import { createSettingsMemory, ProcessState, Settings } from "../../src/config/settings.ts";
 import { createStoreMemory, Store, type StoreMemory } from "../../src/store/store.ts";
+import { NodeLink } from "../../src/cluster/routing/node_link.ts";
+import { createNodeInboxes } from "../../src/process/node_inboxes.ts";
 
 /** The parser loads whole words past the end. */
 const SLACK_BYTES = 8;
@@ -63,6 +65,9 @@ export class EnginePath {
   #others: Promise<unknown> = Promise.resolve();
   readonly engine: Engine;
   readonly memory: StoreMemory;
+  /** Null, and empty, unless the worker belongs to a cluster node. */
+  readonly link: NodeLink | null;
+  readonly nodeInboxes: readonly SharedArrayBuffer[] = [];
 
   /**
    * `effects` is told of every change, or made for the store; `flags` are those of the command line. With `shared` it is one
@@ -92,13 +97,20 @@ export class EnginePath {
       nowMs: () => clock.nowMs(),
       pause: known.othersTurn,
     });
+    this.link = cluster === null ? null : new NodeLink({
+      ...known,
+      memories: this.nodeInboxes = createNodeInboxes(workerIndex + 1),
+      cluster,
+      yieldTurn: known.othersTurn,
+    });
     this.engine = new Engine(
       store,
-      { ...known, searches, cluster },
+      { ...known, searches, cluster, relay: this.link?.relay ?? null },
       clock,
       metrics,
       typeof effects === "function" ? effects(store) : effects,
       new SilentWriter(this.#pool),
+      this.link?.router,
     );
     this.#limits = {
       bulkBytesMax: settings.valueBytesMax,
@@ -229,7 +241,7 @@ function textOf(bytes: Uint8Array): string {
 
 /** Users as a worker has them that begins with this text. */
 export function createUsers(text = usersText("", null)): Users {
-  const users = new Users(createUsersMemory(text), ruledCommands), problem = users.renew();
+  const users = new Users(createUsersMemory(text), () => COMMANDS), problem = users.renew();
   if (problem !== null) throw new Error(problem);
   return users;
 }
@@ -269,13 +281,19 @@ function createServices(
     systemName: "",
     residentBytes: () => 0,
     signOfLife: () => {},
-    log: () => {},
+    // An exception in a handler fails the test.
+    log: (level, text) => {
+      if (level === "error") throw new Error(text);
+    },
     cpuSeconds: () => ({ user: 0, system: 0 }),
     isLocal: () => true,
     users,
     denials: new DenialLog(() => settings.denialsMax, () => ""),
     userFile: null,
-    nodes: null,
+    relay: null,
+    abort: (error) => {
+      throw error;
+    },
     othersTurn: () => new Promise((resolve) => setTimeout(resolve, 0)),
     wrongPassword: () => Promise.resolve(),
   };

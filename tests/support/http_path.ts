@@ -10,6 +10,8 @@ import { usersText } from "../../src/users/users.ts";
 import { createUsers, EnginePath } from "./engine_path.ts";
 
 export interface HttpPathOptions {
+  /** The worker to serve. The default is a new one, with `password` and `users`. */
+  readonly path?: EnginePath;
   readonly password?: string;
   /** Lines of a file of users. */
   readonly users?: string;
@@ -20,25 +22,25 @@ export interface HttpPathOptions {
 
 export class HttpPath {
   readonly services: Services;
-  readonly path = new EnginePath();
-  readonly #service: RequestService;
+  readonly path: EnginePath;
+  readonly service: RequestService;
   readonly #remoteAddr: Deno.NetAddr;
 
   constructor(options: HttpPathOptions = {}) {
+    this.path = options.path ?? new EnginePath();
     const { engine } = this.path, { services } = engine;
     const { password = "" } = options;
-    this.services = {
-      ...services,
-      config: { ...services.config, ...options.config },
-      users: createUsers(usersText(password, options.users ?? null)),
-    };
+    if (options.path === undefined) {
+      Object.assign(services, { users: createUsers(usersText(password, options.users ?? null)) });
+    }
+    this.services = { ...services, config: { ...services.config, ...options.config } };
     services.settings.isProtected = this.services.config.protectedMode;
     this.#remoteAddr = {
       transport: "tcp",
       hostname: options.remoteHost ?? "127.0.0.1",
       port: 50_000,
     };
-    this.#service = new RequestService({
+    this.service = new RequestService({
       services: this.services,
       engine,
       counters: engine.metrics.counters,
@@ -62,7 +64,7 @@ export class HttpPath {
   /** The answer to a request for a path, or for a whole URL. */
   async request(pathOrUrl: string, init: RequestInit = {}): Promise<Response> {
     const url = pathOrUrl.startsWith("/") ? `http://127.0.0.1:7171${pathOrUrl}` : pathOrUrl;
-    return await this.#service.handler.handle(new RawRequest(url, init), {
+    return await this.service.handler.handle(new RawRequest(url, init), {
       remoteAddr: this.#remoteAddr,
     });
   }

@@ -11,6 +11,7 @@ import { EnginePath } from "./engine_path.ts";
 import { SERVER_ID } from "./log_maker.ts";
 import { StoreAccess } from "./store_access.ts";
 import { stateOf } from "./store_state.ts";
+import type { ClusterBoard } from "../../src/process/cluster_board.ts";
 
 const NO_WAITING = { gather: () => {}, rest: () => {}, sleep: () => {} };
 
@@ -19,10 +20,15 @@ export class LoggedPath {
   readonly #ring: Ring;
   readonly #loop: WriterLoop;
 
-  constructor(flags: readonly string[], ringBytes: number, readonly disk = new ByteDisk()) {
+  constructor(
+    flags: readonly string[],
+    ringBytes: number,
+    readonly disk = new ByteDisk(),
+    cluster: ClusterBoard | null = null,
+  ) {
     const ring = this.#ring = new Ring(createRingMemory(ringBytes));
     ring.fsync = FSYNC_NEVER;
-    this.path = new EnginePath((store) => new EffectRecorder(store, ring), flags);
+    this.path = new EnginePath((store) => new EffectRecorder(store, ring), flags, null, cluster);
     const parts = new StoreParts(this.path.engine.store), firstSequence = 1;
     const writer = new LogWriter({ disk, ring, parts, serverId: SERVER_ID, firstSequence });
     ring.waitForRole(ROLE_OF_LOG);
@@ -47,6 +53,15 @@ export class LoggedPath {
   fail(reason: string): void {
     this.#ring.failInPlace(reason);
     this.#loop.turn();
+  }
+
+  /** Rejects writes with `error` until `resume()`, as on a replica. */
+  suspend(error: string): void {
+    this.#ring.setFailed(error);
+  }
+
+  resume(): void {
+    this.#ring.setWorking();
   }
 
   get state(): string {

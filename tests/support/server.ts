@@ -4,6 +4,7 @@
 import { freePort } from "./free_port.ts";
 import { connect, plain } from "./resp_client.ts";
 import { permissionFlags, readServeTask, ROOT } from "./serve_task.ts";
+import { assertNoHandlerException } from "../../tools/handler_exceptions.ts";
 
 export { freePort };
 
@@ -37,6 +38,8 @@ export interface ServerOptions {
   readonly openFilesMax?: number;
   /** The limit of writable mappings that the server gets (`ulimit -d`). */
   readonly dataBytesMax?: number;
+  /** The test makes a command handler throw. Otherwise such an exception fails the test. */
+  readonly expectsExceptions?: boolean;
 }
 
 export interface Output {
@@ -186,7 +189,7 @@ class MayflyProcess {
 
   constructor(
     args: readonly string[],
-    options: Pick<ServerOptions, "env" | "mainPath" | "openFilesMax" | "dataBytesMax">,
+    options: ServerOptions,
   ) {
     const inherited = Object.entries(Deno.env.toObject())
       .filter(([name]) => !name.startsWith("MAYFLY_") || name === PUBLIC_RUNTIME);
@@ -226,6 +229,9 @@ class MayflyProcess {
     this.exit = this.#child.status.then(async ({ code }) => {
       this.#ended = true;
       await drained;
+      if (!options.expectsExceptions) {
+        assertNoHandlerException(Object.values(this.#output).join("\n"));
+      }
       return code;
     });
   }

@@ -1,13 +1,11 @@
 // CLIENT and its subcommands; other workers' clients are asked for over the bus.
 import { BAD_CLIENT_NAME, NO_SUCH_CLIENT, SYNTAX } from "../error_replies.ts";
-import { ASKS, type CommandRow, KEYLESS, LOADING, SLOW } from "../command_row.ts";
-import { CLIENT_MODE_ROWS } from "./client_modes.ts";
-import { TRACKING_ROWS } from "./client_tracking.ts";
+import { type Command, defineCommand, defineContainer } from "../define_command.ts";
+import { CLIENT_MODE_COMMANDS } from "./client_modes.ts";
+import { TRACKING_COMMANDS } from "./client_tracking.ts";
 import { type ClientFilter, clientLine, clientType, isClientName } from "./client_line.ts";
 import type { ClientKillAnswer, ClientListAnswer, ClientQuestion } from "./client_questions.ts";
-import { runSubcommand } from "../container.ts";
 import type { CommandContext } from "../context/context.ts";
-import { NO_KEY } from "../key_places.ts";
 
 export { registerClientAnswers } from "./client_questions.ts";
 
@@ -46,7 +44,6 @@ function setInfo(c: CommandContext): void {
 
 /** CLIENT INFO */
 function info(c: CommandContext): void {
-  c.session.lastCommand = "client|info";
   c.reply.verbatim(`${clientLine(c.session, c.nowMs)}\n`);
 }
 
@@ -54,7 +51,6 @@ function info(c: CommandContext): void {
 function list(c: CommandContext): void {
   const filter = listFilter(c);
   if (filter === null) return;
-  c.session.lastCommand = "client|list";
   const answers = c.services.bus.ask<ClientListAnswer>("client-list", question(c, filter));
   c.park(answers.then(
     (lists) => (reply) => reply.verbatim(listText(lists.flat(), filter.ids)),
@@ -150,79 +146,100 @@ function failed(c: CommandContext, text: string): null {
   return null;
 }
 
-const ROW = { kind: KEYLESS, flags: LOADING, group: "connection", ...NO_KEY } as const;
-
-export const CLIENT_SUBCOMMANDS: readonly CommandRow[] = [
-  {
-    ...ROW,
+const CLIENT_SUBCOMMANDS: readonly Command[] = [
+  defineCommand({
     name: "client|id",
     arity: 2,
+    flags: ["noscript", "loading", "stale", "while_paused"],
+    group: "connection",
     since: "5.0.0",
+    complexity: "O(1)",
     summary: "Return the ID of the current connection",
     run: id,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "client|getname",
     arity: 2,
+    flags: ["noscript", "loading", "stale", "while_paused"],
+    group: "connection",
     since: "2.6.9",
+    complexity: "O(1)",
     summary: "Return the name of the current connection",
     run: getName,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "client|setname",
+    syntax: "connection-name",
     arity: 3,
+    flags: ["noscript", "loading", "stale", "while_paused"],
+    group: "connection",
     since: "2.6.9",
+    complexity: "O(1)",
     summary: "Name the current connection: one argument without blanks, empty for no name",
     run: setName,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "client|setinfo",
+    syntax: "attr(LIB-NAME=libname | LIB-VER=libver)",
     arity: 4,
+    flags: ["noscript", "loading", "stale", "while_paused"],
+    group: "connection",
     since: "7.2.0",
+    complexity: "O(1)",
+    tips: "request_policy:all_nodes response_policy:all_succeeded",
     summary: "Tell the client library: LIB-NAME name or LIB-VER version",
     run: setInfo,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "client|info",
     arity: 2,
+    flags: ["noscript", "loading", "stale", "while_paused"],
+    group: "connection",
     since: "6.2.0",
+    complexity: "O(1)",
+    tips: "nondeterministic_output",
     summary: "Return information about the current connection",
     run: info,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "client|list",
+    syntax: "[TYPE=normal_master_replica_pubsub(NORMAL | MASTER | REPLICA | PUBSUB)]@5.0.0 " +
+      "[ID=id(client-id:integer...)]@6.2.0",
     arity: -2,
-    flags: LOADING | SLOW | ASKS,
+    flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers", "while_paused"],
+    group: "connection",
     since: "2.4.0",
+    complexity: "O(N)",
+    tips: "nondeterministic_output",
     summary: "Return information about connections: all, TYPE type, or ID id [id ...]",
     run: list,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "client|kill",
+    syntax: "filter('ip:port'@-2.8.12 | new-format([ID=client-id:integer]@2.8.12 | " +
+      "[TYPE=normal_master_slave_pubsub(NORMAL | MASTER@3.2.0 | SLAVE | REPLICA@5.0.0 | " +
+      "PUBSUB)]@2.8.12 | [USER=username] | [ADDR='ip:port'] | [LADDR='ip:port']@6.2.0 | " +
+      "[SKIPME='yes/no'])...)",
     arity: -3,
-    flags: LOADING | SLOW | ASKS,
+    flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers", "while_paused"],
+    group: "connection",
     since: "2.4.0",
+    complexity: "O(N)",
     summary: "Close connections: address, or any of ID, TYPE, USER, ADDR, LADDR, SKIPME, MAXAGE",
     run: kill,
-  },
-  ...CLIENT_MODE_ROWS,
-  ...TRACKING_ROWS,
+  }),
+  ...CLIENT_MODE_COMMANDS,
+  ...TRACKING_COMMANDS,
 ];
 
-export const CLIENT_ROWS: readonly CommandRow[] = [
-  {
-    ...ROW,
+export const CLIENT_COMMANDS: readonly Command[] = [
+  defineContainer({
     name: "client",
     arity: -2,
-    flags: LOADING | SLOW,
+    flags: ["while_paused"],
+    helpCategories: ["connection"],
+    group: "connection",
     since: "2.4.0",
     summary: "Commands about connections",
-    run: (c) => runSubcommand(c, "client", CLIENT_SUBCOMMANDS),
-  },
+  }, CLIENT_SUBCOMMANDS),
 ];

@@ -2,10 +2,9 @@
 import { NO_SUCH_LEVEL, SYNTAX, wrongSubcommand } from "../error_replies.ts";
 import { REPLY_OFF, REPLY_ON, REPLY_SKIP } from "../../session.ts";
 import { NOT_NOTED } from "../../store/store.ts";
-import { ASKS, type CommandRow, KEYLESS, LOADING, NO_MULTI, SLOW } from "../command_row.ts";
-import { ConsistencyChoice, levelNamed, usualLevel } from "./consistency_choice.ts";
+import { type Command, defineCommand, OWN_SINCE } from "../define_command.ts";
+import { ConsistencyChoice, levelNamed, usualLevel } from "../cluster/consistency_choice.ts";
 import type { CommandContext } from "../context/context.ts";
-import { NO_KEY, OWN_SINCE } from "../key_places.ts";
 
 /** CLIENT REPLY ON | OFF | SKIP; only ON is answered. */
 function reply(c: CommandContext): void {
@@ -91,72 +90,86 @@ function consistency(c: CommandContext): void {
   c.reply.ok();
 }
 
-const ROW = { kind: KEYLESS, flags: LOADING, group: "connection", ...NO_KEY } as const;
-
-export const CLIENT_MODE_ROWS: readonly CommandRow[] = [
-  {
-    ...ROW,
-    flags: LOADING | NO_MULTI,
+export const CLIENT_MODE_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "client|reply",
+    syntax: "on_off_skip(ON | OFF | SKIP)",
     arity: 3,
+    flags: ["noscript", "loading", "stale", "while_paused"],
+    unlistedFlags: ["no_multi"],
+    group: "connection",
     since: "3.2.0",
+    complexity: "O(1)",
     summary: "Tell whether the server replies: ON, OFF, or SKIP the next reply",
     run: reply,
-  },
-  {
-    ...ROW,
-    flags: LOADING,
+  }),
+  defineCommand({
     name: "client|pause",
+    syntax: "timeout:integer [mode(WRITE | ALL)]@6.2.0",
     arity: -3,
+    flags: ["admin", "noscript", "loading", "stale", "while_paused"],
+    group: "connection",
     since: "3.0.0",
+    complexity: "O(1)",
     summary: "Hold all clients' commands for a time in milliseconds, or only WRITE commands",
     run: pause,
-  },
-  {
-    ...ROW,
-    flags: LOADING,
+  }),
+  defineCommand({
     name: "client|unpause",
     arity: 2,
+    flags: ["admin", "noscript", "loading", "stale", "while_paused"],
+    group: "connection",
     since: "6.2.0",
+    complexity: "O(N)",
     summary: "End what CLIENT PAUSE began",
     run: unpause,
-  },
-  {
-    ...ROW,
-    flags: LOADING,
+  }),
+  defineCommand({
     name: "client|no-evict",
+    syntax: "enabled(ON | OFF)",
     arity: 3,
+    flags: ["admin", "noscript", "loading", "stale", "while_paused"],
+    group: "connection",
     since: "7.0.0",
+    complexity: "O(1)",
     summary: "Ask that the connection is not closed to save memory: ON or OFF",
     run: toggle((c, isOn) => c.session.isNoEvict = isOn),
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "client|no-touch",
+    syntax: "enabled(ON | OFF)",
     arity: 3,
+    flags: ["noscript", "loading", "stale", "while_paused"],
+    group: "connection",
     since: "7.2.0",
+    complexity: "O(1)",
     summary: "Tell whether reads leave no trace in the entries' access times: ON or OFF",
     run: toggle((c, isOn) => {
       c.session.isNoTouch = isOn;
       c.readClock = isOn ? NOT_NOTED : c.accessClock; // for the rest of the batch
     }),
-  },
-  {
-    ...ROW,
-    flags: LOADING | NO_MULTI,
+  }),
+  defineCommand({
     name: "client|consistency",
+    syntax: "[NEXT] level(ONE | QUORUM | ALL | STRONG)",
     arity: -3,
+    flags: ["noscript", "loading", "stale", "while_paused"],
+    unlistedFlags: ["no_multi"],
+    group: "connection",
     since: OWN_SINCE,
+    complexity: "O(1)",
     summary: "Choose what replies wait for in a cluster, those to all commands or to the next one",
     run: consistency,
-  },
-  {
-    ...ROW,
-    flags: LOADING | SLOW | ASKS,
+  }),
+  defineCommand({
     name: "client|unblock",
+    syntax: "client-id:integer [timeout_error(TIMEOUT | ERROR)]",
     arity: -3,
+    flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers", "while_paused"],
+    group: "connection",
     since: "5.0.0",
+    complexity: "O(log N)",
     summary: "End the wait of a client for a key, as its timeout would, or with an error",
     run: unblock,
-  },
+  }),
 ];

@@ -3,9 +3,8 @@ import { CACHING_WITHOUT_TRACKING, SYNTAX, TRACKING_FULL } from "../error_replie
 import { beginsWith } from "../../messages/receivers.ts";
 import type { Tracker, TrackingOptions } from "../../messages/tracking.ts";
 import type { Session } from "../../session.ts";
-import { type CommandRow, KEYLESS, LOADING } from "../command_row.ts";
+import { type Command, defineCommand } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { NO_KEY } from "../key_places.ts";
 
 const NO_SUCH_TARGET = "ERR The client ID you want redirect to does not exist";
 const SWITCHED =
@@ -146,39 +145,48 @@ function inOrder(a: Uint8Array, b: Uint8Array): number {
   return a.length - b.length;
 }
 
-const ROW = { kind: KEYLESS, flags: LOADING, group: "connection", ...NO_KEY } as const;
-
-export const TRACKING_ROWS: readonly CommandRow[] = [
-  {
-    ...ROW,
+export const TRACKING_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "client|tracking",
+    syntax: "status(ON | OFF) [REDIRECT=client-id:integer] [{PREFIX=prefix}...] [BCAST] " +
+      "[OPTIN] [OPTOUT] [NOLOOP]",
     arity: -3,
+    flags: ["noscript", "loading", "stale", "while_paused"],
+    group: "connection",
     since: "6.0.0",
+    complexity: "O(1)",
     summary: "Tell whether the client keeps copies of keys, and is notified when they change",
     run: tracking,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "client|caching",
+    syntax: "mode(YES | NO)",
     arity: 3,
+    flags: ["noscript", "loading", "stale", "while_paused"],
+    group: "connection",
     since: "6.0.0",
+    complexity: "O(1)",
     summary: "Tell whether the client keeps copies of what the next command reads",
     run: caching,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "client|trackinginfo",
     arity: 2,
+    flags: ["noscript", "loading", "stale", "while_paused"],
+    group: "connection",
     since: "6.2.0",
+    complexity: "O(1)",
     summary: "Return how the connection's keys are tracked",
     run: trackingInfo,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "client|getredir",
     arity: 2,
+    flags: ["noscript", "loading", "stale", "while_paused"],
+    group: "connection",
     since: "6.0.0",
+    complexity: "O(1)",
     summary: "Return the client that is notified in the place of this one; 0: itself, -1: nobody",
     run: (c) => c.reply.integer(trackerOf(c.session)?.redirectId ?? -1),
-  },
+  }),
 ];

@@ -3,13 +3,17 @@ import * as errors from "../error_replies.ts";
 import { parseBigInteger } from "../../bytes/number_format.ts";
 import { REPLY_ON } from "../../session.ts";
 import { REDIS_VERSION } from "../../version.ts";
-import { KEYLESS, LOADING, NO_AUTH, WHILE_SUBSCRIBED } from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import {
+  argumentsFrom,
+  type Command,
+  defineCommand,
+  type Invocation,
+  isWord,
+} from "../define_command.ts";
 import { isClientName } from "./client_line.ts";
-import { ConsistencyChoice, usualLevel } from "./consistency_choice.ts";
+import { ConsistencyChoice, usualLevel } from "../cluster/consistency_choice.ts";
 import type { CommandContext } from "../context/context.ts";
 import { readDatabase, selectDatabase } from "../databases.ts";
-import { NO_KEY } from "../key_places.ts";
 import { DEFAULT_USER } from "../../users/users.ts";
 
 /** PING [message] */
@@ -149,70 +153,111 @@ function reset(c: CommandContext): void {
   c.reply.status("RESET");
 }
 
-const ROW = { kind: KEYLESS, group: "connection", ...NO_KEY } as const;
+/** The user name and password after each AUTH option of HELLO. */
+function helloSecrets({ batch, first, argCount }: Invocation): number[] {
+  const positions: number[] = [];
+  for (let position = 2; position < argCount; position++) {
+    if (isWord(batch, first + position, "AUTH")) positions.push(position + 1, position + 2);
+  }
+  return positions;
+}
 
-export const CONNECTION_ROWS: readonly CommandRow[] = [
-  {
-    ...ROW,
+export const CONNECTION_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "ping",
+    syntax: "[message]",
     arity: -1,
-    flags: WHILE_SUBSCRIBED,
+    flags: ["fast", "while_subscribed", "no_keyspace"],
+    group: "connection",
     since: "1.0.0",
+    complexity: "O(1)",
+    tips: "request_policy:all_shards response_policy:all_succeeded",
     summary: "Ping the server",
     run: ping,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "echo",
+    syntax: "message",
     arity: 2,
-    flags: LOADING,
+    flags: ["loading", "stale", "fast", "no_keyspace"],
+    group: "connection",
     since: "1.0.0",
+    complexity: "O(1)",
     summary: "Echo a message",
     run: echo,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "quit",
     arity: -1,
-    flags: NO_AUTH | LOADING | WHILE_SUBSCRIBED,
+    flags: [
+      "noscript",
+      "loading",
+      "stale",
+      "fast",
+      "no_auth",
+      "allow_busy",
+      "while_subscribed",
+      "not_queued",
+    ],
+    group: "connection",
     since: "1.0.0",
+    complexity: "O(1)",
     summary: "Close the connection",
     run: quit,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "select",
+    syntax: "index:integer",
     arity: 2,
-    flags: LOADING,
+    flags: ["loading", "stale", "fast"],
+    group: "connection",
     since: "1.0.0",
+    complexity: "O(1)",
     summary: "Change the database of the connection",
     run: select,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "auth",
+    syntax: "[username]@6.0.0 password",
     arity: -2,
-    flags: NO_AUTH | LOADING,
+    secrets: argumentsFrom(1),
+    flags: ["noscript", "loading", "stale", "fast", "no_auth", "allow_busy"],
+    group: "connection",
     since: "1.0.0",
+    complexity: "O(N)",
     summary: "Authenticate to the server",
     run: auth,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "hello",
+    syntax: "[arguments(protover:integer [AUTH=username_password(username password)] " +
+      "[SETNAME=clientname])]",
     arity: -1,
-    flags: NO_AUTH | LOADING,
+    secrets: helloSecrets,
+    flags: ["noscript", "loading", "stale", "fast", "no_auth", "allow_busy"],
+    group: "connection",
     since: "6.0.0",
+    complexity: "O(1)",
     summary: "Agree on the protocol, authenticate and name the connection",
     run: hello,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "reset",
     arity: 1,
-    flags: NO_AUTH | LOADING | WHILE_SUBSCRIBED,
+    flags: [
+      "noscript",
+      "loading",
+      "stale",
+      "fast",
+      "no_auth",
+      "allow_busy",
+      "while_subscribed",
+      "not_queued",
+    ],
+    group: "connection",
     since: "6.2.0",
+    complexity: "O(1)",
     summary: "Reset the connection",
     run: reset,
-  },
+  }),
 ];

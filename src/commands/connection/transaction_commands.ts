@@ -1,10 +1,8 @@
 // MULTI, EXEC, DISCARD, WATCH, UNWATCH: what they say; queueing and running are others'.
 import * as errors from "../error_replies.ts";
 import { WATCHED_KEYS_MAX } from "../../limits.ts";
-import { KEYLESS, LOADING, SLOW } from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import { type Command, defineCommand, keyRange } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { NO_KEY } from "../key_places.ts";
 
 /** MULTI */
 function multi(c: CommandContext): void {
@@ -43,51 +41,57 @@ function unwatch(c: CommandContext): void {
   c.reply.ok();
 }
 
-const ROW = { kind: KEYLESS, group: "transactions", flags: LOADING, ...NO_KEY } as const;
-
-export const TRANSACTION_ROWS: readonly CommandRow[] = [
-  {
-    ...ROW,
+export const TRANSACTION_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "multi",
     arity: 1,
+    flags: ["noscript", "loading", "stale", "fast", "allow_busy", "not_queued"],
+    group: "transactions",
     since: "1.2.0",
+    complexity: "O(1)",
     summary: "Begin a transaction: commands are queued until EXEC",
     run: multi,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "exec",
     arity: 1,
-    flags: LOADING | SLOW,
+    flags: ["noscript", "loading", "stale", "skip_slowlog", "slow", "not_queued", "no_forward"],
+    group: "transactions",
     since: "1.2.0",
+    complexity: "Depends on commands in the transaction",
     summary: "Run all queued commands at one moment",
     run: exec,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "discard",
     arity: 1,
+    flags: ["noscript", "loading", "stale", "fast", "allow_busy", "not_queued"],
+    group: "transactions",
     since: "2.0.0",
+    complexity: "O(N), when N is the number of queued commands",
     summary: "Drop all queued commands",
     run: discard,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "watch",
+    syntax: "key...",
     arity: -2,
-    firstKey: 1,
-    lastKey: -1,
-    keyStep: 1,
+    keys: [keyRange(1, -1, "RO")],
+    flags: ["noscript", "loading", "stale", "fast", "allow_busy", "not_queued", "no_forward"],
+    group: "transactions",
     since: "2.2.0",
+    complexity: "O(1) for every key.",
     summary: "Let the next EXEC do nothing if any of these keys has been changed by then",
     run: watch,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "unwatch",
     arity: 1,
+    flags: ["noscript", "loading", "stale", "fast", "allow_busy"],
+    group: "transactions",
     since: "2.2.0",
+    complexity: "O(1)",
     summary: "Forget all watched keys",
     run: unwatch,
-  },
+  }),
 ];

@@ -32,10 +32,18 @@ function renewSessions(services: Services, askerId: number): boolean {
   return isAskerGone;
 }
 
+const SUBSCRIBE_COMMANDS = [
+  [CHANNEL, "subscribe"],
+  [SHARD_CHANNEL, "ssubscribe"],
+  [PATTERN, "psubscribe"],
+] as const;
+
+/** Whether the client may still run the commands that started its MONITOR feed and its subscriptions. */
 function mayListenOn({ messages }: Services, session: Session, rights: Rights): boolean {
+  if (session.isMonitor && !rights.mayRun("monitor")) return false;
   return session.subscriptions === null ||
-    [CHANNEL, SHARD_CHANNEL, PATTERN].every((kind) =>
-      messages.namesOf(session, kind as typeof CHANNEL)
-        .every((name) => rights.mayUseChannel(name, kind === PATTERN))
+    SUBSCRIBE_COMMANDS.every(([kind, command]) =>
+      messages.namesOf(session, kind)
+        .every((name) => rights.mayRun(command) && rights.mayUseChannel(name, kind === PATTERN))
     );
 }

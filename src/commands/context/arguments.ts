@@ -1,6 +1,7 @@
 // The words of the running command as they lie in its batch; 0 is the command's name. Knows no entry and no reply.
 import { parseInteger } from "../../bytes/number_format.ts";
 import type { RequestBatch } from "../../protocol/request_batch.ts";
+import { isWord } from "../../protocol/key_spec.ts";
 
 export class CommandArguments {
   batch!: RequestBatch;
@@ -41,15 +42,7 @@ export class CommandArguments {
 
   /** Whether the argument is this word, whatever its case; `word` is ASCII in upper case. */
   argIs(index: number, word: string): boolean {
-    const start = this.argStart(index);
-    if (this.argEnd(index) - start !== word.length) return false;
-    const bytes = this.batch.bytes;
-    for (let i = 0; i < word.length; i++) {
-      let byte = bytes[start + i];
-      if (byte >= 97 && byte <= 122) byte -= 32;
-      if (byte !== word.charCodeAt(i)) return false;
-    }
-    return true;
+    return isWord(this.batch, this.first + index, word);
   }
 
   /** The argument as a whole number within 2^53, NaN if it is none. */

@@ -16,6 +16,7 @@ import { StreamAccess } from "../streams/stream_access.ts";
 import { SortedSetAccess } from "../sorted_sets/sorted_set_access.ts";
 import { StringChanges } from "./string_changes.ts";
 import { TtlPolicy } from "./ttl_policy.ts";
+import type { RuledCommand } from "../../users/ruled_command.ts";
 
 /** Ends a parked command: writes its reply. */
 export type Finish = (reply: ReplyWriter) => void;
@@ -140,6 +141,8 @@ export interface Removals {
 }
 
 export class CommandContext extends StringChanges {
+  /** The command that was admitted last. */
+  command!: RuledCommand;
   /** Where replies go that a silent client gets all the same. */
   loudReply!: ReplyWriter;
   /** For the kinds `*_EACH`: a sum over keys, kept right when a group is read again. */
@@ -172,7 +175,11 @@ export class CommandContext extends StringChanges {
   /** Whether what is parked comes before the command, which then runs anew. */
   isParkedBefore = false;
 
-  constructor(store: Store, readonly services: Services, effects: EffectSink | null) {
+  constructor(
+    store: Store,
+    readonly services: Services,
+    effects: EffectSink | null,
+  ) {
     super(
       store,
       effects,

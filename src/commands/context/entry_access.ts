@@ -98,13 +98,16 @@ export class EntryAccess extends StringReading {
 
   /** Removes what `findForChange()` found. */
   remove(keyIndex: number, event: ChangeEvent = "del"): void {
+    this.store.beginUnloggedChange();
     entries.removeFound(this.shard, this.ref);
     if (this.effects !== null) this.effects.remove(this.shard.number, this.key(keyIndex));
     this.tell(event, keyIndex);
+    this.store.endUnloggedChange();
   }
 
   /** Sets when the record found expires, 0 for never; false: no memory, return without reply. */
   setExpiry(keyIndex: number, expiresAtMs: number): boolean {
+    this.store.beginUnloggedChange();
     const ref = entries.setExpiry(this.shard, this.ref, expiresAtMs);
     if (ref === 0) {
       this.isOutOfMemory = true;
@@ -115,6 +118,7 @@ export class EntryAccess extends StringReading {
       this.effects.expire(this.shard.number, this.key(keyIndex), expiresAtMs);
     }
     this.tell(expiresAtMs === 0 ? "persist" : "expire", keyIndex);
+    this.store.endUnloggedChange();
     return true;
   }
 
@@ -167,6 +171,7 @@ export class EntryAccess extends StringReading {
     this.ref = ref;
     shard.slot = slot;
     if (this.effects !== null) this.effects.put(shard.number, this.key(keyIndex));
+    this.store.endUnloggedChange();
   }
 
   /** Removes the collection at this slot, whose last elements have gone by `event`; null: the handler tells the events. */
@@ -177,9 +182,11 @@ export class EntryAccess extends StringReading {
     ref: number,
     event: ChangeEvent | null,
   ): void {
+    this.store.beginUnloggedChange();
     entries.removeAt(shard, slot, ref);
     this.ref = 0;
     if (this.effects !== null) this.effects.remove(shard.number, this.key(keyIndex));
+    this.store.endUnloggedChange();
     if (event === null) return;
     this.tell(event, keyIndex);
     this.tell("del", keyIndex);

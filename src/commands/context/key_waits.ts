@@ -44,7 +44,7 @@ export function keysBeforeTimeout(c: CommandContext): WaitedKey[] {
 }
 
 /** The keys of `BLMPOP timeout numkeys key [key ...] ...` and its like; from argument `end` on it says what to pop. */
-export function countedKeys(c: CommandContext, end: number): WaitedKey[] {
+export function keysAfterCount(c: CommandContext, end: number): WaitedKey[] {
   const behind: Uint8Array[] = [];
   for (let i = end; i < c.argCount; i++) behind.push(c.argBytes(i).slice());
   return servedAlone(c, 3, end, [NO_TIMEOUT, ONE], behind);

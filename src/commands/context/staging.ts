@@ -2,7 +2,6 @@
 import { APPEND_LOCKED_BYTES_MAX, RECLAIM_PAUSE_MS, RECLAIM_TRIES_MAX } from "../../limits.ts";
 import { clearPieces, copyPieces, fillPieces } from "../../bytes/piecewise_bytes.ts";
 import type { RequestBatch } from "../../protocol/request_batch.ts";
-import type { KeyPlaces } from "../key_places.ts";
 import {
   type Evictor,
   type KeyRange,
@@ -14,6 +13,12 @@ import {
   type Store,
   stringValue,
 } from "../../store/store.ts";
+
+/** Where a command's keys and values are; see `Command`. */
+interface ValuePositions {
+  readonly firstKey: number;
+  readonly valueArgument: number;
+}
 
 /** A value in a block, made for argument `argument` of the running command. */
 export interface Staged {
@@ -50,7 +55,7 @@ export class Staging {
 
   /** Takes back what `take()` gave; nothing is staged. */
   give(staged: readonly Staged[]): void {
-    this.#staged.push(...staged);
+    for (const each of staged) this.#staged.push(each);
   }
 
   /** What was staged for an argument, null if nothing. */
@@ -67,7 +72,7 @@ export class Staging {
   /** Stages such values among the arguments of a command, as its row names them; false if there is no memory. */
   stageArguments(
     batch: RequestBatch,
-    row: KeyPlaces,
+    row: ValuePositions,
     first: number,
     argCount: number,
     nowMs: number,
@@ -84,7 +89,7 @@ export class Staging {
   }
 
   /** Copies what is staged for keys of other shards into blocks of those; false: there is no memory for one. */
-  bringHome(batch: RequestBatch, row: KeyPlaces, nowMs: number): boolean {
+  bringHome(batch: RequestBatch, row: ValuePositions, nowMs: number): boolean {
     for (let i = 0; i < this.#staged.length; i++) {
       const { argument, block } = this.#staged[i];
       const key = row.valueArgument < 0 ? argument - 1 : row.firstKey;

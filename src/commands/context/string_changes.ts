@@ -58,6 +58,13 @@ export class StringChanges extends EntryAccess {
     this.compressor = new Compressor(store, settings);
   }
 
+  /** Forgets what the previous command asked for. */
+  clearRetry(): void {
+    this.isOutOfMemory = false;
+    this.needsBlock = 0;
+    this.prepare = null;
+  }
+
   /** Changes a byte of the value that `openString()` opened. */
   setByte(offset: number, byte: number): void {
     const { shard, ref } = this;
@@ -78,6 +85,7 @@ export class StringChanges extends EntryAccess {
     expiresAtMs: number,
     event: ChangeEvent = "set",
   ): boolean {
+    this.store.beginUnloggedChange();
     const { argStart, argEnd, argHash, argSlot, view } = this.batch;
     const keyAt = this.first + keyIndex, valueAt = this.first + valueIndex;
     const shard = this.store.shardOf(argHash[keyAt]);
@@ -100,6 +108,7 @@ export class StringChanges extends EntryAccess {
     } else if (this.effects !== null) {
       this.#tellString(keyIndex, expiresAtMs, view, argStart[valueAt], argEnd[valueAt]);
     }
+    this.store.endUnloggedChange();
     if (this.store.isObserved(shard) && this.store.isWanted(shard, argHash[keyAt])) {
       this.tell(event, keyIndex);
     }
@@ -158,6 +167,7 @@ export class StringChanges extends EntryAccess {
     type: number = TYPE_STRING,
     softEndsAtMs = 0,
   ): boolean {
+    this.store.beginUnloggedChange();
     const key = this.key(keyIndex);
     const shard = this.store.shardOf(key.hash);
     if (this.staging.isStaged(this.batch, this.first + valueIndex)) {
@@ -175,6 +185,7 @@ export class StringChanges extends EntryAccess {
     else if (this.effects !== null) {
       this.#tellString(keyIndex, expiresAtMs, value.view, value.start, value.end);
     }
+    this.store.endUnloggedChange();
     if (value.end - value.start >= COMPRESS_BYTES_MIN) this.#noteStored(keyIndex, valueIndex);
     return true;
   }
@@ -183,6 +194,7 @@ export class StringChanges extends EntryAccess {
   #tellText(shard: Shard, key: KeyRange, type: number): void {
     if (type !== TYPE_STRING) entries.setTextType(shard, key, type);
     if (this.effects !== null) this.effects.put(shard.number, key);
+    this.store.endUnloggedChange();
   }
 
   /** A string was stored, the argument `valueIndex`: it may be compressed once the locks are released. */
@@ -217,6 +229,7 @@ export class StringChanges extends EntryAccess {
 
   /** Appends argument `valueIndex` to what `findForChange()` found; false: no memory. */
   append(keyIndex: number, valueIndex: number): boolean {
+    this.store.beginUnloggedChange();
     if (!this.isPlain(keyIndex)) return false;
     const key = this.key(keyIndex), value = this.#value, at = this.first + valueIndex;
     value.bytes = this.batch.bytes;
@@ -236,6 +249,7 @@ export class StringChanges extends EntryAccess {
       to = from + value.end - value.start;
     if (!entries.appendString(this.shard, key, this.ref, value, block)) return this.#wantMemory(to);
     if (this.effects !== null) this.#toldOfRange(keyIndex, to, from, to);
+    this.store.endUnloggedChange();
     this.tell("append", keyIndex);
     return true;
   }
@@ -269,6 +283,7 @@ export class StringChanges extends EntryAccess {
    * ends. Call `changed()` afterwards. False: no memory, return without reply.
    */
   openString(keyIndex: number, bytesMin: number): boolean {
+    this.store.beginUnloggedChange();
     if (!this.isPlain(keyIndex)) return false;
     this.#isNew = this.ref === 0;
     const shard = this.shard, oldBytes = this.ref === 0 ? 0 : this.valueBytes;
@@ -315,6 +330,7 @@ export class StringChanges extends EntryAccess {
     type: number = TYPE_STRING,
     softEndsAtMs = 0,
   ): boolean {
+    this.store.beginUnloggedChange();
     const key = this.key(keyIndex), shard = this.store.shardOf(key.hash);
     const { block } = this.staging.of(keyIndex)!;
     if (isCopiedToLog(block.lengthBytes) && !this.hasLogRoom(block.lengthBytes)) return false;
@@ -331,10 +347,12 @@ export class StringChanges extends EntryAccess {
    * tells the event.
    */
   changed(keyIndex: number, from: number, to: number): void {
-    if (this.effects === null) return;
-    if (!this.#isNew) this.#toldOfRange(keyIndex, this.valueBytes, from, to);
-    else if (!isCopiedToLog(to)) this.effects.put(this.shard.number, this.key(keyIndex));
-    else this.effects.putEnd(this.shard.number, this.key(keyIndex), from, to);
+    if (this.effects !== null) {
+      if (!this.#isNew) this.#toldOfRange(keyIndex, this.valueBytes, from, to);
+      else if (!isCopiedToLog(to)) this.effects.put(this.shard.number, this.key(keyIndex));
+      else this.effects.putEnd(this.shard.number, this.key(keyIndex), from, to);
+    }
+    this.store.endUnloggedChange();
   }
 
   /** A part of a value that is `valueBytes` long now was written. */
@@ -357,6 +375,7 @@ export class StringChanges extends EntryAccess {
     type: number = TYPE_STRING,
     softEndsAtMs = 0,
   ): boolean {
+    this.store.beginUnloggedChange();
     const key = this.key(keyIndex), value = this.#value, shard = this.store.shardOf(key.hash);
     if (isCopiedToLog(bytes.length) && !this.hasLogRoom(bytes.length)) return false;
     // With the slack that copies of whole words need.
@@ -382,6 +401,7 @@ export class StringChanges extends EntryAccess {
     end: number = this.argCount,
     expiries: readonly number[] | null = null,
   ): boolean {
+    this.store.beginUnloggedChange();
     const made: number[] = [];
     for (let index = from; index < end; index += 2) {
       const expiresAtMs = expiries === null ? this.openExpiry(index) : expiries[made.length];
@@ -402,11 +422,14 @@ export class StringChanges extends EntryAccess {
       if (this.argLength(index + 1) >= COMPRESS_BYTES_MIN) this.#noteStored(index, index + 1);
       this.tell("set", index);
     }
+    this.store.endUnloggedChange();
     return true;
   }
 
   #putDigits(keyIndex: number, count: number, expiresAtMs: number): boolean {
+    this.store.beginUnloggedChange();
     if (!this.#putNumber(keyIndex, count, expiresAtMs)) return false;
+    this.store.endUnloggedChange();
     this.tell("incrby", keyIndex);
     return true;
   }

@@ -66,6 +66,8 @@ export class StringReading extends CommandArguments {
   /** True within EXEC: all shards of its commands are held, and its effects are one group. */
   isInTransaction = false;
 
+  /** Pins that handlers hold, each with the start of its command in the batch. */
+  readonly #pins: { readonly block: PinnedBlock; readonly first: number }[] = [];
   readonly #key: KeyRange = {
     hash: 0,
     database: 0,
@@ -325,7 +327,20 @@ export class StringReading extends CommandArguments {
   /** The value found, pinned, if it is a block and the lock is held; else null. */
   pinFound(): PinnedBlock | null {
     const isInBlock = this.isLocked && record.isBlock(this.shard, this.ref);
-    return isInBlock ? this.store.pin(this.shard, this.ref) : null;
+    if (!isInBlock) return null;
+    const block = this.store.pin(this.shard, this.ref);
+    this.#pins.push({ block, first: this.first });
+    return block;
+  }
+
+  /** After an exception: releases what `pinFound()` gave to the running command. */
+  releasePins(): void {
+    for (const { block, first } of this.#pins.splice(0)) if (first === this.first) block.release();
+  }
+
+  /** The commands that ran have released their pins, or passed them on. */
+  forgetPins(): void {
+    if (this.#pins.length > 0) this.#pins.length = 0;
   }
 
   /** For `prepare`: finds the key at argument `index` with its shard held for reading. */

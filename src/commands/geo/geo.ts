@@ -1,9 +1,7 @@
 // Commands on single positions, which are members of sorted sets: their scores say where they are. They know no lock.
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { SYNTAX } from "../error_replies.ts";
-import { ONE_KEY } from "../key_places.ts";
 import { CHANGED, changeScores, NX, XX } from "../sorted_sets/sorted_sets.ts";
 import { cellAt, geohashOf, positionOf, scoreOf, STEPS_MAX } from "./cells.ts";
 import { readPosition, readUnit, replyDistance, replyPosition } from "./geo_arguments.ts";
@@ -67,41 +65,55 @@ function geodist(c: CommandContext): void {
   replyDistance(reply, distanceBetween(first, positionOf(sortedSet.set.score)) / unit);
 }
 
-const READ = { ...ONE_KEY, kind: R.READ, flags: 0, group: "geo" } as const;
-
-export const GEO_ROWS: readonly CommandRow[] = [
-  {
-    ...READ,
-    kind: R.CHANGE,
-    flags: R.DENY_OOM,
+export const GEO_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "geoadd",
+    syntax: "key [condition(NX | XX)]@6.2.0 [CH/change]@6.2.0 " +
+      "longitude_latitude_member(longitude:double latitude:double member)...",
     arity: -5,
+    keys: [keyAt(1, "RW update")],
+    kind: CHANGE,
+    flags: ["denyoom"],
+    group: "geo",
     since: "3.2.0",
+    complexity: "O(log(N))",
     summary: "Add positions to a sorted set, or change them",
     run: geoadd,
-  },
-  {
-    ...READ,
+  }),
+  defineCommand({
     name: "geopos",
+    syntax: "key member...",
     arity: -2,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    group: "geo",
     since: "3.2.0",
+    complexity: "O(N)",
     summary: "Get the longitudes and latitudes of members",
     run: geopos,
-  },
-  {
-    ...READ,
+  }),
+  defineCommand({
     name: "geohash",
+    syntax: "key member...",
     arity: -2,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    group: "geo",
     since: "3.2.0",
+    complexity: "O(log(N))",
     summary: "Get the positions of members as geohashes, which other programs read",
     run: geohash,
-  },
-  {
-    ...READ,
+  }),
+  defineCommand({
     name: "geodist",
+    syntax: "key member1 member2 [unit(M | KM | FT | MI)]",
     arity: -4,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    group: "geo",
     since: "3.2.0",
+    complexity: "O(log(N))",
     summary: "Get the distance between two members",
     run: geodist,
-  },
+  }),
 ];

@@ -1,12 +1,17 @@
 // GEOSEARCH, GEOSEARCHSTORE and the older GEORADIUS and GEORADIUSBYMEMBER: what is in a circle or a box. A few ranges of scores
 // cover the area; what they hold is looked at member by member.
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import {
+  CHANGE_ALL,
+  type Command,
+  defineCommand,
+  keyAfter,
+  keyAt,
+  READ,
+} from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { inTurns } from "../context/turns.ts";
 import { replyTooLarge } from "../error_replies.ts";
-import { ONE_KEY } from "../key_places.ts";
-import { nameOptionKey, runReading } from "../option_key.ts";
+import { runReading } from "../context/locked_read.ts";
 import { ScoredMembers } from "../sorted_sets/scored_members.ts";
 import { type Cell, scoreBehind, scoreOf } from "./cells.ts";
 import { FoundMembers } from "./found_members.ts";
@@ -96,70 +101,122 @@ function prepareCommand(form: SearchForm) {
     // The key is looked up again.
     c.hits = hits;
     c.misses = misses;
-    return nameOptionKey(c, storeIndex);
+    return true;
   };
 }
 
+/** The options of GEORADIUS that take values, for the key finder. */
+const RADIUS_OPTIONS = { COUNT: 1, STORE: 1, STOREDIST: 1 };
 const SEARCH: SearchForm = { source: 1, center: "options", mayStore: false };
 const SEARCH_STORE: SearchForm = { source: 2, center: "options", mayStore: false };
 const RADIUS: SearchForm = { source: 1, center: "position", mayStore: true };
 const RADIUS_BY_MEMBER: SearchForm = { source: 1, center: "member", mayStore: true };
 
-const READ = { ...ONE_KEY, kind: R.READ, flags: R.SLOW, group: "geo" } as const;
-const STORE = { ...READ, kind: R.CHANGE_ALL, flags: R.SLOW | R.DENY_OOM } as const;
-
-export const GEO_SEARCH_ROWS: readonly CommandRow[] = [
-  {
-    ...READ,
+export const GEO_SEARCH_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "geosearch",
+    syntax: "key from(FROMMEMBER=member | FROMLONLAT=longitude_latitude(longitude:double " +
+      "latitude:double)) by(circle(BYRADIUS=radius:double unit(M | KM | FT | MI)) | " +
+      "box(BYBOX=width:double height:double unit(M | KM | FT | MI))) [order(ASC | DESC)] " +
+      "[count(COUNT=count:integer [ANY])] [WITHCOORD] [WITHDIST] [WITHHASH]",
     arity: -7,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    flags: ["slow"],
+    group: "geo",
     since: "6.2.0",
+    complexity: "O(N+log(M))",
     summary: "Get the members in a circle or a box",
     run: searchCommand(SEARCH),
-  },
-  {
-    ...STORE,
-    lastKey: 2,
+  }),
+  defineCommand({
     name: "geosearchstore",
+    syntax: "destination:key source:key#1 from(FROMMEMBER=member | " +
+      "FROMLONLAT=longitude_latitude(longitude:double latitude:double)) " +
+      "by(circle(BYRADIUS=radius:double unit(M | KM | FT | MI)) | box(BYBOX=width:double " +
+      "height:double unit(M | KM | FT | MI))) [order(ASC | DESC)] [count(COUNT=count:integer " +
+      "[ANY])] [STOREDIST]",
     arity: -8,
+    keys: [keyAt(1, "OW update"), keyAt(2, "RO access")],
+    kind: CHANGE_ALL,
+    flags: ["denyoom", "slow"],
+    group: "geo",
     since: "6.2.0",
+    complexity: "O(N+log(M))",
     summary: "Store the members in a circle or a box under another key",
     run: searchCommand(SEARCH_STORE),
-  },
-  {
-    ...STORE,
-    flags: STORE.flags | R.REACHES_FURTHER,
+  }),
+  defineCommand({
     name: "georadius",
+    syntax: "key longitude:double latitude:double radius:double unit(M | KM | FT | MI) " +
+      "[WITHCOORD] [WITHDIST] [WITHHASH] [count(COUNT=count:integer [ANY]@6.2.0)] [order(ASC | " +
+      "DESC)] [STORE=key#1] [STOREDIST=key#2]",
     arity: -6,
+    keys: [
+      keyAt(1, "RO access"),
+      keyAfter("STORE", 6, RADIUS_OPTIONS, "OW update"),
+      keyAfter("STOREDIST", 6, RADIUS_OPTIONS, "OW update"),
+    ],
+    kind: CHANGE_ALL,
+    flags: ["denyoom", "slow"],
+    group: "geo",
     since: "3.2.0",
+    deprecated: ["6.2.0", "GEOSEARCH or GEOSEARCHSTORE"],
+    complexity: "O(N+log(M))",
     summary: "Get or store the members in a circle around a position; GEOSEARCH does the same",
     prepare: prepareCommand(RADIUS),
     run: searchCommand(RADIUS),
-  },
-  {
-    ...STORE,
-    flags: STORE.flags | R.REACHES_FURTHER,
+  }),
+  defineCommand({
     name: "georadiusbymember",
+    syntax: "key member radius:double unit(M | KM | FT | MI) [WITHCOORD] [WITHDIST] " +
+      "[WITHHASH] [count(COUNT=count:integer [ANY])] [order(ASC | DESC)] [STORE=key#1] " +
+      "[STOREDIST=key#2]",
     arity: -5,
+    keys: [
+      keyAt(1, "RO access"),
+      keyAfter("STORE", 5, RADIUS_OPTIONS, "OW update"),
+      keyAfter("STOREDIST", 5, RADIUS_OPTIONS, "OW update"),
+    ],
+    kind: CHANGE_ALL,
+    flags: ["denyoom", "slow"],
+    group: "geo",
     since: "3.2.0",
+    deprecated: ["6.2.0", "GEOSEARCH or GEOSEARCHSTORE"],
+    complexity: "O(N+log(M))",
     summary: "Get or store the members in a circle around another; GEOSEARCH does the same",
     prepare: prepareCommand(RADIUS_BY_MEMBER),
     run: searchCommand(RADIUS_BY_MEMBER),
-  },
-  {
-    ...READ,
+  }),
+  defineCommand({
     name: "georadius_ro",
+    syntax: "key longitude:double latitude:double radius:double unit(M | KM | FT | MI) " +
+      "[WITHCOORD] [WITHDIST] [WITHHASH] [count(COUNT=count:integer [ANY]@6.2.0)] [order(ASC | " +
+      "DESC)]",
     arity: -6,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    flags: ["slow"],
+    group: "geo",
     since: "3.2.10",
+    deprecated: ["6.2.0", "GEOSEARCH"],
+    complexity: "O(N+log(M))",
     summary: "As GEORADIUS, without STORE",
     run: searchCommand({ ...RADIUS, mayStore: false }),
-  },
-  {
-    ...READ,
+  }),
+  defineCommand({
     name: "georadiusbymember_ro",
+    syntax: "key member radius:double unit(M | KM | FT | MI) [WITHCOORD] [WITHDIST] " +
+      "[WITHHASH] [count(COUNT=count:integer [ANY])] [order(ASC | DESC)]",
     arity: -5,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    flags: ["slow"],
+    group: "geo",
     since: "3.2.10",
+    deprecated: ["6.2.0", "GEOSEARCH"],
+    complexity: "O(N+log(M))",
     summary: "As GEORADIUSBYMEMBER, without STORE",
     run: searchCommand({ ...RADIUS_BY_MEMBER, mayStore: false }),
-  },
+  }),
 ];

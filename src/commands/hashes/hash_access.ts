@@ -4,7 +4,7 @@
 // command are told to the log together by `commit()`. It takes no lock and reads no clock.
 import { BAD_FORMAT, fieldNameTooLong } from "../error_replies.ts";
 import { FIELD_NAME_BYTES_MAX } from "../../limits.ts";
-import { type ChangeEvent, entries, KEEP_EXPIRY, TYPE_HASH } from "../../store/store.ts";
+import { type ChangeEvent, entries, KEEP_EXPIRY, mutating, TYPE_HASH } from "../../store/store.ts";
 import type { EntryAccess } from "../context/entry_access.ts";
 import type { HashFields } from "../../rdb/hash.ts";
 import { isStaged } from "../context/large_arguments.ts";
@@ -44,12 +44,12 @@ export class HashAccess extends HashReading {
     const { hash: keyHash } = c.key(keyIndex);
     hash.openForChange(c.shard, ref, c.shard.slot, keyHash, c.nowMs);
     if (hash.isDue) {
-      hash.reap();
+      mutating(() => hash.reap());
       c.ref = hash.ref;
       c.tell("hexpired", keyIndex);
       if (hash.fieldCount === 0) {
         // It had gone already, as far as anybody could see: that is not logged.
-        entries.removeAt(c.shard, hash.slot, hash.ref);
+        mutating(() => entries.removeAt(c.shard, hash.slot, hash.ref));
         c.tell("del", keyIndex);
         return c.ref = 0;
       }
@@ -67,6 +67,7 @@ export class HashAccess extends HashReading {
    * stop midway, what is stored then stays, and is told to the log.
    */
   admitPairs(keyIndex: number, from: number, count: number, expires = false): boolean {
+    this.c.store.beginUnloggedChange();
     const isAdmitted = this.#admitPairs(keyIndex, from, count, expires);
     if (!isAdmitted && this.#ahead.length > 0) this.#dropAhead();
     return isAdmitted;
@@ -97,6 +98,7 @@ export class HashAccess extends HashReading {
 
   /** The same for moments of expiry of the fields named by `count` arguments from `from` on. */
   admitFields(_keyIndex: number, from: number, count: number): boolean {
+    this.c.store.beginUnloggedChange();
     if (!this.isThere) return true;
     const c = this.c, { argStart, argEnd, view } = c.batch, hash = this.hash;
     let words = 0, wordsEach = 0;
@@ -163,6 +165,7 @@ export class HashAccess extends HashReading {
    * to admit and set them.
    */
   overwritePairs(from: number, count: number): boolean {
+    this.c.store.beginUnloggedChange();
     if (!this.isThere) return false;
     const { batch: { argStart, argEnd, view }, first } = this.c, hash = this.hash;
     const begin = first + from, end = begin + count * 2;
@@ -226,6 +229,7 @@ export class HashAccess extends HashReading {
     valueEnd: number,
     expiresAtMs: number,
   ): number {
+    this.c.store.beginUnloggedChange();
     const c = this.c, { batch } = c, at = c.first + fieldIndex, hash = this.hash;
     const start = batch.argStart[at], end = batch.argEnd[at];
     const valueBytes = valueEnd - valueStart;
@@ -259,6 +263,7 @@ export class HashAccess extends HashReading {
 
   /** Removes the field named by argument `fieldIndex`; false if there is none. */
   remove(fieldIndex: number): boolean {
+    this.c.store.beginUnloggedChange();
     if (!this.isOpen) return false;
     const { batch, first } = this.c, at = first + fieldIndex;
     if (!this.hash.remove(batch.view, batch.argStart[at], batch.argEnd[at])) return false;
@@ -268,6 +273,7 @@ export class HashAccess extends HashReading {
 
   /** Sets when the field named by argument `fieldIndex`, which is there, expires, 0: never. False: no memory, as `set()`'s −1. */
   setFieldExpiry(fieldIndex: number, expiresAtMs: number): boolean {
+    this.c.store.beginUnloggedChange();
     if (!this.isOpen) return true;
     const { batch, first } = this.c, at = first + fieldIndex, start = batch.argStart[at];
     const result = this.hash.setExpiry(batch.view, start, batch.argEnd[at], expiresAtMs);
@@ -286,6 +292,7 @@ export class HashAccess extends HashReading {
    * return without another reply.
    */
   putWhole(keyIndex: number, fields: HashFields, expiresAtMs: number): boolean {
+    this.c.store.beginUnloggedChange();
     const c = this.c, hash = this.hash, { name, value } = fields;
     let words = 0, longBytes = 0;
     for (fields.rewind(); fields.next();) {
@@ -326,6 +333,7 @@ export class HashAccess extends HashReading {
    * memory, return without reply.
    */
   putCopy(toIndex: number, expiresAtMs: number): boolean {
+    this.c.store.beginUnloggedChange();
     const c = this.c, from = c.shard, ref = c.ref, bytes = this.logBytes();
     if (!c.hasLogRoom(bytes)) return false;
     const key = c.key(toIndex), shard = c.store.shardOf(key.hash);
@@ -365,6 +373,7 @@ export class HashAccess extends HashReading {
     c.noteChanged(hash.shard, hash.slot, hash.ref);
     if (c.effects !== null) this.#changes.tell(keyIndex, hash);
     this.#changes.clear();
+    c.store.endUnloggedChange();
     c.tell(event, keyIndex);
     return true;
   }

@@ -22,11 +22,9 @@ import {
   writeBigInteger,
   writeInteger,
 } from "../../bytes/number_format.ts";
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import { CHANGE, type Command, defineCommand, keyAt, ONE_FIELD } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { KEEP_EXPIRY } from "./hash_access.ts";
-import { ONE_KEY } from "../key_places.ts";
 
 const digits = new Uint8Array(INTEGER_BYTES_MAX + 12);
 
@@ -87,29 +85,33 @@ function store(
 
 const encoder = new TextEncoder();
 
-const CHANGE = {
-  kind: R.CHANGE,
-  flags: R.DENY_OOM,
-  group: "hash",
-  loadsAhead: R.ONE_FIELD,
-  ...ONE_KEY,
-} as const;
-
-export const HASH_COUNTER_ROWS: readonly CommandRow[] = [
-  {
-    ...CHANGE,
+export const HASH_COUNTER_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "hincrby",
+    syntax: "key field increment:integer",
     arity: 4,
+    keys: [keyAt(1, "RW access update")],
+    kind: CHANGE,
+    flags: ["denyoom", "fast", "small_effects"],
+    prefetch: ONE_FIELD,
+    group: "hash",
     since: "2.0.0",
+    complexity: "O(1)",
     summary: "Add to the number in a field",
     run: hincrby,
-  },
-  {
-    ...CHANGE,
+  }),
+  defineCommand({
     name: "hincrbyfloat",
+    syntax: "key field increment:double",
     arity: 4,
+    keys: [keyAt(1, "RW access update")],
+    kind: CHANGE,
+    flags: ["denyoom", "fast"],
+    prefetch: ONE_FIELD,
+    group: "hash",
     since: "2.6.0",
+    complexity: "O(1)",
     summary: "Add a fraction to the number in a field",
     run: hincrbyfloat,
-  },
+  }),
 ];

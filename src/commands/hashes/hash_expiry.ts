@@ -11,13 +11,11 @@ import {
 } from "../error_replies.ts";
 import { FIELD_EXPIRES_AT_MS_MAX } from "../../limits.ts";
 import { parseBigInteger } from "../../bytes/number_format.ts";
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { KEEP_EXPIRY } from "./hash_access.ts";
 import { type Condition, isMet } from "../keys/keys.ts";
 import { EX, EXAT, PX, PXAT, type TimeForm } from "../moments.ts";
-import { ONE_KEY } from "../key_places.ts";
 import { timeForm } from "../strings/set_options.ts";
 
 /** What is replied for a field. */
@@ -272,93 +270,182 @@ function failed(c: CommandContext, text: string): null {
   return null;
 }
 
-const READ = { kind: R.READ, flags: 0, group: "hash", since: "7.4.0", ...ONE_KEY } as const;
-const CHANGE = { kind: R.CHANGE, flags: 0, group: "hash", since: "7.4.0", ...ONE_KEY } as const;
-const EXPIRE = { ...CHANGE, flags: R.DENY_OOM, arity: -6 } as const;
-
-export const HASH_EXPIRY_ROWS: readonly CommandRow[] = [
-  {
-    ...EXPIRE,
+export const HASH_EXPIRY_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "hexpire",
+    syntax: "key seconds:integer [condition(NX | XX | GT | LT)] " +
+      "FIELDS=fields(numfields:integer field...)",
+    arity: -6,
+    keys: [keyAt(1, "RW update")],
+    kind: CHANGE,
+    flags: ["denyoom", "fast", "small_effects"],
+    family: "expiry",
+    group: "hash",
+    since: "7.4.0",
+    complexity: "O(N)",
     summary: "Set the time to live of fields in seconds",
     run: hexpire("hexpire", EX),
-  },
-  {
-    ...EXPIRE,
+  }),
+  defineCommand({
     name: "hpexpire",
+    syntax: "key milliseconds:integer [condition(NX | XX | GT | LT)] " +
+      "FIELDS=fields(numfields:integer field...)",
+    arity: -6,
+    keys: [keyAt(1, "RW update")],
+    kind: CHANGE,
+    flags: ["denyoom", "fast", "small_effects"],
+    family: "expiry",
+    group: "hash",
+    since: "7.4.0",
+    complexity: "O(N)",
     summary: "Set the time to live of fields in milliseconds",
     run: hexpire("hpexpire", PX),
-  },
-  {
-    ...EXPIRE,
+  }),
+  defineCommand({
     name: "hexpireat",
+    syntax: "key unix-time-seconds:unix-time [condition(NX | XX | GT | LT)] " +
+      "FIELDS=fields(numfields:integer field...)",
+    arity: -6,
+    keys: [keyAt(1, "RW update")],
+    kind: CHANGE,
+    flags: ["denyoom", "fast", "small_effects"],
+    family: "expiry",
+    group: "hash",
+    since: "7.4.0",
+    complexity: "O(N)",
     summary: "Set the moment at which fields expire, in seconds since 1970",
     run: hexpire("hexpireat", EXAT),
-  },
-  {
-    ...EXPIRE,
+  }),
+  defineCommand({
     name: "hpexpireat",
+    syntax: "key unix-time-milliseconds:unix-time [condition(NX | XX | GT | LT)] " +
+      "FIELDS=fields(numfields:integer field...)",
+    arity: -6,
+    keys: [keyAt(1, "RW update")],
+    kind: CHANGE,
+    flags: ["denyoom", "fast", "small_effects"],
+    family: "expiry",
+    group: "hash",
+    since: "7.4.0",
+    complexity: "O(N)",
     summary: "Set the moment at which fields expire, in milliseconds since 1970",
     run: hexpire("hpexpireat", PXAT),
-  },
-  {
-    ...READ,
+  }),
+  defineCommand({
     name: "httl",
+    syntax: "key FIELDS=fields(numfields:integer field...)",
     arity: -5,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    flags: ["fast"],
+    family: "expiry",
+    group: "hash",
+    since: "7.4.0",
+    complexity: "O(N)",
+    tips: "nondeterministic_output",
     summary: "Get the time to live of fields in seconds",
     run: hashTimes(1000, true),
-  },
-  {
-    ...READ,
+  }),
+  defineCommand({
     name: "hpttl",
+    syntax: "key FIELDS=fields(numfields:integer field...)",
     arity: -5,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    flags: ["fast"],
+    family: "expiry",
+    group: "hash",
+    since: "7.4.0",
+    complexity: "O(N)",
+    tips: "nondeterministic_output",
     summary: "Get the time to live of fields in milliseconds",
     run: hashTimes(1, true),
-  },
-  {
-    ...READ,
+  }),
+  defineCommand({
     name: "hexpiretime",
+    syntax: "key FIELDS=fields(numfields:integer field...)",
     arity: -5,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    flags: ["fast"],
+    family: "expiry",
+    group: "hash",
+    since: "7.4.0",
+    complexity: "O(N)",
     summary: "Get the moment at which fields expire, in seconds since 1970",
     run: hashTimes(1000, false),
-  },
-  {
-    ...READ,
+  }),
+  defineCommand({
     name: "hpexpiretime",
+    syntax: "key FIELDS=fields(numfields:integer field...)",
     arity: -5,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    flags: ["fast"],
+    family: "expiry",
+    group: "hash",
+    since: "7.4.0",
+    complexity: "O(N)",
     summary: "Get the moment at which fields expire, in milliseconds since 1970",
     run: hashTimes(1, false),
-  },
-  {
-    ...CHANGE,
+  }),
+  defineCommand({
     name: "hpersist",
+    syntax: "key FIELDS=fields(numfields:integer field...)",
     arity: -5,
+    keys: [keyAt(1, "RW update")],
+    kind: CHANGE,
+    flags: ["fast", "small_effects"],
+    family: "expiry",
+    group: "hash",
+    since: "7.4.0",
+    complexity: "O(N)",
     summary: "Remove the expiry of fields",
     run: hpersist,
-  },
-  {
-    ...CHANGE,
+  }),
+  defineCommand({
     name: "hgetdel",
+    syntax: "key FIELDS=fields(numfields:integer field...)",
     arity: -5,
+    keys: [keyAt(1, "RW access delete")],
+    kind: CHANGE,
+    flags: ["fast", "small_effects"],
+    family: "delete",
+    group: "hash",
     since: "8.0.0",
+    complexity: "O(N)",
     summary: "Get fields and delete them",
     run: hgetdel,
-  },
-  {
-    ...CHANGE,
+  }),
+  defineCommand({
     name: "hgetex",
+    syntax: "key [expiration(EX=seconds:integer | PX=milliseconds:integer | " +
+      "EXAT=unix-time-seconds:unix-time | PXAT=unix-time-milliseconds:unix-time | PERSIST)] " +
+      "FIELDS=fields(numfields:integer field...)",
     arity: -5,
+    keys: [keyAt(1, "RW access update")],
+    kind: CHANGE,
+    flags: ["fast", "small_effects"],
+    group: "hash",
     since: "8.0.0",
+    complexity: "O(N)",
     summary: "Get fields, and set or remove when they expire",
     run: hgetex,
-  },
-  {
-    ...CHANGE,
-    flags: R.DENY_OOM,
+  }),
+  defineCommand({
     name: "hsetex",
+    syntax: "key [condition(FNX | FXX)] [expiration(EX=seconds:integer | " +
+      "PX=milliseconds:integer | EXAT=unix-time-seconds:unix-time | " +
+      "PXAT=unix-time-milliseconds:unix-time | KEEPTTL)] FIELDS=fields(numfields:integer " +
+      "data(field value)...)",
     arity: -6,
+    keys: [keyAt(1, "RW update")],
+    kind: CHANGE,
+    flags: ["denyoom", "fast", "small_effects"],
+    group: "hash",
     since: "8.0.0",
+    complexity: "O(N)",
     summary: "Set fields and when they expire",
     run: hsetex,
-  },
+  }),
 ];

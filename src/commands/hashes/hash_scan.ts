@@ -3,10 +3,8 @@ import { NOT_AN_INTEGER, OUT_OF_LONG_RANGE, OUT_OF_RANGE, SYNTAX } from "../erro
 import { INT64_MIN, parseBigInteger } from "../../bytes/number_format.ts";
 import { latin1 } from "../../bytes/latin1.ts";
 import { RANDOM_FIELDS_MAX } from "../../limits.ts";
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import { type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { ONE_KEY } from "../key_places.ts";
 import { isAskedFor, LOOKS_MAX, readScanOptions, replyStep } from "../keys/element_scan.ts";
 import { readCursor } from "../keys/scan.ts";
 
@@ -154,23 +152,33 @@ function replyNils({ reply }: CommandContext, hasValues: boolean): void {
   if (hasValues) reply.nil();
 }
 
-const READ = { kind: R.READ, flags: R.SLOW, group: "hash", ...ONE_KEY } as const;
-
-export const HASH_SCAN_ROWS: readonly CommandRow[] = [
-  {
-    ...READ,
+export const HASH_SCAN_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "hscan",
+    syntax: "key cursor:integer [MATCH=pattern:pattern] [COUNT=count:integer] [NOVALUES]@7.4.0",
     arity: -3,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    flags: ["slow"],
+    group: "hash",
     since: "2.8.0",
+    complexity: "O(1)",
+    tips: "nondeterministic_output",
     summary: "Walk over the fields of a hash in steps",
     run: hscan,
-  },
-  {
-    ...READ,
+  }),
+  defineCommand({
     name: "hrandfield",
+    syntax: "key [options(count:integer [WITHVALUES])]",
     arity: -2,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    flags: ["slow"],
+    group: "hash",
     since: "6.2.0",
+    complexity: "O(N)",
+    tips: "nondeterministic_output",
     summary: "Get fields of a hash at random",
     run: hrandfield,
-  },
+  }),
 ];

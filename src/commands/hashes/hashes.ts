@@ -1,12 +1,18 @@
 // Commands that store and read hashes; they know no lock and no protocol.
 import { wrongArity } from "../error_replies.ts";
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import {
+  ALL_FIELDS,
+  CHANGE,
+  type Command,
+  defineCommand,
+  keyAt,
+  ONE_FIELD,
+  READ,
+} from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { KEEP_EXPIRY } from "./hash_access.ts";
 import { NAMES, VALUES } from "./hash_reading.ts";
 import { overwriteSeenField, replySeenField, seenValueBytes, UNSEEN } from "./hinted_field.ts";
-import { ONE_KEY } from "../key_places.ts";
 
 /** HSET key field value [field value ...]; −1: it has replied, or has to run again. */
 function setPairs(c: CommandContext, name: string): number {
@@ -141,93 +147,173 @@ function hstrlen(c: CommandContext): void {
   if (found >= 0) c.reply.integer(found !== 0 && c.hash.findField(2) ? c.hash.valueBytes : 0);
 }
 
-const READ = { kind: R.READ, flags: 0, group: "hash", since: "2.0.0", ...ONE_KEY } as const;
-const CHANGE = {
-  kind: R.CHANGE,
-  flags: R.DENY_OOM,
-  group: "hash",
-  since: "2.0.0",
-  ...ONE_KEY,
-} as const;
-
-const FIELD = { loadsAhead: R.ONE_FIELD } as const;
-const ALL = { loadsAhead: R.ALL_FIELDS } as const;
-
-export const HASH_ROWS: readonly CommandRow[] = [
-  { ...CHANGE, name: "hset", ...FIELD, arity: -4, summary: "Set fields of a hash", run: hset },
-  {
-    ...CHANGE,
-    name: "hmset",
+export const HASH_COMMANDS: readonly Command[] = [
+  defineCommand({
+    name: "hset",
+    syntax: "key field_value(field value)...",
     arity: -4,
+    keys: [keyAt(1, "RW update")],
+    kind: CHANGE,
+    flags: ["denyoom", "fast", "small_effects"],
+    prefetch: ONE_FIELD,
+    group: "hash",
+    since: "2.0.0",
+    complexity: "O(1)",
+    summary: "Set fields of a hash",
+    run: hset,
+  }),
+  defineCommand({
+    name: "hmset",
+    syntax: "key field_value(field value)...",
+    arity: -4,
+    keys: [keyAt(1, "RW update")],
+    kind: CHANGE,
+    flags: ["denyoom", "fast", "small_effects"],
+    group: "hash",
+    since: "2.0.0",
+    deprecated: ["4.0.0", "HSET"],
+    complexity: "O(N)",
     summary: "Set fields of a hash; the older name of HSET, which replies OK",
     run: hmset,
-  },
-  {
-    ...CHANGE,
+  }),
+  defineCommand({
     name: "hsetnx",
-    ...FIELD,
+    syntax: "key field value",
     arity: 4,
+    keys: [keyAt(1, "RW insert")],
+    kind: CHANGE,
+    flags: ["denyoom", "fast", "small_effects"],
+    prefetch: ONE_FIELD,
+    group: "hash",
+    since: "2.0.0",
+    complexity: "O(1)",
     summary: "Set a field of a hash, only if it does not exist",
     run: hsetnx,
-  },
-  { ...READ, name: "hget", ...FIELD, arity: 3, summary: "Get a field of a hash", run: hget },
-  {
-    ...READ,
-    ...ALL,
+  }),
+  defineCommand({
+    name: "hget",
+    syntax: "key field",
+    arity: 3,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    flags: ["fast"],
+    prefetch: ONE_FIELD,
+    group: "hash",
+    since: "2.0.0",
+    complexity: "O(1)",
+    summary: "Get a field of a hash",
+    run: hget,
+  }),
+  defineCommand({
     name: "hmget",
+    syntax: "key field...",
     arity: -3,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    flags: ["fast"],
+    prefetch: ALL_FIELDS,
+    group: "hash",
+    since: "2.0.0",
+    complexity: "O(N)",
     summary: "Get the given fields of a hash",
     run: hmget,
-  },
-  {
-    ...READ,
-    ...ALL,
+  }),
+  defineCommand({
     name: "hgetall",
+    syntax: "key",
     arity: 2,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    prefetch: ALL_FIELDS,
+    group: "hash",
+    since: "2.0.0",
+    complexity: "O(N)",
+    tips: "nondeterministic_output_order",
     summary: "Get all fields of a hash and their values",
     run: readCommand(NAMES | VALUES),
-  },
-  {
-    ...READ,
-    ...ALL,
+  }),
+  defineCommand({
     name: "hkeys",
+    syntax: "key",
     arity: 2,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    prefetch: ALL_FIELDS,
+    group: "hash",
+    since: "2.0.0",
+    complexity: "O(N)",
+    tips: "nondeterministic_output_order",
     summary: "Get the names of all fields",
     run: readCommand(NAMES),
-  },
-  {
-    ...READ,
-    ...ALL,
+  }),
+  defineCommand({
     name: "hvals",
+    syntax: "key",
     arity: 2,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    prefetch: ALL_FIELDS,
+    group: "hash",
+    since: "2.0.0",
+    complexity: "O(N)",
+    tips: "nondeterministic_output_order",
     summary: "Get the values of all fields",
     run: readCommand(VALUES),
-  },
-  {
-    ...CHANGE,
-    flags: 0,
+  }),
+  defineCommand({
     name: "hdel",
-    ...FIELD,
+    syntax: "key field...",
     arity: -3,
+    keys: [keyAt(1, "RW delete")],
+    kind: CHANGE,
+    flags: ["fast", "small_effects"],
+    family: "delete",
+    prefetch: ONE_FIELD,
+    group: "hash",
+    since: "2.0.0",
+    complexity: "O(N)",
     summary: "Delete fields; a hash without fields is gone",
     run: hdel,
-  },
-  {
-    ...READ,
+  }),
+  defineCommand({
     name: "hexists",
-    ...FIELD,
+    syntax: "key field",
     arity: 3,
+    keys: [keyAt(1, "RO")],
+    kind: READ,
+    flags: ["fast"],
+    prefetch: ONE_FIELD,
+    group: "hash",
+    since: "2.0.0",
+    complexity: "O(1)",
     summary: "Tell whether a field exists",
     run: hexists,
-  },
-  { ...READ, name: "hlen", arity: 2, summary: "Count the fields of a hash", run: hlen },
-  {
-    ...READ,
+  }),
+  defineCommand({
+    name: "hlen",
+    syntax: "key",
+    arity: 2,
+    keys: [keyAt(1, "RO")],
+    kind: READ,
+    flags: ["fast"],
+    group: "hash",
+    since: "2.0.0",
+    complexity: "O(1)",
+    summary: "Count the fields of a hash",
+    run: hlen,
+  }),
+  defineCommand({
     name: "hstrlen",
-    ...FIELD,
+    syntax: "key field",
     arity: 3,
+    keys: [keyAt(1, "RO")],
+    kind: READ,
+    flags: ["fast"],
+    prefetch: ONE_FIELD,
+    group: "hash",
     since: "3.2.0",
+    complexity: "O(1)",
     summary: "Get the length of the value of a field",
     run: hstrlen,
-  },
+  }),
 ];

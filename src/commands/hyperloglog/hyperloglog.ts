@@ -2,10 +2,16 @@
 import { CORRUPTED_SKETCH, NO_SKETCH } from "../error_replies.ts";
 import { fillPieces } from "../../bytes/piecewise_bytes.ts";
 import { record } from "../../store/store.ts";
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import {
+  CHANGE,
+  CHANGE_ALL,
+  type Command,
+  defineCommand,
+  keyAt,
+  keyRange,
+  READ_ALL,
+} from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { ALL_KEYS, ONE_KEY } from "../key_places.ts";
 import { cardinalityOf } from "./cardinality.ts";
 import { ElementHash } from "./element_hash.ts";
 import {
@@ -114,37 +120,44 @@ function pfmerge(c: CommandContext): void {
   if (store(c, sketch, before)) c.reply.ok();
 }
 
-const ROW = { group: "hyperloglog", since: "2.8.9" } as const;
-
-export const HYPERLOGLOG_ROWS: readonly CommandRow[] = [
-  {
-    ...ROW,
-    ...ONE_KEY,
+export const HYPERLOGLOG_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "pfadd",
-    kind: R.CHANGE,
-    flags: R.DENY_OOM,
+    syntax: "key [element...]",
     arity: -2,
+    keys: [keyAt(1, "RW insert")],
+    kind: CHANGE,
+    flags: ["denyoom", "fast"],
+    group: "hyperloglog",
+    since: "2.8.9",
+    complexity: "O(1)",
     summary: "Add elements to a HyperLogLog",
     run: pfadd,
-  },
-  {
-    ...ROW,
-    ...ALL_KEYS,
+  }),
+  defineCommand({
     name: "pfcount",
-    kind: R.READ_ALL,
-    flags: R.SLOW,
+    syntax: "key...",
     arity: -2,
+    keys: [keyRange(1, -1, "RW access")],
+    kind: READ_ALL,
+    flags: ["slow"],
+    group: "hyperloglog",
+    since: "2.8.9",
+    complexity: "O(N)",
     summary: "Estimate how many different elements HyperLogLogs have seen together",
     run: pfcount,
-  },
-  {
-    ...ROW,
-    ...ALL_KEYS,
+  }),
+  defineCommand({
     name: "pfmerge",
-    kind: R.CHANGE_ALL,
-    flags: R.DENY_OOM | R.SLOW,
+    syntax: "destkey:key sourcekey:key#1...",
     arity: -2,
+    keys: [keyAt(1, "RW access insert"), keyRange(2, -1, "RO access")],
+    kind: CHANGE_ALL,
+    flags: ["denyoom", "slow"],
+    group: "hyperloglog",
+    since: "2.8.9",
+    complexity: "O(N)",
     summary: "Merge HyperLogLogs into one",
     run: pfmerge,
-  },
+  }),
 ];

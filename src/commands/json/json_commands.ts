@@ -6,10 +6,17 @@ import { jsonFault } from "../../bytes/json_syntax.ts";
 import type { ValueSource } from "../../protocol/reply_writer.ts";
 import { type PinnedBlock, TYPE_JSON } from "../../store/store.ts";
 import { SYNTAX, WRONG_TYPE } from "../error_replies.ts";
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import {
+  CHANGE,
+  CHANGE_ALL,
+  type Command,
+  defineCommand,
+  keyAt,
+  keyRange,
+  READ,
+  READ_EACH,
+} from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { ONE_KEY } from "../key_places.ts";
 
 const INNER_PATH = "ERR only whole documents are stored: the path has to be $ or .";
 const OPEN = 91, CLOSE = 93;
@@ -112,59 +119,75 @@ function del(c: CommandContext): void {
   c.reply.integer(1);
 }
 
-const DELETION = {
-  ...ONE_KEY,
-  kind: R.CHANGE,
-  flags: 0,
-  group: "json",
-  arity: -2,
-  since: "1.0.0",
-  run: del,
-} as const;
-
-export const JSON_ROWS: readonly CommandRow[] = [
-  {
-    ...ONE_KEY,
-    valueArgument: 3,
-    // Not CHANGE: the text is checked before the lock.
-    kind: R.CHANGE_ALL,
-    flags: R.DENY_OOM | R.SLOW,
-    group: "json",
+export const JSON_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "json.set",
+    syntax: "key path value [condition(NX | XX)]",
     arity: -4,
+    keys: [keyAt(1, "OW update")],
+    valueArgument: 3,
+    // Not CHANGE, because the text is validated before the lock is taken.
+    kind: CHANGE_ALL,
+    flags: ["denyoom", "slow"],
+    group: "json",
     since: "1.0.0",
+    complexity: "O(N), N the length of the value",
     summary: "Store a JSON document under a key, without expiry",
     prepare: prepareSet,
     run: set,
-  },
-  {
-    ...ONE_KEY,
-    kind: R.READ,
-    flags: 0,
-    group: "json",
+  }),
+  defineCommand({
     name: "json.get",
+    syntax: "key [path]",
     arity: -2,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    flags: ["fast"],
+    group: "json",
     since: "1.0.0",
+    complexity: "O(1)",
     summary: "Get a JSON document; with the path $ as the only element of an array",
     run: get,
-  },
-  {
-    kind: R.READ_EACH,
-    flags: R.SLOW,
-    firstKey: 1,
-    // The path is last.
-    lastKey: -2,
-    keyStep: 1,
-    valueArgument: 0,
-    group: "json",
+  }),
+  defineCommand({
     name: "json.mget",
+    syntax: "key... path",
     arity: -3,
+    keys: [keyRange(1, -2, "RO access")],
+    kind: READ_EACH,
+    flags: ["slow"],
+    group: "json",
     since: "1.0.0",
+    complexity: "O(N)",
     summary: "Get the JSON documents of all the given keys",
     begin: beginMget,
     each: mgetOne,
     run: () => {},
-  },
-  { ...DELETION, name: "json.del", summary: "Delete a JSON document" },
-  { ...DELETION, name: "json.forget", summary: "Delete a JSON document, as JSON.DEL does" },
+  }),
+  defineCommand({
+    name: "json.del",
+    syntax: "key [path]",
+    arity: -2,
+    keys: [keyAt(1, "RW delete")],
+    kind: CHANGE,
+    flags: ["fast"],
+    group: "json",
+    since: "1.0.0",
+    complexity: "O(1)",
+    summary: "Delete a JSON document",
+    run: del,
+  }),
+  defineCommand({
+    name: "json.forget",
+    syntax: "key [path]",
+    arity: -2,
+    keys: [keyAt(1, "RW delete")],
+    kind: CHANGE,
+    flags: ["fast"],
+    group: "json",
+    since: "1.0.0",
+    complexity: "O(1)",
+    summary: "Delete a JSON document, as JSON.DEL does",
+    run: del,
+  }),
 ];

@@ -3,12 +3,10 @@ import { fromWallMs } from "../../clock.ts";
 import { BAD_FORMAT, BAD_PAYLOAD, BUSY_KEY, NOT_AN_INTEGER, SYNTAX } from "../error_replies.ts";
 import { UnknownType } from "../../rdb/module.ts";
 import { readPayload, TOO_LONG, WRONG_FORMAT, WRONG_PAYLOAD } from "../../rdb/payload.ts";
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { replyPayload } from "../context/long_dump.ts";
 import { stampBefore } from "./entry_clock.ts";
-import { ONE_KEY } from "../key_places.ts";
 import { kindOf, VALUE_KINDS } from "../value_kinds.ts";
 
 const FREQUENCY_MAX = 255;
@@ -79,27 +77,34 @@ function restore(c: CommandContext): void {
   c.accessClock = accessClock;
 }
 
-export const DUMP_ROWS: readonly CommandRow[] = [
-  {
-    ...ONE_KEY,
-    kind: R.READ,
-    flags: R.SLOW,
-    group: "generic",
+export const DUMP_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "dump",
+    syntax: "key",
     arity: 2,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    flags: ["slow"],
+    group: "generic",
     since: "2.6.0",
+    complexity: "O(1)",
+    tips: "nondeterministic_output",
     summary: "Get the value of a key as a payload for RESTORE",
     run: dump,
-  },
-  {
-    ...ONE_KEY,
-    kind: R.CHANGE,
-    flags: R.DENY_OOM | R.SLOW,
-    group: "generic",
+  }),
+  defineCommand({
     name: "restore",
+    syntax: "key ttl:integer serialized-value [REPLACE]@3.0.0 [ABSTTL]@5.0.0 " +
+      "[IDLETIME=seconds:integer]@5.0.0 [FREQ=frequency:integer]@5.0.0",
     arity: -4,
+    keys: [keyAt(1, "OW update")],
+    kind: CHANGE,
+    flags: ["denyoom", "slow"],
+    categories: ["keyspace", "dangerous"],
+    group: "generic",
     since: "2.6.0",
+    complexity: "O(1)",
     summary: "Store a payload that DUMP gave",
     run: restore,
-  },
+  }),
 ];

@@ -1,11 +1,8 @@
 // EXPIRY: when keys expire, and how much that frees; and the estimate of it that is always at hand.
 import type { ForecastCounts } from "../../telemetry/expiry_forecast.ts";
 import { countForecast } from "../../telemetry/forecast_walk.ts";
-import { ASKS, KEYLESS, SLOW } from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
-import { runSubcommand } from "../container.ts";
+import { type Command, defineCommand, defineContainer, OWN_SINCE } from "../define_command.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
-import { NO_KEY, OWN_SINCE } from "../key_places.ts";
 
 /** The count that runs in this worker: callers that ask meanwhile get the same counts. */
 let running: Promise<ForecastCounts> | null = null;
@@ -27,26 +24,26 @@ function forecast(c: CommandContext): void {
   }));
 }
 
-const ROW = { kind: KEYLESS, flags: SLOW | ASKS, group: "server", ...NO_KEY } as const;
-
-export const EXPIRY_SUBCOMMANDS: readonly CommandRow[] = [
-  {
-    ...ROW,
+const EXPIRY_SUBCOMMANDS: readonly Command[] = [
+  defineCommand({
     name: "expiry|forecast",
     arity: 2,
+    flags: ["slow", "asks_workers"],
+    group: "server",
     since: OWN_SINCE,
+    complexity: "O(N) where N is the number of keys that expire within an hour",
+    tips: "nondeterministic_output request_policy:all_shards response_policy:special",
     summary: "Return how many keys and bytes expire within 1 s, 10 s, 1 m, 10 m, 1 h",
     run: forecast,
-  },
+  }),
 ];
 
-export const EXPIRY_ROWS: readonly CommandRow[] = [
-  {
-    ...ROW,
+export const EXPIRY_COMMANDS: readonly Command[] = [
+  defineContainer({
     name: "expiry",
     arity: -2,
+    group: "server",
     since: OWN_SINCE,
     summary: "Commands about when keys expire",
-    run: (c) => runSubcommand(c, "expiry", EXPIRY_SUBCOMMANDS),
-  },
+  }, EXPIRY_SUBCOMMANDS),
 ];

@@ -1,7 +1,6 @@
 // Commands that give an entry another name or another database: RENAME, COPY, MOVE, SWAPDB.
 import { NO_SUCH_KEY, SAME_OBJECTS, SYNTAX } from "../error_replies.ts";
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import { CHANGE_ALL, type Command, defineCommand, keyAt } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import type { ChangeEvent } from "../../store/store.ts";
 import {
@@ -11,7 +10,6 @@ import {
   selectDatabase,
   swapDatabases,
 } from "../databases.ts";
-import { NO_KEY } from "../key_places.ts";
 import { kindOf } from "../value_kinds.ts";
 
 /** Where MOVE and COPY name the key in the other database: past all arguments that they have. */
@@ -111,64 +109,71 @@ function swapdb(c: CommandContext): void {
   c.reply.ok();
 }
 
-const TWO_KEYS = {
-  kind: R.CHANGE_ALL,
-  group: "generic",
-  firstKey: 1,
-  lastKey: 2,
-  keyStep: 1,
-  valueArgument: 0,
-} as const;
-
-export const KEY_MOVE_ROWS: readonly CommandRow[] = [
-  {
-    ...TWO_KEYS,
+export const KEY_MOVE_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "rename",
+    syntax: "key newkey:key#1",
     arity: 3,
-    flags: R.COPIES,
+    keys: [keyAt(1, "RW access delete"), keyAt(2, "OW update")],
+    kind: CHANGE_ALL,
+    flags: ["copies_value"],
+    group: "generic",
     since: "1.0.0",
+    complexity: "O(1)",
     summary: "Give a key another name, over whatever had it",
     run: rename(false),
-  },
-  {
-    ...TWO_KEYS,
+  }),
+  defineCommand({
     name: "renamenx",
+    syntax: "key newkey:key#1",
     arity: 3,
-    flags: R.COPIES,
+    keys: [keyAt(1, "RW access delete"), keyAt(2, "OW insert")],
+    kind: CHANGE_ALL,
+    flags: ["fast", "copies_value"],
+    group: "generic",
     since: "1.0.0",
+    complexity: "O(1)",
     summary: "Give a key another name, only if no key has it",
     run: rename(true),
-  },
-  {
-    ...TWO_KEYS,
+  }),
+  defineCommand({
     name: "copy",
+    syntax: "source:key destination:key#1 [DB=destination-db:integer] [REPLACE]",
     arity: -3,
-    flags: R.DENY_OOM | R.COPIES,
+    keys: [keyAt(1, "RO access"), keyAt(2, "OW update")],
+    kind: CHANGE_ALL,
+    flags: ["denyoom", "copies_value"],
+    group: "generic",
     since: "6.2.0",
+    complexity: "O(N)",
     summary: "Copy the value of a key to another key, in this database or another",
     prepare: prepareCopy,
     run: copy,
-  },
-  {
-    ...TWO_KEYS,
-    lastKey: 1,
+  }),
+  defineCommand({
     name: "move",
+    syntax: "key db:integer",
     arity: 3,
-    flags: R.COPIES,
+    keys: [keyAt(1, "RW access update")],
+    kind: CHANGE_ALL,
+    flags: ["fast", "copies_value"],
+    group: "generic",
     since: "1.0.0",
+    complexity: "O(1)",
     summary: "Move a key to another database",
     prepare: prepareMove,
     run: move,
-  },
-  {
-    ...NO_KEY,
-    kind: R.KEYLESS,
-    group: "server",
+  }),
+  defineCommand({
     name: "swapdb",
+    syntax: "index1:integer index2:integer",
     arity: 3,
-    flags: R.SLOW,
+    flags: ["write", "fast", "slow", "small_effects"],
+    categories: ["keyspace", "dangerous"],
+    group: "server",
     since: "4.0.0",
+    complexity: "O(N)",
     summary: "Let two databases change their numbers, for all clients at once",
     run: swapdb,
-  },
+  }),
 ];

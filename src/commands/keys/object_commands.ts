@@ -1,12 +1,9 @@
 // OBJECT and MEMORY: how an entry is held, what it takes, and what all of them take.
 import { BY_FREQUENCY, NO_EVICTION } from "../../config/eviction_policies.ts";
 import { NO_LFU, NO_LRU, SYNTAX } from "../error_replies.ts";
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
-import { runSubcommand } from "../container.ts";
+import { type Command, defineCommand, defineContainer, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { clockKind, idleS, useCount } from "./entry_clock.ts";
-import { NO_KEY, ONE_KEY } from "../key_places.ts";
 import { kindOf } from "../value_kinds.ts";
 
 /** OBJECT ENCODING key */
@@ -137,105 +134,132 @@ function mallocStats(c: CommandContext): void {
   c.reply.verbatim(`slab allocator of mayfly\n${lines.join("\n")}\n`);
 }
 
-const OBJECT = {
-  ...ONE_KEY,
-  firstKey: 2,
-  lastKey: 2,
-  kind: R.READ,
-  flags: 0,
-  group: "generic",
-  arity: 3,
-  since: "2.2.3",
-} as const;
-
-export const OBJECT_SUBCOMMANDS: readonly CommandRow[] = [
-  {
-    ...OBJECT,
+const OBJECT_SUBCOMMANDS: readonly Command[] = [
+  defineCommand({
     name: "object|encoding",
+    syntax: "key",
+    arity: 3,
+    keys: [keyAt(2, "RO")],
+    kind: READ,
+    group: "generic",
+    since: "2.2.3",
+    complexity: "O(1)",
+    tips: "nondeterministic_output",
     summary: "Return how the value of a key is held, in Redis's words",
     run: encoding,
-  },
-  {
-    ...OBJECT,
+  }),
+  defineCommand({
     name: "object|freq",
+    syntax: "key",
+    arity: 3,
+    keys: [keyAt(2, "RO")],
+    kind: READ,
+    group: "generic",
     since: "4.0.0",
+    complexity: "O(1)",
+    tips: "nondeterministic_output",
     summary: "Return how often a key is used, where the policy counts that",
     run: frequency,
-  },
-  {
-    ...OBJECT,
+  }),
+  defineCommand({
     name: "object|idletime",
+    syntax: "key",
+    arity: 3,
+    keys: [keyAt(2, "RO")],
+    kind: READ,
+    group: "generic",
+    since: "2.2.3",
+    complexity: "O(1)",
+    tips: "nondeterministic_output",
     summary: "Return how many seconds ago a key was used, up to 13 hours",
     run: idleTime,
-  },
-  {
-    ...OBJECT,
+  }),
+  defineCommand({
     name: "object|refcount",
+    syntax: "key",
+    arity: 3,
+    keys: [keyAt(2, "RO")],
+    kind: READ,
+    group: "generic",
+    since: "2.2.3",
+    complexity: "O(1)",
+    tips: "nondeterministic_output",
     summary: "Return how many references a value has, which is one",
     run: refcount,
-  },
+  }),
 ];
 
-const MEMORY = {
-  ...NO_KEY,
-  kind: R.KEYLESS,
-  flags: R.SLOW,
-  group: "server",
-  since: "4.0.0",
-} as const;
-
-export const MEMORY_SUBCOMMANDS: readonly CommandRow[] = [
-  {
-    ...MEMORY,
+const MEMORY_SUBCOMMANDS: readonly Command[] = [
+  defineCommand({
     name: "memory|usage",
+    syntax: "key [SAMPLES=count:integer]",
     arity: -3,
+    keys: [keyAt(2, "RO")],
+    flags: ["readonly", "slow"],
+    group: "server",
+    since: "4.0.0",
+    complexity: "O(N)",
     summary: "Return the bytes that a key and its value take",
     run: usage,
-  },
-  {
-    ...MEMORY,
+  }),
+  defineCommand({
     name: "memory|doctor",
     arity: 2,
+    flags: ["slow"],
+    group: "server",
+    since: "4.0.0",
+    complexity: "O(1)",
+    tips: "nondeterministic_output request_policy:all_shards response_policy:special",
     summary: "Return what is wrong with the use of memory",
     run: doctor,
-  },
-  {
-    ...MEMORY,
+  }),
+  defineCommand({
     name: "memory|stats",
     arity: 2,
+    flags: ["slow"],
+    group: "server",
+    since: "4.0.0",
+    complexity: "O(1)",
+    tips: "nondeterministic_output request_policy:all_shards response_policy:special",
     summary: "Return where memory goes",
     run: stats,
-  },
-  {
-    ...MEMORY,
+  }),
+  defineCommand({
     name: "memory|purge",
     arity: 2,
+    flags: ["slow"],
+    group: "server",
+    since: "4.0.0",
+    tips: "request_policy:all_shards response_policy:all_succeeded",
     summary: "Close holes between entries",
     run: purge,
-  },
-  {
-    ...MEMORY,
+  }),
+  defineCommand({
     name: "memory|malloc-stats",
     arity: 2,
+    flags: ["slow"],
+    group: "server",
+    since: "4.0.0",
+    tips: "nondeterministic_output request_policy:all_shards response_policy:special",
     summary: "Return the numbers of the allocator",
     run: mallocStats,
-  },
+  }),
 ];
 
-export const OBJECT_ROWS: readonly CommandRow[] = [
-  {
-    // The key of its subcommands is the second argument.
-    ...OBJECT,
-    arity: -2,
+export const OBJECT_COMMANDS: readonly Command[] = [
+  defineContainer({
     name: "object",
+    arity: -2,
+    helpCategories: ["keyspace"],
+    group: "generic",
+    since: "2.2.3",
     summary: "Commands about how values are held",
-    run: (c) => runSubcommand(c, "object", OBJECT_SUBCOMMANDS),
-  },
-  {
-    ...MEMORY,
+  }, OBJECT_SUBCOMMANDS),
+  defineContainer({
     name: "memory",
     arity: -2,
+    group: "server",
+    since: "4.0.0",
     summary: "Commands about memory",
-    run: (c) => runSubcommand(c, "memory", MEMORY_SUBCOMMANDS),
-  },
+  }, MEMORY_SUBCOMMANDS),
 ];

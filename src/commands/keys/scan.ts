@@ -1,13 +1,11 @@
 // SCAN, KEYS, RANDOMKEY: walks over all keys in steps, whose cursor any worker can go on with.
 import { keysTooLarge, NOT_AN_INTEGER, SYNTAX } from "../error_replies.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import { type Command, defineCommand } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { PATTERN_BYTES_MAX } from "../../bytes/glob.ts";
 import type { NameList } from "../context/name_list.ts";
 import { KeyWalk } from "./key_walk.ts";
-import { NO_KEY } from "../key_places.ts";
 import { inTurns } from "../context/turns.ts";
 import { VALUE_KINDS } from "../value_kinds.ts";
 
@@ -129,38 +127,41 @@ export function readCursor(c: CommandContext, index: number): number {
   return bytes[0] === MINUS && cursor > 0n ? Number(CURSOR_MAX) : Number(cursor);
 }
 
-export const SCAN_ROWS: readonly CommandRow[] = [
-  {
+export const SCAN_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "scan",
+    syntax: "cursor:integer [MATCH=pattern:pattern] [COUNT=count:integer] [TYPE=type]@6.0.0",
     arity: -2,
-    kind: R.KEYLESS,
-    flags: R.SLOW,
-    ...NO_KEY,
+    flags: ["readonly", "slow"],
     group: "generic",
     since: "2.8.0",
+    complexity: "O(1)",
+    tips: "nondeterministic_output request_policy:special",
     summary: "Walk over the keys in steps",
     run: scan,
-  },
-  {
+  }),
+  defineCommand({
     name: "keys",
+    syntax: "pattern:pattern",
     arity: 2,
-    kind: R.KEYLESS,
-    flags: R.SLOW,
-    ...NO_KEY,
+    flags: ["readonly", "slow"],
+    categories: ["keyspace", "dangerous"],
     group: "generic",
     since: "1.0.0",
+    complexity: "O(N)",
+    tips: "request_policy:all_shards nondeterministic_output_order",
     summary: "Get all keys that match a pattern",
     run: keys,
-  },
-  {
+  }),
+  defineCommand({
     name: "randomkey",
     arity: 1,
-    kind: R.KEYLESS,
-    flags: 0,
-    ...NO_KEY,
+    flags: ["readonly"],
     group: "generic",
     since: "1.0.0",
+    complexity: "O(1)",
+    tips: "request_policy:all_shards nondeterministic_output",
     summary: "Get any key",
     run: randomKey,
-  },
+  }),
 ];

@@ -2,10 +2,8 @@
 import { LEASE_TIME, NOT_AN_INTEGER, SYNTAX, TOO_MANY_LEASES } from "../error_replies.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import { type LeasedKey, record, TYPE_STRING } from "../../store/store.ts";
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import { CHANGE, type Command, defineCommand, keyAt, OWN_SINCE, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { ONE_KEY, OWN_SINCE } from "../key_places.ts";
 import { replyTtl } from "../keys/time_to_live.ts";
 
 const LEASE_MS = 10_000;
@@ -188,28 +186,32 @@ function lease(c: CommandContext): void {
   c.reply.integer(1);
 }
 
-export const LEASE_ROWS: readonly CommandRow[] = [
-  {
-    ...ONE_KEY,
+export const LEASE_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "getlease",
+    syntax: "key [LEASE=lease:integer] [WAIT=wait:integer] [TIED]",
     arity: -2,
-    kind: R.READ,
-    flags: 0,
+    keys: [keyAt(1, "RW access update")],
+    kind: READ,
+    flags: ["fast", "no_forward", "acts_as_write"],
     group: "string",
     since: OWN_SINCE,
+    complexity: "O(1)",
     summary: "Get the value of a key, or the lease to compute it, or wait until another client has",
     run: getlease,
     hasReply,
-  },
-  {
-    ...ONE_KEY,
+  }),
+  defineCommand({
     name: "lease",
+    syntax: "key token:integer milliseconds:integer",
     arity: 4,
-    kind: R.CHANGE,
-    flags: 0,
+    keys: [keyAt(1, "RW update")],
+    kind: CHANGE,
+    flags: ["fast"],
     group: "string",
     since: OWN_SINCE,
+    complexity: "O(1)",
     summary: "Renew the lease that GETLEASE gave, or give it up",
     run: lease,
-  },
+  }),
 ];

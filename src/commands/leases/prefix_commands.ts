@@ -1,9 +1,7 @@
 // DELPREFIX: a new version of a model makes all that the old one has answered worthless.
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import { type Command, defineCommand, keyPrefixes, OWN_SINCE } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { EMPTY_PREFIX, NOT_IN_MULTI } from "../error_replies.ts";
-import { NO_KEY, OWN_SINCE } from "../key_places.ts";
 
 /** DELPREFIX prefix [prefix ...] */
 function delprefix(c: CommandContext): void {
@@ -16,14 +14,18 @@ function delprefix(c: CommandContext): void {
   c.park(removal.then((count) => (reply) => reply.integer(count)));
 }
 
-export const PREFIX_ROWS: readonly CommandRow[] = [{
-  ...NO_KEY,
+export const PREFIX_COMMANDS: readonly Command[] = [defineCommand({
   name: "delprefix",
+  syntax: "prefix...",
   arity: -2,
-  kind: R.KEYLESS,
-  flags: R.SLOW | R.NO_MULTI,
+  keys: [keyPrefixes(1, -1, "RM delete")],
+  flags: ["write", "slow", "all_groups"],
+  unlistedFlags: ["no_multi"],
+  categories: ["keyspace", "dangerous"],
   group: "generic",
   since: OWN_SINCE,
+  complexity: "O(N), N the number of keys in the database",
+  example: "<prefix> <prefix>",
   summary: "Delete all keys that begin with one of the prefixes, while others are served",
   run: delprefix,
-}];
+})];

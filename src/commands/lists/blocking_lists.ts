@@ -1,9 +1,15 @@
 // BLPOP, BRPOP, BLMOVE, BRPOPLPUSH and BLMPOP: as the commands without B, and where there is nothing the client waits.
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import {
+  CHANGE_ALL,
+  type Command,
+  countedKeys,
+  defineCommand,
+  keyAt,
+  keyRange,
+} from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import {
-  countedKeys,
+  keysAfterCount,
   keysBeforeTimeout,
   NO_TIMEOUT,
   readTimeout,
@@ -39,7 +45,7 @@ function blmpop(c: CommandContext): void {
     timeoutMs,
     type: TYPE_LIST,
     command: "blmpop",
-    keys: countedKeys(c, pop.where),
+    keys: keysAfterCount(c, pop.where),
   });
 }
 
@@ -63,62 +69,72 @@ function move(c: CommandContext, name: string, fromFirst: boolean, toFirst: bool
   waitForKeys(c, { timeoutMs, type: TYPE_LIST, command: name, keys }, () => c.reply.nil());
 }
 
-const WAITS = {
-  firstKey: 1,
-  lastKey: -2,
-  keyStep: 1,
-  valueArgument: 0,
-  kind: R.CHANGE_ALL,
-  flags: 0,
-  group: "list",
-} as const;
-
-export const BLOCKING_LIST_ROWS: readonly CommandRow[] = [
-  {
-    ...WAITS,
+export const BLOCKING_LIST_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "blpop",
+    syntax: "key... timeout:double",
     arity: -3,
+    keys: [keyRange(1, -2, "RW access delete")],
+    kind: CHANGE_ALL,
+    flags: ["noscript", "blocking"],
+    group: "list",
     since: "2.0.0",
+    complexity: "O(N)",
     summary: "Remove the first element of a list and get it, or wait for one",
     run: popCommand(true),
-  },
-  {
-    ...WAITS,
+  }),
+  defineCommand({
     name: "brpop",
+    syntax: "key... timeout:double",
     arity: -3,
+    keys: [keyRange(1, -2, "RW access delete")],
+    kind: CHANGE_ALL,
+    flags: ["noscript", "blocking"],
+    group: "list",
     since: "2.0.0",
+    complexity: "O(N)",
     summary: "Remove the last element of a list and get it, or wait for one",
     run: popCommand(false),
-  },
-  {
-    ...WAITS,
-    firstKey: 3,
-    lastKey: -1,
-    countArgument: 2,
+  }),
+  defineCommand({
     name: "blmpop",
+    syntax: "timeout:double numkeys:integer key... where(LEFT | RIGHT) [COUNT=count:integer]",
     arity: -5,
+    keys: [countedKeys(2, "RW access delete")],
+    kind: CHANGE_ALL,
+    flags: ["blocking"],
+    group: "list",
     since: "7.0.0",
+    complexity: "O(N+M)",
     summary: "Remove elements from an end of the first list that has any, or wait for one",
     run: blmpop,
-  },
-  {
-    ...WAITS,
-    lastKey: 2,
-    flags: R.DENY_OOM,
+  }),
+  defineCommand({
     name: "blmove",
+    syntax: "source:key destination:key#1 wherefrom(LEFT | RIGHT) whereto(LEFT | RIGHT) " +
+      "timeout:double",
     arity: 6,
+    keys: [keyAt(1, "RW access delete"), keyAt(2, "RW insert")],
+    kind: CHANGE_ALL,
+    flags: ["denyoom", "noscript", "blocking"],
+    group: "list",
     since: "6.2.0",
+    complexity: "O(1)",
     summary: "Move an element from an end of a list to an end of another, or wait for one",
     run: blmove,
-  },
-  {
-    ...WAITS,
-    lastKey: 2,
-    flags: R.DENY_OOM,
+  }),
+  defineCommand({
     name: "brpoplpush",
+    syntax: "source:key destination:key#1 timeout:double",
     arity: 4,
+    keys: [keyAt(1, "RW access delete"), keyAt(2, "RW insert")],
+    kind: CHANGE_ALL,
+    flags: ["denyoom", "noscript", "blocking"],
+    group: "list",
     since: "2.2.0",
+    deprecated: ["6.2.0", "BLMOVE"],
+    complexity: "O(1)",
     summary: "Move the last element of a list before the first one of another, or wait for one",
     run: brpoplpush,
-  },
+  }),
 ];

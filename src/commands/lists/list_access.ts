@@ -120,6 +120,7 @@ export class ListAccess {
    * there is none. False, and nothing has changed: there is no memory, or the command runs again; return without reply.
    */
   push(keyIndex: number, from: number, isFirst: boolean): boolean {
+    this.c.store.beginUnloggedChange();
     const { c, list } = this, count = c.argCount - from, event = isFirst ? "lpush" : "rpush";
     if (count === 1 && this.isThere && this.#append(from, isFirst)) {
       this.#logElements(keyIndex, isFirst ? 0 : list.count - 1, 1, event);
@@ -146,6 +147,7 @@ export class ListAccess {
 
   /** The same with one element that is no argument. */
   pushCopy(keyIndex: number, { bytes, view, length }: ElementCopy, isFirst: boolean): boolean {
+    this.c.store.beginUnloggedChange();
     const { list } = this;
     if (!this.isThere && !this.#make(keyIndex, 1, length, isFirst)) return false;
     list.give(bytes, view, 0, length);
@@ -195,6 +197,7 @@ export class ListAccess {
     const { c, list: { shard } } = this;
     this.#noteChange();
     if (c.effects !== null) c.effects.listElements(shard.number, c.key(keyIndex), from, count);
+    c.store.endUnloggedChange();
     c.tell(event, keyIndex);
   }
 
@@ -208,6 +211,7 @@ export class ListAccess {
 
   /** Gives the element at a place the bytes of argument `index`. False: as `push()`. */
   set(keyIndex: number, place: number, index: number): boolean {
+    this.c.store.beginUnloggedChange();
     const { c, list } = this;
     if (!isStaged(c, this.staging, index)) return false;
     list.seek(place);
@@ -219,6 +223,7 @@ export class ListAccess {
 
   /** Adds argument `index` before the element at a place, or behind it. False: as `push()`. */
   insert(keyIndex: number, place: number, isBehind: boolean, index: number): boolean {
+    this.c.store.beginUnloggedChange();
     const { c, list } = this;
     if (!isStaged(c, this.staging, index)) return false;
     list.seek(place);
@@ -235,6 +240,7 @@ export class ListAccess {
     if (isAnew) {
       this.#noteChange();
       c.effects?.put(list.shard.number, c.key(keyIndex));
+      c.store.endUnloggedChange();
       if (isDone) c.tell("linsert", keyIndex);
     } else if (isDone) this.#logElements(keyIndex, isBehind ? place + 1 : place, 1, "linsert");
     return isDone || this.c.wantMemory(c.argLength(index));
@@ -242,6 +248,7 @@ export class ListAccess {
 
   /** Removes the element that the list is at: its first one, or its last one. */
   removeEnd(keyIndex: number, event: ChangeEvent): void {
+    this.c.store.beginUnloggedChange();
     const { c, list } = this, { effects } = c;
     if (list.count === 1) return this.#removeAll(keyIndex, event);
     const number = effects === null ? 0 : list.number;
@@ -251,6 +258,7 @@ export class ListAccess {
       effects.elements(REMOVE_ELEMENTS, c.key(keyIndex), 1);
       effects.numberRange(number, number);
     }
+    c.store.endUnloggedChange();
     c.tell(event, keyIndex);
   }
 
@@ -272,6 +280,7 @@ export class ListAccess {
    * now; or there is no memory for what it takes in the middle of a list, and some of them have gone. Return without reply.
    */
   removeRanges(keyIndex: number, event: ChangeEvent): boolean {
+    this.c.store.beginUnloggedChange();
     const { c, list, ranges } = this, { effects } = c;
     let left = list.count;
     for (let i = 1; i < ranges.length; i += 2) left -= ranges[i];
@@ -293,6 +302,7 @@ export class ListAccess {
       effects.elements(REMOVE_ELEMENTS, c.key(keyIndex), removed);
       for (let i = 0; i < removed * 2; i += 2) effects.numberRange(numbers[i], numbers[i + 1]);
     }
+    c.store.endUnloggedChange();
     if (removed > 0) c.tell(event, keyIndex);
     return removed === count || this.c.wantMemory(INLINE_VALUE_BYTES_MAX);
   }
@@ -326,6 +336,7 @@ export class ListAccess {
     expiresAtMs: number,
     push: (index: number) => boolean,
   ): boolean {
+    this.c.store.beginUnloggedChange();
     const { c, list } = this, key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
     const room = bytes + count * LOG_BYTES_PER_ELEMENT + c.argLength(keyIndex);
     if (!c.hasLogRoom(room)) return false;
@@ -343,6 +354,7 @@ export class ListAccess {
 
   /** Stores at argument `toIndex` a copy of what `c.findForChange()` found. False: no memory, return without reply. */
   putCopy(toIndex: number, expiresAtMs: number): boolean {
+    this.c.store.beginUnloggedChange();
     const { c, list } = this, from = c.shard, { ref } = c, bytes = this.logBytes();
     if (!c.hasLogRoom(bytes)) return false;
     const key = c.key(toIndex), shard = c.store.shardOf(key.hash);

@@ -1,6 +1,5 @@
 // RPOPLPUSH, LMOVE and LMPOP: elements from one list into another, and from the first of several that has any.
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import { CHANGE_ALL, type Command, countedKeys, defineCommand, keyAt } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { COUNT_TOO_SMALL, NUMKEYS_NOT_POSITIVE, SYNTAX } from "../error_replies.ts";
 import { argPosition } from "../strings/string_ranges.ts";
@@ -96,43 +95,45 @@ function lmpop(c: CommandContext): void {
   if (pop !== null && popFirstList(c, 2, pop) === NOTHING) c.reply.nilArray();
 }
 
-const MOVE = {
-  firstKey: 1,
-  lastKey: 2,
-  keyStep: 1,
-  valueArgument: 0,
-  kind: R.CHANGE_ALL,
-  flags: R.DENY_OOM,
-  group: "list",
-} as const;
-
-export const LIST_MOVE_ROWS: readonly CommandRow[] = [
-  {
-    ...MOVE,
+export const LIST_MOVE_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "rpoplpush",
+    syntax: "source:key destination:key#1",
     arity: 3,
+    keys: [keyAt(1, "RW access delete"), keyAt(2, "RW insert")],
+    kind: CHANGE_ALL,
+    flags: ["denyoom"],
+    group: "list",
     since: "1.2.0",
+    deprecated: ["6.2.0", "LMOVE"],
+    complexity: "O(1)",
     summary: "Move the last element of a list before the first one of another",
     run: rpoplpush,
-  },
-  {
-    ...MOVE,
+  }),
+  defineCommand({
     name: "lmove",
+    syntax: "source:key destination:key#1 wherefrom(LEFT | RIGHT) whereto(LEFT | RIGHT)",
     arity: 5,
+    keys: [keyAt(1, "RW access delete"), keyAt(2, "RW insert")],
+    kind: CHANGE_ALL,
+    flags: ["denyoom"],
+    group: "list",
     since: "6.2.0",
+    complexity: "O(1)",
     summary: "Move an element from an end of a list to an end of another",
     run: lmove,
-  },
-  {
-    ...MOVE,
-    flags: R.SLOW,
-    firstKey: 2,
-    lastKey: -1,
-    countArgument: 1,
+  }),
+  defineCommand({
     name: "lmpop",
+    syntax: "numkeys:integer key... where(LEFT | RIGHT) [COUNT=count:integer]",
     arity: -4,
+    keys: [countedKeys(1, "RW access delete")],
+    kind: CHANGE_ALL,
+    flags: ["slow"],
+    group: "list",
     since: "7.0.0",
+    complexity: "O(N+M)",
     summary: "Remove elements from an end of the first list that has any",
     run: lmpop,
-  },
+  }),
 ];

@@ -1,9 +1,7 @@
 // LINSERT, LPOS and LREM: what looks for an element by its bytes.
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { LPOS_COUNT, LPOS_MAXLEN, LPOS_RANK, NOT_AN_INTEGER, SYNTAX } from "../error_replies.ts";
-import { ONE_KEY } from "../key_places.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 
 /** LINSERT key BEFORE | AFTER pivot element */
@@ -119,35 +117,44 @@ function collect(
   return places.length;
 }
 
-const SEARCH = { ...ONE_KEY, flags: R.SLOW, group: "list" } as const;
-
-export const LIST_SEARCH_ROWS: readonly CommandRow[] = [
-  {
-    ...SEARCH,
-    kind: R.CHANGE,
-    flags: R.DENY_OOM | R.SLOW,
+export const LIST_SEARCH_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "linsert",
+    syntax: "key where(BEFORE | AFTER) pivot element",
     arity: 5,
+    keys: [keyAt(1, "RW insert")],
+    kind: CHANGE,
+    flags: ["denyoom", "slow"],
+    group: "list",
     since: "2.2.0",
+    complexity: "O(N)",
     summary: "Add an element before or behind another one of a list",
     run: linsert,
-  },
-  {
-    ...SEARCH,
-    kind: R.READ,
+  }),
+  defineCommand({
     name: "lpos",
+    syntax: "key element [RANK=rank:integer] [COUNT=num-matches:integer] [MAXLEN=len:integer]",
     arity: -3,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    flags: ["slow"],
+    group: "list",
     since: "6.0.6",
+    complexity: "O(N)",
     summary: "Get the places of an element in a list",
     run: lpos,
-  },
-  {
-    ...SEARCH,
-    kind: R.CHANGE,
+  }),
+  defineCommand({
     name: "lrem",
+    syntax: "key count:integer element",
     arity: 4,
+    keys: [keyAt(1, "RW delete")],
+    kind: CHANGE,
+    flags: ["slow"],
+    group: "list",
     since: "1.0.0",
+    complexity: "O(N+M)",
     summary: "Remove elements that are equal to one from a list",
     run: lrem,
-  },
+  }),
 ];

@@ -1,7 +1,6 @@
 // Commands that push, pop, read and replace elements of lists; they know no lock and no protocol.
 import { LONG_READ_ELEMENTS } from "../../limits.ts";
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { readElements } from "../context/long_read.ts";
 import {
@@ -10,7 +9,6 @@ import {
   OUT_OF_RANGE_POSITIVE,
   wrongArity,
 } from "../error_replies.ts";
-import { ONE_KEY } from "../key_places.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 
 /** LPUSH key element [element ...], RPUSH, and LPUSHX and RPUSHX, which make no list */
@@ -149,99 +147,147 @@ function ltrim(c: CommandContext): void {
   reply.ok();
 }
 
-const PUSH = { ...ONE_KEY, kind: R.CHANGE, flags: R.DENY_OOM, group: "list" } as const;
-const POP = { ...ONE_KEY, kind: R.CHANGE, flags: 0, group: "list" } as const;
-const READ = { ...ONE_KEY, kind: R.READ, flags: 0, group: "list" } as const;
-
-export const LIST_ROWS: readonly CommandRow[] = [
-  {
-    ...PUSH,
+export const LIST_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "lpush",
+    syntax: "key element...",
     arity: -3,
+    keys: [keyAt(1, "RW insert")],
+    kind: CHANGE,
+    flags: ["denyoom", "fast", "small_effects"],
+    group: "list",
     since: "1.0.0",
+    complexity: "O(1)",
     summary: "Add elements before the first one of a list",
     run: pushCommand(true, true),
-  },
-  {
-    ...PUSH,
+  }),
+  defineCommand({
     name: "rpush",
+    syntax: "key element...",
     arity: -3,
+    keys: [keyAt(1, "RW insert")],
+    kind: CHANGE,
+    flags: ["denyoom", "fast", "small_effects"],
+    group: "list",
     since: "1.0.0",
+    complexity: "O(1)",
     summary: "Add elements behind the last one of a list",
     run: pushCommand(false, true),
-  },
-  {
-    ...PUSH,
+  }),
+  defineCommand({
     name: "lpushx",
+    syntax: "key element...",
     arity: -3,
+    keys: [keyAt(1, "RW insert")],
+    kind: CHANGE,
+    flags: ["denyoom", "fast", "small_effects"],
+    group: "list",
     since: "2.2.0",
+    complexity: "O(1)",
     summary: "Add elements before the first one of a list if it exists",
     run: pushCommand(true, false),
-  },
-  {
-    ...PUSH,
+  }),
+  defineCommand({
     name: "rpushx",
+    syntax: "key element...",
     arity: -3,
+    keys: [keyAt(1, "RW insert")],
+    kind: CHANGE,
+    flags: ["denyoom", "fast", "small_effects"],
+    group: "list",
     since: "2.2.0",
+    complexity: "O(1)",
     summary: "Add elements behind the last one of a list if it exists",
     run: pushCommand(false, false),
-  },
-  {
-    ...POP,
+  }),
+  defineCommand({
     name: "lpop",
+    syntax: "key [count:integer]@6.2.0",
     arity: -2,
+    keys: [keyAt(1, "RW access delete")],
+    kind: CHANGE,
+    flags: ["fast", "small_effects"],
+    group: "list",
     since: "1.0.0",
+    complexity: "O(N)",
     summary: "Remove the first elements of a list and get them",
     run: popCommand(true),
-  },
-  {
-    ...POP,
+  }),
+  defineCommand({
     name: "rpop",
+    syntax: "key [count:integer]@6.2.0",
     arity: -2,
+    keys: [keyAt(1, "RW access delete")],
+    kind: CHANGE,
+    flags: ["fast", "small_effects"],
+    group: "list",
     since: "1.0.0",
+    complexity: "O(N)",
     summary: "Remove the last elements of a list and get them",
     run: popCommand(false),
-  },
-  {
-    ...READ,
+  }),
+  defineCommand({
     name: "llen",
+    syntax: "key",
     arity: 2,
+    keys: [keyAt(1, "RO")],
+    kind: READ,
+    flags: ["fast"],
+    group: "list",
     since: "1.0.0",
+    complexity: "O(1)",
     summary: "Get the length of a list",
     run: llen,
-  },
-  {
-    ...READ,
+  }),
+  defineCommand({
     name: "lindex",
+    syntax: "key index:integer",
     arity: 3,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    group: "list",
     since: "1.0.0",
+    complexity: "O(N)",
     summary: "Get the element at a place in a list",
     run: lindex,
-  },
-  {
-    ...PUSH,
+  }),
+  defineCommand({
     name: "lset",
+    syntax: "key index:integer element",
     arity: 4,
+    keys: [keyAt(1, "RW update")],
+    kind: CHANGE,
+    flags: ["denyoom", "small_effects"],
+    group: "list",
     since: "1.0.0",
+    complexity: "O(N)",
     summary: "Replace the element at a place in a list",
     run: lset,
-  },
-  {
-    ...READ,
-    flags: R.SLOW,
+  }),
+  defineCommand({
     name: "lrange",
+    syntax: "key start:integer stop:integer",
     arity: 4,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    flags: ["slow"],
+    group: "list",
     since: "1.0.0",
+    complexity: "O(S+N)",
     summary: "Get the elements between two places in a list",
     run: lrange,
-  },
-  {
-    ...POP,
-    flags: R.SLOW,
+  }),
+  defineCommand({
     name: "ltrim",
+    syntax: "key start:integer stop:integer",
     arity: 4,
+    keys: [keyAt(1, "RW delete")],
+    kind: CHANGE,
+    flags: ["slow"],
+    group: "list",
     since: "1.0.0",
+    complexity: "O(N)",
     summary: "Remove the elements that are not between two places in a list",
     run: ltrim,
-  },
+  }),
 ];

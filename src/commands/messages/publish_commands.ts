@@ -2,24 +2,28 @@
 import { globMatches, PATTERN_BYTES_MAX } from "../../bytes/glob.ts";
 import { CHANNEL, PATTERN, SHARD_CHANNEL } from "../../messages/messages.ts";
 import { MESSAGES_FULL, SYNTAX, wrongSubcommand } from "../error_replies.ts";
-import { type CommandRow, KEYLESS, LOADING, SLOW } from "../command_row.ts";
-import { runSubcommand } from "../container.ts";
+import {
+  type Command,
+  defineCommand,
+  defineContainer,
+  nameRange,
+  shardChannels,
+} from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { NO_KEY } from "../key_places.ts";
 
 type ChannelKind = typeof CHANNEL | typeof SHARD_CHANNEL;
 
 /** PUBLISH channel message, SPUBLISH channel message */
 function publish(kind: ChannelKind): (c: CommandContext) => void {
   return (c) => {
-    const { services: { messages, config, nodes }, batch } = c;
+    const { services: { messages, config, relay }, batch } = c;
     const start = c.argStart(1), end = c.argEnd(1);
     // Nobody can subscribe to it.
     if (end - start > config.keyBytesMax) return c.reply.integer(0);
     if (c.isInTransaction && messages.isFull) return c.reply.error(MESSAGES_FULL);
     const dataStart = c.argStart(2), dataEnd = c.argEnd(2);
     const count = messages.publish(kind, c.bytes, batch.view, start, end, dataStart, dataEnd);
-    const farther = nodes === null ? null : nodes.publish(kind, c.argBytes(1), c.argBytes(2));
+    const farther = relay === null ? null : relay.publish(kind, c.argBytes(1), c.argBytes(2));
     // Others have to take what waits for them before this client goes on.
     if (c.isInTransaction || !messages.isFull && farther === null) return c.reply.integer(count);
     const sent = [messages.isFull ? messages.sent() : null, farther];
@@ -54,75 +58,100 @@ function subscriberCounts(kind: ChannelKind): (c: CommandContext) => void {
   };
 }
 
-const ROW = { kind: KEYLESS, flags: LOADING, group: "pubsub", ...NO_KEY } as const;
-
-export const PUBSUB_SUBCOMMANDS: readonly CommandRow[] = [
-  {
-    ...ROW,
+const PUBSUB_SUBCOMMANDS: readonly Command[] = [
+  defineCommand({
     name: "pubsub|channels",
+    syntax: "[pattern:pattern]",
     arity: -2,
+    flags: ["pubsub", "loading", "stale"],
+    group: "pubsub",
     since: "2.8.0",
+    complexity:
+      "O(N) where N is the number of active channels, and assuming constant time pattern matching (relatively short channels and patterns)",
     summary: "Return the channels that anybody listens to, or those that match a pattern",
     run: channels(CHANNEL),
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "pubsub|numsub",
+    syntax: "[channel...]",
     arity: -2,
+    flags: ["pubsub", "loading", "stale"],
+    group: "pubsub",
     since: "2.8.0",
+    complexity: "O(N) for the NUMSUB subcommand, where N is the number of requested channels",
     summary: "Return how many clients listen to each channel, patterns aside",
     run: subscriberCounts(CHANNEL),
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "pubsub|numpat",
     arity: 2,
+    flags: ["pubsub", "loading", "stale"],
+    group: "pubsub",
     since: "2.8.0",
+    complexity: "O(1)",
     summary: "Return how many patterns anybody listens to",
     run: (c) => c.reply.integer(c.services.messages.nameCount(PATTERN)),
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "pubsub|shardchannels",
+    syntax: "[pattern:pattern]",
     arity: -2,
+    flags: ["pubsub", "loading", "stale"],
+    group: "pubsub",
     since: "7.0.0",
+    complexity:
+      "O(N) where N is the number of active shard channels, and assuming constant time pattern matching (relatively short shard channels).",
     summary: "Return the sharded channels that anybody listens to, or those that match a pattern",
     run: channels(SHARD_CHANNEL),
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "pubsub|shardnumsub",
+    syntax: "[shardchannel...]",
     arity: -2,
+    flags: ["pubsub", "loading", "stale"],
+    group: "pubsub",
     since: "7.0.0",
+    complexity:
+      "O(N) for the SHARDNUMSUB subcommand, where N is the number of requested shard channels",
     summary: "Return how many clients listen to each sharded channel",
     run: subscriberCounts(SHARD_CHANNEL),
-  },
+  }),
 ];
 
-export const PUBLISH_ROWS: readonly CommandRow[] = [
-  {
-    ...ROW,
+export const PUBLISH_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "publish",
+    syntax: "channel message",
     arity: 3,
+    channels: nameRange(1),
+    flags: ["pubsub", "loading", "stale", "fast"],
+    group: "pubsub",
     since: "2.0.0",
+    complexity:
+      "O(N+M) where N is the number of clients subscribed to the receiving channel and M is the total number of subscribed patterns (by any client).",
     summary: "Send a message to all who listen to a channel; return how many they are",
     run: publish(CHANNEL),
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "spublish",
+    syntax: "shardchannel message",
     arity: 3,
+    keys: [shardChannels(1, 1)],
+    channels: nameRange(1),
+    flags: ["pubsub", "loading", "stale", "fast"],
+    group: "pubsub",
     since: "7.0.0",
+    complexity: "O(N) where N is the number of clients subscribed to the receiving shard channel.",
+    example: "<channel> hello",
     summary: "Send a message to all who listen to a sharded channel; return how many they are",
     run: publish(SHARD_CHANNEL),
-  },
-  {
-    ...ROW,
-    flags: LOADING | SLOW,
+  }),
+  defineContainer({
     name: "pubsub",
     arity: -2,
+    group: "pubsub",
     since: "2.8.0",
+    complexity: "Depends on subcommand.",
     summary: "Questions about channels and who listens",
-    run: (c) => runSubcommand(c, "pubsub", PUBSUB_SUBCOMMANDS),
-  },
+  }, PUBSUB_SUBCOMMANDS),
 ];

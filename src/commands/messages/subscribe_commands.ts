@@ -1,9 +1,8 @@
 // SUBSCRIBE and its like: a reply for each name, which says how many the client has.
 import { CHANNEL, type NameKind, PATTERN, SHARD_CHANNEL } from "../../messages/messages.ts";
 import { CHANNELS_FULL, channelTooLong } from "../error_replies.ts";
-import { type CommandRow, KEYLESS, LOADING, WHILE_SUBSCRIBED } from "../command_row.ts";
+import { type Command, defineCommand, nameRange, shardChannels } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { NO_KEY } from "../key_places.ts";
 
 /** What the replies are called, by kind. */
 const WORDS: readonly string[] = ["subscribe", "ssubscribe", "psubscribe"];
@@ -56,60 +55,79 @@ function confirm(
   else reply.integer(has.channelCount + has.patternCount);
 }
 
-const ROW = {
-  kind: KEYLESS,
-  flags: LOADING | WHILE_SUBSCRIBED,
-  group: "pubsub",
-  ...NO_KEY,
-} as const;
-
-export const SUBSCRIBE_ROWS: readonly CommandRow[] = [
-  {
-    ...ROW,
+export const SUBSCRIBE_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "subscribe",
+    syntax: "channel...",
     arity: -2,
+    channels: nameRange(1, -1),
+    flags: ["pubsub", "noscript", "loading", "stale", "while_subscribed"],
+    group: "pubsub",
     since: "2.0.0",
+    complexity: "O(N) where N is the number of channels to subscribe to.",
     summary: "Listen to channels",
     run: subscribe(CHANNEL),
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "unsubscribe",
+    syntax: "[channel...]",
     arity: -1,
+    flags: ["pubsub", "noscript", "loading", "stale", "while_subscribed"],
+    group: "pubsub",
     since: "2.0.0",
+    complexity: "O(N) where N is the number of clients already subscribed to a channel.",
     summary: "Stop listening to channels, or to all",
     run: unsubscribe(CHANNEL),
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "psubscribe",
+    syntax: "pattern(pattern:pattern)...",
     arity: -2,
+    channelPatterns: nameRange(1, -1),
+    flags: ["pubsub", "noscript", "loading", "stale", "while_subscribed"],
+    group: "pubsub",
     since: "2.0.0",
+    complexity: "O(N) where N is the number of patterns the client is already subscribed to.",
     summary: "Listen to all channels whose names match patterns",
     run: subscribe(PATTERN),
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "punsubscribe",
+    syntax: "[pattern:pattern...]",
     arity: -1,
+    flags: ["pubsub", "noscript", "loading", "stale", "while_subscribed"],
+    group: "pubsub",
     since: "2.0.0",
+    complexity:
+      "O(N+M) where N is the number of patterns the client is already subscribed and M is the number of total patterns subscribed in the system (by any client).",
     summary: "Stop listening to patterns, or to all",
     run: unsubscribe(PATTERN),
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "ssubscribe",
+    syntax: "shardchannel...",
     arity: -2,
+    keys: [shardChannels(1, -1)],
+    channels: nameRange(1, -1),
+    flags: ["pubsub", "noscript", "loading", "stale", "while_subscribed", "no_forward"],
+    group: "pubsub",
     since: "7.0.0",
+    complexity: "O(N) where N is the number of shard channels to subscribe to.",
+    example: "<channel> <channel>",
     summary: "Listen to sharded channels, which are names of their own here",
     run: subscribe(SHARD_CHANNEL),
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "sunsubscribe",
+    syntax: "[shardchannel...]",
     arity: -1,
+    keys: [shardChannels(1, -1)],
+    flags: ["pubsub", "noscript", "loading", "stale", "while_subscribed", "no_forward", "any_slot"],
+    group: "pubsub",
     since: "7.0.0",
+    complexity: "O(N) where N is the number of clients already subscribed to a shard channel.",
+    example: "<channel> <channel>",
     summary: "Stop listening to sharded channels, or to all",
     run: unsubscribe(SHARD_CHANNEL),
-  },
+  }),
 ];

@@ -3,12 +3,9 @@ import * as errors from "../error_replies.ts";
 import { toWallMs } from "../../clock.ts";
 import { functionsPayload, readFunctions, WRONG_PAYLOAD } from "../../rdb/functions.ts";
 import { RUNNING_FUNCTION } from "../../store/store.ts";
-import { KEYLESS, SCRIPTS, SLOW } from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
-import { runSubcommand } from "../container.ts";
+import { type Command, countedKeys, defineCommand, defineContainer } from "../define_command.ts";
 import type { CommandContext, FunctionLibrary, LibraryPolicy } from "../context/context.ts";
 import { globMatches } from "../../bytes/glob.ts";
-import { NO_KEY } from "../key_places.ts";
 import { endLongScripts } from "./script_commands.ts";
 
 /** FUNCTION LOAD [REPLACE] code */
@@ -138,91 +135,134 @@ function restore(c: CommandContext): void {
   if (c.scripts.addLibraries(c, codes, policy) !== null) c.reply.ok();
 }
 
-const ROW = { kind: KEYLESS, group: "scripting", flags: SLOW, since: "7.0.0", ...NO_KEY } as const;
-/** Changes libraries, which are logged. */
-const CHANGE = { ...ROW, flags: SLOW | SCRIPTS } as const;
-
-export const FUNCTION_SUBCOMMANDS: readonly CommandRow[] = [
-  {
-    ...CHANGE,
+const FUNCTION_SUBCOMMANDS: readonly Command[] = [
+  defineCommand({
     name: "function|delete",
+    syntax: "library-name",
     arity: 3,
+    flags: ["write", "noscript", "slow", "lua"],
+    group: "scripting",
+    since: "7.0.0",
+    complexity: "O(1)",
+    tips: "request_policy:all_shards response_policy:all_succeeded",
     summary: "Delete a library and its functions",
     run: remove,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "function|dump",
     arity: 2,
+    flags: ["noscript", "slow", "lua"],
+    group: "scripting",
+    since: "7.0.0",
+    complexity: "O(N) where N is the number of functions",
     summary: "Get all libraries as a payload for FUNCTION RESTORE",
     run: dump,
-  },
-  {
-    ...CHANGE,
+  }),
+  defineCommand({
     name: "function|flush",
+    syntax: "[async(ASYNC | SYNC)]",
     arity: -2,
+    flags: ["write", "noscript", "slow", "lua"],
+    group: "scripting",
+    since: "7.0.0",
+    complexity: "O(N) where N is the number of functions deleted",
+    tips: "request_policy:all_shards response_policy:all_succeeded",
     summary: "Delete all libraries",
     run: flush,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "function|kill",
     arity: 2,
+    flags: ["noscript", "allow_busy", "slow", "lua"],
+    group: "scripting",
+    since: "7.0.0",
+    complexity: "O(1)",
+    tips: "request_policy:all_shards response_policy:one_succeeded",
     summary: "End a function that runs for long and has changed nothing",
     run: (c) => endLongScripts(c, RUNNING_FUNCTION),
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "function|list",
+    syntax: "[LIBRARYNAME=library-name-pattern] [WITHCODE]",
     arity: -2,
+    flags: ["noscript", "slow", "lua"],
+    group: "scripting",
+    since: "7.0.0",
+    complexity: "O(N) where N is the number of functions",
+    tips: "nondeterministic_output_order",
     summary: "Return the libraries and their functions",
     run: list,
-  },
-  {
-    ...CHANGE,
+  }),
+  defineCommand({
     name: "function|load",
+    syntax: "[REPLACE] function-code",
     arity: -3,
+    flags: ["write", "denyoom", "noscript", "slow", "lua"],
+    group: "scripting",
+    since: "7.0.0",
+    complexity: "O(1) (considering compilation time is redundant)",
+    tips: "request_policy:all_shards response_policy:all_succeeded",
     summary: "Create a library of functions",
     run: load,
-  },
-  {
-    ...CHANGE,
+  }),
+  defineCommand({
     name: "function|restore",
+    syntax: "serialized-value [policy(FLUSH | APPEND | REPLACE)]",
     arity: -3,
+    flags: ["write", "denyoom", "noscript", "slow", "lua"],
+    group: "scripting",
+    since: "7.0.0",
+    complexity: "O(N) where N is the number of functions on the payload",
+    tips: "request_policy:all_shards response_policy:all_succeeded",
     summary: "Create the libraries that FUNCTION DUMP gave",
     run: restore,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "function|stats",
     arity: 2,
+    flags: ["noscript", "allow_busy", "slow", "lua"],
+    group: "scripting",
+    since: "7.0.0",
+    complexity: "O(1)",
+    tips: "nondeterministic_output request_policy:all_shards response_policy:special",
     summary: "Tell of the function that runs, and count libraries and functions",
     run: stats,
-  },
+  }),
 ];
 
-export const FUNCTION_ROWS: readonly CommandRow[] = [
-  {
-    ...CHANGE,
+export const FUNCTION_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "fcall",
+    syntax: "function numkeys:integer [key...] [arg...]",
     arity: -3,
+    keys: [countedKeys(2, "RW access update")],
+    flags: ["noscript", "stale", "skip_monitor", "no_mandatory_keys", "slow", "lua", "may_write"],
+    group: "scripting",
+    since: "7.0.0",
+    complexity: "Depends on the function that is executed.",
     summary: "Call a function",
     run: (c) => c.scripts.callFunction(c, false),
-  },
-  {
-    ...CHANGE,
+  }),
+  defineCommand({
     name: "fcall_ro",
+    syntax: "function numkeys:integer [key...] [arg...]",
     arity: -3,
+    keys: [countedKeys(2, "RO access")],
+    flags: ["readonly", "noscript", "stale", "skip_monitor", "no_mandatory_keys", "slow", "lua"],
+    group: "scripting",
+    since: "7.0.0",
+    complexity: "Depends on the function that is executed.",
     summary: "Call a function that changes nothing",
     run: (c) => c.scripts.callFunction(c, true),
-  },
-  {
-    ...CHANGE,
+  }),
+  defineContainer({
     name: "function",
     arity: -2,
+    helpCategories: ["scripting"],
+    group: "scripting",
+    since: "7.0.0",
     summary: "Commands about functions",
-    run: (c) => runSubcommand(c, "function", FUNCTION_SUBCOMMANDS),
-  },
+  }, FUNCTION_SUBCOMMANDS),
 ];
 
 const encoder = new TextEncoder();

@@ -1,10 +1,7 @@
 // SCRIPT and its subcommands: the scripts that all workers have, and the end of one that runs for long.
 import * as errors from "../error_replies.ts";
-import { KEYLESS, SCRIPTS, SLOW } from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
-import { runSubcommand } from "../container.ts";
+import { type Command, defineCommand, defineContainer } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { NO_KEY } from "../key_places.ts";
 import { RUNNING_SCRIPT } from "../../store/store.ts";
 
 /** SCRIPT EXISTS sha1 [sha1 ...] */
@@ -41,44 +38,61 @@ export function endLongScripts(c: CommandContext, wanted: number): void {
   c.reply.ok();
 }
 
-const ROW = { kind: KEYLESS, group: "scripting", flags: SLOW, since: "2.6.0", ...NO_KEY } as const;
-
-export const SCRIPT_SUBCOMMANDS: readonly CommandRow[] = [
-  {
-    ...ROW,
+const SCRIPT_SUBCOMMANDS: readonly Command[] = [
+  defineCommand({
     name: "script|exists",
+    syntax: "sha1...",
     arity: -3,
+    flags: ["noscript", "slow", "lua"],
+    group: "scripting",
+    since: "2.6.0",
+    complexity: "O(N)",
+    tips: "request_policy:all_shards response_policy:agg_logical_and",
     summary: "Return which of these scripts the server has",
     run: exists,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "script|flush",
+    syntax: "[async(ASYNC | SYNC)]@6.2.0",
     arity: -2,
+    flags: ["noscript", "slow", "lua"],
+    group: "scripting",
+    since: "2.6.0",
+    complexity: "O(N)",
+    tips: "request_policy:all_nodes response_policy:all_succeeded",
     summary: "Forget all scripts",
     run: flush,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "script|kill",
     arity: 2,
+    flags: ["noscript", "allow_busy", "slow", "lua"],
+    group: "scripting",
+    since: "2.6.0",
+    complexity: "O(1)",
+    tips: "request_policy:all_shards response_policy:one_succeeded",
     summary: "End a script that runs for long and has changed nothing",
     run: (c) => endLongScripts(c, RUNNING_SCRIPT),
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "script|load",
+    syntax: "script",
     arity: 3,
+    flags: ["noscript", "stale", "slow", "lua"],
+    group: "scripting",
+    since: "2.6.0",
+    complexity: "O(N) with N being the length in bytes of the script body.",
+    tips: "request_policy:all_nodes response_policy:all_succeeded",
     summary: "Give the server a script, and return its SHA-1",
     run: (c) => c.scripts.load(c),
-  },
+  }),
 ];
 
-export const SCRIPT_ROWS: readonly CommandRow[] = [{
-  ...ROW,
-  flags: SLOW | SCRIPTS,
+export const SCRIPT_COMMANDS: readonly Command[] = [defineContainer({
   name: "script",
   arity: -2,
+  helpCategories: ["scripting"],
+  group: "scripting",
+  since: "2.6.0",
   summary: "Commands about scripts",
-  run: (c) => runSubcommand(c, "script", SCRIPT_SUBCOMMANDS),
-}];
+}, SCRIPT_SUBCOMMANDS)];

@@ -4,9 +4,8 @@ import { AggregateRun } from "../../search/aggregate/aggregate_run.ts";
 import { bytesOf } from "../../search/aggregate/columns.ts";
 import type { Row, Value } from "../../search/aggregate/value.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
-import { type CommandRow, KEYLESS, SLOW } from "../command_row.ts";
+import { type Command, defineCommand } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { NO_KEY } from "../key_places.ts";
 import { readAggregation } from "./aggregate_arguments.ts";
 import { openIndex, replyResults, searchInTurns } from "./index_search.ts";
 
@@ -83,16 +82,16 @@ function writeValue(reply: ReplyWriter, value: Value): void {
   }
 }
 
-export const AGGREGATE_ROWS: readonly CommandRow[] = [
-  {
-    ...NO_KEY,
-    kind: KEYLESS,
-    flags: SLOW,
-    group: "search",
+export const AGGREGATE_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "ft.aggregate",
+    syntax: "index query [steps...]",
     arity: -3,
+    flags: ["readonly", "noscript", "slow", "single_group"],
+    group: "search",
     since: "1.1.0",
+    complexity: "O(N) where N is the number of hashes that the index has.",
     summary: "Group, sort and compute with the hashes that a search finds",
     run: aggregate,
-  },
+  }),
 ];

@@ -1,10 +1,9 @@
 // FT.ALIASADD, FT.ALIASUPDATE and FT.ALIASDEL: further names of search indexes, so that a new index takes the place of an old one
 // while clients go on.
 import type { SearchIndex } from "../../search/search_index.ts";
-import { type CommandRow, KEYLESS, NO_MULTI, SLOW } from "../command_row.ts";
+import { type Command, defineCommand } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { NO_KEY } from "../key_places.ts";
-import { READS } from "../prefix_rights.ts";
+import { CHANGES } from "../prefix_rights.ts";
 import { openedIndex, problemSince, publish } from "./index_commands.ts";
 
 const ALIASES_MAX = 100;
@@ -20,13 +19,15 @@ function update(c: CommandContext): void {
 }
 
 function give(c: CommandContext, mayMove: boolean): void {
-  const alias = c.argText(1), index = openedIndex(c, READS, 2);
+  const alias = c.argText(1), index = openedIndex(c, CHANGES, 2);
   if (index === null) return;
   const { searches } = c.services, before = searches.find(c.session.database, alias);
   if (before !== null && (!mayMove || before.name === alias)) {
     return c.reply.error(`ERR Alias already exists: ${alias}`);
   }
   if (before === index) return c.reply.ok();
+  // Moving an alias also changes the index that loses it.
+  if (before !== null && openedIndex(c, CHANGES) === null) return;
   // First the new one: meanwhile the alias leads to the older index.
   const problem = rename(c, index, [...index.definition.aliases ?? [], alias]) ??
     (before === null ? null : take(c, before, alias));
@@ -40,7 +41,7 @@ function remove(c: CommandContext): void {
   if (index === null || index.name === alias) {
     return c.reply.error(`ERR Alias does not exist: ${alias}`);
   }
-  if (openedIndex(c, READS) === null) return;
+  if (openedIndex(c, CHANGES) === null) return;
   const problem = take(c, index, alias);
   if (problem === null) c.reply.ok();
   else c.reply.error(problem);
@@ -56,34 +57,41 @@ function rename(c: CommandContext, index: SearchIndex, aliases: string[]): strin
   return publish(c, index.name, { ...index.definition, aliases }, () => problemSince(c, index));
 }
 
-const ROW = {
-  ...NO_KEY,
-  kind: KEYLESS,
-  flags: SLOW | NO_MULTI,
-  group: "search",
-  since: "1.0.0",
-} as const;
-
-export const ALIAS_ROWS: readonly CommandRow[] = [
-  {
-    ...ROW,
+export const ALIAS_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "ft.aliasadd",
+    syntax: "alias index",
     arity: 3,
+    flags: ["write", "noscript", "slow"],
+    unlistedFlags: ["no_multi"],
+    group: "search",
+    since: "1.0.0",
+    complexity: "O(1)",
     summary: "Give a search index another name",
     run: add,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "ft.aliasupdate",
+    syntax: "alias index",
     arity: 3,
+    flags: ["write", "noscript", "slow"],
+    unlistedFlags: ["no_multi"],
+    group: "search",
+    since: "1.0.0",
+    complexity: "O(1)",
     summary: "Give a search index another name, which may have been that of another one",
     run: update,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "ft.aliasdel",
+    syntax: "alias",
     arity: 2,
+    flags: ["write", "noscript", "slow"],
+    unlistedFlags: ["no_multi"],
+    group: "search",
+    since: "1.0.0",
+    complexity: "O(1)",
     summary: "Take another name from a search index",
     run: remove,
-  },
+  }),
 ];

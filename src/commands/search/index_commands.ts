@@ -6,21 +6,18 @@ import {
 } from "../../search/definition.ts";
 import * as M from "../../search/row_memory.ts";
 import type { SearchIndex } from "../../search/search_index.ts";
-import type { KeyAccess } from "../../users/ruled_command.ts";
+import type { KeyAccess } from "../../users/rights.ts";
 import type { EffectLog } from "../../wal/effects.ts";
-import { type CommandRow, KEYLESS, NO_MULTI, SLOW } from "../command_row.ts";
+import { type Command, defineCommand } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { INDEX_DENIED, logFailed, SYNTAX } from "../error_replies.ts";
-import { NO_KEY } from "../key_places.ts";
-import { CHANGES, mayUsePrefixes, READS } from "../prefix_rights.ts";
+import { CHANGES, EVERY_KEY, mayUsePrefixes, READS } from "../prefix_rights.ts";
 import { dropEntries, logRoom, settleChanges } from "./entry_removal.ts";
 import { readAddedFields, readDefinition } from "./index_arguments.ts";
 
 /** For so long the reply waits for rows of entries that are there already; then they are made behind it. */
 const FILL_WAIT_MS = 1000;
 const NO_DEFINITION = new Uint8Array(0);
-/** The prefix of every key. */
-const EVERY_KEY = [new Uint8Array(0)];
 const encoder = new TextEncoder();
 const MEBIBYTE = 2 ** 20;
 export const NO_ROW_MEMORY =
@@ -52,7 +49,7 @@ function create(c: CommandContext): void {
 
 /** FT.ALTER index [SKIPINITIALSCAN] SCHEMA ADD field [AS name] type ...: the index begins anew with the fields added. */
 function alter(c: CommandContext): void {
-  const index = openedIndex(c, READS);
+  const index = openedIndex(c, CHANGES);
   if (index === null) return;
   const definition = readAddedFields(c, index.definition);
   if (typeof definition === "string") return c.reply.error(definition);
@@ -124,7 +121,7 @@ function mayUseIndex(
 function dropIndex(c: CommandContext): void {
   const { searches } = c.services, { store, session: { database } } = c;
   if (c.argCount > 3 || c.argCount === 3 && !c.argIs(2, "DD")) return c.reply.error(SYNTAX);
-  const index = openedIndex(c, c.argCount === 3 ? CHANGES : READS);
+  const index = openedIndex(c, CHANGES);
   if (index === null) return;
   const { name } = index, effects = c.effects as EffectLog | null;
   const drop = () => {
@@ -266,60 +263,64 @@ function pair({ reply }: CommandContext, key: string, value: string): void {
   reply.bulkText(value);
 }
 
-export const SEARCH_INDEX_ROWS: readonly CommandRow[] = [
-  {
-    ...NO_KEY,
-    kind: KEYLESS,
-    flags: SLOW | NO_MULTI,
-    group: "search",
+export const SEARCH_INDEX_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "ft.create",
+    syntax: "index [options...] SCHEMA=schema...",
     arity: -5,
+    flags: ["write", "noscript", "slow"],
+    unlistedFlags: ["no_multi"],
+    group: "search",
     since: "1.0.0",
+    complexity: "O(N) where N is the number of keys in the database.",
+    example: "index SCHEMA title TAG",
     summary: "Make a search index of the hashes whose keys begin with certain prefixes",
     run: create,
-  },
-  {
-    ...NO_KEY,
-    kind: KEYLESS,
-    flags: SLOW | NO_MULTI,
-    group: "search",
+  }),
+  defineCommand({
     name: "ft.alter",
+    syntax: "index [SKIPINITIALSCAN] SCHEMA ADD=fields...",
     arity: -6,
+    flags: ["write", "noscript", "slow"],
+    unlistedFlags: ["no_multi"],
+    group: "search",
     since: "1.0.0",
+    complexity: "O(N) where N is the number of keys in the database.",
+    example: "index SCHEMA ADD title TAG",
     summary: "Add fields to a search index",
     run: alter,
-  },
-  {
-    ...NO_KEY,
-    kind: KEYLESS,
-    flags: SLOW | NO_MULTI,
-    group: "search",
+  }),
+  defineCommand({
     name: "ft.dropindex",
+    syntax: "index [DD]",
     arity: -2,
+    flags: ["write", "noscript", "slow"],
+    unlistedFlags: ["no_multi"],
+    group: "search",
     since: "2.0.0",
+    complexity: "O(1), or O(N) with DD where N is the number of hashes that the index has.",
     summary: "Remove a search index, and with DD its hashes too",
     run: dropIndex,
-  },
-  {
-    ...NO_KEY,
-    kind: KEYLESS,
-    flags: 0,
-    group: "search",
+  }),
+  defineCommand({
     name: "ft.info",
+    syntax: "index",
     arity: 2,
+    flags: ["readonly", "noscript"],
+    group: "search",
     since: "1.0.0",
+    complexity: "O(1)",
     summary: "Tell about a search index: its fields, hashes and memory",
     run: info,
-  },
-  {
-    ...NO_KEY,
-    kind: KEYLESS,
-    flags: 0,
-    group: "search",
+  }),
+  defineCommand({
     name: "ft._list",
     arity: 1,
+    flags: ["readonly", "noscript"],
+    group: "search",
     since: "2.0.0",
+    complexity: "O(N) where N is the number of indexes.",
     summary: "List the search indexes of the database",
     run: list,
-  },
+  }),
 ];

@@ -6,9 +6,8 @@ import { distanceNames, parseQuery, type Query } from "../../search/query.ts";
 import type { SearchIndex } from "../../search/search_index.ts";
 import { type Hit, SearchRun } from "../../search/search_run.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
-import { type CommandRow, KEYLESS, SLOW } from "../command_row.ts";
+import { type Command, defineCommand } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { NO_KEY } from "../key_places.ts";
 import {
   noSuchCount,
   nothingFollows,
@@ -207,16 +206,16 @@ function distanceAs(distanceName: string, returned: readonly Returned[] | null):
   return returned.find(({ name }) => name === distanceName)?.as ?? null;
 }
 
-export const SEARCH_ROWS: readonly CommandRow[] = [
-  {
-    ...NO_KEY,
-    kind: KEYLESS,
-    flags: SLOW,
-    group: "search",
+export const SEARCH_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "ft.search",
+    syntax: "index query [options...]",
     arity: -3,
+    flags: ["readonly", "noscript", "slow", "single_group"],
+    group: "search",
     since: "1.0.0",
+    complexity: "O(N) where N is the number of hashes that the index has.",
     summary: "Find hashes by the distance of their vectors, by tags and by numbers",
     run: search,
-  },
+  }),
 ];

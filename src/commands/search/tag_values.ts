@@ -2,9 +2,8 @@
 import { fieldCalled, type TagField } from "../../search/definition.ts";
 import { tagsOf } from "../../search/filter.ts";
 import { SearchRun } from "../../search/search_run.ts";
-import { type CommandRow, KEYLESS, SLOW } from "../command_row.ts";
+import { type Command, defineCommand } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { NO_KEY } from "../key_places.ts";
 import { openIndex, searchInTurns } from "./index_search.ts";
 
 class TagWalk {
@@ -52,16 +51,16 @@ function tagValues(c: CommandContext): void {
   });
 }
 
-export const TAG_VALUE_ROWS: readonly CommandRow[] = [
-  {
-    ...NO_KEY,
-    kind: KEYLESS,
-    flags: SLOW,
-    group: "search",
+export const TAG_VALUE_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "ft.tagvals",
+    syntax: "index field",
     arity: 3,
+    flags: ["readonly", "noscript", "slow", "single_group"],
+    group: "search",
     since: "1.0.0",
+    complexity: "O(N) where N is the number of hashes that the index has.",
     summary: "List the tags that hashes of a search index have in a field",
     run: tagValues,
-  },
+  }),
 ];

@@ -1,9 +1,7 @@
 // ACL and its subcommands: users, their rules, and what they were refused.
-import { ASKS, type CommandRow, KEYLESS, LOADING, SLOW } from "../command_row.ts";
-import { runSubcommand } from "../container.ts";
+import { argumentsFrom, type Command, defineCommand, defineContainer } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { NOT_AN_INTEGER, wrongArity, wrongSubcommand } from "../error_replies.ts";
-import { NO_KEY } from "../key_places.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import { type DenialEntry, merged } from "../../users/denial_log.ts";
 import { denialText } from "../../users/denial_text.ts";
@@ -130,15 +128,11 @@ function generatePassword(c: CommandContext): void {
 function dryRun(c: CommandContext): void {
   const { reply, services: { users }, batch } = c, name = c.argText(2), user = users.find(name);
   if (user === undefined) return reply.error(`ERR User '${name}' not found`);
-  const { rows } = users.names().commands, word = c.argText(3).toLowerCase();
-  const rowIndex = rows.findIndex((row) => row.name === word), row = rows[rowIndex];
-  const argCount = c.argCount - 3;
-  const command = row?.subcommands == null || argCount < 2
-    ? row
-    : row.subcommands.get(c.argText(4).toLowerCase());
-  if (command === undefined) return reply.error(`ERR Command '${c.argText(3)}' not found`);
+  const argCount = c.argCount - 3,
+    command = users.names().commands.resolve(batch, c.first + 3, argCount);
+  if (command === null) return reply.error(`ERR Command '${c.argText(3)}' not found`);
   if (!command.hasArity(argCount)) return reply.error(wrongArity(command.name));
-  const denial = users.rightsOf(name)?.denial(rowIndex, batch, c.first + 3, argCount) ?? null;
+  const denial = users.rightsOf(name)?.denial(command, batch, c.first + 3, argCount) ?? null;
   if (denial === null) reply.ok();
   else reply.bulkText(denialText(denial, true));
 }
@@ -202,110 +196,147 @@ function save(c: CommandContext): void {
   else c.reply.error(`ERR There was an error trying to save the ACLs: ${problem}`);
 }
 
-const ROW = {
-  kind: KEYLESS,
-  flags: LOADING,
-  group: "server",
-  since: "6.0.0",
-  ...NO_KEY,
-} as const;
-const CHANGES = { ...ROW, flags: LOADING | SLOW | ASKS } as const;
-
-export const ACL_SUBCOMMANDS: readonly CommandRow[] = [
-  {
-    ...ROW,
+const ACL_SUBCOMMANDS: readonly Command[] = [
+  defineCommand({
     name: "acl|cat",
+    syntax: "[categoryname]",
     arity: -2,
+    flags: ["noscript", "loading", "stale"],
+    group: "server",
+    since: "6.0.0",
+    complexity: "O(1) since the categories and commands are a fixed set.",
     summary: "Return the categories of commands, or the commands of one",
     run: categories,
-  },
-  {
-    ...CHANGES,
+  }),
+  defineCommand({
     name: "acl|deluser",
+    syntax: "username...",
     arity: -3,
+    flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers"],
+    group: "server",
+    since: "6.0.0",
+    complexity: "O(1) amortized time considering the typical user.",
     summary: "Remove users, and close their connections",
     run: deleteUsers,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "acl|dryrun",
+    syntax: "username command [arg...]",
     arity: -4,
+    // The command that is tried may have secrets of its own.
+    secrets: argumentsFrom(4),
+    flags: ["admin", "noscript", "loading", "stale"],
+    group: "server",
     since: "7.0.0",
+    complexity: "O(1).",
     summary: "Tell whether a user may run a command, without running it",
     run: dryRun,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "acl|genpass",
+    syntax: "[bits:integer]",
     arity: -2,
+    flags: ["noscript", "loading", "stale"],
+    group: "server",
+    since: "6.0.0",
+    complexity: "O(1)",
     summary: "Return a random password, of 256 bits if not told",
     run: generatePassword,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "acl|getuser",
+    syntax: "username",
     arity: 3,
+    flags: ["admin", "noscript", "loading", "stale"],
+    group: "server",
+    since: "6.0.0",
+    complexity:
+      "O(N). Where N is the number of password, command and pattern rules that the user has.",
     summary: "Return the rules of a user",
     run: getUser,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "acl|list",
     arity: 2,
+    flags: ["admin", "noscript", "loading", "stale"],
+    group: "server",
+    since: "6.0.0",
+    complexity: "O(N). Where N is the number of configured users.",
     summary: "Return the rules of all users, as a file has them",
     run: ({ reply, services }) => replyTexts(reply, services.users.all.map(({ line }) => line)),
-  },
-  {
-    ...CHANGES,
+  }),
+  defineCommand({
     name: "acl|load",
     arity: 2,
+    flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers"],
+    group: "server",
+    since: "6.0.0",
+    complexity: "O(N). Where N is the number of configured users.",
     summary: "Read the users from the file of --aclfile again",
     run: load,
-  },
-  {
-    ...CHANGES,
+  }),
+  defineCommand({
     name: "acl|log",
+    syntax: "[operation(count:integer | RESET)]",
     arity: -2,
+    flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers"],
+    group: "server",
+    since: "6.0.0",
+    complexity: "O(N) with N being the number of entries shown.",
     summary: "Return what users were refused lately, or forget it",
     run: log,
-  },
-  {
-    ...ROW,
-    flags: LOADING | SLOW,
+  }),
+  defineCommand({
     name: "acl|save",
     arity: 2,
+    flags: ["admin", "noscript", "loading", "stale", "slow"],
+    group: "server",
+    since: "6.0.0",
+    complexity: "O(N). Where N is the number of configured users.",
     summary: "Write the users into the file of --aclfile",
     run: save,
-  },
-  {
-    ...CHANGES,
+  }),
+  defineCommand({
     name: "acl|setuser",
+    syntax: "username [rule...]",
     arity: -3,
+    secrets: argumentsFrom(2),
+    flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers"],
+    group: "server",
+    since: "6.0.0",
+    complexity: "O(N). Where N is the number of rules provided.",
     summary: "Make a user, or change what it may do",
     run: setUser,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "acl|users",
     arity: 2,
+    flags: ["admin", "noscript", "loading", "stale"],
+    group: "server",
+    since: "6.0.0",
+    complexity: "O(N). Where N is the number of configured users.",
     summary: "Return the names of all users",
     run: ({ reply, services }) => replyTexts(reply, services.users.all.map(({ name }) => name)),
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "acl|whoami",
     arity: 2,
+    flags: ["noscript", "loading", "stale"],
+    group: "server",
+    since: "6.0.0",
+    complexity: "O(1)",
     summary: "Return the user of the connection",
     run: (c) => c.reply.bulkText(c.session.user),
-  },
+  }),
 ];
 
-export const ACL_ROWS: readonly CommandRow[] = [{
-  ...ROW,
+export const ACL_COMMANDS: readonly Command[] = [defineContainer({
   name: "acl",
   arity: -2,
+  group: "server",
+  since: "6.0.0",
+  complexity: "Depends on subcommand.",
   summary: "Commands about users and what they may do",
-  run: (c) => runSubcommand(c, "acl", ACL_SUBCOMMANDS),
-}];
+}, ACL_SUBCOMMANDS)];
 
 const strict = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });

@@ -2,14 +2,26 @@
 import { setParameters, withRedisParameters } from "../../config/parameters.ts";
 import { MAXMEMORY_WHILE_LOADING, NO_CONFIG_FILE, SYNTAX } from "../error_replies.ts";
 import { ProcessState } from "../../config/settings.ts";
-import { ASKS, type CommandRow, KEYLESS, LOADING, SLOW } from "../command_row.ts";
-import { runSubcommand } from "../container.ts";
+import {
+  type Command,
+  defineCommand,
+  defineContainer,
+  type Invocation,
+  isWord,
+} from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { globMatches, PATTERN_BYTES_MAX } from "../../bytes/glob.ts";
-import { NO_KEY } from "../key_places.ts";
 import { whenAllKnow } from "./acl_commands.ts";
 import { PASSWORD_PARAMETER, passwordParameter } from "./password_parameter.ts";
 
+const SECRET_PARAMETERS = [
+  "REQUIREPASS",
+  "MASTERAUTH",
+  "MASTERUSER",
+  "PRIMARYAUTH",
+  "TLS-KEY-FILE-PASS",
+  "TLS-CLIENT-KEY-FILE-PASS",
+];
 const encoder = new TextEncoder();
 
 /** CONFIG GET pattern [pattern ...]; a plain name comes back as it was written. */
@@ -91,54 +103,70 @@ function rewrite(c: CommandContext): void {
   );
 }
 
-const ROW = {
-  kind: KEYLESS,
-  flags: LOADING | SLOW,
-  group: "server",
-  since: "2.0.0",
-  ...NO_KEY,
-} as const;
+/** The arguments of CONFIG SET that follow the name of a secret parameter. */
+function secretValues({ batch, first, argCount }: Invocation): number[] {
+  const positions: number[] = [];
+  for (let position = 2; position < argCount; position++) {
+    if (SECRET_PARAMETERS.some((name) => isWord(batch, first + position, name))) {
+      positions.push(position + 1);
+    }
+  }
+  return positions;
+}
 
-export const CONFIG_SUBCOMMANDS: readonly CommandRow[] = [
-  {
-    ...ROW,
-    flags: ROW.flags | ASKS,
+const CONFIG_SUBCOMMANDS: readonly Command[] = [
+  defineCommand({
     name: "config|resetstat",
     arity: 2,
+    flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers"],
+    group: "server",
+    since: "2.0.0",
+    complexity: "O(1)",
     summary: "Count from zero again what INFO tells",
     run: resetStatistics,
-  },
-  {
-    ...ROW,
-    flags: ROW.flags | ASKS,
+  }),
+  defineCommand({
     name: "config|rewrite",
     arity: 2,
+    flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers"],
+    group: "server",
     since: "2.8.0",
+    complexity: "O(1)",
     summary: "Write what was changed into the file that the server was started with",
     run: rewrite,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "config|get",
+    syntax: "parameter(parameter)...",
     arity: -3,
+    flags: ["admin", "noscript", "loading", "stale", "slow"],
+    group: "server",
+    since: "2.0.0",
+    complexity: "O(N)",
     summary: "Return parameters that match the given patterns, and their values",
     run: get,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "config|set",
+    syntax: "parameter_value(parameter value)...",
     arity: -4,
+    secrets: secretValues,
+    flags: ["admin", "noscript", "loading", "stale", "slow"],
+    group: "server",
+    since: "2.0.0",
+    complexity: "O(N)",
+    tips: "request_policy:all_nodes response_policy:all_succeeded",
     summary: "Set parameters to the given values",
     run: set,
-  },
+  }),
 ];
 
-export const CONFIG_ROWS: readonly CommandRow[] = [
-  {
-    ...ROW,
+export const CONFIG_COMMANDS: readonly Command[] = [
+  defineContainer({
     name: "config",
     arity: -2,
+    group: "server",
+    since: "2.0.0",
     summary: "Commands about the configuration",
-    run: (c) => runSubcommand(c, "config", CONFIG_SUBCOMMANDS),
-  },
+  }, CONFIG_SUBCOMMANDS),
 ];

@@ -1,9 +1,8 @@
 // LATENCY and its subcommands: the times of commands out of the histograms, and the moments that took long.
 import { toWallMs } from "../../clock.ts";
-import { ASKS, type CommandRow, KEYLESS, LOADING, SLOW } from "../command_row.ts";
+import { type Command, defineCommand, defineContainer } from "../define_command.ts";
 import { bucketAbove, type Latency } from "../../telemetry/histogram.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
-import { runSubcommand } from "../container.ts";
 import type { CommandContext } from "../context/context.ts";
 import {
   type EventHistory,
@@ -11,7 +10,6 @@ import {
   mergeEvents,
 } from "../../telemetry/latency_events.ts";
 import { latencyAdvice, latencyGraph } from "../../telemetry/latency_report.ts";
-import { NO_KEY } from "../key_places.ts";
 
 /** Powers of two of ns between which LATENCY HISTOGRAM counts: 1 µs to about 34 s. */
 const EXPONENT_FIRST = 10;
@@ -134,67 +132,85 @@ function ask(
   );
 }
 
-const ROW = {
-  kind: KEYLESS,
-  flags: LOADING | SLOW | ASKS,
-  group: "server",
-  since: "2.8.13",
-  ...NO_KEY,
-} as const;
-
-export const LATENCY_SUBCOMMANDS: readonly CommandRow[] = [
-  {
-    ...ROW,
+const LATENCY_SUBCOMMANDS: readonly Command[] = [
+  defineCommand({
     name: "latency|doctor",
     arity: 2,
+    flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers"],
+    group: "server",
+    since: "2.8.13",
+    complexity: "O(1)",
+    tips: "nondeterministic_output request_policy:all_nodes response_policy:special",
     summary: "Tell what took long and what may help",
     run: doctor,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "latency|graph",
+    syntax: "event",
     arity: 3,
+    flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers"],
+    group: "server",
+    since: "2.8.13",
+    complexity: "O(1)",
+    tips: "nondeterministic_output request_policy:all_nodes response_policy:special",
     summary: "Draw an event's moments that took long",
     run: graph,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "latency|histogram",
+    syntax: "[command...]",
     arity: -2,
+    flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers"],
+    group: "server",
     since: "7.0.0",
+    complexity: "O(N)",
+    tips: "nondeterministic_output request_policy:all_nodes response_policy:special",
     summary: "Return the distribution of times of all commands, or of the given ones",
     run: histogram,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "latency|history",
+    syntax: "event",
     arity: 3,
+    flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers"],
+    group: "server",
+    since: "2.8.13",
+    complexity: "O(1)",
+    tips: "nondeterministic_output request_policy:all_nodes response_policy:special",
     summary: "Return an event's moments that took long, with their times in ms",
     run: history,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "latency|latest",
     arity: 2,
+    flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers"],
+    group: "server",
+    since: "2.8.13",
+    complexity: "O(1)",
+    tips: "nondeterministic_output request_policy:all_nodes response_policy:special",
     summary: "Return each event's last moment that took long, and its worst",
     run: latest,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "latency|reset",
+    syntax: "[event...]",
     arity: -2,
+    flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers"],
+    group: "server",
+    since: "2.8.13",
+    complexity: "O(1)",
+    tips: "request_policy:all_nodes response_policy:all_succeeded",
     summary: "Forget the moments of all events, or of the given ones",
     run: reset,
-  },
+  }),
 ];
 
-export const LATENCY_ROWS: readonly CommandRow[] = [
-  {
-    ...ROW,
+export const LATENCY_COMMANDS: readonly Command[] = [
+  defineContainer({
     name: "latency",
     arity: -2,
-    flags: LOADING | SLOW,
+    group: "server",
+    since: "2.8.13",
     summary: "Commands about how long things take",
-    run: (c) => runSubcommand(c, "latency", LATENCY_SUBCOMMANDS),
-  },
+  }, LATENCY_SUBCOMMANDS),
 ];

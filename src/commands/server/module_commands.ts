@@ -1,12 +1,10 @@
 // What a server without modules answers to MODULE, and how WAIT waits for replicas.
 import * as errors from "../error_replies.ts";
-import { type CommandRow, KEYLESS, LOADING } from "../command_row.ts";
-import { runSubcommand } from "../container.ts";
+import { type Command, defineCommand, defineContainer } from "../define_command.ts";
 import { type ClusterBoard, NODE_PRIMARY } from "../../process/cluster_board.ts";
-import { usualLevel } from "../connection/consistency_choice.ts";
+import { usualLevel } from "../cluster/consistency_choice.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { CONSISTENCY_ONE } from "../../session.ts";
-import { NO_KEY } from "../key_places.ts";
 
 /** Between two looks at how far replicas are. */
 const LOOK_MS = 20;
@@ -47,8 +45,6 @@ function waitForReplicas(
   })());
 }
 
-const ROW = { kind: KEYLESS, flags: LOADING, group: "server", ...NO_KEY } as const;
-
 /** Older versions of RedisVL and LangChain make no index unless there is a module of this name and of at least this version. */
 const SEARCH_MODULE_VERSION = 20_600;
 
@@ -68,47 +64,77 @@ function listModules({ reply }: CommandContext): void {
 
 const refuseModule = (c: CommandContext) => c.reply.error(errors.NO_MODULES);
 
-export const MODULE_SUBCOMMANDS: readonly CommandRow[] = [
-  {
-    ...ROW,
-    flags: 0,
+const MODULE_SUBCOMMANDS: readonly Command[] = [
+  defineCommand({
     name: "module|list",
     arity: 2,
+    flags: ["admin", "noscript"],
+    unlistedFlags: ["loading"],
+    group: "server",
     since: "4.0.0",
+    complexity: "O(N) where N is the number of loaded modules.",
+    tips: "nondeterministic_output_order",
     summary: "Return the modules whose commands there are: search",
     run: listModules,
-  },
-  ...([["load", -3, "4.0.0"], ["loadex", -3, "7.0.0"], ["unload", 3, "4.0.0"]] as const).map((
-    [name, arity, since],
-  ) => ({
-    ...ROW,
-    flags: 0,
-    name: `module|${name}`,
-    arity,
-    since,
+  }),
+  defineCommand({
+    name: "module|load",
+    syntax: "path [arg...]",
+    arity: -3,
+    flags: ["admin", "noscript", "no_async_loading"],
+    unlistedFlags: ["loading"],
+    group: "server",
+    since: "4.0.0",
+    complexity: "O(1)",
     summary: "Answered with an error: this server takes no modules",
     run: refuseModule,
-  })),
+  }),
+  defineCommand({
+    name: "module|loadex",
+    syntax: "path [{CONFIG=configs(name value)}...] [ARGS=args(arg)...]",
+    arity: -3,
+    flags: ["admin", "noscript", "no_async_loading"],
+    unlistedFlags: ["loading"],
+    group: "server",
+    since: "7.0.0",
+    complexity: "O(1)",
+    summary: "Answered with an error: this server takes no modules",
+    run: refuseModule,
+  }),
+  defineCommand({
+    name: "module|unload",
+    syntax: "name",
+    arity: 3,
+    flags: ["admin", "noscript", "no_async_loading"],
+    unlistedFlags: ["loading"],
+    group: "server",
+    since: "4.0.0",
+    complexity: "O(1)",
+    summary: "Answered with an error: this server takes no modules",
+    run: refuseModule,
+  }),
 ];
 
-export const MODULE_ROWS: readonly CommandRow[] = [
-  {
-    ...ROW,
+export const MODULE_COMMANDS: readonly Command[] = [
+  defineContainer({
     name: "module",
     arity: -2,
+    group: "server",
     since: "4.0.0",
+    complexity: "Depends on subcommand.",
     summary: "Questions about modules",
-    run: (c) => runSubcommand(c, "module", MODULE_SUBCOMMANDS),
-  },
-  {
-    ...ROW,
-    flags: 0,
-    group: "connection",
+  }, MODULE_SUBCOMMANDS),
+  defineCommand({
     name: "wait",
+    syntax: "numreplicas:integer timeout:integer",
     arity: 3,
+    flags: ["noscript"],
+    group: "connection",
     since: "3.0.0",
+    complexity: "O(1)",
+    tips: "request_policy:all_shards response_policy:agg_min",
     summary:
       "Wait until so many replicas have the connection's writes; a server by itself has none",
     run: wait,
-  },
+  }),
 ];

@@ -1,8 +1,7 @@
 // MONITOR: from here on the client is told every command that anybody runs.
 import { MONITOR_IN_MULTI } from "../error_replies.ts";
-import { type CommandRow, KEYLESS, LOADING } from "../command_row.ts";
+import { type Command, defineCommand } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { NO_KEY } from "../key_places.ts";
 
 /** MONITOR */
 function monitor(c: CommandContext): void {
@@ -11,16 +10,14 @@ function monitor(c: CommandContext): void {
   c.reply.ok();
 }
 
-export const MONITOR_ROWS: readonly CommandRow[] = [
-  {
-    ...NO_KEY,
-    kind: KEYLESS,
-    flags: LOADING,
-    group: "server",
+export const MONITOR_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "monitor",
     arity: 1,
+    flags: ["admin", "noscript", "loading", "stale"],
+    group: "server",
     since: "1.0.0",
     summary: "Show every command that the server runs, of all clients",
     run: monitor,
-  },
+  }),
 ];

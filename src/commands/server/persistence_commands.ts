@@ -1,8 +1,7 @@
 // Commands about snapshots and log: they ask main, which asks the keeper; nothing is written here.
 import { SYNTAX } from "../error_replies.ts";
-import { type CommandRow, KEYLESS, NO_MULTI, SLOW } from "../command_row.ts";
+import { type Command, defineCommand, OWN_SINCE } from "../define_command.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
-import { NO_KEY, OWN_SINCE } from "../key_places.ts";
 
 /** A snapshot of a large store takes seconds; who waits for one waits as long as main lets him. */
 const SNAPSHOT_MS_MAX = 3_600_000;
@@ -75,49 +74,59 @@ function isRunning(c: CommandContext): boolean {
   return (c.services.ring?.number("snapshotRunningSinceMs") ?? 0) !== 0;
 }
 
-const ROW = { kind: KEYLESS, group: "server", ...NO_KEY, flags: SLOW } as const;
-
-export const PERSISTENCE_ROWS: readonly CommandRow[] = [
-  {
-    ...ROW,
-    flags: SLOW | NO_MULTI,
+export const PERSISTENCE_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "save",
     arity: 1,
+    flags: ["admin", "noscript", "no_async_loading", "no_multi", "slow"],
+    group: "server",
     since: "1.0.0",
+    complexity: "O(N) where N is the total number of keys in all databases",
     summary: "Make a snapshot and wait for it",
     run: save,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "bgsave",
+    syntax: "[SCHEDULE]@3.2.2",
     arity: -1,
+    flags: ["admin", "noscript", "no_async_loading", "slow"],
+    group: "server",
     since: "1.0.0",
+    complexity: "O(1)",
     summary: "Make a snapshot in the background",
     run: bgsave,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "bgrewriteaof",
     arity: 1,
+    flags: ["admin", "noscript", "no_async_loading", "slow"],
+    group: "server",
     since: "1.0.0",
+    complexity: "O(1)",
     summary: "Compact the log in the background",
     run: bgrewriteaof,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "lastsave",
     arity: 1,
+    flags: ["stale", "fast", "slow"],
+    listedOnlyFlags: ["loading"],
+    categories: ["admin", "dangerous"],
+    group: "server",
     since: "1.0.0",
+    complexity: "O(1)",
+    tips: "nondeterministic_output",
     summary: "Tell when the last snapshot was made",
     run: lastsave,
-  },
-  {
-    ...ROW,
-    flags: SLOW | NO_MULTI,
+  }),
+  defineCommand({
     name: "compact",
     arity: 1,
+    flags: ["admin", "noscript", "no_multi", "slow"],
+    group: "server",
     since: OWN_SINCE,
+    complexity: "O(N) where N is the total number of keys in all databases",
     summary: "Make a snapshot, drop the log that it covers, and wait for both",
     run: save,
-  },
+  }),
 ];

@@ -1,13 +1,12 @@
 // Commands about the server as a whole: its size, emptying it, its clock, its end.
 import { toWallMs } from "../../clock.ts";
 import { SYNTAX } from "../error_replies.ts";
-import { type CommandRow, KEYLESS, LOADING, NO_MULTI, SLOW } from "../command_row.ts";
+import { type Command, defineCommand, OWN_SINCE } from "../define_command.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { flushDatabase } from "../databases.ts";
 import { replyInfo } from "./info.ts";
 import { askSnapshot, keepsEntries } from "./persistence_commands.ts";
-import { NO_KEY, OWN_SINCE } from "../key_places.ts";
 import { statsJson } from "../../telemetry/stats.ts";
 
 const ALL_DATABASES = -1;
@@ -79,70 +78,91 @@ function stats(c: CommandContext): void {
   c.reply.bulkText(statsJson(c.services, c.store, c.nowMs));
 }
 
-const ROW = { kind: KEYLESS, group: "server", ...NO_KEY } as const;
-
-export const SERVER_ROWS: readonly CommandRow[] = [
-  {
-    ...ROW,
+export const SERVER_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "dbsize",
     arity: 1,
-    flags: 0,
+    flags: ["readonly", "fast"],
+    categories: ["keyspace"],
+    group: "server",
     since: "1.0.0",
+    complexity: "O(1)",
+    tips: "request_policy:all_shards response_policy:agg_sum",
     summary: "Count the keys of the database",
     run: dbsize,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "flushdb",
+    syntax: "[async(ASYNC@4.0.0 | SYNC@6.2.0)]",
     arity: -1,
-    flags: SLOW,
+    flags: ["write", "slow", "small_effects"],
+    categories: ["keyspace", "dangerous"],
+    family: "delete",
+    group: "server",
     since: "1.0.0",
+    complexity: "O(N)",
+    tips: "request_policy:all_shards response_policy:all_succeeded",
     summary: "Delete all keys of the database",
     run: flush(false),
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "flushall",
+    syntax: "[async(ASYNC@4.0.0 | SYNC@6.2.0)]",
     arity: -1,
-    flags: SLOW,
+    flags: ["write", "slow", "small_effects"],
+    categories: ["keyspace", "dangerous"],
+    family: "delete",
+    group: "server",
     since: "1.0.0",
+    complexity: "O(N)",
+    tips: "request_policy:all_shards response_policy:all_succeeded",
     summary: "Delete all keys of all databases",
     run: flush(true),
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "info",
+    syntax: "[section...]",
     arity: -1,
-    flags: LOADING | SLOW,
+    flags: ["loading", "stale", "slow"],
+    categories: ["dangerous"],
+    group: "server",
     since: "1.0.0",
+    complexity: "O(1)",
+    tips: "nondeterministic_output request_policy:all_shards response_policy:special",
     summary: "Tell about the server in sections of lines",
     run: replyInfo,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "time",
     arity: 1,
-    flags: LOADING,
+    flags: ["loading", "stale", "fast", "no_keyspace"],
+    group: "server",
     since: "2.6.0",
+    complexity: "O(1)",
+    tips: "nondeterministic_output",
     summary: "Tell the server's time",
     run: time,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "shutdown",
+    syntax: "[nosave_save(NOSAVE | SAVE)] [NOW]@7.0.0 [FORCE]@7.0.0 [ABORT]@7.0.0",
     arity: -1,
-    flags: LOADING | SLOW | NO_MULTI,
+    flags: ["admin", "noscript", "loading", "stale", "no_multi", "allow_busy", "slow"],
+    group: "server",
     since: "1.0.0",
+    complexity: "O(N)",
     summary: "Stop the server",
     run: shutdown,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "stats",
     arity: 1,
-    flags: LOADING | SLOW,
+    flags: ["loading", "stale", "slow"],
+    group: "server",
     since: OWN_SINCE,
+    complexity: "O(1)",
+    tips: "nondeterministic_output",
     summary: "Tell hits, misses and service times as one line of JSON",
     run: stats,
-  },
+  }),
 ];

@@ -1,9 +1,7 @@
 // SLOWLOG and its subcommands: the slow commands of all workers as one log.
-import { ASKS, type CommandRow, KEYLESS, LOADING, SLOW } from "../command_row.ts";
-import { runSubcommand } from "../container.ts";
+import { type Command, defineCommand, defineContainer } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
-import { NO_KEY } from "../key_places.ts";
 import { wrongSubcommand } from "../error_replies.ts";
 import {
   mergeSlowLogs,
@@ -72,39 +70,49 @@ function ask(
   );
 }
 
-const ROW = {
-  kind: KEYLESS,
-  flags: LOADING | SLOW | ASKS,
-  group: "server",
-  since: "2.2.12",
-  ...NO_KEY,
-} as const;
-
-export const SLOW_LOG_SUBCOMMANDS: readonly CommandRow[] = [
-  {
-    ...ROW,
+const SLOW_LOG_SUBCOMMANDS: readonly Command[] = [
+  defineCommand({
     name: "slowlog|get",
+    syntax: "[count:integer]",
     arity: -2,
+    flags: ["admin", "loading", "stale", "slow", "asks_workers"],
+    group: "server",
+    since: "2.2.12",
+    complexity: "O(N)",
+    tips: "request_policy:all_nodes nondeterministic_output",
     summary: "Return the newest entries of the slow log, 10 of them if not told, all for -1",
     run: get,
-  },
-  {
-    ...ROW,
+  }),
+  defineCommand({
     name: "slowlog|len",
     arity: 2,
+    flags: ["admin", "loading", "stale", "slow", "asks_workers"],
+    group: "server",
+    since: "2.2.12",
+    complexity: "O(1)",
+    tips: "request_policy:all_nodes response_policy:agg_sum nondeterministic_output",
     summary: "Return the number of entries in the slow log",
     run: len,
-  },
-  { ...ROW, name: "slowlog|reset", arity: 2, summary: "Empty the slow log", run: reset },
+  }),
+  defineCommand({
+    name: "slowlog|reset",
+    arity: 2,
+    flags: ["admin", "loading", "stale", "slow", "asks_workers"],
+    group: "server",
+    since: "2.2.12",
+    complexity: "O(N)",
+    tips: "request_policy:all_nodes response_policy:all_succeeded",
+    summary: "Empty the slow log",
+    run: reset,
+  }),
 ];
 
-export const SLOW_LOG_ROWS: readonly CommandRow[] = [
-  {
-    ...ROW,
+export const SLOW_LOG_COMMANDS: readonly Command[] = [
+  defineContainer({
     name: "slowlog",
     arity: -2,
-    flags: LOADING | SLOW,
+    group: "server",
+    since: "2.2.12",
     summary: "Commands about the commands that took long",
-    run: (c) => runSubcommand(c, "slowlog", SLOW_LOG_SUBCOMMANDS),
-  },
+  }, SLOW_LOG_SUBCOMMANDS),
 ];

@@ -9,6 +9,7 @@ import {
   type ChangeEvent,
   entries,
   type MemberSet,
+  mutating,
   NUMBERS_MAX,
   TYPE_SET,
 } from "../../store/store.ts";
@@ -81,11 +82,11 @@ export class SetAccess {
     if (ref <= 0) return ref;
     set.openForChange(c.shard, ref, c.shard.slot, c.key(keyIndex).hash, c.nowMs);
     if (set.isDue) {
-      set.reap();
+      mutating(() => set.reap());
       c.ref = set.ref;
       if (set.count === 0) {
         // It had gone already, as far as anybody could see.
-        entries.removeAt(c.shard, set.slot, set.ref);
+        mutating(() => entries.removeAt(c.shard, set.slot, set.ref));
         return c.ref = 0;
       }
     }
@@ -140,6 +141,7 @@ export class SetAccess {
    * `commit()` and return without another reply.
    */
   add(keyIndex: number, from: number, end: number): number {
+    this.c.store.beginUnloggedChange();
     const c = this.c, { bytes, view, argStart, argEnd } = c.batch, { first } = c, { set } = this;
     if ((!this.isThere || end - from > 1) && !this.#admit(keyIndex, from, end)) return -1;
     let added = 0;
@@ -189,6 +191,7 @@ export class SetAccess {
 
   /** Removes argument `argIndex`; false if it is no member. */
   remove(argIndex: number): boolean {
+    this.c.store.beginUnloggedChange();
     const { batch: { bytes, view, argStart, argEnd }, first } = this.c, at = first + argIndex;
     if (!this.isThere || !this.set.remove(bytes, view, argStart[at], argEnd[at])) return false;
     this.#kind = REMOVE_FIELDS;
@@ -210,6 +213,7 @@ export class SetAccess {
    * runs again; return without reply.
    */
   removeListed(keyIndex: number, names: NameList, event: ChangeEvent): boolean {
+    this.c.store.beginUnloggedChange();
     const c = this.c, { set } = this, { effects } = c, isAll = names.count === set.count;
     const logBytes = names.bytesTaken + names.count * LOG_BYTES_PER_MEMBER;
     if (!isAll && !c.hasLogRoom(logBytes)) return false;
@@ -271,6 +275,7 @@ export class SetAccess {
       return c.removeEmpty(keyIndex, shard, slot, ref, event);
     }
     c.noteChanged(shard, slot, ref);
+    c.store.endUnloggedChange();
     if (event !== null) c.tell(event, keyIndex);
   }
 
@@ -279,6 +284,7 @@ export class SetAccess {
    * tells the event. False: a member comes twice, and the error is the reply, or there is no memory: return without another.
    */
   putWhole(keyIndex: number, members: RestoredMembers, expiresAtMs: number): boolean {
+    this.c.store.beginUnloggedChange();
     const c = this.c, { set } = this;
     let words = 0, areNumbers = true;
     for (members.rewind(); members.next();) {
@@ -310,6 +316,7 @@ export class SetAccess {
    * return without reply.
    */
   putCopy(toIndex: number, expiresAtMs: number): boolean {
+    this.c.store.beginUnloggedChange();
     const c = this.c, from = c.shard, ref = c.ref, bytes = this.logBytes();
     if (!c.hasLogRoom(bytes)) return false;
     const key = c.key(toIndex), shard = c.store.shardOf(key.hash);
@@ -325,6 +332,7 @@ export class SetAccess {
    * largest. Logged as one effect; the handler tells the event. False: no memory, return without reply.
    */
   putUnion(keyIndex: number, [largest, ...others]: readonly MemberSet[]): boolean {
+    this.c.store.beginUnloggedChange();
     const c = this.c, { set } = this, key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
     // Before the work is done: the command would else run again with all of it.
     const bytes = largest.bytesBound(LOG_BYTES_PER_MEMBER);

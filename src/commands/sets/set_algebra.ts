@@ -8,11 +8,17 @@ import {
   SYNTAX,
 } from "../error_replies.ts";
 import type { ChangeEvent, MemberSet } from "../../store/store.ts";
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import {
+  CHANGE_ALL,
+  type Command,
+  countedKeys,
+  defineCommand,
+  keyAt,
+  keyRange,
+  READ_ALL,
+} from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { NameList } from "../context/name_list.ts";
-import { ALL_KEYS } from "../key_places.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 import { replyMember } from "./set_access.ts";
 
@@ -133,66 +139,99 @@ function sintercard(c: CommandContext): void {
   if (eachCommon(c, sources, () => ++count !== limit)) c.reply.integer(count);
 }
 
-const READ = { kind: R.READ_ALL, flags: R.SLOW, group: "set", ...ALL_KEYS } as const;
-const STORE = { ...READ, kind: R.CHANGE_ALL, flags: R.DENY_OOM | R.SLOW } as const;
-
-export const SET_ALGEBRA_ROWS: readonly CommandRow[] = [
-  {
-    ...READ,
+export const SET_ALGEBRA_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "sinter",
+    syntax: "key...",
     arity: -2,
+    keys: [keyRange(1, -1, "RO access")],
+    kind: READ_ALL,
+    flags: ["slow"],
+    group: "set",
     since: "1.0.0",
+    complexity: "O(N*M)",
+    tips: "nondeterministic_output_order",
     summary: "Get the members that several sets have in common",
     run: replyResult(intersection),
-  },
-  {
-    ...READ,
+  }),
+  defineCommand({
     name: "sintercard",
-    firstKey: 2,
-    countArgument: 1,
+    syntax: "numkeys:integer key... [LIMIT=limit:integer]",
     arity: -3,
+    keys: [countedKeys(1, "RO access")],
+    kind: READ_ALL,
+    flags: ["slow"],
+    group: "set",
     since: "7.0.0",
+    complexity: "O(N*M)",
     summary: "Count the members that several sets have in common",
     run: sintercard,
-  },
-  {
-    ...STORE,
+  }),
+  defineCommand({
     name: "sinterstore",
+    syntax: "destination:key key#1...",
     arity: -3,
+    keys: [keyAt(1, "RW update"), keyRange(2, -1, "RO access")],
+    kind: CHANGE_ALL,
+    flags: ["denyoom", "slow"],
+    group: "set",
     since: "1.0.0",
+    complexity: "O(N*M)",
     summary: "Store the members that several sets have in common",
     run: storeResult(intersection, "sinterstore"),
-  },
-  {
-    ...READ,
+  }),
+  defineCommand({
     name: "sunion",
+    syntax: "key...",
     arity: -2,
+    keys: [keyRange(1, -1, "RO access")],
+    kind: READ_ALL,
+    flags: ["slow"],
+    group: "set",
     since: "1.0.0",
+    complexity: "O(N)",
+    tips: "nondeterministic_output_order",
     summary: "Get the members of several sets together",
     run: replyResult(union),
-  },
-  {
-    ...STORE,
+  }),
+  defineCommand({
     name: "sunionstore",
+    syntax: "destination:key key#1...",
     arity: -3,
+    keys: [keyAt(1, "OW update"), keyRange(2, -1, "RO access")],
+    kind: CHANGE_ALL,
+    flags: ["denyoom", "slow"],
+    group: "set",
     since: "1.0.0",
+    complexity: "O(N)",
     summary: "Store the members of several sets together",
     run: storeResult(union, "sunionstore"),
-  },
-  {
-    ...READ,
+  }),
+  defineCommand({
     name: "sdiff",
+    syntax: "key...",
     arity: -2,
+    keys: [keyRange(1, -1, "RO access")],
+    kind: READ_ALL,
+    flags: ["slow"],
+    group: "set",
     since: "1.0.0",
+    complexity: "O(N)",
+    tips: "nondeterministic_output_order",
     summary: "Get the members of the first set that no other has",
     run: replyResult(difference),
-  },
-  {
-    ...STORE,
+  }),
+  defineCommand({
     name: "sdiffstore",
+    syntax: "destination:key key#1...",
     arity: -3,
+    keys: [keyAt(1, "OW update"), keyRange(2, -1, "RO access")],
+    kind: CHANGE_ALL,
+    flags: ["denyoom", "slow"],
+    group: "set",
     since: "1.0.0",
+    complexity: "O(N)",
     summary: "Store the members of the first set that no other has",
     run: storeResult(difference, "sdiffstore"),
-  },
+  }),
 ];

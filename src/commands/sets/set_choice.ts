@@ -8,11 +8,9 @@ import {
 } from "../error_replies.ts";
 import { INT64_MIN, parseBigInteger } from "../../bytes/number_format.ts";
 import { RANDOM_FIELDS_MAX } from "../../limits.ts";
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { NameList } from "../context/name_list.ts";
-import { ONE_KEY } from "../key_places.ts";
 import { isAskedFor, LOOKS_MAX, readScanOptions, replyStep } from "../keys/element_scan.ts";
 import { readCursor } from "../keys/scan.ts";
 import { replyMember } from "./set_access.ts";
@@ -130,32 +128,47 @@ function sscan(c: CommandContext): void {
   replyChosen(c, met);
 }
 
-const READ = { kind: R.READ, flags: R.SLOW, group: "set", ...ONE_KEY } as const;
-
-export const SET_CHOICE_ROWS: readonly CommandRow[] = [
-  {
-    ...READ,
+export const SET_CHOICE_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "spop",
-    kind: R.CHANGE,
+    syntax: "key [count:integer]@3.2.0",
     arity: -2,
+    keys: [keyAt(1, "RW access delete")],
+    kind: CHANGE,
+    flags: ["fast", "slow"],
+    group: "set",
     since: "1.0.0",
+    complexity: "O(1), and O(N) for a count of N",
+    tips: "nondeterministic_output",
     summary: "Remove members of a set at random and get them",
     run: spop,
-  },
-  {
-    ...READ,
+  }),
+  defineCommand({
     name: "srandmember",
+    syntax: "key [count:integer]@2.6.0",
     arity: -2,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    flags: ["slow"],
+    group: "set",
     since: "1.0.0",
+    complexity: "O(1), and O(N) for a count of N",
+    tips: "nondeterministic_output",
     summary: "Get members of a set at random",
     run: srandmember,
-  },
-  {
-    ...READ,
+  }),
+  defineCommand({
     name: "sscan",
+    syntax: "key cursor:integer [MATCH=pattern:pattern] [COUNT=count:integer]",
     arity: -3,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    flags: ["slow"],
+    group: "set",
     since: "2.8.0",
+    complexity: "O(1)",
+    tips: "nondeterministic_output",
     summary: "Walk over the members of a set in steps",
     run: sscan,
-  },
+  }),
 ];

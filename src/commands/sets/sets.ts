@@ -1,10 +1,8 @@
 // Commands that change and read one set, and SMOVE; they know no lock and no protocol.
 import { WRONG_TYPE } from "../error_replies.ts";
 import { TYPE_SET } from "../../store/store.ts";
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import { CHANGE, CHANGE_ALL, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { ONE_KEY } from "../key_places.ts";
 import { isSameKey } from "../keys/key_moves.ts";
 import { replyMember } from "./set_access.ts";
 
@@ -90,49 +88,96 @@ function replyPieces(c: CommandContext, from: number, end: number): boolean {
   return true;
 }
 
-const READ = { kind: R.READ, flags: 0, group: "set", since: "1.0.0", ...ONE_KEY } as const;
-const CHANGE = { ...READ, kind: R.CHANGE } as const;
-
-export const SET_ROWS: readonly CommandRow[] = [
-  {
-    ...CHANGE,
+export const SET_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "sadd",
+    syntax: "key member...",
     arity: -3,
-    flags: R.DENY_OOM,
+    keys: [keyAt(1, "RW insert")],
+    kind: CHANGE,
+    flags: ["denyoom", "fast", "small_effects"],
+    group: "set",
+    since: "1.0.0",
+    complexity: "O(1)",
     summary: "Add members to a set",
     run: sadd,
-  },
-  {
-    ...CHANGE,
+  }),
+  defineCommand({
     name: "srem",
+    syntax: "key member...",
     arity: -3,
+    keys: [keyAt(1, "RW delete")],
+    kind: CHANGE,
+    flags: ["fast", "small_effects"],
+    group: "set",
+    since: "1.0.0",
+    complexity: "O(N)",
     summary: "Remove members; a set without members is gone",
     run: srem,
-  },
-  {
-    ...CHANGE,
+  }),
+  defineCommand({
     name: "smove",
-    kind: R.CHANGE_ALL,
-    lastKey: 2,
+    syntax: "source:key destination:key#1 member",
     arity: 4,
+    keys: [keyAt(1, "RW access delete"), keyAt(2, "RW insert")],
+    kind: CHANGE_ALL,
+    flags: ["fast", "small_effects"],
+    group: "set",
+    since: "1.0.0",
+    complexity: "O(1)",
     summary: "Move a member from one set to another",
     run: smove,
-  },
-  {
-    ...READ,
+  }),
+  defineCommand({
     name: "sismember",
+    syntax: "key member",
     arity: 3,
+    keys: [keyAt(1, "RO")],
+    kind: READ,
+    flags: ["fast"],
+    group: "set",
+    since: "1.0.0",
+    complexity: "O(1)",
     summary: "Tell whether a set has a member",
     run: sismember,
-  },
-  {
-    ...READ,
+  }),
+  defineCommand({
     name: "smismember",
+    syntax: "key member...",
     arity: -3,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    flags: ["fast"],
+    group: "set",
     since: "6.2.0",
+    complexity: "O(N)",
     summary: "Tell of each of several members whether a set has it",
     run: smismember,
-  },
-  { ...READ, name: "scard", arity: 2, summary: "Count the members of a set", run: scard },
-  { ...READ, name: "smembers", arity: 2, summary: "Get all members of a set", run: smembers },
+  }),
+  defineCommand({
+    name: "scard",
+    syntax: "key",
+    arity: 2,
+    keys: [keyAt(1, "RO")],
+    kind: READ,
+    flags: ["fast"],
+    group: "set",
+    since: "1.0.0",
+    complexity: "O(1)",
+    summary: "Count the members of a set",
+    run: scard,
+  }),
+  defineCommand({
+    name: "smembers",
+    syntax: "key",
+    arity: 2,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    group: "set",
+    since: "1.0.0",
+    complexity: "O(N)",
+    tips: "nondeterministic_output_order",
+    summary: "Get all members of a set",
+    run: smembers,
+  }),
 ];

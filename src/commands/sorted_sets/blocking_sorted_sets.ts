@@ -1,8 +1,18 @@
 // BZPOPMIN, BZPOPMAX and BZMPOP: as the commands without B, and where there is nothing the client waits.
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import {
+  CHANGE_ALL,
+  type Command,
+  countedKeys,
+  defineCommand,
+  keyRange,
+} from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { countedKeys, keysBeforeTimeout, readTimeout, waitForKeys } from "../context/key_waits.ts";
+import {
+  keysAfterCount,
+  keysBeforeTimeout,
+  readTimeout,
+  waitForKeys,
+} from "../context/key_waits.ts";
 import { TYPE_SORTED_SET } from "../../store/store.ts";
 import { ScoredMembers } from "./scored_members.ts";
 import { popFirstSet, popMembers, readMemberPop } from "./sorted_set_pops.ts";
@@ -35,46 +45,48 @@ function bzmpop(c: CommandContext): void {
     timeoutMs,
     type: TYPE_SORTED_SET,
     command: "bzmpop",
-    keys: countedKeys(c, pop.where),
+    keys: keysAfterCount(c, pop.where),
   });
 }
 
-const WAITS = {
-  firstKey: 1,
-  lastKey: -2,
-  keyStep: 1,
-  valueArgument: 0,
-  kind: R.CHANGE_ALL,
-  flags: 0,
-  group: "sorted-set",
-} as const;
-
-export const BLOCKING_SORTED_SET_ROWS: readonly CommandRow[] = [
-  {
-    ...WAITS,
+export const BLOCKING_SORTED_SET_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "bzpopmin",
+    syntax: "key... timeout:double",
     arity: -3,
+    keys: [keyRange(1, -2, "RW access delete")],
+    kind: CHANGE_ALL,
+    flags: ["noscript", "blocking", "fast"],
+    group: "sorted-set",
     since: "5.0.0",
+    complexity: "O(log(N))",
     summary: "Remove the member with the lowest score and get it, or wait for one",
     run: popCommand(false),
-  },
-  {
-    ...WAITS,
+  }),
+  defineCommand({
     name: "bzpopmax",
+    syntax: "key... timeout:double",
     arity: -3,
+    keys: [keyRange(1, -2, "RW access delete")],
+    kind: CHANGE_ALL,
+    flags: ["noscript", "blocking", "fast"],
+    group: "sorted-set",
     since: "5.0.0",
+    complexity: "O(log(N))",
     summary: "Remove the member with the highest score and get it, or wait for one",
     run: popCommand(true),
-  },
-  {
-    ...WAITS,
-    firstKey: 3,
-    lastKey: -1,
-    countArgument: 2,
+  }),
+  defineCommand({
     name: "bzmpop",
+    syntax: "timeout:double numkeys:integer key... where(MIN | MAX) [COUNT=count:integer]",
     arity: -5,
+    keys: [countedKeys(2, "RW access delete")],
+    kind: CHANGE_ALL,
+    flags: ["blocking"],
+    group: "sorted-set",
     since: "7.0.0",
+    complexity: "O(K+M*log(N))",
     summary: "Remove members from an end of the first sorted set that has any, or wait for one",
     run: bzmpop,
-  },
+  }),
 ];

@@ -113,6 +113,7 @@ export class SortedSetAccess {
    * stopped midway. False: a member is too long and the error is the reply, or there is no memory; return without another reply.
    */
   admit(keyIndex: number, from: number, step: number, scores: readonly number[]): boolean {
+    this.c.store.beginUnloggedChange();
     const c = this.c, { set } = this, count = scores.length;
     let words = 0, width = 0;
     for (let i = 0, index = from; i < count; i++, index += step) {
@@ -145,6 +146,7 @@ export class SortedSetAccess {
 
   /** Adds the member at argument `index`, which `findMember()` did not find. False: no memory; `commit()`, and no reply. */
   add(keyIndex: number, index: number, score: number): boolean {
+    this.c.store.beginUnloggedChange();
     const { set } = this, bytes = this.c.argLength(index);
     if (!this.isThere && !this.#isNew) {
       if (!this.#make(keyIndex, set.wordsFor(bytes, set.widthFor(score)), 1)) return false;
@@ -157,6 +159,7 @@ export class SortedSetAccess {
 
   /** Gives the member at argument `index`, which `findMember()` found, another score. False: as `add()`. */
   setScore(index: number, score: number): boolean {
+    this.c.store.beginUnloggedChange();
     if (!this.set.setScore(score)) return this.c.wantMemory(this.c.argLength(index));
     this.#noteScored(index, score);
     return true;
@@ -171,6 +174,7 @@ export class SortedSetAccess {
 
   /** Removes the member at argument `index`, which `findMember()` found. */
   remove(index: number): void {
+    this.c.store.beginUnloggedChange();
     const { batch, first, effects } = this.c, at = first + index;
     this.#hasChanged = true;
     if (effects !== null) {
@@ -184,6 +188,7 @@ export class SortedSetAccess {
    * nothing is done: the log has no room for them now, return without reply.
    */
   removeRange(from: number, count: number, taken: (set: SortedSet) => void = () => {}): boolean {
+    this.c.store.beginUnloggedChange();
     const { set, c } = this, isAll = count === set.count;
     if (count === 0) return true;
     if (!isAll && !c.hasLogRoom(this.#logBytesOf(from, count))) return false;
@@ -264,6 +269,7 @@ export class SortedSetAccess {
     }
     c.noteChanged(set.shard, set.slot, set.ref);
     if (c.effects !== null) this.#logChanges(keyIndex);
+    c.store.endUnloggedChange();
     c.tell(event, keyIndex);
     return true;
   }
@@ -300,6 +306,7 @@ export class SortedSetAccess {
     expiresAtMs: number,
     areDifferent = true,
   ): boolean {
+    this.c.store.beginUnloggedChange();
     const c = this.c, { set } = this, { count, view } = members, key = c.key(keyIndex);
     const bytes = members.lengthBytes + count * LOG_BYTES_PER_MEMBER;
     if (!c.hasLogRoom(bytes)) return false;
@@ -344,6 +351,7 @@ export class SortedSetAccess {
 
   /** Stores at argument `toIndex` a copy of what `c.findForChange()` found. False: no memory, return without reply. */
   putCopy(toIndex: number, expiresAtMs: number): boolean {
+    this.c.store.beginUnloggedChange();
     const c = this.c, from = c.shard, { ref } = c, bytes = this.logBytes();
     if (!c.hasLogRoom(bytes)) return false;
     const key = c.key(toIndex), shard = c.store.shardOf(key.hash);

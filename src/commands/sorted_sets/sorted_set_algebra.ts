@@ -3,12 +3,17 @@
 // All keys are read at one moment, under their locks: what is walked over must not change. Of an intersection the smallest is
 // walked over, and each member looked up in the others.
 import { parseDouble } from "../../bytes/double_text.ts";
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import {
+  CHANGE_ALL,
+  type Command,
+  countedKeys,
+  defineCommand,
+  keyAt,
+  READ_ALL,
+} from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import type { Store } from "../../store/store.ts";
 import { BAD_WEIGHT, LIMIT_NEGATIVE, NOT_AN_INTEGER, SYNTAX } from "../error_replies.ts";
-import type { KeyPlaces } from "../key_places.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 import { ScoreSums } from "./score_sums.ts";
 import { ScoredMembers } from "./scored_members.ts";
@@ -156,7 +161,10 @@ function storeCommand(
     if (request === null) return;
     if (operation === "union" && !c.isInTransaction) {
       // About that of the largest source. The command would else run again with all of its work.
-      const logBytes = Math.max(0, ...request.sources.map((source) => source?.logBytes ?? 0));
+      const logBytes = request.sources.reduce(
+        (most, each) => Math.max(most, each?.logBytes ?? 0),
+        0,
+      );
       if (!c.hasLogRoom(logBytes)) return;
     }
     const members = compute(c.store, operation, request).inOrder();
@@ -170,78 +178,100 @@ function zintercard(c: CommandContext): void {
   if (request !== null) c.reply.integer(compute(c.store, "card", request).count);
 }
 
-const COUNTED: KeyPlaces = {
-  firstKey: 2,
-  lastKey: -1,
-  keyStep: 1,
-  valueArgument: 0,
-  countArgument: 1,
-};
-/** The destination, then the number of keys, which is locked as if it were one. */
-const STORED: KeyPlaces = { ...COUNTED, firstKey: 1, countArgument: 2 };
-const READ = { kind: R.READ_ALL, flags: R.SLOW, group: "sorted-set", ...COUNTED } as const;
-const STORE = {
-  kind: R.CHANGE_ALL,
-  flags: R.DENY_OOM | R.SLOW,
-  group: "sorted-set",
-  ...STORED,
-} as const;
-
-export const SORTED_SET_ALGEBRA_ROWS: readonly CommandRow[] = [
-  {
-    ...READ,
+export const SORTED_SET_ALGEBRA_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "zunion",
+    syntax: "numkeys:integer key... [WEIGHTS=weight:integer...] [AGGREGATE=aggregate(SUM | " +
+      "MIN | MAX)] [WITHSCORES]",
     arity: -3,
+    keys: [countedKeys(1, "RO access")],
+    kind: READ_ALL,
+    flags: ["slow"],
+    group: "sorted-set",
     since: "6.2.0",
+    complexity: "O(N+M*log(M))",
     summary: "Get the members that any of the sorted sets has",
     run: replyCommand("union"),
-  },
-  {
-    ...READ,
+  }),
+  defineCommand({
     name: "zinter",
+    syntax: "numkeys:integer key... [WEIGHTS=weight:integer...] [AGGREGATE=aggregate(SUM | " +
+      "MIN | MAX)] [WITHSCORES]",
     arity: -3,
+    keys: [countedKeys(1, "RO access")],
+    kind: READ_ALL,
+    flags: ["slow"],
+    group: "sorted-set",
     since: "6.2.0",
+    complexity: "O(N*K+M*log(M))",
     summary: "Get the members that all sorted sets have",
     run: replyCommand("inter"),
-  },
-  {
-    ...READ,
+  }),
+  defineCommand({
     name: "zdiff",
+    syntax: "numkeys:integer key... [WITHSCORES]",
     arity: -3,
+    keys: [countedKeys(1, "RO access")],
+    kind: READ_ALL,
+    flags: ["slow"],
+    group: "sorted-set",
     since: "6.2.0",
+    complexity: "O(L + (N-K)log(N))",
     summary: "Get the members of the first sorted set that no other has",
     run: replyCommand("diff"),
-  },
-  {
-    ...READ,
+  }),
+  defineCommand({
     name: "zintercard",
+    syntax: "numkeys:integer key... [LIMIT=limit:integer]",
     arity: -3,
+    keys: [countedKeys(1, "RO access")],
+    kind: READ_ALL,
+    flags: ["slow"],
+    group: "sorted-set",
     since: "7.0.0",
+    complexity: "O(N*K)",
     summary: "Count the members that all sorted sets have",
     run: zintercard,
-  },
-  {
-    ...STORE,
+  }),
+  defineCommand({
     name: "zunionstore",
+    syntax: "destination:key numkeys:integer key#1... [WEIGHTS=weight:integer...] " +
+      "[AGGREGATE=aggregate(SUM | MIN | MAX)]",
     arity: -4,
+    keys: [keyAt(1, "OW update"), countedKeys(2, "RO access")],
+    kind: CHANGE_ALL,
+    flags: ["denyoom", "slow"],
+    group: "sorted-set",
     since: "2.0.0",
+    complexity: "O(N+M*log(M))",
     summary: "Store the members that any of the sorted sets has",
     run: storeCommand("union", "zunionstore"),
-  },
-  {
-    ...STORE,
+  }),
+  defineCommand({
     name: "zinterstore",
+    syntax: "destination:key numkeys:integer key#1... [WEIGHTS=weight:integer...] " +
+      "[AGGREGATE=aggregate(SUM | MIN | MAX)]",
     arity: -4,
+    keys: [keyAt(1, "OW update"), countedKeys(2, "RO access")],
+    kind: CHANGE_ALL,
+    flags: ["denyoom", "slow"],
+    group: "sorted-set",
     since: "2.0.0",
+    complexity: "O(N*K+M*log(M))",
     summary: "Store the members that all sorted sets have",
     run: storeCommand("inter", "zinterstore"),
-  },
-  {
-    ...STORE,
+  }),
+  defineCommand({
     name: "zdiffstore",
+    syntax: "destination:key numkeys:integer key#1...",
     arity: -4,
+    keys: [keyAt(1, "OW update"), countedKeys(2, "RO access")],
+    kind: CHANGE_ALL,
+    flags: ["denyoom", "slow"],
+    group: "sorted-set",
     since: "6.2.0",
+    complexity: "O(L + (N-K)log(N))",
     summary: "Store the members of the first sorted set that no other has",
     run: storeCommand("diff", "zdiffstore"),
-  },
+  }),
 ];

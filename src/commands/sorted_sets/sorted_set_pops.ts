@@ -1,7 +1,14 @@
 // ZPOPMIN, ZPOPMAX, ZMPOP, ZRANDMEMBER and ZSCAN: members from the ends, at random, and in steps.
 import { formatGeneral } from "../../bytes/general_format.ts";
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import {
+  CHANGE,
+  CHANGE_ALL,
+  type Command,
+  countedKeys,
+  defineCommand,
+  keyAt,
+  READ,
+} from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import {
   COUNT_TOO_SMALL,
@@ -10,7 +17,6 @@ import {
   SYNTAX,
 } from "../error_replies.ts";
 import { readCount } from "../hashes/hash_scan.ts";
-import { ONE_KEY } from "../key_places.ts";
 import { isAskedFor, LOOKS_MAX, readScanOptions, replyStep } from "../keys/element_scan.ts";
 import { readCursor } from "../keys/scan.ts";
 import { argPosition } from "../strings/string_ranges.ts";
@@ -200,53 +206,72 @@ function zscan(c: CommandContext): void {
   }
 }
 
-const READ = { kind: R.READ, flags: R.SLOW, group: "sorted-set", ...ONE_KEY } as const;
-const POP = { kind: R.CHANGE, flags: 0, group: "sorted-set", ...ONE_KEY } as const;
-
-export const SORTED_SET_POP_ROWS: readonly CommandRow[] = [
-  {
-    ...POP,
+export const SORTED_SET_POP_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "zpopmin",
+    syntax: "key [count:integer]",
     arity: -2,
+    keys: [keyAt(1, "RW access delete")],
+    kind: CHANGE,
+    flags: ["fast"],
+    group: "sorted-set",
     since: "5.0.0",
+    complexity: "O(log(N)*M)",
     summary: "Remove the members with the lowest scores and get them",
     run: popCommand(false),
-  },
-  {
-    ...POP,
+  }),
+  defineCommand({
     name: "zpopmax",
+    syntax: "key [count:integer]",
     arity: -2,
+    keys: [keyAt(1, "RW access delete")],
+    kind: CHANGE,
+    flags: ["fast"],
+    group: "sorted-set",
     since: "5.0.0",
+    complexity: "O(log(N)*M)",
     summary: "Remove the members with the highest scores and get them",
     run: popCommand(true),
-  },
-  {
-    ...POP,
-    kind: R.CHANGE_ALL,
-    flags: R.SLOW,
-    firstKey: 2,
-    lastKey: -1,
-    countArgument: 1,
+  }),
+  defineCommand({
     name: "zmpop",
+    syntax: "numkeys:integer key... where(MIN | MAX) [COUNT=count:integer]",
     arity: -4,
+    keys: [countedKeys(1, "RW access delete")],
+    kind: CHANGE_ALL,
+    flags: ["slow"],
+    group: "sorted-set",
     since: "7.0.0",
+    complexity: "O(K+M*log(N))",
     summary: "Remove members from an end of the first sorted set that has any",
     run: zmpop,
-  },
-  {
-    ...READ,
+  }),
+  defineCommand({
     name: "zrandmember",
+    syntax: "key [options(count:integer [WITHSCORES])]",
     arity: -2,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    flags: ["slow"],
+    group: "sorted-set",
     since: "6.2.0",
+    complexity: "O(N)",
+    tips: "nondeterministic_output",
     summary: "Get members of a sorted set at random",
     run: zrandmember,
-  },
-  {
-    ...READ,
+  }),
+  defineCommand({
     name: "zscan",
+    syntax: "key cursor:integer [MATCH=pattern:pattern] [COUNT=count:integer]",
     arity: -3,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    flags: ["slow"],
+    group: "sorted-set",
     since: "2.8.0",
+    complexity: "O(1)",
+    tips: "nondeterministic_output",
     summary: "Walk over the members of a sorted set in steps",
     run: zscan,
-  },
+  }),
 ];

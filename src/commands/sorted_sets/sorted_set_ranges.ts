@@ -1,11 +1,9 @@
 // Commands on ranges of sorted sets: by place, by score, by member; they know no lock and no protocol.
 import { LONG_READ_ELEMENTS } from "../../limits.ts";
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import { CHANGE, CHANGE_ALL, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { readElements } from "../context/long_read.ts";
 import { LEX_WITH_SCORES, LIMIT_OF_RANKS, NOT_AN_INTEGER, SYNTAX } from "../error_replies.ts";
-import { ONE_KEY } from "../key_places.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 import { MemberRange, type RangeKind } from "./member_range.ts";
 import { ScoredMembers } from "./scored_members.ts";
@@ -177,112 +175,168 @@ function removeCommand(
   };
 }
 
-const READ = { kind: R.READ, flags: R.SLOW, group: "sorted-set", ...ONE_KEY } as const;
-const REMOVE = { kind: R.CHANGE, flags: R.SLOW, group: "sorted-set", ...ONE_KEY } as const;
-
-export const SORTED_SET_RANGE_ROWS: readonly CommandRow[] = [
-  {
-    ...READ,
-    flags: 0,
+export const SORTED_SET_RANGE_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "zrange",
+    syntax: "key start stop [sortby(BYSCORE | BYLEX)]@6.2.0 [REV]@6.2.0 " +
+      "[LIMIT=offset_count(offset:integer count:integer)]@6.2.0 [WITHSCORES]",
     arity: -4,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    group: "sorted-set",
     since: "1.2.0",
+    complexity: "O(log(N)+M)",
     summary: "Get a range of members, by place, by score or by member",
     run: rangeCommand(null, null),
-  },
-  {
-    ...READ,
-    flags: 0,
+  }),
+  defineCommand({
     name: "zrevrange",
+    syntax: "key start:integer stop:integer [WITHSCORES]",
     arity: -4,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    group: "sorted-set",
     since: "1.2.0",
+    deprecated: ["6.2.0", "ZRANGE with REV"],
+    complexity: "O(log(N)+M)",
     summary: "Get members by place, the highest score first",
     run: rangeCommand("rank", true),
-  },
-  {
-    ...READ,
+  }),
+  defineCommand({
     name: "zrangebyscore",
+    syntax: "key min:double max:double [WITHSCORES]@2.0.0 [LIMIT=offset_count(offset:integer " +
+      "count:integer)]",
     arity: -4,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    flags: ["slow"],
+    group: "sorted-set",
     since: "1.0.5",
+    deprecated: ["6.2.0", "ZRANGE with BYSCORE"],
+    complexity: "O(log(N)+M)",
     summary: "Get the members with scores in a range",
     run: rangeCommand("score", false),
-  },
-  {
-    ...READ,
+  }),
+  defineCommand({
     name: "zrevrangebyscore",
+    syntax: "key max:double min:double [WITHSCORES] [LIMIT=offset_count(offset:integer " +
+      "count:integer)]",
     arity: -4,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    flags: ["slow"],
+    group: "sorted-set",
     since: "2.2.0",
+    deprecated: ["6.2.0", "ZRANGE with BYSCORE and REV"],
+    complexity: "O(log(N)+M)",
     summary: "Get the members with scores in a range, the highest first",
     run: rangeCommand("score", true),
-  },
-  {
-    ...READ,
+  }),
+  defineCommand({
     name: "zrangebylex",
+    syntax: "key min max [LIMIT=offset_count(offset:integer count:integer)]",
     arity: -4,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    flags: ["slow"],
+    group: "sorted-set",
     since: "2.8.9",
+    deprecated: ["6.2.0", "ZRANGE with BYLEX"],
+    complexity: "O(log(N)+M)",
     summary: "Get a range of members that have the same score, in the order of their bytes",
     run: rangeCommand("lex", false),
-  },
-  {
-    ...READ,
+  }),
+  defineCommand({
     name: "zrevrangebylex",
+    syntax: "key max min [LIMIT=offset_count(offset:integer count:integer)]",
     arity: -4,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    flags: ["slow"],
+    group: "sorted-set",
     since: "2.8.9",
+    deprecated: ["6.2.0", "ZRANGE with BYLEX and REV"],
+    complexity: "O(log(N)+M)",
     summary: "Get a range of members that have the same score, the last first",
     run: rangeCommand("lex", true),
-  },
-  {
-    ...READ,
-    kind: R.CHANGE_ALL,
-    flags: R.DENY_OOM | R.SLOW,
-    firstKey: 1,
-    lastKey: 2,
+  }),
+  defineCommand({
     name: "zrangestore",
+    syntax: "dst:key src:key#1 min max [sortby(BYSCORE | BYLEX)] [REV] " +
+      "[LIMIT=offset_count(offset:integer count:integer)]",
     arity: -5,
+    keys: [keyAt(1, "OW update"), keyAt(2, "RO access")],
+    kind: CHANGE_ALL,
+    flags: ["denyoom", "slow"],
+    group: "sorted-set",
     since: "6.2.0",
+    complexity: "O(log(N)+M)",
     summary: "Store a range of members under another key",
     run: zrangestore,
-  },
-  {
-    ...READ,
-    flags: 0,
+  }),
+  defineCommand({
     name: "zcount",
+    syntax: "key min:double max:double",
     arity: 4,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    flags: ["fast"],
+    group: "sorted-set",
     since: "2.0.0",
+    complexity: "O(log(N))",
     summary: "Count the members with scores in a range",
     run: countCommand("score"),
-  },
-  {
-    ...READ,
-    flags: 0,
+  }),
+  defineCommand({
     name: "zlexcount",
+    syntax: "key min max",
     arity: 4,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    flags: ["fast"],
+    group: "sorted-set",
     since: "2.8.9",
+    complexity: "O(log(N))",
     summary: "Count the members between two others, if all have the same score",
     run: countCommand("lex"),
-  },
-  {
-    ...REMOVE,
+  }),
+  defineCommand({
     name: "zremrangebyrank",
+    syntax: "key start:integer stop:integer",
     arity: 4,
+    keys: [keyAt(1, "RW delete")],
+    kind: CHANGE,
+    flags: ["slow"],
+    group: "sorted-set",
     since: "2.0.0",
+    complexity: "O(log(N)+M)",
     summary: "Remove the members in a range of places",
     run: removeCommand("rank", "zremrangebyrank"),
-  },
-  {
-    ...REMOVE,
+  }),
+  defineCommand({
     name: "zremrangebyscore",
+    syntax: "key min:double max:double",
     arity: 4,
+    keys: [keyAt(1, "RW delete")],
+    kind: CHANGE,
+    flags: ["slow"],
+    group: "sorted-set",
     since: "1.2.0",
+    complexity: "O(log(N)+M)",
     summary: "Remove the members with scores in a range",
     run: removeCommand("score", "zremrangebyscore"),
-  },
-  {
-    ...REMOVE,
+  }),
+  defineCommand({
     name: "zremrangebylex",
+    syntax: "key min max",
     arity: 4,
+    keys: [keyAt(1, "RW delete")],
+    kind: CHANGE,
+    flags: ["slow"],
+    group: "sorted-set",
     since: "2.8.9",
+    complexity: "O(log(N)+M)",
     summary: "Remove the members between two others, if all have the same score",
     run: removeCommand("lex", "zremrangebylex"),
-  },
+  }),
 ];

@@ -1,7 +1,6 @@
 // Commands that change and look up members of sorted sets; they know no lock and no protocol.
 import { parseDouble } from "../../bytes/double_text.ts";
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import {
   INCREMENT_OF_ONE,
@@ -11,7 +10,6 @@ import {
   NX_WITH_XX,
   SYNTAX,
 } from "../error_replies.ts";
-import { ONE_KEY } from "../key_places.ts";
 
 /** Scores of a ZADD: kept, because there may be many. */
 const scores: number[] = [];
@@ -175,73 +173,110 @@ function replyRank(c: CommandContext, isReverse: boolean): void {
   if (hasScore) reply.double(set.score);
 }
 
-const READ = { kind: R.READ, flags: 0, group: "sorted-set", ...ONE_KEY } as const;
-const CHANGE = { kind: R.CHANGE, flags: R.DENY_OOM, group: "sorted-set", ...ONE_KEY } as const;
-
-export const SORTED_SET_ROWS: readonly CommandRow[] = [
-  {
-    ...CHANGE,
+export const SORTED_SET_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "zadd",
+    syntax: "key [condition(NX | XX)]@3.0.2 [comparison(GT | LT)]@6.2.0 [CH/change]@3.0.2 " +
+      "[INCR/increment]@3.0.2 score_member(score:double member)...",
     arity: -4,
+    keys: [keyAt(1, "RW update")],
+    kind: CHANGE,
+    flags: ["denyoom", "fast"],
+    group: "sorted-set",
     since: "1.2.0",
+    complexity: "O(log(N))",
     summary: "Add members to a sorted set, or change their scores",
     run: zadd,
-  },
-  {
-    ...CHANGE,
+  }),
+  defineCommand({
     name: "zincrby",
+    syntax: "key increment:integer member",
     arity: 4,
+    keys: [keyAt(1, "RW access update")],
+    kind: CHANGE,
+    flags: ["denyoom", "fast"],
+    group: "sorted-set",
     since: "1.2.0",
+    complexity: "O(log(N))",
     summary: "Add to the score of a member",
     run: zincrby,
-  },
-  {
-    ...CHANGE,
-    flags: 0,
+  }),
+  defineCommand({
     name: "zrem",
+    syntax: "key member...",
     arity: -3,
+    keys: [keyAt(1, "RW delete")],
+    kind: CHANGE,
+    flags: ["fast"],
+    group: "sorted-set",
     since: "1.2.0",
+    complexity: "O(M*log(N))",
     summary: "Remove members; a sorted set without members is gone",
     run: zrem,
-  },
-  {
-    ...READ,
+  }),
+  defineCommand({
     name: "zcard",
+    syntax: "key",
     arity: 2,
+    keys: [keyAt(1, "RO")],
+    kind: READ,
+    flags: ["fast"],
+    group: "sorted-set",
     since: "1.2.0",
+    complexity: "O(1)",
     summary: "Count the members of a sorted set",
     run: zcard,
-  },
-  {
-    ...READ,
+  }),
+  defineCommand({
     name: "zscore",
+    syntax: "key member",
     arity: 3,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    flags: ["fast"],
+    group: "sorted-set",
     since: "1.2.0",
+    complexity: "O(1)",
     summary: "Get the score of a member",
     run: zscore,
-  },
-  {
-    ...READ,
+  }),
+  defineCommand({
     name: "zmscore",
+    syntax: "key member...",
     arity: -3,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    flags: ["fast"],
+    group: "sorted-set",
     since: "6.2.0",
+    complexity: "O(N)",
     summary: "Get the scores of the given members",
     run: zmscore,
-  },
-  {
-    ...READ,
+  }),
+  defineCommand({
     name: "zrank",
+    syntax: "key member [WITHSCORE]@7.2.0",
     arity: -3,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    flags: ["fast"],
+    group: "sorted-set",
     since: "2.0.0",
+    complexity: "O(log(N))",
     summary: "Get the place of a member, the lowest score first",
     run: zrank,
-  },
-  {
-    ...READ,
+  }),
+  defineCommand({
     name: "zrevrank",
+    syntax: "key member [WITHSCORE]@7.2.0",
     arity: -3,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    flags: ["fast"],
+    group: "sorted-set",
     since: "2.0.0",
+    complexity: "O(log(N))",
     summary: "Get the place of a member, the highest score first",
     run: zrevrank,
-  },
+  }),
 ];

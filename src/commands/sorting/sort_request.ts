@@ -1,7 +1,9 @@
 // What the options of SORT ask for; it reads no key.
-import type { Rights } from "../../users/rights.ts";
+import { slotOf } from "../../bytes/slots.ts";
+import { slotOfPrefix } from "../cluster/slot_owner.ts";
 import type { CommandContext } from "../context/context.ts";
-import { NOT_AN_INTEGER, patternDenied, SYNTAX } from "../error_replies.ts";
+import { NOT_AN_INTEGER, patternDenied, patternInOtherSlots, SYNTAX } from "../error_replies.ts";
+import { EVERY_KEY, mayUsePrefixes, READS } from "../prefix_rights.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 import { type KeyPattern, parseKeyPattern } from "./key_pattern.ts";
 
@@ -37,8 +39,6 @@ export function readSortRequest(c: CommandContext, mayStore: boolean): SortReque
     gets: [],
     storeIndex: 0,
   };
-  const rights = c.session.rights as Rights | null;
-  const mayReadAll = rights === null || rights.readsAllKeys;
   const fail = (error: string): null => {
     c.reply.error(error);
     return null;
@@ -56,11 +56,21 @@ export function readSortRequest(c: CommandContext, mayStore: boolean): SortReque
     else if (c.argIs(i, "BY") && left >= 1) {
       request.by = parseKeyPattern(c.argBytes(++i));
       if (request.by.key === null) request.isSorted = false;
-      else if (!mayReadAll) return fail(patternDenied("BY"));
+      else if (!mayFollow(c, "BY", request.by)) return null;
     } else if (c.argIs(i, "GET") && left >= 1) {
-      if (!mayReadAll) return fail(patternDenied("GET"));
-      request.gets.push(parseKeyPattern(c.argBytes(++i)));
+      const pattern = parseKeyPattern(c.argBytes(++i));
+      if (!mayFollow(c, "GET", pattern)) return null;
+      request.gets.push(pattern);
     } else return fail(SYNTAX);
   }
   return request;
+}
+
+/** Whether the user may read any key, and the pattern's keys are in this node's shard group. If not, replies. */
+function mayFollow(c: CommandContext, option: "BY" | "GET", { key }: KeyPattern): boolean {
+  if (!mayUsePrefixes(c, EVERY_KEY, READS, patternDenied(option))) return false;
+  if (key === null || c.services.cluster?.slots.isShared !== true) return true;
+  if (slotOfPrefix(key.prefix) === slotOf(c.argBytes(1))) return true;
+  c.reply.error(patternInOtherSlots(option));
+  return false;
 }

@@ -1,18 +1,26 @@
 // SORT and SORT_RO. They read and sort in turns with the worker's other clients, and hold the lock of their key for short slices;
 // only what STORE names is written under locks as a whole.
 import { TYPE_LIST, TYPE_SET, TYPE_SORTED_SET } from "../../store/store.ts";
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import {
+  CHANGE_ALL,
+  type Command,
+  defineCommand,
+  derivedKeys,
+  keyAfter,
+  keyAt,
+  READ,
+} from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { inTurns, inTurnsBefore } from "../context/turns.ts";
 import { SORTED_MEANWHILE, WRONG_TYPE } from "../error_replies.ts";
-import { ONE_KEY } from "../key_places.ts";
 import { isSameKey } from "../keys/key_moves.ts";
-import { nameOptionKey, runReading } from "../option_key.ts";
+import { runReading } from "../context/locked_read.ts";
 import { keepSorted, takeSorted } from "./kept_jobs.ts";
 import { SortJob } from "./sort_job.ts";
 import { readSortRequest, type SortRequest } from "./sort_request.ts";
 
+/** The options that take values, for the key finder. */
+const SORT_OPTIONS = { BY: 1, LIMIT: 2, GET: 1, STORE: 1 };
 const SORTABLE = [TYPE_LIST, TYPE_SET, TYPE_SORTED_SET];
 /** So often a key that is sorted in place is read anew because it was changed meanwhile. */
 const READ_AGAIN_MAX = 3;
@@ -69,7 +77,7 @@ function prepareSort(c: CommandContext): boolean {
   c.countLookups(job.lookup.hits, job.lookup.misses);
   // Nothing is locked any more then, whatever becomes of the command.
   queueMicrotask(() => job.reader.release());
-  if (job.problem === null) return nameOptionKey(c, storeIndex);
+  if (job.problem === null) return true;
   c.reply.error(job.problem);
   return false;
 }
@@ -125,28 +133,40 @@ function sortAnew(c: CommandContext): boolean {
   return true;
 }
 
-const ROW = { ...ONE_KEY, group: "generic" } as const;
-
-export const SORT_ROWS: readonly CommandRow[] = [
-  {
-    ...ROW,
-    kind: R.CHANGE_ALL,
-    flags: R.DENY_OOM | R.SLOW | R.REACHES_FURTHER,
+export const SORT_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "sort",
+    syntax: "key [BY=pattern:pattern#1] [LIMIT=offset_count(offset:integer count:integer)] " +
+      "[{GET=pattern:pattern#1}...] [order(ASC | DESC)] [ALPHA/sorting] " +
+      "[STORE=destination:key#2]",
     arity: -2,
+    keys: [keyAt(1, "RO access"), derivedKeys("RO access"), {
+      ...keyAfter("STORE", 2, SORT_OPTIONS, "OW update"),
+      isPositionListed: false,
+    }],
+    kind: CHANGE_ALL,
+    flags: ["denyoom", "slow", "undeclared_keys"],
+    categories: ["set", "sortedset", "list", "dangerous"],
+    group: "generic",
     since: "1.0.0",
+    complexity: "O(N+M*log(M))",
     summary: "Sort a list, a set or a sorted set, by its elements or by other keys",
     prepare: prepareSort,
     run: storeSorted,
-  },
-  {
-    ...ROW,
-    kind: R.READ,
-    flags: R.SLOW | R.REACHES_FURTHER,
+  }),
+  defineCommand({
     name: "sort_ro",
+    syntax: "key [BY=pattern:pattern#1] [LIMIT=offset_count(offset:integer count:integer)] " +
+      "[{GET=pattern:pattern#1}...] [order(ASC | DESC)] [ALPHA/sorting]",
     arity: -2,
+    keys: [keyAt(1, "RO access"), derivedKeys("RO access")],
+    kind: READ,
+    flags: ["slow", "undeclared_keys"],
+    categories: ["set", "sortedset", "list", "dangerous"],
+    group: "generic",
     since: "7.0.0",
+    complexity: "O(N+M*log(M))",
     summary: "As SORT, without STORE",
     run: sortReadOnly,
-  },
+  }),
 ];

@@ -2,16 +2,14 @@
 import { ANY_SEQ, readStreamId, StreamId } from "../../bytes/stream_id.ts";
 import { fromWallMs } from "../../clock.ts";
 import { type Consumer, type Group, type Pending } from "../../store/store.ts";
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import { CHANGE, type Command, defineCommand, keyAt, nameRange } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { SYNTAX } from "../error_replies.ts";
-import { ONE_KEY } from "../key_places.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 import { findOrAddConsumer } from "./consumers.ts";
 import { replyEntry, replyId } from "./entry_content.ts";
 import { ROW_LOG_BYTES } from "./stream_access.ts";
-import { readId, readRangeEnd } from "./stream_arguments.ts";
+import { consumerName, readId, readRangeEnd } from "./stream_arguments.ts";
 import * as errors from "./stream_errors.ts";
 
 /** Entries that XAUTOCLAIM claims, if it is not told how many; and how many it looks at for each. */
@@ -211,21 +209,37 @@ function xautoclaim(c: CommandContext): void {
 
 const START = new StreamId();
 
-const CLAIM = { ...ONE_KEY, kind: R.CHANGE, flags: 0, group: "stream", arity: -6 } as const;
-
-export const CLAIM_ROWS: readonly CommandRow[] = [
-  {
-    ...CLAIM,
+export const CLAIM_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "xautoclaim",
+    syntax: "key group consumer min-idle-time start [COUNT=count:integer] [JUSTID]",
+    arity: -6,
+    keys: [keyAt(1, "RW delete")],
+    names: [consumerName(nameRange(3))],
+    kind: CHANGE,
+    flags: ["fast"],
+    group: "stream",
     since: "6.2.0",
+    complexity: "O(1) if COUNT is small",
+    tips: "nondeterministic_output",
     summary: "Make entries that have been pending for long those of another consumer",
     run: xautoclaim,
-  },
-  {
-    ...CLAIM,
+  }),
+  defineCommand({
     name: "xclaim",
+    syntax: "key group consumer min-idle-time id... [IDLE=ms:integer] " +
+      "[TIME=unix-time-milliseconds:unix-time] [RETRYCOUNT=count:integer] [FORCE] [JUSTID] " +
+      "[LASTID=id]",
+    arity: -6,
+    keys: [keyAt(1, "RW update")],
+    names: [consumerName(nameRange(3))],
+    kind: CHANGE,
+    flags: ["fast"],
+    group: "stream",
     since: "5.0.0",
+    complexity: "O(log N)",
+    tips: "nondeterministic_output",
     summary: "Make entries that are pending those of another consumer",
     run: xclaim,
-  },
+  }),
 ];

@@ -1,14 +1,19 @@
 // XGROUP: makes, changes and removes consumer groups and their consumers.
 import { StreamId } from "../../bytes/stream_id.ts";
 import { type Group, streamRows, UNKNOWN_READ } from "../../store/store.ts";
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
-import { runSubcommand } from "../container.ts";
+import {
+  CHANGE,
+  type Command,
+  defineCommand,
+  defineContainer,
+  keyAt,
+  nameRange,
+} from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { wrongSubcommand } from "../error_replies.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 import { addConsumer } from "./consumers.ts";
-import { isSign, readId, readRangeEnd } from "./stream_arguments.ts";
+import { consumerName, groupName, isSign, readId, readRangeEnd } from "./stream_arguments.ts";
 import * as errors from "./stream_errors.ts";
 
 const KEY = 2;
@@ -127,64 +132,81 @@ function deleteConsumer(c: CommandContext): void {
   reply.integer(pending);
 }
 
-const CHANGE = {
-  firstKey: KEY,
-  lastKey: KEY,
-  keyStep: 1,
-  valueArgument: 0,
-  kind: R.CHANGE,
-  flags: 0,
-  group: "stream",
-  since: "5.0.0",
-} as const;
-
-export const GROUP_SUBCOMMANDS: readonly CommandRow[] = [
-  {
-    ...CHANGE,
-    flags: R.DENY_OOM,
+const GROUP_SUBCOMMANDS: readonly Command[] = [
+  defineCommand({
     name: "xgroup|create",
+    syntax: "key groupname id(id | '$'/new_id) [MKSTREAM] [ENTRIESREAD=entries_read:integer]",
     arity: -5,
+    keys: [keyAt(2, "RW insert")],
+    names: [groupName(nameRange(3))],
+    kind: CHANGE,
+    flags: ["denyoom"],
+    group: "stream",
+    since: "5.0.0",
+    complexity: "O(1)",
     summary: "Make a consumer group",
     run: create,
-  },
-  {
-    ...CHANGE,
-    flags: R.DENY_OOM,
+  }),
+  defineCommand({
     name: "xgroup|createconsumer",
+    syntax: "key groupname consumername",
     arity: 5,
+    keys: [keyAt(2, "RW insert")],
+    names: [consumerName(nameRange(4))],
+    kind: CHANGE,
+    flags: ["denyoom"],
+    group: "stream",
     since: "6.2.0",
+    complexity: "O(1)",
     summary: "Make a consumer of a group",
     run: createConsumer,
-  },
-  {
-    ...CHANGE,
+  }),
+  defineCommand({
     name: "xgroup|delconsumer",
+    syntax: "key groupname consumername",
     arity: 5,
+    keys: [keyAt(2, "RW delete")],
+    kind: CHANGE,
+    group: "stream",
+    since: "5.0.0",
+    complexity: "O(1)",
     summary: "Remove a consumer with what is pending for it",
     run: deleteConsumer,
-  },
-  {
-    ...CHANGE,
+  }),
+  defineCommand({
     name: "xgroup|destroy",
+    syntax: "key groupname",
     arity: 4,
+    keys: [keyAt(2, "RW delete")],
+    kind: CHANGE,
+    group: "stream",
+    since: "5.0.0",
+    complexity: "O(N)",
     summary: "Remove a consumer group",
     run: destroy,
-  },
-  {
-    ...CHANGE,
+  }),
+  defineCommand({
     name: "xgroup|setid",
+    syntax: "key groupname id(id | '$'/new_id) [ENTRIESREAD=entries_read:integer]",
     arity: -5,
+    keys: [keyAt(2, "RW update")],
+    kind: CHANGE,
+    group: "stream",
+    since: "5.0.0",
+    complexity: "O(1)",
     summary: "Set the last ID that a group was given",
     run: setId,
-  },
+  }),
 ];
 
-export const GROUP_ROWS: readonly CommandRow[] = [
-  {
-    ...CHANGE,
+export const GROUP_COMMANDS: readonly Command[] = [
+  defineContainer({
     name: "xgroup",
     arity: -2,
+    helpCategories: ["stream"],
+    group: "stream",
+    since: "5.0.0",
+    complexity: "Depends on subcommand.",
     summary: "Commands about consumer groups",
-    run: (c) => runSubcommand(c, "xgroup", GROUP_SUBCOMMANDS),
-  },
+  }, GROUP_SUBCOMMANDS),
 ];

@@ -2,8 +2,13 @@
 // consumer again what is pending for it.
 import { StreamId } from "../../bytes/stream_id.ts";
 import { type Consumer, type Group, TYPE_STREAM } from "../../store/store.ts";
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import {
+  CHANGE_ALL,
+  type Command,
+  defineCommand,
+  nameAfter,
+  streamKeys,
+} from "../define_command.ts";
 import type { CommandContext, WaitedKey } from "../context/context.ts";
 import { waitForKeys } from "../context/key_waits.ts";
 import { isSameKey } from "../keys/key_moves.ts";
@@ -11,15 +16,15 @@ import { findOrAddConsumer } from "./consumers.ts";
 import { replyEntry, replyId } from "./entry_content.ts";
 import { ReadCounter } from "./read_counter.ts";
 import {
+  READ_OPTIONS,
   type ReadArguments,
   readArguments,
   replyStreamKey,
   replyStreams,
 } from "./read_arguments.ts";
 import { ROW_LOG_BYTES } from "./stream_access.ts";
-import { isSign, readId } from "./stream_arguments.ts";
+import { consumerName, isSign, readId } from "./stream_arguments.ts";
 import * as errors from "./stream_errors.ts";
-import { findStreamKeys } from "./stream_keys.ts";
 
 const LAST = new StreamId().setMax();
 const encoder = new TextEncoder();
@@ -234,21 +239,22 @@ function hasEntries(c: CommandContext): boolean {
   return first === undefined || first.increment() && access.stream.countRange(first, LAST, 1) > 0;
 }
 
-export const GROUP_READ_ROWS: readonly CommandRow[] = [
-  {
-    firstKey: 0,
-    lastKey: 0,
-    keyStep: 1,
-    valueArgument: 0,
-    findKeys: findStreamKeys,
-    kind: R.CHANGE_ALL,
-    flags: R.SLOW,
-    group: "stream",
+export const GROUP_READ_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "xreadgroup",
+    syntax: "GROUP=group_consumer(group consumer) [COUNT=count:integer] " +
+      "[BLOCK=milliseconds:integer] [NOACK] STREAMS=streams(key... id...)",
     arity: -7,
+    keys: [streamKeys(4, READ_OPTIONS, "RO access")],
+    names: [consumerName(nameAfter("GROUP", 1, { ...READ_OPTIONS, STREAMS: Infinity }))],
+    kind: CHANGE_ALL,
+    flags: ["blocking", "slow"],
+    group: "stream",
     since: "5.0.0",
+    complexity: "O(N) for N entries that are returned",
+    example: "GROUP 1 1 BLOCK 1000 STREAMS <stream> <stream> > >",
     summary: "Get entries of streams as a consumer of a group, or wait for some",
     run: xreadgroup,
     hasReply: hasEntries,
-  },
+  }),
 ];

@@ -3,11 +3,9 @@ import { argPosition } from "../strings/string_ranges.ts";
 import { replyId } from "./entry_content.ts";
 import { StreamId } from "../../bytes/stream_id.ts";
 import { type Group, type Pending } from "../../store/store.ts";
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { SYNTAX } from "../error_replies.ts";
-import { ONE_KEY } from "../key_places.ts";
 import { readIds, readRangeEnd } from "./stream_arguments.ts";
 import * as errors from "./stream_errors.ts";
 
@@ -125,27 +123,33 @@ export function consumerNames(
   return ({ consumer }) => names.get(consumer)!;
 }
 
-export const PENDING_ROWS: readonly CommandRow[] = [
-  {
-    ...ONE_KEY,
-    kind: R.CHANGE,
-    flags: 0,
-    group: "stream",
+export const PENDING_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "xack",
+    syntax: "key group id...",
     arity: -4,
+    keys: [keyAt(1, "RW update")],
+    kind: CHANGE,
+    flags: ["fast", "small_effects"],
+    group: "stream",
     since: "5.0.0",
+    complexity: "O(1)",
     summary: "Acknowledge entries that were given to a consumer of a group",
     run: xack,
-  },
-  {
-    ...ONE_KEY,
-    kind: R.READ,
-    flags: R.SLOW,
-    group: "stream",
+  }),
+  defineCommand({
     name: "xpending",
+    syntax: "key group [filters([IDLE=min-idle-time:integer]@6.2.0 start end count:integer " +
+      "[consumer])]",
     arity: -3,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    flags: ["slow"],
+    group: "stream",
     since: "5.0.0",
+    complexity: "O(N) for N entries that are returned, or looked at with IDLE",
+    tips: "nondeterministic_output",
     summary: "Get the entries of a group that are not acknowledged",
     run: xpending,
-  },
+  }),
 ];

@@ -4,6 +4,9 @@ import { SYNTAX, TIMEOUT_NEGATIVE } from "../error_replies.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 import * as errors from "./stream_errors.ts";
 
+/** The options that take values, for the key finder. */
+export const READ_OPTIONS = { COUNT: 1, BLOCK: 1, GROUP: 2 };
+
 export interface ReadArguments {
   /** Entries of each stream at most. */
   readonly countMax: number;

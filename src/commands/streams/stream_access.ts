@@ -82,6 +82,8 @@ export class StreamAccess {
     if (this.#changed.length > 0) this.#changed = [];
     if (this.#removed.length > 0) this.#removed = [];
     if (ref > 0) {
+      // Handlers change the stream directly, at any point until `end()`.
+      c.store.beginUnloggedChange();
       this.stream.openForChange(c.shard, ref, c.shard.slot, c.batch.argHash[c.first + keyIndex]);
     }
     return ref;
@@ -89,6 +91,7 @@ export class StreamAccess {
 
   /** Makes a stream for an absent key. False: there is no memory, return without reply. */
   make(keyIndex: number, expiresAtMs: number = this.c.openExpiry(keyIndex)): boolean {
+    this.c.store.beginUnloggedChange();
     const { c, stream } = this, key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
     if (!stream.prepare(shard, key, expiresAtMs)) return this.wantMemory(0);
     this.isThere = this.#isNew = true;
@@ -149,9 +152,11 @@ export class StreamAccess {
       return c.logMade(keyIndex, stream.shard, stream.slot, stream.ref);
     }
     c.noteChanged(stream.shard, stream.slot, stream.ref);
-    if (c.effects === null) return;
-    this.#log(keyIndex, SET_ROWS, this.#changed, this.#entryNameBytes);
-    this.#log(keyIndex, REMOVE_ROWS, this.#removed, 0);
+    if (c.effects !== null) {
+      this.#log(keyIndex, SET_ROWS, this.#changed, this.#entryNameBytes);
+      this.#log(keyIndex, REMOVE_ROWS, this.#removed, 0);
+    }
+    c.store.endUnloggedChange();
   }
 
   #log(keyIndex: number, kind: number, rows: readonly StreamRow[], nameBytes: number): void {
@@ -173,6 +178,7 @@ export class StreamAccess {
 
   /** Stores at argument `toIndex` a copy of what `c.findForChange()` found. False: no memory, return without reply. */
   putCopy(toIndex: number, expiresAtMs: number): boolean {
+    this.c.store.beginUnloggedChange();
     const { c, stream } = this, from = c.shard, { ref } = c, bytes = this.logBytes();
     if (!c.hasLogRoom(bytes)) return false;
     const key = c.key(toIndex), shard = c.store.shardOf(key.hash);

@@ -4,6 +4,8 @@ import { SYNTAX } from "../error_replies.ts";
 import type { CommandContext } from "../context/context.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 import * as errors from "./stream_errors.ts";
+import type { KeySpec, NameLimit } from "../define_command.ts";
+import { STREAM_NAME_BYTES_MAX } from "../../store/store.ts";
 
 const MINUS = 45;
 const PLUS = 43;
@@ -140,4 +142,13 @@ export function readTrimming(c: CommandContext, isAdding: boolean): AddArguments
     ? null
     : { maxLength, minId, isAbout, limit: isAbout ? limit < 0 ? LIMIT_USUAL : limit : 0 };
   return { trimming, makesNone, idIndex: i, id, idKind };
+}
+
+/** For `names` in the definition of a command that stores the name. */
+export function groupName(at: KeySpec): NameLimit {
+  return { label: "group name", at, bytesMax: STREAM_NAME_BYTES_MAX };
+}
+
+export function consumerName(at: KeySpec): NameLimit {
+  return { label: "consumer name", at, bytesMax: STREAM_NAME_BYTES_MAX };
 }

@@ -2,9 +2,7 @@
 import { StreamId } from "../../bytes/stream_id.ts";
 import { toWallMs } from "../../clock.ts";
 import { type Consumer, type Group, UNKNOWN_READ } from "../../store/store.ts";
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
-import { runSubcommand } from "../container.ts";
+import { type Command, defineCommand, defineContainer, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { NO_SUCH_KEY, wrongSubcommand } from "../error_replies.ts";
 import { argPosition } from "../strings/string_ranges.ts";
@@ -187,49 +185,55 @@ function consumersInfo(c: CommandContext): void {
   }
 }
 
-const INFO = {
-  firstKey: KEY,
-  lastKey: KEY,
-  keyStep: 1,
-  valueArgument: 0,
-  kind: R.READ,
-  flags: 0,
-  group: "stream",
-  since: "5.0.0",
-} as const;
-
-export const INFO_SUBCOMMANDS: readonly CommandRow[] = [
-  {
-    ...INFO,
+const INFO_SUBCOMMANDS: readonly Command[] = [
+  defineCommand({
     name: "xinfo|consumers",
+    syntax: "key groupname",
     arity: 4,
+    keys: [keyAt(2, "RO access")],
+    kind: READ,
+    group: "stream",
+    since: "5.0.0",
+    complexity: "O(1)",
+    tips: "nondeterministic_output",
     summary: "Get what is known of the consumers of a group",
     run: consumersInfo,
-  },
-  {
-    ...INFO,
+  }),
+  defineCommand({
     name: "xinfo|groups",
+    syntax: "key",
     arity: 3,
+    keys: [keyAt(2, "RO access")],
+    kind: READ,
+    group: "stream",
+    since: "5.0.0",
+    complexity: "O(1)",
     summary: "Get what is known of the consumer groups of a stream",
     run: groupsInfo,
-  },
-  {
-    ...INFO,
-    flags: R.SLOW,
+  }),
+  defineCommand({
     name: "xinfo|stream",
+    syntax: "key [FULL=full([COUNT=count:integer])]",
     arity: -3,
+    keys: [keyAt(2, "RO access")],
+    kind: READ,
+    flags: ["slow"],
+    group: "stream",
+    since: "5.0.0",
+    complexity: "O(1)",
     summary: "Get what is known of a stream",
     run: info,
-  },
+  }),
 ];
 
-export const INFO_ROWS: readonly CommandRow[] = [
-  {
-    ...INFO,
-    flags: R.SLOW,
+export const INFO_COMMANDS: readonly Command[] = [
+  defineContainer({
     name: "xinfo",
     arity: -2,
+    helpCategories: ["stream"],
+    group: "stream",
+    since: "5.0.0",
+    complexity: "Depends on subcommand.",
     summary: "Commands about what is known of streams",
-    run: (c) => runSubcommand(c, "xinfo", INFO_SUBCOMMANDS),
-  },
+  }, INFO_SUBCOMMANDS),
 ];

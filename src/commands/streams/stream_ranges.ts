@@ -2,12 +2,10 @@
 import { StreamId } from "../../bytes/stream_id.ts";
 import { LONG_READ_ELEMENTS } from "../../limits.ts";
 import type { Stream } from "../../store/store.ts";
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import { type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { readElements } from "../context/long_read.ts";
 import { SYNTAX } from "../error_replies.ts";
-import { ONE_KEY } from "../key_places.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 import { replyEntry } from "./entry_content.ts";
 import { readRangeEnd } from "./stream_arguments.ts";
@@ -76,26 +74,31 @@ function rangeCommand(isBackwards: boolean) {
   };
 }
 
-const RANGE = {
-  ...ONE_KEY,
-  kind: R.READ,
-  flags: R.SLOW,
-  group: "stream",
-  arity: -4,
-  since: "5.0.0",
-} as const;
-
-export const STREAM_RANGE_ROWS: readonly CommandRow[] = [
-  {
-    ...RANGE,
+export const STREAM_RANGE_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "xrange",
+    syntax: "key start end [COUNT=count:integer]",
+    arity: -4,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    flags: ["slow"],
+    group: "stream",
+    since: "5.0.0",
+    complexity: "O(N) for N entries that are returned",
     summary: "Get the entries between two IDs of a stream",
     run: rangeCommand(false),
-  },
-  {
-    ...RANGE,
+  }),
+  defineCommand({
     name: "xrevrange",
+    syntax: "key end start [COUNT=count:integer]",
+    arity: -4,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    flags: ["slow"],
+    group: "stream",
+    since: "5.0.0",
+    complexity: "O(N) for N entries that are returned",
     summary: "Get the entries between two IDs of a stream, the last one first",
     run: rangeCommand(true),
-  },
+  }),
 ];

@@ -1,11 +1,11 @@
 // XREAD: entries behind the IDs that a client has seen, of several streams; where there are none, the client may wait.
 import { StreamId } from "../../bytes/stream_id.ts";
 import { TYPE_STREAM } from "../../store/store.ts";
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import { type Command, defineCommand, READ_ALL, streamKeys } from "../define_command.ts";
 import type { CommandContext, WaitedKey } from "../context/context.ts";
 import { waitForKeys } from "../context/key_waits.ts";
 import {
+  READ_OPTIONS,
   type ReadArguments,
   readArguments,
   replyStreamKey,
@@ -13,7 +13,6 @@ import {
 } from "./read_arguments.ts";
 import { isSign, readId } from "./stream_arguments.ts";
 import * as errors from "./stream_errors.ts";
-import { findStreamKeys } from "./stream_keys.ts";
 import { replyEntries } from "./stream_ranges.ts";
 
 const LAST = new StreamId().setMax();
@@ -108,21 +107,20 @@ function hasEntries(c: CommandContext): boolean {
   return readId(c, argCount - 1, seen) && countBehind(c, seen, first, 1) > 0;
 }
 
-export const STREAM_READ_ROWS: readonly CommandRow[] = [
-  {
-    firstKey: 0,
-    lastKey: 0,
-    keyStep: 1,
-    valueArgument: 0,
-    findKeys: findStreamKeys,
-    kind: R.READ_ALL,
-    flags: R.SLOW,
-    group: "stream",
+export const STREAM_READ_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "xread",
+    syntax: "[COUNT=count:integer] [BLOCK=milliseconds:integer] STREAMS=streams(key... id...)",
     arity: -4,
+    keys: [streamKeys(1, READ_OPTIONS, "RO access")],
+    kind: READ_ALL,
+    flags: ["blocking", "slow"],
+    group: "stream",
     since: "5.0.0",
+    complexity: "O(N) for N entries that are returned",
+    example: "BLOCK 1000 STREAMS <stream> <stream> 0 0",
     summary: "Get entries of streams that come after the ones seen last, or wait for some",
     run: xread,
     hasReply: hasEntries,
-  },
+  }),
 ];

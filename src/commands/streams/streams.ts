@@ -2,11 +2,9 @@
 import { ANY_SEQ, StreamId } from "../../bytes/stream_id.ts";
 import { toWallMs } from "../../clock.ts";
 import { PLAIN_VALUE_BYTES_MAX } from "../../store/store.ts";
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { NO_SUCH_KEY, SYNTAX, wrongArity } from "../error_replies.ts";
-import { ONE_KEY } from "../key_places.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 import { replyId } from "./entry_content.ts";
 import { type AddArguments, readId, readIds, readTrimming } from "./stream_arguments.ts";
@@ -149,52 +147,76 @@ function xsetid(c: CommandContext): void {
   reply.ok();
 }
 
-const ADD = { ...ONE_KEY, kind: R.CHANGE, flags: R.DENY_OOM, group: "stream" } as const;
-const REMOVE = { ...ONE_KEY, kind: R.CHANGE, flags: 0, group: "stream" } as const;
-
-export const STREAM_ROWS: readonly CommandRow[] = [
-  {
-    ...ADD,
+export const STREAM_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "xadd",
+    syntax: "key [NOMKSTREAM]@6.2.0 [trim(strategy(MAXLEN | MINID@6.2.0) [operator('='/equal " +
+      "| '~'/approximately)] threshold [LIMIT=count:integer]@6.2.0)] id_or_auto('*'/auto_id | " +
+      "id) field_value(field value)...",
     arity: -5,
+    keys: [keyAt(1, "RW update")],
+    kind: CHANGE,
+    flags: ["denyoom", "fast", "small_effects"],
+    group: "stream",
     since: "5.0.0",
+    complexity: "O(1), and O(N) for N entries that are trimmed",
+    tips: "nondeterministic_output",
     summary: "Add an entry behind the last one of a stream",
     run: xadd,
-  },
-  {
-    ...REMOVE,
+  }),
+  defineCommand({
     name: "xdel",
+    syntax: "key id...",
     arity: -3,
+    keys: [keyAt(1, "RW delete")],
+    kind: CHANGE,
+    flags: ["fast", "small_effects"],
+    group: "stream",
     since: "5.0.0",
+    complexity: "O(1) for each",
     summary: "Remove entries from a stream",
     run: xdel,
-  },
-  {
-    ...ONE_KEY,
-    kind: R.READ,
-    flags: 0,
-    group: "stream",
+  }),
+  defineCommand({
     name: "xlen",
+    syntax: "key",
     arity: 2,
+    keys: [keyAt(1, "RO")],
+    kind: READ,
+    flags: ["fast"],
+    group: "stream",
     since: "5.0.0",
+    complexity: "O(1)",
     summary: "Get the number of entries of a stream",
     run: xlen,
-  },
-  {
-    ...ADD,
+  }),
+  defineCommand({
     name: "xsetid",
+    syntax: "key last-id [ENTRIESADDED=entries_added:integer]@7.0.0 " +
+      "[MAXDELETEDID=max_deleted_entry_id]@7.0.0",
     arity: -3,
+    keys: [keyAt(1, "RW update")],
+    kind: CHANGE,
+    flags: ["denyoom", "fast"],
+    group: "stream",
     since: "5.0.0",
+    complexity: "O(1)",
     summary: "Set the last ID of a stream",
     run: xsetid,
-  },
-  {
-    ...REMOVE,
-    flags: R.SLOW,
+  }),
+  defineCommand({
     name: "xtrim",
+    syntax: "key trim(strategy(MAXLEN | MINID@6.2.0) [operator('='/equal | " +
+      "'~'/approximately)] threshold [LIMIT=count:integer]@6.2.0)",
     arity: -4,
+    keys: [keyAt(1, "RW delete")],
+    kind: CHANGE,
+    flags: ["slow"],
+    group: "stream",
     since: "5.0.0",
+    complexity: "O(N) for N entries that are removed",
+    tips: "nondeterministic_output",
     summary: "Remove the first entries of a stream",
     run: xtrim,
-  },
+  }),
 ];

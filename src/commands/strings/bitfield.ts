@@ -9,10 +9,16 @@ import {
 } from "../error_replies.ts";
 import { parseBigInteger } from "../../bytes/number_format.ts";
 import { INLINE_VALUE_BYTES_MAX, LONG_VALUE_BYTES_MAX } from "../../store/store.ts";
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import {
+  CHANGE,
+  type Command,
+  defineCommand,
+  type Invocation,
+  isWord,
+  keyAt,
+  READ,
+} from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { ONE_KEY } from "../key_places.ts";
 
 type Overflow = "WRAP" | "SAT" | "FAIL";
 
@@ -188,27 +194,45 @@ function fitted(wanted: bigint, { bits, isSigned, overflow }: Operation): bigint
   return isSigned ? BigInt.asIntN(bits, wanted) : wanted & mask(bits);
 }
 
-export const BITFIELD_ROWS: readonly CommandRow[] = [
-  {
-    ...ONE_KEY,
-    kind: R.CHANGE,
-    flags: R.DENY_OOM,
-    group: "bitmap",
+/** BITFIELD only reads if it has nothing but GET and OVERFLOW operations. */
+function bitfieldKeyFlags({ batch, first, argCount }: Invocation): string {
+  const end = first + argCount;
+  for (let at = first + 2; at < end;) {
+    if (isWord(batch, at, "GET") && at + 2 < end) at += 3;
+    else if (isWord(batch, at, "OVERFLOW") && at + 1 < end) at += 2;
+    else return "RW access update";
+  }
+  return "RO access";
+}
+
+export const BITFIELD_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "bitfield",
+    syntax: "key [operation(GET=encoding_offset(encoding offset:integer) | " +
+      "write([OVERFLOW=wrap_sat_fail(WRAP | SAT | FAIL)] " +
+      "write_operation(SET=encoding_offset_value(encoding offset:integer value:integer) | " +
+      "INCRBY=encoding_offset_increment(encoding offset:integer increment:integer))))...]",
     arity: -2,
+    keys: [keyAt(1, "RW access update variable_flags", bitfieldKeyFlags)],
+    kind: CHANGE,
+    flags: ["denyoom"],
+    group: "bitmap",
     since: "3.2.0",
+    complexity: "O(1)",
     summary: "Get, set and add to integers of any width in the value of a key",
     run: bitfield,
-  },
-  {
-    ...ONE_KEY,
-    kind: R.READ,
-    flags: 0,
-    group: "bitmap",
+  }),
+  defineCommand({
     name: "bitfield_ro",
+    syntax: "key [{GET=encoding_offset(encoding offset:integer)}...]",
     arity: -2,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    flags: ["fast"],
+    group: "bitmap",
     since: "6.0.0",
+    complexity: "O(1)",
     summary: "Get integers of any width in the value of a key",
     run: bitfieldRo,
-  },
+  }),
 ];

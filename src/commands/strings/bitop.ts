@@ -11,8 +11,7 @@ import {
   type StringValue,
   stringValue,
 } from "../../store/store.ts";
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import { CHANGE_ALL, type Command, defineCommand, keyAt, keyRange } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { FlatBytes } from "./value_reading.ts";
 
@@ -210,19 +209,18 @@ function areSame(now: readonly Source[], then: readonly Source[]): boolean {
   });
 }
 
-export const BITOP_ROWS: readonly CommandRow[] = [
-  {
+export const BITOP_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "bitop",
+    syntax: "operation destkey:key key#1...",
     arity: -4,
-    kind: R.CHANGE_ALL,
-    flags: R.DENY_OOM | R.SLOW,
-    firstKey: 2,
-    lastKey: -1,
-    keyStep: 1,
-    valueArgument: 0,
+    keys: [keyAt(2, "OW update"), keyRange(3, -1, "RO access")],
+    kind: CHANGE_ALL,
+    flags: ["denyoom", "slow"],
     group: "bitmap",
     since: "2.6.0",
+    complexity: "O(N)",
     summary: "Combine the bits of several values and store what comes out",
     run: bitop,
-  },
+  }),
 ];

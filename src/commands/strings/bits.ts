@@ -1,11 +1,9 @@
 // Commands for the bits of strings; bit 0 is the highest of the first byte. They know no lock and no protocol.
 import { BIT_ARGUMENT, BIT_OFFSET, BIT_VALUE, SYNTAX } from "../error_replies.ts";
 import { countOnes, findBit } from "./bit_search.ts";
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import type { StringValue } from "../../store/store.ts";
-import { ONE_KEY } from "../key_places.ts";
 import { argPosition } from "./string_ranges.ts";
 import { searchAside, type StringSearch } from "./value_reading.ts";
 
@@ -146,42 +144,56 @@ function bitpos(c: CommandContext): void {
   });
 }
 
-const READ = { kind: R.READ, flags: 0, group: "bitmap", ...ONE_KEY } as const;
-
-export const BIT_ROWS: readonly CommandRow[] = [
-  {
-    ...ONE_KEY,
-    kind: R.CHANGE,
-    flags: R.DENY_OOM,
-    group: "bitmap",
+export const BIT_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "setbit",
+    syntax: "key offset:integer value:integer",
     arity: 4,
+    keys: [keyAt(1, "RW access update")],
+    kind: CHANGE,
+    flags: ["denyoom"],
+    group: "bitmap",
     since: "2.2.0",
+    complexity: "O(1)",
     summary: "Set a bit of the value of a key, and get what it was",
     run: setbit,
-  },
-  {
-    ...READ,
+  }),
+  defineCommand({
     name: "getbit",
+    syntax: "key offset:integer",
     arity: 3,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    flags: ["fast"],
+    group: "bitmap",
     since: "2.2.0",
+    complexity: "O(1)",
     summary: "Get a bit of the value of a key",
     run: getbit,
-  },
-  {
-    ...READ,
+  }),
+  defineCommand({
     name: "bitcount",
+    syntax: "key [index(start:integer end:integer [index_unit(BYTE | BIT)]@7.0.0)]",
     arity: -2,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    group: "bitmap",
     since: "2.6.0",
+    complexity: "O(N)",
     summary: "Count the ones in the value of a key, or in a part of it",
     run: bitcount,
-  },
-  {
-    ...READ,
+  }),
+  defineCommand({
     name: "bitpos",
+    syntax: "key bit:integer [index(start:integer [end_index(end:integer [index_unit(BYTE | " +
+      "BIT)]@7.0.0)])]",
     arity: -3,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    group: "bitmap",
     since: "2.8.7",
+    complexity: "O(N)",
     summary: "Find the first one or zero in the value of a key, or in a part of it",
     run: bitpos,
-  },
+  }),
 ];

@@ -19,10 +19,8 @@ import {
   parseBigInteger,
   writeBigInteger,
 } from "../../bytes/number_format.ts";
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import { CHANGE, type Command, defineCommand, keyAt } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { ONE_KEY } from "../key_places.ts";
 import type { TimeForm } from "../moments.ts";
 import { readExpiry, timeForm } from "./set_options.ts";
 
@@ -123,9 +121,11 @@ function addWhole(c: CommandContext, expiresAtMs: number): void {
 function addBig(c: CommandContext, isThere: boolean, expiresAtMs: number): void {
   const { by, lower, upper } = options;
   const increment = by === 0 ? 1n : bigArgument(c, by, "Increment");
+  if (increment === null) return;
   const least = lower === 0 ? INT64_MIN : bigArgument(c, lower, "LBOUND");
+  if (least === null) return;
   const most = upper === 0 ? INT64_MAX : bigArgument(c, upper, "UBOUND");
-  if (increment === null || least === null || most === null) return;
+  if (most === null) return;
   if (least > most) return c.reply.error(BOUNDS_CROSSED);
   const old = isThere ? valueBigInteger(c) : 0n;
   if (old === null) return c.failNotInteger();
@@ -271,16 +271,21 @@ function failed(c: CommandContext, text: string): false {
 
 const encoder = new TextEncoder();
 
-export const BOUNDED_COUNTER_ROWS: readonly CommandRow[] = [
-  {
-    ...ONE_KEY,
-    kind: R.CHANGE,
-    flags: R.DENY_OOM,
-    group: "string",
+export const BOUNDED_COUNTER_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "increx",
+    syntax: "key [increment(BYFLOAT=float:double | BYINT=integer:integer)] " +
+      "[LBOUND=lowerbound] [UBOUND=upperbound] [SATURATE] [expiration(EX=seconds:integer | " +
+      "PX=milliseconds:integer | EXAT=unix-time-seconds:unix-time | " +
+      "PXAT=unix-time-milliseconds:unix-time | PERSIST)] [ENX]",
     arity: -2,
+    keys: [keyAt(1, "RW access update")],
+    kind: CHANGE,
+    flags: ["denyoom", "fast", "small_effects"],
+    group: "string",
     since: "8.8.0",
+    complexity: "O(1)",
     summary: "Add to the number at a key within bounds, and set when it expires",
     run: increx,
-  },
+  }),
 ];

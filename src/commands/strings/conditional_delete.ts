@@ -1,10 +1,8 @@
 // DELEX: deletes a key only if its value is, or is not, a given one; so a lock is released without a script.
 import { comparisonTooLong, wrongArity } from "../error_replies.ts";
 import { COMPARE_BYTES_MAX } from "../../limits.ts";
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import { CHANGE, type Command, defineCommand, keyAt } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { ONE_KEY } from "../key_places.ts";
 import { endLease } from "../leases/lease_end.ts";
 
 const BAD_CONDITION = "ERR Invalid condition. Use IFEQ or IFNE";
@@ -31,16 +29,24 @@ function delex(c: CommandContext): void {
   c.reply.integer(1);
 }
 
-export const CONDITIONAL_DELETE_ROWS: readonly CommandRow[] = [
-  {
-    ...ONE_KEY,
-    kind: R.CHANGE,
-    flags: 0,
-    group: "string",
+export const CONDITIONAL_DELETE_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "delex",
+    syntax: "key [condition(IFEQ=ifeq-value | IFNE=ifne-value)]",
     arity: -2,
+    keys: [
+      keyAt(
+        1,
+        "RW delete variable_flags",
+        ({ argCount }) => argCount > 2 ? "RW delete" : "RM delete",
+      ),
+    ],
+    kind: CHANGE,
+    flags: ["fast", "small_effects"],
+    group: "string",
     since: "8.4.0",
+    complexity: "O(1)",
     summary: "Delete a key, only if its value is the given one, or is not",
     run: delex,
-  },
+  }),
 ];

@@ -7,10 +7,8 @@ import {
   parseBigInteger,
   writeBigInteger,
 } from "../../bytes/number_format.ts";
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import { CHANGE, type Command, defineCommand, keyAt } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { ONE_KEY } from "../key_places.ts";
 
 /** INCR key, DECR key */
 function addOne(sign: 1 | -1): (c: CommandContext) => void {
@@ -64,39 +62,57 @@ function valueBigInteger(c: CommandContext): bigint | null {
   return parseBigInteger(value, 0, value.length);
 }
 
-const COUNTER = { kind: R.CHANGE, flags: R.DENY_OOM, group: "string", ...ONE_KEY } as const;
-
-export const COUNTER_ROWS: readonly CommandRow[] = [
-  {
-    ...COUNTER,
+export const COUNTER_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "incr",
+    syntax: "key",
     arity: 2,
+    keys: [keyAt(1, "RW access update")],
+    kind: CHANGE,
+    flags: ["denyoom", "fast", "small_effects"],
+    group: "string",
     since: "1.0.0",
+    complexity: "O(1)",
     summary: "Add one to the number at a key",
     run: addOne(1),
-  },
-  {
-    ...COUNTER,
+  }),
+  defineCommand({
     name: "decr",
+    syntax: "key",
     arity: 2,
+    keys: [keyAt(1, "RW access update")],
+    kind: CHANGE,
+    flags: ["denyoom", "fast", "small_effects"],
+    group: "string",
     since: "1.0.0",
+    complexity: "O(1)",
     summary: "Take one off the number at a key",
     run: addOne(-1),
-  },
-  {
-    ...COUNTER,
+  }),
+  defineCommand({
     name: "incrby",
+    syntax: "key increment:integer",
     arity: 3,
+    keys: [keyAt(1, "RW access update")],
+    kind: CHANGE,
+    flags: ["denyoom", "fast", "small_effects"],
+    group: "string",
     since: "1.0.0",
+    complexity: "O(1)",
     summary: "Add to the number at a key",
     run: addArgument(1),
-  },
-  {
-    ...COUNTER,
+  }),
+  defineCommand({
     name: "decrby",
+    syntax: "key decrement:integer",
     arity: 3,
+    keys: [keyAt(1, "RW access update")],
+    kind: CHANGE,
+    flags: ["denyoom", "fast", "small_effects"],
+    group: "string",
     since: "1.0.0",
+    complexity: "O(1)",
     summary: "Take off the number at a key",
     run: addArgument(-1),
-  },
+  }),
 ];

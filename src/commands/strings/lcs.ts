@@ -2,8 +2,7 @@
 import { LCS_LEN_AND_IDX, LCS_NO_STRINGS, LCS_TOO_LARGE, SYNTAX } from "../error_replies.ts";
 import { joinPieces } from "../../bytes/piecewise_bytes.ts";
 import { type PinnedBlock, TYPE_STRING } from "../../store/store.ts";
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import { type Command, defineCommand, keyRange, READ_EACH } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { argPosition } from "./string_ranges.ts";
 import { FlatBytes } from "./value_reading.ts";
@@ -157,21 +156,20 @@ function walkBack(
   close();
 }
 
-export const LCS_ROWS: readonly CommandRow[] = [
-  {
+export const LCS_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "lcs",
+    syntax: "key1:key key2:key [LEN] [IDX] [MINMATCHLEN=len:integer] [WITHMATCHLEN]",
     arity: -3,
-    kind: R.READ_EACH,
-    flags: R.SLOW,
-    firstKey: 1,
-    lastKey: 2,
-    keyStep: 1,
-    valueArgument: 0,
+    keys: [keyRange(1, 2, "RO access")],
+    kind: READ_EACH,
+    flags: ["slow"],
     group: "string",
     since: "7.0.0",
+    complexity: "O(N*M)",
     summary: "Find the longest common subsequence of two values",
     begin,
     each: takeValue,
     run: lcs,
-  },
+  }),
 ];

@@ -1,10 +1,16 @@
 // MSETEX and MGETX: strings of several keys, with the time that they live.
 import { SYNTAX } from "../error_replies.ts";
 import { TYPE_STRING } from "../../store/store.ts";
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import {
+  CHANGE_ALL,
+  type Command,
+  countedKeys,
+  defineCommand,
+  keyRange,
+  OWN_SINCE,
+  READ_EACH,
+} from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { ALL_KEYS, OWN_SINCE } from "../key_places.ts";
 import { replyTtl } from "../keys/time_to_live.ts";
 import type { TimeForm } from "../moments.ts";
 import { readGivenExpiry, timeForm } from "./set_options.ts";
@@ -86,34 +92,38 @@ function mgetxOne(c: CommandContext, index: number): void {
   c.reply.integer(-2);
 }
 
-export const SEVERAL_STRINGS_ROWS: readonly CommandRow[] = [
-  {
+export const SEVERAL_STRINGS_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "msetex",
+    syntax: "numkeys:integer data(key value)... [condition(NX | XX)] " +
+      "[expiration(EX=seconds:integer | PX=milliseconds:integer | " +
+      "EXAT=unix-time-seconds:unix-time | PXAT=unix-time-milliseconds:unix-time | KEEPTTL)]",
     arity: -4,
-    kind: R.CHANGE_ALL,
-    flags: R.DENY_OOM | R.SLOW,
-    firstKey: FIRST_KEY,
-    lastKey: -1,
-    keyStep: 2,
+    keys: [countedKeys(1, "OW update", 2)],
     valueArgument: -1,
-    countArgument: 1,
+    kind: CHANGE_ALL,
+    flags: ["denyoom", "slow", "small_effects"],
     group: "string",
     since: "8.4.0",
+    complexity: "O(N)",
+    tips: "request_policy:multi_shard response_policy:all_succeeded",
     summary: "Set several keys and their expiry, all at the same moment or none",
     run: msetex,
-  },
-  {
-    ...ALL_KEYS,
+  }),
+  defineCommand({
     name: "mgetx",
+    syntax: "key...",
     arity: -2,
-    kind: R.READ_EACH,
-    flags: R.SLOW,
+    keys: [keyRange(1, -1, "RO access")],
+    kind: READ_EACH,
+    flags: ["fast", "slow"],
     repliesPerKey: 2,
     group: "string",
     since: OWN_SINCE,
+    complexity: "O(N)",
     summary: "Get the values of several keys, each with its time to live in ms",
     begin: beginMgetx,
     each: mgetxOne,
     run: () => {},
-  },
+  }),
 ];

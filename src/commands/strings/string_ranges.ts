@@ -9,10 +9,8 @@ import {
 } from "../../bytes/long_double.ts";
 import { parseBigInteger } from "../../bytes/number_format.ts";
 import { fillPieces } from "../../bytes/piecewise_bytes.ts";
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { ONE_KEY } from "../key_places.ts";
 
 const EMPTY = new Uint8Array(0);
 /** Longer texts are no numbers. */
@@ -82,41 +80,57 @@ function incrbyfloat(c: CommandContext): void {
 
 const encoder = new TextEncoder();
 
-const READ = { kind: R.READ, flags: 0, group: "string", ...ONE_KEY } as const;
-const CHANGE = { kind: R.CHANGE, flags: R.DENY_OOM, group: "string", ...ONE_KEY } as const;
-
-export const STRING_RANGE_ROWS: readonly CommandRow[] = [
-  {
-    ...READ,
+export const STRING_RANGE_COMMANDS: readonly Command[] = [
+  defineCommand({
     name: "getrange",
+    syntax: "key start:integer end:integer",
     arity: 4,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    group: "string",
     since: "2.4.0",
+    complexity: "O(N)",
     summary: "Get a part of the value of a key",
     run: getrange,
-  },
-  {
-    ...READ,
+  }),
+  defineCommand({
     name: "substr",
+    syntax: "key start:integer end:integer",
     arity: 4,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    group: "string",
     since: "1.0.0",
+    deprecated: ["2.0.0", "GETRANGE"],
+    complexity: "O(N)",
     summary: "Get a part of the value of a key; the older name of GETRANGE",
     run: getrange,
-  },
-  {
-    ...CHANGE,
+  }),
+  defineCommand({
     name: "setrange",
+    syntax: "key offset:integer value",
     arity: 4,
+    keys: [keyAt(1, "RW update")],
+    kind: CHANGE,
+    flags: ["denyoom"],
+    group: "string",
     since: "2.2.0",
+    complexity: "O(1)",
     summary:
       "Overwrite a part of the value of a key, with zeros before it where the value is shorter",
     run: setrange,
-  },
-  {
-    ...CHANGE,
+  }),
+  defineCommand({
     name: "incrbyfloat",
+    syntax: "key increment:double",
     arity: 3,
+    keys: [keyAt(1, "RW access update")],
+    kind: CHANGE,
+    flags: ["denyoom", "fast"],
+    group: "string",
     since: "2.6.0",
+    complexity: "O(1)",
     summary: "Add a fraction to the number at a key",
     run: incrbyfloat,
-  },
+  }),
 ];

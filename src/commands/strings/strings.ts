@@ -2,10 +2,20 @@
 import { EX, PX, type TimeForm } from "../moments.ts";
 import { STRING_TOO_LONG, SYNTAX, wrongArity } from "../error_replies.ts";
 import { TYPE_STRING } from "../../store/store.ts";
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import {
+  CHANGE,
+  CHANGE_ALL,
+  type Command,
+  defineCommand,
+  type Invocation,
+  isWord,
+  keyAt,
+  keyRange,
+  OWN_SINCE,
+  READ,
+  READ_EACH,
+} from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { ALL_KEYS, KEY_AND_VALUE, ONE_KEY, OWN_SINCE } from "../key_places.ts";
 import { readExpiry, readSetOptions, type SetOptions, timeForm } from "./set_options.ts";
 
 const options: SetOptions = {
@@ -212,138 +222,217 @@ function strlen(c: CommandContext): void {
   else if (c.requireString()) c.reply.integer(c.valueBytes);
 }
 
-const CHANGE = { kind: R.CHANGE, flags: R.DENY_OOM, group: "string", ...KEY_AND_VALUE } as const;
-const READ = { kind: R.READ, flags: 0, group: "string", ...ONE_KEY } as const;
+/** SET reads the old value only with the GET option. */
+function setKeyFlags({ batch, first, argCount }: Invocation): string {
+  for (let at = first + 3; at < first + argCount; at++) {
+    if (isWord(batch, at, "GET")) return "RW access update";
+  }
+  return "OW update";
+}
 
-export const STRING_ROWS: readonly CommandRow[] = [
-  { ...READ, name: "get", arity: 2, since: "1.0.0", summary: "Get the value of a key", run: get },
-  {
-    name: "mget",
-    arity: -2,
-    kind: R.READ_EACH,
-    flags: R.SLOW,
-    ...ALL_KEYS,
+export const STRING_COMMANDS: readonly Command[] = [
+  defineCommand({
+    name: "get",
+    syntax: "key",
+    arity: 2,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    flags: ["fast"],
     group: "string",
     since: "1.0.0",
+    complexity: "O(1)",
+    summary: "Get the value of a key",
+    run: get,
+  }),
+  defineCommand({
+    name: "mget",
+    syntax: "key...",
+    arity: -2,
+    keys: [keyRange(1, -1, "RO access")],
+    kind: READ_EACH,
+    flags: ["fast", "slow"],
+    mergeReplies: "concatenate",
+    group: "string",
+    since: "1.0.0",
+    complexity: "O(N)",
+    tips: "request_policy:multi_shard",
     summary: "Get the values of all the given keys",
     begin: beginMget,
     each: mgetOne,
     run: () => {},
-  },
-  {
-    ...CHANGE,
+  }),
+  defineCommand({
     name: "set",
+    syntax: "key value [condition(NX | XX)]@2.6.12 [GET]@6.2.0 " +
+      "[expiration(EX=seconds:integer@2.6.12 | PX=milliseconds:integer@2.6.12 | " +
+      "EXAT=unix-time-seconds:unix-time@6.2.0 | PXAT=unix-time-milliseconds:unix-time@6.2.0 | " +
+      "KEEPTTL@6.0.0)]",
     arity: -3,
+    keys: [keyAt(1, "RW access update variable_flags", setKeyFlags)],
+    valueArgument: 2,
+    kind: CHANGE,
+    flags: ["denyoom", "small_effects"],
+    group: "string",
     since: "1.0.0",
+    complexity: "O(1)",
     summary: "Set the value and the expiry of a key",
     run: set,
-  },
-  {
-    ...CHANGE,
+  }),
+  defineCommand({
     name: "put",
+    syntax: "key value",
     arity: 3,
+    keys: [keyAt(1, "OW update")],
+    valueArgument: 2,
+    kind: CHANGE,
+    flags: ["denyoom", "small_effects"],
+    group: "string",
     since: OWN_SINCE,
+    complexity: "O(1)",
     summary: "Set the value of a key; in text mode the value is the rest of the line",
     run: put,
-  },
-  {
-    ...CHANGE,
+  }),
+  defineCommand({
     name: "setnx",
+    syntax: "key value",
     arity: 3,
+    keys: [keyAt(1, "OW insert")],
+    valueArgument: 2,
+    kind: CHANGE,
+    flags: ["denyoom", "fast", "small_effects"],
+    group: "string",
     since: "1.0.0",
+    complexity: "O(1)",
     summary: "Set the value of a key, only if the key does not exist",
     run: setnx,
-  },
-  {
-    ...CHANGE,
+  }),
+  defineCommand({
     name: "setex",
+    syntax: "key seconds:integer value",
     arity: 4,
+    keys: [keyAt(1, "OW update")],
     valueArgument: 3,
+    kind: CHANGE,
+    flags: ["denyoom", "small_effects"],
+    group: "string",
     since: "2.0.0",
+    complexity: "O(1)",
     summary: "Set the value of a key and its time to live in seconds",
     run: setFor("setex", EX),
-  },
-  {
-    ...CHANGE,
+  }),
+  defineCommand({
     name: "psetex",
+    syntax: "key milliseconds:integer value",
     arity: 4,
+    keys: [keyAt(1, "OW update")],
     valueArgument: 3,
+    kind: CHANGE,
+    flags: ["denyoom", "small_effects"],
+    group: "string",
     since: "2.6.0",
+    complexity: "O(1)",
     summary: "Set the value of a key and its time to live in milliseconds",
     run: setFor("psetex", PX),
-  },
-  {
-    ...CHANGE,
+  }),
+  defineCommand({
     name: "getset",
+    syntax: "key value",
     arity: 3,
+    keys: [keyAt(1, "RW access update")],
+    valueArgument: 2,
+    kind: CHANGE,
+    flags: ["denyoom", "fast", "small_effects"],
+    group: "string",
     since: "1.0.0",
+    deprecated: ["6.2.0", "SET with GET"],
+    complexity: "O(1)",
     summary: "Set the value of a key and return its old value",
     run: getset,
-  },
-  {
-    ...CHANGE,
+  }),
+  defineCommand({
     name: "getdel",
+    syntax: "key",
     arity: 2,
-    flags: 0,
-    valueArgument: 0,
+    keys: [keyAt(1, "RW access delete")],
+    kind: CHANGE,
+    flags: ["fast", "small_effects", "reports_misses"],
+    family: "delete",
+    group: "string",
     since: "6.2.0",
+    complexity: "O(1)",
     summary: "Get the value of a key and delete the key",
     run: getdel,
-  },
-  {
+  }),
+  defineCommand({
     name: "mset",
+    syntax: "key_value(key value)...",
     arity: -3,
-    kind: R.CHANGE_ALL,
-    flags: R.DENY_OOM | R.SLOW,
-    firstKey: 1,
-    lastKey: -1,
-    keyStep: 2,
+    keys: [keyRange(1, -1, "OW update", 2)],
     valueArgument: -1,
+    kind: CHANGE_ALL,
+    flags: ["denyoom", "slow", "small_effects"],
+    mergeReplies: "ok",
     group: "string",
     since: "1.0.1",
+    complexity: "O(N)",
+    tips: "request_policy:multi_shard response_policy:all_succeeded",
     summary: "Set several keys to their values, all at the same moment",
     run: mset,
-  },
-  {
+  }),
+  defineCommand({
     name: "msetnx",
+    syntax: "key_value(key value)...",
     arity: -3,
-    kind: R.CHANGE_ALL,
-    flags: R.DENY_OOM | R.SLOW,
-    firstKey: 1,
-    lastKey: -1,
-    keyStep: 2,
+    keys: [keyRange(1, -1, "OW insert", 2)],
     valueArgument: -1,
+    kind: CHANGE_ALL,
+    flags: ["denyoom", "slow", "small_effects"],
     group: "string",
     since: "1.0.1",
+    complexity: "O(N)",
+    tips: "request_policy:multi_shard response_policy:agg_min",
     summary: "Set several keys to their values, only if none of them exists",
     run: msetnx,
-  },
-  {
-    ...ONE_KEY,
-    kind: R.CHANGE,
-    flags: 0,
-    group: "string",
+  }),
+  defineCommand({
     name: "getex",
+    syntax: "key [expiration(EX=seconds:integer | PX=milliseconds:integer | " +
+      "EXAT=unix-time-seconds:unix-time | PXAT=unix-time-milliseconds:unix-time | PERSIST)]",
     arity: -2,
+    keys: [keyAt(1, "RW access update")],
+    kind: CHANGE,
+    flags: ["fast", "small_effects", "reports_misses"],
+    group: "string",
     since: "6.2.0",
+    complexity: "O(1)",
     summary: "Get the value of a key and set or remove when it expires",
     run: getex,
-  },
-  {
-    ...CHANGE,
+  }),
+  defineCommand({
     name: "append",
+    syntax: "key value",
     arity: 3,
-    flags: R.DENY_OOM | R.APPENDS,
+    keys: [keyAt(1, "RW insert")],
+    valueArgument: 2,
+    kind: CHANGE,
+    flags: ["denyoom", "fast", "appends"],
+    group: "string",
     since: "2.0.0",
+    complexity: "O(1)",
     summary: "Append a value to a key",
     run: append,
-  },
-  {
-    ...READ,
+  }),
+  defineCommand({
     name: "strlen",
+    syntax: "key",
     arity: 2,
+    keys: [keyAt(1, "RO")],
+    kind: READ,
+    flags: ["fast"],
+    group: "string",
     since: "2.2.0",
+    complexity: "O(1)",
     summary: "Get the length of the value of a key",
     run: strlen,
-  },
+  }),
 ];

@@ -1,19 +1,15 @@
 // VECGET: the vectors of many numbered keys in one piece, which a client takes as a matrix without looking at each.
 import {
   NOT_AN_INTEGER,
-  PREFIX_DENIED,
   replyTooLarge,
   SYNTAX,
   VECTOR_DIMENSIONS,
   VECTOR_IDS,
 } from "../error_replies.ts";
-import * as R from "../command_row.ts";
-import type { CommandRow } from "../command_row.ts";
+import { type Command, defineCommand, keyPrefixes, OWN_SINCE } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { inTurns } from "../context/turns.ts";
-import { NO_KEY, OWN_SINCE } from "../key_places.ts";
-import { mayUsePrefixes, READS } from "../prefix_rights.ts";
-import { departure, slotOfPrefix } from "../slot_owner.ts";
+import { departure, slotOfPrefix } from "../cluster/slot_owner.ts";
 import { ID_BYTES, VectorReading } from "./vector_reading.ts";
 
 const FLOAT_BYTES = 4;
@@ -36,7 +32,6 @@ function vecget(c: CommandContext): void {
   }
   const prefix = c.argBytes(4), { database } = c.session, { countLookups } = c;
   if (prefix.length > config.keyBytesMax) return c.reply.error(SYNTAX);
-  if (!mayUsePrefixes(c, [prefix], READS, PREFIX_DENIED)) return;
   const reading = new VectorReading(
     c.store,
     prefix,
@@ -63,14 +58,16 @@ function vecget(c: CommandContext): void {
   });
 }
 
-export const VECTOR_ROWS: readonly CommandRow[] = [{
-  ...NO_KEY,
+export const VECTOR_COMMANDS: readonly Command[] = [defineCommand({
   name: "vecget",
+  syntax: "FP32=dimensions:integer PREFIX=prefix IDS=ids",
   arity: 7,
-  kind: R.KEYLESS,
-  flags: R.SLOW,
+  keys: [keyPrefixes(4, 4, "RO access")],
+  flags: ["slow"],
   group: "string",
   since: OWN_SINCE,
+  complexity: "O(N)",
+  example: "FP32 1 PREFIX <prefix> IDS 1",
   summary: "Get the vectors of many keys, which are numbered, in one piece",
   run: vecget,
-}];
+})];

@@ -4,15 +4,7 @@
 // from KEYS, as in locks and limiters. Nothing can be waited for meanwhile: each call that writes gets its log space and its
 // memory at once, or fails; what was written before it stays.
 import * as errors from "../../commands/error_replies.ts";
-import * as R from "../../commands/command_row.ts";
-import {
-  type CommandRow,
-  hasArity,
-  isWrite,
-  lastKeyOf,
-  placedRow,
-} from "../../commands/command_row.ts";
-import { factsOf } from "../../commands/command_facts.ts";
+import type { Command } from "../../commands/command.ts";
 import type {
   CommandContext,
   FunctionLibrary,
@@ -21,7 +13,7 @@ import type {
   Scripts,
 } from "../../commands/context/context.ts";
 import { selectDatabase } from "../../commands/databases.ts";
-import { ROWS, SUBCOMMANDS } from "../../commands/table.ts";
+import { COMMANDS } from "../../commands/table.ts";
 import { SCRIPT_MS_MAX } from "../../limits.ts";
 import type { DroppingWriter, ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { RequestBatch } from "../../protocol/request_batch.ts";
@@ -31,21 +23,21 @@ import type { ScriptHost } from "../../scripts/redis_functions.ts";
 import { RUNNING_FUNCTION, RUNNING_SCRIPT, SCRIPT_CALL_BYTES_MAX } from "../../store/store.ts";
 import { COUNTER, type WorkerMetrics } from "../../telemetry/metrics.ts";
 import type { EffectLog } from "../../wal/effects.ts";
-import { reasonWord, scriptDenialText } from "../../users/denial_text.ts";
-import type { Denial, Rights } from "../../users/rights.ts";
+import type { Rights } from "../../users/rights.ts";
+import type { Admission } from "../admission.ts";
 import type { BatchAccounts } from "../batch_accounts.ts";
 import type { CommandRoom } from "../command_room.ts";
-import { scatteredEffectBytes } from "../effect_bytes.ts";
-import { hashKeys, type HeldCommands } from "../held_commands.ts";
+import { hashKeys, keysOf } from "../command_keys.ts";
+import { IN_SCRIPT } from "../entry_path.ts";
+import type { HeldCommands } from "../held_commands.ts";
 import { HeldShards } from "../held_shards.ts";
-import type { LookAhead } from "../look_ahead.ts";
+import { NestedCall } from "../nested_call.ts";
+import { COUNTED, RANGE } from "../../protocol/key_spec.ts";
+import type { KeyRange } from "../../scripts/script_analysis.ts";
 import { FunctionCatalog, type LoadedLibrary } from "./function_catalog.ts";
 import { FunctionLibraries } from "./function_libraries.ts";
 import { type CachedScript, ScriptCache } from "./script_cache.ts";
 
-const REFUSED = "ERR This Redis command is not allowed from script";
-const UNKNOWN = "ERR Unknown Redis command called from script";
-const WRONG_COUNT = "ERR Wrong number of args calling Redis command from script";
 const UNDECLARED = "ERR Script attempted to access a key that is not among its KEYS";
 const READ_ONLY = "ERR Write commands are not allowed from read-only scripts.";
 
@@ -59,19 +51,10 @@ const CALLS_PER_LOOK = 16;
 const LONG_CALL_BYTES = 1_048_576;
 const FUNCTION_TRAITS = { mayMeddle: true, keepsArguments: false, isFunction: true };
 
-/** Commands that need no shard. */
-const LOOKS_NOWHERE: ReadonlySet<string> = new Set(["echo", "ping", "time"]);
-
-/** What a row may do in a script. */
-const KNOWN = 1;
-const MAY_RUN = 2;
-const WRITES = 4;
-const HAS_SUBCOMMANDS = 8;
-
 export class ScriptRunner implements Scripts, ScriptHost {
   readonly #context: CommandContext;
   readonly #effects: EffectLog | null;
-  readonly #ahead: LookAhead;
+  readonly #admission: Admission;
   readonly #accounts: BatchAccounts;
   readonly #room: CommandRoom;
   readonly #held: HeldCommands;
@@ -85,9 +68,6 @@ export class ScriptRunner implements Scripts, ScriptHost {
   /** Makes an interpreter, once what it needs is loaded. */
   #create: (() => Interpreter) | null = null;
   #interpreter: Interpreter | null = null;
-  /** By row: what it may do, 0 before it was asked; and of subcommands. */
-  readonly #rights = new Uint8Array(ROWS.length);
-  readonly #subcommandRights = new Map<CommandRow, number>();
 
   /** Whether a library is being loaded, which has a limit of its own. */
   #isLoading = false;
@@ -107,12 +87,12 @@ export class ScriptRunner implements Scripts, ScriptHost {
   #holdsAll = false;
   /** What its caller had chosen. */
   #databaseNumber = 0;
-  #wasText = false;
+  readonly #outer = new NestedCall();
 
   constructor(
     context: CommandContext,
     effects: EffectLog | null,
-    ahead: LookAhead,
+    admission: Admission,
     accounts: BatchAccounts,
     room: CommandRoom,
     held: HeldCommands,
@@ -121,7 +101,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
   ) {
     this.#context = context;
     this.#effects = effects;
-    this.#ahead = ahead;
+    this.#admission = admission;
     this.#accounts = accounts;
     this.#room = room;
     this.#held = held;
@@ -163,8 +143,12 @@ export class ScriptRunner implements Scripts, ScriptHost {
     this.#holdShards(c, analysis.namesDeclaredKeys ? keyCount : -1);
     this.#begin(c, args);
     reply.mark();
-    interpreter.run(script.compiled, script.sha1, args, reply, analysis);
-    this.#end(c, args, reply);
+    try {
+      interpreter.run(script.compiled, script.sha1, args, reply, analysis);
+    } catch (error) {
+      this.#abandon(c, error);
+    }
+    this.#end(c);
   }
 
   callFunction(c: CommandContext, isReadOnly: boolean): void {
@@ -183,9 +167,22 @@ export class ScriptRunner implements Scripts, ScriptHost {
     this.#begin(c, args);
     this.#kind = RUNNING_FUNCTION;
     reply.mark();
-    interpreter.run(found.callback, found.name, args, reply, FUNCTION_TRAITS);
-    this.#kind = RUNNING_SCRIPT;
-    this.#end(c, args, reply);
+    try {
+      interpreter.run(found.callback, found.name, args, reply, FUNCTION_TRAITS);
+    } catch (error) {
+      this.#abandon(c, error);
+    }
+    this.#end(c);
+  }
+
+  /** An exception has unwound the interpreter, whose state is therefore lost. What the script wrote stays. */
+  #abandon(c: CommandContext, error: unknown): never {
+    this.#interpreter = null;
+    if (!c.store.isMutating) {
+      this.#replies!.out.discard();
+      this.#end(c);
+    }
+    throw error;
   }
 
   get libraries(): readonly FunctionLibrary[] {
@@ -271,13 +268,10 @@ export class ScriptRunner implements Scripts, ScriptHost {
     this.#isNested = c.isInTransaction;
     this.#holdsAll = true;
     if (this.#isNested) return;
-    const shards = this.#shards, { batch, first, session, store } = c, { settings } = c.services;
+    const shards = this.#shards, { batch, first, session } = c, { settings } = c.services;
     if (keyCount >= 0) {
-      const { view, argStart, argEnd } = batch, { database } = session;
       shards.clear();
-      for (let at = first + 3; at < first + 3 + keyCount; at++) {
-        shards.add(store.hash(view, argStart[at], argEnd[at], database));
-      }
+      for (let at = first + 3; at < first + 3 + keyCount; at++) shards.add(batch.argHash[at]);
       shards.hold();
       this.#holdsAll = false;
       if (settings.databaseVersion === session.databaseVersion) return;
@@ -294,7 +288,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
   #begin(c: CommandContext, args: ScriptArguments): void {
     this.#args = args;
     this.#databaseNumber = c.session.databaseNumber;
-    this.#wasText = c.isText;
+    this.#outer.save(c);
     this.#hasWritten = this.#isStarved = false;
     this.#beganAtMs = 0;
     c.isInTransaction = c.isLocked = true;
@@ -306,15 +300,11 @@ export class ScriptRunner implements Scripts, ScriptHost {
   }
 
   /** Puts the context back to the command that has called the script, and ends its group. */
-  #end(c: CommandContext, { batch, first, count }: ScriptArguments, reply: ReplyWriter): void {
+  #end(c: CommandContext): void {
     const { session } = c;
     this.#isShort = this.#beganAtMs === 0;
-    c.batch = batch;
-    c.first = first - 3;
-    c.argCount = count + 3;
-    c.isText = this.#wasText;
-    c.reply = reply;
-    c.isInTransaction = c.isLocked = this.#isNested;
+    this.#kind = RUNNING_SCRIPT;
+    this.#outer.restore(c);
     if (session.databaseNumber !== this.#databaseNumber) {
       selectDatabase(session, c.services.settings, this.#databaseNumber);
     }
@@ -339,62 +329,44 @@ export class ScriptRunner implements Scripts, ScriptHost {
   }
 
   isCommand(batch: RequestBatch): boolean {
-    const rowIndex = this.#ahead.rowNamed(batch, 0);
-    return rowIndex >= 0 && this.#resolved(batch, ROWS[rowIndex]) !== null;
+    const command = COMMANDS.resolve(batch, 0, batch.argCount);
+    return command !== null && (command.subcommands === null || command.hasArity(1));
   }
 
   isAllowed(batch: RequestBatch): boolean {
-    return this.#denial(this.#ahead.rowNamed(batch, 0), batch) === null;
-  }
-
-  /** Why the user who runs the script may not run a command; null: it may. */
-  #denial(rowIndex: number, batch: RequestBatch): Denial | null {
+    const { argCount } = batch, command = COMMANDS.resolve(batch, 0, argCount)!;
     const rights = this.#context.session.rights as Rights | null;
-    return rights === null ? null : rights.denial(rowIndex, batch, 0, batch.argCount);
+    return rights === null || !command.hasArity(argCount) ||
+      rights.denial(command, batch, 0, argCount) === null;
   }
 
   call(batch: RequestBatch): string | null {
-    const c = this.#context, rowIndex = this.#ahead.rowNamed(batch, 0);
-    if (rowIndex < 0) return UNKNOWN;
-    let row = ROWS[rowIndex], rights = this.#rights[rowIndex];
-    if (rights === 0) rights = this.#rights[rowIndex] = findRights(row);
-    if ((rights & HAS_SUBCOMMANDS) !== 0) {
-      const found = this.#resolved(batch, row);
-      if (found === null) return batch.argCount === 1 ? WRONG_COUNT : UNKNOWN;
-      row = found;
-      rights = this.#subcommandRights.get(row) ?? findRights(row);
-      this.#subcommandRights.set(row, rights);
-    }
-    if (!hasArity(row, batch.argCount)) return WRONG_COUNT;
-    if ((rights & MAY_RUN) === 0) return REFUSED;
+    const c = this.#context, row = COMMANDS.resolve(batch, 0, batch.argCount)!;
     c.batch = batch;
     c.argCount = batch.argCount;
-    row = placedRow(row, batch, 0, batch.argCount);
-    const denial = this.#denial(rowIndex, batch);
-    if (denial !== null) {
-      c.services.denials.note(c.session, reasonWord(denial), "lua", denial.object);
-      return scriptDenialText(denial);
+    if (row !== null) hashKeys(c, row, c.session.database);
+    const rejection = this.#admission.admit(row, IN_SCRIPT) as string | null;
+    // A replica rejects every write, but this cause comes first.
+    if (this.#isReadOnly && row?.isWrite && (rejection ?? "READONLY ").startsWith("READONLY ")) {
+      return READ_ONLY;
     }
-    if ((row.flags & R.SLOW) !== 0 || ++this.#callCount % CALLS_PER_LOOK === 0) {
-      // The interpreter counts Lua's instructions alone, and a call may take as long as a million of them.
+    if (rejection !== null) return rejection;
+    if (row.isSlow || ++this.#callCount % CALLS_PER_LOOK === 0) {
+      // The interpreter only counts Lua instructions, and one call may take as long as a million of them.
       const reason = this.endReason();
       if (reason !== null) return reason;
     }
-    hashKeys(c.store, c, row, c.session.database);
     if (!this.#holdsAll && !this.#holdsKeys(row)) return UNDECLARED;
-    if ((rights & WRITES) !== 0) {
-      const refusal = this.#prepareWrite(row);
-      if (refusal !== null) {
-        this.#held.end();
-        return refusal;
-      }
+    if (row.isWrite && !this.#prepareWrite(row)) {
+      this.#held.end();
+      return errors.OUT_OF_MEMORY;
     }
     const { reply } = c, errorsBefore = reply.out.errors.length;
     const bytesMax = this.memoryBytesMax;
-    if (!this.#held.run(row, rowIndex, null, bytesMax)) this.#isStarved = true;
+    if (!this.#held.run(row, null, bytesMax)) this.#isStarved = true;
     this.#held.end();
-    this.#accounts.noteQueued(c, rowIndex, reply, errorsBefore);
-    if ((row.flags & R.SLOW) !== 0) c.services.signOfLife();
+    this.#accounts.noteQueued(c, row.number, reply, errorsBefore);
+    if (row.isSlow) c.services.signOfLife();
     const { out } = reply, replyBytes = out.segmentBytes + out.valueBytes;
     // The next one looks at the time.
     if (batch.argEnd[batch.argCount - 1] + replyBytes > LONG_CALL_BYTES) this.#callCount = -1;
@@ -445,40 +417,21 @@ export class ScriptRunner implements Scripts, ScriptHost {
   }
 
   /** For a script whose text was taken to name declared keys alone. */
-  #holdsKeys(row: CommandRow): boolean {
-    const { batch, first, argCount } = this.#context, { argHash } = batch;
-    if (row.firstKey === 0) return LOOKS_NOWHERE.has(row.name);
-    const last = lastKeyOf(row, batch, first, argCount);
-    for (let at = row.firstKey; at <= last; at += row.keyStep) {
-      if (!this.#shards.has(argHash[at])) return false;
+  #holdsKeys(row: Command): boolean {
+    if (row.keys.length === 0) return row.has("no_keyspace");
+    const c = this.#context, { count, positions } = keysOf(c, row);
+    for (let i = 0; i < count; i++) {
+      if (!this.#shards.has(c.batch.argHash[positions[i]])) return false;
     }
     return true;
   }
 
-  /** The row itself, or that of its subcommand; null if there is none. */
-  #resolved(batch: RequestBatch, row: CommandRow): CommandRow | null {
-    const among = SUBCOMMANDS.get(row.name);
-    if (among === undefined || (batch.argCount === 1 && hasArity(row, 1))) return row;
-    if (batch.argCount === 1) return null;
-    const { bytes, argStart, argEnd } = batch;
-    const name = decoder.decode(bytes.slice(argStart[1], argEnd[1])).toLowerCase();
-    return among.find((each) => each.name === `${row.name}|${name}`) ?? null;
-  }
-
-  /** Log space, and blocks for large values; gives why there are none. */
-  #prepareWrite(row: CommandRow): string | null {
-    const c = this.#context, { batch, argCount } = c, effects = this.#effects;
-    if (this.#isReadOnly) return READ_ONLY;
-    if (effects !== null) {
-      const refusal = effects.refusal();
-      if (refusal !== null) return errors.logFailed(refusal);
-      if (!effects.admitHeld(scatteredEffectBytes(batch, 0, argCount))) return errors.OUT_OF_MEMORY;
-    }
+  /** Stages large values in blocks. Returns false if there is no memory. */
+  #prepareWrite(row: Command): boolean {
     this.#hasWritten = true;
-    if (row.valueArgument === 0 || (row.flags & R.APPENDS) !== 0) return null;
-    if (this.#room.tryToStage(row)) return null;
+    if (row.valueArgument === 0 || row.appends || this.#room.tryToStage(row)) return true;
     this.#isStarved = true;
-    return errors.OUT_OF_MEMORY;
+    return false;
   }
 }
 
@@ -495,18 +448,15 @@ function wordsOf({ batch, first, count }: ScriptArguments): string[] {
   return words;
 }
 
-function findRights(row: CommandRow): number {
-  const isRefused = (row.flags & R.ASKS) !== 0 || factsOf(row).flags.includes("noscript");
-  return KNOWN | (isRefused ? 0 : MAY_RUN) | (isWrite(row) ? WRITES : 0) |
-    (SUBCOMMANDS.has(row.name) ? HAS_SUBCOMMANDS : 0);
+/** A range of arguments that includes all keys of a command. Null if the command may access other keys. */
+function keyRangeOf(name: string): KeyRange | null {
+  const command = COMMANDS.find(name);
+  if (command === null) return null;
+  if (command.has("no_keyspace")) return { firstKey: 0, lastKey: 0, keyStep: 0 };
+  const { firstKey, keyStep, keys } = command, last = keys.at(-1);
+  if (firstKey === 0 || command.prepare !== undefined || command.has("undeclared_keys")) {
+    return null;
+  }
+  if (last!.search !== RANGE && last!.search !== COUNTED) return null;
+  return { firstKey, lastKey: last!.search === RANGE ? last!.last : -1, keyStep };
 }
-
-/** The keys of a command that looks at nothing else; null for all others. */
-function keyRangeOf(name: string): CommandRow | null {
-  const row = ROWS.find((each) => each.name === name);
-  if (row === undefined || LOOKS_NOWHERE.has(name)) return row ?? null;
-  const isReaching = row.prepare !== undefined || (row.flags & R.REACHES_FURTHER) !== 0;
-  return row.firstKey === 0 || isReaching ? null : row;
-}
-
-const decoder = new TextDecoder();

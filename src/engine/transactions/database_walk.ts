@@ -1,10 +1,11 @@
 // Follows SELECT and SWAPDB through commands that have not run yet; it changes neither session nor settings.
 import { DATABASE_COUNT } from "../../limits.ts";
 import type { CommandContext } from "../../commands/context/context.ts";
-import { ROWS } from "../../commands/table.ts";
+import type { Command } from "../../commands/command.ts";
+import { COMMANDS } from "../../commands/table.ts";
 
-const SELECT = ROWS.findIndex((row) => row.name === "select");
-const SWAPDB = ROWS.findIndex((row) => row.name === "swapdb");
+const SELECT = COMMANDS.get("select");
+const SWAPDB = COMMANDS.get("swapdb");
 
 /** Which database the commands of a transaction will be in, as SELECT and SWAPDB among them change it. */
 export class DatabaseWalk {
@@ -21,11 +22,11 @@ export class DatabaseWalk {
   }
 
   /** Goes on behind the command that is loaded. */
-  pass(c: CommandContext, rowIndex: number): void {
-    if (rowIndex === SELECT) {
+  pass(c: CommandContext, command: Command): void {
+    if (command === SELECT) {
       const number = c.argInteger(1);
       if (isDatabase(number)) this.#number = number;
-    } else if (rowIndex === SWAPDB) {
+    } else if (command === SWAPDB) {
       const first = c.argInteger(1), second = c.argInteger(2), table = this.#table;
       if (!isDatabase(first) || !isDatabase(second)) return;
       [table[first], table[second]] = [table[second], table[first]];

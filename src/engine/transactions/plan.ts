@@ -4,16 +4,18 @@ import { EVICTION_TRIES_MAX } from "../../limits.ts";
 import type { DroppingWriter } from "../../protocol/reply_writer.ts";
 import { RequestBatch, STYLE_TEXT } from "../../protocol/request_batch.ts";
 import { type KeyRange, LONG_VALUE_BYTES_MAX, type Store } from "../../store/store.ts";
-import * as R from "../../commands/command_row.ts";
-import { type CommandRow, lastKeyOf } from "../../commands/command_row.ts";
+import type { Command } from "../../commands/command.ts";
+import { UNLOCKED } from "../../commands/command_definition.ts";
 import type { CommandContext, Finish } from "../../commands/context/context.ts";
 import { stageLargeArguments } from "../../commands/context/large_arguments.ts";
 import type { CommandRoom } from "../command_room.ts";
-import { hashKeys } from "../held_commands.ts";
+import { hashKeys } from "../command_keys.ts";
+import { NestedCall } from "../nested_call.ts";
 import { HeldShards } from "../held_shards.ts";
 import { DatabaseWalk } from "./database_walk.ts";
-import { ROWS } from "../../commands/table.ts";
 import type { QueuedCommand, Transaction, WatchedKey } from "./transaction.ts";
+import type { Admission } from "../admission.ts";
+import { IN_EXEC } from "../entry_path.ts";
 
 /** Shorter transactions leave it to eviction while they run. */
 const LONG_BYTES_MIN = 2 ** 17;
@@ -23,6 +25,7 @@ export class TransactionPlan {
   readonly #store: Store;
   readonly #room: CommandRoom;
   readonly #silent: DroppingWriter;
+  readonly #admission: Admission;
   /** The command that is loaded. */
   readonly #batch = new RequestBatch();
   /** Those that `hold()` holds. */
@@ -30,7 +33,8 @@ export class TransactionPlan {
   /** Which databases the numbers meant when long values were put into blocks of their keys' shards. */
   #stagedVersion = 0;
 
-  constructor(store: Store, room: CommandRoom, silent: DroppingWriter) {
+  constructor(store: Store, room: CommandRoom, silent: DroppingWriter, admission: Admission) {
+    this.#admission = admission;
     this.#store = store;
     this.#room = room;
     this.#silent = silent;
@@ -48,22 +52,20 @@ export class TransactionPlan {
     c.isText = command.style === STYLE_TEXT;
   }
 
-  /** Hashes its keys, as those of a database. */
-  hash(c: CommandContext, row: CommandRow, database: number): void {
-    hashKeys(this.#store, c, row, database);
-  }
-
   // ---- before the locks -----------------------------------------------------------------------------
 
   /** Asks, for every command that has to, and writes nothing; null if there was nothing to ask. */
   ask(c: CommandContext, transaction: Transaction): Promise<Finish> | null {
-    const { batch, first, argCount, isText, reply } = c;
+    const outer = new NestedCall();
+    outer.save(c);
     const asked: Promise<void>[] = [];
     c.reply = this.#silent;
     for (const command of transaction.commands) {
-      if ((command.row.flags & R.ASKS) === 0) continue;
+      if (!command.command.has("asks_workers")) continue;
       this.load(c, transaction, command);
-      ROWS[command.rowIndex].run(c);
+      // It takes effect now, so it must be permitted now. EXEC reports a rejection.
+      if (this.#admission.admit(command.command, IN_EXEC) !== null) continue;
+      command.command.run(c);
       if (c.parked === null) continue;
       asked.push(c.parked.then((finish) => {
         command.finish = finish;
@@ -72,7 +74,7 @@ export class TransactionPlan {
     }
     this.#silent.out.errors.length = 0;
     this.#silent.drop();
-    Object.assign(c, { batch, first, argCount, isText, reply });
+    outer.restore(c);
     return asked.length === 0 ? null : Promise.all(asked).then(() => () => {});
   }
 
@@ -81,18 +83,18 @@ export class TransactionPlan {
     this.#stagedVersion = c.services.settings.databaseVersion;
     const walk = new DatabaseWalk(c);
     for (const command of transaction.commands) {
-      const { row } = command;
+      const row = command.command;
       this.load(c, transaction, command);
       const isElement = storesLargeArguments(c, row);
-      if (isElement || (row.valueArgument !== 0 && (row.flags & R.APPENDS) === 0)) {
-        this.hash(c, row, walk.database);
+      if (isElement || (row.valueArgument !== 0 && !row.appends)) {
+        hashKeys(c, row, walk.database);
         const isStaged = isElement
           ? this.#room.sparing(row, () => stageLargeArguments(c, c.staging))
           : this.#stageOne(c, row);
         if (!isStaged) return false;
         command.blocks = c.staging.take();
       }
-      walk.pass(c, command.rowIndex);
+      walk.pass(c, command.command);
     }
     // Whatever else is missing can be had with the shards held, and then others wait for it.
     const bytes = transaction.effectBytes;
@@ -101,7 +103,7 @@ export class TransactionPlan {
   }
 
   /** Where entries are let go, others may be quicker to take the room that was made. */
-  #stageOne(c: CommandContext, row: CommandRow): boolean {
+  #stageOne(c: CommandContext, row: Command): boolean {
     // A value that was received into a block is staged once: it is gone with the first failure.
     const triesMax = this.#room.evictor.isOn && c.batch.stagedArg < 0 ? EVICTION_TRIES_MAX : 1;
     for (let tries = 0; tries < triesMax; tries++) {
@@ -136,13 +138,13 @@ export class TransactionPlan {
     for (const command of transaction.commands) {
       this.load(c, transaction, command);
       if (command.blocks.length > 0) {
-        this.hash(c, command.row, walk.database);
+        hashKeys(c, command.command, walk.database);
         c.staging.give(command.blocks.splice(0));
-        const isHome = c.staging.bringHome(c.batch, command.row, c.nowMs);
+        const isHome = c.staging.bringHome(c.batch, command.command, c.nowMs);
         command.blocks = c.staging.take();
         if (!isHome) return false;
       }
-      walk.pass(c, command.rowIndex);
+      walk.pass(c, command.command);
     }
     return true;
   }
@@ -165,17 +167,12 @@ export class TransactionPlan {
     }
     const walk = new DatabaseWalk(c);
     for (const command of transaction.commands) {
-      const { row } = command;
+      const row = command.command;
       if (looksFurther(row)) return false;
       this.load(c, transaction, command);
-      this.hash(c, row, walk.database);
-      if (row.firstKey > 0) {
-        const last = lastKeyOf(row, c.batch, c.first, c.argCount);
-        for (let key = row.firstKey; key <= last; key += row.keyStep) {
-          shards.add(c.batch.argHash[key]);
-        }
-      }
-      walk.pass(c, command.rowIndex);
+      hashKeys(c, row, walk.database);
+      shards.addKeys(c, row);
+      walk.pass(c, command.command);
     }
     return true;
   }
@@ -195,15 +192,16 @@ export class TransactionPlan {
 }
 
 /** Whether the command that is loaded stores fields or elements that are put into blocks before. */
-function storesLargeArguments(c: CommandContext, { group, flags }: CommandRow): boolean {
-  if ((group !== "hash" && group !== "list") || (flags & R.DENY_OOM) === 0) return false;
+function storesLargeArguments(c: CommandContext, command: Command): boolean {
+  const { group } = command.definition;
+  if ((group !== "hash" && group !== "list") || !command.has("denyoom")) return false;
   for (let i = 2; i < c.argCount; i++) if (c.argLength(i) > LONG_VALUE_BYTES_MAX) return true;
   return false;
 }
 
 /** Whether a command may look at entries that are not its keys. */
-function looksFurther(row: CommandRow): boolean {
-  return (row.flags & R.REACHES_FURTHER) !== 0 ||
-    (row.prepare !== undefined && (row.flags & R.COPIES) !== 0) ||
-    (row.kind === R.KEYLESS && row.group !== "connection" && row.group !== "transactions");
+function looksFurther(row: Command): boolean {
+  const { group } = row.definition;
+  return row.has("undeclared_keys") || (row.prepare !== undefined && row.copiesValue) ||
+    (row.kind === UNLOCKED && group !== "connection" && group !== "transactions");
 }

@@ -3,25 +3,11 @@ import * as errors from "../../commands/error_replies.ts";
 import { TRANSACTION_BYTES_MAX } from "../../limits.ts";
 import type { Session } from "../../session.ts";
 import type { KeyRange, Store } from "../../store/store.ts";
-import * as R from "../../commands/command_row.ts";
-import {
-  type CommandRow,
-  hasArity,
-  isWrite,
-  mayWrite,
-  placedRow,
-} from "../../commands/command_row.ts";
+import type { Command } from "../../commands/command.ts";
 import type { CommandContext } from "../../commands/context/context.ts";
-import { isLoggedShort, queuedEffectBytes, referredBytes } from "../effect_bytes.ts";
-import { isDebugAllowed } from "../../commands/server/standalone_commands.ts";
-import { ROWS, SUBCOMMANDS } from "../../commands/table.ts";
+import { queuedEffectBytes, referredBytes } from "../effect_bytes.ts";
 import { Transaction } from "./transaction.ts";
 
-/** By row: 1 for what is run, not queued, within MULTI. */
-export const RUNS_IN_MULTI = Uint8Array.from(
-  ROWS,
-  (row) => ["multi", "exec", "discard", "watch", "quit", "reset"].includes(row.name) ? 1 : 0,
-);
 /** The longest key is shorter; what follows it is looked at in whole words. */
 const KEY_SLACK_BYTES = 8;
 
@@ -52,20 +38,9 @@ export class TransactionQueue {
     return false;
   }
 
-  /** Whether EXEC would change entries. */
-  writes({ transaction }: Session): boolean {
-    return transaction !== null && (transaction as Transaction).hasWrites;
-  }
-
   /** Queues command `command` of the batch, which has passed every other check, and says so; false: an error. */
-  add(c: CommandContext, command: number, rowIndex: number): boolean {
+  add(c: CommandContext, command: number, row: Command): boolean {
     const transaction = c.session.transaction as Transaction, { batch } = c;
-    const row = this.#resolved(c, ROWS[rowIndex]);
-    if (row === null) return false;
-    if ((row.flags & R.NO_MULTI) !== 0) {
-      c.reply.error(errors.NOT_IN_MULTI);
-      return false;
-    }
     const before = transaction.queuedBytes, after = transaction.bytesWith(batch, command);
     const { settings, config } = c.services;
     const bytesMax = Math.max(
@@ -76,17 +51,17 @@ export class TransactionQueue {
       c.reply.error(errors.transactionTooLarge(TRANSACTION_BYTES_MAX));
       return false;
     }
-    const writes = isWrite(row) || mayWrite(row);
-    const effectBytes = writes ? queuedEffectBytes(batch, c.first, c.argCount, row.name) : 0;
+    const writes = row.mayWrite, hasSmallEffects = row.has("small_effects");
+    const effectBytes = writes ? queuedEffectBytes(batch, c.first, c.argCount, hasSmallEffects) : 0;
     if (writes) {
       transaction.hasWrites = true;
       transaction.effectBytes += effectBytes;
       transaction.referredBytes += referredBytes(batch, c.first, c.argCount);
-      if (!isLoggedShort(row.name)) transaction.mayGrow = true;
+      if (!hasSmallEffects) transaction.mayGrow = true;
     }
-    transaction.add(batch, command, rowIndex, row, effectBytes);
+    transaction.add(batch, command, row, effectBytes);
     this.#queuedBytes += transaction.queuedBytes - before;
-    if ((row.flags & R.ASKS) !== 0) transaction.hasAsks = true;
+    if (row.has("asks_workers")) transaction.hasAsks = true;
     c.reply.status("QUEUED");
     return true;
   }
@@ -123,28 +98,6 @@ export class TransactionQueue {
     this.#queuedBytes -= transaction.queuedBytes;
     transaction.clear();
     this.unwatch(session);
-  }
-
-  /** The row that runs, of a container that of its subcommand; null: there is none, and the error is the reply. */
-  #resolved(c: CommandContext, row: CommandRow): CommandRow | null {
-    if (row.name === "debug" && !isDebugAllowed(c)) {
-      c.reply.error(errors.DEBUG_REFUSED);
-      return null;
-    }
-    const among = SUBCOMMANDS.get(row.name);
-    if (among === undefined || c.argCount < 2) {
-      return placedRow(row, c.batch, c.first, c.argCount);
-    }
-    const word = c.argText(1), asked = `${row.name}|${word.toLowerCase()}`;
-    const found = among.find((each) => each.name === asked);
-    if (found === undefined) {
-      if (c.argIs(1, "HELP")) return row;
-      c.reply.error(errors.unknownSubcommand(word, row.name.toUpperCase()));
-      return null;
-    }
-    if (hasArity(found, c.argCount)) return found;
-    c.reply.error(errors.wrongArity(found.name));
-    return null;
   }
 
   #of(session: Session): Transaction {

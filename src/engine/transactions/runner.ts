@@ -12,25 +12,23 @@ import type { DroppingWriter } from "../../protocol/reply_writer.ts";
 import type { BatchAccounts } from "../batch_accounts.ts";
 import { type CommandRoom, roomMade } from "../command_room.ts";
 import type { HeldCommands } from "../held_commands.ts";
-import * as R from "../../commands/command_row.ts";
 import type { CommandContext, Finish, Transactions } from "../../commands/context/context.ts";
 import type { Session } from "../../session.ts";
 import { selectDatabase } from "../../commands/databases.ts";
-import { ROWS } from "../../commands/table.ts";
-import { queuedDenialText } from "../../users/denial_text.ts";
-import type { Rights } from "../../users/rights.ts";
+import type { Admission } from "../admission.ts";
+import { hashKeys } from "../command_keys.ts";
+import { IN_EXEC } from "../entry_path.ts";
+import { NestedCall } from "../nested_call.ts";
 import type { Transaction } from "./transaction.ts";
 import { TransactionPlan } from "./plan.ts";
 import { TransactionQueue } from "./queue.ts";
-
-/** Index of EXEC's row. */
-export const EXEC = ROWS.findIndex((row) => row.name === "exec");
 
 export class TransactionRunner implements Transactions {
   /** What comes before EXEC. */
   readonly queue: TransactionQueue;
 
   readonly #plan: TransactionPlan;
+  readonly #outer = new NestedCall();
   /** Set by a change that found no memory while the shards are held. */
   #isStarved = false;
   /** What the replies may come to while EXEC runs. */
@@ -43,10 +41,11 @@ export class TransactionRunner implements Transactions {
     readonly silent: DroppingWriter,
     readonly room: CommandRoom,
     readonly held: HeldCommands,
+    readonly admission: Admission,
     { store }: CommandContext,
   ) {
     this.queue = new TransactionQueue(store);
-    this.#plan = new TransactionPlan(store, room, silent);
+    this.#plan = new TransactionPlan(store, room, silent, admission);
   }
 
   open(c: CommandContext): void {
@@ -87,7 +86,7 @@ export class TransactionRunner implements Transactions {
   /** Runs what is queued, after `prepare()`, and replies for all of it. */
   run(c: CommandContext): void {
     const { session } = c, transaction = session.transaction as Transaction;
-    const outer = { batch: c.batch, first: c.first, argCount: c.argCount, isText: c.isText };
+    this.#outer.save(c);
     // What is evicted must leave the log the room that `prepare()` has taken.
     if (this.room.evictionLog !== null) this.room.evictionLog.keptBytes = transaction.effectBytes;
     const refusal = this.#refusal(transaction);
@@ -98,7 +97,7 @@ export class TransactionRunner implements Transactions {
       c.reply.error(errors.execAborted(errors.OUT_OF_MEMORY));
       this.metrics.counters[COUNTER.outOfMemory]++;
     }
-    Object.assign(c, outer);
+    this.#outer.restore(c);
     c.staging.discard();
     this.queue.end(session);
   }
@@ -149,21 +148,20 @@ export class TransactionRunner implements Transactions {
       this.effects?.gather(keptBytes);
       keptBytes -= command.effectBytes;
       this.#plan.load(c, transaction, command);
-      this.#plan.hash(c, command.row, c.session.database);
+      hashKeys(c, command.command, c.session.database);
       c.staging.give(command.blocks.splice(0));
-      const errorsBefore = reply.out.errors.length, { row, rowIndex, finish } = command;
+      const errorsBefore = reply.out.errors.length, { command: row, finish } = command;
       reply.mark();
-      const denial = (c.session.rights as Rights | null)
-        ?.denial(rowIndex, c.batch, c.first, c.argCount) ?? null;
-      if (denial !== null) reply.error(queuedDenialText(denial));
-      else if (!this.held.run(row, rowIndex, finish, this.#outputBytesMax)) this.#isStarved = true;
+      const error = this.admission.admit(row, IN_EXEC) as string | null;
+      if (error !== null) reply.error(error);
+      else if (!this.held.run(row, finish, this.#outputBytesMax)) this.#isStarved = true;
       if (reply.out.segmentBytes > this.#outputBytesMax) {
         reply.rewind();
         reply.error(errors.momentTooLarge(c.services.settings));
       }
-      if ((row.flags & R.SLOW) !== 0) c.services.signOfLife();
+      if (row.isSlow) c.services.signOfLife();
       this.held.end();
-      accounts.noteQueued(c, command.rowIndex, reply, errorsBefore);
+      accounts.noteQueued(c, row.number, reply, errorsBefore);
     }
   }
 }

@@ -3,7 +3,7 @@ import type { SessionTransaction } from "../../session.ts";
 import type { KeyRange, KeyWatch, StagedBlock } from "../../store/store.ts";
 import { QUEUED_BYTES_PER_ARGUMENT, QUEUED_BYTES_PER_COMMAND } from "../../limits.ts";
 import type { RequestBatch } from "../../protocol/request_batch.ts";
-import type { CommandRow } from "../../commands/command_row.ts";
+import type { Command } from "../../commands/command.ts";
 import type { Finish } from "../../commands/context/context.ts";
 import type { Staged } from "../../commands/context/staging.ts";
 
@@ -13,9 +13,7 @@ const SLACK_BYTES = 8;
 
 /** A command that waits for EXEC; its arguments lie in the transaction's buffer. */
 export interface QueuedCommand {
-  /** Index of its row in the table; and the row itself, or that of its subcommand. */
-  readonly rowIndex: number;
-  readonly row: CommandRow;
+  readonly command: Command;
   readonly style: number;
   /** Its part of the transaction's `effectBytes`. */
   readonly effectBytes: number;
@@ -38,9 +36,6 @@ export interface WatchedKey {
   readonly watch: KeyWatch;
 }
 
-/** The slot of what has no key. */
-export const NO_SLOT = -1;
-
 export class Transaction implements SessionTransaction {
   isOpen = false;
   /** A command was refused, so EXEC will be. */
@@ -48,8 +43,6 @@ export class Transaction implements SessionTransaction {
   /** Whether any of the commands changes entries, or asks others before it can reply. */
   hasWrites = false;
   hasAsks = false;
-  /** Of all keys, in a cluster of several groups. */
-  slot = NO_SLOT;
   /** The most that the effects of all commands take in the log, but for values that are not among their arguments. */
   effectBytes = 0;
   /** Whether any of them may store such a value. */
@@ -110,8 +103,7 @@ export class Transaction implements SessionTransaction {
   add(
     batch: RequestBatch,
     command: number,
-    rowIndex: number,
-    row: CommandRow,
+    row: Command,
     effectBytes: number,
   ): void {
     const first = batch.commandArg[command], end = batch.commandArg[command + 1];
@@ -126,8 +118,7 @@ export class Transaction implements SessionTransaction {
     const isStaged = batch.stagedArg >= first && batch.stagedArg < end;
     this.#overheadBytes += overheadOf(end - first);
     this.commands.push({
-      rowIndex,
-      row,
+      command: row,
       style: batch.commandStyle[command],
       effectBytes,
       ranges,

@@ -4,12 +4,9 @@
 //
 // Nothing is waited for with a shard locked. Where log space or the lock of another shard is missing, no client is claimed,
 // and the key is served right afterwards, with all shards held.
-import { copiedBytes } from "../../commands/value_kinds.ts";
-import type { CommandRow } from "../../commands/command_row.ts";
-import * as R from "../../commands/command_row.ts";
-import { lastKeyOf, placedRow } from "../../commands/command_row.ts";
+import type { Command } from "../../commands/command.ts";
 import type { CommandContext, WaitRequest, Waits } from "../../commands/context/context.ts";
-import { ROWS } from "../../commands/table.ts";
+import { COMMANDS } from "../../commands/table.ts";
 import { NODE_PRIMARY } from "../../process/cluster_board.ts";
 import { TOPIC } from "../../process/topics.ts";
 import type { DroppingWriter, ReplyWriter } from "../../protocol/reply_writer.ts";
@@ -25,8 +22,11 @@ import {
 } from "../../store/store.ts";
 import type { EffectLog } from "../../wal/effects.ts";
 import type { CommandRoom } from "../command_room.ts";
-import { effectBytes } from "../effect_bytes.ts";
-import { hashKeys, type HeldCommands } from "../held_commands.ts";
+import type { Admission } from "../admission.ts";
+import { hashKeys, keyHashesOf } from "../command_keys.ts";
+import { UNBLOCKING } from "../entry_path.ts";
+import { NestedCall } from "../nested_call.ts";
+import type { HeldCommands } from "../held_commands.ts";
 import { HeldShards } from "../held_shards.ts";
 import { loadArguments } from "../loaded_arguments.ts";
 import { copyReply } from "./copied_reply.ts";
@@ -40,6 +40,7 @@ const SLACK_BYTES = 8;
 
 /** What a map begins with in RESP3. */
 const MAP = 37;
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** How it went with one client: the next one has its turn, nobody else gets anything, or there is something to wait for. */
 const NEXT = 0;
@@ -60,6 +61,8 @@ export class KeyServer implements ChangeListener, Waits {
   readonly #effects: EffectLog | null;
   readonly #room: CommandRoom;
   readonly #held: HeldCommands;
+  readonly #admission: Admission;
+  readonly #outer = new NestedCall();
   /** Those of this worker. */
   readonly clients: WaitingClients;
   readonly #silent: DroppingWriter;
@@ -69,9 +72,9 @@ export class KeyServer implements ChangeListener, Waits {
   readonly #batch = new RequestBatch();
   #replies: ReplyWriter | null = null;
   readonly #due: AwaitedKey[] = [];
-  /** Keys that are served once there is what was missing, and the log space that the last of them needs. */
+  /** Keys that are served once there is what was missing, and what the last of them waits for. */
   #late: AwaitedKey[] = [];
-  #lateBytes = 0;
+  #lateTask: Promise<unknown> | null = null;
   #isServingLate = false;
   readonly #allShards: HeldShards;
   #served: Served[] = [];
@@ -83,6 +86,7 @@ export class KeyServer implements ChangeListener, Waits {
     effects: EffectLog | null,
     room: CommandRoom,
     held: HeldCommands,
+    admission: Admission,
     clients: WaitingClients,
     silent: DroppingWriter,
     prepare: () => void,
@@ -91,6 +95,7 @@ export class KeyServer implements ChangeListener, Waits {
     this.#effects = effects;
     this.#room = room;
     this.#held = held;
+    this.#admission = admission;
     this.clients = clients;
     this.#silent = silent;
     this.#prepare = prepare;
@@ -181,7 +186,7 @@ export class KeyServer implements ChangeListener, Waits {
   /** Serves the keys that have changed, with these shards locked for changes, theirs among them. */
   serve(shards: HeldShards): void {
     const c = this.#context, { evictionLog } = this.#room;
-    const { batch, first, argCount, isText, reply, session, isInTransaction, isLocked, count } = c;
+    this.#outer.save(c);
     const staged = c.staging.take(), keptBytes = evictionLog?.keptBytes ?? 0;
     c.session = this.#session;
     c.isInTransaction = c.isLocked = true;
@@ -196,19 +201,15 @@ export class KeyServer implements ChangeListener, Waits {
     this.#releaseOthers();
     if (evictionLog !== null) evictionLog.keptBytes = keptBytes;
     c.staging.give(staged);
-    Object.assign(c, {
-      batch,
-      first,
-      argCount,
-      isText,
-      reply,
-      session,
-      isInTransaction,
-      isLocked,
-      count,
-      isOutOfMemory: false,
-    });
+    this.#outer.restore(c);
+    c.isOutOfMemory = false;
     if (this.#late.length > 0) this.#serveLate([]);
+  }
+
+  postpone(): void {
+    this.isDue = false;
+    this.#others.length = 0;
+    this.#serveLate(this.#due.splice(0));
   }
 
   #serveKey(key: AwaitedKey, shards: HeldShards): Outcome {
@@ -251,28 +252,32 @@ export class KeyServer implements ChangeListener, Waits {
     shards: HeldShards,
   ): Outcome {
     const c = this.#context, { waits } = c.store, args = waits.argsOf(entry);
-    let row = ROWS[waits.rowOf(entry)];
+    const row = COMMANDS.all[waits.rowOf(entry)], session = this.#session;
     if (!isThere && row.hasReply === undefined) return NOTHING;
-    if (R.isWrite(row) && this.#isFollowing) return NOTHING;
-    loadArguments(c, this.#batch, args);
-    row = placedRow(row, c.batch, 0, args.length);
-    this.#session.database = key.database;
-    hashKeys(c.store, c, row, key.database);
-    if (!this.#holdOthers(row, shards) || !this.#hasLogSpace(row)) return LACKING;
+    if (row.isWrite && this.#isFollowing) return NOTHING;
+    session.user = decoder.decode(args.at(-1)!.slice());
+    session.rights = c.services.users.rightsOf(session.user);
+    session.database = key.database;
+    loadArguments(c, this.#batch, args.slice(0, -1));
+    hashKeys(c, row, key.database);
+    if (!this.#holdOthers(row, shards)) return LACKING;
     if (row.hasReply !== undefined && !row.hasReply(c)) return NOTHING;
-    const ticket = waits.ticketOf(entry);
-    if (waits.claim(entry, ticket)) {
-      this.#run(row, waits.rowOf(entry), ticket, waits.workerOf(entry));
+    const decision = this.#admission.admit(row, UNBLOCKING);
+    if (decision !== null && typeof decision !== "string") {
+      this.#lateTask = decision.task;
+      return LACKING;
     }
+    const ticket = waits.ticketOf(entry);
+    if (waits.claim(entry, ticket)) this.#run(row, decision, ticket, waits.workerOf(entry));
     waits.unlink(shard, entry);
     return NEXT;
   }
 
   /** Holds the shards of its other keys too, in whatever order; false: another thread has one. */
-  #holdOthers(row: CommandRow, shards: HeldShards): boolean {
-    const { store, batch, argCount } = this.#context, last = lastKeyOf(row, batch, 0, argCount);
-    for (let at = row.firstKey; at <= last; at += row.keyStep) {
-      const hash = batch.argHash[at], shard = store.shardOf(hash);
+  #holdOthers(row: Command, shards: HeldShards): boolean {
+    const { store } = this.#context;
+    for (const hash of keyHashesOf(this.#context, row)) {
+      const shard = store.shardOf(hash);
       if (shards.has(hash) || this.#others.includes(shard)) continue;
       if (!store.tryHold(shard)) return false;
       this.#others.push(shard);
@@ -290,28 +295,13 @@ export class KeyServer implements ChangeListener, Waits {
     for (const shard of this.#others.splice(0).reverse()) this.#context.store.release(shard);
   }
 
-  /** Reserves it; false: there is none now. */
-  #hasLogSpace(row: CommandRow): boolean {
-    const c = this.#context, effects = this.#effects;
-    if (effects === null || !R.isWrite(row)) return true;
-    if (effects.refusal() !== null) return false;
-    const copied = (row.flags & R.COPIES) !== 0
-      ? copiedBytes(c, row.firstKey, c.session.database)
-      : 0;
-    const bytes = effectBytes(c.batch, 0, c.argCount) + copied;
-    this.#lateBytes = bytes;
-    // What no group can hold is refused by the command itself.
-    if (!effects.admitHeld(bytes) && !effects.isTooLong(bytes)) return false;
-    this.#room.evictionLog!.keptBytes = bytes;
-    return true;
-  }
-
-  #run(row: CommandRow, rowIndex: number, ticket: number, worker: number): void {
+  /** Runs the command for the client, or replies with the error that rejects it. */
+  #run(row: Command, rejection: string | null, ticket: number, worker: number): void {
     const c = this.#context, { ring } = c.services;
     const reply = c.reply = this.#replies ??= this.#silent.keeping();
     reply.useVersion(3);
-    reply.mark();
-    this.#held.run(row, rowIndex, null, Infinity);
+    if (rejection === null) this.#held.run(row, null, Infinity);
+    else reply.error(rejection);
     this.#held.end();
     const bytes = reply.out.takeBytes(), message = new Uint8Array(HEAD_BYTES + bytes.length);
     new Int32Array(message.buffer, 0, 2).set([ticket, ring?.failures ?? 0]);
@@ -326,7 +316,7 @@ export class KeyServer implements ChangeListener, Waits {
 
   /** Serves these keys, and those that lacked something, as soon as it can be had. */
   #serveLate(keys: readonly AwaitedKey[]): void {
-    this.#late.push(...keys);
+    for (const key of keys) this.#late.push(key);
     if (this.#isServingLate || this.#late.length === 0) return;
     this.#isServingLate = true;
     void this.#goOn();
@@ -339,22 +329,24 @@ export class KeyServer implements ChangeListener, Waits {
       this.#prepare();
       if (
         effects !== null && !this.#isFollowing &&
-        (effects.refusal() !== null || !effects.admit(this.#lateBytes, c.nowMs))
+        (effects.refusal() !== null || !effects.admit(this.#admission.unblockingLogBytes, c.nowMs))
       ) {
         await effects.whenRoom();
         continue;
       }
+      this.#admission.begin();
       shards.clear();
       shards.addAll();
       shards.hold();
-      this.#due.push(...this.#late.splice(0));
+      for (const key of this.#late.splice(0)) this.#due.push(key);
       this.serve(shards);
       effects?.publish();
       shards.release();
+      this.#admission.end();
       effects?.settle();
       if (store.listeners.isWaiting || this.#served.length > 0) store.listeners.unlocked();
       // What it lacked still has to come.
-      if (this.#late.length > 0) await c.services.othersTurn();
+      if (this.#late.length > 0) await Promise.all([this.#lateTask, c.services.othersTurn()]);
     }
     this.#isServingLate = false;
   }

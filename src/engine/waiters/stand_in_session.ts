@@ -1,5 +1,5 @@
 // Who runs the command of a client that waits on another worker: no client at all, in the database of its key.
-import { REPLY_ON, type Session } from "../../session.ts";
+import { REPLY_ON, type Session, type SessionRights } from "../../session.ts";
 
 export class StandInSession implements Session {
   readonly id = 0;
@@ -15,7 +15,8 @@ export class StandInSession implements Session {
   databaseNumber = 0;
   isAuthenticated = true;
   user = "default";
-  rights = null;
+  rights: SessionRights | null = null;
+  rightsVersion = -1;
   name = "";
   libraryName = "";
   libraryVersion = "";

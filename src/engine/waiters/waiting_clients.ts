@@ -2,7 +2,7 @@
 // because the client left. It runs no command; `key_server.ts` does, on the worker that changes such a key.
 import type { CommandContext, Finish, WaitRequest } from "../../commands/context/context.ts";
 import { TOO_MANY_WAIT, UNBLOCKED } from "../../commands/error_replies.ts";
-import { ROWS } from "../../commands/table.ts";
+import { COMMANDS } from "../../commands/table.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { Session } from "../../session.ts";
 import {
@@ -60,7 +60,8 @@ export class WaitingClients {
       bytes: names[i],
       type: request.type,
     }));
-    const ticket = this.#store.waits.takeTicket(), places = this.#enter(request, awaited, ticket);
+    const ticket = this.#store.waits.takeTicket(),
+      places = this.#enter(session, request, awaited, ticket);
     if (places === null) return c.reply.error(TOO_MANY_WAIT);
     c.park(
       new Promise((end) => {
@@ -86,16 +87,20 @@ export class WaitingClients {
 
   /** With the shards of all keys locked; null, and nothing is entered, if there is no space. */
   #enter(
+    session: Session,
     { keys, command }: WaitRequest,
     awaited: readonly AwaitedKey[],
     ticket: number,
   ): Place[] | null {
-    const { waits } = this.#store, worker = this.#metrics.workerIndex, row = rowOf(command);
+    const { waits } = this.#store,
+      worker = this.#metrics.workerIndex,
+      row = COMMANDS.get(command).number;
     const places: Place[] = [], name = encoder.encode(command);
     for (const [i, key] of awaited.entries()) {
       const shard = this.#store.shardOf(key.hash), { args, keyArgument } = keys[i];
       const firstEntry = places.length === 0 ? 0 : places[0].entry;
-      const all = [name, ...args];
+      // The worker that serves the client checks the permissions of this user.
+      const all = [name, ...args, encoder.encode(session.user)];
       const entry = waits.add(shard, {
         key,
         ticket,
@@ -178,11 +183,11 @@ export class WaitingClients {
       this.#leave(wait);
       for (const shard of inOrder) this.#store.lockReading(shard);
       wait.database = database;
-      const places = this.#enter(wait.request, keys, wait.ticket);
+      const places = this.#enter(wait.session, wait.request, keys, wait.ticket);
       wait.places = places ?? [];
       for (const shard of inOrder) this.#store.unlockReading(shard);
       if (places === null) this.#end(wait, (reply) => reply.error(TOO_MANY_WAIT));
-      else moved.push(...keys);
+      else for (const key of keys) moved.push(key);
     }
     return moved;
   }
@@ -218,15 +223,4 @@ export class WaitingClients {
       store.unlockReading(shard);
     }
   }
-}
-
-const rowNumbers = new Map<string, number>();
-
-function rowOf(name: string): number {
-  const known = rowNumbers.get(name);
-  if (known !== undefined) return known;
-  const number = ROWS.findIndex((row) => row.name === name);
-  if (number < 0) throw new Error(`no command ${name}`);
-  rowNumbers.set(name, number);
-  return number;
 }

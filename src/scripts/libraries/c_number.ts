@@ -1,4 +1,5 @@
 // Reads a number as C's strtod does: decimal, hexadecimal, infinite, or none.
+import { latin1 } from "../../bytes/latin1.ts";
 
 /** Nobody writes longer numbers; more digits than that change nothing. */
 const NUMBER_BYTES_MAX = 1024;
@@ -10,7 +11,7 @@ const WORD = /^([+-]?)(inf(?:inity)?|nan)/i;
 export function readNumber(bytes: Uint8Array, at: number): { value: number; end: number } | null {
   let end = at;
   while (end < bytes.length && end - at < NUMBER_BYTES_MAX && isPart(bytes[end])) end++;
-  const text = String.fromCharCode(...bytes.slice(at, end));
+  const text = latin1(bytes.slice(at, end));
   const hexadecimal = HEXADECIMAL.exec(text);
   if (hexadecimal !== null) {
     const [all, sign, whole, fraction = "", power = "0"] = hexadecimal;

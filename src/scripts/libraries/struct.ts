@@ -6,6 +6,7 @@ import { ByteWriter } from "../byte_writer.ts";
 import type { LuaState } from "../lua_api.ts";
 import type { LuaMachine } from "../lua_machine.ts";
 import type { Library } from "./library.ts";
+import { latin1 } from "../../bytes/latin1.ts";
 
 const ALIGNMENT_MAX = 8;
 const SIZES: Readonly<Record<string, number>> = { b: 1, h: 2, l: 8, f: 4, d: 8, x: 1 };
@@ -26,7 +27,7 @@ class Format {
   constructor(readonly lua: LuaMachine, readonly l: LuaState) {
     lua.checkedAt(l, 1);
     const bytes = lua.copy(l, 1)!, end = bytes.indexOf(0);
-    this.#text = String.fromCharCode(...end < 0 ? bytes : bytes.subarray(0, end));
+    this.#text = latin1(end < 0 ? bytes : bytes.subarray(0, end));
   }
 
   /** Goes on to the next option; false at the end. */

@@ -1,5 +1,5 @@
 // Requests that choose what their answers wait for in a cluster: each level has sessions, and so routes, of its own.
-import { LEVEL_NAMES, levelNamed } from "../../commands/connection/consistency_choice.ts";
+import { LEVEL_NAMES, levelNamed } from "../../commands/cluster/consistency_choice.ts";
 import { headerOf } from "../../runtime/request_parts.ts";
 import type { HttpHandler } from "./http_handler.ts";
 import { problem } from "./problem.ts";

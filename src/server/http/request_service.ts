@@ -1,6 +1,6 @@
 // All that answers requests of HTTP in one worker: guard, handlers of users, uploads and downloads. It is loaded with the
 // first request, so it must not be needed for listening.
-import { ConsistencyChoice, usualLevel } from "../../commands/connection/consistency_choice.ts";
+import { ConsistencyChoice, usualLevel } from "../../commands/cluster/consistency_choice.ts";
 import type { Services } from "../../commands/services.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { CONNECTION_SWEEP_MS, HTTP_STALL_MS_FULL, HTTP_STALL_MS_MAX } from "../../limits.ts";

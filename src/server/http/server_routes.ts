@@ -3,7 +3,7 @@ import { COUNTER } from "../../telemetry/metrics.ts";
 import { METRICS_CONTENT_TYPES, metricsFormat } from "../../telemetry/prometheus_text.ts";
 import { ErrorValue } from "../../protocol/value_writer.ts";
 import type { HttpTools } from "./http_tools.ts";
-import { infoRefusal } from "./info_refusal.ts";
+import { commandDenial } from "./equivalent_command.ts";
 import { commandProblem } from "./problem.ts";
 
 const HEADERS: [string, string][] = [
@@ -37,7 +37,7 @@ export class ServerRoutes {
 
   /** GET /metrics: for Prometheus, or as OpenMetrics if the request accepts that. */
   metrics(request: Request): Response {
-    const refusal = infoRefusal(this.#tools.session);
+    const refusal = commandDenial(this.#tools.session, "info");
     if (refusal !== null) return commandProblem(refusal);
     const format = metricsFormat(request.headers.get("accept"));
     const text = this.#tools.metricsText(format);

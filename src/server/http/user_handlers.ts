@@ -1,6 +1,6 @@
-// Requests of users whose rights are limited: each has sessions of its own, and so routes that run commands as that user.
+// Each user has its own HTTP sessions, and so its own routes, which run commands as that user.
 import { HTTP_USERS_MAX } from "../../limits.ts";
-import type { Users } from "../../users/users.ts";
+import { DEFAULT_USER, type Users } from "../../users/users.ts";
 import type { HttpHandler } from "./http_handler.ts";
 import type { HttpSession } from "./http_session.ts";
 import type { HttpTools } from "./http_tools.ts";
@@ -34,7 +34,7 @@ export class UserHandlers {
     this.#create = create;
   }
 
-  /** Null for one that may do everything, and so needs none of its own. */
+  /** Null for the default user without restrictions, whom the shared handler serves. */
   of(userName: string): HttpHandler | null {
     const handlers = this.#handlers;
     if (this.#version !== this.#users.version) {
@@ -42,7 +42,7 @@ export class UserHandlers {
       handlers.clear();
     }
     const known = handlers.get(userName);
-    if (known === undefined && this.#users.rightsOf(userName) === null) return null;
+    if (userName === DEFAULT_USER && this.#users.rightsOf(userName) === null) return null;
     const handler = known ?? this.#create(userName);
     handlers.delete(userName);
     handlers.set(userName, handler);

@@ -22,7 +22,7 @@ import {
 } from "../../protocol/request_parser.ts";
 import { RespWriter } from "../../protocol/resp_writer.ts";
 import { TEXT_DIALECTS, TextWriter } from "../../protocol/text_writer.ts";
-import type { SessionRights, Sessions } from "../../session.ts";
+import type { Sessions } from "../../session.ts";
 import type { Settings } from "../../config/settings.ts";
 import { ReplyChunkPool } from "../chunk_pool.ts";
 import { LingeringClose } from "./lingering_close.ts";
@@ -85,8 +85,6 @@ interface TcpServerOptions {
   readonly sessions: Sessions;
   readonly counters: Float64Array;
   readonly hasPassword: boolean;
-  /** What limits a client that has not said who it is. */
-  readonly newcomerRights: SessionRights | null;
   readonly gate: ReplyGate | null;
   readonly chore: Chore;
   readonly turns: Turns;
@@ -214,7 +212,6 @@ export class TcpServer {
       createdAtMs: this.#options.engine.clock.nowMs(),
       isAuthenticated: !hasPassword,
     });
-    connection.rights = this.#options.newcomerRights;
     counters[COUNTER.connectionsNow]++;
     this.#connections.add(connection);
     sessions.set(connection.id, connection);

@@ -7,6 +7,7 @@
 import * as L from "../layout.ts";
 import { addToList, dropBlock, giveSlabPage, removeFromList, takeSlabPage } from "./page.ts";
 import type { Shard } from "../shard.ts";
+import { beginMutation, endMutation } from "../mutation.ts";
 
 /** Slot sizes in units: steps of 8 bytes up to 128, then about 12 % apart, the large ones parts of a page. */
 export const CLASS_UNITS: Int32Array = classSizes();
@@ -33,6 +34,17 @@ export function classOfUnits(units: number): number {
  * does not count where the slot is needed to let memory go (`isForced`).
  */
 export function allocateSlot(shard: Shard, units: number, isForced = false): number {
+  // A smaller slot would let the caller overwrite the records that follow it.
+  if (!(units > 0 && units <= L.PAGE_UNITS)) {
+    throw new RangeError(`Cannot allocate a slot: ${units} units, at most ${L.PAGE_UNITS}`);
+  }
+  beginMutation();
+  const ref = takeSlot(shard, units, isForced);
+  endMutation();
+  return ref;
+}
+
+function takeSlot(shard: Shard, units: number, isForced: boolean): number {
   const sizeClass = CLASS_OF_UNITS[units], size = CLASS_UNITS[sizeClass];
   const words = shard.words, pages = shard.pages;
   let page = words[L.CLASS_HEADS + sizeClass] - 1;
@@ -112,6 +124,7 @@ export function slotUnits(shard: Shard, ref: number): number {
 
 /** Takes a slot back. */
 export function freeSlot(shard: Shard, ref: number): void {
+  beginMutation();
   const page = pageOf(shard, ref), meta = page * L.PAGE_WORDS;
   const words = shard.words, pages = shard.pages;
   const sizeClass = pages[meta + L.PAGE_KIND] - 1, size = CLASS_UNITS[sizeClass];
@@ -128,6 +141,7 @@ export function freeSlot(shard: Shard, ref: number): void {
     words[L.SLAB_PAGES]--;
     giveSlabPage(shard, page);
   } else if (!listed && words[L.EVACUATING] !== page + 1) link(shard, page, sizeClass);
+  endMutation();
 }
 
 /** The page of the shard's bank in which a slot lies. */

@@ -49,8 +49,12 @@ export class Block implements PiecewiseBytes {
 
 /** A block that a reply is being sent from; the pin was taken under the lock. */
 export class PinnedBlock extends Block {
-  /** Lets the block go; frees it if it was replaced meanwhile. Takes the shard's lock. */
+  #isReleased = false;
+
+  /** Unpins the block, once, and frees it if it was replaced meanwhile. Takes the shard's lock. */
   release(): void {
+    if (this.#isReleased) return;
+    this.#isReleased = true;
     const { words, pages } = this.shard, meta = this.firstPage * L.PAGE_WORDS;
     lockReading(words);
     words[L.PINNED]--;

@@ -3,6 +3,7 @@
 // The caller holds the shard's lock in every function here.
 import * as L from "../layout.ts";
 import type { Shard } from "../shard.ts";
+import { beginMutation, endMutation } from "../mutation.ts";
 
 /** Takes a page for slots, in the shard's own bank; −1 if the account or the bank has none. */
 export function takeSlabPage(shard: Shard, isForced: boolean): number {
@@ -139,6 +140,7 @@ export function dropBlock(shard: Shard, firstPage: number): void {
 }
 
 export function freeBlockPages(shard: Shard, firstPage: number): void {
+  beginMutation();
   const { pages, words, account } = shard, meta = firstPage * L.PAGE_WORDS;
   if (pages[meta + L.PAGE_KIND] !== L.KIND_BLOCK) {
     throw new Error(
@@ -160,4 +162,5 @@ export function freeBlockPages(shard: Shard, firstPage: number): void {
   words[L.PAGES_ASIDE] -= count;
   if (state === L.BLOCK_OF_LOG) account.addForLog(-units);
   else account.addForClients(-units);
+  endMutation();
 }

@@ -36,6 +36,7 @@ import { valueTypeOf } from "../value_types.ts";
 import { rejuvenateClocks } from "./clock_walk.ts";
 import { CLOCK_MEANING, type EvictionState } from "./eviction_state.ts";
 import { type Choice, chooseStalest, chooseVictim } from "./victim_choice.ts";
+import { mutating } from "../mutation.ts";
 
 /** Let go at once when a write finds no memory, so that the next ones find some. */
 const VICTIMS_PER_WRITE = 16;
@@ -137,6 +138,10 @@ export class Evictor {
    * been called for the same write, and with it the effort grows. False: nothing could be done.
    */
   makeRoom(shard: Shard, tries: number): boolean {
+    return mutating(() => this.#makeRoom(shard, tries));
+  }
+
+  #makeRoom(shard: Shard, tries: number): boolean {
     if (freeRemnants(shard, PARTS_PER_HOLD) > 0) return true;
     if (this.#by.policy === NO_EVICTION) return false;
     const victims = tries === 0 ? this.#atOnce(shard, VICTIMS_PER_WRITE) : VICTIMS_PER_TRY;
@@ -192,6 +197,10 @@ export class Evictor {
   }
 
   #reclaim(pages: number, isReserved: boolean, isWithin: boolean): boolean {
+    return mutating(() => this.#reclaimInRounds(pages, isReserved, isWithin));
+  }
+
+  #reclaimInRounds(pages: number, isReserved: boolean, isWithin: boolean): boolean {
     const { shards, account } = this.#store, units = pages * L.PAGE_ACCOUNT_UNITS;
     const rounds = ROUNDS_MIN + pages * 2;
     let removed = 0;

@@ -144,6 +144,7 @@ export class RowSegment {
 
   /** Makes a row at `index`, for which there is room; its content is at `contentWord()`, for the caller to fill. */
   insert(index: number, key: RowKey, bytes: number): void {
+    assertRowBytes(bytes);
     const { i32 } = this, slot = this.#slot(index);
     if (index < this.count) i32.copyWithin(slot + SLOT_WORDS, slot, this.#slot(this.count));
     i32[slot] = key.msLow;
@@ -154,6 +155,7 @@ export class RowSegment {
 
   /** Gives a row room for other content, as many bytes as there is room for; false: there is too little. */
   replace(index: number, bytes: number): boolean {
+    assertRowBytes(bytes);
     const { i32, base } = this, slot = this.#slot(index), words = (bytes + 3) >>> 2;
     const oldWords = (this.contentBytes(index) + 3) >>> 2;
     let place = i32[slot + 2] >>> PLACE_SHIFT;
@@ -214,5 +216,12 @@ export class RowSegment {
       for (let word = 0; word < words; word++) i32[this.base + place + word] = of.i32[at + word];
     }
     i32[this.base + ROWS] = this.count;
+  }
+}
+
+/** A longer content would overflow its length field, and be written past its place. */
+function assertRowBytes(bytes: number): void {
+  if (bytes > BYTES_MASK) {
+    throw new RangeError(`Cannot store a stream row: ${bytes} bytes, at most ${BYTES_MASK}`);
   }
 }

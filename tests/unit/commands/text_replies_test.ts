@@ -120,6 +120,7 @@ function session(id: number, changed: Partial<Session> = {}): TestSession {
     isAuthenticated: true,
     user: "default",
     rights: null,
+    rightsVersion: 0,
     name: "me",
     libraryName: "lib",
     libraryVersion: "1.2",

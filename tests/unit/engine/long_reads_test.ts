@@ -2,7 +2,7 @@
 // Reads of large values: in turns with other clients, and still of one moment.
 import assert from "node:assert/strict";
 import type { CommandContext } from "../../../src/commands/context/context.ts";
-import { ROWS } from "../../../src/commands/table.ts";
+import { COMMANDS } from "../../../src/commands/table.ts";
 import { LOCK } from "../../../src/store/layout.ts";
 import { EnginePath } from "../../support/engine_path.ts";
 import { ParkingClient } from "../../support/parking_client.ts";
@@ -132,7 +132,7 @@ Deno.test("a long read ends when its client has gone", async () => {
 
 Deno.test("a handler that throws within a long read leaves no shard locked, and others read on", async () => {
   const { engine, client, other, turns } = await workerWithHash(() => Promise.resolve());
-  const { shards } = engine.store, row = ROWS.find(({ name }) => name === "hgetall")!;
+  const { shards } = engine.store, row = COMMANDS.get("hgetall");
   const { run } = row,
     fail = () => {
       throw new Error("broken");

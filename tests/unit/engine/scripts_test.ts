@@ -1,7 +1,7 @@
 // suite: test
 // What scripts ask of the engine: calls that take long, and replies that Lua has no memory for.
 import assert from "node:assert/strict";
-import { ROWS, SUBCOMMANDS } from "../../../src/commands/table.ts";
+import { COMMANDS } from "../../../src/commands/table.ts";
 import { cpuMs } from "../../support/cpu_time.ts";
 import { EnginePath } from "../../support/engine_path.ts";
 
@@ -40,7 +40,7 @@ Deno.test("a command's reply that Lua has no memory for is an error, and is not 
 });
 
 Deno.test("no command has a script wait, or reply later", async () => {
-  const path = await scriptPath(), rows = [...ROWS, ...[...SUBCOMMANDS.values()].flat()];
+  const path = await scriptPath(), rows = COMMANDS.all;
   const many: readonly (readonly string[])[] = [
     [],
     ["k"],

@@ -1,6 +1,6 @@
 // What replies wait for at each level of consistency, on a node whose log and replicas the test plays.
 import assert from "node:assert/strict";
-import { ConsistencyChoice } from "../../../src/commands/connection/consistency_choice.ts";
+import { ConsistencyChoice } from "../../../src/commands/cluster/consistency_choice.ts";
 import {
   ClusterBoard,
   createClusterMemory,

@@ -2,18 +2,19 @@
 
 import assert from "node:assert/strict";
 import { COMMANDS_MAX } from "../../../src/telemetry/command_metrics.ts";
-import { COMMAND_NAMES, commandNumber, FAMILY_OF } from "../../../src/engine/command_numbers.ts";
+import { COMMAND_NAMES, FAMILY_OF } from "../../../src/engine/command_numbers.ts";
 import { createMetricsMemory, Metrics, WorkerMetrics } from "../../../src/telemetry/metrics.ts";
+import { COMMANDS } from "../../../src/commands/table.ts";
 
 Deno.test("COMMAND_NAMES fits the room for commands, and numbers each name once", () => {
   assert.ok(COMMAND_NAMES.length < COMMANDS_MAX / 2, `${COMMAND_NAMES.length} commands`);
   assert.equal(new Set(COMMAND_NAMES).size, COMMAND_NAMES.length);
-  assert.equal(COMMAND_NAMES[commandNumber("config|get")!], "config|get");
-  assert.equal(commandNumber("nosuch"), undefined);
+  assert.equal(COMMAND_NAMES[COMMANDS.get("config|get").number], "config|get");
+  assert.equal(COMMANDS.find("nosuch"), null);
 });
 
 Deno.test("FAMILY_OF tells reads from writes, removals and expiries", () => {
-  const family = (name: string) => FAMILY_OF[commandNumber(name)!];
+  const family = (name: string) => FAMILY_OF[COMMANDS.get(name).number];
   const cases = {
     get: "read",
     mget: "read",

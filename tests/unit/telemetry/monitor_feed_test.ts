@@ -13,6 +13,7 @@ import {
 import { MONITOR_CHARACTERS_MAX } from "../../../src/limits.ts";
 import { RequestBatch } from "../../../src/protocol/request_batch.ts";
 import type { Session, Sessions } from "../../../src/session.ts";
+import { COMMANDS } from "../../../src/commands/table.ts";
 
 function batchOf(...words: readonly (string | Uint8Array)[]): RequestBatch {
   const batch = new RequestBatch(), encoder = new TextEncoder();
@@ -51,7 +52,14 @@ function watched(isText: boolean) {
 
 Deno.test("monitorLine() quotes as redis-server does, hides passwords and cuts what is long", () => {
   const line = (name: string, ...words: (string | Uint8Array)[]) =>
-    monitorLine(batchOf(...words), 0, name, "[::1]:9", 3, 1_700_000_000_012.5);
+    monitorLine(
+      batchOf(...words),
+      0,
+      COMMANDS.get(name).definition.secrets,
+      "[::1]:9",
+      3,
+      1_700_000_000_012.5,
+    );
   assert.equal(
     line("set", "set", Uint8Array.of(0, 255, 92, 34, 10, 7), "x"),
     '1700000000.012500 [3 [::1]:9] "set" "\\x00\\xff\\\\\\"\\n\\a" "x"',
@@ -64,8 +72,8 @@ Deno.test("MonitorFeed tells its own monitors once the batch is done, in their p
   for (const isText of [false, true]) {
     const { feed, session, own, sent } = watched(isText);
     assert.equal(own.monitors, 1);
-    feed.note(batchOf("ping"), 0, "ping", session, 1000);
-    feed.note(batchOf("ping", "a"), 0, "ping", session, 1000);
+    feed.note(batchOf("ping"), 0, undefined, session, 1000);
+    feed.note(batchOf("ping", "a"), 0, undefined, session, 1000);
     assert.deepEqual(sent, []);
     await Promise.resolve();
     const expected = '1.000000 [2 1.2.3.4:5] "ping"';
@@ -81,7 +89,7 @@ Deno.test("MonitorFeed tells its own monitors once the batch is done, in their p
 Deno.test("MonitorFeed forgets a monitor whose connection is gone", async () => {
   const { feed, session, sessions, own, sent } = watched(false);
   sessions.clear();
-  feed.note(batchOf("ping"), 0, "ping", session, 1000);
+  feed.note(batchOf("ping"), 0, undefined, session, 1000);
   await Promise.resolve();
   assert.equal(own.monitors, 0);
   assert.deepEqual(sent, []);
@@ -91,7 +99,7 @@ Deno.test("MonitorFeed leaves out and counts lines that have no room before thei
   const { feed, session, own, sent } = watched(false);
   const batch = batchOf("echo", "x".repeat(16_000));
   const count = Math.ceil(MONITOR_CHARACTERS_MAX / 16_000) + 50;
-  for (let i = 0; i < count; i++) feed.note(batch, 0, "echo", session, 1000);
+  for (let i = 0; i < count; i++) feed.note(batch, 0, undefined, session, 1000);
   const leftOut = own.counters[COUNTER.monitorLinesLeftOut];
   assert.ok(leftOut >= 40 && leftOut <= 52, `${leftOut}`);
   await Promise.resolve();

@@ -5,11 +5,10 @@ import { createHash } from "node:crypto";
 import fc from "fast-check";
 import { sha256Hex } from "../../../src/bytes/sha256.ts";
 import { merged } from "../../../src/users/denial_log.ts";
-import { RequestBatch } from "../../../src/protocol/request_batch.ts";
-import { redactedArguments } from "../../../src/telemetry/redaction.ts";
 import { createUsersMemory } from "../../../src/users/user_board.ts";
 import { Users, usersText } from "../../../src/users/users.ts";
-import { ruledCommands } from "../../../src/commands/ruled_commands.ts";
+import { COMMANDS } from "../../../src/commands/table.ts";
+import { invocationOf } from "../../support/invocation.ts";
 import { createUsers, EnginePath } from "../../support/engine_path.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
@@ -122,7 +121,7 @@ Deno.test("where all channels are the default, what begins anew has them", () =>
 
 Deno.test("changes of several workers at once are all kept", () => {
   const memory = createUsersMemory(usersText("", null));
-  const [one, other] = [0, 1].map(() => new Users(memory, ruledCommands));
+  const [one, other] = [0, 1].map(() => new Users(memory, () => COMMANDS));
   one.renew();
   other.renew();
   one.set("a", ["on", "+get"]);
@@ -190,15 +189,8 @@ Deno.test("merged() counts what was refused again within a minute, over all work
 });
 
 Deno.test("the rules of ACL SETUSER are hidden from MONITOR and SLOWLOG: some are passwords", () => {
-  const words = ["ACL", "SETUSER", "app", ">secret", "on"], text = words.join("");
-  const ends = words.map((_, i) => words.slice(0, i + 1).join("").length);
-  const batch = {
-    bytes: bytes(text),
-    argStart: Int32Array.from([0, ...ends]),
-    argEnd: Int32Array.from(ends),
-    commandArg: Int32Array.from([0, words.length]),
-  };
-  assert.deepEqual([...redactedArguments(batch, 0, "acl|setuser")!], [2, 3, 4]);
+  const invocation = invocationOf(["ACL", "SETUSER", "app", ">secret", "on"]);
+  assert.deepEqual(COMMANDS.get("acl|setuser").definition.secrets!(invocation), [2, 3, 4]);
 });
 
 Deno.test("who may only read gets no lease, since that keeps others waiting", () => {
@@ -220,30 +212,26 @@ Deno.test("who may only read gets no lease, since that keeps others waiting", ()
 Deno.test("a user of one prefix may delete below it", () => {
   const path = new EnginePath(), { users } = path.engine.services;
   users.set("app", ["on", "nopass", "~app:*", "+@all"]);
-  const { rows } = users.names().commands, rights = users.rightsOf("app")!;
+  const rights = users.rightsOf("app")!;
   const isDenied = (...words: string[]) => {
-    const rowIndex = rows.findIndex(({ name }) => name === words[0]);
-    if (rowIndex < 0) return null;
-    const ends = words.map((_, i) => words.slice(0, i + 1).join("").length);
-    const batch = new RequestBatch();
-    const text = new Uint8Array([...bytes(words.join("")), ...new Uint8Array(8)]);
-    batch.reset(text, new DataView(text.buffer));
-    words.forEach((_, i) => {
-      batch.argStart[i] = i === 0 ? 0 : ends[i - 1];
-      batch.argEnd[i] = ends[i];
-    });
-    return rights.denial(rowIndex, batch, 0, words.length) !== null;
+    const { batch, argCount } = invocationOf(words);
+    return rights.denial(COMMANDS.get(words[0]), batch, 0, argCount) !== null;
   };
   assert.equal(isDenied("get", "app:1"), false);
   assert.notEqual(isDenied("delprefix", "app:v1:"), true);
   assert.notEqual(isDenied("delprefix", "app"), false);
   const mayUse = (reads: boolean, writes: boolean, ...prefixes: string[]) =>
-    users.rightsOf("app")!.mayUsePrefixes("vecget", prefixes.map(bytes), { reads, writes });
+    users.rightsOf("app")!.mayUsePrefixes(
+      COMMANDS.get("ft.info"),
+      invocationOf(["ft.info", "index"]),
+      prefixes.map(bytes),
+      { reads, writes },
+    );
   assert.ok(mayUse(true, true, "app:", "app:v1:") && !mayUse(true, false, "app:", "ap"));
-  users.set("app", ["reset", "%R~*", "%W~b*", "~c[1-9]*", "+vecget"]);
+  users.set("app", ["reset", "%R~*", "%W~b*", "~c[1-9]*", "+ft.info"]);
   assert.ok(mayUse(true, false, "", "b") && mayUse(false, true, "b") && !mayUse(true, true, "b"));
   assert.ok(!mayUse(false, true, "c1") && !mayUse(false, true, ""));
-  users.set("app", ["reset", "~b*", "(~c* +vecget)"]);
+  users.set("app", ["reset", "~b*", "(~c* +ft.info)"]);
   assert.ok(
     mayUse(true, true, "c") && !mayUse(true, true, "b"),
     "one set of rules allows all of it",

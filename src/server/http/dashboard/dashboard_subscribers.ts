@@ -6,9 +6,17 @@ import {
   HTTP_SOCKET_STATS_BEHIND_BYTES,
 } from "../../../limits.ts";
 import { type DashboardFeed, sampleColumns } from "./dashboard_feed.ts";
+import type { Session } from "../../../session.ts";
+import { commandDenial } from "../equivalent_command.ts";
+
+/** What a user without the permission for CONFIG GET or SLOWLOG GET is sent instead. */
+const NO_PARAMETERS = "[]";
+const NO_SLOW_LOG = '{"count":0,"slowerThanUs":-1,"entries":[],"isDenied":true}';
 
 /** What is needed of a client of WebSocket. */
 interface Subscriber {
+  readonly session: Session;
+  readonly feedDenial: string | null;
   readonly waitingBytes: number;
   send(text: string): void;
 }
@@ -72,6 +80,7 @@ export class DashboardSubscribers {
   #tell(client: Subscriber, written: Map<number, Part>): void {
     const told = this.#told.get(client)!;
     if (client.waitingBytes >= HTTP_SOCKET_STATS_BEHIND_BYTES) return;
+    if (client.feedDenial !== null) return;
     let parts = written.get(told.afterMs);
     if (parts === undefined) {
       const samples = this.#feed.samplesAfter(told.afterMs);
@@ -87,7 +96,9 @@ export class DashboardSubscribers {
       };
       written.set(told.afterMs, parts);
     }
-    const { parameters, slow } = parts;
+    const mayRun = (command: string) => commandDenial(client.session, command) === null;
+    const parameters = mayRun("config|get") ? parts.parameters : NO_PARAMETERS;
+    const slow = mayRun("slowlog|get") ? parts.slow : NO_SLOW_LOG;
     const news = [parts.text];
     if (parameters !== told.parameters) news.push(`"parameters":${parameters}`);
     if (slow !== told.slow) news.push(`"slow":${slow}`);

@@ -8,7 +8,7 @@ import {
   HTTP_SOCKET_OPEN_MS_MAX,
   HTTP_SOCKET_PENDING_MAX,
 } from "../../../limits.ts";
-import { CHANNELS_FULL, channelTooLong } from "../../../commands/error_replies.ts";
+import { CHANNELS_FULL, channelTooLong, NO_AUTH } from "../../../commands/error_replies.ts";
 import { CHANNEL, type NameKind, PATTERN } from "../../../messages/messages.ts";
 import { COUNTER } from "../../../telemetry/metrics.ts";
 import type { JsonFrame, JsonWriter } from "../../../protocol/json_writer.ts";
@@ -17,7 +17,7 @@ import { wordsOf } from "../json/command_body.ts";
 import { parseExact, WrittenNumber } from "../json/exact_json.ts";
 import type { Rights } from "../../../users/rights.ts";
 import type { HttpSession } from "../http_session.ts";
-import { infoRefusal } from "../info_refusal.ts";
+import { commandDenial } from "../equivalent_command.ts";
 import type { HttpTools } from "../http_tools.ts";
 import { takeJsonText } from "../json/json_body.ts";
 import {
@@ -191,7 +191,7 @@ export class SocketClient {
       // As if all were ASCII: a look at each character would cost more than the number is worth.
       this.#tools.counters[COUNTER.bytesIn] += text.length;
       this.#run(words!, prefix);
-    } else if (!this.session.isAuthenticated) this.#fail("NOAUTH Authentication required.");
+    } else if (!this.session.isAuthenticated) this.#fail(NO_AUTH);
     else if ("subscribe" in request && this.#refusal(request.subscribe) !== null) {
       this.#fail(this.#refusal(request.subscribe)!);
     } else if ("subscribe" in request && typeof request.subscribe === "object") {
@@ -208,10 +208,18 @@ export class SocketClient {
     }
   }
 
+  /** Why the client may not receive the stats and dashboard feeds now, or null. */
+  get feedDenial(): string | null {
+    return this.session.isAuthenticated ? commandDenial(this.session, "info") : NO_AUTH;
+  }
+
   /** Why the client's user may not listen to that; null: it may. */
   #refusal(wanted: ChannelNames | Feed): string | null {
     const rights = this.session.rights as Rights | null;
-    if (typeof wanted === "string") return infoRefusal(this.session);
+    if (typeof wanted === "string") return this.feedDenial;
+    const denial = (wanted.channels?.length ? commandDenial(this.session, "subscribe") : null) ??
+      (wanted.patterns?.length ? commandDenial(this.session, "psubscribe") : null);
+    if (denial !== null) return denial;
     const isDenied = rights !== null &&
       namesIn(wanted).some(([kind, name]) => !rights.mayUseChannel(name, kind === PATTERN));
     return isDenied

@@ -132,13 +132,24 @@ export class SocketClients {
   }
 
   #tick(): void {
+    for (const client of this.#clients) {
+      const isFed = this.#subscribers.has(client) || this.#dashboards.has(client);
+      const denial = isFed ? client.feedDenial : null;
+      if (denial === null) continue;
+      this.#subscribe(client, "stats", false, 0);
+      this.#subscribe(client, "dashboard", false, 0);
+      client.send(JSON.stringify({ error: denial }));
+    }
     if (this.#subscribers.size > 0) void this.#sendStats();
     if (this.#dashboards.size > 0) this.#dashboards.tick();
   }
 
   /** One reading for all who listen; whoever is behind misses it. */
   async #sendStats(): Promise<void> {
-    const { runner, writers, session } = this.#options.tools, writer = writers.takeValues();
+    const { runner, writers, services } = this.#options.tools, writer = writers.takeValues();
+    // Each subscriber's permission is checked instead.
+    const session = new HttpSession(services.settings, true, "http", "", 0);
+    session.rightsVersion = Infinity;
     try {
       await runner.run(session, [["STATS"]], writer);
     } catch {
@@ -149,7 +160,8 @@ export class SocketClients {
     if (!(value instanceof Uint8Array)) return; // still loading
     const text = `{"stats":${new TextDecoder().decode(value)}}`;
     for (const client of this.#subscribers) {
-      if (client.waitingBytes < HTTP_SOCKET_STATS_BEHIND_BYTES) client.send(text);
+      const isBehind = client.waitingBytes >= HTTP_SOCKET_STATS_BEHIND_BYTES;
+      if (!isBehind && client.feedDenial === null) client.send(text);
     }
   }
 }

@@ -200,9 +200,10 @@ Deno.test("SORT keeps users to their keys, whatever its options name", async () 
   await client.run("ACL SETUSER limited on nopass ~a* +@all");
   await client.run("AUTH limited any");
   assert.equal(await client.run("SORT a1 STORE a2"), "2");
-  for (const line of ["SORT b1", "SORT a1 STORE b1", "SORT a1 STORE b1 STORE a2"]) {
+  for (const line of ["SORT b1", "SORT a1 STORE b1", "SORT a1 STORE a2 STORE b1"]) {
     assert.match(await client.run(line), /^-NOPERM /, line);
   }
+  assert.equal(await client.run("SORT a1 STORE b1 STORE a2"), "2", "the last STORE counts");
   for (const option of ["BY", "GET"]) {
     const denied = `-ERR ${option} option of SORT denied due to insufficient ACL permissions.`;
     assert.equal(await client.run(`SORT a1 ${option} a*`), denied);

@@ -20,6 +20,7 @@ import { ExactText } from "../../../../src/server/http/dashboard/page/exact_text
 import * as texts from "../../../../src/server/http/dashboard/page/number_texts.js";
 import { SampleColumns } from "../../../../src/server/http/dashboard/page/sample_columns.js";
 import { HttpPath } from "../../../support/http_path.ts";
+import type { Session } from "../../../../src/session.ts";
 
 const POLICY_PARTS = [
   "default-src 'none'",
@@ -105,6 +106,8 @@ function sampleAt(atMs: number): Sample {
 }
 
 class Listener {
+  readonly session = { rights: null } as Session;
+  readonly feedDenial = null;
   waitingBytes = 0;
   readonly messages: Record<string, { atMs: number[] } & Record<string, unknown>>[] = [];
 

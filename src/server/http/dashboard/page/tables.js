@@ -10,12 +10,14 @@ import {
 } from "./number_texts.js";
 
 const RATE_S_MIN = 0.5;
+const SLOW_LOG_DENIED = "This user has no permission to run SLOWLOG GET.";
 
 /** A panel with a table. A column: `label`, and `text(row)` or `part(row)` for a bar; `number`, `mono`, `whole`, `minor` at will. */
 export class DataTable {
   #columns;
   #body;
   #empty;
+  #usualEmptyText;
   #scroll;
   #shown = "";
 
@@ -46,13 +48,14 @@ export class DataTable {
     this.#scroll.append(table);
     this.#empty = document.createElement("p");
     this.#empty.className = "empty";
-    this.#empty.textContent = empty;
+    this.#usualEmptyText = empty;
     panel.append(heading, this.#scroll, this.#empty);
     parent.append(panel);
     this.show([]);
   }
 
-  show(rows) {
+  show(rows, emptyText = this.#usualEmptyText) {
+    this.#empty.textContent = emptyText;
     this.#scroll.hidden = rows.length === 0;
     this.#empty.hidden = rows.length > 0;
     const cells = rows.map((row) =>
@@ -191,7 +194,9 @@ export class Tables {
 
   show({ now, slow, parameters }) {
     const before = this.#before, seconds = before === null ? 1 : (now.atMs - before.atMs) / 1000;
-    if (slow !== undefined) this.#slow.show(slow.entries);
+    if (slow !== undefined) {
+      this.#slow.show(slow.entries, slow.isDenied ? SLOW_LOG_DENIED : undefined);
+    }
     if (parameters !== undefined) this.#showParameters(parameters);
     // Messages of the past follow each other at once: no rate can be told of milliseconds.
     if (seconds >= 0 && seconds < RATE_S_MIN) return;

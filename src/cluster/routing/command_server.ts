@@ -1,0 +1,83 @@
+// Runs commands that other nodes have for the keys of this one's group, and sends their replies back.
+import { ConsistencyChoice } from "../../commands/cluster/consistency_choice.ts";
+import type { Engine } from "../../engine/engine.ts";
+import { HTTP_WRITERS_KEPT_MAX, NODE_DELIVERY_MS } from "../../limits.ts";
+import { answerTo, decodeCommand } from "../../cluster/node_command.ts";
+import { NODE_TOPIC, type NodeInboxes } from "../../process/node_inboxes.ts";
+import { ReplyBuffer } from "../../protocol/reply_buffer.ts";
+import { RespWriter } from "../../protocol/resp_writer.ts";
+import { ReplyChunkPool } from "../../server/chunk_pool.ts";
+import { type AnswerGate, CommandRunner } from "../../server/http/command_runner.ts";
+import { HttpSession } from "../../server/http/http_session.ts";
+
+const UNKNOWN = "ERR the log failed while the command ran: whether its changes are kept is unknown";
+const TOO_LARGE = "ERR the reply is longer than --client-output-bytes-max";
+
+/** Whoever it is for was looked at by the node that asks. */
+class NodeSession extends HttpSession {
+  override readonly speaksJson = false;
+  readonly isNode = true;
+  override protocolVersion = 3;
+  override rightsVersion = Infinity;
+}
+
+class NodeWriter extends RespWriter {
+  discard(): void {
+    this.out.discard();
+  }
+}
+
+export class CommandServer {
+  readonly #engine: Engine;
+  readonly #inboxes: NodeInboxes;
+  readonly #runner: CommandRunner;
+  readonly #pool = new ReplyChunkPool();
+  readonly #writers: NodeWriter[] = [];
+
+  constructor(
+    engine: Engine,
+    inboxes: NodeInboxes,
+    gate: AnswerGate | null,
+    fail: (error: unknown) => void,
+  ) {
+    const { settings } = engine.services;
+    this.#engine = engine;
+    this.#inboxes = inboxes;
+    const replyBytesMax = () => settings.clientOutputBytesMax;
+    this.#runner = new CommandRunner({ engine, replyBytesMax, gate, fail });
+    inboxes.reader.listen(NODE_TOPIC.command, (bytes, start, end) => {
+      void this.#answer(bytes.slice(start, end));
+    });
+  }
+
+  async #answer(question: Uint8Array): Promise<void> {
+    const reply = await this.#run(question), { cluster } = this.#inboxes;
+    const answer = answerTo(question, reply);
+    await this.#inboxes.send(cluster, NODE_TOPIC.answer, answer, NODE_DELIVERY_MS);
+  }
+
+  async #run(question: Uint8Array): Promise<Uint8Array> {
+    const { level, database, args } = decodeCommand(question), { services, clock } = this.#engine;
+    const session = new NodeSession(services.settings, true, "", "", clock.nowMs())
+      .select(database);
+    session.consistency = new ConsistencyChoice(level);
+    const writer = this.#writers.pop() ?? new NodeWriter(new ReplyBuffer(this.#pool));
+    try {
+      const waiting = this.#runner.run(session, [args], writer);
+      if (waiting !== null) await waiting;
+      if (!session.isKilled) return writer.out.takeBytes();
+      writer.discard();
+      return errorReply(TOO_LARGE);
+    } catch {
+      // What cannot happen has ended the process by now.
+      return errorReply(UNKNOWN);
+    } finally {
+      this.#runner.forget(session);
+      if (this.#writers.length < HTTP_WRITERS_KEPT_MAX) this.#writers.push(writer);
+    }
+  }
+}
+
+export function errorReply(text: string): Uint8Array {
+  return new TextEncoder().encode(`-${text}\r\n`);
+}

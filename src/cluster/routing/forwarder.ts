@@ -1,0 +1,193 @@
+// Proxies commands to other nodes: a command for another shard group, the parts of a multi-key command, and commands
+// for all groups. It retries while slots migrate or a primary fails over.
+import { slotOf } from "../../bytes/slots.ts";
+import type { Command } from "../../commands/command.ts";
+import type { CommandContext } from "../../commands/context/context.ts";
+import { usualLevel } from "../../commands/cluster/consistency_choice.ts";
+import { SLOT_NOT_SERVED, wrongArity } from "../../commands/error_replies.ts";
+import type { Deferral } from "../../engine/router.ts";
+import type { Config } from "../../config/config.ts";
+import { copyReply } from "../../engine/waiters/copied_reply.ts";
+import { FORWARD_ANSWER_MS, FORWARD_MS_MAX, FORWARD_RETRY_MS } from "../../limits.ts";
+import { type ClusterBoard, isLeading } from "../../process/cluster_board.ts";
+import type { ReplyWriter } from "../../protocol/reply_writer.ts";
+import { joinPieces, type PiecewiseBytes } from "../../bytes/piecewise_bytes.ts";
+import { errorReply } from "./command_server.ts";
+import type { NodeQuestions } from "./node_questions.ts";
+import { JoinedReply, type Joining } from "./split_commands.ts";
+
+/** Nothing has run: the slot or the primary is another's by now. */
+const IS_ELSEWHERE = /^-(?:MOVED|CLUSTERDOWN|TRYAGAIN|READONLY|LOADING) /;
+const MINUS = 45;
+const HEAD_BYTES = 16;
+const encoder = new TextEncoder();
+const decoder = new TextDecoder();
+
+interface Question {
+  readonly level: number;
+  readonly database: number;
+  readonly isRead: boolean;
+  readonly endsAtMs: number;
+}
+
+const NO_ANSWER = errorReply(
+  "ERR the primary of the group that has the key did not answer in time: whether the command ran is unknown",
+);
+
+const pause = () => new Promise<void>((resolve) => setTimeout(resolve, FORWARD_RETRY_MS));
+
+export class Forwarder {
+  /** Whether `--cluster-forward` is on. Commands for all groups are proxied regardless. */
+  readonly isEnabled: boolean;
+  readonly #questions: NodeQuestions;
+  readonly #cluster: ClusterBoard;
+  readonly #usualLevel: number;
+
+  constructor(
+    questions: NodeQuestions,
+    cluster: ClusterBoard,
+    config: Pick<Config, "clusterForward" | "consistency">,
+  ) {
+    this.#questions = questions;
+    this.#cluster = cluster;
+    this.isEnabled = config.clusterForward;
+    this.#usualLevel = usualLevel(config);
+  }
+
+  /** Proxies the loaded command to the owner of `slot`, or to this group's primary. Null if it must not be proxied. */
+  toSlot(c: CommandContext, command: Command, slot: number | null): Deferral | null {
+    if (command.definition.mergeReplies !== undefined) return this.split(c, command);
+    if (!this.#mayForward(c, command)) return null;
+    const args = argumentsOf(c);
+    // The other node may not have the script.
+    const text = command.name.startsWith("evalsha")
+      ? c.store.scripts.find(c.argText(1).toLowerCase())
+      : null;
+    if (text !== null) args.splice(0, 2, encoder.encode(command.name.replace("sha", "")), text);
+    return deferral(c, this.#ask(slot, args, this.#question(c, command.has("readonly"))));
+  }
+
+  /** Proxies each key of the loaded command to its owner. Null if the command cannot be split. */
+  split(c: CommandContext, command: Command): Deferral | null {
+    const { mergeReplies } = command.definition, step = command.keyStep;
+    if (mergeReplies === undefined || !this.#mayForward(c, command)) return null;
+    // Splitting would drop the key that has no value.
+    if ((c.argCount - 1) % step !== 0) {
+      return deferral(c, Promise.resolve(errorReply(wrongArity(command.name))));
+    }
+    const question = this.#question(c, command.has("readonly"));
+    return deferral(c, this.#askEach(argumentsOf(c), step, mergeReplies, question));
+  }
+
+  toAllGroups(c: CommandContext): Deferral {
+    return deferral(c, this.#askAll(argumentsOf(c), this.#question(c, false)));
+  }
+
+  #mayForward({ session }: CommandContext, command: Command): boolean {
+    if (!this.isEnabled || session.isNode === true || session.tracking !== null) return false;
+    if (command.has("blocking") || command.has("no_forward")) return false;
+    // The other node does not know the user, so all permissions must have been checked here.
+    return session.rights === null || !command.needsLua && !command.has("undeclared_keys");
+  }
+
+  #question({ session }: CommandContext, isRead: boolean): Question {
+    return {
+      level: session.consistency?.upcoming ?? this.#usualLevel,
+      database: session.databaseNumber,
+      isRead,
+      endsAtMs: performance.now() + FORWARD_MS_MAX,
+    };
+  }
+
+  /** One command for one slot; null: for this node's own group. */
+  async #ask(
+    slot: number | null,
+    args: readonly Uint8Array[],
+    question: Question,
+  ): Promise<Uint8Array> {
+    const { slots } = this.#cluster;
+    for (;; await pause()) {
+      const group = slot === null ? slots.ownGroup : slots.ownerOf(slot);
+      const reply = await this.#try(group, args, question);
+      if (reply !== null) return reply;
+    }
+  }
+
+  /** The commands' parts go to the groups that have their keys; those whose keys were on their way go again. */
+  async #askEach(
+    [name, ...rest]: readonly Uint8Array[],
+    step: number,
+    joining: Joining,
+    question: Question,
+  ): Promise<Uint8Array> {
+    const count = Math.floor(rest.length / step), joined = new JoinedReply(joining, count);
+    const { slots } = this.#cluster;
+    for (let left = Array.from({ length: count }, (_, key) => key);; await pause()) {
+      const byGroup = Map.groupBy(left, (key) => slots.ownerOf(slotOf(rest[key * step]!)));
+      left = [];
+      const replies = await Promise.all(
+        [...byGroup].map(async ([group, keys]) => {
+          const args = keys.flatMap((key) => rest.slice(key * step, (key + 1) * step));
+          const reply = await this.#try(group, [name!, ...args], question);
+          if (reply === null) { for (const key of keys) left.push(key); }
+          else if (reply[0] !== MINUS) joined.add(reply, keys);
+          return reply;
+        }),
+      );
+      const failed = replies.find((reply) => reply?.[0] === MINUS);
+      if (failed != null) return failed;
+      if (left.length === 0) return joined.bytes;
+    }
+  }
+
+  async #askAll(args: readonly Uint8Array[], question: Question): Promise<Uint8Array> {
+    const joined = new JoinedReply("sum", 0), groups = this.#cluster.facts?.groups ?? [];
+    const replies = await Promise.all(
+      groups.filter(({ slots }) => slots.length > 0).map(async ({ number }) => {
+        for (;; await pause()) {
+          const reply = await this.#try(number, args, question);
+          if (reply !== null) return reply;
+        }
+      }),
+    );
+    const failed = replies.find((reply) => reply[0] === MINUS);
+    if (failed !== undefined) return failed;
+    for (const reply of replies) joined.add(reply, []);
+    return joined.bytes;
+  }
+
+  /** The group's reply, or the error where the time is over; null: it has not run, and may a little later. */
+  async #try(
+    group: number,
+    args: readonly Uint8Array[],
+    { level, database, isRead, endsAtMs }: Question,
+  ): Promise<Uint8Array | null> {
+    const isOver = () => performance.now() >= endsAtMs;
+    const members = this.#cluster.facts?.groups.find(({ number }) => number === group)?.members;
+    if (members?.some(isLeading) !== true) return isOver() ? errorReply(SLOT_NOT_SERVED) : null;
+    const reply = await this.#questions.ask({ group, level, database, args }, FORWARD_ANSWER_MS);
+    if (reply === null) return isRead && !isOver() ? null : NO_ANSWER;
+    const isElsewhere = IS_ELSEWHERE.test(decoder.decode(reply.subarray(0, HEAD_BYTES)));
+    return isElsewhere && !isOver() ? null : reply;
+  }
+}
+
+function deferral({ session }: CommandContext, reply: Promise<Uint8Array>): Deferral {
+  const task = reply.then((bytes) => (writer: ReplyWriter) => {
+    // Client libraries treat a lost connection as an unknown outcome.
+    if (bytes === NO_ANSWER && !session.speaksJson) session.kill();
+    copyReply(bytes, 0, writer);
+  });
+  return { task, isReply: true };
+}
+
+/** Copies: the batch is another client's once this command waits. */
+function argumentsOf({ batch, first, argCount }: CommandContext): Uint8Array[] {
+  const { bytes, argStart, argEnd, stagedArg, stagedValue } = batch;
+  return Array.from({ length: argCount }, (_, i) => {
+    if (first + i !== stagedArg) return bytes.slice(argStart[first + i], argEnd[first + i]);
+    // It was received straight into the store.
+    const value = stagedValue as unknown as PiecewiseBytes & { readonly lengthBytes: number };
+    return joinPieces(value, 0, value.lengthBytes);
+  });
+}

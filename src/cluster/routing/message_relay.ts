@@ -1,0 +1,52 @@
+// Messages of channels between nodes: what clients of this worker publish goes to the others, and one worker of each node
+// hands out what comes.
+import { MESSAGES_WAITING_BYTES_MAX, NODE_DELIVERY_MS } from "../../limits.ts";
+import { MessageReader, MessageWriter } from "../../messages/message_frame.ts";
+import { CHANNEL, type Messages, SHARD_CHANNEL } from "../../messages/messages.ts";
+import { NODE_TOPIC, type NodeInboxes } from "../../process/node_inboxes.ts";
+
+export class MessageRelay {
+  readonly #inboxes: NodeInboxes;
+  /** For all nodes, and for those of the group. */
+  readonly #forAll = new MessageWriter();
+  readonly #forGroup = new MessageWriter();
+  #isDue = false;
+  #waitingBytes = 0;
+  #last: Promise<unknown> = Promise.resolve();
+
+  constructor(inboxes: NodeInboxes, messages: Messages) {
+    this.#inboxes = inboxes;
+    const take = (bytes: Uint8Array<ArrayBuffer>, start: number, end: number) => {
+      for (const reader = new MessageReader(bytes, start, end); reader.read();) {
+        const channel = bytes.slice(reader.channelStart, reader.dataStart);
+        const kind = reader.kind === SHARD_CHANNEL ? SHARD_CHANNEL : CHANNEL;
+        messages.pass(kind, channel, bytes.slice(reader.dataStart, reader.dataEnd));
+      }
+    };
+    inboxes.reader.listen(NODE_TOPIC.messages, take);
+    inboxes.reader.listen(NODE_TOPIC.groupMessages, take);
+  }
+
+  /** Messages of one turn leave together. */
+  publish(kind: number, channel: Uint8Array, data: Uint8Array): Promise<unknown> | null {
+    (kind === SHARD_CHANNEL ? this.#forGroup : this.#forAll).add(kind, channel, data);
+    if (!this.#isDue) {
+      this.#isDue = true;
+      queueMicrotask(() => {
+        this.#isDue = false;
+        this.#send(NODE_TOPIC.messages, this.#forAll);
+        this.#send(NODE_TOPIC.groupMessages, this.#forGroup);
+      });
+    }
+    return this.#waitingBytes > MESSAGES_WAITING_BYTES_MAX ? this.#last : null;
+  }
+
+  #send(topic: number, writer: MessageWriter): void {
+    if (writer.length === 0) return;
+    const bytes = writer.take(), inboxes = this.#inboxes;
+    this.#waitingBytes += bytes.length;
+    this.#last = this.#last
+      .then(() => inboxes.send(inboxes.cluster, topic, bytes, NODE_DELIVERY_MS))
+      .then(() => this.#waitingBytes -= bytes.length);
+  }
+}

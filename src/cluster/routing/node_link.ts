@@ -1,0 +1,82 @@
+// A worker's link to the cluster's other nodes: loaded where there are any.
+import { listedBytes } from "../../bytes/listed_bytes.ts";
+import type { Config } from "../../config/config.ts";
+import type { Engine } from "../../engine/engine.ts";
+import type { Messages } from "../../messages/messages.ts";
+import type { ClusterBoard } from "../../process/cluster_board.ts";
+import { NODE_TOPIC, NodeInboxes } from "../../process/node_inboxes.ts";
+import type { Sessions } from "../../session.ts";
+import type { AnswerGate } from "../../server/http/command_runner.ts";
+import { CommandServer } from "./command_server.ts";
+import { Forwarder } from "./forwarder.ts";
+import { MessageRelay } from "./message_relay.ts";
+import { MovedChannels } from "./moved_channels.ts";
+import { MovedCopies } from "./moved_copies.ts";
+import { NodeQuestions } from "./node_questions.ts";
+import { SlotRouter } from "./slot_router.ts";
+
+export interface LinkOptions {
+  readonly memories: readonly SharedArrayBuffer[];
+  readonly workerIndex: number;
+  readonly cluster: ClusterBoard;
+  readonly config: Config;
+  readonly messages: Messages;
+  readonly sessions: Sessions;
+  /** Resolves once what the worker's sockets had waiting was served. */
+  yieldTurn(): Promise<void>;
+}
+
+export class NodeLink {
+  readonly router: SlotRouter;
+  readonly relay: MessageRelay;
+  readonly #inboxes: NodeInboxes;
+  readonly #messages: Messages;
+  readonly #channels: MovedChannels;
+  /** Of one worker alone: it tells the clients of all. */
+  readonly #copies: MovedCopies | null;
+
+  constructor(
+    { memories, workerIndex, cluster, config, messages, sessions, yieldTurn }: LinkOptions,
+  ) {
+    this.#inboxes = new NodeInboxes(memories, workerIndex, async () => {
+      // Messages from other nodes wait as those of clients do, while subscribers are behind.
+      if (messages.isFull) await messages.sent();
+      await yieldTurn();
+    });
+    this.#messages = messages;
+    const questions = new NodeQuestions(this.#inboxes, workerIndex);
+    const forwarder = new Forwarder(questions, cluster, config);
+    this.router = new SlotRouter(cluster, workerIndex, sessions, forwarder);
+    this.relay = new MessageRelay(this.#inboxes, messages);
+    this.#channels = new MovedChannels(cluster.slots, messages, sessions);
+    this.#copies = workerIndex === 0 ? new MovedCopies(cluster.slots, messages.tracking) : null;
+  }
+
+  /** The log has changed these keys. */
+  #forgetCopies(bytes: Uint8Array, start: number, end: number): void {
+    const { tracking } = this.#messages;
+    if (start === end) tracking.replaced();
+    for (const key of listedBytes(bytes, start, end)) tracking.changedElsewhere(key);
+  }
+
+  /** Serves other nodes from now on. */
+  serve(engine: Engine, gate: AnswerGate | null, fail: (error: unknown) => void): void {
+    new CommandServer(engine, this.#inboxes, gate, fail);
+    this.#inboxes.reader.listen(NODE_TOPIC.changedKey, (bytes, start, end) => {
+      engine.waits.wake(bytes.slice(start + 1, end), bytes[start]!);
+    });
+    this.#inboxes.reader.listen(NODE_TOPIC.changedCopies, (bytes, start, end) => {
+      this.#forgetCopies(bytes, start, end);
+    });
+    this.#inboxes.reader.listen(NODE_TOPIC.room, (bytes, start, end) => {
+      engine.makeRoom(new Float64Array(bytes.slice(start, end).buffer)[0]!);
+    });
+    void this.#inboxes.reader.run();
+  }
+
+  /** Call it once a second. */
+  look(): void {
+    this.#channels.look();
+    this.#copies?.look();
+  }
+}

@@ -1,0 +1,201 @@
+// Decides where a command runs in a cluster: here, after a slot migration, on another node, or not at all.
+import { slotOf } from "../../bytes/slots.ts";
+import { redirection, SEVERAL_SLOTS, slotOfPrefix } from "../../commands/cluster/slot_owner.ts";
+import type { Command } from "../../commands/command.ts";
+import type { CommandContext } from "../../commands/context/context.ts";
+import * as errors from "../../commands/error_replies.ts";
+import { COMMANDS } from "../../commands/table.ts";
+import {
+  type EntryPath,
+  FROM_CLIENT,
+  IN_SCRIPT,
+  QUEUEING,
+  UNBLOCKING,
+} from "../../engine/entry_path.ts";
+import type { Access, BlockedClients, Decision, Router } from "../../engine/router.ts";
+import type { Transaction } from "../../engine/transactions/transaction.ts";
+import { type ClusterBoard, NODE_PRIMARY } from "../../process/cluster_board.ts";
+import { HELD, type SlotBoard } from "../../process/slot_board.ts";
+import { findArguments, type Invocation } from "../../protocol/key_spec.ts";
+import { RequestBatch } from "../../protocol/request_batch.ts";
+import type { Sessions } from "../../session.ts";
+import type { Forwarder } from "./forwarder.ts";
+
+/** The slot of a command without keys. */
+const NO_SLOT = -1;
+/** How often a migrating slot is polled if no notification arrives. */
+const POLL_MS = 100;
+const EXEC = COMMANDS.get("exec");
+const NON_LOCAL_KEY = "ERR Script attempted to access a non local key in a cluster node";
+
+export class SlotRouter implements Router {
+  isActive = false;
+
+  readonly #cluster: ClusterBoard;
+  readonly #slots: SlotBoard;
+  readonly #worker: number;
+  readonly #sessions: Sessions;
+  readonly #forwarder: Forwarder;
+  /** Whether other shard groups owned slots at `enter()`. */
+  #isShared = false;
+  #wasPrimary = false;
+  /** The slot of the running command. It stays here until `leave()`, even if its migration starts meanwhile. */
+  #admittedSlot = NO_SLOT;
+  /** The version of the slot map for which all blocked clients have been redirected. */
+  #redirectedVersion = 0;
+  #queuedBatch: RequestBatch | null = null;
+
+  constructor(cluster: ClusterBoard, worker: number, sessions: Sessions, forwarder: Forwarder) {
+    this.#cluster = cluster;
+    this.#slots = cluster.slots;
+    this.#worker = worker;
+    this.#sessions = sessions;
+    this.#forwarder = forwarder;
+  }
+
+  enter(): void {
+    this.#slots.enter(this.#worker);
+    const isPrimary = this.#checkRole();
+    this.#isShared = this.#slots.isShared;
+    this.#admittedSlot = NO_SLOT;
+    this.isActive = this.#isShared || this.#forwarder.isEnabled && !isPrimary;
+  }
+
+  leave(): void {
+    this.#slots.leave(this.#worker);
+  }
+
+  route(c: CommandContext, command: Command, path: EntryPath, access: Access): Decision {
+    const mayForward = path === FROM_CLIENT && c.session.isNode !== true;
+    if (this.#isShared) {
+      if (command.has("single_group")) return errors.SEARCH_IN_SEVERAL_GROUPS;
+      if (command.has("all_groups")) {
+        const isRunnable = mayForward && (access === "write" || this.#forwarder.isEnabled);
+        return isRunnable ? this.#forwarder.toAllGroups(c) : null;
+      }
+      const slot = command === EXEC ? this.#slotOfTransaction(c) : slotOfCommand(command, c);
+      if (slot === SEVERAL_SLOTS) return this.#routeSeveralSlots(c, command, path, access);
+      if (slot !== NO_SLOT) return this.#routeSlot(c, command, path, access, slot);
+    }
+    const isForPrimary = access === "none" || access === "read" && command.isWrite;
+    return isForPrimary && mayForward ? this.#forwarder.toSlot(c, command, null) : null;
+  }
+
+  #routeSlot(
+    c: CommandContext,
+    command: Command,
+    path: EntryPath,
+    access: Access,
+    slot: number,
+  ): Decision {
+    const slots = this.#slots, { version } = slots, owner = slots.ownerOf(slot);
+    if (path === IN_SCRIPT || path === UNBLOCKING) {
+      if (owner === slots.ownGroup || slot === this.#admittedSlot) return null;
+      // Not MOVED: the client would repeat a script that has partly run.
+      if (path === IN_SCRIPT) return NON_LOCAL_KEY;
+    }
+    if (owner === HELD) {
+      // EXEC waits for a queued command.
+      if (path === QUEUEING) return null;
+      return { task: slots.changed(version, POLL_MS).then(() => () => {}), isReply: false };
+    }
+    const writes = command.mayWrite ||
+      command === EXEC && (c.session.transaction as Transaction).hasWrites;
+    if (owner === slots.ownGroup && (access === "write" || access === "read" && !writes)) {
+      this.#admittedSlot = slot;
+      return null;
+    }
+    const error = redirection(this.#cluster, slot, owner);
+    if (path !== FROM_CLIENT || error === errors.SLOT_NOT_SERVED) return error;
+    return this.#forwarder.toSlot(c, command, slot) ?? error;
+  }
+
+  #routeSeveralSlots(
+    c: CommandContext,
+    command: Command,
+    path: EntryPath,
+    access: Access,
+  ): Decision {
+    if (path === IN_SCRIPT) {
+      return `ERR Command '${command.name}' in script attempted to access keys that don't hash to the same slot`;
+    }
+    if (path !== FROM_CLIENT) return errors.CROSS_SLOT;
+    if (c.session.isNode !== true) return this.#forwarder.split(c, command) ?? errors.CROSS_SLOT;
+    // Another node has split a command by shard group, and retries the part whose slots have moved since.
+    const { count, positions } = findArguments(command.keys, c.batch, c.first, c.argCount);
+    const ownsAll = positions.subarray(0, count).every((key) => this.owns(c.batch, c.first + key));
+    return ownsAll && access === "write" ? null : errors.TRY_AGAIN;
+  }
+
+  owns({ bytes, argStart, argEnd }: RequestBatch, at: number): boolean {
+    return this.#slots.ownerOf(slotOf(bytes, argStart[at], argEnd[at])) === this.#slots.ownGroup;
+  }
+
+  /** Computed at EXEC, because the cluster may have had one shard group while the commands were queued. */
+  #slotOfTransaction({ session }: CommandContext): number {
+    const transaction = session.transaction as Transaction | null;
+    if (transaction === null || transaction.isAborted) return NO_SLOT;
+    const batch = this.#queuedBatch ??= new RequestBatch();
+    let slot = NO_SLOT;
+    for (const queued of transaction.commands) {
+      transaction.load(queued, batch);
+      const invocation = { batch, first: 0, argCount: batch.argCount };
+      slot = commonSlot(slot, slotOfCommand(queued.command, invocation));
+    }
+    return slot;
+  }
+
+  redirectClients(blocked: BlockedClients): void {
+    this.#checkRole();
+    const { version, isShared } = this.#slots;
+    if (version === this.#redirectedVersion || !isShared) return;
+    let isComplete = true;
+    blocked.refuse((keys) => {
+      const error = this.#errorForBlocked(keys);
+      if (error !== errors.SLOT_NOT_SERVED) return error;
+      // The client is redirected once the new owner has a primary.
+      isComplete = false;
+      return null;
+    });
+    if (isComplete) this.#redirectedVersion = version;
+  }
+
+  /** The error for a client blocked on these keys, or null if they are here or still migrating. */
+  #errorForBlocked(keys: readonly Uint8Array[]): string | null {
+    const slots = keys.map((key) => slotOf(key));
+    const moved = slots.find((slot) => {
+      const owner = this.#slots.ownerOf(slot);
+      return owner !== this.#slots.ownGroup && owner !== HELD;
+    });
+    if (moved === undefined) return null;
+    if (slots.some((slot) => slot !== moved)) return errors.CROSS_SLOT;
+    return redirection(this.#cluster, moved, this.#slots.ownerOf(moved));
+  }
+
+  /** Returns whether this node is the primary. A demoted primary disconnects its clients, so they find the new one. */
+  #checkRole(): boolean {
+    const isPrimary = this.#cluster.role === NODE_PRIMARY;
+    if (this.#wasPrimary && !isPrimary) {
+      for (const session of this.#sessions.values()) session.kill();
+    }
+    return this.#wasPrimary = isPrimary;
+  }
+}
+
+/** The slot of all keys, key prefixes and shard channels of a command; or NO_SLOT, or SEVERAL_SLOTS. */
+function slotOfCommand(command: Command, { batch, first, argCount }: Invocation): number {
+  const { keySpecs } = command, { bytes, argStart, argEnd } = batch;
+  if (keySpecs.length === 0 || command.has("any_slot")) return NO_SLOT;
+  const { count, positions, specs } = findArguments(keySpecs, batch, first, argCount);
+  let slot = NO_SLOT;
+  for (let i = 0; i < count; i++) {
+    const at = first + positions[i];
+    const find = keySpecs[specs[i]].target === "prefix" ? slotOfPrefix : slotOf;
+    slot = commonSlot(slot, find(bytes, argStart[at], argEnd[at]));
+  }
+  return slot;
+}
+
+function commonSlot(a: number, b: number): number {
+  return a === NO_SLOT ? b : b === NO_SLOT || a === b ? a : SEVERAL_SLOTS;
+}

@@ -1,0 +1,367 @@
+// CLUSTER and its subcommands, READONLY, READWRITE and ASKING.
+import { slotOf, type SlotRange, SLOTS } from "../../bytes/slots.ts";
+import { GROUPS_MAX } from "../../limits.ts";
+import type { GroupFacts } from "../../process/cluster_board.ts";
+import type { CommandContext, Finish } from "../context/context.ts";
+import {
+  type Command,
+  type CommandDefinition,
+  defineCommand,
+  defineContainer,
+  OWN_SINCE,
+} from "../define_command.ts";
+import { CLUSTER_DISABLED, NOT_IN_MULTI } from "../error_replies.ts";
+import { countKeysInSlot, getKeysInSlot } from "./slot_keys.ts";
+import { replyGroups, replyInfo, replyNodes, replyShards, replySlots } from "./topology_replies.ts";
+
+const UNSUPPORTED =
+  "ERR the groups' logs decide who leads and who has which slots: CLUSTER GIVE moves some";
+
+type Handler = (c: CommandContext) => void;
+type NodeHandler = (c: CommandContext, facts: GroupFacts) => void;
+
+/** A handler that a standalone server replaces with an error. */
+function inCluster(run: NodeHandler): Handler {
+  return (c) => {
+    const facts = c.services.cluster?.facts ?? null;
+    if (facts === null) c.reply.error(CLUSTER_DISABLED);
+    else run(c, facts);
+  };
+}
+
+/** The same for a handler that replies later, which a transaction or script cannot wait for. */
+function outsideTransaction(run: NodeHandler): Handler {
+  return inCluster((c, facts) => c.isInTransaction ? c.reply.error(NOT_IN_MULTI) : run(c, facts));
+}
+
+function acknowledge(c: CommandContext): void {
+  if (c.services.cluster === null) c.reply.error(CLUSTER_DISABLED);
+  else c.reply.ok();
+}
+
+/** CLUSTER GIVE group slots [slots ...] */
+function give(c: CommandContext): void {
+  const group = c.argInteger(2), slots: SlotRange[] = [];
+  for (let i = 3; i < c.argCount; i++) {
+    const found = /^(\d{1,5})(?:-(\d{1,5}))?$/.exec(c.argText(i));
+    const first = Number(found?.[1]), last = Number(found?.[2] ?? found?.[1]);
+    if (!(first <= last && last < SLOTS)) {
+      return c.reply.error("ERR Invalid or out of range slot");
+    }
+    slots.push([first, last]);
+  }
+  if (!(group >= 1 && group <= GROUPS_MAX)) return c.reply.error("ERR there is no such group");
+  const asked = c.services.bus.ask<string | null>("give-slots", { slots, group });
+  c.park(
+    asked.then(([problem]) => problem, (error: Error) => error.message).then(
+      (problem): Finish => (reply) => problem === null ? reply.ok() : reply.error(`ERR ${problem}`),
+    ),
+  );
+}
+
+function subcommand(definition: Omit<CommandDefinition, "group">): Command {
+  return defineCommand({ ...definition, unlistedFlags: ["loading"], group: "cluster" });
+}
+
+/** A subcommand of Redis Cluster that would change roles or slots. Here the replication log decides those. */
+function unsupported(definition: Omit<CommandDefinition, "group" | "summary">): Command {
+  const run = inCluster((c) => c.reply.error(UNSUPPORTED));
+  return subcommand({ ...definition, summary: "Not supported: replies with an error", run });
+}
+
+const CLUSTER_SUBCOMMANDS: readonly Command[] = [
+  unsupported({
+    name: "cluster|addslots",
+    syntax: "slot:integer...",
+    arity: -3,
+    flags: ["admin", "stale", "no_async_loading"],
+    since: "3.0.0",
+    complexity: "O(N)",
+  }),
+  unsupported({
+    name: "cluster|addslotsrange",
+    syntax: "start-slot_end-slot(start-slot:integer end-slot:integer)...",
+    arity: -4,
+    flags: ["admin", "stale", "no_async_loading"],
+    since: "7.0.0",
+    complexity: "O(N)",
+  }),
+  unsupported({
+    name: "cluster|bumpepoch",
+    arity: 2,
+    flags: ["admin", "stale", "no_async_loading"],
+    since: "3.0.0",
+    complexity: "O(1)",
+    tips: "nondeterministic_output",
+  }),
+  unsupported({
+    name: "cluster|count-failure-reports",
+    syntax: "node-id",
+    arity: 3,
+    flags: ["admin", "stale"],
+    since: "3.0.0",
+    complexity: "O(N)",
+    tips: "nondeterministic_output",
+  }),
+  subcommand({
+    name: "cluster|countkeysinslot",
+    syntax: "slot:integer",
+    arity: 3,
+    flags: ["stale", "slow"],
+    since: "3.0.0",
+    complexity: "O(1)",
+    summary: "Count the keys in a hash slot",
+    run: outsideTransaction(countKeysInSlot),
+  }),
+  unsupported({
+    name: "cluster|delslots",
+    syntax: "slot:integer...",
+    arity: -3,
+    flags: ["admin", "stale", "no_async_loading"],
+    since: "3.0.0",
+    complexity: "O(N)",
+  }),
+  unsupported({
+    name: "cluster|delslotsrange",
+    syntax: "start-slot_end-slot(start-slot:integer end-slot:integer)...",
+    arity: -4,
+    flags: ["admin", "stale", "no_async_loading"],
+    since: "7.0.0",
+    complexity: "O(N)",
+  }),
+  unsupported({
+    name: "cluster|failover",
+    syntax: "[options(FORCE | TAKEOVER)]",
+    arity: -2,
+    flags: ["admin", "stale", "no_async_loading"],
+    since: "3.0.0",
+    complexity: "O(1)",
+  }),
+  unsupported({
+    name: "cluster|flushslots",
+    arity: 2,
+    flags: ["admin", "stale", "no_async_loading"],
+    since: "3.0.0",
+    complexity: "O(1)",
+  }),
+  unsupported({
+    name: "cluster|forget",
+    syntax: "node-id",
+    arity: 3,
+    flags: ["admin", "stale", "no_async_loading"],
+    since: "3.0.0",
+    complexity: "O(1)",
+  }),
+  subcommand({
+    name: "cluster|getkeysinslot",
+    syntax: "slot:integer count:integer",
+    arity: 4,
+    flags: ["stale", "slow"],
+    since: "3.0.0",
+    complexity: "O(log(N))",
+    tips: "nondeterministic_output",
+    summary: "Return keys of a hash slot",
+    run: outsideTransaction(getKeysInSlot),
+  }),
+  subcommand({
+    name: "cluster|give",
+    syntax: "group:integer slots...",
+    arity: -4,
+    flags: ["admin", "stale", "slow"],
+    since: OWN_SINCE,
+    complexity: "O(N)",
+    summary: "Migrate slots from this primary's shard group to another",
+    run: outsideTransaction(give),
+  }),
+  subcommand({
+    name: "cluster|groups",
+    arity: 2,
+    flags: ["stale"],
+    since: OWN_SINCE,
+    complexity: "O(N)",
+    tips: "nondeterministic_output",
+    summary: "Return the shard groups: number, slots and nodes",
+    run: inCluster(replyGroups),
+  }),
+  subcommand({
+    name: "cluster|info",
+    arity: 2,
+    flags: ["stale"],
+    since: "3.0.0",
+    complexity: "O(1)",
+    tips: "nondeterministic_output",
+    summary: "Return the state of the cluster",
+    run: inCluster(replyInfo),
+  }),
+  subcommand({
+    name: "cluster|keyslot",
+    syntax: "key:string",
+    arity: 3,
+    flags: ["stale"],
+    since: "3.0.0",
+    complexity: "O(N)",
+    summary: "Return the hash slot of a key",
+    run: inCluster((c) => c.reply.integer(slotOf(c.argBytes(2)))),
+  }),
+  subcommand({
+    name: "cluster|links",
+    arity: 2,
+    flags: ["stale"],
+    since: "7.0.0",
+    complexity: "O(N)",
+    tips: "nondeterministic_output",
+    summary: "Return an empty list: nodes have no direct links",
+    run: inCluster(({ reply }) => reply.array(0)),
+  }),
+  unsupported({
+    name: "cluster|meet",
+    syntax: "ip port:integer [cluster_bus_port:integer]@4.0.0",
+    arity: -4,
+    flags: ["admin", "stale", "no_async_loading"],
+    since: "3.0.0",
+    complexity: "O(1)",
+  }),
+  subcommand({
+    name: "cluster|myid",
+    arity: 2,
+    flags: ["stale"],
+    since: "3.0.0",
+    complexity: "O(1)",
+    summary: "Return the ID of this node",
+    run: inCluster(({ reply }, { members }) => reply.bulkText(members[0].node)),
+  }),
+  subcommand({
+    name: "cluster|nodes",
+    arity: 2,
+    flags: ["stale"],
+    since: "3.0.0",
+    complexity: "O(N)",
+    tips: "nondeterministic_output",
+    summary: "Return the nodes of the cluster, one per line",
+    run: inCluster(replyNodes),
+  }),
+  unsupported({
+    name: "cluster|replicas",
+    syntax: "node-id",
+    arity: 3,
+    flags: ["admin", "stale"],
+    since: "5.0.0",
+    complexity: "O(1)",
+    tips: "nondeterministic_output",
+  }),
+  unsupported({
+    name: "cluster|replicate",
+    syntax: "node-id",
+    arity: 3,
+    flags: ["admin", "stale", "no_async_loading"],
+    since: "3.0.0",
+    complexity: "O(1)",
+  }),
+  unsupported({
+    name: "cluster|reset",
+    syntax: "[hard_soft(HARD | SOFT)]",
+    arity: -2,
+    flags: ["admin", "noscript", "stale"],
+    since: "3.0.0",
+    complexity: "O(N)",
+  }),
+  unsupported({
+    name: "cluster|saveconfig",
+    arity: 2,
+    flags: ["admin", "stale", "no_async_loading"],
+    since: "3.0.0",
+    complexity: "O(1)",
+  }),
+  unsupported({
+    name: "cluster|set-config-epoch",
+    syntax: "config-epoch:integer",
+    arity: 3,
+    flags: ["admin", "stale", "no_async_loading"],
+    since: "3.0.0",
+    complexity: "O(1)",
+  }),
+  unsupported({
+    name: "cluster|setslot",
+    syntax: "slot:integer subcommand(IMPORTING=node-id | MIGRATING=node-id | NODE=node-id | " +
+      "STABLE)",
+    arity: -4,
+    flags: ["admin", "stale", "no_async_loading"],
+    since: "3.0.0",
+    complexity: "O(1)",
+  }),
+  subcommand({
+    name: "cluster|shards",
+    arity: 2,
+    flags: ["stale"],
+    since: "7.0.0",
+    complexity: "O(N)",
+    tips: "nondeterministic_output",
+    summary: "Return the shard groups with their slots and nodes",
+    run: inCluster(replyShards),
+  }),
+  unsupported({
+    name: "cluster|slaves",
+    syntax: "node-id",
+    arity: 3,
+    flags: ["admin", "stale"],
+    since: "3.0.0",
+    deprecated: ["5.0.0", "CLUSTER REPLICAS"],
+    complexity: "O(1)",
+    tips: "nondeterministic_output",
+  }),
+  subcommand({
+    name: "cluster|slots",
+    arity: 2,
+    flags: ["stale"],
+    since: "3.0.0",
+    deprecated: ["7.0.0", "CLUSTER SHARDS"],
+    complexity: "O(N)",
+    tips: "nondeterministic_output",
+    summary: "Return the slot ranges and the nodes that serve them",
+    run: inCluster(replySlots),
+  }),
+];
+
+export const CLUSTER_COMMANDS: readonly Command[] = [
+  defineContainer({
+    name: "cluster",
+    arity: -2,
+    group: "cluster",
+    since: "3.0.0",
+    summary: "Inspect the cluster and migrate slots",
+  }, CLUSTER_SUBCOMMANDS),
+  defineCommand({
+    name: "readonly",
+    arity: 1,
+    flags: ["loading", "stale", "fast"],
+    categories: ["connection"],
+    group: "cluster",
+    since: "3.0.0",
+    complexity: "O(1)",
+    summary: "Accepted by cluster nodes, whose replicas always serve reads",
+    run: acknowledge,
+  }),
+  defineCommand({
+    name: "readwrite",
+    arity: 1,
+    flags: ["loading", "stale", "fast"],
+    categories: ["connection"],
+    group: "cluster",
+    since: "3.0.0",
+    complexity: "O(1)",
+    summary: "Accepted by cluster nodes, whose replicas always serve reads",
+    run: acknowledge,
+  }),
+  defineCommand({
+    name: "asking",
+    arity: 1,
+    flags: ["fast"],
+    unlistedFlags: ["loading"],
+    categories: ["connection"],
+    group: "cluster",
+    since: "3.0.0",
+    complexity: "O(1)",
+    summary: "Accepted by cluster nodes, whose replicas always serve reads",
+    run: acknowledge,
+  }),
+];

@@ -1,0 +1,161 @@
+// A command as the engine sees it: its definition, flattened into fields that are cheap to read.
+import { COUNTED, type KeySpec, RANGE } from "../protocol/key_spec.ts";
+import type { RuledCommand } from "../users/ruled_command.ts";
+import {
+  type Category,
+  CHANGE,
+  CHANGE_ALL,
+  CHANGE_EACH,
+  type CommandDefinition,
+  type CommandFlag,
+  type CommandGroup,
+  type Kind,
+  type NameLimit,
+  REDIS_FLAGS,
+  type RedisFlag,
+  UNLOCKED,
+} from "./command_definition.ts";
+import type { CommandContext } from "./context/context.ts";
+import { wrongArity } from "./error_replies.ts";
+
+const GROUP_CATEGORIES: Partial<Record<CommandGroup, Category>> = {
+  string: "string",
+  bitmap: "bitmap",
+  hash: "hash",
+  set: "set",
+  "sorted-set": "sortedset",
+  hyperloglog: "hyperloglog",
+  geo: "geo",
+  list: "list",
+  stream: "stream",
+  generic: "keyspace",
+  connection: "connection",
+  transactions: "transaction",
+  scripting: "scripting",
+  pubsub: "pubsub",
+};
+const NONE: readonly never[] = [];
+
+export class Command implements RuledCommand {
+  /** The index in `COMMANDS`, assigned when the table is built. */
+  number = -1;
+  readonly name: string;
+  readonly arity: number;
+  readonly kind: Kind;
+  /** Keys, key prefixes and shard channels. */
+  readonly keySpecs: readonly KeySpec[];
+  /** Only those specifications that name keys: these are hashed and locked. */
+  readonly keys: readonly KeySpec[];
+  /** The position of the first key if it is fixed, otherwise 0; and the distance between keys. */
+  readonly firstKey: number;
+  readonly keyStep: number;
+  /** Whether the key at `firstKey` is the only one, so that the hot path can skip the key finder. */
+  readonly hasOneKey: boolean;
+  readonly names: readonly NameLimit[];
+  readonly valueArgument: number;
+
+  readonly isWrite: boolean;
+  /** True for writes, and for scripts that are not read-only. */
+  readonly mayWrite: boolean;
+  readonly isSlow: boolean;
+  readonly isProtected: boolean;
+  readonly needsAuth: boolean;
+  readonly needsLua: boolean;
+  readonly runsWhileLoading: boolean;
+  readonly runsInScripts: boolean;
+  readonly isQueued: boolean;
+  readonly appends: boolean;
+  readonly copiesValue: boolean;
+
+  readonly run: (c: CommandContext) => void;
+  readonly prepare: CommandDefinition["prepare"];
+  readonly begin: CommandDefinition["begin"];
+  readonly each: CommandDefinition["each"];
+  readonly hasReply: CommandDefinition["hasReply"];
+
+  readonly #flags: readonly CommandFlag[];
+
+  /** `subcommands` are keyed by their own name in lower case, and are null unless the command is a container. */
+  constructor(
+    readonly definition: CommandDefinition,
+    readonly subcommands: ReadonlyMap<string, Command> | null = null,
+  ) {
+    const { name, keys = NONE } = definition;
+    this.name = name;
+    this.arity = definition.arity;
+    this.kind = definition.kind ?? UNLOCKED;
+    this.keySpecs = keys;
+    this.keys = keys.every(isKeySpec) ? keys : keys.filter(isKeySpec);
+    const [spec] = this.keys, search = spec?.search;
+    this.firstKey = search === RANGE ? spec.first : search === COUNTED ? spec.first + 1 : 0;
+    this.keyStep = spec?.step ?? 0;
+    this.hasOneKey = this.keys.length === 1 && search === RANGE && spec.first === spec.last;
+    this.names = definition.names ?? NONE;
+    this.valueArgument = definition.valueArgument ?? 0;
+
+    this.#flags = effectiveFlags(definition);
+    this.isWrite = this.has("write");
+    this.mayWrite = this.isWrite || this.has("may_write");
+    this.isSlow = this.has("slow");
+    this.isProtected = this.has("protected");
+    this.needsAuth = !this.has("no_auth");
+    this.needsLua = this.has("lua");
+    this.runsWhileLoading = this.has("loading");
+    this.runsInScripts = !this.has("noscript") && !this.has("asks_workers");
+    this.isQueued = !this.has("not_queued");
+    this.appends = this.has("appends");
+    this.copiesValue = this.has("copies_value");
+
+    this.run = definition.run ?? ((c) => c.reply.error(wrongArity(name)));
+    this.prepare = definition.prepare;
+    this.begin = definition.begin;
+    this.each = definition.each;
+    this.hasReply = definition.hasReply;
+  }
+
+  /** Whether the flag applies. The hot path reads the boolean fields instead. */
+  has(flag: CommandFlag): boolean {
+    return this.#flags.includes(flag);
+  }
+
+  /** Whether `argCount` arguments, the name included, are a valid number. */
+  hasArity(argCount: number): boolean {
+    return this.arity > 0 ? argCount === this.arity : argCount >= -this.arity;
+  }
+
+  /** The flags that COMMAND lists. */
+  get listedFlags(): RedisFlag[] {
+    const { unlistedFlags = NONE, listedOnlyFlags = NONE } = this.definition as CommandDefinition;
+    return REDIS_FLAGS.filter((flag) =>
+      this.has(flag) && !unlistedFlags.some((each) => each === flag) ||
+      listedOnlyFlags.some((each) => each === flag)
+    );
+  }
+
+  /** The ACL categories, in no particular order. */
+  get categories(): Category[] {
+    const { categories, group } = this.definition;
+    const ofGroup = this.subcommands === null ? GROUP_CATEGORIES[group] : undefined;
+    const all = new Set<Category>(categories ?? (ofGroup === undefined ? [] : [ofGroup]));
+    all.add(this.has("fast") ? "fast" : "slow");
+    if (this.isWrite || this.has("acts_as_write")) all.add("write");
+    // As in Redis, read-only scripts are not in @read.
+    if (this.has("readonly") && !all.has("scripting")) all.add("read");
+    if (this.has("blocking")) all.add("blocking");
+    if (this.has("admin")) all.add("admin").add("dangerous");
+    return [...all];
+  }
+}
+
+function isKeySpec({ target }: KeySpec): boolean {
+  return target === "key";
+}
+
+function effectiveFlags(definition: CommandDefinition): CommandFlag[] {
+  const { kind = UNLOCKED, flags = [], unlistedFlags = [], keys = [] } = definition;
+  const all = [...flags, ...unlistedFlags];
+  if (kind === CHANGE || kind === CHANGE_EACH || kind === CHANGE_ALL) all.push("write");
+  else if (kind !== UNLOCKED && !all.includes("acts_as_write")) all.push("readonly");
+  if (keys.some(({ search }) => search !== RANGE)) all.push("movablekeys");
+  return all;
+}

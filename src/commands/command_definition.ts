@@ -1,0 +1,223 @@
+// The fields of a command definition. Locking, admission, cluster routing, COMMAND and the manual all read them.
+import type { Invocation, KeySpec } from "../protocol/key_spec.ts";
+import type { CommandContext } from "./context/context.ts";
+
+/** The engine takes no lock. The handler takes the locks it needs, if any. */
+export const UNLOCKED = 0;
+/** Reads one key without a lock. The handler may run more than once, so it must only read and reply. */
+export const READ = 1;
+/** Changes one key with its shard locked. The handler runs again if it asks for a retry. */
+export const CHANGE = 2;
+/** Reads several keys through `each()`, atomically in groups of `KEYS_PER_GROUP`. */
+export const READ_EACH = 3;
+/** Changes several keys through `each()`, atomically in groups of `KEYS_PER_GROUP`. */
+export const CHANGE_EACH = 4;
+/** Changes several keys with all their shards locked. */
+export const CHANGE_ALL = 5;
+/** Reads several keys atomically: first without locks, then with all their shards locked if necessary. */
+export const READ_ALL = 6;
+
+/** How the engine locks for a command. */
+export type Kind =
+  | typeof UNLOCKED
+  | typeof READ
+  | typeof CHANGE
+  | typeof READ_EACH
+  | typeof CHANGE_EACH
+  | typeof CHANGE_ALL
+  | typeof READ_ALL;
+
+/** What is prefetched for a hash command: the field that argument 2 names, or all fields. */
+export const ONE_FIELD = 1;
+export const ALL_FIELDS = 2;
+
+/**
+ * Redis's command flags, in the order in which COMMAND lists them. `readonly` and `write` follow from the kind unless
+ * that is UNLOCKED, and `movablekeys` follows from the keys.
+ */
+export const REDIS_FLAGS = [
+  "readonly",
+  "write",
+  "admin",
+  "pubsub",
+  "denyoom",
+  "noscript",
+  "blocking",
+  "loading",
+  "stale",
+  "fast",
+  "skip_monitor",
+  "skip_slowlog",
+  "no_async_loading",
+  "no_auth",
+  "no_multi",
+  "allow_busy",
+  "no_mandatory_keys",
+  "movablekeys",
+] as const;
+export type RedisFlag = typeof REDIS_FLAGS[number];
+
+/** Flags that only this server has. COMMAND does not list them. */
+export type EngineFlag =
+  /** Its run time grows with the input, so it is timed on its own. */
+  | "slow"
+  /** It queries other threads and replies later. EXEC sends the query before it locks. */
+  | "asks_workers"
+  /** It needs the Lua interpreter. */
+  | "lua"
+  /** It may write, depending on the script that it runs. */
+  | "may_write"
+  /** It only reads, but other clients can observe that, so it needs write permission. */
+  | "acts_as_write"
+  /** It writes, but a missing key still raises a `keymiss` event. */
+  | "reports_misses"
+  /** It appends to a value, so a large result is built outside the lock. */
+  | "appends"
+  /** It logs the whole value of its first key again, whatever its size. */
+  | "copies_value"
+  /** Its effects hold no more than its arguments and a number. */
+  | "small_effects"
+  /** It may access keys that `keys` cannot find. EXEC and scripts lock every shard for it. */
+  | "undeclared_keys"
+  /** It never accesses the keyspace, so a script that calls it needs no further lock. */
+  | "no_keyspace"
+  /** MULTI runs it instead of queueing it. */
+  | "not_queued"
+  /** A RESP2 client may send it while subscribed. */
+  | "while_subscribed"
+  /** CLIENT PAUSE ALL does not delay it. */
+  | "while_paused"
+  /** It is rejected unless `enable-debug-command` allows it. */
+  | "protected"
+  /** It depends on the client's connection, so it is never forwarded to another node. */
+  | "no_forward"
+  /** Any node runs it, whatever the slot of its arguments. */
+  | "any_slot"
+  /** Every shard group runs it, and the integer replies are added up. */
+  | "all_groups"
+  /** It needs all keys on this node, so it is rejected if the cluster has several shard groups. */
+  | "single_group";
+
+export type CommandFlag = RedisFlag | EngineFlag;
+
+/** ACL categories, in the order of ACL CAT. */
+export const CATEGORIES = [
+  "keyspace",
+  "read",
+  "write",
+  "set",
+  "sortedset",
+  "list",
+  "hash",
+  "string",
+  "bitmap",
+  "hyperloglog",
+  "geo",
+  "stream",
+  "pubsub",
+  "admin",
+  "fast",
+  "slow",
+  "blocking",
+  "dangerous",
+  "connection",
+  "transaction",
+  "scripting",
+] as const;
+export type Category = typeof CATEGORIES[number];
+
+export type CommandGroup =
+  | "string"
+  | "bitmap"
+  | "hash"
+  | "set"
+  | "sorted-set"
+  | "hyperloglog"
+  | "geo"
+  | "list"
+  | "stream"
+  | "json"
+  | "generic"
+  | "connection"
+  | "server"
+  | "cluster"
+  | "transactions"
+  | "scripting"
+  | "search"
+  | "pubsub";
+
+/** The `since` of commands that Redis does not have. */
+export const OWN_SINCE = "0.1.0";
+
+/** An argument that is stored as a name and therefore has a length limit. */
+export interface NameLimit {
+  /** How the error calls it: `consumer name`. */
+  readonly label: string;
+  readonly at: KeySpec;
+  readonly bytesMax: number;
+}
+
+export interface CommandDefinition {
+  /** Lower case. A subcommand is named `container|subcommand`. */
+  readonly name: string;
+  /** The arguments after the name, in the notation of `command_syntax.ts`. */
+  readonly syntax?: string;
+  /** The number of arguments, the name included. A negative number is a minimum. */
+  readonly arity: number;
+  readonly keys?: readonly KeySpec[];
+  /** Arguments that ACL rules check as channels, or as channel patterns. */
+  readonly channels?: KeySpec;
+  readonly channelPatterns?: KeySpec;
+  readonly names?: readonly NameLimit[];
+  /** Returns the positions of the arguments that SLOWLOG and MONITOR redact. */
+  readonly secrets?: (invocation: Invocation) => readonly number[];
+  /** The argument that is stored as a value and may be large. −1 means the one after each key. */
+  readonly valueArgument?: number;
+
+  /** The default is UNLOCKED. */
+  readonly kind?: Kind;
+  readonly flags?: readonly CommandFlag[];
+  /** Redis flags that apply here, but that COMMAND omits because Redis does. */
+  readonly unlistedFlags?: readonly RedisFlag[];
+  /** Redis flags that COMMAND lists because Redis does, but that do not apply here. */
+  readonly listedOnlyFlags?: readonly RedisFlag[];
+  /** Replaces the ACL category of the group. Categories that follow from flags are added. */
+  readonly categories?: readonly Category[];
+  /** For a container: the ACL categories of its HELP subcommand, in addition to `slow`. */
+  readonly helpCategories?: readonly Category[];
+  /** The dashboard counts it under this heading instead of the one that follows from its group. */
+  readonly family?: "delete" | "expiry";
+  /** A proxying node may split it by slot, and then merges the replies in this way. */
+  readonly mergeReplies?: "concatenate" | "sum" | "ok";
+  readonly prefetch?: typeof ONE_FIELD | typeof ALL_FIELDS;
+  /** For READ_EACH: the number of replies per key, if it is not one. */
+  readonly repliesPerKey?: number;
+
+  readonly group: CommandGroup;
+  /** The Redis version that introduced it, or OWN_SINCE. */
+  readonly since: string;
+  readonly deprecated?: readonly [since: string, replacedBy: string];
+  readonly complexity?: string;
+  /** Redis's command tips, separated by spaces. */
+  readonly tips?: string;
+  readonly summary: string;
+  /**
+   * The arguments of a valid call, for tests, where `syntax` is not enough to generate one. Keys are written as
+   * `<type>`; `tests/support/sample_calls.ts` lists the types.
+   */
+  readonly example?: string;
+
+  /** Runs the command and replies. For the kinds `*_EACH` it runs after the last key. Optional for a container. */
+  readonly run?: (c: CommandContext) => void;
+  /** For CHANGE_ALL: runs before the locks are taken. Returns false if it has replied. */
+  readonly prepare?: (c: CommandContext) => boolean;
+  /** For the kinds `*_EACH`: runs first, with the number of keys. Returns false if it has replied. */
+  readonly begin?: (c: CommandContext, keys: number) => boolean | void;
+  /** For the kinds `*_EACH`: runs for the key at argument `index`. */
+  readonly each?: (c: CommandContext, index: number) => void;
+  /**
+   * For a blocking command: whether it would unblock the client now. Its keys are locked. Without this function, any
+   * value of the awaited type unblocks the client.
+   */
+  readonly hasReply?: (c: CommandContext) => boolean;
+}

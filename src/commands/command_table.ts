@@ -1,0 +1,55 @@
+// A set of commands, numbered, with look-ups by name and by request.
+import type { RequestBatch } from "../protocol/request_batch.ts";
+import type { RuledCommands } from "../users/ruled_command.ts";
+import type { Command } from "./command.ts";
+import { CATEGORIES } from "./command_definition.ts";
+import { CommandLookup } from "./command_lookup.ts";
+
+/** No subcommand has a longer name. */
+const SUBCOMMAND_BYTES_MAX = 64;
+const decoder = new TextDecoder();
+
+export class CommandTable implements RuledCommands {
+  /** Commands and subcommands by number. The top-level commands come first. */
+  readonly all: readonly Command[];
+  readonly categories: readonly string[] = CATEGORIES;
+  /** Finds the number of a top-level command. */
+  readonly lookup: CommandLookup;
+  readonly #byName: ReadonlyMap<string, Command>;
+
+  /** Assigns the commands their numbers. Throws if a name occurs twice. */
+  constructor(readonly topLevel: readonly Command[]) {
+    const subcommands = topLevel.flatMap((command) => [...command.subcommands?.values() ?? []]);
+    this.all = [...topLevel, ...subcommands];
+    this.all.forEach((command, number) => command.number = number);
+    this.lookup = new CommandLookup(topLevel.map(({ name }) => name));
+    this.#byName = new Map(this.all.map((command) => [command.name, command]));
+  }
+
+  /** The command named `name` or `container|subcommand`, in lower case. */
+  find(name: string): Command | null {
+    return this.#byName.get(name) ?? null;
+  }
+
+  /** As `find()`, for a command that must exist. */
+  get(name: string): Command {
+    const command = this.find(name);
+    if (command === null) throw new Error(`Cannot find command: there is none named ${name}`);
+    return command;
+  }
+
+  /**
+   * The command or subcommand that the request at argument `first` names, or null if either name is unknown. A container
+   * without arguments resolves to itself.
+   */
+  resolve(batch: RequestBatch, first: number, argCount: number): Command | null {
+    const { view, bytes, argStart, argEnd } = batch;
+    const number = this.lookup.find(view, bytes, argStart[first], argEnd[first]);
+    if (number < 0) return null;
+    const command = this.all[number];
+    if (command.subcommands === null || argCount < 2) return command;
+    const start = argStart[first + 1], end = argEnd[first + 1];
+    if (end - start > SUBCOMMAND_BYTES_MAX) return null;
+    return command.subcommands.get(decoder.decode(bytes.slice(start, end)).toLowerCase()) ?? null;
+  }
+}

@@ -1,0 +1,60 @@
+// Writes the reply of COMMAND DOCS.
+import type { ReplyWriter } from "../../protocol/reply_writer.ts";
+import { type CommandArgument, parseSyntax } from "../command_syntax.ts";
+import { type Command, listedSubcommands } from "../define_command.ts";
+import { writeStatuses } from "./command_info.ts";
+
+/** A field of a map: a string, a function that writes it, or undefined to omit it. */
+type Field = string | (() => void) | undefined;
+
+export function writeDocs(reply: ReplyWriter, commands: readonly Command[]): void {
+  reply.map(commands.length);
+  for (const command of commands) {
+    const { summary, since, group, complexity, deprecated, syntax } = command.definition;
+    const subcommands = listedSubcommands(command);
+    reply.bulkText(command.name);
+    writeFields(reply, {
+      summary,
+      since,
+      group,
+      complexity,
+      doc_flags: deprecated && (() => writeStatuses(reply, ["deprecated"])),
+      deprecated_since: deprecated?.[0],
+      replaced_by: deprecated?.[1],
+      arguments: syntax && (() => writeArguments(reply, parseSyntax(syntax))),
+      subcommands: subcommands.length === 0 ? undefined : () => writeDocs(reply, subcommands),
+    });
+  }
+}
+
+function writeArguments(reply: ReplyWriter, all: readonly CommandArgument[]): void {
+  reply.array(all.length);
+  for (const argument of all) {
+    const { name, type, keySpec, token, since, deprecatedSince, arguments: parts } = argument;
+    const flags = [
+      ...argument.isOptional ? ["optional"] : [],
+      ...argument.isMultiple ? ["multiple"] : [],
+      ...argument.isTokenRepeated ? ["multiple_token"] : [],
+    ];
+    writeFields(reply, {
+      name,
+      type,
+      key_spec_index: keySpec === undefined ? undefined : () => reply.integer(keySpec),
+      token,
+      since,
+      deprecated_since: deprecatedSince,
+      flags: flags.length === 0 ? undefined : () => writeStatuses(reply, flags),
+      arguments: parts && (() => writeArguments(reply, parts)),
+    });
+  }
+}
+
+function writeFields(reply: ReplyWriter, fields: Readonly<Record<string, Field>>): void {
+  const present = Object.entries(fields).filter(([, value]) => value !== undefined);
+  reply.map(present.length);
+  for (const [name, value] of present) {
+    reply.bulkText(name);
+    if (typeof value === "string") reply.bulkText(value);
+    else value!();
+  }
+}

@@ -1,0 +1,109 @@
+// Writes a command's entry in the reply of COMMAND and COMMAND INFO.
+import type { ReplyWriter } from "../../protocol/reply_writer.ts";
+import {
+  type Category,
+  type Command,
+  COUNTED,
+  type KeySpec,
+  listedSubcommands,
+  RANGE,
+  STREAMS,
+} from "../define_command.ts";
+
+/** The order in which a command's categories are listed. */
+const CATEGORY_ORDER: readonly Category[] = [
+  "keyspace",
+  "admin",
+  "read",
+  "write",
+  "set",
+  "sortedset",
+  "list",
+  "string",
+  "bitmap",
+  "hyperloglog",
+  "geo",
+  "hash",
+  "stream",
+  "fast",
+  "slow",
+  "blocking",
+  "dangerous",
+  "transaction",
+  "scripting",
+  "connection",
+  "pubsub",
+];
+
+/** Redis's ten fields: name, arity, flags, first key, last key, step, categories, tips, keys, subcommands. */
+export function writeInfo(reply: ReplyWriter, command: Command): void {
+  const specs = listedKeySpecs(command), subcommands = listedSubcommands(command);
+  const { categories } = command, tips = command.definition.tips?.split(" ") ?? [];
+  reply.array(10);
+  reply.bulkText(command.name);
+  reply.integer(command.arity);
+  writeStatuses(reply, command.listedFlags);
+  for (const number of legacyKeyRange(specs)) reply.integer(number);
+  writeStatuses(
+    reply,
+    CATEGORY_ORDER.filter((each) => categories.includes(each)).map((each) => `@${each}`),
+  );
+  reply.set(tips.length);
+  for (const tip of tips) reply.bulkText(tip);
+  reply.set(specs.length);
+  for (const spec of specs) writeKeySpec(reply, spec);
+  reply.set(subcommands.length);
+  for (const subcommand of subcommands) writeInfo(reply, subcommand);
+}
+
+/** Redis has no notation for key prefixes, so COMMAND omits them. */
+export function listedKeySpecs({ keySpecs }: Command): KeySpec[] {
+  return keySpecs.filter(({ target }) => target !== "prefix");
+}
+
+export function writeStatuses(reply: ReplyWriter, names: readonly string[]): void {
+  reply.set(names.length);
+  for (const name of names) reply.status(name);
+}
+
+/** First key, last key and step, for clients that do not read key specifications. */
+function legacyKeyRange(specs: readonly KeySpec[]): [number, number, number] {
+  const ranges = specs.filter(({ search }) => search === RANGE);
+  return ranges.length === 0 ? [0, 0, 0] : [ranges[0].first, ranges.at(-1)!.last, ranges[0].step];
+}
+
+function writeKeySpec(reply: ReplyWriter, spec: KeySpec): void {
+  const { search, keyword, first, last, step } = spec;
+  reply.map(3);
+  reply.bulkText("flags");
+  writeStatuses(reply, spec.flags.split(" "));
+  reply.bulkText("begin_search");
+  if (!spec.isPositionListed) writeSearch(reply, "unknown", {});
+  else if (keyword === "") writeSearch(reply, "index", { index: first });
+  else writeSearch(reply, "keyword", { keyword, startfrom: first });
+  reply.bulkText("find_keys");
+  if (!spec.isPositionListed) writeSearch(reply, "unknown", {});
+  else if (search === COUNTED) {
+    writeSearch(reply, "keynum", { keynumidx: 0, firstkey: 1, keystep: step });
+  } else {
+    const lastkey = search === RANGE && last >= 0 ? last - first : last;
+    writeSearch(reply, "range", { lastkey, keystep: step, limit: search === STREAMS ? 2 : 0 });
+  }
+}
+
+function writeSearch(
+  reply: ReplyWriter,
+  type: string,
+  fields: Readonly<Record<string, string | number>>,
+): void {
+  reply.map(2);
+  reply.bulkText("type");
+  reply.bulkText(type);
+  reply.bulkText("spec");
+  reply.map(Object.keys(fields).length);
+  for (const [name, value] of Object.entries(fields)) {
+    reply.bulkText(name);
+    if (typeof value === "number") reply.integer(value);
+    else reply.bulkText(value);
+  }
+}

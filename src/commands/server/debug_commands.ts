@@ -1,0 +1,100 @@
+// DEBUG and its subcommands, for testing servers and clients.
+import type { CommandContext } from "../context/context.ts";
+import { type Command, defineCommand, defineContainer } from "../define_command.ts";
+import { SYNTAX } from "../error_replies.ts";
+import { idleS } from "../keys/entry_clock.ts";
+import { kindOf } from "../value_kinds.ts";
+import { debugProtocol } from "./debug_protocol.ts";
+
+/** The supervisor would take a worker that sleeps longer for dead. */
+const SLEEP_S_MAX = 20;
+
+/** DEBUG SLEEP seconds: blocks this worker and all its clients. */
+function sleep(c: CommandContext): void {
+  const seconds = Number(c.argText(2));
+  if (!(seconds >= 0)) return c.reply.error("ERR value is not a valid float");
+  const word = new Int32Array(new SharedArrayBuffer(4));
+  Atomics.wait(word, 0, 0, Math.min(seconds, SLEEP_S_MAX) * 1000);
+  c.reply.ok();
+}
+
+/** DEBUG SET-ACTIVE-EXPIRE 0 | 1: turns background expiry off or on. */
+function setActiveExpire(c: CommandContext): void {
+  const value = c.argInteger(2);
+  if (value !== 0 && value !== 1) return c.reply.error(SYNTAX);
+  c.services.settings.isActiveExpire = value === 1;
+  c.reply.ok();
+}
+
+/** DEBUG OBJECT key */
+function debugObject(c: CommandContext): void {
+  c.peekLocked(2, () => {
+    if (c.ref === 0) return c.reply.error("ERR no such key");
+    c.reply.status(
+      `Value at:0x${(c.ref * 8).toString(16)} refcount:1 encoding:${
+        kindOf(c).heldAs
+      } serializedlength:${c.valueBytes} ` +
+        `lru:${c.store.accessClockOf(c.shard)} lru_seconds_idle:${idleS(c)} ` +
+        `shard:${c.shard.number} bytes:${c.store.bytesOf(c.shard, c.ref)}`,
+    );
+  });
+}
+
+const DEBUG_SUBCOMMANDS: readonly Command[] = [
+  defineCommand({
+    name: "debug|protocol",
+    arity: 3,
+    flags: ["protected"],
+    unlistedFlags: ["loading"],
+    group: "server",
+    since: "6.0.0",
+    example: "string",
+    summary: "Reply with an example of one kind of reply",
+    run: debugProtocol,
+  }),
+  defineCommand({
+    name: "debug|sleep",
+    arity: 3,
+    flags: ["protected"],
+    unlistedFlags: ["loading", "no_multi"],
+    group: "server",
+    since: "1.0.0",
+    example: "0",
+    summary: `Let this worker stand still for some seconds, at most ${SLEEP_S_MAX}`,
+    run: sleep,
+  }),
+  defineCommand({
+    name: "debug|set-active-expire",
+    arity: 3,
+    flags: ["protected"],
+    unlistedFlags: ["loading"],
+    family: "expiry",
+    group: "server",
+    since: "1.0.0",
+    example: "1",
+    summary: "Tell whether expired keys are removed in the background: 0 or 1",
+    run: setActiveExpire,
+  }),
+  defineCommand({
+    name: "debug|object",
+    arity: 3,
+    flags: ["protected"],
+    unlistedFlags: ["loading"],
+    group: "server",
+    since: "1.0.0",
+    example: "key",
+    summary: "Return where and how the value of a key lies",
+    run: debugObject,
+  }),
+];
+
+export const DEBUG_COMMANDS: readonly Command[] = [
+  defineContainer({
+    name: "debug",
+    arity: -2,
+    flags: ["admin", "noscript", "loading", "stale", "protected"],
+    group: "server",
+    since: "1.0.0",
+    summary: "Commands for those who test servers and clients",
+  }, DEBUG_SUBCOMMANDS),
+];

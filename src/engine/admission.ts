@@ -1,0 +1,275 @@
+// Decides whether a command may run. Every way in calls `admit()`, so the checks and their order are the same for all:
+// arity, authentication, permissions, server state, limits, slot, role, and space in the WAL. It takes no lock for
+// changes and runs nothing.
+import { usualLevel } from "../commands/cluster/consistency_choice.ts";
+import type { Command } from "../commands/command.ts";
+import type { CommandContext, Finish } from "../commands/context/context.ts";
+import * as errors from "../commands/error_replies.ts";
+import { COMMANDS } from "../commands/table.ts";
+import { ProcessState } from "../config/settings.ts";
+import { HLD_TEXT_BYTES_MAX, PAUSE_LOOK_MS } from "../limits.ts";
+import { NODE_PRIMARY } from "../process/cluster_board.ts";
+import { findArguments } from "../protocol/key_spec.ts";
+import { CONSISTENCY_QUORUM } from "../session.ts";
+import {
+  denialText,
+  queuedDenialText,
+  reasonWord,
+  scriptDenialText,
+} from "../users/denial_text.ts";
+import type { Denial, Rights } from "../users/rights.ts";
+import type { EffectLog } from "../wal/effects.ts";
+import { ALONE_FROM } from "./command_numbers.ts";
+import { type CommandRoom, roomMade } from "./command_room.ts";
+import { effectBytes, referredBytes, scatteredEffectBytes } from "./effect_bytes.ts";
+import * as paths from "./entry_path.ts";
+import type { EntryPath } from "./entry_path.ts";
+import type { Decision, Deferral, Router } from "./router.ts";
+import type { Transaction } from "./transactions/transaction.ts";
+
+// Local copies, which V8 treats as constants. Imported bindings are looked up on each use.
+const { FROM_CLIENT, QUEUEING, IN_EXEC, IN_SCRIPT, UNBLOCKING } = paths;
+const TABLE = COMMANDS.all, EXEC = COMMANDS.get("exec");
+
+const SCRIPT_UNKNOWN = "ERR Unknown Redis command called from script";
+const SCRIPT_WRONG_ARITY = "ERR Wrong number of args calling Redis command from script";
+const SCRIPT_NOT_ALLOWED = "ERR This Redis command is not allowed from script";
+/** The number of arguments that the error for an unknown command quotes. */
+const QUOTED_ARGUMENTS_MAX = 32;
+
+/** One per worker. "The command" is the one that is loaded in the context. */
+export class Admission {
+  /** The WAL space that the last command admitted for a blocked client needed. */
+  unblockingLogBytes = 0;
+
+  readonly #context: CommandContext;
+  readonly #effects: EffectLog | null;
+  readonly #room: CommandRoom;
+  readonly #router: Router | null;
+  readonly #keyBytesMax: number;
+  /** The longest argument on a line of text; 0 if only the usual limits apply. */
+  readonly #textBytesMax: number;
+  readonly #defaultLevel: number;
+  #isLoading = false;
+  #isReplica = false;
+  /** The remaining time of CLIENT PAUSE when the batch began. */
+  #pausedMs = 0;
+
+  constructor(
+    context: CommandContext,
+    effects: EffectLog | null,
+    room: CommandRoom,
+    router: Router | null,
+  ) {
+    const { config } = context.services;
+    this.#context = context;
+    this.#effects = effects;
+    this.#room = room;
+    this.#router = router;
+    this.#keyBytesMax = config.keyBytesMax;
+    this.#defaultLevel = usualLevel(config);
+    this.#textBytesMax = config.textDialect === "hld" ? HLD_TEXT_BYTES_MAX : 0;
+  }
+
+  /** Reads the server's state once for the commands up to `end()`. */
+  begin(): void {
+    const { services: { settings, cluster }, nowMs } = this.#context;
+    this.#isLoading = settings.state === ProcessState.STARTING;
+    this.#isReplica = cluster !== null && cluster.role !== NODE_PRIMARY;
+    this.#pausedMs = settings.pauseEndsAtMs - nowMs;
+    if (this.#router !== null) this.#router.enter();
+  }
+
+  end(): void {
+    if (this.#router !== null) this.#router.leave();
+  }
+
+  /**
+   * Checks the command, which is null if its name is unknown. An admitted write has its WAL space reserved. The keys
+   * must be hashed. Commands in EXEC or a script are never deferred.
+   */
+  admit(command: Command | null, path: EntryPath): Decision {
+    const c = this.#context;
+    if (c.isText && this.#textBytesMax > 0 && this.#isTextTooLong()) return errors.TEXT_TOO_LONG;
+    if (command === null) return path === IN_SCRIPT ? SCRIPT_UNKNOWN : this.#unknownCommand();
+    // Redis checks the arity of DEBUG itself first, and that of its subcommands later.
+    const isDisabled = command.isProtected && c.argCount > 1 && !this.#isDebugEnabled();
+    if (isDisabled) return errors.DEBUG_REFUSED;
+    if (!command.hasArity(c.argCount)) {
+      return path === IN_SCRIPT ? SCRIPT_WRONG_ARITY : errors.wrongArity(command.name);
+    }
+    const { session } = c;
+    if (!session.isAuthenticated && command.needsAuth) return errors.NO_AUTH;
+    if (path === IN_SCRIPT && !command.runsInScripts) return SCRIPT_NOT_ALLOWED;
+    if (path === QUEUEING && command.has("no_multi")) return errors.NOT_IN_MULTI;
+    if (session.rights !== null) {
+      const denial = (session.rights as Rights).denial(command, c.batch, c.first, c.argCount);
+      if (denial !== null) return this.#deny(denial, path);
+    }
+    const isSent = path <= QUEUEING;
+    if (isSent && (session.subscriptions !== null || this.#isLoading)) {
+      const error = this.#checkState(command);
+      if (error !== null) return error;
+    }
+    if (!this.#isShortKey(command, c.first)) {
+      const error = this.#checkLengths(command);
+      if (error !== null) return error;
+    }
+    c.command = command;
+    // EXEC was routed and given WAL space as a whole, and must not stop midway.
+    if (path === IN_EXEC) return null;
+    const effects = this.#effects, router = this.#router;
+    const failure = effects !== null && command.mayWrite ? effects.refusal() : null;
+    const mayRead = !this.#isReplica || !isSent || this.#mayReadFromReplica(command);
+    if (router !== null && router.isActive) {
+      const isReadOnly = this.#isReplica || failure?.startsWith("READONLY ") === true;
+      const access = !mayRead ? "none" : isReadOnly ? "read" : "write";
+      const decision = router.route(c, command, path, access);
+      if (decision !== null) return decision;
+    }
+    if (!mayRead) return errors.ONLY_PRIMARY;
+    if (isSent && this.#pausedMs > 0 && this.#isPaused(command)) return this.#waitForPause();
+    if (effects === null || !command.mayWrite) return null;
+    if (failure === null) return this.#reserveLogSpace(effects, command, path);
+    if (path === UNBLOCKING) return wait(roomMade(effects));
+    // A script that only reads still runs.
+    return command.isWrite ? errors.logFailed(failure) : null;
+  }
+
+  /** Whether the command needs no check of its own after `admitNext()` has accepted the one before it. */
+  get allowsGroups(): boolean {
+    return !this.#context.isText || this.#textBytesMax === 0;
+  }
+
+  /**
+   * The fast path for pipelines. Returns command `index` of the batch if it has the same kind as the running command,
+   * which precedes it, and `admit()` would accept it for the same reasons. Otherwise returns null, and the engine
+   * calls `admit()`. The caller reserves WAL space.
+   */
+  admitNext(running: Command, numbers: Int16Array, index: number): Command | null {
+    const c = this.#context, { batch } = c, { commandArg, commandStyle } = batch;
+    const number = numbers[index], first = commandArg[index];
+    const argCount = commandArg[index + 1] - first;
+    let command = running;
+    if (number !== numbers[index - 1] || argCount !== c.argCount) {
+      if (number < 0 || argCount >= ALONE_FROM[number]) return null;
+      command = TABLE[number];
+      if (command.kind !== running.kind || !command.hasArity(argCount)) return null;
+    }
+    if (commandStyle[index] !== commandStyle[index - 1]) return null;
+    if (!this.#isShortKey(command, first)) return null;
+    const rights = c.session.rights as Rights | null, router = this.#router;
+    if (rights !== null && rights.denial(command, batch, first, argCount) !== null) return null;
+    if (router === null || !router.isActive) return command;
+    return router.owns(batch, first + command.firstKey) ? command : null;
+  }
+
+  /** True in the common case of one key within the limit and no other limited argument. */
+  #isShortKey(command: Command, first: number): boolean {
+    if (!command.hasOneKey || command.names.length > 0) return false;
+    const { argStart, argEnd } = this.#context.batch, at = first + command.firstKey;
+    return argEnd[at] - argStart[at] <= this.#keyBytesMax;
+  }
+
+  #checkLengths({ keys, names }: Command): string | null {
+    const c = this.#context, { batch, first, argCount } = c;
+    const { count, positions } = findArguments(keys, batch, first, argCount);
+    for (let i = 0; i < count; i++) {
+      const bytes = c.argLength(positions[i]);
+      if (bytes > this.#keyBytesMax) return errors.keyTooLong(bytes, this.#keyBytesMax);
+    }
+    for (const { label, at, bytesMax } of names) {
+      const found = findArguments([at], batch, first, argCount);
+      for (let i = 0; i < found.count; i++) {
+        const bytes = c.argLength(found.positions[i]);
+        if (bytes > bytesMax) return errors.nameTooLong(label, bytes, bytesMax);
+      }
+    }
+    return null;
+  }
+
+  /** Rejects what a subscribed client or a loading server cannot run. */
+  #checkState(command: Command): string | null {
+    const { subscriptions } = this.#context.session;
+    if (subscriptions?.isRestricted && !command.has("while_subscribed")) {
+      return errors.notWhileSubscribed(command.name);
+    }
+    return this.#isLoading && !command.runsWhileLoading ? errors.LOADING : null;
+  }
+
+  /** Whether a replica may answer at the client's consistency level. */
+  #mayReadFromReplica(command: Command): boolean {
+    const level = this.#context.session.consistency?.upcoming ?? this.#defaultLevel;
+    return level <= CONSISTENCY_QUORUM || command.runsWhileLoading ||
+      command.definition.group === "connection";
+  }
+
+  #reserveLogSpace(effects: EffectLog, command: Command, path: EntryPath): Decision {
+    const c = this.#context, { batch, first, argCount } = c;
+    if (path === QUEUEING) return null;
+    if (path === IN_SCRIPT) {
+      const bytes = scatteredEffectBytes(batch, first, argCount);
+      return effects.admitHeld(bytes) ? null : errors.OUT_OF_MEMORY;
+    }
+    const ownBytes = effectBytes(batch, first, argCount);
+    const bytes = command.copiesValue ? ownBytes + this.#room.copiedBytes(command) : ownBytes;
+    if (path === FROM_CLIENT) {
+      if (!effects.admit(bytes, c.nowMs, referredBytes(batch, first, argCount))) {
+        return wait(roomMade(effects));
+      }
+      return command.isWrite && effects.isTooLong(ownBytes) ? errors.OUT_OF_MEMORY : null;
+    }
+    this.unblockingLogBytes = bytes;
+    // What no record can hold is rejected by the command itself.
+    if (!effects.admitHeld(bytes) && !effects.isTooLong(bytes)) return wait(roomMade(effects));
+    this.#room.evictionLog!.keptBytes = bytes;
+    return null;
+  }
+
+  #isPaused(command: Command): boolean {
+    const { session, services } = this.#context;
+    if (command === EXEC && (session.transaction as Transaction | null)?.hasWrites) return true;
+    return services.settings.pausesOnlyWrites ? command.mayWrite : !command.has("while_paused");
+  }
+
+  /** The pause is polled, because another client may end or change it. */
+  #waitForPause(): Deferral {
+    const delayMs = Math.min(this.#pausedMs, PAUSE_LOOK_MS);
+    return wait(new Promise((resolve) => setTimeout(() => resolve(() => {}), delayMs)));
+  }
+
+  #deny(denial: Denial, path: EntryPath): string {
+    const { session, services } = this.#context;
+    const isInMulti = path === QUEUEING || path === IN_EXEC;
+    const context = path === IN_SCRIPT ? "lua" : isInMulti ? "multi" : "toplevel";
+    services.denials.note(session, reasonWord(denial), context, denial.object);
+    if (path === IN_SCRIPT) return scriptDenialText(denial);
+    return path === IN_EXEC ? queuedDenialText(denial) : denialText(denial);
+  }
+
+  #isDebugEnabled(): boolean {
+    const { services, session } = this.#context, { enablesDebug } = services.config;
+    return enablesDebug === "yes" || enablesDebug === "local" && services.isLocal(session.address);
+  }
+
+  #isTextTooLong(): boolean {
+    const c = this.#context;
+    for (let i = 1; i < c.argCount; i++) if (c.argLength(i) > this.#textBytesMax) return true;
+    return false;
+  }
+
+  #unknownCommand(): string {
+    const c = this.#context, container = COMMANDS.resolve(c.batch, c.first, 1);
+    if (container?.isProtected && !this.#isDebugEnabled()) return errors.DEBUG_REFUSED;
+    if (container !== null) {
+      return errors.unknownSubcommand(c.argText(1), container.name.toUpperCase());
+    }
+    const args: string[] = [];
+    for (let i = 1; i < Math.min(c.argCount, QUOTED_ARGUMENTS_MAX); i++) args.push(c.argText(i));
+    return errors.unknownCommand(c.argText(0), args);
+  }
+}
+
+export function wait(task: Promise<Finish>): Deferral {
+  return { task, isReply: false };
+}

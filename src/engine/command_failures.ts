@@ -1,0 +1,73 @@
+// Handles an exception from a command handler, so that it costs one command instead of the process.
+//
+// An exception in the middle of a store mutation is different: memory may be inconsistent or ahead of the WAL, so the
+// process ends and the WAL restores the data.
+import type { CommandContext, Finish } from "../commands/context/context.ts";
+import { INTERNAL_ERROR } from "../commands/error_replies.ts";
+import { failureText } from "../process/thread_failure.ts";
+import type { Session } from "../session.ts";
+import { COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";
+
+/** How the log line starts. Tests look for it. */
+export const HANDLER_EXCEPTION = "exception in command handler";
+
+export class CommandFailures {
+  readonly #context: CommandContext;
+  readonly #metrics: WorkerMetrics;
+
+  constructor(context: CommandContext, metrics: WorkerMetrics) {
+    this.#context = context;
+    this.#metrics = metrics;
+  }
+
+  /** Logs and counts the exception, and releases the read locks that the handler took. Ends the process in a mutation. */
+  report(error: unknown, name: string): void {
+    const { store, services } = this.#context;
+    if (store.isMutating) {
+      services.abort(new Error(`${name} failed during a store mutation: ${failureText(error)}`));
+    }
+    store.releaseReadLocks();
+    this.#metrics.counters[COUNTER.handlerExceptions]++;
+    services.log("error", `${HANDLER_EXCEPTION} ${name}: ${failureText(error)}`);
+  }
+
+  /** Clears what the handler left in the context. Its shards must be unlocked, or held for a transaction. */
+  clearContext(): void {
+    const c = this.#context;
+    c.reply.rewind();
+    c.releasePins();
+    c.staging.discard();
+    c.plainValues.forget();
+    c.clearRetry();
+    c.store.account.endReserve();
+    c.afterUnlock = null;
+    c.needsLock = false;
+    c.targetIndex = 0;
+  }
+
+  /** Protects a command that replies later: an exception while it runs, or while it replies, becomes its reply. */
+  guard(task: Promise<Finish>, name: string, session: Session): Promise<Finish> {
+    const finishGuarded = (finish: Finish): Finish => (reply) => {
+      reply.mark();
+      const start = reply.out.markedAt;
+      try {
+        finish(reply);
+      } catch (error) {
+        this.report(error, name);
+        reply.rewind();
+        if (reply.out.markedAt === start) reply.error(INTERNAL_ERROR);
+        else session.isClosing = true;
+      }
+    };
+    return task.then(finishGuarded, (error) => this.reportLate(error, name));
+  }
+
+  /** `report()` between two batches, where a shard that is still locked means an interrupted change. */
+  reportLate(error: unknown, name: string): Finish {
+    const c = this.#context;
+    if (c.store.hasChangeLocks) c.store.beginUnloggedChange();
+    this.report(error, name);
+    c.isLocked = false;
+    return (reply) => reply.error(INTERNAL_ERROR);
+  }
+}

@@ -1,0 +1,32 @@
+// The keys of the command that is loaded in the context.
+import type { Command } from "../commands/command.ts";
+import type { CommandContext } from "../commands/context/context.ts";
+import { type ArgumentList, findArguments } from "../protocol/key_spec.ts";
+
+/** The positions of its keys, valid until the key finder is called again. */
+export function keysOf({ batch, first, argCount }: CommandContext, command: Command): ArgumentList {
+  return findArguments(command.keys, batch, first, argCount);
+}
+
+/** For the kinds `*_EACH`, whose keys form one range: the position of the last key. */
+export function lastKeyOf(c: CommandContext, command: Command): number {
+  const { count, positions } = keysOf(c, command);
+  return positions[count - 1];
+}
+
+/** Hashes its keys as keys of `database`, into the batch's `argHash`. */
+export function hashKeys(c: CommandContext, command: Command, database: number): void {
+  const { store, first, batch: { view, argStart, argEnd, argHash } } = c;
+  const { count, positions } = keysOf(c, command);
+  for (let i = 0; i < count; i++) {
+    const at = first + positions[i];
+    argHash[at] = store.hash(view, argStart[at], argEnd[at], database);
+  }
+}
+
+/** The hashes of its keys, which have been hashed. */
+export function keyHashesOf(c: CommandContext, command: Command): number[] {
+  const { count, positions } = keysOf(c, command), hashes: number[] = [];
+  for (let i = 0; i < count; i++) hashes.push(c.batch.argHash[c.first + positions[i]]);
+  return hashes;
+}

@@ -1,0 +1,38 @@
+// What the engine asks of a cluster node about each command. A standalone server has no router.
+import type { Command } from "../commands/command.ts";
+import type { CommandContext, Finish } from "../commands/context/context.ts";
+import type { RequestBatch } from "../protocol/request_batch.ts";
+import type { EntryPath } from "./entry_path.ts";
+
+/** The command does not run now. */
+export interface Deferral {
+  readonly task: Promise<Finish>;
+  /** True: `task` writes the command's reply. False: the command is admitted again when `task` resolves. */
+  readonly isReply: boolean;
+}
+
+/** Null: the command runs here and now. A string: it is rejected with this error, which may be a redirection. */
+export type Decision = null | string | Deferral;
+
+/** What this node may do for the client with the keys of its own shard group. Only the primary has "write". */
+export type Access = "none" | "read" | "write";
+
+/** The blocked clients of one worker. */
+export interface BlockedClients {
+  /** Unblocks each client for whose keys `errorOf` returns an error, with that error. */
+  refuse(errorOf: (keys: readonly Uint8Array[]) => string | null): void;
+}
+
+export interface Router {
+  /** Whether `route()` and `owns()` have to be asked until `leave()`. */
+  readonly isActive: boolean;
+  /** Commands run between these two calls. A slot migration waits for `leave()` before it copies the last changes. */
+  enter(): void;
+  leave(): void;
+  /** Decides where the loaded command runs. */
+  route(c: CommandContext, command: Command, path: EntryPath, access: Access): Decision;
+  /** Whether the key at argument `at` of the batch belongs to this node's shard group. */
+  owns(batch: RequestBatch, at: number): boolean;
+  /** Call once a second. Redirects clients after a failover or a slot migration. */
+  redirectClients(blocked: BlockedClients): void;
+}

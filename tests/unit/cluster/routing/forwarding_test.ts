@@ -1,0 +1,135 @@
+// Two groups of one node each, whose workers reach each other without a network: commands run where their keys are.
+import assert from "node:assert/strict";
+import { slotOf, SLOTS } from "../../../../src/bytes/slots.ts";
+import { HELD } from "../../../../src/process/slot_board.ts";
+import { EnginePath } from "../../../support/engine_path.ts";
+import {
+  connectNode,
+  createBoard,
+  isOfFirst,
+  LocalPubSub,
+  turn,
+} from "../../../support/node_pair.ts";
+
+function createPair(...flags: string[]) {
+  const pubSub = new LocalPubSub();
+  return [1, 2].map((group) => {
+    const board = createBoard(group), path = new EnginePath(null, flags, null, board);
+    connectNode(path, group, pubSub);
+    return {
+      path,
+      link: path.link!,
+      board,
+      ask: (line: string) => path.lateReplies(`${line}\r\n`),
+    };
+  });
+}
+
+/** Names of keys, the first for the first group. */
+function keysOf(count: number): string[] {
+  const keys: string[] = [];
+  for (let i = 0; keys.length < count; i++) {
+    const isFirst = isOfFirst(slotOf(new TextEncoder().encode(`k${i}`)));
+    if (isFirst === (keys.length % 2 === 0)) keys.push(`k${i}`);
+  }
+  return keys;
+}
+
+Deno.test("with --cluster-forward yes a node has others run what is theirs", async () => {
+  const [{ ask }, other] = createPair("--cluster-forward", "yes"), [a, b, c, d] = keysOf(4);
+  assert.equal(await ask(`set ${b} there`), "+OK\r\n");
+  assert.equal(await ask(`get ${b}`), "$5\r\nthere\r\n");
+  assert.equal(await ask(`get ${d}`), "$-1\r\n");
+  assert.equal(await other.ask(`get ${b}`), "$5\r\nthere\r\n");
+  assert.equal(await ask(`mset ${a} 1 ${b} 2 ${c} 3`), "+OK\r\n");
+  assert.equal(
+    await ask(`mget ${b} ${a} ${d} ${c} ${b}`),
+    "*5\r\n$1\r\n2\r\n$1\r\n1\r\n$-1\r\n$1\r\n3\r\n$1\r\n2\r\n",
+  );
+  assert.equal(await ask(`exists ${a} ${b} ${d}`), ":2\r\n");
+  assert.equal(await ask(`incr ${b}`), ":3\r\n");
+  assert.match(await ask(`lpush ${b} 1`), /^-WRONGTYPE /);
+  assert.equal(await ask(`hset ${d} f v`), ":1\r\n");
+  assert.equal(await ask(`hgetall ${d}`), "*2\r\n$1\r\nf\r\n$1\r\nv\r\n");
+  const long = "x".repeat(5000);
+  assert.equal(await ask(`set ${b} ${long}`), "+OK\r\n");
+  assert.equal(await ask(`get ${b}`), `$5000\r\n${long}\r\n`);
+  assert.match(await ask(`msetnx ${a} 1 ${b} 1`), /^-CROSSSLOT /);
+  assert.match(await ask(`blpop ${d} 1`), /^-MOVED /);
+  assert.equal(await ask(`del ${a} ${b} ${c} ${d}`), ":4\r\n");
+});
+
+Deno.test("without it clients are sent there, and DELPREFIX reaches all groups", async () => {
+  const [first, second] = createPair(), [a, b] = keysOf(2);
+  assert.match(await first.ask(`get ${b}`), /^-MOVED \d+ 10\.0\.0\.2:7001\r\n$/);
+  assert.match(await first.ask(`mget ${a} ${b}`), /^-CROSSSLOT /);
+  assert.match(
+    await first.ask(`ft.search index *`),
+    /^-ERR a search finds the keys of one group/,
+  );
+  assert.equal(await first.ask(`set ${a} 1`), "+OK\r\n");
+  assert.equal(await second.ask(`set ${b} 1`), "+OK\r\n");
+  assert.equal(await first.ask("delprefix k"), ":2\r\n");
+  assert.equal(await second.ask("dbsize"), ":0\r\n");
+});
+
+Deno.test("sharded channels are those of the group that has their slot", async () => {
+  const [{ ask }] = createPair(), [a, b] = keysOf(2);
+  assert.equal(await ask(`spublish ${a} hello`), ":0\r\n");
+  assert.match(await ask(`spublish ${b} hello`), /^-MOVED /);
+  assert.match(await ask(`ssubscribe ${b}`), /^-MOVED /);
+  assert.match(await ask(`ssubscribe ${a} ${b}`), /^-CROSSSLOT /);
+});
+
+Deno.test("who listens to a sharded channel is told when its slot moves", async () => {
+  const [{ path, link, board, ask }] = createPair(), [a, , c] = keysOf(3), pushed: string[] = [];
+  path.session.push = (bytes) => void pushed.push(new TextDecoder().decode(bytes));
+  path.engine.services.sessions.set(1, path.session);
+  await ask(`ssubscribe {${a}}1 {${a}}2`);
+  await ask(`ssubscribe ${c}`);
+  link.look();
+  assert.equal(pushed.length, 0);
+  const moved = slotOf(new TextEncoder().encode(a));
+  const owners = Uint16Array.from({ length: SLOTS }, (_, i) => isOfFirst(i) && i !== moved ? 1 : 2);
+  board.slots.tell(1, owners);
+  link.look();
+  assert.deepEqual(pushed.map((text) => text.split("\r\n").slice(2, -1)), [
+    ["sunsubscribe", `$${a!.length + 3}`, `{${a}}1`, ":2"],
+    ["sunsubscribe", `$${a!.length + 3}`, `{${a}}2`, ":1"],
+  ]);
+});
+
+Deno.test("who keeps copies of keys is told to forget them when slots go away", async () => {
+  const [{ path, link, board, ask }] = createPair(), [a] = keysOf(1), pushed: string[] = [];
+  path.session.push = (bytes) => void pushed.push(new TextDecoder().decode(bytes));
+  path.engine.services.sessions.set(1, path.session);
+  assert.match(await ask("hello 3"), /mayfly|redis/);
+  assert.equal(await ask("client tracking on"), "+OK\r\n");
+  await ask(`get ${a}`);
+  const moved = slotOf(new TextEncoder().encode(a));
+  const look = async (owner: number) => {
+    const owners = Uint16Array.from({ length: SLOTS }, (_, i) => isOfFirst(i) ? 1 : 2);
+    owners[moved] = owner;
+    board.slots.tell(1, owners);
+    link.look();
+    await turn();
+    return pushed.splice(0).join("");
+  };
+  assert.equal(await look(1), "");
+  assert.equal(await look(HELD), "");
+  assert.equal(await look(2), ">2\r\n$10\r\ninvalidate\r\n_\r\n");
+  assert.equal(await look(1), "", "it has come back");
+});
+
+Deno.test("what is published on one node reaches listeners of another", async () => {
+  const [{ ask }, other] = createPair(), pushed: string[] = [];
+  other.path.session.push = (bytes) => void pushed.push(new TextDecoder().decode(bytes));
+  assert.match(await other.ask("subscribe news"), /subscribe/);
+  assert.equal(await ask("publish news hello"), ":0\r\n", "of this node's clients");
+  await ask("publish news again");
+  for (let i = 0; pushed.join("").split("again").length < 2; i++) {
+    assert.ok(i < 1000, `heard: ${pushed}`);
+    await turn();
+  }
+  assert.deepEqual(pushed.join("").match(/hello|again/g), ["hello", "again"]);
+});
