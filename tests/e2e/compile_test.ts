@@ -88,7 +88,7 @@ Deno.test("compileArguments() grants what serve is granted and includes each ent
   );
 });
 
-Deno.test("deno task compile ends with 1 where no executable can be made", async () => {
+Deno.test("[long] deno task compile ends with 1 where no executable can be made", async () => {
   const { code, stdout } = await new Deno.Command(Deno.execPath(), {
     args: ["run", "-A", "tools/compile.ts", "/nonexistent/folder/mayfly"],
     cwd: ROOT,
