@@ -162,7 +162,11 @@ export function lockDirectory(
     file.writeSync(new TextEncoder().encode(`${Deno.pid}\n`));
     const release = () => {
       // A process that is just being started has a copy of the descriptor: closing ours alone would leave it the lock.
-      file.unlockSync();
+      try {
+        file.unlockSync();
+      } catch {
+        // On Windows, Deno can fail to undo tryLockSync(). Closing the file releases the lock there.
+      }
       file.close();
     };
     return { ok: { release } };

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { DirectoryDisk, lockDirectory } from "../../../../src/wal/disk/disk.ts";
 import { isMistake, isSyncUnsupported } from "../../../../src/wal/disk/disk_errors.ts";
-import { needsLinux } from "../../../support/needs.ts";
+import { needsLinux, needsUnix } from "../../../support/needs.ts";
 
 /** Linux refuses to sync its directories, with EINVAL, as some shared folders do. */
 const UNSYNCABLE = "/proc";
@@ -43,19 +43,40 @@ Deno.test(
   },
 );
 
-Deno.test("a directory whose lock was released can be locked at once, also while processes are started", async () => {
-  const directory = Deno.makeTempDirSync();
-  const url = new URL("./spawning_worker.ts", import.meta.url);
-  const worker = new Worker(url, { type: "module" });
+Deno.test("release() frees a directory even if unlocking fails, as it can on Windows", () => {
+  const directory = Deno.makeTempDirSync(), { prototype } = Deno.FsFile, { unlockSync } = prototype;
+  prototype.unlockSync = () => {
+    throw new Error("Lock violation. (os error 33)");
+  };
   try {
-    await new Promise((resolve) => worker.onmessage = resolve);
-    for (let i = 0; i < 3000; i++) {
+    for (let i = 0; i < 2; i++) {
       const lock = lockDirectory(directory);
-      assert.ok("ok" in lock, `lock ${i}: ${JSON.stringify(lock)}`);
+      assert.ok("ok" in lock, JSON.stringify(lock));
       lock.ok.release();
     }
   } finally {
-    worker.terminate();
+    prototype.unlockSync = unlockSync;
     Deno.removeSync(directory, { recursive: true });
   }
 });
+
+Deno.test(
+  "a directory whose lock was released can be locked at once, also while processes are started",
+  needsUnix("fork()"),
+  async () => {
+    const directory = Deno.makeTempDirSync();
+    const url = new URL("./spawning_worker.ts", import.meta.url);
+    const worker = new Worker(url, { type: "module" });
+    try {
+      await new Promise((resolve) => worker.onmessage = resolve);
+      for (let i = 0; i < 3000; i++) {
+        const lock = lockDirectory(directory);
+        assert.ok("ok" in lock, `lock ${i}: ${JSON.stringify(lock)}`);
+        lock.ok.release();
+      }
+    } finally {
+      worker.terminate();
+      Deno.removeSync(directory, { recursive: true });
+    }
+  },
+);
