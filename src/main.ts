@@ -8,6 +8,7 @@ import type * as Tools from "./cli/tools.ts";
 import type * as CommandLine from "./config/command_line.ts";
 import type * as FileParameters from "./config/file_parameters.ts";
 import { readyLine } from "./cli/ready_line.ts";
+import { fitReservation, reservationBytes, storeOptions } from "./cli/startup_reservation.ts";
 import { readUserFile } from "./cli/user_file.ts";
 import { createUsersMemory } from "./users/user_board.ts";
 import { usersText } from "./users/users.ts";
@@ -33,7 +34,7 @@ import {
   RING_BYTES_MIN,
   RING_BYTES_PER_WORKER,
 } from "./limits.ts";
-import { type DirectoryLock, lockDirectory, logBytesOf } from "./wal/disk/disk.ts";
+import { type DirectoryLock, lockDirectory } from "./wal/disk/disk.ts";
 import { ASK_STOP, FSYNC_NAMES, ROLE_OF_WORKERS } from "./wal/log_board.ts";
 import { createRingMemory, Ring } from "./wal/ring.ts";
 import { openLogOutput } from "./process/log_output.ts";
@@ -42,24 +43,14 @@ import { createClusterMemory } from "./process/cluster_board.ts";
 import { createNodeInboxes } from "./process/node_inboxes.ts";
 import { LogThreads } from "./process/wal_threads.ts";
 import { Logger, singleLine } from "./process/logger.ts";
-import {
-  chooseReservation,
-  maxmemoryCeiling,
-  type Reservation,
-  reservationError,
-} from "./config/reservation.ts";
-import { canReserve } from "./process/memory_probe.ts";
-import { createMessagesMemory, messagesReservationBytes } from "./messages/messages_memory.ts";
+import { maxmemoryCeiling, type Reservation, reservationError } from "./config/reservation.ts";
+import { createMessagesMemory } from "./messages/messages_memory.ts";
 import { createMetricsMemory } from "./telemetry/metrics.ts";
 import { ClientFiles, findClientPlaces } from "./process/open_files.ts";
 import type { ClientPlaces, StartMessage } from "./process/worker_messages.ts";
 import { createSettingsMemory, Settings } from "./config/settings.ts";
-import { createRowMemory, rowReservationBytes } from "./search/row_memory.ts";
-import {
-  createStoreMemory,
-  type StoreOptions,
-  storeReservationBytes,
-} from "./store/store_memory.ts";
+import { createRowMemory } from "./search/row_memory.ts";
+import { createStoreMemory } from "./store/store_memory.ts";
 import { EVICTION_POLICIES } from "./config/eviction_policies.ts";
 import { startupLines } from "./process/startup_log.ts";
 import { isTracingIgnored } from "./runtime/active_span.ts";
@@ -72,8 +63,6 @@ import { EXIT_BROKEN_INVARIANT, EXIT_ENVIRONMENT, Supervisor } from "./process/s
 const EXIT_USAGE = 2;
 /** Threads' entries are beside this one: `.ts` in the source, `.js` in the npm package. */
 const ENDING = import.meta.url.slice(import.meta.url.lastIndexOf("."));
-/** The WAL and snapshot threads, or the two of a cluster node. */
-const BACKGROUND_THREADS = 2;
 
 /** Refuses to start with one line on standard error. */
 function refuse(text: string, exitCode: number): never {
@@ -108,7 +97,9 @@ async function readOtherLine(): Promise<LineTexts> {
 
 async function serve(): Promise<void> {
   const startedAtMs = Date.now();
-  const { config: asked, reservation } = fitReservation(await readConfig());
+  const fitted = fitReservation(await readConfig());
+  if ("error" in fitted) refuse(fitted.error, EXIT_ENVIRONMENT);
+  const { config: asked, reservation } = fitted;
   const claims = new PortClaims(), { config, skipped } = await claimPorts(claims, asked);
   const tls = TlsFiles.of(config)?.read() ?? null;
   if (tls !== null && "error" in tls) refuse(tls.error, EXIT_ENVIRONMENT);
@@ -349,39 +340,6 @@ async function claimPort(
   const probed = await claims.claim(hosts, port, `--${flag}`);
   if ("error" in probed) refuse(probed.error, EXIT_ENVIRONMENT);
   return probed.ok.port;
-}
-
-/** Decides how much memory to reserve, which may lower a default maxmemory; or ends the process. */
-function fitReservation(config: Config): { config: Config; reservation: Reservation } {
-  const { memoryBytes } = readHostFacts();
-  const chosen = chooseReservation({
-    maxmemoryBytes: config.maxmemoryBytes,
-    isDefault: config.isMaxmemoryDefault,
-    loadBytes: config.isPersistent ? logBytesOf(config.dataDir) : 0,
-    committedFromBytes: platform.commitsReservations ? memoryBytes : null,
-    bytesOf: (reservation) => reservationBytes(config, reservation),
-    isGranted: (bytes) => canReserve(bytes, config.workerCount + BACKGROUND_THREADS, memoryBytes),
-  });
-  if ("error" in chosen) refuse(chosen.error, EXIT_ENVIRONMENT);
-  const { ok: reservation, notice } = chosen;
-  const notices = notice === null ? config.notices : [...config.notices, notice];
-  return {
-    config: { ...config, maxmemoryBytes: reservation.maxmemoryBytes, notices },
-    reservation,
-  };
-}
-
-function storeOptions(
-  { valueBytesMax, workerCount }: Config,
-  reservation: Reservation,
-): StoreOptions {
-  return { ...reservation, maxValueBytes: valueBytesMax, workerCount, isServing: true };
-}
-
-function reservationBytes(config: Config, reservation: Reservation): number {
-  const { maxmemoryBytes } = reservation;
-  return storeReservationBytes(storeOptions(config, reservation)) +
-    messagesReservationBytes(maxmemoryBytes) + rowReservationBytes(maxmemoryBytes);
 }
 
 function reserveMemory(

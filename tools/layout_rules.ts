@@ -33,6 +33,8 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   cli: [
     "telemetry",
     "cluster/migration",
+    "messages",
+    "search",
     "persistence",
     "store",
     "wal",
@@ -40,6 +42,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "process",
     "config",
     "bytes",
+    "runtime",
   ],
   cluster: ["cluster/migration", "cluster/replication", ...REPLICATION_IMPORTS],
   "cluster/nats": ["cluster/migration", "cluster/replication", ...REPLICATION_IMPORTS],

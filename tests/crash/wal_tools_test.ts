@@ -73,7 +73,7 @@ Deno.test("mayfly wal repair saves what lies before the damage, wherever that is
       const broken = files[i].slice(), label = `${name}, byte ${at}`;
       broken[at] ^= 0xff;
       Deno.writeFileSync(`${data}/${name}`, broken);
-      const verify = await runHere("wal", "verify", data);
+      const verify = await runHere("wal", "verify", data, "--no-load");
       assert.ok(verify.code === 4 || verify.code === 3 && name === SECOND, label);
       if (verify.code === 4) {
         damaged++;
@@ -82,7 +82,7 @@ Deno.test("mayfly wal repair saves what lies before the damage, wherever that is
       const into = `${folder}/new`, repair = await runHere("wal", "repair", data, into);
       assert.equal(repair.code, 0, `${label}: ${repair.error}`);
       assert.match(repair.stdout, new RegExp(`^left out: ${name}: `), label);
-      assert.equal((await runHere("wal", "verify", into)).code, 0, label);
+      assert.equal((await runHere("wal", "verify", into, "--no-load")).code, 0, label);
       const groups = (name === SECOND ? 3 : 0) + framesBefore(files[i], at);
       assert.match(repair.stdout, new RegExp(`, ${groups} of the log, `), label);
       assert.equal(stateOf(into), states[groups], label);

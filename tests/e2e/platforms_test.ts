@@ -146,6 +146,12 @@ Deno.test({
       const refused = await runMayfly(["--port", "0", "--maxmemory", "1024gb"], { dataBytesMax });
       assert.equal(refused.code, 1);
       assert.match(refused.stderr, /^mayfly: cannot reserve .* for --maxmemory 1 TiB: .*ulimit -d/);
+
+      await server.stop();
+      const verify = (...flags: string[]) =>
+        runMayfly(["wal", "verify", folder, ...flags], { dataBytesMax });
+      assert.equal((await verify("--workers", "1")).code, 0);
+      assert.equal((await verify("--maxmemory", "1024gb")).stderr, refused.stderr);
     }),
 });
 

@@ -5,27 +5,28 @@ import { createSettingsMemory, Settings } from "../../config/settings.ts";
 import { RING_BYTES_MIN } from "../../limits.ts";
 import { load } from "../../persistence/loading.ts";
 import { createStoreMemory, Store } from "../../store/store.ts";
-import { type DirectoryDisk, logBytesOf } from "../../wal/disk/disk.ts";
+import type { DirectoryDisk } from "../../wal/disk/disk.ts";
 import type { RecoveryResult } from "../../wal/recovery/recovery.ts";
 import { createRingMemory, Ring } from "../../wal/ring.ts";
+import { fitReservation, storeOptions } from "../startup_reservation.ts";
+import { ToolFailure } from "../tool_failure.ts";
+import { EXIT_FAILED } from "./directory.ts";
 
 export interface TrialListener {
   onProgress(doneBytes: number): void;
   onWarning(text: string): void;
 }
 
-/** Loads the directory into a store sized as a server with `config` would size it. */
+/** Loads the directory into a store sized as a server would size it. Throws if it cannot be reserved. */
 export function tryStart(
   disk: DirectoryDisk,
-  config: Config,
+  asked: Config,
   listener: TrialListener,
 ): RecoveryResult {
-  const memory = createStoreMemory({
-    maxmemoryBytes: config.maxmemoryBytes,
-    maxValueBytes: config.valueBytesMax,
-    loadBytes: logBytesOf(disk.path),
-    workerCount: config.workerCount,
-  });
+  const fitted = fitReservation({ ...asked, isPersistent: true, dataDir: disk.path });
+  if ("error" in fitted) throw new ToolFailure(EXIT_FAILED, fitted.error);
+  const { config, reservation } = fitted;
+  const memory = createStoreMemory({ ...storeOptions(config, reservation), isServing: false });
   return load({
     disk,
     board: new Ring(createRingMemory(RING_BYTES_MIN)),
