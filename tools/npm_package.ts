@@ -1,8 +1,8 @@
 // Makes what the npm package holds beside its launcher: the server and its threads as JavaScript, because Deno runs no
 // TypeScript below `node_modules`, and the arguments that Deno gets, taken from the `serve` task.
 
-import { THREAD_ENTRIES } from "./layout_rules.ts";
 import { permissionFlags, readServeTask, ROOT } from "./serve_task.ts";
+import { bundleServer } from "./server_bundle.ts";
 
 /** Relative to the root; `package.json` and the launcher name it too. */
 const OUTPUT = "dist/npm";
@@ -17,31 +17,11 @@ async function bundle(): Promise<number> {
   await Deno.remove(`${ROOT}${OUTPUT}`, { recursive: true }).catch((error) => {
     if (!(error instanceof Deno.errors.NotFound)) throw error;
   });
-  const entries = THREAD_ENTRIES.filter((path) => {
-    try {
-      return Deno.statSync(`${ROOT}${path}`).isFile;
-    } catch {
-      return false;
-    }
-  });
-  const { code } = await new Deno.Command(Deno.execPath(), {
-    args: [
-      "bundle",
-      "--quiet",
-      "--frozen",
-      // Constants of other modules are numbers then, not look-ups: 5 to 12 % less CPU for most commands.
-      "--minify",
-      "--platform",
-      "deno",
-      "--code-splitting",
-      "--outdir",
-      OUTPUT,
-      ...entries,
-    ],
-    cwd: ROOT,
-    stdin: "null",
-  }).spawn().status;
-  if (code !== 0) return code;
+  const error = await bundleServer(ROOT, OUTPUT);
+  if (error !== null) {
+    console.error(error);
+    return 1;
+  }
   const denoArguments = launchArguments(readServeTask());
   await Deno.writeTextFile(
     `${ROOT}${OUTPUT}/deno_arguments.json`,

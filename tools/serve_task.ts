@@ -6,7 +6,11 @@ import { fileURLToPath } from "node:url";
 /** Folder that holds deno.json. */
 export const ROOT = fileURLToPath(new URL("../", import.meta.url));
 
-/** The serve task of this tree's deno.json. */
+/** The server's main module. The task itself runs a bundle of it, whose path a command prints. */
+export const SOURCE_ENTRY = "src/main.ts";
+const ENTRY_COMMAND = "$(deno run -A tools/server_entry.ts)";
+
+/** The serve task of this tree's deno.json, running the source. */
 export function readServeTask(): string {
   return serveTask(Deno.readTextFileSync(`${ROOT}deno.json`));
 }
@@ -47,7 +51,7 @@ function serveTask(denoJsonText: string): string {
   const task = config.tasks?.["serve"];
   const command = typeof task === "string" ? task : task?.command;
   if (command === undefined) throw new Error("Cannot start mayfly: deno.json has no task `serve`");
-  return command;
+  return command.replace(ENTRY_COMMAND, SOURCE_ENTRY);
 }
 
 // Shell words with single and double quotes; anything a shell would act on besides is refused, not
