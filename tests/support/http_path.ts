@@ -63,8 +63,13 @@ export class HttpPath {
 
   /** The answer to a request for a path, or for a whole URL. */
   async request(pathOrUrl: string, init: RequestInit = {}): Promise<Response> {
+    return await this.handle(pathOrUrl, init);
+  }
+
+  /** The same, but without a promise where the handler answers synchronously. */
+  handle(pathOrUrl: string, init: RequestInit = {}): Response | Promise<Response> {
     const url = pathOrUrl.startsWith("/") ? `http://127.0.0.1:7171${pathOrUrl}` : pathOrUrl;
-    return await this.service.handler.handle(new RawRequest(url, init), {
+    return this.service.handler.handle(new RawRequest(url, init), {
       remoteAddr: this.#remoteAddr,
     });
   }

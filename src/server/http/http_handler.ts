@@ -12,6 +12,7 @@ import { DEFAULT_USER } from "../../users/users.ts";
 import { problem } from "./problem.ts";
 import { headerOf } from "../../runtime/request_parts.ts";
 import { createSpanNamer } from "./request_span.ts";
+import { ServerRoutes } from "./server_routes.ts";
 import { pathOf, type RequestGuard, SOCKET_PATH } from "./request_guard.ts";
 
 type Fetcher = (request: Request) => Response | Promise<Response>;
@@ -48,6 +49,7 @@ export class HttpHandler {
   readonly #followed: FollowedRoutes;
   readonly #keys: KeyRoutes;
   readonly #mget: MgetRoute;
+  readonly #server: ServerRoutes;
   readonly #nameSpan = createSpanNamer();
   #app: Promise<Fetcher> | null = null;
   #requests = 0;
@@ -61,6 +63,7 @@ export class HttpHandler {
     this.#followed = new FollowedRoutes(options.tools);
     this.#keys = new KeyRoutes(options.tools);
     this.#mget = new MgetRoute(options.tools);
+    this.#server = new ServerRoutes(options.tools);
   }
 
   /** The answer; rejects only for what no request can cause. */
@@ -135,8 +138,13 @@ export class HttpHandler {
         }
       }
     }
-    if (method === "GET" && pathOf(url) === SOCKET_PATH && isUpgrade(request)) {
-      return this.#upgrade(request, client);
+    if (method === "GET") {
+      const path = pathOf(url);
+      if (path === SOCKET_PATH && isUpgrade(request)) return this.#upgrade(request, client);
+      // Probes and scrapes reach every worker of a deployment, which should not load the application for them.
+      if (path === "/healthz") return this.#server.health();
+      if (path === "/readyz") return this.#server.ready();
+      if (path === "/metrics") return this.#server.metrics(request);
     }
     return this.#fetch(request);
   }
