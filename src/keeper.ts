@@ -14,6 +14,9 @@ import type { DiskRoom } from "./wal/disk/room_plan.ts";
 import { Ring } from "./wal/ring.ts";
 
 const LOOK_MS = 100;
+/** After so many looks without a write, the next ones are further apart. */
+const BUSY_LOOKS = 50;
+const QUIET_LOOK_MS = 500;
 const LOG_WAIT_MS = 30_000;
 /** Work between two rests of a snapshot, and the rest: other threads get their share of two cores. */
 const WORK_MS = 2;
@@ -29,8 +32,10 @@ let keeper: LogKeeper | null = null;
 tellFailures((error) => scope.postMessage({ type: "failed", error, environment: false }));
 
 scope.onmessage = ({ data }) => {
-  if (data.type === "start") keeper = start(data);
-  else {
+  if (data.type === "start") {
+    keeper = start(data);
+    scope.postMessage({ type: "started" });
+  } else {
     const error = keeper === null ? "the server is starting" : keeper.snapshot();
     scope.postMessage({ type: "snapshot", id: data.id, error });
   }
@@ -52,7 +57,13 @@ function start({ config, ringMemory, storeMemory, settingsMemory, serverId }: Lo
     pause: pauses(),
     log: (level, text) => scope.postMessage({ type: "log", level, text }),
   });
-  setInterval(() => keeper.look(), LOOK_MS);
+  let tail = ring.tail, quietLooks = 0;
+  setTimeout(function look(): void {
+    keeper.look();
+    quietLooks = ring.tail === tail && !ring.isFailed ? quietLooks + 1 : 0;
+    tail = ring.tail;
+    setTimeout(look, quietLooks < BUSY_LOOKS ? LOOK_MS : QUIET_LOOK_MS);
+  }, LOOK_MS);
   return keeper;
 }
 

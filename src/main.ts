@@ -46,7 +46,7 @@ import { Logger, singleLine } from "./process/logger.ts";
 import { maxmemoryCeiling, type Reservation, reservationError } from "./config/reservation.ts";
 import { createMessagesMemory } from "./messages/messages_memory.ts";
 import { createMetricsMemory } from "./telemetry/metrics.ts";
-import { ClientFiles, findClientPlaces } from "./process/open_files.ts";
+import { ClientFiles, findClientPlaces, hasFilesForThread } from "./process/open_files.ts";
 import type { ClientPlaces, StartMessage } from "./process/worker_messages.ts";
 import { createSettingsMemory, Settings } from "./config/settings.ts";
 import { createRowMemory } from "./search/row_memory.ts";
@@ -176,6 +176,7 @@ async function serve(): Promise<void> {
         clusterMemory !== null
           ? spawnThread("cluster_worker", "cluster")
           : spawnThread(name === "log" ? "wal_worker" : "keeper", name),
+      canSpawn: hasFilesForThread,
       logger,
       onLoaded: () => supervisor.loaded(),
       onFailed: (text, environment) =>

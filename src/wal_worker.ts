@@ -15,7 +15,7 @@ import { Evictor, Store, type StoreMemory } from "./store/store.ts";
 import { cleanUp } from "./wal/recovery/clean_up.ts";
 import { DirectoryDisk } from "./wal/disk/disk.ts";
 import { isMistake } from "./wal/disk/disk_errors.ts";
-import { ROLE_OF_LOG } from "./wal/log_board.ts";
+import { FSYNC_ALWAYS, ROLE_OF_LOG } from "./wal/log_board.ts";
 import { LogWriter } from "./wal/writer/log_writer.ts";
 import type { RecoveryResult } from "./wal/recovery/recovery.ts";
 import { ReservingDisk } from "./wal/disk/reserving_disk.ts";
@@ -69,9 +69,16 @@ function run({ config, ringMemory, storeMemory, settingsMemory }: LogThreadStart
     return refuse(`--data-dir ${config.dataDir} cannot be written`, error);
   }
   ring.giveRole();
-  scope.postMessage({ type: "loaded", serverId });
+  const isNew = firstSequence === 1 && ok.snapshotName === null;
+  // Under `always` the snapshot thread also fills segments ahead of the first write.
+  const isEmpty = () => isNew && ring.tail === 0 && ring.fsync !== FSYNC_ALWAYS;
+  ring.setNumber("snapshotOk", 1);
+  scope.postMessage({ type: "loaded", serverId, isEmpty: isEmpty() });
   const nowMs = () => performance.now();
-  const isWhole = new WriterLoop({ ring, writer, waiting: ring, clock, nowMs, log }).run();
+  const loop = new WriterLoop({ ring, writer, waiting: ring, clock, nowMs, log });
+  while (!loop.hasEnded && isEmpty()) loop.turn();
+  if (!loop.hasEnded) scope.postMessage({ type: "used" });
+  const isWhole = loop.run();
   disk.releaseAll();
   scope.postMessage({ type: "stopped", isWhole });
 }

@@ -140,6 +140,11 @@ function filesOfThreads(
     listeners + (unixSocket === null ? 0 : 1);
 }
 
+/** Whether there are enough free descriptors for another thread. */
+export function hasFilesForThread(): boolean {
+  return countSpareFiles(FILES_PER_THREAD) === FILES_PER_THREAD;
+}
+
 /** Opens up to `wanted` files, and closes them; gives how many there were. */
 export function countSpareFiles(wanted: number): number {
   const files: Deno.FsFile[] = [];

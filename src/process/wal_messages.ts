@@ -37,7 +37,11 @@ export interface SnapshotMessage {
 export type MessageToKeeper = LogThreadStart | SnapshotMessage;
 
 export type MessageFromLog =
-  | { readonly type: "loaded"; readonly serverId: Uint8Array }
+  /** `isEmpty`: nothing was ever written, so the snapshot thread is not needed before "used". */
+  | { readonly type: "loaded"; readonly serverId: Uint8Array; readonly isEmpty?: boolean }
+  | { readonly type: "used" }
+  /** The snapshot thread has loaded its code and holds its spare file descriptors. */
+  | { readonly type: "started" }
   | {
     readonly type: "loading";
     readonly doneBytes: number;

@@ -24,6 +24,8 @@ export interface LogThreadsOptions {
   readonly searchMemory: unknown;
   readonly messagesMemory: unknown;
   readonly spawn: (name: "log" | "keeper") => LogThread;
+  /** Whether the process can open the files that a new thread needs. */
+  readonly canSpawn: () => boolean;
   readonly logger: Logger;
   readonly onLoaded: () => void;
   /** `environment`: a trouble of the machine, not of this program. */
@@ -37,11 +39,17 @@ const TELL_AFTER_MS = 1000;
 const TELL_EVERY_MS = 5000;
 /** How long what is in the ring may take to get to disk at the end. */
 const STOP_MS_MAX = 30_000;
+const SPAWN_RETRY_MS = 100;
+const NO_FILES = "too many open files";
 
 export class LogThreads {
   readonly #options: LogThreadsOptions;
   readonly #log: LogThread;
+  /** The snapshot thread. An empty server starts it with its first write or SAVE. */
   #keeper: LogThread | null = null;
+  #isKeeperStarting = false;
+  /** Null while loading. */
+  #serverId: Uint8Array | null = null;
   #toldAtMs = 0;
   #lastSnapshotId = 0;
   readonly #snapshots = new Map<number, (error: string | null) => void>();
@@ -65,8 +73,9 @@ export class LogThreads {
   }
 
   #ask(gift?: SlotGift): Promise<string | null> {
-    const keeper = this.#keeper;
-    if (keeper === null) return Promise.resolve("the server is starting");
+    if (this.#serverId === null) return Promise.resolve("the server is starting");
+    const keeper = this.#startKeeper();
+    if (keeper === null) return Promise.resolve(NO_FILES);
     const id = ++this.#lastSnapshotId;
     return new Promise((resolve) => {
       this.#snapshots.set(id, resolve);
@@ -84,6 +93,31 @@ export class LogThreads {
       };
       this.#options.askStop();
     });
+  }
+
+  #needKeeper(): void {
+    if (this.#startKeeper() === null) setTimeout(() => this.#needKeeper(), SPAWN_RETRY_MS);
+  }
+
+  /** Null while clients hold all file descriptors: the runtime aborts if it cannot create a thread's event loop. */
+  #startKeeper(): LogThread | null {
+    if (this.#keeper === null && this.#options.canSpawn()) {
+      this.#keeper = this.#spawn("keeper");
+      this.#isKeeperStarting = true;
+      this.#keeper.postMessage(this.#start(this.#serverId));
+    }
+    return this.#keeper;
+  }
+
+  /** Whether a failure is that of a snapshot thread whose start ran out of descriptors. It is then started again later. */
+  #retryKeeper(name: string): boolean {
+    if (name !== "keeper" || !this.#isKeeperStarting || this.#options.canSpawn()) return false;
+    this.#keeper!.terminate();
+    this.#keeper = null;
+    for (const answer of this.#snapshots.values()) answer(NO_FILES);
+    this.#snapshots.clear();
+    setTimeout(() => this.#needKeeper(), SPAWN_RETRY_MS);
+    return true;
   }
 
   #start(serverId: Uint8Array | null): LogThreadStart {
@@ -105,9 +139,13 @@ export class LogThreads {
 
   #spawn(name: "log" | "keeper"): LogThread {
     const thread = this.#options.spawn(name);
-    thread.addEventListener("message", ({ data }) => this.#receive(name, data));
+    const isDropped = () => name === "keeper" && thread !== this.#keeper;
+    thread.addEventListener("message", ({ data }) => {
+      if (!isDropped()) this.#receive(name, data);
+    });
     thread.addEventListener("error", (event) => {
       event.preventDefault();
+      if (isDropped() || this.#retryKeeper(name)) return;
       this.#options.onFailed(`${name} died: ${event.message.split("\n")[0]}`, false);
     });
     return thread;
@@ -119,7 +157,11 @@ export class LogThreads {
       case "log":
         logger[message.level](message.text);
         return;
+      case "started":
+        this.#isKeeperStarting = false;
+        return;
       case "failed":
+        if (this.#retryKeeper(name)) return;
         onFailed(
           message.environment ? message.error : `${name}: ${message.error}`,
           message.environment,
@@ -130,11 +172,13 @@ export class LogThreads {
         return;
       case "loaded":
         if (this.#isShowing) this.#options.showProgress!("");
-        if (this.#options.clusterMemory === null) {
-          this.#keeper = this.#spawn("keeper");
-          this.#keeper.postMessage(this.#start(message.serverId));
-        } else this.#keeper = this.#log;
+        this.#serverId = message.serverId;
+        if (this.#options.clusterMemory !== null) this.#keeper = this.#log;
+        else if (message.isEmpty !== true) this.#needKeeper();
         onLoaded();
+        return;
+      case "used":
+        this.#needKeeper();
         return;
       case "stopped":
         this.#onStopped?.(message.isWhole);

@@ -26,6 +26,8 @@ for (const fsync of ["always", "interval"]) {
       try {
         using client = await connect(server.port);
         assert.equal(plain(await client.command("SET", "a", "1")), "+OK");
+        // The first write has started the snapshot thread; this waits until it runs.
+        assert.equal(plain(await client.command("SAVE")), "+OK");
         // Lowered while it runs: a server that is started with a low limit takes fewer clients.
         const open = openFiles(server.pid), limit = Math.max(...open) + 1;
         const args = ["--pid", String(server.pid), `--nofile=${limit}:${limit}`];

@@ -1,0 +1,67 @@
+// When the main thread starts the snapshot thread.
+import assert from "node:assert/strict";
+import type { MessageFromLog } from "../../../src/process/wal_messages.ts";
+import {
+  type LogThread,
+  LogThreads,
+  type LogThreadsOptions,
+} from "../../../src/process/wal_threads.ts";
+import { until } from "../../support/server_numbers.ts";
+
+function open(isEmpty: boolean, canSpawn = () => true) {
+  const threads = new Map<string, EventTarget>(), spawned: string[] = [];
+  const keeperStarted = Promise.withResolvers<void>();
+  const spawn = (name: string) => {
+    spawned.push(name);
+    if (name === "keeper") keeperStarted.resolve();
+    threads.set(name, Object.assign(new EventTarget(), { postMessage() {}, terminate() {} }));
+    return threads.get(name) as unknown as LogThread;
+  };
+  const options: Partial<LogThreadsOptions> = {
+    clusterMemory: null,
+    spawn,
+    canSpawn,
+    onLoaded() {},
+  };
+  const log = new LogThreads(options as LogThreadsOptions);
+  const say = (name: string, data: MessageFromLog) =>
+    threads.get(name)!.dispatchEvent(new MessageEvent("message", { data }));
+  say("log", { type: "loaded", serverId: new Uint8Array(16), isEmpty });
+  return { log, say, spawned, keeperStarted: keeperStarted.promise };
+}
+
+Deno.test("the snapshot thread starts with existing data, or with the first write", () => {
+  assert.deepEqual(open(false).spawned, ["log", "keeper"]);
+  const { say, spawned } = open(true);
+  assert.deepEqual(spawned, ["log"]);
+  say("log", { type: "used" });
+  assert.deepEqual(spawned, ["log", "keeper"]);
+});
+
+Deno.test("SAVE on an empty server starts the snapshot thread, once", async () => {
+  const { log, say, spawned } = open(true), saved = log.snapshot();
+  say("keeper", { type: "snapshot", id: 1, error: null });
+  assert.equal(await saved, null);
+  say("log", { type: "used" });
+  assert.deepEqual(spawned, ["log", "keeper"]);
+});
+
+Deno.test("the snapshot thread waits for free file descriptors", async () => {
+  let hasFiles = false;
+  const { log, say, spawned, keeperStarted } = open(true, () => hasFiles);
+  say("log", { type: "used" });
+  assert.equal(await log.snapshot(), "too many open files");
+  assert.deepEqual(spawned, ["log"]);
+  hasFiles = true;
+  await keeperStarted;
+});
+
+Deno.test("a snapshot thread that runs out of descriptors while it starts is started again", async () => {
+  let hasFiles = true;
+  const { log, say, spawned } = open(true, () => hasFiles), saved = log.snapshot();
+  hasFiles = false;
+  say("keeper", { type: "failed", error: "Too many open files", environment: false });
+  assert.equal(await saved, "too many open files");
+  hasFiles = true;
+  await until("it is spawned", () => spawned.length, (count) => count === 3);
+});
