@@ -30,6 +30,8 @@ export const EVICTION_TRIES_MAX = 8;
 export const RECLAIM_TRIES_MAX = 16;
 /** Between two looks at whether entries have to be let go ahead of need; and between two turns while they have to. */
 export const EVICTION_LOOK_MS = 50;
+/** While no command runs and memory use is constant, eviction looks at the shards only this often. */
+export const EVICTION_QUIET_MS = 1000;
 export const EVICTION_TURN_MS = 2;
 /** How long one such turn holds up the worker's clients, about; and where room is not short, only holes are closed. */
 export const EVICTION_TURN_BUSY_MS = 1;
@@ -306,8 +308,8 @@ export const HISTORY_SAMPLE_MS = 1000;
 /** Work on the estimates that go with a sample in one go, and the time until the next: some 10 ms in all, for 16 shards. */
 export const SAMPLE_TURN_MS = 0.1;
 export const SAMPLE_REST_MS = 2;
-/** Between two looks at how late a worker's event loop is. */
-export const LOOP_LAG_MS = 100;
+/** A worker's periodic tasks share a timer with this period. Its lateness is the event loop's lag. */
+export const TICK_MS = 100;
 /** Namespaces that a worker counts look-ups of; those told; and the longest name that counts as one. */
 export const NAMESPACE_SLOTS = 128;
 export const NAMESPACES_TOLD_MAX = 50;

@@ -11,8 +11,8 @@ import { COMMANDS } from "./commands/table.ts";
 import { DenialLog } from "./users/denial_log.ts";
 import { Users } from "./users/users.ts";
 import { createObservers } from "./engine/observers.ts";
-import { startEviction } from "./engine/eviction_turns.ts";
-import { ExpirySweeper, startSweeping } from "./engine/expiry_sweeper.ts";
+import { evictionTask } from "./engine/eviction_turns.ts";
+import { ExpirySweeper } from "./engine/expiry_sweeper.ts";
 import type { Services } from "./commands/services.ts";
 import { startSampling } from "./telemetry/sampler.ts";
 import { listParameters } from "./config/parameters.ts";
@@ -23,7 +23,7 @@ import { CHANNEL, Messages } from "./messages/messages.ts";
 import type { MessagesMemory } from "./messages/messages_memory.ts";
 import { createWorkerLogger } from "./process/logger.ts";
 import { Ring } from "./wal/ring.ts";
-import { watchLoopLag } from "./telemetry/loop_lag.ts";
+import { loopLagTask } from "./telemetry/loop_lag.ts";
 import { Metrics, type MetricsMemory, WorkerMetrics } from "./telemetry/metrics.ts";
 import { SilentWriter } from "./protocol/silent_writer.ts";
 import { PasswordBrake } from "./server/password_brake.ts";
@@ -42,6 +42,7 @@ import { ClusterBoard, SharedLease } from "./process/cluster_board.ts";
 import { ProcessState, Settings } from "./config/settings.ts";
 import { setCounting, Store, type StoreMemory, whileWaiting } from "./store/store.ts";
 import { failureText, tellFailures } from "./process/thread_failure.ts";
+import { Ticker } from "./process/ticker.ts";
 import type {
   MessageFromWorker,
   MessageToWorker,
@@ -350,7 +351,7 @@ function createServers(
 
 /** Starts what a worker does by a clock: heartbeat, expiry, eviction ahead of need, measuring. Gives how to end it all. */
 function startChores(
-  { settings, store, clock, metrics, signOfLife }: Parts,
+  { settings, store, clock, metrics, allMetrics, signOfLife }: Parts,
   services: Services,
   { inPlace, lease }: Log,
   nodes: NodeLink | null,
@@ -358,31 +359,36 @@ function startChores(
   sweeper: ExpirySweeper,
 ): () => void {
   const { config, workerIndex, searches, latencyEvents } = services;
-  const heartbeat = setInterval(() => {
+  const ticker = new Ticker();
+  // First, so that it does not measure the other tasks of its own tick.
+  ticker.repeat(
+    loopLagTask(metrics.counters, (ms) => latencyEvents.note("event-loop", ms, clock.nowMs())),
+  );
+  ticker.repeat(() => {
     signOfLife();
     inPlace?.tidy();
     if (settings.state === ProcessState.READY) searches.tend();
     lease?.measure();
     nodes?.look();
     engine.followCluster();
-  }, HEARTBEAT_MS);
-  const ends = [
-    () => clearInterval(heartbeat),
-    startSweeping(sweeper),
-    startEviction({
-      shards: store.shards,
-      workerIndex,
-      workerCount: config.workerCount,
-      evict: (shard) => engine.makeRoomAhead(shard),
-      onTurn: (ms) => latencyEvents.note("eviction-cycle", ms, clock.nowMs()),
-    }),
-    watchLoopLag(
-      metrics.counters,
-      (ms) => latencyEvents.note("event-loop", ms, clock.nowMs()),
-    ),
-  ];
-  if (workerIndex === 0) ends.push(startSampling(services, store, () => clock.nowMs()));
-  return () => ends.forEach((end) => end());
+    return HEARTBEAT_MS;
+  });
+  ticker.repeat(() => sweeper.slice());
+  ticker.repeat(evictionTask({
+    shards: store.shards,
+    workerIndex,
+    workerCount: config.workerCount,
+    evict: (shard) => engine.makeRoomAhead(shard),
+    activity: () => allMetrics.counter("commands") + store.account.usedBytes,
+    onTurn: (ms) => latencyEvents.note("eviction-cycle", ms, clock.nowMs()),
+  }));
+  const endSampling = workerIndex === 0
+    ? startSampling(services, store, () => clock.nowMs())
+    : null;
+  return () => {
+    ticker.stop();
+    endSampling?.();
+  };
 }
 
 /** What /readyz tells; null: requests are welcome. */

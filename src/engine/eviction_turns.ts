@@ -1,10 +1,13 @@
 // Evicts ahead of need, in turns between a worker's commands: each shard has one worker that does so.
 import {
   EVICTION_LOOK_MS,
+  EVICTION_QUIET_MS,
   EVICTION_TURN_BUSY_MS,
   EVICTION_TURN_MS,
   EVICTION_TURN_SPARE_MS,
+  TICK_MS,
 } from "../limits.ts";
+import type { Task } from "../process/ticker.ts";
 import type { Shard } from "../store/store.ts";
 
 export interface EvictionParts {
@@ -13,16 +16,25 @@ export interface EvictionParts {
   readonly workerCount: number;
   /** Evicts a little in this shard if memory is short; gives whether more is to be done there. */
   readonly evict: (shard: Shard) => boolean;
+  /** A number that changes whenever any worker runs a command or memory use changes. */
+  readonly activity: () => number;
   /** Told how long each turn took. */
   readonly onTurn: (tookMs: number) => void;
 }
 
-/** Takes turns by a timer until the function that it gives is called. */
-export function startEviction(parts: EvictionParts): () => void {
+/** The task that takes the turns. */
+export function evictionTask(parts: EvictionParts): Task {
   const { shards, workerIndex, workerCount } = parts, count = shards.length;
   // Where the next turn begins, and how many shards are left of this walk over the worker's own.
   let shardNumber = workerIndex, left = 0;
-  const turn = () => {
+  let activity = NaN, skippedMs = 0;
+  return () => {
+    if (left === 0) {
+      const before = activity;
+      activity = parts.activity();
+      if (activity === before && (skippedMs += TICK_MS) < EVICTION_QUIET_MS) return TICK_MS;
+      if (activity !== before) skippedMs = 0;
+    }
     const beganMs = performance.now();
     let isMore = false, tookMs = 0;
     if (left === 0) left = Math.ceil((count - workerIndex) / workerCount);
@@ -33,8 +45,10 @@ export function startEviction(parts: EvictionParts): () => void {
       tookMs = performance.now() - beganMs;
     }
     parts.onTurn(tookMs);
-    timer = setTimeout(turn, isMore || left > 0 ? EVICTION_TURN_MS : EVICTION_LOOK_MS);
+    if (isMore) activity = NaN;
+    if (isMore || left > 0) return EVICTION_TURN_MS;
+    const isQuiet = skippedMs > 0;
+    skippedMs = 0;
+    return isQuiet ? TICK_MS : EVICTION_LOOK_MS;
   };
-  let timer = setTimeout(turn, EVICTION_LOOK_MS);
-  return () => clearTimeout(timer);
 }

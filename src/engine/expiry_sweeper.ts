@@ -45,14 +45,6 @@ export interface SweeperParts {
   readonly onSlice: (tookMs: number) => void;
 }
 
-/** Sweeps by a timer until the function that it gives is called. */
-export function startSweeping(sweeper: ExpirySweeper): () => void {
-  let timer = setTimeout(function next(): void {
-    timer = setTimeout(next, sweeper.slice());
-  }, EXPIRY_LOOK_MS);
-  return () => clearTimeout(timer);
-}
-
 export class ExpirySweeper {
   /** Something is left, and commands come: `runBetween()` is to be called after each batch. */
   isWaiting = false;

@@ -48,6 +48,7 @@ export function* forecastInSteps(
   const counts = new ForecastCounts();
   const kinds = [[0, NEAR_HORIZONS], [NEAR_HORIZONS, HORIZONS_S.length]] as const;
   for (const shard of store.shards) {
+    if (store.earliestExpiryMs(shard) === 0) continue;
     const buckets = store.bucketCount(shard);
     for (let part = 0; part < FORECAST_PARTS; part++) {
       const from = Math.floor(buckets * part / FORECAST_PARTS);

@@ -1,16 +1,17 @@
 // How late a worker's event loop is: a timer that looks at when it is called; knows nothing of what the loop does.
-import { LOOP_LAG_MS } from "../limits.ts";
+import { TICK_MS } from "../limits.ts";
+import type { Task } from "../process/ticker.ts";
 import { COUNTER } from "./metrics.ts";
 
 /** Looks over which the worst is told: a second. */
-const LOOKS_PER_WINDOW = Math.round(1000 / LOOP_LAG_MS);
+const LOOKS_PER_WINDOW = Math.round(1000 / TICK_MS);
 
-/** Counts lateness until the function that it gives is called; `onLate` is told each, in ms. */
-export function watchLoopLag(counters: Float64Array, onLate: (ms: number) => void): () => void {
-  let expectedMs = performance.now() + LOOP_LAG_MS, looks = 0, worstMs = 0;
-  const timer = setInterval(() => {
+/** The task that measures how late each tick is. `onLate` receives every measurement, in ms. */
+export function loopLagTask(counters: Float64Array, onLate: (ms: number) => void): Task {
+  let expectedMs = performance.now() + TICK_MS, looks = 0, worstMs = 0;
+  return () => {
     const now = performance.now(), lateMs = Math.max(0, now - expectedMs);
-    expectedMs = now + LOOP_LAG_MS;
+    expectedMs = now + TICK_MS;
     worstMs = Math.max(worstMs, lateMs);
     counters[COUNTER.loopLagMs] += lateMs;
     counters[COUNTER.loopLagSamples]++;
@@ -21,6 +22,6 @@ export function watchLoopLag(counters: Float64Array, onLate: (ms: number) => voi
       worstMs = 0;
     }
     onLate(lateMs);
-  }, LOOP_LAG_MS);
-  return () => clearInterval(timer);
+    return TICK_MS;
+  };
 }

@@ -193,7 +193,7 @@ export class Census {
       this.#estimate.add(decoder.decode(key.subarray(0, count)), bytes);
     };
     const stepsMax = CENSUS_ENTRIES_PER_SAMPLE / CENSUS_ENTRIES_PER_STEP * (isWhole ? 2 : 1);
-    for (let steps = 0; steps < stepsMax; steps++) {
+    for (let steps = 0; keys > 0 && steps < stepsMax; steps++) {
       this.#cursor = store.scan(
         this.#cursor,
         CENSUS_ENTRIES_PER_STEP,
