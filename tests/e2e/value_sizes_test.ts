@@ -46,6 +46,8 @@ async function changeSizes(log: keyof typeof PHASES): Promise<void> {
   ];
   await using server = await startServer({ workers: 1, flags });
   using client = await connect(server.port, { timeoutMs: 60_000 });
+  // The snapshot thread belongs to the baseline.
+  if (log === "on") await client.command("SAVE");
   const emptyBytes = anonymousBytes(server.pid);
   let number = 0, peakBytes = 0;
   for (const [phase, sizeBytes] of PHASES[log].entries()) {
