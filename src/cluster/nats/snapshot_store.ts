@@ -53,7 +53,7 @@ export class SnapshotStore {
 
   /** Finds the latest snapshot, or the one with this ID. Throws on a timeout. */
   async find(id = LATEST): Promise<SnapshotManifest | null> {
-    const body = { last_by_subj: `${this.#subject}.manifest.${id}` };
+    const body = { last_by_subj: `${this.#subject}.note.${id}` };
     const found = await requestApi<JetStreamResponse & { message?: { data?: string } }>(
       this.#connection,
       `STREAM.MSG.GET.${this.#stream}`,
@@ -88,7 +88,7 @@ export class SnapshotStore {
     const manifest: SnapshotManifest = { ...fields, first, pieces, bytes: size, checksum };
     await this.download(manifest, null);
     const name = fields.records === null ? fields.id : LATEST;
-    await this.#publish(`${this.#subject}.manifest.${name}`, encodeJson(manifest));
+    await this.#publish(`${this.#subject}.note.${name}`, encodeJson(manifest));
     return manifest;
   }
 
