@@ -2,6 +2,7 @@
 // started them.
 import { type ChildProcess, spawn } from "node:child_process";
 import { ROOT, serveTaskArguments } from "./serve_task.ts";
+import { assertNoHandlerException } from "./handler_exceptions.ts";
 
 const HTTP_ABOVE = 100;
 /** Where NATS listens, above the first port: for nodes, for each other, and for who looks whether it is ready. */
@@ -233,7 +234,9 @@ cluster { name: mayfly, listen: "127.0.0.1:${
     }
     for (const child of all) child.signal("SIGKILL");
     await Promise.all(all.map(({ exit }) => exit));
+    const logs = all.map(({ log }) => Deno.readTextFileSync(log));
     Deno.removeSync(this.directory, { recursive: true });
+    logs.forEach(assertNoHandlerException);
   }
 
   /** The last line that each node has logged. */

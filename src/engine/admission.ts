@@ -101,7 +101,9 @@ export class Admission {
     const { session } = c;
     if (!session.isAuthenticated && command.needsAuth) return errors.NO_AUTH;
     if (path === IN_SCRIPT && !command.runsInScripts) return SCRIPT_NOT_ALLOWED;
-    if (path === QUEUEING && command.has("no_multi")) return errors.NOT_IN_MULTI;
+    if ((path === QUEUEING || path === IN_SCRIPT) && command.has("no_multi")) {
+      return errors.NOT_IN_MULTI;
+    }
     if (session.rights !== null) {
       const denial = (session.rights as Rights).denial(command, c.batch, c.first, c.argCount);
       if (denial !== null) return this.#deny(denial, path);

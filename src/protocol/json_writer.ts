@@ -241,8 +241,11 @@ export class JsonWriter implements ReplyWriter {
   }
 
   bigNumber(digits: string): void {
-    if (this.#isName() || !Number.isSafeInteger(Number(digits))) this.bulkText(digits);
-    else this.#word(digits);
+    // A script can pass any text.
+    const number = Number(digits),
+      isExact = Number.isSafeInteger(number) && String(number) === digits;
+    if (isExact && !this.#isName()) this.#word(digits);
+    else this.bulkText(digits);
   }
 
   verbatim(text: string): void {

@@ -139,6 +139,19 @@ Deno.test({
       assert.deepEqual(errors, []);
     });
 
+    await test.step("scripts and stream reads follow a slot that has moved", async () => {
+      const key = "{18}counter", moved = /^-MOVED \d+ /, increment = "return redis.call('incr', ";
+      assert.match(String(await ask(first, "EVAL", `${increment}KEYS[1])`, "1", key)), moved);
+      assert.match(String(await ask(first, "EVAL", `${increment}'${key}')`, "0")), /non local key/);
+      assert.match(String(await ask(first, "XREAD", "STREAMS", key, "0")), moved);
+      assert.equal(await client.eval(`${increment}KEYS[1])`, 1, key), 1);
+      assert.equal(await ask(other, "GETDEL", key), "1");
+      await ask(first, "RPUSH", `${TAG}ids`, "1");
+      assert.match(String(await ask(first, "SORT", `${TAG}ids`, "GET", "{18}*")), /^-ERR GET /);
+      assert.deepEqual(await ask(first, "SORT", `${TAG}ids`, "GET", `${TAG}none*`), [null]);
+      await ask(first, "DEL", `${TAG}ids`);
+    });
+
     await test.step("clients of other makers find keys that have moved", async () => {
       await useOthers("2");
       await useRedisPrograms(first.port, keys);

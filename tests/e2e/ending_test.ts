@@ -147,3 +147,17 @@ for (const [command, text] of FAULTS) {
     await other.ended();
   });
 }
+
+Deno.test("an exception in a handler is logged and counted, and the server goes on", async () => {
+  await using server = await startServer({
+    mainPath: `${ROOT}tests/support/faulty_server.ts`,
+    expectsExceptions: true,
+  });
+  using client = await connect(server.port);
+  const replies = await client.pipeline([["LOLWUT"], ["PING"]]);
+  assert.match(replies.map(plain).join(), /^-ERR internal error.*,\+PONG$/);
+  const metrics = await (await fetch(`http://127.0.0.1:${server.httpPort}/metrics`)).text();
+  assert.match(metrics, /^mayfly_handler_exceptions_total 1$/m);
+  await server.stop();
+  assert.match(server.output().stderr, /ERROR .*handler lolwut: .*fault 4713.*\n\s+at /);
+});

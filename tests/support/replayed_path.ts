@@ -16,8 +16,8 @@ const RING_BYTES = 2 ** 20;
 export class ReplayedPath extends LoggedPath {
   #memory = createStoreMemory({ maxmemoryBytes: 2 ** 26, maxValueBytes: 2 ** 20, shardCount: 2 });
 
-  constructor(flags: readonly string[] = []) {
-    super(flags, RING_BYTES);
+  constructor(flags: readonly string[] = [], ringBytes = RING_BYTES) {
+    super(flags, ringBytes);
   }
 
   /** Runs a request, and has the log written. */
@@ -36,7 +36,7 @@ export class ReplayedPath extends LoggedPath {
   }
 
   /** The state that the log leads to, replayed so many times. */
-  replayed(times: number): string {
+  replayed(times: number, nowMs = 1): string {
     this.sync();
     const access = new StoreAccess(this.#memory), loader = new EntryLoader(access.store, 32_768);
     access.store.flush(-1);
@@ -45,7 +45,7 @@ export class ReplayedPath extends LoggedPath {
       assert.ok("ok" in result, JSON.stringify(result));
     }
     // What a replay leaves behind of hashes that were emptied goes with what has expired.
-    for (const shard of access.store.shards) access.store.sweepAll(shard, 1);
+    for (const shard of access.store.shards) access.store.sweepAll(shard, nowMs);
     return stateOf(access, null);
   }
 }

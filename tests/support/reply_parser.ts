@@ -54,7 +54,7 @@ export type Reply =
 const CRLF = new Uint8Array([13, 10]);
 const HEADER_BYTES_MAX = 64 << 10;
 const BULK_BYTES_MAX = 1 << 30;
-const DEPTH_MAX = 32;
+const DEPTH_MAX = 10_000;
 /** Of a verbatim string: `txt:`. */
 const FORMAT_BYTES = 4;
 

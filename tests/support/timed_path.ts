@@ -2,13 +2,17 @@
 import type { EffectLog } from "../../src/wal/effects.ts";
 import { EnginePath } from "./engine_path.ts";
 
-/** Its time is `now()`: a clock takes the machine's as it is made. */
-export function pathAt(now: () => number, effects: EffectLog | null = null): EnginePath {
+/** Makes `now()` the time of the clocks that `create` constructs: a clock keeps the `Date.now` that it finds. */
+export function withClock<Result>(now: () => number, create: () => Result): Result {
   const machine = Date.now;
   Date.now = now;
   try {
-    return new EnginePath(effects);
+    return create();
   } finally {
     Date.now = machine;
   }
+}
+
+export function pathAt(now: () => number, effects: EffectLog | null = null): EnginePath {
+  return withClock(now, () => new EnginePath(effects));
 }

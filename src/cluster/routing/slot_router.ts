@@ -121,6 +121,7 @@ export class SlotRouter implements Router {
     }
     if (path !== FROM_CLIENT) return errors.CROSS_SLOT;
     if (c.session.isNode !== true) return this.#forwarder.split(c, command) ?? errors.CROSS_SLOT;
+    if (command.definition.mergeReplies === undefined) return errors.CROSS_SLOT;
     // Another node has split a command by shard group, and retries the part whose slots have moved since.
     const { count, positions } = findArguments(command.keys, c.batch, c.first, c.argCount);
     const ownsAll = positions.subarray(0, count).every((key) => this.owns(c.batch, c.first + key));

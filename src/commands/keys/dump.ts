@@ -104,6 +104,7 @@ export const DUMP_COMMANDS: readonly Command[] = [
     group: "generic",
     since: "2.6.0",
     complexity: "O(1)",
+    example: "<new> 0 payload",
     summary: "Store a payload that DUMP gave",
     run: restore,
   }),

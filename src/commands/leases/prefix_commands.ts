@@ -1,12 +1,10 @@
 // DELPREFIX: a new version of a model makes all that the old one has answered worthless.
 import { type Command, defineCommand, keyPrefixes, OWN_SINCE } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { EMPTY_PREFIX, NOT_IN_MULTI } from "../error_replies.ts";
+import { EMPTY_PREFIX } from "../error_replies.ts";
 
 /** DELPREFIX prefix [prefix ...] */
 function delprefix(c: CommandContext): void {
-  // Scripts are one moment, too.
-  if (c.isInTransaction) return c.reply.error(NOT_IN_MULTI);
   const prefixes: Uint8Array[] = [];
   for (let i = 1; i < c.argCount; i++) prefixes.push(c.argBytes(i).slice());
   if (prefixes.some(({ length }) => length === 0)) return c.reply.error(EMPTY_PREFIX);

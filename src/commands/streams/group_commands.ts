@@ -144,6 +144,7 @@ const GROUP_SUBCOMMANDS: readonly Command[] = [
     group: "stream",
     since: "5.0.0",
     complexity: "O(1)",
+    example: "<stream> other $",
     summary: "Make a consumer group",
     run: create,
   }),

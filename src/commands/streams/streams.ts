@@ -201,6 +201,7 @@ export const STREAM_COMMANDS: readonly Command[] = [
     group: "stream",
     since: "5.0.0",
     complexity: "O(1)",
+    example: "<stream> 2",
     summary: "Set the last ID of a stream",
     run: xsetid,
   }),

@@ -220,6 +220,7 @@ export const BITOP_COMMANDS: readonly Command[] = [
     group: "bitmap",
     since: "2.6.0",
     complexity: "O(N)",
+    example: "AND <string> <string> <string>",
     summary: "Combine the bits of several values and store what comes out",
     run: bitop,
   }),

@@ -157,10 +157,11 @@ export function freeBlockPages(shard: Shard, firstPage: number): void {
   }
   if (state === L.BLOCK_STAGED || state === L.BLOCK_LINKED) {
     words[L.PAGES_USED] -= count;
-    return account.give(units);
+    account.give(units);
+  } else {
+    words[L.PAGES_ASIDE] -= count;
+    if (state === L.BLOCK_OF_LOG) account.addForLog(-units);
+    else account.addForClients(-units);
   }
-  words[L.PAGES_ASIDE] -= count;
-  if (state === L.BLOCK_OF_LOG) account.addForLog(-units);
-  else account.addForClients(-units);
   endMutation();
 }

@@ -63,7 +63,7 @@ Deno.test("ReplyParser refuses bytes that are not RESP2", () => {
   ) {
     assert.throws(() => parse([bytes(broken)]), /Cannot parse reply/, broken);
   }
-  assert.throws(() => parse([bytes("*1\r\n".repeat(40))]), /deeper/);
+  assert.throws(() => parse([bytes("*1\r\n".repeat(10_001))]), /deeper/);
   assert.throws(() => parse([bytes("+" + "a".repeat(70_000))]), /no line end/);
 });
 

@@ -1,0 +1,11 @@
+// A short run of the command fuzzer. `deno task fuzz` runs it for longer.
+import { SEED } from "../support/seed.ts";
+import { fuzzRound } from "./fuzz_round.ts";
+
+Deno.test({
+  name: "random commands get one reply each, spare other keys, and survive a restart",
+  // Leases that were never released still have timers.
+  sanitizeOps: false,
+  sanitizeResources: false,
+  fn: () => fuzzRound(SEED, 20_000),
+});

@@ -1,0 +1,85 @@
+// The server on which the matrix runs: the primary of group 1 with a WAL and HTTP, and a proxying node of group 2.
+import { slotOf, SLOTS } from "../../src/bytes/slots.ts";
+import { NODE_PRIMARY, NODE_REPLICA } from "../../src/process/cluster_board.ts";
+import { EngineClient, errorOf } from "../support/engine_client.ts";
+import { EnginePath } from "../support/engine_path.ts";
+import { HttpPath } from "../support/http_path.ts";
+import { LoggedPath } from "../support/logged_path.ts";
+import { connectNode, createBoard, isOfFirst, LocalPubSub } from "../support/node_pair.ts";
+
+/** Hash tags whose slots belong to group 1, and one whose slot belongs to group 2. */
+export const OWN_TAG = "{b}", OTHER_OWN_TAG = "{c}", FOREIGN_TAG = "{a}";
+export const KEY_BYTES_MAX = 200;
+/** The user that runs the commands under test. */
+export const USER = "tester";
+
+const FLAGS = ["--max-key-bytes", String(KEY_BYTES_MAX), "--enable-debug-command", "yes"];
+const OWN_SLOT = slotOf(new TextEncoder().encode(OWN_TAG));
+
+export class MatrixServer {
+  readonly #board = createBoard(1);
+  readonly #owners = Uint16Array.from({ length: SLOTS }, (_, slot) => isOfFirst(slot) ? 1 : 2);
+  readonly #logged = new LoggedPath(FLAGS, 2 ** 22, undefined, this.#board);
+  readonly path: EnginePath = this.#logged.path;
+  readonly http: HttpPath = new HttpPath({ path: this.path });
+  readonly proxy: EnginePath = new EnginePath(
+    null,
+    [...FLAGS, "--cluster-forward", "yes"],
+    null,
+    createBoard(2),
+  );
+  readonly #admin = new EngineClient(this.path.engine);
+  #isChanged = false;
+
+  constructor() {
+    const pubSub = new LocalPubSub();
+    connectNode(this.path, 1, pubSub);
+    connectNode(this.proxy, 2, pubSub);
+    this.setRules();
+  }
+
+  /** Restores the normal state, and deletes these keys. */
+  async reset(keys: readonly string[]): Promise<void> {
+    if (this.#isChanged) {
+      this.#isChanged = false;
+      this.#board.role = NODE_PRIMARY;
+      this.#board.slots.tell(1, this.#owners);
+      this.#logged.resume();
+      this.setRules();
+    }
+    await this.run(keys.map((key) => ["DEL", key]));
+    this.#logged.write();
+  }
+
+  /** Runs commands as an unrestricted user. Throws if one fails. */
+  async run(commands: readonly (readonly string[])[]): Promise<void> {
+    const error = (await this.#admin.pipeline(commands)).map(errorOf).find((text) => text !== null);
+    if (error !== undefined) throw new Error(`${JSON.stringify(commands)}: ${error}`);
+  }
+
+  /** Gives the user all permissions, then applies `rules`, on both nodes. */
+  setRules(...rules: string[]): void {
+    this.#isChanged ||= rules.length > 0;
+    for (const { engine } of [this.path, this.proxy]) {
+      const all = ["reset", "on", "nopass", "~*", "&*", "+@all", ...rules];
+      const error = engine.services.users.set(USER, all);
+      if (error !== null) throw new Error(error);
+    }
+  }
+
+  moveOwnSlotAway(): void {
+    this.#isChanged = true;
+    this.#board.slots.tell(1, this.#owners.with(OWN_SLOT, 2));
+  }
+
+  takeAllSlots(): void {
+    this.#isChanged = true;
+    this.#board.slots.tell(1, new Uint16Array(SLOTS).fill(1));
+  }
+
+  becomeReplica(): void {
+    this.#isChanged = true;
+    this.#board.role = NODE_REPLICA;
+    this.#logged.suspend("READONLY You can't write against a read only replica.");
+  }
+}
