@@ -112,6 +112,8 @@ export interface Session {
   readonly speaksJson: boolean;
   /** True where another node of the cluster asks for its client: keys of several slots may go together. */
   readonly isNode?: boolean;
+  /** Set by CLUSTER STRAYKEYS READ: read-only commands on slots with stray keys run on this node. */
+  readsStrayKeys?: boolean;
   /** Null outside of MULTI, while nothing is watched. */
   transaction: SessionTransaction | null;
   /** Sends bytes that are no reply; never while commands run. Drops the client past `waitingBytesMax` unread ones. */

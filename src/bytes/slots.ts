@@ -67,3 +67,11 @@ export function rangesText(ranges: readonly SlotRange[], separator = " "): strin
   return ranges.map(([first, last]) => first === last ? `${first}` : `${first}-${last}`)
     .join(separator);
 }
+
+/** The reverse of `rangesText()`, for text that a server has written. */
+export function parseRanges(text: string): SlotRange[] {
+  return text.split(" ").filter((range) => range !== "").map((range) => {
+    const [first, last = first] = range.split("-").map(Number);
+    return [first, last];
+  });
+}

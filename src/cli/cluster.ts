@@ -1,7 +1,15 @@
 // `mayfly cluster ...`: shows a cluster's groups, and has slots moved when there are more of them, or fewer.
 import { Command, CommanderError } from "commander";
-import { rangesText, slotCount, type SlotRange, SLOTS, slotsOf } from "../bytes/slots.ts";
+import {
+  parseRanges,
+  rangesText,
+  slotCount,
+  type SlotRange,
+  SLOTS,
+  slotsOf,
+} from "../bytes/slots.ts";
 import { planMoves } from "../cluster/migration/rebalance_plan.ts";
+import { counted } from "../config/counted.ts";
 import { SUBCOMMANDS } from "../config/subcommands.ts";
 import { GROUPS_MAX } from "../limits.ts";
 import {
@@ -10,7 +18,8 @@ import {
   endpointOf,
   wholeNumber,
 } from "./client/client_options.ts";
-import { askOnce, type Reply } from "./client/connection.ts";
+import { askOnce, type Endpoint, ErrorReply, type Reply } from "./client/connection.ts";
+import { countStrayKeys, dropStrayKeys } from "./stray_keys.ts";
 import type { ToolOutput } from "./tool_failure.ts";
 
 /** Between two looks at how far the slots are. */
@@ -32,7 +41,7 @@ interface GroupLine {
   readonly nodes: readonly NodeLine[];
 }
 
-/** The command with its four tools. */
+/** The command with its subcommands. */
 export function clusterCommand(output: ToolOutput): Command {
   const cluster = new Command("cluster").description(SUBCOMMANDS.cluster).usage("<command>")
     .argument("[tool]");
@@ -65,6 +74,12 @@ export function clusterCommand(output: ToolOutput): Command {
     add("rebalance", "Share the slots out again among the groups that have some")
       .action((options: ClientOptions) => share(options, output, (groups) => groups)),
   );
+  cluster.addCommand(
+    add("drop-stray-keys", "Delete a primary's keys in slots that its group does not own")
+      .action(async (options: ClientOptions) =>
+        output.print(await dropStrayKeys(endpointOf(options)))
+      ),
+  );
   const names = cluster.commands.map((each) => each.name()).join(", ");
   return cluster.action(() => {
     throw new CommanderError(2, "mayfly.cluster", `mayfly cluster needs one of: ${names}`);
@@ -89,10 +104,15 @@ async function share(
   for (const number of wanted) primaryOf(groups, number);
   const moves = planMoves(ownersOf(groups), wanted);
   const total = moves.reduce((count, { slots }) => count + slotCount(slots), 0);
+  const primary = (group: number) => {
+    const { host, port } = primaryOf(groups, group), { unixSocket: _, ...others } = options;
+    return endpointOf({ ...others, host, port });
+  };
+  // Stray keys would block an import, and would be abandoned with a group that is removed.
+  const affected = moves.flatMap(({ from, to }) => wanted.includes(from) ? [to] : [to, from]);
+  for (const group of new Set(affected)) await refuseStrayKeys(group, primary(group));
   for (const { from, to, slots } of moves) {
-    const { host, port } = primaryOf(groups, from);
-    const { unixSocket: _, ...others } = options;
-    await askOnce(endpointOf({ ...others, host, port }), [
+    await askOnce(primary(from), [
       "CLUSTER",
       "GIVE",
       `${to}`,
@@ -112,6 +132,20 @@ async function share(
   }
   output.progress?.("");
   output.print(`${total} slots have moved\n${statusText(await groupsOf(options))}`);
+}
+
+async function refuseStrayKeys(group: number, primary: Endpoint): Promise<void> {
+  const count = await countStrayKeys(primary).catch((error) => {
+    // An older node does not know the subcommand.
+    if (error instanceof ErrorReply) return 0;
+    throw error;
+  });
+  if (count === 0) return;
+  throw new Error(
+    `group ${group} holds ${counted(count, "stray key")} in slots that it does not own: on its ` +
+      `primary ${primary.name}, save them with mayfly export --stray-keys, then run mayfly cluster ` +
+      "drop-stray-keys",
+  );
 }
 
 export function progressText(moved: number, total: number, silentMs: number): string {
@@ -157,10 +191,7 @@ async function groupsOf(options: ClientOptions): Promise<GroupLine[]> {
     const { group, slots, nodes } = fieldsOf(each);
     return {
       group: group as number,
-      slots: (slots as string).split(" ").filter((text) => text !== "").map((text): SlotRange => {
-        const [first, last = first] = text.split("-").map(Number);
-        return [first!, last!];
-      }),
+      slots: parseRanges(slots as string),
       nodes: (nodes as readonly Reply[]).map((node) => {
         const { ip, port, role, health } = fieldsOf(node);
         return {

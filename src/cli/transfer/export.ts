@@ -9,6 +9,7 @@ import {
   endpointOf,
   wholeNumber,
 } from "../client/client_options.ts";
+import { READ_STRAY_KEYS, strayKeyFilter } from "../stray_keys.ts";
 import { LeftOut } from "./left_out.ts";
 import { NewFile } from "./new_file.ts";
 import { ProgressLine } from "./progress_line.ts";
@@ -18,11 +19,13 @@ import type { ToolOutput } from "../tool_failure.ts";
 interface ExportOptions extends ClientOptions {
   readonly match?: string;
   readonly db?: number;
+  readonly strayKeys?: true;
 }
 
 /** While the tool writes what one has brought, the server's workers answer the others. */
 const CONNECTIONS = 8;
 const NO_FORM = "Redis 7.0 has no form for it";
+const FOREIGN_SLOT = "another shard group owns the slot (see --stray-keys)";
 const decoder = new TextDecoder();
 
 /** The command; throws in one line where the server cannot be reached or the file not be written. */
@@ -35,9 +38,16 @@ export function exportCommand(output: ToolOutput): Command {
       new Option("--db <number>", "only this database")
         .argParser(wholeNumber(0, DATABASE_MAX)),
     )
+    .option("--stray-keys", "only a cluster node's keys in slots that its group does not own")
     .action(async (path: string, options: ExportOptions) => {
       const choice = { database: options.db ?? null, match: options.match ?? null };
-      const source = new ServerSource(endpointOf(options), choice);
+      const endpoint = endpointOf(options);
+      const source = options.strayKeys
+        ? new ServerSource({ ...endpoint, setup: READ_STRAY_KEYS }, {
+          ...choice,
+          filter: await strayKeyFilter(endpoint),
+        })
+        : new ServerSource(endpoint, choice);
       try {
         output.print(await write(path, source, new ProgressLine(output.progress)));
       } finally {
@@ -49,7 +59,8 @@ export function exportCommand(output: ToolOutput): Command {
 /** Gives what is to be printed. */
 async function write(path: string, source: ServerSource, line: ProgressLine): Promise<string> {
   const leftOut = new LeftOut();
-  source.onRefused = (key, reason) => leftOut.add(reason, key);
+  source.onRefused = (key, reason) =>
+    leftOut.add(reason.startsWith("MOVED ") ? FOREIGN_SLOT : reason, key);
   let count = 0;
   using file = new NewFile(path);
   const writer = new RdbFileWriter((bytes) => file.write(bytes));

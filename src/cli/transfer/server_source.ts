@@ -29,6 +29,8 @@ export interface SourceChoice {
   readonly database: number | null;
   /** A pattern of SCAN; null: all keys. */
   readonly match: string | null;
+  /** A further test that keys must pass. */
+  readonly filter?: (key: Uint8Array) => boolean;
 }
 
 /** `payload` is DUMP's; both change afterwards. `expiresAtMs` 0: it does not expire. */
@@ -156,6 +158,7 @@ export class ServerSource {
     for (let left = replies.number; left > 0; left--) {
       if (!replies.next()) await link.readPart();
       const { bytes, start, end } = replies;
+      if (this.#choice.filter?.(bytes.subarray(start, end)) === false) continue;
       if (!this.#seen.add(bytes, start, end)) continue;
       keys.entry(PTTL, 2);
       keys.key(bytes, start, end);

@@ -182,7 +182,10 @@ export class SlotManager {
 
   async #dropStrayKeys(): Promise<void> {
     const { table } = this.#owners, mayGoOn = this.#inTerm();
-    const count = await removeSlots({ ...this.#options, mayGoOn }, (slot) => table.isForeign(slot));
+    // Only what has been reported, and so could be exported.
+    const isStray = (slot: number) =>
+      table.isForeign(slot) && this.#options.board.hasStrayKeys(slot);
+    const count = await removeSlots({ ...this.#options, mayGoOn }, isStray);
     this.#options.say("warning", `dropped ${counted(count, "stray key")} on request`);
     this.#strayKeys.scanSoon();
   }

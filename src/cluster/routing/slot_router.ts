@@ -105,6 +105,8 @@ export class SlotRouter implements Router {
       this.#admittedSlot = slot;
       return null;
     }
+    const readsStrayKeys = c.session.readsStrayKeys === true && path === FROM_CLIENT;
+    if (readsStrayKeys && command.has("readonly") && slots.hasStrayKeys(slot)) return null;
     const error = redirection(this.#cluster, slot, owner);
     if (path !== FROM_CLIENT || error === errors.SLOT_NOT_SERVED) return error;
     return this.#forwarder.toSlot(c, command, slot) ?? error;

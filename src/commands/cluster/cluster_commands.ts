@@ -12,6 +12,7 @@ import {
 } from "../define_command.ts";
 import { CLUSTER_DISABLED, NOT_IN_MULTI } from "../error_replies.ts";
 import { countKeysInSlot, getKeysInSlot } from "./slot_keys.ts";
+import { strayKeys } from "./stray_keys.ts";
 import { replyGroups, replyInfo, replyNodes, replyShards, replySlots } from "./topology_replies.ts";
 
 const UNSUPPORTED =
@@ -319,6 +320,16 @@ const CLUSTER_SUBCOMMANDS: readonly Command[] = [
     tips: "nondeterministic_output",
     summary: "Return the slot ranges and the nodes that serve them",
     run: inCluster(replySlots),
+  }),
+  subcommand({
+    name: "cluster|straykeys",
+    syntax: "action(COUNT | SLOTS | READ | DROP)",
+    arity: 3,
+    flags: ["admin", "noscript", "stale"],
+    since: OWN_SINCE,
+    complexity: "O(1)",
+    summary: "Count, read or delete this node's keys in slots that its shard group does not own",
+    run: inCluster(strayKeys),
   }),
 ];
 

@@ -144,6 +144,7 @@ function reset(c: CommandContext): void {
   }
   session.isNoTouch = false;
   session.isNoEvict = false;
+  if (session.readsStrayKeys === true) session.readsStrayKeys = false;
   c.services.monitor.end(session);
   c.services.messages.end(session);
   c.transactions.end(session);

@@ -412,7 +412,9 @@ function groupLines({ name, epoch, members, skipped, loads }: GroupFacts): InfoL
 
 function replicationLines({ services }: Source): InfoLine[] {
   const group = services.cluster?.facts ?? null;
-  if (group !== null) return groupLines(group);
+  if (group !== null) {
+    return [...groupLines(group), ["cluster_stray_keys", services.cluster!.slots.strayKeyCount]];
+  }
   return [
     ["role", "master"],
     ["connected_slaves", 0],
