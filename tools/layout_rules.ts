@@ -176,6 +176,7 @@ const STORE_MEMORY = "src/store/store_memory.ts";
 /** Files that may use `Deno` and the Node modules that reach the machine. */
 const HOST_FILES: readonly string[] = [
   ...THREAD_ENTRIES,
+  "src/bytes/digest.ts",
   "src/process/host.ts",
   "src/process/open_files.ts",
   "src/process/stop_signals.ts",

@@ -3,7 +3,7 @@
 // A name that the store cannot hold is replaced by a short one that depends only on its bytes, so
 // every effect on it, in every replay and on every node, reaches the same key or consumer.
 import { latin1 } from "../bytes/latin1.ts";
-import { sha1Hex } from "../bytes/sha1.ts";
+import { sha1Hex } from "../bytes/digest.ts";
 import { slotOf } from "../bytes/slots.ts";
 import { counted } from "../config/counted.ts";
 import { KEY_BYTES_BOUND } from "../config/flags.ts";

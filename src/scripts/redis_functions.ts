@@ -1,7 +1,7 @@
 // The table `redis` of scripts: calls commands through the host, and makes replies; the errors are those of Redis.
 import { formatGeneral } from "../bytes/general_format.ts";
 import { INTEGER_BYTES_MAX, writeInteger } from "../bytes/number_format.ts";
-import { sha1Hex } from "../bytes/sha1.ts";
+import { sha1Hex } from "../bytes/digest.ts";
 import type { ReplyWriter } from "../protocol/reply_writer.ts";
 import { RequestBatch, STYLE_RESP } from "../protocol/request_batch.ts";
 import { beforeZero, failWithTable, pushErrorTable } from "./error_table.ts";

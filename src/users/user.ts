@@ -1,5 +1,5 @@
 // A user: whether it is let in, by which passwords, and what it may do; made by rules, and written as them.
-import { sha256Hex } from "../bytes/sha256.ts";
+import { sha256Hex } from "../bytes/digest.ts";
 import type { CommandNames } from "./command_names.ts";
 import { Selector } from "./selector.ts";
 

@@ -1,5 +1,5 @@
 // All users as one worker knows them, and their changes, which every worker learns of; it knows no client.
-import { sha256Hex } from "../bytes/sha256.ts";
+import { sha256Hex } from "../bytes/digest.ts";
 import { CommandNames } from "./command_names.ts";
 import { createPasswordCheck } from "./password_check.ts";
 import { Rights } from "./rights.ts";

@@ -1,6 +1,6 @@
 // `requirepass` as CONFIG SET changes it: the password of the default user, whom ACL SETUSER changes too.
 import type { CommandContext } from "../context/context.ts";
-import { sha256Hex } from "../../bytes/sha256.ts";
+import { sha256Hex } from "../../bytes/digest.ts";
 import { isPassword } from "../../config/flags.ts";
 import type { Parameter } from "../../config/parameter_kinds.ts";
 import { DEFAULT_USER } from "../../users/users.ts";

@@ -1,6 +1,6 @@
 // The scripts that a worker has compiled, found by their text or by their SHA-1. All scripts are in the store's shelf, which
 // the workers share; what is here can be lost at any time.
-import { sha1Hex } from "../../bytes/sha1.ts";
+import { sha1Hex } from "../../bytes/digest.ts";
 import { SCRIPTS_COMPILED_MAX } from "../../limits.ts";
 import type { RequestBatch } from "../../protocol/request_batch.ts";
 import type { Interpreter } from "../../scripts/interpreter.ts";

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import fc from "fast-check";
-import { sha256Hex } from "../../../src/bytes/sha256.ts";
+import { sha256Hex } from "../../../src/bytes/digest.ts";
 import { merged } from "../../../src/users/denial_log.ts";
 import { createUsersMemory } from "../../../src/users/user_board.ts";
 import { Users, usersText } from "../../../src/users/users.ts";
