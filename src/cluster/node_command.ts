@@ -6,7 +6,7 @@
 
 const NODE_BYTES = 40;
 const WORKER_AT = 40;
-const ASK_AT = 44;
+const REQUEST_NUMBER_AT = 44;
 const GROUP_AT = 48;
 const LEVEL_AT = 52;
 const DATABASE_AT = 56;
@@ -61,15 +61,15 @@ export function groupOf(bytes: Uint8Array): number {
 }
 
 /** Prefixes a reply with the return address of its request. */
-export function answerTo(question: Uint8Array, reply: Uint8Array): Uint8Array {
+export function encodeReply(request: Uint8Array, reply: Uint8Array): Uint8Array {
   const bytes = new Uint8Array(REPLY_AT + reply.length);
-  bytes.set(question.subarray(0, REPLY_AT));
+  bytes.set(request.subarray(0, REPLY_AT));
   bytes.set(reply, REPLY_AT);
   return bytes;
 }
 
-export function replyOf(answer: Uint8Array): Uint8Array {
-  return answer.subarray(REPLY_AT);
+export function replyOf(message: Uint8Array): Uint8Array {
+  return message.subarray(REPLY_AT);
 }
 
 /** Sets the return address. The cluster thread adds the node, the worker the rest. */
@@ -81,18 +81,18 @@ export function nodeOf(bytes: Uint8Array): string {
   return decoder.decode(bytes.subarray(0, NODE_BYTES)).replace(/\0+$/, "");
 }
 
-export function setAsk(bytes: Uint8Array, worker: number, ask: number): void {
+export function setRequestNumber(bytes: Uint8Array, worker: number, number: number): void {
   const view = viewOf(bytes);
   view.setInt32(WORKER_AT, worker, true);
-  view.setInt32(ASK_AT, ask, true);
+  view.setInt32(REQUEST_NUMBER_AT, number, true);
 }
 
 export function workerOf(bytes: Uint8Array): number {
   return viewOf(bytes).getInt32(WORKER_AT, true);
 }
 
-export function askOf(bytes: Uint8Array): number {
-  return viewOf(bytes).getInt32(ASK_AT, true);
+export function requestNumberOf(bytes: Uint8Array): number {
+  return viewOf(bytes).getInt32(REQUEST_NUMBER_AT, true);
 }
 
 function viewOf({ buffer, byteOffset, length }: Uint8Array): DataView {

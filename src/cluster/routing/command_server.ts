@@ -2,7 +2,7 @@
 import { ConsistencyChoice } from "../../commands/cluster/consistency_choice.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { HTTP_WRITERS_KEPT_MAX, NODE_DELIVERY_MS } from "../../limits.ts";
-import { answerTo, decodeCommand } from "../../cluster/node_command.ts";
+import { decodeCommand, encodeReply } from "../../cluster/node_command.ts";
 import { NODE_TOPIC, type NodeInboxes } from "../../process/node_inboxes.ts";
 import { ReplyBuffer } from "../../protocol/reply_buffer.ts";
 import { RespWriter } from "../../protocol/resp_writer.ts";
@@ -52,7 +52,7 @@ export class CommandServer {
 
   async #answer(question: Uint8Array): Promise<void> {
     const reply = await this.#run(question), { cluster } = this.#inboxes;
-    const answer = answerTo(question, reply);
+    const answer = encodeReply(question, reply);
     await this.#inboxes.send(cluster, NODE_TOPIC.answer, answer, NODE_DELIVERY_MS);
   }
 

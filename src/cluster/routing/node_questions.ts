@@ -1,11 +1,11 @@
 // A worker's questions to the primaries of groups, and their answers; it knows no command.
 import { NODE_DELIVERY_MS } from "../../limits.ts";
 import {
-  askOf,
   encodeCommand,
   type NodeCommand,
   replyOf,
-  setAsk,
+  requestNumberOf,
+  setRequestNumber,
 } from "../../cluster/node_command.ts";
 import { NODE_TOPIC, type NodeInboxes } from "../../process/node_inboxes.ts";
 
@@ -20,14 +20,14 @@ export class NodeQuestions {
     this.#worker = worker;
     inboxes.reader.listen(NODE_TOPIC.answer, (bytes, start, end) => {
       const answer = bytes.slice(start, end);
-      this.#waiting.get(askOf(answer))?.(replyOf(answer));
+      this.#waiting.get(requestNumberOf(answer))?.(replyOf(answer));
     });
   }
 
   /** The reply of the group's primary, in RESP3; null: there was none in time, and the command may have run or not. */
   ask(command: NodeCommand, timeoutMs: number): Promise<Uint8Array | null> {
     const ask = this.#last = (this.#last + 1) | 0, bytes = encodeCommand(command);
-    setAsk(bytes, this.#worker, ask);
+    setRequestNumber(bytes, this.#worker, ask);
     return new Promise((resolve) => {
       const end = (reply: Uint8Array | null) => {
         clearTimeout(timer);
