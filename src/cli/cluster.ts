@@ -92,7 +92,7 @@ async function share(
   output: ToolOutput,
   choose: (groups: readonly number[]) => readonly number[],
 ): Promise<void> {
-  let groups = await groupsOf(options);
+  let groups = await completeGroupsOf(options);
   const wanted = choose(groups.filter(({ slots }) => slots.length > 0).map(({ group }) => group));
   if (wanted.length === 0) throw new Error("the last group has to keep its slots");
   // Groups that have just been started, or lose their primary now, have one soon.
@@ -183,6 +183,22 @@ function statusText(groups: readonly GroupLine[]): string {
     );
     return `group ${group}: ${count} slots, ${percent} %\n${lines.join("")}`;
   }).join("");
+}
+
+/** Waits until the node knows the owner of every slot, which takes some seconds after it starts. */
+async function completeGroupsOf(options: ClientOptions): Promise<GroupLine[]> {
+  const endMs = performance.now() + PRIMARY_MS_MAX;
+  for (;;) {
+    const groups = await groupsOf(options);
+    const unknown = groups.reduce((count, { slots }) => count - slotCount(slots), SLOTS);
+    if (unknown === 0) return groups;
+    if (performance.now() > endMs) {
+      throw new Error(
+        `the owner of ${counted(unknown, "slot")} is unknown: is every group running?`,
+      );
+    }
+    await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
+  }
 }
 
 async function groupsOf(options: ClientOptions): Promise<GroupLine[]> {
