@@ -67,7 +67,6 @@ export const VECTOR_COMMANDS: readonly Command[] = [defineCommand({
   group: "string",
   since: OWN_SINCE,
   complexity: "O(N)",
-  example: "FP32 1 PREFIX <prefix> IDS 1",
   example: "FP32 1 PREFIX <prefix> IDS 12345678",
   summary: "Get the vectors of many keys, which are numbered, in one piece",
   run: vecget,
