@@ -46,7 +46,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   ],
   cluster: ["cluster/migration", "cluster/replication", ...REPLICATION_IMPORTS],
   "cluster/nats": ["cluster/migration", "cluster/replication", ...REPLICATION_IMPORTS],
-  "cluster/migration": ["cluster/replication", ...REPLICATION_IMPORTS],
+  "cluster/migration": ["cluster/replication", "keyspace", ...REPLICATION_IMPORTS],
   "cluster/replication": REPLICATION_IMPORTS,
   "cluster/routing": [
     "cluster",
@@ -75,6 +75,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   ],
   engine: [
     "commands",
+    "keyspace",
     "messages",
     "search",
     "telemetry",
@@ -86,6 +87,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "bytes",
   ],
   commands: [
+    "keyspace",
     "messages",
     "search",
     "telemetry",
@@ -96,6 +98,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "config",
     "bytes",
   ],
+  keyspace: ["store", "rdb", "config", "bytes"],
   messages: ["telemetry", "store", "process", "config", "bytes"],
   search: ["store", "config", "bytes"],
   telemetry: ["store", "process", "config"],
@@ -124,6 +127,7 @@ const PORTABILITY: readonly string[] = ["src/runtime/platform.ts", "src/runtime/
  * that the engine appends to, with its board. A new one is named here on purpose.
  */
 const SEAMS: ReadonlySet<string> = new Set([
+  "src/protocol/error_replies.ts",
   "src/protocol/key_spec.ts",
   "src/protocol/reply_writer.ts",
   "src/protocol/request_batch.ts",
@@ -135,6 +139,7 @@ const SEAMS: ReadonlySet<string> = new Set([
 const SPEAK_THROUGH_SEAMS: readonly string[] = [
   "engine",
   "commands",
+  "keyspace",
   "telemetry",
   "scripts",
   "users",

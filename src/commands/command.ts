@@ -16,7 +16,7 @@ import {
   UNLOCKED,
 } from "./command_definition.ts";
 import type { CommandContext } from "./context/context.ts";
-import { wrongArity } from "./error_replies.ts";
+import { wrongArity } from "../protocol/error_replies.ts";
 
 const GROUP_CATEGORIES: Partial<Record<CommandGroup, Category>> = {
   string: "string",

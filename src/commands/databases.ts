@@ -1,7 +1,7 @@
 // Databases as a whole: which one a client means, and the commands that empty or swap them.
 //
 // What changes a database takes all locks itself, so it is for commands without keys.
-import { DATABASE_OUT_OF_RANGE, NOT_AN_INTEGER } from "./error_replies.ts";
+import { DATABASE_OUT_OF_RANGE, NOT_AN_INTEGER } from "../protocol/error_replies.ts";
 import { parseBigInteger } from "../bytes/number_format.ts";
 import type { Session } from "../session.ts";
 import type { Settings } from "../config/settings.ts";

@@ -4,7 +4,7 @@
 import { usualLevel } from "../commands/cluster/consistency_choice.ts";
 import type { Command } from "../commands/command.ts";
 import type { CommandContext, Finish } from "../commands/context/context.ts";
-import * as errors from "../commands/error_replies.ts";
+import * as errors from "../protocol/error_replies.ts";
 import { COMMANDS } from "../commands/table.ts";
 import { ProcessState } from "../config/settings.ts";
 import { HLD_TEXT_BYTES_MAX, PAUSE_LOOK_MS } from "../limits.ts";
@@ -20,7 +20,7 @@ import {
 import type { Denial, Rights } from "../users/rights.ts";
 import type { EffectLog } from "../wal/effects.ts";
 import { ALONE_FROM } from "./command_numbers.ts";
-import { type CommandRoom, roomMade } from "./command_room.ts";
+import { type MemoryReservation, roomMade } from "./memory_reservation.ts";
 import { effectBytes, referredBytes, scatteredEffectBytes } from "./effect_bytes.ts";
 import * as paths from "./entry_path.ts";
 import type { EntryPath } from "./entry_path.ts";
@@ -44,7 +44,7 @@ export class Admission {
 
   readonly #context: CommandContext;
   readonly #effects: EffectLog | null;
-  readonly #room: CommandRoom;
+  readonly #room: MemoryReservation;
   readonly #router: Router | null;
   readonly #keyBytesMax: number;
   /** The longest argument on a line of text; 0 if only the usual limits apply. */
@@ -58,7 +58,7 @@ export class Admission {
   constructor(
     context: CommandContext,
     effects: EffectLog | null,
-    room: CommandRoom,
+    room: MemoryReservation,
     router: Router | null,
   ) {
     const { config } = context.services;

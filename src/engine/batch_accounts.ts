@@ -101,13 +101,13 @@ export class BatchAccounts {
   }
 
   /** A command of the batch is about to run by itself, from the moment that this gives; `from` began the batch. */
-  beginAlone(c: CommandContext, rowOf: Int16Array, from: number, command: number): number {
+  beginAlone(c: CommandContext, numberOf: Int16Array, from: number, command: number): number {
     // The end of the one before, if that ran by itself too: a look at the clock takes as long as a short command.
     if (this.#unloggedFrom === command) return this.#unloggedSinceMs;
     this.#shortCount = 0;
     const nowMs = performance.now();
     // It may ask for the slow log: those before it are in there.
-    if (this.logsAll) this.#logUpTo(c.session, c.batch, rowOf, from, command, nowMs);
+    if (this.logsAll) this.#logUpTo(c.session, c.batch, numberOf, from, command, nowMs);
     return nowMs;
   }
 
@@ -123,14 +123,14 @@ export class BatchAccounts {
    */
   noteShort(
     batch: RequestBatch,
-    rowOf: Int16Array,
+    numberOf: Int16Array,
     command: number,
     sinceMs: number,
   ): boolean {
     const next = command + 1;
     if (
       this.isEach || this.logsAll || this.#shortCount === SHORT_SCRIPTS_MAX - 1 ||
-      next === batch.commandCount || rowOf[next] !== rowOf[command]
+      next === batch.commandCount || numberOf[next] !== numberOf[command]
     ) return false;
     this.#shortCount++;
     this.#isAlone[command] = 1;
@@ -224,7 +224,7 @@ export class BatchAccounts {
   end(
     session: Session,
     batch: RequestBatch,
-    rowOf: Int16Array,
+    numberOf: Int16Array,
     from: number,
     next: number,
     wallMs: () => number,
@@ -234,7 +234,7 @@ export class BatchAccounts {
     if (this.logsAll) {
       const nowMs = performance.now();
       elapsedMs = nowMs - this.#startMs;
-      this.#logUpTo(session, batch, rowOf, from, next, nowMs);
+      this.#logUpTo(session, batch, numberOf, from, next, nowMs);
     } else if (this.#isTimed) elapsedMs = performance.now() - this.#startMs;
     // Where all was timed by itself there is nothing left to learn. (A step of the wall clock in these
     // microseconds would be told as one slow command.)
@@ -247,14 +247,14 @@ export class BatchAccounts {
     }
     // Pipelines repeat one command: one look at each, one store for all.
     for (let first = from; first < next;) {
-      const rowIndex = rowOf[first];
+      const number = numberOf[first];
       let end = first + 1;
-      while (end < next && rowOf[end] === rowIndex) end++;
-      if (rowIndex >= 0) this.#countRun(rowIndex, first, end, restNs);
+      while (end < next && numberOf[end] === number) end++;
+      if (number >= 0) this.#countRun(number, first, end, restNs);
       first = end;
     }
     if (this.#wasSlow && restCount > 0) {
-      this.#noteSlowShare(session, batch, rowOf, from, next, restMs);
+      this.#noteSlowShare(session, batch, numberOf, from, next, restMs);
     }
     this.#shortCount = 0;
     if (this.#aloneCount > 0) {
@@ -269,14 +269,14 @@ export class BatchAccounts {
   }
 
   /** Counts the error replies of a batch, by their kinds and by their commands. */
-  countErrors(reply: ReplyWriter, batch: RequestBatch, rowOf: Int16Array): void {
+  countErrors(reply: ReplyWriter, batch: RequestBatch, numberOf: Int16Array): void {
     const { texts, firsts } = reply.out.errors;
     this.metrics.countErrors(texts);
     for (let i = 0; i < texts.length; i++) {
       let command = batch.commandCount - 1;
       while (command >= 0 && batch.commandArg[command] !== firsts[i]) command--;
-      if (command < 0 || rowOf[command] < 0) continue;
-      const number = rowOf[command];
+      if (command < 0 || numberOf[command] < 0) continue;
+      const number = numberOf[command];
       if (isRejection(texts[i], number, batch, command)) {
         this.metrics.commands.reject(number);
       } else this.metrics.commands.fail(number);
@@ -302,14 +302,14 @@ export class BatchAccounts {
   #noteSlowShare(
     session: Session,
     batch: RequestBatch,
-    rowOf: Int16Array,
+    numberOf: Int16Array,
     from: number,
     next: number,
     restMs: number,
   ): void {
     for (let i = from; i < next; i++) {
-      if (this.#isAlone[i] + this.#isRefused[i] !== 0 || rowOf[i] < 0) continue;
-      this.#noteSlow(session, batch, i, rowOf[i], restMs);
+      if (this.#isAlone[i] + this.#isRefused[i] !== 0 || numberOf[i] < 0) continue;
+      this.#noteSlow(session, batch, i, numberOf[i], restMs);
       return;
     }
   }
@@ -338,7 +338,7 @@ export class BatchAccounts {
   #logUpTo(
     session: Session,
     batch: RequestBatch,
-    rowOf: Int16Array,
+    numberOf: Int16Array,
     from: number,
     next: number,
     nowMs: number,
@@ -349,7 +349,7 @@ export class BatchAccounts {
     const commands = new Int32Array(next - first), numbers = new Int32Array(next - first);
     let count = 0;
     for (let command = first; command < next; command++) {
-      const number = rowOf[command];
+      const number = numberOf[command];
       if (number < 0 || this.#isRefused[command] !== 0) continue;
       commands[count] = command;
       numbers[count++] = number;

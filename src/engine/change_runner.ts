@@ -1,7 +1,7 @@
-// Runs commands that change entries, under the locks of their keys' shards, and again when they lack something.
+// Runs write commands with their shards locked, and retries them.
 //
-// A handler that cannot end says in the context what it lacks: memory, a value in a block, log space. What can be had
-// with the lock held is had at once; for the rest the lock is released first. Within EXEC it stays held.
+// A handler that cannot finish requests a retry for memory, WAL space or a staged value. What can be provided under the
+// lock is provided at once. For the rest the lock is released first, except in EXEC and scripts.
 import type { Command } from "../commands/command.ts";
 import { CHANGE } from "../commands/command_definition.ts";
 import type { CommandContext } from "../commands/context/context.ts";
@@ -18,30 +18,30 @@ import { COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";
 import type { EffectLog } from "../wal/effects.ts";
 import type { Admission } from "./admission.ts";
 import { keysOf } from "./command_keys.ts";
-import type { CommandRoom } from "./command_room.ts";
+import type { MemoryReservation } from "./memory_reservation.ts";
 import { effectBytes } from "./effect_bytes.ts";
 import type { HeldShards } from "./held_shards.ts";
 
-// Copies, which the compiler takes as constants: those of other modules are looked up at each use.
+// Local copies, which V8 treats as constants. Imported bindings are looked up on each use.
 const runSet = set, GROUP_MAX = CHANGES_PER_GROUP, { writeGroups, writesGrouped } = COUNTER;
 
-/** Serves the clients that wait for keys which have changed. */
+/** Serves the clients that are blocked on keys which have changed. */
 export interface KeyService {
-  /** Whether there are such keys: `serve()` comes before their shards are unlocked. */
+  /** Whether there are such keys. `serve()` must be called before their shards are unlocked. */
   readonly isDue: boolean;
-  /** With these shards locked for changes, theirs among them. */
+  /** `shards` are locked for writing, and include those of the keys. */
   serve(shards: HeldShards): void;
-  /** Serves them later instead, with nothing locked now. */
+  /** Serves them later instead. No lock may be held. */
   postpone(): void;
 }
 
-/** For the commands of one worker. */
+/** One per worker. */
 export class ChangeRunner {
   /** Set by the engine, because it runs commands through this runner. */
   keys!: KeyService;
   /**
-   * Set by `run()` and `runAll()` where the log has no space for the evictions that a change may need: nothing has changed,
-   * and the command has to wait and run anew.
+   * Set by `run()` and `runAll()` if the WAL has no space for the evictions that the command may need. Nothing has
+   * changed; the command must wait and run again.
    */
   isStarved = false;
 
@@ -51,7 +51,7 @@ export class ChangeRunner {
   readonly #admission: Admission;
   /** The number of each command of the batch. */
   readonly #numbers: Int16Array;
-  readonly #room: CommandRoom;
+  readonly #room: MemoryReservation;
   readonly #metrics: WorkerMetrics;
   readonly #shards: HeldShards;
 
@@ -60,7 +60,7 @@ export class ChangeRunner {
     effects: EffectLog | null,
     admission: Admission,
     numbers: Int16Array,
-    room: CommandRoom,
+    room: MemoryReservation,
     metrics: WorkerMetrics,
     shards: HeldShards,
   ) {
@@ -75,185 +75,166 @@ export class ChangeRunner {
   }
 
   /**
-   * Runs a change of one key, and under the same lock those that follow it in the batch and are of the same shard: the
-   * micro-batch. Nothing is reordered, so nobody sees a client's later write before an earlier one. Gives the number of
-   * the command to go on with.
+   * Runs a single-key write, and under the same lock those that directly follow it on the same shard: the micro-batch.
+   * Nothing is reordered, so no client sees a later write before an earlier one. Returns the index at which to
+   * continue.
    */
-  run(row: Command, next: number, count: number): number {
+  run(command: Command, next: number, count: number): number {
     const c = this.#context, store = this.#store;
-    const shard = store.shardOf(c.batch.argHash[c.first + row.firstKey]);
+    const shard = store.shardOf(c.batch.argHash[c.first + command.firstKey]);
     if (
-      row.valueArgument > 0 && c.staging.isStaged(c.batch, c.first + row.valueArgument) &&
-      !row.appends
+      command.valueArgument > 0 && c.staging.isStaged(c.batch, c.first + command.valueArgument) &&
+      !command.appends
     ) {
       if (this.#isToWait()) return next - 1;
-      if (!this.#room.stageArguments(row)) return next;
+      if (!this.#room.stageArguments(command)) return next;
     }
-    c.clearRetry();
+    c.retry.clear();
     store.lockChange(shard);
     c.isLocked = true;
     let group = 1;
     for (;; group++) {
       c.reply.mark();
-      this.#runHandler(row);
-      if (c.isOutOfMemory) {
-        this.#shards.setKeys(c, row);
-        this.#runAgain(row);
+      this.#runHandler(command);
+      if (c.retry.isRequested) {
+        this.#shards.setKeys(c, command);
+        this.#runAgain(command);
       }
-      // What is staged stands for an argument of this command: the next one must not take it for its own.
-      if (c.isOutOfMemory || !c.staging.isEmpty || this.keys.isDue) break;
+      // A staged block belongs to an argument of this command, so the group ends here.
+      if (c.retry.isRequested || !c.staging.isEmpty || this.keys.isDue) break;
       if (group === GROUP_MAX || next === count) break;
-      const following = this.#following(row, next, shard);
+      const following = this.#following(command, next, shard);
       if (following === null) break;
-      row = following;
+      command = following;
       c.first = c.batch.commandArg[next];
       c.argCount = c.batch.commandArg[++next] - c.first;
     }
     if (this.keys.isDue) {
-      this.#shards.setKeys(c, row);
+      this.#shards.setKeys(c, command);
       this.keys.serve(this.#shards);
     }
     c.isLocked = false;
     this.#effects?.publish();
     store.unlockChange(shard);
     this.#countGroup(group);
-    if (c.isOutOfMemory) {
-      // What is staged may be all that is left of a value that was received into a block.
+    if (c.retry.isRequested) {
+      // A staged block may be the only copy of a value, so such a command cannot be restarted.
       if (c.staging.isEmpty && this.#isToWait()) {
         c.reply.rewind();
-        this.#forgetNeeds();
+        c.retry.clear();
         this.#dropMade();
         return next - 1;
       }
-      this.#shards.setKeys(c, row);
-      this.#runAgain(row);
+      this.#shards.setKeys(c, command);
+      this.#runAgain(command);
       this.#endTries();
     }
     this.#dropMade();
     return next;
   }
 
-  /** Runs a command of kind CHANGE_EACH for its keys `from` to `to`, all at one moment. */
-  runGroup(row: Command, from: number, to: number): void {
+  /** Runs a CHANGE_EACH command atomically for its keys `from` to `to`. */
+  runGroup(command: Command, from: number, to: number): void {
     const c = this.#context, effects = this.#effects;
-    this.#shards.setRange(c, row, from, to);
-    // What was reserved for the whole command may be less than what all groups of a long one need.
+    this.#shards.setRange(c, command, from, to);
+    // The reservation for the whole command may not cover all groups of a long one.
     effects?.admitBlocking(effectBytes(c.batch, c.first + from, to - from + 1), c.nowMs);
     this.#lock();
-    for (let key = from; key <= to; key += row.keyStep) row.each!(c, key);
+    for (let key = from; key <= to; key += command.keyStep) command.each!(c, key);
     this.#unlock();
-    this.#countGroup(Math.floor((to - from) / row.keyStep) + 1);
+    this.#countGroup(Math.floor((to - from) / command.keyStep) + 1);
   }
 
-  /** Runs a command of kind CHANGE_ALL. */
-  runAll(row: Command): void {
+  /** Runs a CHANGE_ALL command. */
+  runAll(command: Command): void {
     const c = this.#context;
     if (this.#isToWait()) return;
-    if (row.valueArgument !== 0 && !this.#room.stageArguments(row)) return;
-    if (row.prepare !== undefined && !row.prepare(c)) return;
-    this.#shards.setKeys(c, row);
+    if (command.valueArgument !== 0 && !this.#room.stageArguments(command)) return;
+    if (command.prepare !== undefined && !command.prepare(c)) return;
+    this.#shards.setKeys(c, command);
     if (c.targetIndex !== 0) this.#shards.add(c.targetHash);
     c.reply.mark();
-    c.clearRetry();
-    this.#runLocked(row);
-    this.#runAgain(row);
-    this.#countGroup(keysOf(c, row).count);
+    c.retry.clear();
+    this.#runLocked(command);
+    this.#runAgain(command);
+    this.#countGroup(keysOf(c, command).count);
     this.#endTries();
     this.#dropMade();
     c.targetIndex = 0;
   }
 
-  /** Runs a change within EXEC, which holds the shards; false: it found no memory, and was refused. */
-  runHeld(row: Command): boolean {
+  /** Runs a write whose shards are already held. Returns false if it was rejected for lack of memory. */
+  runHeld(command: Command): boolean {
     const c = this.#context;
     c.reply.mark();
-    row.run(c);
-    this.#runAgain(row);
+    command.run(c);
+    this.#runAgain(command);
     return this.#endTries();
   }
 
   /**
-   * The one loop that runs a change again: as long as it does not end, and what it lacks can be had. Under its shard's
-   * lock that is memory alone, and the caller goes on without the lock.
+   * Retries a write as long as it asks for something that can be provided. Under a shard's lock that is only memory,
+   * and the caller continues without the lock.
    */
-  #runAgain(row: Command): void {
+  #runAgain(command: Command): void {
     const c = this.#context;
-    for (let helps = 0, evictions = 0; c.isOutOfMemory;) {
-      if (isShortOfMemory(c)) {
-        if (!this.#evict(row, evictions++)) return;
+    for (let helps = 0, evictions = 0; c.retry.isRequested;) {
+      if (c.retry.needsMemory) {
+        if (!this.#evict(command, evictions++)) return;
       } else {
-        // Log space is not waited for with locks held.
-        if (c.isLocked && (!c.isInTransaction || c.needsLogBytes !== 0)) return;
+        // WAL space is never awaited under a lock.
+        if (c.isLocked && (!c.isInTransaction || c.retry.needsLogSpace)) return;
         if (helps++ === CHANGE_TRIES_MAX) return;
-        if (!this.#provide(row)) return;
+        if (!this.#provide(command)) return;
       }
-      // The old value, which GETSET has replied, is released with the reply: a large one is in a shard that is locked.
+      // Discarding the reply of GETSET unpins the old value, whose shard is locked.
       if (c.isLocked && !c.isInTransaction) this.#shards.within(() => c.reply.rewind());
       else c.reply.rewind();
-      c.isOutOfMemory = false;
-      if (c.isInTransaction) row.run(c);
-      else if (c.isLocked) this.#runHandler(row);
-      else this.#runLocked(row);
+      c.retry.clear();
+      if (c.isInTransaction) command.run(c);
+      else if (c.isLocked) this.#runHandler(command);
+      else this.#runLocked(command);
     }
   }
 
-  /** Evicts entries for a change that found no memory; `tries` counts from 0. False: in vain. */
-  #evict(row: Command, tries: number): boolean {
+  /** Evicts keys for a write that lacked memory. `tries` counts from 0. Returns false if nothing could be evicted. */
+  #evict(command: Command, tries: number): boolean {
     const c = this.#context, room = this.#room;
-    if (!c.isLocked || (c.isInTransaction && (tries > 0 || c.wantedBytes > 0))) {
-      return tries < RECLAIM_TRIES_MAX && room.reclaim(row, tries);
+    if (!c.isLocked || (c.isInTransaction && (tries > 0 || c.retry.bytes > 0))) {
+      return tries < RECLAIM_TRIES_MAX && room.reclaim(command, tries);
     }
     if (tries === EVICTION_TRIES_MAX) return false;
-    if (c.isInTransaction) return room.evictHeld(row, tries) || room.reclaim(row, tries);
+    if (c.isInTransaction) return room.evictHeld(command, tries) || room.reclaim(command, tries);
     if (room.evictionLog !== null) room.evictionLog.keptBytes = room.logBytes;
-    const isMade = room.evictHeld(row, tries);
-    // Removals, and the commands before this one, are a group of their own: what is reserved for this one stays so.
+    const isMade = room.evictHeld(command, tries);
+    // The evictions and the earlier commands form their own record. This command's reservation remains.
     this.#effects?.publish();
     return isMade;
   }
 
-  /** Makes what a change asked for beside memory; false: in vain. */
-  #provide(row: Command): boolean {
-    return this.#room.sparing(row, () => this.#make(row));
+  /** Provides what a retry needs other than memory. Returns false if that fails. */
+  #provide(command: Command): boolean {
+    return this.#room.sparing(command, () => this.#make(command));
   }
 
-  #make(row: Command): boolean {
-    const c = this.#context, isOfOneKey = row.kind === CHANGE;
-    if (c.needsBlock !== 0) {
-      c.staging.discard();
-      const isStaged = c.stageResult(isOfOneKey ? row.firstKey : c.needsBlock);
-      c.needsBlock = 0;
-      return isStaged;
-    }
-    if (c.prepare !== null) {
-      const { prepare } = c;
-      c.prepare = null;
-      // What is staged for one key may be the argument itself; for several, it is a result that is made anew.
-      if (!isOfOneKey) c.staging.discard();
-      return prepare();
-    }
-    return this.#room.admitMore();
+  #make(command: Command): boolean {
+    const { retry, staging } = this.#context;
+    if (retry.needsLogSpace) return this.#room.admitMore();
+    // With one key the staged block may be an argument. With several it is a result, which is computed again.
+    if (command.kind !== CHANGE) staging.discard();
+    return retry.prepare();
   }
 
-  /** After the last try: an error is the reply if that one failed too. */
+  /** Replies with an error if the last attempt has failed too. */
   #endTries(): boolean {
-    this.#forgetNeeds();
+    const { retry } = this.#context, hasFailed = retry.isRequested;
+    retry.clear();
     this.#room.endChange();
-    if (this.#context.isOutOfMemory) this.#room.refuse();
-    return !this.#context.isOutOfMemory;
+    if (hasFailed) this.#room.refuse();
+    return !hasFailed;
   }
 
-  /** The next command must not take them for its own. */
-  #forgetNeeds(): void {
-    const c = this.#context;
-    c.prepare = null;
-    c.needsLogBytes = 0;
-    c.needsBytes = -1;
-    c.needsFresh = false;
-    c.needsCopyOf = 0;
-  }
-
-  /** Before entries of all shards may have to go. */
+  /** Call it before keys of any shard may be evicted. */
   #isToWait(): boolean {
     return this.isStarved = !this.#room.admitsRemovals(this.#room.logBytes);
   }
@@ -269,31 +250,31 @@ export class ChangeRunner {
     this.#metrics.counters[writesGrouped] += changes;
   }
 
-  /** As `Admission.admitNext()`, under the lock of a shard: only a change whose key is of that shard. */
-  #following(running: Command, command: number, locked: Shard): Command | null {
-    const row = this.#admission.admitNext(running, this.#numbers, command);
-    if (row === null) return null;
-    const c = this.#context, { batch } = c, first = batch.commandArg[command];
-    if ((batch.argHash[first + row.firstKey] & this.#store.shardMask) !== locked.number) {
+  /** Like `Admission.admitNext()`, but only for a write to the locked shard. */
+  #following(running: Command, index: number, locked: Shard): Command | null {
+    const command = this.#admission.admitNext(running, this.#numbers, index);
+    if (command === null) return null;
+    const c = this.#context, { batch } = c, first = batch.commandArg[index];
+    if ((batch.argHash[first + command.firstKey] & this.#store.shardMask) !== locked.number) {
       return null;
     }
-    if (row.valueArgument > 0 && !isShort(batch, first + row.valueArgument)) return null;
-    if (this.#effects === null) return row;
-    const argCount = batch.commandArg[command + 1] - first;
-    return this.#effects.admit(effectBytes(batch, first, argCount), c.nowMs) ? row : null;
+    if (command.valueArgument > 0 && !isShort(batch, first + command.valueArgument)) return null;
+    if (this.#effects === null) return command;
+    const argCount = batch.commandArg[index + 1] - first;
+    return this.#effects.admit(effectBytes(batch, first, argCount), c.nowMs) ? command : null;
   }
 
-  #runHandler(row: Command): void {
-    // By its name, so that the compiler can look into it.
-    if (row.run === runSet) runSet(this.#context);
-    else row.run(this.#context);
+  #runHandler(command: Command): void {
+    // A direct call, so that V8 can inline it.
+    if (command.run === runSet) runSet(this.#context);
+    else command.run(this.#context);
     this.#store.endUnloggedChange();
   }
 
-  #runLocked(row: Command): void {
+  #runLocked(command: Command): void {
     this.#lock();
-    this.#runHandler(row);
-    if (this.#context.isOutOfMemory) this.#runAgain(row);
+    this.#runHandler(command);
+    if (this.#context.retry.isRequested) this.#runAgain(command);
     this.#unlock();
   }
 
@@ -310,12 +291,7 @@ export class ChangeRunner {
   }
 }
 
-/** Whether an argument is a value that takes the lock for a microsecond; longer ones are changes of their own. */
+/** Whether the value can be stored in about a microsecond. A longer one does not join a group. */
 function isShort({ argStart, argEnd, stagedArg }: RequestBatch, at: number): boolean {
   return argEnd[at] - argStart[at] <= INLINE_VALUE_BYTES_MAX && at !== stagedArg;
-}
-
-/** Whether a change that did not end lacks memory, and nothing else that would have to be done first. */
-function isShortOfMemory({ needsBlock, needsLogBytes, prepare }: CommandContext): boolean {
-  return needsBlock === 0 && needsLogBytes === 0 && prepare === null;
 }

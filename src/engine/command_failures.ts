@@ -3,7 +3,7 @@
 // An exception in the middle of a store mutation is different: memory may be inconsistent or ahead of the WAL, so the
 // process ends and the WAL restores the data.
 import type { CommandContext, Finish } from "../commands/context/context.ts";
-import { INTERNAL_ERROR } from "../commands/error_replies.ts";
+import { INTERNAL_ERROR } from "../protocol/error_replies.ts";
 import { failureText } from "../process/thread_failure.ts";
 import type { Session } from "../session.ts";
 import { COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";
@@ -38,7 +38,7 @@ export class CommandFailures {
     c.releasePins();
     c.staging.discard();
     c.plainValues.forget();
-    c.clearRetry();
+    c.retry.clear();
     c.store.account.endReserve();
     c.afterUnlock = null;
     c.needsLock = false;

@@ -30,7 +30,7 @@ export class GroupLookups {
   /** Counts a group of commands of one key each; `hits` and `misses` are from before it. */
   countCommands(
     batch: RequestBatch,
-    rowOf: Int16Array,
+    numberOf: Int16Array,
     first: number,
     next: number,
     hits: number,
@@ -38,16 +38,16 @@ export class GroupLookups {
   ): void {
     this.#hits = hits;
     this.#misses = misses;
-    for (let command = first; command < next; command++) {
-      const key = batch.commandArg[command] + COMMANDS.all[rowOf[command]].firstKey;
-      this.#count(batch, key, command - first);
+    for (let index = first; index < next; index++) {
+      const key = batch.commandArg[index] + COMMANDS.all[numberOf[index]].firstKey;
+      this.#count(batch, key, index - first);
     }
   }
 
   /** The same for a group of keys of one command. */
   countKeys(
     { batch, first }: CommandContext,
-    row: Command,
+    command: Command,
     from: number,
     to: number,
     hits: number,
@@ -55,8 +55,8 @@ export class GroupLookups {
   ): void {
     this.#hits = hits;
     this.#misses = misses;
-    for (let key = from; key <= to; key += row.keyStep) {
-      this.#count(batch, first + key, Math.floor((key - from) / row.keyStep));
+    for (let key = from; key <= to; key += command.keyStep) {
+      this.#count(batch, first + key, Math.floor((key - from) / command.keyStep));
     }
   }
 

@@ -3,7 +3,7 @@
 import type { Command } from "../commands/command.ts";
 import * as K from "../commands/command_definition.ts";
 import type { CommandContext, Finish } from "../commands/context/context.ts";
-import { INTERNAL_ERROR } from "../commands/error_replies.ts";
+import { INTERNAL_ERROR } from "../protocol/error_replies.ts";
 import type { ChangeRunner } from "./change_runner.ts";
 import type { CommandFailures } from "./command_failures.ts";
 import { lastKeyOf } from "./command_keys.ts";
@@ -47,7 +47,7 @@ export class HeldCommands {
   #run(command: Command, finish: Finish | null, outputBytesMax: number): boolean {
     const c = this.#context;
     c.needsLock = false;
-    c.clearRetry();
+    c.retry.clear();
     if (c.session.tracking !== null) noteReads(c, command);
     switch (command.kind) {
       case K.UNLOCKED:

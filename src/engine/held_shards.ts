@@ -41,7 +41,7 @@ export class HeldShards {
   /** Instead of what was there: the shards of keys `from` to `to` of the loaded command. */
   setRange(
     { batch: { argHash }, first }: CommandContext,
-    row: Command,
+    command: Command,
     from: number,
     to: number,
   ): void {
@@ -49,7 +49,7 @@ export class HeldShards {
     this.#span();
     // Not by `add()`: a key of MGET takes about 200 ns, and its loads are a few of them.
     const roundOf = this.#roundOf, round = this.#round, mask = this.#store.shardMask;
-    for (let key = from; key <= to; key += row.keyStep) {
+    for (let key = from; key <= to; key += command.keyStep) {
       roundOf[argHash[first + key] & mask] = round;
     }
   }

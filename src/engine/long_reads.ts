@@ -6,7 +6,7 @@ import type { Command } from "../commands/command.ts";
 import type { CommandContext, Finish, LongRead, LongReads } from "../commands/context/context.ts";
 import { readWhole } from "../commands/context/long_read.ts";
 import { withTurns } from "../commands/context/turns.ts";
-import { momentTooLarge } from "../commands/error_replies.ts";
+import { momentTooLarge } from "../protocol/error_replies.ts";
 import { COMMANDS } from "../commands/table.ts";
 import { LONG_READ_TRIES_MAX, LONG_READ_TURN_MS } from "../limits.ts";
 import { NODE_PRIMARY } from "../process/cluster_board.ts";
@@ -21,7 +21,7 @@ import { loadArguments } from "./loaded_arguments.ts";
 /** A command that reads much, with its arguments copied: its request makes room for the next. */
 interface Reader {
   readonly session: Session;
-  readonly row: Command;
+  readonly command: Command;
   readonly args: readonly Uint8Array[];
   /** What it took so far. */
   ms: number;
@@ -74,11 +74,11 @@ export class LongReader implements LongReads {
     // Replies of other protocols cannot be moved from one buffer to another.
     if (c.isInTransaction || c.reply.keeping === undefined) return readWhole(read, c.reply);
     const { batch, first, argCount, session } = c, { bytes, argStart, argEnd } = batch;
-    const row = COMMANDS.resolve(batch, first, argCount)!, args: Uint8Array[] = [];
+    const command = COMMANDS.resolve(batch, first, argCount)!, args: Uint8Array[] = [];
     for (let at = first; at < first + argCount; at++) {
       args.push(bytes.slice(argStart[at], argEnd[at]));
     }
-    const reader = { session, row, args, ms: 0 };
+    const reader = { session, command, args, ms: 0 };
     const gathered = this.#last.then(() => this.#gather(reader));
     this.#last = gathered.catch(() => {});
     c.park(gathered);
@@ -95,7 +95,7 @@ export class LongReader implements LongReads {
     const end = read?.end?.bind(read);
     if (end !== undefined) await withTurns(services, session, () => end(reply), LONG_READ_TURN_MS);
     // Of a client that left before its turn nothing was read.
-    if (reader.ms > 0) this.#accounts.noteLate(session, this.#batch, reader.row, reader.ms);
+    if (reader.ms > 0) this.#accounts.noteLate(session, this.#batch, reader.command, reader.ms);
     if (session.isClosing) out.discard();
     const errors = out.errors.texts.splice(0), segments = out.takeSegments();
     out.errors.length = 0;
@@ -111,11 +111,11 @@ export class LongReader implements LongReads {
     reply: ReplyWriter,
     isAtOnce: boolean,
   ): Promise<LongRead | null | undefined> {
-    const c = this.#context, { store, services } = c, { session, row } = reader;
+    const c = this.#context, { store, services } = c, { session, command } = reader;
     await services.othersTurn();
     this.#load(reader, reply);
-    const shard = store.shardOf(c.key(row.firstKey).hash);
-    const watch = store.watch(shard, c.key(row.firstKey), c.nowMs);
+    const shard = store.shardOf(c.key(command.firstKey).hash);
+    const watch = store.watch(shard, c.key(command.firstKey), c.nowMs);
     const course: Course = { read: null, at: 0, changes: 0, isChanged: false };
     try {
       for (;;) {
@@ -123,7 +123,7 @@ export class LongReader implements LongReads {
         const beganAtMs = performance.now();
         this.#readSome(
           course,
-          row,
+          command,
           shard,
           watch,
           isAtOnce ? Infinity : beganAtMs + LONG_READ_TURN_MS,
@@ -144,7 +144,7 @@ export class LongReader implements LongReads {
   /** Reads pieces until it is time, with the shard locked; it changes nothing, so the lock is released also where it throws. */
   #readSome(
     course: Course,
-    row: Command,
+    command: Command,
     shard: Shard,
     watch: KeyWatch,
     endsAtMs: number,
@@ -153,12 +153,12 @@ export class LongReader implements LongReads {
     this.#lock(shard);
     try {
       if (course.read === null) {
-        course.read = this.#ask(row);
+        course.read = this.#ask(command);
         course.changes = store.changesOf(shard);
       } else {
-        course.isChanged = store.isWatchBroken(watch, c.key(row.firstKey), c.nowMs) ||
+        course.isChanged = store.isWatchBroken(watch, c.key(command.firstKey), c.nowMs) ||
           this.#isFollowing && store.changesOf(shard) !== course.changes ||
-          c.peek(row.firstKey) === 0;
+          c.peek(command.firstKey) === 0;
       }
       const { read } = course;
       while (read !== null && !course.isChanged && course.at < read.pieces) {
@@ -172,18 +172,18 @@ export class LongReader implements LongReads {
   }
 
   /** Runs the handler: it replies, or gives what it reads in pieces. */
-  #ask(row: Command): LongRead | null {
+  #ask(command: Command): LongRead | null {
     this.#isAsking = true;
     this.#asked = null;
     try {
-      row.run(this.#context);
+      command.run(this.#context);
     } finally {
       this.#isAsking = false;
     }
     return this.#asked;
   }
 
-  #load({ session, row, args }: Reader, reply: ReplyWriter): void {
+  #load({ session, command, args }: Reader, reply: ReplyWriter): void {
     const c = this.#context;
     loadArguments(c, this.#batch, args);
     c.session = session;
@@ -191,7 +191,7 @@ export class LongReader implements LongReads {
     c.isText = false;
     reply.useVersion(session.protocolVersion);
     this.#prepare();
-    hashKeys(c, row, session.database);
+    hashKeys(c, command, session.database);
   }
 
   #lock(shard: Shard): void {

@@ -18,7 +18,7 @@ const PREFETCH = Int8Array.from(TABLE, ({ definition }) => definition.prefetch ?
 
 export class LookAhead {
   /** Row of each command of the batch, −1 if there is none of that name. */
-  readonly rowOf = new Int16Array(BATCH_COMMANDS_MAX);
+  readonly numberOf = new Int16Array(BATCH_COMMANDS_MAX);
   /** The last argument of the batch that was loaded ahead. */
   loadedTo = 0;
 
@@ -37,7 +37,7 @@ export class LookAhead {
   /** Finds each command's row and hashes its keys; and, when there are several keys, starts loading them. */
   pass(batch: RequestBatch, from: number, database: number): void {
     const { view, bytes, argStart, argEnd, argHash, argSlot, commandArg, commandCount } = batch;
-    const store = this.#store, rowOf = this.rowOf, keyArg = this.#keyArg;
+    const store = this.#store, numberOf = this.numberOf, keyArg = this.#keyArg;
     const hashArg = this.#hashArg;
     let keys = 0, named = -1, lastWord = 0, lastBytes = -1, hashes = 0;
     for (let i = from; i < commandCount; i++) {
@@ -50,7 +50,7 @@ export class LookAhead {
         lastWord = word;
         lastBytes = end - start <= 4 ? end - start : -1;
       }
-      const number = rowOf[i] = named >= 0 && KEY_AT[named] === CONTAINER
+      const number = numberOf[i] = named >= 0 && KEY_AT[named] === CONTAINER
         ? COMMANDS.resolve(batch, first, argCount)?.number ?? -1
         : named;
       if (number < 0) continue;
@@ -80,9 +80,9 @@ export class LookAhead {
   }
 
   /** Loads keys `from` to `to` of the command whose name is argument `first`, as the pass did with its first ones. */
-  loadGroup(batch: RequestBatch, row: Command, first: number, from: number, to: number): void {
+  loadGroup(batch: RequestBatch, command: Command, first: number, from: number, to: number): void {
     let keys = 0;
-    for (let key = from; key <= to; key += row.keyStep) this.#keyArg[keys++] = first + key;
+    for (let key = from; key <= to; key += command.keyStep) this.#keyArg[keys++] = first + key;
     this.#load(batch, keys);
   }
 

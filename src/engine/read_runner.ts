@@ -1,10 +1,10 @@
-// Runs commands that only read: without lock, and again where a shard changed meanwhile.
+// Runs read commands without a lock.
 //
-// A handler runs between two looks at the sequence of its key's shard. If that moved, the reply is taken back and the
-// handler runs again; after a while it runs under the lock.
+// A handler runs between two loads of its shard's sequence number. If that has changed, the reply is discarded and the
+// handler runs again, eventually under the lock.
 import type { Command } from "../commands/command.ts";
 import type { CommandContext } from "../commands/context/context.ts";
-import { momentTooLarge } from "../commands/error_replies.ts";
+import { momentTooLarge } from "../protocol/error_replies.ts";
 import { get } from "../commands/strings/strings.ts";
 import { COMMANDS } from "../commands/table.ts";
 import {
@@ -22,12 +22,12 @@ import type { HeldShards } from "./held_shards.ts";
 import type { LookAhead } from "./look_ahead.ts";
 import { keysOf } from "./command_keys.ts";
 
-// Copies, which the compiler takes as constants: those of other modules are looked up at each use.
+// Local copies, which V8 treats as constants. Imported bindings are looked up on each use.
 const runGet = get, GROUP_MAX = READS_PER_GROUP;
 
 const pause: () => void = (Atomics as { pause?: () => void }).pause ?? (() => {});
 
-/** For the commands of one worker. */
+/** One per worker. */
 export class ReadRunner {
   readonly #context: CommandContext;
   readonly #store: Store;
@@ -37,7 +37,7 @@ export class ReadRunner {
   readonly #metrics: WorkerMetrics;
   readonly #shards: HeldShards;
   readonly #lookups: GroupLookups;
-  /** The shards of a group of reads, and their sequences as it began. */
+  /** The shards of a group of reads, and their sequence numbers at its start. */
   readonly #groupShard = new Int32Array(READS_PER_GROUP);
   readonly #groupBegun = new Int32Array(READS_PER_GROUP);
 
@@ -60,49 +60,47 @@ export class ReadRunner {
   }
 
   /**
-   * Runs a read and those that follow it in the batch, and looks at the sequences of their shards once at
-   * the end: one Atomics operation for the group instead of one for each. It keeps the compiler from moving
-   * the plain looks before it, and x86-64 keeps the order of loads. Gives the number of the command to go on
-   * with; the one before it may have parked.
+   * Runs a read and the reads that follow it, and validates them all with one Atomics operation at the end. Returns the
+   * index at which to continue. The last command may have parked.
    */
-  run(row: Command, next: number, count: number): number {
+  run(command: Command, next: number, count: number): number {
     const c = this.#context, store = this.#store, batch = c.batch, shards = this.#groupShard;
     const begun = this.#groupBegun, hits = c.hits, misses = c.misses, first = next - 1;
-    const notesLookups = this.#accounts.notesLookups, { rowOf } = this.#ahead;
+    const notesLookups = this.#accounts.notesLookups, { numberOf } = this.#ahead;
     const { out } = c.reply;
     c.reply.mark();
     c.needsLock = false;
     let group = 0;
     for (;;) {
-      const shard = store.shardOf(batch.argHash[c.first + row.firstKey]);
+      const shard = store.shardOf(batch.argHash[c.first + command.firstKey]);
       const sequence = store.beginRead(shard);
       if ((sequence & 1) !== 0) {
-        // Being changed: it begins a group of its own, and those before it are done.
+        // The shard is being written, so this read starts a new group.
         if (group > 0) next--;
         break;
       }
       shards[group] = shard.number;
       begun[group++] = sequence;
-      // By its name, so that the compiler can look into it: saves 40 of 350 ns.
+      // A direct call, so that V8 can inline it: saves 40 of 350 ns.
       try {
-        if (row.run === runGet) runGet(c);
-        else row.run(c);
+        if (command.run === runGet) runGet(c);
+        else command.run(c);
       } catch {
         // See `#runUnlocked()`.
         c.needsLock = true;
       }
       if (notesLookups) this.#lookups.note(group - 1, c);
       if (group === GROUP_MAX || next === count || out.isFull) break;
-      const following = this.#admission.admitNext(row, rowOf, next);
+      const following = this.#admission.admitNext(command, numberOf, next);
       if (following === null) break;
-      row = following;
+      command = following;
       c.first = batch.commandArg[next];
       c.argCount = batch.commandArg[++next] - c.first;
     }
     if (
       group > 0 && !c.needsLock && !this.#isTooLarge() && store.confirmReads(shards, begun, group)
     ) {
-      if (notesLookups) this.#lookups.countCommands(batch, rowOf, first, next, hits, misses);
+      if (notesLookups) this.#lookups.countCommands(batch, numberOf, first, next, hits, misses);
       return next;
     }
     c.reply.rewind();
@@ -113,34 +111,34 @@ export class ReadRunner {
       else c.plainValues.forget();
     }
     const end = this.#runOneByOne(first, next);
-    if (notesLookups) this.#lookups.countCommands(batch, rowOf, first, end, hits, misses);
+    if (notesLookups) this.#lookups.countCommands(batch, numberOf, first, end, hits, misses);
     return end;
   }
 
   /**
-   * Runs commands `first` to before `next` of the batch, which were not confirmed together, or up to one that parks. Gives
-   * the number of the command behind the last that ran.
+   * Runs commands `[first, next)` separately after their group failed validation. Stops after one that parks, and
+   * returns the index at which to continue.
    */
   #runOneByOne(first: number, next: number): number {
     const c = this.#context, { batch } = c;
-    let command = first;
-    while (command < next && c.parked === null) {
-      c.first = batch.commandArg[command];
-      c.argCount = batch.commandArg[command + 1] - c.first;
-      this.#read(COMMANDS.all[this.#ahead.rowOf[command]]);
-      if (this.#accounts.notesLookups) this.#lookups.note(command - first, c);
-      command++;
+    let index = first;
+    while (index < next && c.parked === null) {
+      c.first = batch.commandArg[index];
+      c.argCount = batch.commandArg[index + 1] - c.first;
+      this.#read(COMMANDS.all[this.#ahead.numberOf[index]]);
+      if (this.#accounts.notesLookups) this.#lookups.note(index - first, c);
+      index++;
     }
     if (!c.plainValues.isEmpty) c.plainValues.forget();
-    return command;
+    return index;
   }
 
-  #read(row: Command): void {
+  #read(command: Command): void {
     const c = this.#context, values = c.plainValues, hits = c.hits, misses = c.misses;
-    this.#readOnce(row);
+    this.#readOnce(command);
     for (let rounds = 1; values.isAsked; rounds++) {
       this.#expandAsked(rounds, hits, misses);
-      this.#readOnce(row);
+      this.#readOnce(command);
     }
     values.isAtOnce = false;
     if (!this.#isTooLarge()) return;
@@ -149,41 +147,41 @@ export class ReadRunner {
   }
 
   /** Torn data can make a handler throw. It then runs again under the lock, where an exception is a real fault. */
-  #runUnlocked(row: Command): void {
+  #runUnlocked(command: Command): void {
     try {
-      row.run(this.#context);
+      command.run(this.#context);
     } catch {
       this.#context.needsLock = true;
     }
   }
 
-  /** Whether what was replied since the mark is more than a client may leave unread. */
+  /** Whether the replies since the mark exceed the client's output limit. */
   #isTooLarge(): boolean {
     const c = this.#context, { out } = c.reply;
     return out.isFull && out.bytesSinceMark > c.services.settings.momentReplyBytesMax;
   }
 
-  /** Compressed values that a read asked for are decompressed, and its reply is taken back: it runs again. */
+  /** Decompresses the values that a read requested, and discards its reply so that it runs again. */
   #expandAsked(rounds: number, hits: number, misses: number): void {
     const c = this.#context;
     c.plainValues.expand();
     c.reply.rewind();
     c.hits = hits;
     c.misses = misses;
-    // Other threads write it all the time.
+    // Other threads keep changing the value.
     if (rounds >= PLAIN_ROUNDS_MAX) c.plainValues.isAtOnce = true;
   }
 
-  #readOnce(row: Command): void {
+  #readOnce(command: Command): void {
     const c = this.#context, store = this.#store, values = c.plainValues;
-    const shard = store.shardOf(c.batch.argHash[c.first + row.firstKey]);
+    const shard = store.shardOf(c.batch.argHash[c.first + command.firstKey]);
     const hits = c.hits, misses = c.misses;
     c.reply.mark();
     c.needsLock = false;
     for (let tries = 0; tries < READ_TRIES_MAX; tries++) {
       const begun = store.beginRead(shard);
       if ((begun & 1) === 0) {
-        this.#runUnlocked(row);
+        this.#runUnlocked(command);
         if (store.confirmRead(shard, begun)) {
           if (!c.needsLock || values.isAsked) return;
           break;
@@ -205,7 +203,7 @@ export class ReadRunner {
     store.lockReading(shard);
     c.isLocked = true;
     c.needsLock = false;
-    row.run(c);
+    command.run(c);
     c.isLocked = false;
     store.unlockReading(shard);
     const rest = c.afterUnlock;
@@ -215,14 +213,14 @@ export class ReadRunner {
     }
   }
 
-  /** Runs a command of kind READ_ALL. */
-  runAll(row: Command): void {
+  /** Runs a READ_ALL command. */
+  runAll(command: Command): void {
     const c = this.#context, values = c.plainValues, hits = c.hits, misses = c.misses;
-    this.#shards.setKeys(c, row);
-    this.#readAllOnce(row);
+    this.#shards.setKeys(c, command);
+    this.#readAllOnce(command);
     for (let rounds = 1; values.isAsked; rounds++) {
       this.#expandAsked(rounds, hits, misses);
-      this.#readAllOnce(row);
+      this.#readAllOnce(command);
     }
     values.isAtOnce = false;
     if (!values.isEmpty) values.forget();
@@ -231,18 +229,18 @@ export class ReadRunner {
       c.reply.error(momentTooLarge(c.services.settings));
     }
     if (!this.#accounts.notesLookups) return;
-    const { count, positions } = keysOf(c, row);
+    const { count, positions } = keysOf(c, command);
     if (count === 0) return;
     this.#accounts.noteLookup(c.batch, c.first + positions[0], c.hits - hits, c.misses - misses);
   }
 
-  #readAllOnce(row: Command): void {
+  #readAllOnce(command: Command): void {
     const c = this.#context, shards = this.#shards, hits = c.hits, misses = c.misses;
     c.reply.mark();
     c.needsLock = false;
     for (let tries = 0; tries < READ_GROUP_TRIES_MAX; tries++) {
       if (shards.beginRead()) {
-        this.#runUnlocked(row);
+        this.#runUnlocked(command);
         const isWhole = shards.confirmRead();
         if (isWhole && !c.needsLock) return;
         if (c.plainValues.isAsked) c.plainValues.forgetAsked();
@@ -259,7 +257,7 @@ export class ReadRunner {
     shards.lockReading();
     c.isLocked = true;
     c.needsLock = false;
-    row.run(c);
+    command.run(c);
     c.isLocked = false;
     shards.unlockReading();
     const rest = c.afterUnlock;
@@ -267,41 +265,41 @@ export class ReadRunner {
     rest?.();
   }
 
-  /** Runs a command of kind READ_EACH for its keys `from` to `to`, all at one moment. */
-  runGroup(row: Command, from: number, to: number): void {
+  /** Runs a READ_EACH command atomically for its keys `from` to `to`. */
+  runGroup(command: Command, from: number, to: number): void {
     const c = this.#context, values = c.plainValues;
     const hits = c.hits, misses = c.misses, count = c.count;
-    this.#runGroupOnce(row, from, to);
+    this.#runGroupOnce(command, from, to);
     for (let rounds = 1; values.isAsked; rounds++) {
       this.#expandAsked(rounds, hits, misses);
       c.count = count;
-      this.#runGroupOnce(row, from, to);
+      this.#runGroupOnce(command, from, to);
     }
-    if (this.#accounts.notesLookups) this.#lookups.countKeys(c, row, from, to, hits, misses);
+    if (this.#accounts.notesLookups) this.#lookups.countKeys(c, command, from, to, hits, misses);
     if (!values.isEmpty) values.forget();
   }
 
-  #runGroupOnce(row: Command, from: number, to: number): void {
+  #runGroupOnce(command: Command, from: number, to: number): void {
     const c = this.#context, shards = this.#shards;
     const hits = c.hits, misses = c.misses, count = c.count;
-    // The first keys of the batch were loaded ahead; a long command's other groups are when their turn comes.
+    // Only the first keys of the batch were prefetched. Later groups are prefetched as they run.
     if (c.first + to > this.#ahead.loadedTo) {
-      this.#ahead.loadGroup(c.batch, row, c.first, from, to);
+      this.#ahead.loadGroup(c.batch, command, c.first, from, to);
     }
-    shards.setRange(c, row, from, to);
+    shards.setRange(c, command, from, to);
     c.reply.mark();
     c.needsLock = false;
     for (let tries = 0; tries < READ_GROUP_TRIES_MAX; tries++) {
       if (shards.beginRead()) {
         try {
-          this.#eachKey(row, from, to);
+          this.#eachKey(command, from, to);
         } catch {
           // See `#runUnlocked()`.
           c.needsLock = true;
         }
         const isWhole = shards.confirmRead();
         if (isWhole && !c.needsLock) return;
-        // Under the lock it is asked for again, with all the others.
+        // It is requested again under the lock, with all the others.
         if (c.plainValues.isAsked) c.plainValues.forgetAsked();
         this.#metrics.counters[COUNTER.readRetries]++;
         c.reply.rewind();
@@ -317,16 +315,16 @@ export class ReadRunner {
     shards.lockReading();
     c.isLocked = true;
     c.needsLock = false;
-    this.#eachKey(row, from, to);
+    this.#eachKey(command, from, to);
     c.isLocked = false;
     shards.unlockReading();
   }
 
-  #eachKey(row: Command, from: number, to: number): void {
+  #eachKey(command: Command, from: number, to: number): void {
     const c = this.#context, notesLookups = this.#accounts.notesLookups;
     let keys = 0;
-    for (let key = from; key <= to && !c.needsLock; key += row.keyStep) {
-      row.each!(c, key);
+    for (let key = from; key <= to && !c.needsLock; key += command.keyStep) {
+      command.each!(c, key);
       if (notesLookups) this.#lookups.note(keys++, c);
     }
   }

@@ -18,7 +18,7 @@ export type Decision = null | string | Deferral;
 export type Access = "none" | "read" | "write";
 
 /** The blocked clients of one worker. */
-export interface BlockedClients {
+export interface BlockedClientList {
   /** Unblocks each client for whose keys `errorOf` returns an error, with that error. */
   refuse(errorOf: (keys: readonly Uint8Array[]) => string | null): void;
 }
@@ -34,5 +34,5 @@ export interface Router {
   /** Whether the key at argument `at` of the batch belongs to this node's shard group. */
   owns(batch: RequestBatch, at: number): boolean;
   /** Call once a second. Redirects clients after a failover or a slot migration. */
-  redirectClients(blocked: BlockedClients): void;
+  redirectClients(blocked: BlockedClientList): void;
 }

@@ -3,7 +3,6 @@
 // It is the common case alone: a string that lies in its record, or nothing, on a server where nothing unusual goes
 // on. Whatever else it meets it leaves to the engine, which then runs the command as every other. What the engine
 // does for a batch takes twice as long as this look-up.
-import type { Clock } from "../clock.ts";
 import { clockKindOf } from "../config/eviction_policies.ts";
 import { COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";
 import { isPlain, lastSpecialBits, specialBits } from "../bytes/json_words.ts";
@@ -19,7 +18,7 @@ import {
 } from "../store/store.ts";
 import type { BatchAccounts } from "./batch_accounts.ts";
 import { COMMANDS } from "../commands/table.ts";
-import { CommandContext } from "../commands/context/context.ts";
+import { CommandContext, type Runners } from "../commands/context/context.ts";
 import type { Services } from "../commands/services.ts";
 
 /** What a look-up found: a value, no such key, or that it has to be run as a command. */
@@ -60,11 +59,11 @@ export class SingleReader {
   constructor(
     readonly store: Store,
     readonly services: Services,
-    readonly clock: Clock,
+    readonly runners: Runners,
     readonly metrics: WorkerMetrics,
     readonly accounts: BatchAccounts,
   ) {
-    this.#context = new CommandContext(store, services, null);
+    this.#context = new CommandContext(store, services, null, runners);
     this.#keyBytesMax = Math.min(KEY_BYTES_MAX, services.config.keyBytesMax);
     this.#batch.reset(this.bytes, this.#view);
     this.#batch.argStart[0] = SINGLE_KEY_AT;
@@ -84,7 +83,7 @@ export class SingleReader {
       if (code > 127 || IS_SPECIAL[code] !== 0) return UNSURE;
       bytes[SINGLE_KEY_AT + i] = code;
     }
-    const nowMs = this.clock.nowMs();
+    const nowMs = this.runners.clock.nowMs();
     if (
       settings.pauseEndsAtMs > nowMs || !session.isAuthenticated || session.rights !== null ||
       session.rightsVersion < this.services.users.version ||

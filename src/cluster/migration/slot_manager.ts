@@ -18,7 +18,8 @@ import type { MigrationRequest, MigrationResponse } from "./migration_messages.t
 import { OutgoingMigration, type SlotCopy } from "./outgoing_migration.ts";
 import { importSlots } from "./slot_import.ts";
 import { SlotOwners } from "./slot_owners.ts";
-import { removeSlots } from "./slot_removal.ts";
+import { BulkDelete, keyOf } from "../../keyspace/bulk_delete.ts";
+import { slotOf } from "../../bytes/slots.ts";
 import { type SlotRecord, SlotTable, type SlotTableEntry } from "./slot_table.ts";
 import { StrayKeys } from "./stray_keys.ts";
 
@@ -117,7 +118,7 @@ export class SlotManager {
       log: (record: SlotRecord) => isPrimary() ? log(record) : Promise.resolve(false),
       remove: async (slots: readonly SlotRange[]) => {
         const all = new Set(slotsOf(slots));
-        await removeSlots({ ...this.#options, mayGoOn: isPrimary }, (slot) => all.has(slot));
+        await this.#deleteSlots(isPrimary, (slot) => all.has(slot));
       },
     };
     const incoming = this.#incoming = new IncomingMigration({
@@ -185,9 +186,20 @@ export class SlotManager {
     // Only what has been reported, and so could be exported.
     const isStray = (slot: number) =>
       table.isForeign(slot) && this.#options.board.hasStrayKeys(slot);
-    const count = await removeSlots({ ...this.#options, mayGoOn }, isStray);
+    const count = await this.#deleteSlots(mayGoOn, isStray);
     this.#options.say("warning", `dropped ${counted(count, "stray key")} on request`);
     this.#strayKeys.scanSoon();
+  }
+
+  /** Returns the number of keys deleted. */
+  async #deleteSlots(
+    mayContinue: () => boolean,
+    isGone: (slot: number) => boolean,
+  ): Promise<number> {
+    const yieldTurn = () => new Promise<void>((resolve) => setTimeout(resolve, 0));
+    const deletion = new BulkDelete({ ...this.#options, notifies: false, yieldTurn, mayContinue });
+    await deletion.deleteAll((shard, ref) => isGone(slotOf(keyOf(shard, ref))));
+    return deletion.count;
   }
 
   /** Tracks dirty keys for outgoing copies, and flushes, which abort an import. */

@@ -1,4 +1,4 @@
-// Runs commands that other nodes have for the keys of this one's group, and sends their replies back.
+// Runs the commands that other nodes forward to this shard group, and sends the replies back.
 import { ConsistencyChoice } from "../../commands/cluster/consistency_choice.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { HTTP_WRITERS_KEPT_MAX, NODE_DELIVERY_MS } from "../../limits.ts";
@@ -13,7 +13,7 @@ import { HttpSession } from "../../server/http/http_session.ts";
 const UNKNOWN = "ERR the log failed while the command ran: whether its changes are kept is unknown";
 const TOO_LARGE = "ERR the reply is longer than --client-output-bytes-max";
 
-/** Whoever it is for was looked at by the node that asks. */
+/** Unrestricted, because the forwarding node has checked the permissions. */
 class NodeSession extends HttpSession {
   override readonly speaksJson = false;
   readonly isNode = true;
@@ -69,7 +69,7 @@ export class CommandServer {
       writer.discard();
       return errorReply(TOO_LARGE);
     } catch {
-      // What cannot happen has ended the process by now.
+      // A broken invariant has already ended the process.
       return errorReply(UNKNOWN);
     } finally {
       this.#runner.forget(session);

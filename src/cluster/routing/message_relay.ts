@@ -1,5 +1,4 @@
-// Messages of channels between nodes: what clients of this worker publish goes to the others, and one worker of each node
-// hands out what comes.
+// Relays Pub/Sub messages between nodes. Each worker sends its own, and one worker per node delivers those that arrive.
 import { MESSAGES_WAITING_BYTES_MAX, NODE_DELIVERY_MS } from "../../limits.ts";
 import { MessageReader, MessageWriter } from "../../messages/message_frame.ts";
 import { CHANNEL, type Messages, SHARD_CHANNEL } from "../../messages/messages.ts";
@@ -7,7 +6,7 @@ import { NODE_TOPIC, type NodeInboxes } from "../../process/node_inboxes.ts";
 
 export class MessageRelay {
   readonly #inboxes: NodeInboxes;
-  /** For all nodes, and for those of the group. */
+  /** For all nodes, and for those of this shard group. */
   readonly #forAll = new MessageWriter();
   readonly #forGroup = new MessageWriter();
   #isDue = false;
@@ -27,7 +26,7 @@ export class MessageRelay {
     inboxes.reader.listen(NODE_TOPIC.groupMessages, take);
   }
 
-  /** Messages of one turn leave together. */
+  /** The messages of one event loop turn are sent together. */
   publish(kind: number, channel: Uint8Array, data: Uint8Array): Promise<unknown> | null {
     (kind === SHARD_CHANNEL ? this.#forGroup : this.#forAll).add(kind, channel, data);
     if (!this.#isDue) {

@@ -1,5 +1,5 @@
-// Clients that listen to sharded channels whose slots have moved: they are unsubscribed and told so, as Redis does it, and look
-// for the channel again.
+// Unsubscribes clients from shard channels whose slots have moved, as Redis does, so that they subscribe on the new
+// owner.
 import { slotOf } from "../../bytes/slots.ts";
 import { joinBytes } from "../../bytes/piecewise_bytes.ts";
 import { type Messages, SHARD_CHANNEL } from "../../messages/messages.ts";
@@ -20,7 +20,7 @@ export class MovedChannels {
     this.#sessions = sessions;
   }
 
-  /** Call it now and then; it costs nothing while no slot moves. */
+  /** Call it periodically. It costs nothing while no slot moves. */
   look(): void {
     const slots = this.#slots, { version } = slots;
     if (version === this.#version) return;
@@ -36,7 +36,7 @@ export class MovedChannels {
 
   #end(session: Session, channel: Uint8Array): void {
     this.#messages.unsubscribe(session, SHARD_CHANNEL, channel);
-    // A line of JSON has no form for it: the client connects again.
+    // A JSON client has no such message, so it must reconnect.
     if (session.speaksJson) return session.kill();
     const head = `${session.protocolVersion === 3 ? ">" : "*"}3\r\n$12\r\nsunsubscribe\r\n`;
     const left = session.subscriptions?.shardChannelCount ?? 0;

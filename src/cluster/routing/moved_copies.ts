@@ -1,5 +1,5 @@
-// Clients that keep copies of keys whose slots have gone to another group: who changes the keys there knows nothing of the
-// copies, so clients are told to forget all that they have.
+// Flushes client-side caches when slots move to another shard group, because the new owner does not track those
+// clients.
 import { SLOTS } from "../../bytes/slots.ts";
 import type { Tracking } from "../../messages/tracking.ts";
 import { HELD, type SlotBoard } from "../../process/slot_board.ts";
@@ -15,7 +15,7 @@ export class MovedCopies {
     this.#tracking = tracking;
   }
 
-  /** For one worker of a node: call it now and then. It costs nothing while no slot moves. */
+  /** Call it periodically on one worker per node. It costs nothing while no slot moves. */
   look(): void {
     const slots = this.#slots, isOwn = this.#isOwn, { version, ownGroup } = slots;
     if (version === this.#version) return;
@@ -23,7 +23,7 @@ export class MovedCopies {
     let hasLost = false;
     for (let slot = 0; slot < SLOTS; slot++) {
       const owner = slots.ownerOf(slot);
-      // It is on its way, or stays after all.
+      // The migration is in progress, and may still be aborted.
       if (owner === HELD) continue;
       if (owner !== ownGroup && isOwn[slot] === 1) hasLost = true;
       isOwn[slot] = owner === ownGroup ? 1 : 0;

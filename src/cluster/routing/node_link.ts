@@ -1,4 +1,4 @@
-// A worker's link to the cluster's other nodes: loaded where there are any.
+// Connects a worker to the other nodes. Loaded only in a cluster.
 import { listedBytes } from "../../bytes/listed_bytes.ts";
 import type { Config } from "../../config/config.ts";
 import type { Engine } from "../../engine/engine.ts";
@@ -22,7 +22,7 @@ export interface LinkOptions {
   readonly config: Config;
   readonly messages: Messages;
   readonly sessions: Sessions;
-  /** Resolves once what the worker's sockets had waiting was served. */
+  /** Resolves after the worker's ready sockets have been served. */
   yieldTurn(): Promise<void>;
 }
 
@@ -32,14 +32,14 @@ export class NodeLink {
   readonly #inboxes: NodeInboxes;
   readonly #messages: Messages;
   readonly #channels: MovedChannels;
-  /** Of one worker alone: it tells the clients of all. */
+  /** Null except on one worker, which notifies the clients of all. */
   readonly #copies: MovedCopies | null;
 
   constructor(
     { memories, workerIndex, cluster, config, messages, sessions, yieldTurn }: LinkOptions,
   ) {
     this.#inboxes = new NodeInboxes(memories, workerIndex, async () => {
-      // Messages from other nodes wait as those of clients do, while subscribers are behind.
+      // Backpressure: messages from other nodes also wait for slow subscribers.
       if (messages.isFull) await messages.sent();
       await yieldTurn();
     });
@@ -52,14 +52,14 @@ export class NodeLink {
     this.#copies = workerIndex === 0 ? new MovedCopies(cluster.slots, messages.tracking) : null;
   }
 
-  /** The log has changed these keys. */
+  /** Invalidates client-side caches for keys that the replication log has changed. */
   #forgetCopies(bytes: Uint8Array, start: number, end: number): void {
     const { tracking } = this.#messages;
     if (start === end) tracking.replaced();
     for (const key of listedBytes(bytes, start, end)) tracking.changedElsewhere(key);
   }
 
-  /** Serves other nodes from now on. */
+  /** Starts serving other nodes. */
   serve(engine: Engine, gate: AnswerGate | null, fail: (error: unknown) => void): void {
     new CommandServer(engine, this.#inboxes, gate, fail);
     this.#inboxes.reader.listen(NODE_TOPIC.changedKey, (bytes, start, end) => {
@@ -74,7 +74,7 @@ export class NodeLink {
     void this.#inboxes.reader.run();
   }
 
-  /** Call it once a second. */
+  /** Call once a second. */
   look(): void {
     this.#channels.look();
     this.#copies?.look();

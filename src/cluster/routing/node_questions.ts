@@ -1,4 +1,4 @@
-// A worker's questions to the primaries of groups, and their answers; it knows no command.
+// Sends commands to the primaries of other shard groups, and matches their replies.
 import { NODE_DELIVERY_MS } from "../../limits.ts";
 import {
   encodeCommand,
@@ -24,7 +24,7 @@ export class NodeQuestions {
     });
   }
 
-  /** The reply of the group's primary, in RESP3; null: there was none in time, and the command may have run or not. */
+  /** Returns the reply in RESP3, or null on a timeout. The command may then have run or not. */
   ask(command: NodeCommand, timeoutMs: number): Promise<Uint8Array | null> {
     const ask = this.#last = (this.#last + 1) | 0, bytes = encodeCommand(command);
     setRequestNumber(bytes, this.#worker, ask);

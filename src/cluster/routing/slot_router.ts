@@ -3,7 +3,7 @@ import { slotOf } from "../../bytes/slots.ts";
 import { redirection, SEVERAL_SLOTS, slotOfPrefix } from "../../commands/cluster/slot_owner.ts";
 import type { Command } from "../../commands/command.ts";
 import type { CommandContext } from "../../commands/context/context.ts";
-import * as errors from "../../commands/error_replies.ts";
+import * as errors from "../../protocol/error_replies.ts";
 import { COMMANDS } from "../../commands/table.ts";
 import {
   type EntryPath,
@@ -12,7 +12,7 @@ import {
   QUEUEING,
   UNBLOCKING,
 } from "../../engine/entry_path.ts";
-import type { Access, BlockedClients, Decision, Router } from "../../engine/router.ts";
+import type { Access, BlockedClientList, Decision, Router } from "../../engine/router.ts";
 import type { Transaction } from "../../engine/transactions/transaction.ts";
 import { type ClusterBoard, NODE_PRIMARY } from "../../process/cluster_board.ts";
 import { HELD, type SlotBoard } from "../../process/slot_board.ts";
@@ -148,7 +148,7 @@ export class SlotRouter implements Router {
     return slot;
   }
 
-  redirectClients(blocked: BlockedClients): void {
+  redirectClients(blocked: BlockedClientList): void {
     this.#checkRole();
     const { version, isShared } = this.#slots;
     if (version === this.#redirectedVersion || !isShared) return;

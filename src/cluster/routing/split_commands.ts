@@ -1,4 +1,4 @@
-// Commands of many keys that several groups can answer in parts, and how the parts become one reply; knows no network.
+// Merges the replies of a multi-key command that was split across shard groups.
 import { joinBytes } from "../../bytes/piecewise_bytes.ts";
 import type { CommandDefinition } from "../../commands/command_definition.ts";
 
@@ -13,7 +13,7 @@ function integerOf(reply: Uint8Array): number {
   return Number(decoder.decode(reply.subarray(1, reply.indexOf(CR))));
 }
 
-/** The elements of an array of strings and nulls, each as it is in RESP3. */
+/** Splits a RESP3 array of strings and nulls into its encoded elements. */
 export function elementsOf(reply: Uint8Array): Uint8Array[] {
   const elements: Uint8Array[] = [];
   let at = reply.indexOf(CR) + 2;
@@ -29,7 +29,7 @@ export function elementsOf(reply: Uint8Array): Uint8Array[] {
   return elements;
 }
 
-/** Puts replies of parts together; each part knows which keys it had. */
+/** Collects the replies of the parts, each with the positions of its keys. */
 export class JoinedReply {
   readonly #joining: Joining;
   readonly #values: Uint8Array[];

@@ -10,7 +10,7 @@ import {
   defineContainer,
   OWN_SINCE,
 } from "../define_command.ts";
-import { CLUSTER_DISABLED, NOT_IN_MULTI } from "../error_replies.ts";
+import { CLUSTER_DISABLED, NOT_IN_MULTI } from "../../protocol/error_replies.ts";
 import { countKeysInSlot, getKeysInSlot } from "./slot_keys.ts";
 import { strayKeys } from "./stray_keys.ts";
 import { replyGroups, replyInfo, replyNodes, replyShards, replySlots } from "./topology_replies.ts";

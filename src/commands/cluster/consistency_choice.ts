@@ -1,4 +1,4 @@
-// What a client of a cluster has chosen for its replies to wait for, command by command; knows no log.
+// The consistency level that a client has chosen, for its connection or for its next command.
 import type { Config } from "../../config/config.ts";
 import {
   CONSISTENCY_ALL,
@@ -16,39 +16,39 @@ const LEVELS: Readonly<Record<Config["consistency"], number>> = {
 };
 export const LEVEL_NAMES = "ONE, QUORUM, ALL or STRONG";
 
-/** Null: there is no level of that name, in whatever case. */
+/** Case-insensitive. Returns null for an unknown name. */
 export function levelNamed(name: string): number | null {
   const lower = name.toLowerCase();
   return Object.hasOwn(LEVELS, lower) ? LEVELS[lower as Config["consistency"]] : null;
 }
 
-/** Of clients that have chosen none. */
+/** The level of clients that have chosen none. */
 export function usualLevel({ consistency }: Pick<Config, "consistency">): number {
   return LEVELS[consistency];
 }
 
 /**
- * Replies of one pipeline are sent together, so they wait for all that their commands' levels ask for. The command that
- * chooses counts for none.
+ * The replies of a pipeline are sent together, so they wait for the strictest level among their commands. CLIENT
+ * CONSISTENCY itself does not count.
  */
 export class ConsistencyChoice implements SessionConsistency {
   running: number;
   #level: number;
-  /** Of the next command alone. */
+  /** The level of the next command only. */
   #next: number | null = null;
-  /** Of commands whose replies are not sent; null: there are none. */
+  /** The level of the unsent replies, or null if there are none. */
   #held: number | null;
-  /** The same before the command that runs. */
+  /** The same before the running command. */
   #heldBefore: number | null;
   #taken: number;
 
-  /** `held` is the level of commands that have run, and whose replies are not sent. */
+  /** `held` is the level of commands that have run but whose replies are unsent. */
   constructor(level: number, held: number | null = null) {
     this.running = this.#level = this.#taken = level;
     this.#held = this.#heldBefore = held;
   }
 
-  /** Called while the command runs that chooses. */
+  /** Called by CLIENT CONSISTENCY. */
   choose(level: number, isForNext: boolean): void {
     this.#held = this.#heldBefore;
     this.#next = isForNext ? level : null;
@@ -70,7 +70,7 @@ export class ConsistencyChoice implements SessionConsistency {
   }
 
   take(): number {
-    // A command that waited for a key has run long before its reply is sent.
+    // A blocking command has run long before its reply is sent.
     this.#taken = this.#held ?? this.#taken;
     this.#held = null;
     return this.#taken;

@@ -1,10 +1,11 @@
-// CLUSTER COUNTKEYSINSLOT and GETKEYSINSLOT: no index has slots, so all entries are looked at, in turns with other clients.
+// CLUSTER COUNTKEYSINSLOT and GETKEYSINSLOT. Keys are not indexed by slot, so these scan all keys, yielding to other
+// clients.
 import { slotOf, SLOTS } from "../../bytes/slots.ts";
 import { latin1 } from "../../bytes/latin1.ts";
 import { record } from "../../store/store.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 
-/** Chains of the index that are looked through under one hold of a lock: some hundred entries. */
+/** The index chains that are scanned under one lock: a few hundred keys. */
 const CHAINS_PER_STEP = 64;
 const TURN_MS = 2;
 const NO_SUCH_SLOT = "ERR Invalid slot";
@@ -37,7 +38,7 @@ async function keysIn(
   slot: number,
   keysMax: number,
 ): Promise<Uint8Array[]> {
-  // An entry may be met twice while the index grows.
+  // A key may be visited twice while the index grows.
   const keys = new Map<string, Uint8Array>();
   let endsAtMs = 0;
   for (const shard of store.shards) {

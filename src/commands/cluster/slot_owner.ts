@@ -1,18 +1,18 @@
-// In a cluster of several groups: which slot keys with a common beginning have, and where a client is sent that asks the wrong group.
+// The slot of a key prefix, and the redirections for slots of other shard groups.
 import { slotOf, tagIn } from "../../bytes/slots.ts";
 import { type ClusterBoard, isLeading } from "../../process/cluster_board.ts";
 import { HELD, NO_GROUP } from "../../process/slot_board.ts";
-import { CROSS_SLOT, SLOT_NOT_SERVED } from "../error_replies.ts";
+import { CROSS_SLOT, SLOT_NOT_SERVED } from "../../protocol/error_replies.ts";
 
-/** Of keys that have more than one slot. */
+/** The keys are in more than one slot. */
 export const SEVERAL_SLOTS = -2;
 
-/** The slot of all keys that begin so: only a part in braces gives them the same one. */
+/** The slot of all keys with this prefix. They have a common one only if it contains a hash tag. */
 export function slotOfPrefix(bytes: Uint8Array, start = 0, end = bytes.length): number {
   return tagIn(bytes, start, end) === 0 ? SEVERAL_SLOTS : slotOf(bytes, start, end);
 }
 
-/** The error for a client that asks for a slot of another group. */
+/** The error for a slot of another shard group. */
 export function redirection({ facts }: ClusterBoard, slot: number, owner: number): string {
   const group = facts?.groups.find(({ number }) => number === owner);
   const primary = group?.members.find(isLeading);
@@ -21,12 +21,12 @@ export function redirection({ facts }: ClusterBoard, slot: number, owner: number
     : `MOVED ${slot} ${primary.address}`;
 }
 
-/** The error for a command that reads on, but whose slot has gone to another group since it began; null: it is here. */
+/** For a command that yields: the error if its slot has moved away since it started, otherwise null. */
 export function departure(cluster: ClusterBoard | null, slot: number): string | null {
   if (cluster === null || !cluster.slots.isShared) return null;
   if (slot === SEVERAL_SLOTS) return CROSS_SLOT;
   const owner = cluster.slots.ownerOf(slot);
-  // What is on its way is complete here until it has arrived.
+  // A migrating slot is complete here until the handover.
   return owner === cluster.slots.ownGroup || owner === HELD
     ? null
     : redirection(cluster, slot, owner);

@@ -2,7 +2,7 @@
 import { rangesOf, rangesText } from "../../bytes/slots.ts";
 import { NODE_PRIMARY } from "../../process/cluster_board.ts";
 import type { CommandContext } from "../context/context.ts";
-import { SYNTAX } from "../error_replies.ts";
+import { SYNTAX } from "../../protocol/error_replies.ts";
 
 /** CLUSTER STRAYKEYS COUNT | SLOTS | READ | DROP */
 export function strayKeys(c: CommandContext): void {

@@ -1,5 +1,5 @@
 // CLIENT and its subcommands; other workers' clients are asked for over the bus.
-import { BAD_CLIENT_NAME, NO_SUCH_CLIENT, SYNTAX } from "../error_replies.ts";
+import { BAD_CLIENT_NAME, NO_SUCH_CLIENT, SYNTAX } from "../../protocol/error_replies.ts";
 import { type Command, defineCommand, defineContainer } from "../define_command.ts";
 import { CLIENT_MODE_COMMANDS } from "./client_modes.ts";
 import { TRACKING_COMMANDS } from "./client_tracking.ts";

@@ -1,5 +1,5 @@
 // Subcommands of CLIENT that change how a client is served: paused, silent, without a trace.
-import { NO_SUCH_LEVEL, SYNTAX, wrongSubcommand } from "../error_replies.ts";
+import { NO_SUCH_LEVEL, SYNTAX, wrongSubcommand } from "../../protocol/error_replies.ts";
 import { REPLY_OFF, REPLY_ON, REPLY_SKIP } from "../../session.ts";
 import { NOT_NOTED } from "../../store/store.ts";
 import { type Command, defineCommand, OWN_SINCE } from "../define_command.ts";

@@ -1,5 +1,5 @@
 // Subcommands of CLIENT for those that keep copies of keys: what they are told of, and how; with Redis's checks and words.
-import { CACHING_WITHOUT_TRACKING, SYNTAX, TRACKING_FULL } from "../error_replies.ts";
+import { CACHING_WITHOUT_TRACKING, SYNTAX, TRACKING_FULL } from "../../protocol/error_replies.ts";
 import { beginsWith } from "../../messages/receivers.ts";
 import type { Tracker, TrackingOptions } from "../../messages/tracking.ts";
 import type { Session } from "../../session.ts";

@@ -1,5 +1,5 @@
 // Commands about the connection itself: who it is, which database it uses, whether it lives.
-import * as errors from "../error_replies.ts";
+import * as errors from "../../protocol/error_replies.ts";
 import { parseBigInteger } from "../../bytes/number_format.ts";
 import { REPLY_ON } from "../../session.ts";
 import { REDIS_VERSION } from "../../version.ts";
@@ -147,7 +147,7 @@ function reset(c: CommandContext): void {
   if (session.readsStrayKeys === true) session.readsStrayKeys = false;
   c.services.monitor.end(session);
   c.services.messages.end(session);
-  c.transactions.end(session);
+  c.runners.transactions.end(session);
   session.user = DEFAULT_USER;
   session.isAuthenticated = c.services.users.isOpen;
   session.rights = c.services.users.rightsOf(DEFAULT_USER);

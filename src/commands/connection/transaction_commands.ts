@@ -1,5 +1,5 @@
 // MULTI, EXEC, DISCARD, WATCH, UNWATCH: what they say; queueing and running are others'.
-import * as errors from "../error_replies.ts";
+import * as errors from "../../protocol/error_replies.ts";
 import { WATCHED_KEYS_MAX } from "../../limits.ts";
 import { type Command, defineCommand, keyRange } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
@@ -7,20 +7,20 @@ import type { CommandContext } from "../context/context.ts";
 /** MULTI */
 function multi(c: CommandContext): void {
   if (c.session.transaction?.isOpen) return c.reply.error(errors.NESTED_MULTI);
-  c.transactions.open(c);
+  c.runners.transactions.open(c);
   c.reply.ok();
 }
 
 /** EXEC */
 function exec(c: CommandContext): void {
   if (!c.session.transaction?.isOpen) return c.reply.error(errors.EXEC_WITHOUT_MULTI);
-  c.transactions.run(c);
+  c.runners.transactions.run(c);
 }
 
 /** DISCARD */
 function discard(c: CommandContext): void {
   if (!c.session.transaction?.isOpen) return c.reply.error(errors.DISCARD_WITHOUT_MULTI);
-  c.transactions.end(c.session);
+  c.runners.transactions.end(c.session);
   c.reply.ok();
 }
 
@@ -31,13 +31,13 @@ function watch(c: CommandContext): void {
   if ((transaction?.watchCount ?? 0) + c.argCount - 1 > WATCHED_KEYS_MAX) {
     return c.reply.error(errors.WATCHED_TOO_MANY);
   }
-  c.transactions.watch(c);
+  c.runners.transactions.watch(c);
   c.reply.ok();
 }
 
 /** UNWATCH */
 function unwatch(c: CommandContext): void {
-  c.transactions.unwatch(c.session);
+  c.runners.transactions.unwatch(c.session);
   c.reply.ok();
 }
 

@@ -1,6 +1,10 @@
 // What commands that wait for keys have in common: their timeout, and that they do not wait where nobody could serve them.
 import { formatLongDouble, parseLongDoubleBytes } from "../../bytes/long_double.ts";
-import { TIMEOUT_NEGATIVE, TIMEOUT_NO_NUMBER, TIMEOUT_OUT_OF_RANGE } from "../error_replies.ts";
+import {
+  TIMEOUT_NEGATIVE,
+  TIMEOUT_NO_NUMBER,
+  TIMEOUT_OUT_OF_RANGE,
+} from "../../protocol/error_replies.ts";
 import type { CommandContext, WaitedKey, WaitRequest } from "./context.ts";
 
 const TIMEOUT_MS_MAX = 2 ** 63;
@@ -15,7 +19,7 @@ export function waitForKeys(
   replyNothing: () => void = () => c.reply.nilArray(),
 ): void {
   if (c.isInTransaction) return replyNothing();
-  c.waits.begin(c, { ...request, onTimeout: (reply) => reply.nilArray() });
+  c.runners.waits.begin(c, { ...request, onTimeout: (reply) => reply.nilArray() });
 }
 
 /** What that command gets in the place of a timeout. */

@@ -33,7 +33,7 @@ export function dumpLong(
     replyPayload(reply, footer.payload);
     return true;
   };
-  c.longReads.run(c, { pieces, read, end });
+  c.runners.longReads.run(c, { pieces, read, end });
 }
 
 /** The same for more than LONG_READ_ELEMENTS elements, from number `from` to before `end`. */

@@ -10,7 +10,7 @@ const ELEMENTS_PER_PIECE = 128;
  * `LongRead` has it.
  */
 export function readElements(c: CommandContext, count: number, read: LongRead["read"]): void {
-  c.longReads.run(c, {
+  c.runners.longReads.run(c, {
     pieces: piecesOf(count),
     read: (from, end) => read(elementOf(from, count), elementOf(end, count)),
   });

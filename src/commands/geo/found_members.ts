@@ -1,6 +1,6 @@
 // Members of the cells around an area: which of them are in it, in what order, and how they are replied. It holds no lock.
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
-import { ScoredMembers } from "../sorted_sets/scored_members.ts";
+import { ScoredMembers } from "../../keyspace/scored_members.ts";
 import { SlicedSort } from "../sorting/sliced_sort.ts";
 import { type Position, positionOf } from "./cells.ts";
 import { replyDistance, replyPosition } from "./geo_arguments.ts";

@@ -1,7 +1,7 @@
 // Commands on single positions, which are members of sorted sets: their scores say where they are. They know no lock.
 import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { SYNTAX } from "../error_replies.ts";
+import { SYNTAX } from "../../protocol/error_replies.ts";
 import { CHANGED, changeScores, NX, XX } from "../sorted_sets/sorted_sets.ts";
 import { cellAt, geohashOf, positionOf, scoreOf, STEPS_MAX } from "./cells.ts";
 import { readPosition, readUnit, replyDistance, replyPosition } from "./geo_arguments.ts";

@@ -11,7 +11,7 @@ import {
   NOT_AN_INTEGER,
   RADIUS_NEGATIVE,
   SYNTAX,
-} from "../error_replies.ts";
+} from "../../protocol/error_replies.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 import { type Position, positionOf } from "./cells.ts";
 import { readNumber, readPosition, readUnit } from "./geo_arguments.ts";
@@ -52,7 +52,7 @@ interface Shape {
 
 /** Reads the request, once the key was looked for: what is wrong with that is said first. Null: the error is the reply. */
 export function readSearch(c: CommandContext, form: SearchForm): SearchRequest | null {
-  const { center, source, mayStore } = form, isThere = c.sortedSet.isThere;
+  const { center, source, mayStore } = form, isThere = c.sortedSet.exists;
   const isStore = source === 2;
   let from: Position | null = null, shape: Shape | null = null, hasMember = false;
   let hasDistance = false, hasHash = false, hasPosition = false, isAny = false;

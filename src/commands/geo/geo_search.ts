@@ -10,9 +10,9 @@ import {
 } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { inTurns } from "../context/turns.ts";
-import { replyTooLarge } from "../error_replies.ts";
+import { replyTooLarge } from "../../protocol/error_replies.ts";
 import { runReading } from "../context/locked_read.ts";
-import { ScoredMembers } from "../sorted_sets/scored_members.ts";
+import { ScoredMembers } from "../../keyspace/scored_members.ts";
 import { type Cell, scoreBehind, scoreOf } from "./cells.ts";
 import { FoundMembers } from "./found_members.ts";
 import { readSearch, type SearchForm, type SearchRequest } from "./geo_request.ts";

@@ -6,7 +6,7 @@ import {
   NO_OVERFLOW,
   NOT_A_FLOAT,
   NOT_FINITE,
-} from "../error_replies.ts";
+} from "../../protocol/error_replies.ts";
 import {
   addLongDoubles,
   formatLongDouble,
@@ -24,7 +24,7 @@ import {
 } from "../../bytes/number_format.ts";
 import { CHANGE, type Command, defineCommand, keyAt, ONE_FIELD } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { KEEP_EXPIRY } from "./hash_access.ts";
+import { KEEP_EXPIRY } from "../../keyspace/hash_access.ts";
 
 const digits = new Uint8Array(INTEGER_BYTES_MAX + 12);
 

@@ -8,12 +8,12 @@ import {
   NO_FIELDS,
   NOT_AN_INTEGER,
   wrongArity,
-} from "../error_replies.ts";
+} from "../../protocol/error_replies.ts";
 import { FIELD_EXPIRES_AT_MS_MAX } from "../../limits.ts";
 import { parseBigInteger } from "../../bytes/number_format.ts";
 import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { KEEP_EXPIRY } from "./hash_access.ts";
+import { KEEP_EXPIRY } from "../../keyspace/hash_access.ts";
 import { type Condition, isMet } from "../keys/keys.ts";
 import { EX, EXAT, PX, PXAT, type TimeForm } from "../moments.ts";
 import { timeForm } from "../strings/set_options.ts";
@@ -45,7 +45,7 @@ function readMoment(c: CommandContext, index: number, form: TimeForm, name: stri
   else {
     const moment = fromMs + Number(given) * (form.isSeconds ? 1000 : 1);
     if (moment <= FIELD_EXPIRES_AT_MS_MAX) {
-      return form.isRelative && given > 0n ? c.spreadExpiry(moment) : moment;
+      return form.isRelative && given > 0n ? c.jitteredExpiry(moment) : moment;
     }
     c.reply.error(invalidExpire(name));
   }
@@ -213,10 +213,10 @@ function hsetex(c: CommandContext): void {
   }
   if (expiresAtMs > 0 && expiresAtMs <= c.nowMs) {
     // Set and gone at once.
-    c.tell("hset", 1);
+    c.notify("hset", 1);
     if (found !== 0) { for (let i = from; i < c.argCount; i += 2) hash.remove(i); }
-    if (!hash.commit("hdel", 1)) c.tell("hdel", 1);
-    if (found === 0) c.tell("del", 1);
+    if (!hash.commit("hdel", 1)) c.notify("hdel", 1);
+    if (found === 0) c.notify("del", 1);
     return reply.integer(1);
   }
   if (!hash.admitPairs(1, from, (c.argCount - from) >> 1, expiresAtMs > 0)) return;
@@ -224,7 +224,7 @@ function hsetex(c: CommandContext): void {
   for (let i = from; i < c.argCount && isSet; i += 2) {
     isSet = hash.set(1, i, i + 1, expiresAtMs) >= 0;
   }
-  if (hash.commit("hset", 1) && expiresAtMs > 0) c.tell("hexpire", 1);
+  if (hash.commit("hset", 1) && expiresAtMs > 0) c.notify("hexpire", 1);
   if (isSet) reply.integer(1);
 }
 

@@ -61,7 +61,7 @@ function dump(c: CommandContext): Uint8Array | null | undefined {
 
 /** Writes some pieces of a hash without fields that expire; false: it has to begin anew. */
 function writePieces({ hash }: CommandContext, to: RdbWriter, from: number, end: number): boolean {
-  if (!hash.goOn()) return false;
+  if (!hash.resume()) return false;
   if (from === 0) beginHash(to, hash.lastingCount, 0);
   hash.rewind(from, end);
   writeFields(to, hash, 0);

@@ -1,5 +1,10 @@
 // HSCAN and HRANDFIELD: fields of a hash in steps, and at random.
-import { NOT_AN_INTEGER, OUT_OF_LONG_RANGE, OUT_OF_RANGE, SYNTAX } from "../error_replies.ts";
+import {
+  NOT_AN_INTEGER,
+  OUT_OF_LONG_RANGE,
+  OUT_OF_RANGE,
+  SYNTAX,
+} from "../../protocol/error_replies.ts";
 import { INT64_MIN, parseBigInteger } from "../../bytes/number_format.ts";
 import { latin1 } from "../../bytes/latin1.ts";
 import { RANDOM_FIELDS_MAX } from "../../limits.ts";

@@ -1,5 +1,5 @@
 // Commands that store and read hashes; they know no lock and no protocol.
-import { wrongArity } from "../error_replies.ts";
+import { wrongArity } from "../../protocol/error_replies.ts";
 import {
   ALL_FIELDS,
   CHANGE,
@@ -10,8 +10,8 @@ import {
   READ,
 } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { KEEP_EXPIRY } from "./hash_access.ts";
-import { NAMES, VALUES } from "./hash_reading.ts";
+import { KEEP_EXPIRY } from "../../keyspace/hash_access.ts";
+import { NAMES, VALUES } from "../../keyspace/hash_reading.ts";
 import { overwriteSeenField, replySeenField, seenValueBytes, UNSEEN } from "./hinted_field.ts";
 
 /** HSET key field value [field value ...]; −1: it has replied, or has to run again. */
@@ -90,7 +90,7 @@ function readCommand(what: number) {
     if (found < 0) return;
     const { pieces } = hash;
     if (pieces > 0) {
-      return c.longReads.run(c, {
+      return c.runners.longReads.run(c, {
         pieces,
         read: (from, end) => replyPieces(c, what, from, end),
       });
@@ -103,7 +103,7 @@ function readCommand(what: number) {
 /** Replies with some pieces of a hash that takes long; false: it has to begin anew. */
 function replyPieces(c: CommandContext, what: number, from: number, end: number): boolean {
   const { hash } = c;
-  if (!hash.goOn()) return false;
+  if (!hash.resume()) return false;
   if (from === 0) replyHead(c, what, hash.count());
   hash.replyAll(what, from, end);
   return true;

@@ -83,6 +83,6 @@ export function overwriteSeenField(
     effects.elements(SET_FIELDS, c.key(keyIndex), 1);
     effects.field(view, start, end, 0, view, valueStart, valueEnd);
   }
-  if (c.store.isObserved(shard)) c.tell("hset", keyIndex);
+  if (c.store.isObserved(shard)) c.notify("hset", keyIndex);
   return true;
 }

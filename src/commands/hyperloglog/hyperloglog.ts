@@ -1,5 +1,5 @@
 // PFADD, PFCOUNT and PFMERGE: how many different elements there were, in 12 KiB at most; they know no lock.
-import { CORRUPTED_SKETCH, NO_SKETCH } from "../error_replies.ts";
+import { CORRUPTED_SKETCH, NO_SKETCH } from "../../protocol/error_replies.ts";
 import { fillPieces } from "../../bytes/piecewise_bytes.ts";
 import { record } from "../../store/store.ts";
 import {
@@ -43,29 +43,29 @@ function readSketch(c: CommandContext): Uint8Array | null {
 /** Stores what a sketch has become that was `before`; false: no memory, return without reply. */
 function store(c: CommandContext, sketch: Sketch, before: Uint8Array | null): boolean {
   if (before !== null && isDense(before)) return storeRegisters(c, sketch);
-  const isThere = c.ref !== 0, expiresAtMs = isThere ? c.expiresAtMs : c.openExpiry(1);
+  const isThere = c.ref !== 0, expiresAtMs = isThere ? c.expiresAtMs : c.defaultExpiry(1);
   const softEndsAtMs = isThere ? record.softEndsAtMsOf(c.shard, c.ref) : 0;
   sketch.touch();
-  if (!c.putBytes(1, sketch.bytes, expiresAtMs, undefined, softEndsAtMs)) return false;
-  c.tell("pfadd", 1);
+  if (!c.string.putBytes(1, sketch.bytes, expiresAtMs, undefined, softEndsAtMs)) return false;
+  c.notify("pfadd", 1);
   return true;
 }
 
 /** `store()` for one that was dense before: what was changed is written in its place, and the log has no more than that. */
 function storeRegisters(c: CommandContext, sketch: Sketch): boolean {
   const { changedFrom, changedTo } = sketch;
-  if (changedTo > 0 && !c.hasLogRoom(changedTo - changedFrom)) return false;
-  if (!c.openString(1, DENSE_BYTES)) return false;
+  if (changedTo > 0 && !c.hasLogSpace(changedTo - changedFrom)) return false;
+  if (!c.string.openString(1, DENSE_BYTES)) return false;
   sketch.touch();
   if (c.byteAt(STALE) !== sketch.bytes[STALE]) {
-    c.setByte(STALE, sketch.bytes[STALE]);
-    c.changed(1, STALE, STALE + 1);
+    c.string.setByte(STALE, sketch.bytes[STALE]);
+    c.string.changed(1, STALE, STALE + 1);
   }
   if (changedTo > 0) {
     fillPieces(c, changedFrom, sketch.bytes.subarray(changedFrom, changedTo));
-    c.changed(1, changedFrom, changedTo);
+    c.string.changed(1, changedFrom, changedTo);
   }
-  c.tell("pfadd", 1);
+  c.notify("pfadd", 1);
   return true;
 }
 

@@ -5,7 +5,7 @@
 import { jsonFault } from "../../bytes/json_syntax.ts";
 import type { ValueSource } from "../../protocol/reply_writer.ts";
 import { type PinnedBlock, TYPE_JSON } from "../../store/store.ts";
-import { SYNTAX, WRONG_TYPE } from "../error_replies.ts";
+import { SYNTAX, WRONG_TYPE } from "../../protocol/error_replies.ts";
 import {
   CHANGE,
   CHANGE_ALL,
@@ -52,8 +52,8 @@ function set(c: CommandContext): void {
   const isThere = c.findForChange(1) !== 0;
   if (isThere && !requireJson(c)) return;
   if (c.argCount === 5 && c.argIs(4, "NX") === isThere) return c.reply.nil();
-  if (!c.putText(1, 3, c.openExpiry(1), TYPE_JSON)) return;
-  c.tell("json.set", 1);
+  if (!c.string.putText(1, 3, c.defaultExpiry(1), TYPE_JSON)) return;
+  c.notify("json.set", 1);
   c.reply.ok();
 }
 

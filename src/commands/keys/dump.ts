@@ -1,6 +1,12 @@
 // DUMP and RESTORE: values as payloads of Redis's own format, between servers.
 import { fromWallMs } from "../../clock.ts";
-import { BAD_FORMAT, BAD_PAYLOAD, BUSY_KEY, NOT_AN_INTEGER, SYNTAX } from "../error_replies.ts";
+import {
+  BAD_FORMAT,
+  BAD_PAYLOAD,
+  BUSY_KEY,
+  NOT_AN_INTEGER,
+  SYNTAX,
+} from "../../protocol/error_replies.ts";
 import { UnknownType } from "../../rdb/module.ts";
 import { readPayload, TOO_LONG, WRONG_FORMAT, WRONG_PAYLOAD } from "../../rdb/payload.ts";
 import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
@@ -71,7 +77,7 @@ function restore(c: CommandContext): void {
   const { accessClock } = c;
   if (idleS > 0 || useCount >= 0) c.accessClock = stampBefore(c, idleS, useCount);
   if (kind.restore(c, value, live, expiresAtMs)) {
-    c.tell("restore", 1);
+    c.notify("restore", 1);
     c.reply.ok();
   }
   c.accessClock = accessClock;

@@ -1,5 +1,5 @@
 // What HSCAN and SSCAN have in common: options, and the head of the reply.
-import { NOT_AN_INTEGER, SYNTAX } from "../error_replies.ts";
+import { NOT_AN_INTEGER, SYNTAX } from "../../protocol/error_replies.ts";
 import { globMatches, PATTERN_BYTES_MAX } from "../../bytes/glob.ts";
 import type { CommandContext } from "../context/context.ts";
 import { argPosition } from "../strings/string_ranges.ts";

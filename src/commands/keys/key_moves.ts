@@ -1,5 +1,5 @@
 // Commands that give an entry another name or another database: RENAME, COPY, MOVE, SWAPDB.
-import { NO_SUCH_KEY, SAME_OBJECTS, SYNTAX } from "../error_replies.ts";
+import { NO_SUCH_KEY, SAME_OBJECTS, SYNTAX } from "../../protocol/error_replies.ts";
 import { CHANGE_ALL, type Command, defineCommand, keyAt } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import type { ChangeEvent } from "../../store/store.ts";
@@ -38,7 +38,7 @@ function moveTo(
   if (!kindOf(c).copy(c, 1, toIndex, c.expiresAtMs)) return false;
   c.findForChange(1);
   c.remove(1, fromEvent);
-  c.tell(toEvent, toIndex);
+  c.notify(toEvent, toIndex);
   return true;
 }
 
@@ -94,7 +94,7 @@ function copy(c: CommandContext): void {
   if (c.findForChange(TARGET) !== 0 && !replaces) return c.reply.integer(0);
   c.findForChange(1);
   if (!kindOf(c).copy(c, 1, TARGET, c.expiresAtMs)) return;
-  c.tell("copy_to", TARGET);
+  c.notify("copy_to", TARGET);
   c.reply.integer(1);
 }
 

@@ -4,7 +4,7 @@
 // there from start to end is met at least once, whatever grows or shrinks meanwhile.
 import { record, type Shard, type Store } from "../../store/store.ts";
 import { globMatches } from "../../bytes/glob.ts";
-import { NameList } from "../context/name_list.ts";
+import { NameList } from "../../keyspace/name_list.ts";
 
 /** Chains of the index under one hold of a lock: about a thousand entries. */
 const CHAINS_PER_STEP = 256;

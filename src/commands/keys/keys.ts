@@ -1,6 +1,6 @@
 // Commands for keys whatever they hold: there or not, gone, for how long.
 import { toWallMs } from "../../clock.ts";
-import { invalidExpire, NOT_AN_INTEGER } from "../error_replies.ts";
+import { invalidExpire, NOT_AN_INTEGER } from "../../protocol/error_replies.ts";
 import {
   CHANGE,
   CHANGE_EACH,
@@ -64,7 +64,7 @@ function expire(name: string, form: TimeForm): (c: CommandContext) => void {
     const given = readMoment(c, 2, form);
     if (given !== given) return c.reply.error(NOT_AN_INTEGER);
     if (given === OUT_OF_RANGE) return c.reply.error(invalidExpire(name));
-    const moment = form.isRelative ? c.spreadExpiry(given) : given;
+    const moment = form.isRelative ? c.jitteredExpiry(given) : given;
     if (c.findForChange(1) === 0 || !isMet(condition, moment, c.expiresAtMs)) {
       return c.reply.integer(0);
     }

@@ -1,6 +1,6 @@
 // OBJECT and MEMORY: how an entry is held, what it takes, and what all of them take.
 import { BY_FREQUENCY, NO_EVICTION } from "../../config/eviction_policies.ts";
-import { NO_LFU, NO_LRU, SYNTAX } from "../error_replies.ts";
+import { NO_LFU, NO_LRU, SYNTAX } from "../../protocol/error_replies.ts";
 import { type Command, defineCommand, defineContainer, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { clockKind, idleS, useCount } from "./entry_clock.ts";

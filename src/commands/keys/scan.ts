@@ -1,10 +1,10 @@
 // SCAN, KEYS, RANDOMKEY: walks over all keys in steps, whose cursor any worker can go on with.
-import { keysTooLarge, NOT_AN_INTEGER, SYNTAX } from "../error_replies.ts";
+import { keysTooLarge, NOT_AN_INTEGER, SYNTAX } from "../../protocol/error_replies.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import { type Command, defineCommand } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { PATTERN_BYTES_MAX } from "../../bytes/glob.ts";
-import type { NameList } from "../context/name_list.ts";
+import type { NameList } from "../../keyspace/name_list.ts";
 import { KeyWalk } from "./key_walk.ts";
 import { inTurns } from "../context/turns.ts";
 import { VALUE_KINDS } from "../value_kinds.ts";

@@ -1,5 +1,10 @@
 // GETLEASE and LEASE: of many clients that miss the same value one computes it, and the others wait for it or take the old one.
-import { LEASE_TIME, NOT_AN_INTEGER, SYNTAX, TOO_MANY_LEASES } from "../error_replies.ts";
+import {
+  LEASE_TIME,
+  NOT_AN_INTEGER,
+  SYNTAX,
+  TOO_MANY_LEASES,
+} from "../../protocol/error_replies.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import { type LeasedKey, record, TYPE_STRING } from "../../store/store.ts";
 import { CHANGE, type Command, defineCommand, keyAt, OWN_SINCE, READ } from "../define_command.ts";
@@ -140,7 +145,7 @@ function wait(c: CommandContext, key: LeasedKey, endsAtMs: number): void {
   const { session, leases } = c, { leaseMs, waitMs, isTied } = options;
   const token = c.store.leases.takeToken();
   const args = ["LEASE", `${leaseMs}`, "TOKEN", `${token}`].map((word) => encoder.encode(word));
-  c.waits.begin(c, {
+  c.runners.waits.begin(c, {
     timeoutMs: waitMs,
     type: TYPE_STRING,
     command: "getlease",
@@ -181,7 +186,7 @@ function lease(c: CommandContext): void {
   if (!leases.renew(shard, key, token, lastsMs)) return c.reply.integer(0);
   const endsAtMs = lastsMs === 0 ? 0 : leases.nowMs() + lastsMs;
   c.leases.retie(c.session, token, endsAtMs);
-  if (lastsMs === 0) c.waits.note(c, 1);
+  if (lastsMs === 0) c.runners.waits.note(c, 1);
   else if (c.store.waits.isAwaited(shard, { ...key, type: 0 })) c.leases.watch(key, endsAtMs, 0);
   c.reply.integer(1);
 }

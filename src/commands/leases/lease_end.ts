@@ -6,5 +6,5 @@ export function endLease(c: CommandContext, index: number): void {
   const { hash, database } = c.key(index), { leases } = c.store, shard = c.store.shardOf(hash);
   if (!leases.mayWant(shard.number, hash)) return;
   leases.end(shard, { hash, database, bytes: c.argBytes(index) });
-  c.waits.note(c, index);
+  c.runners.waits.note(c, index);
 }

@@ -1,15 +1,43 @@
 // DELPREFIX: a new version of a model makes all that the old one has answered worthless.
 import { type Command, defineCommand, keyPrefixes, OWN_SINCE } from "../define_command.ts";
-import type { CommandContext } from "../context/context.ts";
-import { EMPTY_PREFIX } from "../error_replies.ts";
+import type { CommandContext, Finish } from "../context/context.ts";
+import { EMPTY_PREFIX, logFailed } from "../../protocol/error_replies.ts";
+import { record, type Shard } from "../../store/store.ts";
+import { createBulkDelete, writeFailure } from "../context/bulk_deletion.ts";
 
 /** DELPREFIX prefix [prefix ...] */
 function delprefix(c: CommandContext): void {
   const prefixes: Uint8Array[] = [];
   for (let i = 1; i < c.argCount; i++) prefixes.push(c.argBytes(i).slice());
   if (prefixes.some(({ length }) => length === 0)) return c.reply.error(EMPTY_PREFIX);
-  const removal = c.removals.byPrefix(c.session.database, prefixes);
-  c.park(removal.then((count) => (reply) => reply.integer(count)));
+  const { database } = c.session, deletion = createBulkDelete(c);
+  // First, because a value that is stored under an older lease would otherwise survive the scan.
+  endLeases(c, prefixes);
+  const hasPrefix = (shard: Shard, ref: number) => {
+    const start = record.keyStartOf(shard, ref), length = record.keyBytesOf(shard, ref);
+    return prefixes.some((prefix) =>
+      prefix.length <= length && prefix.every((byte, i) => shard.u8[start + i] === byte)
+    );
+  };
+  c.park(
+    deletion.deleteAll(hasPrefix, database).then((isComplete): Finish => {
+      const error = isComplete ? null : logFailed(writeFailure(c) ?? "");
+      return (reply) => error === null ? reply.integer(deletion.count) : reply.error(error);
+    }),
+  );
+}
+
+function endLeases(
+  { store, session, runners }: CommandContext,
+  prefixes: readonly Uint8Array[],
+): void {
+  for (const shard of store.shards) {
+    if (store.leases.countIn(shard) === 0) continue;
+    store.lockReading(shard);
+    for (const prefix of prefixes) store.leases.endPrefix(shard, session.database, prefix);
+    store.unlockReading(shard);
+  }
+  runners.waits.wakeAll();
 }
 
 export const PREFIX_COMMANDS: readonly Command[] = [defineCommand({

@@ -1,7 +1,7 @@
 // RPOPLPUSH, LMOVE and LMPOP: elements from one list into another, and from the first of several that has any.
 import { CHANGE_ALL, type Command, countedKeys, defineCommand, keyAt } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { COUNT_TOO_SMALL, NUMKEYS_NOT_POSITIVE, SYNTAX } from "../error_replies.ts";
+import { COUNT_TOO_SMALL, NUMKEYS_NOT_POSITIVE, SYNTAX } from "../../protocol/error_replies.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 import { popElements } from "./lists.ts";
 
@@ -29,7 +29,7 @@ export function moveElement(c: CommandContext, fromFirst: boolean, toFirst: bool
   list.list.seekEnd(fromFirst);
   const element = list.copyElement();
   if (list.findForChange(2) < 0) return STOPPED;
-  if (element.length > ADMITTED_BYTES_MAX && !c.hasLogRoom(element.length)) return STOPPED;
+  if (element.length > ADMITTED_BYTES_MAX && !c.hasLogSpace(element.length)) return STOPPED;
   // It is pushed first: so a list that it is moved within stays, and keeps its expiry, also where it is the only element.
   if (!list.pushCopy(2, element, toFirst)) return STOPPED;
   list.findForChange(1);

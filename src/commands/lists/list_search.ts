@@ -1,7 +1,13 @@
 // LINSERT, LPOS and LREM: what looks for an element by its bytes.
 import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { LPOS_COUNT, LPOS_MAXLEN, LPOS_RANK, NOT_AN_INTEGER, SYNTAX } from "../error_replies.ts";
+import {
+  LPOS_COUNT,
+  LPOS_MAXLEN,
+  LPOS_RANK,
+  NOT_AN_INTEGER,
+  SYNTAX,
+} from "../../protocol/error_replies.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 
 /** LINSERT key BEFORE | AFTER pivot element */

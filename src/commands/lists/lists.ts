@@ -8,7 +8,7 @@ import {
   NO_SUCH_KEY,
   OUT_OF_RANGE_POSITIVE,
   wrongArity,
-} from "../error_replies.ts";
+} from "../../protocol/error_replies.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 
 /** LPUSH key element [element ...], RPUSH, and LPUSHX and RPUSHX, which make no list */
@@ -142,7 +142,7 @@ function ltrim(c: CommandContext): void {
     if (from > 0) ranges.push(0, from);
     if (end < count) ranges.push(end, count - end);
   }
-  if (ranges.length === 0) c.tell("ltrim", 1);
+  if (ranges.length === 0) c.notify("ltrim", 1);
   else if (!list.removeRanges(1, "ltrim")) return;
   reply.ok();
 }

@@ -1,7 +1,7 @@
 // PUBLISH and SPUBLISH, and PUBSUB, which tells who listens.
 import { globMatches, PATTERN_BYTES_MAX } from "../../bytes/glob.ts";
 import { CHANNEL, PATTERN, SHARD_CHANNEL } from "../../messages/messages.ts";
-import { MESSAGES_FULL, SYNTAX, wrongSubcommand } from "../error_replies.ts";
+import { MESSAGES_FULL, SYNTAX, wrongSubcommand } from "../../protocol/error_replies.ts";
 import {
   type Command,
   defineCommand,

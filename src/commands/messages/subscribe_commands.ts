@@ -1,6 +1,6 @@
 // SUBSCRIBE and its like: a reply for each name, which says how many the client has.
 import { CHANNEL, type NameKind, PATTERN, SHARD_CHANNEL } from "../../messages/messages.ts";
-import { CHANNELS_FULL, channelTooLong } from "../error_replies.ts";
+import { CHANNELS_FULL, channelTooLong } from "../../protocol/error_replies.ts";
 import { type Command, defineCommand, nameRange, shardChannels } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 

@@ -18,7 +18,7 @@ export const EVAL_COMMANDS: readonly Command[] = [
     since: "2.6.0",
     complexity: "Depends on the script that is executed.",
     summary: "Run a script in Lua",
-    run: (c) => c.scripts.run(c, BY_TEXT),
+    run: (c) => c.runners.scripts.run(c, BY_TEXT),
   }),
   defineCommand({
     name: "evalsha",
@@ -30,7 +30,7 @@ export const EVAL_COMMANDS: readonly Command[] = [
     since: "2.6.0",
     complexity: "Depends on the script that is executed.",
     summary: "Run a script that the server has, by its SHA-1",
-    run: (c) => c.scripts.run(c, BY_SHA1),
+    run: (c) => c.runners.scripts.run(c, BY_SHA1),
   }),
   defineCommand({
     name: "eval_ro",
@@ -42,7 +42,7 @@ export const EVAL_COMMANDS: readonly Command[] = [
     since: "7.0.0",
     complexity: "Depends on the script that is executed.",
     summary: "Run a script that changes nothing",
-    run: (c) => c.scripts.run(c, READ_BY_TEXT),
+    run: (c) => c.runners.scripts.run(c, READ_BY_TEXT),
   }),
   defineCommand({
     name: "evalsha_ro",
@@ -54,6 +54,6 @@ export const EVAL_COMMANDS: readonly Command[] = [
     since: "7.0.0",
     complexity: "Depends on the script that is executed.",
     summary: "Run a script that the server has and that changes nothing, by its SHA-1",
-    run: (c) => c.scripts.run(c, READ_BY_SHA1),
+    run: (c) => c.runners.scripts.run(c, READ_BY_SHA1),
   }),
 ];

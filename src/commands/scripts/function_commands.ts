@@ -1,5 +1,5 @@
 // FCALL, FCALL_RO, and FUNCTION with its subcommands: what they read and say; libraries are loaded by the engine.
-import * as errors from "../error_replies.ts";
+import * as errors from "../../protocol/error_replies.ts";
 import { toWallMs } from "../../clock.ts";
 import { functionsPayload, readFunctions, WRONG_PAYLOAD } from "../../rdb/functions.ts";
 import { RUNNING_FUNCTION } from "../../store/store.ts";
@@ -14,13 +14,13 @@ function load(c: CommandContext): void {
     if (!c.argIs(i, "REPLACE")) return c.reply.error(`ERR Unknown option given: ${c.argText(i)}`);
   }
   const policy = c.argCount > 3 ? "replaces" : "keeps";
-  const name = c.scripts.addLibraries(c, [c.argBytes(c.argCount - 1).slice()], policy);
+  const name = c.runners.scripts.addLibraries(c, [c.argBytes(c.argCount - 1).slice()], policy);
   if (name !== null) c.reply.bulkText(name);
 }
 
 /** FUNCTION DELETE name */
 function remove(c: CommandContext): void {
-  if (c.scripts.removeLibrary(c, c.argText(2))) c.reply.ok();
+  if (c.runners.scripts.removeLibrary(c, c.argText(2))) c.reply.ok();
 }
 
 /** FUNCTION FLUSH [ASYNC | SYNC] */
@@ -29,7 +29,7 @@ function flush(c: CommandContext): void {
   if (c.argCount === 3 && !c.argIs(2, "ASYNC") && !c.argIs(2, "SYNC")) {
     return c.reply.error("ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
   }
-  if (c.scripts.removeLibrary(c, null)) c.reply.ok();
+  if (c.runners.scripts.removeLibrary(c, null)) c.reply.ok();
 }
 
 /** FUNCTION LIST [LIBRARYNAME pattern] [WITHCODE] */
@@ -43,7 +43,7 @@ function list(c: CommandContext): void {
       return c.reply.error("ERR library name argument was not given");
     } else pattern = c.argBytes(i);
   }
-  const all = c.scripts.libraries.filter(({ name }) =>
+  const all = c.runners.scripts.libraries.filter(({ name }) =>
     pattern === null || globMatches(pattern, encoder.encode(name), true)
   );
   c.reply.array(all.length);
@@ -83,7 +83,7 @@ function stats(c: CommandContext): void {
   const { reply, store } = c, running = store.scriptBoard.list();
   const found = running.find(({ kind }) => kind === RUNNING_FUNCTION);
   if (found === undefined && running.length > 0) return reply.error(errors.busyWith("SCRIPT"));
-  const { libraries } = c.scripts;
+  const { libraries } = c.runners.scripts;
   reply.map(2);
   reply.bulkText("running_script");
   if (found === undefined) reply.nil();
@@ -112,7 +112,7 @@ function stats(c: CommandContext): void {
 
 /** FUNCTION DUMP */
 function dump(c: CommandContext): void {
-  const payload = functionsPayload(c.scripts.libraries.map(({ code }) => code));
+  const payload = functionsPayload(c.runners.scripts.libraries.map(({ code }) => code));
   c.reply.bulk(payload, 0, payload.length);
 }
 
@@ -132,7 +132,7 @@ function restore(c: CommandContext): void {
   const codes = readFunctions(c.argBytes(2), c.services.settings.valueBytesMax);
   if (codes === WRONG_PAYLOAD) return c.reply.error(errors.BAD_PAYLOAD);
   if (typeof codes === "string") return c.reply.error(`ERR ${codes}`);
-  if (c.scripts.addLibraries(c, codes, policy) !== null) c.reply.ok();
+  if (c.runners.scripts.addLibraries(c, codes, policy) !== null) c.reply.ok();
 }
 
 const FUNCTION_SUBCOMMANDS: readonly Command[] = [
@@ -241,7 +241,7 @@ export const FUNCTION_COMMANDS: readonly Command[] = [
     since: "7.0.0",
     complexity: "Depends on the function that is executed.",
     summary: "Call a function",
-    run: (c) => c.scripts.callFunction(c, false),
+    run: (c) => c.runners.scripts.callFunction(c, false),
   }),
   defineCommand({
     name: "fcall_ro",
@@ -253,7 +253,7 @@ export const FUNCTION_COMMANDS: readonly Command[] = [
     since: "7.0.0",
     complexity: "Depends on the function that is executed.",
     summary: "Call a function that changes nothing",
-    run: (c) => c.scripts.callFunction(c, true),
+    run: (c) => c.runners.scripts.callFunction(c, true),
   }),
   defineContainer({
     name: "function",

@@ -1,5 +1,5 @@
 // SCRIPT and its subcommands: the scripts that all workers have, and the end of one that runs for long.
-import * as errors from "../error_replies.ts";
+import * as errors from "../../protocol/error_replies.ts";
 import { type Command, defineCommand, defineContainer } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { RUNNING_SCRIPT } from "../../store/store.ts";
@@ -84,7 +84,7 @@ const SCRIPT_SUBCOMMANDS: readonly Command[] = [
     complexity: "O(N) with N being the length in bytes of the script body.",
     tips: "request_policy:all_nodes response_policy:all_succeeded",
     summary: "Give the server a script, and return its SHA-1",
-    run: (c) => c.scripts.load(c),
+    run: (c) => c.runners.scripts.load(c),
   }),
 ];
 

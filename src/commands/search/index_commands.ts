@@ -10,10 +10,15 @@ import type { KeyAccess } from "../../users/rights.ts";
 import type { EffectLog } from "../../wal/effects.ts";
 import { type Command, defineCommand } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { INDEX_DENIED, logFailed, SYNTAX } from "../error_replies.ts";
+import { INDEX_DENIED, logFailed, SYNTAX } from "../../protocol/error_replies.ts";
 import { CHANGES, EVERY_KEY, mayUsePrefixes, READS } from "../prefix_rights.ts";
-import { dropEntries, logRoom, settleChanges } from "./entry_removal.ts";
+import { settleChanges } from "../../keyspace/bulk_delete.ts";
+import { writeFailure } from "../context/bulk_deletion.ts";
+import { deleteDocuments } from "./document_deletion.ts";
 import { readAddedFields, readDefinition } from "./index_arguments.ts";
+
+/** The most WAL space that dropping an index and its aliases takes. */
+const DROP_LOG_BYTES = 131_072;
 
 /** For so long the reply waits for rows of entries that are there already; then they are made behind it. */
 const FILL_WAIT_MS = 1000;
@@ -139,9 +144,9 @@ function dropIndex(c: CommandContext): void {
   if (c.argCount === 2) return drop() ? c.reply.ok() : c.reply.error(noSuchIndex(name));
   // The index goes last: should the server stop midway, the command can be given again.
   c.park(
-    dropEntries(c, index).then(async (refusal) => {
-      if (refusal !== null) return (reply) => reply.error(logFailed(refusal));
-      await logRoom(effects, searches.nowMs);
+    deleteDocuments(c, index).then(async (isComplete) => {
+      if (!isComplete) return (reply) => reply.error(logFailed(writeFailure(c) ?? ""));
+      while (effects?.admit(DROP_LOG_BYTES, searches.nowMs()) === false) await effects.whenRoom();
       const wasThere = drop();
       settleChanges(store, effects);
       return (reply) => wasThere ? reply.ok() : reply.error(noSuchIndex(name));

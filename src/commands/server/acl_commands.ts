@@ -1,7 +1,7 @@
 // ACL and its subcommands: users, their rules, and what they were refused.
 import { argumentsFrom, type Command, defineCommand, defineContainer } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { NOT_AN_INTEGER, wrongArity, wrongSubcommand } from "../error_replies.ts";
+import { NOT_AN_INTEGER, wrongArity, wrongSubcommand } from "../../protocol/error_replies.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import { type DenialEntry, merged } from "../../users/denial_log.ts";
 import { denialText } from "../../users/denial_text.ts";

@@ -9,7 +9,7 @@ import {
   flagsOf,
   listedSubcommands,
 } from "../define_command.ts";
-import { SYNTAX } from "../error_replies.ts";
+import { SYNTAX } from "../../protocol/error_replies.ts";
 import { writeDocs } from "./command_docs.ts";
 import { listedKeySpecs, writeInfo, writeStatuses } from "./command_info.ts";
 import type { CommandTable } from "../command_table.ts";

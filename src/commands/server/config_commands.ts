@@ -1,6 +1,6 @@
 // CONFIG and its subcommands: the parameters by Redis's names.
 import { setParameters, withRedisParameters } from "../../config/parameters.ts";
-import { MAXMEMORY_WHILE_LOADING, NO_CONFIG_FILE, SYNTAX } from "../error_replies.ts";
+import { MAXMEMORY_WHILE_LOADING, NO_CONFIG_FILE, SYNTAX } from "../../protocol/error_replies.ts";
 import { ProcessState } from "../../config/settings.ts";
 import {
   type Command,

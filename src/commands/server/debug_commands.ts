@@ -1,7 +1,7 @@
 // DEBUG and its subcommands, for testing servers and clients.
 import type { CommandContext } from "../context/context.ts";
 import { type Command, defineCommand, defineContainer } from "../define_command.ts";
-import { SYNTAX } from "../error_replies.ts";
+import { SYNTAX } from "../../protocol/error_replies.ts";
 import { idleS } from "../keys/entry_clock.ts";
 import { kindOf } from "../value_kinds.ts";
 import { debugProtocol } from "./debug_protocol.ts";

@@ -1,5 +1,5 @@
 // What a server without modules answers to MODULE, and how WAIT waits for replicas.
-import * as errors from "../error_replies.ts";
+import * as errors from "../../protocol/error_replies.ts";
 import { type Command, defineCommand, defineContainer } from "../define_command.ts";
 import { type ClusterBoard, NODE_PRIMARY } from "../../process/cluster_board.ts";
 import { usualLevel } from "../cluster/consistency_choice.ts";

@@ -1,5 +1,5 @@
 // MONITOR: from here on the client is told every command that anybody runs.
-import { MONITOR_IN_MULTI } from "../error_replies.ts";
+import { MONITOR_IN_MULTI } from "../../protocol/error_replies.ts";
 import { type Command, defineCommand } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 

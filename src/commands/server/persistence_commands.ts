@@ -1,5 +1,5 @@
 // Commands about snapshots and log: they ask main, which asks the keeper; nothing is written here.
-import { SYNTAX } from "../error_replies.ts";
+import { SYNTAX } from "../../protocol/error_replies.ts";
 import { type Command, defineCommand, OWN_SINCE } from "../define_command.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 

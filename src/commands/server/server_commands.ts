@@ -1,6 +1,6 @@
 // Commands about the server as a whole: its size, emptying it, its clock, its end.
 import { toWallMs } from "../../clock.ts";
-import { SYNTAX } from "../error_replies.ts";
+import { SYNTAX } from "../../protocol/error_replies.ts";
 import { type Command, defineCommand, OWN_SINCE } from "../define_command.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { CommandContext, Finish } from "../context/context.ts";

@@ -2,7 +2,7 @@
 import { type Command, defineCommand, defineContainer } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
-import { wrongSubcommand } from "../error_replies.ts";
+import { wrongSubcommand } from "../../protocol/error_replies.ts";
 import {
   mergeSlowLogs,
   type SlowEntry,

@@ -6,7 +6,7 @@ import {
   NUMKEYS_NOT_POSITIVE,
   NUMKEYS_TOO_LARGE,
   SYNTAX,
-} from "../error_replies.ts";
+} from "../../protocol/error_replies.ts";
 import type { ChangeEvent, MemberSet } from "../../store/store.ts";
 import {
   CHANGE_ALL,
@@ -18,9 +18,9 @@ import {
   READ_ALL,
 } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { NameList } from "../context/name_list.ts";
+import { NameList } from "../../keyspace/name_list.ts";
 import { argPosition } from "../strings/string_ranges.ts";
-import { replyMember } from "./set_access.ts";
+import { replyMember } from "../../keyspace/set_access.ts";
 
 type Sources = readonly (MemberSet | null)[];
 /** Gives the result of an operation; null: it needs the lock for that. */
@@ -99,7 +99,7 @@ function storeLargeUnion(c: CommandContext, sources: Sources, event: ChangeEvent
   }
   c.findForChange(1);
   if (c.members.putUnion(1, sets)) {
-    c.tell(event, 1);
+    c.notify(event, 1);
     c.reply.integer(c.members.set.count);
   }
   return true;
@@ -115,8 +115,8 @@ function storeResult(operation: Operation, event: ChangeEvent): (c: CommandConte
     if (found === null) return;
     const isThere = c.findForChange(1) !== 0;
     if (found.count > 0) {
-      if (!c.members.putWhole(1, found, c.openExpiry(1))) return;
-      c.tell(event, 1);
+      if (!c.members.putWhole(1, found, c.defaultExpiry(1))) return;
+      c.notify(event, 1);
     } else if (isThere) c.remove(1);
     c.reply.integer(found.count);
   };

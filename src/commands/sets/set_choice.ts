@@ -5,15 +5,15 @@ import {
   OUT_OF_RANGE,
   OUT_OF_RANGE_POSITIVE,
   SYNTAX,
-} from "../error_replies.ts";
+} from "../../protocol/error_replies.ts";
 import { INT64_MIN, parseBigInteger } from "../../bytes/number_format.ts";
 import { RANDOM_FIELDS_MAX } from "../../limits.ts";
 import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { NameList } from "../context/name_list.ts";
+import { NameList } from "../../keyspace/name_list.ts";
 import { isAskedFor, LOOKS_MAX, readScanOptions, replyStep } from "../keys/element_scan.ts";
 import { readCursor } from "../keys/scan.ts";
-import { replyMember } from "./set_access.ts";
+import { replyMember } from "../../keyspace/set_access.ts";
 
 /** Of more than one member in so many, a walk over all costs less than drawing until all differ. */
 const WALK_FROM_PART = 3;

@@ -50,7 +50,7 @@ function dump(c: CommandContext): Uint8Array | null | undefined {
 
 /** Writes some pieces of a large set; false: it has to begin anew. */
 function writePieces({ members }: CommandContext, to: RdbWriter, from: number, end: number) {
-  if (!members.goOn(from, end)) return false;
+  if (!members.resume(from, end)) return false;
   if (from === 0) beginSet(to, members.set.count);
   writeMembers(to, members.set);
   return true;

@@ -1,10 +1,10 @@
 // Commands that change and read one set, and SMOVE; they know no lock and no protocol.
-import { WRONG_TYPE } from "../error_replies.ts";
+import { WRONG_TYPE } from "../../protocol/error_replies.ts";
 import { TYPE_SET } from "../../store/store.ts";
 import { CHANGE, CHANGE_ALL, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { isSameKey } from "../keys/key_moves.ts";
-import { replyMember } from "./set_access.ts";
+import { replyMember } from "../../keyspace/set_access.ts";
 
 /** SADD key member [member ...] */
 function sadd(c: CommandContext): void {
@@ -41,7 +41,7 @@ function smove(c: CommandContext): void {
   members.findForChange(1);
   members.remove(3);
   members.commit("srem", 1);
-  if (added > 0) c.tell("sadd", 2);
+  if (added > 0) c.notify("sadd", 2);
   c.reply.integer(1);
 }
 
@@ -73,7 +73,7 @@ function smembers(c: CommandContext): void {
   if (!members.mayWalk()) return;
   const { pieces } = members;
   if (pieces > 0) {
-    return c.longReads.run(c, { pieces, read: (from, end) => replyPieces(c, from, end) });
+    return c.runners.longReads.run(c, { pieces, read: (from, end) => replyPieces(c, from, end) });
   }
   c.reply.set(set.count);
   for (set.rewind(); set.next();) replyMember(c, set);
@@ -82,7 +82,7 @@ function smembers(c: CommandContext): void {
 /** Replies with some pieces of a large set; false: it has to begin anew. */
 function replyPieces(c: CommandContext, from: number, end: number): boolean {
   const { members, members: { set } } = c;
-  if (!members.goOn(from, end)) return false;
+  if (!members.resume(from, end)) return false;
   if (from === 0) c.reply.set(set.count);
   while (set.next()) replyMember(c, set);
   return true;

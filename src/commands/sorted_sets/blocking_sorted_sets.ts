@@ -14,7 +14,7 @@ import {
   waitForKeys,
 } from "../context/key_waits.ts";
 import { TYPE_SORTED_SET } from "../../store/store.ts";
-import { ScoredMembers } from "./scored_members.ts";
+import { ScoredMembers } from "../../keyspace/scored_members.ts";
 import { popFirstSet, popMembers, readMemberPop } from "./sorted_set_pops.ts";
 
 /** BZPOPMIN key [key ...] timeout, BZPOPMAX */

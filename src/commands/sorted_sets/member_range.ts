@@ -2,7 +2,7 @@
 import { parseBound } from "../../bytes/double_text.ts";
 import type { SortedSet } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
-import { BAD_LEX_RANGE, BAD_SCORE_RANGE, NOT_AN_INTEGER } from "../error_replies.ts";
+import { BAD_LEX_RANGE, BAD_SCORE_RANGE, NOT_AN_INTEGER } from "../../protocol/error_replies.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 
 export type RangeKind = "rank" | "score" | "lex";

@@ -2,8 +2,8 @@
 // all keys.
 import { type MemberSet, type SortedSet, TYPE_SET, TYPE_SORTED_SET } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
-import { WRONG_TYPE } from "../error_replies.ts";
-import { LOG_BYTES_PER_MEMBER } from "./sorted_set_access.ts";
+import { WRONG_TYPE } from "../../protocol/error_replies.ts";
+import { LOG_BYTES_PER_MEMBER } from "../../keyspace/sorted_set_access.ts";
 
 /** What members are in, readable to 3 bytes past each. */
 interface Memory {

@@ -1,6 +1,6 @@
 // Members of several sorted sets together, each with the score that it has come to so far; knows no command.
 import type { Store } from "../../store/store.ts";
-import { ScoredMembers } from "./scored_members.ts";
+import { ScoredMembers } from "../../keyspace/scored_members.ts";
 
 /** Entries of the table of hashes, a power of two; two words each. */
 const TABLE_AT_START = 256;

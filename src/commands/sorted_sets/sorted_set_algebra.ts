@@ -13,10 +13,15 @@ import {
 } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import type { Store } from "../../store/store.ts";
-import { BAD_WEIGHT, LIMIT_NEGATIVE, NOT_AN_INTEGER, SYNTAX } from "../error_replies.ts";
+import {
+  BAD_WEIGHT,
+  LIMIT_NEGATIVE,
+  NOT_AN_INTEGER,
+  SYNTAX,
+} from "../../protocol/error_replies.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 import { ScoreSums } from "./score_sums.ts";
-import { ScoredMembers } from "./scored_members.ts";
+import { ScoredMembers } from "../../keyspace/scored_members.ts";
 import { openSources, type ScoreSource } from "./score_source.ts";
 
 type Operation = "union" | "inter" | "diff" | "card";
@@ -165,7 +170,7 @@ function storeCommand(
         (most, each) => Math.max(most, each?.logBytes ?? 0),
         0,
       );
-      if (!c.hasLogRoom(logBytes)) return;
+      if (!c.hasLogSpace(logBytes)) return;
     }
     const members = compute(c.store, operation, request).inOrder();
     if (c.sortedSet.storeResult(1, members, event)) c.reply.integer(members.count);

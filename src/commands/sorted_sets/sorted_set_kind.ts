@@ -7,7 +7,7 @@ import type { SortedSet } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
 import { dumpElements } from "../context/long_dump.ts";
 import type { ValueKind } from "../value_kind.ts";
-import { ScoredMembers } from "./scored_members.ts";
+import { ScoredMembers } from "../../keyspace/scored_members.ts";
 
 export const SORTED_SET_KIND: ValueKind = {
   name: "zset",

@@ -15,12 +15,12 @@ import {
   NUMKEYS_NOT_POSITIVE,
   OUT_OF_RANGE_POSITIVE,
   SYNTAX,
-} from "../error_replies.ts";
+} from "../../protocol/error_replies.ts";
 import { readCount } from "../hashes/hash_scan.ts";
 import { isAskedFor, LOOKS_MAX, readScanOptions, replyStep } from "../keys/element_scan.ts";
 import { readCursor } from "../keys/scan.ts";
 import { argPosition } from "../strings/string_ranges.ts";
-import { ScoredMembers } from "./scored_members.ts";
+import { ScoredMembers } from "../../keyspace/scored_members.ts";
 
 /** ZPOPMIN key [count], ZPOPMAX key [count] */
 function popCommand(isMax: boolean) {

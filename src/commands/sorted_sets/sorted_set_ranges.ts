@@ -3,10 +3,15 @@ import { LONG_READ_ELEMENTS } from "../../limits.ts";
 import { CHANGE, CHANGE_ALL, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { readElements } from "../context/long_read.ts";
-import { LEX_WITH_SCORES, LIMIT_OF_RANKS, NOT_AN_INTEGER, SYNTAX } from "../error_replies.ts";
+import {
+  LEX_WITH_SCORES,
+  LIMIT_OF_RANKS,
+  NOT_AN_INTEGER,
+  SYNTAX,
+} from "../../protocol/error_replies.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 import { MemberRange, type RangeKind } from "./member_range.ts";
-import { ScoredMembers } from "./scored_members.ts";
+import { ScoredMembers } from "../../keyspace/scored_members.ts";
 
 const range = new MemberRange();
 

@@ -9,7 +9,7 @@ import {
   NX_WITH_GT_OR_LT,
   NX_WITH_XX,
   SYNTAX,
-} from "../error_replies.ts";
+} from "../../protocol/error_replies.ts";
 
 /** Scores of a ZADD: kept, because there may be many. */
 const scores: number[] = [];

@@ -16,7 +16,7 @@ import {
 } from "../../store/store.ts";
 import { SORTED_BYTES_MAX } from "../../limits.ts";
 import type { CommandContext } from "../context/context.ts";
-import { sortTooLarge, WRONG_TYPE } from "../error_replies.ts";
+import { sortTooLarge, WRONG_TYPE } from "../../protocol/error_replies.ts";
 import type { SortRequest } from "./sort_request.ts";
 import { ValueTexts } from "./value_texts.ts";
 

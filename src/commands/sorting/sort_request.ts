@@ -2,7 +2,12 @@
 import { slotOf } from "../../bytes/slots.ts";
 import { slotOfPrefix } from "../cluster/slot_owner.ts";
 import type { CommandContext } from "../context/context.ts";
-import { NOT_AN_INTEGER, patternDenied, patternInOtherSlots, SYNTAX } from "../error_replies.ts";
+import {
+  NOT_AN_INTEGER,
+  patternDenied,
+  patternInOtherSlots,
+  SYNTAX,
+} from "../../protocol/error_replies.ts";
 import { EVERY_KEY, mayUsePrefixes, READS } from "../prefix_rights.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 import { type KeyPattern, parseKeyPattern } from "./key_pattern.ts";

@@ -2,7 +2,7 @@
 import { parseDouble } from "../../bytes/double_text.ts";
 import { SORTED_BYTES_MAX } from "../../limits.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
-import { NOT_SORTABLE, replyTooLarge, sortTooLarge } from "../error_replies.ts";
+import { NOT_SORTABLE, replyTooLarge, sortTooLarge } from "../../protocol/error_replies.ts";
 import type { SortRequest } from "./sort_request.ts";
 import type { SortSource } from "./sort_reader.ts";
 import { SlicedSort } from "./sliced_sort.ts";

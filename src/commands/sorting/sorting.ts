@@ -12,7 +12,7 @@ import {
 } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { inTurns, inTurnsBefore } from "../context/turns.ts";
-import { SORTED_MEANWHILE, WRONG_TYPE } from "../error_replies.ts";
+import { SORTED_MEANWHILE, WRONG_TYPE } from "../../protocol/error_replies.ts";
 import { isSameKey } from "../keys/key_moves.ts";
 import { runReading } from "../context/locked_read.ts";
 import { keepSorted, takeSorted } from "./kept_jobs.ts";
@@ -34,13 +34,13 @@ function isSortable(c: CommandContext): boolean {
 
 /** Sorts and replies, with no lock held but those of a transaction. */
 function replySorted(c: CommandContext, request: SortRequest): void {
-  const { countLookups, services: { settings } } = c, job = new SortJob(c, request);
+  const { runners, services: { settings } } = c, job = new SortJob(c, request);
   job.begin();
   inTurns(
     c,
     () => job.step(),
     (reply) => {
-      countLookups(job.lookup.hits, job.lookup.misses);
+      runners.countLookups(job.lookup.hits, job.lookup.misses);
       job.replyTo(reply, settings.clientOutputBytesMax);
     },
     () => job.reader.release(),
@@ -74,7 +74,7 @@ function prepareSort(c: CommandContext): boolean {
   job.begin();
   if (!inTurnsBefore(c, () => job.step(), keepSorted(c, job))) return false;
   readAgain = 0;
-  c.countLookups(job.lookup.hits, job.lookup.misses);
+  c.runners.countLookups(job.lookup.hits, job.lookup.misses);
   // Nothing is locked any more then, whatever becomes of the command.
   queueMicrotask(() => job.reader.release());
   if (job.problem === null) return true;
@@ -90,7 +90,7 @@ function storeSorted(c: CommandContext): void {
   if (problem !== null) return c.reply.error(problem);
   const { sorted } = stored!, { count, texts } = sorted, { list } = c;
   if (count > 0) {
-    const expiresAtMs = c.openExpiry(storeIndex);
+    const expiresAtMs = c.defaultExpiry(storeIndex);
     const isStored = list.putEach(storeIndex, count, sorted.lengthBytes, expiresAtMs, (i) => {
       const index = sorted.indexAt(i), start = texts.startOf(index), end = texts.endOf(index);
       const { bytes, view } = texts;
@@ -99,7 +99,7 @@ function storeSorted(c: CommandContext): void {
       return list.list.push(false);
     });
     if (!isStored) return;
-    c.tell("sortstore", storeIndex);
+    c.notify("sortstore", storeIndex);
   } else if (c.findForChange(storeIndex) !== 0) c.remove(storeIndex);
   c.reply.integer(count);
 }
@@ -111,15 +111,13 @@ function storeSorted(c: CommandContext): void {
 function sortAnew(c: CommandContext): boolean {
   const { request } = stored!, { by, gets } = request;
   if (readAgain++ < READ_AGAIN_MAX) {
-    c.isOutOfMemory = true;
-    c.prepare = () => {
+    return c.retry.after(() => {
       const job = stored = new SortJob(c, request);
       job.reader.watch();
       queueMicrotask(() => job.reader.release());
       while (!job.step()) c.services.signOfLife();
       return true;
-    };
-    return false;
+    });
   }
   const job = stored = new SortJob(c, request);
   queueMicrotask(() => job.reader.release());

@@ -4,11 +4,11 @@ import { fromWallMs } from "../../clock.ts";
 import { type Consumer, type Group, type Pending } from "../../store/store.ts";
 import { CHANGE, type Command, defineCommand, keyAt, nameRange } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { SYNTAX } from "../error_replies.ts";
+import { SYNTAX } from "../../protocol/error_replies.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 import { findOrAddConsumer } from "./consumers.ts";
-import { replyEntry, replyId } from "./entry_content.ts";
-import { ROW_LOG_BYTES } from "./stream_access.ts";
+import { replyEntry, replyId } from "../../keyspace/entry_content.ts";
+import { ROW_LOG_BYTES } from "../../keyspace/stream_access.ts";
 import { consumerName, readId, readRangeEnd } from "./stream_arguments.ts";
 import * as errors from "./stream_errors.ts";
 
@@ -105,7 +105,7 @@ function xclaim(c: CommandContext): void {
   const { stream: access } = c, { stream } = access, group = findGroup(c);
   if (group === null) return;
   const minIdleMs = readMinIdle(c, "XCLAIM"), options = minIdleMs < 0 ? null : readClaim(c);
-  if (options === null || !hasLogRoom(c, options.ids.length)) return;
+  if (options === null || !hasLogSpace(c, options.ids.length)) return;
   const { ids, isForced, hasOnlyIds, deliveredAtMs, deliveries, lastId } = options;
   const pendingOf = (id: StreamId) => stream.groups.findPending(group.number, id);
   const mayClaim = (id: StreamId, pending = pendingOf(id)) =>
@@ -140,9 +140,9 @@ function isIdle({ nowMs }: CommandContext, pending: Pending, minIdleMs: number):
 }
 
 /** Whether there is log space for so many rows; if not, the command runs again: return without reply. */
-function hasLogRoom(c: CommandContext, rows: number): boolean {
+function hasLogSpace(c: CommandContext, rows: number): boolean {
   const names = c.argLength(2) + c.argLength(3);
-  return c.hasLogRoom(names + ROW_LOG_BYTES * (rows + 2));
+  return c.hasLogSpace(names + ROW_LOG_BYTES * (rows + 2));
 }
 
 /** False: there is no memory. */
@@ -177,7 +177,7 @@ function xautoclaim(c: CommandContext): void {
     first,
     countMax: left * LOOKED_AT_FACTOR + 1,
   });
-  if (!hasLogRoom(c, Math.min(left, looked.length))) return;
+  if (!hasLogSpace(c, Math.min(left, looked.length))) return;
   const wanted: Pending[] = [], deleted: StreamId[] = [];
   let at = 0;
   for (const most = left * LOOKED_AT_FACTOR; at < Math.min(most, looked.length) && left > 0; at++) {

@@ -36,6 +36,6 @@ export function addConsumer(
     return null;
   }
   access.noteConsumer(group, made);
-  c.tell("xgroup-createconsumer", keyIndex);
+  c.notify("xgroup-createconsumer", keyIndex);
   return made;
 }

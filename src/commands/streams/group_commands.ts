@@ -10,7 +10,7 @@ import {
   nameRange,
 } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { wrongSubcommand } from "../error_replies.ts";
+import { wrongSubcommand } from "../../protocol/error_replies.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 import { addConsumer } from "./consumers.ts";
 import { consumerName, groupName, isSign, readId, readRangeEnd } from "./stream_arguments.ts";
@@ -74,7 +74,7 @@ function create(c: CommandContext): void {
   if (!stream.groups.put(group)) return void access.wantMemory(name.length);
   access.noteGroup(group);
   access.end(KEY);
-  c.tell("xgroup-create", KEY);
+  c.notify("xgroup-create", KEY);
   reply.ok();
 }
 
@@ -89,7 +89,7 @@ function setId(c: CommandContext): void {
   stream.groups.put(changed);
   access.noteGroup(changed);
   access.end(KEY);
-  c.tell("xgroup-setid", KEY);
+  c.notify("xgroup-setid", KEY);
   reply.ok();
 }
 
@@ -102,7 +102,7 @@ function destroy(c: CommandContext): void {
   access.stream.groups.remove(group);
   access.noteRemoved(streamRows.groupName(group.number));
   access.end(KEY);
-  c.tell("xgroup-destroy", KEY);
+  c.notify("xgroup-destroy", KEY);
   reply.integer(1);
 }
 
@@ -128,7 +128,7 @@ function deleteConsumer(c: CommandContext): void {
   groups.removeConsumer(group.number, consumer);
   access.noteRemoved(streamRows.consumerName(group.number, consumer.number));
   access.end(KEY);
-  c.tell("xgroup-delconsumer", KEY);
+  c.notify("xgroup-delconsumer", KEY);
   reply.integer(pending);
 }
 

@@ -13,7 +13,7 @@ import type { CommandContext, WaitedKey } from "../context/context.ts";
 import { waitForKeys } from "../context/key_waits.ts";
 import { isSameKey } from "../keys/key_moves.ts";
 import { findOrAddConsumer } from "./consumers.ts";
-import { replyEntry, replyId } from "./entry_content.ts";
+import { replyEntry, replyId } from "../../keyspace/entry_content.ts";
 import { ReadCounter } from "./read_counter.ts";
 import {
   READ_OPTIONS,
@@ -22,7 +22,7 @@ import {
   replyStreamKey,
   replyStreams,
 } from "./read_arguments.ts";
-import { ROW_LOG_BYTES } from "./stream_access.ts";
+import { ROW_LOG_BYTES } from "../../keyspace/stream_access.ts";
 import { consumerName, isSign, readId } from "./stream_arguments.ts";
 import * as errors from "./stream_errors.ts";
 
@@ -107,7 +107,7 @@ function xreadgroup(c: CommandContext): void {
     const names = c.argLength(groupIndex) + c.argLength(groupIndex + 1) + c.argLength(keyIndex);
     logBytes += names + ROW_LOG_BYTES * (3 + (isAcknowledged ? 0 : ids.length));
   }
-  if (!c.hasLogRoom(logBytes)) return;
+  if (!c.hasLogSpace(logBytes)) return;
   const isServed = ({ seen, ids }: Asked) => seen !== null || ids.length > 0;
   const served = all.filter(isServed).length;
   let hasChanged = false;
@@ -124,7 +124,7 @@ function xreadgroup(c: CommandContext): void {
     if (consumer === null) {
       // What was given to the client of the streams before has to reach it.
       if (!hasChanged) return;
-      c.isOutOfMemory = false;
+      c.retry.clear();
     }
     replyStreamKey(c, keyIndex);
     if (consumer === null) c.reply.array(0);

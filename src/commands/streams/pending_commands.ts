@@ -1,11 +1,11 @@
 // XACK and XPENDING: entries that were given to consumers and are not acknowledged yet.
 import { argPosition } from "../strings/string_ranges.ts";
-import { replyId } from "./entry_content.ts";
+import { replyId } from "../../keyspace/entry_content.ts";
 import { StreamId } from "../../bytes/stream_id.ts";
 import { type Group, type Pending } from "../../store/store.ts";
 import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { SYNTAX } from "../error_replies.ts";
+import { SYNTAX } from "../../protocol/error_replies.ts";
 import { readIds, readRangeEnd } from "./stream_arguments.ts";
 import * as errors from "./stream_errors.ts";
 

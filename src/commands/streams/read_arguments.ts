@@ -1,6 +1,6 @@
 // The arguments of XREAD and XREADGROUP.
 import type { CommandContext } from "../context/context.ts";
-import { SYNTAX, TIMEOUT_NEGATIVE } from "../error_replies.ts";
+import { SYNTAX, TIMEOUT_NEGATIVE } from "../../protocol/error_replies.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 import * as errors from "./stream_errors.ts";
 

@@ -1,6 +1,6 @@
 // What several stream commands read from their arguments: IDs, ends of ranges, and how to trim.
 import { ANY_SEQ, readStreamId, StreamId, WITHOUT_SEQ } from "../../bytes/stream_id.ts";
-import { SYNTAX } from "../error_replies.ts";
+import { SYNTAX } from "../../protocol/error_replies.ts";
 import type { CommandContext } from "../context/context.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 import * as errors from "./stream_errors.ts";

@@ -7,8 +7,8 @@ import { RdbWriter } from "../../rdb/writer.ts";
 import type { Stream } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
 import type { ValueKind } from "../value_kind.ts";
-import { ContentReader } from "./entry_content.ts";
-import { ROW_LOG_BYTES } from "./stream_access.ts";
+import { ContentReader } from "../../keyspace/entry_content.ts";
+import { ROW_LOG_BYTES } from "../../keyspace/stream_access.ts";
 
 const START = new StreamId();
 
@@ -73,7 +73,7 @@ function restore(c: CommandContext, value: RestoredStream, expiresAtMs: number):
   }
   for (const { consumers, pending } of value.groups) rows += 1 + consumers.length + pending.length;
   bytes += rows * ROW_LOG_BYTES;
-  if (!c.hasLogRoom(bytes) || !access.make(1, expiresAtMs)) return false;
+  if (!c.hasLogSpace(bytes) || !access.make(1, expiresAtMs)) return false;
   for (const { id, strings } of value.entries) {
     content.begin(strings.length, strings.reduce((sum, { length }) => sum + length, 0));
     for (const each of strings) content.add(each, 0, each.length);

@@ -5,9 +5,9 @@ import type { Stream } from "../../store/store.ts";
 import { type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { readElements } from "../context/long_read.ts";
-import { SYNTAX } from "../error_replies.ts";
+import { SYNTAX } from "../../protocol/error_replies.ts";
 import { argPosition } from "../strings/string_ranges.ts";
-import { replyEntry } from "./entry_content.ts";
+import { replyEntry } from "../../keyspace/entry_content.ts";
 import { readRangeEnd } from "./stream_arguments.ts";
 
 /** Replies with the first `count` entries from `first` on, or the last ones up to it, as an array: there have to be as many. */

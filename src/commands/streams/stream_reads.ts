@@ -38,7 +38,7 @@ function seenIds(c: CommandContext, { firstKey, streams }: ReadArguments): Strea
 /** How many entries of the stream that was found are behind an ID; `first` is the next one then. */
 function countBehind(c: CommandContext, seen: StreamId, first: StreamId, countMax: number): number {
   const { stream: access } = c;
-  if (!access.isThere || !first.copy(seen).increment()) return 0;
+  if (!access.exists || !first.copy(seen).increment()) return 0;
   return Math.min(countMax, access.countRange(first, LAST, countMax));
 }
 

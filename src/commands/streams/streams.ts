@@ -4,9 +4,9 @@ import { toWallMs } from "../../clock.ts";
 import { PLAIN_VALUE_BYTES_MAX } from "../../store/store.ts";
 import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { NO_SUCH_KEY, SYNTAX, wrongArity } from "../error_replies.ts";
+import { NO_SUCH_KEY, SYNTAX, wrongArity } from "../../protocol/error_replies.ts";
 import { argPosition } from "../strings/string_ranges.ts";
-import { replyId } from "./entry_content.ts";
+import { replyId } from "../../keyspace/entry_content.ts";
 import { type AddArguments, readId, readIds, readTrimming } from "./stream_arguments.ts";
 import * as errors from "./stream_errors.ts";
 import { trim } from "./trimming.ts";
@@ -56,7 +56,7 @@ function xadd(c: CommandContext): void {
   content.takeArguments(c, firstField);
   const { bytes, end, words } = content;
   // Long arguments are stored elsewhere by other commands, which reserve less for them.
-  if (end > PLAIN_VALUE_BYTES_MAX && !c.hasLogRoom(end)) return;
+  if (end > PLAIN_VALUE_BYTES_MAX && !c.hasLogSpace(end)) return;
   if (found === 0 && !access.make(1)) return;
   if (!stream.add(next, bytes, end, words)) return void access.wantMemory(end);
   stream.setLastId(next);
@@ -65,8 +65,8 @@ function xadd(c: CommandContext): void {
   access.noteEntry(next);
   access.end(1);
   replyId(reply, next);
-  if (c.store.isObserved(stream.shard)) c.tell("xadd", 1);
-  if (isTrimmed) c.tell("xtrim", 1);
+  if (c.store.isObserved(stream.shard)) c.notify("xadd", 1);
+  if (isTrimmed) c.notify("xtrim", 1);
 }
 
 const LAST = new StreamId().setMax();
@@ -79,7 +79,7 @@ function xtrim(c: CommandContext): void {
   const removed = found === 0 ? 0 : trim(access, given!.trimming!);
   if (removed > 0) {
     access.end(1);
-    c.tell("xtrim", 1);
+    c.notify("xtrim", 1);
   }
   reply.integer(removed);
 }
@@ -109,7 +109,7 @@ function xdel(c: CommandContext): void {
     stream.setMaxDeletedId(greatest);
     access.noteHead();
     access.end(1);
-    c.tell("xdel", 1);
+    c.notify("xdel", 1);
   }
   reply.integer(removed);
 }
@@ -143,7 +143,7 @@ function xsetid(c: CommandContext): void {
   if (!deletedId.isZero) stream.setMaxDeletedId(deletedId);
   access.noteHead();
   access.end(1);
-  c.tell("xsetid", 1);
+  c.notify("xsetid", 1);
   reply.ok();
 }
 

@@ -1,7 +1,7 @@
 // Removes the first entries of a stream, as XADD and XTRIM ask for it.
 import { StreamId } from "../../bytes/stream_id.ts";
 import type { Stream } from "../../store/store.ts";
-import type { StreamAccess } from "./stream_access.ts";
+import type { StreamAccess } from "../../keyspace/stream_access.ts";
 import type { Trimming } from "./stream_arguments.ts";
 
 /** Where trimming may be about right, so many entries go together, or as many as come to so many bytes: as in Redis. */

@@ -6,7 +6,7 @@ import {
   BITFIELD_TYPE,
   NOT_AN_INTEGER,
   SYNTAX,
-} from "../error_replies.ts";
+} from "../../protocol/error_replies.ts";
 import { parseBigInteger } from "../../bytes/number_format.ts";
 import { INLINE_VALUE_BYTES_MAX, LONG_VALUE_BYTES_MAX } from "../../store/store.ts";
 import {
@@ -55,10 +55,10 @@ function bitfield(c: CommandContext): void {
   const isLonger = bytesMin > (isThere ? c.valueBytes : 0);
   const span = bytesMin - from;
   // Longer than its arguments, and logged as a whole.
-  if (span > INLINE_VALUE_BYTES_MAX && bytesMin <= LONG_VALUE_BYTES_MAX && !c.hasLogRoom(span)) {
+  if (span > INLINE_VALUE_BYTES_MAX && bytesMin <= LONG_VALUE_BYTES_MAX && !c.hasLogSpace(span)) {
     return;
   }
-  if (bytesMin > 0 ? !c.openString(1, bytesMin) : isThere && c.openRead() < 0) return;
+  if (bytesMin > 0 ? !c.string.openString(1, bytesMin) : isThere && c.openRead() < 0) return;
   c.reply.array(operations.length);
   let hasChanged = false;
   for (const operation of operations) {
@@ -82,9 +82,9 @@ function bitfield(c: CommandContext): void {
     if (isLonger || value !== old) hasChanged = true;
     c.reply.bigInteger(operation.name === "SET" ? old : value);
   }
-  if (hasChanged || isLonger) c.changed(1, from, bytesMin);
+  if (hasChanged || isLonger) c.string.changed(1, from, bytesMin);
   // As in Redis, not of a value that became longer while every operation failed.
-  if (hasChanged) c.tell("setbit", 1);
+  if (hasChanged) c.notify("setbit", 1);
 }
 
 /** BITFIELD_RO key [GET type offset ...] */

@@ -2,7 +2,7 @@
 //
 // Short strings are worked on under the locks of all keys. Longer results are made without lock, from copies and pinned
 // blocks, and stored under the locks again; made anew there if a source has changed meanwhile.
-import { BITOP_NOT_KEYS, SYNTAX } from "../error_replies.ts";
+import { BITOP_NOT_KEYS, SYNTAX } from "../../protocol/error_replies.ts";
 import { startsWith } from "../../bytes/piecewise_bytes.ts";
 import {
   type Block,
@@ -51,16 +51,15 @@ function bitop(c: CommandContext): void {
   } else if (sources.reduce((sum, { value }) => sum + value.lengthBytes, 0) <= LOCKED_BYTES_MAX) {
     const result = new Uint8Array(lengthBytes);
     combine(c, operation, sources, 0, result);
-    if (!c.putBytes(DESTINATION, result, c.openExpiry(DESTINATION))) return;
-    c.tell("set", DESTINATION);
+    if (!c.string.putBytes(DESTINATION, result, c.defaultExpiry(DESTINATION))) return;
+    c.notify("set", DESTINATION);
   } else if (staged !== null && staged.block.lengthBytes === lengthBytes) {
     // A source that is written all the time would be another one each time: then it is made under the locks.
     if (!areSame(sources, madeOf)) fillResult(c, staged.block, operation, sources);
-    if (!c.putFresh(DESTINATION, c.openExpiry(DESTINATION))) return;
-    c.tell("set", DESTINATION);
+    if (!c.string.putFresh(DESTINATION, c.defaultExpiry(DESTINATION))) return;
+    c.notify("set", DESTINATION);
   } else {
-    c.isOutOfMemory = true;
-    c.prepare = () => stageResult(c, operation);
+    c.retry.after(() => stageResult(c, operation));
     return;
   }
   c.reply.integer(lengthBytes);
@@ -92,7 +91,7 @@ function stageResult(c: CommandContext, operation: Operation): boolean {
   }
   const lengthBytes = longest(sources);
   // No less than one byte: what has become small meanwhile is made under the locks.
-  const block = c.stageBlock(DESTINATION, Math.max(1, lengthBytes), pins);
+  const block = c.string.stageBlock(DESTINATION, Math.max(1, lengthBytes), pins);
   if (block === null) return false;
   madeOf = sources;
   if (lengthBytes > 0) fillResult(c, block, operation, sources);

@@ -1,5 +1,5 @@
 // Commands for the bits of strings; bit 0 is the highest of the first byte. They know no lock and no protocol.
-import { BIT_ARGUMENT, BIT_OFFSET, BIT_VALUE, SYNTAX } from "../error_replies.ts";
+import { BIT_ARGUMENT, BIT_OFFSET, BIT_VALUE, SYNTAX } from "../../protocol/error_replies.ts";
 import { countOnes, findBit } from "./bit_search.ts";
 import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
@@ -31,13 +31,13 @@ function setbit(c: CommandContext): void {
   if (isThere && !c.requireString()) return;
   const at = Math.floor(offset / 8), mask = 128 >> offset % 8;
   const isLonger = !isThere || at >= c.valueBytes;
-  if (!c.openString(1, at + 1)) return;
+  if (!c.string.openString(1, at + 1)) return;
   const old = c.byteAt(at), byte = bit === 1 ? old | mask : old & ~mask;
   // As in Redis, a bit that is so already is no change, for the log and for those who watch.
   if (isLonger || byte !== old) {
-    c.setByte(at, byte);
-    c.changed(1, at, at + 1);
-    c.tell("setbit", 1);
+    c.string.setByte(at, byte);
+    c.string.changed(1, at, at + 1);
+    c.notify("setbit", 1);
   }
   c.reply.integer((old & mask) === 0 ? 0 : 1);
 }

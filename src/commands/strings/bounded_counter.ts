@@ -1,7 +1,7 @@
 // INCREX: a counter that stays within bounds and may expire, as budgets and limits of requests need it.
 //
 // A sum out of bounds changes nothing, neither value nor expiry, unless SATURATE takes it to the bound.
-import { NOT_A_FLOAT, SYNTAX } from "../error_replies.ts";
+import { NOT_A_FLOAT, SYNTAX } from "../../protocol/error_replies.ts";
 import {
   addLongDoubles,
   formatLongDouble,
@@ -113,7 +113,7 @@ function addWhole(c: CommandContext, expiresAtMs: number): void {
   }
   const nextMs = expiryFor(c, isThere, expiresAtMs);
   if (isPast(c, nextMs)) dropExpired(c, isThere);
-  else if (c.putInteger(1, sum, nextMs)) tellExpiry(c);
+  else if (c.string.putInteger(1, sum, nextMs)) tellExpiry(c);
   else return;
   replyWhole(c, sum, sum - old);
 }
@@ -141,7 +141,7 @@ function addBig(c: CommandContext, isThere: boolean, expiresAtMs: number): void 
   else {
     const digits = new Uint8Array(INTEGER_BYTES_MAX);
     const count = writeBigInteger(digits, 0, sum);
-    if (!c.putShort(1, digits.subarray(0, count), nextMs)) return;
+    if (!c.string.putShort(1, digits.subarray(0, count), nextMs)) return;
     tellExpiry(c);
   }
   replyBig(c, sum, applied);
@@ -203,8 +203,8 @@ function addFraction(c: CommandContext, expiresAtMs: number): void {
   const nextMs = expiryFor(c, isThere, expiresAtMs);
   if (isPast(c, nextMs)) dropExpired(c, isThere);
   else {
-    if (!c.putBytes(1, encoder.encode(formatLongDouble(sum)), nextMs)) return;
-    c.tell("incrbyfloat", 1);
+    if (!c.string.putBytes(1, encoder.encode(formatLongDouble(sum)), nextMs)) return;
+    c.notify("incrbyfloat", 1);
     tellExpiry(c);
   }
   replyFractions(c, sum, applied);
@@ -248,7 +248,7 @@ function expiryFor(c: CommandContext, isThere: boolean, givenMs: number): number
     options.persists = oldMs !== 0;
     return 0;
   }
-  return isThere ? oldMs : c.openExpiry(1);
+  return isThere ? oldMs : c.defaultExpiry(1);
 }
 
 function isPast(c: CommandContext, expiresAtMs: number): boolean {
@@ -260,8 +260,8 @@ function dropExpired(c: CommandContext, isThere: boolean): void {
 }
 
 function tellExpiry(c: CommandContext): void {
-  if (options.form !== null) c.tell("expire", 1);
-  else if (options.persists) c.tell("persist", 1);
+  if (options.form !== null) c.notify("expire", 1);
+  else if (options.persists) c.notify("persist", 1);
 }
 
 function failed(c: CommandContext, text: string): false {

@@ -1,5 +1,5 @@
 // DELEX: deletes a key only if its value is, or is not, a given one; so a lock is released without a script.
-import { comparisonTooLong, wrongArity } from "../error_replies.ts";
+import { comparisonTooLong, wrongArity } from "../../protocol/error_replies.ts";
 import { COMPARE_BYTES_MAX } from "../../limits.ts";
 import { CHANGE, type Command, defineCommand, keyAt } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";

@@ -1,5 +1,5 @@
 // Commands that count: INCR and its kin, over the whole range of signed 64-bit numbers.
-import { DECREMENT_OVERFLOW, NO_OVERFLOW } from "../error_replies.ts";
+import { DECREMENT_OVERFLOW, NO_OVERFLOW } from "../../protocol/error_replies.ts";
 import {
   INT64_MAX,
   INT64_MIN,
@@ -35,10 +35,10 @@ function add(c: CommandContext, delta: number): void {
     if (!c.requireString()) return;
     old = c.valueInteger();
     expiresAtMs = c.expiresAtMs;
-  } else expiresAtMs = c.openExpiry(1);
+  } else expiresAtMs = c.defaultExpiry(1);
   const sum = old + delta;
   if (!Number.isSafeInteger(sum)) addBig(c, BigInt(delta));
-  else if (c.putInteger(1, sum, expiresAtMs)) c.reply.integer(sum);
+  else if (c.string.putInteger(1, sum, expiresAtMs)) c.reply.integer(sum);
 }
 
 /** Adds to what `findForChange()` found, a string or nothing. */
@@ -47,13 +47,13 @@ function addBig(c: CommandContext, delta: bigint): void {
   if (c.ref !== 0) {
     old = valueBigInteger(c);
     expiresAtMs = c.expiresAtMs;
-  } else expiresAtMs = c.openExpiry(1);
+  } else expiresAtMs = c.defaultExpiry(1);
   if (old === null) return c.failNotInteger();
   const sum = old + delta;
   if (sum < INT64_MIN || sum > INT64_MAX) return c.reply.error(NO_OVERFLOW);
   const digits = new Uint8Array(INTEGER_BYTES_MAX);
   const count = writeBigInteger(digits, 0, sum);
-  if (c.putShort(1, digits.subarray(0, count), expiresAtMs)) c.reply.bigInteger(sum);
+  if (c.string.putShort(1, digits.subarray(0, count), expiresAtMs)) c.reply.bigInteger(sum);
 }
 
 function valueBigInteger(c: CommandContext): bigint | null {

@@ -1,5 +1,10 @@
 // LCS: the longest common subsequence of two strings, by dynamic programming (Wagner and Fischer, 1974).
-import { LCS_LEN_AND_IDX, LCS_NO_STRINGS, LCS_TOO_LARGE, SYNTAX } from "../error_replies.ts";
+import {
+  LCS_LEN_AND_IDX,
+  LCS_NO_STRINGS,
+  LCS_TOO_LARGE,
+  SYNTAX,
+} from "../../protocol/error_replies.ts";
 import { joinPieces } from "../../bytes/piecewise_bytes.ts";
 import { type PinnedBlock, TYPE_STRING } from "../../store/store.ts";
 import { type Command, defineCommand, keyRange, READ_EACH } from "../define_command.ts";

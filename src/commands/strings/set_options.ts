@@ -7,7 +7,7 @@ import {
   NOT_AN_INTEGER,
   SOFT_END_TOO_LATE,
   SYNTAX,
-} from "../error_replies.ts";
+} from "../../protocol/error_replies.ts";
 import { COMPARE_BYTES_MAX } from "../../limits.ts";
 import type { CommandContext } from "../context/context.ts";
 import { EX, EXAT, OUT_OF_RANGE, PX, PXAT, readMoment, type TimeForm } from "../moments.ts";
@@ -87,13 +87,13 @@ function readEnds(
   const softMs = readGivenExpiry(c, softIndex, softForm, "set");
   if (softMs === 0) return false;
   if (form === null) {
-    options.softEndsAtMs = c.spreadExpiry(softMs);
+    options.softEndsAtMs = c.jitteredExpiry(softMs);
     return true;
   }
   const givenMs = readGivenExpiry(c, timeIndex, form, "set");
   if (givenMs === 0) return false;
   if (softMs >= givenMs) return failed(c, SOFT_END_TOO_LATE);
-  options.expiresAtMs = form.isRelative ? c.spreadExpiry(givenMs) : givenMs;
+  options.expiresAtMs = form.isRelative ? c.jitteredExpiry(givenMs) : givenMs;
   const part = (options.expiresAtMs - c.nowMs) / (givenMs - c.nowMs);
   options.softEndsAtMs = c.nowMs + Math.max(1, Math.floor((softMs - c.nowMs) * part));
   return true;
@@ -116,7 +116,7 @@ export function readExpiry(
   name: string,
 ): number {
   const moment = readGivenExpiry(c, index, form, name);
-  return form.isRelative && moment !== 0 ? c.spreadExpiry(moment) : moment;
+  return form.isRelative && moment !== 0 ? c.jitteredExpiry(moment) : moment;
 }
 
 /** The same without the jitter of `--ttl-jitter`, for commands that give it to each of several keys. */

@@ -1,5 +1,5 @@
 // MSETEX and MGETX: strings of several keys, with the time that they live.
-import { SYNTAX } from "../error_replies.ts";
+import { SYNTAX } from "../../protocol/error_replies.ts";
 import { TYPE_STRING } from "../../store/store.ts";
 import {
   CHANGE_ALL,
@@ -36,14 +36,14 @@ function msetex(c: CommandContext): void {
     const isThere = (onlyAbsent || onlyPresent || keepsExpiry) && c.findForChange(i) !== 0;
     if (isThere ? onlyAbsent : onlyPresent) return c.reply.integer(0);
     // Each by itself, so that the jitter parts them.
-    if (form !== null) expiries.push(form.isRelative ? c.spreadExpiry(momentMs) : momentMs);
-    else expiries.push(isThere && keepsExpiry ? c.expiresAtMs : c.openExpiry(i));
+    if (form !== null) expiries.push(form.isRelative ? c.jitteredExpiry(momentMs) : momentMs);
+    else expiries.push(isThere && keepsExpiry ? c.expiresAtMs : c.defaultExpiry(i));
   }
   if (form !== null && momentMs <= c.nowMs) {
     for (let i = FIRST_KEY; i < end; i += 2) putExpired(c, i);
   } else {
-    if (!c.putPairs(FIRST_KEY, end, expiries)) return;
-    if (form !== null) { for (let i = FIRST_KEY; i < end; i += 2) c.tell("expire", i); }
+    if (!c.string.putPairs(FIRST_KEY, end, expiries)) return;
+    if (form !== null) { for (let i = FIRST_KEY; i < end; i += 2) c.notify("expire", i); }
   }
   c.reply.integer(1);
 }

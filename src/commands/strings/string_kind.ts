@@ -24,7 +24,7 @@ export const STRING_KIND: ValueKind = {
   countLive: () => 1,
   restore: (c, value, _live, expiresAtMs) =>
     restoreText(c, value as Uint8Array, expiresAtMs, TYPE_STRING),
-  copy: (c, fromIndex, toIndex, expiresAtMs) => c.putCopy(fromIndex, toIndex, expiresAtMs),
+  copy: (c, fromIndex, toIndex, expiresAtMs) => c.string.putCopy(fromIndex, toIndex, expiresAtMs),
   logBytes,
 };
 
@@ -76,9 +76,9 @@ export function restoreText(
   expiresAtMs: number,
   type: number,
 ): boolean {
-  if (value.length <= LONG_VALUE_BYTES_MAX) return c.putBytes(1, value, expiresAtMs, type);
-  const block = c.freshBlock(1, value.length);
+  if (value.length <= LONG_VALUE_BYTES_MAX) return c.string.putBytes(1, value, expiresAtMs, type);
+  const block = c.string.freshBlock(1, value.length);
   if (block === null) return false;
   fillPieces(block, 0, value);
-  return c.putFresh(1, expiresAtMs, type);
+  return c.string.putFresh(1, expiresAtMs, type);
 }

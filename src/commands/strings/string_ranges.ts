@@ -1,5 +1,10 @@
 // Commands for parts of strings, and INCRBYFLOAT; they know no lock and no protocol.
-import { NOT_A_FLOAT, NOT_FINITE, OFFSET_OUT_OF_RANGE, STRING_TOO_LONG } from "../error_replies.ts";
+import {
+  NOT_A_FLOAT,
+  NOT_FINITE,
+  OFFSET_OUT_OF_RANGE,
+  STRING_TOO_LONG,
+} from "../../protocol/error_replies.ts";
 import {
   addLongDoubles,
   formatLongDouble,
@@ -50,10 +55,10 @@ function setrange(c: CommandContext): void {
   if (isThere && !c.requireString()) return;
   if (added === 0) return c.reply.integer(isThere ? c.valueBytes : 0);
   if (offset + added > c.services.settings.valueBytesMax) return c.reply.error(STRING_TOO_LONG);
-  if (!c.openString(1, offset + added)) return;
+  if (!c.string.openString(1, offset + added)) return;
   fillPieces(c, offset, c.argBytes(3));
-  c.changed(1, offset, offset + added);
-  c.tell("setrange", 1);
+  c.string.changed(1, offset, offset + added);
+  c.notify("setrange", 1);
   c.reply.integer(c.valueBytes);
 }
 
@@ -67,14 +72,14 @@ function incrbyfloat(c: CommandContext): void {
     if (read === INFINITE) return c.reply.error(NOT_FINITE);
     old = read;
     expiresAtMs = c.expiresAtMs;
-  } else expiresAtMs = c.openExpiry(1);
+  } else expiresAtMs = c.defaultExpiry(1);
   const increment = parseLongDoubleBytes(c.argBytes(2));
   if (increment === null) return c.reply.error(NOT_A_FLOAT);
   const sum = increment === INFINITE ? INFINITE : addLongDoubles(old, increment);
   if (sum === INFINITE) return c.reply.error(NOT_FINITE);
   const digits = encoder.encode(formatLongDouble(sum));
-  if (!c.putBytes(1, digits, expiresAtMs)) return;
-  c.tell("incrbyfloat", 1);
+  if (!c.string.putBytes(1, digits, expiresAtMs)) return;
+  c.notify("incrbyfloat", 1);
   c.reply.bulk(digits, 0, digits.length);
 }
 

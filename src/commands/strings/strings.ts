@@ -1,6 +1,6 @@
 // Commands that store and read strings; they know no lock and no protocol.
 import { EX, PX, type TimeForm } from "../moments.ts";
-import { STRING_TOO_LONG, SYNTAX, wrongArity } from "../error_replies.ts";
+import { STRING_TOO_LONG, SYNTAX, wrongArity } from "../../protocol/error_replies.ts";
 import { TYPE_STRING } from "../../store/store.ts";
 import {
   CHANGE,
@@ -53,13 +53,13 @@ function mgetOne(c: CommandContext, index: number): void {
  */
 export function set(c: CommandContext): void {
   if (c.argCount === 3) {
-    if (c.put(1, 2, c.openExpiry(1))) c.reply.ok();
+    if (c.string.put(1, 2, c.defaultExpiry(1))) c.reply.ok();
   } else if (readSetOptions(c, 3, options)) setWith(c);
 }
 
 function setWith(c: CommandContext): void {
   const { onlyAbsent, onlyPresent, keepsExpiry, repliesOld, equalIndex, leaseIndex } = options;
-  let expiresAtMs = options.expiresAtMs === 0 ? c.openExpiry(1) : options.expiresAtMs;
+  let expiresAtMs = options.expiresAtMs === 0 ? c.defaultExpiry(1) : options.expiresAtMs;
   if (onlyAbsent || onlyPresent || keepsExpiry || repliesOld || equalIndex !== 0) {
     const isThere = c.findForChange(1) !== 0;
     if (repliesOld && !replyOld(c)) return;
@@ -78,10 +78,10 @@ function setWith(c: CommandContext): void {
   }
   if (expiresAtMs !== 0 && expiresAtMs <= c.nowMs) putExpired(c, 1);
   else if (options.softEndsAtMs !== 0) {
-    if (!c.putSoft(1, 2, expiresAtMs, options.softEndsAtMs)) return;
-    if (options.expiresAtMs !== 0) c.tell("expire", 1);
-  } else if (!c.put(1, 2, expiresAtMs)) return;
-  else if (options.expiresAtMs !== 0) c.tell("expire", 1);
+    if (!c.string.putSoft(1, 2, expiresAtMs, options.softEndsAtMs)) return;
+    if (options.expiresAtMs !== 0) c.notify("expire", 1);
+  } else if (!c.string.put(1, 2, expiresAtMs)) return;
+  else if (options.expiresAtMs !== 0) c.notify("expire", 1);
   if (leaseIndex !== 0) {
     c.leases.retie(c.session, c.argInteger(leaseIndex), 0);
     if (heldMs >= 0) c.leases.noteComputed(c.argBytes(1), heldMs);
@@ -101,10 +101,10 @@ function leasedMs(c: CommandContext, index: number): number {
 
 /** What has expired when it comes is not stored, and takes what was there with it; the events are those of storing it. */
 export function putExpired(c: CommandContext, index: number): void {
-  c.tell("set", index);
-  c.tell("expire", index);
+  c.notify("set", index);
+  c.notify("expire", index);
   if (c.findForChange(index) !== 0) c.remove(index, "expired");
-  else c.tell("expired", index);
+  else c.notify("expired", index);
 }
 
 /** Whether what was found is a string that can be read now; if not, return without reply. */
@@ -129,21 +129,21 @@ function replyOld(c: CommandContext): boolean {
 
 /** PUT key value */
 function put(c: CommandContext): void {
-  if (c.put(1, 2, c.openExpiry(1))) c.reply.ok();
+  if (c.string.put(1, 2, c.defaultExpiry(1))) c.reply.ok();
 }
 
 /** SETNX key value */
 function setnx(c: CommandContext): void {
   if (c.findForChange(1) !== 0) c.reply.integer(0);
-  else if (c.put(1, 2, c.openExpiry(1))) c.reply.integer(1);
+  else if (c.string.put(1, 2, c.defaultExpiry(1))) c.reply.integer(1);
 }
 
 /** SETEX key seconds value, PSETEX key milliseconds value */
 function setFor(name: string, form: TimeForm): (c: CommandContext) => void {
   return (c) => {
     const expiresAtMs = readExpiry(c, 2, form, name);
-    if (expiresAtMs === 0 || !c.put(1, 3, expiresAtMs)) return;
-    c.tell("expire", 1);
+    if (expiresAtMs === 0 || !c.string.put(1, 3, expiresAtMs)) return;
+    c.notify("expire", 1);
     c.reply.ok();
   };
 }
@@ -151,7 +151,7 @@ function setFor(name: string, form: TimeForm): (c: CommandContext) => void {
 /** GETSET key value */
 function getset(c: CommandContext): void {
   c.findForChange(1);
-  if (replyOld(c)) c.put(1, 2, c.openExpiry(1));
+  if (replyOld(c)) c.string.put(1, 2, c.defaultExpiry(1));
 }
 
 /** GETDEL key */
@@ -163,7 +163,7 @@ function getdel(c: CommandContext): void {
 /** MSET key value [key value ...] */
 function mset(c: CommandContext): void {
   if ((c.argCount & 1) === 0) c.reply.error(wrongArity("mset"));
-  else if (c.putPairs(1)) c.reply.ok();
+  else if (c.string.putPairs(1)) c.reply.ok();
 }
 
 /** MSETNX key value [key value ...] */
@@ -172,7 +172,7 @@ function msetnx(c: CommandContext): void {
   for (let i = 1; i < c.argCount; i += 2) {
     if (c.findForChange(i) !== 0) return c.reply.integer(0);
   }
-  if (c.putPairs(1)) c.reply.integer(1);
+  if (c.string.putPairs(1)) c.reply.integer(1);
 }
 
 /** GETEX key [EX seconds | PX ms | EXAT s | PXAT ms | PERSIST] */
@@ -203,7 +203,7 @@ function append(c: CommandContext): void {
   const added = c.argLength(2), bytesMax = c.services.settings.valueBytesMax;
   if (c.findForChange(1) === 0) {
     if (added > bytesMax) c.reply.error(STRING_TOO_LONG);
-    else if (c.put(1, 2, c.openExpiry(1), "append")) c.reply.integer(added);
+    else if (c.string.put(1, 2, c.defaultExpiry(1), "append")) c.reply.integer(added);
     return;
   }
   if (!c.requireString()) return;
@@ -211,9 +211,9 @@ function append(c: CommandContext): void {
   if (total > bytesMax) c.reply.error(STRING_TOO_LONG);
   else if (added === 0) {
     // Nothing to log, and an event all the same.
-    c.tell("append", 1);
+    c.notify("append", 1);
     c.reply.integer(total);
-  } else if (c.append(1, 2)) c.reply.integer(total);
+  } else if (c.string.append(1, 2)) c.reply.integer(total);
 }
 
 /** STRLEN key */

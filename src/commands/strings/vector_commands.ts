@@ -5,7 +5,7 @@ import {
   SYNTAX,
   VECTOR_DIMENSIONS,
   VECTOR_IDS,
-} from "../error_replies.ts";
+} from "../../protocol/error_replies.ts";
 import { type Command, defineCommand, keyPrefixes, OWN_SINCE } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { inTurns } from "../context/turns.ts";
@@ -30,7 +30,7 @@ function vecget(c: CommandContext): void {
   if (bytes > settings.clientOutputBytesMax) {
     return c.reply.error(replyTooLarge(settings.clientOutputBytesMax));
   }
-  const prefix = c.argBytes(4), { database } = c.session, { countLookups } = c;
+  const prefix = c.argBytes(4), { database } = c.session, { runners } = c;
   if (prefix.length > config.keyBytesMax) return c.reply.error(SYNTAX);
   const reading = new VectorReading(
     c.store,
@@ -51,7 +51,7 @@ function vecget(c: CommandContext): void {
   };
   inTurns(c, step, (reply) => {
     if (refusal !== null) return reply.error(refusal);
-    countLookups(reading.hits, states.length - reading.hits);
+    runners.countLookups(reading.hits, states.length - reading.hits);
     reply.array(2);
     reply.bulk(vectors, 0, vectors.length);
     reply.bulk(states, 0, states.length);

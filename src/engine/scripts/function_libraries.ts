@@ -1,9 +1,9 @@
 // Changes the libraries of functions that all workers share, and logs that; it runs no function.
-import * as errors from "../../commands/error_replies.ts";
+import * as errors from "../../protocol/error_replies.ts";
 import type { CommandContext, LibraryPolicy } from "../../commands/context/context.ts";
 import type { Interpreter } from "../../scripts/interpreter.ts";
 import type { EffectLog } from "../../wal/effects.ts";
-import type { CommandRoom } from "../command_room.ts";
+import type { MemoryReservation } from "../memory_reservation.ts";
 import type { FunctionCatalog, LoadedLibrary } from "./function_catalog.ts";
 
 /** What an effect takes beside the library's name and code. */
@@ -18,9 +18,9 @@ type Change = readonly [string, Uint8Array];
 export class FunctionLibraries {
   readonly #catalog: FunctionCatalog;
   readonly #effects: EffectLog | null;
-  readonly #room: CommandRoom;
+  readonly #room: MemoryReservation;
 
-  constructor(catalog: FunctionCatalog, effects: EffectLog | null, room: CommandRoom) {
+  constructor(catalog: FunctionCatalog, effects: EffectLog | null, room: MemoryReservation) {
     this.#catalog = catalog;
     this.#effects = effects;
     this.#room = room;

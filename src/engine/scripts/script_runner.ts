@@ -3,7 +3,7 @@
 // Nobody knows beforehand which keys a script will name, so it holds every shard, unless its text tells that they all come
 // from KEYS, as in locks and limiters. Nothing can be waited for meanwhile: each call that writes gets its log space and its
 // memory at once, or fails; what was written before it stays.
-import * as errors from "../../commands/error_replies.ts";
+import * as errors from "../../protocol/error_replies.ts";
 import type { Command } from "../../commands/command.ts";
 import type {
   CommandContext,
@@ -26,7 +26,7 @@ import type { EffectLog } from "../../wal/effects.ts";
 import type { Rights } from "../../users/rights.ts";
 import type { Admission } from "../admission.ts";
 import type { BatchAccounts } from "../batch_accounts.ts";
-import type { CommandRoom } from "../command_room.ts";
+import type { MemoryReservation } from "../memory_reservation.ts";
 import { hashKeys, keysOf } from "../command_keys.ts";
 import { IN_SCRIPT } from "../entry_path.ts";
 import type { HeldCommands } from "../held_commands.ts";
@@ -56,7 +56,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
   readonly #effects: EffectLog | null;
   readonly #admission: Admission;
   readonly #accounts: BatchAccounts;
-  readonly #room: CommandRoom;
+  readonly #room: MemoryReservation;
   readonly #held: HeldCommands;
   readonly #metrics: WorkerMetrics;
   readonly #silent: DroppingWriter;
@@ -94,7 +94,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     effects: EffectLog | null,
     admission: Admission,
     accounts: BatchAccounts,
-    room: CommandRoom,
+    room: MemoryReservation,
     held: HeldCommands,
     metrics: WorkerMetrics,
     silent: DroppingWriter,
@@ -341,32 +341,34 @@ export class ScriptRunner implements Scripts, ScriptHost {
   }
 
   call(batch: RequestBatch): string | null {
-    const c = this.#context, row = COMMANDS.resolve(batch, 0, batch.argCount)!;
+    const c = this.#context, command = COMMANDS.resolve(batch, 0, batch.argCount)!;
     c.batch = batch;
     c.argCount = batch.argCount;
-    if (row !== null) hashKeys(c, row, c.session.database);
-    const rejection = this.#admission.admit(row, IN_SCRIPT) as string | null;
+    if (command !== null) hashKeys(c, command, c.session.database);
+    const rejection = this.#admission.admit(command, IN_SCRIPT) as string | null;
     // A replica rejects every write, but this cause comes first.
-    if (this.#isReadOnly && row?.isWrite && (rejection ?? "READONLY ").startsWith("READONLY ")) {
+    if (
+      this.#isReadOnly && command?.isWrite && (rejection ?? "READONLY ").startsWith("READONLY ")
+    ) {
       return READ_ONLY;
     }
     if (rejection !== null) return rejection;
-    if (row.isSlow || ++this.#callCount % CALLS_PER_LOOK === 0) {
+    if (command.isSlow || ++this.#callCount % CALLS_PER_LOOK === 0) {
       // The interpreter only counts Lua instructions, and one call may take as long as a million of them.
       const reason = this.endReason();
       if (reason !== null) return reason;
     }
-    if (!this.#holdsAll && !this.#holdsKeys(row)) return UNDECLARED;
-    if (row.isWrite && !this.#prepareWrite(row)) {
+    if (!this.#holdsAll && !this.#holdsKeys(command)) return UNDECLARED;
+    if (command.isWrite && !this.#prepareWrite(command)) {
       this.#held.end();
       return errors.OUT_OF_MEMORY;
     }
     const { reply } = c, errorsBefore = reply.out.errors.length;
     const bytesMax = this.memoryBytesMax;
-    if (!this.#held.run(row, null, bytesMax)) this.#isStarved = true;
+    if (!this.#held.run(command, null, bytesMax)) this.#isStarved = true;
     this.#held.end();
-    this.#accounts.noteQueued(c, row.number, reply, errorsBefore);
-    if (row.isSlow) c.services.signOfLife();
+    this.#accounts.noteQueued(c, command.number, reply, errorsBefore);
+    if (command.isSlow) c.services.signOfLife();
     const { out } = reply, replyBytes = out.segmentBytes + out.valueBytes;
     // The next one looks at the time.
     if (batch.argEnd[batch.argCount - 1] + replyBytes > LONG_CALL_BYTES) this.#callCount = -1;
@@ -417,9 +419,9 @@ export class ScriptRunner implements Scripts, ScriptHost {
   }
 
   /** For a script whose text was taken to name declared keys alone. */
-  #holdsKeys(row: Command): boolean {
-    if (row.keys.length === 0) return row.has("no_keyspace");
-    const c = this.#context, { count, positions } = keysOf(c, row);
+  #holdsKeys(command: Command): boolean {
+    if (command.keys.length === 0) return command.has("no_keyspace");
+    const c = this.#context, { count, positions } = keysOf(c, command);
     for (let i = 0; i < count; i++) {
       if (!this.#shards.has(c.batch.argHash[positions[i]])) return false;
     }
@@ -427,9 +429,11 @@ export class ScriptRunner implements Scripts, ScriptHost {
   }
 
   /** Stages large values in blocks. Returns false if there is no memory. */
-  #prepareWrite(row: Command): boolean {
+  #prepareWrite(command: Command): boolean {
     this.#hasWritten = true;
-    if (row.valueArgument === 0 || row.appends || this.#room.tryToStage(row)) return true;
+    if (command.valueArgument === 0 || command.appends || this.#room.tryToStage(command)) {
+      return true;
+    }
     this.#isStarved = true;
     return false;
   }

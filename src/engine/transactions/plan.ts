@@ -1,5 +1,4 @@
-// What EXEC does around the commands that it runs: it asks others before, puts large values into blocks, and holds
-// the shards that the commands and the watched keys lie in. Runs nothing that changes entries.
+// The preparation of EXEC: it queries other threads, stages large values, and locks the shards.
 import { EVICTION_TRIES_MAX } from "../../limits.ts";
 import type { DroppingWriter } from "../../protocol/reply_writer.ts";
 import { RequestBatch, STYLE_TEXT } from "../../protocol/request_batch.ts";
@@ -7,8 +6,8 @@ import { type KeyRange, LONG_VALUE_BYTES_MAX, type Store } from "../../store/sto
 import type { Command } from "../../commands/command.ts";
 import { UNLOCKED } from "../../commands/command_definition.ts";
 import type { CommandContext, Finish } from "../../commands/context/context.ts";
-import { stageLargeArguments } from "../../commands/context/large_arguments.ts";
-import type { CommandRoom } from "../command_room.ts";
+import { stageLargeArguments } from "../../keyspace/large_arguments.ts";
+import type { MemoryReservation } from "../memory_reservation.ts";
 import { hashKeys } from "../command_keys.ts";
 import { NestedCall } from "../nested_call.ts";
 import { HeldShards } from "../held_shards.ts";
@@ -17,23 +16,23 @@ import type { QueuedCommand, Transaction, WatchedKey } from "./transaction.ts";
 import type { Admission } from "../admission.ts";
 import { IN_EXEC } from "../entry_path.ts";
 
-/** Shorter transactions leave it to eviction while they run. */
+/** Smaller transactions evict as they run. */
 const LONG_BYTES_MIN = 2 ** 17;
 
-/** One per worker: the plan is that of the transaction that runs. */
+/** One per worker, for the running transaction. */
 export class TransactionPlan {
   readonly #store: Store;
-  readonly #room: CommandRoom;
+  readonly #room: MemoryReservation;
   readonly #silent: DroppingWriter;
   readonly #admission: Admission;
-  /** The command that is loaded. */
+  /** Holds the loaded command. */
   readonly #batch = new RequestBatch();
-  /** Those that `hold()` holds. */
+  /** The shards that `hold()` has locked. */
   readonly shards: HeldShards;
-  /** Which databases the numbers meant when long values were put into blocks of their keys' shards. */
+  /** The version of the database mapping when the large values were staged. */
   #stagedVersion = 0;
 
-  constructor(store: Store, room: CommandRoom, silent: DroppingWriter, admission: Admission) {
+  constructor(store: Store, room: MemoryReservation, silent: DroppingWriter, admission: Admission) {
     this.#admission = admission;
     this.#store = store;
     this.#room = room;
@@ -41,34 +40,34 @@ export class TransactionPlan {
     this.shards = new HeldShards(store);
   }
 
-  // ---- queued commands, one at a time ---------------------------------------------------------------
+  // ---- queued commands ------------------------------------------------------------------------------
 
-  /** Makes a queued command the running one. */
-  load(c: CommandContext, transaction: Transaction, command: QueuedCommand): void {
-    transaction.load(command, this.#batch);
+  /** Loads a queued command into the context. */
+  load(c: CommandContext, transaction: Transaction, queued: QueuedCommand): void {
+    transaction.load(queued, this.#batch);
     c.batch = this.#batch;
     c.first = 0;
     c.argCount = this.#batch.argCount;
-    c.isText = command.style === STYLE_TEXT;
+    c.isText = queued.style === STYLE_TEXT;
   }
 
   // ---- before the locks -----------------------------------------------------------------------------
 
-  /** Asks, for every command that has to, and writes nothing; null if there was nothing to ask. */
+  /** Starts the commands that query other threads, without replying. Returns null if there are none. */
   ask(c: CommandContext, transaction: Transaction): Promise<Finish> | null {
     const outer = new NestedCall();
     outer.save(c);
     const asked: Promise<void>[] = [];
     c.reply = this.#silent;
-    for (const command of transaction.commands) {
-      if (!command.command.has("asks_workers")) continue;
-      this.load(c, transaction, command);
+    for (const queued of transaction.commands) {
+      if (!queued.command.has("asks_workers")) continue;
+      this.load(c, transaction, queued);
       // It takes effect now, so it must be permitted now. EXEC reports a rejection.
-      if (this.#admission.admit(command.command, IN_EXEC) !== null) continue;
-      command.command.run(c);
+      if (this.#admission.admit(queued.command, IN_EXEC) !== null) continue;
+      queued.command.run(c);
       if (c.parked === null) continue;
       asked.push(c.parked.then((finish) => {
-        command.finish = finish;
+        queued.finish = finish;
       }));
       c.parked = null;
     }
@@ -78,48 +77,47 @@ export class TransactionPlan {
     return asked.length === 0 ? null : Promise.all(asked).then(() => () => {});
   }
 
-  /** Puts the large values of all commands into blocks; false if there is no memory, and then nothing is staged. */
+  /** Stages the large values of all commands. Returns false, with nothing staged, if out of memory. */
   stage(c: CommandContext, transaction: Transaction): boolean {
     this.#stagedVersion = c.services.settings.databaseVersion;
     const walk = new DatabaseWalk(c);
-    for (const command of transaction.commands) {
-      const row = command.command;
-      this.load(c, transaction, command);
-      const isElement = storesLargeArguments(c, row);
-      if (isElement || (row.valueArgument !== 0 && !row.appends)) {
-        hashKeys(c, row, walk.database);
+    for (const queued of transaction.commands) {
+      const command = queued.command;
+      this.load(c, transaction, queued);
+      const isElement = storesLargeArguments(c, command);
+      if (isElement || (command.valueArgument !== 0 && !command.appends)) {
+        hashKeys(c, command, walk.database);
         const isStaged = isElement
-          ? this.#room.sparing(row, () => stageLargeArguments(c, c.staging))
-          : this.#stageOne(c, row);
+          ? this.#room.sparing(command, () => stageLargeArguments(c, c.staging))
+          : this.#stageOne(c, command);
         if (!isStaged) return false;
-        command.blocks = c.staging.take();
+        queued.blocks = c.staging.take();
       }
-      walk.pass(c, command.command);
+      walk.pass(c, queued.command);
     }
-    // Whatever else is missing can be had with the shards held, and then others wait for it.
+    // Evicting with the shards held would stall other clients.
     const bytes = transaction.effectBytes;
     if (bytes > LONG_BYTES_MIN) this.#room.evictor.makeSure(this.#store.shards.length, bytes);
     return true;
   }
 
-  /** Where entries are let go, others may be quicker to take the room that was made. */
-  #stageOne(c: CommandContext, row: Command): boolean {
-    // A value that was received into a block is staged once: it is gone with the first failure.
+  /** Retries, because other threads may take the evicted memory first. */
+  #stageOne(c: CommandContext, command: Command): boolean {
+    // A value that was received into a block has one attempt, because a failure frees it.
     const triesMax = this.#room.evictor.isOn && c.batch.stagedArg < 0 ? EVICTION_TRIES_MAX : 1;
     for (let tries = 0; tries < triesMax; tries++) {
-      if (this.#room.tryToStage(row)) return true;
+      if (this.#room.tryToStage(command)) return true;
     }
     return false;
   }
 
   // ---- the locks ------------------------------------------------------------------------------------
 
-  /** Holds the shards of all keys; ends with `release()`. False, and nothing is held, if there is no memory. */
+  /** Locks the shards of all keys until `release()`. Returns false, with nothing locked, if out of memory. */
   hold(c: CommandContext, transaction: Transaction): boolean {
     const { settings } = c.services;
     for (;;) {
-      // SWAPDB since the plan: the keys lie elsewhere, and their blocks are of shards that are not theirs. With all
-      // shards held no other comes.
+      // After a SWAPDB the keys hash to other shards than their staged blocks. Holding all shards prevents another one.
       const version = settings.databaseVersion, isMoved = version !== this.#stagedVersion;
       this.shards.clear();
       if (isMoved || !this.#addShards(c, transaction)) this.shards.addAll();
@@ -132,19 +130,19 @@ export class TransactionPlan {
     }
   }
 
-  /** With all shards held: long values lie in blocks of their keys' shards; false: there is no memory for one. */
+  /** With all shards held: moves staged blocks to their keys' shards. Returns false if out of memory. */
   #bringHome(c: CommandContext, transaction: Transaction): boolean {
     const walk = new DatabaseWalk(c);
-    for (const command of transaction.commands) {
-      this.load(c, transaction, command);
-      if (command.blocks.length > 0) {
-        hashKeys(c, command.command, walk.database);
-        c.staging.give(command.blocks.splice(0));
-        const isHome = c.staging.bringHome(c.batch, command.command, c.nowMs);
-        command.blocks = c.staging.take();
+    for (const queued of transaction.commands) {
+      this.load(c, transaction, queued);
+      if (queued.blocks.length > 0) {
+        hashKeys(c, queued.command, walk.database);
+        c.staging.give(queued.blocks.splice(0));
+        const isHome = c.staging.bringHome(c.batch, queued.command, c.nowMs);
+        queued.blocks = c.staging.take();
         if (!isHome) return false;
       }
-      walk.pass(c, command.command);
+      walk.pass(c, queued.command);
     }
     return true;
   }
@@ -153,12 +151,12 @@ export class TransactionPlan {
     this.shards.release();
   }
 
-  /** With the shards held: whether any of the watched keys is not as it was. */
+  /** Whether a watched key has changed. The shards must be held. */
   isBroken(c: CommandContext, { watches }: Transaction): boolean {
     return watches.some((watched) => this.#isWatchBroken(c, watched));
   }
 
-  /** Adds the shards of all keys, in the databases that the commands will be in; false: all shards are needed. */
+  /** Adds the shards of all keys, following SELECT. Returns false if all shards are needed. */
   #addShards(c: CommandContext, transaction: Transaction): boolean {
     const shards = this.shards, { settings } = c.services;
     for (const { key, databaseNumber } of transaction.watches) {
@@ -166,18 +164,18 @@ export class TransactionPlan {
       shards.add(this.#hashIn(key, settings.databaseAt(databaseNumber)));
     }
     const walk = new DatabaseWalk(c);
-    for (const command of transaction.commands) {
-      const row = command.command;
-      if (looksFurther(row)) return false;
-      this.load(c, transaction, command);
-      hashKeys(c, row, walk.database);
-      shards.addKeys(c, row);
-      walk.pass(c, command.command);
+    for (const queued of transaction.commands) {
+      const command = queued.command;
+      if (looksFurther(command)) return false;
+      this.load(c, transaction, queued);
+      hashKeys(c, command, walk.database);
+      shards.addKeys(c, command);
+      walk.pass(c, queued.command);
     }
     return true;
   }
 
-  /** SWAPDB may have given the number another database. */
+  /** SWAPDB may have mapped the number to another database. */
   #isWatchBroken(c: CommandContext, { key, databaseNumber, watch }: WatchedKey): boolean {
     if (this.#store.isWatchBroken(watch, key, c.nowMs)) return true;
     const database = c.services.settings.databaseAt(databaseNumber);
@@ -191,7 +189,7 @@ export class TransactionPlan {
   }
 }
 
-/** Whether the command that is loaded stores fields or elements that are put into blocks before. */
+/** Whether the loaded command stores fields or elements that must be staged. */
 function storesLargeArguments(c: CommandContext, command: Command): boolean {
   const { group } = command.definition;
   if ((group !== "hash" && group !== "list") || !command.has("denyoom")) return false;
@@ -199,9 +197,9 @@ function storesLargeArguments(c: CommandContext, command: Command): boolean {
   return false;
 }
 
-/** Whether a command may look at entries that are not its keys. */
-function looksFurther(row: Command): boolean {
-  const { group } = row.definition;
-  return row.has("undeclared_keys") || (row.prepare !== undefined && row.copiesValue) ||
-    (row.kind === UNLOCKED && group !== "connection" && group !== "transactions");
+/** Whether a command may access keys that it does not declare. */
+function looksFurther(command: Command): boolean {
+  const { group } = command.definition;
+  return command.has("undeclared_keys") || (command.prepare !== undefined && command.copiesValue) ||
+    (command.kind === UNLOCKED && group !== "connection" && group !== "transactions");
 }

@@ -1,5 +1,5 @@
 // What happens to a transaction before EXEC: MULTI, the queueing of commands, WATCH, DISCARD; runs no command.
-import * as errors from "../../commands/error_replies.ts";
+import * as errors from "../../protocol/error_replies.ts";
 import { TRANSACTION_BYTES_MAX } from "../../limits.ts";
 import type { Session } from "../../session.ts";
 import type { KeyRange, Store } from "../../store/store.ts";
@@ -39,9 +39,9 @@ export class TransactionQueue {
   }
 
   /** Queues command `command` of the batch, which has passed every other check, and says so; false: an error. */
-  add(c: CommandContext, command: number, row: Command): boolean {
+  add(c: CommandContext, index: number, command: Command): boolean {
     const transaction = c.session.transaction as Transaction, { batch } = c;
-    const before = transaction.queuedBytes, after = transaction.bytesWith(batch, command);
+    const before = transaction.queuedBytes, after = transaction.bytesWith(batch, index);
     const { settings, config } = c.services;
     const bytesMax = Math.max(
       TRANSACTION_BYTES_MAX,
@@ -51,7 +51,7 @@ export class TransactionQueue {
       c.reply.error(errors.transactionTooLarge(TRANSACTION_BYTES_MAX));
       return false;
     }
-    const writes = row.mayWrite, hasSmallEffects = row.has("small_effects");
+    const writes = command.mayWrite, hasSmallEffects = command.has("small_effects");
     const effectBytes = writes ? queuedEffectBytes(batch, c.first, c.argCount, hasSmallEffects) : 0;
     if (writes) {
       transaction.hasWrites = true;
@@ -59,9 +59,9 @@ export class TransactionQueue {
       transaction.referredBytes += referredBytes(batch, c.first, c.argCount);
       if (!hasSmallEffects) transaction.mayGrow = true;
     }
-    transaction.add(batch, command, row, effectBytes);
+    transaction.add(batch, index, command, effectBytes);
     this.#queuedBytes += transaction.queuedBytes - before;
-    if (row.has("asks_workers")) transaction.hasAsks = true;
+    if (command.has("asks_workers")) transaction.hasAsks = true;
     c.reply.status("QUEUED");
     return true;
   }

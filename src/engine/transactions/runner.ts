@@ -1,16 +1,15 @@
-// EXEC: runs the queued commands of a transaction at one moment.
+// EXEC: runs the queued commands atomically.
 //
-// It plans which shards its commands and watched keys lie in, puts large values into blocks, holds all those
-// shards in their order, looks at the watches, runs every command, publishes all effects as one group, lets go.
-// Commands that look at more than their own keys hold every shard. Nothing is awaited meanwhile: what asks other
-// threads has asked before, and memory is made by letting entries of the shards go that are held, of no others.
-import * as errors from "../../commands/error_replies.ts";
+// It stages large values, locks the shards of all commands and watched keys in order, checks the watches, runs the
+// commands, and publishes their effects as one WAL record. Commands that access undeclared keys lock every shard.
+// Nothing is awaited meanwhile: other threads are queried beforehand.
+import * as errors from "../../protocol/error_replies.ts";
 import type { EffectLog } from "../../wal/effects.ts";
 import { GROWTH_LOG_BYTES } from "../../limits.ts";
 import { COUNTER, type WorkerMetrics } from "../../telemetry/metrics.ts";
 import type { DroppingWriter } from "../../protocol/reply_writer.ts";
 import type { BatchAccounts } from "../batch_accounts.ts";
-import { type CommandRoom, roomMade } from "../command_room.ts";
+import { type MemoryReservation, roomMade } from "../memory_reservation.ts";
 import type { HeldCommands } from "../held_commands.ts";
 import type { CommandContext, Finish, Transactions } from "../../commands/context/context.ts";
 import type { Session } from "../../session.ts";
@@ -24,14 +23,14 @@ import { TransactionPlan } from "./plan.ts";
 import { TransactionQueue } from "./queue.ts";
 
 export class TransactionRunner implements Transactions {
-  /** What comes before EXEC. */
+  /** MULTI, WATCH and queueing. */
   readonly queue: TransactionQueue;
 
   readonly #plan: TransactionPlan;
   readonly #outer = new NestedCall();
-  /** Set by a change that found no memory while the shards are held. */
+  /** Set by a write that ran out of memory. */
   #isStarved = false;
-  /** What the replies may come to while EXEC runs. */
+  /** The limit on the replies of this EXEC. */
   #outputBytesMax = 0;
 
   constructor(
@@ -39,7 +38,7 @@ export class TransactionRunner implements Transactions {
     readonly accounts: BatchAccounts,
     readonly metrics: WorkerMetrics,
     readonly silent: DroppingWriter,
-    readonly room: CommandRoom,
+    readonly room: MemoryReservation,
     readonly held: HeldCommands,
     readonly admission: Admission,
     { store }: CommandContext,
@@ -64,10 +63,7 @@ export class TransactionRunner implements Transactions {
     this.queue.end(session);
   }
 
-  /**
-   * What has to be waited for before EXEC may run: room in the log, answers of other threads; null for nothing. It
-   * is asked anew afterwards.
-   */
+  /** What EXEC must wait for, such as WAL space or other threads' answers, or null. It is called again afterwards. */
   prepare(c: CommandContext): Promise<Finish> | null {
     const transaction = c.session.transaction as Transaction, { effects } = this;
     if (transaction.isAborted) return null;
@@ -83,11 +79,11 @@ export class TransactionRunner implements Transactions {
     return isAdmitted ? null : roomMade(effects);
   }
 
-  /** Runs what is queued, after `prepare()`, and replies for all of it. */
+  /** Runs the queue after `prepare()`, and writes the reply. */
   run(c: CommandContext): void {
     const { session } = c, transaction = session.transaction as Transaction;
     this.#outer.save(c);
-    // What is evicted must leave the log the room that `prepare()` has taken.
+    // Evictions must leave the WAL space that `prepare()` has reserved.
     if (this.room.evictionLog !== null) this.room.evictionLog.keptBytes = transaction.effectBytes;
     const refusal = this.#refusal(transaction);
     if (refusal !== null) c.reply.error(refusal);
@@ -130,7 +126,7 @@ export class TransactionRunner implements Transactions {
     this.room.evictor.endBeside();
     this.#plan.release();
     if (this.#isStarved) {
-      // For the client's next try.
+      // For the client's next attempt.
       this.#isStarved = false;
       c.staging.reclaim(c.nowMs, transaction.effectBytes);
     }
@@ -138,30 +134,30 @@ export class TransactionRunner implements Transactions {
     this.metrics.counters[COUNTER.writesGrouped] += transaction.commandCount;
   }
 
-  /** A command whose reply makes all of them more than a client may leave unread has run, and an error is its reply. */
+  /** A command whose reply exceeds the client's output limit still runs, but its reply becomes an error. */
   #runAll(c: CommandContext, transaction: Transaction): void {
     const { accounts } = this, { reply } = c;
     this.#outputBytesMax = c.services.settings.momentReplyBytesMax;
     reply.array(transaction.commandCount);
     let keptBytes = transaction.effectBytes;
-    for (const command of transaction.commands) {
+    for (const queued of transaction.commands) {
       this.effects?.gather(keptBytes);
-      keptBytes -= command.effectBytes;
-      this.#plan.load(c, transaction, command);
-      hashKeys(c, command.command, c.session.database);
-      c.staging.give(command.blocks.splice(0));
-      const errorsBefore = reply.out.errors.length, { command: row, finish } = command;
+      keptBytes -= queued.effectBytes;
+      this.#plan.load(c, transaction, queued);
+      hashKeys(c, queued.command, c.session.database);
+      c.staging.give(queued.blocks.splice(0));
+      const errorsBefore = reply.out.errors.length, { command, finish } = queued;
       reply.mark();
-      const error = this.admission.admit(row, IN_EXEC) as string | null;
+      const error = this.admission.admit(command, IN_EXEC) as string | null;
       if (error !== null) reply.error(error);
-      else if (!this.held.run(row, finish, this.#outputBytesMax)) this.#isStarved = true;
+      else if (!this.held.run(command, finish, this.#outputBytesMax)) this.#isStarved = true;
       if (reply.out.segmentBytes > this.#outputBytesMax) {
         reply.rewind();
         reply.error(errors.momentTooLarge(c.services.settings));
       }
-      if (row.isSlow) c.services.signOfLife();
+      if (command.isSlow) c.services.signOfLife();
       this.held.end();
-      accounts.noteQueued(c, row.number, reply, errorsBefore);
+      accounts.noteQueued(c, command.number, reply, errorsBefore);
     }
   }
 }

@@ -5,7 +5,7 @@ import { QUEUED_BYTES_PER_ARGUMENT, QUEUED_BYTES_PER_COMMAND } from "../../limit
 import type { RequestBatch } from "../../protocol/request_batch.ts";
 import type { Command } from "../../commands/command.ts";
 import type { Finish } from "../../commands/context/context.ts";
-import type { Staged } from "../../commands/context/staging.ts";
+import type { Staged } from "../../keyspace/staging.ts";
 
 const BYTES_START = 256;
 /** Whole words are loaded past the end of an argument. */
@@ -92,8 +92,8 @@ export class Transaction implements SessionTransaction {
   }
 
   /** What `queuedBytes` will be at most once command `command` of the batch is queued. */
-  bytesWith(batch: RequestBatch, command: number): number {
-    const first = batch.commandArg[command], end = batch.commandArg[command + 1];
+  bytesWith(batch: RequestBatch, index: number): number {
+    const first = batch.commandArg[index], end = batch.commandArg[index + 1];
     const needed = this.#filled + lengthOf(batch, first, end) + SLACK_BYTES;
     return Math.max(this.bytes.length, needed <= BYTES_START ? BYTES_START : needed * 2) +
       this.#overheadBytes + overheadOf(end - first);
@@ -102,11 +102,11 @@ export class Transaction implements SessionTransaction {
   /** Copies a command's arguments; takes over a value that was received out of line. */
   add(
     batch: RequestBatch,
-    command: number,
-    row: Command,
+    index: number,
+    command: Command,
     effectBytes: number,
   ): void {
-    const first = batch.commandArg[command], end = batch.commandArg[command + 1];
+    const first = batch.commandArg[index], end = batch.commandArg[index + 1];
     this.#reserve(lengthOf(batch, first, end));
     const ranges: number[] = [];
     for (let at = first; at < end; at++) {
@@ -118,8 +118,8 @@ export class Transaction implements SessionTransaction {
     const isStaged = batch.stagedArg >= first && batch.stagedArg < end;
     this.#overheadBytes += overheadOf(end - first);
     this.commands.push({
-      command: row,
-      style: batch.commandStyle[command],
+      command,
+      style: batch.commandStyle[index],
       effectBytes,
       ranges,
       staged: isStaged ? (batch.stagedValue as StagedBlock).handOver() : null,
@@ -130,8 +130,8 @@ export class Transaction implements SessionTransaction {
   }
 
   /** Puts a queued command alone into a batch, as if it had just been read. */
-  load(command: QueuedCommand, batch: RequestBatch): void {
-    const { ranges, staged, stagedArgument } = command, count = ranges.length / 2;
+  load(queued: QueuedCommand, batch: RequestBatch): void {
+    const { ranges, staged, stagedArgument } = queued, count = ranges.length / 2;
     batch.reset(this.bytes, this.view);
     batch.reserveArguments(count);
     for (let i = 0; i < count; i++) {
@@ -142,7 +142,7 @@ export class Transaction implements SessionTransaction {
     batch.argCount = count;
     batch.commandArg[0] = 0;
     batch.commandArg[1] = count;
-    batch.commandStyle[0] = command.style;
+    batch.commandStyle[0] = queued.style;
     batch.commandCount = 1;
     batch.stagedArg = stagedArgument;
     batch.stagedValue = staged;

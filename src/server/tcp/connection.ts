@@ -17,7 +17,7 @@ import {
   WAITING_PIECE_BYTES,
 } from "../../limits.ts";
 import { COUNTER } from "../../telemetry/metrics.ts";
-import type { KeysLeft } from "../../engine/keys_left.ts";
+import type { RemainingKeys } from "../../engine/remaining_keys.ts";
 import { fillPieces } from "../../bytes/piecewise_bytes.ts";
 import { type RequestBatch, STYLE_TEXT } from "../../protocol/request_batch.ts";
 import { parseRequests } from "../../protocol/request_parser.ts";
@@ -44,7 +44,7 @@ export class Connection extends ClientSession implements OutputListener {
   /** What came while replies waited; null: nothing did. */
   #ahead: ReadAhead | null = null;
   /** Of a command whose reply is under way: what is to follow once the client has read some of it. */
-  #keysLeft: KeysLeft | null = null;
+  #remainingKeys: RemainingKeys | null = null;
   /** Ends the wait for the client to read; null: there is none. */
   #onRead: (() => void) | null = null;
   /** It is to end once all has run that came while replies waited. */
@@ -141,9 +141,9 @@ export class Connection extends ClientSession implements OutputListener {
     limits.outOfLineBytesMin = this.#outOfLineBytesMin();
     limits.inlineReply = engine.services.settings.inlineReply as 0 | 1 | 2;
     this.#host.gate?.begin();
-    while (this.#keysLeft !== null) {
+    while (this.#remainingKeys !== null) {
       if (this.#hasMuchUnread()) return this.#untilRead();
-      this.#replyOn(this.#keysLeft);
+      this.#replyOn(this.#remainingKeys);
     }
     let from = 0;
     this.#neededBytes = 0;
@@ -171,8 +171,8 @@ export class Connection extends ClientSession implements OutputListener {
           batch.restoreLines(from);
           if (engine.outcome === PARKED) waitFor = this.#park(engine, batch, Math.max(0, next - 1));
           else if (engine.outcome === FULL) {
-            this.#keysLeft = engine.keysLeft;
-            engine.keysLeft = null;
+            this.#remainingKeys = engine.remainingKeys;
+            engine.remainingKeys = null;
             this.#flush();
             waitFor = this.#hasMuchUnread() ? this.#untilRead() : this.#untilSent();
           }
@@ -354,12 +354,12 @@ export class Connection extends ClientSession implements OutputListener {
   }
 
   /** Goes on with a reply that is under way. */
-  #replyOn(left: KeysLeft): void {
+  #replyOn(left: RemainingKeys): void {
     const { engine, text, resp, out } = this.#host;
     this.#boundReplies();
-    engine.goOn(this, left, left.isText ? text : resp);
+    engine.resume(this, left, left.isText ? text : resp);
     if (left.count === 0) {
-      this.#keysLeft = null;
+      this.#remainingKeys = null;
       for (const bytes of this.#pushed.splice(0)) out.write(bytes, 0, bytes.length);
     }
     this.#flush();
@@ -499,7 +499,7 @@ export class Connection extends ClientSession implements OutputListener {
     const { gate, counters } = this.#host;
     if (this.#isClosed) return;
     let waitingBytes = 0;
-    if (this.#keysLeft === null) {
+    if (this.#remainingKeys === null) {
       gate?.begin();
       counters[COUNTER.socketWrites]++;
       this.#output.takeShared(bytes, gate?.judge(this) ?? null);
@@ -558,7 +558,7 @@ export class Connection extends ClientSession implements OutputListener {
     if (lingers) this.#host.lingering.end(this.#socket);
     else this.#socket.close();
     this.#output.close();
-    this.#keysLeft = null;
+    this.#remainingKeys = null;
     this.onRoom();
     const { counters } = this.#host;
     counters[COUNTER.inputBytesNow] -= this.#countedInput;

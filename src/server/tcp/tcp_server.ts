@@ -1,7 +1,7 @@
 // The listening side of TCP, and of a unix socket, in one worker: accepts clients, refuses those it must, sweeps over the others.
 import type { Config } from "../../config/config.ts";
 import type { Engine } from "../../engine/engine.ts";
-import * as errors from "../../commands/error_replies.ts";
+import * as errors from "../../protocol/error_replies.ts";
 import {
   ACCEPT_PAUSE_MS,
   ARGUMENTS_MAX,

@@ -2,7 +2,7 @@
 // An exception in a command handler costs that command, unless it interrupts a store mutation.
 import assert from "node:assert/strict";
 import type { CommandContext } from "../../../src/commands/context/context.ts";
-import { INTERNAL_ERROR } from "../../../src/commands/error_replies.ts";
+import { INTERNAL_ERROR } from "../../../src/protocol/error_replies.ts";
 import { COMMANDS } from "../../../src/commands/table.ts";
 import { beginMutation, endMutation } from "../../../src/store/mutation.ts";
 import { EngineClient } from "../../support/engine_client.ts";

@@ -140,7 +140,7 @@ Deno.test("a handler that throws within a long read leaves no shard locked, and 
   const failing = {
     "before its pieces": (c: CommandContext) => turns() > 0 ? fail() : run(c),
     "in a piece": (c: CommandContext) =>
-      c.longReads.run(c, { pieces: 100, read: (from) => from < 50 || fail() }),
+      c.runners.longReads.run(c, { pieces: 100, read: (from) => from < 50 || fail() }),
   };
   for (const [where, run] of Object.entries(failing)) {
     Object.assign(row, { run });

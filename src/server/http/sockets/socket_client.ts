@@ -8,7 +8,7 @@ import {
   HTTP_SOCKET_OPEN_MS_MAX,
   HTTP_SOCKET_PENDING_MAX,
 } from "../../../limits.ts";
-import { CHANNELS_FULL, channelTooLong, NO_AUTH } from "../../../commands/error_replies.ts";
+import { CHANNELS_FULL, channelTooLong, NO_AUTH } from "../../../protocol/error_replies.ts";
 import { CHANNEL, type NameKind, PATTERN } from "../../../messages/messages.ts";
 import { COUNTER } from "../../../telemetry/metrics.ts";
 import type { JsonFrame, JsonWriter } from "../../../protocol/json_writer.ts";

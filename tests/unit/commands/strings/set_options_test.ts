@@ -1,6 +1,6 @@
 // The options of SET and the moments that times mean, at the limits of their numbers.
 import assert from "node:assert/strict";
-import { CommandContext } from "../../../../src/commands/context/context.ts";
+import { CommandContext, type Runners } from "../../../../src/commands/context/context.ts";
 import {
   EX,
   EXAT,
@@ -38,7 +38,7 @@ function contextOf(...args: string[]): { c: CommandContext; errors: string[] } {
     config: { ttlRules: [] as const },
     settings: { defaultTtlS: 0, ttlJitterPercent: 0 },
   };
-  const c = new CommandContext(store, services as unknown as Services, null);
+  const c = new CommandContext(store, services as unknown as Services, null, {} as Runners);
   c.batch = batch;
   c.argCount = args.length;
   c.nowMs = NOW_MS;

@@ -1,0 +1,24 @@
+// Starts a bulk deletion for a command that replies later.
+import { BulkDelete } from "../../keyspace/bulk_delete.ts";
+import type { EffectLog } from "../../wal/effects.ts";
+import type { CommandContext } from "./context.ts";
+
+/** The deletion stops if the WAL fails or the node stops being the primary. `writeFailure()` then has the reason. */
+export function createBulkDelete(c: CommandContext): BulkDelete {
+  const { store, services, runners: { clock } } = c;
+  return new BulkDelete({
+    store,
+    effects: c.effects as EffectLog | null,
+    clock,
+    notifies: true,
+    async yieldTurn() {
+      await services.othersTurn();
+      services.signOfLife();
+    },
+    mayContinue: () => writeFailure(c) === null,
+  });
+}
+
+export function writeFailure({ effects }: CommandContext): string | null {
+  return (effects as EffectLog | null)?.refusal() ?? null;
+}

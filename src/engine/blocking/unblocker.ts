@@ -1,0 +1,356 @@
+// Serves the clients that are blocked on a key when it changes, oldest first, whichever worker they are on. Their
+// commands run before the key's shard is unlocked, so no other command gets in between.
+//
+// Nothing is awaited under a lock. If WAL space or another shard's lock is unavailable, no client is claimed, and the
+// key is served right afterwards with all shards held.
+import type { Command } from "../../commands/command.ts";
+import type { CommandContext, WaitRequest, Waits } from "../../commands/context/context.ts";
+import { COMMANDS } from "../../commands/table.ts";
+import { NODE_PRIMARY } from "../../process/cluster_board.ts";
+import { TOPIC } from "../../process/topics.ts";
+import type { DroppingWriter, ReplyWriter } from "../../protocol/reply_writer.ts";
+import { RequestBatch } from "../../protocol/request_batch.ts";
+import {
+  type AwaitedKey,
+  type ChangeEvent,
+  type ChangeListener,
+  record,
+  type Shard,
+  TYPE_STREAM,
+  TYPE_STRING,
+} from "../../store/store.ts";
+import type { EffectLog } from "../../wal/effects.ts";
+import type { MemoryReservation } from "../memory_reservation.ts";
+import type { Admission } from "../admission.ts";
+import { hashKeys, keyHashesOf } from "../command_keys.ts";
+import { UNBLOCKING } from "../entry_path.ts";
+import { NestedCall } from "../nested_call.ts";
+import type { HeldCommands } from "../held_commands.ts";
+import { HeldShards } from "../held_shards.ts";
+import { loadArguments } from "../loaded_arguments.ts";
+import { copyReply } from "./copied_reply.ts";
+import { StandInSession } from "./stand_in_session.ts";
+import type { BlockedClients } from "./blocked_clients.ts";
+
+/** The header of a message to another worker: the ticket, and the WAL's failure count. */
+const HEAD_BYTES = 8;
+/** Arguments are read in whole words, past their end. */
+const SLACK_BYTES = 8;
+
+/** The first byte of a RESP3 map. */
+const MAP = 37;
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+
+/** The outcome for one client: continue with the next, stop, or wait for a resource. */
+const NEXT = 0;
+const NOTHING = 1;
+const LACKING = 2;
+type Outcome = typeof NEXT | typeof NOTHING | typeof LACKING;
+
+interface Served {
+  readonly worker: number;
+  readonly message: Uint8Array<ArrayBuffer>;
+}
+
+export class Unblocker implements ChangeListener, Waits {
+  /** Whether a key with blocked clients has changed. `serve()` must be called before its shard is unlocked. */
+  isDue = false;
+
+  readonly #context: CommandContext;
+  readonly #effects: EffectLog | null;
+  readonly #room: MemoryReservation;
+  readonly #held: HeldCommands;
+  readonly #admission: Admission;
+  readonly #outer = new NestedCall();
+  /** The blocked clients of this worker. */
+  readonly clients: BlockedClients;
+  readonly #silent: DroppingWriter;
+  /** Prepares the context for commands that run between two batches. */
+  readonly #prepare: () => void;
+  readonly #session = new StandInSession();
+  readonly #batch = new RequestBatch();
+  #replies: ReplyWriter | null = null;
+  readonly #due: AwaitedKey[] = [];
+  /** Postponed keys, and the task for which the last of them waits. */
+  #late: AwaitedKey[] = [];
+  #lateTask: Promise<unknown> | null = null;
+  #isServingLate = false;
+  readonly #allShards: HeldShards;
+  #served: Served[] = [];
+  /** The additional shards that were locked for the clients' other keys. */
+  readonly #others: Shard[] = [];
+
+  constructor(
+    context: CommandContext,
+    effects: EffectLog | null,
+    room: MemoryReservation,
+    held: HeldCommands,
+    admission: Admission,
+    clients: BlockedClients,
+    silent: DroppingWriter,
+    prepare: () => void,
+  ) {
+    this.#context = context;
+    this.#effects = effects;
+    this.#room = room;
+    this.#held = held;
+    this.#admission = admission;
+    this.clients = clients;
+    this.#silent = silent;
+    this.#prepare = prepare;
+    this.#allShards = new HeldShards(context.store);
+    context.store.listeners.add(this);
+    const { bus, settings } = context.services;
+    bus.reader.listen(TOPIC.served, (bytes, start, end) => this.#take(bytes.slice(start, end)));
+    bus.reader.listen(TOPIC.databases, () => {
+      this.#serveLate(clients.moveDatabases((number) => settings.databaseAt(number)));
+    });
+  }
+
+  // ---- change listener ------------------------------------------------------------------------------
+
+  mayWant(shard: number, hash: number): boolean {
+    const { store } = this.#context;
+    return store.waits.mayAwait(store.shards[shard], hash);
+  }
+
+  changed(_event: ChangeEvent, database: number, key: Uint8Array, hash: number | null): void {
+    if (hash !== null) this.#note({ hash, database, bytes: key, type: 0 });
+  }
+
+  begin(c: CommandContext, request: WaitRequest): void {
+    this.clients.begin(c, request);
+  }
+
+  note(c: CommandContext, index: number): void {
+    const { batch, first, session: { database } } = c;
+    this.#note({ hash: batch.argHash[first + index], database, bytes: c.argBytes(index), type: 0 });
+  }
+
+  wake(key: Uint8Array, database: number): void {
+    this.#serveLate([this.clients.keyOf(key.slice(), database, 0)]);
+  }
+
+  #note(key: AwaitedKey): void {
+    const { store } = this.#context;
+    if (!store.waits.isAwaited(store.shardOf(key.hash), key)) return;
+    this.#due.push({ ...key, bytes: key.bytes.slice() });
+    this.isDue = true;
+  }
+
+  replaced(): void {
+    this.wakeAll();
+  }
+
+  wakeAll(): void {
+    const { others } = this.#context.services.bus.outbox;
+    const { settings } = this.#context.services;
+    for (const worker of others) this.#send(worker, TOPIC.databases, new Uint8Array(0));
+    queueMicrotask(() => {
+      this.#serveLate(this.clients.moveDatabases((number) => settings.databaseAt(number)));
+    });
+  }
+
+  /** Sends the served clients' replies, without waiting for the writer's own reply. */
+  unlocked(): void {
+    const served = this.#served, { workerIndex } = this.#context.services;
+    if (served.length === 0) return;
+    this.#served = [];
+    for (const { worker, message } of served) {
+      if (worker === workerIndex) this.#take(message);
+      else this.#send(worker, TOPIC.served, message);
+    }
+  }
+
+  #send(worker: number, topic: number, message: Uint8Array): void {
+    void this.#context.services.bus.outbox.send([worker], topic, message, Infinity);
+  }
+
+  /** Delivers a reply to one of this worker's clients. */
+  #take(message: Uint8Array<ArrayBuffer>): void {
+    const [ticket, failures] = new Int32Array(message.buffer, 0, 2),
+      { ring } = this.#context.services;
+    const session = this.clients.served(ticket, (reply, hasPairs) => {
+      if (hasPairs && message[HEAD_BYTES] === MAP) reply.array(1);
+      copyReply(message, HEAD_BYTES, reply);
+    });
+    // The WAL has failed since, so the change may not survive a restart.
+    if (ring !== null && ring.failures !== failures) session?.kill();
+  }
+
+  // ---- serving --------------------------------------------------------------------------------------
+
+  /** On a replica, clients may block to read, but nothing is changed or expired. */
+  get #isFollowing(): boolean {
+    const { cluster } = this.#context.services;
+    return cluster !== null && cluster.role !== NODE_PRIMARY;
+  }
+
+  /** Serves the changed keys. `shards` are locked for writing, and include theirs. */
+  serve(shards: HeldShards): void {
+    const c = this.#context, { evictionLog } = this.#room;
+    this.#outer.save(c);
+    const staged = c.staging.take(), keptBytes = evictionLog?.keptBytes ?? 0;
+    c.session = this.#session;
+    c.isInTransaction = c.isLocked = true;
+    c.isText = false;
+    shards.within(() => {
+      // A served command may push to another key with blocked clients.
+      for (let key = this.#due.shift(); key !== undefined; key = this.#due.shift()) {
+        if (!shards.has(key.hash) || this.#serveKey(key, shards) === LACKING) this.#late.push(key);
+      }
+    });
+    this.isDue = false;
+    this.#releaseOthers();
+    if (evictionLog !== null) evictionLog.keptBytes = keptBytes;
+    c.staging.give(staged);
+    this.#outer.restore(c);
+    c.retry.clear();
+    if (this.#late.length > 0) this.#serveLate([]);
+  }
+
+  postpone(): void {
+    this.isDue = false;
+    this.#others.length = 0;
+    this.#serveLate(this.#due.splice(0));
+  }
+
+  #serveKey(key: AwaitedKey, shards: HeldShards): Outcome {
+    const { store, nowMs } = this.#context, { waits } = store, shard = store.shardOf(key.hash);
+    const { hash, database, bytes } = key, padded = new Uint8Array(bytes.length + SLACK_BYTES);
+    padded.set(bytes);
+    const view = new DataView(padded.buffer);
+    const range = { hash, database, view, start: 0, end: bytes.length };
+    const foundAtMs = this.#isFollowing ? 0 : nowMs;
+    /** The type of the key's value, or 0 if it is missing. */
+    const findType = () => {
+      const ref = store.findForChange(shard, range, foundAtMs);
+      return ref === 0 ? 0 : record.typeOf(shard, ref);
+    };
+    for (let hasAskedReaders = false;;) {
+      const found = findType(), isGone = found !== TYPE_STREAM && !hasAskedReaders;
+      // XREADGROUP clients are told when their stream is deleted.
+      const type = isGone ? TYPE_STREAM : found, awaited = { ...key, type: type || TYPE_STRING };
+      let entry = waits.first(shard, awaited), outcome: Outcome = NOTHING;
+      hasAskedReaders = true;
+      while (entry !== 0) {
+        const next = waits.next(entry, awaited);
+        outcome = this.#serveClient(shard, entry, awaited, found !== 0, shards);
+        // A new stream entry may suit the next client even if it does not suit this one.
+        const isPassed = outcome === NOTHING && type === TYPE_STREAM;
+        if (!isPassed && (outcome !== NEXT || findType() !== found)) break;
+        entry = next;
+      }
+      if (isGone && outcome !== LACKING) continue;
+      // The key has another type now, on which other clients may be blocked.
+      if (entry === 0 || outcome !== NEXT) return outcome;
+    }
+  }
+
+  #serveClient(
+    shard: Shard,
+    entry: number,
+    key: AwaitedKey,
+    isThere: boolean,
+    shards: HeldShards,
+  ): Outcome {
+    const c = this.#context, { waits } = c.store, args = waits.argsOf(entry);
+    const command = COMMANDS.all[waits.rowOf(entry)], session = this.#session;
+    if (!isThere && command.hasReply === undefined) return NOTHING;
+    if (command.isWrite && this.#isFollowing) return NOTHING;
+    session.user = decoder.decode(args.at(-1)!.slice());
+    session.rights = c.services.users.rightsOf(session.user);
+    session.database = key.database;
+    loadArguments(c, this.#batch, args.slice(0, -1));
+    hashKeys(c, command, key.database);
+    if (!this.#holdOthers(command, shards)) return LACKING;
+    if (command.hasReply !== undefined && !command.hasReply(c)) return NOTHING;
+    const decision = this.#admission.admit(command, UNBLOCKING);
+    if (decision !== null && typeof decision !== "string") {
+      this.#lateTask = decision.task;
+      return LACKING;
+    }
+    const ticket = waits.ticketOf(entry);
+    if (waits.claim(entry, ticket)) this.#run(command, decision, ticket, waits.workerOf(entry));
+    waits.unlink(shard, entry);
+    return NEXT;
+  }
+
+  /** Tries to lock the shards of the command's other keys, in any order. Returns false if another thread holds one. */
+  #holdOthers(command: Command, shards: HeldShards): boolean {
+    const { store } = this.#context;
+    for (const hash of keyHashesOf(this.#context, command)) {
+      const shard = store.shardOf(hash);
+      if (shards.has(hash) || this.#others.includes(shard)) continue;
+      if (!store.tryHold(shard)) return false;
+      this.#others.push(shard);
+    }
+    return true;
+  }
+
+  /**
+   * Their changes must be in the WAL before another thread can change them. The caller of `serve()` publishes the
+   * record next, and adds nothing to it.
+   */
+  #releaseOthers(): void {
+    if (this.#others.length === 0) return;
+    this.#effects?.publish();
+    for (const shard of this.#others.splice(0).reverse()) this.#context.store.release(shard);
+  }
+
+  /** Runs the command for the client, or replies with the error that rejects it. */
+  #run(command: Command, rejection: string | null, ticket: number, worker: number): void {
+    const c = this.#context, { ring } = c.services;
+    const reply = c.reply = this.#replies ??= this.#silent.keeping();
+    reply.useVersion(3);
+    if (rejection === null) this.#held.run(command, null, Infinity);
+    else reply.error(rejection);
+    this.#held.end();
+    const bytes = reply.out.takeBytes(), message = new Uint8Array(HEAD_BYTES + bytes.length);
+    new Int32Array(message.buffer, 0, 2).set([ticket, ring?.failures ?? 0]);
+    message.set(bytes, HEAD_BYTES);
+    reply.out.errors.length = 0;
+    this.#served.push({ worker, message });
+    // Set explicitly, because the command may have changed no key: it may only have released a lease.
+    c.store.listeners.isWaiting = true;
+  }
+
+  // ---- postponed keys -------------------------------------------------------------------------------
+
+  /** Serves these keys and the postponed ones as soon as possible. */
+  #serveLate(keys: readonly AwaitedKey[]): void {
+    for (const key of keys) this.#late.push(key);
+    if (this.#isServingLate || this.#late.length === 0) return;
+    this.#isServingLate = true;
+    void this.#goOn();
+  }
+
+  async #goOn(): Promise<void> {
+    const c = this.#context, { store } = c, effects = this.#effects, shards = this.#allShards;
+    await c.services.othersTurn();
+    while (this.#late.length > 0) {
+      this.#prepare();
+      if (
+        effects !== null && !this.#isFollowing &&
+        (effects.refusal() !== null || !effects.admit(this.#admission.unblockingLogBytes, c.nowMs))
+      ) {
+        await effects.whenRoom();
+        continue;
+      }
+      this.#admission.begin();
+      shards.clear();
+      shards.addAll();
+      shards.hold();
+      for (const key of this.#late.splice(0)) this.#due.push(key);
+      this.serve(shards);
+      effects?.publish();
+      shards.release();
+      this.#admission.end();
+      effects?.settle();
+      if (store.listeners.isWaiting || this.#served.length > 0) store.listeners.unlocked();
+      // Wait for the resource that was missing.
+      if (this.#late.length > 0) await Promise.all([this.#lateTask, c.services.othersTurn()]);
+    }
+    this.#isServingLate = false;
+  }
+}

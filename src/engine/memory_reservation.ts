@@ -1,0 +1,183 @@
+// Reserves memory and WAL space for the running command, before it locks and between its attempts.
+import { copiedBytes } from "../commands/value_kinds.ts";
+import * as errors from "../protocol/error_replies.ts";
+import { BY_FREQUENCY, clockKindOf } from "../config/eviction_policies.ts";
+import type { EffectLog } from "../wal/effects.ts";
+import { RECORDER_CREDIT_BYTES } from "../limits.ts";
+import { COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";
+import { accessStamp, Evictor, NONE_SPARED, setCounting } from "../store/store.ts";
+import type { Command } from "../commands/command.ts";
+import type { CommandContext, Finish } from "../commands/context/context.ts";
+import { effectBytes, scatteredEffectBytes } from "./effect_bytes.ts";
+import { EvictionLog } from "./eviction_log.ts";
+import { keyHashesOf } from "./command_keys.ts";
+
+/** Enough for over a thousand evictions. An idle worker keeps its reservation, so it is no larger. */
+const REMOVALS_RESERVED_BYTES = RECORDER_CREDIT_BYTES / 2;
+/** Memory to free beyond a write's own size: at first, and at most as a fraction of the limit. */
+const SPARE_BYTES = 2 ** 15;
+const SPARE_PART = 1 / 4;
+
+/** One per worker. */
+export class MemoryReservation {
+  readonly evictor: Evictor;
+  /** Null without a WAL. */
+  readonly evictionLog: EvictionLog | null;
+
+  readonly #context: CommandContext;
+  readonly #effects: EffectLog | null;
+  readonly #metrics: WorkerMetrics;
+
+  constructor(context: CommandContext, effects: EffectLog | null, metrics: WorkerMetrics) {
+    this.#context = context;
+    this.#effects = effects;
+    this.#metrics = metrics;
+    this.evictionLog = effects === null ? null : new EvictionLog(effects);
+    this.evictor = new Evictor(context.store, this.evictionLog);
+    context.staging.evictor = this.evictor;
+  }
+
+  /** Sets the time and the policy for eviction. Returns the access stamp for keys. */
+  begin(nowMs: number): number {
+    const { store, services: { settings } } = this.#context;
+    const { evictionPolicy, isAdmitting } = settings;
+    const kind = clockKindOf(evictionPolicy, isAdmitting);
+    if (kind === BY_FREQUENCY) setCounting(settings.lfuLogFactor, settings.lfuDecayMinutes, nowMs);
+    this.evictor.begin(evictionPolicy, nowMs, isAdmitting);
+    if (this.evictionLog !== null) {
+      this.evictionLog.nowMs = nowMs;
+      this.evictionLog.keptBytes = 0;
+    }
+    return accessStamp(kind, store.accessClock.at(nowMs), isAdmitting);
+  }
+
+  // ---- WAL space ------------------------------------------------------------------------------------
+
+  /** An upper bound on the effects of the running command. */
+  get logBytes(): number {
+    const c = this.#context;
+    return (c.isInTransaction ? scatteredEffectBytes : effectBytes)(c.batch, c.first, c.argCount);
+  }
+
+  /** The additional size of the value that it copies or moves. */
+  copiedBytes(command: Command): number {
+    const c = this.#context;
+    return copiedBytes(c, command.firstKey, c.session.database);
+  }
+
+  /** Reserves the WAL space that a retry asks for. Returns false if there is none. */
+  admitMore(): boolean {
+    const c = this.#context, effects = this.#effects!;
+    const bytes = c.retry.bytes + this.logBytes;
+    // Rare: the value has grown since admission, or only the handler knows its size.
+    effects.admitBlocking(bytes, c.nowMs);
+    if (!effects.isTooLong(bytes)) return true;
+    c.retry.bytes = bytes;
+    return this.#reclaim(0);
+  }
+
+  /**
+   * Reserves WAL space for the evictions that a large value may cause, in addition to `keptBytes` for the command. If
+   * that fails the command should wait before it starts, because afterwards the evictor can only block the worker.
+   */
+  admitsRemovals(keptBytes: number): boolean {
+    if (this.#effects === null || !this.evictor.isOn) return true;
+    return this.#effects.admitBeside(keptBytes, REMOVALS_RESERVED_BYTES, this.#context.nowMs);
+  }
+
+  // ---- memory ---------------------------------------------------------------------------------------
+
+  /** Stages the command's large values. Replies with an error and returns false if out of memory. */
+  stageArguments(command: Command): boolean {
+    const c = this.#context;
+    if (this.tryToStage(command)) return true;
+    c.reply.mark();
+    this.refuse();
+    return false;
+  }
+
+  /** The same without a reply. */
+  tryToStage(command: Command): boolean {
+    const { staging, batch, first, argCount, nowMs } = this.#context;
+    const isStaged = this.sparing(
+      command,
+      () => staging.stageArguments(batch, command, first, argCount, nowMs),
+    );
+    if (!isStaged) staging.discard();
+    return isStaged;
+  }
+
+  /** Evicts from the command's locked shards. `tries` counts from 0. Returns false if nothing could be evicted. */
+  evictHeld(command: Command, tries: number): boolean {
+    const { evictor } = this, c = this.#context;
+    evictor.spared = this.#keysOf(command);
+    let isMade = false, before = -1;
+    for (const hash of keyHashesOf(c, command)) {
+      const shard = c.store.shardOf(hash);
+      if (shard.number === before) continue;
+      before = shard.number;
+      if (evictor.makeRoom(shard, tries)) isMade = true;
+    }
+    if (c.targetIndex !== 0 && evictor.makeRoom(c.store.shardOf(c.targetHash), tries)) {
+      isMade = true;
+    }
+    evictor.spared = NONE_SPARED;
+    return isMade;
+  }
+
+  /**
+   * Frees memory in all shards and reserves it until `endChange()`. `tries` counts from 0. Returns false if nothing
+   * could be freed.
+   */
+  reclaim(command: Command, tries: number): boolean {
+    // The number of pages that a write needs is not known in advance, so each attempt frees more.
+    const { limitBytes } = this.#context.store.account;
+    const spareBytes = Math.min(2 ** tries * SPARE_BYTES, limitBytes * SPARE_PART);
+    return this.sparing(command, () => this.#reclaim(spareBytes));
+  }
+
+  /** Runs `make()`. Meanwhile the command's own keys are evicted last. */
+  sparing(command: Command, make: () => boolean): boolean {
+    this.evictor.spared = this.#keysOf(command);
+    const isMade = make();
+    this.evictor.spared = NONE_SPARED;
+    return isMade;
+  }
+
+  /** Releases the rest of the memory reservation. */
+  endChange(): void {
+    this.#context.store.account.endReserve();
+  }
+
+  /** The keys to spare. A large hash may be most of its shard, and must not be evicted for its own write. */
+  #keysOf(command: Command): readonly number[] {
+    // MSET and similar commands replace all their keys.
+    return command.valueArgument < 0 ? NONE_SPARED : keyHashesOf(this.#context, command);
+  }
+
+  #reclaim(spareBytes: number): boolean {
+    const c = this.#context, { logBytes } = this;
+    // Evictions must leave the WAL space that the command has reserved. A transaction has set that already.
+    if (this.evictionLog !== null && !c.isInTransaction) this.evictionLog.keptBytes = logBytes;
+    const bytes = Math.max(logBytes, c.retry.bytes);
+    const beganMs = performance.now();
+    const isMade = c.staging.reclaim(c.nowMs, bytes + spareBytes, true);
+    if (this.evictor.isOn) {
+      const tookMs = performance.now() - beganMs;
+      c.services.latencyEvents.note("eviction-cycle", tookMs, c.nowMs);
+    }
+    return isMade;
+  }
+
+  /** Replaces the reply with the OOM error. */
+  refuse(): void {
+    this.#context.reply.rewind();
+    this.#context.reply.error(errors.OUT_OF_MEMORY);
+    this.#metrics.counters[COUNTER.outOfMemory]++;
+  }
+}
+
+/** Resolves when the WAL may have space again. The caller must check. */
+export function roomMade(effects: EffectLog): Promise<Finish> {
+  return effects.whenRoom().then(() => () => {});
+}

@@ -1,0 +1,54 @@
+// The arguments of the running command, read in place from its batch. Argument 0 is the command name.
+import { parseInteger } from "../bytes/number_format.ts";
+import type { RequestBatch } from "../protocol/request_batch.ts";
+import { isWord } from "../protocol/key_spec.ts";
+
+export class CommandArguments {
+  batch!: RequestBatch;
+  /** The index of the command name among the batch's arguments, and the number of arguments including it. */
+  first = 0;
+  argCount = 0;
+  /** True for the text protocol, in which a few replies differ. */
+  isText = false;
+
+  get bytes(): Uint8Array {
+    return this.batch.bytes;
+  }
+
+  argStart(index: number): number {
+    return this.batch.argStart[this.first + index];
+  }
+
+  argEnd(index: number): number {
+    return this.batch.argEnd[this.first + index];
+  }
+
+  /** Valid only during the command. Empty for a large value that was received into a block. */
+  argBytes(index: number): Uint8Array {
+    return this.batch.bytes.subarray(this.argStart(index), this.argEnd(index));
+  }
+
+  /** The length in bytes, also of a value that was received into a block. */
+  argLength(index: number): number {
+    const at = this.first + index;
+    if (this.batch.stagedArg === at) return this.batch.stagedValue!.lengthBytes;
+    return this.batch.argEnd[at] - this.batch.argStart[at];
+  }
+
+  /** Invalid UTF-8 becomes U+FFFD. */
+  argText(index: number): string {
+    return decoder.decode(this.argBytes(index).slice());
+  }
+
+  /** Compares case-insensitively. `word` must be upper-case ASCII. */
+  argIs(index: number, word: string): boolean {
+    return isWord(this.batch, this.first + index, word);
+  }
+
+  /** Returns NaN unless the argument is a safe integer. */
+  argInteger(index: number): number {
+    return parseInteger(this.batch.bytes, this.argStart(index), this.argEnd(index));
+  }
+}
+
+const decoder = new TextDecoder();

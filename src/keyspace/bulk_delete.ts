@@ -1,0 +1,117 @@
+// Deletes many keys outside any command: reserves WAL space, locks a shard briefly, deletes, logs, notifies, and yields.
+import type { Clock } from "../clock.ts";
+import { entries, type KeyRange, record, type Shard, type Store } from "../store/store.ts";
+import type { EffectLog } from "../wal/effects.ts";
+
+/** The index chains that are scanned under one lock: a few hundred keys. */
+const CHAINS_PER_STEP = 64;
+/** The time between two yields. */
+const SLICE_MS = 2;
+/** The size of a deletion in the WAL, without its key. */
+const EFFECT_BYTES = 64;
+/** Keys are read in whole words, past their end. */
+const SLACK_BYTES = 8;
+
+export interface BulkDeleteOptions {
+  readonly store: Store;
+  readonly effects: EffectLog | null;
+  readonly clock: Clock;
+  /** Whether to raise keyspace events. Keys that move to another shard group raise none. */
+  readonly notifies: boolean;
+  /** Lets the thread's other work run. */
+  yieldTurn(): Promise<void>;
+  /** The deletion stops when this returns false. */
+  mayContinue(): boolean;
+}
+
+/** Selects a record. It is asked again under the write lock, because the answer may have changed. */
+export type RecordFilter = (shard: Shard, ref: number) => boolean;
+
+export class BulkDelete {
+  /** The number of keys deleted so far, without those that had expired. */
+  count = 0;
+  readonly #options: BulkDeleteOptions;
+  #sliceEndsAtMs = 0;
+
+  constructor(options: BulkDeleteOptions) {
+    this.#options = options;
+  }
+
+  /** Deletes every selected key of one database, or of all. Returns false if it stopped early. */
+  async deleteAll(isSelected: RecordFilter, database: number | null = null): Promise<boolean> {
+    const { store } = this.#options;
+    for (const shard of store.shards) {
+      let cursor = 0;
+      do {
+        const keys: KeyRange[] = [];
+        const visit = (_: Shard, ref: number) => {
+          const isInDatabase = database === null || record.databaseOf(shard, ref) === database;
+          if (isInDatabase && isSelected(shard, ref)) keys.push(copyKey(store, shard, ref));
+        };
+        cursor = database === null
+          ? store.walk(shard, cursor, CHAINS_PER_STEP, visit)
+          : store.walkDatabase(shard, cursor, CHAINS_PER_STEP, database, visit);
+        if (!await this.deleteKeys(shard, keys, isSelected)) return false;
+      } while (cursor !== 0);
+    }
+    return true;
+  }
+
+  /** Deletes those of the shard's keys that are still selected. Returns false if it stopped early. */
+  async deleteKeys(
+    shard: Shard,
+    keys: readonly KeyRange[],
+    isSelected: RecordFilter,
+  ): Promise<boolean> {
+    const { store, effects, clock, notifies, yieldTurn, mayContinue } = this.#options;
+    if (performance.now() >= this.#sliceEndsAtMs) {
+      await yieldTurn();
+      this.#sliceEndsAtMs = performance.now() + SLICE_MS;
+    }
+    if (keys.length === 0) return mayContinue();
+    const bytes = keys.reduce((sum, { end }) => sum + end + EFFECT_BYTES, 0);
+    while (effects !== null && mayContinue() && !effects.admit(bytes, clock.nowMs())) {
+      await effects.whenRoom();
+    }
+    if (!mayContinue()) return false;
+    const nowMs = clock.nowMs();
+    store.enterChange(shard);
+    for (const key of keys) {
+      const ref = notifies ? store.findForChange(shard, key, nowMs) : entries.findKey(shard, key);
+      if (ref === 0 || !isSelected(shard, ref)) continue;
+      entries.removeFound(shard, ref);
+      effects?.remove(shard.number, key);
+      if (notifies && store.isObserved(shard)) store.tellChange(shard, "del", key);
+      this.count++;
+    }
+    effects?.publish();
+    store.leaveChange(shard);
+    settleChanges(store, effects);
+    return true;
+  }
+}
+
+/** Hands the changes that were made outside a batch to the WAL thread and to the listeners. */
+export function settleChanges(store: Store, effects: EffectLog | null): void {
+  effects?.settle();
+  if (store.listeners.isWaiting) store.listeners.unlocked();
+}
+
+/** The key of a record, valid after the shard is unlocked. */
+export function copyKey(store: Store, shard: Shard, ref: number): KeyRange {
+  const key = keyOf(shard, ref), bytes = new Uint8Array(key.length + SLACK_BYTES);
+  bytes.set(key);
+  return {
+    hash: store.hashOfRecord(shard, ref),
+    database: record.databaseOf(shard, ref),
+    view: new DataView(bytes.buffer),
+    start: 0,
+    end: key.length,
+  };
+}
+
+/** The key of a record, valid while the shard is locked. */
+export function keyOf(shard: Shard, ref: number): Uint8Array {
+  const start = record.keyStartOf(shard, ref);
+  return shard.u8.subarray(start, start + record.keyBytesOf(shard, ref));
+}

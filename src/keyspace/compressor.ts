@@ -1,0 +1,141 @@
+// Compresses stored values after a batch has released its locks, and decompresses them before they are modified.
+//
+// A value is stored and logged uncompressed. It is then compressed with no lock held, and replaces the original if that
+// is unchanged. Only the representation changes, so nothing is logged and no event is raised.
+import {
+  COMPRESS_BYTES_MAX,
+  COMPRESS_BYTES_MIN,
+  COMPRESS_QUEUE_BYTES_MAX,
+  COMPRESS_QUEUE_MAX,
+} from "../limits.ts";
+import { joinPieces, startsWith } from "../bytes/piecewise_bytes.ts";
+import type { Settings } from "../config/settings.ts";
+import {
+  compressed,
+  entries,
+  INLINE_VALUE_BYTES_MAX,
+  type KeyRange,
+  record,
+  type Shard,
+  slotValue,
+  type Store,
+} from "../store/store.ts";
+import { compressValue, expandValue } from "../bytes/value_codec.ts";
+import type { Staging } from "./staging.ts";
+
+/** Keys are read in whole words, past their end. */
+const KEY_SLACK_BYTES = 8;
+/** Other threads may take the memory that was freed for a retry. */
+const EXPAND_TRIES_MAX = 8;
+
+export class Compressor {
+  readonly #store: Store;
+  readonly #settings: Settings;
+  readonly #keys: KeyRange[] = [];
+  #keyBytes = 0;
+  /** Set by `expand()` if the stored value is corrupt. */
+  isDamaged = false;
+
+  constructor(store: Store, settings: Settings) {
+    this.#store = store;
+    this.#settings = settings;
+  }
+
+  /** The number of keys queued for `run()`. */
+  get count(): number {
+    return this.#keys.length;
+  }
+
+  /** Queues a newly stored value for compression if it is long enough. */
+  note(key: KeyRange, valueBytes: number): void {
+    const bytesMin = this.#settings.compressMinBytes;
+    if (bytesMin === 0 || valueBytes < bytesMin || valueBytes > COMPRESS_BYTES_MAX) return;
+    const keyBytes = key.end - key.start;
+    if (this.#keys.length === COMPRESS_QUEUE_MAX) return;
+    if (this.#keyBytes + keyBytes > COMPRESS_QUEUE_BYTES_MAX) return;
+    this.#keyBytes += keyBytes;
+    const bytes = new Uint8Array(keyBytes + KEY_SLACK_BYTES);
+    const from = key.view.byteOffset + key.start;
+    bytes.set(new Uint8Array(key.view.buffer, from, keyBytes));
+    const view = new DataView(bytes.buffer);
+    this.#keys.push({ hash: key.hash, database: key.database, view, start: 0, end: keyBytes });
+  }
+
+  /** Compresses the queued values. A lock is held only to read a value and to replace it. */
+  run(): void {
+    for (const key of this.#keys) this.#compress(key);
+    this.#keys.length = 0;
+    this.#keyBytes = 0;
+  }
+
+  #compress(key: KeyRange): void {
+    const store = this.#store, shard = store.shardOf(key.hash);
+    store.lockReading(shard);
+    const ref = findPlain(shard, key), changes = store.changesOf(shard);
+    const plain = ref === 0
+      ? null
+      : joinPieces(slotValue(shard, ref), 0, record.valueBytesOf(shard, ref));
+    store.unlockReading(shard);
+    if (plain === null) return;
+    const stored = compressValue(plain, INLINE_VALUE_BYTES_MAX);
+    if (stored === null) return;
+    store.lockChange(shard);
+    const now = findPlain(shard, key);
+    const isSame = store.changesOf(shard) === changes ||
+      now !== 0 && record.valueBytesOf(shard, now) === plain.length &&
+        startsWith(slotValue(shard, now), plain);
+    if (isSame) entries.reformString(shard, now, stored, true);
+    store.unlockChange(shard);
+  }
+
+  /**
+   * Decompresses the key's value in the store. No lock may be held except a transaction's. Returns false if out of
+   * memory.
+   */
+  expand(key: KeyRange, staging: Staging, nowMs: number): boolean {
+    const isPlain = this.#expand(key, staging, nowMs);
+    this.#store.account.endReserve();
+    return isPlain;
+  }
+
+  #expand(key: KeyRange, staging: Staging, nowMs: number): boolean {
+    for (let tries = 0; tries < EXPAND_TRIES_MAX; tries++) {
+      const store = this.#store, shard = store.shardOf(key.hash);
+      store.lockReading(shard);
+      const ref = entries.findKey(shard, key);
+      const stored = ref !== 0 && record.isCompressed(shard, ref)
+        ? compressed.storedCopy(shard, ref)
+        : null;
+      store.unlockReading(shard);
+      if (stored === null) return true;
+      const plain = expandValue(stored);
+      this.isDamaged = plain === null;
+      if (plain === null) return true;
+      if (this.#putPlain(shard, key, stored, plain)) return true;
+      // Reserved, so that the next attempt gets it.
+      if (!staging.reclaim(nowMs, plain.length, true)) return false;
+    }
+    return false;
+  }
+
+  #putPlain(shard: Shard, key: KeyRange, stored: Uint8Array, plain: Uint8Array): boolean {
+    const store = this.#store;
+    store.enterChange(shard);
+    const ref = entries.findKey(shard, key);
+    // If the value has changed, the command will notice.
+    const isSame = ref !== 0 && record.isCompressed(shard, ref) &&
+      compressed.holdsBytes(shard, ref, stored);
+    const isPut = !isSame || entries.reformString(shard, ref, plain, false);
+    store.leaveChange(shard);
+    return isPut;
+  }
+}
+
+/** The key's record if it holds uncompressed text of a compressible length, otherwise 0. Needs a lock. */
+function findPlain(shard: Shard, key: KeyRange): number {
+  const ref = entries.findKey(shard, key);
+  if (ref === 0 || !record.isText(shard, ref)) return 0;
+  if (record.isCompressed(shard, ref)) return 0;
+  const valueBytes = record.valueBytesOf(shard, ref);
+  return valueBytes < COMPRESS_BYTES_MIN || valueBytes > COMPRESS_BYTES_MAX ? 0 : ref;
+}

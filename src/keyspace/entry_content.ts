@@ -1,0 +1,124 @@
+// Encodes and decodes the fields of a stream entry.
+//
+// They are stored as in the WAL and snapshots: a MessagePack array of alternating fields and values, each a `bin`.
+import { ID_BYTES_MAX, type StreamId, writeStreamId } from "../bytes/stream_id.ts";
+import type { ReplyWriter } from "../protocol/reply_writer.ts";
+import type { Stream } from "../store/store.ts";
+import type { CommandArguments } from "./arguments.ts";
+
+const BYTES_START = 1024;
+const BYTES_KEPT_MAX = 1_048_576;
+/** The longest header of the array or of a string. */
+const HEAD_BYTES_MAX = 5;
+const ARRAY_0 = 0x90;
+const ARRAY_16 = 0xdc;
+const ARRAY_32 = 0xdd;
+const BIN_8 = 0xc4;
+const BIN_16 = 0xc5;
+const BIN_32 = 0xc6;
+/** Up to this length a byte loop is faster than a native copy. */
+const BYTE_LOOP_MAX = 48;
+
+/** Encodes into bytes `[0, end)` of its own buffer. */
+export class ContentWriter {
+  bytes = new Uint8Array(BYTES_START);
+  /** The same buffer as words. */
+  words = new Int32Array(this.bytes.buffer);
+  end = 0;
+
+  /** Starts an array of `strings` strings with this total length. */
+  begin(strings: number, stringBytes: number): void {
+    const most = stringBytes + (strings + 1) * HEAD_BYTES_MAX;
+    const isTooLong = this.bytes.length > BYTES_KEPT_MAX && most < BYTES_KEPT_MAX;
+    if (this.bytes.length < most || isTooLong) {
+      const wanted = Math.max(BYTES_START, most * 2 < BYTES_KEPT_MAX ? most * 2 : most);
+      this.words = new Int32Array((wanted + 3) >>> 2);
+      this.bytes = new Uint8Array(this.words.buffer);
+    }
+    this.end = 0;
+    if (strings < 16) this.bytes[this.end++] = ARRAY_0 | strings;
+    else this.#head(strings < 65_536 ? ARRAY_16 : ARRAY_32, strings, strings < 65_536 ? 2 : 4);
+  }
+
+  add(from: Uint8Array, start: number, end: number): void {
+    const { bytes } = this, length = end - start;
+    if (length < 256) {
+      bytes[this.end++] = BIN_8;
+      bytes[this.end++] = length;
+    } else this.#head(length < 65_536 ? BIN_16 : BIN_32, length, length < 65_536 ? 2 : 4);
+    if (length > BYTE_LOOP_MAX) bytes.set(from.subarray(start, end), this.end);
+    else for (let at = this.end; start < end; at++, start++) bytes[at] = from[start];
+    this.end += length;
+  }
+
+  /** Encodes the arguments from `from` on. */
+  takeArguments(c: CommandArguments, from: number): void {
+    const { argCount } = c;
+    let stringBytes = 0;
+    for (let i = from; i < argCount; i++) stringBytes += c.argEnd(i) - c.argStart(i);
+    this.begin(argCount - from, stringBytes);
+    for (let i = from; i < argCount; i++) this.add(c.bytes, c.argStart(i), c.argEnd(i));
+  }
+
+  /** A type byte, followed by a number of `size` bytes. */
+  #head(head: number, number: number, size: number): void {
+    this.bytes[this.end++] = head;
+    for (let shift = size * 8 - 8; shift >= 0; shift -= 8) {
+      this.bytes[this.end++] = number >>> shift;
+    }
+  }
+}
+
+/** Iterates over the strings. It stays within bounds even if the bytes are torn. */
+export class ContentReader {
+  /** Twice the number of fields. */
+  strings = 0;
+  bytes: Uint8Array = new Uint8Array(0);
+  /** The current string. */
+  start = 0;
+  end = 0;
+  #last = 0;
+
+  begin(bytes: Uint8Array, start: number, end: number): this {
+    this.bytes = bytes;
+    this.end = start;
+    this.#last = end;
+    const head = bytes[this.end++], size = head === ARRAY_16 ? 2 : head === ARRAY_32 ? 4 : 0;
+    this.strings = Math.min(size === 0 ? head & 15 : this.#number(size), end - start);
+    return this;
+  }
+
+  next(): void {
+    const head = this.bytes[this.end++], size = head === BIN_16 ? 2 : head === BIN_32 ? 4 : 1;
+    const length = this.#number(size);
+    this.start = Math.min(this.#last, this.end);
+    this.end = Math.min(this.#last, this.start + length);
+  }
+
+  #number(size: number): number {
+    let number = 0;
+    for (let i = 0; i < size; i++) number = number * 256 + this.bytes[this.end++];
+    return number;
+  }
+}
+
+const idBytes = new Uint8Array(ID_BYTES_MAX);
+
+export function replyId(reply: ReplyWriter, id: StreamId): void {
+  reply.bulk(idBytes, 0, writeStreamId(id, idBytes, 0));
+}
+
+const reader = new ContentReader();
+
+/** Replies with the stream's current entry: its ID, fields and values. */
+export function replyEntry(reply: ReplyWriter, stream: Stream): void {
+  reply.array(2);
+  replyId(reply, stream.id);
+  stream.readEntry();
+  reader.begin(stream.bytes, stream.start, stream.end);
+  reply.array(reader.strings);
+  for (let i = reader.strings; i > 0; i--) {
+    reader.next();
+    reply.bulk(reader.bytes, reader.start, reader.end);
+  }
+}

@@ -1,0 +1,392 @@
+// Writes to hashes: `c.hash`. `commit()` logs all changes of one command together.
+import { BAD_FORMAT, fieldNameTooLong } from "../protocol/error_replies.ts";
+import { FIELD_NAME_BYTES_MAX } from "../limits.ts";
+import { type ChangeEvent, entries, KEEP_EXPIRY, mutating, TYPE_HASH } from "../store/store.ts";
+import type { KeyAccess } from "./key_access.ts";
+import type { HashFields } from "../rdb/hash.ts";
+import { isStaged } from "./large_arguments.ts";
+import type { Staging } from "./staging.ts";
+import { EXPIRES, GONE, HashChanges, MADE, SET } from "./hash_changes.ts";
+import { HashReading, LOG_BYTES_PER_FIELD } from "./hash_reading.ts";
+import { PaddedBytes } from "./padded_bytes.ts";
+
+export { KEEP_EXPIRY };
+
+/** The shard must be locked for writing. */
+export class HashAccess extends HashReading {
+  readonly #changes: HashChanges;
+  /** Whether `commit()` has to release a memory reservation. */
+  #hasRoom = false;
+  /** A value that a handler computed. */
+  readonly #value = new PaddedBytes();
+  /** Long values that `admitPairs()` has allocated ahead: argument, length and reference of each. */
+  readonly #ahead: number[] = [];
+
+  constructor(c: KeyAccess, readonly staging: Staging) {
+    super(c);
+    this.#changes = new HashChanges(c);
+  }
+
+  /**
+   * Like `find()`, but deletes expired keys and fields, and counts nothing. The first `set()` creates a missing hash.
+   */
+  findForChange(keyIndex: number): number {
+    const c = this.c, hash = this.hash;
+    this.exists = false;
+    this.isNew = false;
+    this.#changes.clear();
+    const ref = c.findOfTypeForChange(keyIndex, TYPE_HASH);
+    if (ref <= 0) return ref;
+    const { hash: keyHash } = c.key(keyIndex);
+    hash.openForChange(c.shard, ref, c.shard.slot, keyHash, c.nowMs);
+    if (hash.isDue) {
+      mutating(() => hash.reap());
+      c.ref = hash.ref;
+      c.notify("hexpired", keyIndex);
+      if (hash.fieldCount === 0) {
+        // It had already expired for every reader, so this is not logged.
+        mutating(() => entries.removeAt(c.shard, hash.slot, hash.ref));
+        c.notify("del", keyIndex);
+        return c.ref = 0;
+      }
+    }
+    this.exists = true;
+    return c.ref;
+  }
+
+  /**
+   * Reserves memory for `count` field-value pairs from argument `from` on, so that the command cannot stop midway. Call
+   * it after `findForChange()`.
+   *
+   * For a large hash the memory is allocated ahead, and `commit()` frees the rest. If only free slots of mixed sizes
+   * remain, the check is an estimate. A command that then stops midway keeps and logs what it has stored.
+   */
+  admitPairs(keyIndex: number, from: number, count: number, expires = false): boolean {
+    this.c.store.beginUnloggedChange();
+    const isAdmitted = this.#admitPairs(keyIndex, from, count, expires);
+    if (!isAdmitted && this.#ahead.length > 0) this.#dropAhead();
+    return isAdmitted;
+  }
+
+  #admitPairs(keyIndex: number, from: number, count: number, expires: boolean): boolean {
+    const c = this.c, { argStart, argEnd, view } = c.batch, hash = this.hash;
+    const first = c.first + from, end = first + count * 2;
+    let words = 0, wordsEach = 0, hasLong = false;
+    for (let at = first; at < end; at += 2) {
+      const nameBytes = argEnd[at] - argStart[at], valueBytes = argEnd[at + 1] - argStart[at + 1];
+      if (!this.#isShort(nameBytes) || !isStaged(c, this.staging, at + 1 - c.first)) return false;
+      const each = hash.wordsFor(nameBytes, valueBytes, expires);
+      words += each;
+      if (each > wordsEach) wordsEach = each;
+      if (hash.isLong(nameBytes, valueBytes)) hasLong = true;
+    }
+    if (!this.exists) return this.#make(keyIndex, words);
+    if (hash.hasRoom(words) && !hasLong) return true;
+    words = 0;
+    for (let at = first; at < end; at += 2) {
+      const valueBytes = argEnd[at + 1] - argStart[at + 1];
+      if (!this.#makeAhead(at, valueBytes)) return false;
+      words += hash.wordsToSet(view, argStart[at], argEnd[at], valueBytes, expires);
+    }
+    return this.#admit(words, wordsEach, count);
+  }
+
+  /** The same for the expiry times of `count` fields. */
+  admitFields(_keyIndex: number, from: number, count: number): boolean {
+    this.c.store.beginUnloggedChange();
+    if (!this.exists) return true;
+    const c = this.c, { argStart, argEnd, view } = c.batch, hash = this.hash;
+    let words = 0, wordsEach = 0;
+    for (let at = c.first + from; at < c.first + from + count; at++) {
+      if (!hash.find(view, argStart[at], argEnd[at])) continue;
+      const valueBytes = hash.lengthBytes;
+      const each = hash.wordsToSet(view, argStart[at], argEnd[at], valueBytes, true);
+      words += each;
+      if (each > wordsEach) wordsEach = each;
+    }
+    return this.#admit(words, wordsEach, count);
+  }
+
+  #admit(words: number, wordsEach: number, fields: number): boolean {
+    if (words === 0) return true;
+    this.#hasRoom = this.hash.makeRoom(words, wordsEach, fields);
+    return this.#hasRoom || this.c.wantMemory(words * 4);
+  }
+
+  /** Creates a hash for `commit()` to link. Returns false if out of memory. */
+  #make(keyIndex: number, words: number): boolean {
+    const c = this.c, key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
+    if (!this.hash.prepare(shard, key, words, c.defaultExpiry(keyIndex), c.nowMs)) {
+      return this.c.wantMemory(words * 4);
+    }
+    this.isNew = true;
+    return true;
+  }
+
+  #isShort(nameBytes: number): boolean {
+    if (nameBytes <= FIELD_NAME_BYTES_MAX) return true;
+    this.c.reply.error(fieldNameTooLong(nameBytes, FIELD_NAME_BYTES_MAX));
+    return false;
+  }
+
+  /** Allocates the long value that follows the field name at `at`. Returns false if out of memory. */
+  #makeAhead(at: number, valueBytes: number): boolean {
+    const { batch: { view, argStart, argEnd }, first } = this.c, index = at + 1 - first;
+    if (!this.hash.isLong(argEnd[at] - argStart[at], valueBytes)) return true;
+    if (this.staging.of(index) !== null) return true;
+    const made = this.hash.makeValue(view, argStart[at], argEnd[at], valueBytes);
+    if (made > 0) this.#ahead.push(index, valueBytes, made);
+    return made >= 0 || this.c.wantMemory(valueBytes);
+  }
+
+  /** Transfers the allocation for argument `valueIndex` to the caller. 0 if there is none. */
+  #takeAhead(valueIndex: number): number {
+    const ahead = this.#ahead;
+    for (let i = 0; i < ahead.length; i += 3) {
+      if (ahead[i] === valueIndex) return ahead.splice(i, 3)[2];
+    }
+    return 0;
+  }
+
+  #dropAhead(): void {
+    const ahead = this.#ahead;
+    for (let i = 0; i < ahead.length; i += 3) this.hash.freeValue(ahead[i + 1], ahead[i + 2]);
+    ahead.length = 0;
+  }
+
+  /**
+   * Fast path, three times faster than admitting and setting: overwrites the pairs in place if the hash has these
+   * fields in this order and no value changes its size in words. Otherwise does nothing and returns false.
+   */
+  overwritePairs(from: number, count: number): boolean {
+    this.c.store.beginUnloggedChange();
+    if (!this.exists) return false;
+    const { batch: { argStart, argEnd, view }, first } = this.c, hash = this.hash;
+    const begin = first + from, end = begin + count * 2;
+    hash.seeFirst();
+    for (let at = begin; at < end; at += 2) {
+      if (
+        !hash.seeNext(view, argStart[at], argEnd[at]) ||
+        !hash.fitsSeen(argEnd[at + 1] - argStart[at + 1])
+      ) {
+        hash.seeFirst();
+        return false;
+      }
+    }
+    hash.seeFirst();
+    for (let at = begin; at < end; at += 2) {
+      hash.seeNext(view, argStart[at], argEnd[at]);
+      hash.overwriteSeen(view, argStart[at + 1], argEnd[at + 1]);
+      this.#noteDone(SET, at - first, at + 1 - first, 0);
+    }
+    return true;
+  }
+
+  /**
+   * Sets a field, with an expiry time (0 for never, or KEEP_EXPIRY). Returns 1 if it is new, 0 if it existed, and −1 on
+   * failure, after which the handler must still call `commit()`.
+   */
+  set(keyIndex: number, fieldIndex: number, valueIndex: number, expiresAtMs: number): number {
+    const c = this.c, { bytes, view, argStart } = c.batch, at = c.first + valueIndex;
+    const valueBytes = c.argLength(valueIndex);
+    return this.#set(
+      keyIndex,
+      fieldIndex,
+      valueIndex,
+      bytes,
+      view,
+      argStart[at],
+      argStart[at] + valueBytes,
+      expiresAtMs,
+    );
+  }
+
+  /** The same with a computed value. */
+  setBytes(
+    keyIndex: number,
+    fieldIndex: number,
+    value: Uint8Array,
+    expiresAtMs: number,
+  ): number {
+    const { bytes, view } = this.#value.set(value);
+    return this.#set(keyIndex, fieldIndex, MADE, bytes, view, 0, value.length, expiresAtMs);
+  }
+
+  #set(
+    keyIndex: number,
+    fieldIndex: number,
+    valueIndex: number,
+    bytes: Uint8Array,
+    view: DataView,
+    valueStart: number,
+    valueEnd: number,
+    expiresAtMs: number,
+  ): number {
+    this.c.store.beginUnloggedChange();
+    const c = this.c, { batch } = c, at = c.first + fieldIndex, hash = this.hash;
+    const start = batch.argStart[at], end = batch.argEnd[at];
+    const valueBytes = valueEnd - valueStart;
+    if (!this.#isShort(end - start)) return -1;
+    if (valueIndex !== MADE && !isStaged(c, this.staging, valueIndex)) return -1;
+    if (!this.isOpen) {
+      const words = hash.wordsFor(end - start, valueBytes, expiresAtMs > 0);
+      if (!this.#make(keyIndex, words)) return -1;
+    }
+    const made = valueIndex === MADE
+      ? 0
+      : this.staging.of(valueIndex)?.block ?? this.#takeAhead(valueIndex);
+    const result = hash.set(
+      batch.view,
+      start,
+      end,
+      bytes,
+      view,
+      valueStart,
+      valueEnd,
+      expiresAtMs,
+      made,
+    );
+    if (result < 0) {
+      if (typeof made === "number" && made !== 0) hash.freeValue(valueBytes, made);
+      this.c.wantMemory(valueBytes);
+      this.#discard();
+    } else this.#noteDone(SET, fieldIndex, valueIndex, hash.place.expiresAtMs);
+    return result;
+  }
+
+  /** Returns false if the field does not exist. */
+  remove(fieldIndex: number): boolean {
+    this.c.store.beginUnloggedChange();
+    if (!this.isOpen) return false;
+    const { batch, first } = this.c, at = first + fieldIndex;
+    if (!this.hash.remove(batch.view, batch.argStart[at], batch.argEnd[at])) return false;
+    this.#noteDone(GONE, fieldIndex, 0, 0);
+    return true;
+  }
+
+  /**
+   * Sets the expiry time of an existing field; 0 means never. After a failure the handler must still call `commit()`.
+   */
+  setFieldExpiry(fieldIndex: number, expiresAtMs: number): boolean {
+    this.c.store.beginUnloggedChange();
+    if (!this.isOpen) return true;
+    const { batch, first } = this.c, at = first + fieldIndex, start = batch.argStart[at];
+    const result = this.hash.setExpiry(batch.view, start, batch.argEnd[at], expiresAtMs);
+    if (result < 0) {
+      this.c.retry.forMemory();
+      this.#discard();
+      return false;
+    }
+    if (result > 0) this.#noteDone(EXPIRES, fieldIndex, 0, expiresAtMs);
+    return true;
+  }
+
+  /**
+   * Replaces the key's value with a hash of the unexpired fields, logged as one effect. The handler raises the event.
+   */
+  putWhole(keyIndex: number, fields: HashFields, expiresAtMs: number): boolean {
+    this.c.store.beginUnloggedChange();
+    const c = this.c, hash = this.hash, { name, value } = fields;
+    let words = 0, longBytes = 0;
+    for (fields.rewind(); fields.next();) {
+      if (!this.#isShort(name.length)) return false;
+      words += hash.wordsFor(name.length, value.length, fields.expiresAtMs !== 0);
+      if (hash.isLong(name.length, value.length)) longBytes += value.length;
+    }
+    const bytes = words * 4 + longBytes;
+    if (!c.hasLogSpace(bytes + fields.length * LOG_BYTES_PER_FIELD)) return false;
+    const key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
+    this.isNew = hash.prepare(shard, key, words, expiresAtMs, c.nowMs, fields.length);
+    if (!this.isNew) return this.c.wantMemory(bytes);
+    for (fields.rewind(); fields.next();) {
+      const atMs = fields.expiresAtMs;
+      if (atMs !== 0 && atMs <= c.nowMs) continue;
+      const result = hash.set(
+        name.view,
+        name.start,
+        name.end,
+        value.bytes,
+        value.view,
+        value.start,
+        value.end,
+        atMs,
+      );
+      if (result > 0) continue;
+      this.#discard();
+      if (result < 0) return this.c.wantMemory(bytes);
+      c.reply.error(BAD_FORMAT);
+      return false;
+    }
+    this.#link(keyIndex);
+    return true;
+  }
+
+  /** Copies the hash that `c.findForChange()` found to the key at argument `toIndex`. */
+  putCopy(toIndex: number, expiresAtMs: number): boolean {
+    this.c.store.beginUnloggedChange();
+    const c = this.c, from = c.shard, ref = c.ref, bytes = this.logBytes();
+    if (!c.hasLogSpace(bytes)) return false;
+    const key = c.key(toIndex), shard = c.store.shardOf(key.hash);
+    this.isNew = this.hash.prepareCopy(from, ref, shard, key, expiresAtMs, c.nowMs);
+    if (!this.isNew) return this.c.wantMemory(bytes);
+    this.#link(toIndex);
+    return true;
+  }
+
+  /**
+   * Logs the command's changes, raises `event`, and deletes the hash if it is empty. Call it once. Returns whether
+   * anything changed.
+   */
+  commit(event: ChangeEvent, keyIndex: number): boolean {
+    const c = this.c, hash = this.hash;
+    if (this.#ahead.length > 0) this.#dropAhead();
+    if (this.isNew) {
+      if (hash.fieldCount === 0) {
+        this.#discard();
+        return false;
+      }
+      this.#link(keyIndex);
+      c.notify(event, keyIndex);
+      return true;
+    }
+    if (this.#hasRoom) {
+      this.#hasRoom = false;
+      hash.endRoom();
+    }
+    if (this.#changes.isEmpty) return false;
+    if (hash.fieldCount === 0) {
+      this.exists = false;
+      this.#changes.clear();
+      c.removeEmpty(keyIndex, hash.shard, hash.slot, hash.ref, event);
+      return true;
+    }
+    c.noteChanged(hash.shard, hash.slot, hash.ref);
+    if (c.effects !== null) this.#changes.log(keyIndex, hash);
+    this.#changes.clear();
+    c.store.endUnloggedChange();
+    c.notify(event, keyIndex);
+    return true;
+  }
+
+  /** The cursor is at the field unless it was deleted. A new hash is logged in full instead. */
+  #noteDone(what: number, fieldIndex: number, valueIndex: number, expiresAtMs: number): void {
+    if (!this.isNew) this.#changes.note(what, fieldIndex, valueIndex, expiresAtMs);
+  }
+
+  /** Links the new hash to its key and logs it in full. */
+  #link(keyIndex: number): void {
+    const c = this.c, hash = this.hash, key = c.key(keyIndex);
+    hash.link(key, c.accessClock);
+    this.isNew = false;
+    this.exists = true;
+    this.#changes.clear();
+    c.logMade(keyIndex, hash.shard, hash.slot, hash.ref);
+  }
+
+  /** Frees a new hash that will not be linked. */
+  #discard(): void {
+    if (!this.isNew) return;
+    this.hash.discard();
+    this.isNew = false;
+  }
+}

@@ -1,0 +1,111 @@
+// Records the changes that one command makes to the fields of an existing hash, and logs them.
+import { type Hash, LONG_VALUE_BYTES_MAX } from "../store/store.ts";
+import { joinPieces } from "../bytes/piecewise_bytes.ts";
+import { EXPIRE_FIELDS, REMOVE_FIELDS, SET_FIELDS } from "../wal/effect_kinds.ts";
+import type { KeyAccess } from "./key_access.ts";
+import { PaddedBytes } from "./padded_bytes.ts";
+
+/** The kinds of change: a field was set, deleted, or given an expiry time. */
+export const SET = 0;
+export const GONE = 1;
+export const EXPIRES = 2;
+/** Stands for the value argument if the handler computed the value. */
+export const MADE = -1;
+
+/** The effect for each kind of change. */
+const KINDS = [SET_FIELDS, REMOVE_FIELDS, EXPIRE_FIELDS];
+
+export class HashChanges {
+  /** Two numbers per change: field argument * 4 + kind, and the value argument. */
+  #done = new Int32Array(64);
+  /** The field's expiry time after each change. */
+  #expiry = new Float64Array(32);
+  #count = 0;
+
+  constructor(readonly c: KeyAccess) {}
+
+  get isEmpty(): boolean {
+    return this.#count === 0;
+  }
+
+  clear(): void {
+    this.#count = 0;
+  }
+
+  /** `valueIndex` may be MADE. */
+  note(what: number, fieldIndex: number, valueIndex: number, expiresAtMs: number): void {
+    const i = this.#count++;
+    if (i === this.#expiry.length) this.#grow();
+    this.#done[i * 2] = fieldIndex * 4 + what;
+    this.#done[i * 2 + 1] = valueIndex;
+    this.#expiry[i] = expiresAtMs;
+  }
+
+  #grow(): void {
+    const done = new Int32Array(this.#done.length * 2);
+    const expiry = new Float64Array(this.#expiry.length * 2);
+    done.set(this.#done);
+    expiry.set(this.#expiry);
+    this.#done = done;
+    this.#expiry = expiry;
+  }
+
+  /**
+   * Logs the changes in order, in as few effects as possible. Values come from the arguments, so the effects never
+   * exceed the reserved space.
+   */
+  log(keyIndex: number, hash: Hash): void {
+    const count = this.#count, done = this.#done;
+    for (let from = 0; from < count;) {
+      const what = done[from * 2] & 3;
+      let to = from + 1;
+      while (to < count && (done[to * 2] & 3) === what) to++;
+      this.#run(keyIndex, hash, what, from, to);
+      from = to;
+    }
+  }
+
+  #run(keyIndex: number, hash: Hash, what: number, from: number, to: number): void {
+    const c = this.c, { batch: { view, argStart, argEnd }, first } = c, effects = c.effects!;
+    effects.elements(KINDS[what], c.key(keyIndex), to - from);
+    for (let i = from; i < to; i++) {
+      const at = first + (this.#done[i * 2] >> 2), start = argStart[at], end = argEnd[at];
+      const value = this.#done[i * 2 + 1], expiresAtMs = this.#expiry[i];
+      if (what === GONE) effects.fieldName(view, start, end);
+      else if (what === EXPIRES) effects.fieldExpiry(view, start, end, expiresAtMs);
+      else if (value === MADE) this.#made(hash, start, end, expiresAtMs);
+      else {
+        const valueStart = argStart[first + value], valueEnd = argEnd[first + value];
+        if (valueEnd - valueStart > LONG_VALUE_BYTES_MAX) {
+          this.#block(hash, start, end, expiresAtMs);
+        } else effects.field(view, start, end, expiresAtMs, view, valueStart, valueEnd);
+      }
+    }
+  }
+
+  /** Logs a reference to a value in a block. */
+  #block(hash: Hash, start: number, end: number, expiresAtMs: number): void {
+    const { batch: { view }, effects } = this.c;
+    if (hash.find(view, start, end) && hash.isBlock) {
+      const { shard: { number }, lengthBytes } = hash;
+      effects!.fieldInBlock(view, start, end, expiresAtMs, number, hash.pinForLog(), lengthBytes);
+    } else {
+      // The field has been set again, and a later effect logs that. Any value will do here.
+      effects!.field(view, start, end, expiresAtMs, view, end, end);
+    }
+  }
+
+  #made(hash: Hash, start: number, end: number, expiresAtMs: number): void {
+    const { view } = this.c.batch;
+    hash.find(view, start, end);
+    if (hash.place.isOutside) {
+      // A number that was stored outside, because its field name is so long.
+      const value = joinPieces(hash.outsideValue(), 0, hash.lengthBytes);
+      const padded = new PaddedBytes().set(value);
+      this.c.effects!.field(view, start, end, expiresAtMs, padded.view, 0, value.length);
+      return;
+    }
+    const at = hash.place.valueWord * 4, to = at + hash.place.valueBytes;
+    this.c.effects!.field(view, start, end, expiresAtMs, hash.shard.view, at, to);
+  }
+}

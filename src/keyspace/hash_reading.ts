@@ -1,0 +1,310 @@
+// Reads a hash through a cursor, which is positioned by name, in order or at random. Works with or without a lock.
+import { WRONG_TYPE } from "../protocol/error_replies.ts";
+import { LONG_READ_BYTES, LONG_READ_ELEMENTS } from "../limits.ts";
+import { INTEGER_BYTES_MAX, parseInteger } from "../bytes/number_format.ts";
+import { joinPieces } from "../bytes/piecewise_bytes.ts";
+import type { LongBytes } from "../rdb/hash.ts";
+import { type Hash, TYPE_HASH } from "../store/store.ts";
+import type { KeyAccess } from "./key_access.ts";
+
+/** Selects what `replyAll()` sends. */
+export const NAMES = 1;
+export const VALUES = 2;
+
+/** The most that a field takes in the WAL beyond its size in memory. */
+export const LOG_BYTES_PER_FIELD = 8;
+
+export class HashReading {
+  /** The number of fields that `scan()` has collected for `openScanned()`. */
+  scannedCount = 0;
+
+  protected readonly hash: Hash;
+  /** Whether the last key found holds a hash. For writes: whether it did before the command. */
+  protected exists = false;
+  /** Whether the first `set()` has created the hash, which `commit()` then links. */
+  protected isNew = false;
+  /**
+   * Five numbers per scanned field: offset and length of its name, the same for its value, and whether that is stored
+   * outside.
+   */
+  #scanned = new Int32Array(5 * 16);
+  readonly #scannedExpiry: number[] = [];
+  readonly #note = (hash: Hash): void => this.#noteScanned(hash);
+
+  constructor(readonly c: KeyAccess) {
+    this.hash = c.store.createHash();
+  }
+
+  /**
+   * Looks the key up and counts a hit or a miss. Returns 0 if it is missing or all its fields have expired, and −1
+   * after WRONGTYPE.
+   */
+  find(keyIndex: number): number {
+    const c = this.c, ref = c.find(keyIndex);
+    this.exists = false;
+    this.isNew = false;
+    if (ref === 0) return 0;
+    if (c.type !== TYPE_HASH) {
+      c.reply.error(WRONG_TYPE);
+      return -1;
+    }
+    const hash = this.hash;
+    hash.open(c.shard, ref, c.nowMs);
+    if (hash.isDue && !hash.isLarge && hash.liveCount() === 0) {
+      c.hits--;
+      c.misses++;
+      return 0;
+    }
+    this.exists = true;
+    return ref;
+  }
+
+  /** Opens the hash that `c.peek()` found. */
+  openPeeked(): void {
+    const c = this.c;
+    this.exists = true;
+    this.isNew = false;
+    this.hash.open(c.shard, c.ref, c.nowMs);
+  }
+
+  /** Offsets of the current field in `bytes`, valid until the next lookup or change. */
+  get nameStart(): number {
+    return this.hash.place.nameWord * 4;
+  }
+
+  get nameBytes(): number {
+    return this.hash.place.nameBytes;
+  }
+
+  /** Only for a value that is stored inline. */
+  get valueStart(): number {
+    return this.hash.place.valueWord * 4;
+  }
+
+  get valueBytes(): number {
+    return this.hash.lengthBytes;
+  }
+
+  /** The value if it is stored outside the segment, otherwise null. Empty without the lock. */
+  get outsideValue(): LongBytes | null {
+    if (!this.hash.place.isOutside) return null;
+    if (this.c.isLocked) return this.hash.outsideValue();
+    this.c.needsLock = true;
+    return NOTHING;
+  }
+
+  /** In Unix milliseconds. 0 means never. */
+  get fieldExpiresAtMs(): number {
+    return this.hash.place.expiresAtMs;
+  }
+
+  /** The memory that `nameStart` and `valueStart` refer to. May be torn without the lock. */
+  get bytes(): Uint8Array {
+    return this.hash.shard.u8;
+  }
+
+  /** Whether a hash was found or created. */
+  protected get isOpen(): boolean {
+    return this.exists || this.isNew;
+  }
+
+  /** The number of unexpired fields. Needs the lock for a large hash with expired fields. */
+  count(): number {
+    if (!this.isOpen) return 0;
+    const hash = this.hash;
+    if (hash.isDue && !this.#mayWalk()) return 0;
+    return hash.liveCount();
+  }
+
+  /** The number of fields, or −1 if any has a TTL. */
+  get lastingCount(): number {
+    return this.hash.earliestMs === 0 ? this.hash.fieldCount : -1;
+  }
+
+  /** Whether the hash is one segment in insertion order: up to 128 fields and 8 KiB. */
+  get isSmall(): boolean {
+    return !this.hash.isLarge;
+  }
+
+  /** Moves to the field that argument `argIndex` names. Returns false if it is missing or expired. */
+  findField(argIndex: number): boolean {
+    if (!this.isOpen) return false;
+    const { batch, first } = this.c, at = first + argIndex;
+    return this.hash.find(batch.view, batch.argStart[at], batch.argEnd[at]);
+  }
+
+  /**
+   * Moves before the first field, or before the pieces `[from, end)`. Sets `needsLock` for a large hash without the
+   * lock.
+   */
+  rewind(from?: number, end?: number): void {
+    if (this.isOpen && this.#mayWalk()) this.hash.rewind(from, end);
+  }
+
+  /**
+   * The number of pieces for a long read. 0 if the hash is short or has expired fields, and is read in one go. Needs
+   * the lock.
+   */
+  get pieces(): number {
+    const { c, hash } = this;
+    if (!this.isOpen || !hash.isLarge || !c.isLocked || hash.isDue) return 0;
+    const isLong = hash.fieldCount > LONG_READ_ELEMENTS || hash.bytesBound(0) > LONG_READ_BYTES;
+    return isLong ? hash.segmentCount : 0;
+  }
+
+  /**
+   * Reopens the hash for the next piece, after `c.peek()`. Returns false if fields have expired since and the read must
+   * restart.
+   */
+  resume(): boolean {
+    this.openPeeked();
+    return !this.hash.isDue;
+  }
+
+  /** Moves to the next unexpired field. Returns false at the end. */
+  next(): boolean {
+    return this.isOpen && !this.c.needsLock && this.hash.next();
+  }
+
+  /** Only a small hash may be iterated without the lock, because its size is bounded even if it is torn. */
+  #mayWalk(): boolean {
+    const c = this.c;
+    if (c.isLocked || !this.hash.isLarge) return true;
+    c.needsLock = true;
+    return false;
+  }
+
+  /**
+   * One step of HSCAN: collects at least `countMin` fields, if that many remain, and returns the next cursor (0 at the
+   * end). A field that exists throughout the scan is returned at least once.
+   */
+  scan(cursor: number, countMin: number): number {
+    this.scannedCount = 0;
+    if (!this.isOpen || !this.#mayWalk()) return 0;
+    return this.hash.scan(cursor, countMin, this.#note);
+  }
+
+  #noteScanned({ place }: Hash): void {
+    const at = this.scannedCount * 5;
+    if (at + 5 > this.#scanned.length) {
+      const longer = new Int32Array(this.#scanned.length * 2);
+      longer.set(this.#scanned);
+      this.#scanned = longer;
+    }
+    this.#scanned[at] = place.nameWord;
+    this.#scanned[at + 1] = place.nameBytes;
+    this.#scanned[at + 2] = place.valueWord;
+    this.#scanned[at + 3] = place.valueBytes;
+    this.#scanned[at + 4] = place.isOutside ? 1 : 0;
+    this.#scannedExpiry[this.scannedCount++] = place.expiresAtMs;
+  }
+
+  /** Moves to scanned field `i`. */
+  openScanned(i: number): void {
+    const { place } = this.hash, scanned = this.#scanned;
+    place.nameWord = scanned[i * 5];
+    place.nameBytes = scanned[i * 5 + 1];
+    place.valueWord = scanned[i * 5 + 2];
+    place.valueBytes = scanned[i * 5 + 3];
+    place.isOutside = scanned[i * 5 + 4] !== 0;
+    place.expiresAtMs = this.#scannedExpiry[i];
+  }
+
+  /** Moves to a uniformly random field, or returns false if there is none. Needs the lock for a large hash. */
+  openRandom(): boolean {
+    return this.isOpen && this.#mayWalk() && this.hash.random();
+  }
+
+  replyName(): void {
+    const { shard, place } = this.hash;
+    this.c.reply.bulkWords(shard.i32, shard.u8, place.nameWord * 4, place.nameBytes);
+  }
+
+  replyValue(): void {
+    const { shard, place } = this.hash;
+    if (place.isOutside) return this.#replyOutside();
+    this.c.reply.bulkWords(shard.i32, shard.u8, place.valueWord * 4, place.valueBytes);
+  }
+
+  /** Only a block is sent in place, which needs the lock. */
+  #replyOutside(): void {
+    const { c, hash } = this, value = hash.longValue();
+    if (value !== null) c.reply.bulkPieces(value, 0, value.lengthBytes);
+    else if (c.isLocked) c.reply.bulkSource(hash.pinValue());
+    else c.needsLock = true;
+  }
+
+  /** Replies with a field's value without moving the cursor. Returns false if the field is missing. */
+  replyField(argIndex: number): boolean {
+    const { batch: { view, argStart, argEnd }, first, reply } = this.c, hash = this.hash;
+    const at = first + argIndex;
+    // Clients usually read fields in insertion order.
+    if (hash.seeNext(view, argStart[at], argEnd[at])) {
+      const { shard, place: { valueWord, valueBytes } } = hash;
+      reply.bulkWords(shard.i32, shard.u8, valueWord * 4, valueBytes);
+      return true;
+    }
+    if (!this.findField(argIndex)) return false;
+    this.replyValue();
+    return true;
+  }
+
+  /** Replies with the NAMES, VALUES or both of all fields, after `count()`, or of the pieces `[from, end)`. */
+  replyAll(what: number, from?: number, end?: number): void {
+    this.rewind(from, end);
+    const hash = this.hash, plain = hash.plainCount, { place, shard: { i32, u8 } } = hash;
+    const { reply } = this.c;
+    if (plain === 0) {
+      while (this.next()) {
+        if ((what & NAMES) !== 0) this.replyName();
+        if ((what & VALUES) !== 0) this.replyValue();
+      }
+    }
+    for (let index = 0; index < plain; index++) {
+      hash.seeSlot(index);
+      if ((what & NAMES) !== 0) reply.bulkWords(i32, u8, place.nameWord * 4, place.nameBytes);
+      if ((what & VALUES) === 0) continue;
+      if (place.isOutside) this.#replyOutside();
+      else reply.bulkWords(i32, u8, place.valueWord * 4, place.valueBytes);
+    }
+  }
+
+  /** Returns NaN unless the current value is a safe integer. */
+  valueInteger(): number {
+    const { shard, place: { valueWord }, lengthBytes: valueBytes } = this.hash;
+    if (valueBytes === 0 || valueBytes > INTEGER_BYTES_MAX) return NaN;
+    if (this.hash.place.isOutside) return parseInteger(this.valueCopy(), 0, valueBytes);
+    return parseInteger(shard.u8, valueWord * 4, valueWord * 4 + valueBytes);
+  }
+
+  /** A value in a block needs the lock, and is empty without it. */
+  valueCopy(): Uint8Array<ArrayBuffer> {
+    const { shard, place } = this.hash;
+    if (!place.isOutside) return copyOf(shard.u8, place.valueWord * 4, place.valueBytes);
+    const value = this.hash.longValue() ?? this.outsideValue!;
+    return joinPieces(value, 0, value.lengthBytes);
+  }
+
+  nameCopy(): Uint8Array<ArrayBuffer> {
+    const { shard, place: { nameWord, nameBytes } } = this.hash;
+    return copyOf(shard.u8, nameWord * 4, nameBytes);
+  }
+
+  /** An upper bound on the size of all names, values and expiry times, plus `overhead` per field. */
+  bytesBound(overhead: number): number {
+    return this.isOpen ? this.hash.bytesBound(overhead) : 0;
+  }
+
+  /** An upper bound on the WAL size of the hash that the context found. Needs the lock. */
+  logBytes(): number {
+    const { shard, ref, nowMs } = this.c;
+    this.hash.open(shard, ref, nowMs);
+    return this.hash.bytesBound(LOG_BYTES_PER_FIELD);
+  }
+}
+
+const NOTHING: LongBytes = { lengthBytes: 0, piece: () => new Uint8Array(0) };
+
+function copyOf(bytes: Uint8Array, start: number, count: number): Uint8Array<ArrayBuffer> {
+  return bytes.slice(start, start + count) as Uint8Array<ArrayBuffer>;
+}

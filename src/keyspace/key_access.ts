@@ -1,0 +1,190 @@
+// Changes that apply to keys of any type, and the steps that all collection types share. The shard must be locked.
+//
+// Throughout this folder, a method that cannot finish returns false (or −1, or null). It has then either written an
+// error reply or requested a retry, and the handler must return without replying.
+import type { Settings } from "../config/settings.ts";
+import { OUT_OF_MEMORY, WRONG_TYPE } from "../protocol/error_replies.ts";
+import type { EffectSink } from "../wal/effects.ts";
+import {
+  type ChangeEvent,
+  entries,
+  INLINE_VALUE_BYTES_MAX,
+  record,
+  type Shard,
+  type Store,
+} from "../store/store.ts";
+import { Compressor } from "./compressor.ts";
+import { KeyReader } from "./key_reader.ts";
+import { Staging } from "./staging.ts";
+import type { TtlPolicy } from "./ttl_policy.ts";
+
+/** WAL space for the effects around a value, such as the deletion of a renamed key. */
+const LOG_BYTES_BESIDE = 64;
+/** The most elements that are iterated without a lock, where the element count may be torn. */
+export const UNLOCKED_WALK_MAX = 256;
+/** A growing collection has parts of many sizes, and each size class needs its own pages. */
+const PART_CLASSES_BYTES = 1_048_576;
+
+export class KeyAccess extends KeyReader {
+  /** The access stamp that writes leave on keys. */
+  accessClock = 0;
+  /** The command's large values, already copied into blocks. */
+  readonly staging: Staging;
+  /** Compresses the values that commands have stored, after the batch. */
+  readonly compressor: Compressor;
+  readonly #ttl: TtlPolicy;
+
+  constructor(
+    store: Store,
+    readonly effects: EffectSink | null,
+    ttl: TtlPolicy,
+    settings: Settings,
+  ) {
+    super(store);
+    this.staging = new Staging(store);
+    this.compressor = new Compressor(store, settings);
+    this.#ttl = ttl;
+  }
+
+  // ---- changes; the shard is locked -----------------------------------------------------------------
+
+  /** Like `find()`, but deletes an expired key and counts no hit or miss. */
+  findForChange(index: number): number {
+    if (this.targetIndex === 0) {
+      const at = this.first + index, shard = this.store.shardOf(this.batch.argHash[at]);
+      const ref = this.findHinted(shard, at);
+      if (ref === 0 || !record.hasExpiry(shard, ref)) {
+        this.shard = shard;
+        return this.ref = ref;
+      }
+    }
+    const key = this.key(index);
+    this.shard = this.store.shardOf(key.hash);
+    this.ref = this.store.findForChange(this.shard, key, this.nowMs);
+    return this.ref;
+  }
+
+  /** The expiry time that `--default-ttl` and `--ttl-rule` give a key that is stored without a TTL. 0 means never. */
+  defaultExpiry(keyIndex: number): number {
+    if (!this.#ttl.hasDefaults) return 0;
+    const at = this.first + keyIndex, { bytes, argStart, argEnd } = this.batch;
+    return this.#ttl.expiresAtMs(bytes, argStart[at], argEnd[at], this.nowMs);
+  }
+
+  /** Applies `--ttl-jitter` to an expiry time that a command has specified. */
+  jitteredExpiry(expiresAtMs: number): number {
+    return this.#ttl.spread(expiresAtMs, this.nowMs);
+  }
+
+  /**
+   * Raises a keyspace event and invalidates watchers. Methods that change a key call it, unless they leave that to the
+   * handler.
+   */
+  notify(event: ChangeEvent, keyIndex: number): void {
+    const isTarget = this.targetIndex !== 0 && keyIndex === this.targetIndex;
+    const hash = isTarget ? this.targetHash : this.batch.argHash[this.first + keyIndex];
+    const shard = this.store.shardOf(hash);
+    if (this.store.isObserved(shard)) this.store.tellChange(shard, event, this.key(keyIndex));
+  }
+
+  /** Checks for WAL space for a value that is not among the arguments. Call it before changing anything. */
+  hasLogSpace(bytes: number): boolean {
+    if (this.effects === null) return true;
+    const keyBytes = this.argLength(1) + this.argLength(2) + LOG_BYTES_BESIDE;
+    if (this.effects.hasRoomFor(bytes + keyBytes)) return true;
+    // EXEC cannot wait. It has reserved space beforehand.
+    if (this.isInTransaction) this.reply.error(OUT_OF_MEMORY);
+    else this.retry.forLogSpace(bytes);
+    return false;
+  }
+
+  /** Deletes the key that `findForChange()` found. */
+  remove(keyIndex: number, event: ChangeEvent = "del"): void {
+    this.store.beginUnloggedChange();
+    entries.removeFound(this.shard, this.ref);
+    if (this.effects !== null) this.effects.remove(this.shard.number, this.key(keyIndex));
+    this.notify(event, keyIndex);
+    this.store.endUnloggedChange();
+  }
+
+  /** Sets the expiry time of the key that was found. 0 means never. */
+  setExpiry(keyIndex: number, expiresAtMs: number): boolean {
+    this.store.beginUnloggedChange();
+    const ref = entries.setExpiry(this.shard, this.ref, expiresAtMs);
+    if (ref === 0) return this.retry.forMemory();
+    this.ref = ref;
+    if (this.effects !== null) {
+      this.effects.expire(this.shard.number, this.key(keyIndex), expiresAtMs);
+    }
+    this.notify(expiresAtMs === 0 ? "persist" : "expire", keyIndex);
+    this.store.endUnloggedChange();
+    return true;
+  }
+
+  // ---- collections ----------------------------------------------------------------------------------
+
+  /** Like `find()`, but replies WRONGTYPE and returns −1 if the key has another type. */
+  findOfType(index: number, type: number): number {
+    const ref = this.find(index);
+    return ref === 0 || this.type === type ? ref : this.#failWrongType();
+  }
+
+  /** The same for `findForChange()`. */
+  findOfTypeForChange(index: number, type: number): number {
+    const ref = this.findForChange(index);
+    return ref === 0 || this.type === type ? ref : this.#failWrongType();
+  }
+
+  #failWrongType(): number {
+    this.reply.error(WRONG_TYPE);
+    return -1;
+  }
+
+  /** Whether this many elements may be iterated now. If not, the handler runs again under the lock. */
+  mayWalk(elements: number): boolean {
+    if (this.isLocked || elements <= UNLOCKED_WALK_MAX) return true;
+    this.needsLock = true;
+    return false;
+  }
+
+  /** Requests a retry with about this much memory for a collection. */
+  wantMemory(bytes: number): false {
+    return this.retry.forMemory(
+      bytes > INLINE_VALUE_BYTES_MAX ? bytes + PART_CLASSES_BYTES : bytes,
+    );
+  }
+
+  /** Records an access to a collection that has changed and still exists. */
+  noteChanged(shard: Shard, slot: number, ref: number): void {
+    this.ref = ref;
+    shard.slot = slot;
+    this.store.noteAccess(shard, slot, this.accessClock);
+  }
+
+  /** Logs a newly created collection in full. */
+  logMade(keyIndex: number, shard: Shard, slot: number, ref: number): void {
+    this.shard = shard;
+    this.ref = ref;
+    shard.slot = slot;
+    if (this.effects !== null) this.effects.put(shard.number, this.key(keyIndex));
+    this.store.endUnloggedChange();
+  }
+
+  /** Deletes a collection that `event` has emptied. With null, the handler raises the events. */
+  removeEmpty(
+    keyIndex: number,
+    shard: Shard,
+    slot: number,
+    ref: number,
+    event: ChangeEvent | null,
+  ): void {
+    this.store.beginUnloggedChange();
+    entries.removeAt(shard, slot, ref);
+    this.ref = 0;
+    if (this.effects !== null) this.effects.remove(shard.number, this.key(keyIndex));
+    this.store.endUnloggedChange();
+    if (event === null) return;
+    this.notify(event, keyIndex);
+    this.notify("del", keyIndex);
+  }
+}

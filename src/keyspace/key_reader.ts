@@ -1,0 +1,405 @@
+// Looks up keys and reads string values.
+//
+// A read without a lock may see torn data. The engine then discards the reply and runs the handler again.
+import { OUT_OF_MEMORY, VALUE_DAMAGED, WRONG_TYPE } from "../protocol/error_replies.ts";
+import { INTEGER_BYTES_MAX, parseInteger } from "../bytes/number_format.ts";
+import { joinPieces, startsWith } from "../bytes/piecewise_bytes.ts";
+import { COPIED_RANGE_BYTES_MAX } from "../limits.ts";
+import type { ReplyWriter } from "../protocol/reply_writer.ts";
+import type { Session } from "../session.ts";
+import {
+  compressed,
+  entries,
+  INLINE_VALUE_BYTES_MAX,
+  type KeyRange,
+  type PinnedBlock,
+  record,
+  type Shard,
+  slotValue,
+  type Store,
+  type StringValue,
+  stringValue,
+  TYPE_STRING,
+} from "../store/store.ts";
+import { CommandArguments } from "./arguments.ts";
+import { PinnedRange } from "./pinned_range.ts";
+import { PlainValues } from "./plain_values.ts";
+import { Retry } from "./retry.ts";
+
+// Local copies, which V8 treats as constants. Imported bindings are looked up on each use.
+const { hintedRecord, isExpired, valueBytesOf } = record;
+const STRING = TYPE_STRING, INLINE_BYTES_MAX = INLINE_VALUE_BYTES_MAX;
+
+const EMPTY = new Uint8Array(0);
+export const EMPTY_VIEW = new DataView(new ArrayBuffer(8));
+
+export class KeyReader extends CommandArguments {
+  session!: Session;
+  reply!: ReplyWriter;
+  /** The command's time, and the access stamp that reads leave on keys (−1 for none). */
+  nowMs = 0;
+  readClock = 0;
+
+  /** The record that the last lookup found, and its shard. */
+  ref = 0;
+  shard!: Shard;
+  hits = 0;
+  misses = 0;
+
+  /** True while the shards of the command's keys are locked. */
+  isLocked = false;
+  /** Set by a read that needs the lock. The engine then runs it again under the lock. */
+  needsLock = false;
+  readonly retry = new Retry();
+  /** The decompressed values that the command reads. */
+  readonly plainValues = new PlainValues();
+  /**
+   * A key in another database, set by a command's `prepare()`. Argument `targetIndex` (0 for none) then stands for the
+   * name at `targetFrom` with this database and hash.
+   */
+  targetIndex = 0;
+  targetFrom = 0;
+  targetDatabase = 0;
+  targetHash = 0;
+  /** True in EXEC and scripts: all their shards are held, and their effects form one WAL record. */
+  isInTransaction = false;
+
+  /** Pins that handlers hold, each with the start of its command in the batch. */
+  readonly #pins: { readonly block: PinnedBlock; readonly first: number }[] = [];
+  readonly #key: KeyRange = {
+    hash: 0,
+    database: 0,
+    view: EMPTY_VIEW,
+    start: 0,
+    end: 0,
+    slotHint: 0,
+  };
+
+  constructor(readonly store: Store) {
+    super();
+  }
+
+  /** Looks up the key at argument `index` and counts a hit or a miss. Returns 0 if it is missing or expired. */
+  find(index: number): number {
+    // Without a KeyRange: this is the hottest path, and filling one costs as much as the rest.
+    const batch = this.batch, at = this.first + index, hash = batch.argHash[at];
+    const shard = this.store.shardOf(hash);
+    const found = this.findHinted(shard, at);
+    const ref = this.store.accessed(shard, found, this.nowMs, this.readClock);
+    this.shard = shard;
+    this.ref = ref;
+    if (ref === 0) this.misses++;
+    else this.hits++;
+    return ref;
+  }
+
+  /** The record of the key at `at` in the batch, even if expired, or 0. Sets `shard.slot`. */
+  protected findHinted(shard: Shard, at: number): number {
+    const { argHash, argStart, argEnd, argSlot, view } = this.batch;
+    const hash = argHash[at], start = argStart[at], end = argEnd[at], slot = argSlot[at];
+    const database = this.session.database;
+    const ref = hintedRecord(shard, hash, database, view, start, end, slot, STRING);
+    if (ref === 0) return record.findHinted(shard, hash, database, view, start, end, slot);
+    shard.slot = slot;
+    return ref;
+  }
+
+  /** Like `find()`, but records neither an access nor a hit. */
+  peek(index: number): number {
+    const key = this.key(index);
+    this.shard = this.store.shardOf(key.hash);
+    const ref = entries.findKey(this.shard, key);
+    this.ref = ref !== 0 && record.isExpired(this.shard, ref, this.nowMs) ? 0 : ref;
+    return this.ref;
+  }
+
+  /** For commands that the engine does not lock: `peek()` under a read lock. */
+  peekLocked(index: number, whileLocked: () => void): void {
+    this.setTarget(index, index, this.session.database);
+    const shard = this.store.shardOf(this.targetHash);
+    this.store.lockReading(shard);
+    this.peek(index);
+    whileLocked();
+    this.store.unlockReading(shard);
+    this.targetIndex = 0;
+  }
+
+  /** For the rest of the command, argument `index` stands for the key at `from` in another database. */
+  setTarget(index: number, from: number, database: number): void {
+    const batch = this.batch, at = this.first + from;
+    this.targetIndex = index;
+    this.targetFrom = from;
+    this.targetDatabase = database;
+    this.targetHash = this.store.hash(batch.view, batch.argStart[at], batch.argEnd[at], database);
+  }
+
+  /** Replies WRONGTYPE and returns false unless the key found is a string. */
+  requireString(): boolean {
+    if (record.typeOf(this.shard, this.ref) === TYPE_STRING) return true;
+    this.reply.error(WRONG_TYPE);
+    return false;
+  }
+
+  get type(): number {
+    return record.typeOf(this.shard, this.ref);
+  }
+
+  /** The length of the value found. */
+  get valueBytes(): number {
+    if (record.isCompressed(this.shard, this.ref)) {
+      return compressed.plainBytesOf(this.shard, this.ref);
+    }
+    return record.valueBytesOf(this.shard, this.ref);
+  }
+
+  /** The decompressed value. Null means that the handler must return: it will run again, or an error was sent. */
+  #plain(): Uint8Array | null {
+    const values = this.plainValues;
+    if (this.isInTransaction) values.isAtOnce = true;
+    else if (values.isAtOnce && !this.isLocked) {
+      // Data read without a lock may be torn.
+      this.needsLock = true;
+      return null;
+    }
+    const found = values.of(this.shard, this.ref);
+    if (typeof found === "string") {
+      this.reply.error(found === "damaged" ? VALUE_DAMAGED : OUT_OF_MEMORY);
+      return null;
+    }
+    if (found !== null) return found;
+    if (!this.isLocked) this.needsLock = true;
+    this.retry.after(() => {
+      values.expand();
+      return true;
+    });
+    return null;
+  }
+
+  /** The expiry time of the key found. 0 means never. */
+  get expiresAtMs(): number {
+    return record.expiresAtMsOf(this.shard, this.ref);
+  }
+
+  /**
+   * Fast path: replies with the string if it is where the prefetch found it. Otherwise returns false, and the key must
+   * be looked up.
+   */
+  replyHinted(index: number): boolean {
+    const batch = this.batch, at = this.first + index, hash = batch.argHash[at];
+    const shard = this.store.shardOf(hash);
+    const start = batch.argStart[at], end = batch.argEnd[at], slot = batch.argSlot[at];
+    const ref = hintedRecord(
+      shard,
+      hash,
+      this.session.database,
+      batch.view,
+      start,
+      end,
+      slot,
+      STRING,
+    );
+    if (ref === 0 || isExpired(shard, ref, this.nowMs)) return false;
+    this.store.noteAccess(shard, slot, this.readClock);
+    this.hits++;
+    const bytes = Math.min(valueBytesOf(shard, ref), INLINE_BYTES_MAX);
+    this.reply.bulkWords(shard.i32, shard.u8, shard.valueStart, bytes, shard.view);
+    return true;
+  }
+
+  /**
+   * Like `replyHinted()`, for commands that write something before the value, which `replySeen()` then sends. Also
+   * returns false for a string with a soft TTL.
+   */
+  seeHinted(index: number): boolean {
+    const { argHash, argStart, argEnd, argSlot, view } = this.batch, at = this.first + index;
+    const hash = argHash[at], slot = argSlot[at], start = argStart[at], end = argEnd[at];
+    const shard = this.shard = this.store.shardOf(hash), { database } = this.session;
+    const ref = record.hintedRecord(shard, hash, database, view, start, end, slot, TYPE_STRING);
+    if (ref === 0 || record.isExpired(shard, ref, this.nowMs)) return false;
+    this.store.noteAccess(shard, slot, this.readClock);
+    this.ref = ref;
+    this.hits++;
+    return true;
+  }
+
+  replySeen(): void {
+    const { shard, ref } = this;
+    const bytes = Math.min(record.valueBytesOf(shard, ref), INLINE_VALUE_BYTES_MAX);
+    this.reply.bulkWords(shard.i32, shard.u8, shard.valueStart, bytes, shard.view);
+  }
+
+  /** Replies with the value found. */
+  replyValue(): void {
+    const { shard, ref } = this;
+    if (record.isElsewhere(shard, ref)) {
+      if (record.isCompressed(shard, ref)) {
+        const plain = this.#plain();
+        if (plain !== null) this.reply.bulk(plain, 0, plain.length);
+        return;
+      }
+      if (record.isBlock(shard, ref)) {
+        return this.#replyBlock(0, record.valueBytesOf(shard, ref));
+      }
+      if (record.isLong(shard, ref)) {
+        const value = slotValue(shard, ref);
+        return this.reply.bulkPieces(value, 0, value.lengthBytes);
+      }
+    }
+    // A torn length is clamped to the view. That reply will be discarded.
+    const bytes = Math.min(record.valueBytesOf(shard, ref), INLINE_VALUE_BYTES_MAX);
+    this.reply.bulkWords(shard.i32, shard.u8, record.valueStartOf(shard, ref), bytes, shard.view);
+  }
+
+  /**
+   * Replies with bytes `[from, to)` of a block. Short ranges are copied, because a separate write costs more. Long ones
+   * are pinned and sent in place, which needs the lock.
+   */
+  #replyBlock(from: number, to: number): void {
+    const { store, shard, ref, reply } = this, { out } = reply;
+    if (to - from <= COPIED_RANGE_BYTES_MAX && out.segmentBytes < out.copiedBytesMax) {
+      reply.bulkPieces(store.blockAt(shard, record.blockPageOf(shard, ref), to), from, to);
+    } else if (this.isLocked) reply.bulkSource(new PinnedRange(store.pin(shard, ref), from, to));
+    else this.needsLock = true;
+  }
+
+  /** The uncompressed value found. Without the lock a block is never followed, because its reference may be torn. */
+  get value(): StringValue {
+    return this.isLocked ? stringValue(this.shard, this.ref) : slotValue(this.shard, this.ref);
+  }
+
+  /** A copy of the value found. Needs the lock if it may be a block. */
+  valueCopy(): Uint8Array<ArrayBuffer> {
+    if (record.isCompressed(this.shard, this.ref)) return new Uint8Array(this.#plain() ?? EMPTY);
+    const { value } = this;
+    return joinPieces(value, 0, value.lengthBytes);
+  }
+
+  /**
+   * The length of the string found, for reading with `piece()`. Returns −1 if the handler must return and run again,
+   * under the lock or after decompression.
+   */
+  openRead(): number {
+    const { shard, ref } = this;
+    if (record.isCompressed(shard, ref)) return this.#plain()?.length ?? -1;
+    if (this.isLocked || !record.isBlock(shard, ref)) return this.value.lengthBytes;
+    this.needsLock = true;
+    return -1;
+  }
+
+  /** Like `openRead()`, for `byteAt()` and `replyRange()` only, which read blocks without the lock. */
+  openPart(): number {
+    const { shard, ref } = this;
+    return record.isBlock(shard, ref) ? record.valueBytesOf(shard, ref) : this.openRead();
+  }
+
+  /** The longest contiguous piece of the value at `offset`, up to `bytesMax`. */
+  piece(offset: number, bytesMax: number): Uint8Array {
+    if (record.isCompressed(this.shard, this.ref)) {
+      return (this.#plain() ?? EMPTY).subarray(offset, offset + bytesMax);
+    }
+    return this.value.piece(offset, bytesMax);
+  }
+
+  /** `offset` must be less than the value's length. */
+  byteAt(offset: number): number {
+    const { shard, ref } = this;
+    if (record.isBlock(shard, ref)) {
+      const page = record.blockPageOf(shard, ref);
+      return this.store.blockAt(shard, page, offset + 1).piece(offset, 1)[0];
+    }
+    if (record.isElsewhere(shard, ref)) return this.piece(offset, 1)[0];
+    // The offset is clamped, because the record may be torn.
+    return shard.u8[record.valueStartOf(shard, ref) + Math.min(offset, INLINE_VALUE_BYTES_MAX)];
+  }
+
+  /** Whether the value found equals argument `index`. Needs the lock. */
+  valueEquals(index: number): boolean {
+    return this.valueBytes === this.argLength(index) && startsWith(this, this.argBytes(index));
+  }
+
+  /** Pins the value found if it is a block and the lock is held. Otherwise returns null. */
+  pinFound(): PinnedBlock | null {
+    const isInBlock = this.isLocked && record.isBlock(this.shard, this.ref);
+    if (!isInBlock) return null;
+    const block = this.store.pin(this.shard, this.ref);
+    this.#pins.push({ block, first: this.first });
+    return block;
+  }
+
+  /** After an exception: releases the pins that the running command took with `pinFound()`. */
+  releasePins(): void {
+    for (const { block, first } of this.#pins.splice(0)) if (first === this.first) block.release();
+  }
+
+  /** The commands that ran have released their pins, or passed them on. */
+  forgetPins(): void {
+    if (this.#pins.length > 0) this.#pins.length = 0;
+  }
+
+  /** For `prepare()`: locks the key's shard for reading and looks the key up. */
+  lockReading(index: number): Shard {
+    const shard = this.store.shardOf(this.key(index).hash);
+    this.store.lockReading(shard);
+    this.isLocked = true;
+    this.peek(index);
+    return shard;
+  }
+
+  unlockReading(shard: Shard): void {
+    this.isLocked = this.isInTransaction;
+    this.store.unlockReading(shard);
+  }
+
+  /** Replies with bytes `[from, to)` of the value, after `openPart()`. */
+  replyRange(from: number, to: number): void {
+    const shard = this.shard;
+    if (record.isBlock(shard, this.ref)) return this.#replyBlock(from, to);
+    if (record.isCompressed(shard, this.ref)) {
+      const plain = this.#plain();
+      if (plain === null) return;
+      if (to <= plain.length) this.reply.bulk(plain, from, to);
+      else this.needsLock = true;
+      return;
+    }
+    // A value that is shorter than expected is torn.
+    if (record.isLong(shard, this.ref)) {
+      const { value } = this;
+      if (to <= value.lengthBytes) this.reply.bulkPieces(value, from, to);
+      else this.needsLock = true;
+    } else if (to <= INLINE_VALUE_BYTES_MAX) {
+      const start = record.valueStartOf(shard, this.ref);
+      this.reply.bulk(shard.u8, start + from, start + to);
+    } else this.needsLock = true;
+  }
+
+  /** Returns NaN unless the value found is a safe integer. */
+  valueInteger(): number {
+    const count = this.valueBytes;
+    if (count === 0 || count > INTEGER_BYTES_MAX) return NaN;
+    const start = record.valueStartOf(this.shard, this.ref);
+    return parseInteger(this.shard.u8, start, start + count);
+  }
+
+  /** The key at argument `index`. The object is reused by the next call. */
+  key(index: number): KeyRange {
+    const key = this.#key, batch = this.batch;
+    let at = this.first + index;
+    if (this.targetIndex !== 0 && index === this.targetIndex) {
+      at = this.first + this.targetFrom;
+      key.hash = this.targetHash;
+      key.database = this.targetDatabase;
+      key.view = batch.view;
+      key.start = batch.argStart[at];
+      key.end = batch.argEnd[at];
+      key.slotHint = 0;
+      return key;
+    }
+    key.hash = batch.argHash[at];
+    key.database = this.session.database;
+    key.view = batch.view;
+    key.start = batch.argStart[at];
+    key.end = batch.argEnd[at];
+    key.slotHint = batch.argSlot[at];
+    return key;
+  }
+}

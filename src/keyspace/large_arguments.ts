@@ -1,0 +1,23 @@
+// Elements and field values that are stored in blocks. The blocks are filled before any lock is taken.
+import { LONG_VALUE_BYTES_MAX } from "../store/store.ts";
+import type { KeyAccess } from "./key_access.ts";
+import type { Staging } from "./staging.ts";
+
+/**
+ * Whether argument `index` can be stored now. If not, requests a retry after all large arguments are staged in the
+ * shard of argument 1.
+ */
+export function isStaged(c: KeyAccess, staging: Staging, index: number): boolean {
+  if (c.argLength(index) <= LONG_VALUE_BYTES_MAX || staging.of(index) !== null) return true;
+  return c.retry.after(() => stageLargeArguments(c, staging));
+}
+
+/** Returns false if out of memory. */
+export function stageLargeArguments(c: KeyAccess, staging: Staging): boolean {
+  const { batch, first } = c, shard = c.store.shardOf(batch.argHash[first + 1]);
+  for (let i = 2; i < c.argCount; i++) {
+    if (c.argLength(i) <= LONG_VALUE_BYTES_MAX) continue;
+    if (!staging.stageArgument(batch, i, first + i, shard, c.nowMs)) return false;
+  }
+  return true;
+}

@@ -1,0 +1,129 @@
+// Passes a lease on to a blocked client when it expires or its holder disconnects. One per worker.
+import type { Session } from "../session.ts";
+import type { LeasedKey, Store } from "../store/store.ts";
+
+/** The longest delay of a timer. A longer lease uses several. */
+const TIMER_MS_MAX = 2 ** 31 - 1;
+
+/** A lease that ends with its client's connection. */
+interface TiedLease {
+  readonly key: LeasedKey;
+  readonly token: number;
+  /** An expired lease is dropped when the client takes its next one. */
+  endsAtMs: number;
+}
+
+/** A key with blocked clients, and a timer for the end of its lease. */
+interface Watched {
+  readonly key: LeasedKey;
+  /** The number of this worker's blocked clients. */
+  waiting: number;
+  endsAtMs: number;
+  timer: ReturnType<typeof setTimeout> | undefined;
+}
+
+export class LeaseMonitor {
+  readonly #store: Store;
+  /** Offers a free lease to the client that has been blocked longest. */
+  readonly #wake: (key: LeasedKey) => void;
+  /** By client ID. */
+  readonly #tied = new Map<number, TiedLease[]>();
+  /** By key hash. */
+  readonly #watched = new Map<number, Watched>();
+
+  constructor(store: Store, wake: (key: LeasedKey) => void) {
+    this.#store = store;
+    this.#wake = wake;
+  }
+
+  /** Set by the engine. They report how long a value took to compute, and what a blocked client received. */
+  noteComputed: (key: Uint8Array, ms: number) => void = () => {};
+  noteAnswer: (key: Uint8Array, hits: number, misses: number) => void = () => {};
+
+  /**
+   * Starts a timer for a lease that expires at `endsAtMs`. `count` clients start to wait, and each later calls
+   * `unwatch()`.
+   */
+  watch(key: LeasedKey, endsAtMs: number, count: 0 | 1): void {
+    let watched = this.#watched.get(key.hash);
+    if (watched === undefined) {
+      watched = { key, waiting: 0, endsAtMs: Infinity, timer: undefined };
+      this.#watched.set(key.hash, watched);
+    }
+    watched.waiting += count;
+    if (endsAtMs < watched.endsAtMs) this.#lookAt(watched, endsAtMs);
+  }
+
+  unwatch({ hash }: LeasedKey): void {
+    const watched = this.#watched.get(hash);
+    if (watched === undefined || --watched.waiting > 0) return;
+    clearTimeout(watched.timer);
+    this.#watched.delete(hash);
+  }
+
+  #lookAt(watched: Watched, endsAtMs: number): void {
+    const leftMs = Math.ceil(endsAtMs - this.#store.leases.nowMs());
+    clearTimeout(watched.timer);
+    watched.endsAtMs = endsAtMs;
+    watched.timer = setTimeout(() => {
+      watched.endsAtMs = Infinity;
+      if (this.#look(watched.key) || watched.waiting > 0) return;
+      this.#watched.delete(watched.key.hash);
+    }, Math.max(1, Math.min(leftMs, TIMER_MS_MAX)));
+  }
+
+  /** Passes the lease on if it is free. Returns false if no client waits for it. */
+  #look(key: LeasedKey): boolean {
+    const store = this.#store, shard = store.shardOf(key.hash);
+    store.lockReading(shard);
+    const isAwaited = store.waits.isAwaited(shard, { ...key, type: 0 });
+    const endsAtMs = store.leases.endsAtMs(shard, key);
+    store.unlockReading(shard);
+    if (!isAwaited) return false;
+    if (endsAtMs > 0) this.watch(key, endsAtMs, 0);
+    else this.#wake(key);
+    return true;
+  }
+
+  /** Ties a lease to its client's connection. `endsAtMs` is Infinity while the client is still waiting for it. */
+  tie({ id }: Session, key: LeasedKey, token: number, endsAtMs: number): void {
+    const nowMs = this.#store.leases.nowMs(), before = this.#tied.get(id) ?? [];
+    this.#tied.set(id, [
+      ...before.filter((each) => each.endsAtMs > nowMs),
+      { key, token, endsAtMs },
+    ]);
+  }
+
+  /** Changes the expiry of a tied lease. 0 unties it. */
+  retie({ id }: Session, token: number, endsAtMs: number): void {
+    const tied = this.#tied.get(id);
+    if (tied === undefined) return;
+    for (const each of tied) if (each.token === token) each.endsAtMs = endsAtMs;
+    const left = tied.filter((each) => each.endsAtMs > 0);
+    if (left.length === 0) this.#tied.delete(id);
+    else this.#tied.set(id, left);
+  }
+
+  /** The client has stopped waiting, with or without the lease. */
+  settle(session: Session, key: LeasedKey, token: number): void {
+    const store = this.#store, { leases } = store, shard = store.shardOf(key.hash);
+    store.lockReading(shard);
+    const isHeld = leases.heldMs(shard, key, token) >= 0;
+    this.retie(session, token, isHeld ? leases.endsAtMs(shard, key) : 0);
+    store.unlockReading(shard);
+  }
+
+  /** Passes on the leases of a client that has disconnected. */
+  forget({ id }: Session): void {
+    if (this.#tied.size === 0) return;
+    const tied = this.#tied.get(id) ?? [], store = this.#store;
+    this.#tied.delete(id);
+    for (const { key, token } of tied) {
+      const shard = store.shardOf(key.hash);
+      store.lockReading(shard);
+      const isHeld = store.leases.renew(shard, key, token, 0);
+      store.unlockReading(shard);
+      if (isHeld) this.#look(key);
+    }
+  }
+}

@@ -1,0 +1,345 @@
+// Reads and writes lists through a cursor: `c.list`. Each change is logged and raises its event.
+import { joinPieces, startsWith } from "../bytes/piecewise_bytes.ts";
+import { type ChangeEvent, INLINE_VALUE_BYTES_MAX, type List, TYPE_LIST } from "../store/store.ts";
+import { REMOVE_ELEMENTS } from "../wal/effect_kinds.ts";
+import type { KeyAccess } from "./key_access.ts";
+import { isStaged } from "./large_arguments.ts";
+import type { Staging } from "./staging.ts";
+
+/** The most that an element takes in the WAL beyond its size in memory. */
+const LOG_BYTES_PER_ELEMENT = 16;
+/** The WAL size of a deleted range, and the number of ranges for which every command has reserved space. */
+const LOG_BYTES_PER_RANGE = 18;
+const RANGES_ADMITTED = 500;
+const SLACK_BYTES = 8;
+
+/** An element that is not an argument. It is readable up to 3 bytes past its end. */
+export interface ElementCopy {
+  readonly bytes: Uint8Array;
+  readonly view: DataView;
+  readonly length: number;
+}
+
+export class ListAccess {
+  /** The list that was found last. */
+  readonly list: List;
+  exists = false;
+  /** Pairs of index and count, for `removeRanges()`. */
+  readonly ranges: number[] = [];
+
+  constructor(readonly c: KeyAccess, readonly staging: Staging) {
+    this.list = c.store.createList();
+  }
+
+  // ---- reading --------------------------------------------------------------------------------------
+
+  /** Looks the key up and counts a hit or a miss. Returns 0 if it is missing, and −1 after WRONGTYPE. */
+  find(keyIndex: number): number {
+    const ref = this.c.findOfType(keyIndex, TYPE_LIST);
+    if (ref > 0) this.openFound();
+    else this.exists = false;
+    return ref;
+  }
+
+  /** Opens the list that the context found. */
+  openFound(): void {
+    this.exists = true;
+    this.list.open(this.c.shard, this.c.ref);
+  }
+
+  /** Replies with the current element. */
+  replyElement(): void {
+    const { c, list } = this, { reply } = c;
+    if (!list.isOutside) return reply.bulk(list.shard.u8, list.start, list.start + list.bytes);
+    if (!list.isBlock) {
+      const value = list.outsideValue;
+      reply.bulkPieces(value, 0, value.lengthBytes);
+    } else if (c.isLocked) reply.bulkSource(list.pinElement());
+    else c.needsLock = true;
+  }
+
+  /** Whether the current element equals argument `index`. An element in a block needs the lock. */
+  isArgument(index: number): boolean {
+    const { list, c: { batch, first } } = this, at = first + index;
+    let from = batch.argStart[at];
+    const end = batch.argEnd[at];
+    if (list.isOutside) {
+      if (list.lengthBytes !== end - from) return false;
+      if (this.c.isLocked || !list.isBlock) {
+        return startsWith(list.outsideValue, batch.bytes.subarray(from, end));
+      }
+      this.c.needsLock = true;
+      return false;
+    }
+    if (list.bytes !== end - from) return false;
+    const { bytes } = batch, { u8 } = list.shard;
+    for (let i = list.start; from < end; i++, from++) if (u8[i] !== bytes[from]) return false;
+    return true;
+  }
+
+  /** Copies the current element. Needs the lock. */
+  copyElement(): ElementCopy {
+    const { list } = this, length = list.lengthBytes, bytes = new Uint8Array(length + SLACK_BYTES);
+    if (list.isOutside) bytes.set(joinPieces(list.outsideValue, 0, length));
+    else bytes.set(list.shard.u8.subarray(list.start, list.start + length));
+    return { bytes, view: new DataView(bytes.buffer), length };
+  }
+
+  /** An upper bound on the WAL size of the list that the context found. Needs the lock. */
+  logBytes(): number {
+    this.list.open(this.c.shard, this.c.ref);
+    return this.list.bytesBound(LOG_BYTES_PER_ELEMENT);
+  }
+
+  // ---- changes; the shard is locked -----------------------------------------------------------------
+
+  /** Like `find()`, but counts nothing. */
+  findForChange(keyIndex: number): number {
+    const c = this.c, ref = c.findOfTypeForChange(keyIndex, TYPE_LIST);
+    this.exists = ref > 0;
+    if (ref > 0) {
+      this.list.openForChange(c.shard, ref, c.shard.slot, c.batch.argHash[c.first + keyIndex]);
+    }
+    return ref;
+  }
+
+  /** Pushes the arguments from `from` on to the head or the tail, all or none. Creates the list if necessary. */
+  push(keyIndex: number, from: number, isFirst: boolean): boolean {
+    this.c.store.beginUnloggedChange();
+    const { c, list } = this, count = c.argCount - from, event = isFirst ? "lpush" : "rpush";
+    if (count === 1 && this.exists && this.#append(from, isFirst)) {
+      this.#logElements(keyIndex, isFirst ? 0 : list.count - 1, 1, event);
+      return true;
+    }
+    let bytes = 0;
+    for (let i = from; i < c.argCount; i++) {
+      if (!isStaged(c, this.staging, i)) return false;
+      bytes += c.argLength(i);
+    }
+    if (!this.exists) {
+      if (!this.#make(keyIndex, count, bytes, isFirst)) return false;
+    } else if (count > 1 && !list.makeRoom(isFirst, count, bytes)) return this.c.wantMemory(bytes);
+    let pushed = 0;
+    do this.#give(from + pushed); while (list.push(isFirst) && ++pushed < count);
+    if (count > 1) list.endRoom();
+    return this.#endPush(keyIndex, pushed, count, isFirst) || this.c.wantMemory(bytes);
+  }
+
+  #append(index: number, isFirst: boolean): boolean {
+    const { bytes, view, argStart, argEnd } = this.c.batch, at = this.c.first + index;
+    return this.list.append(isFirst, bytes, view, argStart[at], argEnd[at]);
+  }
+
+  /** The same for one element that is not an argument. */
+  pushCopy(keyIndex: number, { bytes, view, length }: ElementCopy, isFirst: boolean): boolean {
+    this.c.store.beginUnloggedChange();
+    const { list } = this;
+    if (!this.exists && !this.#make(keyIndex, 1, length, isFirst)) return false;
+    list.give(bytes, view, 0, length);
+    const pushed = list.push(isFirst) ? 1 : 0;
+    return this.#endPush(keyIndex, pushed, 1, isFirst) || this.c.wantMemory(length);
+  }
+
+  #give(index: number): void {
+    const { c: { batch, first }, list } = this, at = first + index;
+    const block = this.staging.of(index)?.block ?? null;
+    list.give(batch.bytes, batch.view, batch.argStart[at], batch.argEnd[at], block);
+  }
+
+  #make(keyIndex: number, count: number, bytes: number, isFirst: boolean): boolean {
+    const { c, list } = this, key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
+    const room = bytes + count * 2;
+    if (list.prepare(shard, key, room, c.defaultExpiry(keyIndex), isFirst)) return true;
+    return this.c.wantMemory(room);
+  }
+
+  /** Commits the push if all `count` elements were added, and otherwise undoes it. Returns whether it was committed. */
+  #endPush(keyIndex: number, pushed: number, count: number, isFirst: boolean): boolean {
+    const { c, list } = this, isWhole = pushed === count, event = isFirst ? "lpush" : "rpush";
+    // Blocks that were used have been freed with their elements. If none was used, they stay staged for the retry.
+    if (!isWhole && pushed > 0 && !this.staging.isEmpty) {
+      c.store.withinChange(c.store.shardOf(c.key(keyIndex).hash), () => this.staging.discard());
+    }
+    if (!this.exists) {
+      if (isWhole) this.#link(keyIndex);
+      else list.discard();
+      if (isWhole) c.notify(event, keyIndex);
+    } else if (isWhole) {
+      this.#logElements(keyIndex, isFirst ? 0 : list.count - count, count, event);
+    } else if (pushed > 0) list.removeRange(isFirst ? 0 : list.count - pushed, pushed);
+    return isWhole;
+  }
+
+  #noteChange(): void {
+    const { list } = this;
+    this.c.noteChanged(list.shard, list.slot, list.ref);
+  }
+
+  /** Logs `count` new or changed elements and raises the event. */
+  #logElements(keyIndex: number, from: number, count: number, event: ChangeEvent): void {
+    const { c, list: { shard } } = this;
+    this.#noteChange();
+    if (c.effects !== null) c.effects.listElements(shard.number, c.key(keyIndex), from, count);
+    c.store.endUnloggedChange();
+    c.notify(event, keyIndex);
+  }
+
+  /** Links the new list to its key and logs it in full. */
+  #link(keyIndex: number): void {
+    const { c, list } = this;
+    list.link(c.key(keyIndex), c.accessClock);
+    this.exists = true;
+    c.logMade(keyIndex, list.shard, list.slot, list.ref);
+  }
+
+  /** Sets the element at a position to argument `index`. */
+  set(keyIndex: number, place: number, index: number): boolean {
+    this.c.store.beginUnloggedChange();
+    const { c, list } = this;
+    if (!isStaged(c, this.staging, index)) return false;
+    list.seek(place);
+    this.#give(index);
+    if (!list.replace()) return this.c.wantMemory(c.argLength(index));
+    this.#logElements(keyIndex, place, 1, "lset");
+    return true;
+  }
+
+  /** Inserts argument `index` before or after the element at a position. */
+  insert(keyIndex: number, place: number, isBehind: boolean, index: number): boolean {
+    this.c.store.beginUnloggedChange();
+    const { c, list } = this;
+    if (!isStaged(c, this.staging, index)) return false;
+    list.seek(place);
+    let number = list.numberBeside(isBehind);
+    const isAnew = number !== number;
+    if (isAnew) {
+      if (!c.hasLogSpace(list.bytesBound(LOG_BYTES_PER_ELEMENT) + c.argLength(index))) return false;
+      list.renumber();
+      list.seek(place);
+      number = list.numberBeside(isBehind);
+    }
+    this.#give(index);
+    const isDone = list.insertBeside(isBehind, number);
+    if (isAnew) {
+      this.#noteChange();
+      c.effects?.put(list.shard.number, c.key(keyIndex));
+      c.store.endUnloggedChange();
+      if (isDone) c.notify("linsert", keyIndex);
+    } else if (isDone) this.#logElements(keyIndex, isBehind ? place + 1 : place, 1, "linsert");
+    return isDone || this.c.wantMemory(c.argLength(index));
+  }
+
+  /** Removes the current element, which must be the head or the tail. */
+  removeEnd(keyIndex: number, event: ChangeEvent): void {
+    this.c.store.beginUnloggedChange();
+    const { c, list } = this, { effects } = c;
+    if (list.count === 1) return this.#removeAll(keyIndex, event);
+    const number = effects === null ? 0 : list.number;
+    list.removeEnd();
+    this.#noteChange();
+    if (effects !== null) {
+      effects.elements(REMOVE_ELEMENTS, c.key(keyIndex), 1);
+      effects.numberRange(number, number);
+    }
+    c.store.endUnloggedChange();
+    c.notify(event, keyIndex);
+  }
+
+  #removeAll(keyIndex: number, event: ChangeEvent): void {
+    const { c, list: { shard, slot, ref } } = this;
+    this.exists = false;
+    c.removeEmpty(keyIndex, shard, slot, ref, event);
+  }
+
+  /** Removes `count` elements from a position on. */
+  remove(keyIndex: number, from: number, count: number, event: ChangeEvent): boolean {
+    this.ranges.length = 0;
+    this.ranges.push(from, count);
+    return this.removeRanges(keyIndex, event);
+  }
+
+  /**
+   * Removes the elements in `ranges`, which are ascending, and deletes the list if it becomes empty. Removal from the
+   * middle needs memory, so some ranges may be gone when it fails.
+   */
+  removeRanges(keyIndex: number, event: ChangeEvent): boolean {
+    this.c.store.beginUnloggedChange();
+    const { c, list, ranges } = this, { effects } = c;
+    let left = list.count;
+    for (let i = 1; i < ranges.length; i += 2) left -= ranges[i];
+    if (left === 0) {
+      this.#removeAll(keyIndex, event);
+      return true;
+    }
+    const count = ranges.length / 2;
+    if (count > RANGES_ADMITTED && !c.hasLogSpace(count * LOG_BYTES_PER_RANGE)) return false;
+    const numbers: number[] = [];
+    let removed = 0;
+    // Backwards, so that the positions stay valid.
+    for (let i = ranges.length - 2; i >= 0; i -= 2, removed++) {
+      this.#noteNumbers(ranges[i], ranges[i + 1], numbers);
+      if (!list.removeRange(ranges[i], ranges[i + 1])) break;
+    }
+    this.#noteChange();
+    if (removed > 0 && effects !== null) {
+      effects.elements(REMOVE_ELEMENTS, c.key(keyIndex), removed);
+      for (let i = 0; i < removed * 2; i += 2) effects.numberRange(numbers[i], numbers[i + 1]);
+    }
+    c.store.endUnloggedChange();
+    if (removed > 0) c.notify(event, keyIndex);
+    return removed === count || this.c.wantMemory(INLINE_VALUE_BYTES_MAX);
+  }
+
+  #noteNumbers(from: number, count: number, numbers: number[]): void {
+    const { list } = this;
+    list.seek(from);
+    numbers.push(list.number);
+    if (count > 1) list.seek(from + count - 1);
+    numbers.push(list.number);
+  }
+
+  /** Replaces the key's value with a list of these elements, logged as one effect. The handler raises the event. */
+  putWhole(keyIndex: number, elements: readonly Uint8Array[], expiresAtMs: number): boolean {
+    const bytes = elements.reduce((sum, { length }) => sum + length, 0);
+    return this.putEach(keyIndex, elements.length, bytes, expiresAtMs, (i) => {
+      const element = elements[i], { buffer, byteOffset, length } = element;
+      this.list.give(element, new DataView(buffer, byteOffset, length), 0, length);
+      return this.list.push(false);
+    });
+  }
+
+  /** The same for elements that `push()` adds one by one. It returns false if out of memory. */
+  putEach(
+    keyIndex: number,
+    count: number,
+    bytes: number,
+    expiresAtMs: number,
+    push: (index: number) => boolean,
+  ): boolean {
+    this.c.store.beginUnloggedChange();
+    const { c, list } = this, key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
+    const room = bytes + count * LOG_BYTES_PER_ELEMENT + c.argLength(keyIndex);
+    if (!c.hasLogSpace(room)) return false;
+    if (!list.prepare(shard, key, bytes + count * 2, expiresAtMs, false)) {
+      return this.c.wantMemory(room);
+    }
+    for (let i = 0; i < count; i++) {
+      if (push(i)) continue;
+      list.discard();
+      return this.c.wantMemory(room);
+    }
+    this.#link(keyIndex);
+    return true;
+  }
+
+  /** Copies the list that `c.findForChange()` found to the key at argument `toIndex`. */
+  putCopy(toIndex: number, expiresAtMs: number): boolean {
+    this.c.store.beginUnloggedChange();
+    const { c, list } = this, from = c.shard, { ref } = c, bytes = this.logBytes();
+    if (!c.hasLogSpace(bytes)) return false;
+    const key = c.key(toIndex), shard = c.store.shardOf(key.hash);
+    if (!list.prepareCopy(from, ref, shard, key, expiresAtMs)) return this.c.wantMemory(bytes);
+    this.#link(toIndex);
+    return true;
+  }
+}

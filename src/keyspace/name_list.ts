@@ -1,0 +1,147 @@
+// A compact list of names copied from the store, such as scanned keys or set members.
+//
+// A position is a chunk number and a word offset. It holds the length in bytes, followed by the name in whole words.
+import { createWordMemory, type WordMemory } from "../bytes/word_memory.ts";
+import type { Store } from "../store/store.ts";
+
+const CHUNK_BITS = 16;
+const CHUNK_WORDS = 1 << CHUNK_BITS;
+/** Most lists are short. */
+const FIRST_CHUNK_WORDS = 1024;
+/** Names are read up to 3 bytes past their end. */
+const SLACK_WORDS = 1;
+/** The initial size of the hash table, a power of two. Each entry has two words. */
+const TABLE_AT_START = 256;
+/**
+ * 2^32 divided by the golden ratio. Large sets are iterated in the order of their hashes' low bits. Without scattering,
+ * those would fill the table from one end and make probe sequences very long.
+ */
+const SCATTER = 0x9e3779b1;
+
+const NOTHING = createWordMemory(0);
+
+interface Chunk extends WordMemory {
+  filled: number;
+}
+
+export class NameList {
+  count = 0;
+  /** The memory used by the names and their lengths. */
+  bytesTaken = 0;
+  /** The name that `next()` found: bytes `[start, end)` of `memory`. `start` is a multiple of 4. */
+  memory: WordMemory = NOTHING;
+  start = 0;
+  end = 0;
+
+  readonly #store: Store;
+  readonly #chunks: Chunk[] = [];
+  /** Hash and position + 1 of each name added since `forget()`. */
+  #table = new Int32Array(TABLE_AT_START * 2);
+  #known = 0;
+  /** The position of the iterator. */
+  #chunk = 0;
+  #next = 0;
+
+  constructor(store: Store) {
+    this.#store = store;
+  }
+
+  /** Stops comparing new names with the earlier ones, which are from another shard. */
+  forget(): void {
+    this.#table.fill(0);
+    this.#known = 0;
+  }
+
+  /** Adds a name unless it is a duplicate, and returns whether it was added. `start` is a multiple of 4. */
+  add(memory: WordMemory, start: number, nameBytes: number): boolean {
+    const hash = this.#store.hash(memory.view, start, start + nameBytes, 0), table = this.#table;
+    const mask = table.length / 2 - 1;
+    let entry = Math.imul(hash, SCATTER) >>> Math.clz32(mask);
+    for (; table[entry * 2 + 1] !== 0; entry = (entry + 1) & mask) {
+      if (table[entry * 2] !== hash) continue;
+      if (this.#isAt(table[entry * 2 + 1] - 1, memory.u8, start, nameBytes)) return false;
+    }
+    table[entry * 2] = hash;
+    table[entry * 2 + 1] = this.push(memory, start, nameBytes) + 1;
+    if (++this.#known * 2 > mask) this.#growTable();
+    return true;
+  }
+
+  /** Adds a name without checking for duplicates, and returns its position. */
+  push(memory: WordMemory, start: number, nameBytes: number): number {
+    const words = (nameBytes + 3) >> 2, from = start >> 2, { i32 } = memory;
+    let chunk = this.#chunks[this.#chunks.length - 1];
+    if (chunk === undefined || chunk.filled + 1 + words + SLACK_WORDS > chunk.i32.length) {
+      chunk = this.#addChunk(words + 1 + SLACK_WORDS);
+    }
+    const at = chunk.filled, to = chunk.i32;
+    to[at] = nameBytes;
+    for (let i = 0; i < words; i++) to[at + 1 + i] = i32[from + i];
+    chunk.filled = at + 1 + words;
+    this.count++;
+    this.bytesTaken += 4 + words * 4;
+    return ((this.#chunks.length - 1) << CHUNK_BITS) + at;
+  }
+
+  /** Restarts the iterator. */
+  rewind(): void {
+    this.#chunk = 0;
+    this.#next = 0;
+  }
+
+  /** Advances in insertion order. Returns false at the end. */
+  next(): boolean {
+    while (this.#chunk < this.#chunks.length) {
+      const chunk = this.#chunks[this.#chunk], at = this.#next;
+      if (at < chunk.filled) {
+        this.memory = chunk;
+        this.start = at * 4 + 4;
+        this.end = this.start + chunk.i32[at];
+        this.#next = at + 1 + ((chunk.i32[at] + 3) >> 2);
+        return true;
+      }
+      this.#chunk++;
+      this.#next = 0;
+    }
+    return false;
+  }
+
+  get bytes(): Uint8Array {
+    return this.memory.u8;
+  }
+
+  get view(): DataView {
+    return this.memory.view;
+  }
+
+  #isAt(place: number, u8: Uint8Array, start: number, nameBytes: number): boolean {
+    const chunk = this.#chunks[place >>> CHUNK_BITS], at = place & (CHUNK_WORDS - 1);
+    if (chunk.i32[at] !== nameBytes) return false;
+    for (let i = 0; i < nameBytes; i++) {
+      if (chunk.u8[at * 4 + 4 + i] !== u8[start + i]) return false;
+    }
+    return true;
+  }
+
+  #addChunk(wordsMin: number): Chunk {
+    const isFirst = this.#chunks.length === 0 && wordsMin <= FIRST_CHUNK_WORDS;
+    const memory = createWordMemory(
+      Math.max(isFirst ? FIRST_CHUNK_WORDS : CHUNK_WORDS, wordsMin),
+    );
+    const chunk = { ...memory, filled: 0 };
+    this.#chunks.push(chunk);
+    return chunk;
+  }
+
+  #growTable(): void {
+    const old = this.#table, table = new Int32Array(old.length * 2), mask = table.length / 2 - 1;
+    for (let i = 0; i < old.length; i += 2) {
+      if (old[i + 1] === 0) continue;
+      let entry = Math.imul(old[i], SCATTER) >>> Math.clz32(mask);
+      while (table[entry * 2 + 1] !== 0) entry = (entry + 1) & mask;
+      table[entry * 2] = old[i];
+      table[entry * 2 + 1] = old[i + 1];
+    }
+    this.#table = table;
+  }
+}

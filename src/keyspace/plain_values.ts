@@ -1,0 +1,98 @@
+// The decompressed values that the running command reads.
+//
+// A handler that meets a compressed value requests it and returns without a reply. The stored bytes are copied, and
+// decompressed once the read is validated and no lock is held. The command then runs again and finds them here,
+// provided the keys still hold the same bytes.
+import { COMPRESS_BYTES_MAX, PLAIN_BYTES_PER_COMMAND } from "../limits.ts";
+import { compressed, type Shard } from "../store/store.ts";
+import { expandValue } from "../bytes/value_codec.ts";
+
+interface PlainValue {
+  readonly stored: Uint8Array;
+  readonly plainBytes: number;
+  /** Null until it is decompressed. */
+  plain: Uint8Array | null;
+  isDamaged: boolean;
+}
+
+/** Shard and record. A value that has moved is requested again. */
+type Place = number;
+const SHARD_STEP = 2 ** 31;
+/** Enough for most commands, so that they allocate nothing. */
+const SCRATCH_BYTES = 131_072;
+
+export class PlainValues {
+  /** Whether the command has requested values and must run again. */
+  isAsked = false;
+  /** Decompress immediately. Set for a command's last attempt, and in EXEC. */
+  isAtOnce = false;
+
+  readonly #values = new Map<Place, PlainValue>();
+  #plainBytes = 0;
+  /** Allocated lazily. */
+  #scratch: Uint8Array<ArrayBuffer> | null = null;
+  #scratchUsed = 0;
+
+  get isEmpty(): boolean {
+    return this.#values.size === 0 && !this.isAtOnce;
+  }
+
+  /** The decompressed bytes of a record. Null if they have only now been requested. */
+  of(shard: Shard, ref: number): Uint8Array | null | "damaged" | "too-much" {
+    const place = shard.number * SHARD_STEP + ref, found = this.#values.get(place);
+    if (found !== undefined && compressed.holdsBytes(shard, ref, found.stored)) {
+      if (found.plain !== null) return found.plain;
+      if (found.isDamaged) return "damaged";
+      if (!this.isAtOnce) return null;
+    }
+    // A torn length may be anything.
+    const plainBytes = Math.min(compressed.plainBytesOf(shard, ref), COMPRESS_BYTES_MAX);
+    this.#plainBytes += plainBytes - (found?.plainBytes ?? 0);
+    if (this.#plainBytes > PLAIN_BYTES_PER_COMMAND) {
+      this.#plainBytes -= plainBytes;
+      this.#values.delete(place);
+      return "too-much";
+    }
+    const stored = compressed.storedCopy(shard, ref);
+    const value: PlainValue = { stored, plainBytes, plain: null, isDamaged: false };
+    this.#values.set(place, value);
+    if (this.isAtOnce) {
+      this.#expand(value);
+      return value.plain ?? "damaged";
+    }
+    this.isAsked = true;
+    return null;
+  }
+
+  /** Decompresses the requested values. No lock may be held. */
+  expand(): void {
+    for (const value of this.#values.values()) {
+      if (value.plain === null && !value.isDamaged) this.#expand(value);
+    }
+    this.isAsked = false;
+  }
+
+  /** Call it when the command is done, or when its reads may have been torn. */
+  forget(): void {
+    this.isAsked = this.isAtOnce = false;
+    this.#plainBytes = this.#scratchUsed = 0;
+    this.#values.clear();
+  }
+
+  /** Like `forget()`, but keeps the decompressed values, which are validated before each use. */
+  forgetAsked(): void {
+    this.isAsked = false;
+    for (const [place, { plain, plainBytes, isDamaged }] of this.#values) {
+      if (plain !== null || isDamaged) continue;
+      this.#values.delete(place);
+      this.#plainBytes -= plainBytes;
+    }
+  }
+
+  #expand(value: PlainValue): void {
+    const scratch = this.#scratch ??= new Uint8Array(SCRATCH_BYTES);
+    value.plain = expandValue(value.stored, scratch.subarray(this.#scratchUsed));
+    value.isDamaged = value.plain === null;
+    if (value.plain?.buffer === scratch.buffer) this.#scratchUsed += value.plain.length;
+  }
+}

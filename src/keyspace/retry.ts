@@ -1,0 +1,56 @@
+// Why a command could not finish. Its handler returns without a reply, and the engine runs it again once it has
+// provided what was missing. A handler must ask before it changes anything.
+
+const NONE = 0, MEMORY = 1, LOG_SPACE = 2, PREPARATION = 3;
+
+/** One per worker, reused for every command. The requests return false, so that a handler can return their result. */
+export class Retry {
+  /** For memory: the estimated amount, or 0 if it is small. For WAL space: the amount beyond the arguments. */
+  bytes = 0;
+  #reason = NONE;
+  #preparation: (() => boolean) | null = null;
+
+  get isRequested(): boolean {
+    return this.#reason !== NONE;
+  }
+
+  get needsMemory(): boolean {
+    return this.#reason === MEMORY;
+  }
+
+  get needsLogSpace(): boolean {
+    return this.#reason === LOG_SPACE;
+  }
+
+  forMemory(bytes = 0): false {
+    return this.#request(MEMORY, bytes, null);
+  }
+
+  forLogSpace(bytes: number): false {
+    return this.#request(LOG_SPACE, bytes, null);
+  }
+
+  /** `prepare` runs with no lock held except a transaction's. It returns false if it runs out of memory. */
+  after(prepare: () => boolean): false {
+    return this.#request(PREPARATION, 0, prepare);
+  }
+
+  /** Runs the function that was passed to `after()`. */
+  prepare(): boolean {
+    return this.#preparation!();
+  }
+
+  clear(): void {
+    this.#reason = NONE;
+    this.#preparation = null;
+  }
+
+  /** Memory is asked for last, because a preparation may change how much is needed. */
+  #request(reason: number, bytes: number, preparation: (() => boolean) | null): false {
+    if (this.#reason > MEMORY) return false;
+    this.#reason = reason;
+    this.bytes = bytes;
+    this.#preparation = preparation;
+    return false;
+  }
+}

@@ -1,0 +1,382 @@
+// Reads and writes sets: `c.members`. `commit()` logs all changes of one command together. Commands that read several
+// sets use `sources()`.
+import { FIELD_NAME_BYTES_MAX, LONG_READ_ELEMENTS } from "../limits.ts";
+import { INTEGER_BYTES_MAX, parseBigInteger } from "../bytes/number_format.ts";
+import type { RestoredMembers } from "../rdb/set.ts";
+import {
+  type ChangeEvent,
+  entries,
+  type MemberSet,
+  mutating,
+  NUMBERS_MAX,
+  TYPE_SET,
+} from "../store/store.ts";
+import { ADD_MEMBERS, REMOVE_FIELDS } from "../wal/effect_kinds.ts";
+import type { KeyAccess } from "./key_access.ts";
+import type { NameList } from "./name_list.ts";
+import { BAD_FORMAT, memberTooLong } from "../protocol/error_replies.ts";
+
+/** The most that a member takes in the WAL beyond its size in memory. */
+const LOG_BYTES_PER_MEMBER = 8;
+/** A union reserves an eighth more WAL space than its largest set takes. */
+const LOG_SLACK_SHIFT = 3;
+
+export class SetAccess {
+  /** The set that was found last. It is valid if `exists` or `isNew`. */
+  readonly set: MemberSet;
+  exists = false;
+  /** Whether this command has created the set, which `commit()` then links. */
+  isNew = false;
+  /** Whether `commit()` has to release a memory reservation. */
+  #hasRoom = false;
+  /** The arguments that were added or removed, for the WAL. */
+  #done = new Int32Array(64);
+  #doneCount = 0;
+  #kind = ADD_MEMBERS;
+  readonly #sources: MemberSet[] = [];
+
+  constructor(readonly c: KeyAccess) {
+    this.set = c.store.createSet();
+  }
+
+  // ---- reading --------------------------------------------------------------------------------------
+
+  /** Looks the key up and counts a hit or a miss. Returns 0 if it is missing, and −1 after WRONGTYPE. */
+  find(keyIndex: number): number {
+    const ref = this.c.findOfType(keyIndex, TYPE_SET);
+    this.isNew = false;
+    this.exists = ref > 0 && this.#open(this.set);
+    return this.exists || ref < 0 ? ref : 0;
+  }
+
+  /** Opens the set that `c.find()` found. Returns false if all its members have expired. */
+  #open(set: MemberSet): boolean {
+    const c = this.c;
+    set.open(c.shard, c.ref, c.nowMs);
+    if (!set.isOver) return true;
+    c.hits--;
+    c.misses++;
+    return false;
+  }
+
+  /** Opens the set that `c.peek()` found. */
+  openPeeked(): void {
+    const { shard, ref, nowMs } = this.c;
+    this.exists = true;
+    this.isNew = false;
+    this.set.open(shard, ref, nowMs);
+  }
+
+  /** Like `find()`, but counts nothing. The first member that is added creates a missing set. */
+  findForChange(keyIndex: number): number {
+    const c = this.c, { set } = this;
+    this.exists = false;
+    this.isNew = false;
+    this.#doneCount = 0;
+    const ref = c.findOfTypeForChange(keyIndex, TYPE_SET);
+    if (ref <= 0) return ref;
+    set.openForChange(c.shard, ref, c.shard.slot, c.key(keyIndex).hash, c.nowMs);
+    if (set.isDue) {
+      mutating(() => set.reap());
+      c.ref = set.ref;
+      if (set.count === 0) {
+        // It had already expired for every reader.
+        mutating(() => entries.removeAt(c.shard, set.slot, set.ref));
+        return c.ref = 0;
+      }
+    }
+    this.exists = true;
+    return c.ref;
+  }
+
+  /**
+   * The sets at arguments `from` to `to`, with null for a missing key, valid until the next call. Returns null after
+   * WRONGTYPE.
+   */
+  sources(from: number, to: number): (MemberSet | null)[] | null {
+    const c = this.c, found: (MemberSet | null)[] = [];
+    for (let index = from; index <= to; index++) {
+      const ref = c.findOfType(index, TYPE_SET);
+      if (ref < 0) return null;
+      const set = this.#sources[index - from] ??= c.store.createSet();
+      found.push(ref > 0 && this.#open(set) ? set : null);
+    }
+    return found;
+  }
+
+  /** Whether the set may be iterated now. A set of several segments needs the lock. */
+  mayWalk(set: MemberSet = this.set): boolean {
+    return this.c.mayWalk(set.isLarge ? Infinity : 0);
+  }
+
+  /**
+   * The number of pieces for a long read. 0 if the set is short or has expired members, and is read in one go. Needs
+   * the lock.
+   */
+  get pieces(): number {
+    const { set } = this;
+    return set.count > LONG_READ_ELEMENTS && set.isLarge && !set.isDue ? set.segmentCount : 0;
+  }
+
+  /** Reopens the set for the pieces `[from, end)`, after `c.peek()`. Returns false if members have expired since. */
+  resume(from: number, end: number): boolean {
+    this.openPeeked();
+    if (this.set.isDue) return false;
+    this.set.rewind(from, end);
+    return true;
+  }
+
+  /** Whether argument `argIndex` is a member. */
+  has(argIndex: number, set: MemberSet = this.set): boolean {
+    const { batch: { bytes, view, argStart, argEnd }, first } = this.c, at = first + argIndex;
+    return set.has(bytes, view, argStart[at], argEnd[at]);
+  }
+
+  // ---- changes; the shard is locked -----------------------------------------------------------------
+
+  /**
+   * Adds arguments `[from, end)` and returns how many were new. After a failure the handler must still call `commit()`.
+   */
+  add(keyIndex: number, from: number, end: number): number {
+    this.c.store.beginUnloggedChange();
+    const c = this.c, { bytes, view, argStart, argEnd } = c.batch, { first } = c, { set } = this;
+    if ((!this.exists || end - from > 1) && !this.#admit(keyIndex, from, end)) return -1;
+    let added = 0;
+    this.#kind = ADD_MEMBERS;
+    for (let i = from; i < end; i++) {
+      const start = argStart[first + i], nameEnd = argEnd[first + i];
+      if (!this.#isShort(nameEnd - start)) return -1;
+      const result = set.add(bytes, view, start, nameEnd);
+      if (result < 0) {
+        this.#discard();
+        c.wantMemory(nameEnd - start);
+        return -1;
+      }
+      if (result === 0) continue;
+      added++;
+      if (!this.isNew) this.#note(i);
+    }
+    return added;
+  }
+
+  /** Reserves memory for all these arguments, so that the command cannot stop midway. */
+  #admit(keyIndex: number, from: number, end: number): boolean {
+    const c = this.c, { bytes, view, argStart, argEnd } = c.batch, { first } = c, { set } = this;
+    let members = 0, words = 0, wordsEach = 0, areNumbers = true;
+    for (let i = from; i < end; i++) {
+      const start = argStart[first + i], nameEnd = argEnd[first + i];
+      if (!this.#isShort(nameEnd - start)) return false;
+      if (this.exists && set.has(bytes, view, start, nameEnd)) continue;
+      const each = set.wordsFor(nameEnd - start);
+      members++;
+      words += each;
+      if (each > wordsEach) wordsEach = each;
+      areNumbers &&= isNumber(bytes, start, nameEnd);
+    }
+    if (this.exists) {
+      if (members === 0) return true;
+      this.#hasRoom = set.makeRoom(members, words, wordsEach, areNumbers);
+      return this.#hasRoom || c.wantMemory(words * 4);
+    }
+    const key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
+    const expiresAtMs = c.defaultExpiry(keyIndex);
+    // The arguments may contain duplicates, so the final size is unknown.
+    const known = areNumbers ? Math.min(members, NUMBERS_MAX) : 1;
+    this.isNew = set.prepare(shard, key, known, words, areNumbers, expiresAtMs, c.nowMs);
+    return this.isNew || c.wantMemory(words * 4);
+  }
+
+  /** Returns false if the argument is not a member. */
+  remove(argIndex: number): boolean {
+    this.c.store.beginUnloggedChange();
+    const { batch: { bytes, view, argStart, argEnd }, first } = this.c, at = first + argIndex;
+    if (!this.exists || !this.set.remove(bytes, view, argStart[at], argEnd[at])) return false;
+    this.#kind = REMOVE_FIELDS;
+    this.#note(argIndex);
+    return true;
+  }
+
+  #note(argIndex: number): void {
+    if (this.#doneCount === this.#done.length) {
+      const longer = new Int32Array(this.#done.length * 2);
+      longer.set(this.#done);
+      this.#done = longer;
+    }
+    this.#done[this.#doneCount++] = argIndex;
+  }
+
+  /** Removes these members, which must all exist, and raises `event`. */
+  removeListed(keyIndex: number, names: NameList, event: ChangeEvent): boolean {
+    this.c.store.beginUnloggedChange();
+    const c = this.c, { set } = this, { effects } = c, isAll = names.count === set.count;
+    const logBytes = names.bytesTaken + names.count * LOG_BYTES_PER_MEMBER;
+    if (!isAll && !c.hasLogSpace(logBytes)) return false;
+    if (!isAll) {
+      for (names.rewind(); names.next();) {
+        set.remove(names.bytes, names.view, names.start, names.end);
+      }
+      effects?.elements(REMOVE_FIELDS, c.key(keyIndex), names.count);
+      for (names.rewind(); effects !== null && names.next();) {
+        effects.fieldName(names.view, names.start, names.end);
+      }
+    }
+    this.#end(event, keyIndex, isAll);
+    return true;
+  }
+
+  /**
+   * Logs the command's changes, raises `event` unless it is null, and deletes the set if it is empty. Call it once.
+   * Returns whether anything changed.
+   */
+  commit(event: ChangeEvent | null, keyIndex: number): boolean {
+    const c = this.c, { set, isNew } = this;
+    if (isNew) {
+      this.isNew = false;
+      if (set.count === 0) {
+        set.discard();
+        return false;
+      }
+      this.#link(keyIndex);
+      if (event !== null) c.notify(event, keyIndex);
+      return true;
+    }
+    if (this.#hasRoom) {
+      this.#hasRoom = false;
+      set.endRoom();
+    }
+    if (this.#doneCount === 0) return false;
+    const isGone = set.count === 0;
+    if (c.effects !== null && !isGone) this.#log(keyIndex);
+    this.#doneCount = 0;
+    this.#end(event, keyIndex, isGone);
+    return true;
+  }
+
+  #log(keyIndex: number): void {
+    const c = this.c, { view, argStart, argEnd } = c.batch, effects = c.effects!;
+    effects.elements(this.#kind, c.key(keyIndex), this.#doneCount);
+    for (let i = 0; i < this.#doneCount; i++) {
+      const at = c.first + this.#done[i];
+      effects.fieldName(view, argStart[at], argEnd[at]);
+    }
+  }
+
+  #end(event: ChangeEvent | null, keyIndex: number, isGone: boolean): void {
+    const c = this.c, { shard, slot, ref } = this.set;
+    if (isGone) {
+      this.exists = false;
+      return c.removeEmpty(keyIndex, shard, slot, ref, event);
+    }
+    c.noteChanged(shard, slot, ref);
+    c.store.endUnloggedChange();
+    if (event !== null) c.notify(event, keyIndex);
+  }
+
+  /**
+   * Replaces the key's value with these members, logged as one effect. The handler raises the event. A duplicate member
+   * is an error.
+   */
+  putWhole(keyIndex: number, members: RestoredMembers, expiresAtMs: number): boolean {
+    this.c.store.beginUnloggedChange();
+    const c = this.c, { set } = this;
+    let words = 0, areNumbers = true;
+    for (members.rewind(); members.next();) {
+      const { bytes, start, end } = members;
+      if (!this.#isShort(end - start)) return false;
+      words += set.wordsFor(end - start);
+      areNumbers &&= isNumber(bytes, start, end);
+    }
+    const { count } = members;
+    if (!c.hasLogSpace(words * 4 + count * LOG_BYTES_PER_MEMBER)) return false;
+    const key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
+    if (!set.prepare(shard, key, count, words, areNumbers, expiresAtMs, c.nowMs)) {
+      return c.wantMemory(words * 4);
+    }
+    for (members.rewind(); members.next();) {
+      const result = set.add(members.bytes, members.view, members.start, members.end);
+      if (result > 0) continue;
+      set.discard();
+      if (result < 0) return c.wantMemory(words * 4);
+      c.reply.error(BAD_FORMAT);
+      return false;
+    }
+    this.#link(keyIndex);
+    return true;
+  }
+
+  /** Copies the set that `c.findForChange()` found to the key at argument `toIndex`. */
+  putCopy(toIndex: number, expiresAtMs: number): boolean {
+    this.c.store.beginUnloggedChange();
+    const c = this.c, from = c.shard, ref = c.ref, bytes = this.logBytes();
+    if (!c.hasLogSpace(bytes)) return false;
+    const key = c.key(toIndex), shard = c.store.shardOf(key.hash);
+    if (!this.set.prepareCopy(from, ref, shard, key, expiresAtMs, c.nowMs)) {
+      return c.wantMemory(bytes);
+    }
+    this.#link(toIndex);
+    return true;
+  }
+
+  /**
+   * Replaces the key's value with the union of these sets, by adding the others to a copy of the largest. It is logged
+   * as one effect, and the handler raises the event.
+   */
+  putUnion(keyIndex: number, [largest, ...others]: readonly MemberSet[]): boolean {
+    this.c.store.beginUnloggedChange();
+    const c = this.c, { set } = this, key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
+    // Checked first, because a retry would repeat all the work.
+    const bytes = largest.bytesBound(LOG_BYTES_PER_MEMBER);
+    if (!c.hasLogSpace(bytes + (bytes >>> LOG_SLACK_SHIFT))) return false;
+    const { shard: from, ref } = largest, expiresAtMs = c.defaultExpiry(keyIndex);
+    if (!set.prepareCopy(from, ref, shard, key, expiresAtMs, c.nowMs)) return c.wantMemory(bytes);
+    for (const other of others) {
+      for (other.rewind(); other.next();) {
+        if (set.add(other.bytes, other.view, other.start, other.end) >= 0) continue;
+        set.discard();
+        return c.wantMemory(bytes);
+      }
+    }
+    if (c.hasLogSpace(set.bytesBound(LOG_BYTES_PER_MEMBER))) this.#link(keyIndex);
+    else {
+      set.discard();
+      return false;
+    }
+    return true;
+  }
+
+  /** An upper bound on the WAL size of the set that the context found. Needs the lock. */
+  logBytes(): number {
+    const { shard, ref, nowMs } = this.c;
+    this.set.open(shard, ref, nowMs);
+    return this.set.bytesBound(LOG_BYTES_PER_MEMBER);
+  }
+
+  /** Links the new set to its key and logs it in full. */
+  #link(keyIndex: number): void {
+    const c = this.c, { set } = this;
+    set.link(c.key(keyIndex), c.accessClock);
+    this.exists = true;
+    c.logMade(keyIndex, set.shard, set.slot, set.ref);
+  }
+
+  /** Frees a new set that will not be linked. */
+  #discard(): void {
+    if (this.isNew) this.set.discard();
+    this.isNew = false;
+  }
+
+  #isShort(nameBytes: number): boolean {
+    if (nameBytes <= FIELD_NAME_BYTES_MAX) return true;
+    this.c.reply.error(memberTooLong(nameBytes, FIELD_NAME_BYTES_MAX));
+    return false;
+  }
+}
+
+/** Replies with the current member of a set or a name list. */
+export function replyMember(c: KeyAccess, { memory, start, end }: MemberSet | NameList): void {
+  c.reply.bulkWords(memory.i32, memory.u8, start, end - start);
+}
+
+function isNumber(bytes: Uint8Array, start: number, end: number): boolean {
+  return end - start <= INTEGER_BYTES_MAX && parseBigInteger(bytes, start, end) !== null;
+}

@@ -1,0 +1,350 @@
+// Reads and writes sorted sets through a cursor: `c.sortedSet`. `commit()` logs all changes of one command together.
+import { FIELD_NAME_BYTES_MAX } from "../limits.ts";
+import { type ChangeEvent, record, type SortedSet, TYPE_SORTED_SET } from "../store/store.ts";
+import { REMOVE_FIELDS, SET_SCORES } from "../wal/effect_kinds.ts";
+import type { KeyAccess } from "./key_access.ts";
+import { memberTooLong } from "../protocol/error_replies.ts";
+import { ScoredMembers } from "./scored_members.ts";
+
+/** The most that a member takes in the WAL beyond its size in memory. */
+export const LOG_BYTES_PER_MEMBER = 24;
+/** Above this, bulk operations pay off: a million members take a second one by one. */
+const MANY_MEMBERS = 1_000;
+/** Adding a member costs at most as much as removing this many. */
+const REMOVED_PER_ADDED = 4;
+
+export class SortedSetAccess {
+  /** The sorted set that was found last. */
+  readonly set: SortedSet;
+  exists = false;
+  /** Whether the first `add()` has created the sorted set, which `commit()` then links. */
+  #isNew = false;
+  #hasRoom = false;
+  #hasChanged = false;
+  /** The members of an existing sorted set that were scored, and those that were removed. */
+  readonly #scored = new ScoredMembers();
+  readonly #gone = new ScoredMembers();
+  readonly #sources: SortedSet[] = [];
+
+  constructor(readonly c: KeyAccess) {
+    this.set = c.store.createSortedSet();
+  }
+
+  // ---- reading --------------------------------------------------------------------------------------
+
+  /** Looks the key up and counts a hit or a miss. Returns 0 if it is missing, and −1 after WRONGTYPE. */
+  find(keyIndex: number): number {
+    const ref = this.c.findOfType(keyIndex, TYPE_SORTED_SET);
+    if (ref > 0) this.openFound();
+    else this.exists = this.#isNew = false;
+    return ref;
+  }
+
+  /** Opens the sorted set that the context found. */
+  openFound(): void {
+    this.exists = true;
+    this.#isNew = false;
+    this.set.open(this.c.shard, this.c.ref);
+  }
+
+  /** A separate cursor for each of several sorted sets that a command reads together. */
+  source(number: number): SortedSet {
+    return this.#sources[number] ??= this.c.store.createSortedSet();
+  }
+
+  /** Moves to the member that argument `index` names. Returns false if it does not exist. */
+  findMember(index: number): boolean {
+    if (!this.exists && !this.#isNew) return false;
+    const { batch, first } = this.c, at = first + index;
+    return this.set.find(batch.view, batch.argStart[at], batch.argEnd[at]);
+  }
+
+  /** Copies `count` members, from a rank on, to `members`. */
+  collect(from: number, count: number, members: ScoredMembers): void {
+    const { set } = this;
+    set.seekRank(from);
+    for (let left = count; left > 0; left--) {
+      members.addFound(set);
+      if (!set.next()) return;
+    }
+  }
+
+  /** One step of ZSCAN: calls `visit()` with the cursor at each member. Returns the next cursor, or 0 at the end. */
+  scan(cursor: number, countMin: number, visit: () => void): number {
+    return this.exists ? this.set.scan(cursor, countMin, visit) : 0;
+  }
+
+  /** Replies with the current member. */
+  replyMember(): void {
+    const { shard, place } = this.set;
+    this.c.reply.bulkWords(shard.i32, shard.u8, place.word * 4, place.bytes);
+  }
+
+  /** An upper bound on the WAL size of the sorted set that the context found. Needs the lock. */
+  logBytes(): number {
+    this.set.open(this.c.shard, this.c.ref);
+    return this.set.bytesBound(LOG_BYTES_PER_MEMBER);
+  }
+
+  // ---- changes; the shard is locked -----------------------------------------------------------------
+
+  /** Like `find()`, but counts nothing. The first `add()` creates a missing sorted set. */
+  findForChange(keyIndex: number): number {
+    const c = this.c, ref = c.findOfTypeForChange(keyIndex, TYPE_SORTED_SET);
+    this.exists = ref > 0;
+    this.#isNew = false;
+    this.#scored.clear();
+    this.#gone.clear();
+    if (ref > 0) {
+      this.set.openForChange(c.shard, ref, c.shard.slot, c.batch.argHash[c.first + keyIndex]);
+    }
+    return ref;
+  }
+
+  /**
+   * Reserves memory for the members at every `step`th argument from `from` on, so that the command cannot stop midway.
+   */
+  admit(keyIndex: number, from: number, step: number, scores: readonly number[]): boolean {
+    this.c.store.beginUnloggedChange();
+    const c = this.c, { set } = this, count = scores.length;
+    let words = 0, width = 0;
+    for (let i = 0, index = from; i < count; i++, index += step) {
+      const bytes = c.argLength(index);
+      if (!this.#isShort(bytes)) return false;
+      if (count === 1) return true;
+      words += set.wordsFor(bytes, 0);
+      width = Math.max(width, set.widthFor(scores[i]));
+    }
+    words += count * width;
+    if (!this.exists) return this.#make(keyIndex, words, count);
+    this.#hasRoom = set.makeRoom(words, count, width);
+    return this.#hasRoom || this.c.wantMemory(words * 4);
+  }
+
+  #isShort(bytes: number): boolean {
+    if (bytes <= FIELD_NAME_BYTES_MAX) return true;
+    this.c.reply.error(memberTooLong(bytes, FIELD_NAME_BYTES_MAX));
+    return false;
+  }
+
+  #make(keyIndex: number, words: number, members: number): boolean {
+    const c = this.c, key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
+    if (!this.set.prepare(shard, key, words, members, c.defaultExpiry(keyIndex))) {
+      return this.c.wantMemory(words * 4);
+    }
+    this.#isNew = true;
+    return true;
+  }
+
+  /** Adds a member that `findMember()` did not find. After a failure the handler must still call `commit()`. */
+  add(keyIndex: number, index: number, score: number): boolean {
+    this.c.store.beginUnloggedChange();
+    const { set } = this, bytes = this.c.argLength(index);
+    if (!this.exists && !this.#isNew) {
+      if (!this.#make(keyIndex, set.wordsFor(bytes, set.widthFor(score)), 1)) return false;
+      this.findMember(index);
+    }
+    if (!set.add(score)) return this.c.wantMemory(bytes);
+    this.#noteScored(index, score);
+    return true;
+  }
+
+  /** Changes the score of the member that `findMember()` found. Fails like `add()`. */
+  setScore(index: number, score: number): boolean {
+    this.c.store.beginUnloggedChange();
+    if (!this.set.setScore(score)) return this.c.wantMemory(this.c.argLength(index));
+    this.#noteScored(index, score);
+    return true;
+  }
+
+  #noteScored(index: number, score: number): void {
+    this.#hasChanged = true;
+    if (this.#isNew || this.c.effects === null) return;
+    const { batch, first } = this.c, at = first + index;
+    this.#scored.add(batch.bytes, batch.argStart[at], batch.argEnd[at], score);
+  }
+
+  /** Removes the member that `findMember()` found. */
+  remove(index: number): void {
+    this.c.store.beginUnloggedChange();
+    const { batch, first, effects } = this.c, at = first + index;
+    this.#hasChanged = true;
+    if (effects !== null) {
+      this.#gone.add(batch.bytes, batch.argStart[at], batch.argEnd[at], 0);
+    }
+    this.set.remove();
+  }
+
+  /**
+   * Removes `count` members from a rank on, calling `taken()` at each first. Fails without any change if WAL space is
+   * short.
+   */
+  removeRange(from: number, count: number, taken: (set: SortedSet) => void = () => {}): boolean {
+    this.c.store.beginUnloggedChange();
+    const { set, c } = this, isAll = count === set.count;
+    if (count === 0) return true;
+    if (!isAll && !c.hasLogSpace(this.#logBytesOf(from, count))) return false;
+    this.#hasChanged = true;
+    set.seekRank(from);
+    for (let i = 0; i < count; i++) {
+      taken(set);
+      if (!isAll && c.effects !== null) this.#gone.addFound(set);
+      set.next();
+    }
+    set.removeRange(from, count);
+    return true;
+  }
+
+  /**
+   * The same, followed by `commit()`. If few of many members remain, they are copied to a new sorted set: the old one
+   * is freed lazily, and little is logged.
+   */
+  cutRange(keyIndex: number, from: number, count: number, event: ChangeEvent): boolean {
+    const { set, c } = this, left = set.count - count;
+    if (count >= MANY_MEMBERS && left > 0 && left * REMOVED_PER_ADDED < count) {
+      const kept = new ScoredMembers();
+      if (from > 0) this.collect(0, from, kept);
+      if (from < left) this.collect(from + count, left - from, kept);
+      if (this.putWhole(keyIndex, kept, record.expiresAtMsOf(c.shard, set.ref))) {
+        c.notify(event, keyIndex);
+        return true;
+      }
+      if (!c.retry.needsMemory) return false;
+      // Removing members one by one needs no memory.
+      c.retry.clear();
+      this.findForChange(keyIndex);
+    }
+    if (!this.removeRange(from, count)) return false;
+    this.commit(event, keyIndex);
+    return true;
+  }
+
+  #logBytesOf(from: number, count: number): number {
+    const { set } = this;
+    if (this.c.effects === null) return 0;
+    let bytes = 0;
+    set.seekRank(from);
+    for (let i = 0; i < count; i++) {
+      bytes += set.place.bytes + LOG_BYTES_PER_MEMBER;
+      set.next();
+    }
+    return bytes;
+  }
+
+  /**
+   * Logs the command's changes, raises `event`, and deletes the sorted set if it is empty. Call it once. Returns
+   * whether anything changed.
+   */
+  commit(event: ChangeEvent, keyIndex: number): boolean {
+    const c = this.c, { set } = this, hasChanged = this.#hasChanged;
+    this.#hasChanged = false;
+    if (this.#hasRoom) {
+      this.#hasRoom = false;
+      set.endRoom();
+    }
+    if (this.#isNew) {
+      this.#isNew = false;
+      if (set.count === 0) {
+        set.discard();
+        return false;
+      }
+      this.#link(keyIndex);
+      c.notify(event, keyIndex);
+      return true;
+    }
+    if (!hasChanged) return false;
+    if (set.count === 0) {
+      this.exists = false;
+      c.removeEmpty(keyIndex, set.shard, set.slot, set.ref, event);
+      return true;
+    }
+    c.noteChanged(set.shard, set.slot, set.ref);
+    if (c.effects !== null) this.#logChanges(keyIndex);
+    c.store.endUnloggedChange();
+    c.notify(event, keyIndex);
+    return true;
+  }
+
+  #logChanges(keyIndex: number): void {
+    const effects = this.c.effects!, scored = this.#scored, gone = this.#gone;
+    if (scored.count > 0) effects.elements(SET_SCORES, this.c.key(keyIndex), scored.count);
+    for (let i = 0; i < scored.count; i++) {
+      effects.memberScore(scored.view, scored.startOf(i), scored.endOf(i), scored.scoreOf(i));
+    }
+    if (gone.count > 0) effects.elements(REMOVE_FIELDS, this.c.key(keyIndex), gone.count);
+    for (let i = 0; i < gone.count; i++) {
+      effects.fieldName(gone.view, gone.startOf(i), gone.endOf(i));
+    }
+    scored.clear();
+    gone.clear();
+  }
+
+  /** Links the new sorted set to its key and logs it in full. */
+  #link(keyIndex: number): void {
+    const c = this.c, { set } = this;
+    set.link(c.key(keyIndex), c.accessClock);
+    this.exists = true;
+    c.logMade(keyIndex, set.shard, set.slot, set.ref);
+  }
+
+  /**
+   * Replaces the key's value with these members, logged as one effect. The handler raises the event. `areDifferent`
+   * promises that there are no duplicates.
+   */
+  putWhole(
+    keyIndex: number,
+    members: ScoredMembers,
+    expiresAtMs: number,
+    areDifferent = true,
+  ): boolean {
+    this.c.store.beginUnloggedChange();
+    const c = this.c, { set } = this, { count, view } = members, key = c.key(keyIndex);
+    const bytes = members.lengthBytes + count * LOG_BYTES_PER_MEMBER;
+    if (!c.hasLogSpace(bytes)) return false;
+    const shard = c.store.shardOf(key.hash);
+    let words = 0, width = 0;
+    for (let i = 0; i < count; i++) {
+      const memberBytes = members.endOf(i) - members.startOf(i);
+      if (!this.#isShort(memberBytes)) return false;
+      words += set.wordsFor(memberBytes, 0);
+      width = Math.max(width, set.widthFor(members.scoreOf(i)));
+    }
+    if (!set.prepare(shard, key, words + count * width, count, expiresAtMs)) {
+      return this.c.wantMemory(bytes);
+    }
+    let isMade = true;
+    if (areDifferent && count >= MANY_MEMBERS && members.areInOrder()) isMade = set.fill(members);
+    else {
+      for (let i = 0; i < count && isMade; i++) {
+        isMade = set.find(view, members.startOf(i), members.endOf(i)) ||
+          set.add(members.scoreOf(i));
+      }
+    }
+    if (isMade) this.#link(keyIndex);
+    else set.discard();
+    return isMade || this.c.wantMemory(bytes);
+  }
+
+  /** Stores a command's result in its destination key, or deletes that key if the result is empty. */
+  storeResult(keyIndex: number, members: ScoredMembers, event: ChangeEvent): boolean {
+    const c = this.c;
+    if (members.count === 0) {
+      if (c.findForChange(keyIndex) !== 0) c.remove(keyIndex);
+      return true;
+    }
+    if (!this.putWhole(keyIndex, members, c.defaultExpiry(keyIndex))) return false;
+    c.notify(event, keyIndex);
+    return true;
+  }
+
+  /** Copies the sorted set that `c.findForChange()` found to the key at argument `toIndex`. */
+  putCopy(toIndex: number, expiresAtMs: number): boolean {
+    this.c.store.beginUnloggedChange();
+    const c = this.c, from = c.shard, { ref } = c, bytes = this.logBytes();
+    if (!c.hasLogSpace(bytes)) return false;
+    const key = c.key(toIndex), shard = c.store.shardOf(key.hash);
+    if (!this.set.prepareCopy(from, ref, shard, key, expiresAtMs)) return this.c.wantMemory(bytes);
+    this.#link(toIndex);
+    return true;
+  }
+}

@@ -1,0 +1,314 @@
+// Large values on their way into the store. Their blocks are filled without a lock and linked under it.
+//
+// Methods that allocate return false or null if out of memory.
+import { APPEND_LOCKED_BYTES_MAX, RECLAIM_PAUSE_MS, RECLAIM_TRIES_MAX } from "../limits.ts";
+import { clearPieces, copyPieces, fillPieces } from "../bytes/piecewise_bytes.ts";
+import type { RequestBatch } from "../protocol/request_batch.ts";
+import {
+  type Evictor,
+  type KeyRange,
+  LONG_VALUE_BYTES_MAX,
+  type PinnedBlock,
+  record,
+  type Shard,
+  type StagedBlock,
+  type Store,
+  stringValue,
+} from "../store/store.ts";
+
+/** Where a command's keys and values are; see `Command`. */
+interface ValuePositions {
+  readonly firstKey: number;
+  readonly valueArgument: number;
+}
+
+/** A block that belongs to one argument of the running command. */
+export interface Staged {
+  readonly argument: number;
+  readonly block: StagedBlock;
+  /** For an append: the length of the old value, and its first page (−1 if it was not a block). */
+  readonly oldBytes: number;
+  readonly oldPage: number;
+  /** Keeps the old block from being modified in place until the new one is linked. */
+  readonly old?: PinnedBlock | null;
+  /** The same for a block that is computed from several. */
+  readonly pins?: readonly PinnedBlock[];
+}
+
+export class Staging {
+  readonly #store: Store;
+  readonly #staged: Staged[] = [];
+  #reclaimAfterMs = 0;
+  /** Null if nothing may be evicted. */
+  evictor: Evictor | null = null;
+
+  constructor(store: Store) {
+    this.#store = store;
+  }
+
+  get isEmpty(): boolean {
+    return this.#staged.length === 0;
+  }
+
+  /** Removes and returns the staged blocks, for a command that runs later. */
+  take(): Staged[] {
+    return this.#staged.splice(0);
+  }
+
+  /** Restores what `take()` returned. */
+  give(staged: readonly Staged[]): void {
+    for (const each of staged) this.#staged.push(each);
+  }
+
+  of(argument: number): Staged | null {
+    if (this.#staged.length === 0) return null;
+    return this.#staged.find((each) => each.argument === argument) ?? null;
+  }
+
+  /** Whether argument `at` of the batch needs a block or was received into one. */
+  isStaged(batch: RequestBatch, at: number): boolean {
+    return batch.argEnd[at] - batch.argStart[at] > LONG_VALUE_BYTES_MAX || batch.stagedArg === at;
+  }
+
+  /** Stages the command's large value arguments. */
+  stageArguments(
+    batch: RequestBatch,
+    command: ValuePositions,
+    first: number,
+    argCount: number,
+    nowMs: number,
+  ): boolean {
+    // Key-value pairs, or one value for the first key.
+    const isPairs = command.valueArgument < 0, step = isPairs ? 2 : argCount;
+    for (let i = isPairs ? command.firstKey + 1 : command.valueArgument; i < argCount; i += step) {
+      const at = first + i;
+      if (!this.isStaged(batch, at)) continue;
+      const shard = this.#store.shardOf(batch.argHash[isPairs ? at - 1 : first + command.firstKey]);
+      if (!this.stageArgument(batch, i, at, shard, nowMs)) return false;
+    }
+    return true;
+  }
+
+  /** Copies each block that is in another shard than its key into the key's shard. */
+  bringHome(batch: RequestBatch, command: ValuePositions, nowMs: number): boolean {
+    for (let i = 0; i < this.#staged.length; i++) {
+      const { argument, block } = this.#staged[i];
+      const key = command.valueArgument < 0 ? argument - 1 : command.firstKey;
+      const shard = this.#store.shardOf(batch.argHash[key]);
+      if (block.shard === shard || block.lengthBytes <= LONG_VALUE_BYTES_MAX) continue;
+      const copied = this.#copied(block, shard, nowMs);
+      if (copied === null) return false;
+      this.#staged[i] = { ...this.#staged[i], block: copied };
+    }
+    return true;
+  }
+
+  /** Stages one argument, which is at `at` in the batch, for a key of `shard`. */
+  stageArgument(
+    batch: RequestBatch,
+    argument: number,
+    at: number,
+    shard: Shard,
+    nowMs: number,
+  ): boolean {
+    let block: StagedBlock | null;
+    if (batch.stagedArg === at) {
+      block = batch.stagedValue as StagedBlock;
+      if (block.lengthBytes <= LONG_VALUE_BYTES_MAX) {
+        // The key will get a copy. Until then the block still belongs to the client.
+      } else if (block.shard !== shard) {
+        // A SELECT has changed the key's shard.
+        block = this.#copied(block, shard, nowMs);
+      } else if (!this.#charge(block, nowMs)) return false;
+    } else {
+      const bytes = batch.bytes.subarray(batch.argStart[at], batch.argEnd[at]);
+      block = this.stage(shard, bytes.length, nowMs);
+      if (block !== null) fillPieces(block, 0, bytes);
+    }
+    if (block === null) return false;
+    this.#staged.push({ argument, block, oldBytes: 0, oldPage: -1 });
+    return true;
+  }
+
+  /**
+   * Builds the current value followed by `added`. A value that is not a block is copied by `finishAppend()`, under the
+   * lock.
+   */
+  stageAppend(
+    shard: Shard,
+    key: KeyRange,
+    argument: number,
+    added: Uint8Array,
+    nowMs: number,
+  ): boolean {
+    const { oldBytes, old } = this.#pinned(shard, key, nowMs);
+    const block = this.stage(shard, oldBytes + added.length, nowMs);
+    if (block !== null) {
+      if (old !== null) copyPieces(old, block, 0, oldBytes);
+      fillPieces(block, oldBytes, added);
+      this.#staged.push({ argument, block, oldBytes, oldPage: old === null ? -1 : old.firstPage });
+    }
+    old?.release();
+    return block !== null;
+  }
+
+  /** Copies the current value into a block of at least `bytesMin`, padded with zeros. Needs `finishAppend()`. */
+  stageOpen(
+    shard: Shard,
+    key: KeyRange,
+    argument: number,
+    bytesMin: number,
+    nowMs: number,
+  ): boolean {
+    const { oldBytes, old } = this.#pinned(shard, key, nowMs);
+    const block = this.stage(shard, Math.max(oldBytes, bytesMin), nowMs);
+    if (block === null) {
+      old?.release();
+      return false;
+    }
+    if (old !== null) copyPieces(old, block, 0, oldBytes);
+    // Pages are not zeroed on allocation.
+    clearPieces(block, oldBytes, block.lengthBytes);
+    const oldPage = old === null ? -1 : old.firstPage;
+    this.#staged.push({ argument, block, oldBytes, oldPage, old });
+    return true;
+  }
+
+  /** Copies the block of the key `from`, which is in shard `of`, into `shard`. */
+  stageCopy(of: Shard, from: KeyRange, shard: Shard, argument: number, nowMs: number): boolean {
+    const { old } = this.#pinned(of, from, nowMs);
+    if (old === null) return true; // it is in none any more: the command finds out
+    const block = this.stage(shard, old.lengthBytes, nowMs);
+    if (block === null) {
+      old.release();
+      return false;
+    }
+    const oldBytes = old.lengthBytes;
+    copyPieces(old, block, 0, oldBytes);
+    this.#staged.push({ argument, block, oldBytes, oldPage: old.firstPage, old });
+    return true;
+  }
+
+  /** Whether the staged block is a copy of the current value. Needs the lock. */
+  isCopy(staged: Staged, shard: Shard, ref: number): boolean {
+    return staged.old?.shard === shard && staged.oldBytes === record.valueBytesOf(shard, ref) &&
+      staged.oldPage === record.blockPageOf(shard, ref);
+  }
+
+  /** A block to be computed from pinned ones, which stay pinned while it is staged. */
+  stageMade(
+    shard: Shard,
+    argument: number,
+    lengthBytes: number,
+    pins: readonly PinnedBlock[],
+    nowMs: number,
+  ): StagedBlock | null {
+    const block = this.stage(shard, lengthBytes, nowMs);
+    if (block === null) { for (const pin of pins) pin.release(); }
+    else this.#staged.push({ argument, block, oldBytes: 0, oldPage: -1, pins });
+    return block;
+  }
+
+  /** Stages an empty block for a new value. */
+  stageFresh(shard: Shard, argument: number, lengthBytes: number, nowMs: number): boolean {
+    const block = this.stage(shard, lengthBytes, nowMs);
+    if (block === null) return false;
+    this.#staged.push({ argument, block, oldBytes: 0, oldPage: -1 });
+    return true;
+  }
+
+  /** Completes the staged block, or returns false if the value has changed since. Needs the lock. */
+  finishAppend(staged: Staged, shard: Shard, ref: number): boolean {
+    const page = record.isBlock(shard, ref) ? record.blockPageOf(shard, ref) : -1;
+    if (staged.oldBytes !== record.valueBytesOf(shard, ref) || staged.oldPage !== page) {
+      return false;
+    }
+    if (page < 0) copyPieces(stringValue(shard, ref), staged.block, 0, staged.oldBytes);
+    return true;
+  }
+
+  /** Whether an append to this value is done in place. */
+  isAppendSmall(shard: Shard, ref: number, addedBytes: number): boolean {
+    if (record.isBlock(shard, ref)) return addedBytes <= APPEND_LOCKED_BYTES_MAX;
+    return record.valueBytesOf(shard, ref) + addedBytes <= LONG_VALUE_BYTES_MAX;
+  }
+
+  /**
+   * Allocates pages for a value that a client starts to send. The client may be slow or disconnect, so keys are evicted
+   * only for what exceeds the clients' share of memory, and only if `canEvict()`. Null means that the value must be
+   * buffered elsewhere.
+   */
+  receive(shard: Shard, lengthBytes: number, canEvict: () => boolean): StagedBlock | null {
+    return this.#store.stageReceived(shard, lengthBytes, (pages) => {
+      if (canEvict()) this.evictor?.makeSure(pages);
+    });
+  }
+
+  /** Moves a received block from the clients' memory to the cache's, evicting if necessary. */
+  #charge(block: StagedBlock, nowMs: number): boolean {
+    let tries = 0;
+    const isCharged = this.#store.charge(
+      block,
+      () => tries++ < RECLAIM_TRIES_MAX && this.reclaim(nowMs, block.lengthBytes, true),
+    );
+    this.#store.account.endReserve();
+    return isCharged;
+  }
+
+  /** Allocates pages for a value, evicting if necessary. */
+  stage(shard: Shard, lengthBytes: number, nowMs: number): StagedBlock | null {
+    let block = this.#store.stage(shard, lengthBytes);
+    for (let tries = 0; block === null && tries < RECLAIM_TRIES_MAX; tries++) {
+      if (!this.reclaim(nowMs, lengthBytes, true)) break;
+      block = this.#store.stage(shard, lengthBytes);
+    }
+    this.#store.account.endReserve();
+    return block;
+  }
+
+  /** Frees the blocks that were not linked. */
+  discard(): void {
+    if (this.#staged.length === 0) return;
+    for (const { block, old, pins } of this.#staged) {
+      block.discard();
+      old?.release();
+      if (pins !== undefined) { for (const pin of pins) pin.release(); }
+    }
+    this.#staged.length = 0;
+  }
+
+  /**
+   * Frees about this many bytes, or returns false. Without eviction a failed attempt is expensive, so it is not
+   * repeated for a while. With `isReserved`, evicted memory belongs to this thread until the account's `endReserve()`.
+   */
+  reclaim(nowMs: number, bytes: number, isReserved = false): boolean {
+    if (this.evictor !== null && this.evictor.isOn) return this.evictor.reclaim(bytes, isReserved);
+    // It locks every shard in turn, and would deadlock in EXEC.
+    if (this.#store.isHolding) return false;
+    if (nowMs < this.#reclaimAfterMs) return false;
+    if (this.#store.reclaim(nowMs)) return true;
+    this.#reclaimAfterMs = nowMs + RECLAIM_PAUSE_MS;
+    return false;
+  }
+
+  /** The length of the key's value (0 if missing), and its pinned block if it has one. */
+  #pinned(
+    shard: Shard,
+    key: KeyRange,
+    nowMs: number,
+  ): { oldBytes: number; old: PinnedBlock | null } {
+    this.#store.lockReading(shard);
+    const ref = this.#store.find(shard, key, nowMs, 0);
+    const oldBytes = ref === 0 ? 0 : record.valueBytesOf(shard, ref);
+    const old = ref !== 0 && record.isBlock(shard, ref) ? this.#store.pin(shard, ref) : null;
+    this.#store.unlockReading(shard);
+    return { oldBytes, old };
+  }
+
+  #copied(from: StagedBlock, shard: Shard, nowMs: number): StagedBlock | null {
+    const block = this.stage(shard, from.lengthBytes, nowMs);
+    if (block !== null) copyPieces(from, block, 0, from.lengthBytes);
+    from.discard();
+    return block;
+  }
+}

@@ -1,0 +1,186 @@
+// Reads and writes streams: `c.stream`.
+//
+// A handler changes the stream directly, notes which rows it has changed, and calls `end()` to log them.
+import { ID_BYTES_MAX, type StreamId, writeStreamId } from "../bytes/stream_id.ts";
+import {
+  type Consumer,
+  type Group,
+  type Pending,
+  type Stream,
+  type StreamRow,
+  streamRows,
+  TYPE_STREAM,
+} from "../store/store.ts";
+import { REMOVE_ROWS, SET_ROWS } from "../wal/effect_kinds.ts";
+import { type KeyAccess, UNLOCKED_WALK_MAX } from "./key_access.ts";
+import { ContentWriter } from "./entry_content.ts";
+
+/** The most that a text row takes in the WAL, not counting group and consumer names. */
+export const ROW_LOG_BYTES = 160;
+const encoder = new TextEncoder();
+const NO_BYTES = new Uint8Array(0);
+
+export class StreamAccess {
+  /** The stream that was found last. */
+  readonly stream: Stream;
+  exists = false;
+  /** The fields that XADD stores. */
+  readonly content: ContentWriter = new ContentWriter();
+  /** Whether this command has created the stream, which `end()` then links. */
+  #isNew = false;
+  /** The rows to log: the new entry in `content` (if its name is not empty), other changed rows, and deleted ones. */
+  readonly #entryName = new Uint8Array(ID_BYTES_MAX);
+  #entryNameBytes = 0;
+  #changed: StreamRow[] = [];
+  #removed: StreamRow[] = [];
+
+  constructor(readonly c: KeyAccess) {
+    this.stream = c.store.createStream();
+  }
+
+  // ---- reading --------------------------------------------------------------------------------------
+
+  /** Looks the key up and counts a hit or a miss. Returns 0 if it is missing, and −1 after WRONGTYPE. */
+  find(keyIndex: number): number {
+    const ref = this.c.findOfType(keyIndex, TYPE_STREAM);
+    if (ref > 0) this.openFound();
+    else this.exists = false;
+    return ref;
+  }
+
+  /** Opens the stream that the context found. */
+  openFound(): void {
+    this.exists = true;
+    this.stream.open(this.c.shard, this.c.ref);
+  }
+
+  /** Counts the entries in an inclusive range of IDs. Without the lock a large count is only a lower bound. */
+  countRange(first: StreamId, last: StreamId, countMax = Infinity): number {
+    const walkMax = this.c.isLocked ? countMax : Math.min(countMax, UNLOCKED_WALK_MAX + 1);
+    return this.stream.countRange(first, last, walkMax);
+  }
+
+  /** The consumer group that argument `index` names, or null. */
+  group(index: number): Group | null {
+    const { c, stream } = this;
+    return this.exists ? stream.groups.find(c.bytes, c.argStart(index), c.argEnd(index)) : null;
+  }
+
+  // ---- changes; the shard is locked -----------------------------------------------------------------
+
+  /** Like `find()`, but counts nothing. */
+  findForChange(keyIndex: number): number {
+    const c = this.c, ref = c.findOfTypeForChange(keyIndex, TYPE_STREAM);
+    this.exists = ref > 0;
+    this.#isNew = false;
+    this.#entryNameBytes = 0;
+    if (this.#changed.length > 0) this.#changed = [];
+    if (this.#removed.length > 0) this.#removed = [];
+    if (ref > 0) {
+      // Handlers change the stream directly, at any point until `end()`.
+      c.store.beginUnloggedChange();
+      this.stream.openForChange(c.shard, ref, c.shard.slot, c.batch.argHash[c.first + keyIndex]);
+    }
+    return ref;
+  }
+
+  /** Creates a stream for a missing key. */
+  make(keyIndex: number, expiresAtMs: number = this.c.defaultExpiry(keyIndex)): boolean {
+    this.c.store.beginUnloggedChange();
+    const { c, stream } = this, key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
+    if (!stream.prepare(shard, key, expiresAtMs)) return this.wantMemory(0);
+    this.exists = this.#isNew = true;
+    return true;
+  }
+
+  /** Requests a retry with about this much memory. */
+  wantMemory(bytes: number): false {
+    if (this.#isNew) this.stream.discard();
+    return this.c.wantMemory(bytes);
+  }
+
+  /** An entry with the fields in `content` was added. */
+  noteEntry(id: StreamId): void {
+    if (this.c.effects !== null) this.#entryNameBytes = writeStreamId(id, this.#entryName, 0);
+  }
+
+  /** The stream's metadata has changed. */
+  noteHead(): void {
+    if (this.c.effects !== null) this.#changed.push(streamRows.streamRow(this.stream));
+  }
+
+  /** A group was created or has advanced. */
+  noteGroup(group: Group): void {
+    if (this.c.effects !== null) this.#changed.push(streamRows.groupRow(group));
+  }
+
+  /** A consumer was created. */
+  noteConsumer(group: Group, consumer: Consumer): void {
+    if (this.c.effects === null) return;
+    this.#changed.push(streamRows.consumerRow(group.number, consumer));
+  }
+
+  /** An entry was delivered to a consumer. */
+  notePending(group: Group, pending: Pending): void {
+    if (this.c.effects === null) return;
+    this.#changed.push(streamRows.pendingRow(group.number, pending));
+  }
+
+  /** An entry is no longer pending. */
+  noteSettled(group: Group, id: StreamId): void {
+    if (this.c.effects !== null) this.noteRemoved(streamRows.pendingName(group.number, id));
+  }
+
+  /** One row, or an inclusive range of rows, was deleted. */
+  noteRemoved(first: string, last = ""): void {
+    if (this.c.effects === null) return;
+    const bytes = last === "" ? NO_BYTES : encoder.encode(last);
+    this.#removed.push({ name: first, bytes, end: bytes.length });
+  }
+
+  /** Logs the noted changes, or a new stream in full. */
+  end(keyIndex: number): void {
+    const { c, stream } = this;
+    if (this.#isNew) {
+      this.#isNew = false;
+      stream.link(c.key(keyIndex), c.accessClock);
+      return c.logMade(keyIndex, stream.shard, stream.slot, stream.ref);
+    }
+    c.noteChanged(stream.shard, stream.slot, stream.ref);
+    if (c.effects !== null) {
+      this.#log(keyIndex, SET_ROWS, this.#changed, this.#entryNameBytes);
+      this.#log(keyIndex, REMOVE_ROWS, this.#removed, 0);
+    }
+    c.store.endUnloggedChange();
+  }
+
+  #log(keyIndex: number, kind: number, rows: readonly StreamRow[], nameBytes: number): void {
+    const { c, content } = this, effects = c.effects!;
+    const count = rows.length + (nameBytes === 0 ? 0 : 1);
+    if (count === 0) return;
+    effects.elements(kind, c.key(keyIndex), count);
+    if (nameBytes > 0) effects.namedRow(this.#entryName, nameBytes, content.bytes, content.end);
+    for (const { name, bytes, end } of rows) effects.streamRow(name, bytes, end);
+  }
+
+  /** An upper bound on the WAL size of the stream that the context found. Needs the lock. */
+  logBytes(): number {
+    const { c, stream } = this;
+    stream.open(c.shard, c.ref);
+    // A text row is longer in the WAL than its few words in memory.
+    return stream.rowBytes * 2 + ROW_LOG_BYTES;
+  }
+
+  /** Copies the stream that `c.findForChange()` found to the key at argument `toIndex`. */
+  putCopy(toIndex: number, expiresAtMs: number): boolean {
+    this.c.store.beginUnloggedChange();
+    const { c, stream } = this, from = c.shard, { ref } = c, bytes = this.logBytes();
+    if (!c.hasLogSpace(bytes)) return false;
+    const key = c.key(toIndex), shard = c.store.shardOf(key.hash);
+    this.#isNew = false;
+    if (!stream.prepareCopy(from, ref, shard, key, expiresAtMs)) return this.wantMemory(bytes);
+    this.#isNew = true;
+    this.end(toIndex);
+    return true;
+  }
+}

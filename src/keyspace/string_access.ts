@@ -1,0 +1,571 @@
+// Writes to string keys: `c.string`. The file is long because all writes share one reused value buffer and the same
+// retries.
+import { INTEGER_BYTES_MAX, writeInteger } from "../bytes/number_format.ts";
+import { APPEND_LOCKED_BYTES_MAX, COMPRESS_BYTES_MIN } from "../limits.ts";
+import {
+  type Block,
+  type ChangeEvent,
+  entries,
+  INLINE_VALUE_BYTES_MAX,
+  type KeyRange,
+  LONG_VALUE_BYTES_MAX,
+  type PinnedBlock,
+  PLAIN_VALUE_BYTES_MAX,
+  record,
+  type Shard,
+  TYPE_STRING,
+  type ValueRange,
+} from "../store/store.ts";
+import { VALUE_DAMAGED } from "../protocol/error_replies.ts";
+import type { KeyAccess } from "./key_access.ts";
+import type { Staged } from "./staging.ts";
+import { EMPTY_VIEW } from "./key_reader.ts";
+
+// Local copies, which V8 treats as constants. Imported bindings are looked up on each use.
+const { overwriteString } = entries;
+
+/** A partial change to a shorter value is logged as the whole value. */
+const RANGE_VALUE_BYTES_MIN = 512;
+/** A chained value may need a new page for its last part, and one for its record. */
+const CLASSES_BYTES = 131_072;
+
+export class StringAccess {
+  readonly #value: ValueRange = { bytes: new Uint8Array(0), view: EMPTY_VIEW, start: 0, end: 0 };
+  /** Whether `openString()` created the key. */
+  #isNew = false;
+  readonly #digits = new Uint8Array(INTEGER_BYTES_MAX + 12);
+  readonly #digitsView = new DataView(this.#digits.buffer);
+
+  constructor(readonly c: KeyAccess) {}
+
+  /** Changes a byte of the value that `openString()` opened. */
+  setByte(offset: number, byte: number): void {
+    const { shard, ref } = this.c;
+    if (record.isElsewhere(shard, ref)) this.c.value.piece(offset, 1)[0] = byte;
+    else shard.u8[record.valueStartOf(shard, ref) + offset] = byte;
+  }
+
+  /** For `prepare()`: stages a block for the key at argument `index`. The pins are released with it. */
+  stageBlock(index: number, lengthBytes: number, pins: readonly PinnedBlock[]): Block | null {
+    const { c } = this;
+    const shard = c.store.shardOf(c.key(index).hash);
+    return c.staging.stageMade(shard, index, lengthBytes, pins, c.nowMs);
+  }
+
+  /** Stores argument `valueIndex` as a string. */
+  put(
+    keyIndex: number,
+    valueIndex: number,
+    expiresAtMs: number,
+    event: ChangeEvent = "set",
+  ): boolean {
+    const { c } = this;
+    c.store.beginUnloggedChange();
+    const { argStart, argEnd, argHash, argSlot, view } = c.batch;
+    const keyAt = c.first + keyIndex, valueAt = c.first + valueIndex;
+    const shard = c.store.shardOf(argHash[keyAt]);
+    const isOverwritten = c.batch.stagedArg !== valueAt && overwriteString(
+      shard,
+      argHash[keyAt],
+      c.session.database,
+      view,
+      argStart[keyAt],
+      argEnd[keyAt],
+      argSlot[keyAt],
+      view,
+      argStart[valueAt],
+      argEnd[valueAt],
+      expiresAtMs,
+      c.accessClock,
+    );
+    if (!isOverwritten) {
+      if (!this.#putElsewhere(keyIndex, valueIndex, expiresAtMs)) return false;
+    } else if (c.effects !== null) {
+      this.#logString(keyIndex, expiresAtMs, view, argStart[valueAt], argEnd[valueAt]);
+    }
+    c.store.endUnloggedChange();
+    if (c.store.isObserved(shard) && c.store.isWanted(shard, argHash[keyAt])) {
+      c.notify(event, keyIndex);
+    }
+    return true;
+  }
+
+  /** Like `put()`, with a soft TTL. */
+  putSoft(
+    keyIndex: number,
+    valueIndex: number,
+    expiresAtMs: number,
+    softEndsAtMs: number,
+  ): boolean {
+    if (!this.#putElsewhere(keyIndex, valueIndex, expiresAtMs, TYPE_STRING, softEndsAtMs)) {
+      return false;
+    }
+    this.c.notify("set", keyIndex);
+    return true;
+  }
+
+  /** Like `put()`, for another type that is stored as a string. The handler raises the event. */
+  putText(keyIndex: number, valueIndex: number, expiresAtMs: number, type: number): boolean {
+    return this.#putElsewhere(keyIndex, valueIndex, expiresAtMs, type);
+  }
+
+  #logString(
+    keyIndex: number,
+    expiresAtMs: number,
+    valueView: DataView,
+    valueStart: number,
+    valueEnd: number,
+  ): void {
+    const { c } = this;
+    const { argStart, argEnd, argHash, view } = c.batch, keyAt = c.first + keyIndex;
+    if (c.isInTransaction) {
+      const { number } = c.store.shardOf(argHash[keyAt]);
+      c.effects!.put(number, c.key(keyIndex));
+      return;
+    }
+    c.effects!.putString(
+      c.session.database,
+      view,
+      argStart[keyAt],
+      argEnd[keyAt],
+      expiresAtMs,
+      valueView,
+      valueStart,
+      valueEnd,
+    );
+  }
+
+  #putElsewhere(
+    keyIndex: number,
+    valueIndex: number,
+    expiresAtMs: number,
+    type: number = TYPE_STRING,
+    softEndsAtMs = 0,
+  ): boolean {
+    const { c } = this;
+    c.store.beginUnloggedChange();
+    const key = c.key(keyIndex);
+    const shard = c.store.shardOf(key.hash);
+    if (c.staging.isStaged(c.batch, c.first + valueIndex)) {
+      return this.#putStaged(keyIndex, valueIndex, expiresAtMs, type, softEndsAtMs);
+    }
+    const value = this.#value, batch = c.batch, at = c.first + valueIndex;
+    value.bytes = batch.bytes;
+    value.view = batch.view;
+    value.start = batch.argStart[at];
+    value.end = batch.argEnd[at];
+    if (!entries.putString(shard, key, value, expiresAtMs, c.accessClock, softEndsAtMs)) {
+      return this.#wantMemory(value.end - value.start);
+    }
+    if (type !== TYPE_STRING || softEndsAtMs !== 0) this.#logText(shard, key, type);
+    else if (c.effects !== null) {
+      this.#logString(keyIndex, expiresAtMs, value.view, value.start, value.end);
+    }
+    c.store.endUnloggedChange();
+    if (value.end - value.start >= COMPRESS_BYTES_MIN) this.#noteStored(keyIndex, valueIndex);
+    return true;
+  }
+
+  /** Sets the type of a value that was stored as a string, and logs it. */
+  #logText(shard: Shard, key: KeyRange, type: number): void {
+    const { c } = this;
+    if (type !== TYPE_STRING) entries.setTextType(shard, key, type);
+    if (c.effects !== null) c.effects.put(shard.number, key);
+    c.store.endUnloggedChange();
+  }
+
+  /** Queues the stored argument for compression. */
+  #noteStored(keyIndex: number, valueIndex: number): void {
+    const { c } = this;
+    c.compressor.note(c.key(keyIndex), c.argLength(valueIndex));
+  }
+
+  /**
+   * If the value that `findForChange()` found is compressed, requests a retry after decompressing it and returns false.
+   */
+  #isPlain(keyIndex: number): boolean {
+    const { c } = this;
+    const isDamaged = c.compressor.isDamaged;
+    c.compressor.isDamaged = false;
+    if (c.ref === 0 || !record.isCompressed(c.shard, c.ref)) return true;
+    if (isDamaged) {
+      c.reply.error(VALUE_DAMAGED);
+      return false;
+    }
+    return c.retry.after(() => c.compressor.expand(c.key(keyIndex), c.staging, c.nowMs));
+  }
+
+  /** Stores an integer in the key that `findForChange()` looked up. */
+  putInteger(keyIndex: number, number: number, expiresAtMs: number): boolean {
+    return this.#putDigits(keyIndex, writeInteger(this.#digits, 0, number), expiresAtMs);
+  }
+
+  /** The same for the digits of a 64-bit integer. */
+  putShort(keyIndex: number, bytes: Uint8Array, expiresAtMs: number): boolean {
+    this.#digits.set(bytes);
+    return this.#putDigits(keyIndex, bytes.length, expiresAtMs);
+  }
+
+  /** Appends argument `valueIndex` to the value that `findForChange()` found. */
+  append(keyIndex: number, valueIndex: number): boolean {
+    const { c } = this;
+    c.store.beginUnloggedChange();
+    if (!this.#isPlain(keyIndex)) return false;
+    const key = c.key(keyIndex), value = this.#value, at = c.first + valueIndex;
+    value.bytes = c.batch.bytes;
+    value.view = c.batch.view;
+    value.start = c.batch.argStart[at];
+    value.end = c.batch.argEnd[at];
+    const staged = c.staging.of(valueIndex);
+    if (staged === null) {
+      if (!c.staging.isAppendSmall(c.shard, c.ref, value.end - value.start)) {
+        return this.#retryAppended(keyIndex, valueIndex);
+      }
+    } else if (!c.staging.finishAppend(staged, c.shard, c.ref)) {
+      return this.#retryAppended(keyIndex, valueIndex);
+    }
+    const block = staged?.block ?? null,
+      from = c.valueBytes,
+      to = from + value.end - value.start;
+    if (!entries.appendString(c.shard, key, c.ref, value, block)) return this.#wantMemory(to);
+    if (c.effects !== null) this.#logRange(keyIndex, to, from, to);
+    c.store.endUnloggedChange();
+    c.notify("append", keyIndex);
+    return true;
+  }
+
+  /**
+   * Opens the string that `findForChange()` found for modification in place through `piece()`. It is created or padded
+   * with zeros to at least `bytesMin`, which is positive. Call `changed()` afterwards.
+   */
+  openString(keyIndex: number, bytesMin: number): boolean {
+    const { c } = this;
+    c.store.beginUnloggedChange();
+    if (!this.#isPlain(keyIndex)) return false;
+    this.#isNew = c.ref === 0;
+    const shard = c.shard, oldBytes = c.ref === 0 ? 0 : c.valueBytes;
+    const growth = Math.max(0, bytesMin - oldBytes);
+    // The common case: a short value that is already long enough.
+    if (growth === 0 && !record.isBlock(shard, c.ref)) return true;
+    const key = c.key(keyIndex), staged = c.staging.of(keyIndex);
+    let isOpen = true;
+    if (staged !== null) {
+      if (!this.#isCurrent(staged)) return this.#retryOpened(keyIndex, bytesMin);
+      isOpen = this.#linkOpened(shard, key, staged, keyIndex);
+    } else if (c.ref !== 0 && record.isBlock(shard, c.ref)) {
+      if (c.store.isPinned(shard, c.ref) || growth > APPEND_LOCKED_BYTES_MAX) {
+        return this.#retryOpened(keyIndex, bytesMin);
+      }
+      if (growth > 0) isOpen = this.#grow(shard, key, growth);
+    } else if (bytesMin > LONG_VALUE_BYTES_MAX) {
+      return this.#retryOpened(keyIndex, bytesMin);
+    } else if (c.ref === 0) {
+      const expiresAtMs = c.defaultExpiry(keyIndex);
+      isOpen = entries.putString(shard, key, this.#zeros(bytesMin), expiresAtMs, c.accessClock);
+    } else if (growth > 0) isOpen = this.#grow(shard, key, growth);
+    if (!isOpen) return this.#wantMemory(bytesMin);
+    c.findForChange(keyIndex);
+    return true;
+  }
+
+  /**
+   * A block for the key's new value, to be filled and passed on by `putFresh()`. The first call requests a retry,
+   * because it is allocated without the lock.
+   */
+  freshBlock(keyIndex: number, lengthBytes: number): Block | null {
+    const { c } = this;
+    const staged = c.staging.of(keyIndex);
+    if (staged !== null && staged.block.lengthBytes === lengthBytes) return staged.block;
+    this.#retryStaged(
+      keyIndex,
+      (shard) => c.staging.stageFresh(shard, keyIndex, lengthBytes, c.nowMs),
+    );
+    return null;
+  }
+
+  /** Stores the block from `freshBlock()`. The handler raises the event. */
+  putFresh(
+    keyIndex: number,
+    expiresAtMs: number,
+    type: number = TYPE_STRING,
+    softEndsAtMs = 0,
+  ): boolean {
+    const { c } = this;
+    c.store.beginUnloggedChange();
+    const key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
+    const { block } = c.staging.of(keyIndex)!;
+    if (isCopiedToLog(block.lengthBytes) && !c.hasLogSpace(block.lengthBytes)) return false;
+    const made = entries.prepareStaged(shard, key, block, expiresAtMs, softEndsAtMs);
+    if (made === 0) return this.#wantMemory(block.lengthBytes);
+    entries.linkPrepared(shard, key, made, block, c.accessClock);
+    this.#logText(shard, key, type);
+    c.compressor.note(key, block.lengthBytes);
+    return true;
+  }
+
+  /** Logs a change to bytes `[from, to)` of the value that `openString()` opened. The handler raises the event. */
+  changed(keyIndex: number, from: number, to: number): void {
+    const { c } = this;
+    if (c.effects !== null) {
+      if (!this.#isNew) this.#logRange(keyIndex, c.valueBytes, from, to);
+      else if (!isCopiedToLog(to)) c.effects.put(c.shard.number, c.key(keyIndex));
+      else c.effects.putEnd(c.shard.number, c.key(keyIndex), from, to);
+    }
+    c.store.endUnloggedChange();
+  }
+
+  /** `valueBytes` is the new length of the whole value. */
+  #logRange(keyIndex: number, valueBytes: number, from: number, to: number): void {
+    const { c } = this;
+    const effects = c.effects!, key = c.key(keyIndex);
+    // For a short value, or most of one, the whole value costs no more. No space was reserved for the whole of a long
+    // one.
+    const isPart = valueBytes >= RANGE_VALUE_BYTES_MIN && (to - from) * 2 < valueBytes;
+    if (isPart || isCopiedToLog(valueBytes)) effects.range(c.shard.number, key, from, to);
+    else effects.put(c.shard.number, key);
+  }
+
+  /** Stores computed bytes, at most LONG_VALUE_BYTES_MAX. The handler raises the event. */
+  putBytes(
+    keyIndex: number,
+    bytes: Uint8Array,
+    expiresAtMs: number,
+    type: number = TYPE_STRING,
+    softEndsAtMs = 0,
+  ): boolean {
+    const { c } = this;
+    c.store.beginUnloggedChange();
+    const key = c.key(keyIndex), value = this.#value, shard = c.store.shardOf(key.hash);
+    if (isCopiedToLog(bytes.length) && !c.hasLogSpace(bytes.length)) return false;
+    // Padded, because the store copies whole words.
+    value.bytes = new Uint8Array(bytes.length + 8);
+    value.bytes.set(bytes);
+    value.view = new DataView(value.bytes.buffer);
+    value.start = 0;
+    value.end = bytes.length;
+    if (!entries.putString(shard, key, value, expiresAtMs, c.accessClock, softEndsAtMs)) {
+      return this.#wantMemory(bytes.length);
+    }
+    this.#logText(shard, key, type);
+    if (bytes.length >= COMPRESS_BYTES_MIN) c.compressor.note(key, bytes.length);
+    return true;
+  }
+
+  /**
+   * Stores all key-value pairs in arguments `[from, end)`, or none: the records are linked after all are allocated. If
+   * `expiries` is null, the default TTLs apply.
+   */
+  putPairs(
+    from: number,
+    end: number = this.c.argCount,
+    expiries: readonly number[] | null = null,
+  ): boolean {
+    const { c } = this;
+    c.store.beginUnloggedChange();
+    const made: number[] = [];
+    for (let index = from; index < end; index += 2) {
+      const expiresAtMs = expiries === null ? c.defaultExpiry(index) : expiries[made.length];
+      const ref = this.#prepare(index, expiresAtMs);
+      if (ref === 0) {
+        made.forEach((each, i) => {
+          entries.discardPrepared(c.store.shardOf(c.key(from + i * 2).hash), each);
+        });
+        return this.#wantMemoryForPairs(from, end);
+      }
+      made.push(ref);
+    }
+    for (let i = 0; i < made.length; i++) {
+      const index = from + i * 2, key = c.key(index);
+      const shard = c.store.shardOf(key.hash), staged = c.staging.of(index + 1);
+      entries.linkPrepared(shard, key, made[i], staged?.block ?? null, c.accessClock);
+      if (c.effects !== null) c.effects.put(shard.number, key);
+      if (c.argLength(index + 1) >= COMPRESS_BYTES_MIN) this.#noteStored(index, index + 1);
+      c.notify("set", index);
+    }
+    c.store.endUnloggedChange();
+    return true;
+  }
+
+  /**
+   * Copies the value that `findForChange()` found for argument `fromIndex` to the key at `toIndex`. The handler raises the
+   * event. A value in a block is first copied without the lock.
+   */
+  putCopy(fromIndex: number, toIndex: number, expiresAtMs: number): boolean {
+    const { c } = this;
+    if (!this.#isPlain(fromIndex)) return false;
+    const type = c.type, softEndsAtMs = record.softEndsAtMsOf(c.shard, c.ref);
+    if (!record.isBlock(c.shard, c.ref)) {
+      return this.putBytes(toIndex, c.valueCopy(), expiresAtMs, type, softEndsAtMs);
+    }
+    const staged = c.staging.of(toIndex);
+    if (staged !== null && c.staging.isCopy(staged, c.shard, c.ref)) {
+      return this.putFresh(toIndex, expiresAtMs, type, softEndsAtMs);
+    }
+    return this.#retryStaged(toIndex, (shard) => {
+      const from = c.key(fromIndex), fromShard = c.store.shardOf(from.hash);
+      return c.staging.stageCopy(fromShard, from, shard, toIndex, c.nowMs);
+    });
+  }
+
+  #putDigits(keyIndex: number, count: number, expiresAtMs: number): boolean {
+    const { c } = this;
+    c.store.beginUnloggedChange();
+    if (!this.#putNumber(keyIndex, count, expiresAtMs)) return false;
+    c.store.endUnloggedChange();
+    c.notify("incrby", keyIndex);
+    return true;
+  }
+
+  /** Overwrites or creates the key that `findForChange()` looked up. */
+  #putNumber(keyIndex: number, count: number, expiresAtMs: number): boolean {
+    const { c } = this;
+    const softEndsAtMs = c.ref === 0 ? 0 : record.softEndsAtMsOf(c.shard, c.ref);
+    const isOverwritten = c.ref !== 0 && c.targetIndex === 0 && entries.overwriteFound(
+      c.shard,
+      c.ref,
+      this.#digitsView,
+      0,
+      count,
+      expiresAtMs,
+      c.accessClock,
+    );
+    if (isOverwritten) {
+      if (c.effects === null) return true;
+      if (softEndsAtMs === 0) {
+        this.#logString(keyIndex, expiresAtMs, this.#digitsView, 0, count);
+      } else c.effects.put(c.shard.number, c.key(keyIndex));
+      return true;
+    }
+    const key = c.key(keyIndex), value = this.#value;
+    value.bytes = this.#digits;
+    value.view = this.#digitsView;
+    value.start = 0;
+    value.end = count;
+    const shard = c.store.shardOf(key.hash);
+    if (!entries.putString(shard, key, value, expiresAtMs, c.accessClock, softEndsAtMs)) {
+      return c.retry.forMemory();
+    }
+    if (c.effects !== null) c.effects.put(shard.number, key);
+    return true;
+  }
+
+  #putStaged(
+    keyIndex: number,
+    valueIndex: number,
+    expiresAtMs: number,
+    type: number,
+    softEndsAtMs: number,
+  ): boolean {
+    const { c } = this;
+    const key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
+    const staged = c.staging.of(valueIndex);
+    if (staged === null || staged.oldBytes !== 0) {
+      return this.#retryStaged(
+        keyIndex,
+        (shard) =>
+          c.staging.stageArgument(c.batch, valueIndex, c.first + valueIndex, shard, c.nowMs),
+      );
+    }
+    const made = entries.prepareStaged(shard, key, staged.block, expiresAtMs, softEndsAtMs);
+    if (made === 0) return this.#wantMemory(staged.block.lengthBytes);
+    entries.linkPrepared(shard, key, made, staged.block, c.accessClock);
+    this.#logText(shard, key, type);
+    c.compressor.note(key, staged.block.lengthBytes);
+    return true;
+  }
+
+  #wantMemory(valueBytes: number): false {
+    const bytes = valueBytes + (valueBytes > PLAIN_VALUE_BYTES_MAX ? CLASSES_BYTES : 0);
+    return this.c.retry.forMemory(valueBytes <= LONG_VALUE_BYTES_MAX ? bytes : 0);
+  }
+
+  #wantMemoryForPairs(from: number, end: number): false {
+    const { c } = this;
+    let bytes = 0, long = 0;
+    for (let index = from + 1; index < end; index += 2) {
+      const valueBytes = c.argLength(index);
+      if (valueBytes > LONG_VALUE_BYTES_MAX) continue;
+      bytes += valueBytes;
+      if (valueBytes > PLAIN_VALUE_BYTES_MAX) long++;
+    }
+    return c.retry.forMemory(bytes + Math.min(long, c.store.shards.length) * CLASSES_BYTES);
+  }
+
+  /** Asks for a retry after `stage` has built a block in the shard of the key at argument `keyIndex`. */
+  #retryStaged(keyIndex: number, stage: (shard: Shard, key: KeyRange) => boolean): false {
+    const { c } = this;
+    return c.retry.after(() => {
+      c.staging.discard();
+      const key = c.key(keyIndex);
+      return stage(c.store.shardOf(key.hash), key);
+    });
+  }
+
+  #retryAppended(keyIndex: number, valueIndex: number): false {
+    const { c } = this;
+    return this.#retryStaged(
+      keyIndex,
+      (shard, key) =>
+        c.staging.stageAppend(shard, key, valueIndex, c.argBytes(valueIndex), c.nowMs),
+    );
+  }
+
+  #retryOpened(keyIndex: number, bytesMin: number): false {
+    return this.#retryStaged(
+      keyIndex,
+      (shard, key) => this.c.staging.stageOpen(shard, key, keyIndex, bytesMin, this.c.nowMs),
+    );
+  }
+
+  /** Completes a staged copy, or returns false if the value has changed since. */
+  #isCurrent(staged: Staged): boolean {
+    const { c } = this;
+    if (c.ref === 0) return staged.oldBytes === 0;
+    return c.staging.finishAppend(staged, c.shard, c.ref);
+  }
+
+  /** Makes a staged copy the key's value. Returns false if out of memory. */
+  #linkOpened(shard: Shard, key: KeyRange, staged: Staged, keyIndex: number): boolean {
+    const { c } = this;
+    if (c.ref === 0) {
+      const made = entries.prepareStaged(shard, key, staged.block, c.defaultExpiry(keyIndex));
+      if (made === 0) return false;
+      entries.linkPrepared(shard, key, made, staged.block, c.accessClock);
+      return true;
+    }
+    return entries.appendString(shard, key, c.ref, this.#zeros(0), staged.block);
+  }
+
+  #grow(shard: Shard, key: KeyRange, bytes: number): boolean {
+    return entries.appendString(shard, key, this.c.ref, this.#zeros(bytes), null);
+  }
+
+  #zeros(count: number): ValueRange {
+    const value = this.#value;
+    if (zeros.length < count + 8) zeros = new Uint8Array(count + 8);
+    value.bytes = zeros;
+    value.view = new DataView(zeros.buffer);
+    value.start = 0;
+    value.end = count;
+    return value;
+  }
+
+  #prepare(index: number, expiresAtMs: number): number {
+    const { c } = this;
+    const key = c.key(index), shard = c.store.shardOf(key.hash);
+    const staged = c.staging.of(index + 1), value = this.#value, at = c.first + index + 1;
+    if (staged !== null) return entries.prepareStaged(shard, key, staged.block, expiresAtMs);
+    value.bytes = c.batch.bytes;
+    value.view = c.batch.view;
+    value.start = c.batch.argStart[at];
+    value.end = c.batch.argEnd[at];
+    return entries.prepareString(shard, key, value, expiresAtMs);
+  }
+}
+
+/** Whether such a value is copied into the WAL and exceeds the space that every command reserves. */
+function isCopiedToLog(valueBytes: number): boolean {
+  return valueBytes > INLINE_VALUE_BYTES_MAX && valueBytes <= LONG_VALUE_BYTES_MAX;
+}
+
+let zeros = new Uint8Array(INLINE_VALUE_BYTES_MAX + 8);

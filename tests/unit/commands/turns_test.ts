@@ -1,0 +1,29 @@
+// Commands that go on later, beside each other: others wait for one of them at a time.
+import assert from "node:assert/strict";
+import { withTurns } from "../../../src/commands/context/turns.ts";
+import type { Services } from "../../../src/commands/services.ts";
+import type { Session } from "../../../src/session.ts";
+
+Deno.test("withTurns() has one of several commands go on each time that others were served", async () => {
+  const log: string[] = [];
+  const services = {
+    signOfLife: () => {},
+    othersTurn: () => Promise.resolve().then(() => void log.push("others")),
+  } as Partial<Services> as Services;
+  const gone = { isClosing: true } as Session, there = { isClosing: false } as Session;
+  const run = (name: string, steps: number, session = there) => {
+    const step = () => {
+      log.push(name);
+      return --steps === 0;
+    };
+    // No time at all: each step is a turn.
+    return withTurns(services, session, step, 0);
+  };
+  await Promise.all([run("a", 3), run("b", 1), run("-", 5, gone), run("c", 2)]);
+  assert.equal(log.filter((each) => each !== "others").join(""), "abcaca");
+  for (let i = 1; i < log.length; i++) {
+    assert.ok(log[i] === "others" || log[i - 1] === "others", log.join(" "));
+  }
+  await run("later", 1);
+  assert.equal(log.at(-1), "later");
+});

@@ -1,0 +1,41 @@
+// Lists of names without doubles, as unions of sets and walks over keys make them.
+import assert from "node:assert/strict";
+import { createWordMemory } from "../../../src/bytes/word_memory.ts";
+import { NameList } from "../../../src/keyspace/name_list.ts";
+import { openStore } from "../../support/store_access.ts";
+
+const NAMES = 200_000;
+/** The two orders take as long; where the lowest bits alone choose the place, one takes ten times the other. */
+const TIMES_MAX = 4;
+const TRIES_MAX = 5;
+
+Deno.test("add() keeps each name once, and takes no longer for names in the order of their hashes", () => {
+  const { store } = openStore({ shardCount: 1 }), memory = createWordMemory(3);
+  const write = (name: number) => {
+    memory.i32[0] = name;
+    memory.i32[1] = ~name;
+  };
+  const millisecondsFor = (names: readonly number[]) => {
+    const list = new NameList(store), from = performance.now();
+    for (const name of names) {
+      write(name);
+      assert.ok(list.add(memory, 0, 8));
+      if (name % 3 === 0) assert.ok(!list.add(memory, 0, 8));
+    }
+    assert.equal(list.count, NAMES);
+    return performance.now() - from;
+  };
+  const names = Array.from({ length: NAMES }, (_, name) => name);
+  const segments = names.map((name) => {
+    write(name);
+    return store.hash(memory.view, 0, 8, 0) & 0x7fff;
+  });
+  const inOrder = names.toSorted((a, b) => segments[a] - segments[b]);
+  // In turns: on a busy machine any one of them may be held up.
+  let asTheyCome = Infinity, ordered = Infinity, tries = 0;
+  do {
+    asTheyCome = Math.min(asTheyCome, millisecondsFor(names));
+    ordered = Math.min(ordered, millisecondsFor(inOrder));
+  } while (ordered >= asTheyCome * TIMES_MAX && ++tries < TRIES_MAX);
+  assert.ok(ordered < asTheyCome * TIMES_MAX, `${ordered} ms instead of ${asTheyCome}`);
+});
