@@ -9,6 +9,7 @@ import {
   STRING,
   TABLE,
 } from "./lua_api.ts";
+import { checkInt } from "./c_integers.ts";
 import type { LuaMachine } from "./lua_machine.ts";
 import type { Library } from "./libraries/library.ts";
 import { joinBytes } from "../bytes/piecewise_bytes.ts";
@@ -142,15 +143,15 @@ export function createBaseFunctions(lua: LuaMachine, real: number, plainNext: nu
       if (count > 2) lua.fail(l, "wrong number of arguments");
       if (count === 0) api.lua_pushnumber(l, fraction);
       else {
-        const low = count === 1 ? 1 : api.luaL_checkinteger(l, 1);
-        const high = api.luaL_checkinteger(l, count);
+        const low = count === 1 ? 1 : checkInt(api, l, 1);
+        const high = checkInt(api, l, count);
         if (low > high) api.luaL_argerror(l, count, lua.name("interval is empty"));
         api.lua_pushnumber(l, Math.floor(fraction * (high - low + 1)) + low);
       }
       return 1;
     },
     randomseed: (l) => {
-      random.seed(api.luaL_checkinteger(l, 1));
+      random.seed(checkInt(api, l, 1));
       return 0;
     },
   };

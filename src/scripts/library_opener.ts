@@ -1,6 +1,7 @@
 // Fills a new interpreter with libraries: Lua's own, those that Redis has beside them, and the constants of `redis`. It runs no
 // script.
 import { REDIS_VERSION } from "../version.ts";
+import { wrapIntegerArguments } from "./integer_arguments.ts";
 import { createBitLibrary } from "./libraries/bit.ts";
 import type { CjsonLibrary } from "./libraries/cjson.ts";
 import { createCmsgpackLibrary } from "./libraries/cmsgpack.ts";
@@ -10,7 +11,7 @@ import { GLOBALS, type LuaFunction } from "./lua_api.ts";
 import type { LuaMachine } from "./lua_machine.ts";
 import { createTextSearch } from "./text_search.ts";
 
-/** Lua's own libraries, with `string.find` for texts of any length. */
+/** Lua's own libraries, with `string.find` for texts of any length and with 64-bit integers. */
 export function openLuaLibraries(lua: LuaMachine): void {
   const { api, main } = lua, table = api.__indirect_function_table;
   const openers: readonly [string, LuaFunction][] = [
@@ -34,6 +35,7 @@ export function openLuaLibraries(lua: LuaMachine): void {
   api.lua_pushcclosure(main, place, 0);
   api.lua_setfield(main, -3, lua.name("find"));
   api.lua_settop(main, 0);
+  wrapIntegerArguments(lua);
 }
 
 /** Pushes the table of all that the sandbox gets from its host. */

@@ -38,8 +38,6 @@ export interface LuaApi {
   luaL_checktype(l: LuaState, argument: number, type: number): void;
   luaL_checkany(l: LuaState, argument: number): void;
   luaL_checknumber(l: LuaState, argument: number): number;
-  luaL_checkinteger(l: LuaState, argument: number): number;
-  luaL_optinteger(l: LuaState, argument: number, otherwise: number): number;
   luaL_checklstring(l: LuaState, argument: number, length: number): number;
   luaL_ref(l: LuaState, table: number): number;
   luaL_unref(l: LuaState, table: number, reference: number): void;
@@ -55,6 +53,7 @@ export interface LuaApi {
   lua_insert(l: LuaState, index: number): void;
   lua_isnumber(l: LuaState, index: number): number;
   lua_next(l: LuaState, index: number): number;
+  lua_objlen(l: LuaState, index: number): number;
   lua_pcall(l: LuaState, argumentCount: number, resultCount: number, handler: number): number;
   lua_pushboolean(l: LuaState, value: number): void;
   lua_pushcclosure(l: LuaState, place: number, upvalues: number): void;

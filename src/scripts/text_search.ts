@@ -1,5 +1,6 @@
 // `string.find` for long texts without a pattern: Lua's own goes over the text for each place where it may be, for hours if there
 // are many, and cannot be ended meanwhile.
+import { optionalLong } from "./c_integers.ts";
 import type { LuaFunction, LuaState } from "./lua_api.ts";
 import type { LuaMachine } from "./lua_machine.ts";
 import { TEXT_SEARCH_CODE } from "./text_search_code.ts";
@@ -19,7 +20,7 @@ export function createTextSearch(lua: LuaMachine, place: number): LuaFunction {
     const soughtBytes = lua.length;
     const isPlain = api.lua_toboolean(l, 4) !== 0 || !hasMagic(lua.bytes, soughtAt, soughtBytes);
     if (!isPlain) return plainFind(l);
-    const asked = api.luaL_optinteger(l, 3, 1), from = asked < 0 ? asked + textBytes + 1 : asked;
+    const asked = optionalLong(api, l, 3, 1), from = asked < 0 ? asked + textBytes + 1 : asked;
     const last = textAt + textBytes - soughtBytes;
     let bytesLeft = BYTES_PER_LOOK;
     for (let at = textAt + Math.max(from - 1, 0); at <= last; at++) {

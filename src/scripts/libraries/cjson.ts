@@ -3,6 +3,7 @@
 // Strings pass as they are, whether they are UTF-8 or not. An empty table is an object; null is a value of its own.
 import { formatGeneral } from "../../bytes/general_format.ts";
 import { ByteWriter } from "../byte_writer.ts";
+import { checkInt } from "../c_integers.ts";
 import { BOOLEAN, LIGHT_USERDATA, type LuaState, NIL, NUMBER, STRING, TABLE } from "../lua_api.ts";
 import type { LuaMachine } from "../lua_machine.ts";
 import { JsonParser } from "./json_parser.ts";
@@ -120,7 +121,7 @@ export class CjsonLibrary {
   #number(l: LuaState, argument: number, name: keyof Options, min: number, max: number): number {
     const lua = this.#lua, { api } = lua;
     if (api.lua_type(l, argument) !== NIL) {
-      const value = api.luaL_checkinteger(l, argument);
+      const value = checkInt(api, l, argument);
       if (value < min || value > max) {
         lua.failArgument(l, 1, `expected integer between ${min} and ${max}`);
       }

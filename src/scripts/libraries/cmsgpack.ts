@@ -1,5 +1,6 @@
 // The library `cmsgpack`: Lua values as MessagePack and back, in the forms that scripts of Redis write.
 import { ByteWriter } from "../byte_writer.ts";
+import { optionalLong, toLong } from "../c_integers.ts";
 import { BOOLEAN, type LuaState, NIL, NUMBER, STRING, TABLE } from "../lua_api.ts";
 import type { LuaMachine } from "../lua_machine.ts";
 import type { LibraryMaker } from "./library.ts";
@@ -27,8 +28,9 @@ export const createCmsgpackLibrary: LibraryMaker = (lua) => {
       return 1;
     },
     unpack: (l) => unpack(lua, l, 0, 0, false),
-    unpack_one: (l) => unpackPart(l, 1, api.luaL_optinteger(l, 2, 0)),
-    unpack_limit: (l) => unpackPart(l, api.luaL_checkinteger(l, 2), api.luaL_optinteger(l, 3, 0)),
+    unpack_one: (l) => unpackPart(l, 1, optionalLong(api, l, 2, 0)),
+    unpack_limit: (l) =>
+      unpackPart(l, toLong(api.luaL_checknumber(l, 2)), optionalLong(api, l, 3, 0)),
   };
 };
 
@@ -149,9 +151,11 @@ function unpack(
 ): number {
   const at = lua.checkedAt(l, 1), { length } = lua, { api } = lua;
   if (offset < 0 || limit < 0) {
-    lua.fail(l, `Invalid request to unpack with offset of ${offset} and limit of ${length}.`);
+    lua.fail(l, `Invalid request to unpack with offset of ${offset | 0} and limit of ${length}.`);
   }
-  if (offset > length) lua.fail(l, `Start offset ${offset} greater than input length ${length}.`);
+  if (offset > length) {
+    lua.fail(l, `Start offset ${offset | 0} greater than input length ${length}.`);
+  }
   const reader = new Unpacker(lua, lua.bytes.slice(at, at + length), offset);
   // As in Redis: neither limit nor offset means all of it.
   const isAll = !isPart || (limit === 0 && offset === 0);

@@ -1,15 +1,16 @@
 // The library `struct`: Lua values as the bytes of C's structures and back, as on a 64-bit little-endian machine.
 //
-//   > < order of bytes · !n alignment · x a zero · b B h H l L i I in In integers, capitals without sign
+//   > < order of bytes · !n alignment · x a zero · b B h H l L T i I in In integers, capitals without sign
 //   cn characters, c0 the whole string or as many as the number before says · s zero-terminated · f d floats
 import { ByteWriter } from "../byte_writer.ts";
+import { optionalLong, toUnsignedLong } from "../c_integers.ts";
 import type { LuaState } from "../lua_api.ts";
 import type { LuaMachine } from "../lua_machine.ts";
 import type { Library } from "./library.ts";
 import { latin1 } from "../../bytes/latin1.ts";
 
 const ALIGNMENT_MAX = 8;
-const SIZES: Readonly<Record<string, number>> = { b: 1, h: 2, l: 8, f: 4, d: 8, x: 1 };
+const SIZES: Readonly<Record<string, number>> = { b: 1, h: 2, l: 8, T: 8, f: 4, d: 8, x: 1 };
 const INT_BYTES = 4;
 const INT_BYTES_MAX = 32;
 const INT32_MAX = 2 ** 31 - 1;
@@ -46,7 +47,7 @@ class Format {
   }
 
   get isInteger(): boolean {
-    return "bBhHlLiI".includes(this.option);
+    return "bBhHlLTiI".includes(this.option);
   }
 
   #size(option: string): number {
@@ -134,7 +135,7 @@ function pack(lua: LuaMachine, l: LuaState): number {
 function unpack(lua: LuaMachine, l: LuaState): number {
   const { api } = lua, format = new Format(lua, l), start = lua.checkedAt(l, 2), end = lua.length;
   const bytes = lua.bytes.slice(start, start + end), view = new DataView(bytes.buffer);
-  const from = api.luaL_optinteger(l, 3, 1);
+  const from = optionalLong(api, l, 3, 1);
   if (from === 0) api.luaL_argerror(l, 3, lua.name("offset must be 1 or greater"));
   const isShort = () => api.luaL_argerror(l, 2, lua.name("data string too short"));
   if (from < 0) isShort();
@@ -175,10 +176,8 @@ function unpack(lua: LuaMachine, l: LuaState): number {
 }
 
 function writeInteger(to: ByteWriter, value: number, sizeBytes: number, isLittle: boolean): void {
-  const start = to.take(sizeBytes), isFinite = Number.isFinite(value);
-  // What does not fit 64 bits becomes the lowest number, as C has it.
-  const whole = isFinite && Math.abs(value) < 2 ** 64 ? BigInt(Math.trunc(value)) : -(2n ** 63n);
-  let rest = BigInt.asUintN(64, whole);
+  const start = to.take(sizeBytes);
+  let rest = toUnsignedLong(value);
   for (let i = 0; i < sizeBytes; i++, rest >>= 8n) {
     to.bytes[start + (isLittle ? i : sizeBytes - 1 - i)] = Number(rest & 255n);
   }
