@@ -182,3 +182,25 @@ Deno.test("what a script leaves in common tables is gone for the next one", asyn
   const sparse = await client.command("EVAL", "return cjson.encode({[1] = 1, [90] = 1})", "0");
   assert.match(textOf(sparse), /excessively sparse array/);
 });
+
+Deno.test("one-off EVAL scripts are evicted, while loaded ones and those in use stay", async () => {
+  await using server = await startServer({ workers: 2 });
+  using client = await connect(server.port);
+  using flooder = await connect(server.port);
+  const sha1Of = async (text: string) =>
+    plain(await client.command("EVAL", "return redis.sha1hex(ARGV[1])", "0", text)) as string;
+  const texts = ["return 'loaded'", "return 'used'", "return 'once'"], names: string[] = [];
+  for (const text of texts) names.push(await sha1Of(text));
+  await client.pipeline([["SCRIPT", "LOAD", texts[0]], ["EVAL", texts[1], "0"], [
+    "EVAL",
+    texts[2],
+    "0",
+  ]]);
+  for (let round = 0; round < 10; round++) {
+    await flooder.pipeline(
+      Array.from({ length: 900 }, (_, i) => ["EVAL", `return ${round * 900 + i}`, "0"]),
+    );
+    assert.equal(plain(await client.command("EVALSHA", names[1], "0")), "used");
+  }
+  assert.deepEqual(plain(await client.command("SCRIPT", "EXISTS", ...names)), [1, 1, 0]);
+});

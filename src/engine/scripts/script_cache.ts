@@ -15,6 +15,8 @@ import type { TextShelf } from "../../store/store.ts";
 const SHA1_CHARACTERS = 40;
 /** Turns ASCII capitals into small letters, in each of four bytes, and leaves digits as they are. */
 const SMALL = 0x20202020;
+/** A script in use is marked as such once per this many new scripts, since marking takes the shelf's lock. */
+const CHANGES_PER_TOUCH = 16;
 
 export interface CachedScript {
   readonly sha1: string;
@@ -25,6 +27,8 @@ export interface CachedScript {
   readonly analysis: ScriptAnalysis;
   /** Its number in the interpreter. */
   readonly compiled: number;
+  /** The shelf's count of changes when this worker last marked it as used. */
+  touchedAt: number;
 }
 
 export class ScriptCache {
@@ -56,11 +60,13 @@ export class ScriptCache {
     if (batch.argEnd[at] - start !== SHA1_CHARACTERS) return null;
     const among = this.#bySha1.get(view.getInt32(start, true) | SMALL);
     if (among !== undefined) {
-      for (const each of among) if (isNamed(each, view, start)) return each;
+      for (const each of among) if (isNamed(each, view, start)) return this.#used(each);
     }
     const sha1 = decoder.decode(batch.bytes.slice(start, batch.argEnd[at])).toLowerCase();
     const text = this.#shelf.find(sha1);
-    return text === null ? null : this.#compile(sha1, text);
+    if (text === null) return null;
+    this.#shelf.touch(sha1);
+    return this.#compile(sha1, text);
   }
 
   /** The script that is argument `at` of the batch, or what is wrong with it; new ones are put on the shelf. */
@@ -68,12 +74,23 @@ export class ScriptCache {
     const start = batch.argStart[at], end = batch.argEnd[at];
     const among = this.#byText.get(hashText(batch.view, start, end));
     if (among !== undefined) {
-      for (const each of among) if (isText(each.text, batch.bytes, start, end)) return each;
+      for (const each of among) {
+        if (isText(each.text, batch.bytes, start, end)) return this.#used(each);
+      }
     }
     const text = batch.bytes.slice(start, end), script = this.#compile(sha1Hex(text), text);
     // A shelf that is full keeps nobody from running what is at hand.
-    if (typeof script !== "string" && !this.#shelf.has(script.sha1)) {
+    if (typeof script !== "string" && !this.#shelf.touch(script.sha1)) {
       this.#shelf.put(script.sha1, text, true);
+    }
+    return script;
+  }
+
+  #used(script: CachedScript): CachedScript {
+    const { changes } = this.#shelf;
+    if ((changes - script.touchedAt) >>> 0 >= CHANGES_PER_TOUCH) {
+      script.touchedAt = changes;
+      this.#shelf.touch(script.sha1);
     }
     return script;
   }
@@ -92,7 +109,15 @@ export class ScriptCache {
       decoder.decode(text.subarray(flags.codeStart)),
       this.#rangeOf,
     );
-    const script: CachedScript = { sha1, sha1Words, text, flags, analysis, compiled };
+    const script: CachedScript = {
+      sha1,
+      sha1Words,
+      text,
+      flags,
+      analysis,
+      compiled,
+      touchedAt: this.#shelf.changes,
+    };
     add(this.#bySha1, sha1Words[0], script);
     const view = new DataView(new ArrayBuffer(text.length + 4));
     new Uint8Array(view.buffer).set(text);

@@ -1,8 +1,8 @@
 // Texts by name that all threads share: scripts, and libraries of functions. It knows neither their language nor who wants
 // them.
 //
-//   header   lock · end · generation · changes
-//   text     its length here · of the name · of the text · whether it may go | name | text | to a multiple of 4
+//   header   lock · end · generation · changes · evictable texts
+//   text     its length here · of the name · of the text · last use, 0 if it stays | name | text | to a multiple of 4
 //
 // Texts are appended, so a thread that knows those up to some place reads on from there. Where any is removed the others
 // move together, and the generation changes. The lock is held for one text's copy, or one move of all.
@@ -11,11 +11,14 @@ const LOCK = 0;
 const END = 1;
 const GENERATION = 2;
 const CHANGES = 3;
+const EVICTABLE = 4;
 const HEADER_BYTES = 64;
 const HEAD_BYTES = 16;
 /** Of address space: memory is taken as texts come. */
 export const SHELF_BYTES = 67_108_864;
 const WAIT_MS = 100;
+/** Evictable texts. Each takes heap in every thread's index, so bytes alone are no limit. At this count half are evicted. */
+export const EVICTABLE_TEXTS_MAX = 8_192;
 
 export function createShelfMemory(sizeBytes: number = SHELF_BYTES): SharedArrayBuffer {
   const memory = new SharedArrayBuffer(sizeBytes);
@@ -76,18 +79,22 @@ export class TextShelf {
   }
 
   /**
-   * Puts a text there, in the place of one of that name. `mayGo`: it makes room for others when the shelf is full. False:
-   * there is no room.
+   * Puts a text there, in the place of one of that name. `mayGo`: it may be evicted, least recently used first.
+   * False: there is no room.
    */
   put(name: string, text: Uint8Array, mayGo = false): boolean {
     const encoded = encoder.encode(name);
     const length = (HEAD_BYTES + encoded.length + text.length + 3) & ~3;
     return this.#locked(() => {
       if (this.#places.has(name)) this.#keepOnly((each) => each !== name);
-      if (this.#knownEnd + length > this.#bytes.length) this.#keepOnly((_, itMayGo) => !itMayGo);
+      if (mayGo && this.#words[EVICTABLE] >= EVICTABLE_TEXTS_MAX) this.#evictHalf();
+      while (this.#knownEnd + length > this.#bytes.length && this.#words[EVICTABLE] > 0) {
+        this.#evictHalf();
+      }
       const at = this.#knownEnd;
       if (at + length > this.#bytes.length) return false;
-      this.#words.set([length, encoded.length, text.length, mayGo ? 1 : 0], at / 4);
+      this.#words.set([length, encoded.length, text.length, mayGo ? this.#useStamp : 0], at / 4);
+      if (mayGo) this.#words[EVICTABLE]++;
       this.#bytes.set(encoded, at + HEAD_BYTES);
       this.#bytes.set(text, at + HEAD_BYTES + encoded.length);
       Atomics.store(this.#words, END, at + length);
@@ -100,7 +107,19 @@ export class TextShelf {
   keep(name: string): void {
     this.#locked(() => {
       const at = this.#places.get(name);
-      if (at !== undefined) this.#words[at / 4 + 3] = 0;
+      if (at === undefined || this.#words[at / 4 + 3] === 0) return;
+      this.#words[at / 4 + 3] = 0;
+      this.#words[EVICTABLE]--;
+    });
+  }
+
+  /** Marks a text as used just now. False if there is none of that name. */
+  touch(name: string): boolean {
+    return this.#locked(() => {
+      const at = this.#places.get(name);
+      if (at === undefined) return false;
+      if (this.#words[at / 4 + 3] !== 0) this.#words[at / 4 + 3] = this.#useStamp;
+      return true;
     });
   }
 
@@ -117,12 +136,31 @@ export class TextShelf {
     this.#locked(() => this.#keepOnly(() => false));
   }
 
+  /** The count of changes serves as the clock. Never 0. */
+  get #useStamp(): number {
+    return this.#words[CHANGES] << 1 | 1;
+  }
+
+  /** Removes the less recently used half of the evictable texts, rounded up; the lock is held. */
+  #evictHalf(): void {
+    const now = this.#useStamp, evictable: { name: string; age: number }[] = [];
+    for (const [name, at] of this.#places) {
+      const stamp = this.#words[at / 4 + 3];
+      if (stamp !== 0) evictable.push({ name, age: (now - stamp) >>> 0 });
+    }
+    evictable.sort((a, b) => a.age - b.age);
+    const evicted = new Set(evictable.slice(evictable.length >>> 1).map(({ name }) => name));
+    this.#keepOnly((name) => !evicted.has(name));
+  }
+
   /** Moves the texts that stay together; the lock is held. */
-  #keepOnly(stays: (name: string, mayGo: boolean) => boolean): void {
+  #keepOnly(stays: (name: string) => boolean): void {
     const words = this.#words;
     let to = HEADER_BYTES;
+    words[EVICTABLE] = 0;
     for (const [name, at] of this.#places) {
-      if (!stays(name, words[at / 4 + 3] !== 0)) continue;
+      if (!stays(name)) continue;
+      if (words[at / 4 + 3] !== 0) words[EVICTABLE]++;
       const length = words[at / 4];
       this.#bytes.copyWithin(to, at, at + length);
       to += length;

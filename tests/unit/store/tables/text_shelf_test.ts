@@ -1,6 +1,10 @@
 // Texts that all threads share: found by every view, moved together, and thrown out in favour of others.
 import assert from "node:assert/strict";
-import { createShelfMemory, TextShelf } from "../../../../src/store/tables/text_shelf.ts";
+import {
+  createShelfMemory,
+  EVICTABLE_TEXTS_MAX,
+  TextShelf,
+} from "../../../../src/store/tables/text_shelf.ts";
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
@@ -40,4 +44,19 @@ Deno.test("a full shelf forgets what may go, and refuses what has no room even t
   assert.deepEqual(shelf.names.sort(), ["kept", "new", "stays"]);
   assert.equal(shelf.put("huge", new Uint8Array(900)), false);
   assert.equal(textOf(shelf, "stays")?.length, 300);
+});
+
+Deno.test("evictable texts are limited in number, and those in use outlast the others", () => {
+  const memory = createShelfMemory(), text = encoder.encode("return 1");
+  const one = new TextShelf(memory), other = new TextShelf(memory);
+  one.put("stays", text);
+  one.put("used", text, true);
+  const count = 3 * EVICTABLE_TEXTS_MAX;
+  for (let i = 0; i < count; i++) {
+    one.put(`once:${i}`, text, true);
+    if (i % 1000 === 0) assert.ok(other.touch("used"));
+  }
+  assert.ok(other.names.length <= EVICTABLE_TEXTS_MAX + 1);
+  const names = ["stays", "used", "once:0", `once:${count - 4000}`];
+  assert.deepEqual(names.map((name) => other.has(name)), [true, true, false, true]);
 });
