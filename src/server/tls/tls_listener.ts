@@ -1,5 +1,6 @@
 // Opens a listener for TLS on a port that all workers share. The runtime's own is the quicker one, but cannot ask clients
 // for certificates: where that is wanted, Node's does.
+import { createPublicKey, X509Certificate } from "node:crypto";
 import { createServer, type TLSSocket } from "node:tls";
 import type { Config } from "../../config/config.ts";
 import { SECONDS_MAX } from "../../runtime/keepalive.ts";
@@ -25,6 +26,25 @@ export function listenTls(
   return Promise.resolve(Deno.listenTls(options));
 }
 
+/** Node's listener accepts unusable certificates and then fails every handshake, so they are checked first. */
+function checkCertificates(cert: string, key: string, ca: string): void {
+  const certified = parsed("--tls-cert-file", () => new X509Certificate(cert).publicKey);
+  const owned = parsed("--tls-key-file", () => createPublicKey(key));
+  parsed("--tls-ca-cert-file", () => new X509Certificate(ca));
+  const format = { type: "spki", format: "pem" } as const;
+  if (certified.export(format) !== owned.export(format)) {
+    throw new Error("the certificate in --tls-cert-file does not match the key in --tls-key-file");
+  }
+}
+
+function parsed<T>(flag: string, parse: () => T): T {
+  try {
+    return parse();
+  } catch (cause) {
+    throw new Error(`cannot parse ${flag}: ${(cause as Error).message}`, { cause });
+  }
+}
+
 function listenAsking(
   host: string,
   port: number,
@@ -32,6 +52,7 @@ function listenAsking(
   rejectUnauthorized: boolean,
   keepaliveS: () => number,
 ): Promise<Acceptor> {
+  checkCertificates(cert, key, ca!);
   const accepted: Deno.Conn[] = [], waiting: PromiseWithResolvers<Deno.Conn>[] = [];
   const server = createServer(
     { cert, key, ca: ca!, requestCert: true, rejectUnauthorized },

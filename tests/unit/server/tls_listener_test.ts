@@ -1,5 +1,6 @@
 // Clients of TLS that have to show a certificate, and the time after which the system asks them.
 import assert from "node:assert/strict";
+import type { TlsTexts } from "../../../src/server/tls/tls_files.ts";
 import { listenTls } from "../../../src/server/tls/tls_listener.ts";
 import { makeCertificates } from "../../support/certificates.ts";
 import { freePort } from "../../support/free_port.ts";
@@ -34,6 +35,29 @@ Deno.test({
       client.close();
       served.close();
       listener.close();
+    } finally {
+      await Deno.remove(folder, { recursive: true });
+    }
+  },
+});
+
+Deno.test({
+  name:
+    "listenTls() rejects a key of another certificate, whether or not clients need certificates",
+  ...needs("openssl"),
+  async fn() {
+    const folder = await Deno.makeTempDir({ prefix: "mayfly-tls-" });
+    try {
+      await makeCertificates(folder);
+      const [ca, cert, key, otherKey] = ["ca.pem", "cert.pem", "key.pem", "ca.key"]
+        .map((name) => Deno.readTextFileSync(`${folder}/${name}`));
+      const listen = async (changed: Partial<TlsTexts>, asks: "yes" | "optional" | "no") =>
+        (await listenTls("127.0.0.1", 0, { ca, cert, key, ...changed }, asks, () => 0)).close();
+      await assert.rejects(listen({ key: otherKey }, "no"));
+      await assert.rejects(listen({ key: otherKey }, "yes"), /does not match the key/);
+      await assert.rejects(listen({ key: otherKey }, "optional"), /does not match the key/);
+      await assert.rejects(listen({ ca: key }, "yes"), /cannot parse --tls-ca-cert-file/);
+      await listen({ cert: cert + ca }, "yes");
     } finally {
       await Deno.remove(folder, { recursive: true });
     }
