@@ -8,6 +8,7 @@
 // A node's listpack has its entries, deleted ones, and the names of its first entry's fields; then of each entry: flags, the
 // difference of its ID to the node's, its fields, and how many elements that were. With the same names there are only values.
 // 15 is Redis before 7.0, 19 7.0, 21 7.2, 26 8.6 and 27 8.8. 19 is what is written: every server since takes it.
+import { latin1 } from "../bytes/latin1.ts";
 import { StreamId } from "../bytes/stream_id.ts";
 import { listpackElements } from "./listpack.ts";
 import { ListpackWriter } from "./listpack_writer.ts";
@@ -27,6 +28,11 @@ const NODE_ENTRIES_MAX = 100;
 const NODE_BYTES_MAX = 4_096;
 const DELETED = 1;
 const SAME_FIELDS = 2;
+/**
+ * Counters stop here, and times beyond it are rejected. Sums and differences of such numbers stay below 2^53, so they are exact.
+ */
+const NUMBER_MAX = 2 ** 52;
+const INTEGER = /^-?\d{1,19}$/;
 const decoder = new TextDecoder();
 
 export interface StreamEntry {
@@ -108,8 +114,9 @@ function writeGroup(writer: RdbWriter, group: StreamGroup): void {
     writer.length(deliveries);
   }
   writer.length(consumers.length);
+  const byConsumer = Map.groupBy(pending, ({ consumer }) => consumer);
   for (const [i, { name, seenAtMs }] of consumers.entries()) {
-    const own = pending.filter(({ consumer }) => consumer === i);
+    const own = byConsumer.get(i) ?? [];
     writeBytes(writer, name);
     writer.moment(seenAtMs);
     writer.length(own.length);
@@ -216,7 +223,7 @@ export function readStream(reader: RdbReader, type: number): RestoredStream | nu
   if (type !== TYPE_OLD) {
     readId(reader);
     maxDeletedId = readId(reader);
-    entriesAdded = reader.length();
+    entriesAdded = readCounter(reader);
   }
   const groupCount = reader.length(), groups: StreamGroup[] = [];
   if (lastId === null || maxDeletedId === null || entriesAdded === null || groupCount === null) {
@@ -231,6 +238,7 @@ export function readStream(reader: RdbReader, type: number): RestoredStream | nu
     if (group === null) return null;
     groups.push(group);
   }
+  if (hasDuplicateNames(groups)) return null;
   if (type >= TYPE_PRODUCERS && !skipProducers(reader)) return null;
   return new RestoredStream(entries, lastId, maxDeletedId, entriesAdded, groups);
 }
@@ -255,14 +263,16 @@ function comesLater(entries: readonly StreamEntry[], i: number, { id }: StreamEn
 /** Adds the entries of a node; false: it is none. */
 function readNode(first: StreamId, all: readonly Uint8Array[], entries: StreamEntry[]): boolean {
   let at = 0;
-  const number = () => at < all.length ? Number(decoder.decode(all[at++])) : NaN;
+  const number = () => at < all.length ? integerOf(all[at++]) : NaN;
   const take = (count: number) => all.slice(at, at += count);
-  const count = number() + number(), names = take(number());
+  const count = number() + number(), nameCount = number();
+  if (!(nameCount >= 0)) return false;
+  const names = take(nameCount);
   // The end of what the node says of itself.
   if (!(count >= 0) || number() !== 0) return false;
   for (let i = 0; i < count; i++) {
     const flags = number(), id = new StreamId();
-    if (at + 2 > all.length) return false;
+    if (flags !== flags || at + 2 > all.length) return false;
     [id.msHigh, id.msLow] = sum(first.msHigh, first.msLow, all[at++]);
     [id.seqHigh, id.seqLow] = sum(first.seqHigh, first.seqLow, all[at++]);
     if (id.msHigh !== id.msHigh || id.seqHigh !== id.seqHigh) return false;
@@ -276,10 +286,32 @@ function readNode(first: StreamId, all: readonly Uint8Array[], entries: StreamEn
   return at === all.length;
 }
 
+/** NaN if the text is not an integer. */
+function integerOf(bytes: Uint8Array): number {
+  const text = decoder.decode(bytes);
+  return INTEGER.test(text) ? Number(text) : NaN;
+}
+
+/** A 64-bit counter, which XSETID and XCLAIM can set to any value in Redis. */
+function readCounter(reader: RdbReader): number | null {
+  const count = reader.length();
+  return count === null ? null : Math.min(count, NUMBER_MAX);
+}
+
+/** A time in ms since 1970. Null if no clock could have shown it. */
+function readTime(reader: RdbReader): number | null {
+  const ms = reader.moment();
+  return ms !== null && Math.abs(ms) <= NUMBER_MAX ? ms : null;
+}
+
+function hasDuplicateNames(named: readonly { readonly name: Uint8Array }[]): boolean {
+  return new Set(named.map(({ name }) => latin1(name))).size < named.length;
+}
+
 /** Both words of a number and a difference to it; NaN: that is no number. */
 function sum(high: number, low: number, text: Uint8Array): [number, number] {
-  const change = Number(decoder.decode(text)), exact = high * 2 ** 32 + low + change;
-  if (high < 2 ** 20 && isSafe(exact) && exact >= 0) {
+  const change = integerOf(text), exact = high * 2 ** 32 + low + change;
+  if (high < 2 ** 20 && isSafe(change) && isSafe(exact) && exact >= 0) {
     return [Math.floor(exact / 2 ** 32), exact % 2 ** 32];
   }
   if (change !== change) return [NaN, NaN];
@@ -294,14 +326,17 @@ function readGroup(reader: RdbReader, type: number): StreamGroup | null {
   if (name === null || lastId === null || read === null || pendingCount === null) return null;
   const pending = new Map<string, StreamPending>();
   for (let i = 0; i < pendingCount; i++) {
-    const id = readRawId(reader), deliveredAtMs = reader.moment(), deliveries = reader.length();
+    const id = readRawId(reader),
+      deliveredAtMs = readTime(reader),
+      deliveries = readCounter(reader);
     if (id === null || deliveredAtMs === null || deliveries === null) return null;
+    if (pending.has(id.text)) return null;
     pending.set(id.text, { id, consumer: -1, deliveredAtMs, deliveries });
   }
   const consumers: { name: Uint8Array; seenAtMs: number }[] = [], count = reader.length();
   if (count === null) return null;
   for (let i = 0; i < count; i++) {
-    const name = reader.string(), seenAtMs = reader.moment();
+    const name = reader.string(), seenAtMs = readTime(reader);
     if (type >= TYPE_ACTIVE) reader.moment();
     const own = reader.length();
     if (name === null || seenAtMs === null || own === null) return null;
@@ -314,7 +349,7 @@ function readGroup(reader: RdbReader, type: number): StreamGroup | null {
   }
   if (type >= TYPE_GIVEN_BACK && !readGivenBack(reader, pending, consumers)) return null;
   const all = [...pending.values()];
-  if (all.some(({ consumer }) => consumer < 0)) return null;
+  if (all.some(({ consumer }) => consumer < 0) || hasDuplicateNames(consumers)) return null;
   const entriesRead = Array.isArray(read) ? numberOf(read) : read;
   return { name, lastId, entriesRead, consumers, pending: all };
 }
@@ -342,7 +377,7 @@ function readGivenBack(
 
 /** −1 for what is beyond all numbers of entries. */
 function numberOf([high, low]: readonly [number, number]): number {
-  return high >= 2 ** 21 ? -1 : high * 2 ** 32 + low;
+  return high >= 2 ** 21 ? -1 : Math.min(high * 2 ** 32 + low, NUMBER_MAX);
 }
 
 /** A number of 64 bits that is written like a length: its words. */

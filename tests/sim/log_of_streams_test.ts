@@ -121,3 +121,21 @@ Deno.test("snapshots of streams that change meanwhile lead to them, with the log
     assert.equal(replayedFrom(logged, 1), logged.state, label);
   }
 });
+
+Deno.test("the log has when a consumer was last seen, and every repeated delivery", async () => {
+  const logged = new ReplayedPath();
+  logged.run(command("XGROUP", "CREATE", "s", "g", "0", "MKSTREAM"));
+  logged.run(command("XGROUP", "CREATECONSUMER", "s", "g", "c"));
+  logged.run(command("XADD", "s", "1-*", "field", "value").repeat(200));
+  const uses = [
+    command("XREADGROUP", "GROUP", "g", "c", "STREAMS", "s", ">"),
+    command("XREADGROUP", "GROUP", "g", "c", "STREAMS", "s", "0"),
+    command("XCLAIM", "s", "g", "c", 0, "1-1"),
+    command("XAUTOCLAIM", "s", "g", "c", 0, "0"),
+  ];
+  for (const use of uses) {
+    await new Promise((resolve) => setTimeout(resolve, 2));
+    logged.run(use);
+    assert.equal(logged.replayed(1), logged.state, use);
+  }
+});

@@ -37,11 +37,7 @@ const ELEMENTS: Readonly<
     for (let is = stream.seekRow(null); is; is = stream.nextRow()) {
       const row = stream.readRow();
       if (row === null) continue;
-      // When a consumer was seen last is not logged.
-      const isConsumer = row.name.startsWith("consumer"), value = row.bytes.slice(0, row.end);
-      rows.push(
-        `${row.name}=${isConsumer ? value.slice(value.indexOf(32)).toBase64() : value.toBase64()}`,
-      );
+      rows.push(`${row.name}=${row.bytes.slice(0, row.end).toBase64()}`);
     }
     return rows;
   },

@@ -15,8 +15,8 @@ export function findOrAddConsumer(
   const { stream: access, nowMs } = c, { stream } = access, { groups } = stream;
   const found = groups.findConsumer(group.number, c.bytes, c.argStart(index), c.argEnd(index));
   if (found !== null) {
-    // The log has this only with the next snapshot.
     groups.noteSeen(nowMs);
+    access.noteConsumer(group, { ...found, seenAtMs: nowMs });
     return found;
   }
   return addConsumer(c, keyIndex, group, index);

@@ -40,6 +40,8 @@ interface Asked {
   readonly seen: StreamId | null;
   /** IDs of new entries. */
   readonly ids: StreamId[];
+  /** The most pending entries that are delivered again. */
+  readonly repeatsMax: number;
 }
 
 /** Looks the stream of a key up, and the group in it; null: the error is the reply. */
@@ -73,12 +75,17 @@ function readAsked(c: CommandContext, given: ReadArguments): Asked[] | null {
         each.ids.length > 0 && isSameKey(c, each.keyIndex, keyIndex)
       );
       const lastId = same === undefined ? group.lastId : same.ids.at(-1)!;
-      all.push({ keyIndex, group, seen: null, ids: newIds(c, lastId, countMax) });
+      all.push({ keyIndex, group, seen: null, ids: newIds(c, lastId, countMax), repeatsMax: 0 });
       continue;
     }
     const seen = new StreamId();
     if (!readId(c, at, seen)) return null;
-    all.push({ keyIndex, group, seen, ids: [] });
+    const { groups } = c.stream.stream, name = groupIndex + 1;
+    const consumer = groups.findConsumer(group.number, c.bytes, c.argStart(name), c.argEnd(name));
+    // The same key may come earlier in this command, and add pending entries.
+    const added = all.reduce((sum, { ids }) => sum + ids.length, 0);
+    const pending = added + (consumer === null ? 0 : groups.pendingCount(consumer.number));
+    all.push({ keyIndex, group, seen, ids: [], repeatsMax: Math.min(countMax, pending) });
   }
   return all;
 }
@@ -103,9 +110,9 @@ function xreadgroup(c: CommandContext): void {
   if (given === null || all === null) return;
   const { groupIndex, isAcknowledged } = given;
   let logBytes = 0;
-  for (const { keyIndex, ids } of all) {
+  for (const { keyIndex, ids, repeatsMax } of all) {
     const names = c.argLength(groupIndex) + c.argLength(groupIndex + 1) + c.argLength(keyIndex);
-    logBytes += names + ROW_LOG_BYTES * (3 + (isAcknowledged ? 0 : ids.length));
+    logBytes += names + ROW_LOG_BYTES * (3 + repeatsMax + (isAcknowledged ? 0 : ids.length));
   }
   if (!c.hasLogSpace(logBytes)) return;
   const isServed = ({ seen, ids }: Asked) => seen !== null || ids.length > 0;
@@ -200,15 +207,9 @@ function replyPending(
     replyEntry(c.reply, stream);
     const again = { ...pending, deliveries: pending.deliveries + 1, deliveredAtMs: nowMs };
     stream.groups.putPending(group.number, again);
-    // That it was read again counts for little: it is logged as far as there is room.
-    if (found.length <= LOGGED_AGAIN_MAX) {
-      access.notePending(group, again);
-    }
+    access.notePending(group, again);
   }
 }
-
-/** For so many rows each command has reserved enough. */
-const LOGGED_AGAIN_MAX = 64;
 
 function wait(c: CommandContext, given: ReadArguments): void {
   const { countMax, blockMs, isAcknowledged, groupIndex, firstKey, streams } = given;

@@ -282,7 +282,7 @@ export class StreamGroups {
     }
     const { i32, view } = this.#shard, { word } = rows;
     i32[word] = consumer;
-    i32[word + 1] = deliveries;
+    i32[word + 1] = Math.min(deliveries, WORD_MAX);
     view.setFloat64((word + 2) * 4, deliveredAtMs, true);
     if (isOther && before !== null) rows.removeOne(from.at(PENDING + before.consumer, id));
     return true;
