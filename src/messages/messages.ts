@@ -8,8 +8,9 @@ import type { Session, Sessions } from "../session.ts";
 import type { Store } from "../store/store.ts";
 import { COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";
 import { KeyEvents } from "./key_events.ts";
+import { ListedNames } from "./listed_names.ts";
 import { type MessagesMemory, TRACKERS } from "./messages_memory.ts";
-import { type ListedName, NameTable } from "./name_table.ts";
+import { NameTable } from "./name_table.ts";
 import { Outgoing } from "./outgoing.ts";
 import { SharedLock } from "./shared_lock.ts";
 import { CHANNEL, type NameKind, PATTERN, SHARD_CHANNEL, Subscriber } from "./subscriber.ts";
@@ -18,9 +19,8 @@ import { Tracking } from "./tracking.ts";
 
 export { CHANNEL, type NameKind, PATTERN, SHARD_CHANNEL };
 
-/** Words of the board, in cache lines of 16: the lock of the order of messages; the version of the patterns. */
+/** Word of the board: the lock of the order of messages. */
 const ORDER = 0;
-const PATTERN_VERSION = 16;
 /** Of the names that are listed: beginnings of keys. */
 const PREFIX = 3;
 
@@ -30,13 +30,9 @@ const HAS_INTEREST = 33;
 
 export class Messages {
   readonly #channels: NameTable;
-  readonly #patternNames: NameTable;
+  readonly #patternNames: ListedNames;
   readonly #board: Int32Array;
   readonly #interestLock: SharedLock;
-  /** Copies of all patterns and prefixes, of this version. */
-  #patterns: readonly ListedName[] = [];
-  #prefixes: readonly ListedName[] = [];
-  #copiedVersion = 0;
   readonly #subscribers = new Subscribers();
   readonly #outgoing: Outgoing;
   readonly #workerIndex: number;
@@ -60,7 +56,11 @@ export class Messages {
   ) {
     const workerCount = bus.outbox.others.length + 1;
     this.#channels = new NameTable(memory.channels, workerCount);
-    this.#patternNames = new NameTable(memory.patterns, workerCount);
+    this.#patternNames = new ListedNames(
+      new NameTable(memory.patterns, workerCount),
+      memory.patternChanges,
+      [PATTERN, PREFIX],
+    );
     this.#board = new Int32Array(memory.board);
     this.#interestLock = new SharedLock(this.#board, INTEREST_LOCK);
     this.#workerIndex = metrics.workerIndex;
@@ -76,18 +76,15 @@ export class Messages {
       settings,
       workerIndex: this.#workerIndex,
       workerCount,
-      prefixes: () => {
-        this.#copyNames();
-        return this.#prefixes;
-      },
-      countPrefix: (prefix, by) => this.#countListed(PREFIX, prefix, by),
+      prefixes: () => this.#patternNames.current(PREFIX).values(),
+      countPrefix: (prefix, by) => this.#patternNames.change(PREFIX, prefix, this.#workerIndex, by),
       trackerCount: () => this.trackerCount,
       countTracker: (by) => {
         Atomics.add(this.#board, TRACKERS, by);
         this.countInterest();
       },
       writer: () => this.#writer(),
-    }, memory.tracked);
+    }, memory);
     bus.reader.listen(TOPIC.messages, (bytes, start, end) => this.#deliver(bytes, start, end));
   }
 
@@ -145,14 +142,8 @@ export class Messages {
   }
 
   #count(kind: NameKind, name: Uint8Array, by: 1 | -1): boolean {
-    if (kind !== PATTERN) return this.#channels.change(kind, name, this.#workerIndex, by);
-    return this.#countListed(kind, name, by);
-  }
-
-  #countListed(kind: number, name: Uint8Array, by: 1 | -1): boolean {
-    const isDone = this.#patternNames.change(kind, name, this.#workerIndex, by);
-    Atomics.add(this.#board, PATTERN_VERSION, 1);
-    return isDone;
+    const names = kind === PATTERN ? this.#patternNames : this.#channels;
+    return names.change(kind, name, this.#workerIndex, by);
   }
 
   // ---- publishing -----------------------------------------------------------------------------------
@@ -216,11 +207,11 @@ export class Messages {
 
   /** Adds to `counts` who subscribes to patterns that match; gives how many they are. */
   #addMatching(from: Uint8Array, start: number, end: number, counts: Int32Array): number {
-    this.#copyNames();
-    if (this.#patterns.length === 0) return 0;
+    const patterns = this.#patternNames.current(PATTERN);
+    if (patterns.size === 0) return 0;
     const channel = from.subarray(start, end);
     let sum = 0;
-    for (const pattern of this.#patterns) {
+    for (const pattern of patterns.values()) {
       if (!globMatches(pattern.name, channel)) continue;
       for (let i = 0; i < counts.length; i++) {
         counts[i] += pattern.counts[i];
@@ -228,14 +219,6 @@ export class Messages {
       }
     }
     return sum;
-  }
-
-  #copyNames(): void {
-    const version = Atomics.load(this.#board, PATTERN_VERSION);
-    if (version === this.#copiedVersion) return;
-    this.#patterns = this.#patternNames.list(PATTERN);
-    this.#prefixes = this.#patternNames.list(PREFIX);
-    this.#copiedVersion = version;
   }
 
   #deliver(bytes: Uint8Array<ArrayBuffer>, start: number, end: number): void {

@@ -9,19 +9,26 @@ import {
 } from "../store/store_memory.ts";
 
 const CHANNEL_SHARDS = 16;
-/** Patterns are listed as often as they change, so they have a table of their own. */
+/** Patterns are listed as a whole, so they have a table of their own. */
 const PATTERN_SHARDS = 1;
 const TRACKED_SHARDS = 16;
 /** A table is limited to the `maxmemory` at startup, but not to less than this. */
 const TABLE_BYTES_MIN = 2 ** 24;
 /** As many as `Messages` names. */
 const BOARD_WORDS = 48;
+/** Some ten thousand changes of patterns; see `ListedNames`. */
+const PATTERN_CHANGES_BYTES = 2 ** 20;
+/** Tracking clients share these counters by their number. A collision costs a needless invalidation at most. */
+const IN_TRANSIT_WORDS = 1024;
 
 /** What all workers share; can be posted to a thread. */
 export interface MessagesMemory {
   readonly channels: StoreMemory;
   readonly patterns: StoreMemory;
+  readonly patternChanges: SharedArrayBuffer;
   readonly tracked: StoreMemory;
+  /** Counts of invalidations that are sent but not yet delivered; see `Tracking`. */
+  readonly inTransit: SharedArrayBuffer;
   readonly board: SharedArrayBuffer;
 }
 
@@ -36,7 +43,14 @@ export function trackerLook({ board }: MessagesMemory): () => boolean {
 
 export function createMessagesMemory(maxmemoryBytes = TABLE_BYTES_MIN): MessagesMemory {
   const [channels, patterns, tracked] = tablesFor(maxmemoryBytes).map(createStoreMemory);
-  return { channels, patterns, tracked, board: new SharedArrayBuffer(BOARD_WORDS * 4) };
+  return {
+    channels,
+    patterns,
+    patternChanges: new SharedArrayBuffer(PATTERN_CHANGES_BYTES),
+    tracked,
+    inTransit: new SharedArrayBuffer(IN_TRANSIT_WORDS * 4),
+    board: new SharedArrayBuffer(BOARD_WORDS * 4),
+  };
 }
 
 /** The address space that `createMessagesMemory()` reserves. */

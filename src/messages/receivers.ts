@@ -7,6 +7,8 @@ import type { Session } from "../session.ts";
 const CHANNEL = "__redis__:invalidate";
 const encoder = new TextEncoder();
 const CRLF = encoder.encode("\r\n");
+/** A client that changes more keys than this in one batch is told that all keys have changed. */
+const OWN_KEYS_MAX = 65_536;
 
 export interface Receiver {
   readonly number: number;
@@ -42,8 +44,8 @@ export class Receivers {
     return [...this.#all.values()].filter((receiver) => receiver.session === session);
   }
 
-  /** A key has changed that these have read. `writer`: whose change it was. */
-  tell(numbers: readonly number[], writer: number, key: Uint8Array): void {
+  /** A key has changed that these have read. `writer`: whose change it was. A null key stands for all keys. */
+  tell(numbers: readonly number[], writer: number, key: Uint8Array | null): void {
     for (const number of numbers) {
       const receiver = this.#all.get(number);
       if (receiver !== undefined) this.#tell(receiver, writer, key);
@@ -53,34 +55,44 @@ export class Receivers {
   /** Any key has changed: told to those who listen to its prefix. */
   tellByPrefix(writer: number, key: Uint8Array): void {
     for (const receiver of this.#all.values()) {
-      if (!receiver.prefixes?.some((prefix) => beginsWith(key, prefix))) continue;
-      // The name of a key is data too.
-      if (receiver.session.rights?.mayRead(key) !== false) this.#tell(receiver, writer, key);
+      const isToldAlready = receiver.number === writer && receiver.session.id === receiver.readerId;
+      if (!isToldAlready && follows(receiver, key)) this.#tell(receiver, writer, key);
     }
   }
 
   /** All keys may have changed. */
-  tellAll(numbers: Iterable<number> = this.#all.keys()): void {
-    for (const number of numbers) {
-      const receiver = this.#all.get(number);
-      if (receiver !== undefined) this.#tell(receiver, 0, null);
+  tellAllExcept(skipped: number): void {
+    for (const receiver of this.#all.values()) {
+      if (receiver.number !== skipped) this.#tell(receiver, 0, null);
     }
+  }
+
+  /** The receiver's own command has changed a key, or all keys (null). The key is copied. */
+  tellOwn(receiver: Receiver, key: Uint8Array | null): void {
+    if (key !== null && receiver.prefixes !== null && !follows(receiver, key)) return;
+    if (this.#told.get(receiver)?.length === OWN_KEYS_MAX) this.#told.set(receiver, [null]);
+    else this.#tell(receiver, 0, key?.slice() ?? null);
   }
 
   /** Sends what was told. */
   send(waitingBytesMax: number): void {
     if (this.#told.size === 0) return;
-    for (const [receiver, keys] of this.#told) {
-      const { session, prefixes } = receiver, isRedirected = session.id !== receiver.readerId;
-      // Of all keys with a prefix many may have changed: one message has them all.
-      const together = prefixes !== null && !keys.includes(null)
-        ? [keys]
-        : keys.map((key) => [key]);
-      const parts = together.map((each) => written(session, isRedirected, each));
-      const bytes = joinBytes(parts);
-      if (bytes.length > 0) session.push(bytes, waitingBytesMax);
+    for (const receiver of this.#told.keys()) {
+      const bytes = this.take(receiver);
+      if (bytes !== null) receiver.session.push(bytes, waitingBytesMax);
     }
-    this.#told.clear();
+  }
+
+  /** Removes and encodes what one receiver was told. Null if there is nothing to send. */
+  take(receiver: Receiver): Uint8Array | null {
+    const keys = this.#told.get(receiver);
+    if (keys === undefined) return null;
+    this.#told.delete(receiver);
+    const { session, prefixes } = receiver, isRedirected = session.id !== receiver.readerId;
+    // Of all keys with a prefix many may have changed: one message has them all.
+    const together = prefixes !== null && !keys.includes(null) ? [keys] : keys.map((key) => [key]);
+    const bytes = joinBytes(together.map((each) => written(session, isRedirected, each)));
+    return bytes.length > 0 ? bytes : null;
   }
 
   #tell(receiver: Receiver, writer: number, key: Uint8Array | null): void {
@@ -89,6 +101,12 @@ export class Receivers {
     if (told === undefined) this.#told.set(receiver, [key]);
     else told.push(key);
   }
+}
+
+/** Whether the key has one of the receiver's prefixes, and the client may see its name. */
+function follows({ prefixes, session }: Receiver, key: Uint8Array): boolean {
+  return prefixes !== null && prefixes.some((prefix) => beginsWith(key, prefix)) &&
+    session.rights?.mayRead(key) !== false;
 }
 
 /** As the client's protocol has it; nothing for one of RESP2 that has no way to tell it from a reply. */

@@ -129,7 +129,9 @@ export class Subscribers {
   #matching(channel: Uint8Array): readonly Named[] {
     const patterns = this.#byName[PATTERN];
     if (patterns.size === 0) return NONE;
-    return [...patterns.values()].filter(({ name }) => globMatches(name, channel));
+    const matching: Named[] = [];
+    for (const each of patterns.values()) if (globMatches(each.name, channel)) matching.push(each);
+    return matching;
   }
 
   #tell(

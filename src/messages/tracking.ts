@@ -3,21 +3,28 @@
 //
 // A key is noted before it is read. So the worker that changes it later, with its shard locked, finds the note; and a
 // client that read while the change was under way reads again. Its number says which worker tells it.
+//
+// A client's own change does not travel between workers: its invalidation is sent with the reply, or the client could read the old
+// value from its cache.
 import type { Settings } from "../config/settings.ts";
 import { TRACKED_KEYS_PER_ROUND, TRACKED_READS_PER_LOOK } from "../limits.ts";
 import type { Bus } from "../process/bus.ts";
 import type { Session, Sessions, SessionTracking } from "../session.ts";
-import type { ChangeEvent, ChangeListener, StoreMemory } from "../store/store.ts";
+import type { ChangeEvent, ChangeListener } from "../store/store.ts";
 import type { MessageReader } from "./message_frame.ts";
+import type { MessagesMemory } from "./messages_memory.ts";
 import type { ListedName } from "./name_table.ts";
 import type { Outgoing } from "./outgoing.ts";
-import { beginsWith, Receivers } from "./receivers.ts";
+import { beginsWith, type Receiver, Receivers } from "./receivers.ts";
 import { TrackedKeys } from "./tracked_keys.ts";
 
 /** Kinds of messages: a key has changed that these clients have read; that anybody may listen to; all have. */
 const CHANGED = 16;
 const PREFIX_CHANGED = 17;
 const ALL_CHANGED = 18;
+
+/** The in-transit counter for `ALL_CHANGED`. */
+const EVERYBODY = 0;
 
 const NOBODY = new Uint8Array(0);
 /** What happens to keys without any client's doing. */
@@ -75,7 +82,7 @@ export interface TrackingHost {
   readonly workerIndex: number;
   readonly workerCount: number;
   /** All prefixes that anybody listens to. */
-  prefixes(): readonly ListedName[];
+  prefixes(): Iterable<ListedName>;
   /** This worker has one client more or less that listens to a prefix. False: there is no memory for it. */
   countPrefix(prefix: Uint8Array, by: 1 | -1): boolean;
   /** Clients that are told of changes, of all workers. */
@@ -91,14 +98,18 @@ export class Tracking implements ChangeListener {
   readonly #keys: TrackedKeys;
   readonly #receivers = new Receivers();
   readonly #counts: Int32Array;
+  /** Invalidations on their way to each client, shared by all workers. */
+  readonly #inTransit: Int32Array;
+  #isSendDue = false;
   #lastNumber = 0;
   #reads = 0;
   /** The frame of messages with which all clients are told that all has changed; what changes before it leaves is in it. */
   #allChangedIn = -1;
 
-  constructor(host: TrackingHost, memory: StoreMemory) {
+  constructor(host: TrackingHost, memory: MessagesMemory) {
     this.#host = host;
-    this.#keys = new TrackedKeys(memory);
+    this.#keys = new TrackedKeys(memory.tracked);
+    this.#inTransit = new Int32Array(memory.inTransit);
     this.#counts = new Int32Array(host.workerCount);
     const { bus } = host;
     bus.answer("tracking-begin", (asked) => this.#receive(asked as Redirection));
@@ -195,7 +206,7 @@ export class Tracking implements ChangeListener {
     if (hasCopies) {
       // Once the command that asked for it has its reply.
       queueMicrotask(() => {
-        this.#receivers.tellAll([number]);
+        this.#receivers.tell([number], 0, null);
         this.send();
       });
     }
@@ -269,7 +280,44 @@ export class Tracking implements ChangeListener {
   changed(event: ChangeEvent, _database: number, key: Uint8Array): void {
     if (this.#host.trackerCount() === 0) return;
     const writer = OF_NOBODY.has(event) ? null : this.#host.writer();
-    this.#tell(key, (writer?.tracking as Tracker | null | undefined)?.number ?? 0);
+    const number = (writer?.tracking as Tracker | null | undefined)?.number ?? 0;
+    const own = this.#ownReceiver(writer), hadRead = this.#tell(key, number, own !== undefined);
+    if (own === undefined || own.isNoLoop) return;
+    // Another client's change may have taken the note a moment ago, and its invalidation would arrive after this reply.
+    if (own.prefixes !== null || hadRead || this.#isInTransit(number)) this.#tellOwn(own, key);
+  }
+
+  /** The receiver of a client that gets its invalidations on its own connection. */
+  #ownReceiver(session: Session | null): Receiver | undefined {
+    const tracker = session?.tracking as Tracker | null | undefined;
+    const receiver = tracker ? this.#receivers.get(tracker.number) : undefined;
+    return receiver?.session === session ? receiver : undefined;
+  }
+
+  #tellOwn(receiver: Receiver, key: Uint8Array | null): void {
+    this.#receivers.tellOwn(receiver, key);
+    if (this.#isSendDue) return;
+    // For transports that do not call `takeOwn()`.
+    this.#isSendDue = true;
+    queueMicrotask(() => {
+      this.#isSendDue = false;
+      this.send();
+    });
+  }
+
+  /** The encoded invalidations for the client's own changes, to be written after its replies. Null if there are none. */
+  takeOwn(session: Session): Uint8Array | null {
+    const receiver = this.#isSendDue ? this.#ownReceiver(session) : undefined;
+    return receiver === undefined ? null : this.#receivers.take(receiver);
+  }
+
+  #isInTransit(number: number): boolean {
+    return Atomics.load(this.#inTransit, this.#counterOf(number)) > 0 ||
+      Atomics.load(this.#inTransit, EVERYBODY) > 0;
+  }
+
+  #counterOf(number: number): number {
+    return 1 + number % (this.#inTransit.length - 1);
   }
 
   /** Another node's client has changed a key. */
@@ -277,8 +325,9 @@ export class Tracking implements ChangeListener {
     if (this.#host.trackerCount() > 0) this.#tell(key, 0);
   }
 
-  #tell(key: Uint8Array, number: number): void {
-    this.#change(key, number);
+  /** Notifies other clients of a change. Arguments and result as for `#change()`. */
+  #tell(key: Uint8Array, number: number, skipsWriter = false): boolean {
+    const hadRead = this.#change(key, number, skipsWriter);
     const counts = this.#counts.fill(0);
     let isListened = false;
     for (const prefix of this.#host.prefixes()) {
@@ -287,22 +336,29 @@ export class Tracking implements ChangeListener {
       prefix.counts.forEach((count, worker) => counts[worker] += count);
     }
     if (isListened) this.#add(PREFIX_CHANGED, key, Int32Array.of(number), counts);
+    return hadRead;
   }
 
   /** All keys of a database are gone or others: which of them were read is not looked up. */
   replaced(): void {
     if (this.#host.trackerCount() === 0) return;
     this.#keys.clear();
-    this.#addAll();
+    const own = this.#ownReceiver(this.#host.writer());
+    if (own !== undefined) this.#tellOwn(own, null);
+    this.#addAll(own?.number);
   }
 
   unlocked(): void {}
 
-  #change(key: Uint8Array, writer: number): void {
+  /** Notifies the key's readers, except the writer if `skipsWriter`. Returns whether the writer was skipped. */
+  #change(key: Uint8Array, writer: number, skipsWriter = false): boolean {
     const padded = new Uint8Array(key.length + 4);
     padded.set(key);
     const numbers = this.#keys.take(new DataView(padded.buffer), 0, key.length);
-    if (numbers !== null) this.#send(key, writer, numbers);
+    if (numbers === null) return false;
+    const others = skipsWriter ? numbers.filter((number) => number !== writer) : numbers;
+    if (others.length > 0) this.#send(key, writer, others);
+    return others.length < numbers.length;
   }
 
   #send(key: Uint8Array, writer: number, numbers: ArrayLike<number>): void {
@@ -312,19 +368,31 @@ export class Tracking implements ChangeListener {
       data[i + 1] = numbers[i];
       counts[numbers[i] % counts.length]++;
     }
-    this.#add(CHANGED, key, data, counts);
+    if (!this.#add(CHANGED, key, data, counts)) return;
+    for (let i = 0; i < numbers.length; i++) {
+      Atomics.add(this.#inTransit, this.#counterOf(numbers[i]), 1);
+    }
   }
 
-  /** A shard may be locked, so nothing is waited for: where others are far behind, they are told that all has changed. */
-  #add(kind: number, key: Uint8Array, data: Int32Array, counts: Int32Array): void {
-    const { outgoing } = this.#host;
-    if (!outgoing.isFull) outgoing.add(kind, key, new Uint8Array(data.buffer), counts);
+  /** Cannot wait, since a shard may be locked. If other workers are far behind, it invalidates all keys instead and returns false. */
+  #add(kind: number, key: Uint8Array, data: Int32Array, counts: Int32Array): boolean {
+    const { outgoing } = this.#host, { isFull } = outgoing;
+    if (!isFull) outgoing.add(kind, key, new Uint8Array(data.buffer), counts);
     else if (this.#allChangedIn < outgoing.framesLeft) this.#addAll();
+    return !isFull;
   }
 
-  #addAll(): void {
-    const { outgoing } = this.#host;
-    this.#allChangedIn = outgoing.add(ALL_CHANGED, NOBODY, NOBODY, this.#counts.fill(1));
+  /** Invalidates all keys for every client except number `skipped`. */
+  #addAll(skipped = 0): void {
+    const { outgoing, workerCount } = this.#host, data = Int32Array.of(skipped);
+    Atomics.add(this.#inTransit, EVERYBODY, workerCount);
+    const frame = outgoing.add(
+      ALL_CHANGED,
+      NOBODY,
+      new Uint8Array(data.buffer),
+      this.#counts.fill(1),
+    );
+    if (skipped === 0) this.#allChangedIn = frame;
   }
 
   // ---- telling --------------------------------------------------------------------------------------
@@ -333,12 +401,16 @@ export class Tracking implements ChangeListener {
   take({ kind, bytes, channelStart, dataStart, dataEnd }: MessageReader): boolean {
     if (kind < CHANGED) return false;
     const key = bytes.subarray(channelStart, dataStart);
-    if (kind === ALL_CHANGED) this.#receivers.tellAll();
-    else {
-      const [writer, ...numbers] = new Int32Array(bytes.slice(dataStart, dataEnd).buffer);
-      if (kind === CHANGED) this.#receivers.tell(numbers, writer, key);
-      else this.#receivers.tellByPrefix(writer, key);
-    }
+    const [writer, ...numbers] = new Int32Array(bytes.slice(dataStart, dataEnd).buffer);
+    if (kind === ALL_CHANGED) {
+      this.#receivers.tellAllExcept(writer);
+      Atomics.sub(this.#inTransit, EVERYBODY, 1);
+    } else if (kind === CHANGED) {
+      const { workerCount, workerIndex } = this.#host;
+      const local = numbers.filter((number) => number % workerCount === workerIndex);
+      this.#receivers.tell(local, writer, key);
+      for (const number of local) Atomics.sub(this.#inTransit, this.#counterOf(number), 1);
+    } else this.#receivers.tellByPrefix(writer, key);
     return true;
   }
 

@@ -1,6 +1,15 @@
 // Clients that keep copies of keys: none keeps an old value once all is quiet, whoever changed it and how.
 import assert from "node:assert/strict";
-import { connect, plain, type Reply, type RespClient } from "../support/resp_client.ts";
+import { joinBytes } from "../../src/bytes/piecewise_bytes.ts";
+import { EnginePath } from "../support/engine_path.ts";
+import { ParkingClient } from "../support/parking_client.ts";
+import {
+  connect,
+  encodeCommand,
+  plain,
+  type Reply,
+  type RespClient,
+} from "../support/resp_client.ts";
 import { type RunningServer, startServer } from "../support/server.ts";
 import { readInfo, until } from "../support/server_numbers.ts";
 
@@ -170,4 +179,43 @@ Deno.test("CLIENT TRACKING REDIRECT tells another client, whichever worker it is
       (list) => /flags=tR /.test(list),
     );
   }
+});
+
+Deno.test("the invalidation for a client's own write is sent with the reply", async () => {
+  await using server = await startServer({ workers: 2 });
+  const invalidation = ">2\r\n$10\r\ninvalidate\r\n", ofKey = `${invalidation}*1\r\n$1\r\nk\r\n`;
+  const writes = [
+    ["SET k v", `+OK\r\n${ofKey}`],
+    ["MULTI\r\nSET k v\r\nEXEC", `+OK\r\n+QUEUED\r\n*1\r\n+OK\r\n${ofKey}`],
+    ["FLUSHALL", `+OK\r\n${invalidation}_\r\n`],
+  ];
+  for (const mode of ["", " BCAST"]) {
+    using conn = await Deno.connect({ hostname: "127.0.0.1", port: server.port });
+    const buffer = new Uint8Array(4096);
+    const readOnce = async () => decoder.decode(buffer.subarray(0, (await conn.read(buffer))!));
+    const ask = async (lines: string) => {
+      const requests = lines.split("\r\n").map((line) => encodeCommand(line.split(" ")));
+      await conn.write(joinBytes(requests));
+      return await readOnce();
+    };
+    let greeting = await ask(`HELLO 3\r\nCLIENT TRACKING ON${mode}`);
+    while (!greeting.endsWith("+OK\r\n")) greeting += await readOnce();
+    for (const [request, expected] of writes) {
+      for (let i = 0; i < 50; i++) {
+        assert.match(await ask("EXISTS k"), /^:[01]\r\n$/);
+        assert.equal(await ask(request), expected);
+      }
+    }
+  }
+});
+
+Deno.test("a client's write invalidates its copy while another client's invalidation is in transit", async () => {
+  const { engine } = new EnginePath(), { tracking } = engine.services.messages;
+  const reader = new ParkingClient(engine, 1), other = new ParkingClient(engine, 2);
+  engine.services.sessions.set(1, reader.session);
+  for (const request of ["HELLO 3", "CLIENT TRACKING ON", "GET k"]) await reader.run(request);
+  // Both run before the first invalidation is delivered.
+  const writes = [other.run("SET k theirs"), reader.run("SET k own")];
+  assert.match(decoder.decode(tracking.takeOwn(reader.session) ?? undefined), /invalidate/);
+  await Promise.all(writes);
 });

@@ -367,6 +367,11 @@ export class Connection extends ClientSession implements OutputListener {
 
   #flush(): void {
     const { out } = this.#host;
+    if (this.tracking !== null && this.#remainingKeys === null) {
+      // In the same write as the replies, so that a client-side cache never serves what the client has overwritten.
+      const invalidations = this.#host.engine.services.messages.tracking.takeOwn(this);
+      if (invalidations !== null) out.write(invalidations, 0, invalidations.length);
+    }
     if (out.isEmpty) return;
     const heldTo = this.#host.gate === null ? null : this.#host.gate.judge(this);
     if (Number.isNaN(heldTo)) {

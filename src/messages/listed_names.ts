@@ -1,0 +1,108 @@
+// Patterns and tracking prefixes. Every message or changed key is compared with all of them, so each worker keeps a copy of
+// the shared table.
+//
+// A ring in shared memory records which names have changed, and a worker updates only those. A worker that is more than one
+// lap behind copies the whole table.
+//
+//   header   int32 lock · int32 version · float64 bytes written so far
+//   record   kind (1 byte) · length (4 bytes) · name
+import { latin1 } from "../bytes/latin1.ts";
+import type { ListedName, NameTable } from "./name_table.ts";
+import { SharedLock } from "./shared_lock.ts";
+
+const LOCK = 0;
+const VERSION = 1;
+const WRITTEN = 1;
+const HEADER_BYTES = 16;
+const RECORD_HEADER_BYTES = 5;
+/** `NameTable.look()` reads past the end of a name. */
+const SLACK_BYTES = 4;
+
+export class ListedNames {
+  readonly #table: NameTable;
+  readonly #words: Int32Array;
+  readonly #numbers: Float64Array;
+  readonly #ring: Uint8Array;
+  readonly #lock: SharedLock;
+  readonly #copies: ReadonlyMap<number, Map<string, ListedName>>;
+  #version = 0;
+  #readBytes = 0;
+
+  /** `memory` holds the ring and is zero at first. `kinds` are the kinds of names in `table`. */
+  constructor(table: NameTable, memory: SharedArrayBuffer, kinds: readonly number[]) {
+    this.#table = table;
+    this.#words = new Int32Array(memory, 0, 2);
+    this.#numbers = new Float64Array(memory, 0, 2);
+    this.#ring = new Uint8Array(memory, HEADER_BYTES);
+    this.#lock = new SharedLock(this.#words, LOCK);
+    this.#copies = new Map(kinds.map((kind) => [kind, new Map()]));
+  }
+
+  /** As `NameTable.change()`. */
+  change(kind: number, name: Uint8Array, workerIndex: number, by: 1 | -1): boolean {
+    if (!this.#table.change(kind, name, workerIndex, by)) return false;
+    const record = new Uint8Array(RECORD_HEADER_BYTES + name.length), ring = this.#ring;
+    record[0] = kind;
+    new DataView(record.buffer).setUint32(1, name.length);
+    record.set(name, RECORD_HEADER_BYTES);
+    this.#lock.locked(() => {
+      // A record longer than the ring puts every reader a lap behind, so nobody reads it.
+      if (record.length <= ring.length) {
+        const at = this.#numbers[WRITTEN] % ring.length;
+        ring.set(record.subarray(0, ring.length - at), at);
+        ring.set(record.subarray(ring.length - at));
+      }
+      this.#numbers[WRITTEN] += record.length;
+      Atomics.add(this.#words, VERSION, 1);
+    });
+    return true;
+  }
+
+  /** How many names of a kind there are. */
+  size(kind: number): number {
+    return this.#table.size(kind);
+  }
+
+  /** All names of a kind, including every change that has returned on any worker. */
+  current(kind: number): ReadonlyMap<string, ListedName> {
+    if (Atomics.load(this.#words, VERSION) !== this.#version) this.#update();
+    return this.#copies.get(kind)!;
+  }
+
+  #update(): void {
+    const records = this.#takeRecords();
+    if (records === null) return this.#copyAll();
+    const table = this.#table, view = new DataView(records.buffer);
+    for (let at = 0; at < records.length - SLACK_BYTES;) {
+      const kind = records[at], start = at + RECORD_HEADER_BYTES;
+      at = start + view.getUint32(at + 1);
+      const name = records.slice(start, at), copy = this.#copies.get(kind)!;
+      if (table.look(kind, view, start, at) === 0) copy.delete(latin1(name));
+      else copy.set(latin1(name), { name, counts: table.counts.slice() });
+    }
+  }
+
+  /** The records since the last call, followed by slack. Null if some were overwritten. */
+  #takeRecords(): Uint8Array<ArrayBuffer> | null {
+    const ring = this.#ring;
+    let records: Uint8Array<ArrayBuffer> | null = null;
+    this.#lock.locked(() => {
+      const at = this.#readBytes % ring.length, bytes = this.#numbers[WRITTEN] - this.#readBytes;
+      this.#readBytes += bytes;
+      this.#version = this.#words[VERSION];
+      if (bytes > ring.length) return;
+      const first = ring.subarray(at, at + bytes);
+      records = new Uint8Array(bytes + SLACK_BYTES);
+      records.set(first);
+      records.set(ring.subarray(0, bytes - first.length), first.length);
+    });
+    return records;
+  }
+
+  #copyAll(): void {
+    for (const [kind, copy] of this.#copies) {
+      copy.clear();
+      for (const listed of this.#table.list(kind)) copy.set(latin1(listed.name), listed);
+    }
+  }
+}
