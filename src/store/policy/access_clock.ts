@@ -11,6 +11,8 @@ const TABLE = 32;
 const TICKS = 65_536;
 /** A turnover of the cache takes so many ticks. */
 const TURNOVER_SHIFT = 12;
+/** The most that one eviction pass advances the clock; other threads' stamps must not fall far behind. */
+const TICKS_PER_PASS_MAX = 512;
 /** Shards tell of additions in this many at once: an Atomics operation for each would be felt. */
 export const ADDED_AT_ONCE = 16;
 
@@ -47,6 +49,12 @@ export class AccessClock {
     if (added < entries >>> TURNOVER_SHIFT) return;
     Atomics.store(words, ADDED, 0);
     this.#tick();
+  }
+
+  /** `evicted` of only `entries` keys were evicted. So few additions would not advance the clock enough to order them. */
+  noteEvicted(evicted: number, entries: number): void {
+    const ticks = Math.min(TICKS_PER_PASS_MAX, (evicted << TURNOVER_SHIFT) / entries);
+    for (let i = 0; i < ticks; i++) this.#tick();
   }
 
   /** Seconds since that tick began, 0 at least. */

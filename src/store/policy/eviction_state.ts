@@ -8,12 +8,14 @@
 //   10, 11   float64: of the entries let go, those that were not admitted
 //   12, 13   float64: entries that were admitted in the place of another
 //   14, 15   the bucket up to which clocks were looked at lest they wrap, and the tick at which that was
+//   16       in the first shard: SIEVE's hand across shards, as a tick plus 1; 0 is at the oldest key
 import { SIEVE_WORDS } from "./sieve_hand.ts";
 
 export const HAND = 2;
 export const CLOCK_MEANING = 3;
 export const WALK_BUCKET = 14;
 export const WALK_TICK = 15;
+export const POOL_HAND = 16;
 const SHARD_WORDS = SIEVE_WORDS;
 const EVICTED = 0;
 const REJECTED = 5;

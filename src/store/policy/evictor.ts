@@ -1,6 +1,6 @@
 // Lets entries go when memory is short: how many, in which shard, and how memory is won back from them.
 //
-// Which one goes next says `victim_choice.ts`. It knows neither commands nor the log: who is to be told is a sink.
+// Which one goes next says `victim_choice.ts`, or `victim_pool.ts` if there are few. It knows neither commands nor the log: who is to be told is a sink.
 import {
   ALLKEYS_LRU,
   BY_FREQUENCY,
@@ -19,12 +19,12 @@ import {
   oldestPages,
   startOfPage,
 } from "../memory/arena.ts";
-import { nextBucketWord, slotOfRef } from "../buckets/bucket_index.ts";
+import { nextBucketWord, slotOfHash, slotOfRef } from "../buckets/bucket_index.ts";
 import { tellRecord } from "../change_hook.ts";
 import { removeAt } from "../entries.ts";
 import * as L from "../layout.ts";
 import { ownerSlot } from "../memory/part_owner.ts";
-import { isBlock, isExpired, keyBytesOf, mayHaveParts, typeOf } from "../record.ts";
+import { expiresAtMsOf, isBlock, isExpired, keyBytesOf, mayHaveParts, typeOf } from "../record.ts";
 import { hasRemnants } from "../memory/remnants.ts";
 import type { Shard } from "../shard.ts";
 import { isHeld, isHolding } from "../shard_lock.ts";
@@ -36,6 +36,7 @@ import { valueTypeOf } from "../value_types.ts";
 import { rejuvenateClocks } from "./clock_walk.ts";
 import { CLOCK_MEANING, type EvictionState } from "./eviction_state.ts";
 import { type Choice, chooseStalest, chooseVictim } from "./victim_choice.ts";
+import { type Candidate, candidateCount, hasFewCandidates, VictimPool } from "./victim_pool.ts";
 import { mutating } from "../mutation.ts";
 
 /** Let go at once when a write finds no memory, so that the next ones find some. */
@@ -69,6 +70,11 @@ const RECLAIM_SPARE_PAGES = 4;
 
 /** Parts of removed values that are freed at once where memory is short: a little more than the most that is wanted. */
 const PARTS_PER_HOLD = 512;
+
+/** A large value takes at most this part of a shard's keys, as a power of two, before the next shard has its turn. */
+const SHARE_PER_HOLD_SHIFT = 4;
+/** Pages that are compacted after one eviction from the pool. */
+const COMPACTIONS_PER_VICTIM = 16;
 
 /** All entries may go. */
 export const NONE_SPARED: readonly number[] = [];
@@ -135,7 +141,8 @@ export class Evictor {
 
   /**
    * Makes room in a shard whose lock for changes is held, for a write that found none; `tries` says how often it has
-   * been called for the same write, and with it the effort grows. False: nothing could be done.
+   * been called for the same write, and with it the effort grows. False: nothing could be done in this
+   * shard, and the caller is to try `reclaim()`.
    */
   makeRoom(shard: Shard, tries: number): boolean {
     return mutating(() => this.#makeRoom(shard, tries));
@@ -144,6 +151,7 @@ export class Evictor {
   #makeRoom(shard: Shard, tries: number): boolean {
     if (freeRemnants(shard, PARTS_PER_HOLD) > 0) return true;
     if (this.#by.policy === NO_EVICTION) return false;
+    if (hasFewCandidates(this.#store.shards, this.#by.policy)) return false;
     const victims = tries === 0 ? this.#atOnce(shard, VICTIMS_PER_WRITE) : VICTIMS_PER_TRY;
     let removed = this.evict(shard, victims, FREED_PER_HOLD_UNITS);
     if (this.isStarved) return false;
@@ -197,13 +205,92 @@ export class Evictor {
   }
 
   #reclaim(pages: number, isReserved: boolean, isWithin: boolean): boolean {
-    return mutating(() => this.#reclaimInRounds(pages, isReserved, isWithin));
+    const hasFew = hasFewCandidates(this.#store.shards, this.#by.policy);
+    return mutating(() =>
+      (hasFew && this.#reclaimAcrossShards(pages, isReserved, isWithin)) ||
+      this.#reclaimInRounds(pages, isReserved, isWithin)
+    );
+  }
+
+  #reclaimAcrossShards(pages: number, isReserved: boolean, isWithin: boolean): boolean {
+    const { account } = this.#store, units = pages * L.PAGE_ACCOUNT_UNITS;
+    const hasRoom = () => isReserved ? account.reserve(units) : account.hasRoom(units);
+    // Between keys that must stay, evictions may never free a whole page. The write tries the free slots first.
+    const victimsMax = isVolatile(this.#by.policy) ? pages * VICTIMS_PER_WRITE : Infinity;
+    let isFreed = false;
+    for (let round = 0; round < ROUNDS_MIN + pages; round++) {
+      if (this.#evictAcrossShards(hasRoom, victimsMax, isWithin)) isFreed = true;
+      if (!this.isStarved || isWithin) break;
+      this.#sink!.awaitRoom();
+    }
+    return isFreed;
+  }
+
+  /** Evicts in the policy's order over all shards, until `hasRoom()`. Returns whether anything was freed. */
+  #evictAcrossShards(hasRoom: () => boolean, victimsMax: number, isWithin: boolean): boolean {
+    const { shards, accessClock, eviction } = this.#store;
+    const pool = new VictimPool(this.#by, accessClock.tick, eviction[0].words);
+    this.isStarved = false;
+    let isFreed = false, removed = 0;
+    for (const shard of shards) {
+      this.#withLock(shard, isWithin, () => {
+        this.#adoptPolicy(shard);
+        pool.add(shard);
+        return true;
+      });
+      if (hasRemnants(shard) && this.#freePages(shard, hasRoom, isWithin)) isFreed = true;
+    }
+    const { size } = pool;
+    while (removed < victimsMax && !this.isStarved && !(isFreed && hasRoom())) {
+      const victim = pool.take();
+      if (victim === null) break;
+      if (!this.#withLock(victim.shard, isWithin, () => this.#removeCandidate(victim))) continue;
+      removed++;
+      isFreed = true;
+      this.#freePages(victim.shard, hasRoom, isWithin);
+    }
+    if (removed > 0) accessClock.noteEvicted(removed, size);
+    return isFreed;
+  }
+
+  /** False if the key is gone by now or must stay. */
+  #removeCandidate({ shard, hash }: Candidate): boolean {
+    const { policy, nowMs } = this.#by, onlyExpiring = isVolatile(policy);
+    let slot = slotOfHash(shard, hash);
+    if (slot === 0) return false;
+    if (onlyExpiring && expiresAtMsOf(shard, shard.buckets[slot + L.BUCKET_REFS]) === 0) {
+      return false;
+    }
+    if (this.#by.isAdmitting && isAdmitting(shard)) {
+      slot = contest(shard, this.#store.eviction[shard.number], slot, onlyExpiring, nowMs);
+    }
+    return this.#remove(shard, slot);
+  }
+
+  /** Turns what removed keys have left in a shard into free pages, until `hasRoom()`. Returns whether it did any work. */
+  #freePages(shard: Shard, hasRoom: () => boolean, isWithin: boolean): boolean {
+    let compactions = 0, steps = 0;
+    const step = () =>
+      freeRemnants(shard, PARTS_PER_HOLD) > 0 ||
+      (compactions++ < COMPACTIONS_PER_VICTIM && this.#compact(shard, MOVES_PER_HOLD) > 0);
+    while (!hasRoom() && this.#withLock(shard, isWithin, step)) steps++;
+    return steps > 0;
+  }
+
+  /** Returns `change()`, called with the shard locked, or false if a transaction cannot get the lock. */
+  #withLock(shard: Shard, isWithin: boolean, change: () => boolean): boolean {
+    if (isWithin) return this.#holdBeside(shard) && change();
+    this.#store.lockChange(shard);
+    const result = change();
+    this.#sink?.publish();
+    this.#store.unlockChange(shard);
+    return result;
   }
 
   #reclaimInRounds(pages: number, isReserved: boolean, isWithin: boolean): boolean {
     const { shards, account } = this.#store, units = pages * L.PAGE_ACCOUNT_UNITS;
     const rounds = ROUNDS_MIN + pages * 2;
-    let removed = 0;
+    let removed = 0, freedUnits = 0;
     for (let round = 0; round < rounds; round++) {
       const before = removed;
       let entries = 0;
@@ -215,10 +302,14 @@ export class Evictor {
         if (!isWithin) this.#store.lockChange(shard);
         else if (!this.#holdBeside(shard)) continue;
         const used = usedUnits(shard.words);
-        if (left > 0) removed += this.evict(shard, VICTIMS_PER_HOLD, left);
+        const share = Math.max(1, candidateCount(shard, this.#by.policy) >>> SHARE_PER_HOLD_SHIFT);
+        if (left > 0) removed += this.evict(shard, Math.min(share, VICTIMS_PER_HOLD), left);
+        freedUnits += used - usedUnits(shard.words);
         left -= used - usedUnits(shard.words);
         if (round > 0) removed += this.#compact(shard, MOVES_PER_HOLD);
-        if (round > 1 && !account.hasRoom(units)) removed += this.#emptyPage(shard);
+        // Emptying a page ignores the policy's order, so small shards first evict in order as much as is wanted.
+        const isOrderSpent = share >= VICTIMS_PER_HOLD || freedUnits >= pages * L.PAGE_UNITS;
+        if (round > 1 && isOrderSpent && !account.hasRoom(units)) removed += this.#emptyPage(shard);
         if (!isWithin) {
           this.#sink?.publish();
           this.#store.unlockChange(shard);
@@ -269,6 +360,13 @@ export class Evictor {
       !account.hasRoom(0) || !account.hasRoom(L.PAGE_ACCOUNT_UNITS) &&
         words[L.FREE_SLOT_UNITS] < (words[L.SLAB_PAGES] * L.PAGE_UNITS) >>> AHEAD_HIGH_SHIFT;
     if (account.hasRoom(L.PAGE_ACCOUNT_UNITS)) return false;
+    if (hasFewCandidates(this.#store.shards, this.#by.policy)) {
+      // Each key is a large part of the cache, so none is evicted before it has to be.
+      const fits = () => account.hasRoom(0);
+      if (fits()) return false;
+      if (mutating(() => this.#evictAcrossShards(fits, VICTIMS_PER_HOLD, false))) return !fits();
+      if (this.isStarved) return false;
+    }
     const low = (words[L.SLAB_PAGES] * L.PAGE_UNITS) >>> AHEAD_LOW_SHIFT;
     if (account.hasRoom(0) && words[L.FREE_SLOT_UNITS] >= low) return false;
     for (let holds = 0; holds < HOLDS_PER_TURN && isShort(); holds++) {
@@ -298,9 +396,7 @@ export class Evictor {
     const state = this.#store.eviction[shard.number], usedMin = usedUnits(shard.words) - unitsMax;
     // What was removed before comes first.
     if (freeRemnants(shard, PARTS_PER_HOLD) > 0 && usedUnits(shard.words) <= usedMin) return 1;
-    this.#adoptClocks(shard);
-    if (this.#by.isAdmitting !== isAdmitting(shard)) setAdmitting(shard, this.#by.isAdmitting);
-    if (this.#by.isAdmitting) tendAdmission(shard);
+    this.#adoptPolicy(shard);
     const kind = clockKindOf(this.#by.policy, this.#by.isAdmitting);
     this.#by.tick = this.#store.accessClock.tick;
     this.#by.stamp = accessStamp(kind, this.#by.tick, false);
@@ -319,6 +415,13 @@ export class Evictor {
       else if (this.isStarved) break;
     }
     return removed;
+  }
+
+  /** Brings a locked shard's clocks and sketch up to date before victims are chosen. */
+  #adoptPolicy(shard: Shard): void {
+    this.#adoptClocks(shard);
+    if (this.#by.isAdmitting !== isAdmitting(shard)) setAdmitting(shard, this.#by.isAdmitting);
+    if (this.#by.isAdmitting) tendAdmission(shard);
   }
 
   /** The sketch's growing and ageing, and a change of whether there is one; takes the shard's lock if it is time. */

@@ -1,0 +1,167 @@
+// Eviction order across all shards, for a cache with few evictable keys.
+//
+// With many keys, each shard is a fair sample of the cache and can evict on its own. With few, the oldest key of a shard may be
+// the newest of the cache. The pool then lists the evictable keys of all shards and ranks them together.
+import {
+  ALLKEYS_RANDOM,
+  BY_FREQUENCY,
+  BY_SEGMENT,
+  BY_VISITS,
+  clockKindOf,
+  isVolatile,
+  VOLATILE_RANDOM,
+  VOLATILE_TTL,
+} from "../../config/eviction_policies.ts";
+import { clockOf, nextBucketWord } from "../buckets/bucket_index.ts";
+import { nextBucketUntil } from "../buckets/expiry_index.ts";
+import * as L from "../layout.ts";
+import { expiresAtMsOf } from "../record.ts";
+import type { Shard } from "../shard.ts";
+import { accessStamp, nextRandom, staleness, unprotect } from "./access.ts";
+import { POOL_HAND } from "./eviction_state.ts";
+import type { Choice } from "./victim_choice.ts";
+
+/** The pool is used up to this mean number of evictable keys per shard. */
+const KEYS_PER_SHARD_MAX = 64;
+/** Buckets read per shard. A mostly empty index can be far larger than its keys need. */
+const BUCKETS_MAX = 4096;
+const TICK_MASK = 0xffff;
+/** An access clock this far ahead was set by another thread after the ranking began. */
+const TICKS_AHEAD_MAX = 4096;
+/** Greater than any difference of ages: separates the laps of SIEVE's hand, and protected keys from the others. */
+const TIER = 2 ** 17;
+/** Under admission, at most this share of the keys is protected. */
+const PROTECTED_SHARE_MAX = 0.8;
+
+export interface Candidate {
+  readonly shard: Shard;
+  readonly hash: number;
+  /** Where it was when it was listed. Once the shard is unlocked, only good for its access clock. */
+  readonly slot: number;
+  readonly cell: number;
+  /** In ticks. */
+  readonly age: number;
+  /** The highest rank is evicted first. */
+  rank: number;
+}
+
+/** How many keys of a shard the policy may evict. */
+export function candidateCount(shard: Shard, policy: number): number {
+  if (!isVolatile(policy)) return shard.words[L.ENTRIES];
+  let count = 0;
+  for (let i = 0; i < L.DB_EXPIRING - L.DB_ENTRIES; i++) count += shard.words[L.DB_EXPIRING + i];
+  return count;
+}
+
+/** Whether the policy has so few keys to choose from that they must be ranked across shards. Takes no lock. */
+export function hasFewCandidates(shards: readonly Shard[], policy: number): boolean {
+  if (shards.length === 1) return false;
+  let left = shards.length * KEYS_PER_SHARD_MAX;
+  for (let i = 0; i < shards.length && left >= 0; i++) left -= candidateCount(shards[i], policy);
+  return left >= 0;
+}
+
+/** The candidates of one eviction pass. */
+export class VictimPool {
+  readonly #candidates: Candidate[] = [];
+  readonly #by: Choice;
+  readonly #kind: number;
+  /** The first shard's eviction state, which holds SIEVE's hand. Races between threads only move the hand. */
+  readonly #state: Int32Array;
+  readonly #handAge: number;
+
+  constructor(by: Choice, tick: number, state: Int32Array) {
+    this.#kind = clockKindOf(by.policy, by.isAdmitting);
+    this.#by = { ...by, tick, stamp: accessStamp(this.#kind, tick, false) };
+    this.#state = state;
+    this.#handAge = state[POOL_HAND] === 0 ? Infinity : this.#ageOf(state[POOL_HAND] - 1);
+  }
+
+  get size(): number {
+    return this.#candidates.length;
+  }
+
+  /** Lists the evictable keys of a shard, whose lock is held. */
+  add(shard: Shard): void {
+    const { buckets, clocks } = shard, count = shard.words[L.BUCKETS];
+    const onlyExpiring = isVolatile(this.#by.policy);
+    for (let bucket = 0, read = 0; read < BUCKETS_MAX; bucket++, read++) {
+      if (onlyExpiring && bucket < count) bucket = nextBucketUntil(shard, bucket, count, Infinity);
+      if (bucket >= count) return;
+      let base = L.BUCKET_BASE + bucket * L.BUCKET_WORDS;
+      for (; base !== 0; base = nextBucketWord(shard, base)) {
+        for (let slot = base; slot < base + L.BUCKET_SLOTS; slot++) {
+          const ref = buckets[slot + L.BUCKET_REFS];
+          if (ref === 0) break;
+          const expiresAtMs = onlyExpiring ? expiresAtMsOf(shard, ref) : Infinity;
+          if (expiresAtMs === 0) continue;
+          const cell = clocks[clockOf(slot)], age = this.#ageOf(cell);
+          const rank = this.#rankOf(cell, age, expiresAtMs);
+          this.#candidates.push({ shard, hash: buckets[slot], slot, cell, age, rank });
+        }
+      }
+    }
+  }
+
+  /** Removes and returns the key to evict next, or null if none is left. */
+  take(): Candidate | null {
+    const candidates = this.#candidates;
+    if (candidates.length === 0) return null;
+    if (this.#kind === BY_SEGMENT) this.#limitProtected();
+    let best = 0;
+    for (let i = 1; i < candidates.length; i++) {
+      if (candidates[i].rank > candidates[best].rank) best = i;
+    }
+    const victim = candidates[best];
+    candidates[best] = candidates[candidates.length - 1];
+    candidates.pop();
+    if (this.#kind === BY_VISITS) this.#moveHand(victim);
+    return victim;
+  }
+
+  #ageOf(cell: number): number {
+    const hasFlag = this.#kind === BY_VISITS || this.#kind === BY_SEGMENT;
+    const tick = hasFlag ? cell & ~1 : cell;
+    return ((this.#by.tick - tick + TICKS_AHEAD_MAX) & TICK_MASK) - TICKS_AHEAD_MAX;
+  }
+
+  #rankOf(cell: number, age: number, expiresAtMs: number): number {
+    const { policy, nowMs, stamp } = this.#by;
+    if (expiresAtMs <= nowMs) return Infinity;
+    if (policy === VOLATILE_TTL) return -expiresAtMs;
+    if (policy === ALLKEYS_RANDOM || policy === VOLATILE_RANDOM) return nextRandom();
+    switch (this.#kind) {
+      case BY_FREQUENCY: {
+        const periodsAhead = ((cell >>> 8) - (stamp >>> 8)) & 0xff;
+        const isAhead = periodsAhead <= TICKS_AHEAD_MAX >>> 8;
+        return staleness(isAhead ? (stamp & 0xff00) | (cell & 0xff) : cell, stamp);
+      }
+      case BY_VISITS:
+        // The hand reaches a key behind it one lap later, and spares a visited key for one more lap.
+        return age - TIER * ((age > this.#handAge ? 1 : 0) + (cell & 1));
+      case BY_SEGMENT:
+        return age - TIER * (cell & 1);
+      default:
+        return age;
+    }
+  }
+
+  /** Moves SIEVE's hand to the victim, and clears the visited bit of the keys on its way. */
+  #moveHand(victim: Candidate): void {
+    let isNewest = true;
+    for (const { shard, slot, cell, age, rank } of this.#candidates) {
+      if (age < victim.age) isNewest = false;
+      if ((cell & 1) !== 0 && rank + TIER > victim.rank) shard.clocks[clockOf(slot)] &= ~1;
+    }
+    this.#state[POOL_HAND] = isNewest ? 0 : (victim.cell & ~1) + 1;
+  }
+
+  /** Demotes the least recently used protected key if too many are protected. */
+  #limitProtected(): void {
+    const guarded = this.#candidates.filter(({ rank }) => rank < -TICKS_AHEAD_MAX);
+    if (guarded.length <= this.#candidates.length * PROTECTED_SHARE_MAX) return;
+    const oldest = guarded.reduce((a, b) => b.age > a.age ? b : a);
+    unprotect(oldest.shard, oldest.slot, this.#by.stamp);
+    oldest.rank = 0;
+  }
+}
