@@ -28,13 +28,23 @@ export function listenTls(
 
 /** Node's listener accepts unusable certificates and then fails every handshake, so they are checked first. */
 function checkCertificates(cert: string, key: string, ca: string): void {
-  const certified = parsed("--tls-cert-file", () => new X509Certificate(cert).publicKey);
-  const owned = parsed("--tls-key-file", () => createPublicKey(key));
-  parsed("--tls-ca-cert-file", () => new X509Certificate(ca));
+  const certified = parsed(
+    "--tls-cert-file",
+    () => new X509Certificate(firstBlock(cert, "CERTIFICATE")).publicKey,
+  );
+  const owned = parsed("--tls-key-file", () => createPublicKey(firstBlock(key, "PRIVATE KEY")));
+  parsed("--tls-ca-cert-file", () => firstBlock(ca, "CERTIFICATE"));
   const format = { type: "spki", format: "pem" } as const;
   if (certified.export(format) !== owned.export(format)) {
     throw new Error("the certificate in --tls-cert-file does not match the key in --tls-key-file");
   }
+}
+
+/** A PEM file may hold other blocks too, such as EC parameters before a key, or the key before its certificate. */
+function firstBlock(pem: string, label: string): string {
+  const block = new RegExp(`-----BEGIN ([A-Z ]*${label})-----[^]*?-----END \\1-----`).exec(pem);
+  if (block === null) throw new Error(`it has no ${label} block`);
+  return `${block[0]}\n`;
 }
 
 function parsed<T>(flag: string, parse: () => T): T {

@@ -57,7 +57,7 @@ Deno.test({
       await assert.rejects(listen({ key: otherKey }, "yes"), /does not match the key/);
       await assert.rejects(listen({ key: otherKey }, "optional"), /does not match the key/);
       await assert.rejects(listen({ ca: key }, "yes"), /cannot parse --tls-ca-cert-file/);
-      await listen({ cert: cert + ca }, "yes");
+      await listen({ cert: key + cert + ca, key: cert + key }, "yes");
     } finally {
       await Deno.remove(folder, { recursive: true });
     }
