@@ -41,8 +41,8 @@ export const RECLAIM_PAUSE_MS = 100;
 /** Appended under the lock without more ado; a copy of this size takes about 50 µs. */
 export const APPEND_LOCKED_BYTES_MAX = 262_144;
 
-/** The name of a hash's field: what one segment takes beside its head, and what stands for a value outside. */
-export const FIELD_NAME_BYTES_MAX = 15_360;
+/** The longest field name or member that is stored in its segment; longer ones are stored outside, like long values. */
+export const INLINE_NAME_BYTES_MAX = 15_360;
 
 /** The longest value that SET IFEQ compares with: under the lock, for about 0.3 ms. */
 export const COMPARE_BYTES_MAX = 262_144;

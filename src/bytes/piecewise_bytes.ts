@@ -93,6 +93,19 @@ export function startsWith(from: PiecewiseBytes, bytes: Uint8Array): boolean {
   return true;
 }
 
+/** Compares the first `count` bytes of two values: negative if those of `a` sort first. */
+export function comparePieces(a: PiecewiseBytes, b: PiecewiseBytes, count: number): number {
+  for (let at = 0; at < count;) {
+    const first = a.piece(at, count - at), second = b.piece(at, first.length);
+    if (!areEqual(second, first)) {
+      const i = second.findIndex((byte, i) => byte !== first[i]);
+      return first[i] - second[i];
+    }
+    at += second.length;
+  }
+  return 0;
+}
+
 /** Word by word where both begin with one, which takes a quarter of the time. */
 function areEqual(a: Uint8Array, b: Uint8Array): boolean {
   const count = a.length, words = ((a.byteOffset | b.byteOffset) & 3) === 0 ? count >>> 2 : 0;

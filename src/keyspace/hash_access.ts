@@ -1,16 +1,27 @@
 // Writes to hashes: `c.hash`. `commit()` logs all changes of one command together.
-import { BAD_FORMAT, fieldNameTooLong } from "../protocol/error_replies.ts";
-import { FIELD_NAME_BYTES_MAX } from "../limits.ts";
-import { type ChangeEvent, entries, KEEP_EXPIRY, mutating, TYPE_HASH } from "../store/store.ts";
+import { BAD_FORMAT } from "../protocol/error_replies.ts";
+import {
+  type ChangeEvent,
+  entries,
+  isOutsideName,
+  KEEP_EXPIRY,
+  mutating,
+  NameReservation,
+  TYPE_HASH,
+} from "../store/store.ts";
 import type { KeyAccess } from "./key_access.ts";
 import type { HashFields } from "../rdb/hash.ts";
 import { isStaged } from "./large_arguments.ts";
+import { hasLogSpaceForNames } from "./long_names.ts";
 import type { Staging } from "./staging.ts";
 import { EXPIRES, GONE, HashChanges, MADE, SET } from "./hash_changes.ts";
 import { HashReading, LOG_BYTES_PER_FIELD } from "./hash_reading.ts";
 import { PaddedBytes } from "./padded_bytes.ts";
 
 export { KEEP_EXPIRY };
+
+/** The distance between the value arguments of a command. */
+const PAIR_STEP = 2;
 
 /** The shard must be locked for writing. */
 export class HashAccess extends HashReading {
@@ -21,6 +32,7 @@ export class HashAccess extends HashReading {
   readonly #value = new PaddedBytes();
   /** Long values that `admitPairs()` has allocated ahead: argument, length and reference of each. */
   readonly #ahead: number[] = [];
+  readonly #names = new NameReservation();
 
   constructor(c: KeyAccess, readonly staging: Staging) {
     super(c);
@@ -29,14 +41,17 @@ export class HashAccess extends HashReading {
 
   /**
    * Like `find()`, but deletes expired keys and fields, and counts nothing. The first `set()` creates a missing hash.
+   * `hasValues`: the arguments end in field-value pairs.
    */
-  findForChange(keyIndex: number): number {
+  findForChange(keyIndex: number, hasValues = false): number {
     const c = this.c, hash = this.hash;
     this.exists = false;
     this.isNew = false;
     this.#changes.clear();
     const ref = c.findOfTypeForChange(keyIndex, TYPE_HASH);
-    if (ref <= 0) return ref;
+    this.#names.clear();
+    if (ref < 0 || !hasLogSpaceForNames(c, hasValues)) return -1;
+    if (ref === 0) return 0;
     const { hash: keyHash } = c.key(keyIndex);
     hash.openForChange(c.shard, ref, c.shard.slot, keyHash, c.nowMs);
     if (hash.isDue) {
@@ -74,11 +89,15 @@ export class HashAccess extends HashReading {
     let words = 0, wordsEach = 0, hasLong = false;
     for (let at = first; at < end; at += 2) {
       const nameBytes = argEnd[at] - argStart[at], valueBytes = argEnd[at + 1] - argStart[at + 1];
-      if (!this.#isShort(nameBytes) || !isStaged(c, this.staging, at + 1 - c.first)) return false;
+      if (!isStaged(c, this.staging, at + 1 - c.first, PAIR_STEP)) return false;
       const each = hash.wordsFor(nameBytes, valueBytes, expires);
       words += each;
       if (each > wordsEach) wordsEach = each;
       if (hash.isLong(nameBytes, valueBytes)) hasLong = true;
+      if (isOutsideName(nameBytes) && !this.findField(at - c.first)) {
+        this.#names.add(nameBytes);
+        hasLong = true;
+      }
     }
     if (!this.exists) return this.#make(keyIndex, words);
     if (hash.hasRoom(words) && !hasLong) return true;
@@ -109,8 +128,8 @@ export class HashAccess extends HashReading {
 
   #admit(words: number, wordsEach: number, fields: number): boolean {
     if (words === 0) return true;
-    this.#hasRoom = this.hash.makeRoom(words, wordsEach, fields);
-    return this.#hasRoom || this.c.wantMemory(words * 4);
+    this.#hasRoom = this.hash.makeRoom(words, wordsEach, fields, this.#names.pages);
+    return this.#hasRoom || this.c.wantMemory(words * 4 + this.#names.bytes);
   }
 
   /** Creates a hash for `commit()` to link. Returns false if out of memory. */
@@ -121,12 +140,6 @@ export class HashAccess extends HashReading {
     }
     this.isNew = true;
     return true;
-  }
-
-  #isShort(nameBytes: number): boolean {
-    if (nameBytes <= FIELD_NAME_BYTES_MAX) return true;
-    this.c.reply.error(fieldNameTooLong(nameBytes, FIELD_NAME_BYTES_MAX));
-    return false;
   }
 
   /** Allocates the long value that follows the field name at `at`. Returns false if out of memory. */
@@ -226,8 +239,7 @@ export class HashAccess extends HashReading {
     const c = this.c, { batch } = c, at = c.first + fieldIndex, hash = this.hash;
     const start = batch.argStart[at], end = batch.argEnd[at];
     const valueBytes = valueEnd - valueStart;
-    if (!this.#isShort(end - start)) return -1;
-    if (valueIndex !== MADE && !isStaged(c, this.staging, valueIndex)) return -1;
+    if (valueIndex !== MADE && !isStaged(c, this.staging, valueIndex, PAIR_STEP)) return -1;
     if (!this.isOpen) {
       const words = hash.wordsFor(end - start, valueBytes, expiresAtMs > 0);
       if (!this.#make(keyIndex, words)) return -1;
@@ -248,7 +260,7 @@ export class HashAccess extends HashReading {
     );
     if (result < 0) {
       if (typeof made === "number" && made !== 0) hash.freeValue(valueBytes, made);
-      this.c.wantMemory(valueBytes);
+      this.c.wantMemory(valueBytes + Math.max(end - start, this.#names.bytes));
       this.#discard();
     } else this.#noteDone(SET, fieldIndex, valueIndex, hash.place.expiresAtMs);
     return result;
@@ -289,9 +301,9 @@ export class HashAccess extends HashReading {
     const c = this.c, hash = this.hash, { name, value } = fields;
     let words = 0, longBytes = 0;
     for (fields.rewind(); fields.next();) {
-      if (!this.#isShort(name.length)) return false;
       words += hash.wordsFor(name.length, value.length, fields.expiresAtMs !== 0);
       if (hash.isLong(name.length, value.length)) longBytes += value.length;
+      if (isOutsideName(name.length)) longBytes += name.length;
     }
     const bytes = words * 4 + longBytes;
     if (!c.hasLogSpace(bytes + fields.length * LOG_BYTES_PER_FIELD)) return false;

@@ -4,8 +4,9 @@ import { LONG_READ_BYTES, LONG_READ_ELEMENTS } from "../limits.ts";
 import { INTEGER_BYTES_MAX, parseInteger } from "../bytes/number_format.ts";
 import { joinPieces } from "../bytes/piecewise_bytes.ts";
 import type { LongBytes } from "../rdb/hash.ts";
-import { type Hash, TYPE_HASH } from "../store/store.ts";
+import { type Hash, isOutsideName, NameReader, outsideName, TYPE_HASH } from "../store/store.ts";
 import type { KeyAccess } from "./key_access.ts";
+import { replyName } from "./long_names.ts";
 
 /** Selects what `replyAll()` sends. */
 export const NAMES = 1;
@@ -29,6 +30,8 @@ export class HashReading {
    */
   #scanned = new Int32Array(5 * 16);
   readonly #scannedExpiry: number[] = [];
+  /** Holds the range of the name that `readName()` returned. */
+  readonly names = new NameReader();
   readonly #note = (hash: Hash): void => this.#noteScanned(hash);
 
   constructor(readonly c: KeyAccess) {
@@ -74,6 +77,18 @@ export class HashReading {
 
   get nameBytes(): number {
     return this.hash.place.nameBytes;
+  }
+
+  /** The name if it is stored outside its segment, and so not in `bytes`; else null. */
+  get outsideName(): LongBytes | null {
+    const { shard, place } = this.hash;
+    return isOutsideName(place.nameBytes) ? outsideName(shard, place.nameWord) : null;
+  }
+
+  /** Returns bytes that contain the name, from `names.start` to `names.end`. They are valid until the next call. */
+  readName(): Uint8Array {
+    const { shard, place } = this.hash;
+    return this.names.read(shard, place.nameWord, place.nameBytes).u8;
   }
 
   /** Only for a value that is stored inline. */
@@ -217,7 +232,7 @@ export class HashReading {
 
   replyName(): void {
     const { shard, place } = this.hash;
-    this.c.reply.bulkWords(shard.i32, shard.u8, place.nameWord * 4, place.nameBytes);
+    replyName(this.c, shard, place.nameWord, place.nameBytes);
   }
 
   replyValue(): void {
@@ -262,7 +277,7 @@ export class HashReading {
     }
     for (let index = 0; index < plain; index++) {
       hash.seeSlot(index);
-      if ((what & NAMES) !== 0) reply.bulkWords(i32, u8, place.nameWord * 4, place.nameBytes);
+      if ((what & NAMES) !== 0) replyName(this.c, hash.shard, place.nameWord, place.nameBytes);
       if ((what & VALUES) === 0) continue;
       if (place.isOutside) this.#replyOutside();
       else reply.bulkWords(i32, u8, place.valueWord * 4, place.valueBytes);
@@ -286,8 +301,8 @@ export class HashReading {
   }
 
   nameCopy(): Uint8Array<ArrayBuffer> {
-    const { shard, place: { nameWord, nameBytes } } = this.hash;
-    return copyOf(shard.u8, nameWord * 4, nameBytes);
+    const bytes = this.readName(), { start, end } = this.names;
+    return copyOf(bytes, start, end - start);
   }
 
   /** An upper bound on the size of all names, values and expiry times, plus `overhead` per field. */

@@ -9,6 +9,7 @@ import {
   type ChangeEvent,
   entries,
   INLINE_VALUE_BYTES_MAX,
+  LONG_VALUE_BYTES_MAX,
   record,
   type Shard,
   type Store,
@@ -90,7 +91,9 @@ export class KeyAccess extends KeyReader {
   /** Checks for WAL space for a value that is not among the arguments. Call it before changing anything. */
   hasLogSpace(bytes: number): boolean {
     if (this.effects === null) return true;
-    const keyBytes = this.argLength(1) + this.argLength(2) + LOG_BYTES_BESIDE;
+    // Argument 2 may be a second key. If it is a long member instead, `bytes` includes it.
+    const second = this.argLength(2) > LONG_VALUE_BYTES_MAX ? 0 : this.argLength(2);
+    const keyBytes = this.argLength(1) + second + LOG_BYTES_BESIDE;
     if (this.effects.hasRoomFor(bytes + keyBytes)) return true;
     // EXEC cannot wait. It has reserved space beforehand.
     if (this.isInTransaction) this.reply.error(OUT_OF_MEMORY);

@@ -5,17 +5,17 @@ import type { Staging } from "./staging.ts";
 
 /**
  * Whether argument `index` can be stored now. If not, requests a retry after all large arguments are staged in the
- * shard of argument 1.
+ * shard of argument 1. `step`: as in `stageLargeArguments()`.
  */
-export function isStaged(c: KeyAccess, staging: Staging, index: number): boolean {
+export function isStaged(c: KeyAccess, staging: Staging, index: number, step = 1): boolean {
   if (c.argLength(index) <= LONG_VALUE_BYTES_MAX || staging.of(index) !== null) return true;
-  return c.retry.after(() => stageLargeArguments(c, staging));
+  return c.retry.after(() => stageLargeArguments(c, staging, step));
 }
 
-/** Returns false if out of memory. */
-export function stageLargeArguments(c: KeyAccess, staging: Staging): boolean {
+/** Stages the last argument and every `step`th before it; 2 skips field names. Returns false if out of memory. */
+export function stageLargeArguments(c: KeyAccess, staging: Staging, step: number): boolean {
   const { batch, first } = c, shard = c.store.shardOf(batch.argHash[first + 1]);
-  for (let i = 2; i < c.argCount; i++) {
+  for (let i = c.argCount - 1; i >= 2; i -= step) {
     if (c.argLength(i) <= LONG_VALUE_BYTES_MAX) continue;
     if (!staging.stageArgument(batch, i, first + i, shard, c.nowMs)) return false;
   }

@@ -1,10 +1,16 @@
 // A packed list of members and scores outside the store, for intermediate results.
-import type { SortedSet } from "../store/store.ts";
+import { NameReader, type SortedSet } from "../store/store.ts";
 
 const MEMBERS_START = 16;
 const BYTES_START = 256;
 /** Members are read in whole words, past their end. */
 const SLACK_BYTES = 8;
+/** Longer members are copied faster by `set()` than by a loop. */
+const LOOP_BYTES_MAX = 48;
+/** `clear()` releases a larger buffer. */
+const KEPT_BYTES_MAX = 1_048_576;
+
+const names = new NameReader();
 
 export class ScoredMembers {
   count = 0;
@@ -12,17 +18,20 @@ export class ScoredMembers {
   bytes: Uint8Array<ArrayBuffer> = new Uint8Array(BYTES_START);
   view: DataView<ArrayBuffer> = new DataView(this.bytes.buffer);
   /** The end offset of each member. */
-  #ends = new Int32Array(MEMBERS_START);
+  #ends = new Float64Array(MEMBERS_START);
   #scores = new Float64Array(MEMBERS_START);
 
   clear(): void {
     this.count = 0;
+    if (this.bytes.length <= KEPT_BYTES_MAX) return;
+    this.bytes = new Uint8Array(BYTES_START);
+    this.view = new DataView(this.bytes.buffer);
   }
 
   add(from: Uint8Array, start: number, end: number, score: number): void {
     const { count } = this, at = this.startOf(count), to = at + end - start;
     if (count === this.#ends.length) {
-      const ends = new Int32Array(count * 2), scores = new Float64Array(count * 2);
+      const ends = new Float64Array(count * 2), scores = new Float64Array(count * 2);
       ends.set(this.#ends);
       scores.set(this.#scores);
       this.#ends = ends;
@@ -35,15 +44,21 @@ export class ScoredMembers {
       this.view = new DataView(bytes.buffer);
     }
     const { bytes } = this;
-    for (let i = start, into = at; i < end; i++) bytes[into++] = from[i];
+    if (end - start > LOOP_BYTES_MAX) bytes.set(from.subarray(start, end), at);
+    else for (let i = start, into = at; i < end; i++) bytes[into++] = from[i];
     this.#ends[count] = to;
     this.#scores[count] = score;
     this.count++;
   }
 
   /** Adds the current member of a sorted set. */
-  addFound({ shard: { u8 }, place: { word, bytes }, score }: SortedSet): void {
-    this.add(u8, word * 4, word * 4 + bytes, score);
+  addFound({ shard, place, score }: SortedSet): void {
+    const { u8 } = names.read(shard, place.word, place.bytes);
+    this.add(u8, names.start, names.end, score);
+  }
+
+  viewOf(_index: number): DataView {
+    return this.view;
   }
 
   startOf(index: number): number {
@@ -56,19 +71,6 @@ export class ScoredMembers {
 
   scoreOf(index: number): number {
     return this.#scores[index];
-  }
-
-  /** Whether a member equals these bytes. */
-  isAt(index: number, u8: Uint8Array, start: number, end: number): boolean {
-    const { bytes } = this;
-    let at = this.startOf(index);
-    if (this.#ends[index] - at !== end - start) return false;
-    while (start < end) if (bytes[at++] !== u8[start++]) return false;
-    return true;
-  }
-
-  setScore(index: number, score: number): void {
-    this.#scores[index] = score;
   }
 
   /** Compares two members by score, then by bytes. */
@@ -86,16 +88,6 @@ export class ScoredMembers {
   areInOrder(): boolean {
     for (let i = 1; i < this.count; i++) if (this.compare(i - 1, i) >= 0) return false;
     return true;
-  }
-
-  /** A sorted copy. */
-  inOrder(): ScoredMembers {
-    if (this.areInOrder()) return this;
-    const order = Array.from({ length: this.count }, (_, i) => i), sorted = new ScoredMembers();
-    for (const i of order.sort((a, b) => this.compare(a, b))) {
-      sorted.add(this.bytes, this.startOf(i), this.#ends[i], this.#scores[i]);
-    }
-    return sorted;
   }
 
   /** The total length of the members. */

@@ -1,6 +1,6 @@
 // Reads and writes sets: `c.members`. `commit()` logs all changes of one command together. Commands that read several
 // sets use `sources()`.
-import { FIELD_NAME_BYTES_MAX, LONG_READ_ELEMENTS } from "../limits.ts";
+import { LONG_READ_ELEMENTS } from "../limits.ts";
 import { INTEGER_BYTES_MAX, parseBigInteger } from "../bytes/number_format.ts";
 import type { RestoredMembers } from "../rdb/set.ts";
 import {
@@ -8,13 +8,15 @@ import {
   entries,
   type MemberSet,
   mutating,
+  NameReservation,
   NUMBERS_MAX,
   TYPE_SET,
 } from "../store/store.ts";
 import { ADD_MEMBERS, REMOVE_FIELDS } from "../wal/effect_kinds.ts";
 import type { KeyAccess } from "./key_access.ts";
+import { replyName } from "./long_names.ts";
 import type { NameList } from "./name_list.ts";
-import { BAD_FORMAT, memberTooLong } from "../protocol/error_replies.ts";
+import { BAD_FORMAT } from "../protocol/error_replies.ts";
 
 /** The most that a member takes in the WAL beyond its size in memory. */
 const LOG_BYTES_PER_MEMBER = 8;
@@ -33,6 +35,7 @@ export class SetAccess {
   #done = new Int32Array(64);
   #doneCount = 0;
   #kind = ADD_MEMBERS;
+  readonly #names = new NameReservation();
   readonly #sources: MemberSet[] = [];
 
   constructor(readonly c: KeyAccess) {
@@ -140,16 +143,16 @@ export class SetAccess {
   add(keyIndex: number, from: number, end: number): number {
     this.c.store.beginUnloggedChange();
     const c = this.c, { bytes, view, argStart, argEnd } = c.batch, { first } = c, { set } = this;
+    this.#names.clear();
     if ((!this.exists || end - from > 1) && !this.#admit(keyIndex, from, end)) return -1;
     let added = 0;
     this.#kind = ADD_MEMBERS;
     for (let i = from; i < end; i++) {
       const start = argStart[first + i], nameEnd = argEnd[first + i];
-      if (!this.#isShort(nameEnd - start)) return -1;
       const result = set.add(bytes, view, start, nameEnd);
       if (result < 0) {
         this.#discard();
-        c.wantMemory(nameEnd - start);
+        c.wantMemory(Math.max(nameEnd - start, this.#names.bytes));
         return -1;
       }
       if (result === 0) continue;
@@ -165,9 +168,9 @@ export class SetAccess {
     let members = 0, words = 0, wordsEach = 0, areNumbers = true;
     for (let i = from; i < end; i++) {
       const start = argStart[first + i], nameEnd = argEnd[first + i];
-      if (!this.#isShort(nameEnd - start)) return false;
       if (this.exists && set.has(bytes, view, start, nameEnd)) continue;
       const each = set.wordsFor(nameEnd - start);
+      this.#names.add(nameEnd - start);
       members++;
       words += each;
       if (each > wordsEach) wordsEach = each;
@@ -175,8 +178,8 @@ export class SetAccess {
     }
     if (this.exists) {
       if (members === 0) return true;
-      this.#hasRoom = set.makeRoom(members, words, wordsEach, areNumbers);
-      return this.#hasRoom || c.wantMemory(words * 4);
+      this.#hasRoom = set.makeRoom(members, words, wordsEach, areNumbers, this.#names.pages);
+      return this.#hasRoom || c.wantMemory(words * 4 + this.#names.bytes);
     }
     const key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
     const expiresAtMs = c.defaultExpiry(keyIndex);
@@ -280,23 +283,24 @@ export class SetAccess {
     this.c.store.beginUnloggedChange();
     const c = this.c, { set } = this;
     let words = 0, areNumbers = true;
+    this.#names.clear();
     for (members.rewind(); members.next();) {
       const { bytes, start, end } = members;
-      if (!this.#isShort(end - start)) return false;
       words += set.wordsFor(end - start);
+      this.#names.add(end - start);
       areNumbers &&= isNumber(bytes, start, end);
     }
-    const { count } = members;
-    if (!c.hasLogSpace(words * 4 + count * LOG_BYTES_PER_MEMBER)) return false;
+    const { count } = members, totalBytes = words * 4 + this.#names.bytes;
+    if (!c.hasLogSpace(totalBytes + count * LOG_BYTES_PER_MEMBER)) return false;
     const key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
     if (!set.prepare(shard, key, count, words, areNumbers, expiresAtMs, c.nowMs)) {
-      return c.wantMemory(words * 4);
+      return c.wantMemory(totalBytes);
     }
     for (members.rewind(); members.next();) {
       const result = set.add(members.bytes, members.view, members.start, members.end);
       if (result > 0) continue;
       set.discard();
-      if (result < 0) return c.wantMemory(words * 4);
+      if (result < 0) return c.wantMemory(totalBytes);
       c.reply.error(BAD_FORMAT);
       return false;
     }
@@ -333,7 +337,7 @@ export class SetAccess {
       for (other.rewind(); other.next();) {
         if (set.add(other.bytes, other.view, other.start, other.end) >= 0) continue;
         set.discard();
-        return c.wantMemory(bytes);
+        return c.wantMemory(others.reduce((sum, each) => sum + each.bytesBound(0), bytes));
       }
     }
     if (c.hasLogSpace(set.bytesBound(LOG_BYTES_PER_MEMBER))) this.#link(keyIndex);
@@ -364,17 +368,13 @@ export class SetAccess {
     if (this.isNew) this.set.discard();
     this.isNew = false;
   }
-
-  #isShort(nameBytes: number): boolean {
-    if (nameBytes <= FIELD_NAME_BYTES_MAX) return true;
-    this.c.reply.error(memberTooLong(nameBytes, FIELD_NAME_BYTES_MAX));
-    return false;
-  }
 }
 
-/** Replies with the current member of a set or a name list. */
-export function replyMember(c: KeyAccess, { memory, start, end }: MemberSet | NameList): void {
-  c.reply.bulkWords(memory.i32, memory.u8, start, end - start);
+/** Replies with the current member of a set. */
+export function replyMember(c: KeyAccess, set: MemberSet): void {
+  const { start, end } = set;
+  if (set.outside !== null) return replyName(c, set.shard, set.nameWord, end - start);
+  c.reply.bulkWords(set.memory.i32, set.memory.u8, start, end - start);
 }
 
 function isNumber(bytes: Uint8Array, start: number, end: number): boolean {

@@ -1,9 +1,16 @@
 // Reads and writes sorted sets through a cursor: `c.sortedSet`. `commit()` logs all changes of one command together.
-import { FIELD_NAME_BYTES_MAX } from "../limits.ts";
-import { type ChangeEvent, record, type SortedSet, TYPE_SORTED_SET } from "../store/store.ts";
+import {
+  type ChangeEvent,
+  isOutsideName,
+  NameReservation,
+  record,
+  type SortedSet,
+  TYPE_SORTED_SET,
+} from "../store/store.ts";
 import { REMOVE_FIELDS, SET_SCORES } from "../wal/effect_kinds.ts";
 import type { KeyAccess } from "./key_access.ts";
-import { memberTooLong } from "../protocol/error_replies.ts";
+import { hasLogSpaceForNames, replyName } from "./long_names.ts";
+import { MemberRefs } from "./member_refs.ts";
 import { ScoredMembers } from "./scored_members.ts";
 
 /** The most that a member takes in the WAL beyond its size in memory. */
@@ -24,6 +31,7 @@ export class SortedSetAccess {
   /** The members of an existing sorted set that were scored, and those that were removed. */
   readonly #scored = new ScoredMembers();
   readonly #gone = new ScoredMembers();
+  readonly #names = new NameReservation();
   readonly #sources: SortedSet[] = [];
 
   constructor(readonly c: KeyAccess) {
@@ -59,12 +67,12 @@ export class SortedSetAccess {
     return this.set.find(batch.view, batch.argStart[at], batch.argEnd[at]);
   }
 
-  /** Copies `count` members, from a rank on, to `members`. */
-  collect(from: number, count: number, members: ScoredMembers): void {
+  /** Appends `count` members, from rank `from` on. */
+  collect(from: number, count: number, members: MemberRefs): void {
     const { set } = this;
     set.seekRank(from);
     for (let left = count; left > 0; left--) {
-      members.addFound(set);
+      members.addFound(set, set.score);
       if (!set.next()) return;
     }
   }
@@ -77,7 +85,7 @@ export class SortedSetAccess {
   /** Replies with the current member. */
   replyMember(): void {
     const { shard, place } = this.set;
-    this.c.reply.bulkWords(shard.i32, shard.u8, place.word * 4, place.bytes);
+    replyName(this.c, shard, place.word, place.bytes);
   }
 
   /** An upper bound on the WAL size of the sorted set that the context found. Needs the lock. */
@@ -95,6 +103,7 @@ export class SortedSetAccess {
     this.#isNew = false;
     this.#scored.clear();
     this.#gone.clear();
+    if (ref >= 0 && !hasLogSpaceForNames(c)) return -1;
     if (ref > 0) {
       this.set.openForChange(c.shard, ref, c.shard.slot, c.batch.argHash[c.first + keyIndex]);
     }
@@ -106,25 +115,20 @@ export class SortedSetAccess {
    */
   admit(keyIndex: number, from: number, step: number, scores: readonly number[]): boolean {
     this.c.store.beginUnloggedChange();
-    const c = this.c, { set } = this, count = scores.length;
+    const c = this.c, { set } = this, count = scores.length, names = this.#names;
+    names.clear();
+    if (count === 1) return true;
     let words = 0, width = 0;
     for (let i = 0, index = from; i < count; i++, index += step) {
       const bytes = c.argLength(index);
-      if (!this.#isShort(bytes)) return false;
-      if (count === 1) return true;
+      if (isOutsideName(bytes) && !this.findMember(index)) names.add(bytes);
       words += set.wordsFor(bytes, 0);
       width = Math.max(width, set.widthFor(scores[i]));
     }
     words += count * width;
     if (!this.exists) return this.#make(keyIndex, words, count);
-    this.#hasRoom = set.makeRoom(words, count, width);
-    return this.#hasRoom || this.c.wantMemory(words * 4);
-  }
-
-  #isShort(bytes: number): boolean {
-    if (bytes <= FIELD_NAME_BYTES_MAX) return true;
-    this.c.reply.error(memberTooLong(bytes, FIELD_NAME_BYTES_MAX));
-    return false;
+    this.#hasRoom = set.makeRoom(words, count, width, names.pages);
+    return this.#hasRoom || this.c.wantMemory(words * 4 + names.bytes);
   }
 
   #make(keyIndex: number, words: number, members: number): boolean {
@@ -144,7 +148,14 @@ export class SortedSetAccess {
       if (!this.#make(keyIndex, set.wordsFor(bytes, set.widthFor(score)), 1)) return false;
       this.findMember(index);
     }
-    if (!set.add(score)) return this.c.wantMemory(bytes);
+    if (!set.add(score)) {
+      // The key stays missing, instead of getting only the members so far.
+      if (this.#isNew) {
+        set.discard();
+        this.#isNew = this.#hasChanged = false;
+      }
+      return this.c.wantMemory(Math.max(bytes, this.#names.bytes));
+    }
     this.#noteScored(index, score);
     return true;
   }
@@ -202,7 +213,7 @@ export class SortedSetAccess {
   cutRange(keyIndex: number, from: number, count: number, event: ChangeEvent): boolean {
     const { set, c } = this, left = set.count - count;
     if (count >= MANY_MEMBERS && left > 0 && left * REMOVED_PER_ADDED < count) {
-      const kept = new ScoredMembers();
+      const kept = new MemberRefs(c.store, left);
       if (from > 0) this.collect(0, from, kept);
       if (from < left) this.collect(from + count, left - from, kept);
       if (this.putWhole(keyIndex, kept, record.expiresAtMsOf(c.shard, set.ref))) {
@@ -293,19 +304,18 @@ export class SortedSetAccess {
    */
   putWhole(
     keyIndex: number,
-    members: ScoredMembers,
+    members: ScoredMembers | MemberRefs,
     expiresAtMs: number,
     areDifferent = true,
   ): boolean {
     this.c.store.beginUnloggedChange();
-    const c = this.c, { set } = this, { count, view } = members, key = c.key(keyIndex);
+    const c = this.c, { set } = this, { count } = members, key = c.key(keyIndex);
     const bytes = members.lengthBytes + count * LOG_BYTES_PER_MEMBER;
     if (!c.hasLogSpace(bytes)) return false;
     const shard = c.store.shardOf(key.hash);
     let words = 0, width = 0;
     for (let i = 0; i < count; i++) {
       const memberBytes = members.endOf(i) - members.startOf(i);
-      if (!this.#isShort(memberBytes)) return false;
       words += set.wordsFor(memberBytes, 0);
       width = Math.max(width, set.widthFor(members.scoreOf(i)));
     }
@@ -316,7 +326,7 @@ export class SortedSetAccess {
     if (areDifferent && count >= MANY_MEMBERS && members.areInOrder()) isMade = set.fill(members);
     else {
       for (let i = 0; i < count && isMade; i++) {
-        isMade = set.find(view, members.startOf(i), members.endOf(i)) ||
+        isMade = set.find(members.viewOf(i), members.startOf(i), members.endOf(i)) ||
           set.add(members.scoreOf(i));
       }
     }
@@ -326,7 +336,7 @@ export class SortedSetAccess {
   }
 
   /** Stores a command's result in its destination key, or deletes that key if the result is empty. */
-  storeResult(keyIndex: number, members: ScoredMembers, event: ChangeEvent): boolean {
+  storeResult(keyIndex: number, members: ScoredMembers | MemberRefs, event: ChangeEvent): boolean {
     const c = this.c;
     if (members.count === 0) {
       if (c.findForChange(keyIndex) !== 0) c.remove(keyIndex);

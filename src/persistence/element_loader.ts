@@ -5,7 +5,7 @@
 // the same one. Without elements it goes after the last effect, with all that has expired. (What takes a value's last element in
 // memory logs that the key is removed.)
 import { entries, type KeyRange, record, type Shard, type Store } from "../store/store.ts";
-import { EXPIRE_FIELDS, PUT, REMOVE_FIELDS } from "../wal/effect_kinds.ts";
+import { PUT } from "../wal/effect_kinds.ts";
 import type { EffectReader } from "../wal/encoding/effect_reader.ts";
 import { ElementReader } from "../wal/encoding/element_reader.ts";
 
@@ -34,14 +34,12 @@ export abstract class ElementLoader<V extends OpenValue> {
   protected readonly noMemory: string;
   #elements = new ElementReader(this.bytes);
 
-  /** `name`: of such a value, with its article. `nameBytesMax`: of an element's name, which is called `elementName`. */
+  /** `name`: of such a value, with its article. */
   constructor(
     readonly store: Store,
     readonly type: number,
     protected readonly value: V,
     name: string,
-    readonly elementName = "",
-    readonly nameBytesMax = Infinity,
   ) {
     this.noMemory = `no memory for ${name}: raise --maxmemory`;
   }
@@ -100,14 +98,9 @@ export abstract class ElementLoader<V extends OpenValue> {
   }
 
   #applyAll(reader: EffectReader, key: KeyRange): string | null {
-    const elements = this.elementsOf(reader), { kind } = reader, { nameBytesMax } = this;
-    const isChecked = kind !== REMOVE_FIELDS && kind !== EXPIRE_FIELDS;
+    const elements = this.elementsOf(reader), { kind } = reader;
     for (let i = 0; i < reader.elementCount; i++) {
       elements.next();
-      const nameBytes = elements.nameEnd - elements.nameStart;
-      if (isChecked && nameBytes > nameBytesMax) {
-        return `${this.elementName} has ${nameBytes} bytes, at most ${nameBytesMax}`;
-      }
       const problem = this.apply(kind, elements, key);
       if (problem !== null) return problem;
     }

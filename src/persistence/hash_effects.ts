@@ -3,10 +3,10 @@ import { MERGE_FIELDS, VALUE_HASH } from "../wal/effect_kinds.ts";
 import { EFFECT_OVERHEAD_BYTES, FIELD_OVERHEAD_BYTES } from "../wal/record.ts";
 import { EffectWriter } from "../wal/encoding/effect_writer.ts";
 import { SNAPSHOT_BYTES_PER_HOLD, SNAPSHOT_FIELDS_PER_HOLD } from "../limits.ts";
-import { type Hash, record, type Shard } from "../store/store.ts";
+import { type Hash, isOutsideName, record, type Shard } from "../store/store.ts";
 import { openMerge, openPut } from "./effect_heads.ts";
 import type { BlockSink, PinnedElement } from "./pinned_element.ts";
-import { writeShared } from "./shared_bytes.ts";
+import { writeName, writeShared } from "./shared_bytes.ts";
 
 /** The caller holds the shard's lock in each function here. */
 export class HashEffects {
@@ -87,7 +87,18 @@ export class HashEffects {
     if (place.isOutside) return this.#addLong(hash);
     const writer = this.#writer, { nameWord, nameBytes, valueWord, valueBytes } = place;
     writer.reserve(FIELD_OVERHEAD_BYTES + nameBytes + valueBytes);
-    writer.fieldWords(i32, nameWord, nameBytes, place.expiresAtMs, i32, valueWord, valueBytes);
+    if (isOutsideName(nameBytes)) {
+      writeFieldHead(writer, hash, valueBytes);
+      writer.words(i32, valueWord, valueBytes);
+    } else {writer.fieldWords(
+        i32,
+        nameWord,
+        nameBytes,
+        place.expiresAtMs,
+        i32,
+        valueWord,
+        valueBytes,
+      );}
     this.#fields++;
   }
 
@@ -116,9 +127,9 @@ export class HashEffects {
 
 /** The field found, up to its value; makes room for `moreBytes` behind it. */
 function writeFieldHead(writer: EffectWriter, hash: Hash, moreBytes: number): void {
-  const { shard: { i32 }, place: { nameWord, nameBytes, expiresAtMs }, lengthBytes } = hash;
+  const { shard, place: { nameWord, nameBytes, expiresAtMs }, lengthBytes } = hash;
   writer.reserve(FIELD_OVERHEAD_BYTES + nameBytes + moreBytes);
-  writer.binWords(i32, nameWord, nameBytes);
+  writeName(writer, shard, nameWord, nameBytes);
   writer.moment(expiresAtMs);
   writer.binHead(lengthBytes);
 }

@@ -1,5 +1,4 @@
 // Applies logged effects on hashes to the store. The last field that is removed stays as one that has expired long ago.
-import { FIELD_NAME_BYTES_MAX } from "../limits.ts";
 import { type Hash, type KeyRange, type Shard, type Store, TYPE_HASH } from "../store/store.ts";
 import { EXPIRE_FIELDS, REMOVE_FIELDS } from "../wal/effect_kinds.ts";
 import type { EffectReader } from "../wal/encoding/effect_reader.ts";
@@ -9,7 +8,7 @@ import { ElementLoader, LONG_AGO_MS, NO_EXPIRY } from "./element_loader.ts";
 export class HashLoader extends ElementLoader<Hash> {
   constructor(store: Store) {
     const hash = store.createHash();
-    super(store, TYPE_HASH, hash, "a hash", "the name of a field", FIELD_NAME_BYTES_MAX);
+    super(store, TYPE_HASH, hash, "a hash");
   }
 
   protected override prepare(reader: EffectReader, shard: Shard, key: KeyRange): boolean {

@@ -5,6 +5,7 @@ import type { EffectWriter } from "../wal/encoding/effect_writer.ts";
 import { SNAPSHOT_BYTES_PER_HOLD, SNAPSHOT_FIELDS_PER_HOLD } from "../limits.ts";
 import { type MemberSet, type Shard } from "../store/store.ts";
 import { openMerge, openPut } from "./effect_heads.ts";
+import { writeShared } from "./shared_bytes.ts";
 
 /** The caller holds the shard's lock in each function here. */
 export class SetEffects {
@@ -26,6 +27,8 @@ export class SetEffects {
   put(writer: EffectWriter, shard: Shard, ref: number, nowMs: number): boolean {
     const set = this.#set, before = writer.length;
     set.open(shard, ref, nowMs);
+    // Growing by doubling would leave garbage of the same size.
+    if (set.isLarge) writer.reserve(set.bytesBound(FIELD_OVERHEAD_BYTES));
     const place = openPut(writer, shard, ref, VALUE_SET);
     let members = 0;
     for (set.rewind(); set.next(); members++) this.#add(writer);
@@ -57,8 +60,10 @@ export class SetEffects {
 
   /** The member at which the set is positioned. */
   #add(writer: EffectWriter): void {
-    const { memory: { i32 }, start, end } = this.#set;
+    const set = this.#set, { outside, start, end } = set;
     writer.reserve(FIELD_OVERHEAD_BYTES + end - start);
-    writer.binWords(i32, start >>> 2, end - start);
+    if (outside === null) return writer.binWords(set.memory.i32, start >>> 2, end - start);
+    writer.binHead(outside.lengthBytes);
+    writeShared(writer, outside, 0, outside.lengthBytes);
   }
 }

@@ -1,6 +1,5 @@
 // Applies logged effects on sets to the store. As in hashes, the last member that is removed stays as one that has expired.
 import { INTEGER_BYTES_MAX, parseBigInteger } from "../bytes/number_format.ts";
-import { FIELD_NAME_BYTES_MAX } from "../limits.ts";
 import { type KeyRange, type MemberSet, type Shard, type Store, TYPE_SET } from "../store/store.ts";
 import { REMOVE_FIELDS } from "../wal/effect_kinds.ts";
 import type { EffectReader } from "../wal/encoding/effect_reader.ts";
@@ -9,7 +8,7 @@ import { ElementLoader, LONG_AGO_MS, NO_EXPIRY } from "./element_loader.ts";
 
 export class SetLoader extends ElementLoader<MemberSet> {
   constructor(store: Store) {
-    super(store, TYPE_SET, store.createSet(), "a set", "a member of a set", FIELD_NAME_BYTES_MAX);
+    super(store, TYPE_SET, store.createSet(), "a set");
   }
 
   protected override prepare(reader: EffectReader, shard: Shard, key: KeyRange): boolean {

@@ -5,14 +5,16 @@ import { MERGE_SCORES, VALUE_SORTED_SET } from "../wal/effect_kinds.ts";
 import { EffectWriter } from "../wal/encoding/effect_writer.ts";
 import { FIELD_OVERHEAD_BYTES } from "../wal/record.ts";
 import { openMerge, openPut } from "./effect_heads.ts";
+import { writeName } from "./shared_bytes.ts";
 
 /** Whole words are read past a member's end. */
 const SLACK_BYTES = 8;
+const NO_MEMBER = new DataView(new ArrayBuffer(0));
 
 /** The caller holds the shard's lock in each function here. */
 export class SortedSetEffects {
   /** The member at which the last step of a walk ended, and its score. */
-  #last = new DataView(new ArrayBuffer(0));
+  #last = NO_MEMBER;
   #lastScore = 0;
 
   /** `set`: to open sorted sets with, for nobody else. */
@@ -29,6 +31,8 @@ export class SortedSetEffects {
     const { set } = this;
     set.open(shard, ref);
     if (set.count === 0) return false;
+    // Growing by doubling would leave garbage of the same size.
+    if (set.isLarge) writer.reserve(set.bytesBound(FIELD_OVERHEAD_BYTES));
     const place = openPut(writer, shard, ref, VALUE_SORTED_SET);
     set.seekRank(0);
     do this.#add(writer); while (set.next());
@@ -51,26 +55,30 @@ export class SortedSetEffects {
     const end = writer.length + SNAPSHOT_BYTES_PER_HOLD;
     let members = 0, isThere = true;
     for (let isFull = false; isThere && !isFull;) {
-      this.#add(writer);
+      const memberEnd = this.#add(writer);
       isFull = ++members === SNAPSHOT_FIELDS_PER_HOLD || writer.length >= end;
-      if (isFull) this.#keep(shard);
+      if (isFull) this.#keep(writer, memberEnd);
       isThere = set.next();
     }
     writer.endList(MERGE_SCORES, place, members);
+    if (!isThere) this.#last = NO_MEMBER;
     return isThere ? 1 : 0;
   }
 
-  #add(writer: EffectWriter): void {
+  /** Appends the current member and its score. Returns where the member's bytes end in the writer. */
+  #add(writer: EffectWriter): number {
     const { shard, place, score } = this.set;
     writer.reserve(FIELD_OVERHEAD_BYTES + place.bytes);
-    writer.binWords(shard.i32, place.word, place.bytes);
+    writeName(writer, shard, place.word, place.bytes);
+    const memberEnd = writer.length;
     writer.score(score);
+    return memberEnd;
   }
 
-  #keep(shard: Shard): void {
-    const { place, score } = this.set, start = place.word * 4;
+  #keep(writer: EffectWriter, memberEnd: number): void {
+    const { place, score } = this.set;
     const bytes = new Uint8Array(place.bytes + SLACK_BYTES);
-    bytes.set(shard.u8.subarray(start, start + place.bytes));
+    bytes.set(writer.bytes.subarray(memberEnd - place.bytes, memberEnd));
     this.#last = new DataView(bytes.buffer);
     this.#lastScore = score;
   }

@@ -1,5 +1,4 @@
 // Applies logged effects on sorted sets to the store.
-import { FIELD_NAME_BYTES_MAX } from "../limits.ts";
 import {
   type KeyRange,
   type Shard,
@@ -15,7 +14,7 @@ import { ElementLoader } from "./element_loader.ts";
 export class SortedSetLoader extends ElementLoader<SortedSet> {
   constructor(store: Store) {
     const set = store.createSortedSet();
-    super(store, TYPE_SORTED_SET, set, "a sorted set", "a member", FIELD_NAME_BYTES_MAX);
+    super(store, TYPE_SORTED_SET, set, "a sorted set");
   }
 
   /** With all members in one segment. */

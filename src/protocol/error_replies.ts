@@ -72,14 +72,6 @@ export function keyTooLong(bytes: number, bytesMax: number): string {
   return `ERR key is too long: ${bytes} bytes, at most ${bytesMax} (--max-key-bytes)`;
 }
 
-export function fieldNameTooLong(bytes: number, bytesMax: number): string {
-  return `ERR the name of a field is too long: ${bytes} bytes, at most ${bytesMax}`;
-}
-
-export function memberTooLong(bytes: number, bytesMax: number): string {
-  return `ERR a member of a set is too long: ${bytes} bytes, at most ${bytesMax}`;
-}
-
 export const DECREMENT_OVERFLOW = "ERR decrement would overflow";
 export const NOT_AUTHENTICATED_HELLO =
   "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time";

@@ -35,6 +35,8 @@ export interface FieldCursor {
   /** Goes to the next field, of which the rest tells; false at the end. */
   next(): boolean;
   readonly bytes: Uint8Array;
+  /** A long name, which is not in `bytes`; else null. */
+  readonly outsideName: LongBytes | null;
   readonly nameStart: number;
   readonly nameBytes: number;
   readonly valueStart: number;
@@ -111,8 +113,9 @@ export function writeFields(writer: RdbWriter, fields: FieldCursor, earliestMs: 
       const expiresAtMs = toWallMs(fields.fieldExpiresAtMs);
       writer.length(expiresAtMs === 0 ? 0 : expiresAtMs - earliestMs + 1);
     }
-    const { bytes, nameStart, valueStart, valueBytes, outsideValue } = fields;
-    writer.string(bytes, nameStart, nameStart + fields.nameBytes);
+    const { bytes, nameStart, valueStart, valueBytes, outsideName, outsideValue } = fields;
+    if (outsideName === null) writer.string(bytes, nameStart, nameStart + fields.nameBytes);
+    else writer.pieces(outsideName, outsideName.lengthBytes);
     if (outsideValue === null) writer.string(bytes, valueStart, valueStart + valueBytes);
     else writer.pieces(outsideValue, outsideValue.lengthBytes);
   }

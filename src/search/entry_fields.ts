@@ -1,6 +1,13 @@
 // The fields of one hash after the other, as an index reads them: by name, with its shard locked.
 import { copyFromShared } from "../bytes/shared_copy.ts";
-import { type Hash, record, type Shard, type Store, TYPE_HASH } from "../store/store.ts";
+import {
+  type Hash,
+  NameReader,
+  record,
+  type Shard,
+  type Store,
+  TYPE_HASH,
+} from "../store/store.ts";
 import type { IndexField } from "./definition.ts";
 
 /** Whole words are read past the end of a name. */
@@ -65,11 +72,8 @@ export class EntryFields {
   all(): Uint8Array<ArrayBuffer>[] {
     const found: Uint8Array<ArrayBuffer>[] = [], hash = this.#hash, { place } = hash;
     for (hash.rewind(); hash.next();) {
-      const start = place.nameWord * 4;
-      found.push(
-        this.#shard.u8.slice(start, start + place.nameBytes),
-        this.#copied(hash.lengthBytes),
-      );
+      const { u8 } = names.read(this.#shard, place.nameWord, place.nameBytes);
+      found.push(u8.slice(names.start, names.end), this.#copied(hash.lengthBytes));
     }
     return found;
   }
@@ -82,6 +86,7 @@ export class EntryFields {
 }
 
 const encoder = new TextEncoder(), decoder = new TextDecoder();
+const names = new NameReader();
 const keys = new Map<string, FieldKey>();
 const KEYS_MAX = 1000;
 

@@ -183,12 +183,12 @@ export function hasParts(shard: Shard, ref: number): boolean {
 }
 
 /**
- * Whether to ask its type for parts: a hash in one piece says in its segment whether values of fields lie outside, so that
- * its record is found as quickly as one without.
+ * Whether to ask its type for parts: a small hash or set notes in its segment whether names or values are outside, so
+ * that its record is found as quickly as one without.
  */
 export function mayHaveParts(shard: Shard, ref: number): boolean {
-  const head = shard.i32[ref * 2];
-  return (head & L.FLAG_PARTS) !== 0 || (head & L.TYPE_MASK) === L.TYPE_HASH;
+  const head = shard.i32[ref * 2], type = head & L.TYPE_MASK;
+  return (head & L.FLAG_PARTS) !== 0 || type === L.TYPE_HASH || type === L.TYPE_SET;
 }
 
 /** Whether it holds bytes as a whole, in one of the forms of strings. */

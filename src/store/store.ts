@@ -64,6 +64,14 @@ import { entryBytes, freeRemnants } from "./memory/value_memory.ts";
 import { EvictionState } from "./policy/eviction_state.ts";
 import { Evictor, NONE_SPARED, type VictimSink } from "./policy/evictor.ts";
 import { type AwaitedKey, type WaitEntry, WaitTable } from "./tables/wait_table.ts";
+import {
+  isOutsideName,
+  NameReader,
+  NameReservation,
+  outsideName,
+  stubHash,
+} from "./memory/outside_name.ts";
+import { isBlockLength, pinAt } from "./memory/outside_value.ts";
 import { Stream } from "./stream/stream.ts";
 import { STREAM_NAME_BYTES_MAX } from "./stream/stream_groups.ts";
 import * as streamRows from "./stream/row_text.ts";
@@ -96,6 +104,8 @@ export {
   streamRows,
   UNKNOWN_READ,
 };
+/** Field names and members, which may be stored outside their segment. */
+export { isBlockLength, isOutsideName, NameReader, NameReservation, outsideName, pinAt, stubHash };
 export { mutating };
 export { whileWaiting } from "./shard_lock.ts";
 /** What a record, and a hash that is not opened, say, and changes of entries: for use within a section. */

@@ -44,7 +44,14 @@ const member = fc.oneof(
   fc.integer({ min: -9, max: 9 }).map(String),
   field,
   integer,
-  fc.constantFrom("1", "2", "3", "text of 15360 bytes"),
+  fc.constantFrom(
+    "1",
+    "2",
+    "3",
+    "text of 15360 bytes",
+    "text of 15361 bytes",
+    "text of 458753 bytes",
+  ),
 );
 /** Of lists; few, so that what looks for one finds it. */
 const element = fc.oneof(

@@ -115,9 +115,6 @@ Deno.test("a key above a lowered --max-key-bytes is kept with a warning, also ac
 
 const SMALL = ["--maxmemory", "8mb", "--max-value-bytes", "1mb"];
 const UNLOADABLE: readonly (readonly [RegExp, object[], string[]])[] = [
-  [/the name of a field has 20000 bytes/, [
-    put("h", { type: "hash", fields: [{ name: "f".repeat(20_000), value: "" }] }),
-  ], []],
   [/a row of a stream is not well formed/, [
     put("x", { type: "stream", rows: rows(["stream", "nonsense"]) }),
   ], []],

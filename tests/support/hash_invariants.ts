@@ -1,11 +1,18 @@
 // What must hold of one hash in shared memory: segments word by word, the directory, its counts, parts and moments.
 //
 // It decodes the words itself and trusts no counter; only the keyed hash of names and the table of classes are the store's own.
+import { Buffer } from "node:buffer";
 import * as L from "../../src/store/layout.ts";
 import type { Shard, Store } from "../../src/store/store.ts";
-import { checkLongValue, slotUnits } from "./long_invariants.ts";
+import {
+  checkLongValue,
+  hashOf,
+  INLINE_NAME_BYTES,
+  readStub,
+  slotUnits,
+} from "./long_invariants.ts";
 
-/** A value outside its segment: the field's name, the length, and what refers to it. */
+/** A name or value outside its segment: the field's name, the length, and what refers to it. */
 type Outside = (name: Uint8Array, lengthBytes: number, value: number) => void;
 
 /** What a hash came to: fields, words of entries and slots, the earliest moment that a field expires, 0 for none. */
@@ -15,8 +22,9 @@ export interface HashCensus {
   earliestMs: number;
 }
 
-/** Throws if the segment at word `base`, `capacity` words long, is not sound; `name()` is called with each name, `outside()` for each value elsewhere. */
+/** Throws if the segment at word `base`, `capacity` words long, is not sound; `name()` is called with each name, `outside()` for each name or value elsewhere. */
 export function checkSegment(
+  store: Store,
   shard: Shard,
   base: number,
   capacity: number,
@@ -60,7 +68,16 @@ export function checkSegment(
         }
       }
     }
-    const bytes = shard.u8.slice(word * 4, word * 4 + nameBytes);
+    const isStub = nameBytes === 0x3fff;
+    if (isStub) nameBytes = 12;
+    if (nameBytes > INLINE_NAME_BYTES) throw new Error(`${at}: a name of ${nameBytes} bytes`);
+    const bytes = isStub
+      ? readStub(store, shard, word, at)
+      : shard.u8.slice(word * 4, word * 4 + nameBytes);
+    if ((isStub || isOutside) && (i32[base + 1] & 0x20000) === 0) {
+      throw new Error(`${at}: the segment knows of none outside`);
+    }
+    if (isStub) outside(bytes, bytes.length, i32[word + 1]);
     const padded = (nameBytes + 3) & ~3;
     for (let i = nameBytes; i < padded; i++) {
       if (shard.u8[word * 4 + i] !== 0) throw new Error(`${at}: name not padded with zeros`);
@@ -69,9 +86,6 @@ export function checkSegment(
     if (isOutside) {
       const at4 = word + padded / 4, lengthBytes = i32[at4];
       if (valueBytes !== 8) throw new Error(`${at}: outside, with ${valueBytes} bytes for that`);
-      if ((i32[base + 1] & 0x20000) === 0) {
-        throw new Error(`${at}: the segment knows of none outside`);
-      }
       outside(bytes, lengthBytes, i32[at4 + 1]);
     }
     if (!isOutside && valueBytes > 1024) {
@@ -107,13 +121,13 @@ export function checkHash(
   const i32 = shard.i32, names = new Set<string>(), top = valueStart / 4;
   const where = `shard ${shard.number}: hash ${ref}`;
   const nameOnce = (bytes: Uint8Array) => {
-    const text = String.fromCharCode(...bytes);
+    const text = Buffer.from(bytes).toString("latin1");
     if (names.has(text)) throw new Error(`${where}: field ${JSON.stringify(text)} twice`);
     names.add(text);
   };
   let outsideUnits = 0;
   const outside: Outside = (name, lengthBytes, value) => {
-    if (lengthBytes <= 1024 && lengthBytes + name.length <= 15_360) {
+    if (lengthBytes <= 1024 && lengthBytes + name.length <= INLINE_NAME_BYTES) {
       throw new Error(`${where}: ${lengthBytes} bytes outside`);
     }
     if (lengthBytes > L.LONG_VALUE_BYTES_MAX) {
@@ -125,7 +139,7 @@ export function checkHash(
     outsideUnits += checkLongValue(shard, value, lengthBytes, keyHash, hash, where, claim);
   };
   if ((i32[ref * 2] & L.FLAG_PARTS) === 0) {
-    return checkSegment(shard, top, i32[ref * 2 + 1] >>> 2, where, nameOnce, outside);
+    return checkSegment(store, shard, top, i32[ref * 2 + 1] >>> 2, where, nameOnce, outside);
   }
   const segments = i32[top + 1], capacity = (i32[ref * 2 + 1] >>> 2) - 10;
   if (segments < 1 || Math.ceil(segments / 64) > capacity) {
@@ -155,12 +169,20 @@ export function checkHash(
     for (let at = i32[leaf * 2 + 5 + number % 64]; at !== 0; at = i32[at * 2 + 4]) {
       part(at, number);
       const words = (i32[at * 2 + 1] >>> 2) - 3;
-      const census = checkSegment(shard, at * 2 + 5, words, `${where}: part ${at}`, (bytes) => {
-        nameOnce(bytes);
-        const hash = hashOf(store, bytes);
-        const low = hash & high, home = low < segments ? low : hash & (high >>> 1);
-        if (home !== number) throw new Error(`${where}: a field of ${home} lies in ${number}`);
-      }, outside);
+      const census = checkSegment(
+        store,
+        shard,
+        at * 2 + 5,
+        words,
+        `${where}: part ${at}`,
+        (bytes) => {
+          nameOnce(bytes);
+          const hash = hashOf(store, bytes);
+          const low = hash & high, home = low < segments ? low : hash & (high >>> 1);
+          if (home !== number) throw new Error(`${where}: a field of ${home} lies in ${number}`);
+        },
+        outside,
+      );
       if (census.fields === 0) throw new Error(`${where}: part ${at} is empty`);
       found.fields += census.fields;
       found.words += census.words;
@@ -192,10 +214,4 @@ export function earlier(a: number, b: number): number {
 
 function moment(i32: Int32Array, word: number): number {
   return (i32[word + 1] >>> 0) * 2 ** 32 + (i32[word] >>> 0);
-}
-
-function hashOf(store: Store, name: Uint8Array): number {
-  const view = new DataView(new ArrayBuffer(name.length + 8));
-  new Uint8Array(view.buffer).set(name);
-  return store.hash(view, 0, name.length, 0);
 }

@@ -1,9 +1,11 @@
 // What must hold of a long value in shared memory: a chain of parts of one size but for the last, linked both ways.
 //
 // It decodes the words itself; only the table of classes is the store's own.
+import { joinPieces } from "../../src/bytes/piecewise_bytes.ts";
 import { CLASS_UNITS, classOfUnits } from "../../src/store/memory/arena.ts";
+import { valueOf } from "../../src/store/memory/outside_value.ts";
 import * as L from "../../src/store/layout.ts";
-import type { Shard } from "../../src/store/store.ts";
+import type { Shard, Store } from "../../src/store/store.ts";
 
 const PART_BYTES = L.PAGE_BYTES / 8;
 const HEAD_BYTES = 24;
@@ -47,6 +49,26 @@ export function checkLongValue(
   }
   if (left !== 0) throw new Error(`${where}: ${left} of ${lengthBytes} bytes are missing`);
   return units;
+}
+
+/** The longest field name or member that is stored in its segment. */
+export const INLINE_NAME_BYTES = 15_360;
+
+/** Returns the bytes of the outside name with this stub. Throws if the stub's length or hash is wrong. */
+export function readStub(store: Store, shard: Shard, stub: number, where: string): Uint8Array {
+  const [length, reference, hash] = shard.i32.subarray(stub, stub + 3);
+  if (length <= INLINE_NAME_BYTES) {
+    throw new Error(`${where}: a name of ${length} bytes is outside`);
+  }
+  const bytes = joinPieces(valueOf(shard, length, reference), 0, length);
+  if (hash !== hashOf(store, bytes)) throw new Error(`${where}: a stub has the wrong hash`);
+  return bytes;
+}
+
+export function hashOf(store: Store, name: Uint8Array): number {
+  const view = new DataView(new ArrayBuffer(name.length + 8));
+  new Uint8Array(view.buffer).set(name);
+  return store.hash(view, 0, name.length, 0);
 }
 
 export function slotUnits(shard: Shard, ref: number): number {

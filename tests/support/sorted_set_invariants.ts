@@ -4,18 +4,27 @@ import type { Shard, Store } from "../../src/store/store.ts";
 import * as L from "../../src/store/layout.ts";
 import { partBase, partWords } from "../../src/store/memory/part.ts";
 import type { HashCensus } from "./hash_invariants.ts";
+import { checkLongValue, hashOf, INLINE_NAME_BYTES, readStub } from "./long_invariants.ts";
 import { checkTree } from "./tree_invariants.ts";
 
 /** A member with its score, as a segment has it. */
 interface Scored {
   readonly bytes: Uint8Array;
   readonly score: number;
+  /** The reference to its bytes if they are stored outside, else 0. */
+  readonly reference: number;
 }
 
 const HEAP_MASK = 0x7ff;
 
 /** Throws if the segment at word `base`, `capacity` words long, is not sound; gives what it holds, in order. */
-export function readSegment(shard: Shard, base: number, capacity: number, where: string): Scored[] {
+export function readSegment(
+  store: Store,
+  shard: Shard,
+  base: number,
+  capacity: number,
+  where: string,
+): Scored[] {
   const { i32, view, u8 } = shard, head = i32[base], found: Scored[] = [];
   const count = head & 0xff, width = (head >>> 8) & 3, heap = (head >>> 10) & HEAP_MASK;
   const dead = head >>> 21, taken = new Set<number>();
@@ -28,6 +37,9 @@ export function readSegment(shard: Shard, base: number, capacity: number, where:
     const isAlone = place === 0 && bytes === 31, first = at;
     if (isAlone && count > 1) fail(`${where}: a long member is not alone`);
     if (bytes === 31) bytes = i32[at++];
+    const isStub = bytes > INLINE_NAME_BYTES;
+    if (isStub && !isAlone) fail(`${where}: an outside member is in the heap`);
+    if (isStub) bytes = 8;
     const words = at - first + Math.ceil(bytes / 4);
     if (!isAlone) {
       if (place > heap) fail(`${where}: member ${index} at ${place} of ${heap}`);
@@ -45,7 +57,8 @@ export function readSegment(shard: Shard, base: number, capacity: number, where:
       : width === 1
       ? i32[word + 1]
       : view.getFloat64(word * 4 + 4, true);
-    found.push({ bytes: u8.slice(at * 4, at * 4 + bytes), score });
+    const member = isStub ? readStub(store, shard, first, where) : u8.slice(at * 4, at * 4 + bytes);
+    found.push({ bytes: member, score, reference: isStub ? i32[at] : 0 });
   }
   if (live + dead !== heap) fail(`${where}: ${live} live and ${dead} dead words of ${heap}`);
   return found;
@@ -58,17 +71,30 @@ export function checkSortedSet(
   keyHash: number,
   valueStart: number,
   claim: (part: number) => void,
+  claimBlock: (page: number, lengthBytes: number) => void,
 ): HashCensus {
   const { i32 } = shard, top = valueStart / 4, where = `shard ${shard.number}: sorted set ${ref}`;
   const members: Scored[] = [];
   if ((i32[ref * 2] & L.FLAG_PARTS) === 0) {
-    members.push(...readSegment(shard, top, i32[ref * 2 + 1] >>> 2, where));
+    members.push(...readSegment(store, shard, top, i32[ref * 2 + 1] >>> 2, where));
+    if (members.some(({ reference }) => reference !== 0)) fail(`${where}: a stub in its record`);
   } else {
+    let outsideUnits = 0;
     checkTree(shard, top, keyHash, claim, (leaf) => {
-      const found = readSegment(shard, partBase(shard, leaf), partWords(shard, leaf), where);
+      const found = readSegment(store, shard, partBase(shard, leaf), partWords(shard, leaf), where);
       members.push(...found);
+      const [{ reference, bytes: { length } }] = found;
+      if (length > L.LONG_VALUE_BYTES_MAX) {
+        claimBlock(reference - 1, length);
+        outsideUnits += Math.ceil(length / L.PAGE_BYTES) * L.PAGE_UNITS;
+      } else if (reference !== 0) {
+        outsideUnits += checkLongValue(shard, reference, length, keyHash, leaf, where, claim);
+      }
       return { elements: found.length, firstKey: found[0].score };
     });
+    if (i32[top + 12] !== outsideUnits) {
+      fail(`${where}: units outside: ${i32[top + 12]} stored, ${outsideUnits} found`);
+    }
     const expected = members.map(({ bytes, score }) => `${hashOf(store, bytes)} ${score}`).sort();
     const entries: string[] = [], hashes: number[] = [];
     checkTree(shard, top + 6, keyHash, claim, (leaf) => {
@@ -98,10 +124,4 @@ export function checkSortedSet(
 export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   for (let i = 0; i < Math.min(a.length, b.length); i++) if (a[i] !== b[i]) return a[i] - b[i];
   return a.length - b.length;
-}
-
-function hashOf(store: Store, bytes: Uint8Array): number {
-  const view = new DataView(new ArrayBuffer(bytes.length + 8));
-  new Uint8Array(view.buffer).set(bytes);
-  return store.hash(view, 0, bytes.length, 0);
 }

@@ -3,6 +3,7 @@ import {
   entries,
   type Hash,
   type KeyRange,
+  NameReader,
   record,
   type Shard,
   TYPE_HASH,
@@ -22,6 +23,7 @@ export type HashFields = Map<string, { readonly value: Uint8Array; readonly expi
 
 export class StoreHashes {
   readonly #hash: Hash;
+  readonly #names = new NameReader();
 
   constructor(readonly access: StoreAccess) {
     this.#hash = access.store.createHash();
@@ -85,7 +87,8 @@ export class StoreHashes {
       hash.open(shard, ref, nowMs);
       for (hash.rewind(); hash.next();) {
         const { nameWord, nameBytes, expiresAtMs } = hash.place;
-        const name = shard.u8.slice(nameWord * 4, nameWord * 4 + nameBytes);
+        const names = this.#names, { u8 } = names.read(shard, nameWord, nameBytes);
+        const name = u8.slice(names.start, names.end);
         found.set(new TextDecoder().decode(name), { value: valueOf(hash), expiresAtMs });
       }
     }

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { joinPieces } from "../../src/bytes/piecewise_bytes.ts";
 import { DATABASE_COUNT } from "../../src/limits.ts";
 import {
+  NameReader,
   record,
   type Shard,
   streamRows,
@@ -17,6 +18,8 @@ import { StoreHashes } from "./store_hashes.ts";
 
 /** What a replay leaves of a hash whose last field it removes: one that expired long ago. */
 export const GONE_MS = 1;
+
+const names = new NameReader();
 
 /** By type: the elements of a value that is neither string nor hash, each as text. An empty one is gone. */
 const ELEMENTS: Readonly<
@@ -59,7 +62,8 @@ const ELEMENTS: Readonly<
     set.open(shard, ref);
     for (let rank = 0; rank < set.count; rank++) {
       set.seekRank(rank);
-      const start = set.place.word * 4, member = shard.u8.slice(start, start + set.place.bytes);
+      const { u8 } = names.read(shard, set.place.word, set.place.bytes);
+      const member = u8.slice(names.start, names.end);
       members.push(`${member.toBase64()}=${set.score}`);
     }
     return members;

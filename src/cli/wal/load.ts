@@ -1,12 +1,7 @@
 // `mayfly wal load`: lines of JSON, as `mayfly wal dump` prints them, into a new directory that a server starts from.
 import { counted } from "../../config/counted.ts";
 import { KEY_BYTES_BOUND, VALUE_BYTES_BOUND } from "../../config/flags.ts";
-import {
-  EFFECT_LINE_BYTES_MAX,
-  FIELD_NAME_BYTES_MAX,
-  SNAPSHOT_FRAME_BYTES,
-  TEXT_GROUP_BYTES_MAX,
-} from "../../limits.ts";
+import { EFFECT_LINE_BYTES_MAX, SNAPSHOT_FRAME_BYTES, TEXT_GROUP_BYTES_MAX } from "../../limits.ts";
 import { DirectoryWriter, type DirectoryWritten } from "../../wal/files/directory_writer.ts";
 import { readEffectLine } from "../../wal/text/effect_lines.ts";
 import { EffectWriter } from "../../wal/encoding/effect_writer.ts";
@@ -18,7 +13,7 @@ import { byteProgress, EXIT_FAILED, openEmpty } from "./directory.ts";
 const LIMITS = {
   keyBytesMax: KEY_BYTES_BOUND,
   valueBytesMax: VALUE_BYTES_BOUND,
-  elementNameBytesMax: FIELD_NAME_BYTES_MAX,
+  elementNameBytesMax: VALUE_BYTES_BOUND,
 };
 const STANDARD_INPUT = "-";
 

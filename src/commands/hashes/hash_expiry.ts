@@ -204,7 +204,7 @@ function hsetex(c: CommandContext): void {
   const options = readSetOptions(c);
   if (options === null) return;
   const { onlyPresent, onlyAbsent, expiresAtMs, from } = options;
-  const { hash, reply } = c, found = hash.findForChange(1);
+  const { hash, reply } = c, found = hash.findForChange(1, true);
   if (found < 0) return;
   if (onlyPresent || onlyAbsent) {
     for (let i = from; i < c.argCount; i += 2) {

@@ -6,7 +6,6 @@ import {
   SYNTAX,
 } from "../../protocol/error_replies.ts";
 import { INT64_MIN, parseBigInteger } from "../../bytes/number_format.ts";
-import { latin1 } from "../../bytes/latin1.ts";
 import { RANDOM_FIELDS_MAX } from "../../limits.ts";
 import { type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
@@ -39,8 +38,9 @@ function hscan(c: CommandContext): void {
     looked += countMin;
     for (let i = 0; i < hash.scannedCount; i++) {
       hash.openScanned(i);
-      const { bytes, nameStart, nameBytes } = hash;
-      if (!isAskedFor(options, bytes, nameStart, nameStart + nameBytes)) continue;
+      const isMatch = options.pattern === null ||
+        isAskedFor(options, hash.readName(), hash.names.start, hash.names.end);
+      if (!isMatch) continue;
       if (fields === chosen.length) chosen = grown(chosen);
       chosen[fields++] = i;
     }
@@ -125,11 +125,13 @@ function replyPart(c: CommandContext, count: number, fields: number, hasValues: 
 
 /** Few of many fields, all different. */
 function replyDifferent(c: CommandContext, count: number, hasValues: boolean): void {
-  const { hash } = c, drawn = new Map<string, { name: Uint8Array; value: Uint8Array }>();
+  const { hash } = c, drawn = new Map<number, { name: Uint8Array; value: Uint8Array }>();
   for (let draws = count * DRAWS_MAX; draws > 0 && drawn.size < count; draws--) {
     if (!hash.openRandom()) break;
-    const name = hash.nameCopy(), known = latin1(name);
-    if (!drawn.has(known)) drawn.set(known, { name, value: hasValues ? hash.valueCopy() : EMPTY });
+    // A field is identified by its address, which an empty name may share with its neighbor.
+    const address = hash.nameBytes === 0 ? -1 : hash.nameStart;
+    if (drawn.has(address)) continue;
+    drawn.set(address, { name: hash.nameCopy(), value: hasValues ? hash.valueCopy() : EMPTY });
   }
   if (c.needsLock) return;
   beginFields(c, drawn.size, hasValues);

@@ -18,13 +18,12 @@ import {
   READ_ALL,
 } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { NameList } from "../../keyspace/name_list.ts";
+import { MemberRefs } from "../../keyspace/member_refs.ts";
 import { argPosition } from "../strings/string_ranges.ts";
-import { replyMember } from "../../keyspace/set_access.ts";
 
 type Sources = readonly (MemberSet | null)[];
 /** Gives the result of an operation; null: it needs the lock for that. */
-type Operation = (c: CommandContext, sources: Sources) => NameList | null;
+type Operation = (c: CommandContext, sources: Sources) => MemberRefs | null;
 
 /** Calls `use` with the first set positioned at each member that all have, until that gives false; false: needs the lock. */
 function eachCommon(
@@ -49,33 +48,37 @@ function areIn({ bytes, view, start, end }: MemberSet, others: readonly MemberSe
   return true;
 }
 
-function intersection(c: CommandContext, sources: Sources): NameList | null {
-  const found = new NameList(c.store);
-  const isDone = eachCommon(c, sources, ({ memory, start, end }) => {
-    found.push(memory, start, end - start);
+function intersection(c: CommandContext, sources: Sources): MemberRefs | null {
+  const found = new MemberRefs(c.store, 0);
+  const isDone = eachCommon(c, sources, (set) => {
+    found.addMember(set);
     return true;
   });
   return isDone ? found : null;
 }
 
-function union(c: CommandContext, sources: Sources): NameList | null {
-  const found = new NameList(c.store);
-  for (const set of sources) {
-    if (set === null) continue;
-    if (!c.members.mayWalk(set)) return null;
-    for (set.rewind(); set.next();) found.add(set.memory, set.start, set.end - set.start);
+function union(c: CommandContext, sources: Sources): MemberRefs | null {
+  const sets = sources.filter((set) => set !== null);
+  if (!sets.every((set) => c.members.mayWalk(set))) return null;
+  // Without the lock a count may be torn, but that of a small set is limited.
+  const found = new MemberRefs(c.store, sets.reduce((most, set) => Math.max(most, set.count), 0));
+  for (const set of sets) {
+    for (set.rewind(); set.next();) {
+      found.addMember(set);
+      found.dropDuplicate();
+    }
   }
   return found;
 }
 
-function difference(c: CommandContext, [first, ...others]: Sources): NameList | null {
-  const found = new NameList(c.store);
-  if (first === null) return found;
+function difference(c: CommandContext, [first, ...others]: Sources): MemberRefs | null {
+  if (first === null) return new MemberRefs(c.store, 0);
   if (!c.members.mayWalk(first)) return null;
+  const found = new MemberRefs(c.store, first.count);
   for (first.rewind(); first.next();) {
-    const { memory, bytes, view, start, end } = first;
+    const { bytes, view, start, end } = first;
     if (others.some((other) => other !== null && other.has(bytes, view, start, end))) continue;
-    found.push(memory, start, end - start);
+    found.addMember(first);
   }
   return found;
 }
@@ -87,7 +90,7 @@ function replyResult(operation: Operation): (c: CommandContext) => void {
     const found = sources === null ? null : operation(c, sources);
     if (found === null) return;
     c.reply.set(found.count);
-    for (found.rewind(); found.next();) replyMember(c, found);
+    for (let i = 0; i < found.count; i++) found.reply(c, i);
   };
 }
 

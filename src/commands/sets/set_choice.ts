@@ -41,7 +41,10 @@ function choose(c: CommandContext, count: number): NameList {
 }
 
 function replyChosen(c: CommandContext, chosen: NameList): void {
-  for (chosen.rewind(); chosen.next();) replyMember(c, chosen);
+  for (chosen.rewind(); chosen.next();) {
+    const { memory, start, end } = chosen;
+    c.reply.bulkWords(memory.i32, memory.u8, start, end - start);
+  }
 }
 
 /** SPOP key [count] */

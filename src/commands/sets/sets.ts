@@ -4,12 +4,13 @@ import { TYPE_SET } from "../../store/store.ts";
 import { CHANGE, CHANGE_ALL, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { isSameKey } from "../keys/key_moves.ts";
+import { hasLogSpaceForMove, hasLogSpaceForNames } from "../../keyspace/long_names.ts";
 import { replyMember } from "../../keyspace/set_access.ts";
 
 /** SADD key member [member ...] */
 function sadd(c: CommandContext): void {
   const { members } = c;
-  if (members.findForChange(1) < 0) return;
+  if (members.findForChange(1) < 0 || !hasLogSpaceForNames(c)) return;
   const added = members.add(1, 2, c.argCount);
   members.commit("sadd", 1);
   if (added >= 0) c.reply.integer(added);
@@ -18,7 +19,7 @@ function sadd(c: CommandContext): void {
 /** SREM key member [member ...] */
 function srem(c: CommandContext): void {
   const { members } = c, found = members.findForChange(1);
-  if (found < 0) return;
+  if (found < 0 || !hasLogSpaceForNames(c)) return;
   let removed = 0;
   for (let i = 2; found !== 0 && i < c.argCount; i++) if (members.remove(i)) removed++;
   if (removed > 0) members.commit("srem", 1);
@@ -33,6 +34,7 @@ function smove(c: CommandContext): void {
   const isMember = members.has(3);
   if (c.peek(2) !== 0 && c.type !== TYPE_SET) return c.reply.error(WRONG_TYPE);
   if (!isMember || isSameKey(c, 1, 2)) return c.reply.integer(isMember ? 1 : 0);
+  if (!hasLogSpaceForMove(c, 3)) return;
   members.findForChange(2);
   // That may lack memory, and removing a member cannot.
   const added = members.add(2, 3, 4);

@@ -1,8 +1,15 @@
 // What unions and intersections read: sorted sets with their scores, and sets, whose members count as 1; under the locks of
 // all keys.
-import { type MemberSet, type SortedSet, TYPE_SET, TYPE_SORTED_SET } from "../../store/store.ts";
+import {
+  type MemberSet,
+  NameReader,
+  type SortedSet,
+  TYPE_SET,
+  TYPE_SORTED_SET,
+} from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
 import { WRONG_TYPE } from "../../protocol/error_replies.ts";
+import type { MemberRefs } from "../../keyspace/member_refs.ts";
 import { LOG_BYTES_PER_MEMBER } from "../../keyspace/sorted_set_access.ts";
 
 /** What members are in, readable to 3 bytes past each. */
@@ -11,19 +18,25 @@ interface Memory {
   readonly view: DataView;
 }
 
-/** The score of a member, and where its bytes are. */
-type Visit = (score: number, memory: Memory, start: number, end: number) => void;
+/** Called with the source positioned at a member. Returns false to stop. */
+type Visit = (score: number) => boolean;
 
 export interface ScoreSource {
   readonly count: number;
   /** What its members take in the log, about. */
   readonly logBytes: number;
   forEach(visit: Visit): void;
+  /** Appends the current member. */
+  addTo(members: MemberRefs, score: number): void;
+  /** The score of the current member in another source, NaN if it is not there. */
+  scoreIn(other: ScoreSource): number;
   /** The score of a member, NaN if it is not there. */
   scoreOf(memory: Memory, start: number, end: number): number;
 }
 
 class SortedSource implements ScoreSource {
+  readonly #names = new NameReader();
+
   constructor(readonly set: SortedSet) {}
 
   get count(): number {
@@ -35,13 +48,19 @@ class SortedSource implements ScoreSource {
   }
 
   forEach(visit: Visit): void {
-    const { set } = this, { shard, place } = set;
+    const { set } = this;
     if (set.count === 0) return;
     set.seekRank(0);
-    do {
-      const start = place.word * 4;
-      visit(set.score, shard, start, start + place.bytes);
-    } while (set.next());
+    while (visit(set.score) && set.next());
+  }
+
+  addTo(members: MemberRefs, score: number): void {
+    members.addFound(this.set, score);
+  }
+
+  scoreIn(other: ScoreSource): number {
+    const { shard, place } = this.set, names = this.#names;
+    return other.scoreOf(names.read(shard, place.word, place.bytes), names.start, names.end);
   }
 
   scoreOf({ view }: Memory, start: number, end: number): number {
@@ -65,7 +84,16 @@ class SetSource implements ScoreSource {
 
   forEach(visit: Visit): void {
     const { set } = this;
-    for (set.rewind(); set.next();) visit(SET_SCORE, set.memory, set.start, set.end);
+    for (set.rewind(); set.next() && visit(SET_SCORE););
+  }
+
+  addTo(members: MemberRefs, score: number): void {
+    members.addMember(this.set, score);
+  }
+
+  scoreIn(other: ScoreSource): number {
+    const { memory, start, end } = this.set;
+    return other.scoreOf(memory, start, end);
   }
 
   scoreOf({ u8, view }: Memory, start: number, end: number): number {

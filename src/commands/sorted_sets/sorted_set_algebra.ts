@@ -20,8 +20,7 @@ import {
   SYNTAX,
 } from "../../protocol/error_replies.ts";
 import { argPosition } from "../strings/string_ranges.ts";
-import { ScoreSums } from "./score_sums.ts";
-import { ScoredMembers } from "../../keyspace/scored_members.ts";
+import { MemberRefs } from "../../keyspace/member_refs.ts";
 import { openSources, type ScoreSource } from "./score_source.ts";
 
 type Operation = "union" | "inter" | "diff" | "card";
@@ -97,47 +96,64 @@ function readRequest(c: CommandContext, at: number, operation: Operation): Reque
   return { sources, weights, aggregate, hasScores, limit };
 }
 
-/** The members of the result with their scores, in no order. */
-function compute(store: Store, operation: Operation, request: Request): ScoredMembers {
-  const { sources, weights, aggregate, limit } = request;
-  if (operation === "diff") return difference(sources);
-  const weighted = sources.map((source, i) => ({ source, weight: weights?.[i] ?? 1 }));
-  // As Redis does, so that sums of three are rounded as there.
-  weighted.sort((a, b) => (a.source?.count ?? 0) - (b.source?.count ?? 0));
-  if (operation === "union") {
-    const sums = new ScoreSums(store), { members } = sums;
-    for (const { source, weight } of weighted) {
-      source?.forEach((score, { view, u8 }, start, end) => {
-        const value = numberOf(weight * score), there = sums.add(view, u8, start, end, value);
-        if (there >= 0) members.setScore(there, aggregate(members.scoreOf(there), value));
-      });
-    }
-    return members;
-  }
-  const found = new ScoredMembers(), [least, ...others] = weighted;
-  if (least.source === null) return found;
-  least.source.forEach((score, memory, start, end) => {
-    let sum = numberOf(least.weight * score);
-    if (limit !== 0 && found.count === limit) return;
-    for (const { source, weight } of others) {
-      const other = source!.scoreOf(memory, start, end);
-      if (other !== other) return;
-      sum = aggregate(sum, numberOf(weight * other));
-    }
-    found.add(memory.u8, start, end, sum);
-  });
-  return found;
+/** The members of the result with their scores, in order. */
+function compute(store: Store, operation: Operation, request: Request): MemberRefs {
+  if (operation === "diff") return difference(store, request.sources).sort();
+  return (operation === "union" ? union : intersection)(store, request).sort();
 }
 
-function difference([first, ...others]: readonly (ScoreSource | null)[]): ScoredMembers {
-  const found = new ScoredMembers();
-  first?.forEach((score, memory, start, end) => {
-    for (const other of others) {
-      if (other !== null && !Number.isNaN(other.scoreOf(memory, start, end))) return;
+/** Smallest first, as in Redis, so that sums of three scores are rounded the same way. */
+function bySize({ sources, weights }: Request): { source: ScoreSource | null; weight: number }[] {
+  return sources.map((source, i) => ({ source, weight: weights?.[i] ?? 1 }))
+    .sort((a, b) => (a.source?.count ?? 0) - (b.source?.count ?? 0));
+}
+
+function union(store: Store, request: Request): MemberRefs {
+  const weighted = bySize(request), { aggregate } = request;
+  const members = new MemberRefs(store, weighted.at(-1)!.source?.count ?? 0);
+  for (const { source, weight } of weighted) {
+    source?.forEach((score) => {
+      const value = numberOf(weight * score);
+      source.addTo(members, value);
+      const earlier = members.dropDuplicate();
+      if (earlier >= 0) members.setScore(earlier, aggregate(members.scoreOf(earlier), value));
+      return true;
+    });
+  }
+  return members;
+}
+
+/** Calls `use` with the smallest source positioned at each common member, until it returns false. */
+function eachCommon(request: Request, use: (source: ScoreSource, score: number) => boolean): void {
+  const [{ source: least, weight: leastWeight }, ...others] = bySize(request);
+  least?.forEach((score) => {
+    let sum = numberOf(leastWeight * score);
+    for (const { source, weight } of others) {
+      const other = least.scoreIn(source!);
+      if (other !== other) return true;
+      sum = request.aggregate(sum, numberOf(weight * other));
     }
-    found.add(memory.u8, start, end, score);
+    return use(least, sum);
   });
-  return found;
+}
+
+function intersection(store: Store, request: Request): MemberRefs {
+  const members = new MemberRefs(store, bySize(request)[0].source?.count ?? 0);
+  eachCommon(request, (source, score) => {
+    source.addTo(members, score);
+    return true;
+  });
+  return members;
+}
+
+function difference(store: Store, [first, ...others]: Request["sources"]): MemberRefs {
+  const members = new MemberRefs(store, first?.count ?? 0);
+  first?.forEach((score) => {
+    const isShared = others.some((other) => other !== null && !Number.isNaN(first.scoreIn(other)));
+    if (!isShared) first.addTo(members, score);
+    return true;
+  });
+  return members;
 }
 
 /** ZUNION numkeys key [key ...] ..., ZINTER and ZDIFF likewise */
@@ -145,12 +161,12 @@ function replyCommand(operation: Operation) {
   return (c: CommandContext): void => {
     const request = readRequest(c, 1, operation), { reply } = c;
     if (request === null) return;
-    const members = compute(c.store, operation, request).inOrder(), { hasScores } = request;
+    const members = compute(c.store, operation, request), { hasScores } = request;
     if (hasScores) reply.pairs(members.count);
     else reply.array(members.count);
     for (let i = 0; i < members.count; i++) {
       if (hasScores) reply.pair();
-      reply.bulk(members.bytes, members.startOf(i), members.endOf(i));
+      members.reply(c, i);
       if (hasScores) reply.double(members.scoreOf(i));
     }
   };
@@ -172,7 +188,7 @@ function storeCommand(
       );
       if (!c.hasLogSpace(logBytes)) return;
     }
-    const members = compute(c.store, operation, request).inOrder();
+    const members = compute(c.store, operation, request);
     if (c.sortedSet.storeResult(1, members, event)) c.reply.integer(members.count);
   };
 }
@@ -180,7 +196,10 @@ function storeCommand(
 /** ZINTERCARD numkeys key [key ...] [LIMIT limit] */
 function zintercard(c: CommandContext): void {
   const request = readRequest(c, 1, "card");
-  if (request !== null) c.reply.integer(compute(c.store, "card", request).count);
+  if (request === null) return;
+  let count = 0;
+  eachCommon(request, () => ++count !== request.limit);
+  c.reply.integer(count);
 }
 
 export const SORTED_SET_ALGEBRA_COMMANDS: readonly Command[] = [

@@ -3,11 +3,13 @@ import { LONG_READ_ELEMENTS } from "../../limits.ts";
 import { RDB_VERSION, type RestoredValue, sealed } from "../../rdb/payload.ts";
 import { beginSortedSet, RestoredScores, writeScored } from "../../rdb/sorted_set.ts";
 import { RdbWriter } from "../../rdb/writer.ts";
-import type { SortedSet } from "../../store/store.ts";
+import { NameReader, type SortedSet } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
 import { dumpElements } from "../context/long_dump.ts";
 import type { ValueKind } from "../value_kind.ts";
 import { ScoredMembers } from "../../keyspace/scored_members.ts";
+
+const names = new NameReader();
 
 export const SORTED_SET_KIND: ValueKind = {
   name: "zset",
@@ -56,8 +58,8 @@ function writeMembers(writer: RdbWriter, set: SortedSet, from: number, end: numb
   if (from === 0) beginSortedSet(writer, set.count);
   if (end > from) set.seekRank(from);
   for (let left = end - from; left > 0; left--) {
-    const { shard: { u8 }, place, score } = set, start = place.word * 4;
-    writeScored(writer, u8, start, start + place.bytes, score);
+    const { u8 } = names.read(set.shard, set.place.word, set.place.bytes);
+    writeScored(writer, u8, names.start, names.end, set.score);
     set.next();
   }
 }

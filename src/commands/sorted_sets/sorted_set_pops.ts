@@ -21,6 +21,9 @@ import { isAskedFor, LOOKS_MAX, readScanOptions, replyStep } from "../keys/eleme
 import { readCursor } from "../keys/scan.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 import { ScoredMembers } from "../../keyspace/scored_members.ts";
+import { NameReader } from "../../store/store.ts";
+
+const names = new NameReader();
 
 /** ZPOPMIN key [count], ZPOPMAX key [count] */
 function popCommand(isMax: boolean) {
@@ -190,8 +193,10 @@ function zscan(c: CommandContext): void {
   const scan = readScanOptions(c, false), members = new ScoredMembers();
   if (scan === null || !c.mayWalk(set.isLarge ? Infinity : 0)) return;
   const note = () => {
-    const { shard: { u8 }, place } = set, start = place.word * 4;
-    if (isAskedFor(scan, u8, start, start + place.bytes)) members.addFound(set);
+    const { u8 } = names.read(set.shard, set.place.word, set.place.bytes);
+    if (isAskedFor(scan, u8, names.start, names.end)) {
+      members.add(u8, names.start, names.end, set.score);
+    }
   };
   let next = cursor, looked = 0;
   // Many clients take an empty reply for the end, so there is none before much was looked at.

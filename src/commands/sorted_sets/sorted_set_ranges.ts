@@ -11,7 +11,7 @@ import {
 } from "../../protocol/error_replies.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 import { MemberRange, type RangeKind } from "./member_range.ts";
-import { ScoredMembers } from "../../keyspace/scored_members.ts";
+import { MemberRefs } from "../../keyspace/member_refs.ts";
 
 const range = new MemberRange();
 
@@ -143,12 +143,10 @@ function rangeCommand(kind: RangeKind | null, isReverse: boolean | null) {
 /** ZRANGESTORE destination source min max [BYSCORE | BYLEX] [REV] [LIMIT offset count] */
 function zrangestore(c: CommandContext): void {
   if (!readRange(c, 3, null, null, false)) return;
-  const { sortedSet } = c, found = sortedSet.findForChange(2), members = new ScoredMembers();
+  const { sortedSet } = c, found = sortedSet.findForChange(2);
   if (found < 0) return;
-  if (found !== 0) {
-    const count = resolveRange(c);
-    if (count > 0) sortedSet.collect(range.from, count, members);
-  }
+  const count = found === 0 ? 0 : resolveRange(c), members = new MemberRefs(c.store, count);
+  if (count > 0) sortedSet.collect(range.from, count, members);
   if (sortedSet.storeResult(1, members, "zrangestore")) c.reply.integer(members.count);
 }
 

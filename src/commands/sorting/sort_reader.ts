@@ -5,6 +5,7 @@ import {
   type KeyWatch,
   type List,
   type MemberSet,
+  NameReader,
   NOT_NOTED,
   record,
   type Shard,
@@ -46,6 +47,7 @@ interface Openers {
   readonly sortedSet: SortedSet;
 }
 
+const names = new NameReader();
 const openersOf = new WeakMap<Store, Openers>();
 
 export class SortReader {
@@ -190,10 +192,11 @@ export class SortReader {
 
   #copyMembers(set: SortedSet, at: number, end: number, isBackwards: boolean): void {
     const elements = this.#elements, { place } = set;
+    const bytesMax = this.#isAtOnce ? SORTED_BYTES_MAX : elements.lengthBytes + BYTES_PER_SLICE;
     set.seekRank(at);
     for (;;) {
-      elements.add(set.shard.u8, place.word * 4, place.word * 4 + place.bytes);
-      if (elements.count === end || elements.lengthBytes > SORTED_BYTES_MAX) return;
+      elements.add(names.read(set.shard, place.word, place.bytes).u8, names.start, names.end);
+      if (elements.count === end || elements.lengthBytes > bytesMax) return;
       if (isBackwards) set.previous();
       else set.next();
     }

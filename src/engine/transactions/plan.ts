@@ -88,7 +88,10 @@ export class TransactionPlan {
       if (isElement || (command.valueArgument !== 0 && !command.appends)) {
         hashKeys(c, command, walk.database);
         const isStaged = isElement
-          ? this.#room.sparing(command, () => stageLargeArguments(c, c.staging))
+          ? this.#room.sparing(
+            command,
+            () => stageLargeArguments(c, c.staging, command.definition.group === "hash" ? 2 : 1),
+          )
           : this.#stageOne(c, command);
         if (!isStaged) return false;
         queued.blocks = c.staging.take();

@@ -7,7 +7,7 @@
 //   word 3     words of all entries and their slots
 //   words 4,5  no field expires before this moment; 0: none does
 //   word 6     where the removal of expired fields goes on; words 7,8 the earliest moment that it has met in this round
-//   word 9     units of 8 bytes that values outside the segments take
+//   word 9     units of 8 bytes that names and values outside the segments take
 //   word 10... references to leaves, parts with 64 references to segments each; 0 for a segment without fields
 // Parts are numbered by their segment; a leaf by −1 less its own number. Each leaf refers to the one before it as the part
 // that goes on, so that all of them are left at once when the value is removed.
@@ -27,7 +27,7 @@ export const WORDS = 3;
 export const EARLIEST = 4;
 export const REAP_AT = 6;
 export const REAP_EARLIEST = 7;
-/** See `outside_value.ts`. */
+/** See `outside_fields.ts`. */
 export const OUTSIDE = 9;
 const LEAVES = 10;
 const LEAF_SHIFT = 6;

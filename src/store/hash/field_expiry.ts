@@ -4,7 +4,7 @@ import { hasParts, valueBytesOf, valueStartOf } from "../record.ts";
 import * as D from "./directory.ts";
 import { isSparse, merge } from "./large_hash.ts";
 import { nextPart, partBase, partWords } from "../memory/part.ts";
-import { freeValue, lengthAt, valueUnits } from "./outside_value.ts";
+import { dropField } from "./outside_fields.ts";
 import * as S from "./segment.ts";
 
 /** Segments of a large hash that the sweep looks at in one go: about 100 µs if all fields in them have expired. */
@@ -30,11 +30,7 @@ export function reapSegment(
     const { expiresAtMs } = place;
     if (expiresAtMs !== 0 && expiresAtMs <= nowMs) {
       reapedWords += place.entryWords + 1;
-      if (place.isOutside) {
-        const lengthBytes = lengthAt(shard, place.valueWord);
-        reapedUnits += valueUnits(lengthBytes);
-        freeValue(shard, lengthBytes, i32[place.valueWord + 1]);
-      }
+      reapedUnits += dropField(shard, place);
       S.removeField(i32, base, capacity, index, place);
       removed++;
       continue;

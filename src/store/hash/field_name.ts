@@ -1,4 +1,6 @@
 // The name of a field as it is asked for, and what of it a slot says; knows no segment.
+import { compareOutside, referenceOf, stubHash } from "../memory/outside_name.ts";
+import type { Shard } from "../shard.ts";
 
 /** Where a slot says tag and length of the name, and what it says for the length of a long entry. */
 const TAG_SHIFT = 12;
@@ -18,6 +20,20 @@ export class FieldName {
   /** Tag and length, as in a slot whose entry is short, and whose entry is long. */
   pattern = 0;
   longPattern = 0;
+  /** The keyed hash, set by a lookup in a large hash and by any lookup of an outside name. */
+  hash = 0;
+  /** For an outside name: the shard that is searched, and the reference to the bytes once they are found or stored. */
+  shard: Shard | null = null;
+  reference = 0;
+
+  /** Whether the stub at this word is that of this name. If so, `reference` is set. */
+  matchesStub(stub: number): boolean {
+    const shard = this.shard!, { i32 } = shard;
+    if (i32[stub] !== this.bytes || stubHash(i32, stub) !== this.hash) return false;
+    if (compareOutside(shard, stub, this.view, this.start, this.end) !== 0) return false;
+    this.reference = referenceOf(i32, stub);
+    return true;
+  }
 
   set(view: DataView, start: number, end: number): void {
     const bytes = end - start;

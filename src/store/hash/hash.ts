@@ -21,7 +21,9 @@ import { makeLarge, makeSmall } from "./hash_forms.ts";
 import { HashReader } from "./hash_reader.ts";
 import * as large from "./large_hash.ts";
 import { hasFreeParts } from "../memory/part.ts";
-import { freeValue, isSameForm, makeValue, valueAt, valueUnits } from "./outside_value.ts";
+import { freeValue, isSameForm, makeValue, valueAt, valueUnits } from "../memory/outside_value.ts";
+import { isOutsideName, storeName } from "../memory/outside_name.ts";
+import { dropField } from "./outside_fields.ts";
 import * as S from "./segment.ts";
 
 /** A hash lies in one piece up to here, as in Redis up to its `hash-max-listpack-entries`. */
@@ -148,7 +150,7 @@ export class Hash extends HashReader {
 
   /**
    * Stores a value in the field of that name, which expires then (0: never; KEEP_EXPIRY: as now). 1: the field is new,
-   * 0: it was there, −1: no memory, and nothing changed. Names have at most FIELD_NAME_BYTES_MAX; views are readable to 3
+   * 0: it was there, −1: no memory, and nothing changed. Views are readable to 3
    * bytes past an end, `bytes` and `valueView` see the same buffer. `made`: memory for the value from `makeValue()`, or a
    * block with its bytes; the caller's until the value is stored.
    */
@@ -209,7 +211,10 @@ export class Hash extends HashReader {
       }
       if (this.isInParts) i32[this.top + D.WORDS] += place.entryWords - before;
     } else {
-      if (!this.#add(valueBytes, expiresAtMs)) return false;
+      const isAdded = isOutsideName(this.name.bytes)
+        ? this.#addOutsideName(valueBytes, expiresAtMs)
+        : this.#add(valueBytes, expiresAtMs);
+      if (!isAdded) return false;
       if (this.isInParts) {
         i32[this.top + D.FIELDS]++;
         i32[this.top + D.WORDS] += place.entryWords + 1;
@@ -332,11 +337,7 @@ export class Hash extends HashReader {
   remove(view: DataView, start: number, end: number): boolean {
     if (!this.find(view, start, end)) return false;
     const { shard, place } = this, i32 = shard.i32;
-    if (place.isOutside) {
-      const { lengthBytes } = this;
-      freeValue(shard, lengthBytes, i32[place.valueWord + 1]);
-      this.#countOutside(-valueUnits(lengthBytes));
-    }
+    if (place.isLong) this.#countOutside(-dropField(shard, place));
     S.removeField(i32, this.base, this.capacity, this.index, place);
     if (this.isInParts) {
       i32[this.top + D.FIELDS]--;
@@ -397,10 +398,11 @@ export class Hash extends HashReader {
    * Makes room for entries of `words` more, each of at most `wordsEach`, in `fields` more, so that setting them does not
    * stop midway; false: there is no memory for them. For a large hash it takes pages ahead of need, or looks whether the
    * shard has as many free slots as there may be fields that need one; `endRoom()` gives back what was not needed.
+   * `namePages`: what the names outside the segments take.
    */
-  makeRoom(words: number, wordsEach: number, fields: number): boolean {
+  makeRoom(words: number, wordsEach: number, fields: number, namePages = 0): boolean {
     const { shard } = this, i32 = shard.i32;
-    if (!this.isInParts) {
+    if (!this.isInParts && namePages === 0) {
       const need = words + S.EXPIRY_WORDS, free = S.freeWords(i32, this.base, this.capacity);
       if (free + S.deadWords(i32, this.base) >= need) return true;
       const wanted = this.#usedWords() + need;
@@ -408,8 +410,9 @@ export class Hash extends HashReader {
         return this.#resize(wanted, -1);
       }
     }
-    const pages = Math.ceil(words * 4 * ROOM_FACTOR / L.PAGE_BYTES) + 1;
+    const pages = Math.ceil(words * 4 * ROOM_FACTOR / L.PAGE_BYTES) + 1 + namePages;
     if (grantPages(shard, pages + ROOM_PAGES_BESIDE) || grantPages(shard, pages)) return true;
+    if (namePages > 0) return false;
     const slots = fields + (fields >>> 2) + SLOTS_BESIDE;
     return hasFreeParts(shard, wordsEach + S.HEAD_WORDS + S.EXPIRY_WORDS, slots);
   }
@@ -436,6 +439,19 @@ export class Hash extends HashReader {
     if (i32[top + D.FIELDS] < SMALL_AGAIN_FIELDS && i32[top + D.WORDS] < SMALL_AGAIN_WORDS) {
       this.#becomeSmall();
     }
+  }
+
+  /** `#add()` for a name that is stored outside its segment. */
+  #addOutsideName(valueBytes: number, expiresAtMs: number): boolean {
+    const { shard, name } = this;
+    name.reference = storeName(shard, this.#ownerHash, name.hash, name.view, name.start, name.end);
+    if (name.reference === 0) return false;
+    if (!this.#add(valueBytes, expiresAtMs)) {
+      freeValue(shard, name.bytes, name.reference);
+      return false;
+    }
+    this.#countOutside(valueUnits(name.bytes));
+    return true;
   }
 
   /** Makes an entry for a new field, for which `seek()` has looked. */

@@ -14,7 +14,7 @@ import {
   setNextPart,
 } from "../memory/part.ts";
 import { dropParts } from "./hash_parts.ts";
-import { copyValues } from "./outside_value.ts";
+import { copyValues } from "./outside_fields.ts";
 import * as S from "./segment.ts";
 
 /** Makes a copy that nothing refers to; gives its record, 0 if there is no memory. */

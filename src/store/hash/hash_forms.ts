@@ -4,14 +4,14 @@
 // stay where they are: both forms refer to them for a moment.
 import { freeSlot } from "../memory/arena.ts";
 import { remakeRecord } from "../entries.ts";
-import { hashKeyWords } from "../key_hash.ts";
+import { storedNameHash } from "../memory/outside_name.ts";
 import * as L from "../layout.ts";
 import { valueBytesOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import * as D from "./directory.ts";
 import { partWithRoom, segmentsFor } from "./large_hash.ts";
 import { nextPart, partBase, partWords } from "../memory/part.ts";
-import { lengthAt, valueUnits } from "./outside_value.ts";
+import { fieldUnits } from "./outside_fields.ts";
 import * as S from "./segment.ts";
 
 const place = new S.FieldPlace();
@@ -33,14 +33,14 @@ export function makeLarge(
   let isMade = D.beginTop(shard, made, ownerHash, segments), units = 0;
   for (let index = 0; index < count && isMade; index++) {
     S.readEntry(i32, base, capacity, index, place);
-    const hash = hashKeyWords(i32, place.nameWord, place.nameBytes, k0, k1, 0);
+    const hash = storedNameHash(i32, place.nameWord, place.nameBytes, k0, k1);
     const number = D.segmentNumber(hash, segments), needed = place.entryWords + 1;
     const part = partWithRoom(shard, top, ownerHash, number, needed, place.hasExpiry);
     isMade = part !== 0;
     if (isMade) {
       const bits = S.slotBits(i32, base, index);
       addCopy(i32, partBase(shard, part), partWords(shard, part), bits);
-      if (place.isOutside) units += valueUnits(lengthAt(shard, place.valueWord));
+      units += fieldUnits(shard, place);
     }
   }
   if (!isMade) {

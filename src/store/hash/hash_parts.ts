@@ -7,7 +7,7 @@ import { nextPart, partBase, partNumber, partWords } from "../memory/part.ts";
 import { hasParts, valueBytesOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import * as D from "./directory.ts";
-import { dropValues, unitsOutside, wordOfPart } from "./outside_value.ts";
+import { dropValues, unitsOutside, wordOfPart } from "./outside_fields.ts";
 
 /** Larger hashes are freed in slices: about 50 µs for segments, and for 1 MiB of values outside them. */
 const AT_ONCE_SEGMENTS_MAX = 256;

@@ -2,10 +2,9 @@
 //
 // May run without lock: it then sees torn words, which are cut to what lies in the view, and the caller confirms the
 // shard's sequence. What walks a large hash needs the lock. Positions hold until the next call that finds or changes.
-import { FIELD_NAME_BYTES_MAX } from "../../limits.ts";
 import { pinForLog, type PinnedBlock } from "../memory/block.ts";
 import { cursorAfter } from "../buckets/bucket_index.ts";
-import { hashKey, hashKeyWords } from "../key_hash.ts";
+import { hashKey } from "../key_hash.ts";
 import { hasParts, valueBytesOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import * as D from "./directory.ts";
@@ -17,10 +16,11 @@ import {
   lengthAt,
   type OutsideValue,
   pinAt,
-  unitsOutside,
   valueAt,
   valueOf,
-} from "./outside_value.ts";
+} from "../memory/outside_value.ts";
+import { isOutsideName, storedNameHash } from "../memory/outside_name.ts";
+import { unitsOutside } from "./outside_fields.ts";
 import * as plain from "./plain_slots.ts";
 import * as S from "./segment.ts";
 
@@ -117,7 +117,7 @@ export class HashReader {
     return words * 4 + count * overhead + this.unitsOutside * 8;
   }
 
-  /** Units of 8 bytes that values of fields take outside the segments. */
+  /** Units of 8 bytes that names and values take outside the segments. */
   protected get unitsOutside(): number {
     const { shard, top } = this;
     return this.isInParts ? shard.i32[top + D.OUTSIDE] : unitsOutside(shard, top, this.capacity);
@@ -161,7 +161,6 @@ export class HashReader {
 
   /** Positions at the field of that name; false if it is absent or has expired. */
   find(view: DataView, start: number, end: number): boolean {
-    if (end - start > FIELD_NAME_BYTES_MAX) return false;
     this.name.set(view, start, end);
     if (!this.locate()) return false;
     const { expiresAtMs } = this.place;
@@ -170,7 +169,6 @@ export class HashReader {
 
   /** Whether there is a field of that name that has not expired, which is not read. */
   has(view: DataView, start: number, end: number): boolean {
-    if (end - start > FIELD_NAME_BYTES_MAX) return false;
     this.name.set(view, start, end);
     if (!this.seek()) return false;
     const { shard: { i32 }, base, capacity, index, place } = this;
@@ -209,19 +207,19 @@ export class HashReader {
   seeSlot(index: number): void {
     const { shard: { i32 }, place, base, capacity } = this;
     const slot = i32[base + S.HEAD_WORDS + index];
-    let word = plain.entryWord(i32, base, capacity, index);
+    const word = plain.entryWord(i32, base, capacity, index);
     if (plain.isLong(slot)) {
-      const head = i32[word++];
-      place.nameBytes = plain.longNameBytes(head);
+      const head = i32[word];
+      place.valueWord = S.readLongName(i32, head, word + 1, place);
       place.valueBytes = plain.longValueBytes(head);
       place.isOutside = plain.isOutside(head);
     } else {
+      place.nameWord = word;
       place.nameBytes = plain.shortNameBytes(slot);
+      place.valueWord = word + ((place.nameBytes + 3) >>> 2);
       place.valueBytes = plain.shortValueBytes(slot);
       place.isOutside = false;
     }
-    place.nameWord = word;
-    place.valueWord = word + ((place.nameBytes + 3) >>> 2);
   }
 
   /** Positions at the field that `name` names, expired or not, and reads its entry; false if there is none. */
@@ -235,6 +233,11 @@ export class HashReader {
   protected seek(): boolean {
     const { shard, name } = this, i32 = shard.i32;
     let index = -1;
+    const isOutside = isOutsideName(name.bytes);
+    if (isOutside) name.shard = shard;
+    if (isOutside || this.isInParts) {
+      name.hash = hashKey(name.view, name.start, name.bytes, this.k0, this.k1, 0);
+    }
     if (!this.isInParts) {
       index = S.findSlot(i32, this.base, this.capacity, name, this.predicted);
       if (index < 0) return false;
@@ -244,8 +247,7 @@ export class HashReader {
         this.#predictedFirst = index;
       }
     } else {
-      const hash = hashKey(name.view, name.start, name.bytes, this.k0, this.k1, 0);
-      const number = D.segmentNumber(hash, i32[this.top + D.SEGMENTS]);
+      const number = D.segmentNumber(name.hash, i32[this.top + D.SEGMENTS]);
       this.number = number;
       let part = D.firstPart(shard, this.top, number), base = 0, capacity = 0;
       for (let parts = 0; part !== 0 && D.mayGoOn(parts); parts++) {
@@ -355,14 +357,7 @@ export class HashReader {
     if (steps <= segments) return this.scan(cursor, countMin, visit);
     const mask = 2 ** Math.ceil(Math.log2(steps)) - 1, part = cursor & mask;
     const visitPart = (hash: this) => {
-      const nameHash = hashKeyWords(
-        shard.i32,
-        place.nameWord,
-        place.nameBytes,
-        this.k0,
-        this.k1,
-        0,
-      );
+      const nameHash = storedNameHash(shard.i32, place.nameWord, place.nameBytes, this.k0, this.k1);
       if ((nameHash & mask) === part) visit(hash);
     };
     if (this.isInParts) this.#visitSegment(D.segmentNumber(part, segments), visitPart);

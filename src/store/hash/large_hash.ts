@@ -1,7 +1,7 @@
 // Large hashes: room for a field in its segment, and segments split and merged as fields come and go.
 //
 // The caller holds the shard's lock for changes; the record is in the index, or will be when all of it has been made.
-import { hashKeyWords } from "../key_hash.ts";
+import { storedNameHash } from "../memory/outside_name.ts";
 import type { Shard } from "../shard.ts";
 import { ChainBuilder } from "./chain_builder.ts";
 import { closeUp } from "./close_up.ts";
@@ -192,7 +192,7 @@ function choose(shard: Shard, first: number, added: number, k0: number, k1: numb
     }
     for (let index = 0; index < count; index++) {
       S.readEntry(i32, base, capacity, index, place);
-      const hash = hashKeyWords(i32, place.nameWord, place.nameBytes, k0, k1, 0);
+      const hash = storedNameHash(i32, place.nameWord, place.nameBytes, k0, k1);
       const isMoved = D.segmentNumber(hash, added + 1) === added;
       goes[at++] = isMoved ? 1 : 0;
       if (isMoved) movedWords += place.entryWords + 1;

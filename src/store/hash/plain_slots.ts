@@ -84,15 +84,12 @@ export function isLong(slot: number): boolean {
   return ((slot >>> NAME_SHIFT) & NAME_MASK) === LONG;
 }
 
-/** Bytes of the name of a short entry, by its slot; and of a long one, by its first word. */
+/** Bytes of the name of a short entry, by its slot. */
 export function shortNameBytes(slot: number): number {
   return (slot >>> NAME_SHIFT) & NAME_MASK;
 }
 
-export function longNameBytes(head: number): number {
-  return head & LENGTH_MASK;
-}
-
+/** Bytes of the value of a long entry, by its first word. */
 export function longValueBytes(head: number): number {
   return (head >>> LONG_VALUE_SHIFT) & LENGTH_MASK;
 }

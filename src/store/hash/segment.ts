@@ -10,12 +10,14 @@
 //   the heap grows downwards from the end. An entry is the name and then the value, each padded to whole words; where
 //   the slot says LONG for the name's bytes, a word before them says name bytes (14) | value bytes (14) | expires (1) |
 //   outside (1), and after it, if it expires, two words say when. Of a value outside the segment the entry has two words,
-//   see `outside_value.ts`; with FLAG_OUTSIDE there may be such ones.
+//   see `outside_value.ts`. A name outside the segment has OUTSIDE_NAME as its length and a stub as its bytes, see
+//   `outside_name.ts`. Only a segment with FLAG_OUTSIDE has either.
 // With names and values of 8 bytes a field takes 20 bytes; Redis's listpack takes the same, plus what it grows by.
 // Readers without lock see torn words: counts, lengths and places are cut to what lies in the view.
 // Longer than most files, because the format is known to this one alone.
 
-import { FIELD_NAME_BYTES_MAX } from "../../limits.ts";
+import { INLINE_NAME_BYTES_MAX } from "../../limits.ts";
+import { STUB_WORDS, writeStub } from "../memory/outside_name.ts";
 import { type FieldName, LONG, NAME_SHIFT } from "./field_name.ts";
 
 export const SEGMENT_WORDS_MAX = 4096;
@@ -42,11 +44,14 @@ const LONG_OUTSIDE = 1 << 29;
 export const VALUE_BYTES_MAX = 1024;
 /** What an entry has in the place of such a value. */
 const OUTSIDE_BYTES = 8;
+/** A local copy is compiled as a constant; an import is loaded at each use. */
+const NAME_BYTES_MAX = INLINE_NAME_BYTES_MAX;
+const OUTSIDE_NAME = 0x3fff;
 const HIGH = 2 ** 32;
 
 /** Where a field's entry is and what it says; filled by `readEntry()`. */
 export class FieldPlace {
-  /** Words in the arena. */
+  /** Words in the arena. If `isOutsideName(nameBytes)`, `nameWord` is the name's stub. */
   nameWord = 0;
   nameBytes = 0;
   valueWord = 0;
@@ -108,7 +113,26 @@ export function clearSegment(i32: Int32Array, base: number): void {
 
 /** Whether a value of so many bytes lies outside the segment. */
 export function isOutside(nameBytes: number, valueBytes: number): boolean {
-  return valueBytes > VALUE_BYTES_MAX || nameBytes + valueBytes > FIELD_NAME_BYTES_MAX;
+  return valueBytes > VALUE_BYTES_MAX ||
+    (nameBytes <= NAME_BYTES_MAX && nameBytes + valueBytes > NAME_BYTES_MAX);
+}
+
+/** Words that a name, or its stub, takes in its entry. */
+function nameWords(nameBytes: number): number {
+  return nameBytes > NAME_BYTES_MAX ? STUB_WORDS : (nameBytes + 3) >>> 2;
+}
+
+/** Fills in the name of a long entry with this head, starting at `word`. Returns the first word of the value. */
+export function readLongName(
+  i32: Int32Array,
+  head: number,
+  word: number,
+  place: FieldPlace,
+): number {
+  const bytes = head & LENGTH_MASK;
+  place.nameWord = word;
+  place.nameBytes = bytes > NAME_BYTES_MAX ? i32[word] & 0x7fffffff : bytes;
+  return word + nameWords(bytes);
 }
 
 /** What a value takes in its entry, less the padding. */
@@ -119,9 +143,9 @@ export function bytesInside(nameBytes: number, valueBytes: number): number {
 /** Words of an entry; `hasExpiry`: with room for a moment. */
 export function entryWordsFor(nameBytes: number, valueBytes: number, hasExpiry: boolean): number {
   if (isOutside(nameBytes, valueBytes)) {
-    return ((nameBytes + 3) >>> 2) + 1 + OUTSIDE_BYTES / 4 + (hasExpiry ? EXPIRY_WORDS : 0);
+    return nameWords(nameBytes) + 1 + OUTSIDE_BYTES / 4 + (hasExpiry ? EXPIRY_WORDS : 0);
   }
-  const words = ((nameBytes + 3) >>> 2) + ((valueBytes + 3) >>> 2);
+  const words = nameWords(nameBytes) + ((valueBytes + 3) >>> 2);
   if (hasExpiry) return words + 1 + EXPIRY_WORDS;
   return nameBytes >= LONG || valueBytes > SHORT_VALUE_MAX ? words + 1 : words;
 }
@@ -188,8 +212,11 @@ function isNamed(
     if (nameBytes !== name.bytes) return false;
   } else {
     const head = i32[word];
-    if ((head & LENGTH_MASK) !== name.bytes) return false;
     word += (head & LONG_EXPIRES) === 0 ? 1 : 1 + EXPIRY_WORDS;
+    if (name.bytes > NAME_BYTES_MAX) {
+      return (head & LENGTH_MASK) === OUTSIDE_NAME && name.matchesStub(word);
+    }
+    if ((head & LENGTH_MASK) !== name.bytes) return false;
   }
   const view = name.view, end = name.end, whole = end - 3;
   let at = name.start;
@@ -209,7 +236,8 @@ export function readEntry(
 ): void {
   const slot = i32[slotsAt(i32, base) + index];
   let word = base + ((capacity - (slot & PLACE_MASK)) & PLACE_MASK);
-  let nameBytes = (slot >>> NAME_SHIFT) & NAME_MASK, valueBytes = slot >>> VALUE_SHIFT;
+  const nameBytes = (slot >>> NAME_SHIFT) & NAME_MASK;
+  let valueBytes = slot >>> VALUE_SHIFT;
   place.entryWord = word;
   place.expiresAtMs = 0;
   place.isLong = nameBytes === LONG;
@@ -217,7 +245,6 @@ export function readEntry(
   place.isOutside = false;
   if (nameBytes === LONG) {
     const head = i32[word++];
-    nameBytes = head & LENGTH_MASK;
     valueBytes = (head >>> LONG_VALUE_SHIFT) & LENGTH_MASK;
     place.isOutside = (head & LONG_OUTSIDE) !== 0;
     if ((head & LONG_EXPIRES) !== 0) {
@@ -225,10 +252,12 @@ export function readEntry(
       place.expiresAtMs = momentAt(i32, word);
       word += EXPIRY_WORDS;
     }
+    word = readLongName(i32, head, word, place);
+  } else {
+    place.nameWord = word;
+    place.nameBytes = nameBytes;
+    word += (nameBytes + 3) >>> 2;
   }
-  place.nameWord = word;
-  place.nameBytes = nameBytes;
-  word += (nameBytes + 3) >>> 2;
   place.valueWord = word;
   place.valueBytes = valueBytes;
   place.entryWords = word + ((valueBytes + 3) >>> 2) - place.entryWord;
@@ -294,10 +323,16 @@ export function writeEntry(
   }
   place.nameWord = word;
   place.nameBytes = name.bytes;
-  const view = name.view, end = name.end, whole = end - 3;
-  let at = name.start;
-  for (; at < whole; at += 4) i32[word++] = view.getInt32(at, true);
-  if (at < end) i32[word++] = view.getInt32(at, true) & ((1 << ((end - at) << 3)) - 1);
+  if (name.bytes > NAME_BYTES_MAX) {
+    writeStub(i32, word, name.bytes, name.reference, name.hash);
+    word += STUB_WORDS;
+    i32[base + 1] |= FLAG_OUTSIDE;
+  } else {
+    const view = name.view, end = name.end, whole = end - 3;
+    let at = name.start;
+    for (; at < whole; at += 4) i32[word++] = view.getInt32(at, true);
+    if (at < end) i32[word++] = view.getInt32(at, true) & ((1 << ((end - at) << 3)) - 1);
+  }
   place.valueWord = word;
   place.valueBytes = valueBytes;
 }
@@ -308,7 +343,8 @@ function longHead(
   hasExpiry: boolean,
   isOutside: boolean,
 ): number {
-  return nameBytes | (valueBytes << LONG_VALUE_SHIFT) | (hasExpiry ? LONG_EXPIRES : 0) |
+  return (nameBytes > NAME_BYTES_MAX ? OUTSIDE_NAME : nameBytes) |
+    (valueBytes << LONG_VALUE_SHIFT) | (hasExpiry ? LONG_EXPIRES : 0) |
     (isOutside ? LONG_OUTSIDE : 0);
 }
 
@@ -416,7 +452,8 @@ export function addCopy(
   i32[base] = (index + 1) | (heap << HEAP_SHIFT);
   const to = base + capacity - heap;
   for (let i = 0; i < words; i++) i32[to + i] = from[fromWord + i];
-  if (((bits >>> NAME_SHIFT) & NAME_MASK) === LONG && (i32[to] & LONG_OUTSIDE) !== 0) {
+  if (((bits >>> NAME_SHIFT) & NAME_MASK) !== LONG) return;
+  if ((i32[to] & LONG_OUTSIDE) !== 0 || (i32[to] & LENGTH_MASK) === OUTSIDE_NAME) {
     i32[base + 1] |= FLAG_OUTSIDE;
   }
 }
@@ -426,7 +463,7 @@ export function isOutsideHead(head: number): boolean {
   return (head & LONG_OUTSIDE) !== 0;
 }
 
-/** Whether the value of a field may lie outside the segment; without lock too. */
+/** Whether the name or value of a field may lie outside the segment; without lock too. */
 export function hasOutside(i32: Int32Array, base: number): boolean {
   return (i32[base + 1] & FLAG_OUTSIDE) !== 0;
 }

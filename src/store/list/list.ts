@@ -5,7 +5,13 @@ import { fillPieces } from "../../bytes/piecewise_bytes.ts";
 import { slotOfRef } from "../buckets/bucket_index.ts";
 import * as entries from "../entries.ts";
 import type { KeyRange } from "../entries.ts";
-import { freeValue, isBlockLength, makeValue, valueOf, valueUnits } from "../hash/outside_value.ts";
+import {
+  freeValue,
+  isBlockLength,
+  makeValue,
+  valueOf,
+  valueUnits,
+} from "../memory/outside_value.ts";
 import * as L from "../layout.ts";
 import { linkBlock, type StagedBlock } from "../memory/block.ts";
 import { copyTree } from "../ordered/tree_parts.ts";

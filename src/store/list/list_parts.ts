@@ -4,7 +4,13 @@
 // leaves only. A long element that is no block has, as the number of its first part, the leaf that refers to it.
 // Unless said otherwise, the caller holds the shard's lock for changes.
 import { copyPieces } from "../../bytes/piecewise_bytes.ts";
-import { freeValue, isBlockLength, makeValue, valueOf, valueUnits } from "../hash/outside_value.ts";
+import {
+  freeValue,
+  isBlockLength,
+  makeValue,
+  valueOf,
+  valueUnits,
+} from "../memory/outside_value.ts";
 import * as L from "../layout.ts";
 import { isOfValue } from "../memory/long_value.ts";
 import * as T from "../ordered/tree_parts.ts";

@@ -9,7 +9,7 @@
 // leaf any will do, so pushes and pops leave it as it is.
 // Reading needs no lock, but for long walks: what is torn is cut to what lies in the view, and the caller confirms the shard's
 // sequence.
-import { isBlockLength, type OutsideValue, valueOf } from "../hash/outside_value.ts";
+import { isBlockLength, type OutsideValue, valueOf } from "../memory/outside_value.ts";
 import * as L from "../layout.ts";
 import { pinBlock, pinForLog, type PinnedBlock } from "../memory/block.ts";
 import { AFTER, OrderedTree } from "../ordered/tree.ts";

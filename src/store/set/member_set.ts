@@ -9,6 +9,8 @@ import type { KeyRange } from "../entries.ts";
 import type { Hash } from "../hash/hash.ts";
 import { clearSegment, countOf, SEGMENT_WORDS_MAX } from "../hash/segment.ts";
 import * as L from "../layout.ts";
+import { isOutsideName, NameReader, outsideName } from "../memory/outside_name.ts";
+import type { OutsideValue } from "../memory/outside_value.ts";
 import { valueBytesOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import * as N from "./whole_numbers.ts";
@@ -25,15 +27,19 @@ const SHRINK_SHIFT = 2;
 const SHRINK_WORDS_MIN = 32;
 
 export class MemberSet {
-  /** The member that was found last: bytes `[start, end)` of a memory, `start` a multiple of 4, readable to 3 bytes past `end`. */
-  memory: WordMemory;
+  /** The current member is `[start, end)` of `memory`. `start` is a multiple of 4, and 3 bytes past `end` are readable. */
   start = 0;
   end = 0;
+  /** The current member's bytes if they are stored outside its segment; using them avoids the copy that `memory` makes. */
+  outside: OutsideValue | null = null;
   /** Whether it is held as whole numbers in order. */
   areNumbers = false;
 
   readonly #hash: Hash;
   readonly #text: WordMemory = createWordMemory(NUMBER_TEXT_WORDS);
+  /** Null while the current member is an outside one. */
+  #memory: WordMemory | null = this.#text;
+  readonly #names = new NameReader();
   readonly #number = new N.WholeNumber();
   #ownerHash = 0;
   #nowMs = 0;
@@ -50,7 +56,11 @@ export class MemberSet {
   /** `hash`: to open the sets of names with, for nobody else. */
   constructor(hash: Hash) {
     this.#hash = hash;
-    this.memory = this.#text;
+  }
+
+  /** Copies an outside member on first use. */
+  get memory(): WordMemory {
+    return this.#memory ?? this.#names.copy(this.outside!);
   }
 
   /** The bytes of `memory`, and a view of them. */
@@ -60,6 +70,11 @@ export class MemberSet {
 
   get view(): DataView {
     return this.memory.view;
+  }
+
+  /** The word of the current member, or of its stub, in the shard. Not for a set of integers. */
+  get nameWord(): number {
+    return this.#hash.place.nameWord;
   }
 
   // ---- opening --------------------------------------------------------------------------------------
@@ -256,14 +271,23 @@ export class MemberSet {
 
   #seeName(): void {
     const { shard, place } = this.#hash;
-    this.memory = shard;
+    if (isOutsideName(place.nameBytes)) {
+      this.outside = outsideName(shard, place.nameWord);
+      this.#memory = null;
+      this.start = 0;
+      this.end = this.outside.lengthBytes;
+      return;
+    }
+    this.outside = null;
+    this.#memory = shard;
     this.start = place.nameWord * 4;
     this.end = this.start + place.nameBytes;
   }
 
   #seeNumber(index: number): void {
     N.readNumber(this.shard.i32, this.#base, this.#capacity, index, this.#number);
-    this.memory = this.#text;
+    this.outside = null;
+    this.#memory = this.#text;
     this.start = 0;
     this.end = this.#number.write(this.#text.u8);
   }
@@ -309,9 +333,15 @@ export class MemberSet {
 
   /**
    * Makes room for so many more members, of `words` all together and `wordsEach` at most, so that adding them does not stop
-   * midway; false: there is no memory. `endRoom()` gives back what was not needed.
+   * midway; false: there is no memory. `endRoom()` gives back what was not needed. `namePages`: as in `Hash.makeRoom()`.
    */
-  makeRoom(members: number, words: number, wordsEach: number, areNumbers: boolean): boolean {
+  makeRoom(
+    members: number,
+    words: number,
+    wordsEach: number,
+    areNumbers: boolean,
+    namePages = 0,
+  ): boolean {
     if (this.areNumbers) {
       const wanted = this.count + members;
       if (areNumbers && wanted <= NUMBERS_MAX) {
@@ -320,7 +350,8 @@ export class MemberSet {
       }
       if (!this.#becomeNames()) return false;
     }
-    return this.#hash.hasRoom(words) || this.#hash.makeRoom(words, wordsEach, members);
+    if (namePages === 0 && this.#hash.hasRoom(words)) return true;
+    return this.#hash.makeRoom(words, wordsEach, members, namePages);
   }
 
   endRoom(): void {

@@ -6,10 +6,13 @@
 //   free words
 //   heap, from the end on: members, padded with zeros to whole words
 // A place counts words from the end. Length 31 is that of a longer member, whose first word has its length; if it is also
-// at place 0, it is alone in its segment, and begins where the heap could begin at most.
+// at place 0, it is alone in its segment, and begins where the heap could begin at most. A member that is stored outside
+// (see `outside_name.ts`) is always alone, and its length is the first word of its stub.
 // With members of 8 bytes and scores below 32,768 a member takes 12 bytes, as in Redis's listpack.
 // Readers without lock see torn words: counts, lengths and places are cut to what lies in the view.
-import { FIELD_NAME_BYTES_MAX } from "../../limits.ts";
+import { INLINE_NAME_BYTES_MAX } from "../../limits.ts";
+import { STUB_WORDS, writeStub } from "../memory/outside_name.ts";
+import type { Member } from "./member.ts";
 
 /** Members of a segment. */
 export const MEMBERS_MAX = 128;
@@ -27,7 +30,8 @@ const LENGTH_MASK = 31;
 const LONG = 31;
 /** Longer entries are alone in a segment. */
 const SHARED_WORDS_MAX = 1024;
-const MEMBER_WORDS_MAX = (FIELD_NAME_BYTES_MAX + 3) >>> 2;
+/** A local copy is compiled as a constant; an import is loaded at each use. */
+const INLINE_BYTES_MAX = INLINE_NAME_BYTES_MAX;
 /** The widest a segment may be: all entries in scratch. */
 const SEGMENT_WORDS_MAX = 4096;
 
@@ -39,40 +43,11 @@ export const FLOAT_WIDTH = 2;
 const float = new Float64Array(1);
 const halves = new Int32Array(float.buffer);
 
-/** A member as it is asked for, padded with zeros to whole words. */
-export class Member {
-  readonly words = new Int32Array(MEMBER_WORDS_MAX + 2);
-  bytes = 0;
-  /** Its hash, once it was needed. */
-  hash = 0;
-  isHashed = false;
-
-  /** `view` is readable to 3 bytes past `end`. */
-  set(view: DataView, start: number, end: number): void {
-    const { words } = this, whole = end - 3;
-    let word = 0;
-    this.bytes = end - start;
-    this.isHashed = false;
-    for (; start < whole; start += 4) words[word++] = view.getInt32(start, true);
-    if (start < end) {
-      words[word] = view.getInt32(start, true) & ((1 << ((end - start) << 3)) - 1);
-    }
-  }
-
-  /** The same of a member in a segment, or elsewhere in the arena. */
-  copy(i32: Int32Array, from: number, bytes: number): void {
-    const { words } = this;
-    if (bytes > FIELD_NAME_BYTES_MAX) bytes = FIELD_NAME_BYTES_MAX;
-    this.bytes = bytes;
-    this.isHashed = false;
-    for (let i = 0; i < bytes; i += 4) words[i >>> 2] = i32[from++];
-  }
-}
-
-/** Members by score, then by their bytes, all different; `view` is readable to 3 bytes past each. */
+/** Members by score, then by their bytes, all different. */
 export interface OrderedMembers {
   readonly count: number;
-  readonly view: DataView;
+  /** Holds the member, and is readable to 3 bytes past it. Valid until the next call. */
+  viewOf(index: number): DataView;
   startOf(index: number): number;
   endOf(index: number): number;
   scoreOf(index: number): number;
@@ -117,6 +92,7 @@ export function beginSegment(i32: Int32Array, base: number, width: number): void
 
 /** Words of a member in the heap. */
 export function heapWordsFor(memberBytes: number): number {
+  if (memberBytes > INLINE_BYTES_MAX) return STUB_WORDS;
   return ((memberBytes + 3) >>> 2) + (memberBytes >= LONG ? 1 : 0);
 }
 
@@ -144,6 +120,12 @@ export function holdsLong(i32: Int32Array, base: number): boolean {
   return countOf(i32, base) === 1 && (i32[base + HEAD_WORDS] & 0xffff) === LONG << LENGTH_SHIFT;
 }
 
+/** The stub of the segment's member if that is stored outside, else 0. */
+export function stubOf(i32: Int32Array, base: number): number {
+  const word = base + HEAD_WORDS + widthOf(i32, base) + 1;
+  return holdsLong(i32, base) && i32[word] > INLINE_BYTES_MAX ? word : 0;
+}
+
 /** Words that the members of a segment take once scores have at least such a width. */
 export function wordsAt(i32: Int32Array, base: number, width: number): number {
   const wider = Math.max(0, width - widthOf(i32, base));
@@ -166,7 +148,7 @@ export function hasRoom(
 ): boolean {
   const own = widthOf(i32, base), count = countOf(i32, base), heap = heapWords(i32, base);
   const words = heapWordsFor(memberBytes);
-  return width <= own && heap + words <= HEAP_WORDS_MAX &&
+  return width <= own && memberBytes <= INLINE_BYTES_MAX && heap + words <= HEAP_WORDS_MAX &&
     HEAD_WORDS + (count + 1) * (own + 1) + heap + words <= capacity;
 }
 
@@ -183,7 +165,7 @@ export function scoreAt(i32: Int32Array, base: number, index: number): number {
 
 /** What `readMember()` fills. */
 export class MemberPlace {
-  /** First word, and bytes. */
+  /** First word and length. If `isOutsideName(bytes)`, `word` is the stub. */
   word = 0;
   bytes = 0;
 }
@@ -203,9 +185,9 @@ export function readMember(
     place.bytes = bytes;
     return;
   }
-  const long = i32[word];
-  place.word = word + 1;
-  place.bytes = long >>> 0 > FIELD_NAME_BYTES_MAX ? FIELD_NAME_BYTES_MAX : long;
+  const long = i32[word] & 0x7fffffff;
+  place.word = long > INLINE_BYTES_MAX ? word : word + 1;
+  place.bytes = long;
 }
 
 function entryWord(base: number, capacity: number, width: number, slot: number): number {
@@ -227,7 +209,11 @@ export function compareMember(
   const width = widthOf(i32, base), slot = i32[base + HEAD_WORDS + index * (width + 1)];
   let word = entryWord(base, capacity, width, slot);
   let bytes = (slot >>> LENGTH_SHIFT) & LENGTH_MASK;
-  if (bytes === LONG) bytes = i32[word++];
+  if (bytes === LONG) {
+    bytes = i32[word];
+    if (bytes > INLINE_BYTES_MAX) return member.compareStub(word);
+    word++;
+  }
   const { words } = member, shorter = bytes < member.bytes ? bytes : member.bytes;
   for (let i = 0; i < shorter; i += 4, word++) {
     const own = i32[word], other = words[i >>> 2];
@@ -353,6 +339,7 @@ export function insertAt(
 
 function writeMember(i32: Int32Array, word: number, member: Member): void {
   const { words, bytes } = member;
+  if (bytes > INLINE_BYTES_MAX) return writeStub(i32, word, bytes, member.reference, member.hash);
   if (bytes >= LONG) i32[word++] = bytes;
   for (let i = 0; i < bytes; i += 4) i32[word++] = words[i >>> 2];
 }

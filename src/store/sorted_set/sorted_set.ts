@@ -4,8 +4,8 @@
 import { slotOfRef } from "../buckets/bucket_index.ts";
 import * as entries from "../entries.ts";
 import type { KeyRange } from "../entries.ts";
-import { hashKeyWords } from "../key_hash.ts";
 import * as L from "../layout.ts";
+import { freeName, referenceOf, storedNameHash } from "../memory/outside_name.ts";
 import { OrderedTree } from "../ordered/tree.ts";
 import { valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
@@ -99,7 +99,11 @@ export class SortedSet extends SortedSetLayout {
    */
   fill(members: S.OrderedMembers): boolean {
     if (!this.isLarge && !this.becomeLarge()) return false;
-    return fillTree(this.tree, this.shard, members) &&
+    const addAlone = (index: number) => {
+      this.member.set(members.viewOf(index), members.startOf(index), members.endOf(index));
+      return this.addLeaf(members.scoreOf(index), true);
+    };
+    return fillTree(this.tree, this.shard, members, addAlone) &&
       fillTable(this.table, members, this.k0, this.k1);
   }
 
@@ -151,6 +155,8 @@ export class SortedSet extends SortedSetLayout {
     }
     const tree = this.tree, { leaf } = tree, base = this.base, capacity = this.capacity;
     if (!this.table.changeFound(score)) return false;
+    const stub = S.stubOf(i32, base);
+    if (stub !== 0) this.member.reference = referenceOf(i32, stub);
     this.tree = this.#otherTree;
     this.#otherTree = tree;
     this.tree.open(this.shard, this.top + P.MEMBERS, this.ownerHash);
@@ -190,7 +196,10 @@ export class SortedSet extends SortedSetLayout {
 
   /** Removes the member that `find()` found. The last one leaves a sorted set without members. */
   remove(): void {
-    if (this.isLarge) this.table.remove(this.memberHash(), this.score);
+    if (this.isLarge) {
+      this.table.remove(this.memberHash(), this.score);
+      this.#dropOutside();
+    }
     this.#removeFromLeaf(this.index, this.index + 1);
     this.shrink();
   }
@@ -212,14 +221,21 @@ export class SortedSet extends SortedSetLayout {
     this.shrink();
   }
 
-  /** Removes members of the leaf from the table of scores. */
+  /** Removes members of the leaf from the table of scores, and frees what they store outside. */
   #forget(from: number, end: number): void {
     const { i32 } = this.shard, { place } = this;
     for (let index = from; index < end; index++) {
       S.readMember(i32, this.base, this.capacity, index, place);
-      const hash = hashKeyWords(i32, place.word, place.bytes, this.k0, this.k1, 0);
+      const hash = storedNameHash(i32, place.word, place.bytes, this.k0, this.k1);
       this.table.remove(hash, S.scoreAt(i32, this.base, index));
     }
+    this.#dropOutside();
+  }
+
+  /** Frees the bytes of the current leaf's member if they are stored outside. The leaf is removed next. */
+  #dropOutside(): void {
+    const { shard } = this, stub = S.stubOf(shard.i32, this.base);
+    if (stub !== 0) shard.i32[this.top + P.OUTSIDE_UNITS] -= freeName(shard, stub);
   }
 
   #removeFromLeaf(from: number, end: number): void {

@@ -1,8 +1,11 @@
 // Copies a whole sorted set under another key, perhaps into another shard; both shards' locks for changes are held.
+import { copyPieces } from "../../bytes/piecewise_bytes.ts";
 import { discardPrepared, type KeyRange, prepareRecord } from "../entries.ts";
 import * as L from "../layout.ts";
 import * as T from "../ordered/tree_parts.ts";
-import { partBase, partWords } from "../memory/part.ts";
+import { outsideName, setReference } from "../memory/outside_name.ts";
+import { makeValue, valueOf } from "../memory/outside_value.ts";
+import { ownerHashOf, partBase, partWords } from "../memory/part.ts";
 import { hasParts, valueBytesOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import * as S from "./segment.ts";
@@ -30,6 +33,7 @@ export function prepareCopy(
   if (made === 0) return 0;
   P.clearLarge(target, made);
   const to = P.topOf(target, made);
+  target.i32[to + P.OUTSIDE_UNITS] = shard.i32[from + P.OUTSIDE_UNITS];
   const isMade =
     T.copyTree(shard, from + P.MEMBERS, target, to + P.MEMBERS, key.hash, copyMembers) &&
     T.copyTree(shard, from + P.SCORES, target, to + P.SCORES, key.hash, copyScores);
@@ -41,6 +45,16 @@ export function prepareCopy(
 function copyMembers(shard: Shard, leaf: number, target: Shard, made: number): boolean {
   const base = partBase(shard, leaf), to = partBase(target, made);
   copySegment(shard, base, partWords(shard, leaf), target, to, partWords(target, made));
+  const stub = S.stubOf(target.i32, to);
+  if (stub === 0) return true;
+  const name = outsideName(shard, S.stubOf(shard.i32, base)), { lengthBytes } = name;
+  const reference = makeValue(target, ownerHashOf(target, made), made, lengthBytes);
+  if (reference === 0) {
+    S.clearSegment(target.i32, to);
+    return false;
+  }
+  copyPieces(name, valueOf(target, lengthBytes, reference), 0, lengthBytes);
+  setReference(target.i32, stub, reference);
   return true;
 }
 

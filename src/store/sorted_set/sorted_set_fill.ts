@@ -2,10 +2,10 @@
 //
 // Its leaves are made one after the other, each as long as it has to be: adding one member after the other would look for each
 // place, and move a leaf each time that it grows. The shard's lock for changes is held.
-import { hashKeyWords } from "../key_hash.ts";
 import { partBase, partWords } from "../memory/part.ts";
 import type { OrderedTree } from "../ordered/tree.ts";
 import type { Shard } from "../shard.ts";
+import { Member } from "./member.ts";
 import type { ScoreTable } from "./score_table.ts";
 import * as S from "./segment.ts";
 
@@ -16,13 +16,22 @@ const LEAF_HEAP_WORDS_MAX = 1_800;
 const NUMBERS = 2 ** 27;
 const HASH_SHIFT = 6;
 
-const member = new S.Member();
+const member = new Member();
 
-/** Puts the members into the tree; false if there is no memory: what was made until then is whole, and the caller's to drop. */
-export function fillTree(tree: OrderedTree, shard: Shard, members: S.OrderedMembers): boolean {
+/**
+ * Appends the members to the tree; `addAlone()` appends one that needs its own leaf. If memory runs out, it returns false and
+ * leaves a valid tree for the caller to drop.
+ */
+export function fillTree(
+  tree: OrderedTree,
+  shard: Shard,
+  members: S.OrderedMembers,
+  addAlone: (index: number) => boolean,
+): boolean {
   for (let from = 0; from < members.count;) {
     const end = endOfLeaf(members, from);
-    if (!addLeaf(tree, shard, members, from, end)) return false;
+    const isAlone = S.isAlone(bytesOf(members, from));
+    if (!(isAlone ? addAlone(from) : addLeaf(tree, shard, members, from, end))) return false;
     from = end;
   }
   return true;
@@ -63,10 +72,8 @@ function addLeaf(
   const base = partBase(shard, leaf), capacity = partWords(shard, leaf);
   S.beginSegment(i32, base, width);
   for (let index = from; index < end; index++) {
-    member.set(members.view, members.startOf(index), members.endOf(index));
-    const score = members.scoreOf(index);
-    if (S.isAlone(member.bytes)) S.writeOne(i32, base, capacity, member, score);
-    else S.insertAt(i32, base, capacity, index - from, member, score);
+    member.set(members.viewOf(index), members.startOf(index), members.endOf(index));
+    S.insertAt(i32, base, capacity, index - from, member, members.scoreOf(index));
   }
   if (tree.addLeaf(leaf, members.scoreOf(from), end - from)) return true;
   tree.discardLeaf(leaf);
@@ -80,10 +87,10 @@ export function fillTable(
   k0: number,
   k1: number,
 ): boolean {
-  const { count, view } = members, hashes = new Int32Array(count), order = new Float64Array(count);
+  const { count } = members, hashes = new Int32Array(count), order = new Float64Array(count);
   for (let index = 0; index < count; index++) {
-    member.set(view, members.startOf(index), members.endOf(index));
-    const hash = hashKeyWords(member.words, 0, member.bytes, k0, k1, 0);
+    member.set(members.viewOf(index), members.startOf(index), members.endOf(index));
+    const hash = member.keyedHash(k0, k1);
     hashes[index] = hash;
     order[index] = (hash >>> HASH_SHIFT) * NUMBERS + index;
   }

@@ -5,9 +5,12 @@
 import * as entries from "../entries.ts";
 import { hashKeyWords } from "../key_hash.ts";
 import * as L from "../layout.ts";
+import { isOutsideName, storeName } from "../memory/outside_name.ts";
+import { freeValue, valueUnits } from "../memory/outside_value.ts";
 import { endGrant, grantPages } from "../memory/page.ts";
 import { partBase, partWords } from "../memory/part.ts";
 import { valueBytesOf, valueStartOf } from "../record.ts";
+import { Member } from "./member.ts";
 import * as S from "./segment.ts";
 import * as P from "./sorted_set_parts.ts";
 import { SortedSetReader } from "./sorted_set_reader.ts";
@@ -28,22 +31,23 @@ const JOINED_WORDS_MAX = 1200;
 const ROOM_FACTOR = 3;
 const ROOM_PAGES_BESIDE = 16;
 
-const moved = new S.Member();
+const moved = new Member();
 
 export class SortedSetLayout extends SortedSetReader {
   /**
    * Makes sure of memory for so many more members, whose words are `words` at scores of that width, so that adding them does not
-   * stop midway; false: there is none. `endRoom()` gives back what was not needed.
+   * stop midway; false: there is none. `endRoom()` gives back what was not needed. `namePages`: what the members
+   * that are stored outside take.
    */
-  makeRoom(words: number, members: number, width: number): boolean {
+  makeRoom(words: number, members: number, width: number, namePages = 0): boolean {
     const { shard } = this, { i32 } = shard;
-    if (!this.isLarge) {
+    if (!this.isLarge && namePages === 0) {
       const wanted = S.wordsAt(i32, this.base, width) + words;
       if (this.count + members <= S.MEMBERS_MAX && wanted <= SMALL_WORDS_MAX) {
         return this.resize(wanted, width);
       }
     }
-    const pages = Math.ceil(words * 4 * ROOM_FACTOR / L.PAGE_BYTES) + 1;
+    const pages = Math.ceil(words * 4 * ROOM_FACTOR / L.PAGE_BYTES) + 1 + namePages;
     return grantPages(shard, pages + ROOM_PAGES_BESIDE) || grantPages(shard, pages);
   }
 
@@ -87,6 +91,24 @@ export class SortedSetLayout extends SortedSetReader {
 
   /** Adds a leaf with the member alone, behind the one that it is at or before it. */
   protected addLeaf(score: number, isBehind: boolean): boolean {
+    const { shard, member } = this;
+    if (!isOutsideName(member.bytes)) return this.#addLeaf(score, isBehind);
+    // A member whose score changes keeps its stored bytes.
+    const { view, start, bytes } = member, isNew = member.reference === 0;
+    if (isNew) member.reference = storeName(shard, this.ownerHash, 0, view, start, start + bytes);
+    if (member.reference === 0) return false;
+    // The stub holds the hash.
+    this.memberHash();
+    if (!this.#addLeaf(score, isBehind)) {
+      if (isNew) freeValue(shard, bytes, member.reference);
+      return false;
+    }
+    P.adoptOutside(shard, this.tree.leaf);
+    if (isNew) shard.i32[this.top + P.OUTSIDE_UNITS] += valueUnits(bytes);
+    return true;
+  }
+
+  #addLeaf(score: number, isBehind: boolean): boolean {
     const { shard } = this, tree = this.tree, member = this.member;
     const words = S.wordsForOne(member.bytes, S.widthFor(score));
     const made = tree.makeLeaf(words, words);

@@ -1,20 +1,24 @@
-// What the store asks of a sorted set's memory outside its record: the leaves and nodes of its two trees.
+// The memory of a sorted set outside its record: the leaves and nodes of its two trees, and its outside members.
 //
-// The record of a large one has the head of the tree of members, and that of the table of their scores. Unless said
-// otherwise, the caller holds the shard's lock for changes.
-import { FIELD_NAME_BYTES_MAX } from "../../limits.ts";
-import { TYPE_SORTED_SET } from "../layout.ts";
+// The record of a large set holds the header of the member tree, that of the score table, and the 8-byte units that outside
+// members take. An outside member's first part is numbered by the leaf that refers to it. The caller holds the write lock
+// unless stated otherwise.
+import { TYPE_PART, TYPE_SORTED_SET } from "../layout.ts";
+import { isOfValue } from "../memory/long_value.ts";
+import { freeName, referenceOf, setReference } from "../memory/outside_name.ts";
+import { isBlockLength } from "../memory/outside_value.ts";
+import { ownerHashOf, partBase, partNumber, setPartNumber } from "../memory/part.ts";
 import * as T from "../ordered/tree_parts.ts";
 import { dropBelowNode, leaveTree } from "../ordered/tree_remnant.ts";
-import { hasParts, valueStartOf } from "../record.ts";
+import { hasParts, typeOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
-import { countOf } from "./segment.ts";
+import { countOf, stubOf } from "./segment.ts";
 
-export const MEMBER_BYTES_MAX = FIELD_NAME_BYTES_MAX;
 /** Where the trees' heads are in the record of a large set. */
 export const MEMBERS = 0;
 export const SCORES = T.TREE_WORDS;
-export const LARGE_WORDS = 2 * T.TREE_WORDS;
+export const OUTSIDE_UNITS = 2 * T.TREE_WORDS;
+export const LARGE_WORDS = OUTSIDE_UNITS + 1;
 
 /** First word of a record's value. */
 export function topOf(shard: Shard, ref: number): number {
@@ -24,6 +28,7 @@ export function topOf(shard: Shard, ref: number): number {
 export function clearLarge(shard: Shard, ref: number): void {
   T.clearTree(shard, topOf(shard, ref) + MEMBERS);
   T.clearTree(shard, topOf(shard, ref) + SCORES);
+  shard.i32[topOf(shard, ref) + OUTSIDE_UNITS] = 0;
 }
 
 /** Whether it has no member; without lock too. */
@@ -37,20 +42,46 @@ export function isEmpty(shard: Shard, ref: number): boolean {
 /** Frees all that it has outside its record, or leaves it to be freed later. */
 export function dropParts(shard: Shard, ref: number): void {
   if (!hasParts(shard, ref)) return;
-  leaveTree(shard, TYPE_SORTED_SET, topOf(shard, ref) + MEMBERS, 0);
-  leaveTree(shard, TYPE_SORTED_SET, topOf(shard, ref) + SCORES, 0);
+  const top = topOf(shard, ref), outsideUnits = shard.i32[top + OUTSIDE_UNITS];
+  leaveTree(shard, TYPE_SORTED_SET, top + MEMBERS, outsideUnits, dropLeaf);
+  leaveTree(shard, TYPE_SORTED_SET, top + SCORES, 0);
+}
+
+/** The stub in a part of either tree, 0 if it has none. */
+function stubIn(shard: Shard, part: number): number {
+  const isMemberLeaf = T.treeNumber(shard, part) === 0 && !T.isNode(shard, part);
+  return isMemberLeaf ? stubOf(shard.i32, partBase(shard, part)) : 0;
+}
+
+/** Frees a leaf's outside member and returns the units it took. */
+function dropLeaf(shard: Shard, leaf: number): number {
+  const stub = stubIn(shard, leaf);
+  return stub === 0 ? 0 : freeName(shard, stub);
+}
+
+/** The first part of a leaf's outside member; 0 if there is none, or if it is a block. */
+function chainOf(shard: Shard, leaf: number): number {
+  const { i32 } = shard, stub = stubIn(shard, leaf);
+  return stub === 0 || isBlockLength(i32[stub]) ? 0 : referenceOf(i32, stub);
+}
+
+/** Points the outside member of a new or moved leaf back to that leaf. */
+export function adoptOutside(shard: Shard, leaf: number): void {
+  const first = chainOf(shard, leaf);
+  if (first !== 0) setPartNumber(shard, first, leaf);
 }
 
 /** Frees some of what is below a node that was left. */
 export function dropBelow(shard: Shard, node: number, partsMax: number): number {
-  return dropBelowNode(shard, TYPE_SORTED_SET, node, partsMax);
+  return dropBelowNode(shard, TYPE_SORTED_SET, node, partsMax, dropLeaf);
 }
 
 /** Bytes that it takes there; without lock too. */
 export function partBytes(shard: Shard, ref: number): number {
   if (!hasParts(shard, ref)) return 0;
   const top = topOf(shard, ref);
-  return T.treeBytes(shard, top + MEMBERS) + T.treeBytes(shard, top + SCORES);
+  return T.treeBytes(shard, top + MEMBERS) + T.treeBytes(shard, top + SCORES) +
+    shard.i32[top + OUTSIDE_UNITS] * 8;
 }
 
 /** Head of the tree that a part belongs to, whose words are read at `at`. */
@@ -59,9 +90,19 @@ function headFor(shard: Shard, ref: number, at: number): number {
 }
 
 export function ownsPart(shard: Shard, ref: number, part: number, at: number): boolean {
-  return hasParts(shard, ref) && T.ownsPart(shard, headFor(shard, ref, at), part, at);
+  if (!hasParts(shard, ref)) return false;
+  if (!isOfValue(shard, at)) return T.ownsPart(shard, headFor(shard, ref, at), part, at);
+  // The part may belong to another key with the same hash, whose type numbers its parts differently.
+  const leaf = partNumber(shard, at);
+  return leaf === (leaf & shard.unitMask) && typeOf(shard, leaf) === TYPE_PART &&
+    ownerHashOf(shard, leaf) === ownerHashOf(shard, at) &&
+    T.ownsPart(shard, topOf(shard, ref) + MEMBERS, leaf, leaf) && chainOf(shard, leaf) === part;
 }
 
 export function relinkPart(shard: Shard, ref: number, from: number, to: number): void {
+  if (isOfValue(shard, to)) {
+    return setReference(shard.i32, stubIn(shard, partNumber(shard, to)), to);
+  }
   T.relinkPart(shard, headFor(shard, ref, to), from, to);
+  adoptOutside(shard, to);
 }

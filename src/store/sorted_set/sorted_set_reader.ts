@@ -4,12 +4,13 @@
 // leads from a member to its score. One object for all sorted sets of a thread, one after the other.
 // Reading needs no lock, but for long walks: what is torn is cut to what lies in the view, and the caller confirms the shard's
 // sequence.
-import { hashKeyWords } from "../key_hash.ts";
 import * as L from "../layout.ts";
+import { storedNameHash } from "../memory/outside_name.ts";
 import { partBase, partWords } from "../memory/part.ts";
 import { AFTER, BEFORE, OrderedTree, type Ties } from "../ordered/tree.ts";
 import { hasParts, valueBytesOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
+import { Member } from "./member.ts";
 import { ScoreTable } from "./score_table.ts";
 import * as S from "./segment.ts";
 import * as P from "./sorted_set_parts.ts";
@@ -39,7 +40,7 @@ export class SortedSetReader implements Ties {
   protected capacity = 0;
   protected index = 0;
   /** The member that is looked for. */
-  protected readonly member = new S.Member();
+  protected readonly member = new Member();
   #soughtScore = 0;
 
   /** The two words of the key of the store's hash, for members. */
@@ -47,7 +48,7 @@ export class SortedSetReader implements Ties {
 
   /** Opens the sorted set of a record. */
   open(shard: Shard, ref: number): void {
-    this.shard = shard;
+    this.shard = this.member.shard = shard;
     this.ref = ref;
     this.openRecord();
   }
@@ -86,7 +87,6 @@ export class SortedSetReader implements Ties {
 
   /** Finds a member; false if it is not there. */
   find(view: DataView, start: number, end: number): boolean {
-    if (end - start > P.MEMBER_BYTES_MAX) return false;
     this.member.set(view, start, end);
     return this.findMember();
   }
@@ -111,12 +111,7 @@ export class SortedSetReader implements Ties {
   }
 
   protected memberHash(): number {
-    const member = this.member;
-    if (!member.isHashed) {
-      member.hash = hashKeyWords(member.words, 0, member.bytes, this.k0, this.k1, 0);
-      member.isHashed = true;
-    }
-    return member.hash;
+    return this.member.keyedHash(this.k0, this.k1);
   }
 
   /** Goes to where the member with that score is, or would be; false: a large set without members. */
@@ -174,7 +169,7 @@ export class SortedSetReader implements Ties {
 
   /** How many members are before this one in the order of bytes, or at most it, if all have the same score. */
   countToMember(view: DataView, start: number, end: number, isWithin: boolean): number {
-    this.member.set(view, start, Math.min(end, start + P.MEMBER_BYTES_MAX));
+    this.member.set(view, start, end);
     if (this.isLarge) {
       this.#isByName = true;
       const isThere = this.tree.seekBy(this);
@@ -273,7 +268,7 @@ export class SortedSetReader implements Ties {
     if (from === this.count) return;
     this.seekRank(from);
     for (let left = hashes.size; left > 0 && this.score === score;) {
-      const hash = hashKeyWords(i32, this.place.word, this.place.bytes, this.k0, this.k1, 0) >>> 0;
+      const hash = storedNameHash(i32, this.place.word, this.place.bytes, this.k0, this.k1) >>> 0;
       if (hashes.has(hash)) {
         visit();
         left--;

@@ -79,6 +79,7 @@ function cursor(fields: readonly HashField[]): FieldCursor {
       return Uint8Array.of(...fields[at].name, ...fields[at].value);
     },
     nameStart: 0,
+    outsideName: null,
     get nameBytes() {
       return fields[at].name.length;
     },

@@ -1,9 +1,15 @@
 // suite: test
-// Lists and sorted sets that are read without lock while their memory is torn in every way: each look ends, and stays within the
+// Lists, sets and sorted sets that are read without lock while their memory is torn in every way: each look ends, and stays within the
 // views. Streams and hashes are in `torn_read_test.ts`.
 import assert from "node:assert/strict";
 import * as L from "../../../src/store/layout.ts";
-import type { List, Shard, SortedSet } from "../../../src/store/store.ts";
+import {
+  type List,
+  type MemberSet,
+  NameReader,
+  type Shard,
+  type SortedSet,
+} from "../../../src/store/store.ts";
 import { guard } from "../../support/guarded_memory.ts";
 import {
   openStore,
@@ -38,6 +44,11 @@ function readTorn(
     raw[ref * 2] = arena[ref * 2];
     read(shard, ref, random);
   }
+}
+
+/** Some names are stored outside, in chains and in blocks. */
+function lengthOf(i: number): number {
+  return i % 1500 === 0 ? 460_000 : i % 100 === 0 ? 17_000 : i % 60;
 }
 
 function makeList(shard: Shard, random: Random, list: List, access: StoreAccess): number {
@@ -83,7 +94,8 @@ Deno.test("a list over torn memory is read to an end, within the views, and noth
 Deno.test("a sorted set over torn memory is read to an end, within the views, and nothing is stored", () => {
   let set: SortedSet, found = 0;
   const member = (i: number) =>
-    valueRange(new TextEncoder().encode(`member:${i}`.padEnd(i % 60, "x")));
+    valueRange(new TextEncoder().encode(`member:${i}`.padEnd(lengthOf(i), "x")));
+  const names = new NameReader();
   readTorn((access, shard, random) => {
     const key = access.key("sorted set");
     set = access.store.createSortedSet();
@@ -107,10 +119,37 @@ Deno.test("a sorted set over torn memory is read to an end, within the views, an
     set.seekRank(random.below(Math.min(count, ELEMENTS * 2)));
     const isBackwards = random.below(2) === 0;
     for (let i = 0; i < WALK_MAX; i++) {
-      const { word, bytes } = set.place;
-      assert.ok(word >= 0 && word * 4 + bytes <= shard.u8.length, `${bytes} bytes at word ${word}`);
+      const { u8 } = names.read(shard, set.place.word, set.place.bytes), { start, end } = names;
+      assert.ok(
+        start >= 0 && end <= u8.length && end - start < 2 ** 20,
+        `bytes ${start} to ${end}`,
+      );
       if (!(isBackwards ? set.previous() : set.next())) break;
     }
   });
   assert.ok(found > 0);
+});
+
+Deno.test("long members of a set over torn memory are read within the views, and in limited memory", () => {
+  let set: MemberSet;
+  const members = Array.from(
+    { length: 20 },
+    (_, i) => valueRange(new Uint8Array(lengthOf(i * 100)).fill(i)),
+  );
+  readTorn((access, shard) => {
+    const key = access.key("set");
+    set = access.store.createSet();
+    assert.ok(set.prepare(shard, key, 1, 8, false, 0, 0));
+    for (const { bytes, view, start, end } of members) {
+      assert.equal(set.add(bytes, view, start, end), 1);
+    }
+    set.link(key, 0);
+    return set.ref;
+  }, (shard, ref) => {
+    set.open(shard, ref, 0);
+    for (const { bytes, view, start, end } of members) set.has(bytes, view, start, end);
+    for (set.rewind(); set.next();) {
+      assert.ok(set.start >= 0 && set.end <= set.bytes.length && set.end - set.start < 2 ** 20);
+    }
+  });
 });

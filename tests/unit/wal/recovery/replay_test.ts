@@ -255,13 +255,11 @@ Deno.test("effects on fields of what is no hash are ignored and counted", () => 
   assert.equal(new TextDecoder().decode(access.get("h")!), "text");
 });
 
-Deno.test("EntryLoader refuses the name of a field that is longer than any command makes", () => {
-  const fields = [field("f".repeat(15_361), "")];
+Deno.test("EntryLoader loads a field whose name is too long for a segment", () => {
+  const name = "f".repeat(15_361), fields = [field(name, "")], access = openSmall();
   const disk = makeLog([[{ kind: "putHash", database: 0, key: "h", expiresAtMs: 0, fields }]]);
-  const result = recover(disk, new EntryLoader(openSmall().store, 1024));
-  assert.ok(
-    "error" in result && /the name of a field has 15361 bytes, at most 15360/.test(result.error),
-  );
+  assert.ok("ok" in recover(disk, new EntryLoader(access.store, 1024)));
+  assert.deepEqual([...new StoreHashes(access).get(access.key("h"))!.keys()], [name]);
 });
 
 Deno.test("several threads load a snapshot together: each frame once, and all who joined are waited for", async () => {

@@ -1,0 +1,49 @@
+// Replies and WAL space for field names and members, which may be as long as values.
+import {
+  isBlockLength,
+  isOutsideName,
+  LONG_VALUE_BYTES_MAX,
+  outsideName,
+  pinAt,
+  type Shard,
+} from "../store/store.ts";
+import type { KeyAccess } from "./key_access.ts";
+
+/** The most that an argument takes in the WAL beyond its length. */
+const LOG_BYTES_PER_ARGUMENT = 32;
+/** Covers the effect headers and a value that the command computes. */
+const LOG_BYTES_PER_COMMAND = 8192;
+
+/** Replies with a stored name. A name in a block is sent in place, which needs the lock. */
+export function replyName(c: KeyAccess, shard: Shard, word: number, bytes: number): void {
+  if (!isOutsideName(bytes)) c.reply.bulkWords(shard.i32, shard.u8, word * 4, bytes);
+  else if (!isBlockLength(bytes)) {
+    const name = outsideName(shard, word);
+    c.reply.bulkPieces(name, 0, name.lengthBytes);
+  } else if (c.isLocked) c.reply.bulkSource(pinAt(shard, word));
+  else c.needsLock = true;
+}
+
+/**
+ * Checks for WAL space for the names among the arguments. The engine reserves none for an argument of block length, because
+ * the WAL refers to such values, but names are copied. With `hasValues`, the last argument and every second one before it are
+ * values. Call it before changing anything.
+ */
+export function hasLogSpaceForNames(c: KeyAccess, hasValues = false): boolean {
+  if (c.effects === null) return true;
+  let bytes = 0, hasLongName = false;
+  for (let i = c.argCount - 1; i > 1; i--) {
+    const length = c.argLength(i);
+    if (length > LONG_VALUE_BYTES_MAX) {
+      if (hasValues && (c.argCount - i) % 2 === 1) continue;
+      hasLongName = true;
+    }
+    bytes += length + LOG_BYTES_PER_ARGUMENT;
+  }
+  return !hasLongName || c.hasLogSpace(bytes + LOG_BYTES_PER_COMMAND);
+}
+
+/** Checks for WAL space for argument `index` in two effects; the engine has reserved space for one at most. */
+export function hasLogSpaceForMove(c: KeyAccess, index: number): boolean {
+  return c.hasLogSpace(2 * (c.argLength(index) + LOG_BYTES_PER_ARGUMENT));
+}

@@ -1,0 +1,253 @@
+// The result of a set or sorted-set operation, as references to the members of its sources.
+//
+// A member takes 24 bytes here, whatever its length. The references are valid until a source changes or its lock is released.
+// Storing the result leaves the sources in place until the new value is complete.
+import { comparePieces, type PiecewiseBytes } from "../bytes/piecewise_bytes.ts";
+import { createWordMemory, type WordMemory } from "../bytes/word_memory.ts";
+import {
+  isOutsideName,
+  type MemberSet,
+  NameReader,
+  outsideName,
+  type Shard,
+  type SortedSet,
+  type Store,
+  stubHash,
+} from "../store/store.ts";
+import type { KeyAccess } from "./key_access.ts";
+import { replyName } from "./long_names.ts";
+
+/** The words of a reference. MEMORY is an index into the list of memories, and HASH is set by `dropDuplicate()`. */
+const MEMORY = 0, WORD = 1, BYTES = 2, HASH = 3, REF_WORDS = 4;
+const CAPACITY_MIN = 4;
+/** Integer sets store no text, so their members are copied into chunks of this size. */
+const TEXT_CHUNK_WORDS = 256;
+/** Fibonacci hashing. Large sets are iterated in the order of their hashes' low bits, which would cluster in the table. */
+const SCATTER = 0x9e3779b1;
+const NOTHING = createWordMemory(0);
+const NO_TABLE = new Int32Array(0);
+
+export class MemberRefs {
+  count = 0;
+  /** The total length of all members. */
+  lengthBytes = 0;
+  /** The member that `next()` has moved to is `bytes[start..end)`. */
+  bytes: Uint8Array = NOTHING.u8;
+  view: DataView = NOTHING.view;
+  start = 0;
+  end = 0;
+
+  readonly #store: Store;
+  readonly #memories: WordMemory[] = [];
+  readonly #names = new NameReader();
+  #refs: Int32Array;
+  #scores: Float64Array;
+  /** Open addressing by hash: a member's number + 1. */
+  #table = NO_TABLE;
+  /** Member numbers by rank; null while they are in the order of insertion. */
+  #order: Int32Array | null = null;
+  #text = NOTHING;
+  #textWords = 0;
+  #cursor = 0;
+
+  /** `expected`: the likely number of members. Unused capacity is never touched, and takes no physical memory. */
+  constructor(store: Store, expected: number) {
+    this.#store = store;
+    this.#scores = new Float64Array(Math.max(CAPACITY_MIN, expected + 1));
+    this.#refs = new Int32Array(this.#scores.length * REF_WORDS);
+  }
+
+  // ---- building -------------------------------------------------------------------------------------
+
+  /** Appends the current member of a sorted set. */
+  addFound({ shard, place }: SortedSet, score: number): void {
+    this.#push(shard, place.word, place.bytes, score);
+  }
+
+  /** Appends the current member of a set. */
+  addMember(set: MemberSet, score = 0): void {
+    const bytes = set.end - set.start;
+    if (!set.areNumbers) return this.#push(set.shard, set.nameWord, bytes, score);
+    const words = (bytes + 3) >>> 2, from = set.memory.i32;
+    if (this.#textWords + words >= this.#text.i32.length) {
+      this.#text = createWordMemory(TEXT_CHUNK_WORDS);
+      this.#textWords = 0;
+    }
+    this.#push(this.#text, this.#textWords, bytes, score);
+    for (let i = 0; i < words; i++) this.#text.i32[this.#textWords++] = from[i];
+  }
+
+  #push(memory: WordMemory, word: number, bytes: number, score: number): void {
+    const memories = this.#memories, number = this.count++, at = number * REF_WORDS;
+    if (number === this.#scores.length) this.#grow();
+    if (memories.at(-1) !== memory) memories.push(memory);
+    const refs = this.#refs;
+    refs[at + MEMORY] = memories.length - 1;
+    refs[at + WORD] = word;
+    refs[at + BYTES] = bytes;
+    this.#scores[number] = score;
+    this.lengthBytes += bytes;
+  }
+
+  #grow(): void {
+    const scores = new Float64Array(this.#scores.length * 2);
+    const refs = new Int32Array(scores.length * REF_WORDS);
+    scores.set(this.#scores);
+    refs.set(this.#refs);
+    this.#scores = scores;
+    this.#refs = refs;
+    this.#table = NO_TABLE;
+  }
+
+  /**
+   * If the member appended last equals an earlier one, removes it and returns the earlier one's index; otherwise returns −1.
+   * Call it after every append or never, and before `sort()`.
+   */
+  dropDuplicate(): number {
+    const refs = this.#refs, last = this.count - 1, at = last * REF_WORDS;
+    const { i32, view } = this.#memoryOf(last), word = refs[at + WORD], bytes = refs[at + BYTES];
+    const hash = refs[at + HASH] = isOutsideName(bytes)
+      ? stubHash(i32, word)
+      : this.#store.hash(view, word * 4, word * 4 + bytes, 0);
+    if (this.#table === NO_TABLE) this.#buildTable(last);
+    const table = this.#table, mask = table.length - 1;
+    let slot = slotOf(hash, mask);
+    for (; table[slot] !== 0; slot = (slot + 1) & mask) {
+      const other = table[slot] - 1;
+      if (refs[other * REF_WORDS + HASH] !== hash || this.#compareNames(other, last) !== 0) {
+        continue;
+      }
+      this.count--;
+      this.lengthBytes -= bytes;
+      return other;
+    }
+    table[slot] = last + 1;
+    return -1;
+  }
+
+  /** Indexes the first `count` members, in a table that is at most two thirds full at capacity. */
+  #buildTable(count: number): void {
+    const table = new Int32Array(2 ** Math.ceil(Math.log2(this.#scores.length * 1.5)));
+    const mask = table.length - 1;
+    for (let number = 0; number < count; number++) {
+      let slot = slotOf(this.#refs[number * REF_WORDS + HASH], mask);
+      while (table[slot] !== 0) slot = (slot + 1) & mask;
+      table[slot] = number + 1;
+    }
+    this.#table = table;
+  }
+
+  setScore(index: number, score: number): void {
+    this.#scores[this.#numberAt(index)] = score;
+  }
+
+  // ---- ordering -------------------------------------------------------------------------------------
+
+  /** Orders the members by score, then by their bytes. */
+  sort(): this {
+    this.#table = NO_TABLE;
+    if (this.areInOrder()) return this;
+    const order = new Int32Array(this.count);
+    for (let i = 0; i < order.length; i++) order[i] = i;
+    this.#order = order.sort((a, b) => this.#compare(a, b));
+    return this;
+  }
+
+  areInOrder(): boolean {
+    if (this.#order !== null) return true;
+    for (let i = 1; i < this.count; i++) if (this.#compare(i - 1, i) >= 0) return false;
+    return true;
+  }
+
+  #compare(a: number, b: number): number {
+    const score = this.#scores[a], other = this.#scores[b];
+    return score < other ? -1 : score > other ? 1 : this.#compareNames(a, b);
+  }
+
+  #compareNames(a: number, b: number): number {
+    const refs = this.#refs, bytesA = refs[a * REF_WORDS + BYTES];
+    const bytesB = refs[b * REF_WORDS + BYTES], shared = Math.min(bytesA, bytesB);
+    if (isOutsideName(bytesA) || isOutsideName(bytesB)) {
+      const first = this.#piecesOf(a), second = this.#piecesOf(b);
+      const count = Math.min(first.lengthBytes, second.lengthBytes);
+      return comparePieces(first, second, count) || bytesA - bytesB;
+    }
+    const first = this.#memoryOf(a).u8, second = this.#memoryOf(b).u8;
+    const startA = refs[a * REF_WORDS + WORD] * 4, startB = refs[b * REF_WORDS + WORD] * 4;
+    for (let i = 0; i < shared; i++) {
+      const difference = first[startA + i] - second[startB + i];
+      if (difference !== 0) return difference;
+    }
+    return bytesA - bytesB;
+  }
+
+  #piecesOf(number: number): PiecewiseBytes & { readonly lengthBytes: number } {
+    const memory = this.#memoryOf(number), word = this.#refs[number * REF_WORDS + WORD];
+    const lengthBytes = this.#refs[number * REF_WORDS + BYTES];
+    if (isOutsideName(lengthBytes)) return outsideName(memory as Shard, word);
+    const bytes = memory.u8.subarray(word * 4, word * 4 + lengthBytes);
+    return { lengthBytes, piece: (offset, count) => bytes.subarray(offset, offset + count) };
+  }
+
+  // ---- reading --------------------------------------------------------------------------------------
+
+  /** The view that `startOf()` and `endOf()` refer to, valid until the next call. */
+  viewOf(index: number): DataView {
+    return this.#read(index).view;
+  }
+
+  startOf(index: number): number {
+    const at = this.#numberAt(index) * REF_WORDS;
+    return isOutsideName(this.#refs[at + BYTES]) ? 0 : this.#refs[at + WORD] * 4;
+  }
+
+  endOf(index: number): number {
+    return this.startOf(index) + this.#refs[this.#numberAt(index) * REF_WORDS + BYTES];
+  }
+
+  scoreOf(index: number): number {
+    return this.#scores[this.#numberAt(index)];
+  }
+
+  reply(c: KeyAccess, index: number): void {
+    const number = this.#numberAt(index), at = number * REF_WORDS, memory = this.#memoryOf(number);
+    const word = this.#refs[at + WORD], bytes = this.#refs[at + BYTES];
+    if (isOutsideName(bytes)) replyName(c, memory as Shard, word, bytes);
+    else c.reply.bulkWords(memory.i32, memory.u8, word * 4, bytes);
+  }
+
+  rewind(): void {
+    this.#cursor = 0;
+  }
+
+  /** Moves to the next member. Returns false at the end. */
+  next(): boolean {
+    if (this.#cursor === this.count) return false;
+    const index = this.#cursor++, memory = this.#read(index);
+    this.bytes = memory.u8;
+    this.view = memory.view;
+    this.start = this.startOf(index);
+    this.end = this.endOf(index);
+    return true;
+  }
+
+  #read(index: number): WordMemory {
+    const number = this.#numberAt(index), at = number * REF_WORDS, memory = this.#memoryOf(number);
+    const bytes = this.#refs[at + BYTES];
+    if (!isOutsideName(bytes)) return memory;
+    return this.#names.read(memory as Shard, this.#refs[at + WORD], bytes);
+  }
+
+  #numberAt(index: number): number {
+    return this.#order === null ? index : this.#order[index];
+  }
+
+  /** The memory of an outside member is always its shard. */
+  #memoryOf(number: number): WordMemory {
+    return this.#memories[this.#refs[number * REF_WORDS + MEMORY]];
+  }
+}
+
+function slotOf(hash: number, mask: number): number {
+  return Math.imul(hash, SCATTER) >>> Math.clz32(mask);
+}

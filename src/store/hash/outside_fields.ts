@@ -1,0 +1,99 @@
+// Counts, frees, finds and copies the names and values that a hash segment stores outside.
+//
+// Their parts are numbered by the hash of the field's name. The caller holds the write lock unless stated otherwise.
+import { copyPieces } from "../../bytes/piecewise_bytes.ts";
+import { isOutsideName } from "../memory/outside_name.ts";
+import {
+  freeValue,
+  isBlockLength,
+  lengthAt,
+  makeValue,
+  valueOf,
+  valueUnits,
+} from "../memory/outside_value.ts";
+import { partNumber } from "../memory/part.ts";
+import type { Shard } from "../shard.ts";
+import * as S from "./segment.ts";
+
+const place = new S.FieldPlace();
+const NONE: readonly number[] = [];
+
+/** For each outside name and value of a segment, the word that holds its length; the reference follows it. */
+function outsideWords(shard: Shard, base: number, capacity: number): readonly number[] {
+  const { i32 } = shard;
+  if (!S.hasOutside(i32, base)) return NONE;
+  const words: number[] = [], count = Math.min(S.countOf(i32, base), capacity);
+  for (let index = 0; index < count; index++) {
+    S.readEntry(i32, base, capacity, index, place);
+    if (isOutsideName(place.nameBytes)) words.push(place.nameWord);
+    if (place.isOutside) words.push(place.valueWord);
+  }
+  return words;
+}
+
+/** The 8-byte units that a field takes outside its segment. */
+export function fieldUnits(shard: Shard, field: S.FieldPlace): number {
+  return (isOutsideName(field.nameBytes) ? valueUnits(field.nameBytes) : 0) +
+    (field.isOutside ? valueUnits(lengthAt(shard, field.valueWord)) : 0);
+}
+
+/** Frees what a field that is about to be removed stores outside. Returns `fieldUnits()`. */
+export function dropField(shard: Shard, field: S.FieldPlace): number {
+  const units = fieldUnits(shard, field);
+  if (isOutsideName(field.nameBytes)) dropAt(shard, field.nameWord);
+  if (field.isOutside) dropAt(shard, field.valueWord);
+  return units;
+}
+
+function dropAt(shard: Shard, word: number): void {
+  freeValue(shard, shard.i32[word], shard.i32[word + 1]);
+}
+
+/** The 8-byte units that all fields of a segment take outside it. Safe without a lock. */
+export function unitsOutside(shard: Shard, base: number, capacity: number): number {
+  let units = 0;
+  for (const word of outsideWords(shard, base, capacity)) {
+    units += valueUnits(lengthAt(shard, word));
+  }
+  return units;
+}
+
+/** Frees everything outside a segment that is about to be freed. */
+export function dropValues(shard: Shard, base: number, capacity: number): void {
+  for (const word of outsideWords(shard, base, capacity)) dropAt(shard, word);
+}
+
+/** The word of a segment that refers to `part`, the first part of a chain; 0 if there is none. */
+export function wordOfPart(shard: Shard, base: number, capacity: number, part: number): number {
+  for (const word of outsideWords(shard, base, capacity)) {
+    if (shard.i32[word + 1] === part && !isBlockLength(shard.i32[word])) return word + 1;
+  }
+  return 0;
+}
+
+/**
+ * Gives the segment at `base`, a copy of one in shard `from`, its own outside names and values. If memory runs out, it
+ * empties the segment and returns false.
+ */
+export function copyValues(
+  from: Shard,
+  shard: Shard,
+  ownerHash: number,
+  base: number,
+  capacity: number,
+): boolean {
+  const { i32 } = shard, words = outsideWords(shard, base, capacity);
+  for (let i = 0; i < words.length; i++) {
+    const word = words[i], lengthBytes = i32[word], old = i32[word + 1];
+    const nameHash = isBlockLength(lengthBytes) ? 0 : partNumber(from, old);
+    const value = makeValue(shard, ownerHash, nameHash, lengthBytes);
+    if (value === 0) {
+      for (const copied of words.slice(0, i)) dropAt(shard, copied);
+      S.clearSegment(i32, base);
+      return false;
+    }
+    copyPieces(valueOf(from, lengthBytes, old), valueOf(shard, lengthBytes, value), 0, lengthBytes);
+    i32[word + 1] = value;
+  }
+  return true;
+}

@@ -1,0 +1,78 @@
+// A sorted-set member that is being looked up or inserted.
+import { INLINE_NAME_BYTES_MAX } from "../../limits.ts";
+import { hashKey, hashKeyWords } from "../key_hash.ts";
+import { compareOutside } from "../memory/outside_name.ts";
+import type { Shard } from "../shard.ts";
+
+// A local copy is compiled as a constant; an import is loaded at each use.
+const INLINE_BYTES_MAX = INLINE_NAME_BYTES_MAX;
+
+export class Member {
+  /** Its bytes, padded with zeros to whole words. Of an outside member, only as many as an inline one can have. */
+  readonly words = new Int32Array(((INLINE_BYTES_MAX + 3) >>> 2) + 2);
+  bytes = 0;
+  /** Valid after `keyedHash()`. */
+  hash = 0;
+  /** The shard whose members it is compared with. */
+  shard: Shard | null = null;
+  /** For an outside member: the reference to its stored bytes, 0 while there are none. */
+  reference = 0;
+  /** Where all of its bytes are: in `words`, or in the caller's buffer for an outside member. */
+  view: DataView;
+  start = 0;
+  readonly #wordsView = new DataView(this.words.buffer);
+  #isHashed = false;
+
+  constructor() {
+    this.view = this.#wordsView;
+  }
+
+  /** `view` is readable to 3 bytes past `end`. */
+  set(view: DataView, start: number, end: number): void {
+    this.#begin(end - start);
+    if (end - start > INLINE_BYTES_MAX) {
+      this.view = view;
+      this.start = start;
+      this.reference = 0;
+      end = start + INLINE_BYTES_MAX;
+    }
+    const { words } = this, whole = end - 3;
+    let word = 0;
+    for (; start < whole; start += 4) words[word++] = view.getInt32(start, true);
+    if (start < end) {
+      words[word] = view.getInt32(start, true) & ((1 << ((end - start) << 3)) - 1);
+    }
+  }
+
+  /** `set()` for an inline member of a segment. */
+  copy(i32: Int32Array, from: number, bytes: number): void {
+    const { words } = this;
+    this.#begin(bytes);
+    for (let i = 0; i < bytes; i += 4) words[i >>> 2] = i32[from++];
+  }
+
+  #begin(bytes: number): void {
+    if (this.bytes > INLINE_BYTES_MAX) {
+      this.view = this.#wordsView;
+      this.start = 0;
+    }
+    this.bytes = bytes;
+    this.#isHashed = false;
+  }
+
+  /** Its hash under the store's key, computed once. */
+  keyedHash(k0: number, k1: number): number {
+    if (!this.#isHashed) {
+      this.hash = this.bytes > INLINE_BYTES_MAX
+        ? hashKey(this.view, this.start, this.bytes, k0, k1, 0)
+        : hashKeyWords(this.words, 0, this.bytes, k0, k1, 0);
+      this.#isHashed = true;
+    }
+    return this.hash;
+  }
+
+  /** Negative if the outside member with this stub sorts before this member, 0 if they are equal. */
+  compareStub(stub: number): number {
+    return compareOutside(this.shard!, stub, this.view, this.start, this.start + this.bytes);
+  }
+}
