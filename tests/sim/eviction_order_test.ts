@@ -99,3 +99,20 @@ Deno.test("volatile policies keep the order of a few large values among many key
     for (let i = 0; i < 5000; i++) assert.ok(cache.has(`kept:${i}`));
   }
 });
+
+Deno.test("the newest of a few thousand values stay, and no shard loses all its keys", () => {
+  const cases = [["allkeys-sieve", 26_000], [
+    "volatile-ttl",
+    6000,
+  ]] as const;
+  for (const [policy, valueBytes] of cases) {
+    const cache = new Cache(policy), value = new Uint8Array(valueBytes);
+    const capacity = Math.floor(MAXMEMORY_BYTES / valueBytes), back = Math.floor(capacity / 3);
+    let lost = 0;
+    for (let i = 0; i < 3 * capacity; i++) {
+      cache.put(`key:${i}`, value);
+      if (i >= 2 * capacity && !cache.has(`key:${i - back}`)) lost++;
+    }
+    assert.ok(lost <= capacity / 100, `${policy}: ${lost} of ${capacity} were lost`);
+  }
+});

@@ -3,6 +3,7 @@
 // Which one goes next says `victim_choice.ts`, or `victim_pool.ts` if there are few. It knows neither commands nor the log: who is to be told is a sink.
 import {
   ALLKEYS_LRU,
+  ALLKEYS_SIEVE,
   BY_FREQUENCY,
   BY_RECENCY,
   BY_SEGMENT,
@@ -36,7 +37,14 @@ import { valueTypeOf } from "../value_types.ts";
 import { rejuvenateClocks } from "./clock_walk.ts";
 import { CLOCK_MEANING, type EvictionState } from "./eviction_state.ts";
 import { type Choice, chooseStalest, chooseVictim } from "./victim_choice.ts";
-import { type Candidate, candidateCount, hasFewCandidates, VictimPool } from "./victim_pool.ts";
+import {
+  type Candidate,
+  candidateCount,
+  hasFewCandidates,
+  isBelowShare,
+  KEYS_PER_SHARD_MAX,
+  VictimPool,
+} from "./victim_pool.ts";
 import { mutating } from "../mutation.ts";
 
 /** Let go at once when a write finds no memory, so that the next ones find some. */
@@ -75,6 +83,9 @@ const PARTS_PER_HOLD = 512;
 const SHARE_PER_HOLD_SHIFT = 4;
 /** Pages that are compacted after one eviction from the pool. */
 const COMPACTIONS_PER_VICTIM = 16;
+
+/** With fewer keys, additions advance the access clock too slowly for SIEVE to tell new keys from old ones. */
+const COARSE_CLOCK_KEYS_MAX = 8192;
 
 /** All entries may go. */
 export const NONE_SPARED: readonly number[] = [];
@@ -370,6 +381,8 @@ export class Evictor {
     const low = (words[L.SLAB_PAGES] * L.PAGE_UNITS) >>> AHEAD_LOW_SHIFT;
     if (account.hasRoom(0) && words[L.FREE_SLOT_UNITS] >= low) return false;
     for (let holds = 0; holds < HOLDS_PER_TURN && isShort(); holds++) {
+      // Freed pages go to any shard, so the one that is visited first could otherwise lose all its keys.
+      if (isBelowShare(shard, this.#store.shards, this.#by.policy)) return holds > 0;
       this.#store.lockChange(shard);
       const count = this.#atOnce(shard, VICTIMS_PER_HOLD);
       let removed = this.evict(shard, count, FREED_PER_HOLD_UNITS);
@@ -392,6 +405,17 @@ export class Evictor {
    * are free by that; gives how many went.
    */
   evict(shard: Shard, count: number, unitsMax: number = 2 ** 30): number {
+    const { shards, accessClock } = this.#store, entries = shard.words[L.ENTRIES] * shards.length;
+    const removed = this.#evict(shard, count, unitsMax);
+    const isCoarse = shards.length > 1 && entries < COARSE_CLOCK_KEYS_MAX;
+    // Not under LFU: its counts decay with the clock, and a faster decay costs up to 7 points of hit ratio at this size.
+    if (isCoarse && this.#by.policy === ALLKEYS_SIEVE) {
+      accessClock.noteEvicted(removed, Math.max(entries, shards.length * KEYS_PER_SHARD_MAX));
+    }
+    return removed;
+  }
+
+  #evict(shard: Shard, count: number, unitsMax: number): number {
     this.isStarved = false;
     const state = this.#store.eviction[shard.number], usedMin = usedUnits(shard.words) - unitsMax;
     // What was removed before comes first.

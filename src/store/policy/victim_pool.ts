@@ -22,7 +22,9 @@ import { POOL_HAND } from "./eviction_state.ts";
 import type { Choice } from "./victim_choice.ts";
 
 /** The pool is used up to this mean number of evictable keys per shard. */
-const KEYS_PER_SHARD_MAX = 64;
+export const KEYS_PER_SHARD_MAX = 64;
+/** A shard with less than this part of the mean number of keys is not evicted from in the background. */
+const FAIR_SHARE_MIN = 31 / 32;
 /** Buckets read per shard. A mostly empty index can be far larger than its keys need. */
 const BUCKETS_MAX = 4096;
 const TICK_MASK = 0xffff;
@@ -59,6 +61,12 @@ export function hasFewCandidates(shards: readonly Shard[], policy: number): bool
   let left = shards.length * KEYS_PER_SHARD_MAX;
   for (let i = 0; i < shards.length && left >= 0; i++) left -= candidateCount(shards[i], policy);
   return left >= 0;
+}
+
+/** Whether a shard has clearly fewer evictable keys than the mean. Keys spread evenly, so its oldest ones are gone already. */
+export function isBelowShare(shard: Shard, shards: readonly Shard[], policy: number): boolean {
+  const total = shards.reduce((sum, each) => sum + candidateCount(each, policy), 0);
+  return candidateCount(shard, policy) * shards.length < total * FAIR_SHARE_MIN;
 }
 
 /** The candidates of one eviction pass. */
