@@ -159,6 +159,10 @@ function hashText(view: DataView, start: number, end: number): number {
     hash = Math.imul(hash ^ view.getInt32(at, true), 0x9e3779b1);
     hash ^= hash >>> 15;
   }
+  // Generated scripts often differ only in their last bytes.
+  for (let at = end - (end - start) % 4; at < end; at++) {
+    hash = Math.imul(hash, 257) ^ view.getUint8(at);
+  }
   return hash;
 }
 
