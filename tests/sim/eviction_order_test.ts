@@ -101,10 +101,7 @@ Deno.test("volatile policies keep the order of a few large values among many key
 });
 
 Deno.test("the newest of a few thousand values stay, and no shard loses all its keys", () => {
-  const cases = [["allkeys-sieve", 26_000], [
-    "volatile-ttl",
-    6000,
-  ]] as const;
+  const cases = [["allkeys-sieve", 26_000], ["volatile-ttl", 6000]] as const;
   for (const [policy, valueBytes] of cases) {
     const cache = new Cache(policy), value = new Uint8Array(valueBytes);
     const capacity = Math.floor(MAXMEMORY_BYTES / valueBytes), back = Math.floor(capacity / 3);
