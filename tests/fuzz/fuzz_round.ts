@@ -16,10 +16,11 @@ const FLAGS = [
 ];
 const RING_BYTES = 2 ** 24;
 const START_MS = Date.UTC(2030, 0);
-const COMMANDS_PER_CHECK = 1000;
+const COMMANDS_PER_CHECK = 10_000;
 const BYSTANDER_DATABASE = "7";
 const BYSTANDERS_PER_TYPE = 30;
 const TYPES = Object.keys(KEY_TYPES) as KeyType[];
+const KEYS = keysOfEachType("", KEYS_PER_TYPE);
 const CALL_SCRIPT = "return redis.pcall(unpack(ARGV))";
 
 /** Runs `count` commands. Throws at the first violation, naming the seed and the last command. */
@@ -73,7 +74,7 @@ class FuzzRound {
     const calls = this.#calls;
     if (calls.oneIn(4)) this.#nowMs += calls.pick([1, 1, 10, 900]);
     if (calls.oneIn(10)) {
-      const [type, name] = calls.pick(keysOfEachType("", KEYS_PER_TYPE));
+      const [type, name] = calls.pick(KEYS);
       const removal = calls.oneIn(4) ? [["DEL", name]] : [];
       await this.#other.pipeline([...removal, ...creationOf(type, name)]);
     }
@@ -125,7 +126,7 @@ class FuzzRound {
     for (let turns = 0; !isDone; turns++) {
       await Promise.race([done, turns < 20 ? null : new Promise((wake) => setTimeout(wake, 0))]);
       if (isDone || !session.isWaiting) continue;
-      const [type, name] = this.#calls.pick(keysOfEachType("", KEYS_PER_TYPE));
+      const [type, name] = this.#calls.pick(KEYS);
       await this.#other.pipeline(creationOf(type, name));
       await this.#other.command("CLIENT", "UNBLOCK", String(session.id));
     }

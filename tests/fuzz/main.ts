@@ -2,7 +2,7 @@
 import { parseArgs } from "node:util";
 import { fuzzRound } from "./fuzz_round.ts";
 
-const COMMANDS_PER_ROUND = 10_000;
+const COMMANDS_PER_ROUND = 20_000;
 
 const { values } = parseArgs({
   args: Deno.args,

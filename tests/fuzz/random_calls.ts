@@ -38,7 +38,8 @@ const WORDS = [
   ...words("hash* hash*->1 nosort TAG NUMERIC TEXT PREFIX @a:{b} \0 \xff\xfe \r\n 12345678"),
 ];
 /** Just above the lengths at which the store changes a value's representation, or reaches a limit. */
-const LENGTHS = [0, 0, 0, 65, 256, 1025, 8001, 8109, 15_361, 16_385, 32_769, 66_000, 459_000];
+const LENGTHS = [0, 0, 0, 65, 256, 1025, 8001, 8109, 15_361, 16_385, 32_769, 66_000];
+const BLOCK_LENGTH = 459_000;
 const SCRIPTS = [
   "return redis.call('set', KEYS[1], ARGV[1])",
   "return redis.call('set', string.rep('k', 40000), 1)",
@@ -61,7 +62,10 @@ export class RandomCalls implements Chooser {
     this.#random = random;
   }
 
-  next(command: Command = this.pick(FUZZED)): string[] {
+  next(): string[] {
+    let command = this.pick(FUZZED);
+    // The reply of COMMAND takes as long as a hundred other calls.
+    while (command.name.startsWith("command") && !this.oneIn(20)) command = this.pick(FUZZED);
     this.#isHuge = false;
     const generated = this.oneIn(5) ? sampleCall(command) : generateCall(command, this);
     const call = generated.map((word) => typeof word === "string" ? word : this.#key(word.key));
@@ -76,8 +80,8 @@ export class RandomCalls implements Chooser {
 
   repetitions(): number {
     if (this.#isHuge) return 1;
-    if (this.oneIn(40)) return this.#random.below(600);
-    this.#isHuge = this.oneIn(5000);
+    if (this.oneIn(100)) return this.#random.below(600);
+    this.#isHuge = this.oneIn(20_000);
     return this.#isHuge ? MANY_ARGUMENTS : 1 + this.#random.below(3);
   }
 
@@ -110,8 +114,8 @@ export class RandomCalls implements Chooser {
   }
 
   #anyValue(): string {
-    if (this.#isHuge || this.oneIn(2)) return this.pick(this.oneIn(2) ? WORDS : BOUNDARY_NUMBERS);
-    const length = this.pick(LENGTHS);
+    if (this.#isHuge || !this.oneIn(3)) return this.pick(this.oneIn(2) ? WORDS : BOUNDARY_NUMBERS);
+    const length = this.oneIn(100) ? BLOCK_LENGTH : this.pick(LENGTHS);
     return this.pick(["x", "1", "*"]).repeat(length > 0 && this.oneIn(2) ? length - 1 : length);
   }
 

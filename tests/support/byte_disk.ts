@@ -52,6 +52,7 @@ export class ByteDisk implements Disk {
 }
 
 class ByteFile implements DiskFile {
+  #spare = new Uint8Array(0);
   /** Its bytes, which a rename takes along. */
   #bytes: Uint8Array;
 
@@ -83,8 +84,13 @@ class ByteFile implements DiskFile {
   close(): void {}
 
   #resize(sizeBytes: number): void {
-    const resized = new Uint8Array(sizeBytes), before = this.#bytes;
-    resized.set(before.subarray(0, sizeBytes));
+    const before = this.#bytes, isGrowing = sizeBytes >= before.length;
+    // A long file grows into spare capacity, so that appends take constant time.
+    if (!isGrowing || before.buffer !== this.#spare.buffer || sizeBytes > this.#spare.length) {
+      this.#spare = new Uint8Array(sizeBytes > 2 ** 20 ? sizeBytes * 2 : sizeBytes);
+      this.#spare.set(before.subarray(0, sizeBytes));
+    }
+    const resized = this.#spare.subarray(0, sizeBytes);
     for (const [name, bytes] of this.files) if (bytes === before) this.files.set(name, resized);
     this.#bytes = resized;
   }

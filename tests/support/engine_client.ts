@@ -1,5 +1,4 @@
 // A client of an engine in this thread. It sends bytes through the real parser, and returns the bytes of the replies.
-import { Buffer } from "node:buffer";
 import { type Engine, PARKED } from "../../src/engine/engine.ts";
 import { ARGUMENTS_MAX, INLINE_BYTES_MAX } from "../../src/limits.ts";
 import { JsonWriter, RESULT_FRAME } from "../../src/protocol/json_writer.ts";
@@ -15,7 +14,8 @@ import type { ReplyWriter } from "../../src/protocol/reply_writer.ts";
 import { takeJsonText } from "../../src/server/http/json/json_body.ts";
 
 /** The parser reads whole words past the end. */
-const SLACK = Buffer.alloc(8);
+const SLACK_BYTES = 8;
+const encoder = new TextEncoder();
 const LIMITS: ParseLimits = {
   bulkBytesMax: 2 ** 29,
   argumentsMax: ARGUMENTS_MAX,
@@ -48,6 +48,14 @@ export function encodeCommands(commands: readonly (readonly string[])[]): string
   return commands.map((words) =>
     `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join("")}`
   ).join("");
+}
+
+function latin1WithSlack(text: string): Uint8Array<ArrayBuffer> {
+  const bytes = new Uint8Array(text.length + SLACK_BYTES),
+    { read, written } = encoder.encodeInto(text, bytes);
+  const isAscii = read === text.length && written === read;
+  for (let i = 0; !isAscii && i < text.length; i++) bytes[i] = text.charCodeAt(i);
+  return bytes;
 }
 
 /** Throws unless the bytes are complete replies and nothing else. */
@@ -107,7 +115,7 @@ export class EngineClient {
 
   async #run(request: string, writer: ReplyWriter): Promise<void> {
     const engine = this.#engine, batch = this.#batch, { session } = this;
-    const bytes = new Uint8Array(Buffer.concat([Buffer.from(request, "latin1"), SLACK]));
+    const bytes = latin1WithSlack(request);
     for (let at = 0; at < request.length && !session.isClosing;) {
       batch.reset(bytes, new DataView(bytes.buffer));
       at = parseRequests(batch, at, request.length, LIMITS);

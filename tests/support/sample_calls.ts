@@ -96,7 +96,14 @@ export function generateCall({ name, definition }: Command, chooser: Chooser): W
     });
     return expanded.flat();
   };
-  return [...name.split("|"), ...sequence(parseSyntax(definition.syntax ?? ""))];
+  return [...name.split("|"), ...sequence(syntaxOf(definition.syntax ?? ""))];
+}
+
+const parsed = new Map<string, CommandArgument[]>();
+
+function syntaxOf(text: string): CommandArgument[] {
+  if (!parsed.has(text)) parsed.set(text, parseSyntax(text));
+  return parsed.get(text)!;
 }
 
 /** The commands that create a key of this type and name. */
