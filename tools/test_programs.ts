@@ -17,6 +17,7 @@ export const TEST_PROGRAMS: Readonly<Record<string, Packages>> = {
   "php module redis": { apt: "php-redis" },
   "prlimit": { apt: "util-linux" },
   "promtool": { apt: "prometheus", brew: "prometheus" },
+  "sidekiq": { apt: "ruby-sidekiq" },
   "python3 module celery": { apt: "python3-celery" },
   "python3 module redis": { apt: "python3-redis" },
   "redis-benchmark": { apt: "redis-tools", brew: "redis" },

@@ -57,6 +57,8 @@ export class Command implements RuledCommand {
   readonly isWrite: boolean;
   /** True for writes, and for scripts that are not read-only. */
   readonly mayWrite: boolean;
+  /** Whether it is rejected while memory is overdrawn. Other writes may overdraw it. */
+  readonly deniesOom: boolean;
   readonly isSlow: boolean;
   readonly isProtected: boolean;
   readonly needsAuth: boolean;
@@ -96,6 +98,7 @@ export class Command implements RuledCommand {
     this.#flags = effectiveFlags(definition);
     this.isWrite = this.has("write");
     this.mayWrite = this.isWrite || this.has("may_write");
+    this.deniesOom = this.has("denyoom");
     this.isSlow = this.has("slow");
     this.isProtected = this.has("protected");
     this.needsAuth = !this.has("no_auth");

@@ -1,5 +1,5 @@
 // Decides whether a command may run. Every way in calls `admit()`, so the checks and their order are the same for all:
-// arity, authentication, permissions, server state, limits, slot, role, and space in the WAL. It takes no lock for
+// arity, authentication, permissions, server state, limits, slot, role, memory, and space in the WAL. It takes no lock for
 // changes and runs nothing.
 import { usualLevel } from "../commands/cluster/consistency_choice.ts";
 import type { Command } from "../commands/command.ts";
@@ -26,11 +26,15 @@ import * as paths from "./entry_path.ts";
 import type { EntryPath } from "./entry_path.ts";
 import type { Decision, Deferral, Router } from "./router.ts";
 import type { Transaction } from "./transactions/transaction.ts";
+import { MemoryAdmission } from "./memory_admission.ts";
+import type { WorkerMetrics } from "../telemetry/metrics.ts";
 
 // Local copies, which V8 treats as constants. Imported bindings are looked up on each use.
 const { FROM_CLIENT, QUEUEING, IN_EXEC, IN_SCRIPT, UNBLOCKING } = paths;
 const TABLE = COMMANDS.all, EXEC = COMMANDS.get("exec");
 
+/** Ring space for a script. A longer record spills into a block; this then holds its references to 3,000 large values. */
+const SCRIPT_LOG_BYTES = 65_536;
 const SCRIPT_UNKNOWN = "ERR Unknown Redis command called from script";
 const SCRIPT_WRONG_ARITY = "ERR Wrong number of args calling Redis command from script";
 const SCRIPT_NOT_ALLOWED = "ERR This Redis command is not allowed from script";
@@ -41,6 +45,8 @@ const QUOTED_ARGUMENTS_MAX = 32;
 export class Admission {
   /** The WAL space that the last command admitted for a blocked client needed. */
   unblockingLogBytes = 0;
+  /** Scripts and transactions ask it again before their first write. */
+  readonly memory: MemoryAdmission;
 
   readonly #context: CommandContext;
   readonly #effects: EffectLog | null;
@@ -60,11 +66,13 @@ export class Admission {
     effects: EffectLog | null,
     room: MemoryReservation,
     router: Router | null,
+    metrics: WorkerMetrics,
   ) {
     const { config } = context.services;
     this.#context = context;
     this.#effects = effects;
     this.#room = room;
+    this.memory = new MemoryAdmission(context, room, metrics);
     this.#router = router;
     this.#keyBytesMax = config.keyBytesMax;
     this.#defaultLevel = usualLevel(config);
@@ -131,9 +139,12 @@ export class Admission {
     }
     if (!mayRead) return errors.ONLY_PRIMARY;
     if (isSent && this.#pausedMs > 0 && this.#isPaused(command)) return this.#waitForPause();
-    if (effects === null || !command.mayWrite) return null;
-    if (failure === null) return this.#reserveLogSpace(effects, command, path);
-    if (path === UNBLOCKING) return wait(roomMade(effects));
+    if (!command.mayWrite) return command === EXEC ? this.#beginExec() : null;
+    if (failure === null) {
+      const decision = this.#checkMemory(command, path);
+      return decision ?? (effects === null ? null : this.#reserveLogSpace(effects, command, path));
+    }
+    if (path === UNBLOCKING) return wait(roomMade(effects!));
     // A script that only reads still runs.
     return command.isWrite ? errors.logFailed(failure) : null;
   }
@@ -206,6 +217,24 @@ export class Admission {
       command.definition.group === "connection";
   }
 
+  #checkMemory(command: Command, path: EntryPath): Decision {
+    if (path === IN_SCRIPT) return null;
+    if (command.deniesOom) return this.memory.checkCommand();
+    return !command.needsLua || path === QUEUEING || this.memory.beginAtomic()
+      ? null
+      : this.#waitForEviction();
+  }
+
+  #beginExec(): Decision {
+    const hasWrites = (this.#context.session.transaction as Transaction | null)?.hasWrites;
+    if (!hasWrites || this.#effects?.refusal() != null) return null;
+    return this.memory.beginAtomic() ? null : this.#waitForEviction();
+  }
+
+  #waitForEviction(): Deferral {
+    return wait(this.#context.services.othersTurn().then(() => () => {}));
+  }
+
   #reserveLogSpace(effects: EffectLog, command: Command, path: EntryPath): Decision {
     const c = this.#context, { batch, first, argCount } = c;
     if (path === QUEUEING) return null;
@@ -214,7 +243,12 @@ export class Admission {
       return effects.admitHeld(bytes) ? null : errors.OUT_OF_MEMORY;
     }
     const ownBytes = effectBytes(batch, first, argCount);
-    const bytes = command.copiesValue ? ownBytes + this.#room.copiedBytes(command) : ownBytes;
+    const bytes = ownBytes +
+      (command.copiesValue
+        ? this.#room.copiedBytes(command)
+        : command.needsLua
+        ? SCRIPT_LOG_BYTES
+        : 0);
     if (path === FROM_CLIENT) {
       if (!effects.admit(bytes, c.nowMs, referredBytes(batch, first, argCount))) {
         return wait(roomMade(effects));

@@ -13,17 +13,24 @@ import {
   RECLAIM_TRIES_MAX,
 } from "../limits.ts";
 import type { RequestBatch } from "../protocol/request_batch.ts";
-import { INLINE_VALUE_BYTES_MAX, type Shard, type Store } from "../store/store.ts";
+import {
+  DRAINING_OVERDRAFT,
+  INLINE_VALUE_BYTES_MAX,
+  NO_OVERDRAFT,
+  type Shard,
+  type Store,
+} from "../store/store.ts";
 import { COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";
 import type { EffectLog } from "../wal/effects.ts";
 import type { Admission } from "./admission.ts";
-import { keysOf } from "./command_keys.ts";
+import { keyHashesOf, keysOf } from "./command_keys.ts";
 import type { MemoryReservation } from "./memory_reservation.ts";
 import { effectBytes } from "./effect_bytes.ts";
 import type { HeldShards } from "./held_shards.ts";
 
 // Local copies, which V8 treats as constants. Imported bindings are looked up on each use.
 const runSet = set, GROUP_MAX = CHANGES_PER_GROUP, { writeGroups, writesGrouped } = COUNTER;
+const NONE = NO_OVERDRAFT, DRAINING = DRAINING_OVERDRAFT;
 
 /** Serves the clients that are blocked on keys which have changed. */
 export interface KeyService {
@@ -54,6 +61,8 @@ export class ChangeRunner {
   readonly #room: MemoryReservation;
   readonly #metrics: WorkerMetrics;
   readonly #shards: HeldShards;
+  /** Set under the lock if the running write will fail whatever is evicted. */
+  #isHopeless = false;
 
   constructor(
     context: CommandContext,
@@ -80,7 +89,7 @@ export class ChangeRunner {
    * continue.
    */
   run(command: Command, next: number, count: number): number {
-    const c = this.#context, store = this.#store;
+    const c = this.#context, store = this.#store, { account } = store;
     const shard = store.shardOf(c.batch.argHash[c.first + command.firstKey]);
     if (
       command.valueArgument > 0 && c.staging.isStaged(c.batch, c.first + command.valueArgument) &&
@@ -95,6 +104,7 @@ export class ChangeRunner {
     let group = 1;
     for (;; group++) {
       c.reply.mark();
+      account.overdraft = command.deniesOom ? NONE : DRAINING;
       this.#runHandler(command);
       if (c.retry.isRequested) {
         this.#shards.setKeys(c, command);
@@ -122,14 +132,15 @@ export class ChangeRunner {
       if (c.staging.isEmpty && this.#isToWait()) {
         c.reply.rewind();
         c.retry.clear();
-        this.#dropMade();
+        this.#isHopeless = false;
+        this.#end();
         return next - 1;
       }
       this.#shards.setKeys(c, command);
       this.#runAgain(command);
       this.#endTries();
     }
-    this.#dropMade();
+    this.#end();
     return next;
   }
 
@@ -155,21 +166,45 @@ export class ChangeRunner {
     if (c.targetIndex !== 0) this.#shards.add(c.targetHash);
     c.reply.mark();
     c.retry.clear();
+    this.#allowOverdraft(command);
     this.#runLocked(command);
     this.#runAgain(command);
+    this.#releaseMemory(command);
     this.#countGroup(keysOf(c, command).count);
     this.#endTries();
-    this.#dropMade();
+    this.#end();
     c.targetIndex = 0;
   }
 
   /** Runs a write whose shards are already held. Returns false if it was rejected for lack of memory. */
   runHeld(command: Command): boolean {
-    const c = this.#context;
+    const c = this.#context, { account } = this.#store, { overdraft } = account;
     c.reply.mark();
+    this.#allowOverdraft(command);
     command.run(c);
     this.#runAgain(command);
+    this.#releaseMemory(command);
+    account.overdraft = overdraft;
     return this.#endTries();
+  }
+
+  /** A write that works at full memory may overdraw it. RENAME and MOVE only borrow the memory for their copy. */
+  #allowOverdraft(command: Command): void {
+    if (command.deniesOom) return;
+    this.#store.account.overdraft = DRAINING;
+    if (command.copiesValue) this.#store.account.beginLoan();
+  }
+
+  /** Large values are freed lazily, and other keys would be evicted meanwhile for a moved original or a failed copy. */
+  #releaseMemory(command: Command): void {
+    const c = this.#context,
+      store = this.#store,
+      isLoan = command.copiesValue && !command.deniesOom;
+    if (this.#isHopeless || isLoan && store.account.overdraftBytes > 0) {
+      for (const hash of keyHashesOf(c, command)) store.freeDeleted(store.shardOf(hash));
+      if (c.targetIndex !== 0) store.freeDeleted(store.shardOf(c.targetHash));
+    }
+    if (isLoan) store.account.endLoan();
   }
 
   /**
@@ -179,6 +214,8 @@ export class ChangeRunner {
   #runAgain(command: Command): void {
     const c = this.#context;
     for (let helps = 0, evictions = 0; c.retry.isRequested;) {
+      if (c.isLocked) this.#isHopeless = this.#room.cannotFit(command);
+      if (this.#isHopeless) return;
       if (c.retry.needsMemory) {
         if (!this.#evict(command, evictions++)) return;
       } else {
@@ -229,6 +266,7 @@ export class ChangeRunner {
   #endTries(): boolean {
     const { retry } = this.#context, hasFailed = retry.isRequested;
     retry.clear();
+    this.#isHopeless = false;
     this.#room.endChange();
     if (hasFailed) this.#room.refuse();
     return !hasFailed;
@@ -239,8 +277,9 @@ export class ChangeRunner {
     return this.isStarved = !this.#room.admitsRemovals(this.#room.logBytes);
   }
 
-  #dropMade(): void {
+  #end(): void {
     const c = this.#context;
+    this.#store.account.overdraft = NONE;
     c.staging.discard();
     if (!c.plainValues.isEmpty) c.plainValues.forget();
   }

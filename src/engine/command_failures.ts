@@ -40,6 +40,7 @@ export class CommandFailures {
     c.plainValues.forget();
     c.retry.clear();
     c.store.account.endReserve();
+    c.store.account.endLoan();
     c.afterUnlock = null;
     c.needsLock = false;
     c.targetIndex = 0;

@@ -115,7 +115,7 @@ export class Engine implements Runners {
     this.#context = new CommandContext(store, services, effects, this);
     this.#room = new MemoryReservation(this.#context, effects, metrics);
     this.#router = router;
-    this.#admission = new Admission(this.#context, effects, this.#room, router);
+    this.#admission = new Admission(this.#context, effects, this.#room, router, metrics);
     this.#failures = new CommandFailures(this.#context, metrics);
     const shards = new HeldShards(store);
     this.#reads = new ReadRunner(
@@ -438,7 +438,7 @@ export class Engine implements Runners {
     const command = TABLE[this.#numberOf[index]] as Command | undefined;
     this.#failures.report(error, command?.name ?? "(unknown)");
     this.#effects?.publish();
-    this.#room.evictor.endBeside();
+    this.#room.endAtomic();
     this.store.releaseChangeLocks();
     this.waits.postpone();
     c.session = session;

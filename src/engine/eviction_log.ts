@@ -34,9 +34,8 @@ export class EvictionLog implements VictimSink {
     this.#effects = effects;
   }
 
-  admits(keyBytes: number, hash: number): boolean {
+  admits(keyBytes: number): boolean {
     return this.#effects.admitEviction(
-      hash,
       this.keptBytes,
       REMOVAL_BYTES + keyBytes,
       this.nowMs,
@@ -50,7 +49,7 @@ export class EvictionLog implements VictimSink {
     key.database = record.databaseOf(shard, ref);
     key.start = record.keyStartOf(shard, ref);
     key.end = key.start + record.keyBytesOf(shard, ref);
-    this.#effects.evict(shard.number, key);
+    this.#effects.remove(shard.number, key);
   }
 
   publish(): void {

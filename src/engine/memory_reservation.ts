@@ -5,12 +5,20 @@ import { BY_FREQUENCY, clockKindOf } from "../config/eviction_policies.ts";
 import type { EffectLog } from "../wal/effects.ts";
 import { RECORDER_CREDIT_BYTES } from "../limits.ts";
 import { COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";
-import { accessStamp, Evictor, NONE_SPARED, setCounting } from "../store/store.ts";
+import {
+  accessStamp,
+  ATOMIC_OVERDRAFT,
+  Evictor,
+  NO_OVERDRAFT,
+  NONE_SPARED,
+  setCounting,
+} from "../store/store.ts";
 import type { Command } from "../commands/command.ts";
 import type { CommandContext, Finish } from "../commands/context/context.ts";
 import { effectBytes, scatteredEffectBytes } from "./effect_bytes.ts";
 import { EvictionLog } from "./eviction_log.ts";
-import { keyHashesOf } from "./command_keys.ts";
+import { keyHashesOf, keysOf } from "./command_keys.ts";
+import { CHANGE_ALL } from "../commands/command_definition.ts";
 
 /** Enough for over a thousand evictions. An idle worker keeps its reservation, so it is no larger. */
 const REMOVALS_RESERVED_BYTES = RECORDER_CREDIT_BYTES / 2;
@@ -142,6 +150,36 @@ export class MemoryReservation {
     const isMade = make();
     this.evictor.spared = NONE_SPARED;
     return isMade;
+  }
+
+  /** A script or transaction starts. It may overdraw `maxmemory`, and evicts only if that is not enough. */
+  beginAtomic(): void {
+    this.#context.store.account.overdraft = ATOMIC_OVERDRAFT;
+    this.evictor.beginBeside();
+  }
+
+  endAtomic(): void {
+    this.#context.store.account.overdraft = NO_OVERDRAFT;
+    this.evictor.endBeside();
+  }
+
+  /** Whether the retry needs more memory than there would be if all other keys were evicted. The keys must be locked. */
+  cannotFit(command: Command): boolean {
+    const c = this.#context, { store, retry } = c;
+    if (!retry.needsMemory || store.account.overdraft !== NO_OVERDRAFT) {
+      return false;
+    }
+    let bytes = retry.bytes;
+    if (command.copiesValue && c.peek(1) !== 0) bytes = store.bytesOf(c.shard, c.ref);
+    // With one key, that key itself is evicted as a last resort. A source cannot be.
+    if (command.kind === CHANGE_ALL && command.valueArgument >= 0) {
+      const { count, positions } = keysOf(c, command), sizes = new Map<number, number>();
+      for (const at of positions.slice(0, count)) {
+        if (c.peek(at) !== 0) sizes.set(c.key(at).hash, store.bytesOf(c.shard, c.ref));
+      }
+      for (const size of sizes.values()) bytes += size;
+    }
+    return bytes > store.account.limitBytes;
   }
 
   /** Releases the rest of the memory reservation. */

@@ -142,7 +142,7 @@ export class Staging {
     nowMs: number,
   ): boolean {
     const { oldBytes, old } = this.#pinned(shard, key, nowMs);
-    const block = this.stage(shard, oldBytes + added.length, nowMs);
+    const block = this.stage(shard, oldBytes + added.length, nowMs, oldBytes);
     if (block !== null) {
       if (old !== null) copyPieces(old, block, 0, oldBytes);
       fillPieces(block, oldBytes, added);
@@ -161,7 +161,7 @@ export class Staging {
     nowMs: number,
   ): boolean {
     const { oldBytes, old } = this.#pinned(shard, key, nowMs);
-    const block = this.stage(shard, Math.max(oldBytes, bytesMin), nowMs);
+    const block = this.stage(shard, Math.max(oldBytes, bytesMin), nowMs, oldBytes);
     if (block === null) {
       old?.release();
       return false;
@@ -178,7 +178,7 @@ export class Staging {
   stageCopy(of: Shard, from: KeyRange, shard: Shard, argument: number, nowMs: number): boolean {
     const { old } = this.#pinned(of, from, nowMs);
     if (old === null) return true; // it is in none any more: the command finds out
-    const block = this.stage(shard, old.lengthBytes, nowMs);
+    const block = this.stage(shard, old.lengthBytes, nowMs, old.lengthBytes);
     if (block === null) {
       old.release();
       return false;
@@ -203,7 +203,8 @@ export class Staging {
     pins: readonly PinnedBlock[],
     nowMs: number,
   ): StagedBlock | null {
-    const block = this.stage(shard, lengthBytes, nowMs);
+    const sourceBytes = pins.reduce((most, pin) => Math.max(most, pin.lengthBytes), 0);
+    const block = this.stage(shard, lengthBytes, nowMs, sourceBytes);
     if (block === null) { for (const pin of pins) pin.release(); }
     else this.#staged.push({ argument, block, oldBytes: 0, oldPage: -1, pins });
     return block;
@@ -255,9 +256,10 @@ export class Staging {
     return isCharged;
   }
 
-  /** Allocates pages for a value, evicting if necessary. */
-  stage(shard: Shard, lengthBytes: number, nowMs: number): StagedBlock | null {
+  /** Allocates pages for a value, evicting if necessary. Nothing is evicted if it cannot fit next to its source. */
+  stage(shard: Shard, lengthBytes: number, nowMs: number, sourceBytes = 0): StagedBlock | null {
     let block = this.#store.stage(shard, lengthBytes);
+    if (sourceBytes > 0 && sourceBytes + lengthBytes > this.#store.account.limitBytes) return block;
     for (let tries = 0; block === null && tries < RECLAIM_TRIES_MAX; tries++) {
       if (!this.reclaim(nowMs, lengthBytes, true)) break;
       block = this.#store.stage(shard, lengthBytes);

@@ -22,7 +22,6 @@ import {
   type Store,
   stringValue,
 } from "../store/store.ts";
-import { EvictionsAhead } from "./evictions_ahead.ts";
 import { GroupCarrier } from "./group_carrier.ts";
 import { ListEffects } from "./list_effects.ts";
 import { writeShared } from "./shared_bytes.ts";
@@ -53,7 +52,8 @@ export class EffectRecorder implements EffectLog {
   #hasSpace = false;
   /** Memory for a group that is too long for the ring. */
   readonly #carrier: GroupCarrier;
-  readonly #ahead = new EvictionsAhead();
+  /** Whether a transaction or script is adding to the open record. */
+  #isAtomic = false;
   /** What the other commands of the running transaction will add to its group, and what the running one has asked for. */
   #keptBytes = 0;
   #askedBytes = 0;
@@ -152,16 +152,18 @@ export class EffectRecorder implements EffectLog {
   }
 
   /**
-   * Whether the open group, with what its commands will add and `boundBytes` beside, finds room at once: the shards of a
-   * transaction are held, so nothing can be waited for.
+   * Makes sure that the open record, with what its commands will add and `boundBytes` more, can be published. Its shards
+   * are held, so nothing can be awaited: without credit in the ring it spills into a block of the store. This fails only
+   * if the reserved memory is exhausted.
    */
   #admitsGroup(boundBytes: number): boolean {
     const together = this.#openBytes + boundBytes;
-    if (together <= this.#partsBytes) return this.#takeUnits(unitsOf(together));
-    // A group that grows gets twice what it needs, so that it is seldom moved.
-    if (!this.#carrier.holds(together) && !this.#carrier.stage(together * 2)) return false;
-    // It may turn out to be short, and then lies in the ring.
-    return this.#takeUnits(unitsOf(this.#partsBytes));
+    if (!this.#carrier.holds(together)) {
+      if (this.#fitsRing(together)) return true;
+      // Twice the size, so that a growing record is seldom moved.
+      if (!this.#carrier.stage(together * 2) && !this.#carrier.stage(together)) return false;
+    }
+    return this.#takeUnits(unitsOf(PARTS_HEAD_BYTES + (this.#parts.length + 2) * PART_BYTES));
   }
 
   /** What the open group comes to at most, by what is known. */
@@ -171,34 +173,20 @@ export class EffectRecorder implements EffectLog {
   }
 
   gather(keptBytes: number): void {
-    this.#ahead.isOpen = true;
+    this.#isAtomic = true;
     this.#keptBytes = keptBytes;
     this.#askedBytes = 0;
   }
 
-  admitEviction(hash: number, keptBytes: number, boundBytes: number, nowMs: number): boolean {
-    const ahead = this.#ahead;
-    if (!ahead.isOpen) return this.admitBeside(keptBytes, boundBytes, nowMs);
-    if (!ahead.takes(hash)) return this.#admitsGroup(boundBytes);
-    const openUnits = unitsOf(Math.min(this.#openBytes, this.#partsBytes));
-    return this.#takeUnits(openUnits + unitsOf(ahead.writer.length + boundBytes));
+  admitEviction(keptBytes: number, boundBytes: number, nowMs: number): boolean {
+    return this.#isAtomic
+      ? this.#admitsGroup(boundBytes)
+      : this.admitBeside(keptBytes, boundBytes, nowMs);
   }
 
-  evict(shardNumber: number, key: EffectKey): void {
-    const ahead = this.#ahead;
-    if (!ahead.takes(key.hash)) return this.remove(shardNumber, key);
-    ahead.add(key);
-    if (!ahead.isFull) return;
-    this.#publishAhead();
-    // What it writes is room for more.
-    this.#ring.wake();
-  }
-
-  #publishAhead(): void {
-    const { writer } = this.#ahead;
-    this.published++;
-    this.#append(writer, false);
-    writer.length = 0;
+  /** Takes credit for a record of this size, if the ring can hold it now. */
+  #fitsRing(bytes: number): boolean {
+    return bytes <= this.#partsBytes && this.#takeUnits(unitsOf(bytes));
   }
 
   #takeUnits(units: number): boolean {
@@ -234,7 +222,6 @@ export class EffectRecorder implements EffectLog {
   }
 
   put(shardNumber: number, key: EffectKey): void {
-    this.#note(key);
     const shard = this.#store.shards[shardNumber], writer = this.#writer;
     const ref = this.#find(shard, key), type = record.typeOf(shard, ref);
     const encoder = this.#encoders[type];
@@ -339,7 +326,6 @@ export class EffectRecorder implements EffectLog {
   }
 
   range(shardNumber: number, key: EffectKey, from: number, to: number): void {
-    this.#note(key);
     const shard = this.#store.shards[shardNumber], writer = this.#writer, count = to - from;
     const ref = this.#find(shard, key), isBlock = record.isBlock(shard, ref);
     const isReferred = isBlock && count > INLINE_VALUE_BYTES_MAX;
@@ -350,19 +336,16 @@ export class EffectRecorder implements EffectLog {
   }
 
   remove(_shardNumber: number, key: EffectKey): void {
-    this.#note(key);
     this.#writer.reserve(EFFECT_OVERHEAD_BYTES + key.end - key.start);
     this.#writer.remove(key);
   }
 
   expire(_shardNumber: number, key: EffectKey, expiresAtMs: number): void {
-    this.#note(key);
     this.#writer.reserve(EFFECT_OVERHEAD_BYTES + key.end - key.start);
     this.#writer.expire(key, expiresAtMs);
   }
 
   elements(kind: number, key: EffectKey, count: number): void {
-    this.#note(key);
     this.#writer.reserve(EFFECT_OVERHEAD_BYTES + key.end - key.start);
     this.#writer.elements(kind, key, count);
   }
@@ -412,7 +395,6 @@ export class EffectRecorder implements EffectLog {
   }
 
   listElements(shardNumber: number, key: EffectKey, from: number, count: number): void {
-    this.#note(key);
     const shard = this.#store.shards[shardNumber], lists = this.#lists, writer = this.#writer;
     lists.open(shard, this.#find(shard, key));
     writer.reserve(EFFECT_OVERHEAD_BYTES + key.end - key.start);
@@ -462,14 +444,12 @@ export class EffectRecorder implements EffectLog {
 
   /** All effects since the last call are one group; the locks of their shards are still held. */
   publish(): void {
-    const writer = this.#writer, ahead = this.#ahead;
-    if (ahead.isOpen) {
-      if (ahead.writer.length > 0) this.#publishAhead();
-      ahead.close();
-    }
+    const writer = this.#writer;
+    this.#isAtomic = false;
+    this.#keptBytes = this.#askedBytes = 0;
     if (writer.length === 0) return;
     this.published++;
-    if (this.#parts.length === 0 && writer.length <= this.#partsBytes) {
+    if (this.#parts.length === 0 && this.#fitsRing(writer.length)) {
       this.#append(writer, false);
       writer.length = 0;
       return;
@@ -514,7 +494,7 @@ export class EffectRecorder implements EffectLog {
     const writer = this.#writer, parts = this.#parts;
     this.#ring.addReferred(parts.reduce((bytes, part) => bytes + part.lengthBytes, writer.length));
     let carrier: RingPart | null = null;
-    if (writer.length + PARTS_HEAD_BYTES + parts.length * PART_BYTES > this.#partsBytes) {
+    if (!this.#fitsRing(writer.length + PARTS_HEAD_BYTES + parts.length * PART_BYTES)) {
       carrier = this.#carrier.carry(writer.bytes.subarray(0, writer.length));
     }
     const head = new EffectWriter(
@@ -526,11 +506,6 @@ export class EffectRecorder implements EffectLog {
     this.#parts = [];
     writer.length = 0;
     if (writer.bytes.length > BUFFER_BYTES_KEPT_MAX) this.#writer = new EffectWriter(BUFFER_BYTES);
-  }
-
-  /** The key is told of as changed next. */
-  #note(key: EffectKey): void {
-    if (this.#ahead.isOpen) this.#ahead.note(key.hash);
   }
 
   #find(shard: Shard, key: EffectKey): number {

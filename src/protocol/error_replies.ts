@@ -238,10 +238,13 @@ export function busyWith(kind: "SCRIPT" | "FUNCTION"): string {
   return `BUSY Redis is busy running a script. You can only call ${kind} KILL or SHUTDOWN NOSAVE.`;
 }
 
-/** A script was ended; in Redis it would go on. */
-export function scriptTooLong(msMax: number, hasWritten: boolean): string {
-  const written = hasWritten ? "; what it has written stays" : "";
-  return `ERR the script ran for more than busy-reply-threshold, ${msMax} ms${written}`;
+/** A script that has not written was stopped. Redis would let it continue. */
+export function scriptTooLong(msMax: number): string {
+  return `ERR the script ran for more than busy-reply-threshold, ${msMax} ms`;
+}
+
+export function scriptInterrupted(msMax: number): string {
+  return `ERR the script reached the hard time limit of ${msMax} ms; its earlier writes remain`;
 }
 
 /** One command has to reply more at one moment than a client may leave unread. */

@@ -205,6 +205,11 @@ export function boundLevels(bucketCount: number): readonly [number, number, numb
 export const ACCOUNT_BYTES = 192;
 export const ACCOUNT_USED = 0;
 export const ACCOUNT_LIMIT = 1;
+/** What RENAME and MOVE hold only until they free the original. It raises the limit meanwhile. */
+export const ACCOUNT_LENT = 2;
+/** The limit for which memory was reserved, and how much that reservation can hold. */
+export const ACCOUNT_PLANNED = 3;
+export const ACCOUNT_CAPACITY = 4;
 /** Beside what is used, in a cache line of their own: what only the log needs, its bound, and what only clients need. */
 export const ACCOUNT_LOG = 16;
 export const ACCOUNT_LOG_MAX = 17;

@@ -82,6 +82,7 @@ import { countListener, isWanted } from "./interests.ts";
 import * as mutation from "./mutation.ts";
 
 export type { AwaitedKey, ChangeEvent, ChangeListener, LeasedKey, WaitEntry, WaitTable };
+export { ATOMIC_OVERDRAFT, DRAINING_OVERDRAFT, NO_OVERDRAFT } from "./memory/account.ts";
 export { createStoreMemory, type StoreMemory };
 export type { Block, KeyLoader, KeyRange, PinnedBlock, Shard, StagedBlock, ValueRange, VictimSink };
 export { slotValue, type StringValue, stringValue };
@@ -575,6 +576,21 @@ export class Store {
   }
 
   /** A slice of what removed values have left; takes the lock for about 50 µs. */
+  /**
+   * Frees the shard's deleted values now instead of lazily, and compacts its pages while memory is overdrawn. The caller may
+   * hold the shard, but not have it locked.
+   */
+  freeDeleted(shard: Shard): void {
+    for (let isMore = true; isMore;) {
+      const before = shard.words[L.PAGES_USED], hadRemnants = hasRemnants(shard);
+      lock.enterChange(shard.words);
+      if (hadRemnants) freeRemnants(shard, FREED_AHEAD);
+      else this.#compact(shard, MOVES_PER_RECLAIM);
+      isMore = hadRemnants || shard.words[L.PAGES_USED] < before && this.account.overdraftBytes > 0;
+      lock.leaveChange(shard.words);
+    }
+  }
+
   #freeRemnants(shard: Shard): void {
     lock.lockChange(shard.words);
     freeRemnants(shard, FREED_AHEAD);

@@ -10,7 +10,7 @@ import { createLeaseMemory, LEASE_TABLE_BYTES } from "./tables/lease_table.ts";
 import { createEvictionMemory } from "./policy/eviction_state.ts";
 import { createBoardMemory } from "./tables/script_board.ts";
 import { createShardMemories, Shard, shardBytes, type ShardMemory } from "./shard.ts";
-import { planStore, type StoreSizing } from "./store_plan.ts";
+import { keyCapacity, planStore, type StoreSizing } from "./store_plan.ts";
 import { createShelfMemory, SHELF_BYTES } from "./tables/text_shelf.ts";
 import { createWaitMemory, waitTableBytes } from "./tables/wait_table.ts";
 
@@ -86,6 +86,8 @@ export function createStoreMemory(options: StoreOptions): StoreMemory {
   const account = new Account(memory.account);
   account.ringBytes = options.ringBytes ?? 0;
   account.limitBytes = options.maxmemoryBytes;
+  const { plannedBytes, capacityBytes } = keyCapacity(options);
+  account.setCapacity(plannedBytes, capacityBytes);
   for (const shard of openShards(memory, new ChangeListeners())) {
     shard.words[L.LOCK] = options.lockStart ?? 0;
     chargeIndex(shard);

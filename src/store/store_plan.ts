@@ -76,6 +76,19 @@ export function planStore(sizing: StoreSizing): StorePlan {
   );
 }
 
+/** How many bytes of keys the plan is made for, and how many it can hold at most. */
+export function keyCapacity(sizing: StoreSizing): { plannedBytes: number; capacityBytes: number } {
+  const { maxmemoryBytes, loadBytes = 0, isCompact } = sizing,
+    { homeCount, bankBytes } = planStore(sizing);
+  const capacityBytes = isCompact
+    ? Math.max(maxmemoryBytes + overdraftBytes(maxmemoryBytes), loadBytes * LOADED_TIMES)
+    : homeCount * bankBytes * (1 - SLACK_PART);
+  return {
+    plannedBytes: Math.max(maxmemoryBytes, Math.min(loadBytes, capacityBytes / 2)),
+    capacityBytes,
+  };
+}
+
 /** Room for twice the limit. */
 function growablePlan(sizing: StoreSizing): StorePlan {
   const { maxmemoryBytes, loadBytes = 0 } = sizing, loadedBytes = loadBytes * LOADED_TIMES;

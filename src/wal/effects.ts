@@ -110,24 +110,15 @@ export interface EffectLog extends EffectSink {
    * after it.
    */
   admitBeside(keptBytes: number, boundBytes: number, nowMs: number): boolean;
-  /**
-   * The same for a command whose group has begun, with shards held: nothing can be waited for, so there is room for it at
-   * once, or none.
-   */
+  /** The same with shards held, where nothing can be awaited. It fails only if the reserved memory is exhausted. */
   admitHeld(boundBytes: number): boolean;
   /**
    * All that is told until `publish()` is one group, for a transaction or a script; called before each of its commands, which
    * with those behind it will add at most `keptBytes`, beside what `admitHeld()` and `hasRoomFor()` are asked for.
    */
   gather(keptBytes: number): void;
-  /**
-   * Whether there is room to log the eviction of a key with this hash, beside `keptBytes` for the running command. What a
-   * transaction evicts is told by groups of their own, which come before that of the transaction: so it can be as much as
-   * memory needs. Only an entry that the transaction itself has changed is removed in its group.
-   */
-  admitEviction(hash: number, keptBytes: number, boundBytes: number, nowMs: number): boolean;
-  /** An entry was evicted. */
-  evict(shardNumber: number, key: EffectKey): void;
+  /** Whether an eviction can be logged in addition to `keptBytes` for the running command. */
+  admitEviction(keptBytes: number, boundBytes: number, nowMs: number): boolean;
   whenRoom(): Promise<void>;
   /** The same, for the middle of a long command: blocks the thread. */
   admitBlocking(boundBytes: number, nowMs: number): void;

@@ -159,5 +159,5 @@ Deno.test("an exception in a handler is logged and counted, and the server goes 
   const metrics = await (await fetch(`http://127.0.0.1:${server.httpPort}/metrics`)).text();
   assert.match(metrics, /^mayfly_handler_exceptions_total 1$/m);
   await server.stop();
-  assert.match(server.output().stderr, /ERROR .*handler lolwut: .*fault 4713.*\n\s+at /);
+  assert.match(server.output().stderr, /ERROR .*handler lolwut: .*fault 4713.* at Command.run /);
 });

@@ -35,11 +35,11 @@ Deno.test("permissions hold on every path", async (t) => {
       };
       page.send({ subscribe: "dashboard" });
       const restricted = await readUntil('"isDenied":true');
-      assert.doesNotMatch(restricted, /private-value|maxmemory-samples/);
+      assert.doesNotMatch(restricted, /private-value|maxmemory-policy/);
       await setUser("viewer +slowlog|get");
-      assert.doesNotMatch(await readUntil("private-value"), /maxmemory-samples/);
+      assert.doesNotMatch(await readUntil("private-value"), /maxmemory-policy/);
       await setUser("viewer +config|get");
-      await readUntil("maxmemory-samples");
+      await readUntil("maxmemory-policy");
       await setUser("viewer -info");
       await readUntil("NOPERM");
     },

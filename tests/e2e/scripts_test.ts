@@ -1,6 +1,13 @@
 // Scripts over real servers: one moment for all workers, bounded in time and memory, with nothing left for the next one.
 import assert from "node:assert/strict";
-import { connect, ErrorReply, plain, type Reply, type RespClient } from "../support/resp_client.ts";
+import {
+  connect,
+  encodeCommand,
+  ErrorReply,
+  plain,
+  type Reply,
+  type RespClient,
+} from "../support/resp_client.ts";
 import { startServer } from "../support/server.ts";
 
 const ACCOUNTS = 20;
@@ -76,7 +83,7 @@ Deno.test("a script that one worker was given is there for clients of all, until
   });
 });
 
-Deno.test("a script without end is ended at the limit, also within pcall, and what it has written stays", async () => {
+Deno.test("a script without end is ended at the limit, also within pcall", async () => {
   await using server = await startServer({ workers: 2 });
   using client = await connect(server.port);
   await client.command("CONFIG", "SET", "busy-reply-threshold", "200");
@@ -92,13 +99,10 @@ Deno.test("a script without end is ended at the limit, also within pcall, and wh
     const text = textOf(await client.command("EVAL", loop, "0"));
     assert.match(text, /^ERR the script ran for more than busy-reply-threshold, 200 ms script: /);
   }
-  const writing = "redis.call('set', 'k', 'v') while true do end";
-  assert.match(textOf(await client.command("EVAL", writing, "0")), /what it has written stays/);
-  assert.equal(plain(await client.command("GET", "k")), "v");
   assert.equal(plain(await client.command("EVAL", "return 'still here'", "0")), "still here");
 });
 
-Deno.test("SCRIPT KILL ends a long script of another worker, unless it has written", async () => {
+Deno.test("[long] SCRIPT KILL ends a script of another worker; one that has written runs to the hard limit", async () => {
   await using server = await startServer({ workers: 2 });
   await withClients(server.port, async ([busy, ...others]) => {
     let isEnded = false;
@@ -111,10 +115,12 @@ Deno.test("SCRIPT KILL ends a long script of another worker, unless it has writt
     const free = asked.find((each) => each !== null)!;
     assert.match(textOf(await ended), /^ERR Script killed by user with SCRIPT KILL/);
     await busy.command("CONFIG", "SET", "lua-time-limit", "1500");
-    const written = busy.command("EVAL", "redis.call('set', 'a', 1) while true do end", "0");
+    await busy.send(encodeCommand(["EVAL", "redis.call('set', 'a', 1) while true do end", "0"]));
     while (!textOf(await free.command("SCRIPT", "KILL")).startsWith("UNKILLABLE "));
-    assert.match(textOf(await written), /what it has written stays/);
+    assert.match(textOf(await busy.reply(60_000)), /hard time limit of 20000 ms/);
+    assert.equal(plain(await busy.command("GET", "a")), "1");
   });
+  assert.match(server.output().stderr, /ERROR .*a script was interrupted after 20000 ms/);
 });
 
 Deno.test("scripts take and return values of 20 MB, and end at the limit among many of them", async () => {

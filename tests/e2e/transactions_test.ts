@@ -1,6 +1,6 @@
 // Transactions over real servers: whole for every other client, kept whole by the log, over HTTP and WebSocket too.
 import assert from "node:assert/strict";
-import { connect, ErrorReply, plain, type Reply, type RespClient } from "../support/resp_client.ts";
+import { connect, ErrorReply, plain, type RespClient } from "../support/resp_client.ts";
 import { startServer } from "../support/server.ts";
 
 const ACCOUNTS = 40;
@@ -276,7 +276,7 @@ Deno.test("a client of WebSocket has its own transactions", async () => {
   }
 });
 
-Deno.test("[long] without memory EXEC refuses large values whole, and answers OOM for what finds none", async () => {
+Deno.test("[long] without memory EXEC is rejected whole if its large values do not fit", async () => {
   await using server = await startServer({ workers: 1, flags: FULL_FLAGS });
   using client = await connect(server.port);
   const value = new Uint8Array(6_000_000).fill(7);
@@ -293,7 +293,7 @@ Deno.test("[long] without memory EXEC refuses large values whole, and answers OO
   assert.equal(plain(await client.command("SET", "small", "1")), "+OK");
 });
 
-Deno.test("[long] a full cache answers OOM within EXEC, and its server goes on", async () => {
+Deno.test("[long] a full cache runs a transaction to its end, and rejects the next one whole", async () => {
   await using server = await startServer({ workers: 2, flags: FULL_FLAGS });
   using client = await connect(server.port);
   const value = new Uint8Array(12_000).fill(1);
@@ -313,10 +313,12 @@ Deno.test("[long] a full cache answers OOM within EXEC, and its server goes on",
   const results = replies.at(-1) as unknown[];
   assert.equal(results.length, 54);
   const stored = results.slice(0, 50).filter((each) => !(each instanceof ErrorReply));
-  assert.ok(stored.length < 50, "the cache was not full");
+  assert.equal(stored.length, 50);
   assert.deepEqual(results[52], value);
   assert.equal(results[53], 1);
-  assert.equal(plain(await client.command("SET", "fill:1", value)), "+OK");
+  const next = await client.pipeline([["MULTI"], ["DEL", "fill:2"], ["SET", "a", "1"], ["EXEC"]]);
+  assert.match(next.map(plain).join(), /^\+OK,\+QUEUED,-OOM .*,-EXECABORT /);
+  assert.equal(plain(await client.command("EXISTS", "fill:2")), 1);
   using other = await connect(server.port);
   assert.equal(plain(await other.command("PING")), "+PONG");
 });
@@ -327,9 +329,6 @@ Deno.test("[long] EXEC over a full cache lets old entries go, as single commands
     const flags = ["--maxmemory", "16mb", "--maxmemory-policy", "allkeys-lru"];
     flags.push("--persistence", "on", "--data-dir", directory);
     await using server = await startServer({ workers: 2, flags });
-    // EXEC lets go only what lies in the shards that it holds, and others take what was let go before: in a cache this
-    // small that is, rarely, not enough.
-    let writes = 0, refused = 0, aborted = 0;
     const fill = async (writer: number) => {
       using client = await connect(server.port);
       for (let round = 0; round < 60; round++) {
@@ -343,24 +342,10 @@ Deno.test("[long] EXEC over a full cache lets old entries go, as single commands
           ["APPEND", key(103), value],
           ["EXEC"],
         ]);
-        const results = replies.at(-1) as unknown[] | ErrorReply;
-        if (results instanceof ErrorReply) {
-          assert.match(plain(results) as string, /^-EXECABORT .* OOM /, `round ${round}`);
-          aborted++;
-          continue;
-        }
-        assert.equal(results.length, 42);
-        for (const [i, each] of results.entries()) {
-          const reply = plain(each as Reply);
-          writes++;
-          if (typeof reply === "string" && reply.startsWith("-OOM ")) refused++;
-          else assert.equal(reply, i < 41 ? "+OK" : length);
-        }
+        assert.deepEqual(plain(replies.at(-1)!), [...new Array(41).fill("+OK"), length]);
       }
     };
     await Promise.all([1, 2, 3].map(fill));
-    assert.ok(refused < writes / 1000, `${refused} of ${writes} writes found no memory`);
-    assert.ok(aborted <= 2, `${aborted} of 180 transactions found no memory`);
     using client = await connect(server.port);
     assert.ok(await numberOf(client, "stats", "evicted_keys") > 0, "the cache was not full");
   } finally {

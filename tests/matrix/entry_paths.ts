@@ -93,7 +93,9 @@ export async function openEntryPaths(server: MatrixServer): Promise<EntryPaths> 
         if (resp2.session.isWaiting) {
           // The key under test first, so that it is the one that wakes the client.
           const ordered = keys.toSorted((a, b) => Number(b.isUnderTest) - Number(a.isUnderTest));
-          await server.run(ordered.flatMap(({ name, type }) => creationOf(type, name).slice(-1)));
+          await server.runAnyway(
+            ordered.flatMap(({ name, type }) => creationOf(type, name).slice(-1)),
+          );
         }
         return errorOf(await reply);
       },
@@ -103,7 +105,8 @@ export async function openEntryPaths(server: MatrixServer): Promise<EntryPaths> 
       applies: ({ keySpecs }, state) => keySpecs.length > 0 && state.hasProxy,
       override(command, state, outcome) {
         if (outcome === "cross-slot" && command.definition.mergeReplies) return "runs";
-        if (outcome !== "runs" || command.has("any_slot") || command.has("all_groups")) {
+        const isForOwner = outcome === "runs" || outcome === "out of memory";
+        if (!isForOwner || command.has("any_slot") || command.has("all_groups")) {
           return outcome;
         }
         const isBound = command.has("blocking") || command.has("no_forward");

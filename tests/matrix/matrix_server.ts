@@ -6,6 +6,7 @@ import { EnginePath } from "../support/engine_path.ts";
 import { HttpPath } from "../support/http_path.ts";
 import { LoggedPath } from "../support/logged_path.ts";
 import { connectNode, createBoard, isOfFirst, LocalPubSub } from "../support/node_pair.ts";
+import { EVICTION_POLICIES } from "../../src/config/eviction_policies.ts";
 
 /** Hash tags whose slots belong to group 1, and one whose slot belongs to group 2. */
 export const OWN_TAG = "{b}", OTHER_OWN_TAG = "{c}", FOREIGN_TAG = "{a}";
@@ -14,6 +15,8 @@ export const KEY_BYTES_MAX = 200;
 export const USER = "tester";
 
 const FLAGS = ["--max-key-bytes", String(KEY_BYTES_MAX), "--enable-debug-command", "yes"];
+const FILLER = "x".repeat(7000);
+const FILLED_BYTES = 2 ** 22;
 const OWN_SLOT = slotOf(new TextEncoder().encode(OWN_TAG));
 
 export class MatrixServer {
@@ -29,7 +32,9 @@ export class MatrixServer {
     createBoard(2),
   );
   readonly #admin = new EngineClient(this.path.engine);
+  readonly #account = this.path.engine.store.account;
   #isChanged = false;
+  #fillers = 0;
 
   constructor() {
     const pubSub = new LocalPubSub();
@@ -45,6 +50,7 @@ export class MatrixServer {
       this.#board.role = NODE_PRIMARY;
       this.#board.slots.tell(1, this.#owners);
       this.#logged.resume();
+      this.#account.limitBytes = this.path.engine.services.settings.maxmemoryBytes;
       this.setRules();
     }
     await this.run(keys.map((key) => ["DEL", key]));
@@ -75,6 +81,38 @@ export class MatrixServer {
   takeAllSlots(): void {
     this.#isChanged = true;
     this.#board.slots.tell(1, new Uint16Array(SLOTS).fill(1));
+  }
+
+  /** Adds keys that a volatile policy may evict, until there are enough of them. */
+  async addEvictableKeys(): Promise<void> {
+    while (this.#account.usedBytes < FILLED_BYTES) {
+      await this.run(
+        Array.from(
+          { length: 8 },
+          () => ["SETEX", `${OWN_TAG}filler${this.#fillers++}`, "1000", FILLER],
+        ),
+      );
+    }
+  }
+
+  /** Lowers the limit to just below the used memory. */
+  fillMemory(policy: "noeviction" | "volatile-lru"): void {
+    this.#isChanged = true;
+    this.path.engine.services.settings.evictionPolicy = EVICTION_POLICIES.indexOf(policy);
+    this.#account.limitBytes = policy === "noeviction" ? 1 : this.#account.usedBytes * 0.95;
+  }
+
+  /** Leaves no space in the WAL's ring until the next turn of the event loop. */
+  fillRing(): void {
+    setTimeout(this.#logged.fillRing(0), 0);
+  }
+
+  /** Like `run()`, even if memory is full. */
+  runAnyway(commands: readonly (readonly string[])[]): Promise<void> {
+    const script = "#!lua flags=allow-oom\nreturn redis.call(unpack(ARGV))";
+    return this.run(
+      commands.map((words) => this.#account.isOverdrawn ? ["EVAL", script, "0", ...words] : words),
+    );
   }
 
   becomeReplica(): void {

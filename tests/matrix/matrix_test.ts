@@ -56,7 +56,7 @@ async function checkCell(
 ): Promise<string | null> {
   const expected = path.override?.(command, state, call.outcome) ?? call.outcome;
   await server.reset(storable(call.keys).map(({ name }) => name));
-  state.prepare(server, command);
+  await state.prepare(server, command);
   if (!path.startsEmpty && expected === "runs") {
     await server.run(storable(call.keys).flatMap(({ type, name }) => creationOf(type, name)));
   }

@@ -18,6 +18,7 @@ export type Outcome =
   | "wrong node"
   | "cross-slot"
   | "too long"
+  | "out of memory"
   | "needs one group"
   | "not allowed here";
 
@@ -28,6 +29,7 @@ export const ERROR_PATTERNS: Readonly<Record<Exclude<Outcome, "runs">, RegExp>> 
   "wrong node": /^MOVED |non local key|READONLY You can't write|has the key, and cannot be reached/,
   "cross-slot": /^CROSSSLOT |^TRYAGAIN |don't hash to the same slot/,
   "too long": /is too long/,
+  "out of memory": /OOM command not allowed/,
   "needs one group": /this cluster has several/,
   "not allowed here": /not allowed (?:inside a transaction|from script)/,
 };
@@ -56,7 +58,7 @@ export interface State {
   /** The calls to try. None if the state says nothing about the command. */
   calls(command: Command): Call[];
   /** Runs before the keys are created. */
-  prepare(server: MatrixServer, command: Command): void;
+  prepare(server: MatrixServer, command: Command): unknown;
   /** Runs as late as the entry path allows: for instance before EXEC, or while the client is blocked. */
   enter(server: MatrixServer, command: Command): void;
 }
@@ -111,6 +113,9 @@ const isRouted = (command: Command) =>
   command.keySpecs.length > 0 && !command.has("any_slot") && !command.has("all_groups");
 const usually = (command: Command): Outcome =>
   command.has("single_group") ? "needs one group" : "runs";
+
+const callIfWrite = (command: Command) =>
+  command.mayWrite ? [callOf(command, usually(command))] : [];
 
 const USUAL = {
   isNormal: false,
@@ -177,6 +182,22 @@ export const STATES: readonly State[] = [
     calls: (each) => [callOf(each, each.mayWrite ? "wrong node" : usually(each))],
     enter: (server) => server.becomeReplica(),
   },
+  {
+    ...USUAL,
+    name: "memory full, noeviction",
+    calls: (
+      each,
+    ) => [callOf(each, each.deniesOom && each.isWrite ? "out of memory" : usually(each))],
+    enter: (server) => server.fillMemory("noeviction"),
+  },
+  {
+    ...USUAL,
+    name: "memory full, LRU",
+    calls: callIfWrite,
+    prepare: (server) => server.addEvictableKeys(),
+    enter: (server) => server.fillMemory("volatile-lru"),
+  },
+  { ...USUAL, name: "WAL ring full", calls: callIfWrite, enter: (server) => server.fillRing() },
   { ...USUAL, name: "argument at its limit", calls: (each) => callsAtLimits(each, 0, "runs") },
   {
     ...USUAL,

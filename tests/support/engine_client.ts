@@ -126,7 +126,9 @@ export class EngineClient {
         const task = engine.parked!;
         const isText = batch.commandStyle[Math.max(0, next - 1)] === STYLE_TEXT;
         this.#beforeWaiting();
-        (await task)(isText ? this.#text : writer);
+        // `Atomics.waitAsync()` does not keep the event loop alive.
+        const timer = setInterval(() => this.#beforeWaiting(), 50);
+        (await task.finally(() => clearInterval(timer)))(isText ? this.#text : writer);
       }
     }
     this.#out.errors.length = 0;

@@ -18,6 +18,7 @@ const NO_WAITING = { gather: () => {}, rest: () => {}, sleep: () => {} };
 export class LoggedPath {
   readonly path: EnginePath;
   readonly #ring: Ring;
+  #recorder!: EffectRecorder;
   readonly #loop: WriterLoop;
 
   constructor(
@@ -28,7 +29,12 @@ export class LoggedPath {
   ) {
     const ring = this.#ring = new Ring(createRingMemory(ringBytes));
     ring.fsync = FSYNC_NEVER;
-    this.path = new EnginePath((store) => new EffectRecorder(store, ring), flags, null, cluster);
+    this.path = new EnginePath(
+      (store) => this.#recorder = new EffectRecorder(store, ring),
+      flags,
+      null,
+      cluster,
+    );
     const parts = new StoreParts(this.path.engine.store), firstSequence = 1;
     const writer = new LogWriter({ disk, ring, parts, serverId: SERVER_ID, firstSequence });
     ring.waitForRole(ROLE_OF_LOG);
@@ -62,6 +68,15 @@ export class LoggedPath {
 
   resume(): void {
     this.#ring.setWorking();
+  }
+
+  /** Takes all but `freeBytes` of the ring, as other workers might, until the result is called. */
+  fillRing(freeBytes: number): () => void {
+    this.write();
+    this.#recorder.close();
+    const ring = this.#ring, units = ring.capacityUnits - (ring.waitingBytes + freeBytes) / 8;
+    if (!ring.takeCredit(units)) throw new Error("the ring's credit is not as computed");
+    return () => ring.giveCredit(units);
   }
 
   get state(): string {

@@ -170,6 +170,8 @@ function memoryLines({ services, store }: Source): InfoLine[] {
     ["number_of_functions", functionCount(store)],
     ["maxmemory", services.settings.maxmemoryBytes],
     ["maxmemory_human", humanBytes(services.settings.maxmemoryBytes)],
+    ["maxmemory_overdraft", store.account.overdraftBytes],
+    ["maxmemory_hard_limit", store.account.atomicLimitBytes],
     ["maxmemory_policy", EVICTION_POLICIES[services.settings.evictionPolicy]],
     ["admission", ADMISSIONS[services.settings.admission]],
     [

@@ -1,8 +1,7 @@
-// Runs scripts: at one moment, as EXEC runs its commands, with their effects as one group.
+// Runs scripts and functions atomically, with their effects in one WAL record.
 //
-// Nobody knows beforehand which keys a script will name, so it holds every shard, unless its text tells that they all come
-// from KEYS, as in locks and limiters. Nothing can be waited for meanwhile: each call that writes gets its log space and its
-// memory at once, or fails; what was written before it stays.
+// A script holds every shard, unless its text shows that all its keys come from KEYS. Memory is checked before its first
+// write. From then on it runs to its end: it may overdraw `maxmemory`, and only the hard time limit stops it.
 import * as errors from "../../protocol/error_replies.ts";
 import type { Command } from "../../commands/command.ts";
 import type {
@@ -79,6 +78,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
   #beganAtMs = 0;
   #callCount = 0;
   #isOnBoard = false;
+  #isInterrupted = false;
   /** It has ended before anybody looked at the time. */
   #isShort = false;
   #isStarved = false;
@@ -138,6 +138,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
       return c.reply.error(WRITES_IN_READ);
     }
     this.#isReadOnly = isReadOnly || flags.noWrites;
+    if (!this.#admit(c, flags.isDeclared, flags.allowsOom)) return;
     const args = { batch: c.batch, first: c.first + 3, keyCount, count };
     const { reply } = c, { analysis } = script;
     this.#holdShards(c, analysis.namesDeclaredKeys ? keyCount : -1);
@@ -162,6 +163,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     const noWrites = found.flags.includes("no-writes");
     if (isReadOnly && !noWrites) return c.reply.error(WRITES_IN_READ);
     this.#isReadOnly = noWrites;
+    if (!this.#admit(c, true, found.flags.includes("allow-oom"))) return;
     const args = { batch: c.batch, first: c.first + 3, keyCount, count }, { reply } = c;
     this.#holdShards(c, -1);
     this.#begin(c, args);
@@ -173,6 +175,15 @@ export class ScriptRunner implements Scripts, ScriptHost {
       this.#abandon(c, error);
     }
     this.#end(c);
+  }
+
+  /** A script that declares flags is checked for memory before it starts, any other at its first write. */
+  #admit(c: CommandContext, hasFlags: boolean, allowsOom: boolean): boolean {
+    const error = hasFlags && !this.#isReadOnly
+      ? this.#admission.memory.checkWrite(!allowsOom)
+      : null;
+    if (error !== null) c.reply.error(error);
+    return error === null;
   }
 
   /** An exception has unwound the interpreter, whose state is therefore lost. What the script wrote stays. */
@@ -289,11 +300,13 @@ export class ScriptRunner implements Scripts, ScriptHost {
     this.#args = args;
     this.#databaseNumber = c.session.databaseNumber;
     this.#outer.save(c);
-    this.#hasWritten = this.#isStarved = false;
+    this.#hasWritten = this.#isStarved = this.#isInterrupted = false;
     this.#beganAtMs = 0;
     c.isInTransaction = c.isLocked = true;
-    if (!this.#isNested) this.#effects?.gather(0);
-    this.#room.evictor.beginBeside();
+    if (!this.#isNested) {
+      this.#effects?.gather(0);
+      this.#room.beginAtomic();
+    }
     c.isText = false;
     c.first = 0;
     c.reply = this.#replies!;
@@ -315,7 +328,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     if (this.#isNested) return;
     this.#held.serveKeys(this.#shards);
     this.#effects?.publish();
-    this.#room.evictor.endBeside();
+    this.#room.endAtomic();
     this.#shards.release();
     if (this.#hasWritten) this.#metrics.counters[COUNTER.writeGroups]++;
     // For the next try.
@@ -359,6 +372,10 @@ export class ScriptRunner implements Scripts, ScriptHost {
       if (reason !== null) return reason;
     }
     if (!this.#holdsAll && !this.#holdsKeys(command)) return UNDECLARED;
+    const outOfMemory = command.isWrite
+      ? this.#admission.memory.checkWrite(command.deniesOom)
+      : null;
+    if (outOfMemory !== null) return outOfMemory;
     if (command.isWrite && !this.#prepareWrite(command)) {
       this.#held.end();
       return errors.OUT_OF_MEMORY;
@@ -410,8 +427,19 @@ export class ScriptRunner implements Scripts, ScriptHost {
     const isToEnd = store.scriptBoard.note(services.workerIndex, this.#hasWritten);
     if (isToEnd && !this.#hasWritten) return "ERR Script killed by user with SCRIPT KILL...";
     const { scriptMsMax } = services.settings;
-    const msMax = scriptMsMax === 0 ? SCRIPT_MS_MAX : Math.min(scriptMsMax, SCRIPT_MS_MAX);
-    return nowMs - this.#beganAtMs < msMax ? null : errors.scriptTooLong(msMax, this.#hasWritten);
+    const msMax = scriptMsMax === 0 || this.#hasWritten
+      ? SCRIPT_MS_MAX
+      : Math.min(scriptMsMax, SCRIPT_MS_MAX);
+    if (nowMs - this.#beganAtMs < msMax) return null;
+    if (!this.#hasWritten) return errors.scriptTooLong(msMax);
+    if (!this.#isInterrupted) {
+      services.log(
+        "error",
+        `a script was interrupted after ${msMax} ms; its earlier writes remain`,
+      );
+    }
+    this.#isInterrupted = true;
+    return errors.scriptInterrupted(msMax);
   }
 
   log(level: number, text: string): void {

@@ -61,6 +61,9 @@ export class TransactionQueue {
     }
     transaction.add(batch, index, command, effectBytes);
     this.#queuedBytes += transaction.queuedBytes - before;
+    for (let i = 0; command.deniesOom && i < c.argCount; i++) {
+      transaction.storedBytes += c.argLength(i);
+    }
     if (command.has("asks_workers")) transaction.hasAsks = true;
     c.reply.status("QUEUED");
     return true;

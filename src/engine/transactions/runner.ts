@@ -101,12 +101,13 @@ export class TransactionRunner implements Transactions {
   #refusal(transaction: Transaction): string | null {
     const { effects } = this;
     if (transaction.isAborted) return errors.EXEC_ABORTED;
-    if (effects === null || !transaction.hasWrites) return null;
-    const refusal = effects.refusal();
-    if (refusal !== null) return errors.execAborted(errors.logFailed(refusal));
-    return effects.isTooLong(transaction.effectBytes)
-      ? errors.execAborted(errors.OUT_OF_MEMORY)
-      : null;
+    if (!transaction.hasWrites) return null;
+    const failure = effects?.refusal() ?? null;
+    if (failure !== null) return errors.execAborted(errors.logFailed(failure));
+    const error = effects?.isTooLong(transaction.effectBytes)
+      ? errors.OUT_OF_MEMORY
+      : this.admission.memory.checkTransaction(transaction.storedBytes);
+    return error === null ? null : errors.execAborted(error);
   }
 
   #runHeld(c: CommandContext, transaction: Transaction): void {
@@ -116,14 +117,14 @@ export class TransactionRunner implements Transactions {
     else {
       c.isInTransaction = true;
       c.isLocked = true;
-      this.room.evictor.beginBeside();
+      this.room.beginAtomic();
       this.#runAll(c, transaction);
       this.held.serveKeys(this.#plan.shards);
       c.isLocked = false;
       c.isInTransaction = false;
     }
     effects?.publish();
-    this.room.evictor.endBeside();
+    this.room.endAtomic();
     this.#plan.release();
     if (this.#isStarved) {
       // For the client's next attempt.
@@ -155,6 +156,7 @@ export class TransactionRunner implements Transactions {
         reply.rewind();
         reply.error(errors.momentTooLarge(c.services.settings));
       }
+      if (command.isWrite) this.admission.memory.noteWrite();
       if (command.isSlow) c.services.signOfLife();
       this.held.end();
       accounts.noteQueued(c, command.number, reply, errorsBefore);

@@ -49,6 +49,8 @@ export class Transaction implements SessionTransaction {
   mayGrow = false;
   /** What large arguments take on the disk beside that. */
   referredBytes = 0;
+  /** The size of the queued `denyoom` commands, as an estimate of what they store. */
+  storedBytes = 0;
   readonly commands: QueuedCommand[] = [];
   readonly watches: WatchedKey[] = [];
   /** The same by the key's hash: WATCH of many keys asks for each whether it is among them. */
@@ -161,7 +163,7 @@ export class Transaction implements SessionTransaction {
     this.#overheadBytes = 0;
     this.effectBytes = 0;
     this.mayGrow = false;
-    this.referredBytes = 0;
+    this.referredBytes = this.storedBytes = 0;
     this.isOpen = false;
     this.isAborted = false;
     this.hasWrites = false;

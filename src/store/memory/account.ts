@@ -14,11 +14,14 @@ import {
 } from "../../limits.ts";
 import {
   ACCOUNT_BESIDE_MAX,
+  ACCOUNT_CAPACITY,
   ACCOUNT_CLIENTS,
   ACCOUNT_IDLE,
+  ACCOUNT_LENT,
   ACCOUNT_LIMIT,
   ACCOUNT_LOG,
   ACCOUNT_LOG_MAX,
+  ACCOUNT_PLANNED,
   ACCOUNT_RING,
   ACCOUNT_UNIT_BYTES,
   ACCOUNT_UNWRITTEN,
@@ -36,10 +39,25 @@ const BEYOND_SHIFT = 1;
 /** A quarter of it, where they go for what clients are sending. */
 const BEYOND_SENT_SHIFT = 2;
 
+/** The overdraft may be as large as the limit, and at least this large, if the reserved memory holds it. */
+const OVERDRAFT_UNITS_MIN = 2 ** 26 / ACCOUNT_UNIT_BYTES;
+
+/** How far a thread may exceed the limit, as a fraction of the overdraft. */
+export const NO_OVERDRAFT = 0;
+/** Scripts and transactions leave a reserve for the commands that drain the cache. */
+export const ATOMIC_OVERDRAFT = 7 / 8;
+export const DRAINING_OVERDRAFT = 1;
+/** A script or transaction is admitted only below this, so that the rest is certain to be available to it. */
+const HEADROOM_FROM = 1 / 2;
+
 export class Account {
+  /** Applies to this thread's allocations. */
+  overdraft: number = NO_OVERDRAFT;
   readonly #words: Int32Array<SharedArrayBuffer>;
   /** Units that count as used and that only this thread can take. */
   #reserved = 0;
+  /** What this thread has taken since `beginLoan()`; −1 outside a loan. */
+  #lent = -1;
 
   constructor(memory: SharedArrayBuffer) {
     this.#words = new Int32Array(memory);
@@ -47,6 +65,8 @@ export class Account {
 
   /** Takes `units` if the limit allows it; false, and nothing taken, if it does not. */
   take(units: number): boolean {
+    // First, so that no other thread evicts for it.
+    if (this.#lent >= 0 && this.hasRoom(units)) this.#lend(units);
     if (!this.reserve(units)) return false;
     this.#reserved -= units;
     return true;
@@ -54,7 +74,7 @@ export class Account {
 
   /** Whether `units` more would be within the limit; with 0, whether what is used is. */
   hasRoom(units: number): boolean {
-    return Atomics.load(this.#words, ACCOUNT_USED) - this.#reserved + units <= this.#limit();
+    return Atomics.load(this.#words, ACCOUNT_USED) - this.#reserved + units <= this.#ownLimit();
   }
 
   /**
@@ -66,7 +86,7 @@ export class Account {
     if (more <= 0) return true;
     // A try that is too much is, for its moment, memory that others do not get.
     if (!this.hasRoom(units)) return false;
-    if (Atomics.add(words, ACCOUNT_USED, more) + more > this.#limit()) {
+    if (Atomics.add(words, ACCOUNT_USED, more) + more > this.#ownLimit()) {
       Atomics.sub(words, ACCOUNT_USED, more);
       return false;
     }
@@ -110,6 +130,66 @@ export class Account {
     set(ACCOUNT_UNWRITTEN_MAX, unwrittenBytesMax);
     set(ACCOUNT_BESIDE_MAX, Math.max(0, bytes * BESIDE_PART - this.#ringBytes));
     set(ACCOUNT_LIMIT, bytes);
+  }
+
+  // ---- overdraft ------------------------------------------------------------------------------------
+
+  /** Says for which limit memory was reserved, and how many bytes of keys it can hold. */
+  setCapacity(plannedBytes: number, capacityBytes: number): void {
+    Atomics.store(this.#words, ACCOUNT_PLANNED, plannedBytes / ACCOUNT_UNIT_BYTES);
+    Atomics.store(this.#words, ACCOUNT_CAPACITY, capacityBytes / ACCOUNT_UNIT_BYTES);
+  }
+
+  /**
+   * Whether the limit is exceeded by more than 1/64. Index growth and a TTL on a full cache exceed it slightly, and must not
+   * stop writes that need no new memory. Plain loads, because every write asks.
+   */
+  get isOverdrawn(): boolean {
+    const words = this.#words, limit = words[ACCOUNT_LIMIT];
+    return words[ACCOUNT_USED] > limit + (limit >>> 6) + words[ACCOUNT_LENT];
+  }
+
+  get overdraftBytes(): number {
+    return Math.max(0, this.usedBytes - this.limitBytes);
+  }
+
+  /** The most that a script or transaction can bring the used memory to. */
+  get atomicLimitBytes(): number {
+    return this.#overdrawnLimit(ATOMIC_OVERDRAFT) * ACCOUNT_UNIT_BYTES;
+  }
+
+  /** Whether a script or transaction that is known to store `bytes` may start. */
+  hasHeadroom(bytes: number): boolean {
+    return this.usedBytes + bytes <= this.#overdrawnLimit(HEADROOM_FROM) * ACCOUNT_UNIT_BYTES;
+  }
+
+  /** Until `endLoan()`, what this thread takes causes no eviction or rejection elsewhere. */
+  beginLoan(): void {
+    this.#lent = 0;
+  }
+
+  endLoan(): void {
+    if (this.#lent > 0) this.#lend(-this.#lent);
+    this.#lent = -1;
+  }
+
+  #lend(units: number): void {
+    this.#lent += units;
+    Atomics.add(this.#words, ACCOUNT_LENT, units);
+  }
+
+  #ownLimit(): number {
+    const limit = this.#limit() + Atomics.load(this.#words, ACCOUNT_LENT);
+    if (this.overdraft === NO_OVERDRAFT) return limit;
+    return Math.max(limit - Math.max(0, this.#lent), this.#overdrawnLimit(this.overdraft));
+  }
+
+  /** Counted from the planned limit, so that a cache whose limit was lowered can still be drained. */
+  #overdrawnLimit(fraction: number): number {
+    const words = this.#words;
+    const base = Math.max(Atomics.load(words, ACCOUNT_LIMIT), Atomics.load(words, ACCOUNT_PLANNED));
+    const available = Math.max(0, Atomics.load(words, ACCOUNT_CAPACITY) - base);
+    return base + Math.floor(Math.min(available, Math.max(base, OVERDRAFT_UNITS_MIN)) * fraction);
   }
 
   /** What the log's ring takes; said before the limit. */

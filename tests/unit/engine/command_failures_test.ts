@@ -16,7 +16,9 @@ const FAILED = `-${INTERNAL_ERROR}`;
 const LARGE = "v".repeat(500_000);
 
 async function createServer() {
-  const replayed = new ReplayedPath([], 2 ** 22), { engine } = replayed.path, logged: string[] = [];
+  const replayed = new ReplayedPath(["--maxmemory", "16mb"], 2 ** 22),
+    { engine } = replayed.path,
+    logged: string[] = [];
   Object.assign(engine.services, { log: (_: string, text: string) => logged.push(text) });
   const connect = () => {
     const client = new EngineClient(engine, () => replayed.write());

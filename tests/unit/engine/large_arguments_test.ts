@@ -9,7 +9,7 @@ import { plain } from "../../support/reply_parser.ts";
 import { checkInvariants } from "../../support/store_invariants.ts";
 
 function createServer() {
-  const replayed = new ReplayedPath([], 2 ** 26), { engine } = replayed.path;
+  const replayed = new ReplayedPath(["--maxmemory", "16mb"], 2 ** 22), { engine } = replayed.path;
   return {
     replayed,
     store: engine.store,

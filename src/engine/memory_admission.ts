@@ -1,0 +1,89 @@
+// Decides, before the first write, whether a command, transaction or script may run with the memory that is left.
+//
+// Admitted work is never stopped at `maxmemory`: it overdraws it, and eviction or rejection catches up here, before the
+// next work is admitted. As in Redis, only commands flagged `denyoom` are rejected while memory is overdrawn.
+import type { CommandContext } from "../commands/context/context.ts";
+import { OUT_OF_MEMORY } from "../protocol/error_replies.ts";
+import type { Store } from "../store/store.ts";
+import { COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";
+import type { MemoryReservation } from "./memory_reservation.ts";
+
+/** How long eviction catches up before other clients are served. */
+const SLICE_MS = 2;
+/** Scripts and transactions wait while eviction is behind by more than this fraction of the limit. */
+const LAG_PART = 1 / 16;
+
+export class MemoryAdmission {
+  readonly #context: CommandContext;
+  readonly #account: Store["account"];
+  readonly #room: MemoryReservation;
+  readonly #metrics: WorkerMetrics;
+  /** The state of memory when the running script or transaction started. It counts until the first write. */
+  #isFull = false;
+  #hasHeadroom = true;
+
+  constructor(context: CommandContext, room: MemoryReservation, metrics: WorkerMetrics) {
+    this.#context = context;
+    this.#account = context.store.account;
+    this.#room = room;
+    this.#metrics = metrics;
+  }
+
+  /** The error for a single `denyoom` command, or null. Under an evicting policy the command frees memory itself. */
+  checkCommand(): string | null {
+    if (!this.#account.isOverdrawn || this.#room.evictor.isOn) return null;
+    this.#context.staging.reclaim(this.#context.nowMs, 0);
+    return this.#account.isOverdrawn ? this.#reject() : null;
+  }
+
+  /**
+   * Call it before a script or transaction locks. It frees some of the overdraft and records the state of memory. Returns
+   * false if the caller must yield and call it again, because eviction is still catching up.
+   */
+  beginAtomic(): boolean {
+    const account = this.#account;
+    this.#isFull = false;
+    this.#hasHeadroom = true;
+    if (!account.isOverdrawn) return true;
+    if (!this.#room.admitsRemovals(0)) return false;
+    const hasEvicted = this.#catchUp();
+    this.#isFull = account.isOverdrawn && !hasEvicted;
+    this.#hasHeadroom = account.hasHeadroom(0);
+    return !hasEvicted ||
+      this.#hasHeadroom && account.overdraftBytes <= account.limitBytes * LAG_PART;
+  }
+
+  /** Frees memory for one time slice, or until the overdraft is gone. Returns whether eviction is making progress. */
+  #catchUp(): boolean {
+    const { staging, nowMs } = this.#context, endsAtMs = performance.now() + SLICE_MS;
+    while (staging.reclaim(nowMs, 0) && this.#room.evictor.isOn) {
+      if (!this.#account.isOverdrawn || performance.now() >= endsAtMs) return true;
+    }
+    return false;
+  }
+
+  /** The error for a transaction whose `denyoom` commands store about `bytes`, or null. */
+  checkTransaction(bytes: number): string | null {
+    const fits = bytes === 0 ||
+      !this.#isFull && (this.#room.evictor.isOn || this.#account.hasHeadroom(bytes));
+    return fits && this.#hasHeadroom ? null : this.#reject();
+  }
+
+  /** The error for a write of a script, or null. Only the first write of the script, or of its transaction, can fail. */
+  checkWrite(deniesOom: boolean): string | null {
+    if (deniesOom && this.#isFull || !this.#hasHeadroom) return this.#reject();
+    this.noteWrite();
+    return null;
+  }
+
+  /** The running script or transaction has started to write. */
+  noteWrite(): void {
+    this.#isFull = false;
+    this.#hasHeadroom = true;
+  }
+
+  #reject(): string {
+    this.#metrics.counters[COUNTER.outOfMemory]++;
+    return OUT_OF_MEMORY;
+  }
+}
