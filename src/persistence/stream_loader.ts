@@ -117,8 +117,8 @@ export class StreamLoader extends ElementLoader<Stream> {
     if (first === LETTER_G) groups.removeNumbered(number);
     else if (first === LETTER_C) {
       const own = name.number();
-      const consumer = groups.consumers(number).find((each) => each.number === own);
-      if (consumer !== undefined) groups.removeConsumer(number, consumer);
+      const consumer = groups.numberedConsumer(number, own);
+      if (consumer !== null) groups.removeConsumer(number, consumer);
       else for (const { id } of groups.pending(number, own)) groups.removePending(number, id);
     } else {
       const from = name.id();

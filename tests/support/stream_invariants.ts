@@ -86,10 +86,15 @@ export function checkStream(
 function checkPending(rows: readonly Row[], nextNumber: number, where: string): void {
   const groupOf = new Map<bigint, bigint>(), groups = new Set<bigint>();
   const ofGroups: string[] = [], ofConsumers: string[] = [];
-  for (const { key: [space, ms, number] } of rows) {
+  const hashes: string[] = [], hashesByNumber: string[] = [];
+  for (const { key: [space, ms, number], content } of rows) {
     if (space === 1n) groups.add(number);
-    else if (space === 2n) groupOf.set(number, ms >> 32n);
-    else continue;
+    else if (space !== 2n) continue;
+    else if (ms >> 32n === 0n) hashesByNumber.push(`${ms} ${content[0] >>> 0}`);
+    else {
+      groupOf.set(number, ms >> 32n);
+      hashes.push(`${number} ${ms & 0xffffffffn}`);
+    }
     if (number >= BigInt(nextNumber)) fail(`${where}: number ${number} is not below ${nextNumber}`);
   }
   for (const { key: [space, ms, seq], content } of rows) {
@@ -98,6 +103,9 @@ function checkPending(rows: readonly Row[], nextNumber: number, where: string): 
     else if (groupOf.has(number)) {
       ofConsumers.push(`${groupOf.get(number)} ${number} ${ms}-${seq}`);
     } else if (space > 2n) fail(`${where}: something is pending for nobody: ${number}`);
+  }
+  if (hashes.sort().join() !== hashesByNumber.sort().join()) {
+    fail(`${where}: the index by number does not match the consumers`);
   }
   if (ofGroups.sort().join() !== ofConsumers.sort().join()) {
     fail(`${where}: groups and consumers have other entries pending`);

@@ -118,9 +118,12 @@ export function consumerNames(
   { stream: { stream } }: CommandContext,
   group: number,
 ): (pending: Pending) => Uint8Array {
-  const consumers = stream.groups.consumers(group);
-  const names = new Map(consumers.map(({ number, name }) => [number, name]));
-  return ({ consumer }) => names.get(consumer)!;
+  const names = new Map<number, Uint8Array>();
+  return ({ consumer }) => {
+    const name = names.get(consumer) ?? stream.groups.numberedConsumer(group, consumer)!.name;
+    names.set(consumer, name);
+    return name;
+  };
 }
 
 export const PENDING_COMMANDS: readonly Command[] = [

@@ -3,6 +3,7 @@
 // They are rows of the stream's tree:
 //   space 1       groups, by a hash of their name and their number: last delivered ID, entries read, name
 //   space 2       consumers, by the number of their group, a hash of their name, and their own number: when seen, name
+//                 under group 0, which does not exist: the hash of each consumer's name, by the consumer's number
 //   space 2 + n   of group n: what is pending, by ID: consumer's number, deliveries, time of the last one
 //                 of consumer n: the IDs of what is pending for it, without content
 // Groups and consumers have numbers that no other one of the stream has had. So names are stored once, and a count of what is
@@ -19,6 +20,7 @@ import { ROW_BYTES_MAX, RowTree } from "./row_tree.ts";
 const GROUPS = 1;
 const CONSUMERS = 2;
 const PENDING = 2;
+const BY_NUMBER = 0;
 const WORD_MAX = 2 ** 32 - 1;
 /** Words before the name: last delivered ID and entries read of a group; when a consumer was seen. */
 const GROUP_WORDS = 6;
@@ -67,6 +69,14 @@ export class StreamGroups {
   findConsumer(group: number, bytes: Uint8Array, start: number, end: number): Consumer | null {
     const isThere = this.#find(CONSUMERS, group, CONSUMER_WORDS, bytes, start, end);
     return isThere ? this.#readConsumer() : null;
+  }
+
+  /** The group's consumer with this number, or null. */
+  numberedConsumer(group: number, number: number): Consumer | null {
+    const { rows } = this;
+    if (!rows.find(numberRow(number))) return null;
+    const hash = this.#shard.i32[rows.word] >>> 0;
+    return rows.find(named(from, CONSUMERS, group, hash, number)) ? this.#readConsumer() : null;
   }
 
   /** The consumer that was found just now is seen. */
@@ -155,7 +165,13 @@ export class StreamGroups {
 
   /** The same of a consumer. */
   putConsumer(group: number, { number, name, seenAtMs }: Consumer): boolean {
-    if (!this.#put(CONSUMERS, group, number, name, CONSUMER_WORDS)) return false;
+    const { rows } = this, isNew = !rows.find(numberRow(number));
+    if (isNew && !rows.put(numberRow(number), 4)) return false;
+    this.#shard.i32[rows.word] = hashName(name, 0, name.length);
+    if (!this.#put(CONSUMERS, group, number, name, CONSUMER_WORDS)) {
+      if (isNew) rows.removeOne(numberRow(number));
+      return false;
+    }
     this.#shard.view.setFloat64(this.rows.word * 4, seenAtMs, true);
     return true;
   }
@@ -170,7 +186,10 @@ export class StreamGroups {
   /** Removes a group with its consumers and all that is pending. */
   remove(group: Named): void {
     const { rows } = this, { number } = group;
-    for (const consumer of this.consumers(number)) this.#removePendingOf(consumer.number);
+    for (const consumer of this.consumers(number)) {
+      this.#removePendingOf(consumer.number);
+      rows.removeOne(numberRow(consumer.number));
+    }
     this.#removePendingOf(number);
     named(to, CONSUMERS, number, WORD_MAX, WORD_MAX);
     rows.remove(named(from, CONSUMERS, number, 0, 0), to);
@@ -197,6 +216,7 @@ export class StreamGroups {
   #remove(space: number, group: number, { number, name }: Named): void {
     named(from, space, group, hashName(name, 0, name.length), number);
     this.rows.removeOne(from);
+    if (space === CONSUMERS) this.rows.removeOne(numberRow(number));
   }
 
   #removePendingOf(number: number): void {
@@ -217,7 +237,9 @@ export class StreamGroups {
   readRow(): StreamRow | null {
     const { rows } = this, { space, msHigh } = rows.key;
     if (space === GROUPS) return groupRow(this.#readGroup());
-    if (space === CONSUMERS) return consumerRow(msHigh, this.#readConsumer());
+    if (space === CONSUMERS) {
+      return msHigh === BY_NUMBER ? null : consumerRow(msHigh, this.#readConsumer());
+    }
     return rows.bytes === 0 ? null : pendingRow(space - PENDING, this.#readPending(rows));
   }
 
@@ -304,6 +326,11 @@ function named(key: RowKey, space: number, group: number, hash: number, number: 
   key.piece = 0;
   key.set(group, hash, 0, number);
   return key;
+}
+
+/** The row that leads from a consumer's number to its name. Overwrites `from`. */
+function numberRow(number: number): RowKey {
+  return named(from, CONSUMERS, BY_NUMBER, number, 0);
 }
 
 /** FNV-1a. Names that share a hash are one behind the other. */
