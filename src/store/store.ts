@@ -54,7 +54,7 @@ import {
   ScriptBoard,
 } from "./tables/script_board.ts";
 import { createStoreMemory, openShards, type StoreMemory } from "./store_memory.ts";
-import { TextShelf } from "./tables/text_shelf.ts";
+import { ShelfCursor, TextShelf } from "./tables/text_shelf.ts";
 import * as numbers from "./totals.ts";
 import type { ShardNumbers, StoreTotals } from "./totals.ts";
 import * as walks from "./walks.ts";
@@ -87,7 +87,7 @@ export { createStoreMemory, type StoreMemory };
 export type { Block, KeyLoader, KeyRange, PinnedBlock, Shard, StagedBlock, ValueRange, VictimSink };
 export { slotValue, type StringValue, stringValue };
 export { accessStamp, countAt, Evictor, NONE_SPARED, NOT_NOTED, setCounting, stampWithCount };
-export { RUNNING_FUNCTION, RUNNING_SCRIPT, SCRIPT_CALL_BYTES_MAX, TextShelf };
+export { RUNNING_FUNCTION, RUNNING_SCRIPT, SCRIPT_CALL_BYTES_MAX, ShelfCursor, TextShelf };
 /** Hashes: `store.createHash()` gives a thread its own to open them with. */
 export { Hash, KEEP_EXPIRY };
 /** Sorted sets, likewise: `store.createSortedSet()`. */

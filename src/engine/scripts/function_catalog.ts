@@ -1,9 +1,9 @@
-// The libraries of functions as a worker has loaded them. Their code is on the store's shelf, which all workers share: when
-// anything changes there, all are loaded anew.
+// The libraries of functions as a worker has loaded them. Their code is on the store's shelf, which all workers share: a
+// worker loads the libraries that have changed there, or all of them after a compaction.
 import type { FunctionLibrary } from "../../commands/context/context.ts";
 import type { Interpreter } from "../../scripts/interpreter.ts";
 import type { RegisteredFunction } from "../../scripts/function_loader.ts";
-import type { TextShelf } from "../../store/store.ts";
+import { ShelfCursor, type TextShelf } from "../../store/store.ts";
 
 const NEWLINE = 10;
 const NAME = /^\w+$/;
@@ -18,7 +18,10 @@ export interface LoadedLibrary extends FunctionLibrary {
 export class FunctionCatalog {
   readonly #shelf: TextShelf;
   readonly #libraries = new Map<string, LoadedLibrary>();
-  readonly #functions = new Map<string, RegisteredFunction>();
+  readonly #functions = new Map<string, { registered: RegisteredFunction; library: string }>();
+  /** Libraries that could not be loaded. They are retried with the next change. */
+  readonly #failed: string[] = [];
+  #cursor = new ShelfCursor();
   #interpreter: Interpreter | null = null;
   #changes = 0;
 
@@ -32,27 +35,49 @@ export class FunctionCatalog {
 
   /** Names are compared without regard to case, as in Redis. */
   find(name: string): RegisteredFunction | undefined {
-    return this.#functions.get(name.toLowerCase());
+    return this.#functions.get(name.toLowerCase())?.registered;
   }
 
   /** Before a look-up. */
   begin(interpreter: Interpreter): void {
     const { changes } = this.#shelf;
     if (this.#interpreter === interpreter && this.#changes === changes) return;
-    if (this.#interpreter === interpreter) {
-      for (const { callback } of this.#functions.values()) interpreter.drop(callback);
+    if (this.#interpreter !== interpreter) {
+      this.#interpreter = interpreter;
+      this.#cursor = new ShelfCursor();
+      this.#libraries.clear();
+      this.#functions.clear();
     }
-    this.#interpreter = interpreter;
     this.#changes = changes;
-    this.#libraries.clear();
-    this.#functions.clear();
-    for (const name of this.#shelf.names) {
-      const code = this.#shelf.find(name), library = code === null ? "" : this.load(code);
+    const { names, isComplete } = this.#shelf.changedNames(this.#cursor);
+    for (const name of this.#failed.splice(0)) names.add(name);
+    // Unload first: a function may have moved from one library to another.
+    for (const name of isComplete ? [...this.#libraries.keys()] : names) this.#unload(name);
+    for (const name of names) {
+      const code = this.#shelf.find(name);
+      if (code === null) continue;
+      const library = this.load(code);
       // It was loaded before it was put there; only memory can be missing now, and then its functions are not found.
-      if (typeof library === "string") continue;
+      if (typeof library === "string") {
+        this.#failed.push(name);
+        continue;
+      }
       this.#libraries.set(name, library);
-      for (const each of library.functions) this.#functions.set(each.name.toLowerCase(), each);
+      for (const registered of library.functions) {
+        this.#functions.set(registered.name.toLowerCase(), { registered, library: name });
+      }
     }
+  }
+
+  #unload(name: string): void {
+    const library = this.#libraries.get(name);
+    if (library === undefined) return;
+    this.#libraries.delete(name);
+    for (const each of library.functions) {
+      const key = each.name.toLowerCase();
+      if (this.#functions.get(key)?.library === name) this.#functions.delete(key);
+    }
+    this.drop(library);
   }
 
   /** Loads a library that is not on the shelf; gives what is wrong with it if anything is. */
@@ -84,13 +109,11 @@ export class FunctionCatalog {
   /** A function of these libraries that another one has, which none of them replaces; null: there is none. */
   clash(added: readonly LoadedLibrary[]): string | null {
     const replaced = new Set(added.map(({ name }) => name)), taken = new Set<string>();
-    for (const { name, functions } of this.#libraries.values()) {
-      if (!replaced.has(name)) { for (const each of functions) taken.add(each.name.toLowerCase()); }
-    }
     for (const { functions } of added) {
       for (const { name } of functions) {
-        if (taken.has(name.toLowerCase())) return name;
-        taken.add(name.toLowerCase());
+        const key = name.toLowerCase(), owner = this.#functions.get(key)?.library;
+        if (taken.has(key) || owner !== undefined && !replaced.has(owner)) return name;
+        taken.add(key);
       }
     }
     return null;

@@ -1,17 +1,23 @@
 // Texts by name that all threads share: scripts, and libraries of functions. It knows neither their language nor who wants
 // them.
 //
-//   header   lock · end · generation · changes · evictable texts
+//   header   lock · end · generation · changes · evictable texts · compactions · dead bytes
 //   text     its length here · of the name · of the text · last use, 0 if it stays | name | text | to a multiple of 4
 //
-// Texts are appended, so a thread that knows those up to some place reads on from there. Where any is removed the others
-// move together, and the generation changes. The lock is held for one text's copy, or one move of all.
+// Texts are appended, so a thread that knows those up to some place reads on from there. A removal appends a tombstone.
+// The shelf is compacted when half of it is dead or space runs out, and every thread then reads it again. The lock is
+// held for one text's copy, or one compaction.
 
 const LOCK = 0;
 const END = 1;
 const GENERATION = 2;
 const CHANGES = 3;
 const EVICTABLE = 4;
+const COMPACTIONS = 5;
+/** Bytes of removed texts and of tombstones. */
+const DEAD = 6;
+/** A tombstone's text length. */
+const TOMBSTONE = -1;
 const HEADER_BYTES = 64;
 const HEAD_BYTES = 16;
 /** Of address space: memory is taken as texts come. */
@@ -26,14 +32,20 @@ export function createShelfMemory(sizeBytes: number = SHELF_BYTES): SharedArrayB
   return memory;
 }
 
+/** How far a caller of `changedNames()` has read. */
+export class ShelfCursor {
+  compactions = -1;
+  end = HEADER_BYTES;
+}
+
 /** One thread's view of a shelf. */
 export class TextShelf {
   readonly #words: Int32Array;
   readonly #bytes: Uint8Array;
-  /** Where each text begins, as far as this thread has read. */
+  /** Where each text begins, in ascending order, as far as this thread has read. */
   readonly #places = new Map<string, number>();
   #knownEnd = HEADER_BYTES;
-  #knownGeneration = 0;
+  #knownCompactions = 0;
 
   constructor(memory: SharedArrayBuffer) {
     this.#words = new Int32Array(memory);
@@ -56,12 +68,31 @@ export class TextShelf {
 
   /** Bytes that all texts take. */
   get usedBytes(): number {
-    return Atomics.load(this.#words, END) - HEADER_BYTES;
+    return Atomics.load(this.#words, END) - HEADER_BYTES - this.#words[DEAD];
   }
 
   /** Whether texts of so many bytes, with their names, find room beside those that stay. */
   fits(lengthBytes: number): boolean {
     return this.usedBytes + lengthBytes < this.#bytes.length - HEADER_BYTES;
+  }
+
+  /**
+   * The names that were added, replaced or removed since `cursor`, which is advanced. With `isComplete` they are all
+   * names instead, and anything may have changed.
+   */
+  changedNames(cursor: ShelfCursor): { names: Set<string>; isComplete: boolean } {
+    return this.#locked(() => {
+      const words = this.#words, names = new Set<string>();
+      const isComplete = cursor.compactions !== words[COMPACTIONS];
+      for (let at = isComplete ? HEADER_BYTES : cursor.end; at < words[END]; at += words[at / 4]) {
+        const name = this.#nameAt(at);
+        names.delete(name);
+        names.add(name);
+      }
+      cursor.compactions = words[COMPACTIONS];
+      cursor.end = words[END];
+      return { names, isComplete };
+    });
   }
 
   has(name: string): boolean {
@@ -86,7 +117,10 @@ export class TextShelf {
     const encoded = encoder.encode(name);
     const length = (HEAD_BYTES + encoded.length + text.length + 3) & ~3;
     return this.#locked(() => {
-      if (this.#places.has(name)) this.#keepOnly((each) => each !== name);
+      this.#remove(name);
+      if (this.#knownEnd + length > this.#bytes.length && this.#words[DEAD] > 0) {
+        this.#keepOnly(() => true);
+      }
       if (mayGo && this.#words[EVICTABLE] >= EVICTABLE_TEXTS_MAX) this.#evictHalf();
       while (this.#knownEnd + length > this.#bytes.length && this.#words[EVICTABLE] > 0) {
         this.#evictHalf();
@@ -125,11 +159,27 @@ export class TextShelf {
 
   /** False if there is none of that name. */
   remove(name: string): boolean {
-    return this.#locked(() => {
-      const isThere = this.#places.has(name);
-      if (isThere) this.#keepOnly((each) => each !== name);
-      return isThere;
-    });
+    return this.#locked(() => this.#remove(name));
+  }
+
+  #remove(name: string): boolean {
+    const words = this.#words, at = this.#places.get(name), end = this.#knownEnd;
+    if (at === undefined) return false;
+    const nameBytes = words[at / 4 + 1], length = (HEAD_BYTES + nameBytes + 3) & ~3;
+    const deadBytes = words[DEAD] + words[at / 4] + length;
+    if (deadBytes * 2 > end - HEADER_BYTES || end + length > this.#bytes.length) {
+      this.#keepOnly((each) => each !== name);
+      return true;
+    }
+    words.set([length, nameBytes, TOMBSTONE, 0], end / 4);
+    this.#bytes.copyWithin(end + HEAD_BYTES, at + HEAD_BYTES, at + HEAD_BYTES + nameBytes);
+    if (words[at / 4 + 3] !== 0) words[EVICTABLE]--;
+    words[DEAD] = deadBytes;
+    Atomics.store(words, END, end + length);
+    Atomics.add(words, GENERATION, 1);
+    Atomics.add(words, CHANGES, 1);
+    this.#readOn();
+    return true;
   }
 
   clear(): void {
@@ -165,6 +215,8 @@ export class TextShelf {
       this.#bytes.copyWithin(to, at, at + length);
       to += length;
     }
+    words[DEAD] = 0;
+    words[COMPACTIONS]++;
     Atomics.store(words, END, to);
     Atomics.add(words, GENERATION, 1);
     Atomics.add(words, CHANGES, 1);
@@ -174,16 +226,21 @@ export class TextShelf {
   /** Learns of texts that other threads have put there; the lock is held. */
   #readOn(): void {
     const words = this.#words;
-    if (words[GENERATION] !== this.#knownGeneration) {
-      this.#knownGeneration = words[GENERATION];
+    if (words[COMPACTIONS] !== this.#knownCompactions) {
+      this.#knownCompactions = words[COMPACTIONS];
       this.#knownEnd = HEADER_BYTES;
       this.#places.clear();
     }
     for (let at = this.#knownEnd; at < words[END]; at += words[at / 4]) {
-      const start = at + HEAD_BYTES, name = this.#bytes.slice(start, start + words[at / 4 + 1]);
-      this.#places.set(decoder.decode(name), at);
+      if (words[at / 4 + 2] === TOMBSTONE) this.#places.delete(this.#nameAt(at));
+      else this.#places.set(this.#nameAt(at), at);
     }
     this.#knownEnd = words[END];
+  }
+
+  #nameAt(at: number): string {
+    const start = at + HEAD_BYTES;
+    return decoder.decode(this.#bytes.slice(start, start + this.#words[at / 4 + 1]));
   }
 
   #locked<Result>(use: () => Result): Result {

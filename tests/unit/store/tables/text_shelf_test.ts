@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import {
   createShelfMemory,
   EVICTABLE_TEXTS_MAX,
+  ShelfCursor,
   TextShelf,
 } from "../../../../src/store/tables/text_shelf.ts";
 
@@ -59,4 +60,31 @@ Deno.test("evictable texts are limited in number, and those in use outlast the o
   assert.ok(other.names.length <= EVICTABLE_TEXTS_MAX + 1);
   const names = ["stays", "used", "once:0", `once:${count - 4000}`];
   assert.deepEqual(names.map((name) => other.has(name)), [true, true, false, true]);
+});
+
+Deno.test("removals compact the shelf only once half of it is dead", () => {
+  const memory = createShelfMemory(65_536);
+  const one = new TextShelf(memory), other = new TextShelf(memory), cursor = new ShelfCursor();
+  for (let i = 0; i < 1000; i++) one.put(`name${i}`, encoder.encode(`text${i}`));
+  assert.equal(other.changedNames(cursor).names.size, 1000);
+  let namesRead = 0;
+  for (let i = 0; i < 1000; i++) {
+    one.remove(`name${i}`);
+    namesRead += other.changedNames(cursor).names.size;
+    assert.equal(other.has(`name${i}`), false);
+    assert.equal(textOf(other, "name999"), i < 999 ? "text999" : null);
+  }
+  assert.ok(namesRead < 5000, `${namesRead} names were read`);
+  assert.equal(other.usedBytes, 0);
+});
+
+Deno.test("put() reuses the space of removed texts when the shelf is full", () => {
+  const shelf = new TextShelf(createShelfMemory(4096)), text = new Uint8Array(300);
+  let count = 0;
+  while (shelf.put(`name${count}`, text)) count++;
+  for (let i = 0; i < count; i++) {
+    assert.equal(shelf.put(`name${i}`, text.fill(i)), true);
+    assert.deepEqual(shelf.find(`name${i}`), text);
+  }
+  assert.equal(shelf.names.length, count);
 });
