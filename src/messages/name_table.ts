@@ -15,8 +15,8 @@ import {
 
 /** Reads that others' changes spoiled, before the lock is taken. */
 const READS_MAX = 100;
-/** Names that are looked at under one hold of a lock. */
-const NAMES_PER_STEP = 100;
+/** Index chains per hold of a lock: about 100 names. */
+const CHAINS_PER_STEP = 25;
 const NO_STAMP = -1;
 const EMPTY = new ArrayBuffer(0);
 
@@ -70,14 +70,18 @@ export class NameTable {
   /** All names of a kind that are there from the beginning to the end, each once. */
   list(kind: number): ListedName[] {
     const found = new Map<string, ListedName>();
-    let cursor = 0;
-    do {
-      cursor = this.#store.scan(cursor, NAMES_PER_STEP, kind, 0, (name, shard, ref) => {
-        const first = record.valueStartOf(shard, ref) >>> 2;
-        const counts = shard.i32.slice(first, first + this.counts.length);
-        found.set(latin1(name), { name, counts });
-      });
-    } while (cursor !== 0);
+    const visit = (shard: Shard, ref: number) => {
+      if (record.databaseOf(shard, ref) !== kind) return;
+      const start = record.keyStartOf(shard, ref), first = record.valueStartOf(shard, ref) >>> 2;
+      const name = shard.u8.slice(start, start + record.keyBytesOf(shard, ref));
+      found.set(latin1(name), { name, counts: shard.i32.slice(first, first + this.counts.length) });
+    };
+    for (const shard of this.#store.shards) {
+      let cursor = 0;
+      do cursor = this.#store.walkDatabase(shard, cursor, CHAINS_PER_STEP, kind, visit); while (
+        cursor !== 0
+      );
+    }
     return [...found.values()];
   }
 
