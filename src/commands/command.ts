@@ -74,6 +74,7 @@ export class Command implements RuledCommand {
   readonly begin: CommandDefinition["begin"];
   readonly each: CommandDefinition["each"];
   readonly hasReply: CommandDefinition["hasReply"];
+  readonly hasReplyArgument: CommandDefinition["hasReplyArgument"];
 
   readonly #flags: readonly CommandFlag[];
 
@@ -114,6 +115,7 @@ export class Command implements RuledCommand {
     this.begin = definition.begin;
     this.each = definition.each;
     this.hasReply = definition.hasReply;
+    this.hasReplyArgument = definition.hasReplyArgument;
   }
 
   /** Whether the flag applies. The hot path reads the boolean fields instead. */

@@ -220,4 +220,6 @@ export interface CommandDefinition {
    * value of the awaited type unblocks the client.
    */
   readonly hasReply?: (c: CommandContext) => boolean;
+  /** Set if `hasReply` depends only on the key and on this argument, so that one "no" holds for all who share it. */
+  readonly hasReplyArgument?: number;
 }

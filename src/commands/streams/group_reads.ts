@@ -257,5 +257,7 @@ export const GROUP_READ_COMMANDS: readonly Command[] = [
     summary: "Get entries of streams as a consumer of a group, or wait for some",
     run: xreadgroup,
     hasReply: hasEntries,
+    // The group.
+    hasReplyArgument: 2,
   }),
 ];

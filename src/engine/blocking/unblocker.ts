@@ -37,6 +37,9 @@ const HEAD_BYTES = 8;
 /** Arguments are read in whole words, past their end. */
 const SLACK_BYTES = 8;
 
+/** Consumer groups of one key that are remembered as drained. Each blocked client is compared with all of them. */
+const UNSERVED_MAX = 32;
+
 /** The first byte of a RESP3 map. */
 const MAP = 37;
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
@@ -233,9 +236,17 @@ export class Unblocker implements ChangeListener, Waits {
       const type = isGone ? TYPE_STREAM : found, awaited = { ...key, type: type || TYPE_STRING };
       let entry = waits.first(shard, awaited), outcome: Outcome = NOTHING;
       hasAskedReaders = true;
+      const unserved: number[] = [];
       while (entry !== 0) {
         const next = waits.next(entry, awaited);
-        outcome = this.#serveClient(shard, entry, awaited, found !== 0, shards);
+        const shared = COMMANDS.all[waits.rowOf(entry)].hasReplyArgument;
+        if (shared !== undefined && this.#sharesArgument(entry, unserved, shared)) {
+          outcome = NOTHING;
+        } else {
+          outcome = this.#serveClient(shard, entry, awaited, found !== 0, shards);
+          const isKept = shared !== undefined && unserved.length < UNSERVED_MAX;
+          if (outcome === NOTHING && isKept) unserved.push(entry);
+        }
         // A new stream entry may suit the next client even if it does not suit this one.
         const isPassed = outcome === NOTHING && type === TYPE_STREAM;
         if (!isPassed && (outcome !== NEXT || findType() !== found)) break;
@@ -245,6 +256,12 @@ export class Unblocker implements ChangeListener, Waits {
       // The key has another type now, on which other clients may be blocked.
       if (entry === 0 || outcome !== NEXT) return outcome;
     }
+  }
+
+  #sharesArgument(entry: number, others: readonly number[], index: number): boolean {
+    const { waits } = this.#context.store;
+    for (const other of others) if (waits.sharesArgument(entry, other, index)) return true;
+    return false;
   }
 
   #serveClient(

@@ -201,6 +201,16 @@ export class WaitTable {
     return args;
   }
 
+  /** Whether two entries have the same command, and the same bytes as argument `index`. */
+  sharesArgument(entry: number, other: number, index: number): boolean {
+    const words = this.#words, bytes = this.#bytes;
+    if (words[entry + ROW] !== words[other + ROW]) return false;
+    const a = this.#argumentWord(entry, index), b = this.#argumentWord(other, index);
+    if (words[a] !== words[b]) return false;
+    for (let i = 4; i < 4 + words[a]; i++) if (bytes[a * 4 + i] !== bytes[b * 4 + i]) return false;
+    return true;
+  }
+
   // ---- at any time ----------------------------------------------------------------------------------
 
   /** Ends the wait that the entry belongs to; false: it had ended. For its own worker, or with the entry's shard locked. */
@@ -222,12 +232,18 @@ export class WaitTable {
 
   #hasKey(entry: number, key: Uint8Array): boolean {
     const words = this.#words, bytes = this.#bytes;
-    let word = entry + HEAD_WORDS;
-    for (let i = words[entry + KEY_ARGUMENT]; i > 0; i--) word += 1 + ((words[word] + 3) >>> 2);
+    const word = this.#argumentWord(entry, words[entry + KEY_ARGUMENT]);
     if (words[word] !== key.length) return false;
     const start = (word + 1) * 4;
     for (let i = 0; i < key.length; i++) if (bytes[start + i] !== key[i]) return false;
     return true;
+  }
+
+  /** The word with an argument's length. Its bytes follow. */
+  #argumentWord(entry: number, index: number): number {
+    let word = entry + HEAD_WORDS;
+    for (let i = 0; i < index; i++) word += 1 + ((this.#words[word] + 3) >>> 2);
+    return word;
   }
 
   /** The first of the two words of a list: of keys with this hash, and others. */

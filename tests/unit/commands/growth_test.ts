@@ -1,0 +1,124 @@
+// Commands whose work must not depend on how much else exists. They count operations; `bench:growth` measures time.
+import assert from "node:assert/strict";
+import { createInboxMemory } from "../../../src/process/inbox.ts";
+import { Interpreter } from "../../../src/scripts/interpreter.ts";
+import { Store } from "../../../src/store/store.ts";
+import { WaitTable } from "../../../src/store/tables/wait_table.ts";
+import { RowTree } from "../../../src/store/stream/row_tree.ts";
+import { EngineClient, errorOf } from "../../support/engine_client.ts";
+import { EnginePath } from "../../support/engine_path.ts";
+import { plain } from "../../support/resp_client.ts";
+
+async function run(client: EngineClient, ...commands: string[][]): Promise<unknown> {
+  const replies = await client.pipeline(commands);
+  assert.deepEqual(replies.map(errorOf).filter((error) => error !== null), []);
+  return plain(replies.at(-1)!);
+}
+
+/** How often a method is called while `action` runs. */
+async function countCalls<Name extends string>(
+  prototype: Record<NoInfer<Name>, (...args: never[]) => unknown>,
+  name: Name,
+  action: () => Promise<unknown>,
+): Promise<number> {
+  const original = prototype[name];
+  let calls = 0;
+  prototype[name] = function (this: unknown, ...args) {
+    calls++;
+    return original.apply(this, args);
+  };
+  try {
+    await action();
+  } finally {
+    prototype[name] = original;
+  }
+  return calls;
+}
+
+function times<T>(count: number, create: (i: number) => T): T[] {
+  return Array.from({ length: count }, (_, i) => create(i + 1));
+}
+
+/** Loads a library with one function, which counts its calls. */
+function load(library: string, name = library): string[] {
+  const body = `local n = 0 redis.register_function('${name}', function() n = n + 1 return n end)`;
+  return ["FUNCTION", "LOAD", "REPLACE", `#!lua name=${library}\n${body}`];
+}
+
+Deno.test("XPENDING with a range reads only the consumers that it returns", async () => {
+  const client = new EngineClient(new EnginePath().engine);
+  await run(
+    client,
+    ["XGROUP", "CREATE", "x", "g", "0", "MKSTREAM"],
+    ...times(300, (i) => ["XADD", "x", `${i}-0`, "f", "v"]),
+    ...times(300, (i) => `XREADGROUP GROUP g c${i} COUNT 1 STREAMS x >`.split(" ")),
+  );
+  const steps = await countCalls(RowTree.prototype, "next", async () => {
+    const found = await run(client, ["XPENDING", "x", "g", "150", "+", "3"]) as string[][];
+    assert.deepEqual(found.map(([, consumer]) => consumer), ["c150", "c151", "c152"]);
+  });
+  assert.ok(steps < 20, `${steps} rows were visited`);
+});
+
+Deno.test("XADD serves one blocked consumer of each group without loading the others", async () => {
+  const { engine } = new EnginePath(), client = new EngineClient(engine), served: string[] = [];
+  await run(client, ...times(2, (i) => ["XGROUP", "CREATE", "x", `g${i - 1}`, "0", "MKSTREAM"]));
+  const consumers = times(40, (i) => {
+    const consumer = new EngineClient(engine);
+    const words = `XREADGROUP GROUP g${i % 2} c${i} BLOCK 0 STREAMS x >`.split(" ");
+    return { consumer, done: consumer.pipeline([words]).then(() => served.push(`c${i}`)) };
+  });
+  const loaded = await countCalls(WaitTable.prototype, "argsOf", async () => {
+    await run(client, ["XADD", "x", "*", "f", "v"]);
+    await Promise.all([consumers[0].done, consumers[1].done]);
+  });
+  assert.deepEqual(served, ["c1", "c2"]);
+  assert.equal(loaded, 4);
+  for (const { consumer } of consumers) consumer.close();
+});
+
+Deno.test("PUBSUB SHARDCHANNELS skips the channels of the other kind", async () => {
+  const { engine } = new EnginePath(), client = new EngineClient(engine);
+  await run(new EngineClient(engine), ["SUBSCRIBE", ...times(5000, (i) => `c${i}`)]);
+  await run(new EngineClient(engine), ["SSUBSCRIBE", "s"]);
+  const list = (name: string) => run(client, ["PUBSUB", name]) as Promise<string[]>;
+  const few = await countCalls(Store.prototype, "walkDatabase", async () => {
+    assert.deepEqual(await list("SHARDCHANNELS"), ["s"]);
+  });
+  const all = await countCalls(Store.prototype, "walkDatabase", async () => {
+    assert.equal((await list("CHANNELS")).length, 5000);
+  });
+  assert.ok(few * 2 < all, `${few} steps for one channel, ${all} for all`);
+});
+
+Deno.test("FUNCTION LOAD and DELETE compile no other library", async () => {
+  const client = new EngineClient(new EnginePath().engine);
+  await run(client, ...times(50, (i) => load(`f${i}`)));
+  assert.equal(await run(client, ["FCALL", "f1", "0"]), 1);
+  const compiled = await countCalls(Interpreter.prototype, "loadLibrary", async () => {
+    assert.equal(await run(client, load("x"), ["FCALL", "x", "0"], ["FCALL", "x", "0"]), 2);
+    assert.equal(await run(client, load("x"), ["FCALL", "x", "0"]), 1);
+    assert.equal(await run(client, ["FUNCTION", "DELETE", "x"], ["FCALL", "f1", "0"]), 2);
+  });
+  // Each FUNCTION LOAD compiles once to validate, and once to install.
+  assert.equal(compiled, 4);
+  assert.equal(errorOf(await client.command("FCALL", "x", "0")), "ERR Function not found");
+});
+
+Deno.test("another worker finds a function that has moved to another library", async () => {
+  const first = new EnginePath();
+  const second = new EnginePath(null, [], {
+    store: first.memory,
+    inboxes: [createInboxMemory()],
+    workerIndex: 0,
+  });
+  const one = new EngineClient(first.engine), other = new EngineClient(second.engine);
+  await run(one, ...times(20, (i) => load(`f${i}`)));
+  assert.equal(await run(other, ["FCALL", "f1", "0"]), 1);
+  await run(one, load("f1", "a"), load("f2", "f1"), load("f1", "b"));
+  assert.equal(await run(other, ["FCALL", "f1", "0"]), 1);
+  for (const name of ["a", "f2"]) {
+    assert.equal(errorOf(await other.command("FCALL", name, "0")), "ERR Function not found");
+  }
+  assert.equal(errorOf(await other.command(...load("y", "B"))), "ERR Function B already exists");
+});
