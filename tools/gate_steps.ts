@@ -69,6 +69,7 @@ const CHECKS = [
 const BENCHMARKS = [
   plainStep("bench", ["bench", "-A", CONFIG, "--no-check", "bench/"], TOY_ENV),
   plainStep("bench:peers", ["run", "-A", CONFIG, "bench/peers/main.ts"], TOY_ENV),
+  plainStep("bench:growth", ["run", "-A", CONFIG, "bench/growth/main.ts"], TOY_ENV),
 ];
 
 /**

@@ -24,7 +24,8 @@ Deno.test("gateSteps() gives each task its suites, slow files first", () => {
   assert.deepEqual(names("test"), [...CHECKS, E2E, UNIT]);
   assert.deepEqual(names("test:long"), [SIM]);
   assert.deepEqual(names("test:all"), [...CHECKS, SIM, E2E, UNIT]);
-  assert.deepEqual(names("ok"), [...CHECKS, SIM, E2E, UNIT, "bench", "bench:peers"]);
+  const benchmarks = ["bench", "bench:peers", "bench:growth"];
+  assert.deepEqual(names("ok"), [...CHECKS, SIM, E2E, UNIT, ...benchmarks]);
 });
 
 Deno.test("gateSteps() runs only tests under a filter", () => {

@@ -1,0 +1,42 @@
+// The notation in which the growth benchmark writes commands for a size N.
+//
+//   A; B        two commands
+//   'a b'       one argument with spaces
+//   {n} {mid}   N, and N / 2
+//   [f# v]      these arguments N times, with # from 1 to N
+//   * A         the command N times, with # from 1 to N
+//   & A         another client sends the command, and may block or stay subscribed
+import { encodeCommands } from "../../tests/support/engine_client.ts";
+
+export interface Request {
+  /** RESP, as Latin-1. */
+  readonly text: string;
+  readonly isFromOther: boolean;
+}
+
+/** The requests of a script. Consecutive commands of the main client form one pipeline. */
+export function expand(script: string, size: number): Request[] {
+  const requests: { text: string; isFromOther: boolean }[] = [];
+  for (const command of script.split("; ")) {
+    const [, repeats, other, body] = /^(\* )?(& )?(.*)$/s.exec(command)!;
+    const sized = body.replaceAll("{n}", String(size)).replaceAll("{mid}", String(size >> 1));
+    const lines = repeats === undefined
+      ? [sized.replace(/(?<= )\[([^\]]*#[^\]]*)\]/g, (_, part) => numbered(part, size).join(" "))]
+      : numbered(sized, size);
+    for (const line of lines) {
+      const text = encodeCommands([wordsOf(line)]), last = requests.at(-1);
+      if (other === undefined && last?.isFromOther === false) last.text += text;
+      else requests.push({ text, isFromOther: other !== undefined });
+    }
+  }
+  return requests;
+}
+
+function numbered(text: string, count: number): string[] {
+  // The # of a library's `#!lua` line is not a placeholder.
+  return Array.from({ length: count }, (_, i) => text.replace(/#(?!!)/g, String(i + 1)));
+}
+
+function wordsOf(line: string): string[] {
+  return Array.from(line.matchAll(/'([^']*)'|[^ ]+/g), ([word, quoted]) => quoted ?? word);
+}
