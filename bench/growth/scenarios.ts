@@ -272,6 +272,13 @@ export const SCENARIOS: readonly Scenario[] = [{
     "N": ["& XREADGROUP GROUP g c BLOCK 0 NOACK STREAMS x >; XADD x MAXLEN 1 * f v"],
   },
 }, {
+  name: "groups with a blocked consumer",
+  size: 20,
+  setup: `${GROUP}; * XGROUP CREATE x g# 0`,
+  scripts: {
+    "N": ["* & XREADGROUP GROUP g# c BLOCK 0 NOACK STREAMS x >; XADD x MAXLEN 1 * f v"],
+  },
+}, {
   name: "scripts",
   size: 1000,
   setup: "* SCRIPT LOAD 'return #'",

@@ -137,8 +137,13 @@ export class Unblocker implements ChangeListener, Waits {
   #note(key: AwaitedKey): void {
     const { store } = this.#context;
     if (!store.waits.isAwaited(store.shardOf(key.hash), key)) return;
-    this.#due.push({ ...key, bytes: key.bytes.slice() });
     this.isDue = true;
+    // Each consumer that is served changes its stream again. One more pass over the key covers them all.
+    const last = this.#due.at(-1);
+    const isRepeated = last?.hash === key.hash && last.database === key.database &&
+      last.bytes.length === key.bytes.length &&
+      last.bytes.every((byte, i) => byte === key.bytes[i]);
+    if (!isRepeated) this.#due.push({ ...key, bytes: key.bytes.slice() });
   }
 
   replaced(): void {
