@@ -1,6 +1,6 @@
 // Reads a hash through a cursor, which is positioned by name, in order or at random. Works with or without a lock.
 import { WRONG_TYPE } from "../protocol/error_replies.ts";
-import { LONG_READ_BYTES, LONG_READ_ELEMENTS } from "../limits.ts";
+import { INLINE_NAME_BYTES_MAX, LONG_READ_BYTES, LONG_READ_ELEMENTS } from "../limits.ts";
 import { INTEGER_BYTES_MAX, parseInteger } from "../bytes/number_format.ts";
 import { joinPieces } from "../bytes/piecewise_bytes.ts";
 import type { LongBytes } from "../rdb/hash.ts";
@@ -14,6 +14,9 @@ export const VALUES = 2;
 
 /** The most that a field takes in the WAL beyond its size in memory. */
 export const LOG_BYTES_PER_FIELD = 8;
+
+/** A local copy is compiled as a constant; an import is loaded at each use. */
+const INLINE_BYTES_MAX = INLINE_NAME_BYTES_MAX;
 
 export class HashReading {
   /** The number of fields that `scan()` has collected for `openScanned()`. */
@@ -277,7 +280,10 @@ export class HashReading {
     }
     for (let index = 0; index < plain; index++) {
       hash.seeSlot(index);
-      if ((what & NAMES) !== 0) replyName(this.c, hash.shard, place.nameWord, place.nameBytes);
+      if ((what & NAMES) !== 0) {
+        if (place.nameBytes > INLINE_BYTES_MAX) this.replyName();
+        else reply.bulkWords(i32, u8, place.nameWord * 4, place.nameBytes);
+      }
       if ((what & VALUES) === 0) continue;
       if (place.isOutside) this.#replyOutside();
       else reply.bulkWords(i32, u8, place.valueWord * 4, place.valueBytes);

@@ -80,7 +80,7 @@ export class MemberRefs {
   #push(memory: WordMemory, word: number, bytes: number, score: number): void {
     const memories = this.#memories, number = this.count++, at = number * REF_WORDS;
     if (number === this.#scores.length) this.#grow();
-    if (memories.at(-1) !== memory) memories.push(memory);
+    if (memories.length === 0 || memories[memories.length - 1] !== memory) memories.push(memory);
     const refs = this.#refs;
     refs[at + MEMORY] = memories.length - 1;
     refs[at + WORD] = word;

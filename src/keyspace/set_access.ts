@@ -374,7 +374,8 @@ export class SetAccess {
 export function replyMember(c: KeyAccess, set: MemberSet): void {
   const { start, end } = set;
   if (set.outside !== null) return replyName(c, set.shard, set.nameWord, end - start);
-  c.reply.bulkWords(set.memory.i32, set.memory.u8, start, end - start);
+  const { memory } = set;
+  c.reply.bulkWords(memory.i32, memory.u8, start, end - start);
 }
 
 function isNumber(bytes: Uint8Array, start: number, end: number): boolean {

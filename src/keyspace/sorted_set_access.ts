@@ -9,6 +9,7 @@ import {
 } from "../store/store.ts";
 import { REMOVE_FIELDS, SET_SCORES } from "../wal/effect_kinds.ts";
 import type { KeyAccess } from "./key_access.ts";
+import { INLINE_NAME_BYTES_MAX } from "../limits.ts";
 import { hasLogSpaceForNames, replyName } from "./long_names.ts";
 import { MemberRefs } from "./member_refs.ts";
 import { ScoredMembers } from "./scored_members.ts";
@@ -19,6 +20,8 @@ export const LOG_BYTES_PER_MEMBER = 24;
 const MANY_MEMBERS = 1_000;
 /** Adding a member costs at most as much as removing this many. */
 const REMOVED_PER_ADDED = 4;
+/** A local copy is compiled as a constant; an import is loaded at each use. */
+const INLINE_BYTES_MAX = INLINE_NAME_BYTES_MAX;
 
 export class SortedSetAccess {
   /** The sorted set that was found last. */
@@ -85,7 +88,8 @@ export class SortedSetAccess {
   /** Replies with the current member. */
   replyMember(): void {
     const { shard, place } = this.set;
-    replyName(this.c, shard, place.word, place.bytes);
+    if (place.bytes > INLINE_BYTES_MAX) replyName(this.c, shard, place.word, place.bytes);
+    else this.c.reply.bulkWords(shard.i32, shard.u8, place.word * 4, place.bytes);
   }
 
   /** An upper bound on the WAL size of the sorted set that the context found. Needs the lock. */
