@@ -74,6 +74,8 @@ async function fill(server: SizedServer, setup: string): Promise<Cost> {
   const bytesBefore = retainedBytes(), startMs = cpuMs();
   await server.check(setup);
   const cpuUs = Math.max(SETUP_MS_MIN, cpuMs() - startMs) * 1000;
+  // The client holds on to its last request.
+  await server.check("PING");
   return { cpuUs, bytes: retainedBytes() - bytesBefore };
 }
 

@@ -6,8 +6,8 @@ import type { SizedServer } from "./sized_server.ts";
 export const FACTOR = 10;
 export type Complexity = "1" | "log N" | "N" | "N log N";
 
-/** Allows for cache misses at the larger size. A missed complexity class gives about `FACTOR`. */
-const TOLERANCE = 2.5;
+/** Cache misses and replies in several chunks cost up to 2.5 times as much per element. A missed class costs `FACTOR`. */
+const TOLERANCE = 3;
 const ROUND_MS = 8;
 const ROUNDS_MIN = 4;
 /** A row that looks too steep is measured further, since compilation and collection only add time. */

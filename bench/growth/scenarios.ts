@@ -22,7 +22,8 @@ function library(name: string): string {
 
 export const SCENARIOS: readonly Scenario[] = [{
   name: "string bytes",
-  size: 100_000,
+  // Both sizes are stored as blocks.
+  size: 500_000,
   setup: "SETRANGE s {n} x",
   scripts: {
     "1": ["STRLEN s", "GETRANGE s {mid} {mid}", "SETRANGE s {mid} y", "SETBIT s {n} 1"],
