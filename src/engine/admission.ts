@@ -171,6 +171,7 @@ export class Admission {
     }
     if (commandStyle[index] !== commandStyle[index - 1]) return null;
     if (!this.#isShortKey(command, first)) return null;
+    if (command.deniesOom && c.store.account.isOverdrawn) return null;
     const rights = c.session.rights as Rights | null, router = this.#router;
     if (rights !== null && rights.denial(command, batch, first, argCount) !== null) return null;
     if (router === null || !router.isActive) return command;

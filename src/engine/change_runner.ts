@@ -17,7 +17,6 @@ import {
   DRAINING_OVERDRAFT,
   INLINE_VALUE_BYTES_MAX,
   NO_OVERDRAFT,
-  type Shard,
   type Store,
 } from "../store/store.ts";
 import { COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";
@@ -84,13 +83,13 @@ export class ChangeRunner {
   }
 
   /**
-   * Runs a single-key write, and under the same lock those that directly follow it on the same shard: the micro-batch.
-   * Nothing is reordered, so no client sees a later write before an earlier one. Returns the index at which to
-   * continue.
+   * Runs a single-key write and those that directly follow it, and returns the index at which to continue. Consecutive
+   * writes to one shard share its lock: the micro-batch. Nothing is reordered, so no client sees a later write before an
+   * earlier one.
    */
   run(command: Command, next: number, count: number): number {
     const c = this.#context, store = this.#store, { account } = store;
-    const shard = store.shardOf(c.batch.argHash[c.first + command.firstKey]);
+    let shard = store.shardOf(c.batch.argHash[c.first + command.firstKey]);
     if (
       command.valueArgument > 0 && c.staging.isStaged(c.batch, c.first + command.valueArgument) &&
       !command.appends
@@ -102,7 +101,7 @@ export class ChangeRunner {
     store.lockChange(shard);
     c.isLocked = true;
     let group = 1;
-    for (;; group++) {
+    for (let done = 1;; done++, group++) {
       c.reply.mark();
       account.overdraft = command.deniesOom ? NONE : DRAINING;
       this.#runHandler(command);
@@ -112,12 +111,19 @@ export class ChangeRunner {
       }
       // A staged block belongs to an argument of this command, so the group ends here.
       if (c.retry.isRequested || !c.staging.isEmpty || this.keys.isDue) break;
-      if (group === GROUP_MAX || next === count) break;
-      const following = this.#following(command, next, shard);
+      if (done === GROUP_MAX || next === count) break;
+      const following = this.#following(command, next);
       if (following === null) break;
       command = following;
       c.first = c.batch.commandArg[next];
       c.argCount = c.batch.commandArg[++next] - c.first;
+      const nextShard = store.shardOf(c.batch.argHash[c.first + command.firstKey]);
+      if (nextShard === shard) continue;
+      this.#effects?.publish();
+      store.unlockChange(shard);
+      this.#countGroup(group);
+      group = 0;
+      store.lockChange(shard = nextShard);
     }
     if (this.keys.isDue) {
       this.#shards.setKeys(c, command);
@@ -289,14 +295,11 @@ export class ChangeRunner {
     this.#metrics.counters[writesGrouped] += changes;
   }
 
-  /** Like `Admission.admitNext()`, but only for a write to the locked shard. */
-  #following(running: Command, index: number, locked: Shard): Command | null {
+  /** Like `Admission.admitNext()`, and reserves WAL space. A write with a long value runs separately. */
+  #following(running: Command, index: number): Command | null {
     const command = this.#admission.admitNext(running, this.#numbers, index);
     if (command === null) return null;
     const c = this.#context, { batch } = c, first = batch.commandArg[index];
-    if ((batch.argHash[first + command.firstKey] & this.#store.shardMask) !== locked.number) {
-      return null;
-    }
     if (command.valueArgument > 0 && !isShort(batch, first + command.valueArgument)) return null;
     if (this.#effects === null) return command;
     const argCount = batch.commandArg[index + 1] - first;

@@ -39,16 +39,19 @@ const BEYOND_SHIFT = 1;
 /** A quarter of it, where they go for what clients are sending. */
 const BEYOND_SENT_SHIFT = 2;
 
+// Local copies, which V8 treats as constants. Imported bindings are looked up on each use.
+const USED = ACCOUNT_USED, LIMIT = ACCOUNT_LIMIT, LENT = ACCOUNT_LENT;
+
 /** The overdraft may be as large as the limit, and at least this large, if the reserved memory holds it. */
 const OVERDRAFT_UNITS_MIN = 2 ** 26 / ACCOUNT_UNIT_BYTES;
 
-/** How far a thread may exceed the limit, as a fraction of the overdraft. */
+/** How far a thread may exceed the limit, in eighths of the overdraft. */
 export const NO_OVERDRAFT = 0;
 /** Scripts and transactions leave a reserve for the commands that drain the cache. */
-export const ATOMIC_OVERDRAFT = 7 / 8;
-export const DRAINING_OVERDRAFT = 1;
+export const ATOMIC_OVERDRAFT = 7;
+export const DRAINING_OVERDRAFT = 8;
 /** A script or transaction is admitted only below this, so that the rest is certain to be available to it. */
-const HEADROOM_FROM = 1 / 2;
+const HEADROOM_FROM = 4;
 
 export class Account {
   /** Applies to this thread's allocations. */
@@ -145,8 +148,8 @@ export class Account {
    * stop writes that need no new memory. Plain loads, because every write asks.
    */
   get isOverdrawn(): boolean {
-    const words = this.#words, limit = words[ACCOUNT_LIMIT];
-    return words[ACCOUNT_USED] > limit + (limit >>> 6) + words[ACCOUNT_LENT];
+    const words = this.#words, limit = words[LIMIT];
+    return words[USED] > limit + (limit >>> 6) + words[LENT];
   }
 
   get overdraftBytes(): number {
@@ -185,11 +188,12 @@ export class Account {
   }
 
   /** Counted from the planned limit, so that a cache whose limit was lowered can still be drained. */
-  #overdrawnLimit(fraction: number): number {
+  #overdrawnLimit(eighths: number): number {
     const words = this.#words;
     const base = Math.max(Atomics.load(words, ACCOUNT_LIMIT), Atomics.load(words, ACCOUNT_PLANNED));
     const available = Math.max(0, Atomics.load(words, ACCOUNT_CAPACITY) - base);
-    return base + Math.floor(Math.min(available, Math.max(base, OVERDRAFT_UNITS_MIN)) * fraction);
+    return base +
+      Math.floor(Math.min(available, Math.max(base, OVERDRAFT_UNITS_MIN)) * eighths / 8);
   }
 
   /** What the log's ring takes; said before the limit. */
