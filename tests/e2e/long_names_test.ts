@@ -113,7 +113,8 @@ Deno.test({
   ...needs("nats-server"),
   async fn() {
     await using group = await NodeGroup.start();
-    const primary = await group.add(), replica = await group.add();
+    await group.add();
+    const primary = await group.primary(), replica = await group.add();
     using client = await connect(primary.port, OPTIONS);
     await client.command("CLIENT", "CONSISTENCY", "ALL");
     await change(client, NAMES.flatMap(adds));

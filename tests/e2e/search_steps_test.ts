@@ -196,6 +196,8 @@ Deno.test("indexes get other names and further fields, list their tags, and serv
     assert.equal(await second.ask("AUTH reader x"), "+OK");
     assert.deepEqual(await second.ask("FT.SEARCH now * NOCONTENT"), [1, "b:1"]);
     assert.match(String(await second.ask("FT.DROPINDEX mine DD")), denied);
+    assert.match(String(await second.ask("FT.DROPINDEX mine")), denied);
+    assert.equal(await second.ask("AUTH app x"), "+OK");
     assert.equal(await second.ask("FT.DROPINDEX mine"), "+OK");
   }
   await using server = await startServer({ workers: 2, flags });

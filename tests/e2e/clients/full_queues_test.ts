@@ -63,12 +63,15 @@ async function startWithBallast(): Promise<QueueServer> {
   return server;
 }
 
-function untilAllRan(accepted: readonly number[], ran: ReadonlySet<number>): Promise<unknown> {
+/** Fails if no further job runs for a while. */
+async function untilAllRan(accepted: readonly number[], ran: ReadonlySet<number>): Promise<void> {
   const missing = () => accepted.filter((id) => !ran.has(id));
-  return until(
-    () => `all of ${accepted.length} jobs run; missing: ${missing()}`,
-    () => Promise.resolve(missing().length === 0 || undefined),
-  );
+  for (let left = missing().length; left > 0; left = missing().length) {
+    await until(
+      () => `the other ${left} of ${accepted.length} jobs run: ${missing()}`,
+      () => Promise.resolve(missing().length < left || undefined),
+    );
+  }
 }
 
 Deno.test({
