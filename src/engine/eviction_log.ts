@@ -1,10 +1,10 @@
-// Logs what eviction lets go: as removals, so that a restart does not bring it back.
+// Logs evictions as deletions, so that a restart does not bring the keys back.
 import type { EffectKey, EffectLog } from "../wal/effects.ts";
 import { record, type Shard, type VictimSink } from "../store/store.ts";
 
-/** What a removal takes beside its key. */
+/** The WAL size of a deletion, without its key. */
 const REMOVAL_BYTES = 64;
-/** Room that is waited for: enough for some removals. */
+/** The space to wait for: enough for a number of deletions. */
 const AWAITED_BYTES = 65_536;
 
 interface Key extends EffectKey {
@@ -16,12 +16,12 @@ interface Key extends EffectKey {
 }
 
 export class EvictionLog implements VictimSink {
-  /** Room that the running command was granted for its own effects, which removals must leave. */
+  /** The space that the running command has reserved, which evictions must leave. */
   keptBytes = 0;
   nowMs = 0;
 
   readonly #effects: EffectLog;
-  /** By shard: keys are read from where they lie. */
+  /** Reused. It refers to the key in its shard. */
   readonly #key: Key = {
     hash: 0,
     database: 0,

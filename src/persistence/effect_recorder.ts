@@ -1,8 +1,8 @@
-// Puts the effects of commands into the log's ring: reads from the store what each change came to.
+// Writes the effects of commands into the WAL's ring, reading the result of each change from the store.
 //
-// Effects are gathered in a buffer of the worker's own and go into the ring as one group with `publish()`, before
-// the locks are released. Values in blocks are not copied: they are pinned, and the log's writer reads them where
-// they lie. Credit is taken beforehand, in pieces large enough for many commands.
+// Effects are collected in the worker's buffer, and `publish()` appends them as one record before the locks are
+// released. Blocks are not copied: they are pinned, and the WAL writer reads them in place. Ring credit is taken
+// beforehand, for many commands at a time. The file is long because it has one method for each kind of effect.
 import { CREDIT_LOOK_MS, RECORDER_CREDIT_BYTES, UNSYNCED_MS_MAX } from "../limits.ts";
 import { SET_ELEMENTS } from "../wal/effect_kinds.ts";
 import type { EffectKey, EffectLog } from "../wal/effects.ts";
@@ -34,7 +34,7 @@ const BUFFER_BYTES_KEPT_MAX = 4 * 1024 * 1024;
 const CREDIT_UNITS_KEPT_MAX = unitsOf(RECORDER_CREDIT_BYTES);
 
 export class EffectRecorder implements EffectLog {
-  /** Groups that went into the ring, for those who ask whether a batch changed anything. */
+  /** The number of records published. */
   published = 0;
 
   readonly #store: Store;
@@ -44,23 +44,23 @@ export class EffectRecorder implements EffectLog {
   #writer = new EffectWriter(BUFFER_BYTES);
   #parts: RingPart[] = [];
   #creditUnits = 0;
-  /** What `published` was when the log's writer was last woken. */
+  /** `published` when the WAL writer was last woken. */
   #settledGroups = 0;
-  /** Bytes that the log was told of for the running command. */
+  /** The disk space reserved for the running command, in addition to its credit. */
   #reservedBytes = 0;
-  /** The disk had space for the credit and the reserved bytes: what has been granted is not asked for again. */
+  /** Whether the disk had space for the current credit and reservation, so that it need not be checked again. */
   #hasSpace = false;
-  /** Memory for a group that is too long for the ring. */
+  /** Holds a record that does not fit the ring. */
   readonly #carrier: GroupCarrier;
   /** Whether a transaction or script is adding to the open record. */
   #isAtomic = false;
-  /** What the other commands of the running transaction will add to its group, and what the running one has asked for. */
+  /** What the transaction's remaining commands will add to the record, and what the running one has requested. */
   #keptBytes = 0;
   #askedBytes = 0;
   readonly #partsBytes: number;
   readonly #isWrittenInPlace: () => boolean;
 
-  /** `isWrittenInPlace`: whether who waits for the log writes it, so that its own thread need not be woken. */
+  /** `isWrittenInPlace`: whether workers write the WAL themselves, so that its thread need not be woken. */
   constructor(store: Store, ring: Ring, isWrittenInPlace: () => boolean = () => false) {
     this.#store = store;
     this.#ring = ring;
@@ -72,11 +72,10 @@ export class EffectRecorder implements EffectLog {
   }
 
   /**
-   * Makes sure that a group of at most `boundBytes` finds room. False if it has to be waited for
-   * (`whenRoom()`); nothing is held meanwhile.
+   * Reserves space for a record of at most `boundBytes`. If that fails, wait for `whenRoom()` without holding a lock.
    */
   admit(boundBytes: number, nowMs: number, referredBytes = 0): boolean {
-    // Whatever a write evicts or replaces may be memory that the log holds.
+    // Whatever the write evicts or replaces may stay in memory until the WAL has written it.
     if (this.#store.account.isLogBehind) return false;
     const beyond = referredBytes + Math.max(0, boundBytes - this.#partsBytes);
     if (beyond !== this.#reservedBytes) this.#reserve(beyond);
@@ -84,18 +83,18 @@ export class EffectRecorder implements EffectLog {
     return this.#hasSpace || this.#findSpace(boundBytes, referredBytes);
   }
 
-  /** Whether the disk has space for what this thread holds, beside all that others do. */
+  /** Whether the disk has space for the reservations of all threads. */
   #findSpace(boundBytes: number, referredBytes: number): boolean {
     const ring = this.#ring, writerBytes = this.#writer.length;
     this.#hasSpace = ring.hasSpace;
     if (this.#hasSpace) return true;
-    // Where the disk is short, credit that is held for later commands may be what lacks.
+    // Credit that is kept for later commands may be what exceeds the space.
     this.#keepCredit(unitsOf(Math.min(boundBytes, this.#partsBytes) + writerBytes));
     if (ring.hasSpace) return true;
     ring.missSpace(boundBytes + referredBytes);
     this.#carrier.discard();
     this.#reserve(0);
-    // What this thread holds must not be what others wait for.
+    // Other threads must not wait for credit that this one holds.
     this.#keepCredit(writerBytes === 0 ? 0 : unitsOf(writerBytes));
     return false;
   }
@@ -107,7 +106,7 @@ export class EffectRecorder implements EffectLog {
     this.#ring.giveCredit(beyond);
   }
 
-  /** Reserves space on the disk for what the next command brings beside its credit, until that is over. */
+  /** Reserves disk space for the next command, in addition to its credit. */
   #reserve(bytes: number): void {
     this.#hasSpace &&= bytes === 0;
     this.#ring.addReferred(-this.#reservedBytes);
@@ -118,11 +117,11 @@ export class EffectRecorder implements EffectLog {
   #admit(boundBytes: number, nowMs: number): boolean {
     if (this.#isLate(nowMs)) return false;
     const wanted = Math.min(boundBytes, this.#partsBytes);
-    // Without memory for it the command itself will find none: it is refused there.
+    // The caller checks `isTooLong()` and rejects the command.
     if (this.isTooLong(boundBytes) && !this.#carrier.stage(boundBytes + this.#writer.length)) {
       return true;
     }
-    // Beside what is gathered and not published yet.
+    // In addition to the unpublished effects.
     const units = unitsOf(wanted + this.#writer.length);
     if (this.#takeUnits(units)) return true;
     this.#carrier.discard();
@@ -133,14 +132,14 @@ export class EffectRecorder implements EffectLog {
     if (this.#store.isHolding) return this.#admitsGroup(boundBytes);
     const together = this.#writer.length + EFFECT_OVERHEAD_BYTES + boundBytes;
     if (together > this.#partsBytes) return this.#carrier.holds(together);
-    // Credit is one subtraction, so it may be taken with a shard locked; it is not waited for.
+    // Taking credit never waits, so it is allowed under a lock.
     return this.#takeUnits(unitsOf(together));
   }
 
   admitBeside(keptBytes: number, boundBytes: number, nowMs: number): boolean {
     if (this.#isLate(nowMs)) return false;
     const together = this.#writer.length + boundBytes;
-    // What no longer lies in the ring has memory of its own, which is for itself alone.
+    // A record that has spilled has memory only for itself.
     if (together > this.#partsBytes) return false;
     const kept = keptBytes > this.#partsBytes ? PARTS_HEAD_BYTES + PART_BYTES : keptBytes;
     return this.#takeUnits(unitsOf(kept) + unitsOf(together));
@@ -166,7 +165,7 @@ export class EffectRecorder implements EffectLog {
     return this.#takeUnits(unitsOf(PARTS_HEAD_BYTES + (this.#parts.length + 2) * PART_BYTES));
   }
 
-  /** What the open group comes to at most, by what is known. */
+  /** An upper bound on the open record, as far as it is known. */
   get #openBytes(): number {
     return this.#writer.length + EFFECT_OVERHEAD_BYTES + this.#keptBytes + this.#askedBytes +
       PARTS_HEAD_BYTES + (this.#parts.length + 2) * PART_BYTES;
@@ -201,7 +200,7 @@ export class EffectRecorder implements EffectLog {
   whenRoom(): Promise<void> {
     const { account } = this.#store;
     if (!account.isLogBehind) return this.#ring.creditChanged(CREDIT_LOOK_MS);
-    // Its writer may not have been woken for what this batch has published.
+    // The writer may not have been woken yet for this batch's records.
     this.#ring.wake();
     return account.logCaughtUp(CREDIT_LOOK_MS);
   }
@@ -210,12 +209,12 @@ export class EffectRecorder implements EffectLog {
     while (!this.#admit(boundBytes, nowMs)) this.#ring.waitForCredit(CREDIT_LOOK_MS);
   }
 
-  /** A plain look, once per batch and write. */
+  /** A plain load, because every write asks. */
   refusal(): string | null {
     return this.#ring.isFailed ? this.#ring.reason : null;
   }
 
-  /** Whether a group of so many bytes is beyond what lies in the ring, and no memory was found for it. */
+  /** Whether a record of this size is too long for the ring, and no memory was found for it. */
   isTooLong(boundBytes: number): boolean {
     return boundBytes > this.#partsBytes &&
       !this.#carrier.holds(boundBytes + this.#writer.length);
@@ -229,7 +228,7 @@ export class EffectRecorder implements EffectLog {
       encoder.put(writer, shard, ref, 0, this.#referPinned);
       return;
     }
-    // What is told was stored or changed just now, and only afterwards compressed.
+    // A value is logged right after it is stored, and compressed only later.
     if (record.isCompressed(shard, ref)) throw new Error("a compressed value was to be logged");
     const valueBytes = record.valueBytesOf(shard, ref);
     this.#putHead(shard, ref, valueBytes);
@@ -240,12 +239,12 @@ export class EffectRecorder implements EffectLog {
 
   putEnd(shardNumber: number, key: EffectKey, from: number, to: number): void {
     const shard = this.#store.shards[shardNumber];
-    // Applied to an empty string, the range puts zeros before it.
+    // Applied to an empty string, the range pads it with zeros.
     this.#putHead(shard, this.#find(shard, key), 0);
     this.range(shardNumber, key, from, to);
   }
 
-  /** A put up to its value, of which `valueBytes` follow. */
+  /** Writes a put effect up to its value. */
   #putHead(shard: Shard, ref: number, valueBytes: number): void {
     const writer = this.#writer, keyBytes = record.keyBytesOf(shard, ref);
     const isBlock = record.isBlock(shard, ref);
@@ -262,7 +261,7 @@ export class EffectRecorder implements EffectLog {
     );
   }
 
-  /** Bytes `[from, to)` of a string, for which there is room in the buffer. */
+  /** Copies bytes `[from, to)` of a string. The buffer must have space for them. */
   #copy(shard: Shard, ref: number, from: number, to: number): void {
     writeShared(this.#writer, stringValue(shard, ref), from, to);
   }
@@ -279,7 +278,7 @@ export class EffectRecorder implements EffectLog {
   ): void {
     const writer = this.#writer, ring = this.#ring;
     const keyBytes = keyEnd - keyStart, valueBytes = valueEnd - valueStart;
-    // What was told before lies before it.
+    // Earlier effects must be published first.
     const isShort = writer.length === 0 && keyBytes < SHORT_BYTES_END &&
       valueBytes < SHORT_BYTES_END;
     const lengthBytes = stringEffectBytes(keyBytes, expiresAtMs, valueBytes);
@@ -320,7 +319,7 @@ export class EffectRecorder implements EffectLog {
       valueEnd,
     );
     if (!isReserved) return;
-    // Its place lies at both ends of the ring.
+    // The record wraps around the end of the ring.
     ring.fill(start, writer.bytes, writer.view, writer.length, false);
     writer.length = 0;
   }
@@ -442,7 +441,7 @@ export class EffectRecorder implements EffectLog {
     this.#writer.searchIndex(database, name, definition);
   }
 
-  /** All effects since the last call are one group; the locks of their shards are still held. */
+  /** Appends all effects since the last call as one record. Their shards must still be locked. */
   publish(): void {
     const writer = this.#writer;
     this.#isAtomic = false;
@@ -457,24 +456,24 @@ export class EffectRecorder implements EffectLog {
     this.#publishParts();
   }
 
-  /** After a batch: wakes the log's writer if there is something for it, lets go of what was not needed. */
+  /** After a batch: wakes the WAL writer if necessary, and releases unused reservations. */
   settle(): void {
     this.#carrier.discard();
     if (this.#reservedBytes !== 0) this.#reserve(0);
-    // A worker that goes idle keeps no more than this of the ring.
+    // An idle worker keeps no more credit than this.
     this.#keepCredit(CREDIT_UNITS_KEPT_MAX);
-    // A batch of reads wakes nobody: two wakes of a thread cost as much as the rest of such a batch.
+    // A batch of reads wakes no thread, which would double its cost.
     if (this.#settledGroups === this.published) return;
     this.#settledGroups = this.published;
     if (!this.#isWrittenInPlace()) this.#ring.wake();
   }
 
-  /** Gives all credit back: the worker ends. */
+  /** Returns all credit when the worker exits. */
   close(): void {
     this.#keepCredit(0);
   }
 
-  /** Under `interval`, no more is taken on while a sync is far behind: a crash would lose more than was said. */
+  /** With `interval`, writes wait while the sync is far behind, because a crash would lose more than is promised. */
   #isLate(nowMs: number): boolean {
     const ring = this.#ring;
     if (ring.fsync !== FSYNC_INTERVAL) return false;
@@ -515,7 +514,7 @@ export class EffectRecorder implements EffectLog {
     return ref;
   }
 
-  /** The bytes of a block come next, which is pinned for the log already. */
+  /** Refers to a block that is already pinned for the WAL. */
   readonly #referPinned: BlockSink = (shardNumber, firstPage, lengthBytes) => {
     const at = this.#writer.length;
     this.#parts.push({ at, shardNumber, firstPage, offsetBytes: 0, lengthBytes });

@@ -1,7 +1,9 @@
 // Runs scripts and functions atomically, with their effects in one WAL record.
 //
-// A script holds every shard, unless its text shows that all its keys come from KEYS. Memory is checked before its first
-// write. From then on it runs to its end: it may overdraw `maxmemory`, and only the hard time limit stops it.
+// A script holds every shard, unless its text shows that all its keys come from KEYS. Memory is checked before its
+// first write. From then on it runs to its end: it may overdraw `maxmemory`, and only the hard time limit stops it.
+//
+// The file is long because the commands that start a script and the calls that it makes share the state of its run.
 import * as errors from "../../protocol/error_replies.ts";
 import type { Command } from "../../commands/command.ts";
 import type {
@@ -42,11 +44,11 @@ const READ_ONLY = "ERR Write commands are not allowed from read-only scripts.";
 
 const WRITES_IN_READ = "ERR Can not execute a script with write flag using *_ro command.";
 const LIBRARY_MS_MAX = 500;
-/** From so long on others can see a script, and end it. */
+/** After this time a script is visible to SCRIPT KILL and FUNCTION STATS. */
 const LONG_MS = 10;
-/** Short calls between two looks at the time. */
+/** The number of fast calls between two checks of the time. */
 const CALLS_PER_LOOK = 16;
-/** A call with so many bytes of words and reply is not short. */
+/** A call whose arguments and reply exceed this size is not fast. */
 const LONG_CALL_BYTES = 1_048_576;
 const FUNCTION_TRAITS = { mayMeddle: true, keepsArguments: false, isFunction: true };
 
@@ -64,13 +66,13 @@ export class ScriptRunner implements Scripts, ScriptHost {
   readonly #catalog: FunctionCatalog;
   readonly #libraries: FunctionLibraries;
   #replies: ReplyWriter | null = null;
-  /** Makes an interpreter, once what it needs is loaded. */
+  /** Null until the Lua module is loaded. */
   #create: (() => Interpreter) | null = null;
   #interpreter: Interpreter | null = null;
 
-  /** Whether a library is being loaded, which has a limit of its own. */
+  /** Whether a library is being loaded, which has its own time limit. */
   #isLoading = false;
-  /** Of the running script. */
+  /** The following fields describe the running script. */
   #kind: number = RUNNING_SCRIPT;
   #isReadOnly = false;
   #hasWritten = false;
@@ -79,13 +81,13 @@ export class ScriptRunner implements Scripts, ScriptHost {
   #callCount = 0;
   #isOnBoard = false;
   #isInterrupted = false;
-  /** It has ended before anybody looked at the time. */
+  /** It ended before the first check of the time. */
   #isShort = false;
   #isStarved = false;
-  /** Whether it runs within EXEC, which holds the shards; and whether all are held. */
+  /** Whether it runs in EXEC, which holds the shards, and whether all shards are held. */
   #isNested = false;
   #holdsAll = false;
-  /** What its caller had chosen. */
+  /** The caller's database, which is restored afterwards. */
   #databaseNumber = 0;
   readonly #outer = new NestedCall();
 
@@ -113,7 +115,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     this.#libraries = new FunctionLibraries(this.#catalog, effects, room);
   }
 
-  /** What has to be waited for before any script can run here; null: nothing. */
+  /** Loads the interpreter. Returns null if it is ready. */
   prepare(): Promise<void> | null {
     if (this.#create !== null) return null;
     const parts = Promise.all([loadLuaModule(), import("../../scripts/interpreter.ts")]);
@@ -249,7 +251,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     c.reply.bulkText(script.sha1);
   }
 
-  /** What was given by SCRIPT LOAD stays, however many others come. */
+  /** A script from SCRIPT LOAD is never evicted. */
   #keep({ store: { scripts } }: CommandContext, { sha1, text }: CachedScript): boolean {
     if (!scripts.has(sha1)) return scripts.put(sha1, text);
     scripts.keep(sha1);
@@ -265,7 +267,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     return this.#interpreter;
   }
 
-  /** Whether a script has just run and cannot have taken long; asked once. */
+  /** Whether the script that has just run was certainly fast. Resets the answer. */
   takeShort(): boolean {
     const isShort = this.#isShort;
     this.#isShort = false;
@@ -274,7 +276,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
 
   // ---- a run ----------------------------------------------------------------------------------------
 
-  /** Holds the shards of the first `keyCount` keys; −1: all. */
+  /** Holds the shards of the first `keyCount` keys, or all shards for −1. */
   #holdShards(c: CommandContext, keyCount: number): void {
     this.#isNested = c.isInTransaction;
     this.#holdsAll = true;
@@ -286,7 +288,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
       shards.hold();
       this.#holdsAll = false;
       if (settings.databaseVersion === session.databaseVersion) return;
-      // SWAPDB came before the locks: the keys are elsewhere.
+      // A SWAPDB has changed the keys' shards before they were locked.
       shards.release();
       this.#holdsAll = true;
     }
@@ -312,7 +314,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     c.reply = this.#replies!;
   }
 
-  /** Puts the context back to the command that has called the script, and ends its group. */
+  /** Restores the calling command's context, and publishes the WAL record. */
   #end(c: CommandContext): void {
     const { session } = c;
     this.#isShort = this.#beganAtMs === 0;
@@ -331,11 +333,11 @@ export class ScriptRunner implements Scripts, ScriptHost {
     this.#room.endAtomic();
     this.#shards.release();
     if (this.#hasWritten) this.#metrics.counters[COUNTER.writeGroups]++;
-    // For the next try.
+    // For the client's next attempt.
     if (this.#isStarved) c.staging.reclaim(c.nowMs, 0);
   }
 
-  // ---- what scripts ask -----------------------------------------------------------------------------
+  // ---- calls from scripts ---------------------------------------------------------------------------
 
   get replies(): ReplyWriter {
     return this.#replies!;
@@ -387,7 +389,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     this.#accounts.noteQueued(c, command.number, reply, errorsBefore);
     if (command.isSlow) c.services.signOfLife();
     const { out } = reply, replyBytes = out.segmentBytes + out.valueBytes;
-    // The next one looks at the time.
+    // Makes the next call check the time.
     if (batch.argEnd[batch.argCount - 1] + replyBytes > LONG_CALL_BYTES) this.#callCount = -1;
     if (replyBytes <= bytesMax) return null;
     out.discard();
@@ -412,7 +414,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     services.signOfLife();
     if (this.#beganAtMs === 0) {
       this.#beganAtMs = nowMs;
-      // Looks come after so many instructions, of several short scripts too: these are over before anybody asks for them.
+      // The hook counts instructions across scripts, so it may fire in a short one. Timing starts here.
       if (!this.#isLoading) return null;
     }
     if (this.#isLoading) {
@@ -446,7 +448,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     this.#context.services.log(level === 3 ? "warning" : level === 2 ? "info" : "debug", text);
   }
 
-  /** For a script whose text was taken to name declared keys alone. */
+  /** Verifies the analysis of a script that was taken to use only its declared keys. */
   #holdsKeys(command: Command): boolean {
     if (command.keys.length === 0) return command.has("no_keyspace");
     const c = this.#context, { count, positions } = keysOf(c, command);
@@ -467,7 +469,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
   }
 }
 
-/** The call of a script, in Latin-1, without what the board has no place for. */
+/** The script's call as Latin-1, truncated to fit the board of running scripts. */
 function wordsOf({ batch, first, count }: ScriptArguments): string[] {
   const words: string[] = [], latin1 = new TextDecoder("latin1");
   let bytes = 0;

@@ -1,4 +1,4 @@
-// What happens to a transaction before EXEC: MULTI, the queueing of commands, WATCH, DISCARD; runs no command.
+// A transaction before EXEC: MULTI, queueing, WATCH and DISCARD.
 import * as errors from "../../protocol/error_replies.ts";
 import { TRANSACTION_BYTES_MAX } from "../../limits.ts";
 import type { Session } from "../../session.ts";
@@ -8,13 +8,13 @@ import type { CommandContext } from "../../commands/context/context.ts";
 import { queuedEffectBytes, referredBytes } from "../effect_bytes.ts";
 import { Transaction } from "./transaction.ts";
 
-/** The longest key is shorter; what follows it is looked at in whole words. */
+/** Keys are read in whole words, past their end. */
 const KEY_SLACK_BYTES = 8;
 
-/** The transactions of one worker's sessions, with one bound on the memory of them all. */
+/** The transactions of one worker's sessions, with a common memory limit. */
 export class TransactionQueue {
   readonly #store: Store;
-  /** Memory that the queues of this worker's sessions take. */
+  /** The memory of all queues. */
   #queuedBytes = 0;
 
   constructor(store: Store) {
@@ -26,19 +26,21 @@ export class TransactionQueue {
     this.#of(c.session).isOpen = true;
   }
 
-  /** EXEC will be refused. */
+  /** Makes EXEC fail. */
   abort(session: Session): void {
     (session.transaction as Transaction).isAborted = true;
   }
 
-  /** EXEC with arguments: as in Redis it ends the transaction. Gives whether commands are still queued: no. */
+  /** EXEC with arguments discards the transaction, as in Redis. */
   refuseExec(c: CommandContext, name: string): false {
     c.reply.error(errors.execAborted(errors.wrongArity(name).replace(/^ERR /, "")));
     this.end(c.session);
     return false;
   }
 
-  /** Queues command `command` of the batch, which has passed every other check, and says so; false: an error. */
+  /**
+   * Queues the admitted command at `index` of the batch and replies QUEUED. Returns false after replying with an error.
+   */
   add(c: CommandContext, index: number, command: Command): boolean {
     const transaction = c.session.transaction as Transaction, { batch } = c;
     const before = transaction.queuedBytes, after = transaction.bytesWith(batch, index);
@@ -69,7 +71,7 @@ export class TransactionQueue {
     return true;
   }
 
-  /** WATCH: all arguments are keys, hashed already. */
+  /** WATCH. All arguments are keys, and are already hashed. */
   watch(c: CommandContext): void {
     const transaction = this.#of(c.session), { batch } = c;
     for (let i = 1; i < c.argCount; i++) {
@@ -85,7 +87,6 @@ export class TransactionQueue {
     }
   }
 
-  /** Forgets what the session watches. */
   unwatch(session: Session): void {
     const transaction = session.transaction as Transaction | null;
     if (transaction === null) return;
@@ -94,7 +95,7 @@ export class TransactionQueue {
     if (!transaction.isOpen) session.transaction = null;
   }
 
-  /** Drops what is queued and watched. */
+  /** Discards the queue and the watches. */
   end(session: Session): void {
     const transaction = session.transaction as Transaction | null;
     if (transaction === null) return;

@@ -1,11 +1,12 @@
-// The one account of memory over all shards: what is in use and what may be, in 4 KiB units.
+// Accounts for the memory of all shards, in units of 4 KiB.
 //
-// Beside what entries use it counts blocks that no entry needs: those that only the log has yet to write, and those of
-// clients, who send or receive them. Evicting entries would free nothing of either. The log's part is bounded, because
-// writers wait while it is behind: so far that what is evicted has been written as a rule. Of the clients' part, of index
-// memory that was needed once and is nothing else ever, and of the log's ring, what is more than a sixteenth of the limit
-// counts as used, up to half of the limit: a client that reads the whole cache, slowly, must not empty it. All together
-// stays below one and a half times the limit: where clients hold more than the limit, entries go for that, too.
+// In addition to keys it counts blocks that no key needs, and that eviction would not free:
+//
+// Blocks that only the WAL needs are bounded by making writers wait.
+//
+// Blocks that clients are sending or receiving, unused index memory and the WAL's ring count as used beyond a sixteenth
+// of the limit. They take at most half of the limit from keys, so that one slow reader cannot empty the cache. If
+// clients hold more than the limit, keys are evicted further, to keep the total below 1.5 times the limit.
 import {
   LOG_HELD_BYTES_MAX,
   LOG_HELD_BYTES_MIN,
@@ -30,13 +31,13 @@ import {
 } from "../layout.ts";
 
 /**
- * What may be beside entries until it counts as used. Buffers, compiled code and the C library's free memory grow by another
- * 20 to 40 MB, and a process is to grow by a quarter more than the limit at most.
+ * The memory without keys that does not count as used. Buffers, compiled code and the C library add 20 to 40 MB, and
+ * the process should not grow by more than 1.25 times the limit.
  */
 const BESIDE_PART = 1 / 16;
-/** Half of the limit stays with entries. */
+/** Keys keep half of the limit. */
 const BEYOND_SHIFT = 1;
-/** A quarter of it, where they go for what clients are sending. */
+/** They keep a quarter if they are evicted for incoming values. */
 const BEYOND_SENT_SHIFT = 2;
 
 // Local copies, which V8 treats as constants. Imported bindings are looked up on each use.
@@ -66,7 +67,7 @@ export class Account {
     this.#words = new Int32Array(memory);
   }
 
-  /** Takes `units` if the limit allows it; false, and nothing taken, if it does not. */
+  /** Takes `units`, or nothing if the limit does not allow it. */
   take(units: number): boolean {
     // First, so that no other thread evicts for it.
     if (this.#lent >= 0 && this.hasRoom(units)) this.#lend(units);
@@ -75,19 +76,19 @@ export class Account {
     return true;
   }
 
-  /** Whether `units` more would be within the limit; with 0, whether what is used is. */
+  /** Whether `units` more would be within the limit. */
   hasRoom(units: number): boolean {
     return Atomics.load(this.#words, ACCOUNT_USED) - this.#reserved + units <= this.#ownLimit();
   }
 
   /**
-   * Reserves memory so that this thread can `take()` at least `units`, whatever others do until `endReserve()`; false, and
-   * nothing more reserved, if the limit does not allow it.
+   * Guarantees that this thread can `take()` at least `units` until `endReserve()`. Returns false if the limit does not
+   * allow it.
    */
   reserve(units: number): boolean {
     const words = this.#words, more = units - this.#reserved;
     if (more <= 0) return true;
-    // A try that is too much is, for its moment, memory that others do not get.
+    // Checked first, because a failed attempt briefly denies memory to other threads.
     if (!this.hasRoom(units)) return false;
     if (Atomics.add(words, ACCOUNT_USED, more) + more > this.#ownLimit()) {
       Atomics.sub(words, ACCOUNT_USED, more);
@@ -97,7 +98,7 @@ export class Account {
     return true;
   }
 
-  /** What is left of it is free for every thread. */
+  /** Releases the rest of the reservation. */
   endReserve(): void {
     if (this.#reserved > 0) this.give(this.#reserved);
     this.#reserved = 0;
@@ -107,7 +108,7 @@ export class Account {
     Atomics.sub(this.#words, ACCOUNT_USED, units);
   }
 
-  /** Takes or gives (below 0) whatever the limit says: for index growth, which cannot be refused half way, and for what is to expire. */
+  /** Takes or returns units regardless of the limit: for index growth, which cannot fail midway, and for expiry. */
   force(units: number): void {
     Atomics.add(this.#words, ACCOUNT_USED, units);
   }
@@ -120,7 +121,7 @@ export class Account {
     return Atomics.load(this.#words, ACCOUNT_LIMIT) * ACCOUNT_UNIT_BYTES;
   }
 
-  /** Below what is used now, nothing more can be stored until enough was removed. */
+  /** If it is below the used memory, nothing can be stored until enough is deleted. */
   set limitBytes(bytes: number) {
     const logBytesMax = Math.max(
       LOG_HELD_BYTES_MIN,
@@ -196,7 +197,7 @@ export class Account {
       Math.floor(Math.min(available, Math.max(base, OVERDRAFT_UNITS_MIN)) * eighths / 8);
   }
 
-  /** What the log's ring takes; said before the limit. */
+  /** The size of the WAL's ring. Set it before the limit. */
   set ringBytes(bytes: number) {
     Atomics.store(this.#words, ACCOUNT_RING, bytes / ACCOUNT_UNIT_BYTES);
   }
@@ -205,14 +206,14 @@ export class Account {
     return Atomics.load(this.#words, ACCOUNT_RING) * ACCOUNT_UNIT_BYTES;
   }
 
-  // ---- beside it: for the log -----------------------------------------------------------------------
+  // ---- memory held for the WAL ----------------------------------------------------------------------
 
-  /** Only the log needs so many units more, or less (below 0); wakes who waits for that. */
+  /** Adjusts the units that only the WAL needs, and wakes waiting writers. */
   addForLog(units: number): void {
     this.#addBounded(ACCOUNT_LOG, ACCOUNT_LOG_MAX, units);
   }
 
-  /** The same for units that the log has yet to write, whether or not an entry needs them. */
+  /** The same for units that the WAL has not yet written, whether or not a key needs them. */
   addUnwritten(units: number): void {
     this.#addBounded(ACCOUNT_UNWRITTEN, ACCOUNT_UNWRITTEN_MAX, units);
   }
@@ -224,8 +225,8 @@ export class Account {
   }
 
   /**
-   * Whether writers are to wait until the log has written more. One that came before may go beyond the bound, so any
-   * value finds its turn. A plain look, once per write.
+   * Whether writers must wait for the WAL. An admitted write may exceed the bound, so that a value of any size can be
+   * stored. Plain loads, because every write asks.
    */
   get isLogBehind(): boolean {
     const words = this.#words;
@@ -233,7 +234,7 @@ export class Account {
       words[ACCOUNT_UNWRITTEN] >= words[ACCOUNT_UNWRITTEN_MAX];
   }
 
-  /** Resolves when the log may be behind no longer; the caller looks again. */
+  /** Resolves when the WAL may have caught up. The caller must check. */
   async logCaughtUp(timeoutMs: number): Promise<void> {
     const words = this.#words;
     for (
@@ -261,14 +262,14 @@ export class Account {
     return Atomics.load(this.#words, ACCOUNT_LOG_MAX) * ACCOUNT_UNIT_BYTES;
   }
 
-  // ---- beside it: for clients -----------------------------------------------------------------------
+  // ---- memory held for clients ----------------------------------------------------------------------
 
-  /** Only clients need so many units more, or less (below 0). */
+  /** Adjusts the units that only clients need. */
   addForClients(units: number): void {
     Atomics.add(this.#words, ACCOUNT_CLIENTS, units);
   }
 
-  /** Index memory of so many units more, or less (below 0), was touched and is not in use. */
+  /** Adjusts the index memory that is resident but unused. */
   addIdle(units: number): void {
     Atomics.add(this.#words, ACCOUNT_IDLE, units);
   }
@@ -282,8 +283,7 @@ export class Account {
   }
 
   /**
-   * Whether clients may hold more, because what is beyond their part can still be taken from entries. What comes then may
-   * be longer, so that any value can be received.
+   * Whether clients may hold more memory. The next value may exceed the bound, so that one of any size can be received.
    */
   get hasRoomForClients(): boolean {
     const limit = Atomics.load(this.#words, ACCOUNT_LIMIT);
@@ -291,16 +291,15 @@ export class Account {
   }
 
   /**
-   * By how many units entries are to use less before a client begins to send `units`: they would go for it later anyway,
-   * so less of them stays than for other reasons. What only the log needs counts, too; no write is refused for that, since
-   * it is free soon.
+   * The units to evict before a client starts to send `units`. They would be evicted for it later anyway, so keys keep
+   * less than otherwise. Memory held for the WAL counts too, but causes no rejection, because it is soon free.
    */
   takenByClients(units: number): number {
     const more = units + Atomics.load(this.#words, ACCOUNT_LOG);
     return this.#limit() - this.#limit(more, BEYOND_SENT_SHIFT);
   }
 
-  /** What entries may use, in units, if clients held `more` than they do. */
+  /** The units that keys may use if clients held `more` than they do. */
   #limit(more = 0, keptShift = BEYOND_SHIFT): number {
     const limit = Atomics.load(this.#words, ACCOUNT_LIMIT), beside = this.#beside() + more;
     const beyond = beside - Atomics.load(this.#words, ACCOUNT_BESIDE_MAX);
