@@ -26,13 +26,15 @@ async function withCopy(paths: string[], use: (folder: string) => Promise<void>)
   }
 }
 
-Deno.test("the serve task keeps data across a restart in a path with spaces and non-ASCII letters", () =>
-  withCopy(["deno.json", "deno.lock", "package.json", "src"], async (folder) => {
-    const ports = { MAYFLY_PORT: `${freePort()}`, MAYFLY_HTTP_PORT: `${freePort()}` };
-    await run(Deno.execPath(), ["run", "-A", `${ROOT}tools/smoke_check.ts`], folder, ports);
-    const files = [...Deno.readDirSync(join(folder, "data"))];
-    assert.ok(files.some(({ name }) => name.startsWith("snapshot-")));
-  }));
+for (const [how, tools] of Object.entries({ "as a bundle": ["tools"], "without its tools": [] })) {
+  Deno.test(`the serve task keeps its data in a path with spaces and non-ASCII letters, ${how}`, () =>
+    withCopy(["deno.json", "deno.lock", "package.json", "src", ...tools], async (folder) => {
+      const ports = { MAYFLY_PORT: `${freePort()}`, MAYFLY_HTTP_PORT: `${freePort()}` };
+      await run(Deno.execPath(), ["run", "-A", `${ROOT}tools/smoke_check.ts`], folder, ports);
+      const files = [...Deno.readDirSync(join(folder, "data"))];
+      assert.ok(files.some(({ name }) => name.startsWith("snapshot-")));
+    }));
+}
 
 Deno.test("the test task runs in a path with spaces and non-ASCII letters", () =>
   withCopy(["deno.json", "deno.lock", "package.json", "tests", "tools"], async (folder) => {
