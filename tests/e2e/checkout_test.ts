@@ -37,7 +37,7 @@ for (const [how, tools] of Object.entries({ "as a bundle": ["tools"], "without i
 }
 
 Deno.test("the test task runs in a path with spaces and non-ASCII letters", () =>
-  withCopy(["deno.json", "deno.lock", "package.json", "tests", "tools"], async (folder) => {
+  withCopy(["deno.json", "deno.lock", "package.json", "src", "tests", "tools"], async (folder) => {
     const args = ["task", "test", "support/launcher", "--filter", "runMayfly()"];
     assert.match(await run(Deno.execPath(), args, folder), /\n1 passed, 0 failed, 0 skipped\n$/);
   }));
