@@ -1,3 +1,4 @@
+// suite: long
 // Sends the same calls to redis-server and to mayfly and compares the replies byte for byte.
 import assert from "node:assert/strict";
 import { DataDirectory } from "../support/data_directory.ts";

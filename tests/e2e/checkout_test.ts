@@ -1,3 +1,4 @@
+// suite: long
 // A checkout works wherever users put it, and with the line-ending settings of Git for Windows.
 
 import assert from "node:assert/strict";

@@ -1,3 +1,4 @@
+// suite: long
 // The code paths of macOS, Windows and arm64, selected by MAYFLY_TEST_PLATFORM. Without SO_REUSEPORT Linux rejects a second
 // listener just as those systems do.
 import assert from "node:assert/strict";

@@ -1,3 +1,4 @@
+// suite: long
 // Every command, through every entry path, in every state: the outcome must be the same on all paths.
 import assert from "node:assert/strict";
 import type { Command } from "../../src/commands/command.ts";

@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // An exception in a command handler costs that command, unless it interrupts a store mutation.
 import assert from "node:assert/strict";
 import type { CommandContext } from "../../../src/commands/context/context.ts";

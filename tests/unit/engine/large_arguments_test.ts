@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // Very long and very many arguments get one reply, and change nothing that the command does not name.
 import assert from "node:assert/strict";
 import { STREAM_NAME_BYTES_MAX } from "../../../src/store/store.ts";

@@ -1,4 +1,4 @@
-// suite: test
+// suite: long
 // Memory and WAL space are checked before the first write. Admitted work then runs to its end.
 import assert from "node:assert/strict";
 import { EngineClient, errorOf } from "../../support/engine_client.ts";
