@@ -145,12 +145,12 @@ export class Account {
   }
 
   /**
-   * Whether the limit is exceeded by more than 1/64. Index growth and a TTL on a full cache exceed it slightly, and must not
+   * Whether the limit is exceeded by more than 1/32. Index growth and the first TTL on a full cache exceed it slightly, and must not
    * stop writes that need no new memory. Plain loads, because every write asks.
    */
   get isOverdrawn(): boolean {
     const words = this.#words, limit = words[LIMIT];
-    return words[USED] > limit + (limit >>> 6) + words[LENT];
+    return words[USED] > limit + (limit >>> 5) + words[LENT];
   }
 
   get overdraftBytes(): number {

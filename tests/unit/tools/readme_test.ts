@@ -12,7 +12,7 @@ import { createSettingsMemory, Settings } from "../../../src/config/settings.ts"
 import { MAY_IMPORT } from "../../../tools/layout_rules.ts";
 import { GENERATED_PAGES, withTables } from "../../../tools/manual_tables.ts";
 import { anchors, localTargets, PAGES, readPage } from "../../support/manual.ts";
-import { ROOT } from "../../support/serve_task.ts";
+import { readServeTask, ROOT } from "../../support/serve_task.ts";
 
 Deno.test("the manual's tables of commands and flags are those of the code", () => {
   for (const page of GENERATED_PAGES) {
@@ -55,7 +55,7 @@ Deno.test("the pages on running and on benchmarks name every task", () => {
 
 Deno.test("the task mayfly runs each subcommand with the rights of serve", () => {
   const { tasks } = JSON.parse(Deno.readTextFileSync(`${ROOT}deno.json`));
-  assert.equal(`${tasks.mayfly} serve`, tasks.serve);
+  assert.equal(`${tasks.mayfly} serve`, readServeTask());
 });
 
 Deno.test("the page on running has each subcommand", () => {
