@@ -1,5 +1,10 @@
 // Subcommands of CLIENT for those that keep copies of keys: what they are told of, and how; with Redis's checks and words.
-import { CACHING_WITHOUT_TRACKING, SYNTAX, TRACKING_FULL } from "../../protocol/error_replies.ts";
+import {
+  CACHING_WITHOUT_TRACKING,
+  nameTooLong,
+  SYNTAX,
+  TRACKING_FULL,
+} from "../../protocol/error_replies.ts";
 import { beginsWith } from "../../messages/receivers.ts";
 import type { Tracker, TrackingOptions } from "../../messages/tracking.ts";
 import type { Session } from "../../session.ts";
@@ -40,6 +45,9 @@ function tracking(c: CommandContext): void {
     messages.tracking.end(session);
     return reply.ok();
   }
+  const { keyBytesMax } = c.services.config;
+  const tooLong = prefixes.find(({ length }) => length > keyBytesMax);
+  if (tooLong !== undefined) return reply.error(nameTooLong("prefix", tooLong.length, keyBytesMax));
   if (!c.argIs(2, "ON")) return reply.error(SYNTAX);
   const options = { ...asked, prefixes }, refusal = refusalOf(options, trackerOf(session));
   if (refusal !== null) return reply.error(`ERR ${refusal}`);

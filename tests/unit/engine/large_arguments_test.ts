@@ -88,3 +88,11 @@ Deno.test("INCREX with two invalid numbers has one reply", async () => {
     assert.match(errorOf(await client.command(...call))!, /^ERR /);
   }
 });
+
+Deno.test("a tracking prefix may be as long as a key, and no longer", async () => {
+  const { client } = createServer();
+  const track = (bytes: number) =>
+    client.command("CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", "p".repeat(bytes));
+  assert.match(errorOf(await track(66_000))!, /prefix.* is too long/);
+  assert.equal(plain(await track(32_768)), "+OK");
+});
