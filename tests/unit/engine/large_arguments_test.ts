@@ -89,10 +89,11 @@ Deno.test("INCREX with two invalid numbers has one reply", async () => {
   }
 });
 
-Deno.test("a tracking prefix that is longer than a key is rejected", async () => {
-  const { client } = createServer();
+Deno.test("a tracking prefix may be as long as a key, and no longer", async () => {
+  const { client, replayed } = createServer();
+  replayed.path.engine.services.sessions.set(client.session.id, client.session);
   const track = (bytes: number) =>
     client.command("CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", "p".repeat(bytes));
   assert.match(errorOf(await track(66_000))!, /prefix.* is too long/);
-  assert.equal(plain(await track(1000)), "+OK");
+  assert.equal(plain(await track(32_768)), "+OK");
 });
