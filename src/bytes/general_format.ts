@@ -2,11 +2,20 @@
 
 /** Longest exact decimal that is looked at to tell whether a number is halfway between two others. */
 const EXACT_DIGITS_MAX = 100;
+/** A decimal of so many digits survives conversion to a double and back. */
+const SAFE_DIGITS = 15;
+const POWERS_OF_TEN = Array.from({ length: SAFE_DIGITS + 1 }, (_, power) => 10 ** power);
 
 /** `digits`: significant ones, 1 to 17. */
 export function formatGeneral(value: number, digits: number): string {
-  if (Number.isInteger(value) && Math.abs(value) < 10 ** Math.min(digits, 15)) {
-    return Object.is(value, -0) ? "-0" : String(value);
+  const magnitude = Math.abs(value);
+  if (magnitude < POWERS_OF_TEN[Math.min(digits, SAFE_DIGITS)]) {
+    if (Number.isInteger(value)) return Object.is(value, -0) ? "-0" : String(value);
+    if (magnitude >= 1e-4 && digits <= SAFE_DIGITS) {
+      // If the shortest text that identifies the number fits, rounding gives the same digits.
+      const shortest = String(value);
+      if (shortest.length <= digits + (value < 0 ? 2 : 1)) return shortest;
+    }
   }
   if (value !== value) return "-nan";
   if (!Number.isFinite(value)) return value > 0 ? "inf" : "-inf";
@@ -23,6 +32,8 @@ export function formatGeneral(value: number, digits: number): string {
 /** Of two that are equally near, C takes the one with an even last digit, JavaScript the larger one. */
 function rounded(value: number, digits: number): string {
   const up = value.toExponential(digits - 1);
+  // Only a number whose next digit rounds to 5 can be halfway.
+  if (!value.toExponential(digits).includes("5e")) return up;
   const [exact] = value.toExponential(EXACT_DIGITS_MAX).split("e");
   const from = exact.indexOf(".") + digits;
   if (!/^50*$/.test(exact.slice(from))) return up;

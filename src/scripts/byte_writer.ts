@@ -3,13 +3,27 @@ import type { LuaState } from "./lua_api.ts";
 import type { LuaMachine } from "./lua_machine.ts";
 
 const START_BYTES = 1024;
+const KEPT_BYTES_MAX = 65_536;
+/** Up to here a loop is quicker than a view and a native copy. */
+const BYTE_LOOP_MAX = 48;
 
 export class ByteWriter {
   bytes = new Uint8Array(START_BYTES);
   view = new DataView(this.bytes.buffer);
   length = 0;
 
-  constructor(readonly lua: LuaMachine, readonly l: LuaState) {}
+  constructor(readonly lua: LuaMachine, public l: LuaState) {}
+
+  /** Empties it for another text. */
+  restart(l: LuaState): this {
+    this.l = l;
+    this.length = 0;
+    if (this.bytes.length > KEPT_BYTES_MAX) {
+      this.bytes = new Uint8Array(START_BYTES);
+      this.view = new DataView(this.bytes.buffer);
+    }
+    return this;
+  }
 
   /** Makes room for so many more, which may be elsewhere then; gives where they begin. They count already. */
   take(count: number): number {
@@ -31,8 +45,9 @@ export class ByteWriter {
   }
 
   add(from: Uint8Array, start: number, end: number): void {
-    const at = this.take(end - start);
-    this.bytes.set(from.subarray(start, end), at);
+    let at = this.take(end - start);
+    if (end - start > BYTE_LOOP_MAX) this.bytes.set(from.subarray(start, end), at);
+    else while (start < end) this.bytes[at++] = from[start++];
   }
 
   /** ASCII. */

@@ -7,8 +7,36 @@ const DECIMAL = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?/;
 const HEXADECIMAL = /^([+-]?)0[xX]([\da-fA-F]*)(?:\.([\da-fA-F]*))?(?:[pP]([+-]?\d+))?/;
 const WORD = /^([+-]?)(inf(?:inity)?|nan)/i;
 
+/** So many digits, and the powers of ten up to there, are exact as doubles. Their quotient is then rounded correctly. */
+const EXACT_DIGITS_MAX = 15;
+const MINUS = 45, POINT = 46, ZERO = 48;
+
+interface FoundNumber {
+  readonly value: number;
+  readonly end: number;
+}
+
 /** The longest number that begins at `at`, and where it ends; null if there is none. */
-export function readNumber(bytes: Uint8Array, at: number): { value: number; end: number } | null {
+export function readNumber(bytes: Uint8Array, at: number): FoundNumber | null {
+  const isNegative = bytes[at] === MINUS;
+  let end = isNegative ? at + 1 : at, value = 0, digits = 0, scale = 0;
+  for (; end < bytes.length && digits <= EXACT_DIGITS_MAX; end++) {
+    const digit = bytes[end] - ZERO;
+    if (digit >= 0 && digit <= 9) {
+      value = value * 10 + digit;
+      scale *= 10;
+      digits++;
+    } else if (bytes[end] === POINT && scale === 0) scale = 1;
+    else break;
+  }
+  const isPlain = digits > 0 && digits <= EXACT_DIGITS_MAX &&
+    (end === bytes.length || !isPart(bytes[end]));
+  if (!isPlain) return readAnyNumber(bytes, at);
+  if (scale > 1) value /= scale;
+  return { value: isNegative ? -value : value, end };
+}
+
+function readAnyNumber(bytes: Uint8Array, at: number): FoundNumber | null {
   let end = at;
   while (end < bytes.length && end - at < NUMBER_BYTES_MAX && isPart(bytes[end])) end++;
   const text = latin1(bytes.slice(at, end));

@@ -38,6 +38,9 @@ const START = {
 type Options = { -readonly [Name in keyof typeof START]: number };
 
 const QUOTE = 34;
+const COMMA = 44;
+const COLON = 58;
+const OPEN_ARRAY = 91;
 const BACKSLASH = 92;
 const SLASH = 47;
 const DELETE = 127;
@@ -56,20 +59,24 @@ const ESCAPES = Array.from({ length: 256 }, (_, byte) => {
   if (SHORT_ESCAPES[byte] !== undefined) return SHORT_ESCAPES[byte];
   return byte < 32 || byte === DELETE ? `\\u${byte.toString(16).padStart(4, "0")}` : "";
 });
+const IS_ESCAPED = Uint8Array.from(ESCAPES, (escape) => escape.length);
 
 export class CjsonLibrary {
   readonly #lua: LuaMachine;
   readonly #parser: JsonParser;
+  readonly #writer: ByteWriter;
   #options: Options = { ...START };
   #isChanged = false;
 
   constructor(lua: LuaMachine) {
     this.#lua = lua;
     this.#parser = new JsonParser(lua);
+    this.#writer = new ByteWriter(lua, lua.main);
   }
 
   /** What a script has set ends with it. */
   reset(): void {
+    this.#writer.restart(this.#lua.main);
     if (this.#isChanged) this.#options = { ...START };
     this.#isChanged = false;
   }
@@ -81,7 +88,7 @@ export class CjsonLibrary {
       decode: (l) => {
         if (api.lua_gettop(l) !== 1) api.luaL_argerror(l, 1, lua.name("expected 1 argument"));
         const at = lua.checkedAt(l, 1), { decodeDepthMax, decodesInvalid } = this.#options;
-        const bytes = lua.bytes.slice(at, at + lua.length);
+        const bytes = lua.bytes.subarray(at, at + lua.length);
         this.#parser.parse(l, bytes, decodeDepthMax, decodesInvalid !== 0);
         return 1;
       },
@@ -150,7 +157,7 @@ export class CjsonLibrary {
   // ---- encoding -------------------------------------------------------------------------------------
 
   #encode(l: LuaState): number {
-    const lua = this.#lua, { api } = lua, to = new ByteWriter(lua, l);
+    const lua = this.#lua, { api } = lua, to = this.#writer.restart(l);
     if (api.lua_gettop(l) !== 1) api.luaL_argerror(l, 1, lua.name("expected 1 argument"));
     this.#value(l, to, 0);
     lua.push(l, to.bytes, 0, to.length);
@@ -177,7 +184,7 @@ export class CjsonLibrary {
     const length = this.#arrayLength(l);
     if (length > 0) {
       for (let i = 1; i <= length; i++) {
-        to.text(i === 1 ? "[" : ",");
+        to.byte(i === 1 ? OPEN_ARRAY : COMMA);
         api.lua_rawgeti(l, -1, i);
         this.#value(l, to, depth);
         api.lua_settop(l, -2);
@@ -187,12 +194,12 @@ export class CjsonLibrary {
     to.text("{");
     api.lua_pushnil(l);
     for (let isFirst = true; api.lua_next(l, -2) !== 0; isFirst = false) {
-      if (!isFirst) to.text(",");
+      if (!isFirst) to.byte(COMMA);
       const type = api.lua_type(l, -2);
       if (type === NUMBER) to.text(`"${this.#numberText(l, -2)}"`);
       else if (type === STRING) this.#string(l, to, -2);
       else this.#refuse(l, type, "table key must be a number or string");
-      to.text(":");
+      to.byte(COLON);
       this.#value(l, to, depth);
       api.lua_settop(l, -2);
     }
@@ -223,10 +230,9 @@ export class CjsonLibrary {
     to.byte(QUOTE);
     let done = start;
     for (let at = start; at < end; at++) {
-      const escape = ESCAPES[bytes[at]];
-      if (escape === "") continue;
+      if (IS_ESCAPED[bytes[at]] === 0) continue;
       to.add(bytes, done, at);
-      to.text(escape);
+      to.text(ESCAPES[bytes[at]]);
       done = at + 1;
     }
     to.add(bytes, done, end);

@@ -18,7 +18,7 @@ type Token =
   | "T_END"
   | "T_ERROR";
 
-const SINGLE: Readonly<Record<number, Token>> = {
+const PUNCTUATION: Readonly<Record<number, Token>> = {
   0: "T_END",
   44: "T_COMMA",
   58: "T_COLON",
@@ -27,6 +27,8 @@ const SINGLE: Readonly<Record<number, Token>> = {
   123: "T_OBJ_BEGIN",
   125: "T_OBJ_END",
 };
+/** The same by byte, which is quicker to look up. */
+const SINGLE = Array.from({ length: 256 }, (_, byte) => PUNCTUATION[byte] ?? null);
 const ESCAPED: Readonly<Record<number, number>> = {
   34: 34,
   47: 47,
@@ -41,13 +43,15 @@ const QUOTE = 34;
 const BACKSLASH = 92;
 const LETTER_U = 117;
 const MINUS = 45;
-const BLANKS = [32, 9, 10, 13];
+/** A buffer of up to this size is kept for the next text. */
+const KEPT_BYTES_MAX = 65_536;
 const encoder = new TextEncoder();
 
 export class JsonParser {
   readonly #lua: LuaMachine;
-  /** With a zero behind the end. */
+  /** A copy of the text with a zero behind its end. Escapes are decoded in place. */
   #bytes = new Uint8Array(0);
+  #kept = this.#bytes;
   #at = 0;
   #depth = 0;
   #depthMax = 0;
@@ -56,7 +60,8 @@ export class JsonParser {
   #tokenAt = 0;
   #number = 0;
   #error = "";
-  #text: Uint8Array = this.#bytes;
+  #textStart = 0;
+  #textEnd = 0;
 
   constructor(lua: LuaMachine) {
     this.#lua = lua;
@@ -67,19 +72,22 @@ export class JsonParser {
     if (bytes.length >= 2 && (bytes[0] === 0 || bytes[1] === 0)) {
       this.#lua.fail(l, "JSON parser does not support UTF-16 or UTF-32");
     }
-    this.#bytes = new Uint8Array(bytes.length + 1);
+    this.#bytes = bytes.length < this.#kept.length ? this.#kept : new Uint8Array(bytes.length + 1);
+    if (this.#bytes.length <= KEPT_BYTES_MAX) this.#kept = this.#bytes;
     this.#bytes.set(bytes);
+    this.#bytes[bytes.length] = 0;
     this.#at = this.#depth = 0;
     this.#depthMax = depthMax;
     this.#takesInvalid = takesInvalid;
     this.#value(l, this.#next());
     const rest = this.#next();
+    this.#bytes = this.#kept;
     if (rest !== "T_END") this.#refuse(l, "the end", rest);
   }
 
   #value(l: LuaState, token: Token): void {
     const { api } = this.#lua;
-    if (token === "T_STRING") this.#lua.push(l, this.#text);
+    if (token === "T_STRING") this.#lua.push(l, this.#bytes, this.#textStart, this.#textEnd);
     else if (token === "T_NUMBER") api.lua_pushnumber(l, this.#number);
     else if (token === "T_BOOLEAN") api.lua_pushboolean(l, this.#number);
     else if (token === "T_NULL") api.lua_pushlightuserdata(l, 0);
@@ -94,7 +102,7 @@ export class JsonParser {
     for (let token = this.#next(), isFirst = true;; isFirst = false) {
       if (isFirst && token === "T_OBJ_END") break;
       if (token !== "T_STRING") this.#refuse(l, "object key string", token);
-      this.#lua.push(l, this.#text);
+      this.#lua.push(l, this.#bytes, this.#textStart, this.#textEnd);
       token = this.#next();
       if (token !== "T_COLON") this.#refuse(l, "colon", token);
       this.#value(l, this.#next());
@@ -136,10 +144,11 @@ export class JsonParser {
 
   #next(): Token {
     const bytes = this.#bytes;
-    while (BLANKS.includes(bytes[this.#at])) this.#at++;
-    const byte = bytes[this.#at], single = SINGLE[byte];
+    let byte = bytes[this.#at];
+    while (byte === 32 || byte === 9 || byte === 10 || byte === 13) byte = bytes[++this.#at];
+    const single = SINGLE[byte];
     this.#tokenAt = this.#at;
-    if (single !== undefined) {
+    if (single !== null) {
       if (single !== "T_END") this.#at++;
       return single;
     }
@@ -190,7 +199,8 @@ export class JsonParser {
     let end = start;
     while (bytes[end] !== QUOTE && bytes[end] !== BACKSLASH && bytes[end] !== 0) end++;
     if (bytes[end] === QUOTE) {
-      this.#text = bytes.subarray(start, end);
+      this.#textStart = start;
+      this.#textEnd = end;
       this.#at = end + 1;
       return "T_STRING";
     }
@@ -199,13 +209,14 @@ export class JsonParser {
 
   /** A string in which something is escaped, from `at` on at the earliest. */
   #escapedString(at: number): Token {
-    const bytes = this.#bytes, text = bytes.slice(this.#at, bytes.length);
-    let length = at - this.#at;
+    const bytes = this.#bytes;
+    let end = at;
+    this.#textStart = this.#at;
     for (this.#at = at; bytes[this.#at] !== QUOTE;) {
       const byte = bytes[this.#at];
       if (byte === 0) return this.#fail("unexpected end of string");
       if (byte !== BACKSLASH) {
-        text[length++] = byte;
+        bytes[end++] = byte;
         this.#at++;
         continue;
       }
@@ -214,16 +225,16 @@ export class JsonParser {
         const character = this.#unicode();
         if (character === null) return this.#fail("invalid unicode escape code");
         const encoded = encoder.encode(character);
-        text.set(encoded, length);
-        length += encoded.length;
+        bytes.set(encoded, end);
+        end += encoded.length;
       } else if (ESCAPED[letter] === undefined) return this.#fail("invalid escape code");
       else {
-        text[length++] = ESCAPED[letter];
+        bytes[end++] = ESCAPED[letter];
         this.#at += 2;
       }
     }
     this.#at++;
-    this.#text = text.subarray(0, length);
+    this.#textEnd = end;
     return "T_STRING";
   }
 
