@@ -2,6 +2,7 @@
 // starts nothing.
 import { median, pairedRatio } from "./statistics.ts";
 import type { Metric, Sample } from "./workload.ts";
+import { SCENARIOS } from "./scenarios.ts";
 
 /**
  * One demand. `against` compares with that server, `beside` with another workload of the same one,
@@ -24,6 +25,8 @@ export interface Bar {
 }
 
 const KIB = 1024;
+/** In `against`: whichever of these has the lower figure in each run. */
+const BEST = "best", BEST_OF = ["redis", "valkey"];
 
 function toRedis(
   group: string,
@@ -33,6 +36,13 @@ function toRedis(
   bound: { atMost: number } | { atLeast: number },
 ): Bar {
   return { group, workload, text, anyOf: [{ metric, against: "redis", ...bound }] };
+}
+
+function toBest(group: string, workload: string, metric: Metric, atMost?: number): Bar[] {
+  const text = `${metric} to the better of Redis and Valkey`;
+  return atMost === undefined
+    ? []
+    : [{ group, workload, text, anyOf: [{ metric, against: BEST, atMost }] }];
 }
 
 function plain(group: string, workload: string, text: string, metric: Metric, atMost: number): Bar {
@@ -50,26 +60,18 @@ function toOlder(command: string, older: string, atMost: number): Bar {
 }
 
 export const BARS: readonly Bar[] = [
-  toRedis("pipeline", "pipeline get", "CPU per GET to Redis's", "cpuUsPerOp", { atMost: 0.7 }),
-  toRedis("pipeline", "pipeline set", "CPU per SET to Redis's", "cpuUsPerOp", { atMost: 0.65 }),
-  ...["get", "set"].flatMap((command) => {
-    const workload = `nopipe ${command}`;
-    const name = command.toUpperCase();
-    return [
-      toRedis("nopipe", workload, `CPU per ${name} to Redis's`, "cpuUsPerOp", { atMost: 1.05 }),
-      toRedis("nopipe", workload, `${name} throughput to Redis's`, "throughputPerS", {
-        atLeast: 1,
-      }),
-      toRedis("nopipe", workload, `${name} p99 to Redis's`, "latencyUsP99", { atMost: 1.1 }),
-    ];
-  }),
+  ...SCENARIOS.flatMap(({ name, cpuTarget, p99Target }) => [
+    ...toBest("headline", name, "cpuUsPerOp", cpuTarget),
+    ...toBest("headline", name, "latencyUsP99", p99Target),
+  ]),
+  ...toBest("lifecycle", "restart", "restartMs", 1.3),
+  plain("lifecycle", "flush", "RSS above the empty server's, bytes", "keptBytes", 40e6),
   toRedis("two_workers", "two_workers get", "GET throughput to Redis's", "throughputPerS", {
     atLeast: 1.4,
   }),
   toRedis("two_workers", "two_workers set", "SET throughput to Redis's", "throughputPerS", {
     atLeast: 1.4,
   }),
-  toRedis("mget", "mget", "CPU per MGET to Redis's", "cpuUsPerOp", { atMost: 0.6 }),
   toRedis("memory", "memory", "memory per key to Redis's", "bytesPerKey", { atMost: 0.75 }),
   plain("memory", "memory", "empty server, bytes", "emptyRssBytes", 120 * KIB * KIB),
   plain("memory", "memory", "refilled growth to fresh growth", "refillGrowthRatio", 1.25),
@@ -154,11 +156,11 @@ export function figuresByRun(
   workload: string,
   metric: Metric,
 ): Map<number, number> {
-  const figures = new Map<number, number>();
+  const figures = new Map<number, number>(), servers = server === BEST ? BEST_OF : [server];
   for (const sample of samples) {
     const figure = sample.figures[metric];
-    if (sample.server === server && sample.workload === workload && figure !== undefined) {
-      figures.set(sample.run, figure);
+    if (servers.includes(sample.server) && sample.workload === workload && figure !== undefined) {
+      figures.set(sample.run, Math.min(figure, figures.get(sample.run) ?? Infinity));
     }
   }
   return figures;

@@ -17,6 +17,8 @@ const PROJECT_DIR = fileURLToPath(new URL("../..", import.meta.url));
 interface Options {
   readonly only?: string;
   readonly peers?: string;
+  readonly scenarios?: string;
+  readonly io?: string;
   readonly runs?: number;
   readonly seconds?: number;
   readonly mayflyDir: string[];
@@ -52,6 +54,8 @@ function parseOptions(): Options {
       "--peers <servers>",
       "comma-separated: mayfly, redis, valkey, memcached (default: all installed)",
     )
+    .option("--scenarios <names>", "comma-separated: only these of the group headline")
+    .option("--io <backends>", "comma-separated: also run mayfly with these I/O back ends")
     .option("--runs <count>", "alternating runs (default: 5)", count)
     .option("--seconds <seconds>", "length of one measurement (default: 3)", positive)
     .option(
@@ -88,6 +92,7 @@ async function runBench(options: Options, scratchDir: string): Promise<number> {
   const found = await findPeers(
     wanted === undefined || wanted.includes("mayfly") ? dirs : [],
     scratchDir,
+    options.io?.split(","),
   );
   const peers = found.filter(({ name }) =>
     wanted === undefined || name.startsWith("mayfly") || wanted.includes(name)
@@ -103,6 +108,7 @@ async function runBench(options: Options, scratchDir: string): Promise<number> {
   const bench: Bench = {
     sizes,
     peers,
+    scenarios: options.scenarios?.split(","),
     record: (sample) => samples.push(sample),
     fail: (server, workload, error) => {
       const text = error instanceof Error ? error.message : String(error);
@@ -121,7 +127,8 @@ async function runBench(options: Options, scratchDir: string): Promise<number> {
   }
   const judgements: Judgement[] = options.toy ? [] : peers
     .filter(({ name }) => name.startsWith("mayfly"))
-    .flatMap(({ name }) => judge(samples, name, groups.map((group) => group.name)));
+    .flatMap(({ name }) => judge(samples, name, groups.map((group) => group.name)))
+    .filter(({ verdict }) => options.scenarios === undefined || verdict !== "missing");
   const report: Report = {
     startedAt,
     durationS: (performance.now() - startMs) / 1000,

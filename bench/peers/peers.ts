@@ -1,17 +1,28 @@
 // How each server of the comparison is found, started and asked for its version; knows no workload.
+import { existsSync } from "node:fs";
 import { type Child, runChild, startChild } from "./children.ts";
 import type { Protocol } from "./requests.ts";
-import { serveTaskArguments } from "../../tools/serve_task.ts";
+import { serveTaskArguments, SOURCE_ENTRY } from "../../tools/serve_task.ts";
 
 /** What a workload may ask of a server beyond the defaults. */
 export interface StartOptions {
   readonly workers: number;
   readonly clientsMax?: number;
   readonly valueBytesMax?: number;
+  /** Turns persistence on. `snapshot` leaves the AOF of Redis off, so that it restarts from its RDB file. */
+  readonly fsync?: "everysec" | "always" | "snapshot";
+  /** Servers that are started with the same name share their data directory. Default: a new one. */
+  readonly dataName?: string;
+}
+
+interface MayflyVariant {
+  readonly io?: string;
+  /** Runs from source, and writes the symbol map that `perf` reads. */
+  readonly isProfiled?: boolean;
 }
 
 export interface Peer {
-  /** `mayfly`, `redis`, `valkey`, `memcached`; a second mayfly checkout is `mayfly-2`. */
+  /** `mayfly`, `redis`, `valkey`, `memcached`; a second checkout is `mayfly-2`, another back end `mayfly-epoll`. */
   readonly name: string;
   readonly protocol: Protocol;
   readonly version: string;
@@ -26,7 +37,8 @@ export interface RunningServer {
 }
 
 const START_MS_MAX = 20_000;
-const PROBE_GAP_MS = 50;
+const PROBE_GAP_MS = 10;
+const BUNDLE_SECONDS_MAX = 180;
 const VERSION_SECONDS_MAX = 10;
 // Below the range that the kernel draws clients' ports from, so that ten thousand clients cannot
 // take one.
@@ -58,10 +70,16 @@ export function freePort(): number {
 export async function findPeers(
   mayflyDirs: readonly string[],
   scratchDir: string,
+  otherBackends: readonly string[] = [],
 ): Promise<Peer[]> {
   const peers: Peer[] = [];
   for (const [i, dir] of mayflyDirs.entries()) {
-    peers.push(await mayflyPeer(i === 0 ? "mayfly" : `mayfly-${i + 1}`, Deno.realPathSync(dir)));
+    peers.push(
+      await mayflyPeer(i === 0 ? "mayfly" : `mayfly-${i + 1}`, Deno.realPathSync(dir), scratchDir),
+    );
+    for (const io of i === 0 ? otherBackends : []) {
+      peers.push(await mayflyPeer(`mayfly-${io}`, Deno.realPathSync(dir), scratchDir, { io }));
+    }
   }
   for (const name of ["redis", "valkey"]) {
     const version = await versionOf(`${name}-server`);
@@ -83,14 +101,39 @@ async function versionOf(command: string): Promise<string | null> {
   }
 }
 
-async function mayflyPeer(name: string, dir: string): Promise<Peer> {
-  const args = serveTaskArguments(Deno.readTextFileSync(`${dir}/deno.json`));
+function dataDirOf(scratchDir: string, { dataName = crypto.randomUUID() }: StartOptions): string {
+  Deno.mkdirSync(`${scratchDir}/${dataName}`, { recursive: true });
+  return `${scratchDir}/${dataName}`;
+}
+
+/** The bundle that `deno task serve` would run. Release 0.1.0 has none. */
+async function entryOf(dir: string): Promise<string> {
+  const script = `${dir}/tools/server_entry.ts`;
+  if (!existsSync(script)) return SOURCE_ENTRY;
+  return (await runChild(Deno.execPath(), ["run", "-A", script], BUNDLE_SECONDS_MAX)).trim();
+}
+
+export async function mayflyPeer(
+  name: string,
+  dir: string,
+  scratchDir: string,
+  { io, isProfiled = false }: MayflyVariant = {},
+): Promise<Peer> {
+  const entry = isProfiled ? SOURCE_ENTRY : await entryOf(dir);
+  const args = serveTaskArguments(Deno.readTextFileSync(`${dir}/deno.json`))
+    .map((word) => word === SOURCE_ENTRY ? entry : word)
+    .map((word) =>
+      isProfiled && word.startsWith("--v8-flags") ? `${word},--perf-basic-prof` : word
+    );
   const peer: Peer = {
     name,
     protocol: "resp",
     version: await gitVersion(dir),
     start: async (options) => {
-      const flags = ["--persistence", "off", "--workers", `${options.workers}`];
+      const flags = ["--workers", `${options.workers}`, ...io === undefined ? [] : ["--io", io]];
+      if (options.fsync === undefined) flags.push("--persistence", "off");
+      else flags.push("--data-dir", dataDirOf(scratchDir, options));
+      if (options.fsync === "always") flags.push("--fsync", "always");
       if (options.clientsMax !== undefined) flags.push("--max-clients", `${options.clientsMax}`);
       if (options.valueBytesMax !== undefined) {
         flags.push("--max-value-bytes", `${options.valueBytesMax}`);
@@ -133,10 +176,10 @@ function redisPeer(name: string, version: string, scratchDir: string): Peer {
         "127.0.0.1",
         "--save",
         "",
-        "--appendonly",
-        "no",
       ];
-      flags.push("--dir", scratchDir, "--daemonize", "no");
+      const { fsync = "snapshot" } = options;
+      if (fsync !== "snapshot") flags.push("--appendonly", "yes", "--appendfsync", fsync);
+      flags.push("--dir", dataDirOf(scratchDir, options), "--io-threads", `${options.workers}`);
       if (options.clientsMax !== undefined) flags.push("--maxclients", `${options.clientsMax}`);
       return await running(peer, port, startChild(`${name}-server`, flags));
     },

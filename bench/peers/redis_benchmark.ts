@@ -14,6 +14,8 @@ export interface RedisBenchmarkSpec {
   readonly command: "get" | "set" | readonly string[];
   /** One more argument, of this length: the system takes none above 128 KiB on a command line. */
   readonly lastArgumentBytes?: number;
+  /** Opens a connection for each request. */
+  readonly reconnects?: boolean;
 }
 
 export interface RedisBenchmarkResult {
@@ -79,6 +81,7 @@ export async function runRedisBenchmark(
   args.push("-c", `${spec.clients}`, "-P", `${spec.pipeline}`, "-n", `${spec.operations}`);
   args.push("-r", `${spec.keyCount}`);
   if (spec.valueBytes !== undefined) args.push("-d", `${spec.valueBytes}`);
+  if (spec.reconnects === true) args.push("-k", "0");
   if (spec.lastArgumentBytes !== undefined) args.push("-x");
   if (typeof spec.command === "string") args.push("-t", spec.command);
   else args.push(...spec.command);

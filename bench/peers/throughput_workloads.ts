@@ -65,6 +65,14 @@ const GROUPS: readonly ThroughputGroup[] = [
     keys: "keys",
   },
   {
+    name: "two_workers_nopipe",
+    summary: "GET and SET, one request at a time, two workers",
+    workers: 2,
+    pipeline: 1,
+    commands: ["get", "set"],
+    keys: "keys",
+  },
+  {
     name: "mget",
     summary: "MGET of 100 random keys out of a million, one worker",
     workers: 1,

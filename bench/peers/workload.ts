@@ -19,6 +19,9 @@ export type Metric =
   | "p99RatioToAlone"
   | "p99UsAboveAlone"
   | "expiredWithinMs"
+  | "gigabytesPerS"
+  | "restartMs"
+  | "keptBytes"
   | "largeRoundTripsPerS";
 
 /** The figures of one workload on one server in one alternation (`run` counts from 1). */
@@ -55,6 +58,8 @@ export interface Sizes {
 export interface Bench {
   readonly sizes: Sizes;
   readonly peers: readonly Peer[];
+  /** Names of the headline scenarios to run; absent: all. */
+  readonly scenarios?: readonly string[] | undefined;
   record(sample: Sample): void;
   /** A server that failed or replied wrongly; its group goes on with the others. */
   fail(server: string, workload: string, error: unknown): void;

@@ -3,6 +3,7 @@ import { COLLECTION_GROUP, COLLECTION_MEMORY_GROUP } from "./collection_workload
 import { CONNECTION_GROUP } from "./connection_workload.ts";
 import { EXPIRY_GROUP } from "./expiry_workload.ts";
 import { HASH_GROUP } from "./hash_workload.ts";
+import { HEADLINE_GROUP, LIFECYCLE_GROUP } from "./headline_workload.ts";
 import { INFERENCE_GROUP } from "./inference_workload.ts";
 import { LARGE_GROUP } from "./large_workload.ts";
 import { MEMORY_GROUP } from "./memory_workload.ts";
@@ -14,6 +15,8 @@ import { TRACKING_GROUP } from "./tracking_workload.ts";
 import type { Sizes, WorkloadGroup } from "./workload.ts";
 
 export const WORKLOAD_GROUPS: readonly WorkloadGroup[] = [
+  HEADLINE_GROUP,
+  LIFECYCLE_GROUP,
   ...THROUGHPUT_GROUPS,
   HASH_GROUP,
   MEMORY_GROUP,

@@ -271,13 +271,14 @@ Deno.test("wrongReplies() accepts only a value or an allowed miss for every key"
 
 Deno.test("judge() meets, misses and lacks a bar by the paired figures", () => {
   const samples = [1, 2, 3].flatMap((run) => [
-    sample(run, "mayfly", "pipeline get", { cpuUsPerOp: 0.7 * run }),
-    sample(run, "redis", "pipeline get", { cpuUsPerOp: run }),
-    sample(run, "mayfly", "pipeline set", { cpuUsPerOp: 0.66 * run }),
-    sample(run, "redis", "pipeline set", { cpuUsPerOp: run }),
+    sample(run, "mayfly", "get", { cpuUsPerOp: 0.85 * run }),
+    sample(run, "redis", "get", { cpuUsPerOp: run }),
+    sample(run, "mayfly", "set", { cpuUsPerOp: 0.85 * run }),
+    sample(run, "redis", "set", { cpuUsPerOp: run }),
+    sample(run, "valkey", "set", { cpuUsPerOp: 0.9 * run }),
   ]);
   const verdicts = (server: string) =>
-    judge(samples, server, ["pipeline"]).map(({ verdict }) => verdict);
+    judge(samples, server, ["headline"]).slice(0, 2).map(({ verdict }) => verdict);
   assert.deepEqual(verdicts("mayfly"), ["met", "missed"]);
   assert.deepEqual(verdicts("mayfly-2"), ["missing", "missing"]);
 });
@@ -329,13 +330,13 @@ Deno.test("BARS name only groups that exist", () => {
 
 Deno.test("barTable() shows bound, figure and verdict of a missed bar", () => {
   const samples = [
-    sample(1, "mayfly", "mget", { cpuUsPerOp: 9 }),
-    sample(1, "redis", "mget", { cpuUsPerOp: 10 }),
+    sample(1, "mayfly", "get", { cpuUsPerOp: 12 }),
+    sample(1, "redis", "get", { cpuUsPerOp: 10 }),
   ];
-  const judgements = judge(samples, "mayfly", ["mget"]);
-  assert.equal(boundText(judgements[0].bar), "≤ 0.6");
+  const judgements = judge(samples, "mayfly", ["headline"]);
+  assert.equal(boundText(judgements[0].bar), "≤ 0.9");
   const row = barTable(judgements).split("\n")[2];
-  assert.match(row, /^\| mget +\| mayfly +\| .*≤ 0\.6 +\| 0\.90 +\| missed +\|$/);
+  assert.match(row, /^\| get +\| mayfly +\| .*≤ 0\.9 +\| 1\.20 +\| missed +\|$/);
 });
 
 Deno.test("groupTable() shows medians, ratios and only the columns that somebody filled", () => {
