@@ -33,12 +33,15 @@ import { DirectoryDisk, logBytesOf } from "./wal/disk/disk.ts";
 import { ASK_STOP } from "./wal/log_board.ts";
 import { recover } from "./wal/recovery/recovery.ts";
 import { Ring } from "./wal/ring.ts";
+import { bindLibc } from "./runtime/libc.ts";
 
 interface WorkerScope {
   onmessage: ((event: MessageEvent<MessageToKeeper>) => void) | null;
   postMessage(message: MessageFromLog): void;
 }
 const scope = self as unknown as WorkerScope;
+// For waking the workers' event loops.
+bindLibc();
 const POLL_MS = 20;
 /** `.ts` in the source tree, `.js` in the npm package. */
 const EXTENSION = import.meta.url.slice(import.meta.url.lastIndexOf("."));

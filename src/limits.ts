@@ -75,9 +75,8 @@ export const REQUEST_OVERHEAD_BYTES_MAX = 1_048_576;
  * can gather it for less.
  */
 export const OUT_OF_LINE_BYTES_MIN = 65_536;
-/** One write out of a large value, and one read into it: the loop serves others in between. */
+/** One write out of a large value through the runtime, which serves others in between. */
 export const LARGE_PIECE_BYTES = 262_144;
-export const RECEIVED_PIECE_BYTES = 1_048_576;
 /** Redis's limits: arguments of one request, and an inline request. */
 export const ARGUMENTS_MAX = 1_048_576;
 export const INLINE_BYTES_MAX = 65_536;
@@ -94,7 +93,7 @@ export const REPLIES_GATHERED_BYTES = 262_144;
 export const LARGE_CHUNKS_KEPT_MAX = 64;
 /** Of these, and of read buffers for long requests, a worker keeps so many where values are copied the quickest way. */
 export const LARGE_CHUNKS_NEAR = 8;
-export const READ_BUFFERS_NEAR = 8;
+export const READ_BUFFERS_NEAR = 16;
 /** Parts of the largest values up to here are copied into the replies: pinning and writes of their own cost more. */
 export const COPIED_RANGE_BYTES_MAX = 131_072;
 /** Not copied any more where a client has this much waiting. */
@@ -332,6 +331,16 @@ export const KEYS_TIMED_ALONE = 9;
  * have their turn before the rest of the batch: a pipeline of KEYS was half a minute in which the worker counted as dead.
  */
 export const BATCH_TURN_MS = 10;
+/** How long one client, or background work, may run before a worker's other clients get a turn. */
+export const TURN_MS_MAX = 0.5;
+/** The longest that the native event loop keeps the runtime waiting for work of which it was not told. */
+export const SLICE_MS_MAX = 100;
+/** Operations per submission to io_uring, and events per `epoll_wait()`. More take further system calls. */
+export const URING_ENTRIES = 512;
+export const EPOLL_EVENTS_MAX = 256;
+/** Buffers and bytes of one vectored read or write. A value of 1 MiB fits with its header. */
+export const VECTOR_BUFFERS_MAX = 64;
+export const VECTOR_BYTES_MAX = 1_114_112;
 /** Replies of clients that are served together go out together, or once so many bytes of them are there. */
 export const SEND_ROUND_BYTES_MAX = 65_536;
 /** Writes between two turns of the event loop: the runtime puts off more than 128 operations, reads among them. */

@@ -59,6 +59,7 @@ import { acceptsHttpAndTls, acceptsTcp } from "./runtime/shared_port.ts";
 import { VERSION } from "./version.ts";
 import { stopOnSignals } from "./process/stop_signals.ts";
 import { EXIT_BROKEN_INVARIANT, EXIT_ENVIRONMENT, Supervisor } from "./process/supervisor.ts";
+import { revokeFfi } from "./runtime/libc.ts";
 
 const EXIT_USAGE = 2;
 /** Threads' entries are beside this one: `.ts` in the source, `.js` in the npm package. */
@@ -148,7 +149,11 @@ async function serve(): Promise<void> {
     end: Deno.exit,
     waitsForLoad: ring !== null,
     beforeEnd: () => log?.stop() ?? Promise.resolve(true),
-    onListening: () => claims.release(),
+    onListening: () => {
+      claims.release();
+      // The cluster thread may not have bound the C library yet.
+      if (clusterMemory === null) revokeFfi();
+    },
     onCheck: clients.look,
     ...ring === null ? {} : {
       snapshot: () => log?.snapshot() ?? Promise.resolve("starting"),
@@ -185,6 +190,7 @@ async function serve(): Promise<void> {
     });
   }
   await supervisor.start();
+  revokeFfi();
   logger.info(readyLine(config));
   if (config.listensBeyondLoopback && config.requirepass === "" && config.userFile === null) {
     logger.warning(
@@ -385,6 +391,7 @@ addEventListener("error", (event) => {
 
 /** Client tools of the executable, which end by themselves. */
 async function runClientTool(): Promise<void> {
+  revokeFfi();
   const { HELP_COLUMNS, runTool }: typeof Tools = await import(
     "./cli/tools.ts" as string
   );

@@ -33,14 +33,14 @@ import { ReplyGate } from "./server/reply_gate.ts";
 import type { NodeLink } from "./cluster/routing/node_link.ts";
 import { createTlsPorts, openPlainPorts } from "./server/worker_ports.ts";
 import type * as WorkerLog from "./persistence/worker_log.ts";
-import { LoopTurns } from "./server/loop_turns.ts";
+import { LoopTurns, type Turns } from "./server/loop_turns.ts";
 import { clientsAllowed } from "./process/open_files.ts";
 import { TcpServer } from "./server/tcp/tcp_server.ts";
 import type { Sessions } from "./session.ts";
 import { Searches } from "./search/searches.ts";
 import { ClusterBoard, SharedLease } from "./process/cluster_board.ts";
 import { ProcessState, Settings } from "./config/settings.ts";
-import { setCounting, Store, type StoreMemory, whileWaiting } from "./store/store.ts";
+import { PageRelease, setCounting, Store, type StoreMemory, whileWaiting } from "./store/store.ts";
 import { failureText, tellFailures } from "./process/thread_failure.ts";
 import { Ticker } from "./process/ticker.ts";
 import type {
@@ -48,6 +48,11 @@ import type {
   MessageToWorker,
   StartMessage,
 } from "./process/worker_messages.ts";
+import { type Backend, openBackend } from "./runtime/io/backend.ts";
+import { ClientBalancer } from "./server/tcp/client_balancer.ts";
+import { awaitInRuntime } from "./runtime/runtime_work.ts";
+import { bindLibc, libc } from "./runtime/libc.ts";
+import { MemoryAdvice } from "./runtime/memory_advice.ts";
 
 const HEARTBEAT_MS = 1000;
 /**
@@ -92,7 +97,17 @@ function receive(message: Exclude<MessageToWorker, StartMessage>): void {
 
 async function start(message: StartMessage): Promise<void> {
   const { config, workerIndex } = message;
-  const parts = openParts(message), { store, settings, metrics, clock, turns } = parts;
+  // Also for `--io runtime`, which still releases memory.
+  bindLibc();
+  const io = openBackend(config.ioBackend);
+  if (config.ioBackend !== "auto" && config.ioBackend !== io.name) {
+    return refuse(`--io ${config.ioBackend} is not available: ${io.reasons.join("; ")}`);
+  }
+  const parts = openParts(message, io), { store, settings, metrics, clock, turns } = parts;
+  if (workerIndex === 0) {
+    const reasons = io.reasons.length === 0 ? "" : ` (${io.reasons.join("; ")})`;
+    parts.logger.info(`I/O back end: ${io.name}${reasons}`);
+  }
   bus = parts.bus;
   const log = await openLog(message, parts);
   const trouble = parts.users.renew();
@@ -111,8 +126,8 @@ async function start(message: StartMessage): Promise<void> {
   stop = async () => {
     tls?.close();
     // The bus stays: other workers may still wait for this one's answers.
-    await Promise.all([tcp.stop(), http.stop()]);
-    turns.close();
+    await awaitInRuntime(Promise.all([tcp.stop(), http.stop()]));
+    if (turns instanceof LoopTurns) turns.close();
     log.recorder?.close();
     endChores();
   };
@@ -140,13 +155,13 @@ function refuse(error: string): void {
 
 /** What all else is made of: the shared memories as this thread sees them, its clients, its turns and its log lines. */
 type Parts = ReturnType<typeof openParts>;
-function openParts(message: StartMessage) {
+function openParts(message: StartMessage, io: Backend) {
   const { workerIndex } = message;
   const settings = new Settings(message.settingsMemory);
   const memory = message.storeMemory as StoreMemory, store = new Store(memory);
   const signOfLife = () => settings.beat(workerIndex);
   whileWaiting(signOfLife);
-  const clock = new Clock(memory.clock), turns = new LoopTurns();
+  const clock = new Clock(memory.clock), turns: Turns = io.loop ?? new LoopTurns();
   const metricsMemory = message.metricsMemory as MetricsMemory;
   const metrics = new WorkerMetrics(metricsMemory, workerIndex);
   const sessions: Sessions = new Map();
@@ -157,6 +172,7 @@ function openParts(message: StartMessage) {
     () => turns.wait(),
   );
   return {
+    io,
     settings,
     store,
     signOfLife,
@@ -185,7 +201,7 @@ function openParts(message: StartMessage) {
 
 /** This worker's part in the log on disk, or in that of a group. */
 type Log = Awaited<ReturnType<typeof openLog>>;
-async function openLog(message: StartMessage, { settings, store }: Parts) {
+async function openLog(message: StartMessage, { settings, store, io }: Parts) {
   const { config, workerIndex, ringMemory, clusterMemory } = message;
   const cluster = clusterMemory === null ? null : new ClusterBoard(clusterMemory);
   const lease = cluster === null ? null : new SharedLease(cluster);
@@ -203,7 +219,14 @@ async function openLog(message: StartMessage, { settings, store }: Parts) {
     lease,
     ...own,
     createGate: () =>
-      new ReplyGate(ring, () => own.recorder.published, own.inPlace, lease, usualLevel(config)),
+      new ReplyGate(
+        ring,
+        () => own.recorder.published,
+        own.inPlace,
+        lease,
+        usualLevel(config),
+        io.loop && (() => io.loop!.wait()),
+      ),
     helpLoading: () => {
       if (onDisk !== null) parts.takeLoadTurns(onDisk, store, config, settings);
     },
@@ -270,6 +293,7 @@ function createServices(
     runId: message.runId,
     processId,
     systemName: systemName(),
+    ioBackend: parts.io.name,
     residentBytes,
     signOfLife: parts.signOfLife,
     log: (level, text) => parts.logger[level](text),
@@ -312,8 +336,8 @@ function createSweeper(parts: Parts, services: Services): ExpirySweeper {
 
 /** The servers of TCP and HTTP, which listen nowhere yet. */
 function createServers(
-  { config, clientPlaces }: StartMessage,
-  { settings, metrics, turns, logger, sessions, users }: Parts,
+  { config, clientPlaces, workerIndex }: StartMessage,
+  { settings, metrics, turns, logger, sessions, users, io, bus }: Parts,
   services: Services,
   log: Log,
   engine: Engine,
@@ -331,6 +355,8 @@ function createServers(
     gate: log.createGate(),
     chore: sweeper,
     turns,
+    loop: io.loop,
+    balancer: new ClientBalancer(settings, bus, workerIndex),
     lingeringMax: clientPlaces.lingeringMax,
     log: (level, text, client) => logger[level](text, client === "" ? {} : { client }),
     // Others than HTTP's have a limit that leaves files for all.
@@ -382,6 +408,10 @@ function startChores(
     activity: () => allMetrics.counter("commands") + store.account.usedBytes,
     onTurn: (ms) => latencyEvents.note("eviction-cycle", ms, clock.nowMs()),
   }));
+  if (workerIndex === 0 && libc !== null) {
+    const release = new PageRelease(store.shards, new MemoryAdvice(libc));
+    ticker.repeat(() => release.run());
+  }
   const endSampling = workerIndex === 0
     ? startSampling(services, store, () => clock.nowMs())
     : null;

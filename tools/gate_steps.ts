@@ -38,6 +38,20 @@ const PUBLIC_RUNTIME_ENV = { MAYFLY_PUBLIC_RUNTIME: "yes" };
 export const PUBLIC_RUNTIME_TESTS = ["http", "protocol", "last_reply", "large_value"]
   .map((name) => `tests/e2e/${name}_test.ts`);
 
+/** The TCP tests run on the back end that the server chooses, which is io_uring where that works, and on these. */
+const OTHER_BACKENDS = Deno.build.os === "linux" ? ["epoll", "runtime"] : [];
+export const BACKEND_TESTS = [
+  "connections",
+  "ending",
+  "fair_turns",
+  "large_value",
+  "last_reply",
+  "protocol",
+  "reply_order",
+  "slow_reader",
+  "waiting_clients",
+].map((name) => `tests/e2e/${name}_test.ts`);
+
 /** The simulations with real threads run a second time with the memory barriers of arm64. */
 const BARRIERS_ENV = { MAYFLY_TEST_PLATFORM: `${Deno.build.os}-aarch64` };
 const BARRIER_TESTS = [
@@ -92,6 +106,7 @@ export function gateSteps(selection: Selection, files: readonly TestFile[]): Ste
     // Slow files first, so that no core is idle at the end.
     .sort((a, b) => SUITES.indexOf(b.suite) - SUITES.indexOf(a.suite));
   const tests = selected.flatMap((file) => testSteps(file.path, title ?? titlesOf(file, suites)));
+  if (suites.includes("long")) tests.unshift(...backendSteps(files, selection));
   if (paths.length > 0 || title !== undefined) return tests;
   return [...suites.includes("quick") ? CHECKS : [], ...tests, ...mode === "ok" ? BENCHMARKS : []];
 }
@@ -101,6 +116,19 @@ function titlesOf(file: TestFile, suites: readonly Suite[]): string | undefined 
   if (!file.hasLongTests) return undefined;
   if (!suites.includes(file.suite)) return LONG_TITLES;
   return suites.includes("long") ? undefined : OTHER_TITLES;
+}
+
+function backendSteps(files: readonly TestFile[], { paths, title }: Selection): Step[] {
+  return files.map(({ path }) => path)
+    .filter((path) => BACKEND_TESTS.includes(path))
+    .filter((path) => paths.length === 0 || paths.some((part) => path.includes(part)))
+    .flatMap((path) => {
+      const [step] = testSteps(path, title);
+      // The run with the public runtime covers that back end.
+      return OTHER_BACKENDS
+        .filter((io) => io !== "runtime" || !PUBLIC_RUNTIME_TESTS.includes(path))
+        .map((io) => ({ ...step, name: `${path} (--io ${io})`, env: { MAYFLY_IO: io } }));
+    });
 }
 
 function testSteps(path: string, title: string | undefined): Step[] {

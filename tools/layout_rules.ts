@@ -120,7 +120,8 @@ const ROOT_LEAVES: readonly string[] = ["limits.ts", "clock.ts", "session.ts", "
   .map((name) => `src/${name}`);
 
 /** Platform differences, which every file may import, the root's leaves included. */
-const PORTABILITY: readonly string[] = ["src/runtime/platform.ts", "src/runtime/seqlock.ts"];
+const PORTABILITY: readonly string[] = ["platform.ts", "seqlock.ts", "runtime_work.ts"]
+  .map((name) => `src/runtime/${name}`);
 
 /**
  * Seams of `protocol` and `wal` that the engine, the commands and telemetry speak through: interfaces, and the ring

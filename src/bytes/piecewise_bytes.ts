@@ -1,5 +1,6 @@
 // Bytes that are in shared memory in several pieces, copied in and out; knows neither pages nor who owns them.
 import { copyFromShared, copyIn, copyOut, copyToShared } from "./shared_copy.ts";
+import { VECTOR_BUFFERS_MAX } from "../limits.ts";
 
 export interface PiecewiseBytes {
   /** The longest contiguous piece at `offset` below the length, at most `bytesMax` bytes; never empty. */
@@ -127,6 +128,21 @@ export function piecesOf(from: PiecewiseBytes, offset: number, end: number): Uin
     at += piece.length;
   }
   return pieces;
+}
+
+/** Appends the pieces of `[offset, end)` to a vector, as far as it has room. Returns the offset reached. */
+export function gatherPieces(
+  from: PiecewiseBytes,
+  offset: number,
+  end: number,
+  vector: Uint8Array[],
+): number {
+  while (offset < end && vector.length < VECTOR_BUFFERS_MAX) {
+    const piece = from.piece(offset, end - offset);
+    vector.push(piece);
+    offset += piece.length;
+  }
+  return offset;
 }
 
 /** Copies of all parts, one behind the other. */

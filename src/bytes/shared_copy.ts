@@ -7,7 +7,7 @@ import { SHARED_COPY_CODE } from "./shared_copy_code.ts";
 
 const WASM_PAGE_BYTES = 65_536;
 /** A thread's own memory: the buffers between which and shared memory most is copied. It is touched as they are used. */
-const OWN_BYTES = 160 * WASM_PAGE_BYTES;
+const OWN_BYTES = 200 * WASM_PAGE_BYTES;
 /** The longest memory that the runtime makes: 16 GiB. */
 const SHARED_PAGES_MAX = 262_144;
 const STEP_BYTES = 16_384;

@@ -43,6 +43,8 @@ export interface Services extends ServerFacts {
   readonly processId: number;
   /** Operating system and architecture. */
   readonly systemName: string;
+  /** `uring`, `epoll` or `runtime`. */
+  readonly ioBackend: string;
   /** Writes a line into the server's log. */
   log(level: "debug" | "info" | "warning" | "error", text: string): void;
   /** Ends the process because an invariant is broken. This worker runs nothing more. */

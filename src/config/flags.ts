@@ -180,6 +180,13 @@ export const FLAGS = {
     fallback: "256mb",
     help: "requests and unread replies that may wait for one client",
   },
+  io: {
+    ...oneOf(["auto", "uring", "epoll", "runtime"], "<backend>"),
+    field: "ioBackend",
+    group: "Network",
+    fallback: "auto",
+    help: "I/O back end for plain TCP and Unix sockets; auto takes the first that works",
+  },
   "inline-reply": {
     ...oneOf(["auto", "resp", "text"], "<format>"),
     field: "inlineReply",

@@ -30,7 +30,7 @@ const WIDE_SETTINGS = LIVE_SETTINGS.filter(({ live }) => live.isWide);
 //   a line         int32 database version, then the table of databases, one byte by number; int32 whether
 //                  expired entries are removed in the background, whether a pause is for writes only,
 //                  float64 when it ends
-//   from the next  int32 heartbeat of worker 0, of worker 1, ...
+//   from the next  per worker: int32 heartbeat, int32 connections + 1 (0 while it takes none from others)
 //   at the end     int64 settings of Redis without effect here
 //
 // The float64 cells hold whole numbers and are read and written by plain, aligned, 8-byte moves,
@@ -68,7 +68,7 @@ export const LOG_LINES_PENDING_MAX = 10_000;
 /** Shared memory for `workerCount` workers, holding what `config` says, in the state STARTING. */
 export function createSettingsMemory(config: Config): SharedArrayBuffer {
   const memory = new SharedArrayBuffer(
-    HEARTBEATS_BYTES_AT + inLines(4 * config.workerCount) + 8 * REMEMBERED_START.length,
+    HEARTBEATS_BYTES_AT + inLines(8 * config.workerCount) + 8 * REMEMBERED_START.length,
   );
   const settings = new Settings(memory);
   REMEMBERED_START.forEach((value, index) => settings.remember(index, value));
@@ -287,11 +287,26 @@ export class Settings {
    * machine looks like a dead worker. The count may wrap.
    */
   beat(workerIndex: number): void {
-    Atomics.add(this.#int32, HEARTBEATS + workerIndex, 1);
+    Atomics.add(this.#int32, HEARTBEATS + 2 * workerIndex, 1);
   }
 
   heartbeat(workerIndex: number): number {
-    return Atomics.load(this.#int32, HEARTBEATS + workerIndex);
+    return Atomics.load(this.#int32, HEARTBEATS + 2 * workerIndex);
+  }
+
+  /** From now on other workers may pass connections to this one. */
+  joinBalancing(workerIndex: number): void {
+    this.addWorkerClients(workerIndex, 1);
+  }
+
+  addWorkerClients(workerIndex: number, change: number): void {
+    Atomics.add(this.#int32, HEARTBEATS + 2 * workerIndex + 1, change);
+  }
+
+  /** A worker's connections, including those on their way to it. Infinity before `joinBalancing()`. */
+  workerClients(workerIndex: number): number {
+    const stored = Atomics.load(this.#int32, HEARTBEATS + 2 * workerIndex + 1);
+    return stored === 0 ? Infinity : stored - 1;
   }
 }
 

@@ -28,6 +28,7 @@ import { writeShared } from "./shared_bytes.ts";
 import { encodeParts, PART_BYTES, PARTS_HEAD_BYTES } from "./ring_parts.ts";
 import type { BlockSink } from "./pinned_element.ts";
 import { createEncoders } from "./value_codecs.ts";
+import { awaitInRuntime } from "../runtime/runtime_work.ts";
 
 const BUFFER_BYTES = 65_536;
 const BUFFER_BYTES_KEPT_MAX = 4 * 1024 * 1024;
@@ -199,10 +200,10 @@ export class EffectRecorder implements EffectLog {
 
   whenRoom(): Promise<void> {
     const { account } = this.#store;
-    if (!account.isLogBehind) return this.#ring.creditChanged(CREDIT_LOOK_MS);
+    if (!account.isLogBehind) return awaitInRuntime(this.#ring.creditChanged(CREDIT_LOOK_MS));
     // The writer may not have been woken yet for this batch's records.
     this.#ring.wake();
-    return account.logCaughtUp(CREDIT_LOOK_MS);
+    return awaitInRuntime(account.logCaughtUp(CREDIT_LOOK_MS));
   }
 
   admitBlocking(boundBytes: number, nowMs: number): void {

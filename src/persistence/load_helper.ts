@@ -8,6 +8,7 @@ import { decodeFileHeader, FILE_HEADER_BYTES, snapshotName } from "../wal/files/
 import { SnapshotShare } from "../wal/recovery/snapshot_share.ts";
 import type { Store } from "../store/store.ts";
 import { EntryLoader } from "./entry_loader.ts";
+import { awaitInRuntime } from "../runtime/runtime_work.ts";
 
 export interface LoadHelperOptions {
   readonly disk: Disk;
@@ -27,7 +28,7 @@ export interface LoadHelperOptions {
 /** Resolves when the snapshot is loaded, or there is none. Trouble is left to the log's thread, which meets it too. */
 export async function helpLoading(options: LoadHelperOptions): Promise<void> {
   const { disk, turns, store, pause } = options;
-  if (!await turns.join()) return;
+  if (!await awaitInRuntime(turns.join())) return;
   const loader = new EntryLoader(
     store,
     options.keyBytesMax,

@@ -9,6 +9,7 @@
 //
 //   frame   int32 length << 3 | form << 1 | 1    int32 sender << 8 | topic    bytes, padded to 8
 import { INBOX_BYTES } from "../limits.ts";
+import { awaitInRuntime, sleepUntilWoken, wakeSleeper } from "../runtime/runtime_work.ts";
 
 const UNIT_BYTES = 8;
 const CONTROL_BYTES = 256;
@@ -20,7 +21,7 @@ const FREE_UNITS = 16;
 const WAITERS = 17;
 const SPACE_EPOCH = 18;
 const HEAD = 32;
-/** 1 while the reader sleeps: the writer that sets it to 0 wakes it. */
+/** 1 while the reader sleeps: the writer that sets it to 0 wakes it. The next word belongs to `sleepUntilWoken()`. */
 const SLEEPING = 48;
 
 /** What a frame is of its message. */
@@ -100,7 +101,7 @@ export class Inbox {
   /** Resolves when half of the inbox is free, or after a while; the caller then tries again. */
   spaceFreed(): Promise<void> {
     // One wait serves all connections of this thread.
-    return this.#spaceFreed ??= this.#waitForSpace();
+    return this.#spaceFreed ??= awaitInRuntime(this.#waitForSpace());
   }
 
   /** Appends `bytes[start..end]`, for which the caller has reserved space, and wakes the reader. */
@@ -123,7 +124,7 @@ export class Inbox {
     if (
       Atomics.load(words, SLEEPING) === 1 &&
       Atomics.compareExchange(words, SLEEPING, 1, 0) === 1
-    ) Atomics.notify(words, SLEEPING);
+    ) wakeSleeper(words, SLEEPING);
   }
 
   // ---- the reader -----------------------------------------------------------------------------------
@@ -165,14 +166,13 @@ export class Inbox {
       Atomics.store(words, SLEEPING, 0);
       return;
     }
-    const { value } = Atomics.waitAsync(words, SLEEPING, 1);
-    await value;
+    await sleepUntilWoken(words, SLEEPING);
   }
 
   /** Ends the reader's sleep without a frame. */
   rouse(): void {
     Atomics.store(this.#words, SLEEPING, 0);
-    Atomics.notify(this.#words, SLEEPING);
+    wakeSleeper(this.#words, SLEEPING);
   }
 
   #free(units: number): void {

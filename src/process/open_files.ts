@@ -13,6 +13,8 @@ const DISK_FILES_KEPT = 16;
 /** What the runtime opens for each thread, and what a worker opens of the log. */
 const FILES_PER_THREAD = 8;
 const DISK_FILES_PER_WORKER = 2;
+/** The native event loop: an eventfd, a timer, a poller, and the copy of a descriptor that is being accepted. */
+const LOOP_FILES_PER_WORKER = 4;
 /** Of a limit that is too low, HTTP and the sockets that linger get these parts at most. */
 const HTTP_PART = 1 / 8;
 const LINGERING_PART = 1 / 16;
@@ -136,7 +138,8 @@ function filesOfThreads(
   const { port, httpPort, tlsPort, httpsPort } = ports;
   const open = [port, httpPort, tlsPort, httpsPort].filter((each) => each !== null).length;
   const listeners = hosts.length * open * workerCount;
-  return DISK_FILES_KEPT + threads * FILES_PER_THREAD + workerCount * DISK_FILES_PER_WORKER +
+  return DISK_FILES_KEPT + threads * FILES_PER_THREAD +
+    workerCount * (DISK_FILES_PER_WORKER + LOOP_FILES_PER_WORKER) +
     listeners + (unixSocket === null ? 0 : 1);
 }
 

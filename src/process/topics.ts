@@ -11,4 +11,6 @@ export const TOPIC = {
   served: 5,
   /** SWAPDB: clients that wait for keys mean other ones now. */
   databases: 6,
+  /** A new connection that another worker passes on. */
+  connection: 7,
 } as const;

@@ -8,6 +8,8 @@ export interface Platform {
   /** Several sockets can listen on one port, and the kernel balances connections among them (SO_REUSEPORT). */
   readonly hasReusePort: boolean;
   readonly hasUnixSockets: boolean;
+  /** The system calls and structures that `libc.ts` assumes. */
+  readonly hasLinuxSystemCalls: boolean;
   /** A handle must be open for writing to be synced, even that of a directory. */
   readonly syncNeedsWriteAccess: boolean;
   /** Reserved memory counts against the system's commit limit, whether it is touched or not. */
@@ -25,6 +27,7 @@ export function platformOf(name: string): Platform {
     name,
     hasReusePort: os === "linux" || os === "android",
     hasUnixSockets: os !== "windows",
+    hasLinuxSystemCalls: os === "linux" && (arch === "x86_64" || arch === "aarch64"),
     syncNeedsWriteAccess: os === "windows",
     commitsReservations: os === "windows",
     isWeaklyOrdered: arch !== "x86_64",

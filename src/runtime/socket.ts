@@ -4,6 +4,7 @@
 // `ref()` and for streams, nobody needs here, and it took 8 % of the server's CPU of GETs in batches of 16. So the core is
 // asked itself; where it is not as it is known (another version), the public way is taken, and does the same.
 import { type RuntimeCore, runtimeCore } from "./core.ts";
+import { noteRuntimeWork } from "./runtime_work.ts";
 
 /** The socket, as far as a connection needs it. */
 export interface Socket {
@@ -11,6 +12,9 @@ export interface Socket {
   read(into: Uint8Array): Promise<number>;
   /** How many bytes were taken, at least one. */
   write(bytes: Uint8Array): Promise<number>;
+  /** The same for several buffers in one system call. The runtime's sockets lack them. */
+  readv?(into: readonly Uint8Array[]): Promise<number>;
+  writev?(pieces: readonly Uint8Array[]): Promise<number>;
   /** Tells the client that no more comes; it may still send. Rejects where the client went away. */
   closeWrite(): Promise<void>;
   close(): void;
@@ -40,6 +44,7 @@ export class PublicSocket implements Socket {
   }
 
   write(bytes: Uint8Array): Promise<number> {
+    noteRuntimeWork();
     return this.#conn.write(bytes);
   }
 
@@ -67,6 +72,7 @@ class ShortSocket extends PublicSocket {
   }
 
   override write(bytes: Uint8Array): Promise<number> {
+    noteRuntimeWork();
     return this.#core.write(this.#resource, bytes);
   }
 }

@@ -5,9 +5,7 @@
 // others waited for up to 0.5 s. `setImmediate()` and what other threads do are not enough, for a loop that has something
 // to do looks at its sockets in one of 61 rounds only; a timer of 0 ms is, but then a millisecond or two is lost.
 // So a byte is sent to a socket of our own: it can only come when the loop looks at all of them.
-
-/** For so long one client may go on. A turn takes some 30 µs. */
-const TURN_MS_MAX = 0.5;
+import { TURN_MS_MAX } from "../limits.ts";
 
 const BYTE = new Uint8Array(1);
 

@@ -12,6 +12,7 @@ import {
 import { FSYNC_ALWAYS } from "../wal/log_board.ts";
 import type { Ring } from "../wal/ring.ts";
 import type { ReplyHold } from "./tcp/output_queue.ts";
+import { awaitInRuntime } from "../runtime/runtime_work.ts";
 
 /** The replies of this batch must not be sent: the log failed while it ran. No place in the ring has this number. */
 const LOST = NaN;
@@ -61,6 +62,8 @@ export class ReplyGate implements ReplyHold {
   readonly #lease: Lease | null;
   /** What replies in a cluster wait for where the session has not chosen. */
   readonly #usualLevel: number;
+  /** Resolves once the clients that were ready have been served. */
+  readonly #endOfRound: () => Promise<void>;
   /** Groups that this worker has put into the ring. */
   readonly #published: () => number;
   /** Connections with replies that wait, and how often the log had failed before those were made. */
@@ -76,7 +79,9 @@ export class ReplyGate implements ReplyHold {
     inPlace: LogInPlace | null = null,
     lease: Lease | null = null,
     usualLevel = CONSISTENCY_QUORUM,
+    endOfRound: (() => Promise<void>) | null = null,
   ) {
+    this.#endOfRound = endOfRound ?? (() => new Promise((resolve) => setImmediate(resolve)));
     this.#usualLevel = usualLevel;
     this.#lease = lease;
     this.#ring = ring;
@@ -159,8 +164,8 @@ export class ReplyGate implements ReplyHold {
       }
       const isSame = (lease?.progress ?? ring.synced) === seen && ring.failures === failures;
       if (this.#waiting.size === 0 || !isSame) continue;
-      if (lease !== null) await lease.progressed(seen, WAIT_MS);
-      else if (!await this.#writeInPlace()) await ring.syncedChanged(seen, WAIT_MS);
+      if (lease !== null) await awaitInRuntime(lease.progressed(seen, WAIT_MS));
+      else if (!await this.#writeInPlace()) await awaitInRuntime(ring.syncedChanged(seen, WAIT_MS));
     }
     this.#isRunning = false;
   }
@@ -170,7 +175,7 @@ export class ReplyGate implements ReplyHold {
     const inPlace = this.#inPlace;
     if (inPlace === null) return false;
     if (inPlace.isFast) {
-      await new Promise((resolve) => setImmediate(resolve));
+      await this.#endOfRound();
       return inPlace.write();
     }
     // It was fast a moment ago, when nobody was woken.

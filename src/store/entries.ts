@@ -13,7 +13,7 @@ import {
   slotUnits,
 } from "./memory/arena.ts";
 import { copyPieces, fillPieces } from "../bytes/piecewise_bytes.ts";
-import { copyToShared } from "../bytes/shared_copy.ts";
+import { copyIn } from "../bytes/shared_copy.ts";
 import { copyShort } from "../bytes/short_copy.ts";
 import { appendToBlock, linkBlock, type StagedBlock } from "./memory/block.ts";
 import {
@@ -626,9 +626,8 @@ function isInPlace(
 function fill(shard: Shard, ref: number, value: ValueRange): void {
   const count = value.end - value.start, to = valueStartOf(shard, ref);
   if (count > WORD_COPY_BYTES_MAX) {
-    const bytes = value.bytes.subarray(value.start, value.end);
-    if (isLong(shard, ref)) fillPieces(stringValue(shard, ref), 0, bytes);
-    else copyToShared(bytes, shard.u8.subarray(to, to + count));
+    if (!isLong(shard, ref)) copyIn(value.bytes, value.start, count, shard.u8, to);
+    else fillPieces(stringValue(shard, ref), 0, value.bytes.subarray(value.start, value.end));
     return;
   }
   const i32 = shard.i32, view = value.view, end = value.end;

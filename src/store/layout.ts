@@ -36,7 +36,7 @@ export const PAGES_ASIDE = 14;
 export const REMNANTS = 15;
 /** Head of the list of the shard's slab pages and blocks, page + 1. */
 export const OWN_PAGES = 16;
-/** The most that INDEX_UNITS ever was: memory that stays with the process. */
+/** The peak of INDEX_UNITS since the unused part was last released: memory that is resident. */
 export const INDEX_UNITS_MOST = 17;
 /** Pages that entries need, those that are staged for them included. */
 export const PAGES_USED = 18;
@@ -110,6 +110,8 @@ export const PAGE_OWNER = 8;
 /** Slab, and block's first page: neighbours in the list of what the shard has, page + 1. */
 export const PAGE_OWN_NEXT = 9;
 export const PAGE_OWN_PREVIOUS = 10;
+/** Free page: 1 if its memory was returned to the operating system. */
+export const PAGE_RELEASED = 11;
 export const BLOCK_STAGED = 1;
 export const BLOCK_LINKED = 2;
 export const BLOCK_DEAD = 3;

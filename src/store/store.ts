@@ -779,3 +779,4 @@ export interface KeyWatch {
   readonly mark: WatchMark;
   readonly isThere: boolean;
 }
+export { PageRelease } from "./memory/page_release.ts";

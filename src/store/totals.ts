@@ -68,15 +68,15 @@ export function totals(
   eviction: readonly EvictionState[],
 ): StoreTotals {
   const { banks } = shards[0];
-  let touchedPages = 0;
-  for (let bank = 0; bank < banks.count; bank++) touchedPages += banks.touchedOf(bank);
+  let residentPages = 0;
+  for (let bank = 0; bank < banks.count; bank++) residentPages += banks.residentOf(bank);
   const sum = (word: number) => shards.reduce((total, s) => total + Atomics.load(s.words, word), 0);
   return {
     usedBytes: account.usedBytes,
     limitBytes: account.limitBytes,
     indexBytes: sum(L.INDEX_UNITS) * L.ACCOUNT_UNIT_BYTES,
     pageBytes: sum(L.PAGES_USED) * L.PAGE_BYTES,
-    freePageBytes: (touchedPages - sum(L.PAGES_USED) - sum(L.PAGES_ASIDE)) * L.PAGE_BYTES,
+    freePageBytes: (residentPages - sum(L.PAGES_USED) - sum(L.PAGES_ASIDE)) * L.PAGE_BYTES,
     logWaitingBytes: account.logBytes,
     logWaitingBytesMax: account.logBytesMax,
     clientValueBytes: account.clientBytes,

@@ -279,6 +279,7 @@ function createServices(
     runId: "",
     processId: 0,
     systemName: "",
+    ioBackend: "runtime",
     residentBytes: () => 0,
     signOfLife: () => {},
     // An exception in a handler fails the test.

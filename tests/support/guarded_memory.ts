@@ -37,3 +37,8 @@ export function guard(shard: Shard): void {
     u8: guarded(shard.u8, "u8", false),
   });
 }
+
+/** Zeroes about half of the 4 KiB pages among the first `count` words, as releasing them to the system does. */
+export function zeroPages(words: Int32Array, count: number, below: (n: number) => number): void {
+  for (let at = 0; at < count; at += 1024) if (below(2) === 0) words.fill(0, at, at + 1024);
+}

@@ -17,14 +17,14 @@ const PROBE_PAUSE_MS = 20;
 /** Another process may take the free port between our look and the server's bind. */
 const PORT_TRIES_MAX = 3;
 /** Says how servers reach the runtime, not what they are to be: the gate runs some tests both ways. */
-const PUBLIC_RUNTIME = "MAYFLY_PUBLIC_RUNTIME";
+const INHERITED = ["MAYFLY_PUBLIC_RUNTIME", "MAYFLY_IO"];
 /** Per stream; beyond it the oldest text goes. */
 const OUTPUT_CHARS_MAX = 1 << 20;
 
 export interface ServerOptions {
   /** Added after `--port`, `--persistence off` and `--http-port`; a later flag wins. */
   readonly flags?: readonly string[];
-  /** Added to this process's environment less its own `MAYFLY_*` variables, but for MAYFLY_PUBLIC_RUNTIME. */
+  /** Added to this process's environment less its own `MAYFLY_*` variables, except those in INHERITED. */
   readonly env?: Readonly<Record<string, string>>;
   /** `--workers`. */
   readonly workers?: number;
@@ -192,7 +192,7 @@ class MayflyProcess {
     options: ServerOptions,
   ) {
     const inherited = Object.entries(Deno.env.toObject())
-      .filter(([name]) => !name.startsWith("MAYFLY_") || name === PUBLIC_RUNTIME);
+      .filter(([name]) => !name.startsWith("MAYFLY_") || INHERITED.includes(name));
     const { openFilesMax, dataBytesMax } = options;
     const limits = [
       ...openFilesMax === undefined ? [] : [`ulimit -n ${openFilesMax}`],

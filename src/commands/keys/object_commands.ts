@@ -60,8 +60,8 @@ function doctor(c: CommandContext): void {
   }
   if (freePageBytes > Math.max(usedBytes, 2 ** 26)) {
     found.push(
-      `${freePageBytes} bytes were used and are free now. They serve new entries, but the operating ` +
-        "system does not get them back before a restart.",
+      `${freePageBytes} bytes were used and are free now. They are reused for new keys. On Linux ` +
+        "they are returned to the operating system after some seconds.",
     );
   }
   if (freeSlotBytes > usedBytes / 2 && freeSlotBytes > 2 ** 24) {

@@ -103,6 +103,7 @@ function serverLines({ services, nowMs }: Source): InfoLine[] {
     ["mayfly_version", VERSION],
     ["os", services.systemName],
     ["arch_bits", 64],
+    ["multiplexing_api", services.ioBackend],
     ["process_id", services.processId],
     ["run_id", services.runId],
     ["tcp_port", config.port ?? config.tlsPort ?? 0],

@@ -15,6 +15,7 @@ import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { Session } from "../../session.ts";
 import { StagedBlock } from "../../store/store.ts";
 import type { PlainPutter } from "./json/plain_bodies.ts";
+import { awaitInRuntime, noteRuntimeWork } from "../../runtime/runtime_work.ts";
 
 /** Text goes as UTF-8; a block holds a value that was received straight into the store. */
 export type Argument = string | Uint8Array | StagedBlock;
@@ -222,7 +223,8 @@ export class CommandRunner {
     let rest: Promise<void> | null;
     try {
       // A command that was held back has not run: it comes again, and what it waited for writes nothing.
-      const finish = await parked;
+      const finish = await (session.isWaiting ? parked : awaitInRuntime(parked));
+      noteRuntimeWork();
       finish(isParkedSilent ? engine.silent : writer);
       if (writer.out.segmentBytes > this.#options.replyBytesMax()) session.kill();
       engine.silent.drop();

@@ -7,6 +7,7 @@ import { problem } from "./problem.ts";
 import type * as RequestParts from "./request_service.ts";
 import type { RequestService, RequestServiceOptions } from "./request_service.ts";
 import { type Service, SteadyServer } from "./steady_server.ts";
+import { awaitInRuntime, noteRuntimeWork } from "../../runtime/runtime_work.ts";
 
 const STATUS_SWITCHING = 101;
 
@@ -30,7 +31,7 @@ export class HttpServer {
   }
 
   #load(): Promise<RequestService> {
-    return this.#loading ??= this.#loadParts().catch((error) => {
+    return this.#loading ??= awaitInRuntime(this.#loadParts()).catch((error) => {
       // The next request tries again.
       this.#loading = null;
       throw error;
@@ -64,6 +65,7 @@ export class HttpServer {
           return problem("internal", "the log tells more");
         },
       }, (request, client) => {
+        noteRuntimeWork();
         const answer = this.#service === null
           ? this.#load().then(({ handler }) => handler.handle(request, client))
           : this.#service.handler.handle(request, client);

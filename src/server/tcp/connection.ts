@@ -10,17 +10,18 @@ import {
   COPIED_REPLY_BYTES_MAX,
   OUT_OF_LINE_BYTES_MIN,
   READ_BUFFERS_LARGE_BYTES,
-  RECEIVED_PIECE_BYTES,
   REPLIES_GATHERED_BYTES,
   REQUEST_OVERHEAD_BYTES_MAX,
   UNREAD_VALUES_BYTES_MAX,
+  VECTOR_BYTES_MAX,
   WAITING_PIECE_BYTES,
 } from "../../limits.ts";
 import { COUNTER } from "../../telemetry/metrics.ts";
 import type { RemainingKeys } from "../../engine/remaining_keys.ts";
-import { fillPieces } from "../../bytes/piecewise_bytes.ts";
+import { fillPieces, gatherPieces } from "../../bytes/piecewise_bytes.ts";
 import { type RequestBatch, STYLE_TEXT } from "../../protocol/request_batch.ts";
 import { parseRequests } from "../../protocol/request_parser.ts";
+import { awaitInRuntime } from "../../runtime/runtime_work.ts";
 import type { Socket } from "../../runtime/socket.ts";
 import { LONG_VALUE_BYTES_MAX, type StagedBlock } from "../../store/store.ts";
 import { ClientSession, type SessionStart } from "../client_session.ts";
@@ -70,10 +71,11 @@ export class Connection extends ClientSession implements OutputListener {
 
   constructor(host: ConnectionHost, socket: Socket, start: SessionStart) {
     super(start.isAuthenticated, start.address, start.localAddress, start.createdAtMs);
+    const { pool, gate, round, turns } = host;
     this.#host = host;
     this.#socket = socket;
     this.#input = new ReadBuffer(host.largeBuffers);
-    this.#output = new OutputQueue(socket, this, host);
+    this.#output = new OutputQueue(socket, this, { pool, gate, round, turns: round && turns });
     this.id = start.id;
   }
 
@@ -85,13 +87,13 @@ export class Connection extends ClientSession implements OutputListener {
     let wasFull = false;
     while (!this.#isClosed && !this.isClosing) {
       if (this.#isLast && !this.#ahead?.filled) break;
-      if (wasFull && turns.isDue) {
+      if (wasFull && round !== null && turns.isDue) {
         // There is more to read, and it would be had at once.
         wasFull = false;
         await turns.wait();
         continue;
       }
-      if (round.isPutOff) {
+      if (round?.isPutOff) {
         // One who publishes to thousands would be ahead of them for ever.
         await round.ended();
         continue;
@@ -208,7 +210,8 @@ export class Connection extends ClientSession implements OutputListener {
       ? this.#host.text
       : this.#host.resp;
     if (this.isWaiting) this.#watchEnd();
-    return engine.parked!.then((finish) => {
+    // A blocked client is woken through the inbox or by a timer, which the event loop notices by itself.
+    return (this.isWaiting ? engine.parked! : awaitInRuntime(engine.parked!)).then((finish) => {
       if (this.#isClosed) return;
       this.#ahead?.stop();
       reply.useVersion(this.protocolVersion);
@@ -260,11 +263,11 @@ export class Connection extends ClientSession implements OutputListener {
 
   /** Reads the rest of a large value; false if the client went away. */
   async #receive(block: StagedBlock): Promise<boolean> {
-    const { counters, turns } = this.#host;
+    const { counters, turns, round } = this.#host;
     while (this.#receivedBytes < block.lengthBytes) {
       let count: number;
       try {
-        count = await this.#read(block.piece(this.#receivedBytes, RECEIVED_PIECE_BYTES));
+        count = await this.#readInto(block);
       } catch {
         return false;
       }
@@ -273,13 +276,23 @@ export class Connection extends ClientSession implements OutputListener {
       counters[COUNTER.socketReads]++;
       this.#receivedBytes += count;
       this.#isReceiving = true;
-      if (!turns.isDue) continue;
+      if (round === null || !turns.isDue) continue;
       await turns.wait();
       if (this.#isClosed) return false;
     }
     this.#stagedAt = this.#openAt;
     this.#neededBytes = this.#openAt + 2;
     return true;
+  }
+
+  #readInto(block: StagedBlock): Promise<number> {
+    const from = this.#receivedBytes, socket = this.#socket;
+    if (socket.readv === undefined || this.#ahead !== null) {
+      return this.#read(block.piece(from, VECTOR_BYTES_MAX));
+    }
+    const pieces: Uint8Array[] = [];
+    gatherPieces(block, from, Math.min(block.lengthBytes, from + VECTOR_BYTES_MAX), pieces);
+    return socket.readv(pieces);
   }
 
   #dropStaged(): void {
@@ -334,8 +347,8 @@ export class Connection extends ClientSession implements OutputListener {
 
   /** Resolves when the socket has taken what it takes at once, so that those buffers are free again. */
   async #untilSent(): Promise<void> {
-    const { turns } = this.#host, output = this.#output;
-    if (output.isWriting && turns.isDue) await turns.wait();
+    const { turns, round } = this.#host, output = this.#output;
+    if (output.isWriting && (round === null || turns.isDue)) await turns.wait();
     for (let i = 0; i < SETTLED_AFTER && output.isWriting; i++) await null;
   }
 

@@ -33,7 +33,8 @@ export interface ConnectionHost {
   readonly gate: ReplyGate | null;
   readonly chore: Chore;
   readonly turns: Turns;
-  readonly round: SendRound;
+  /** Null for the sockets of the native event loop, which batches writes and takes turns between clients by itself. */
+  readonly round: SendRound | null;
   readonly lingering: LingeringClose;
   /** Plain fields, because the parser looks at them for each argument; set for each client's turn. */
   readonly limits: { -readonly [Name in keyof ParseLimits]: ParseLimits[Name] };

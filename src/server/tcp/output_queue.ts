@@ -7,7 +7,11 @@ import {
   QUEUED_CHUNK_BYTES_MIN,
   REPLY_CHUNK_BYTES,
   SENT_VALUE_BYTES,
+  VECTOR_BUFFERS_MAX,
+  VECTOR_BYTES_MAX,
 } from "../../limits.ts";
+import { gatherPieces } from "../../bytes/piecewise_bytes.ts";
+import type { Socket } from "../../runtime/socket.ts";
 import {
   type Chunk,
   CHUNK_SLACK_BYTES,
@@ -21,9 +25,7 @@ import type { Turns } from "../loop_turns.ts";
 import type { Sender, SendRound } from "./send_round.ts";
 
 /** The socket, as far as this file needs it. */
-interface ByteSink {
-  write(bytes: Uint8Array): Promise<number>;
-}
+type ByteSink = Pick<Socket, "write" | "writev">;
 
 /** Gives chunks for short replies that wait too: QUEUED_CHUNK_BYTES_MIN long. */
 export interface QueuePool extends ChunkPool {
@@ -120,7 +122,7 @@ export class OutputQueue implements Sender {
   /** What is held may go out by now; gives whether some of it still waits. */
   resume(): boolean {
     // Looked at first: what is reached between the two looks would be waited for by nobody.
-    const waits = this.#queue !== null && this.#heldTo !== null &&
+    const waits = !this.#isClosed && this.#queue !== null && this.#heldTo !== null &&
       !this.#shared.gate!.isReached(this.#heldTo);
     if (!this.isWriting && !this.#isClosed && this.#queue !== null) this.#next();
     return waits;
@@ -213,17 +215,22 @@ export class OutputQueue implements Sender {
 
   /** The round of what `take()` was given last has ended. */
   send(): void {
-    if (!this.#isClosed) return this.#write();
-    this.isWriting = false;
-    this.#letGo();
+    if (this.#isClosed) this.#endWriting();
+    else this.#write();
   }
 
   /** Lets go of what was not sent. A write in flight must have been ended by closing the socket. */
   close(): void {
     this.#isClosed = true;
+    if (!this.isWriting) this.#endWriting();
+  }
+
+  /** No write is in flight any more, and none will follow. Until now the kernel may have read queued values too. */
+  #endWriting(): void {
+    this.isWriting = false;
+    this.#letGo();
     for (const { source } of this.#queue ?? []) source?.release();
     this.#queue = null;
-    if (!this.isWriting) this.#letGo();
   }
 
   /**
@@ -262,7 +269,34 @@ export class OutputQueue implements Sender {
 
   #write(): void {
     this.isWriting = true;
-    this.#sink.write(this.#piece()).then(this.#onWritten, this.#onFailed);
+    const sink = this.#sink, isSingle = this.#source === null && this.#queue === null;
+    (isSingle || sink.writev === undefined
+      ? sink.write(this.#piece())
+      : sink.writev(this.#vector()))
+      .then(this.#onWritten, this.#onFailed);
+  }
+
+  /** The rest of what is being sent, and what follows it and may go out. */
+  #vector(): Uint8Array[] {
+    const vector: Uint8Array[] = [], queue = this.#queue ?? [];
+    let bytes = this.#end - this.#at;
+    if (this.#source === null) vector.push(this.#piece());
+    else {
+      const end = Math.min(this.#end, this.#at + VECTOR_BYTES_MAX);
+      if (gatherPieces(this.#source, this.#at, end, vector) < this.#end) return vector;
+    }
+    for (let i = this.#queueHead; i < queue.length; i++) {
+      if (bytes >= VECTOR_BYTES_MAX || vector.length === VECTOR_BUFFERS_MAX) break;
+      const { heldTo, chunk, source, endBytes } = queue[i];
+      if (heldTo !== null && !this.#shared.gate!.isReached(heldTo)) break;
+      if (source === null) vector.push(chunk!.bytes.subarray(0, endBytes));
+      else {
+        const end = Math.min(source.lengthBytes, VECTOR_BYTES_MAX - bytes);
+        if (gatherPieces(source, 0, end, vector) < source.lengthBytes) break;
+      }
+      bytes += source?.lengthBytes ?? endBytes;
+    }
+    return vector;
   }
 
   /** What is sent next. */
@@ -280,6 +314,12 @@ export class OutputQueue implements Sender {
     this.#at += count;
     this.sentBytes += count;
     this.stalledSinceMs = 0;
+    while (this.#at > this.#end) {
+      const beyond = this.#at - this.#end;
+      this.#letGo();
+      this.#takeFirst();
+      this.#at = beyond;
+    }
     // A client that reads fast takes each piece at once.
     const isMore = this.#at < this.#end || this.#queue !== null;
     if (this.#at === this.#end) this.#letGo();
@@ -290,18 +330,15 @@ export class OutputQueue implements Sender {
   }
 
   #goOn(): void {
-    if (this.#isClosed) {
-      this.isWriting = false;
-      this.#letGo();
-    } else if (this.#at < this.#end) {
+    if (this.#isClosed) this.#endWriting();
+    else if (this.#at < this.#end) {
       if (this.#chunk !== null) this.#rightSize(this.#chunk);
       this.#write();
     } else this.#next();
   }
 
   #failed(error: unknown): void {
-    this.isWriting = false;
-    this.#letGo();
+    this.#endWriting();
     if (!this.#isClosed) this.#listener.onWriteFailed(error);
   }
 
@@ -332,7 +369,13 @@ export class OutputQueue implements Sender {
     }
     const first = queue[this.#queueHead];
     if (first.heldTo !== null && !this.#shared.gate!.isReached(first.heldTo)) return;
-    this.#queueHead++;
+    this.#takeFirst();
+    this.#write();
+  }
+
+  /** Makes the first queued entry the one that is being sent. */
+  #takeFirst(): void {
+    const queue = this.#queue!, first = queue[this.#queueHead++];
     this.#chunk = first.chunk;
     this.#source = first.source;
     first.chunk = null;
@@ -346,7 +389,6 @@ export class OutputQueue implements Sender {
     }
     this.#at = 0;
     this.#end = this.#source?.lengthBytes ?? first.endBytes;
-    this.#write();
   }
 
   #letGo(): void {

@@ -91,7 +91,7 @@ export class ReadBuffer {
   /** Notes that a read put `count` bytes into `space`. */
   add(count: number): void {
     this.filled += count;
-    if (count * 4 > this.#capacity) this.#smallReads = 0;
+    if (count * 4 > this.#capacity || count * 2 > READ_BUFFER_BYTES_FULL_MAX) this.#smallReads = 0;
     else this.#smallReads++;
   }
 
@@ -118,7 +118,9 @@ export class ReadBuffer {
     if (neededBytes > capacity) {
       // Twice as large at least: of many arguments only the next one's end is known, and each growth copies all. A long
       // request gets room for the next one too: a buffer that it fills exactly would never grow.
-      const roomBytes = isShort ? neededBytes : Math.min(neededBytes * 2, fullMax);
+      // The longest size is that of the buffers from which values are copied in one step.
+      const isLongest = neededBytes * 2 > READ_BUFFER_BYTES_FULL_MAX;
+      const roomBytes = isShort ? neededBytes : isLongest ? fullMax : neededBytes * 2;
       this.#resize(Math.max(neededBytes, roomBytes, capacity * 2));
     } else if (wasFull && capacity < fullMax) {
       this.#resize(Math.min(capacity * 2 + SLACK_BYTES, fullMax));

@@ -36,7 +36,11 @@ import { SendRound } from "./send_round.ts";
 import { UnreadLimits } from "./unread_limits.ts";
 import type { Acceptor } from "../tls/renewed_listener.ts";
 import { listenShared } from "../../runtime/shared_port.ts";
-import { socketOf } from "../../runtime/socket.ts";
+import { type Socket, socketOf } from "../../runtime/socket.ts";
+import type { EventLoop } from "../../runtime/io/event_loop.ts";
+import { setTcpOptions } from "../../runtime/io/socket_options.ts";
+import { noteRuntimeWork } from "../../runtime/runtime_work.ts";
+import type { AcceptedClient, ClientBalancer } from "./client_balancer.ts";
 import type { Chore, ConnectionHost } from "./connection_host.ts";
 
 const INLINE_REPLIES = {
@@ -88,6 +92,9 @@ interface TcpServerOptions {
   readonly gate: ReplyGate | null;
   readonly chore: Chore;
   readonly turns: Turns;
+  /** Null if the runtime serves all sockets. */
+  readonly loop: EventLoop | null;
+  readonly balancer: ClientBalancer;
   /** Sockets that may linger after their end. */
   readonly lingeringMax: number;
   log(level: "info" | "warning", text: string, client: string): void;
@@ -100,7 +107,9 @@ export class TcpServer {
   readonly #listeners: Acceptor[] = [];
   #unixPath: string | null = null;
   readonly #connections = new Set<Connection>();
+  /** For the sockets that the runtime serves, and for those of the native event loop. */
   readonly #host: ConnectionHost;
+  readonly #nativeHost: ConnectionHost;
   #logLines = 0;
   #isStopping = false;
   #sweepTimer: ReturnType<typeof setInterval> | undefined;
@@ -111,7 +120,7 @@ export class TcpServer {
     const { settings, config } = options;
     const pool = new ReplyChunkPool(true);
     const out = new ReplyBuffer(pool);
-    this.#host = {
+    const shared: Omit<ConnectionHost, "round"> = {
       engine: options.engine,
       batch: new RequestBatch(),
       out,
@@ -123,7 +132,6 @@ export class TcpServer {
       gate: options.gate,
       chore: options.chore,
       turns: options.turns,
-      round: new SendRound(),
       lingering: new LingeringClose(options.turns, LINGER_MS_MAX, options.lingeringMax),
       limits: {
         bulkBytesMax: settings.valueBytesMax,
@@ -139,11 +147,14 @@ export class TcpServer {
       onClosed: (client) => this.#closed(client),
       log: (text, client) => this.#log("info", text, client.address),
     };
+    this.#host = { round: new SendRound(), ...shared };
+    this.#nativeHost = { round: null, ...shared };
+    if (options.loop !== null) options.balancer.listen((client) => this.#adopt(client));
   }
 
   /** Listens on one host, on a port that the workers share. Throws if it cannot. */
   listen(hostname: string, port: number): void {
-    this.serve(listenShared(hostname, port));
+    this.serve(listenShared(hostname, port), true);
   }
 
   /** Listens on a unix socket, which one worker alone can; the path is free. Throws if it cannot. */
@@ -151,13 +162,13 @@ export class TcpServer {
     const listener = Deno.listen({ transport: "unix", path });
     this.#unixPath = path;
     if (mode !== null) Deno.chmodSync(path, mode);
-    this.serve(listener);
+    this.serve(listener, true);
   }
 
-  /** Serves those whom another kind of listener accepts. */
-  serve(listener: Acceptor): void {
+  /** Serves the clients that a listener accepts. `isPlain`: they use no TLS, so the native event loop can serve them. */
+  serve(listener: Acceptor, isPlain = false): void {
     this.#listeners.push(listener);
-    void this.#accept(listener);
+    void this.#accept(listener, isPlain ? this.#options.loop : null);
     this.#sweepTimer ||= setInterval(() => this.#sweep(), CONNECTION_SWEEP_MS);
   }
 
@@ -173,7 +184,7 @@ export class TcpServer {
     }).then(() => clearInterval(this.#sweepTimer));
   }
 
-  async #accept(listener: Acceptor): Promise<void> {
+  async #accept(listener: Acceptor, loop: EventLoop | null): Promise<void> {
     while (!this.#isStopping) {
       let socket: Deno.Conn;
       try {
@@ -187,17 +198,17 @@ export class TcpServer {
         await new Promise((resolve) => setTimeout(resolve, ACCEPT_PAUSE_MS));
         continue;
       }
+      noteRuntimeWork();
       // Accepted while the server was told to stop: nobody would close it.
       if (this.#isStopping) socket.close();
-      else await this.#welcome(socket);
+      else await this.#welcome(socket, loop);
     }
   }
 
   /** Resolves, if the client is refused, when it has been told: so those refused never use up the files. */
-  #welcome(socket: Deno.Conn): Promise<void> | void {
-    const { config, settings, counters, sessions, hasPassword } = this.#options;
+  #welcome(socket: Deno.Conn, loop: EventLoop | null): Promise<void> | void {
+    const { config, settings, counters, hasPassword, balancer } = this.#options;
     counters[COUNTER.connectionsAccepted]++;
-    if ("setNoDelay" in socket && !prepare(socket as Deno.TcpConn, settings.tcpKeepaliveS)) return;
     const remote = socket.remoteAddr, local = socket.localAddr;
     const isRefused = config.listensBeyondLoopback && settings.isProtected && !hasPassword &&
       remote.transport === "tcp" && !isLoopback((remote as Deno.NetAddr).hostname);
@@ -205,11 +216,42 @@ export class TcpServer {
       counters[COUNTER.connectionsRejected]++;
       return this.#refuse(socket, isRefused ? PROTECTED_MODE_REPLY : `-${errors.CLIENTS_MAX}\r\n`);
     }
-    const connection = new Connection(this.#host, socketOf(socket), {
+    const address = this.#addressOf(remote), localAddress = this.#addressOf(local);
+    const fd = loop === null ? -1 : loop.detach(socket);
+    if (fd >= 0) {
+      if (remote.transport === "tcp") setTcpOptions(loop!.libc, fd, settings.tcpKeepaliveS);
+      const client = { fd, address, localAddress };
+      if (!balancer.passOn(client)) this.#adopt(client);
+    } else if ("setNoDelay" in socket && !prepare(socket as Deno.TcpConn, settings.tcpKeepaliveS)) {
+      settings.disconnectClient();
+    } else {
+      if (this.#options.loop !== null) balancer.count(1);
+      this.#open(this.#host, socketOf(socket), address, localAddress);
+    }
+  }
+
+  /** Serves a descriptor that this or another worker has accepted and counted. */
+  #adopt({ fd, address, localAddress }: AcceptedClient): void {
+    const { loop, settings, balancer } = this.#options;
+    let socket: Socket | null = null;
+    try {
+      if (!this.#isStopping) socket = loop!.adopt(fd);
+    } catch (error) {
+      this.#log("warning", `cannot accept: ${(error as Error).message}`, address);
+    }
+    if (socket !== null) return this.#open(this.#nativeHost, socket, address, localAddress);
+    loop!.libc.close(fd);
+    settings.disconnectClient();
+    balancer.count(-1);
+  }
+
+  #open(host: ConnectionHost, socket: Socket, address: string, localAddress: string): void {
+    const { settings, counters, sessions, engine, hasPassword } = this.#options;
+    const connection = new Connection(host, socket, {
       id: settings.nextClientId(),
-      address: this.#addressOf(remote),
-      localAddress: this.#addressOf(local),
-      createdAtMs: this.#options.engine.clock.nowMs(),
+      address,
+      localAddress,
+      createdAtMs: engine.clock.nowMs(),
       isAuthenticated: !hasPassword,
     });
     counters[COUNTER.connectionsNow]++;
@@ -231,6 +273,7 @@ export class TcpServer {
     this.#options.engine.services.monitor.end(client);
     this.#options.engine.forget(client);
     settings.disconnectClient();
+    if (this.#options.loop !== null) this.#options.balancer.count(-1);
     counters[COUNTER.connectionsNow]--;
     if (this.#connections.size === 0) this.#onIdle?.();
   }

@@ -16,7 +16,7 @@ export interface BankMemory {
   readonly arenas: readonly SharedBytes[];
   /** Descriptions of all pages. */
   readonly pages: SharedArrayBuffer;
-  /** Per bank: two counts, and a bit for each page that is taken. */
+  /** Per bank: three counts, and a bit for each page that is taken. */
   readonly taken: SharedArrayBuffer;
   /** Banks in which shards have their slots. */
   readonly homeCount: number;
@@ -25,8 +25,10 @@ export interface BankMemory {
 // Words of a bank's part of `taken`; the bits begin in a cache line of their own.
 /** Pages in use. */
 const USED = 0;
-/** One above the highest page that was ever in use: memory before it has been touched, and stays with the process. */
+/** One above the highest page that was ever in use. */
 const TOUCHED = 1;
+/** Free pages below TOUCHED that were returned to the operating system. */
+const RELEASED = 2;
 const LINE_WORDS = 16;
 const BITS = LINE_WORDS;
 /** Blocks leave a home's last pages to the slots of its shards, which can be in no other bank. */
@@ -123,6 +125,11 @@ export class Banks {
   #note(bank: number, head: number, at: number, bit: number): number {
     const taken = this.#taken, page = ((at - head - BITS) << 5) + 31 - Math.clz32(bit);
     Atomics.add(taken, head + USED, 1);
+    const released = ((bank << this.pageShift) + page) * L.PAGE_WORDS + L.PAGE_RELEASED;
+    if (this.pages[released] !== 0) {
+      this.pages[released] = 0;
+      Atomics.sub(taken, head + RELEASED, 1);
+    }
     for (let touched = taken[head + TOUCHED]; touched <= page;) {
       const before = Atomics.compareExchange(taken, head + TOUCHED, touched, page + 1);
       if (before === touched) break;
@@ -138,7 +145,29 @@ export class Banks {
     Atomics.and(this.#taken, head + BITS + (own >>> 5), ~(1 << (own & 31)));
   }
 
-  /** The same for a page of a block, which may be in another bank if this one is full. */
+  /** Takes a free page that has been used before, without counting it as used. `giveReleased()` follows. */
+  claim(page: number): boolean {
+    const bank = page >>> this.pageShift, own = page & this.pageMask, bit = 1 << (own & 31);
+    if (own >= this.touchedOf(bank)) return false;
+    return (Atomics.or(this.#taken, bank * this.#words + BITS + (own >>> 5), bit) & bit) === 0;
+  }
+
+  /** Gives back a claimed page whose memory was returned to the operating system. */
+  giveReleased(page: number): void {
+    const head = (page >>> this.pageShift) * this.#words, own = page & this.pageMask;
+    const released = page * L.PAGE_WORDS + L.PAGE_RELEASED;
+    if (this.pages[released] === 0) Atomics.add(this.#taken, head + RELEASED, 1);
+    this.pages[released] = 1;
+    Atomics.and(this.#taken, head + BITS + (own >>> 5), ~(1 << (own & 31)));
+  }
+
+  /** The memory of consecutive pages of one bank. */
+  bytesOf(page: number, count: number): Uint8Array {
+    const start = L.ALIGN_BYTES + (page & this.pageMask) * L.PAGE_BYTES;
+    return this.u8[page >>> this.pageShift].subarray(start, start + count * L.PAGE_BYTES);
+  }
+
+  /** Like `take()`, for a page of a block, which may be in another bank if this one is full. */
   takeForBlock(bank: number): number {
     const page = this.take(bank);
     return page < 0 && this.count > 1 ? this.take(this.bankForBlock()) : page;
@@ -171,7 +200,11 @@ export class Banks {
     return this.#taken[bank * this.#words + TOUCHED];
   }
 
-  /** Whether the page is taken: for tests. */
+  /** Pages that occupy memory, used or free. */
+  residentOf(bank: number): number {
+    return this.touchedOf(bank) - this.#taken[bank * this.#words + RELEASED];
+  }
+
   isTaken(page: number): boolean {
     const own = page & this.pageMask;
     const at = (page >>> this.pageShift) * this.#words + BITS + (own >>> 5);

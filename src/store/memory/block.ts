@@ -21,14 +21,17 @@ const PAGES_PER_HOLD = 256;
 export class Block implements PiecewiseBytes {
   #page: number;
   #pageStart = 0;
+  /** After a short vectored read or write, access resumes a little way back. */
+  #markPage: number;
+  #markStart = 0;
 
   constructor(readonly shard: Shard, readonly firstPage: number, readonly lengthBytes: number) {
-    this.#page = firstPage;
+    this.#page = this.#markPage = firstPage;
   }
 
   /** The longest contiguous piece at `offset` (below the length), at most `bytesMax` bytes. */
   piece(offset: number, bytesMax: number): Uint8Array<SharedArrayBuffer> {
-    if (offset < this.#pageStart) this.#page = this.firstPage, this.#pageStart = 0;
+    if (offset < this.#pageStart) this.#rewind(offset);
     while (offset >= this.#pageStart + L.PAGE_BYTES) this.#next();
     const { banks } = this.shard;
     const start = pageStart(banks.pageMask, this.#page) + offset - this.#pageStart;
@@ -39,6 +42,16 @@ export class Block implements PiecewiseBytes {
       count = Math.min(wanted, count + L.PAGE_BYTES);
     }
     return banks.u8[this.#page >>> banks.pageShift].subarray(start, start + count);
+  }
+
+  /** Goes back to a page at or before `offset`: the one reached by the last step back, if possible. */
+  #rewind(offset: number): void {
+    if (offset < this.#markStart) this.#markPage = this.firstPage, this.#markStart = 0;
+    this.#page = this.#markPage;
+    this.#pageStart = this.#markStart;
+    while (offset >= this.#pageStart + L.PAGE_BYTES) this.#next();
+    this.#markPage = this.#page;
+    this.#markStart = this.#pageStart;
   }
 
   #next(): void {

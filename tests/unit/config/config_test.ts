@@ -100,6 +100,7 @@ Deno.test("parseConfig() gives the documented defaults without flags and with se
     userFile: null,
     protectedMode: true,
     listensBeyondLoopback: false,
+    ioBackend: "auto",
     inlineReply: "auto",
     logLevel: "info",
     logFormat: "text",

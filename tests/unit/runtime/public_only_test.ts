@@ -76,14 +76,21 @@ Deno.test("a runtime without what is reached for is served by the public ways un
 
 Deno.test("every file that reaches into the runtime asks the switch, itself or by another", () => {
   const texts = new Map(
-    [...Deno.readDirSync(FOLDER)].map(({ name }) => [name, Deno.readTextFileSync(FOLDER + name)]),
+    [...Deno.readDirSync(FOLDER)].filter(({ isFile }) => isFile).map((
+      { name },
+    ) => [name, Deno.readTextFileSync(FOLDER + name)]),
   );
   const asks = (name: string): boolean => {
     const text = texts.get(name)!;
     return text.includes("isPublicOnly") || text.includes("runtimeCore");
   };
   assert.ok(texts.size > 5);
-  const usePublicFunctionsOnly = ["platform.ts", "seqlock.ts"];
+  const usePublicFunctionsOnly = [
+    "platform.ts",
+    "seqlock.ts",
+    "runtime_work.ts",
+    "memory_advice.ts",
+  ];
   for (const name of texts.keys()) {
     assert.ok(asks(name) || usePublicFunctionsOnly.includes(name), name);
   }

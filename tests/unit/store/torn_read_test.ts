@@ -12,7 +12,7 @@ import {
   type Shard,
   slotValue,
 } from "../../../src/store/store.ts";
-import { guard } from "../../support/guarded_memory.ts";
+import { guard, zeroPages } from "../../support/guarded_memory.ts";
 import { bytesOf, HashModel } from "../../support/hash_model.ts";
 import { openStore, randomFrom, type StoreAccess, valueRange } from "../../support/store_access.ts";
 import { isClock } from "../../support/store_invariants.ts";
@@ -117,7 +117,8 @@ Deno.test("a stream over torn memory is read to an end, within the views, and no
   for (let round = 0; round < 40; round++) {
     raw.set(arena);
     const oneIn = [2, 10, 300][round % 3];
-    for (let word = 0; word < used; word++) if (random.below(oneIn) === 0) raw[word] = wild();
+    if (round % 4 === 3) zeroPages(raw, used, (n) => random.below(n));
+    else for (let word = 0; word < used; word++) if (random.below(oneIn) === 0) raw[word] = wild();
     raw[ref * 2] = arena[ref * 2];
     stream.open(shard, ref);
     stream.readLastId(id);
@@ -241,6 +242,7 @@ Deno.test("a hash over torn memory is read to an end, within its views, and noth
       // Keys stay in most records: what is torn is mostly what they lead to.
       raw[word] = random.below(2) === 0 ? wild() : raw[word] ^ (1 << random.below(32));
     }
+    if (round % 4 === 3) zeroPages(raw, used, (n) => random.below(n));
     const before = raw.slice();
     for (const name of names) {
       hinted += readHinted(access, name);

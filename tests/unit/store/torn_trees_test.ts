@@ -10,7 +10,7 @@ import {
   type Shard,
   type SortedSet,
 } from "../../../src/store/store.ts";
-import { guard } from "../../support/guarded_memory.ts";
+import { guard, zeroPages } from "../../support/guarded_memory.ts";
 import {
   openStore,
   type Random,
@@ -40,7 +40,8 @@ function readTorn(
   for (let round = 0; round < ROUNDS; round++) {
     raw.set(arena);
     const oneIn = [2, 10, 300][round % 3];
-    for (let word = 0; word < used; word++) if (random.below(oneIn) === 0) raw[word] = wild();
+    if (round % 4 === 3) zeroPages(raw, used, (n) => random.below(n));
+    else for (let word = 0; word < used; word++) if (random.below(oneIn) === 0) raw[word] = wild();
     raw[ref * 2] = arena[ref * 2];
     read(shard, ref, random);
   }

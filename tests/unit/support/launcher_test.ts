@@ -69,7 +69,7 @@ Deno.test("permissionFlags() takes the flags of a serve task and refuses another
   assert.throws(() => permissionFlags("deno run --allow-net src/worker.ts"), /Cannot parse/);
 });
 
-Deno.test("readServeTask() grants the server no run, no ffi and not everything", () => {
+Deno.test("readServeTask() grants the server no run and not everything", () => {
   const flags = permissionFlags(readServeTask()).filter((flag) => !flag.startsWith("--v8-flags="));
   const names = flags.map((flag) => flag.split("=")[0]);
   assert.deepEqual(names, [
@@ -78,6 +78,7 @@ Deno.test("readServeTask() grants the server no run, no ffi and not everything",
     "--allow-read",
     "--allow-write",
     "--allow-sys",
+    "--allow-ffi",
   ]);
   // Data directory, password and settings may lie anywhere.
   for (const flag of flags.slice(1).filter((one) => !/^--allow-(?:read|write)$/.test(one))) {

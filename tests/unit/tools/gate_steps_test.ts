@@ -45,6 +45,7 @@ Deno.test("test and test:long together run every test file exactly once", () => 
   const run = (["test", "test:long"] as const)
     .flatMap((mode) => gateSteps({ mode, paths: [], title: undefined }, files))
     .filter(({ tests, env }) => tests && env.MAYFLY_TEST_PLATFORM === undefined)
+    .filter(({ env }) => env.MAYFLY_IO === undefined)
     .filter(({ args }) => !args.includes(`--filter=${LONG_TITLES}`));
   const paths = (isPublic: boolean) =>
     run.filter(({ env }) => (env.MAYFLY_PUBLIC_RUNTIME === "yes") === isPublic)

@@ -4,6 +4,7 @@
 // for the answer to a close. So it is handed little at a time, and a client that does not answer is let go by its number.
 import { HTTP_SOCKET_HANDED_BYTES_MAX, HTTP_SOCKET_LOOK_MS } from "../../../limits.ts";
 import { letGo } from "../../../runtime/web_socket.ts";
+import { noteRuntimeWork } from "../../../runtime/runtime_work.ts";
 
 export class SocketOutput {
   readonly #socket: WebSocket;
@@ -33,6 +34,7 @@ export class SocketOutput {
   send(text: string): void {
     if (this.#end !== null || this.#socket.readyState !== WebSocket.OPEN) return;
     if (this.#timer === undefined && this.#socket.bufferedAmount < HTTP_SOCKET_HANDED_BYTES_MAX) {
+      noteRuntimeWork();
       this.#socket.send(text);
       return;
     }

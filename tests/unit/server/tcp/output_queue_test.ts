@@ -93,3 +93,61 @@ Deno.test("OutputQueue sends a message from where it is, in order with what wait
   while (queue.isWriting) await null;
   assert.equal(queue.bytes, 0);
 });
+
+/** A queue whose socket takes `stepBytes` of each vectored write, when the test says so. */
+function startVectored(stepBytes: number) {
+  const pool = new ReplyChunkPool(), out = new ReplyBuffer(pool), released: string[] = [];
+  let sent = "", writes = 0, finish: (() => void) | null = null;
+  const writev = (pieces: readonly Uint8Array[]) =>
+    new Promise<number>((resolve) => {
+      writes++;
+      finish = () => {
+        const text = pieces.map((piece) => new TextDecoder().decode(piece)).join("");
+        sent += text.slice(0, stepBytes);
+        resolve(Math.min(stepBytes, text.length));
+      };
+    });
+  const listener = { onDrained() {}, onRoom() {}, onWriteFailed: () => assert.fail() };
+  const sink = { write: (bytes: Uint8Array) => writev([bytes]), writev };
+  const queue = new OutputQueue(sink, listener, { pool, gate: null, turns: null, round: null });
+  const write = (text: string) => out.write(new TextEncoder().encode(text), 0, text.length);
+  for (const value of ["first value", "second value"]) {
+    const bytes = new TextEncoder().encode(value);
+    write("<");
+    out.pushSource({
+      lengthBytes: bytes.length,
+      piece: (offset, bytesMax) => bytes.subarray(offset, offset + Math.min(4, bytesMax)),
+      release: () => void released.push(value),
+    });
+    write(">");
+  }
+  queue.take(out);
+  const step = async () => {
+    const pending = finish;
+    finish = null;
+    pending?.();
+    for (let i = 0; i < 5; i++) await null;
+    return pending !== null;
+  };
+  return { queue, released, step, sent: () => sent, writes: () => writes };
+}
+
+Deno.test("OutputQueue sends headers and values in one vectored write, and resumes after short ones", async () => {
+  const expected = "<first value><second value>";
+  for (const stepBytes of [1, 2, 5, 12, 13, 100]) {
+    const { queue, released, step, sent, writes } = startVectored(stepBytes);
+    while (await step());
+    assert.equal(sent(), expected);
+    assert.equal(writes(), Math.ceil(expected.length / stepBytes));
+    assert.deepEqual(released, ["first value", "second value"]);
+    assert.deepEqual([queue.bytes, queue.valueBytes, queue.isIdle], [0, 0, true]);
+  }
+});
+
+Deno.test("OutputQueue keeps every value of a write in flight pinned when it is closed", async () => {
+  const { queue, released, step } = startVectored(3);
+  queue.close();
+  assert.deepEqual(released, []);
+  await step();
+  assert.deepEqual(released.toSorted(), ["first value", "second value"]);
+});

@@ -113,7 +113,7 @@ Deno.test("ReadBuffer keeps a full buffer from one pipeline to the next, until r
   }
   assert.equal(buffer.bytes.buffer, memory);
   assert.equal(large.bytes, capacity);
-  for (let i = 0; i < READ_BUFFER_SMALL_READS * 8; i++) {
+  for (let i = 0; i < READ_BUFFER_SMALL_READS * 10; i++) {
     buffer.add(10);
     buffer.consume(10);
     buffer.prepare(0, false);

@@ -1,0 +1,42 @@
+// Chooses and opens the I/O back end of a worker.
+import { bindLibc, type Libc, libc } from "../libc.ts";
+import { EpollPoller } from "./epoll_poller.ts";
+import { EventLoop } from "./event_loop.ts";
+import type { Poller } from "./poller.ts";
+import { RuntimeLink } from "./runtime_link.ts";
+import { UringPoller } from "./uring_poller.ts";
+
+export type BackendName = "uring" | "epoll" | "runtime";
+
+export interface Backend {
+  readonly name: BackendName;
+  /** Null for `runtime`. */
+  readonly loop: EventLoop | null;
+  /** Why each faster back end that was tried is not in use. */
+  readonly reasons: readonly string[];
+}
+
+const POLLERS = { uring: UringPoller, epoll: EpollPoller } satisfies Record<
+  string,
+  new (libc: Libc, eventFd: number) => Poller
+>;
+
+/** Opens the requested back end, or for `auto` the first that works. Falls back to `runtime`; the caller checks the name. */
+export function openBackend(wanted: BackendName | "auto"): Backend {
+  const reasons: string[] = [], fallback: Backend = { name: "runtime", loop: null, reasons };
+  if (wanted === "runtime") return fallback;
+  const unbound = bindLibc();
+  if (unbound !== null) return { ...fallback, reasons: [unbound] };
+  let link: RuntimeLink | null = null;
+  for (const name of wanted === "auto" ? ["uring", "epoll"] as const : [wanted]) {
+    try {
+      link ??= new RuntimeLink(libc!);
+      const poller = new POLLERS[name](libc!, link.eventFd);
+      return { name, loop: new EventLoop(libc!, poller, link), reasons };
+    } catch (error) {
+      reasons.push((error as Error).message);
+      if (link === null) break;
+    }
+  }
+  return fallback;
+}

@@ -1,0 +1,47 @@
+// Signals an eventfd when an epoll instance has events.
+//
+// The runtime can wait for an eventfd but not for an epoll descriptor. A poll request of Linux AIO (4.18 and later)
+// connects the two without a thread, and the default seccomp profiles of containers allow it.
+import { addressOf, checked, type Libc, storeLong } from "../libc.ts";
+
+const SYS = Deno.build.arch === "x86_64"
+  ? { setup: 206, getEvents: 208, submit: 209 }
+  : { setup: 0, getEvents: 4, submit: 2 };
+
+/** Words of `struct iocb`. */
+const IOCB = { words: 16, opcode: 4, fd: 5, events: 6, flags: 14, resultFd: 15 } as const;
+const CMD_POLL = 5, FLAG_RESFD = 1, POLLIN = 1, IO_EVENT_BYTES = 32;
+
+export class EpollSignal {
+  readonly #libc: Libc;
+  readonly #context: bigint;
+  readonly #request = new Uint32Array(IOCB.words);
+  readonly #requests = new Uint32Array(new ArrayBuffer(8));
+  readonly #event = new Uint8Array(new ArrayBuffer(IO_EVENT_BYTES));
+  #isSubmitted = false;
+
+  /** Throws if the kernel lacks or forbids such requests. */
+  constructor(libc: Libc, epollFd: number, eventFd: number) {
+    const context = new BigInt64Array(1), request = this.#request;
+    checked("io_setup", libc.io_setup(SYS.setup, 1, context));
+    this.#libc = libc;
+    this.#context = context[0];
+    request[IOCB.opcode] = CMD_POLL;
+    request[IOCB.fd] = epollFd;
+    request[IOCB.events] = POLLIN;
+    request[IOCB.flags] = FLAG_RESFD;
+    request[IOCB.resultFd] = eventFd;
+    storeLong(this.#requests, 0, addressOf(request));
+    this.arm();
+  }
+
+  /** Requests one signal. It comes at once if there are events already. */
+  arm(): void {
+    const libc = this.#libc, context = this.#context;
+    if (this.#isSubmitted && libc.io_getevents(SYS.getEvents, context, 0, 1, this.#event, 0) < 1) {
+      return;
+    }
+    checked("io_submit", libc.io_submit(SYS.submit, context, 1, this.#requests));
+    this.#isSubmitted = true;
+  }
+}

@@ -1,0 +1,198 @@
+// A worker's native event loop: serves sockets through io_uring or epoll, and shares the thread with Deno's own loop.
+//
+// Only one of the two loops can wait in the kernel, and neither polls:
+//
+//   RUNTIME   The runtime waits. A completion signals an eventfd, upon which a few rounds run here.
+//   ENTERING  The last activity was here. The runtime checks its sockets and timers once more, and
+//   DRAINING  runs what it found ready.
+//   BLOCKING  This loop waits, which saves a turn of the runtime per request. It leaves when the runtime's epoll instance
+//             becomes readable, a timer is due, or `runtime_work.ts` reports something.
+import { setImmediate } from "node:timers";
+import { SLICE_MS_MAX, TURN_MS_MAX } from "../../limits.ts";
+import { type Libc, signalEventFd } from "../libc.ts";
+import { redirectWakeUps, runtimeWork } from "../runtime_work.ts";
+import type { Socket } from "../socket.ts";
+import { NativeSocket, type SocketLoop } from "./native_socket.ts";
+import type { Poller } from "./poller.ts";
+import type { RuntimeLink } from "./runtime_link.ts";
+import { TimerDeadlines } from "./timer_deadlines.ts";
+
+const RUNTIME = 0, ENTERING = 1, DRAINING = 2, BLOCKING = 3;
+
+/** Rounds per signal: one to receive requests, one to send replies, and one for what that leads to. */
+const ROUNDS_PER_SIGNAL = 3;
+/** After so long without a completion the runtime takes over, which makes timers cheaper. */
+const IDLE_MS = 10_000;
+/** How long the runtime stays in charge after it had work, since more usually follows. */
+const RUNTIME_LINGER_MS = 2;
+/** Turns of the runtime in which an event on one of its sockets reaches JavaScript. */
+const DRAIN_TURNS = 3;
+
+export class EventLoop implements SocketLoop {
+  readonly #link: RuntimeLink;
+  readonly #timers = new TimerDeadlines();
+  #state = RUNTIME;
+  /** Rounds are running or about to, so new operations need no further notice. */
+  #isScheduled = false;
+  #isReleasing = false;
+  #drainTurnsLeft = 0;
+  #lastCompletionAtMs = -Infinity;
+  #runtimeUntilMs = 0;
+  /** The callers of `wait()`: before all sockets were checked, and after. */
+  #turn: PromiseWithResolvers<void> | null = null;
+  #dueTurn: PromiseWithResolvers<void> | null = null;
+  #turnEndedAtMs = -Infinity;
+
+  /** A thread can have one loop, which lasts as long as the thread. */
+  constructor(readonly libc: Libc, readonly poller: Poller, link: RuntimeLink) {
+    this.#link = link;
+    link.onSignal = () => {
+      this.#makeTurnDue();
+      this.schedule();
+    };
+    link.onTimer = () => {
+      if (this.#state !== ENTERING) return;
+      this.#state = DRAINING;
+      this.#drainTurnsLeft = DRAIN_TURNS;
+      setImmediate(this.#drain);
+    };
+    this.#timers.install(globalThis);
+    poller.enableSignal();
+  }
+
+  /** See `RuntimeLink.detach()`. */
+  detach(conn: Deno.Conn): number {
+    return this.#link.detach(conn);
+  }
+
+  /** Serves a descriptor that `detach()` returned, in any thread. Throws if the system lacks the resources. */
+  adopt(fd: number): Socket {
+    return new NativeSocket(this, fd);
+  }
+
+  schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    // Not a microtask, inside which a round could not run the continuations of its operations.
+    setImmediate(this.#serve);
+  }
+
+  /** Whether long-running work should let other clients go first. Reads the clock. */
+  get isDue(): boolean {
+    return performance.now() - this.#turnEndedAtMs >= TURN_MS_MAX;
+  }
+
+  /** Resolves after the sockets that were ready have been served. */
+  wait(): Promise<void> {
+    if (this.#turn === null) {
+      this.#turn = Promise.withResolvers();
+      if (this.#state === RUNTIME && !this.#isScheduled) this.#release();
+    }
+    return this.#turn.promise;
+  }
+
+  #makeTurnDue(): void {
+    if (this.#dueTurn !== null) return;
+    this.#dueTurn = this.#turn;
+    this.#turn = null;
+  }
+
+  /** Submits, finishes operations and runs their continuations. Returns the number of operations. */
+  #round(mayWait: boolean): number {
+    const turn = this.#dueTurn, { core } = this.#link;
+    const count = this.poller.poll(mayWait && turn === null);
+    core.runNextTicks();
+    if (turn !== null) {
+      this.#dueTurn = null;
+      // The replies go out before the long-running work continues.
+      if (this.poller.hasQueued) this.poller.poll(false);
+      this.#turnEndedAtMs = performance.now();
+      turn.resolve();
+      core.runNextTicks();
+    }
+    return count;
+  }
+
+  readonly #serve = (): void => {
+    const { poller } = this;
+    poller.disableSignal();
+    let count = this.#round(false);
+    for (let i = 1; i < ROUNDS_PER_SIGNAL && poller.hasQueued; i++) count += this.#round(false);
+    this.#isScheduled = false;
+    if (this.#state !== RUNTIME) return;
+    const nowMs = performance.now();
+    if (count > 0) this.#lastCompletionAtMs = nowMs;
+    if (!this.#isRuntimeQuiet(nowMs) || count === 0) return this.#release();
+    this.#state = ENTERING;
+    this.#link.setTimer(0);
+  };
+
+  #isRuntimeQuiet(nowMs: number): boolean {
+    if (runtimeWork.isNoted || runtimeWork.awaitedCount > 0) {
+      runtimeWork.isNoted = false;
+      this.#runtimeUntilMs = nowMs + RUNTIME_LINGER_MS;
+    }
+    return nowMs >= this.#runtimeUntilMs;
+  }
+
+  /** Lets the runtime wait. */
+  #release(): void {
+    this.#state = RUNTIME;
+    // By its next turn the runtime has found the eventfd empty. It then sees a signal only by checking all of its sockets,
+    // so a stream of signals cannot starve them.
+    if (!this.#isReleasing) setImmediate(this.#enableSignal);
+    this.#isReleasing = true;
+  }
+
+  readonly #enableSignal = (): void => {
+    this.#isReleasing = false;
+    if (this.#state !== RUNTIME || this.#isScheduled) return;
+    this.poller.enableSignal();
+    if (this.#turn !== null || this.#dueTurn !== null) signalEventFd(this.#link.eventFd);
+  };
+
+  readonly #drain = (): void => {
+    if (--this.#drainTurnsLeft > 0) return void setImmediate(this.#drain);
+    const link = this.#link, startedAtMs = performance.now();
+    // A scheduled round is an immediate, which would end the slice at once.
+    if (this.#isScheduled) return void setImmediate(this.#drain);
+    if (!this.#isRuntimeQuiet(startedAtMs)) return this.#release();
+    const isAsleep = redirectWakeUps(link.eventFd);
+    const count = isAsleep ? this.#block(startedAtMs) : 0;
+    redirectWakeUps(0);
+    const nowMs = performance.now();
+    if (count > 0) this.#lastCompletionAtMs = nowMs;
+    if (isAsleep && this.#isRuntimeQuiet(nowMs) && nowMs - this.#lastCompletionAtMs < IDLE_MS) {
+      this.#state = ENTERING;
+      link.setTimer(0);
+    } else {
+      link.clearTimer();
+      this.#release();
+    }
+  };
+
+  /** Runs rounds until the runtime needs a turn. Returns the number of finished operations. */
+  #block(nowMs: number): number {
+    const { poller } = this, link = this.#link, { core } = link, timers = this.#timers;
+    const endMs = timers.next(nowMs, nowMs + SLICE_MS_MAX);
+    // The immediate that is running counts too.
+    const immediateCount = core.getActiveImmediateCount();
+    this.#state = BLOCKING;
+    this.#isScheduled = true;
+    timers.earliestMs = endMs;
+    link.setTimer(endMs - nowMs);
+    poller.isWatchedReady = false;
+    poller.watch(link.epollFd);
+    let count = 0;
+    do {
+      this.#makeTurnDue();
+      count += this.#round(true);
+    } while (
+      !poller.isWatchedReady && !runtimeWork.isNoted && runtimeWork.awaitedCount === 0 &&
+      timers.earliestMs === endMs && core.getActiveImmediateCount() === immediateCount
+    );
+    if (poller.hasQueued) count += this.#round(false);
+    this.#isScheduled = false;
+    return count;
+  }
+}

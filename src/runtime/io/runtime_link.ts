@@ -1,0 +1,110 @@
+// The native event loop's connections to Deno's own loop. All of them use undocumented parts of the runtime.
+import process from "node:process";
+import { runtimeCore } from "../core.ts";
+import { checked, EEXIST, errno, type Libc, O_CLOEXEC, O_NONBLOCK } from "../libc.ts";
+import { EPOLL_CTL_ADD, EPOLL_CTL_DEL, epollControl } from "./epoll_events.ts";
+
+/** The handle of `node:net` for a pipe. It can wait for any descriptor that can be read. */
+interface PipeHandle {
+  onread: () => void;
+  open(fd: number): number;
+  readStart(): number;
+}
+
+interface LoopCore {
+  readonly internalFdSymbol: symbol;
+  /** Runs all microtasks and `nextTick` callbacks. Has no effect inside a microtask. */
+  runNextTicks(): void;
+  getActiveImmediateCount(): number;
+}
+
+const CLOCK_MONOTONIC = 1, F_DUPFD_CLOEXEC = 1030;
+/** The runtime's epoll instance is opened when the thread starts, so its descriptor is low. */
+const EPOLL_FD_MAX = 16_384;
+
+export class RuntimeLink {
+  onSignal: () => void = () => {};
+  onTimer: () => void = () => {};
+  readonly core: LoopCore;
+  /** When it is signalled, the runtime calls `onSignal`. */
+  readonly eventFd: number;
+  /** The runtime's epoll instance. It is readable when one of its sockets, the eventfd or the timer is. */
+  readonly epollFd: number;
+
+  readonly #libc: Libc;
+  readonly #timerFd: number;
+  readonly #timerSpec = new BigInt64Array(4);
+  readonly #timerWords = new Int32Array(this.#timerSpec.buffer);
+  readonly #handles: PipeHandle[];
+
+  /** Throws if this version of the runtime is not as expected. */
+  constructor(libc: Libc) {
+    const core = runtimeCore as Partial<LoopCore> | null;
+    if (
+      typeof core?.internalFdSymbol !== "symbol" || typeof core.runNextTicks !== "function" ||
+      typeof core.getActiveImmediateCount !== "function"
+    ) throw new Error(`Deno ${Deno.version.deno} is not supported`);
+    this.core = core as LoopCore;
+    this.#libc = libc;
+    const flags = O_CLOEXEC | O_NONBLOCK;
+    this.eventFd = checked("eventfd", libc.eventfd(0, flags));
+    this.#timerFd = checked("timerfd_create", libc.timerfd_create(CLOCK_MONOTONIC, flags));
+    this.#handles = [
+      whenReadable(this.eventFd, () => this.onSignal()),
+      whenReadable(this.#timerFd, () => this.onTimer()),
+    ];
+    this.epollFd = findEpollOf(libc, this.#timerFd);
+  }
+
+  /** Has the runtime call `onTimer` after less than a second, replacing an earlier request. */
+  setTimer(delayMs: number): void {
+    this.#setTimerNs(Math.max(1, delayMs * 1e6));
+  }
+
+  clearTimer(): void {
+    this.#setTimerNs(0);
+  }
+
+  #setTimerNs(delayNs: number): void {
+    // `it_value.tv_nsec` of `struct itimerspec`.
+    this.#timerWords[6] = delayNs;
+    this.#libc.timerfd_settime(this.#timerFd, 0, this.#timerSpec, null);
+  }
+
+  /** Takes the socket out of `conn`, which is closed, and returns its descriptor. Returns −1 and leaves `conn` as it is on failure. */
+  detach(conn: Deno.Conn): number {
+    const libc = this.#libc;
+    const fd = (conn as unknown as Record<symbol, unknown>)[this.core.internalFdSymbol];
+    if (typeof fd !== "number" || fd < 0) return -1;
+    const own = libc.fcntl(fd, F_DUPFD_CLOEXEC, 0);
+    if (own < 0) return -1;
+    epollControl(libc, this.epollFd, EPOLL_CTL_DEL, fd, 0);
+    // Closing `conn` shuts its socket down, so its descriptor is made to refer to something else first.
+    libc.dup3(this.#timerFd, fd, O_CLOEXEC);
+    conn.close();
+    return own;
+  }
+}
+
+function whenReadable(fd: number, callback: () => void): PipeHandle {
+  const { binding } = process as unknown as {
+    binding(name: string): { Pipe: new (type: number) => PipeHandle };
+  };
+  const handle = new (binding("pipe_wrap").Pipe)(0);
+  handle.onread = callback;
+  if (handle.open(fd) !== 0 || handle.readStart() !== 0) {
+    throw new Error(`Deno ${Deno.version.deno} cannot wait for a descriptor`);
+  }
+  return handle;
+}
+
+/** The epoll instance that has `fd` registered: adding it again fails with EEXIST. */
+function findEpollOf(libc: Libc, fd: number): number {
+  for (let candidate = 0; candidate < EPOLL_FD_MAX; candidate++) {
+    // Another thread's instance accepts it. With no events requested, a timer never reports any there.
+    if (epollControl(libc, candidate, EPOLL_CTL_ADD, fd, 0) === 0) {
+      epollControl(libc, candidate, EPOLL_CTL_DEL, fd, 0);
+    } else if (errno() === EEXIST) return candidate;
+  }
+  throw new Error("the runtime's epoll instance was not found");
+}

@@ -1,0 +1,192 @@
+// The submission and completion queues of an io_uring instance. See io_uring_setup(2) for the structures.
+import {
+  addressOf,
+  checked,
+  EAGAIN,
+  EBUSY,
+  EINTR,
+  errno,
+  type Libc,
+  storeLong,
+  systemError,
+} from "../libc.ts";
+
+const SYS_SETUP = 425, SYS_ENTER = 426, SYS_REGISTER = 427;
+
+const SETUP_SUBMIT_ALL = 1 << 7, SETUP_TASKRUN_FLAG = 1 << 9, SETUP_SINGLE_ISSUER = 1 << 12;
+/**
+ * The kernel completes operations when this thread enters it anyway. DEFER_TASKRUN is not used: with it, some kernels
+ * signal the eventfd only after an RCU grace period, about 12 ms.
+ */
+const SETUP_COOP_TASKRUN = 1 << 8;
+/** The queues are in our own buffers, since without the pointer API no view of foreign memory can be made. Needs Linux 6.5. */
+const SETUP_NO_MMAP = 1 << 14;
+const ENTER_GETEVENTS = 1, ENTER_REGISTERED_RING = 16;
+const REGISTER_EVENTFD = 4, REGISTER_RING_FDS = 20;
+const SQ_CQ_OVERFLOW = 2, SQ_TASKRUN = 4, CQ_EVENTFD_DISABLED = 1;
+
+/** Words of `struct io_uring_params`. */
+const PARAMS = {
+  words: 30,
+  sqEntries: 0,
+  cqEntries: 1,
+  flags: 2,
+  sqHead: 10,
+  sqTail: 11,
+  sqFlags: 14,
+  sqArray: 16,
+  entriesAddress: 18,
+  cqHead: 20,
+  cqTail: 21,
+  cqes: 25,
+  cqFlags: 26,
+  ringsAddress: 28,
+} as const;
+const SQE_WORDS = 16, CQE_WORDS = 4;
+/** Upper bound of the counters and flags in front of the completions. */
+const RINGS_HEAD_WORDS = 256;
+
+/** The kernel writes to these for as long as the thread lives, so they are never freed. */
+const queueBuffers: ArrayBuffer[] = [];
+
+export class UringQueues {
+  /** Entries that the kernel has not consumed yet. */
+  queuedCount = 0;
+  /** The completion that `next()` took. */
+  userData = 0;
+  result = 0;
+
+  readonly #libc: Libc;
+  /** The registered index of the ring, which saves a descriptor lookup in each call. */
+  readonly #index: number;
+  readonly #rings: Int32Array;
+  readonly #entries: Uint32Array;
+  readonly #entryCount: number;
+  readonly #completionMask: number;
+  // Word offsets in `#rings`.
+  readonly #sqTailAt: number;
+  readonly #sqFlagsAt: number;
+  readonly #cqHeadAt: number;
+  readonly #cqTailAt: number;
+  readonly #cqFlagsAt: number;
+  readonly #cqesAt: number;
+  #sqTail = 0;
+  #cqHead = 0;
+
+  /** `entryCount` is a power of two. Throws if the kernel lacks or forbids io_uring. */
+  constructor(libc: Libc, entryCount: number, eventFd: number) {
+    const params = new Uint32Array(PARAMS.words);
+    params[PARAMS.flags] = SETUP_SUBMIT_ALL | SETUP_TASKRUN_FLAG | SETUP_SINGLE_ISSUER |
+      SETUP_COOP_TASKRUN | SETUP_NO_MMAP;
+    // There are twice as many completions as entries, and one index word per entry.
+    const rings = pageAligned(libc, RINGS_HEAD_WORDS + entryCount * (2 * CQE_WORDS + 1));
+    this.#rings = new Int32Array(rings.buffer, rings.byteOffset, rings.length);
+    this.#entries = pageAligned(libc, entryCount * SQE_WORDS);
+    storeLong(params, PARAMS.ringsAddress, addressOf(rings));
+    storeLong(params, PARAMS.entriesAddress, addressOf(this.#entries));
+    const fd = checked("io_uring_setup", libc.io_uring_setup(SYS_SETUP, entryCount, params));
+    try {
+      const register = (what: number, argument: Int32Array<ArrayBuffer>) =>
+        checked("io_uring_register", libc.io_uring_register(SYS_REGISTER, fd, what, argument, 1));
+      register(REGISTER_EVENTFD, Int32Array.of(eventFd));
+      const update = Int32Array.of(-1, 0, fd, 0);
+      register(REGISTER_RING_FDS, update);
+      this.#index = update[0];
+    } finally {
+      // The registration keeps the ring open.
+      libc.close(fd);
+    }
+    this.#libc = libc;
+    this.#entryCount = entryCount;
+    this.#completionMask = params[PARAMS.cqEntries] - 1;
+    this.#sqTailAt = params[PARAMS.sqTail] >> 2;
+    this.#sqFlagsAt = params[PARAMS.sqFlags] >> 2;
+    this.#cqHeadAt = params[PARAMS.cqHead] >> 2;
+    this.#cqTailAt = params[PARAMS.cqTail] >> 2;
+    this.#cqFlagsAt = params[PARAMS.cqFlags] >> 2;
+    this.#cqesAt = params[PARAMS.cqes] >> 2;
+    for (let i = 0; i < entryCount; i++) this.#rings[(params[PARAMS.sqArray] >> 2) + i] = i;
+    // A seccomp filter may allow the other calls and forbid this one.
+    this.enter(false);
+  }
+
+  get isFull(): boolean {
+    return this.queuedCount === this.#entryCount;
+  }
+
+  /** Queues an entry; the queue is not full. `head` is its first word: opcode, flags and priority. */
+  push(
+    head: number,
+    fd: number,
+    address: number,
+    length: number,
+    flags: number,
+    userData: number,
+  ): void {
+    const entries = this.#entries, at = (this.#sqTail & (this.#entryCount - 1)) * SQE_WORDS;
+    entries[at] = head;
+    entries[at + 1] = fd;
+    storeLong(entries, at + 4, address);
+    entries[at + 6] = length;
+    entries[at + 7] = flags;
+    entries[at + 8] = userData;
+    this.#sqTail = (this.#sqTail + 1) | 0;
+    this.queuedCount++;
+  }
+
+  /** Submits the queued entries and collects completions. A signal or a lack of kernel memory may leave some queued. */
+  enter(waits: boolean): void {
+    this.#rings[this.#sqTailAt] = this.#sqTail;
+    const submitted = this.#libc.io_uring_enter(
+      SYS_ENTER,
+      this.#index,
+      this.queuedCount,
+      waits ? 1 : 0,
+      ENTER_GETEVENTS | ENTER_REGISTERED_RING,
+      0n,
+      0n,
+    );
+    if (submitted >= 0) {
+      this.queuedCount -= submitted;
+      return;
+    }
+    const error = errno();
+    if (error !== EINTR && error !== EAGAIN && error !== EBUSY) {
+      throw systemError("io_uring_enter", error);
+    }
+  }
+
+  /** Takes the next completion into `userData` and `result`. Returns false if there is none. */
+  next(): boolean {
+    const rings = this.#rings, head = this.#cqHead;
+    if (head === rings[this.#cqTailAt]) return false;
+    const at = this.#cqesAt + (head & this.#completionMask) * CQE_WORDS;
+    this.userData = rings[at];
+    this.result = rings[at + 2];
+    // Plain accesses suffice: the kernel adds completions only in this thread.
+    rings[this.#cqHeadAt] = this.#cqHead = (head + 1) | 0;
+    return true;
+  }
+
+  /** Whether `enter()` or `next()` would find a completion. The kernel keeps those that overflowed the queue. */
+  get hasCompletions(): boolean {
+    const rings = this.#rings;
+    return (Atomics.load(rings, this.#sqFlagsAt) & (SQ_TASKRUN | SQ_CQ_OVERFLOW)) !== 0 ||
+      Atomics.load(rings, this.#cqTailAt) !== this.#cqHead;
+  }
+
+  /** Whether completions signal the eventfd. */
+  set signals(isOn: boolean) {
+    Atomics.store(this.#rings, this.#cqFlagsAt, isOn ? 0 : CQ_EVENTFD_DISABLED);
+  }
+}
+
+function pageAligned(libc: Libc, wordCount: number): Uint32Array {
+  const pageBytes = libc.getpagesize(), buffer = new ArrayBuffer(wordCount * 4 + 2 * pageBytes);
+  queueBuffers.push(buffer);
+  return new Uint32Array(
+    buffer,
+    pageBytes - addressOf(new Uint8Array(buffer)) % pageBytes,
+    wordCount,
+  );
+}
