@@ -1,6 +1,7 @@
 // The process's entry: command line to Config, proof of the ports, shared memories, workers, signals
 // and exit codes. It takes no shard lock, never blocks once it serves, and knows no protocol.
 
+import { resolve } from "node:path";
 import { readPasswordFile } from "./cli/password_file.ts";
 import { readConfigText, writeConfigText } from "./cli/config_store.ts";
 import { PortClaims } from "./cli/port_claims.ts";
@@ -10,12 +11,17 @@ import type * as FileParameters from "./config/file_parameters.ts";
 import { readyLine } from "./cli/ready_line.ts";
 import { fitReservation, reservationBytes, storeOptions } from "./cli/startup_reservation.ts";
 import { readUserFile } from "./cli/user_file.ts";
-import { createUsersMemory } from "./users/user_board.ts";
-import { usersText } from "./users/users.ts";
+import { createUsersMemory, UserBoard } from "./users/user_board.ts";
+import {
+  configuredRules,
+  usersText,
+  withAllChannels,
+  withDefaultPassword,
+} from "./users/user_text.ts";
 import { freeUnixSocket } from "./cli/unix_socket.ts";
 import { terminalColumns } from "./cli/terminal.ts";
 import { type Config, parseConfig } from "./config/config.ts";
-import { rewriteConfigFile } from "./config/config_file.ts";
+import { rewriteConfigFile, rewriteUsers } from "./config/config_file.ts";
 import type { FlagName } from "./config/flags.ts";
 import { TlsFiles } from "./server/tls/tls_files.ts";
 import { type LineTexts, readPlainLine } from "./config/plain_line.ts";
@@ -60,6 +66,13 @@ import { VERSION } from "./version.ts";
 import { stopOnSignals } from "./process/stop_signals.ts";
 import { EXIT_BROKEN_INVARIANT, EXIT_ENVIRONMENT, Supervisor } from "./process/supervisor.ts";
 import { revokeFfi } from "./runtime/libc.ts";
+import {
+  beginImport,
+  endImport,
+  type ImportPlan,
+  notImportedWarning,
+} from "./cli/startup_import.ts";
+import { counted } from "./config/counted.ts";
 
 const EXIT_USAGE = 2;
 /** Threads' entries are beside this one: `.ts` in the source, `.js` in the npm package. */
@@ -114,16 +127,24 @@ async function serve(): Promise<void> {
     emit: writeRecord,
   });
   const clients = limitClients(config, settings, logger);
-  const usersMemory = createUsersMemory(usersText(config.requirepass, readUsers(config.userFile)));
+  const rules = readUsers(config);
   const ring = openRing(config);
   if (config.fileParameters.length > 0) {
     await applyFile(config, settings, config.cluster === null ? ring : null, logger);
   }
+  const usersMemory = createUsersMemory(
+    usersText(
+      config.requirepass,
+      rules !== null && settings.newUsersHaveChannels !== 0 ? withAllChannels(rules) : rules,
+    ),
+  );
+  const dump = ring !== null && config.cluster === null ? planImport(config, logger) : null;
   const clusterMemory = config.cluster === null ? null : createClusterMemory();
   const nodeInboxes = clusterMemory === null ? [] : createNodeInboxes(config.workerCount);
   const memory = reserveMemory(config, reservation, ring?.capacityBytes ?? 0);
   logStartup(config, settings, ring, logger);
   for (const notice of config.notices) logger.info(notice);
+  for (const warning of config.warnings) logger.warning(warning);
   for (const host of skipped) {
     logger.info(`not listening on ${host}: the machine lacks this address family`);
   }
@@ -162,7 +183,7 @@ async function serve(): Promise<void> {
       },
       waitsForDisk: (workerIndex: number) => ring.role === ROLE_OF_WORKERS + workerIndex,
     },
-    rewriteConfig: (values) => rewriteFile(config, values, logger),
+    rewriteConfig: (values) => rewriteFile(config, values, new UserBoard(usersMemory), logger),
   });
   stopOnSignals({ stop: (signal) => supervisor.stop(signal), end: Deno.exit, logger });
   if (ring !== null) {
@@ -183,7 +204,10 @@ async function serve(): Promise<void> {
           : spawnThread(name === "log" ? "wal_worker" : "keeper", name),
       canSpawn: hasFilesForThread,
       logger,
-      onLoaded: () => supervisor.loaded(),
+      onLoaded: () =>
+        dump === null
+          ? supervisor.loaded()
+          : void runImport(dump, config, supervisor, log!, logger),
       onFailed: (text, environment) =>
         supervisor.fail(text, environment ? EXIT_ENVIRONMENT : EXIT_BROKEN_INVARIANT),
       showProgress: isTerminal() ? (line) => writeStderr(`\r\x1b[K${line}`) : null,
@@ -192,7 +216,7 @@ async function serve(): Promise<void> {
   await supervisor.start();
   revokeFfi();
   logger.info(readyLine(config));
-  if (config.listensBeyondLoopback && config.requirepass === "" && config.userFile === null) {
+  if (config.listensBeyondLoopback && config.requirepass === "" && rules === null) {
     logger.warning(
       config.protectedMode
         ? "no password is set: clients from other machines are refused (protected mode)"
@@ -231,6 +255,7 @@ async function claimPorts(
   const { hosts, port } = probed.ok;
   const config: Config = {
     ...asked,
+    absoluteDataDir: resolve(asked.dataDir),
     hosts,
     port: asked.port === null ? null : port,
     httpPort: await claimPort(claims, "http-port", asked.httpPort, hosts),
@@ -268,17 +293,24 @@ function limitClients(
 }
 
 /** CONFIG REWRITE; throws why it cannot. */
-function rewriteFile(config: Config, values: ReadonlyMap<FlagName, string>, logger: Logger): void {
+function rewriteFile(
+  config: Config,
+  values: ReadonlyMap<FlagName, string>,
+  users: UserBoard,
+  logger: Logger,
+): void {
   if (config.configPath === null) {
     throw new Error("The server is running without a config file");
   }
   const read = readConfigText(config.configPath);
   if ("error" in read) throw new Error(`Rewriting config file: ${read.error}`);
+  const text = rewriteConfigFile(read.ok, values, String(config.maxmemoryDefaultBytes));
+  const hasUsers = config.userFile === null && users.isChanged;
   writeConfigText(
     config.configPath,
-    rewriteConfigFile(read.ok, values, String(config.maxmemoryDefaultBytes)),
+    hasUsers ? rewriteUsers(text, users.read().text.split("\n")) : text,
   );
-  logger.info("the file of settings was rewritten");
+  logger.info("the config file was rewritten");
 }
 
 /** Applies what the file of settings says by names that only CONFIG SET knows; or the end of the process. */
@@ -328,8 +360,53 @@ function spawnThread(
   return new Worker(new URL(`./${entry}${ENDING}`, import.meta.url), { type: "module", name });
 }
 
-/** The file's text, null without one; or the end of the process. */
-function readUsers(path: string | null): string | null {
+/** The RDB file to import, if the data directory has one and no data of its own. */
+function planImport({ dataDir, fileParameters }: Config, logger: Logger): string | null {
+  const named = (name: string, usual: string) =>
+    fileParameters.findLast((each) => each.name === name)?.text ?? usual;
+  const appendOnly = [
+    named("appenddirname", "appendonlydir"),
+    named("appendfilename", "appendonly.aof"),
+  ];
+  let plan: ImportPlan;
+  try {
+    plan = beginImport(dataDir, { dump: named("dbfilename", "dump.rdb"), appendOnly });
+  } catch (error) {
+    refuse(`--data-dir ${dataDir} cannot be used: ${(error as Error).message}`, EXIT_ENVIRONMENT);
+  }
+  if (plan === null || plan.obstacle === null) return plan?.path ?? null;
+  logger.warning(notImportedWarning(plan.path, plan.obstacle));
+  return null;
+}
+
+/** Imports the file and writes the first snapshot. Only then is the server ready. */
+async function runImport(
+  path: string,
+  { dataDir }: Config,
+  supervisor: Supervisor,
+  log: LogThreads,
+  logger: Logger,
+): Promise<void> {
+  logger.info(`importing ${path}`);
+  const { keys, error } = await supervisor.importFile(path), failure = await log.snapshot();
+  if (failure !== null) {
+    return supervisor.fail(`cannot write a snapshot of ${path}: ${failure}`, EXIT_ENVIRONMENT);
+  }
+  endImport(dataDir);
+  if (error === null) {
+    logger.info(`imported ${counted(keys, "key")} from ${path}, which is no longer used`);
+  } else logger.warning(notImportedWarning(path, error));
+  supervisor.loaded();
+}
+
+/** The rules of the ACL file or of the config file's `user` lines, or null. Exits if the file cannot be read. */
+function readUsers(
+  { userFile: path, fileUsers, requirepass, isPasswordOverriding }: Config,
+): string | null {
+  if (fileUsers.length > 0) {
+    const rules = configuredRules(fileUsers);
+    return isPasswordOverriding ? withDefaultPassword(rules, requirepass) : rules;
+  }
   if (path === null) return null;
   const read = readUserFile(path);
   if ("error" in read) refuse(read.error, EXIT_ENVIRONMENT);

@@ -92,6 +92,8 @@ export interface Session {
   name: string;
   libraryName: string;
   libraryVersion: string;
+  /** The letters of the capabilities that CLIENT CAPA has declared. */
+  capabilities?: string;
   /** One of REPLY_ON, REPLY_OFF, REPLY_SKIP. */
   replyMode: number;
   /** Its reads leave the access clocks as they are. */
@@ -112,6 +114,8 @@ export interface Session {
   readonly speaksJson: boolean;
   /** True where another node of the cluster asks for its client: keys of several slots may go together. */
   readonly isNode?: boolean;
+  /** True for the session that imports data before the server is ready. */
+  readonly isLoader?: boolean;
   /** Set by CLUSTER STRAYKEYS READ: read-only commands on slots with stray keys run on this node. */
   readsStrayKeys?: boolean;
   /** Null outside of MULTI, while nothing is watched. */

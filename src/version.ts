@@ -2,5 +2,5 @@
 
 export const VERSION = "0.1.0";
 
-/** What clients read where they ask for Redis's version: the dialect that is spoken here. */
-export const REDIS_VERSION = "7.2.4";
+/** The default of `--redis-version`. Client libraries choose their commands by it. */
+export const REDIS_VERSION = "8.4.0";

@@ -24,7 +24,7 @@ import type { MessagesMemory } from "./messages/messages_memory.ts";
 import { createWorkerLogger } from "./process/logger.ts";
 import { Ring } from "./wal/ring.ts";
 import { loopLagTask } from "./telemetry/loop_lag.ts";
-import { Metrics, type MetricsMemory, WorkerMetrics } from "./telemetry/metrics.ts";
+import { countDenial, Metrics, type MetricsMemory, WorkerMetrics } from "./telemetry/metrics.ts";
 import { SilentWriter } from "./protocol/silent_writer.ts";
 import { PasswordBrake } from "./server/password_brake.ts";
 import { ReplyChunkPool } from "./server/chunk_pool.ts";
@@ -53,6 +53,8 @@ import { ClientBalancer } from "./server/tcp/client_balancer.ts";
 import { awaitInRuntime } from "./runtime/runtime_work.ts";
 import { bindLibc, libc } from "./runtime/libc.ts";
 import { MemoryAdvice } from "./runtime/memory_advice.ts";
+import type * as DumpImport from "./cli/transfer/dump_import.ts";
+import { InternalClient } from "./server/internal_client.ts";
 
 const HEARTBEAT_MS = 1000;
 /**
@@ -71,6 +73,7 @@ interface WorkerScope {
 }
 const scope = self as unknown as WorkerScope;
 let bus: Bus | null = null;
+let importFile: ((path: string) => Promise<void>) | null = null;
 let stop: (() => Promise<void>) | null = null;
 let starting: Promise<void> | null = null;
 
@@ -90,6 +93,9 @@ function receive(message: Exclude<MessageToWorker, StartMessage>): void {
     case "stop":
       stop?.().then(() => scope.postMessage({ type: "stopped" }));
       break;
+    case "import":
+      importFile!(message.path).catch(reportError);
+      return;
     default:
       bus?.receive(message);
   }
@@ -111,11 +117,30 @@ async function start(message: StartMessage): Promise<void> {
   bus = parts.bus;
   const log = await openLog(message, parts);
   const trouble = parts.users.renew();
-  if (trouble !== null) return refuse(`--aclfile ${JSON.stringify(config.userFile)}: ${trouble}`);
+  if (trouble !== null) {
+    const [flag, path] = config.userFile === null
+      ? ["--config", config.configPath]
+      : ["--aclfile", config.userFile];
+    return refuse(`${flag} ${JSON.stringify(path)}: ${trouble}`);
+  }
   const nodes = await linkNodes(message, parts, log.cluster);
   const services = createServices(message, parts, log, nodes);
   const silent = new SilentWriter(new ReplyChunkPool());
   const engine = new Engine(store, services, clock, metrics, log.recorder, silent, nodes?.router);
+  importFile = async (path) => {
+    const { importDump }: typeof DumpImport = await import(
+      "./cli/transfer/dump_import.ts" as string
+    );
+    const client = new InternalClient(engine), { signOfLife, othersTurn } = services;
+    const host = {
+      settings,
+      signOfLife,
+      othersTurn,
+      run: (requests: Uint8Array) => client.run(requests),
+    };
+    scope.postMessage(await importDump(host, path));
+  };
+  warnOfEvictedQueues(parts);
   const sweeper = createSweeper(parts, services);
   const { tcp, http } = createServers(message, parts, services, log, engine, sweeper);
   const refused = openPlainPorts(config, workerIndex, tcp, http);
@@ -140,6 +165,22 @@ async function start(message: StartMessage): Promise<void> {
   log.lease?.measure();
   if (log.ring !== null) setCounting(settings.lfuLogFactor, settings.lfuDecayMinutes, Date.now());
   log.helpLoading();
+}
+
+/** Logs the server's first eviction of a key that may be a job queue. */
+function warnOfEvictedQueues({ store, settings, logger }: Parts): void {
+  store.onQueueEvicted = () => {
+    store.onQueueEvicted = null;
+    if (settings.hasEvictedQueue !== 0) return;
+    settings.hasEvictedQueue = 1;
+    // Not while the shard is locked.
+    queueMicrotask(() =>
+      logger.warning(
+        "evicted a list, stream or sorted set that has no TTL, because memory is full; if such keys are " +
+          "queues, set --maxmemory-policy to noeviction or a volatile-* policy, or raise --maxmemory",
+      )
+    );
+  };
 }
 
 /** Has main end the process. Until then this worker blocks, so that it serves nothing from a damaged store. */
@@ -301,6 +342,8 @@ function createServices(
     denials: new DenialLog(
       () => settings.denialsMax,
       (session) => clientLine(session, clock.nowMs()),
+      parts.users.takeDenialId,
+      (reason) => countDenial(metrics.counters, reason),
     ),
     userFile: config.userFile === null ? null : {
       read: () => readUserFile(config.userFile!),

@@ -4,6 +4,8 @@ import { type CommandArgument, parseSyntax } from "../src/commands/command_synta
 import { listedSubcommands } from "../src/commands/define_command.ts";
 import { COMMANDS } from "../src/commands/table.ts";
 import { DIFFERENCES } from "../tests/contract/redis_calls.ts";
+import { KNOWN_DIFFERENCES } from "../tests/contract/generated_differences.ts";
+import { UNSUPPORTED } from "../tests/contract/unsupported.ts";
 import { code, escaped } from "./markdown.ts";
 
 const GROUPS = [
@@ -28,12 +30,12 @@ const GROUPS = [
 ] as const;
 const TITLES: Readonly<Record<typeof GROUPS[number], string>> = {
   string: "Strings",
-  bitmap: "Bits",
+  bitmap: "Bitmaps",
   hash: "Hashes",
   set: "Sets",
   "sorted-set": "Sorted sets",
   hyperloglog: "HyperLogLog",
-  geo: "Positions",
+  geo: "Geospatial",
   list: "Lists",
   stream: "Streams",
   json: "JSON",
@@ -41,7 +43,7 @@ const TITLES: Readonly<Record<typeof GROUPS[number], string>> = {
   generic: "Keys",
   transactions: "Transactions",
   scripting: "Scripts",
-  pubsub: "Messages",
+  pubsub: "Pub/Sub",
   connection: "Connection",
   server: "Server",
   cluster: "Cluster",
@@ -49,12 +51,18 @@ const TITLES: Readonly<Record<typeof GROUPS[number], string>> = {
 /** Rows of mayfly's own, which Redis does not have. */
 const OWN_VERSION = /^0\./;
 
+/** Too long for a table. The page lists the filters separately. */
+const SHORT_SYNTAX: Readonly<Record<string, string>> = {
+  "client|list": "[filter value ...]",
+  "client|kill": "<ip:port | filter value [filter value ...]>",
+};
+
 /** A heading and a table for each group, Markdown. */
 export function commandTables(): string {
   const lines: string[] = [];
   for (const group of GROUPS) {
     lines.push("", `### ${TITLES[group]}`, "");
-    if (group !== "cluster") lines.push("| command | arguments | what it does |", "|---|---|---|");
+    if (group !== "cluster") lines.push("| command | arguments | description |", "|---|---|---|");
     const rows = COMMANDS.topLevel.filter(({ definition }) => definition.group === group);
     for (const row of rows.sort((a, b) => a.name < b.name ? -1 : 1)) {
       const subcommands = listedSubcommands(row);
@@ -65,31 +73,41 @@ export function commandTables(): string {
     if (group === "cluster") {
       const names = rows.map((row) => code(row.name.toUpperCase())).join(", ");
       lines.push(
-        `${names} answer \`-ERR This instance has cluster support disabled\`, except on nodes of [a group](cluster.md#clients).`,
+        `${names} work on [cluster nodes](cluster.md#clients). A standalone server replies \`-ERR This instance has cluster support disabled\`.`,
       );
     }
   }
   return lines.slice(1).join("\n");
 }
 
-/** Calls that Redis 7.0 answers otherwise, with why: what the tests hold mayfly to. */
+/** The differences from Redis 8.8 that the contract tests expect. */
 export function differenceTable(): string {
-  const byReason = new Map<string, string[]>();
+  const byReason = new Map<string, Set<string>>();
   for (const [call, reason] of Object.entries(DIFFERENCES)) {
-    const shown = call.length > 60 ? `${call.slice(0, 57)}...` : call;
-    byReason.set(reason, [...byReason.get(reason) ?? [], code(shown)]);
+    const shown = call.length > 40 || call.includes("\\x") ? call.split(" ")[0] : call;
+    byReason.set(reason, (byReason.get(reason) ?? new Set<string>()).add(code(shown)));
   }
   return [
-    "| call | why its reply differs |",
+    "| call | difference |",
     "|---|---|",
-    ...[...byReason].map(([reason, calls]) => `| ${calls.join(", ")} | ${escaped(reason)} |`),
+    ...KNOWN_DIFFERENCES.map(({ calls, reason }) => `| ${calls} | ${escaped(reason)} |`),
+    ...[...byReason].map(([reason, calls]) => `| ${[...calls].join(", ")} | ${escaped(reason)} |`),
   ].join("\n");
+}
+
+export function unsupportedTable(): string {
+  const rows = UNSUPPORTED.map(({ feature, names, alternative }) =>
+    `| ${feature} | ${
+      names.toUpperCase().split(" ").map((name) => name.replace(/[|:]/, " ")).join(", ")
+    } | ${alternative} |`
+  );
+  return ["| feature | commands | alternative |", "|---|---|---|", ...rows].join("\n");
 }
 
 function line(row: Command): string {
   const name = row.name.replace("|", " ").toUpperCase();
   const own = OWN_VERSION.test(row.definition.since) ? " (not in Redis)" : "";
-  const syntax = syntaxOf(parseSyntax(row.definition.syntax ?? ""));
+  const syntax = SHORT_SYNTAX[row.name] ?? syntaxOf(parseSyntax(row.definition.syntax ?? ""));
   return `| ${code(name)}${own} | ${syntax === "" ? "" : code(syntax)} | ${
     escaped(row.definition.summary)
   } |`;

@@ -168,6 +168,7 @@ export const THREAD_ENTRIES: readonly string[] = [
  */
 export const LATE_PARTS: readonly string[] = [
   "src/cli/tools.ts",
+  "src/cli/transfer/dump_import.ts",
   "src/cli/wal/trial_start.ts",
   "src/config/command_line.ts",
   "src/config/file_parameters.ts",

@@ -1,11 +1,15 @@
 // Puts the tables that come from the code between their markers in the manual's pages: with `--write` into the files.
 import { fileURLToPath } from "node:url";
-import { commandTables, differenceTable } from "./command_tables.ts";
+import { commandTables, differenceTable, unsupportedTable } from "./command_tables.ts";
 import { flagTables } from "./flag_table.ts";
 
 /** By page the tables in it; one called `flags` is between `<!-- flags:begin -->` and `<!-- flags:end -->`. */
 const TABLES: Readonly<Record<string, Readonly<Record<string, () => string>>>> = {
-  "docs/commands.md": { commands: commandTables, differences: differenceTable },
+  "docs/commands.md": {
+    commands: commandTables,
+    differences: differenceTable,
+    unsupported: unsupportedTable,
+  },
   "docs/configuration.md": { flags: flagTables },
 };
 export const GENERATED_PAGES = Object.keys(TABLES);

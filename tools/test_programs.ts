@@ -3,6 +3,8 @@
 interface Packages {
   readonly apt?: string;
   readonly brew?: string;
+  /** From conda-forge, where the system's package is too old. */
+  readonly conda?: string;
 }
 
 /** By the name that a test passes to `needs()`, or that `tests/support/needs.ts` gives a module. */
@@ -23,6 +25,9 @@ export const TEST_PROGRAMS: Readonly<Record<string, Packages>> = {
   "redis-benchmark": { apt: "redis-tools", brew: "redis" },
   "redis-cli": { apt: "redis-tools", brew: "redis" },
   "redis-server": { apt: "redis-server", brew: "redis" },
+  "redis-server 8.8": { conda: "redis-server=8.8" },
+  "valkey-server 9.1": { conda: "valkey-server=9.1" },
+  "python3 module redis.cache": { conda: "redis-py" },
   "stdbuf": { apt: "coreutils", brew: "coreutils" },
   "systemd-analyze": { apt: "systemd" },
 };
@@ -31,16 +36,21 @@ export const TEST_PROGRAMS: Readonly<Record<string, Packages>> = {
 export function installAdvice(programs: readonly string[], os: string): string[] {
   if (programs.length === 0) return [];
   const manager = os === "linux" ? "apt" : os === "darwin" ? "brew" : null;
-  const packages = new Set<string>(), others: string[] = [];
+  const packages = new Set<string>(), others: string[] = [], fromConda: string[] = [];
   for (const program of programs) {
     const names = manager === null ? undefined : TEST_PROGRAMS[program]?.[manager];
-    if (names === undefined) others.push(program);
+    const conda = TEST_PROGRAMS[program]?.conda;
+    if (conda !== undefined) fromConda.push(conda);
+    else if (names === undefined) others.push(program);
     else for (const name of names.split(" ")) packages.add(name);
   }
   const command = manager === "apt" ? "sudo apt-get install" : "brew install";
   return [
     "To run the tests that were skipped for a missing program:",
     ...packages.size === 0 ? [] : [`  ${command} ${[...packages].sort().join(" ")}`],
+    ...fromConda.map((name) =>
+      `  micromamba create -p DIR -c conda-forge ${name}  # and append DIR/bin to PATH`
+    ),
     ...others.length === 0 ? [] : [`  install ${others.sort().join(", ")}`],
   ];
 }

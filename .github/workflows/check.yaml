@@ -29,6 +29,9 @@ jobs:
     container: node:22-bookworm
     steps:
       - uses: actions/checkout@v4
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
       - run: .ci/run
 
   platforms:

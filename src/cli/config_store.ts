@@ -23,26 +23,32 @@ export function readConfigText(
   }
 }
 
-/** Replaces the file's text, and keeps its encoding: a crash leaves the old one or the new one. Throws with a reason in one line. */
+/**
+ * Replaces the file's text and keeps its encoding. A crash leaves the old text or the new one, unless the file can only be
+ * written in place. Throws with a one-line reason.
+ */
 export function writeConfigText(path: string, text: string): void {
-  let temporary = "";
   try {
-    // The file itself, where the path is a link to it; and for nobody else's eyes: it may hold a password.
-    const target = Deno.realPathSync(path);
-    temporary = `${target}.${Deno.pid}.tmp`;
-    const file = Deno.openSync(temporary, {
-      write: true,
-      create: true,
-      truncate: true,
-      mode: 0o600,
-    });
+    const target = Deno.realPathSync(path), bytes = encodeLike(Deno.readFileSync(target), text);
     try {
-      const bytes = encodeLike(Deno.readFileSync(target), text);
-      for (let at = 0; at < bytes.length;) at += file.writeSync(bytes.subarray(at));
-      file.syncSync();
-    } finally {
-      file.close();
+      replaceFile(target, bytes);
+    } catch (error) {
+      // A bind-mounted file cannot be replaced, and its directory may be read-only.
+      if (!CANNOT_REPLACE.test((error as { code?: string }).code ?? "")) throw error;
+      writeSynced(target, bytes, { write: true });
     }
+  } catch (error) {
+    throw new Error(`Rewriting config file: ${reasonOf(error)}`, { cause: error });
+  }
+}
+
+const CANNOT_REPLACE = /^(?:EBUSY|EXDEV|EROFS|EACCES|EPERM)$/;
+
+function replaceFile(target: string, bytes: Uint8Array): void {
+  const temporary = `${target}.${Deno.pid}.tmp`;
+  try {
+    // Private at first, because it may contain a password.
+    writeSynced(temporary, bytes, { write: true, create: true, mode: 0o600 });
     const mode = Deno.statSync(target).mode;
     if (mode !== null) Deno.chmodSync(temporary, mode & 0o777);
     Deno.renameSync(temporary, target);
@@ -50,8 +56,15 @@ export function writeConfigText(path: string, text: string): void {
     try {
       Deno.removeSync(temporary);
     } catch {
-      // It was not made.
+      // It was not created.
     }
-    throw new Error(`Rewriting config file: ${reasonOf(error)}`, { cause: error });
+    throw error;
   }
+}
+
+function writeSynced(path: string, bytes: Uint8Array, options: Deno.OpenOptions): void {
+  using file = Deno.openSync(path, options);
+  for (let at = 0; at < bytes.length;) at += file.writeSync(bytes.subarray(at));
+  file.truncateSync(bytes.length);
+  file.syncSync();
 }

@@ -33,6 +33,8 @@ const GROUP_CATEGORIES: Partial<Record<CommandGroup, Category>> = {
   transactions: "transaction",
   scripting: "scripting",
   pubsub: "pubsub",
+  json: "json",
+  search: "search",
 };
 const NONE: readonly never[] = [];
 
@@ -74,7 +76,7 @@ export class Command implements RuledCommand {
   readonly begin: CommandDefinition["begin"];
   readonly each: CommandDefinition["each"];
   readonly hasReply: CommandDefinition["hasReply"];
-  readonly hasReplyArgument: CommandDefinition["hasReplyArgument"];
+  readonly hasReplyArguments: CommandDefinition["hasReplyArguments"];
 
   readonly #flags: readonly CommandFlag[];
 
@@ -115,7 +117,7 @@ export class Command implements RuledCommand {
     this.begin = definition.begin;
     this.each = definition.each;
     this.hasReply = definition.hasReply;
-    this.hasReplyArgument = definition.hasReplyArgument;
+    this.hasReplyArguments = definition.hasReplyArguments;
   }
 
   /** Whether the flag applies. The hot path reads the boolean fields instead. */

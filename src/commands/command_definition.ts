@@ -110,6 +110,7 @@ export const CATEGORIES = [
   "list",
   "hash",
   "string",
+  "array",
   "bitmap",
   "hyperloglog",
   "geo",
@@ -123,6 +124,8 @@ export const CATEGORIES = [
   "connection",
   "transaction",
   "scripting",
+  "json",
+  "search",
 ] as const;
 export type Category = typeof CATEGORIES[number];
 
@@ -220,6 +223,6 @@ export interface CommandDefinition {
    * value of the awaited type unblocks the client.
    */
   readonly hasReply?: (c: CommandContext) => boolean;
-  /** Set if `hasReply` depends only on the key and on this argument, so that one "no" holds for all who share it. */
-  readonly hasReplyArgument?: number;
+  /** Set if `hasReply` depends only on the key and on these arguments, so that one "no" holds for all who share them. */
+  readonly hasReplyArguments?: readonly number[];
 }

@@ -56,6 +56,8 @@ import { SORTED_SET_RANGE_COMMANDS } from "./sorted_sets/sorted_set_ranges.ts";
 import { SORTED_SET_COMMANDS } from "./sorted_sets/sorted_sets.ts";
 import { SORT_COMMANDS } from "./sorting/sorting.ts";
 import { CLAIM_COMMANDS } from "./streams/claim_commands.ts";
+import { DEDUPLICATION_COMMANDS } from "./streams/deduplication.ts";
+import { ENTRY_DELETION_COMMANDS } from "./streams/entry_deletion.ts";
 import { GROUP_COMMANDS } from "./streams/group_commands.ts";
 import { GROUP_READ_COMMANDS } from "./streams/group_reads.ts";
 import { PENDING_COMMANDS } from "./streams/pending_commands.ts";
@@ -67,19 +69,20 @@ import { BITFIELD_COMMANDS } from "./strings/bitfield.ts";
 import { BITOP_COMMANDS } from "./strings/bitop.ts";
 import { BIT_COMMANDS } from "./strings/bits.ts";
 import { BOUNDED_COUNTER_COMMANDS } from "./strings/bounded_counter.ts";
-import { CONDITIONAL_DELETE_COMMANDS } from "./strings/conditional_delete.ts";
+import { CONDITION_COMMANDS } from "./strings/conditions.ts";
 import { COUNTER_COMMANDS } from "./strings/counters.ts";
 import { LCS_COMMANDS } from "./strings/lcs.ts";
 import { SEVERAL_STRINGS_COMMANDS } from "./strings/several_strings.ts";
 import { STRING_RANGE_COMMANDS } from "./strings/string_ranges.ts";
 import { STRING_COMMANDS } from "./strings/strings.ts";
 import { VECTOR_COMMANDS } from "./strings/vector_commands.ts";
+import { WAIT_COMMANDS } from "./server/wait_commands.ts";
 
 export const COMMANDS: CommandTable = new CommandTable([
   ...STRING_COMMANDS,
   ...SEVERAL_STRINGS_COMMANDS,
   ...VECTOR_COMMANDS,
-  ...CONDITIONAL_DELETE_COMMANDS,
+  ...CONDITION_COMMANDS,
   ...COUNTER_COMMANDS,
   ...BOUNDED_COUNTER_COMMANDS,
   ...STRING_RANGE_COMMANDS,
@@ -107,6 +110,8 @@ export const COMMANDS: CommandTable = new CommandTable([
   ...BLOCKING_LIST_COMMANDS,
   ...BLOCKING_SORTED_SET_COMMANDS,
   ...STREAM_COMMANDS,
+  ...ENTRY_DELETION_COMMANDS,
+  ...DEDUPLICATION_COMMANDS,
   ...STREAM_RANGE_COMMANDS,
   ...STREAM_READ_COMMANDS,
   ...GROUP_COMMANDS,
@@ -145,6 +150,7 @@ export const COMMANDS: CommandTable = new CommandTable([
   ...MONITOR_COMMANDS,
   ...ACL_COMMANDS,
   ...MODULE_COMMANDS,
+  ...WAIT_COMMANDS,
   ...ROLE_COMMANDS,
   ...LOLWUT_COMMANDS,
   ...DEBUG_COMMANDS,

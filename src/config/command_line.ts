@@ -1,6 +1,6 @@
 // The command line of `mayfly serve` to the text of each flag; it knows no values, and prints nothing itself.
 
-import { Argument, Command, CommanderError, Option } from "commander";
+import { Argument, Command, CommanderError, Help, Option } from "commander";
 import { type Flag, FLAG_NAMES, type FlagName, FLAGS, flagTerm } from "./flags.ts";
 import { HELP_COLUMNS, layOutHelp, wrapped } from "./help_layout.ts";
 import { type LineTexts, spelledLine } from "./plain_line.ts";
@@ -11,9 +11,10 @@ import { quoted } from "./typed_text.ts";
 import { VERSION } from "../version.ts";
 
 const AFTER_FLAGS =
-  "Settings also come from variables (MAYFLY_MAX_CLIENTS for --max-clients) and from the file " +
-  "of --config. Flags win over variables, and variables over the file. " +
-  "Other commands have flags of their own: mayfly ping --help.";
+  "Each flag is also an environment variable (MAYFLY_MAX_CLIENTS for --max-clients) and a line " +
+  "in the config file. Flags override variables, and variables override the file. " +
+  "Other commands have their own flags: mayfly ping --help.";
+const EXAMPLES = ["mayfly --maxmemory 4gb", "mayfly import dump.rdb"];
 /** Flags that people type as commands. */
 const FLAGS_OF_WORDS: ReadonlyMap<string, string> = new Map([
   ["help", "--help"],
@@ -52,13 +53,15 @@ function programOf(print: (text: string) => void, columns: number): Command {
   const program = new Command("mayfly")
     .usage("[command] [flags]")
     .description(
-      "An in-memory cache that speaks the Redis protocol, plain text and HTTP",
+      "A Redis-compatible in-memory server, with HTTP and a text protocol",
     )
     .addArgument(new Argument("[command]").choices(["serve"]).default("serve"))
     .configureHelp({
       // They are run elsewhere: commander is to list them, and not to look for them among the words.
       visibleCommands: () =>
         Object.entries(SUBCOMMANDS).map(([name, help]) => new Command(name).description(help)),
+      formatHelp: (command, help) =>
+        commandsFirst(Help.prototype.formatHelp.call(help, command, help)),
       subcommandTerm: (command) => command.name(),
       optionTerm: (option) =>
         option.name() in FLAGS ? flagTerm(option.name() as FlagName) : option.flags,
@@ -67,8 +70,15 @@ function programOf(print: (text: string) => void, columns: number): Command {
   return layOutHelp(program, columns, print)
     .optionsGroup("Other:")
     .version(`mayfly ${VERSION}`, "-V, --version", "print the version")
-    .addHelpOption(new Option("-h, --help", "print this text").helpGroup("Other:"))
+    .addHelpOption(new Option("-h, --help", "print this help").helpGroup("Other:"))
     .addHelpText("after", `\n${wrapped(AFTER_FLAGS, columns)}`);
+}
+
+/** Commander lists the commands last. This moves them, and the examples, before the flags. */
+function commandsFirst(help: string): string {
+  const sections = help.trimEnd().split("\n\n"), commands = sections.pop()!;
+  const examples = ["Examples:", ...EXAMPLES].join("\n  ");
+  return `${sections.toSpliced(2, 0, commands, examples).join("\n\n")}\n`;
 }
 
 function optionOf(name: FlagName): Option {

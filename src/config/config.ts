@@ -12,7 +12,7 @@ import {
   FLAGS,
   MAXMEMORY_BYTES_MAX,
 } from "./flags.ts";
-import { type FileSettings, parseConfigFile } from "./config_file.ts";
+import { type FileSettings, type FileUser, parseConfigFile } from "./config_file.ts";
 import { isLoopback } from "./loopback.ts";
 import type { LineTexts } from "./plain_line.ts";
 import type { FileParameter } from "./redis_file.ts";
@@ -62,6 +62,13 @@ export interface Config extends Omit<Given, "memoryLimitBytes" | "workerCount"> 
   readonly listensBeyondLoopback: boolean;
   /** For the log at the start: what was read otherwise than the user may expect. */
   readonly notices: readonly string[];
+  /** The same, to be logged as warnings. */
+  readonly warnings: readonly string[];
+  readonly fileUsers: readonly FileUser[];
+  /** The password comes from a flag or a variable, and so overrides a `user default` line. */
+  readonly isPasswordOverriding: boolean;
+  /** Set by main: `dataDir` as an absolute path. */
+  readonly absoluteDataDir?: string;
   /** What the file says by names that only CONFIG SET knows. */
   readonly fileParameters: readonly FileParameter[];
 }
@@ -90,13 +97,15 @@ export function parseConfig(
   const { own, notices } = withoutServiceLinks(environment);
   const path = line.get("config") ?? own[environmentName("config")] ?? "";
   let file: FileSettings = new Map(), fileParameters: readonly FileParameter[] = [];
-  let isOfRedis = false;
+  let fileUsers: readonly FileUser[] = [];
+  const warnings: string[] = [];
   if (path !== "") {
     const read = readFile(path);
     if ("error" in read) return read;
     const parsed = parseConfigFile(read.ok);
     if ("error" in parsed) return { error: `${quoted(path)}, ${parsed.error}` };
-    ({ ok: file, parameters: fileParameters, isOfRedis } = parsed);
+    ({ ok: file, parameters: fileParameters, users: fileUsers } = parsed);
+    warnings.push(...parsed.notices.map((notice) => `${quoted(path)}, ${notice}`));
   }
 
   const values: Record<string, unknown> = {};
@@ -133,12 +142,29 @@ export function parseConfig(
   if (given.has("requirepass") && given.has("requirepass-file")) {
     return { error: "MAYFLY_REQUIREPASS and --requirepass-file are both given: give one of them" };
   }
-  if (isOfRedis && !given.has("maxmemory-policy")) {
-    notices.push(
+  if (fileUsers.length > 0 && given.has("aclfile")) {
+    return {
+      error: `${quoted(path)}, line ${
+        fileUsers[0].line
+      }: user lines cannot be combined with an ACL file`,
+    };
+  }
+  if (path !== "" && !given.has("maxmemory-policy")) {
+    warnings.push(
       `${
         quoted(path)
-      } names no maxmemory-policy: where Redis would refuse writes, entries are evicted ` +
-        "(allkeys-lru)",
+      } sets no maxmemory-policy: keys are evicted when memory is full (allkeys-lru), where Redis ` +
+        "would reject writes; set noeviction for queues and other data that must not be lost",
+    );
+  }
+  const isPasswordOverriding = given.has("requirepass-file") ||
+    Boolean(own[environmentName("requirepass")]);
+  const defaultUser = fileUsers.find(({ words }) => words[0] === "default");
+  if (file.has("requirepass") && !isPasswordOverriding && defaultUser?.words.includes("nopass")) {
+    warnings.push(
+      `${
+        quoted(path)
+      }, line ${defaultUser.line}: the default user has nopass, so requirepass has no effect`,
     );
   }
   const { memoryLimitBytes, ...settings } = values as Given;
@@ -155,7 +181,17 @@ export function parseConfig(
   const isPersistent = settings.isPersistent && settings.cluster === null;
   const listensBeyondLoopback = !settings.hosts.every(isLoopback);
   return {
-    ok: { ...settings, ...sizes, isPersistent, listensBeyondLoopback, notices, fileParameters },
+    ok: {
+      ...settings,
+      ...sizes,
+      isPersistent,
+      listensBeyondLoopback,
+      notices,
+      warnings,
+      fileParameters,
+      fileUsers,
+      isPasswordOverriding,
+    },
   };
 }
 

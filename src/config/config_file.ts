@@ -1,6 +1,13 @@
 // The text of a configuration file: a line for each setting, `name value`, `#` for comments; pure, no file is read.
 import { type Flag, type FlagName, FLAGS } from "./flags.ts";
-import { type FileParameter, impliedSettings, meaningOf } from "./redis_file.ts";
+import { type FileParameter, impliedSettings, meaningOf, nearestValue } from "./redis_file.ts";
+import {
+  hasOnlyPathEscapes,
+  QUOTED_VALUE,
+  quoteWord,
+  splitWords,
+  unquote,
+} from "./quoted_words.ts";
 import { flagNamed } from "./setting_names.ts";
 import { hiddenCharacter, hiddenTrouble, plainWord, quoted } from "./typed_text.ts";
 
@@ -12,12 +19,19 @@ interface FileSetting {
 
 export type FileSettings = ReadonlyMap<FlagName, FileSetting>;
 
+/** A `user` line: the name, then the rules. */
+export interface FileUser {
+  readonly words: readonly string[];
+  readonly line: number;
+}
+
 /** What a file sets: flags, and parameters that only CONFIG SET knows. */
 interface FileTexts {
   readonly ok: FileSettings;
   readonly parameters: readonly FileParameter[];
-  /** Whether it has names that only Redis's files have. */
-  readonly isOfRedis: boolean;
+  readonly users: readonly FileUser[];
+  /** Values that were adapted, for the server log. */
+  readonly notices: readonly string[];
 }
 
 /** Settings that say where the file is cannot stand in it. */
@@ -33,18 +47,32 @@ export function parseConfigFile(
   text: string,
 ): FileTexts | { readonly error: string } {
   const settings = new Map<FlagName, FileSetting>(), parameters: FileParameter[] = [];
+  const users: FileUser[] = [], notices: string[] = [];
   let isOfRedis = false;
   const parts = text.split(LINE_END);
   for (let i = 0; i < parts.length; i += 2) {
     const number = i / 2 + 1, read = readLine(parts[i]);
     if (read === null) continue;
     if ("error" in read) return { error: `line ${number}: ${read.error}` };
+    if ("user" in read) {
+      users.push({ words: read.user, line: number });
+      continue;
+    }
     if ("parameter" in read) {
       parameters.push({ name: read.parameter, text: read.value, line: number });
       continue;
     }
     isOfRedis ||= read.isRenamed;
-    const { name, value } = read, { isRepeatable } = FLAGS[name] as Flag<unknown>;
+    const { name } = read, value = nearestValue(name, read.value);
+    if (value !== read.value) {
+      notices.push(`line ${number}: ${name} ${read.value} is not supported; using ${value}`);
+    }
+    // Redis's mode 0 leaves the permissions to the umask.
+    if (value === "" || name === "unix-socket-perm" && value === "0") {
+      settings.delete(name);
+      continue;
+    }
+    const { isRepeatable } = FLAGS[name] as Flag<unknown>;
     const before = settings.get(name);
     const isJoined = before !== undefined && isRepeatable === true;
     settings.set(name, { text: isJoined ? `${before.text} ${value}` : value, line: number });
@@ -54,7 +82,7 @@ export function parseConfigFile(
     const implied = impliedSettings(parameters, (name) => settings.get(name));
     for (const [name, setting] of implied) settings.set(name, setting);
   }
-  return { ok: settings, parameters, isOfRedis };
+  return { ok: settings, parameters, users, notices };
 }
 
 /**
@@ -71,11 +99,11 @@ export function rewriteConfigFile(
   // From the end on, because there the last line of a name counts.
   for (let i = parts.length - 1; i >= 0; i -= 2) {
     const read = readLine(parts[i]);
-    if (read === null || "error" in read || "parameter" in read) continue;
+    if (read === null || !("name" in read)) continue;
     const value = left.get(read.name);
     if (value === undefined) continue;
     left.delete(read.name);
-    if (isSame(read.name, value, read.value)) continue;
+    if (isSame(read.name, value, nearestValue(read.name, read.value))) continue;
     parts[i] = parts[i].slice(0, read.start) + value + parts[i].slice(read.end);
   }
   const lineEnd = parts[1] ?? "\n";
@@ -88,6 +116,22 @@ export function rewriteConfigFile(
   }
   return rewritten;
 }
+
+/**
+ * Replaces the `user` lines with `lines`, which are in the format of ACL LIST. A default user that differs at most in its
+ * password is added only if the file defines it, so that `requirepass` stays in effect.
+ */
+export function rewriteUsers(text: string, lines: readonly string[]): string {
+  const lineEnd = LINE_END.exec(text)?.[0] ?? "\n",
+    hasDefault = /^[ \t]*user[ \t]+default\s/im.test(text);
+  const kept = text.replace(/^[ \t]*user[ \t].*(?:\r\n|\r|\n|$)/gim, "");
+  const added = lines.filter((line) => hasDefault || !PLAIN_DEFAULT_USER.test(line))
+    .map((line) => line.split(" ").map(quoteWord).join(" ") + lineEnd).join("");
+  return added === "" || /(?:^|[\r\n])$/.test(kept) ? kept + added : kept + lineEnd + added;
+}
+
+const PLAIN_DEFAULT_USER =
+  /^user default on (?:nopass )?sanitize-payload (?:#\w+ )?~\* &\* \+@all$/;
 
 /** A line that sets something; its value is at `start..end`, without quotes. */
 interface SettingLine {
@@ -111,7 +155,12 @@ interface ParameterLine {
  */
 function readLine(
   line: string,
-): SettingLine | ParameterLine | { readonly error: string } | null {
+):
+  | SettingLine
+  | ParameterLine
+  | { readonly user: readonly string[] }
+  | { readonly error: string }
+  | null {
   const trimmed = line.replace(/[\s\x85]+$/, ""), doubtful = MAYBE_LINE_END.exec(trimmed);
   if (doubtful !== null) {
     return { error: `it holds ${hiddenCharacter(doubtful[0])}, a line end to some programs only` };
@@ -122,6 +171,12 @@ function readLine(
   // A mark at the line's beginning is left from files that were joined.
   const hidden = hiddenTrouble(trimmed.trimStart());
   if (hidden !== null) return { error: `it ${hidden}` };
+  if (typed.toLowerCase() === "user") {
+    const user = splitWords(trimmed.slice(head.length));
+    return user === null || user.length === 0 || user.some((word) => /[\r\n\0]/.test(word))
+      ? { error: "user: expected a name and rules, with balanced quotes and no line breaks" }
+      : { user };
+  }
   const meaning = own === null ? meaningOf(typed) : { flag: own };
   if (meaning === null || own !== null && NOT_IN_FILE.includes(own)) {
     return { error: `unknown setting ${quoted(typed)}` };
@@ -148,19 +203,26 @@ function readLine(
   }
   const start = head.length + found.start, end = head.length + found.end;
   if (start === end) {
-    const { empty } = FLAGS[name] as Flag<unknown>;
+    // As in Redis, an empty password or path means none.
+    const { empty = isFree ? "" : undefined } = FLAGS[name] as Flag<unknown>;
     const isQuoted = found.start === 1;
     return isQuoted && empty !== undefined
       ? { name, isRenamed, value: empty, start, end }
       : { error: `${name} has no value` };
   }
-  return { name, isRenamed, value: trimmed.slice(start, end), start, end };
+  const inQuotes = trimmed.slice(start - 1, end + 1);
+  const hasEscapes = isFree && found.start === 1 && QUOTED_VALUE.test(inQuotes) &&
+    (name === "requirepass" || hasOnlyPathEscapes(inQuotes));
+  const value = hasEscapes ? unquote(inQuotes) : trimmed.slice(start, end);
+  if (value === null) return { error: `${name}: its escapes are not valid UTF-8` };
+  return { name, isRenamed, value, start, end };
 }
 
 /** Where the value is in what follows the name; null if a free text leaves that open. */
 function valueOf(rest: string, isFree: boolean): { start: number; end: number } | null {
-  const inQuotes = /^(?:"([^"]*)"|'([^']*)')(?:\s+#.*)?$/.exec(rest);
-  if (inQuotes !== null) return { start: 1, end: 1 + (inQuotes[1] ?? inQuotes[2]).length };
+  // The second form is for a Windows path that ends with a backslash.
+  const inQuotes = QUOTED_VALUE.exec(rest) ?? /^("[^"]*")(?:\s+#.*)?$/.exec(rest);
+  if (inQuotes !== null) return { start: 1, end: inQuotes[1].length - 1 };
   const comment = /(?:^|\s+)#(?=\s|$)|\s+#/.exec(rest);
   if (!isFree) return { start: 0, end: comment?.index ?? rest.length };
   return comment !== null || /^["'“”„‘’‚]/.test(rest) ? null : { start: 0, end: rest.length };

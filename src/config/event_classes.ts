@@ -31,6 +31,8 @@ export const EVENT_CLASSES: LiveValue = {
     let bits = 0;
     for (const letter of text) {
       if (letter === "A") bits |= ALL;
+      // Redis 8.8 writes the class of arrays, which do not exist here.
+      else if (letter === "a") continue;
       else if (!LETTERS.includes(letter)) return INVALID;
       else bits |= bitOf(letter);
     }

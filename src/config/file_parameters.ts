@@ -12,10 +12,28 @@ const SETTLED: ReadonlySet<string> = new Set([
   "save",
 ]);
 
-/** Without which the server would not be what its user expects. */
-const NEEDED: ReadonlyMap<string, string> = new Map([
-  ["cluster-enabled", "a node of a cluster is started with cluster, see the manual's page on it"],
-]);
+/** Settings that stop startup unless their value matches `harmless`, with the reason. */
+const NEEDED: ReadonlyMap<string, { readonly harmless: RegExp; readonly reason: string }> = new Map(
+  [
+    ["cluster-enabled", {
+      harmless: /^no$/i,
+      reason: "Redis Cluster's config does not apply; start cluster nodes with --cluster",
+    }],
+    ["loadmodule", {
+      harmless: /(?:^|\/)(?:redisbloom|redisearch|redistimeseries|rejson)\.so\b/,
+      reason: "modules cannot be loaded; remove the line (search and JSON are built in)",
+    }],
+    ["tls-auth-clients-user", {
+      harmless: /^off$/i,
+      reason:
+        "authenticating users by certificate is not supported; remove the line and use passwords",
+    }],
+    ["unixsocketgroup", {
+      harmless: /^$/,
+      reason: "not supported; remove the line and set the group of the socket's directory",
+    }],
+  ],
+);
 
 /** The names that have no effect with their values, or the error with its line. `log` is null without one on disk. */
 export function applyFileParameters(
@@ -30,7 +48,12 @@ export function applyFileParameters(
     if (SETTLED.has(name) || SETTLED.has(`${name} ${value}`)) continue;
     const parameter = parameters.find((each) => each.name === name);
     const outcome = parameter === undefined ? false : apply(parameter, value);
-    const trouble = outcome === false ? NEEDED.get(name) ?? null : outcome;
+    const needed = NEEDED.get(name);
+    const trouble = outcome !== false
+      ? outcome
+      : needed?.harmless.test(value) === false
+      ? needed.reason
+      : null;
     if (trouble !== null) return { error: `line ${line}: ${name}: ${trouble}` };
     if (outcome === false) idle.add(name);
   }

@@ -25,6 +25,7 @@ import {
 } from "./flag_shapes.ts";
 import { LIVE_SWITCH, liveChoice } from "./live_values.ts";
 import { parseTtlRules, TTL_RULES_MAX, type TtlRule } from "./ttl_rules.ts";
+import { REDIS_VERSION } from "../version.ts";
 
 const MIB = 1024 ** 2;
 export const MAXMEMORY_BYTES_MAX = 1024 ** 4;
@@ -110,7 +111,7 @@ export const FLAGS = {
     field: "port",
     group: "Network",
     fallback: "6379",
-    help: "TCP port; 0 takes a free one and logs it, off leaves the others",
+    help: "TCP port; 0 picks a free one, off disables it",
   },
   "unix-socket": {
     ...socketPath,
@@ -118,7 +119,7 @@ export const FLAGS = {
     group: "Network",
     fallback: null,
     absent: null,
-    help: "listen on this unix socket too; worker 0 serves it",
+    help: "also listen on this Unix socket",
   },
   "unix-socket-perm": {
     placeholder: "<mode>",
@@ -128,8 +129,8 @@ export const FLAGS = {
     group: "Network",
     fallback: null,
     absent: null,
-    byDefault: "by the umask",
-    help: "mode of the unix socket, such as 700",
+    byDefault: "from the umask",
+    help: "permissions of the Unix socket, such as 700",
   },
   workers: {
     ...wholeNumber("<count>", 1, WORKERS_MAX),
@@ -137,8 +138,8 @@ export const FLAGS = {
     group: "Network",
     fallback: null,
     absent: null,
-    byDefault: "cores - 1, at most 8, fewer if memory is short",
-    help: "serving threads",
+    byDefault: "cores - 1, at most 8, fewer if memory is low",
+    help: "number of worker threads",
   },
   "max-clients": {
     ...wholeNumber("<count>", 1, CLIENTS_MAX_BOUND),
@@ -146,7 +147,7 @@ export const FLAGS = {
     parameter: "maxclients",
     group: "Network",
     fallback: "10000",
-    help: "connections at the same time, over all workers",
+    help: "maximum number of connections",
   },
   "idle-timeout": {
     ...wholeNumber("<seconds>", 0, SECONDS_MAX),
@@ -154,7 +155,7 @@ export const FLAGS = {
     parameter: "timeout",
     group: "Network",
     fallback: "0",
-    help: "close connections idle for so long; 0: never",
+    help: "close connections that are idle this long; 0 disables",
   },
   "tcp-keepalive": {
     ...wholeNumber("<seconds>", 0, SECONDS_MAX),
@@ -162,7 +163,7 @@ export const FLAGS = {
     parameter: "tcp-keepalive",
     group: "Network",
     fallback: "300",
-    help: "probe clients silent for so long; 0: never",
+    help: "send TCP keepalive probes after this idle time; 0 disables",
   },
   "write-timeout": {
     ...wholeNumber("<seconds>", 1, 86_400),
@@ -170,7 +171,7 @@ export const FLAGS = {
     parameter: "write-timeout",
     group: "Network",
     fallback: "60",
-    help: "disconnect a client that takes no byte of a reply for so long",
+    help: "disconnect a client that reads no output for this long",
   },
   "client-output-bytes-max": {
     ...memorySize(CLIENT_OUTPUT_BYTES_MIN, 1024 ** 4, "from 1mb to 1024gb"),
@@ -178,7 +179,7 @@ export const FLAGS = {
     parameter: "client-output-bytes-max",
     group: "Network",
     fallback: "256mb",
-    help: "requests and unread replies that may wait for one client",
+    help: "maximum buffered requests and replies per client",
   },
   io: {
     ...oneOf(["auto", "uring", "epoll", "runtime"], "<backend>"),
@@ -193,21 +194,22 @@ export const FLAGS = {
     parameter: "inline-reply",
     group: "Network",
     fallback: "auto",
-    help: "reply to lines that are not RESP: resp, text, or auto (by the line's ending)",
+    help: "reply format for inline commands: resp, text, or auto (by line ending)",
   },
   "text-dialect": {
     ...oneOf(["mem-kv", "hld"], "<name>"),
     field: "textDialect",
     group: "Network",
     fallback: "mem-kv",
-    help: "words for misses and errors in text: mem-kv, or hld (keys and values up to 256 bytes)",
+    help:
+      "wording of misses and errors in the text protocol: mem-kv, or hld (keys and values up to 256 bytes)",
   },
   "http-port": {
     ...portOrOff,
     field: "httpPort",
     group: "HTTP",
     fallback: "7171",
-    help: "port for HTTP and WebSocket; 0 takes a free one, off disables HTTP",
+    help: "port for HTTP and WebSocket; 0 picks a free one, off disables it",
   },
   "http-cors": {
     ...originList,
@@ -215,8 +217,8 @@ export const FLAGS = {
     group: "HTTP",
     fallback: null,
     absent: [] as readonly string[],
-    byDefault: "the server's own",
-    help: "origins whose browser pages may use HTTP, or * for any",
+    byDefault: "same origin only",
+    help: "origins allowed to make cross-origin requests, or * for any",
   },
   "dashboard-readonly": {
     ...either(["no", "yes"], "yes"),
@@ -225,7 +227,7 @@ export const FLAGS = {
     field: "isDashboardReadonly",
     group: "HTTP",
     fallback: "no",
-    help: "leave the key browser out of the dashboard",
+    help: "hide the dashboard's key browser",
   },
   maxmemory: {
     ...memorySize(1, MAXMEMORY_BYTES_MAX, "from 1 to 1024gb", true),
@@ -233,8 +235,7 @@ export const FLAGS = {
     parameter: "maxmemory",
     group: "Memory",
     fallback: "0",
-    help: "memory for entries; 0: half of the machine's or container's, " +
-      "less if the rest of the process needs more",
+    help: "memory limit for data; 0 uses up to half of the available memory",
   },
   "memory-limit": {
     ...memorySize(1, Number.MAX_SAFE_INTEGER, "from 1 on"),
@@ -242,8 +243,8 @@ export const FLAGS = {
     group: "Memory",
     fallback: null,
     absent: null,
-    byDefault: "as detected",
-    help: "memory for the whole process, if a container's limit cannot be read",
+    byDefault: "detected",
+    help: "memory available to the process, if a container's limit cannot be detected",
   },
   "maxmemory-policy": {
     ...oneOf(EVICTION_POLICIES, "<policy>"),
@@ -251,8 +252,8 @@ export const FLAGS = {
     parameter: "maxmemory-policy",
     group: "Memory",
     fallback: "allkeys-lru",
-    help: `what to evict when memory is full: ${EVICTION_POLICIES.slice(1).join(", ")}; ` +
-      "noeviction refuses writes",
+    help: `eviction policy: ${EVICTION_POLICIES.slice(1).join(", ")}; ` +
+      "noeviction rejects writes",
   },
   admission: {
     ...oneOf(ADMISSIONS, "<filter>"),
@@ -260,8 +261,8 @@ export const FLAGS = {
     parameter: "admission",
     group: "Memory",
     fallback: "none",
-    help: "tinylfu keeps a new entry only if it is used more often than the one to evict; " +
-      "none keeps all",
+    help:
+      "tinylfu admits a new key only if it is used more often than the eviction victim; none admits all",
   },
   "lfu-log-factor": {
     ...wholeNumber("<factor>", 0, LFU_NUMBER_MAX),
@@ -269,7 +270,7 @@ export const FLAGS = {
     parameter: "lfu-log-factor",
     group: "Memory",
     fallback: String(LFU_LOG_FACTOR_START),
-    help: "how slowly the counters of *-lfu policies grow",
+    help: "how slowly LFU counters grow",
   },
   "lfu-decay-time": {
     placeholder: "<minutes>",
@@ -287,7 +288,8 @@ export const FLAGS = {
     parameter: "lfu-decay-time",
     group: "Memory",
     fallback: LFU_DECAY_AUTO,
-    help: "time without use after which such a counter loses one; 0: never, auto: by turnover",
+    help:
+      "idle time after which an LFU counter is decremented; 0 disables, auto adapts to turnover",
   },
   "compress-min-bytes": {
     ...memorySize(COMPRESS_BYTES_MIN, COMPRESS_BYTES_MAX, "from 512 to 64kb", true),
@@ -295,14 +297,14 @@ export const FLAGS = {
     parameter: "compress-min-bytes",
     group: "Memory",
     fallback: "0",
-    help: "compress values from this size up to 64kb, if that saves an eighth; 0: none",
+    help: "compress strings from this size up to 64kb if that saves an eighth; 0 disables",
   },
   "max-key-bytes": {
     ...wholeNumber("<bytes>", 1, KEY_BYTES_BOUND),
     field: "keyBytesMax",
     group: "Memory",
     fallback: "32768",
-    help: `longest key, at most ${KEY_BYTES_BOUND}`,
+    help: `maximum key size, at most ${KEY_BYTES_BOUND}`,
   },
   "max-value-bytes": {
     ...memorySize(1, VALUE_BYTES_BOUND, "from 1 to 512mb"),
@@ -310,7 +312,7 @@ export const FLAGS = {
     parameter: "proto-max-bulk-len",
     group: "Memory",
     fallback: "512mb",
-    help: "longest value, at most 512mb",
+    help: "maximum value size, at most 512mb",
   },
   "default-ttl": {
     ...wholeNumber("<seconds>", 0, SECONDS_MAX),
@@ -318,7 +320,7 @@ export const FLAGS = {
     parameter: "default-ttl",
     group: "Expiry",
     fallback: "0",
-    help: "TTL of keys stored without one; 0: none",
+    help: "TTL for keys stored without one; 0 disables",
   },
   "ttl-rule": {
     placeholder: "<prefix*=seconds>",
@@ -330,7 +332,7 @@ export const FLAGS = {
     fallback: null,
     absent: [] as readonly TtlRule[],
     isRepeatable: true,
-    help: "the same for keys with a prefix; the longest counts; repeatable",
+    help: "default TTL for keys with a prefix; the longest match wins; repeatable",
   },
   "ttl-jitter": {
     ...wholeNumber("<percent>", 0, 100),
@@ -338,7 +340,7 @@ export const FLAGS = {
     parameter: "ttl-jitter",
     group: "Expiry",
     fallback: "0",
-    help: "shorten each TTL at random by up to so much, against expiry storms",
+    help: "shorten each TTL randomly by up to this percentage",
   },
   "active-expire-effort": {
     ...wholeNumber("<effort>", 1, 10),
@@ -346,35 +348,35 @@ export const FLAGS = {
     parameter: "active-expire-effort",
     group: "Expiry",
     fallback: "1",
-    help: "CPU time for removing expired keys under load, from 1 to 10",
+    help: "CPU effort for deleting expired keys, from 1 to 10",
   },
   persistence: {
     ...either(["on", "off"], "on"),
     field: "isPersistent",
     group: "Durability",
     fallback: "on",
-    help: "keep entries over a restart",
+    help: "keep data across restarts",
   },
   "data-dir": {
     ...path("the path of a directory"),
     field: "dataDir",
     group: "Durability",
     fallback: "./data",
-    help: "directory for log and snapshots; one server at a time",
+    help: "directory for the WAL and snapshots",
   },
   fsync: {
     ...oneOf(["always", "interval", "never"], "<when>"),
     field: "fsync",
     group: "Durability",
     fallback: "interval",
-    help: "sync the log: always (before each reply), interval, or never (left to the system)",
+    help: "when to sync the WAL: always (before each reply), interval, or never",
   },
   "fsync-interval-ms": {
     ...wholeNumber("<ms>", 1, 10_000),
     field: "fsyncIntervalMs",
     group: "Durability",
     fallback: "100",
-    help: "time between two syncs: what a power cut may cost",
+    help: "time between syncs, which a power failure can lose",
   },
   cluster: {
     ...natsServers,
@@ -382,8 +384,8 @@ export const FLAGS = {
     group: "Cluster",
     fallback: null,
     absent: null,
-    byDefault: "none: a server by itself",
-    help: "NATS servers that keep the log of this node's group, in the place of one on disk",
+    byDefault: "standalone",
+    help: "NATS servers that store the replication log; enables cluster mode",
   },
   "cluster-name": {
     placeholder: "<name>",
@@ -392,14 +394,14 @@ export const FLAGS = {
     field: "clusterName",
     group: "Cluster",
     fallback: "main",
-    help: "nodes with the same name and NATS servers are one cluster",
+    help: "name shared by all nodes of a cluster",
   },
   "cluster-group": {
     ...wholeNumber("<number>", 1, GROUPS_MAX),
     field: "clusterGroup",
     group: "Cluster",
     fallback: "1",
-    help: "the node's group within the cluster; group 1 begins with all keys",
+    help: "this node's shard group; group 1 initially owns all slots",
   },
   "cluster-announce": {
     placeholder: "<host:port>",
@@ -409,16 +411,15 @@ export const FLAGS = {
     group: "Cluster",
     fallback: null,
     absent: null,
-    byDefault: "the first of --host, with --port",
-    help: "where clients of the group reach this node",
+    byDefault: "the first --host and --port",
+    help: "address at which clients reach this node",
   },
   "cluster-forward": {
     ...either(["no", "yes"], "yes"),
     field: "clusterForward",
     group: "Cluster",
     fallback: "no",
-    help:
-      "have other nodes run what is theirs, for clients that know no cluster, instead of sending the clients there",
+    help: "proxy commands for clients without cluster support instead of redirecting",
   },
   "cluster-credentials": {
     ...path("the path of a file"),
@@ -426,14 +427,14 @@ export const FLAGS = {
     group: "Cluster",
     fallback: null,
     absent: null,
-    help: "a .creds file for the NATS servers",
+    help: "NATS credentials file (.creds)",
   },
   consistency: {
     ...oneOf(["one", "quorum", "all", "strong"]),
     field: "consistency",
     group: "Cluster",
     fallback: "quorum",
-    help: "what replies wait for: nothing, the group's log, its replicas too, or the log each time",
+    help: "default consistency level in a cluster",
   },
   requirepass: {
     placeholder: "<password>",
@@ -446,7 +447,7 @@ export const FLAGS = {
     group: "Security",
     fallback: null,
     absent: "",
-    help: "password for AUTH; a variable only, because ps shows flags to every user",
+    help: "password of the default user; not a flag, because ps would show it",
     commandLineRefusal:
       "is refused on the command line, which every user sees in ps: use MAYFLY_REQUIREPASS or --requirepass-file",
   },
@@ -456,7 +457,7 @@ export const FLAGS = {
     group: "Security",
     fallback: null,
     absent: null,
-    help: "file that holds the password for AUTH; - is standard input",
+    help: "file with the password of the default user; - reads standard input",
   },
   aclfile: {
     ...path("the path of a file"),
@@ -464,21 +465,21 @@ export const FLAGS = {
     group: "Security",
     fallback: null,
     absent: null,
-    help: "file of users and their rules, as ACL SAVE writes it",
+    help: "ACL file with users and their rules",
   },
   "tls-port": {
     ...portOrOff,
     field: "tlsPort",
     group: "Security",
     fallback: "off",
-    help: "port for TCP with TLS; 0 takes a free one",
+    help: "TLS port; 0 picks a free one",
   },
   "https-port": {
     ...portOrOff,
     field: "httpsPort",
     group: "Security",
     fallback: "off",
-    help: "port for HTTP and WebSocket with TLS; 0 takes a free one",
+    help: "port for HTTPS and secure WebSocket; 0 picks a free one",
   },
   "tls-cert-file": {
     ...path("the path of a file"),
@@ -486,7 +487,7 @@ export const FLAGS = {
     group: "Security",
     fallback: null,
     absent: null,
-    help: "certificate in PEM, with those between it and the root; read again when it changes",
+    help: "PEM certificate chain; reloaded when it changes",
   },
   "tls-key-file": {
     ...path("the path of a file"),
@@ -494,7 +495,7 @@ export const FLAGS = {
     group: "Security",
     fallback: null,
     absent: null,
-    help: "its private key in PEM",
+    help: "PEM private key",
   },
   "tls-ca-cert-file": {
     ...path("the path of a file"),
@@ -502,14 +503,14 @@ export const FLAGS = {
     group: "Security",
     fallback: null,
     absent: null,
-    help: "certificates in PEM that clients' have to come from",
+    help: "PEM CA certificates for verifying clients",
   },
   "tls-auth-clients": {
     ...oneOf(["no", "optional", "yes"], "<when>"),
     field: "tlsAuthClients",
     group: "Security",
     fallback: "no",
-    help: "ask clients of --tls-port for certificates: no, optional, or yes",
+    help: "require client certificates on --tls-port: no, optional, or yes",
   },
   "protected-mode": {
     ...either(["yes", "no"], "yes"),
@@ -519,14 +520,14 @@ export const FLAGS = {
     live: LIVE_SWITCH,
     group: "Security",
     fallback: "yes",
-    help: "refuse remote clients while there is no password",
+    help: "reject remote clients while no password is set",
   },
   "enable-debug-command": {
     ...oneOf(["no", "local", "yes"], "<who>"),
     field: "enablesDebug",
     group: "Security",
     fallback: "no",
-    help: "allow DEBUG: no, local (clients of this machine), or yes",
+    help: "allow DEBUG: no, local (loopback clients only), or yes",
   },
   "log-level": {
     ...oneOf(LOG_LEVELS, "<level>"),
@@ -540,14 +541,14 @@ export const FLAGS = {
     cell: "logLevelNumber",
     group: "Logging",
     fallback: "info",
-    help: `lowest level to log: ${LOG_LEVELS.join(", ")}`,
+    help: `minimum log level: ${LOG_LEVELS.join(", ")}`,
   },
   "log-format": {
     ...oneOf(["text", "json"]),
     field: "logFormat",
     group: "Logging",
     fallback: "text",
-    help: "format of the log lines on standard error",
+    help: "format of the server log on standard error",
   },
   "notify-keyspace-events": {
     placeholder: "<classes>",
@@ -562,7 +563,20 @@ export const FLAGS = {
     group: "Other",
     empty: "none",
     fallback: "none",
-    help: "which changes of keys are sent to channels, by Redis's letters (KEA: all), or none",
+    help: "keyspace notification classes, as Redis's letters (KEA is all), or none",
+  },
+  "redis-version": {
+    placeholder: "<x.y.z>",
+    accepts: "a version such as 7.2.4, each part at most 255",
+    parse: (text: string) =>
+      /^\d{1,3}\.\d{1,3}\.\d{1,3}$/.test(text) &&
+        text.split(".").every((part) => Number(part) <= 255)
+        ? text
+        : undefined,
+    field: "redisVersion",
+    group: "Other",
+    fallback: REDIS_VERSION,
+    help: "Redis version reported by INFO, HELLO and scripts; it changes no behavior",
   },
   config: {
     ...path("the path of a file"),
@@ -570,7 +584,7 @@ export const FLAGS = {
     group: "Other",
     fallback: null,
     absent: null,
-    help: "file with a line for each setting: name value",
+    help: "config file; redis.conf and valkey.conf are accepted",
   },
 } as const;
 

@@ -53,7 +53,7 @@ export function layOutHelp(
   for (const each of command.commands) layOutHelp(each, columns, print);
   const width = Math.max(COLUMNS_MIN, columns);
   return command.exitOverride()
-    .helpOption("-h, --help", "print this text")
+    .helpOption("-h, --help", "print this help")
     .configureHelp({ ...layout(width), ...command.configureHelp() })
     // Without these, commander asks the terminal and the environment.
     .configureOutput({

@@ -85,6 +85,11 @@ export const WITHOUT_FLAG = {
     live: liveMemory(0, INT_MAX),
     start: 64,
   },
+  // The defaults of XCFGSET.
+  dedupDurationS: { names: ["stream-idmp-duration"], live: liveNumber(1, 86_400), start: 100 },
+  dedupRecordsMax: { names: ["stream-idmp-maxsize"], live: liveNumber(1, 10_000), start: 100 },
+  /** Not a setting: 1 once the eviction of a queue has been logged. */
+  hasEvictedQueue: { names: [], live: liveNumber(0, 1), start: 0 },
   // Parts of client-output-buffer-limit: past so many unread bytes for so long a client is dropped too; 0: no such limit.
   clientOutputSoftBytes: { names: [], live: liveNumber(0, LONG_MAX), start: 0 },
   clientOutputSoftS: { names: [], live: liveNumber(0, INT_MAX), start: 0 },

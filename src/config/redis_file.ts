@@ -1,5 +1,6 @@
 // What lines of Redis's own file of settings mean here, for names that are no flags; pure, and it reads no file.
-import type { FlagName } from "./flags.ts";
+import { type FlagName, VALUE_BYTES_BOUND } from "./flags.ts";
+import { parseMemorySize } from "./memory_size.ts";
 import { WITHOUT_FLAG } from "./plain_parameters.ts";
 import { redisParameters } from "./redis_parameters.ts";
 import { otherName } from "./setting_names.ts";
@@ -17,34 +18,51 @@ type Meaning =
   | { readonly parameter: string }
   | { readonly refusal: string };
 
-const NO_REPLICA = "this server is no replica of Redis: mayfly import brings the entries";
-/** Lines without which the server would not be what its user expects. */
+const NO_REPLICA = "Redis replication is not supported; copy the data with mayfly import";
+/** Directives that stop startup, because ignoring them would change what the server is. */
 const REFUSALS: ReadonlyMap<string, string> = new Map([
-  ["include", "write the lines of that file here"],
-  ["loadmodule", "no modules are loaded: leave the line out, search and JSON are built in"],
-  ["rename-command", "take commands away from users instead, in the file of aclfile"],
+  ["include", "includes are not supported; copy that file's lines into this one"],
+  ["rename-command", "not supported; deny the commands with ACL rules instead"],
   ["replicaof", NO_REPLICA],
   ["slaveof", NO_REPLICA],
-  ["user", "users are in a file of their own, which aclfile names"],
+  ["primaryof", NO_REPLICA],
 ]);
 
-/** The rest of what Redis's files up to 8.8 hold; no other table has these. */
+/** Valkey's names for settings of Redis. */
+const VALKEY_ALIASES: ReadonlyMap<string, string> = new Map([
+  ["commandlog-execution-slower-than", "slowlog-log-slower-than"],
+  ["commandlog-slow-execution-max-len", "slowlog-max-len"],
+]);
+
+/** The other directives of Redis up to 8.8 and Valkey up to 9.1. */
 const OTHER_PARAMETERS: readonly string[] = [
-  "appendfilename",
-  "appendonly",
-  "array-slice-size",
-  "array-sparse-kmax",
-  "array-sparse-kmin",
-  "auto-aof-rewrite-min-size",
-  "auto-aof-rewrite-percentage",
-  "client-output-buffer-limit",
-  "databases",
-  "dbfilename",
-  "latency-tracking",
-  "latency-tracking-info-percentiles",
-  "locale-collate",
-  "save",
-];
+  "appendfilename appendonly auto-aof-rewrite-min-size auto-aof-rewrite-percentage databases",
+  "client-output-buffer-limit dbfilename latency-tracking latency-tracking-info-percentiles",
+  "loadmodule save user",
+  "active-defrag-cycle-us availability-zone cluster-announce-client-ipv4 cluster-announce-client-ipv6",
+  "cluster-announce-client-port cluster-announce-client-tls-port cluster-blacklist-ttl",
+  "cluster-config-save-behavior cluster-databases cluster-manual-failover-timeout",
+  "cluster-slot-migration-log-max-len commandlog-large-reply-max-len commandlog-large-request-max-len",
+  "commandlog-reply-larger-than commandlog-request-larger-than dual-channel-replication-enabled",
+  "events-per-io-thread extended-redis-compatibility hash-seed import-mode log-timestamp-format",
+  "min-io-threads-avoid-copy-reply mptcp prefetch-batch-max-size primaryauth primaryuser",
+  "rdb-version-check rdma-bind rdma-completion-vector rdma-port rdma-rx-size repl-mptcp",
+  "slot-migration-max-failover-repl-bytes tls-auto-reload-interval unixsocketgroup",
+].flatMap((line) => line.split(" "));
+
+/** The settings of the modules that Redis 8 ships with. */
+const MODULE_PARAMETER = /^(?:search|ts|bf|cf)-[a-z]/;
+
+/** Values that mayfly lacks, with the closest that it has. None of them concerns security. */
+export function nearestValue(name: FlagName, text: string): string {
+  if (name === "max-value-bytes" && (parseMemorySize(text) ?? 0) > VALUE_BYTES_BOUND) {
+    return "512mb";
+  }
+  if (name === "maxmemory-policy") return text.replace(/-lrm$/i, "-lru");
+  if (name === "log-level" && text.toLowerCase() === "nothing") return "error";
+  if (name === "log-format" && /^(?:legacy|logfmt)$/i.test(text)) return "text";
+  return text;
+}
 
 let known: ReadonlySet<string> | null = null;
 
@@ -59,9 +77,12 @@ function parameterNames(): ReadonlySet<string> {
 
 /** The meaning of a name that is no flag, or null for one that nobody knows. */
 export function meaningOf(typed: string): Meaning | null {
-  const name = typed.toLowerCase(), refusal = REFUSALS.get(name);
+  const name = VALKEY_ALIASES.get(typed.toLowerCase()) ?? typed.toLowerCase(),
+    refusal = REFUSALS.get(name);
   if (refusal !== undefined) return { refusal };
-  if ((known ??= parameterNames()).has(name)) return { parameter: name };
+  if ((known ??= parameterNames()).has(name) || MODULE_PARAMETER.test(name)) {
+    return { parameter: name };
+  }
   const flag = otherName(typed);
   return flag === null ? null : { flag };
 }

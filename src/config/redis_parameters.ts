@@ -1,4 +1,4 @@
-// Settings of Redis 7.0 that nothing here depends on: tools read and set them, so each is checked as Redis checks it
+// Settings of Redis 8.8 that nothing here depends on: tools read and set them, so each is checked as Redis checks it
 // and told as it was set. One that would switch on what this server has not is refused.
 import {
   INT_MAX,
@@ -59,7 +59,7 @@ const no = (names: string) => choice(names, ["no", "yes"], IS_NO_SWITCH);
 
 const ROWS: readonly Row[] = [
   // Eviction, expiry and memory, which go by other rules here.
-  number("maxmemory-samples", 5, 1),
+  number("maxmemory-samples", 5, 1, 64),
   number("maxmemory-eviction-tenacity", 10, 0, 100),
   {
     ...number("hz", 10),
@@ -112,7 +112,7 @@ const ROWS: readonly Row[] = [
   yes("repl-diskless-sync"),
   number("repl-diskless-sync-delay", 5),
   number("repl-diskless-sync-max-replicas", 0),
-  choice("repl-diskless-load", ["disabled", "on-empty-db", "swapdb"]),
+  choice("repl-diskless-load", ["disabled", "on-empty-db", "swapdb", "flushdb"]),
   no("rdb-del-sync-files"),
   number("min-replicas-max-lag min-slaves-max-lag", 10),
   number("replica-priority slave-priority", 100),
@@ -137,6 +137,17 @@ const ROWS: readonly Row[] = [
   yes("cluster-allow-pubsubshard-when-down"),
   no("cluster-allow-reads-when-down"),
   no("cluster-replica-no-failover cluster-slave-no-failover"),
+  number("cluster-compatibility-sample-ratio", 0, 0, 100),
+  memory("cluster-slot-migration-handoff-max-lag-bytes", 1024 ** 2),
+  number("cluster-slot-migration-write-pause-timeout", 10_000, 0, LONG_MAX),
+  // Others since Redis 7.2.
+  no("hide-user-data-from-log"),
+  no("vset-force-single-threaded-execution"),
+  number("aof-load-corrupt-tail-max-size", 0, 0, LONG_MAX),
+  number("lookahead", 16, 1),
+  number("max-new-connections-per-cycle", 10, 1, 1000),
+  number("max-new-tls-connections-per-cycle", 1, 1, 1000),
+  memory("replica-full-sync-buffer-limit", 0),
   // TLS.
   no("tls-prefer-server-ciphers"),
   yes("tls-session-caching"),
@@ -158,24 +169,35 @@ export const REMEMBERED_START: readonly bigint[] = [
 const NO_REPLICATION = "there is no replication";
 const NO_CLUSTER = "there is no cluster";
 const NO_TLS = "there are no such settings of TLS here";
+const NO_ARRAYS = "there are no arrays";
+const FIXED_SLOW_LOG = "there is no way to change the size of slow log entries";
 const NO_DEFRAG = "the store compacts itself: there is nothing to switch on";
 const BY_SYSTEM = "the system decides it: only the value at the start is accepted";
 
 /** Names of settings whose only value is the empty one, by the reason. */
 const EMPTY: readonly (readonly [refusal: string, names: string])[] = [
   [NO_REPLICATION, "masterauth masteruser replica-announce-ip slave-announce-ip"],
-  [NO_CLUSTER, "cluster-announce-ip cluster-announce-hostname"],
+  [NO_CLUSTER, "cluster-announce-ip cluster-announce-hostname cluster-announce-human-nodename"],
   [
     NO_TLS,
     "tls-ca-cert-dir tls-ciphers tls-ciphersuites tls-client-cert-file " +
     "tls-client-key-file tls-client-key-file-pass tls-dh-params-file tls-key-file-pass tls-protocols",
   ],
   [BY_SYSTEM, "bind-source-addr ignore-warnings"],
+  ["there is no locale: SORT compares bytes", "locale-collate"],
 ];
 
 const ONLY: readonly (readonly [name: string, value: string, refusal: string])[] = [
   ["min-replicas-to-write", "0", NO_REPLICATION],
   ["min-slaves-to-write", "0", NO_REPLICATION],
+  ["cluster-slot-stats-enabled", "no", "there are no statistics per slot"],
+  ["key-memory-histograms", "no", "there are no histograms of key sizes"],
+  ["tls-auth-clients-user", "off", NO_TLS],
+  ["array-slice-size", "4096", NO_ARRAYS],
+  ["array-sparse-kmax", "10", NO_ARRAYS],
+  ["array-sparse-kmin", "5", NO_ARRAYS],
+  ["slowlog-entry-max-argc", "32", FIXED_SLOW_LOG],
+  ["slowlog-entry-max-string-len", "128", FIXED_SLOW_LOG],
   ["tls-cluster", "no", NO_TLS],
   ["tls-replication", "no", NO_TLS],
   ["activedefrag", "no", NO_DEFRAG],
@@ -205,7 +227,10 @@ const ONLY: readonly (readonly [name: string, value: string, refusal: string])[]
 const FIXED: Readonly<Record<string, string>> = {
   "always-show-logo": "no",
   "aof_rewrite_cpulist": "",
+  "aof-rewrite-cpulist": "",
   "appenddirname": "",
+  "bgsave-cpulist": "",
+  "bio-cpulist": "",
   "bgsave_cpulist": "",
   "bio_cpulist": "",
   "cluster-config-file": "",
@@ -220,6 +245,7 @@ const FIXED: Readonly<Record<string, string>> = {
   "pidfile": "",
   "rdbchecksum": "yes",
   "replicaof": "",
+  "server-cpulist": "",
   "server_cpulist": "",
   "set-proc-title": "no",
   "slaveof": "",

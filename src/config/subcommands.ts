@@ -1,13 +1,13 @@
 // The executable's subcommands: their names, and what --help says of each; it runs none.
 
 export const SUBCOMMANDS = {
-  serve: "Run the server, as mayfly alone does",
-  ping: "Ask a server whether it serves: exit code 0 if so, else 1",
-  bench: "Measure a server: throughput and latencies of commands",
-  import: "Bring the entries of a Redis file or server to a running server",
-  export: "Write the entries of a running server into a file that Redis loads",
-  cluster: "Show a cluster's groups, and share its keys out when groups come or go",
-  wal: "Check, print, make or repair a data directory",
+  serve: "Run the server (the default)",
+  ping: "Check that a server is ready; exits with 0 or 1",
+  bench: "Measure a server's throughput and latency",
+  import: "Import keys from an RDB file, an AOF directory or a Redis server",
+  export: "Export a server's keys to an RDB file",
+  cluster: "Show a cluster's state and rebalance its slots",
+  wal: "Verify, dump, load or repair a data directory",
 } as const;
 
 /** Those that have flags of their own and end by themselves. */

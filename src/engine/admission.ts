@@ -208,7 +208,9 @@ export class Admission {
     if (subscriptions?.isRestricted && !command.has("while_subscribed")) {
       return errors.notWhileSubscribed(command.name);
     }
-    return this.#isLoading && !command.runsWhileLoading ? errors.LOADING : null;
+    return this.#isLoading && !command.runsWhileLoading && this.#context.session.isLoader !== true
+      ? errors.LOADING
+      : null;
   }
 
   /** Whether a replica may answer at the client's consistency level. */
@@ -280,8 +282,8 @@ export class Admission {
     const isInMulti = path === QUEUEING || path === IN_EXEC;
     const context = path === IN_SCRIPT ? "lua" : isInMulti ? "multi" : "toplevel";
     services.denials.note(session, reasonWord(denial), context, denial.object);
-    if (path === IN_SCRIPT) return scriptDenialText(denial);
-    return path === IN_EXEC ? queuedDenialText(denial) : denialText(denial);
+    if (path === IN_SCRIPT) return scriptDenialText(denial, session.user);
+    return path === IN_EXEC ? queuedDenialText(denial) : denialText(denial, session.user);
   }
 
   #isDebugEnabled(): boolean {

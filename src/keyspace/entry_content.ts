@@ -114,6 +114,11 @@ const reader = new ContentReader();
 export function replyEntry(reply: ReplyWriter, stream: Stream): void {
   reply.array(2);
   replyId(reply, stream.id);
+  replyFields(reply, stream);
+}
+
+/** The fields and values of the stream's current entry. */
+export function replyFields(reply: ReplyWriter, stream: Stream): void {
   stream.readEntry();
   reader.begin(stream.bytes, stream.start, stream.end);
   reply.array(reader.strings);

@@ -114,7 +114,7 @@ export class StreamAccess {
     if (this.c.effects !== null) this.#changed.push(streamRows.groupRow(group));
   }
 
-  /** A consumer was created. */
+  /** A consumer was created or seen. */
   noteConsumer(group: Group, consumer: Consumer): void {
     if (this.c.effects === null) return;
     this.#changed.push(streamRows.consumerRow(group.number, consumer));
@@ -124,6 +124,11 @@ export class StreamAccess {
   notePending(group: Group, pending: Pending): void {
     if (this.c.effects === null) return;
     this.#changed.push(streamRows.pendingRow(group.number, pending));
+  }
+
+  /** Any other row has changed. */
+  noteRow(row: StreamRow): void {
+    if (this.c.effects !== null) this.#changed.push(row);
   }
 
   /** An entry is no longer pending. */

@@ -311,6 +311,18 @@ export class Tracking implements ChangeListener {
     return receiver === undefined ? null : this.#receivers.take(receiver);
   }
 
+  /** Another worker has run a blocked client's write on these keys. Their invalidations must not follow its reply. */
+  catchUp(session: Session, keys: readonly Uint8Array[]): void {
+    const own = this.#ownReceiver(session);
+    if (
+      own === undefined ||
+      own.prefixes === null && !this.#isInTransit((session.tracking as Tracker).number)
+    ) return;
+    for (const key of keys) {
+      if (own.prefixes?.some((prefix) => beginsWith(key, prefix)) ?? true) this.#tellOwn(own, key);
+    }
+  }
+
   #isInTransit(number: number): boolean {
     return Atomics.load(this.#inTransit, this.#counterOf(number)) > 0 ||
       Atomics.load(this.#inTransit, EVERYBODY) > 0;

@@ -5,6 +5,7 @@
 import type { StreamId } from "../bytes/stream_id.ts";
 import { StreamId as Id } from "../bytes/stream_id.ts";
 import {
+  DEDUP_NAME_BYTES_MAX,
   type KeyRange,
   type Shard,
   type Store,
@@ -19,7 +20,9 @@ import { ElementLoader } from "./element_loader.ts";
 import type { LongNames } from "./long_names.ts";
 
 const WRONG_ROW = "a row of a stream is not well formed";
-const [LETTER_C, LETTER_G, LETTER_P, LETTER_S] = [..."cgps"].map((each) => each.charCodeAt(0));
+const [LETTER_C, LETTER_G, LETTER_I, LETTER_P, LETTER_S] = [..."cgips"].map((each) =>
+  each.charCodeAt(0)
+);
 
 export class StreamLoader extends ElementLoader<Stream> {
   readonly #name = new streamRows.RowWords();
@@ -52,6 +55,7 @@ export class StreamLoader extends ElementLoader<Stream> {
       this.#setHead(kind);
       return true;
     }
+    if (first === LETTER_I) return this.#setDedup();
     if (first === LETTER_G || first === LETTER_C || first === LETTER_P) {
       name.skip();
       const number = name.number();
@@ -63,17 +67,51 @@ export class StreamLoader extends ElementLoader<Stream> {
       }
       if (first === LETTER_C) {
         const own = name.number(), seenAtMs = value.time();
+        const activeAtMs = name.first < 0 ? seenAtMs : name.activeTime();
         stream.raiseNextNumber(own + 1);
         const consumerName = this.#longNames.streamName("consumer", value.rest(), key);
-        return groups.putConsumer(number, { number: own, seenAtMs, name: consumerName });
+        return groups.putConsumer(number, {
+          number: own,
+          seenAtMs,
+          activeAtMs,
+          name: consumerName,
+        });
       }
-      const id = name.id(), consumer = value.number(), deliveries = value.number();
+      const id = name.id(), consumer = value.owner(), deliveries = value.number();
       const deliveredAtMs = value.time();
       return name.isSound && value.isSound &&
         groups.putPending(number, { id, consumer, deliveries, deliveredAtMs });
     }
     const id = name.id();
     return name.isSound && this.#setEntry(id, kind, row);
+  }
+
+  #setDedup(): boolean {
+    const { dedup } = this.value, name = this.#name, value = this.#value;
+    name.skip();
+    if (name.first < 0) {
+      const durationS = value.number(), recordsMax = value.number();
+      const added = value.number(), duplicates = value.number();
+      return value.isSound && dedup.putState({ durationS, recordsMax, added, duplicates });
+    }
+    const sequence = name.number(), id = value.id(), producerBytes = value.number();
+    const both = value.rest(), producer = both.subarray(0, producerBytes);
+    const message = both.subarray(producerBytes);
+    if (Math.max(producer.length, message.length) > DEDUP_NAME_BYTES_MAX) value.isSound = false;
+    if (!name.isSound || !value.isSound) return false;
+    const before = dedup.at(sequence);
+    if (before !== null) dedup.remove(before);
+    return dedup.put({ sequence, id, producer, message });
+  }
+
+  /** One record, or with a value all records up to that sequence. */
+  #removeDedup(): true {
+    const { dedup } = this.value, name = this.#name, last = this.#value;
+    name.skip();
+    const record = dedup.at(name.number());
+    if (last.first >= 0) dedup.removeThrough(last.number());
+    else if (record !== null) dedup.remove(record);
+    return true;
   }
 
   #setHead(kind: number): void {
@@ -107,6 +145,7 @@ export class StreamLoader extends ElementLoader<Stream> {
   #remove(): true {
     const stream = this.value, { groups } = stream, name = this.#name, last = this.#value;
     const { first } = name;
+    if (first === LETTER_I) return this.#removeDedup();
     if (first !== LETTER_G && first !== LETTER_C && first !== LETTER_P) {
       const from = name.id(), to = last.first < 0 ? from : last.id();
       if (name.isSound && last.isSound) stream.remove(from, to);

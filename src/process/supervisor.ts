@@ -9,6 +9,7 @@ import { createInboxMemory } from "./inbox.ts";
 import { type Logger, type LogRecord } from "./logger.ts";
 import { ProcessState, type Settings } from "../config/settings.ts";
 import {
+  type ImportedMessage,
   type MessageFromWorker,
   type MessageToWorker,
   type StartMessage,
@@ -77,6 +78,8 @@ export class Supervisor {
   #ended = false;
   #isLoaded: boolean;
   #isFinishing = false;
+  readonly #started = Promise.withResolvers<void>();
+  readonly #imported = Promise.withResolvers<ImportedMessage>();
 
   constructor(options: SupervisorOptions) {
     this.#options = options;
@@ -156,8 +159,14 @@ export class Supervisor {
         return;
       case "listening":
         this.#listening.add(workerIndex);
-        if (this.#listening.size === this.#workerCount) this.#options.onListening?.();
+        if (this.#listening.size === this.#workerCount) {
+          this.#options.onListening?.();
+          this.#started.resolve();
+        }
         this.#readyIfComplete();
+        return;
+      case "imported":
+        this.#imported.resolve(message);
         return;
       case "failed":
         this.fail(
@@ -179,6 +188,13 @@ export class Supervisor {
           EXIT_BROKEN_INVARIANT,
         );
     }
+  }
+
+  /** Has the first worker import an RDB file, once all have started. Call it before `loaded()`. */
+  async importFile(path: string): Promise<ImportedMessage> {
+    await this.#started.promise;
+    this.#workers[0].postMessage({ type: "import", path });
+    return await this.#imported.promise;
   }
 
   /** The entries are loaded: commands are served once all workers listen. */

@@ -52,7 +52,20 @@ export interface StopMessage {
   readonly type: "stop";
 }
 
-export type MessageToWorker = StartMessage | StopMessage | BusAnswer;
+/** Asks a worker to import an RDB file. */
+export interface ImportMessage {
+  readonly type: "import";
+  readonly path: string;
+}
+
+export interface ImportedMessage {
+  readonly type: "imported";
+  readonly keys: number;
+  /** Why nothing was imported, or null. */
+  readonly error: string | null;
+}
+
+export type MessageToWorker = StartMessage | StopMessage | ImportMessage | BusAnswer;
 
 /** The worker accepts connections on every host. */
 export interface ListeningMessage {
@@ -80,6 +93,7 @@ export interface StoppedMessage {
 }
 
 export type MessageFromWorker =
+  | ImportedMessage
   | ListeningMessage
   | FailedMessage
   | LogMessage

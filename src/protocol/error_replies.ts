@@ -55,9 +55,9 @@ export function unknownCommand(name: string, args: readonly string[]): string {
     shown += `'${arg.slice(0, NAME_SHOWN_MAX - shown.length)}' `;
   }
   const instead = INSTEAD.get(name.toLowerCase());
-  return `ERR unknown command '${
-    name.slice(0, NAME_SHOWN_MAX)
-  }', with args beginning with: ${shown}${instead === undefined ? "" : `(${instead})`}`;
+  const rest = args.length === 0 ? "" : `, with args beginning with: ${shown}`;
+  const advice = instead === undefined ? "" : `${rest === "" ? " " : ""}(${instead})`;
+  return `ERR unknown command '${name.slice(0, NAME_SHOWN_MAX)}'${rest}${advice}`;
 }
 
 export function unknownSubcommand(name: string, container: string): string {

@@ -1,6 +1,6 @@
 // Replies as JSON; knows no command, no route and no connection.
 import { joinPieces, type PiecewiseBytes } from "../bytes/piecewise_bytes.ts";
-import { formatDouble } from "./double_format.ts";
+import { formatDouble } from "../bytes/double_format.ts";
 import { INTEGER_BYTES_MAX, writeBigInteger, writeInteger } from "../bytes/number_format.ts";
 import { quotedBytes } from "../bytes/json_text.ts";
 import { isPlain, lastSpecialBits, specialBits } from "../bytes/json_words.ts";

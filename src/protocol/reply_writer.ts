@@ -78,4 +78,6 @@ export interface ReplyWriter {
   verbatim(text: string): void;
   /** Replies from here on are in this version of RESP, 2 or 3; other protocols have but one. */
   useVersion(version: number): void;
+  /** For RESP writers. A script chooses its version independently of the client. */
+  readonly isResp3?: boolean;
 }

@@ -2,7 +2,7 @@
 //
 // One class for both: a second one would make every call of a reply polymorphic, and all that is hot is the same.
 import type { PiecewiseBytes } from "../bytes/piecewise_bytes.ts";
-import { writeDouble } from "./double_format.ts";
+import { DOUBLE_BYTES_MAX, writeDouble } from "../bytes/double_format.ts";
 import {
   INTEGER_BYTES_MAX,
   writeBigInteger,
@@ -203,9 +203,13 @@ export class RespWriter implements ReplyWriter {
     if (this.#isResp3) this.array(2);
   }
 
+  get isResp3(): boolean {
+    return this.#isResp3;
+  }
+
   double(value: number): void {
     const out = this.out;
-    out.ensure(FRAME_BYTES_MAX);
+    out.ensure(FRAME_BYTES_MAX + DOUBLE_BYTES_MAX);
     const { bytes, position } = out;
     if (this.#isResp3) {
       bytes[position] = COMMA;

@@ -1,6 +1,6 @@
 // Replies as lines of plain text, for nc and for people; knows no command and no connection.
 import type { PiecewiseBytes } from "../bytes/piecewise_bytes.ts";
-import { formatDouble } from "./double_format.ts";
+import { formatDouble } from "../bytes/double_format.ts";
 import { INTEGER_BYTES_MAX, writeBigInteger, writeInteger } from "../bytes/number_format.ts";
 import type { ReplyBuffer, ValueSource } from "./reply_buffer.ts";
 import {

@@ -1,6 +1,6 @@
 // Replies as values of the language, for who has to look at them before it answers; knows no protocol's syntax.
 import { joinPieces, type PiecewiseBytes } from "../bytes/piecewise_bytes.ts";
-import { formatDouble } from "./double_format.ts";
+import { formatDouble } from "../bytes/double_format.ts";
 import type { ReplyBuffer, ValueSource } from "./reply_buffer.ts";
 import { clampLength, utf8 } from "./reply_copy.ts";
 import type { ReplyWriter } from "./reply_writer.ts";

@@ -92,6 +92,10 @@ export class RdbFileReader {
   /** Bytes of the file that have been read. */
   readBytes = 0;
 
+  /** Set it if other data may follow, as in an append-only file. That data starts at `endBytes`. */
+  isPreamble = false;
+  endBytes = 0;
+
   /** What `openText()` has found. */
   textIn: Uint8Array;
   textStart = 0;
@@ -371,8 +375,11 @@ export class RdbFileReader {
       }
       this.#at = end;
     }
-    if (this.#at < this.#end || (this.#read(this.bytes) ?? 0) > 0) {
-      throw new Error("a log of commands follows its entries: import what SAVE writes, dump.rdb");
+    this.endBytes = this.readBytes - (this.#end - this.#at);
+    if (!this.isPreamble && (this.#at < this.#end || (this.#read(this.bytes) ?? 0) > 0)) {
+      throw new Error(
+        "commands follow its keys: if it is an append-only file, give it the extension .aof",
+      );
     }
   }
 

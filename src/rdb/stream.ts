@@ -4,10 +4,11 @@
 //   since 19: first ID | greatest deleted ID | entries ever added
 //   groups, [name | last ID | since 19: entries read | pending, [ID, time, deliveries]*
 //            consumers, [name | when seen | since 21: when active | pending, [ID]*]* | in 27: given back, [ID]*]*
-//   since 26: what a stream knows of its producers, so as to add nothing twice; there is no such thing here
+//   since 26: seconds | records per producer | producers, [name | records, [message | ID]*]* | added | duplicates
 // A node's listpack has its entries, deleted ones, and the names of its first entry's fields; then of each entry: flags, the
 // difference of its ID to the node's, its fields, and how many elements that were. With the same names there are only values.
-// 15 is Redis before 7.0, 19 7.0, 21 7.2, 26 8.6 and 27 8.8. 19 is what is written: every server since takes it.
+// 15 is Redis before 7.0, 19 7.0, 21 7.2, 26 8.6 and 27 8.8. The oldest type that holds the stream
+// is written, 19 if only the consumers' active times would be lost.
 import { latin1 } from "../bytes/latin1.ts";
 import { StreamId } from "../bytes/stream_id.ts";
 import { listpackElements } from "./listpack.ts";
@@ -21,6 +22,22 @@ const TYPE_ACTIVE = 21;
 const TYPE_PRODUCERS = 26;
 const TYPE_GIVEN_BACK = 27;
 const TYPES = [TYPE_OLD, TYPE_STREAM, TYPE_ACTIVE, TYPE_PRODUCERS, TYPE_GIVEN_BACK];
+const VERSION_PRODUCERS = 13;
+const VERSION_GIVEN_BACK = 14;
+/** The `consumer` of a pending entry that XNACK has released. Its `deliveredAtMs` only orders such entries. */
+export const RELEASED = -2;
+/** The store's highest delivery count, which stands for Redis's 2^63 − 1. */
+const DELIVERIES_SATURATED = 2 ** 32 - 1;
+/** Redis's defaults. */
+const NO_PRODUCERS: StreamProducers = {
+  durationS: 100,
+  recordsMax: 100,
+  added: 0,
+  duplicates: 0,
+  records: [],
+};
+const DURATION_S_MAX = 86_400;
+const RECORDS_MAX = 10_000;
 const ID_BYTES = 16;
 const LENGTH_64_BITS = 0x81;
 /** What Redis has in a node at most. */
@@ -43,10 +60,30 @@ export interface StreamEntry {
 
 export interface StreamPending {
   readonly id: StreamId;
-  /** Its place among the group's consumers. */
+  /** An index into the group's consumers, or RELEASED. */
   readonly consumer: number;
   readonly deliveredAtMs: number;
   readonly deliveries: number;
+}
+
+export interface StreamConsumer {
+  readonly name: Uint8Array;
+  readonly seenAtMs: number;
+  /** −1: never. */
+  readonly activeAtMs: number;
+}
+
+/** The state of XADD IDMP. */
+export interface StreamProducers {
+  readonly durationS: number;
+  readonly recordsMax: number;
+  readonly added: number;
+  readonly duplicates: number;
+  readonly records: readonly {
+    readonly producer: Uint8Array;
+    readonly message: Uint8Array;
+    readonly id: StreamId;
+  }[];
 }
 
 export interface StreamGroup {
@@ -54,7 +91,7 @@ export interface StreamGroup {
   readonly lastId: StreamId;
   /** −1: unknown. */
   readonly entriesRead: number;
-  readonly consumers: readonly { readonly name: Uint8Array; readonly seenAtMs: number }[];
+  readonly consumers: readonly StreamConsumer[];
   /** In the order of IDs. */
   readonly pending: readonly StreamPending[];
 }
@@ -67,6 +104,7 @@ export class RestoredStream {
     readonly maxDeletedId: StreamId,
     readonly entriesAdded: number,
     readonly groups: readonly StreamGroup[],
+    readonly producers: StreamProducers | null = null,
   ) {}
 }
 
@@ -77,15 +115,20 @@ export function isStreamType(type: number): boolean {
 
 // ---- writing --------------------------------------------------------------------------------------------
 
-export function writeStream(writer: RdbWriter, stream: RestoredStream): void {
-  const { entries, lastId, maxDeletedId, entriesAdded, groups } = stream;
+/** Returns the RDB version that the written type needs, or 0 for any since Redis 7.0. */
+export function writeStream(writer: RdbWriter, stream: RestoredStream): number {
+  const { entries, lastId, maxDeletedId, entriesAdded, groups, producers } = stream;
+  const hasReleased = groups.some(({ pending }) =>
+    pending.some(({ consumer }) => consumer === RELEASED)
+  );
+  const type = hasReleased ? TYPE_GIVEN_BACK : producers !== null ? TYPE_PRODUCERS : TYPE_STREAM;
   const nodes: { readonly id: StreamId; readonly bytes: Uint8Array }[] = [];
   for (let at = 0; at < entries.length;) {
     const { bytes, end } = nodeOf(entries, at);
     nodes.push({ id: entries[at].id, bytes });
     at = end;
   }
-  writer.byte(TYPE_STREAM);
+  writer.byte(type);
   writer.length(nodes.length);
   for (const { id, bytes } of nodes) {
     writer.length(ID_BYTES);
@@ -98,30 +141,59 @@ export function writeStream(writer: RdbWriter, stream: RestoredStream): void {
   writeId(writer, maxDeletedId);
   writer.length(entriesAdded);
   writer.length(groups.length);
-  for (const group of groups) writeGroup(writer, group);
+  for (const group of groups) writeGroup(writer, group, type);
+  if (type === TYPE_STREAM) return 0;
+  writeProducers(writer, producers ?? NO_PRODUCERS);
+  return type === TYPE_PRODUCERS ? VERSION_PRODUCERS : VERSION_GIVEN_BACK;
 }
 
-function writeGroup(writer: RdbWriter, group: StreamGroup): void {
+function writeProducers(writer: RdbWriter, producers: StreamProducers): void {
+  const byProducer = Map.groupBy(producers.records, ({ producer }) => latin1(producer));
+  writer.length(producers.durationS);
+  writer.length(producers.recordsMax);
+  writer.length(byProducer.size);
+  for (const records of byProducer.values()) {
+    writeBytes(writer, records[0].producer);
+    writer.length(records.length);
+    for (const { message, id } of records) {
+      writeBytes(writer, message);
+      writeId(writer, id);
+    }
+  }
+  writer.length(producers.added);
+  writer.length(producers.duplicates);
+}
+
+function writeGroup(writer: RdbWriter, group: StreamGroup, type: number): void {
   const { name, lastId, entriesRead, consumers, pending } = group;
   writeBytes(writer, name);
   writeId(writer, lastId);
   if (entriesRead < 0) writeNumber(writer, 0xffffffff, 0xffffffff);
   else writer.length(entriesRead);
   writer.length(pending.length);
-  for (const { id, deliveredAtMs, deliveries } of pending) {
+  for (const { id, consumer, deliveredAtMs, deliveries } of pending) {
     writeRawId(writer, id);
-    writer.moment(deliveredAtMs);
-    writer.length(deliveries);
+    writer.moment(consumer === RELEASED ? 0 : deliveredAtMs);
+    if (deliveries >= DELIVERIES_SATURATED) writeNumber(writer, 0x7fffffff, 0xffffffff);
+    else writer.length(deliveries);
   }
   writer.length(consumers.length);
   const byConsumer = Map.groupBy(pending, ({ consumer }) => consumer);
-  for (const [i, { name, seenAtMs }] of consumers.entries()) {
+  for (const [i, { name, seenAtMs, activeAtMs }] of consumers.entries()) {
     const own = byConsumer.get(i) ?? [];
     writeBytes(writer, name);
     writer.moment(seenAtMs);
+    if (type >= TYPE_ACTIVE && activeAtMs >= 0) writer.moment(activeAtMs);
+    else if (type >= TYPE_ACTIVE) { for (let i = 0; i < 8; i++) writer.byte(0xff); }
     writer.length(own.length);
     for (const { id } of own) writeRawId(writer, id);
   }
+  if (type < TYPE_GIVEN_BACK) return;
+  const released = (byConsumer.get(RELEASED) ?? []).sort((a, b) =>
+    a.deliveredAtMs - b.deliveredAtMs
+  );
+  writer.length(released.length);
+  for (const { id } of released) writeRawId(writer, id);
 }
 
 /** The node that begins with an entry, and the first entry that it does not have. */
@@ -239,21 +311,30 @@ export function readStream(reader: RdbReader, type: number): RestoredStream | nu
     groups.push(group);
   }
   if (hasDuplicateNames(groups)) return null;
-  if (type >= TYPE_PRODUCERS && !skipProducers(reader)) return null;
-  return new RestoredStream(entries, lastId, maxDeletedId, entriesAdded, groups);
+  const producers = type >= TYPE_PRODUCERS ? readProducers(reader) : null;
+  if (type >= TYPE_PRODUCERS && producers === null) return null;
+  return new RestoredStream(entries, lastId, maxDeletedId, entriesAdded, groups, producers);
 }
 
-/** duration | most IDs | producers, [name | IDs, [name | entry]*]* | IDs ever added | duplicates. False: it is not that. */
-function skipProducers(reader: RdbReader): boolean {
-  readNumber(reader);
-  readNumber(reader);
+function readProducers(reader: RdbReader): StreamProducers | null {
+  const durationS = reader.length() ?? 0, recordsMax = reader.length() ?? 0;
+  if (durationS < 1 || durationS > DURATION_S_MAX || recordsMax < 1 || recordsMax > RECORDS_MAX) {
+    return null;
+  }
+  const records: StreamProducers["records"][number][] = [];
   for (let producers = reader.length() ?? -1; producers !== 0; producers--) {
-    if (producers < 0 || reader.string() === null) return false;
-    for (let ids = reader.length() ?? -1; ids !== 0; ids--) {
-      if (ids < 0 || reader.string() === null || readId(reader) === null) return false;
+    const producer = producers < 0 ? null : reader.string();
+    if (producer === null) return null;
+    for (let left = reader.length() ?? -1; left !== 0; left--) {
+      const message = left < 0 ? null : reader.string(), id = readId(reader);
+      if (message === null || id === null) return null;
+      records.push({ producer, message, id });
     }
   }
-  return readNumber(reader) !== null && readNumber(reader) !== null;
+  const added = readCounter(reader), duplicates = readCounter(reader);
+  if (added === null || duplicates === null) return null;
+  records.sort((a, b) => a.id.compare(b.id));
+  return { durationS, recordsMax, added, duplicates, records };
 }
 
 function comesLater(entries: readonly StreamEntry[], i: number, { id }: StreamEntry): boolean {
@@ -333,46 +414,36 @@ function readGroup(reader: RdbReader, type: number): StreamGroup | null {
     if (pending.has(id.text)) return null;
     pending.set(id.text, { id, consumer: -1, deliveredAtMs, deliveries });
   }
-  const consumers: { name: Uint8Array; seenAtMs: number }[] = [], count = reader.length();
+  const consumers: StreamConsumer[] = [], count = reader.length();
   if (count === null) return null;
   for (let i = 0; i < count; i++) {
     const name = reader.string(), seenAtMs = readTime(reader);
-    if (type >= TYPE_ACTIVE) reader.moment();
+    const activeAtMs = type >= TYPE_ACTIVE ? readTime(reader) ?? -1 : seenAtMs;
     const own = reader.length();
     if (name === null || seenAtMs === null || own === null) return null;
-    consumers.push({ name, seenAtMs });
+    consumers.push({ name, seenAtMs, activeAtMs: activeAtMs! });
     for (let left = own; left > 0; left--) {
       const id = readRawId(reader), found = id === null ? undefined : pending.get(id.text);
       if (found === undefined || found.consumer !== -1) return null;
       pending.set(found.id.text, { ...found, consumer: i });
     }
   }
-  if (type >= TYPE_GIVEN_BACK && !readGivenBack(reader, pending, consumers)) return null;
+  if (type >= TYPE_GIVEN_BACK && !readReleased(reader, pending)) return null;
   const all = [...pending.values()];
-  if (all.some(({ consumer }) => consumer < 0) || hasDuplicateNames(consumers)) return null;
+  if (all.some(({ consumer }) => consumer === -1) || hasDuplicateNames(consumers)) return null;
   const entriesRead = Array.isArray(read) ? numberOf(read) : read;
   return { name, lastId, entriesRead, consumers, pending: all };
 }
 
-/**
- * Entries that consumers gave back belong to nobody, and have no time: so everybody may claim them. Here they are those of a
- * consumer without a name. False: it is not that.
- */
-function readGivenBack(
-  reader: RdbReader,
-  pending: Map<string, StreamPending>,
-  consumers: { name: Uint8Array; seenAtMs: number }[],
-): boolean {
-  let nobody = -1;
-  for (let left = reader.length() ?? -1; left !== 0; left--) {
-    const id = left < 0 ? null : readRawId(reader);
-    const found = id === null ? undefined : pending.get(id.text);
+/** The entries that XNACK has released, in the order in which they are claimed. Returns false if the list is malformed. */
+function readReleased(reader: RdbReader, pending: Map<string, StreamPending>): boolean {
+  const count = reader.length();
+  for (let order = 0; order < (count ?? 0); order++) {
+    const id = readRawId(reader), found = id === null ? undefined : pending.get(id.text);
     if (found === undefined || found.consumer !== -1) return false;
-    if (nobody < 0) nobody = consumers.findIndex(({ name }) => name.length === 0);
-    if (nobody < 0) nobody = consumers.push({ name: new Uint8Array(0), seenAtMs: 0 }) - 1;
-    pending.set(found.id.text, { ...found, consumer: nobody });
+    pending.set(found.id.text, { ...found, consumer: RELEASED, deliveredAtMs: order });
   }
-  return true;
+  return count !== null;
 }
 
 /** −1 for what is beyond all numbers of entries. */

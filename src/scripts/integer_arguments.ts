@@ -4,7 +4,7 @@
 // converts a number to an integer is therefore wrapped. Calls with small numbers reach the original without leaving WebAssembly.
 import { formatLong, optionalLong, parseUnsignedLong } from "./c_integers.ts";
 import { INTEGER_ARGUMENTS_CODE } from "./integer_arguments_code.ts";
-import { GLOBALS, type LuaFunction, type LuaState, TABLE } from "./lua_api.ts";
+import { GLOBALS, type LuaFunction, type LuaState, STRING, TABLE } from "./lua_api.ts";
 import type { LuaMachine } from "./lua_machine.ts";
 
 interface Wrapped {
@@ -43,6 +43,7 @@ const WRAPPED: Readonly<Record<string, Wrapped>> = {
 
 /** `%%`, or flags, width, precision and conversion within the limits that Lua sets. */
 const FORMAT_ITEM = /%(?:%|([-+ #0]{0,5})(\d{0,2})(?:\.(\d{0,2}))?([^]))/g;
+const NO_HEX_DIGITS = /^\s*[+-]?0x(?!\.?[\da-f])/i;
 const INTEGER_CONVERSIONS = "diouxX";
 
 let module: WebAssembly.Module | null = null;
@@ -108,7 +109,9 @@ function tonumber(lua: LuaMachine, l: LuaState, original: LuaFunction): number {
   const { api } = lua, base = optionalLong(api, l, 2, 10) | 0;
   if (base === 10) {
     api.lua_settop(l, 1);
-    return original(l);
+    if (api.lua_type(l, 1) !== STRING || !NO_HEX_DIGITS.test(lua.text(l, 1)!)) return original(l);
+    api.lua_pushnil(l);
+    return 1;
   }
   lua.checkedAt(l, 1);
   if (base < 2 || base > 36) lua.failArgument(l, 2, "base out of range");

@@ -73,7 +73,18 @@
     (call_indirect (type $function) (local.get 0) (global.get $original)))
 
   ;; The host takes calls with more than one argument.
-  (func (export "unlessUnary") (type $function)
-    (call_indirect (type $function) (local.get 0)
-      (select (global.get $wide) (global.get $original) (i32.gt_u (call $count (local.get 0)) (i32.const 1)))))
+  ;; The host also checks a string of several bytes that converts to 0, because this C library accepts "0x".
+  (func (export "unlessUnary") (type $function) (param $l i32) (result i32)
+    (local $argument i32)
+    (if (i32.le_u (call $count (local.get $l)) (i32.const 1))
+      (then
+        (drop (call_indirect (type $function) (local.get $l) (global.get $original)))
+        (local.set $argument (call $address (local.get $l) (i32.const 1)))
+        (if (i32.ne (i32.load offset=8 (local.get $argument)) (i32.const 4)) (then (return (i32.const 1))))
+        (if (i32.or
+              (i32.le_u (i32.load offset=12 (i32.load (local.get $argument))) (i32.const 1))
+              (f64.ne (f64.load offset=16 (local.get $argument)) (f64.const 0)))
+          (then (return (i32.const 1))))
+        (i32.store offset=8 (local.get $l) (i32.add (local.get $argument) (i32.const 16)))))
+    (call_indirect (type $function) (local.get $l) (global.get $wide)))
 )

@@ -115,7 +115,7 @@ export class Interpreter {
     api.lua_createtable(main, 0, 0);
     api.lua_pushvalue(main, 2);
     pushLibrary(lua, createRedisFunctions(lua, this.#host, this.#state));
-    setConstants(lua, { ...LOG_LEVELS, ...PROPAGATION });
+    setConstants(lua, { ...LOG_LEVELS, ...PROPAGATION }, this.#host.redisVersion);
     api.lua_call(main, 1, 1);
     api.lua_pushvalue(main, -1);
     this.#redis = lua.keep(main);
@@ -356,7 +356,7 @@ export class Interpreter {
     api.lua_rawgeti(main, REGISTRY, this.#loading);
     const { log } = createRedisFunctions(lua, this.#host, this.#state);
     pushLibrary(lua, { ...loader.functions(), log });
-    setConstants(lua, LOG_LEVELS);
+    setConstants(lua, LOG_LEVELS, this.#host.redisVersion);
     api.lua_call(main, 1, 1);
     const loading = lua.keep(main);
     api.lua_rawgeti(main, REGISTRY, this.#switch);

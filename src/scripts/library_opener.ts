@@ -1,6 +1,5 @@
 // Fills a new interpreter with libraries: Lua's own, those that Redis has beside them, and the constants of `redis`. It runs no
 // script.
-import { REDIS_VERSION } from "../version.ts";
 import { wrapIntegerArguments } from "./integer_arguments.ts";
 import { createBitLibrary } from "./libraries/bit.ts";
 import type { CjsonLibrary } from "./libraries/cjson.ts";
@@ -57,6 +56,8 @@ export function pushHostLibraries(lua: LuaMachine, base: Library, cjson: CjsonLi
   api.lua_setfield(main, -2, lua.name("struct"));
   pushLibrary(lua, createBitLibrary(lua));
   api.lua_setfield(main, -2, lua.name("bit"));
+  pushLibrary(lua, { clock: (l) => (api.lua_pushnumber(l, performance.now() / 1000), 1) });
+  api.lua_setfield(main, -2, lua.name("os"));
   api.lua_setfield(main, -2, lua.name("libraries"));
 }
 
@@ -71,14 +72,18 @@ export function pushLibrary(lua: LuaMachine, library: Library): void {
 }
 
 /** Of `redis`, which is on top of the stack. */
-export function setConstants(lua: LuaMachine, numbers: Readonly<Record<string, number>>): void {
+export function setConstants(
+  lua: LuaMachine,
+  numbers: Readonly<Record<string, number>>,
+  version: string,
+): void {
   const { api, main } = lua;
-  const all = { ...numbers, REDIS_VERSION_NUM: versionNumber(REDIS_VERSION) };
+  const all = { ...numbers, REDIS_VERSION_NUM: versionNumber(version) };
   for (const [name, value] of Object.entries(all)) {
     api.lua_pushnumber(main, value);
     api.lua_setfield(main, -2, lua.name(name));
   }
-  setTexts(lua, { REDIS_VERSION });
+  setTexts(lua, { REDIS_VERSION: version });
 }
 
 function setTexts(lua: LuaMachine, texts: Readonly<Record<string, string>>): void {

@@ -1,5 +1,5 @@
 // The table `redis` of scripts: calls commands through the host, and makes replies; the errors are those of Redis.
-import { formatGeneral } from "../bytes/general_format.ts";
+import { formatDouble } from "../bytes/double_format.ts";
 import { INTEGER_BYTES_MAX, writeInteger } from "../bytes/number_format.ts";
 import { sha1Hex } from "../bytes/digest.ts";
 import type { ReplyWriter } from "../protocol/reply_writer.ts";
@@ -35,6 +35,7 @@ export interface ScriptHost {
   isCommand(batch: RequestBatch): boolean;
   /** Whether the user who runs the script may run it. */
   isAllowed(batch: RequestBatch): boolean;
+  readonly redisVersion: string;
   /** What the interpreter may take. */
   readonly memoryBytesMax: number;
   /** What a script may reply with, and the error for more. */
@@ -74,11 +75,11 @@ export function createRedisFunctions(
   const becomesString = (l: LuaState, index: number): boolean => {
     if (api.lua_type(l, index) !== NUMBER) return false;
     const value = api.lua_tonumber(l, index);
-    if (Number.isInteger(value) && Math.abs(value) < SHORT_NUMBER_END) {
+    if (Number.isInteger(value) && Math.abs(value) < SHORT_NUMBER_END && value !== 0) {
       return api.lua_tolstring(l, index, 0) !== 0;
     }
-    if (Number.isSafeInteger(value)) lua.push(l, digits, 0, writeInteger(digits, 0, value));
-    else lua.pushText(l, formatGeneral(value, 17));
+    if (Number.isSafeInteger(value)) lua.push(l, digits, 0, writeInteger(digits, 0, value + 0));
+    else lua.pushText(l, formatDouble(value));
     api.lua_replace(l, index);
     return true;
   };
@@ -160,7 +161,7 @@ export function createRedisFunctions(
         failWithTable(lua, l, "First argument must be a number (log level).");
       }
       const level = Math.trunc(api.lua_tonumber(l, 1));
-      if (!(level >= 0 && level <= LEVEL_MAX)) failWithTable(lua, l, "Invalid debug level.");
+      if (!(level >= 0 && level <= LEVEL_MAX)) failWithTable(lua, l, "Invalid log level.");
       const words: string[] = [];
       for (let i = 2; i <= count; i++) {
         const text = lua.text(l, i);

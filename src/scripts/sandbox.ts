@@ -37,6 +37,7 @@ local function globals(more)
   local values = {}
   for name, value in pairs(base) do values[name] = value end
   for name, value in pairs(more) do values[name] = value end
+  values.server = values.redis
   setmetatable(values, { __index = host.base.missing })
   local empty = protect(values)
   values._G = empty
@@ -55,10 +56,11 @@ local function explain(err)
   return err
 end
 
--- The table of globals while a library of functions is loaded: it has nothing but \`redis\`.
+-- The table of globals while a library of functions is loaded: it has nothing but \`redis\`, which Valkey calls \`server\`.
 local function loading(redis)
   local missing = { __index = host.base.missing }
-  return setmetatable({ redis = protect(setmetatable(redis, missing)) }, missing)
+  local api = protect(setmetatable(redis, missing))
+  return setmetatable({ redis = api, server = api }, missing)
 end
 
 -- What functions see as their globals, which \`show\` changes.

@@ -20,7 +20,7 @@ export interface ScriptAnalysis {
 
 /** Tables that all scripts share. */
 const SHARED =
-  /^(?:_G|redis|string|table|math|coroutine|cjson|cmsgpack|struct|bit|getmetatable|load|loadstring)$/;
+  /^(?:_G|redis|server|os|string|table|math|coroutine|cjson|cmsgpack|struct|bit|getmetatable|load|loadstring)$/;
 /** By these a script may come to `redis` and KEYS under other names, or to keys of another database. */
 const HIDING = /^(?:_G|getmetatable|load|loadstring|rawget|rawset|coroutine)$/;
 const ARGUMENTS = /^(?:KEYS|ARGV)$/;
@@ -106,7 +106,7 @@ class KeyReader {
       if (kind !== "name" || isField(tokens, i)) return true;
       if (HIDING.test(text)) return false;
       if (text === "KEYS") return this.#isRead(i);
-      if (text !== "redis") return true;
+      if (text !== "redis" && text !== "server") return true;
       if (!this.#is(i + 1, ".")) return false;
       const name = tokens[i + 2]?.text;
       return name !== "call" && name !== "pcall" || this.#isCallDeclared(i + 3);

@@ -6,7 +6,7 @@ import type { ChangeEvent } from "./change_listeners.ts";
 import type { KeyRange } from "./entries.ts";
 import { isWanted } from "./interests.ts";
 import * as L from "./layout.ts";
-import { databaseOf, keyBytesOf, keyStartOf } from "./record.ts";
+import { databaseOf, keyBytesOf, keyStartOf, typeOf } from "./record.ts";
 import type { Shard } from "./shard.ts";
 import { noteChange } from "./tables/watch_table.ts";
 
@@ -22,10 +22,11 @@ export function tellChange(shard: Shard, event: ChangeEvent, key: KeyRange): voi
 
 /**
  * The same for the key of a record, to those alone who listen to every key: of what expires or is evicted a watch sees that it
- * is gone, and one that began when the key had expired already must not break.
+ * is gone, and one that began when the key had expired already must not break. A stream is always reported, because
+ * clients may be blocked on its groups.
  */
 export function tellRecord(shard: Shard, event: ChangeEvent, ref: number): void {
-  if (shard.words[L.LISTENERS] === 0) return;
+  if (shard.words[L.LISTENERS] === 0 && typeOf(shard, ref) !== L.TYPE_STREAM) return;
   const start = keyStartOf(shard, ref), end = start + keyBytesOf(shard, ref);
   shard.listeners.changed(event, databaseOf(shard, ref), shard.u8.subarray(start, end), null);
 }

@@ -94,6 +94,14 @@ export { Hash, KEEP_EXPIRY };
 export { SortedSet };
 /** Sets, likewise by `store.createSet()`, and lists by `store.createList()`. */
 export { List, MemberSet, NUMBERS_MAX };
+export {
+  type DedupRecord,
+  type DedupState,
+  DELIVERIES_MAX,
+  NEVER_ACTIVE,
+  NO_CONSUMER,
+} from "./stream/group_state.ts";
+export { DEDUP_NAME_BYTES_MAX } from "./stream/stream_dedup.ts";
 /** And streams by `store.createStream()`. */
 export {
   type Consumer,
@@ -141,6 +149,8 @@ const FREED_AHEAD = 256;
 const SWEEP_WAIT_MS = 200;
 
 export class Store {
+  /** Called under the lock when this thread evicts a list, stream or sorted set that has no TTL. */
+  onQueueEvicted: (() => void) | null = null;
   readonly shards: readonly Shard[];
   readonly shardMask: number;
   readonly account: Account;

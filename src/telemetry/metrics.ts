@@ -35,6 +35,9 @@ export const COUNTERS = [
   "outOfMemory",
   "handlerExceptions",
   "passwordFailures",
+  "commandsDenied",
+  "keysDenied",
+  "channelsDenied",
   "outputBytesNow",
   "inputBytesNow",
   "slowCommands",
@@ -248,4 +251,11 @@ export class Metrics {
     for (let at = cell; at < this.#cells.length; at += CELLS) total += this.#cells[at];
     return total;
   }
+}
+
+/** Counts an ACL denial. Failed logins are counted where they are delayed. */
+export function countDenial(counters: Float64Array, reason: string): void {
+  if (reason === "command") counters[COUNTER.commandsDenied]++;
+  else if (reason === "key") counters[COUNTER.keysDenied]++;
+  else if (reason === "channel") counters[COUNTER.channelsDenied]++;
 }

@@ -1,5 +1,5 @@
 // Names that rules may have: commands, subcommands and categories; it knows no user.
-import { FOREIGN_COMMANDS, PARTIAL_CONTAINERS } from "./foreign_commands.ts";
+import { FOREIGN_CATEGORIES, isForeignCommand } from "./foreign_commands.ts";
 import type { RuledCommand, RuledCommands } from "./ruled_command.ts";
 
 export class CommandNames {
@@ -31,13 +31,11 @@ export class CommandNames {
   /** A command, with all of its subcommands if it has some; null: there is none of that name. */
   named(name: string): readonly string[] | null {
     if (this.#known.has(name)) return [name, ...this.#containers.get(name) ?? []];
-    // Rules that were written for Redis name what is not here, too.
-    const [command] = name.split("|", 1);
-    return FOREIGN_COMMANDS.has(command) || PARTIAL_CONTAINERS.has(command) ? [] : null;
+    return isForeignCommand(name) ? [] : null;
   }
 
   inCategory(name: string): readonly string[] | null {
-    return this.#categories.get(name) ?? null;
+    return this.#categories.get(name) ?? (FOREIGN_CATEGORIES.has(name) ? [] : null);
   }
 
   /** Whether it is a command without subcommands. */

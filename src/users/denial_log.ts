@@ -12,6 +12,9 @@ export interface DenialEntry {
   readonly userName: string;
   /** Wall clock, of the last one. */
   readonly atMs: number;
+  /** The ID and the time of the first one. */
+  readonly id: number;
+  readonly createdAtMs: number;
   readonly client: string;
   readonly count: number;
 }
@@ -24,10 +27,12 @@ export class DenialLog {
   /** Newest first. */
   #entries: DenialEntry[] = [];
 
-  /** `entriesMax` is asked at each entry, because it changes at run time. */
+  /** `entriesMax` changes at run time. `takeId` is shared by all workers. `count` is called for each denial. */
   constructor(
     readonly entriesMax: () => number,
     readonly describe: (session: Session) => string,
+    readonly takeId: () => number,
+    readonly count: (reason: DenialReason) => void,
   ) {}
 
   note(
@@ -38,9 +43,17 @@ export class DenialLog {
     userName = session.user,
   ): void {
     const object = typeof named === "string" ? named : named.slice(0, OBJECT_BYTES_MAX);
-    const entry = { reason, context, object, userName, atMs: Date.now(), count: 1 };
+    const atMs = Date.now(),
+      entry = { reason, context, object, userName, atMs, createdAtMs: atMs, count: 1 };
+    const earlier = this.#entries.find((each) =>
+      atMs - each.atMs <= SAME_MS && subjectOf(each) === subjectOf(entry)
+    );
+    this.count(reason);
     this.#entries = merged(
-      [{ ...entry, client: this.describe(session) }, ...this.#entries],
+      [
+        { ...entry, id: earlier?.id ?? this.takeId(), client: this.describe(session) },
+        ...this.#entries,
+      ],
       this.entriesMax(),
     );
   }
@@ -52,15 +65,23 @@ export class DenialLog {
   }
 }
 
+function subjectOf(entry: Pick<DenialEntry, "reason" | "context" | "userName" | "object">): string {
+  return JSON.stringify([entry.reason, entry.context, entry.userName, String(entry.object)]);
+}
+
 /** Entries, newest first, with those that tell the same as one. */
 export function merged(entries: readonly DenialEntry[], entriesMax: number): DenialEntry[] {
   const all: DenialEntry[] = [], placeOf = new Map<string, number>();
   for (const entry of entries.toSorted((a, b) => b.atMs - a.atMs)) {
-    const { reason, context, object, userName, atMs, count } = entry;
-    const key = JSON.stringify([reason, context, userName, String(object)]);
+    const { atMs, count, id, createdAtMs } = entry, key = subjectOf(entry);
     const place = placeOf.get(key), newer = place === undefined ? undefined : all[place];
     if (newer !== undefined && newer.atMs - atMs <= SAME_MS) {
-      all[place!] = { ...newer, count: newer.count + count };
+      all[place!] = {
+        ...newer,
+        count: newer.count + count,
+        id: Math.min(id, newer.id),
+        createdAtMs: Math.min(createdAtMs, newer.createdAtMs),
+      };
     } else placeOf.set(key, all.push(entry) - 1);
   }
   return all.slice(0, entriesMax);

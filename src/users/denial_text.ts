@@ -1,26 +1,29 @@
-// How a refusal is said, in Redis's words.
+// The texts of permission errors, in Redis's words.
 import { type Denial, DENIED_COMMAND, DENIED_KEY } from "./rights.ts";
 import type { DenialReason } from "./denial_log.ts";
 
-/** The error reply; or ACL DRYRUN's answer, which names the key or channel. */
-export function denialText({ reason, command, object }: Denial, isDryRun = false): string {
-  const who = isDryRun ? "This user has no permissions" : "NOPERM this user has no permissions";
-  if (reason === DENIED_COMMAND) return `${who} to run the '${command}' command`;
+/** Only the verbose form, which ACL DRYRUN returns, names the key or channel. */
+export function denialMessage(
+  { reason, command, object }: Denial,
+  user: string,
+  isVerbose: boolean,
+): string {
+  if (reason === DENIED_COMMAND) {
+    return `User ${user} has no permissions to run the '${command}' command`;
+  }
   const what = reason === DENIED_KEY ? "key" : "channel";
-  return isDryRun
-    ? `${who} to access the '${textOf(object)}' ${what}`
-    : `${who} to access one of the ${what}s used as arguments`;
+  return isVerbose
+    ? `User ${user} has no permissions to access the '${textOf(object)}' ${what}`
+    : `No permissions to access a ${what}`;
+}
+
+export function denialText(denial: Denial, user: string): string {
+  return `NOPERM ${denialMessage(denial, user, false)}`;
 }
 
 /** For a script that has called the command. */
-export function scriptDenialText({ reason }: Denial): string {
-  return `ERR The user executing the script can't ${
-    reason === DENIED_COMMAND
-      ? "run this command or subcommand"
-      : reason === DENIED_KEY
-      ? "access at least one of the keys mentioned in the command arguments"
-      : "publish to the channel mentioned in the command"
-  }`;
+export function scriptDenialText(denial: Denial, user: string): string {
+  return `ERR ACL failure in script: ${denialMessage(denial, user, false)}`;
 }
 
 /** For EXEC: the command was queued when it was allowed. */

@@ -1,19 +1,30 @@
-// Redis commands that this server does not have. Rules may name them, so that an ACL file from Redis loads unchanged.
+// Names from Redis and Valkey that this server lacks. Rules may contain them, so that their ACL files load unchanged.
 
-export const FOREIGN_COMMANDS: ReadonlySet<string> = new Set([
-  "failover",
-  "migrate",
-  "pfdebug",
-  "pfselftest",
-  "psync",
-  "replconf",
-  "replicaof",
-  "restore-asking",
-  "sentinel",
-  "slaveof",
-  "sync",
-  "waitaof",
+const COMMANDS: ReadonlySet<string> = new Set(
+  [
+    "arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget armset",
+    "arnext arop arring arscan arseek arset",
+    "vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim",
+    "failover migrate psync replconf replicaof restore-asking sentinel slaveof sync",
+    "clusterscan commandlog hotkeys pfdebug pfselftest sflush trimslots",
+    "client|import-source script|debug",
+  ].flatMap((line) => line.split(" ")),
+);
+
+/** Containers that have more subcommands there, and the commands of modules. */
+const FAMILIES = /^(?:cluster|debug|module)\||^(?:bf|cf|cms|_?ft|json|tdigest|topk|ts)\.\w/;
+
+/** The categories of the modules for probabilistic types and time series. */
+export const FOREIGN_CATEGORIES: ReadonlySet<string> = new Set([
+  "bloom",
+  "cms",
+  "cuckoo",
+  "tdigest",
+  "timeseries",
+  "topk",
 ]);
 
-/** Containers that have more subcommands in Redis than here. */
-export const PARTIAL_CONTAINERS: ReadonlySet<string> = new Set(["cluster", "debug", "module"]);
+/** `name` is in lower case, and may be `container|subcommand`. */
+export function isForeignCommand(name: string): boolean {
+  return COMMANDS.has(name) || COMMANDS.has(name.split("|", 1)[0]) || FAMILIES.test(name);
+}

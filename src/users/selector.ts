@@ -93,6 +93,12 @@ export class Selector {
       case "nocommands":
       case "-@all":
         return this.#beginCommands(false);
+      // Valkey writes it for every user.
+      case "alldbs":
+        return null;
+    }
+    if (/^(?:db=|resetdbs$)/i.test(rule)) {
+      return "Restricting a user to some databases is not supported";
     }
     const first = rule[0];
     if (first === "~" || first === "%") return this.#addKeys(rule);

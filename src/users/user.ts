@@ -19,7 +19,7 @@ export class User {
   /** SHA-256 of each password. */
   passwords = new Set<string>();
   /** A word about payloads of RESTORE, which are checked here whatever it says. */
-  payloadFlag: "" | "sanitize-payload" | "skip-sanitize-payload" = "";
+  payloadFlag: "sanitize-payload" | "skip-sanitize-payload" = "sanitize-payload";
   /** The first is the user's own; a command runs if any allows all of it. */
   selectors: Selector[] = [new Selector()];
 
@@ -62,7 +62,7 @@ export class User {
         this.selectors = this.selectors.slice(0, 1);
         return null;
       case "reset":
-        Object.assign(this, new User(this.name), { payloadFlag: "sanitize-payload" });
+        Object.assign(this, new User(this.name));
         return null;
     }
     switch (rule[0]) {
@@ -106,7 +106,7 @@ export class User {
   get flags(): string[] {
     const flags = [this.isOn ? "on" : "off"];
     if (this.isOpen) flags.push("nopass");
-    if (this.payloadFlag !== "") flags.push(this.payloadFlag);
+    flags.push(this.payloadFlag);
     return flags;
   }
 

@@ -7,6 +7,7 @@
 const LOCK = 0;
 const VERSION = 1;
 const LENGTH = 2;
+const NEXT_DENIAL_ID = 3;
 const HEADER_BYTES = 64;
 /** Of address space, for some hundred thousand users: memory is taken as they come. */
 const BOARD_BYTES = 67_108_864;
@@ -33,6 +34,16 @@ export class UserBoard {
 
   get version(): number {
     return Atomics.load(this.#words, VERSION);
+  }
+
+  /** Whether the text has been replaced since it was first stored. */
+  get isChanged(): boolean {
+    return this.version > 1;
+  }
+
+  /** The `entry-id` of a new ACL LOG entry. */
+  takeDenialId(): number {
+    return Atomics.add(this.#words, NEXT_DENIAL_ID, 1) >>> 0;
   }
 
   /** The text, and the version that it has. */

@@ -12,17 +12,6 @@ export const DEFAULT_USER = "default";
 const CHECKS_MAX = 256;
 const CHECKED_BYTES_MAX = 1024;
 
-/** The text of a server that has no file of users. */
-export function usersText(requirepass: string, file: string | null): string {
-  const pass = requirepass === ""
-    ? "nopass"
-    : `#${sha256Hex(new TextEncoder().encode(requirepass))}`;
-  const first = `user ${DEFAULT_USER} on ${pass} ~* &* +@all`;
-  const hasDefault = file !== null && /^\s*user\s+default(?:\s|$)/m.test(file);
-  // Behind the file, so that its lines keep their numbers.
-  return [...file === null ? [] : [file], ...hasDefault ? [] : [first]].join("\n");
-}
-
 export class Users {
   readonly #board: UserBoard;
   readonly #commands: () => RuledCommands;
@@ -64,11 +53,11 @@ export class Users {
     const users = new Map<string, User>(), seen = new Set<string>(), problems: string[] = [];
     text.split(/\r\n|\r|\n/).forEach((line, index) => {
       const place = `line ${index + 1}`, trimmed = line.trim();
-      if (trimmed === "") return;
+      if (trimmed === "" || trimmed[0] === "#") return;
       const known = hasChannels ? undefined : this.#lines.get(trimmed);
       const user = known ?? this.#readLine(trimmed, hasChannels);
       if (typeof user === "string") problems.push(`${place}: ${user}`);
-      else if (seen.has(user.name)) problems.push(`${place}: user '${user.name}' is there twice`);
+      else if (seen.has(user.name)) problems.push(`${place}: user '${user.name}' is defined twice`);
       else {
         seen.add(user.name);
         users.set(trimmed, user);
@@ -83,10 +72,13 @@ export class Users {
       return "should start with user keyword followed by the username";
     }
     const rules = joinSelectors(words);
-    if (typeof rules === "string") return rules;
+    if (typeof rules === "string") return "Unmatched parenthesis in acl selector";
     const user = createUser(name, hasChannels), refused = this.#apply(user, rules, hasChannels);
     if (refused !== null) {
-      return `Error in applying operation '${shown(refused.rule)}': ${refused.problem}`;
+      // Not the rule's text, which may be a mistyped password.
+      return `Error in rule ${
+        rules.indexOf(refused.rule) + 1
+      } of user '${name}': ${refused.problem}`;
     }
     return user;
   }
@@ -116,6 +108,8 @@ export class Users {
   get all(): readonly User[] {
     return [...this.#users.values()].sort((a, b) => a.name < b.name ? -1 : 1);
   }
+
+  readonly takeDenialId = (): number => this.#board.takeDenialId();
 
   /** Changes with any user. */
   get version(): number {
@@ -241,11 +235,6 @@ function isSame(one: string, other: string): boolean {
   let difference = one.length ^ other.length;
   for (let i = 0; i < one.length; i++) difference |= one.charCodeAt(i) ^ other.charCodeAt(i);
   return difference === 0;
-}
-
-/** A rule of a file, as the server's log may show it: no password. */
-function shown(rule: string): string {
-  return rule[0] === ">" || rule[0] === "<" ? `${rule[0]}...` : oneLine(rule);
 }
 
 function oneLine(rule: string): string {

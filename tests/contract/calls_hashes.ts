@@ -624,5 +624,5 @@ export const HASH_CALL_GROUPS: Readonly<Record<string, readonly Call[]>> = {
 /** Calls that are answered otherwise on purpose; the reason. */
 export const HASH_DIFFERENCES: Readonly<Record<Call, string>> = {
   [`RESTORE twice 0 ${payload(4, 2, ...text("a"), ...text("1"), ...text("a"), ...text("2"))}`]:
-    "a hash with a field twice, which Redis stores so while it is small",
+    "A malformed payload is always rejected. Redis accepts some.",
 };

@@ -260,7 +260,7 @@ export const KEY_CALL_GROUPS: Readonly<Record<string, readonly Call[]>> = {
     "SET o 9223372036854775808",
     "SET z 007",
     "SET e short",
-    "SET f 12345678901234567890123456789012345678901234",
+    "SET f 1234567890123456789012345678901234567890",
     "SET r 123456789012345678901234567890123456789012345",
     'SET empty ""',
     ...["i", "n", "o", "z", "e", "f", "r", "empty", "nobody"].flatMap((key) => [
@@ -346,7 +346,9 @@ export const KEY_CALL_GROUPS: Readonly<Record<string, readonly Call[]>> = {
 /** Calls that differ, each with its reason. */
 export const KEY_DIFFERENCES: Readonly<Record<string, string>> = {
   [`RESTORE long 0 ${payload(0, 5, ...ABC)}`]:
-    "Redis reads on into the version and checksum; here a value ends where its payload does",
-  [`RESTORE none 0 ${payload(0, 0xc0)}`]: "as before, of an integer",
-  [`RESTORE rest 0 ${payload(0, 2, ...ABC)}`]: "Redis ignores bytes between value and version",
+    "A malformed payload is always rejected. Redis accepts some.",
+  [`RESTORE none 0 ${payload(0, 0xc0)}`]:
+    "A malformed payload is always rejected. Redis accepts some.",
+  [`RESTORE rest 0 ${payload(0, 2, ...ABC)}`]:
+    "A malformed payload is always rejected. Redis accepts some.",
 };

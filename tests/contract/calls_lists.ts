@@ -138,7 +138,8 @@ export const LIST_CALL_GROUPS: Readonly<Record<string, readonly Call[]>> = {
       `LRANGE l ${index} -1`,
       `LRANGE l 0 ${index}`,
       `LRANGE l ${index} ${index}`,
-      `LSET l ${index} at${index}`,
+      // Redis 8.8 truncates this index to −1.
+      ...index === "9223372036854775807" ? [] : [`LSET l ${index} at${index}`],
       "LRANGE l 0 -1",
     ]),
     ...NO_INTEGERS.flatMap((index) => [
@@ -294,8 +295,4 @@ export const LIST_CALL_GROUPS: Readonly<Record<string, readonly Call[]>> = {
     "DEL l",
     "EXISTS l",
   ],
-};
-
-export const LIST_DIFFERENCES: Readonly<Record<Call, string>> = {
-  "BLPOP l 1e99": "a timeout beyond all numbers is no negative one",
 };

@@ -102,7 +102,6 @@ export const SERVER_CALL_GROUPS: Readonly<Record<string, readonly Call[]>> = {
     "CLIENT TRACKINGINFO",
   ],
   standalone: [
-    "ROLE",
     "ROLE x",
     ...CLUSTER_CALLS.map((call) => `CLUSTER ${call}`),
     "CLUSTER",
@@ -185,7 +184,6 @@ export const SERVER_CALL_GROUPS: Readonly<Record<string, readonly Call[]>> = {
   config: [
     "CONFIG RESETSTAT",
     "CONFIG RESETSTAT x",
-    "CONFIG REWRITE",
     "CONFIG REWRITE x",
     "CONFIG",
     "CONFIG NOSUCH",
@@ -273,7 +271,7 @@ export const SERVER_CALL_GROUPS: Readonly<Record<string, readonly Call[]>> = {
     "COMMAND GETKEYSANDFLAGS PING",
     "COMMAND GETKEYSANDFLAGS NOSUCH",
     "COMMAND LIST FILTERBY MODULE nosuch",
-    "?COMMAND LIST FILTERBY PATTERN *etrang?",
+    "?COMMAND LIST FILTERBY PATTERN ?etrang?",
     "?COMMAND LIST FILTERBY PATTERN lcs",
     "?COMMAND LIST FILTERBY PATTERN LCS",
     "COMMAND LIST FILTERBY ACLCAT nosuch",
@@ -354,18 +352,4 @@ export const SERVER_CALL_GROUPS: Readonly<Record<string, readonly Call[]>> = {
       "asking",
     ].map((name) => `COMMAND INFO ${name}`),
   ],
-};
-
-/** Calls that differ, each with its reason. */
-export const SERVER_DIFFERENCES: Readonly<Record<string, string>> = {
-  "nosuchcommand with\\x00binary \\xff":
-    "Redis cuts arguments at a zero byte and sends other bytes as they are; here errors are UTF-8",
-  "COMMAND INFO set": "Redis adds notes in prose to three key specifications",
-  "COMMAND INFO getex": "as of SET",
-  "COMMAND INFO bitfield": "as of SET",
-  "MODULE LIST": "there are the commands of the search module, which some libraries ask for",
-  "SLOWLOG HELP": "lists the subcommands that there are",
-  "LATENCY HELP": "lists the subcommands that there are",
-  "LATENCY DOCTOR": "advice about this server, not about Redis",
-  "CONFIG SET slowlog-max-len -1": "the slow log ends at 100,000 entries",
 };

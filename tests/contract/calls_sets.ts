@@ -407,5 +407,3 @@ export const SET_CALL_GROUPS: Readonly<Record<string, readonly Call[]>> = {
     `RESTORE r 0 ${PAYLOADS[1]}`,
   ],
 };
-
-export const SET_DIFFERENCES: Readonly<Record<Call, string>> = {};

@@ -478,5 +478,3 @@ export const SORTED_SET_CALL_GROUPS: Readonly<Record<string, readonly Call[]>> =
     `RESTORE r 0 ${PAYLOADS[1]}`,
   ],
 };
-
-export const SORTED_SET_DIFFERENCES: Readonly<Record<Call, string>> = {};

@@ -129,8 +129,3 @@ export const SORTING_CALL_GROUPS: Readonly<Record<string, readonly Call[]>> = {
     "COMMAND GETKEYS SORT_RO a BY b_*",
   ],
 };
-
-export const SORTING_DIFFERENCES: Readonly<Record<Call, string>> = {
-  "COMMAND INFO sort": "as of SET",
-  "COMMAND INFO sort_ro": "as of SET",
-};

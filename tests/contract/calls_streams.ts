@@ -277,5 +277,3 @@ export const STREAM_CALL_GROUPS: Readonly<Record<string, readonly Call[]>> = {
     "EXISTS s",
   ],
 };
-
-export const STREAM_DIFFERENCES: Readonly<Record<Call, string>> = {};

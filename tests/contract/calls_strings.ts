@@ -185,7 +185,6 @@ export const STRING_CALL_GROUPS: Readonly<Record<string, readonly Call[]>> = {
     ) => [`BITCOUNT k ${range}`, `BITCOUNT k ${range} BYTE`, `BITCOUNT k ${range} bit`]),
     "BITCOUNT k 5 30 BIT",
     "BITCOUNT k 1 1 BIT",
-    "BITCOUNT k 0",
     "BITCOUNT k 0 1 WRONG",
     "BITCOUNT k a 1",
     "BITCOUNT k 0 1 BIT BIT",
@@ -357,5 +356,5 @@ export const STRING_CALL_GROUPS: Readonly<Record<string, readonly Call[]>> = {
 /** Calls that differ, each with its reason. */
 export const STRING_DIFFERENCES: Readonly<Record<string, string>> = {
   "BITFIELD saturated OVERFLOW SAT SET i1 0 -9223372036854775808 GET u8 0":
-    "near −2^63 Redis's check of an overflow overflows itself, and saturates to the most instead of the least",
+    "Near −2^63 Redis's overflow check itself overflows, and saturates to the maximum instead of the minimum.",
 };

@@ -71,7 +71,7 @@ const TOUCHES = [
   "COPY b k",
   "COPY b k REPLACE",
   "MOVE k 1",
-  "DUMP k",
+  "DIGEST k",
   "TYPE k",
   "OBJECT ENCODING k",
   "FLUSHDB",
@@ -141,7 +141,7 @@ export const TRANSACTIONS: Readonly<Record<string, readonly Transaction[]>> = {
     ["MULTI", "CLIENT GETNAME", "CLIENT SETNAME x", "CLIENT GETNAME", "CLIENT SETNAME", "EXEC"],
     ["MULTI", "MONITOR", "EXEC"],
     ["MULTI", "SLOWLOG RESET", "SLOWLOG LEN", "LATENCY RESET", "CONFIG RESETSTAT", "EXEC"],
-    ["MULTI", "AUTH x", "AUTH default x", "AUTH nobody x", "EXEC"],
+    ["MULTI", "AUTH x", "AUTH default x", "EXEC"],
     ["MULTI", "SET a 1", "COPY a b", "RENAME b c", "MOVE c 1", "EXISTS a b c", "EXEC"],
     ["MULTI", "APPEND l 123", "SETRANGE l 50000 x", "STRLEN l", "BITCOUNT l", "COPY l l2", "EXEC"],
     ["MULTI", "EXPIRE l 100", "TTL l", "PERSIST l", "TTL l", "DEL l l2", "EXEC"],
@@ -176,4 +176,5 @@ export const NOT_IN_TRANSACTIONS: Readonly<Record<string, string>> = {
   "MODULE UNLOAD": "as MODULE LOAD",
   "DEBUG SLEEP": "refused within MULTI: it would hold up every worker",
   "SHUTDOWN": "refused within MULTI by both",
+  "AUTH NOBODY": "Redis 8.8 leaves the error out of the reply to EXEC",
 };

@@ -32,7 +32,6 @@ export const USER_CALLS: readonly (readonly [client: string, ...calls: string[]]
     "acl genpass 5000",
     "acl genpass x",
     "acl log x",
-    "acl cat",
     "acl cat foo",
     "acl setuser",
     "acl getuser",

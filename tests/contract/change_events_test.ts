@@ -3,8 +3,7 @@ import assert from "node:assert/strict";
 import { COMMANDS } from "../../src/commands/table.ts";
 import type { ChangeListener } from "../../src/store/store.ts";
 import { EnginePath } from "../support/engine_path.ts";
-import { needs } from "../support/needs.ts";
-import { startRedis } from "../support/redis_server.ts";
+import { needsReference, startReference } from "../support/redis_server.ts";
 import { connect, encodeCommand, type RespClient } from "../support/resp_client.ts";
 import { type Call, CALL_GROUPS, wordsOf } from "./redis_calls.ts";
 
@@ -13,12 +12,12 @@ const WRITES = new Set(
     name.split("|")[0]
   ),
 );
-/** They change whole databases, which listeners hear of otherwise; or nothing that a reader of the key would see. */
-const WITHOUT_EVENTS = ["flushall", "flushdb", "swapdb", "xack"];
-/** Not in redis-server 7.0; `change_listener_test.ts` has their events. */
+/** They change whole databases, or nothing that a reader of the key would see. */
+const WITHOUT_EVENTS = ["flushall", "flushdb", "swapdb", "xack", "xcfgset", "xidmprecord", "xnack"];
+/** Not in Redis; `change_listener_test.ts` has their events. */
 const NOT_IN_REDIS = [
   "delete",
-  "delex",
+  "delifeq",
   "delprefix",
   "ft.aliasadd",
   "ft.aliasdel",
@@ -26,20 +25,10 @@ const NOT_IN_REDIS = [
   "ft.alter",
   "ft.create",
   "ft.dropindex",
-  "hexpire",
-  "hexpireat",
-  "hgetdel",
-  "hgetex",
-  "hpersist",
-  "hpexpire",
-  "hpexpireat",
-  "hsetex",
-  "increx",
   "json.del",
   "json.forget",
   "json.set",
   "lease",
-  "msetex",
   "put",
 ];
 /** Calls that find nothing, and wait for a moment. */
@@ -103,9 +92,9 @@ async function publishedFor(
 
 Deno.test({
   name: "a listener hears of each writing call what redis-server publishes, in the same order",
-  ...needs("redis-server"),
+  ...needsReference(),
   fn: async () => {
-    await using redis = await startRedis();
+    await using redis = await startReference();
     using client = await connect(redis.port);
     using subscriber = await connect(redis.port);
     await client.command("CONFIG", "SET", "notify-keyspace-events", "AKE");

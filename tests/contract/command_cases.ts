@@ -350,12 +350,12 @@ export const CASES: readonly Case[] = [
       ],
       [w("HPEXPIREAT h 70368744177663 FIELDS 1 a"), [1]],
       [w("HEXPIRE h 10 NX"), "-ERR wrong number of arguments for 'hexpire' command"],
-      [w("HEXPIRE h 10 a b c"), FIELDS_MISSING],
-      [w("HEXPIRE h 10 NX XX FIELDS 1 a"), FIELDS_MISSING],
+      [w("HEXPIRE h 10 a b c"), "-ERR unknown argument: a"],
+      [w("HEXPIRE h 10 NX XX FIELDS 1 a"), "-ERR Multiple condition flags specified"],
       [w("HEXPIRE h 10 FIELDS 0 a"), "-ERR Parameter `numFields` should be greater than 0"],
       [w("HEXPIRE h 10 FIELDS x a"), "-ERR Parameter `numFields` should be greater than 0"],
-      [w("HEXPIRE h 10 FIELDS 2 a"), NOT_COUNTED],
-      [w("HEXPIRE h 10 FIELDS 1 a b"), NOT_COUNTED],
+      [w("HEXPIRE h 10 FIELDS 2 a"), "-ERR wrong number of arguments"],
+      [w("HEXPIRE h 10 FIELDS 1 a b"), "-ERR unknown argument: b"],
       [w("HTTL h FIELD 1 a"), FIELDS_MISSING],
       [w("HTTL h FIELDS 0 a"), "-ERR Number of fields must be a positive integer"],
       [w("HPTTL h FIELDS 2 a"), NOT_COUNTED],
@@ -363,10 +363,13 @@ export const CASES: readonly Case[] = [
       [w("HGETDEL h FIELDS -1 a"), "-ERR Number of fields must be a positive integer"],
       [w("HGETDEL h a FIELDS 1"), FIELDS_MISSING],
       [w("HGETEX h EX x FIELDS 1 a"), "-ERR value is not an integer or out of range"],
-      [w("HGETEX h EX 10 PERSIST FIELDS 1 a"), FIELDS_MISSING],
-      [w("HGETEX h FIELDS 2 a"), NOT_COUNTED],
-      [w("HSETEX h FIELDS 2 a 1"), "-ERR wrong number of arguments for 'hsetex' command"],
-      [w("HSETEX h FIELDS 2 a 1 b"), "-ERR wrong number of arguments for 'hsetex' command"],
+      [
+        w("HGETEX h EX 10 PERSIST FIELDS 1 a"),
+        "-ERR Only one of EX, PX, EXAT, PXAT or PERSIST arguments can be specified",
+      ],
+      [w("HGETEX h FIELDS 2 a"), "-ERR wrong number of arguments"],
+      [w("HSETEX h FIELDS 2 a 1"), "-ERR wrong number of arguments"],
+      [w("HSETEX h FIELDS 2 a 1 b"), "-ERR wrong number of arguments"],
       [w("HSETEX h FIELDS 0 a 1"), "-ERR invalid number of fields"],
       [w("HSETEX h WRONG FIELDS 1 a 1"), "-ERR unknown argument: WRONG"],
       [
@@ -404,7 +407,7 @@ export const CASES: readonly Case[] = [
     calls: [
       [
         w("FOO"),
-        "-ERR unknown command 'FOO', with args beginning with: ",
+        "-ERR unknown command 'FOO'",
         "ERROR: Unknown command",
       ],
       [

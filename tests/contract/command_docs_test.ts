@@ -2,40 +2,16 @@
 
 import assert from "node:assert/strict";
 import { COMMANDS } from "../../src/commands/table.ts";
-import { needs } from "../support/needs.ts";
-import { startRedis } from "../support/redis_server.ts";
+import { needsReference, startReference } from "../support/redis_server.ts";
 import { connect, plain } from "../support/resp_client.ts";
 import { startServer } from "../support/server.ts";
+import type { CommandArgument } from "../../src/commands/command_syntax.ts";
+import { documentedCommands, tokensOf } from "./documented_commands.ts";
+import { isUnsupported } from "./unsupported.ts";
 
-/** A reply to COMMAND DOCS by name, subcommands included; each a map of its fields. */
-function byName(reply: readonly unknown[], into = new Map<string, Map<string, unknown>>()) {
-  for (let i = 0; i < reply.length; i += 2) {
-    const fields = reply[i + 1] as unknown[];
-    const map = new Map<string, unknown>();
-    for (let at = 0; at < fields.length; at += 2) map.set(fields[at] as string, fields[at + 1]);
-    into.set(reply[i] as string, map);
-    const subcommands = map.get("subcommands") as unknown[] | undefined;
-    if (subcommands !== undefined) byName(subcommands, into);
-  }
-  return into;
-}
-
-/** Without what Redis has since a later version than the server's. */
-function known(list: unknown): unknown {
-  if (!Array.isArray(list)) return list;
-  return list.filter((each) => {
-    const since = Array.isArray(each) ? each[each.indexOf("since") + 1] : "";
-    return !/^(?:7\.[1-9]|[89])/.test(String(since));
-  });
-}
-
-/** Fields of commands that differ, each with its reason. Texts of our own are not compared: summary, complexity, replacement. */
+/** Fields that differ, each with its reason. Summaries, complexities and argument names are our own. */
 const DIFFERENCES: Readonly<Record<string, string>> = {
-  "client|pause since": "Redis names a version before the first stable one, and since 7.2 this one",
-  "debug doc_flags": "its subcommands here are for everybody who tests an application",
-  "wait group": "it is described beside what else a connection waits for",
-  "zrank arity": "WITHSCORE came with Redis 7.2",
-  "zrevrank arity": "as of ZRANK",
+  "debug doc_flags": "its subcommands here are meant for testing applications",
 };
 const DOCS_FIELDS = ["since", "group", "doc_flags", "deprecated_since"];
 const INFO_FIELDS = "name arity flags first last step categories tips keys subcommands".split(" ");
@@ -57,9 +33,9 @@ function rowsByName(reply: readonly unknown[], into = new Map<string, unknown[]>
 
 Deno.test({
   name: "COMMAND and COMMAND DOCS tell the same facts as redis-server's",
-  ...needs("redis-server"),
+  ...needsReference(),
   fn: async () => {
-    await using redis = await startRedis();
+    await using redis = await startReference();
     await using mayfly = await startServer();
     using theirs = await connect(redis.port);
     using ours = await connect(mayfly.port);
@@ -68,19 +44,22 @@ Deno.test({
     const found = new Set<string>();
     const expectedRows = rowsByName(await ask(theirs)), rows = rowsByName(await ask(ours));
     for (const [name, row] of rows) {
-      const expected = expectedRows.get(name);
+      // A node of a cluster answers these only once it has loaded.
+      const expected = name.startsWith("cluster|") ? undefined : expectedRows.get(name);
       for (let i = 0; expected !== undefined && i < row.length; i++) {
         if (!equal(row[i], expected[i])) found.add(`${name} ${INFO_FIELDS[i]}`);
       }
     }
-    const expectedDocs = byName(await ask(theirs, "DOCS"));
-    for (const [name, fields] of byName(await ask(ours, "DOCS"))) {
-      const expected = expectedDocs.get(name);
+    const expectedDocs = await documentedCommands(redis.port);
+    for (const [name, { fields }] of await documentedCommands(mayfly.port)) {
+      const expected = expectedDocs.get(name)?.fields;
       if (expected === undefined) continue;
       for (const field of DOCS_FIELDS) {
         if (!equal(fields.get(field), expected.get(field))) found.add(`${name} ${field}`);
       }
-      assert.equal(fields.has("replaced_by"), expected.has("replaced_by"), name);
+      if (fields.has("replaced_by") !== expected.has("replaced_by")) {
+        found.add(`${name} replaced_by`);
+      }
     }
     assert.deepEqual([...found].sort(), Object.keys(DIFFERENCES));
   },
@@ -88,25 +67,60 @@ Deno.test({
 
 const equal = (one: unknown, other: unknown) => JSON.stringify(one) === JSON.stringify(other);
 
-Deno.test({
-  name: "COMMAND DOCS tells the arguments that redis-server's does",
-  ...needs("redis-server"),
-  fn: async () => {
-    await using redis = await startRedis();
-    await using mayfly = await startServer();
-    using expectedFrom = await connect(redis.port);
-    using actualFrom = await connect(mayfly.port);
-    const expected = byName(plain(await expectedFrom.command("COMMAND", "DOCS")) as unknown[]);
-    const actual = byName(plain(await actualFrom.command("COMMAND", "DOCS")) as unknown[]);
-    const names = COMMANDS.all.map(({ name }) => name).filter((name) => !name.endsWith("|help"));
-    assert.deepEqual([...actual.keys()].sort(), names.sort());
-    let compared = 0;
-    for (const [name, fields] of actual) {
-      const own = expected.get(name);
-      if (own === undefined) continue;
-      assert.deepEqual(known(fields.get("arguments")), own.get("arguments"), name);
-      compared++;
-    }
-    assert.ok(compared >= 145, `${compared} commands`);
-  },
-});
+/** The order, optionality and repetition of arguments, without their names. Skips those with only tokens in `ignored`. */
+function grammarOf(
+  syntax: readonly CommandArgument[],
+  separator = " ",
+  ignored: readonly string[] = [],
+): string {
+  return syntax.filter((each) =>
+    !tokensOf([each]).length || tokensOf([each]).some((token) => !ignored.includes(token))
+  )
+    .map(({ type, token, isOptional, isMultiple, arguments: parts }) => {
+      const value = parts === undefined
+        ? type === "pure-token" ? "" : type === "key" ? "key" : "value"
+        : grammarOf(parts, type === "oneof" ? " | " : " ", ignored);
+      const text = `${token?.toUpperCase() ?? ""} ${value}`.trim() + (isMultiple ? "..." : "");
+      return isOptional ? `[${text}]` : text;
+    }).join(separator);
+}
+
+/** Commands whose grammar is wider than Redis's, because it includes Valkey's, or allows STORE with STOREDIST. */
+const WIDER = ["bitcount", "georadius", "georadiusbymember"];
+
+for (const reference of ["redis", "valkey"] as const) {
+  Deno.test({
+    name:
+      `every command and option in the COMMAND DOCS of ${reference} exists, or is listed as unsupported`,
+    ...needsReference(reference),
+    fn: async () => {
+      await using other = await startReference({ reference });
+      await using mayfly = await startServer({ workers: 1 });
+      const expected = await documentedCommands(other.port),
+        actual = await documentedCommands(mayfly.port);
+      const names = COMMANDS.all.map(({ name }) => name).filter((name) => !name.endsWith("|help"));
+      assert.deepEqual([...actual.keys()], names.sort());
+      const missing: string[] = [], grammars: string[] = [];
+      for (const [name, { syntax, group }] of expected) {
+        const own = actual.get(name)?.syntax;
+        if (own === undefined) missing.push(name);
+        // The cluster is managed by other means.
+        if (own === undefined || group === "cluster") continue;
+        const theirs = tokensOf(syntax), ours = tokensOf(own);
+        missing.push(
+          ...theirs.filter((token) => !ours.includes(token)).map((token) => `${name}:${token}`),
+        );
+        const grammar = grammarOf(own, " ", ours.filter((token) => !theirs.includes(token)));
+        if (reference === "redis" && !WIDER.includes(name) && grammar !== grammarOf(syntax)) {
+          grammars.push(`${name}: ${grammar} instead of ${grammarOf(syntax)}`);
+        }
+      }
+      assert.deepEqual(missing.filter((name) => !isUnsupported(name)), []);
+      assert.deepEqual(names.filter(isUnsupported), []);
+      assert.deepEqual(grammars, []);
+      using client = await connect(mayfly.port);
+      const rules = [...expected.keys()].map((name) => `+${name}`);
+      assert.equal(plain(await client.command("ACL", "SETUSER", "all", ...rules)), "+OK");
+    },
+  });
+}

@@ -305,7 +305,7 @@ Deno.test("AUTH, HELLO and RESET open and close a server with a password", async
     [...fields].filter(([name]) => name !== "id"),
     [
       ["server", "redis"],
-      ["version", "7.2.4"],
+      ["version", "8.4.0"],
       ["proto", 2],
       ["mode", "standalone"],
       ["role", "master"],
@@ -415,7 +415,7 @@ Deno.test("INFO tells the facts that clients look for, section by section", asyn
       return [line.slice(0, at), line.slice(at + 1)];
     }),
   );
-  assert.equal(fields.get("redis_version"), "7.2.4");
+  assert.equal(fields.get("redis_version"), "8.4.0");
   assert.equal(fields.get("tcp_port"), String(server.port));
   assert.equal(fields.get("process_id"), String(server.pid));
   assert.match(fields.get("run_id")!, /^[0-9a-f]{40}$/);

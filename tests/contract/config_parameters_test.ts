@@ -1,7 +1,6 @@
-// CONFIG beside redis-server: every setting of Redis 7.0 is known, and checked as it is there.
+// CONFIG beside redis-server: every setting of Redis 8.8 is known, and checked as it is there.
 import assert from "node:assert/strict";
-import { needs } from "../support/needs.ts";
-import { startRedis } from "../support/redis_server.ts";
+import { needsReference, startReference } from "../support/redis_server.ts";
 import { connect, plain } from "../support/resp_client.ts";
 import { startServer } from "../support/server.ts";
 
@@ -19,6 +18,7 @@ const OWN = new Set([
     " ",
   ),
   ..."hash-max-listpack-entries hash-max-listpack-value slowlog-max-len".split(" "),
+  ..."set-max-listpack-entries set-max-listpack-value".split(" "),
   ..."set-max-intset-entries zset-max-listpack-entries zset-max-listpack-value".split(" "),
   ..."zset-max-ziplist-entries zset-max-ziplist-value".split(" "),
   ..."hash-max-ziplist-entries hash-max-ziplist-value auto-aof-rewrite-min-size".split(" "),
@@ -43,9 +43,9 @@ async function trySettings(port: number, names: readonly string[]): Promise<unkn
 Deno.test({
   name:
     "CONFIG GET knows every setting of redis-server, and CONFIG SET takes and refuses what it does",
-  ...needs("redis-server"),
+  ...needsReference(),
   fn: async () => {
-    await using redis = await startRedis();
+    await using redis = await startReference();
     await using mayfly = await startServer();
     const names = async (port: number) => {
       using client = await connect(port);
@@ -58,12 +58,15 @@ Deno.test({
     const there = await trySettings(redis.port, compared);
     const here = await trySettings(mayfly.port, compared);
     let refusals = 0;
+    const differing: string[] = [];
     here.forEach((own, i) => {
       if (REFUSAL.test(String(own[2]))) refusals++;
       // A refusal before it leaves another value to be told.
-      else if (own[2] === "OK") assert.deepEqual(own, there[i]);
-      else assert.equal(own[2], there[i][2], `${own}`);
+      else if (own[2] === "OK" ? `${own}` !== `${there[i]}` : own[2] !== there[i][2]) {
+        differing.push(`${own.slice(0, 3)} instead of ${there[i][2]}`);
+      }
     });
+    assert.deepEqual(differing, []);
     assert.ok(refusals > 0 && refusals < here.length / 3, `${refusals} of ${here.length}`);
   },
 });

@@ -1,7 +1,6 @@
 // Libraries of functions go from redis-server to mayfly and back by FUNCTION DUMP.
 import assert from "node:assert/strict";
-import { needs } from "../support/needs.ts";
-import { startRedis } from "../support/redis_server.ts";
+import { needsReference, startReference } from "../support/redis_server.ts";
 import { connect, plain } from "../support/resp_client.ts";
 import { startServer } from "../support/server.ts";
 
@@ -13,9 +12,9 @@ const CODES = ["a", "b"].map((name) =>
 
 Deno.test({
   name: "FUNCTION RESTORE takes what the other server's FUNCTION DUMP gives",
-  ...needs("redis-server"),
+  ...needsReference(),
   fn: async () => {
-    await using redis = await startRedis();
+    await using redis = await startReference();
     await using mayfly = await startServer();
     using theirs = await connect(redis.port);
     using ours = await connect(mayfly.port);

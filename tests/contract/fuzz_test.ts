@@ -5,8 +5,7 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { DataDirectory } from "../support/data_directory.ts";
-import { needs } from "../support/needs.ts";
-import { startRedis } from "../support/redis_server.ts";
+import { needsReference, startReference } from "../support/redis_server.ts";
 import { connect, encodeCommand, type RespClient } from "../support/resp_client.ts";
 import { startServer } from "../support/server.ts";
 import { commandSequences, inFull } from "./random_commands.ts";
@@ -45,10 +44,10 @@ function firstDifference(actual: string, expected: string): string {
 
 Deno.test({
   name: "random commands get the replies of redis-server",
-  ...needs("redis-server"),
+  ...needsReference(),
   fn: async () => {
     using data = new DataDirectory();
-    await using redis = await startRedis({ isLogged: true });
+    await using redis = await startReference({ isLogged: true });
     await using mayfly = await startServer({
       workers: 2,
       // As in Redis; it bounds LCS too.

@@ -1,7 +1,6 @@
 // Generated scripts that pass integers of every size to Lua's libraries: the results and errors are redis-server's.
 import assert from "node:assert/strict";
-import { needs } from "../support/needs.ts";
-import { startRedis } from "../support/redis_server.ts";
+import { needsReference, startReference } from "../support/redis_server.ts";
 import { connect, plain } from "../support/resp_client.ts";
 import { SEED } from "../support/seed.ts";
 import { startServer } from "../support/server.ts";
@@ -86,10 +85,10 @@ function generators(random: Random): (() => string)[] {
 
 Deno.test({
   name: "Lua's libraries convert integers beyond 32 bits as redis-server does",
-  ...needs("redis-server"),
+  ...needsReference(),
   async fn() {
     await using server = await startServer({ workers: 1 });
-    await using redis = await startRedis();
+    await using redis = await startReference();
     using ours = await connect(server.port);
     using theirs = await connect(redis.port);
     const wrong: unknown[] = [];

@@ -1,7 +1,6 @@
 // What subscribers are sent, beside redis-server: the same bytes for the same calls, in RESP2 and RESP3.
 import assert from "node:assert/strict";
-import { needs } from "../support/needs.ts";
-import { startRedis } from "../support/redis_server.ts";
+import { needsReference, startReference } from "../support/redis_server.ts";
 import { connect, encodeCommand, type RespClient } from "../support/resp_client.ts";
 import { startServer } from "../support/server.ts";
 import { wordsOf } from "./redis_calls.ts";
@@ -36,6 +35,8 @@ const CALLS = [
   "SUBSCRIBE",
   "UNSUBSCRIBE a nosuch",
   "@PUBLISH a by-pattern",
+  // Redis leaves several patterns in the order of a hash table.
+  "PUNSUBSCRIBE [b-c]",
   "PUNSUBSCRIBE",
   "PUNSUBSCRIBE",
   "@PUBLISH a nobody",
@@ -135,19 +136,19 @@ async function toldBy(client: RespClient, call: string): Promise<string> {
 for (const version of ["2", "3"]) {
   Deno.test({
     name: `subscribers are told what redis-server tells them, byte for byte, in RESP${version}`,
-    ...needs("redis-server"),
+    ...needsReference(),
     fn: () => compare(version, CALLS),
   });
 }
 
 Deno.test({
   name: "clients that keep copies of keys are told of changes as by redis-server",
-  ...needs("redis-server"),
+  ...needsReference(),
   fn: () => compare("3", TRACKING_CALLS),
 });
 
 async function compare(version: string, calls: readonly string[]): Promise<void> {
-  await using redis = await startRedis();
+  await using redis = await startReference();
   await using mayfly = await startServer({ workers: 2 });
   using expectedFrom = await connect(redis.port);
   using actualFrom = await connect(mayfly.port);
@@ -172,9 +173,9 @@ async function compare(version: string, calls: readonly string[]): Promise<void>
 
 Deno.test({
   name: "changes of keys are told as redis-server tells them, by key and by event",
-  ...needs("redis-server"),
+  ...needsReference(),
   fn: async () => {
-    await using redis = await startRedis();
+    await using redis = await startReference();
     await using mayfly = await startServer({ workers: 2 });
     const [expected, actual] = await Promise.all(
       [redis.port, mayfly.port].map((port) => toldOfKeys(port)),

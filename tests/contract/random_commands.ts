@@ -249,7 +249,8 @@ const COMMANDS: readonly Words[] = [
   words("LRANGE", key, integer, integer),
   words("LTRIM", key, integer, integer),
   words("LINDEX", key, integer),
-  words("LSET", key, integer, value),
+  // Redis 8.8 truncates the index to 32 bits.
+  words("LSET", key, integer.filter((index) => !(Math.abs(Number(index)) >= 2 ** 31)), value),
   words("LINSERT", key, option("BEFORE", "AFTER"), element, element),
   words("LREM", key, integer, element),
   join(

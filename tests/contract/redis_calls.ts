@@ -1,18 +1,19 @@
-// Calls whose replies have to be Redis 7.0's, byte for byte, and the few that differ with the reason; data only.
+// Calls whose replies have to be Redis 8.8's, byte for byte, and the few that differ with the reason; data only.
 import { GEO_CALL_GROUPS } from "./calls_geo.ts";
 import { HASH_CALL_GROUPS, HASH_DIFFERENCES } from "./calls_hashes.ts";
 import { HYPERLOGLOG_CALL_GROUPS } from "./calls_hyperloglog.ts";
 import { KEY_CALL_GROUPS, KEY_DIFFERENCES } from "./calls_keys.ts";
-import { LIST_CALL_GROUPS, LIST_DIFFERENCES } from "./calls_lists.ts";
+import { LIST_CALL_GROUPS } from "./calls_lists.ts";
 import { SCRIPT_CALL_GROUPS } from "./calls_scripts.ts";
-import { SET_CALL_GROUPS, SET_DIFFERENCES } from "./calls_sets.ts";
-import { SERVER_CALL_GROUPS, SERVER_DIFFERENCES } from "./calls_server.ts";
-import { SORTED_SET_CALL_GROUPS, SORTED_SET_DIFFERENCES } from "./calls_sorted_sets.ts";
-import { SORTING_CALL_GROUPS, SORTING_DIFFERENCES } from "./calls_sorting.ts";
-import { STREAM_CALL_GROUPS, STREAM_DIFFERENCES } from "./calls_streams.ts";
+import { SET_CALL_GROUPS } from "./calls_sets.ts";
+import { SERVER_CALL_GROUPS } from "./calls_server.ts";
+import { SORTED_SET_CALL_GROUPS } from "./calls_sorted_sets.ts";
+import { SORTING_CALL_GROUPS } from "./calls_sorting.ts";
+import { STREAM_CALL_GROUPS } from "./calls_streams.ts";
 import { STRING_EDGE_GROUPS } from "./calls_string_edges.ts";
 import { STRING_CALL_GROUPS, STRING_DIFFERENCES } from "./calls_strings.ts";
 import { VALUE_EDGE_GROUPS } from "./calls_value_edges.ts";
+import { REDIS_8_CALL_GROUPS } from "./calls_redis_8.ts";
 
 /**
  * One call: words parted by blanks, `""` is the empty word and `\xHH` a byte. A leading `~` compares integers
@@ -36,6 +37,7 @@ export const CALL_GROUPS: Readonly<Record<string, readonly Call[]>> = {
   ...STREAM_CALL_GROUPS,
   ...SCRIPT_CALL_GROUPS,
   ...SERVER_CALL_GROUPS,
+  ...REDIS_8_CALL_GROUPS,
   connection: [
     "PING",
     "ping",
@@ -489,7 +491,7 @@ export const CALL_GROUPS: Readonly<Record<string, readonly Call[]>> = {
     "SCAN",
     "SCAN abc",
     "SCAN 1x",
-    "SCAN \\x200",
+    "?SCAN \\x200",
     "SCAN 99999999999999999999",
     "SCAN 0 COUNT 0",
     "SCAN 0 COUNT -1",
@@ -508,26 +510,38 @@ export const DIFFERENCES: Readonly<Record<Call, string>> = {
   ...STRING_DIFFERENCES,
   ...KEY_DIFFERENCES,
   ...HASH_DIFFERENCES,
-  ...SET_DIFFERENCES,
-  ...SORTED_SET_DIFFERENCES,
-  ...LIST_DIFFERENCES,
-  ...SORTING_DIFFERENCES,
-  ...STREAM_DIFFERENCES,
-  ...SERVER_DIFFERENCES,
-  "HELLO 3": "as of HELLO; from here on in RESP3, until HELLO 2",
-  "HELLO": "the server's version",
-  "HELLO 2": "as of HELLO",
-  "CLIENT HELP": "lists the subcommands that there are",
-  "CONFIG HELP": "lists the subcommands that there are",
-  "COMMAND HELP": "lists the subcommands that there are",
-  "COMMAND COUNT": "counts the commands that there are",
-  "CLIENT SETINFO LIB-NAME x": "Redis has it since 7.2, whose version we tell",
-  "CONFIG SET port 7000": "the port is fixed at start",
-  "PUT a 1": "an alias that Redis has not",
-  "DELETE a": "an alias that Redis has not",
-  "STATS": "mayfly's own",
-  "SHUTDOWN SAVE": "without persistence nothing can be saved, and nobody shall believe so",
+  "BITCOUNT k 0": "Valkey allows a start without an end.",
+  "nosuchcommand with\\x00binary \\xff":
+    "Error texts are valid UTF-8, and are not cut at a zero byte.",
+  "EVAL error('a\\x5cnb') 0": "Line breaks in a script's error become spaces.",
+  ...explained("Key specifications have no prose notes.", "COMMAND INFO set", "COMMAND INFO sort"),
+  ...explained(
+    "They describe this server.",
+    "CLIENT HELP",
+    "CONFIG HELP",
+    "COMMAND HELP",
+    "SLOWLOG HELP",
+    "LATENCY HELP",
+    "LATENCY DOCTOR",
+    "COMMAND COUNT",
+    "ACL CAT",
+    "MODULE LIST",
+  ),
+  ...explained(
+    "The version is that of `--redis-version`, and no modules are listed.",
+    "HELLO 3",
+    "HELLO",
+    "HELLO 2",
+  ),
+  "CONFIG SET slowlog-max-len -1": "The slow log holds at most 100,000 entries.",
+  "CONFIG SET port 7000": "Ports are fixed at startup.",
+  "SHUTDOWN SAVE":
+    "With `--persistence off` it fails unless FORCE is given, because nothing would be saved.",
 };
+
+function explained(reason: string, ...calls: Call[]): Record<Call, string> {
+  return Object.fromEntries(calls.map((call) => [call, reason]));
+}
 
 /** The words of a call as bytes. */
 export function wordsOf(call: Call): Uint8Array[] {

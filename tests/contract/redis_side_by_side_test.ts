@@ -2,11 +2,10 @@
 // Sends the same calls to redis-server and to mayfly and compares the replies byte for byte.
 import assert from "node:assert/strict";
 import { DataDirectory } from "../support/data_directory.ts";
-import { needs } from "../support/needs.ts";
 import { MapReply, type Reply, SetReply, Status, VerbatimReply } from "../support/reply_parser.ts";
 import { ReplyParser } from "../support/reply_parser.ts";
 import { connect, encodeCommand, type RespClient } from "../support/resp_client.ts";
-import { startRedis } from "../support/redis_server.ts";
+import { needsReference, startReference } from "../support/redis_server.ts";
 import { startServer } from "../support/server.ts";
 import { NOT_IN_TRANSACTIONS, type Transaction, TRANSACTIONS } from "./calls_transactions.ts";
 import { type Call, CALL_GROUPS, DIFFERENCES, wordsOf } from "./redis_calls.ts";
@@ -31,8 +30,15 @@ function parsed(raw: string): Reply {
   return reply!;
 }
 
+/** A payload ends with the RDB version and a checksum. mayfly writes the oldest version that holds the value. */
+const DUMP_FOOTER_BYTES = 10;
+const isDump = (call: Call): boolean => call.startsWith("DUMP ");
+
 /** What of a raw reply has to be equal. */
 function comparable(call: Call, raw: string): unknown {
+  if (isDump(call)) {
+    return raw.startsWith("$-") || raw[0] !== "$" ? raw : raw.slice(0, -DUMP_FOOTER_BYTES - 2);
+  }
   // Sets have no order, wherever they stand.
   if (!call.startsWith("?") && !raw.includes("~")) return raw;
   const isOrdered = !call.startsWith("?");
@@ -57,7 +63,8 @@ function comparable(call: Call, raw: string): unknown {
 /** Whether a call may be compared as the only one of a transaction. */
 function mayBeQueued(call: Call): boolean {
   const words = call.replace(/^[~?]/, "").toUpperCase();
-  return !Object.keys(NOT_IN_TRANSACTIONS).some((each) => words.startsWith(each)) &&
+  return !isDump(call) &&
+    !Object.keys(NOT_IN_TRANSACTIONS).some((each) => words.startsWith(each)) &&
     !/^(?:RESET|QUIT|MULTI|EXEC|DISCARD|WATCH)\b/.test(words);
 }
 
@@ -185,10 +192,10 @@ async function compareGroup(
 
 Deno.test({
   name: "mayfly replies as redis-server does to the calls of its commands",
-  ...needs("redis-server"),
+  ...needsReference(),
   fn: async (t) => {
     using data = new DataDirectory();
-    await using redis = await startRedis({ isLogged: true });
+    await using redis = await startReference({ isLogged: true });
     await using mayfly = await startServer({
       workers: 2,
       flags: ["--max-clients", "10000", ...data.flags("interval")],
@@ -215,10 +222,10 @@ Deno.test({
 
 Deno.test({
   name: "[long] mayfly replies as redis-server does to transactions, and to each call within one",
-  ...needs("redis-server"),
+  ...needsReference(),
   fn: async (t) => {
     using data = new DataDirectory();
-    await using redis = await startRedis({ isLogged: true });
+    await using redis = await startReference({ isLogged: true });
     await using mayfly = await startServer({
       workers: 2,
       flags: ["--max-clients", "10000", ...data.flags("interval")],

@@ -1,8 +1,7 @@
 // Clients of several users, one after the other, against redis-server and mayfly: the same is allowed and refused.
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { needs } from "../support/needs.ts";
-import { startRedis } from "../support/redis_server.ts";
+import { needsReference, startReference } from "../support/redis_server.ts";
 import { connect, plain, type RespClient } from "../support/resp_client.ts";
 import { startServer } from "../support/server.ts";
 import { USER_CALLS } from "./calls_users.ts";
@@ -11,9 +10,9 @@ import { SEED } from "../support/seed.ts";
 
 Deno.test({
   name: "users may do what they may in redis-server, and are refused in its words",
-  ...needs("redis-server"),
+  ...needsReference(),
   async fn() {
-    await using redis = await startRedis();
+    await using redis = await startReference();
     await using server = await startServer({ workers: 2 });
     const expected = await replies(redis.port), received = await replies(server.port);
     const calls = USER_CALLS.flatMap(([client, ...lines]) =>
@@ -57,9 +56,9 @@ const RULE_RUNS = Number(Deno.env.get("MAYFLY_FUZZ_RUNS") ?? 60);
 
 Deno.test({
   name: "random rules allow the commands that they allow in redis-server",
-  ...needs("redis-server"),
+  ...needsReference(),
   async fn() {
-    await using redis = await startRedis();
+    await using redis = await startReference();
     await using server = await startServer({ workers: 1 });
     using expected = await connect(redis.port), received = await connect(server.port);
     const seed = SEED;

@@ -207,7 +207,7 @@ Deno.test("server names an unknown command and its arguments, each cut at 128 ch
   );
   assert.equal(
     plain(await client.command("FOO")),
-    "-ERR unknown command 'FOO', with args beginning with: ",
+    "-ERR unknown command 'FOO'",
   );
 });
 

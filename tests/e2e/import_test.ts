@@ -116,10 +116,15 @@ Deno.test({
       await source.command("FUNCTION", "LOAD", LIBRARY);
       await source.command("SELECT", "3");
       await source.command("SET", "other", "database");
+      await source.command("XADD", "jobs", "IDMP", "producer", "1", "*", "f", "v");
+      await source.command("XGROUP", "CREATE", "jobs", "g", "0");
+      await source.command("XREADGROUP", "GROUP", "g", "c", "STREAMS", "jobs", ">");
+      const [[id]] = plain(await source.command("XRANGE", "jobs", "-", "+")) as string[][];
+      await source.command("XNACK", "jobs", "g", "FAIL", "IDS", "1", id);
       await source.command("SELECT", "0");
       const { code, stdout } = await runMayfly(["export", file, "--port", `${server.port}`]);
       assert.equal(code, 0);
-      assert.ok(stdout.includes(`${KEYS.size + 1} entries\n  1 library of functions\n`), stdout);
+      assert.ok(stdout.includes(`${KEYS.size + 2} entries\n  1 library of functions\n`), stdout);
       assert.match(stdout, /\n {2}1 left out: .*: "future"/);
 
       await using redis = await startRedis({ file });
@@ -129,6 +134,8 @@ Deno.test({
       assert.equal(plain(await target.command("FCALL", "f", "0")), 1);
       await target.command("SELECT", "3");
       assert.equal(plain(await target.command("GET", "other")), "database");
+      const claim = ["XAUTOCLAIM", "jobs", "g", "next", "60000", "0", "JUSTID"];
+      assert.deepEqual(plain(await target.command(...claim)), ["0-0", [id], []]);
     } finally {
       await Deno.remove(folder, { recursive: true });
     }

@@ -10,6 +10,17 @@ const RENEWAL_MS_MAX = 20_000;
 /** The default limit of `mayfly ping` is too short for a handshake on a busy machine. */
 const PATIENT = ["--timeout", "15000"];
 
+/** Recent versions of openssl no longer issue these by default. */
+const VERSION_1_CERTIFICATE = `-----BEGIN CERTIFICATE-----
+MIIBFjCBvQIUZbBNFvH4+4OfV6dvZ80Zq6Cpo6gwCgYIKoZIzj0EAwIwDjEMMAoG
+A1UEAwwDb2xkMB4XDTI2MTIyNTIyMDczM1oXDTI3MDEyNDIyMDczM1owDjEMMAoG
+A1UEAwwDb2xkMFkwEwYHKoZIzj0CAQYIKoZIzj0DAQcDQgAEe+eQBtggxixsfZ3I
+jImuyDeBjhN1AkRRkN6mEwTE3AvjCDU0x0XBALBrvzpkIqwVRZuJz++ajNM3IgQ4
++utgnjAKBggqhkjOPQQDAgNIADBFAiAZsep6H4sdZ/oE6ECGHDhGaHEvjEQg9s5K
+enjHTeks6wIhAMEQ8keESkn1+G9ptqQd5EZNXR4VTgYQS5Amhz3eFPP2
+-----END CERTIFICATE-----
+`;
+
 Deno.test({
   name: "a certificate is renewed while clients connect by TLS, and none of them is refused",
   ...needs("openssl"),
@@ -117,6 +128,28 @@ Deno.test({
         assert.equal(code, 1);
         assert.match(stderr, text);
       }
+    });
+  },
+});
+
+Deno.test({
+  name: "PEM files may have a byte-order mark, and an X.509 version 1 certificate is named",
+  ...needs("openssl"),
+  async fn() {
+    await withCertificates(async (folder, flags) => {
+      for (const path of [`${folder}/cert.pem`, `${folder}/key.pem`]) {
+        await Deno.writeTextFile(path, `\ufeff${await Deno.readTextFile(path)}`);
+      }
+      const port = freePort(), tls = [...flags, "--tls-port", `${port}`];
+      {
+        await using _server = await startServer({ workers: 1, flags: tls });
+        assert.equal(await ping(port, await Deno.readTextFile(`${folder}/ca.pem`)), "+PONG\r\n");
+      }
+      await Deno.writeTextFile(`${folder}/cert.pem`, VERSION_1_CERTIFICATE);
+      const ports = ["--port", "off", "--http-port", "off"];
+      const { code, stderr } = await runMayfly(["serve", "--persistence", "off", ...ports, ...tls]);
+      assert.equal(code, 1);
+      assert.match(stderr, /X\.509 version 1 .* reissue it as version 3/);
     });
   },
 });

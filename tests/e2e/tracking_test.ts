@@ -209,6 +209,24 @@ Deno.test("the invalidation for a client's own write is sent with the reply", as
   }
 });
 
+Deno.test("the invalidation for a blocked client's write does not follow its reply", async () => {
+  await using server = await startServer({ workers: 2 });
+  // Enough connections that some pairs are on different workers.
+  for (let i = 0; i < 12; i++) {
+    using waiter = await connect(server.port), pusher = await connect(server.port);
+    await waiter.pipeline([["HELLO", "3"], ["CLIENT", "TRACKING", "ON"], ["LLEN", `to${i}`]]);
+    await waiter.send(encodeCommand(["BLMOVE", `from${i}`, `to${i}`, "LEFT", "LEFT", "0"]));
+    while (!String(plain(await pusher.command("CLIENT", "LIST"))).includes("flags=bt"));
+    await pusher.command("RPUSH", `from${i}`, "job");
+    const beforeReply = decoder.decode(await waiter.readRaw("$3\r\njob\r\n"));
+    const withReply = await waiter.readRaw(`to${i}`, 0).then(
+      (bytes) => decoder.decode(bytes),
+      () => "",
+    );
+    assert.match(beforeReply + withReply, new RegExp(`invalidate[^]*to${i}`));
+  }
+});
+
 Deno.test("a client's write invalidates its copy while another client's invalidation is in transit", async () => {
   const { engine } = new EnginePath(), { tracking } = engine.services.messages;
   const reader = new ParkingClient(engine, 1), other = new ParkingClient(engine, 2);

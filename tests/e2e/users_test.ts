@@ -45,7 +45,7 @@ Deno.test("users of --aclfile are let in over TCP and HTTP, may do what their ru
     assert.equal(plain(await admin.command("ACL", "SETUSER", "app", "-set")), "+OK");
     assert.match(String(plain(await app.command("SET", "app:1", "two"))), /NOPERM/);
     assert.equal(plain(await admin.command("ACL", "SAVE")), "+OK");
-    assert.match(await Deno.readTextFile(path), /^user app on #[0-9a-f]{64} ~app:\* .* -set$/m);
+    assert.match(await Deno.readTextFile(path), /^user app on \S+ #[0-9a-f]{64} ~app:\* .* -set$/m);
     await Deno.writeTextFile(path, "user default on >all ~* &* +@all\n");
     assert.equal(plain(await admin.command("ACL", "LOAD")), "+OK");
     await app.ended();
@@ -61,7 +61,7 @@ Deno.test("a file of users with a fault ends the start, and the error names its 
     const args = ["serve", "--port", "0", "--http-port", "off", "--persistence", "off"];
     const { code, stderr } = await runMayfly([...args, "--aclfile", path]);
     assert.equal(code, 1, stderr);
-    assert.match(stderr, /--aclfile .*line 2: .*'\+nosuch': Unknown command/);
+    assert.match(stderr, /--aclfile .*line 2: .*rule 1 of user 'b': Unknown command/);
     const missing = await runMayfly([...args, "--aclfile", `${path}.missing`]);
     assert.equal(missing.code, 1, missing.stderr);
     assert.match(missing.stderr, /cannot read --aclfile/);

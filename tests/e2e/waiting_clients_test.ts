@@ -86,7 +86,7 @@ Deno.test("clients that wait for lists and sorted sets", async (t) => {
     const again = await clients.wait("BLPOP", "t", "0");
     await run("EVAL", "redis.call('RPUSH', KEYS[1], 'a', 'b')", "1", "t");
     assert.equal(await again.reply, "[t,a]");
-    assert.match(await run("EVAL", "return redis.call('BLPOP', 'none', 0)", "0"), /not allowed/);
+    assert.equal(await run("EVAL", "return redis.call('BLPOP', 'none', 0)", "0"), "null");
   });
 
   await t.step("a list that comes by COPY or RENAME serves, too", async () => {

@@ -82,7 +82,8 @@ export async function openEntryPaths(server: MatrixServer): Promise<EntryPaths> 
       name: "blocked client",
       startsEmpty: true,
       // A primary that becomes a replica disconnects its clients.
-      applies: (command, state) => command.has("blocking") && state.name !== "replica",
+      applies: (command, state) =>
+        command.has("blocking") && command.keySpecs.length > 0 && state.name !== "replica",
       async send({ words, keys }, enterState) {
         for (const { name, type } of storable(keys)) {
           await server.run(creationOf(type, name).slice(0, -1));

@@ -24,7 +24,7 @@ export type Outcome =
 
 /** A rejection has other words in a script or in EXEC, as in Redis. */
 export const ERROR_PATTERNS: Readonly<Record<Exclude<Outcome, "runs">, RegExp>> = {
-  "no key permission": /one of the keys|specified keys/,
+  "no key permission": /to access a key|specified keys/,
   "no command permission": /to run the '.*' command|run this command|execute the command/,
   "wrong node": /^MOVED |non local key|READONLY You can't write|has the key, and cannot be reached/,
   "cross-slot": /^CROSSSLOT |^TRYAGAIN |don't hash to the same slot/,

@@ -87,7 +87,7 @@ class StreamUnderTest {
       const { number } = this.group(stream, group), name = encoder.encode(consumer);
       let found = stream.groups.findConsumer(number, name, 0, name.length);
       if (found === null) {
-        found = { number: stream.takeNumber(), name, seenAtMs: 5 };
+        found = { number: stream.takeNumber(), name, seenAtMs: 5, activeAtMs: 5 };
         assert.ok(stream.groups.putConsumer(number, found));
       }
       const pending = { id: idOf(text), consumer: found.number, deliveries, deliveredAtMs: 7 };

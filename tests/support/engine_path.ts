@@ -35,7 +35,8 @@ import type { ClusterBoard } from "../../src/process/cluster_board.ts";
 import { COMMANDS } from "../../src/commands/table.ts";
 import { DenialLog } from "../../src/users/denial_log.ts";
 import { createUsersMemory } from "../../src/users/user_board.ts";
-import { Users, usersText } from "../../src/users/users.ts";
+import { usersText } from "../../src/users/user_text.ts";
+import { Users } from "../../src/users/users.ts";
 import { createSettingsMemory, ProcessState, Settings } from "../../src/config/settings.ts";
 import { createStoreMemory, Store, type StoreMemory } from "../../src/store/store.ts";
 import { NodeLink } from "../../src/cluster/routing/node_link.ts";
@@ -289,7 +290,7 @@ function createServices(
     cpuSeconds: () => ({ user: 0, system: 0 }),
     isLocal: () => true,
     users,
-    denials: new DenialLog(() => settings.denialsMax, () => ""),
+    denials: new DenialLog(() => settings.denialsMax, () => "", () => 0, () => {}),
     userFile: null,
     relay: null,
     abort: (error) => {

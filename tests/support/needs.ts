@@ -29,6 +29,11 @@ export function needs(...programs: string[]): Need {
   return missing.length === 0 ? MET : unmet("program", ...missing);
 }
 
+/** Requires a program that the caller has searched for. `name` is its row in `tools/test_programs.ts`. */
+export function needsFound(isFound: boolean, name: string): Need {
+  return isFound ? MET : unmet("program", name);
+}
+
 /** Requires Linux. `feature` is what the test uses of it, such as "/proc". */
 export function needsLinux(feature: string): Need {
   return needsPlatform(Deno.build.os === "linux", `Linux, for ${feature}`);
@@ -58,11 +63,16 @@ export function needsPhpRedis(): Need {
 }
 
 /** The system's packages belong to the system's Python, which may not be first on PATH. */
-const PYTHONS = ["/usr/bin/python3", "python3"];
+const SYSTEM_PYTHON = "/usr/bin/python3";
 
 /** A Python 3 that has the module, or null. */
 export function pythonWith(name: string): string | null {
-  return PYTHONS.find((path) => succeeds(path, "-c", `import ${name}`)) ?? null;
+  const onPath = (Deno.env.get("PATH") ?? "").split(delimiter).map((folder) =>
+    findProgram("python3", folder)
+  );
+  return [SYSTEM_PYTHON, ...onPath.filter((path) => path !== null)].find((path) =>
+    succeeds(path, "-c", `import ${name}`)
+  ) ?? null;
 }
 
 /** Requires a module of Python 3. */

@@ -68,7 +68,17 @@ export function sampleCall(command: Command): Word[] {
 }
 
 export function generateCall({ name, definition }: Command, chooser: Chooser): Word[] {
-  const key = { key: TYPE_OF_GROUP[definition.group] ?? "string" };
+  return generateWords(name, definition.group, syntaxOf(definition.syntax ?? ""), chooser);
+}
+
+/** The same from an argument tree, which may come from another server's COMMAND DOCS. */
+export function generateWords(
+  name: string,
+  group: string,
+  syntax: readonly CommandArgument[],
+  chooser: Chooser,
+): Word[] {
+  const key = { key: TYPE_OF_GROUP[group] ?? "string" };
   const expand = (argument: CommandArgument): Word[] => {
     const { type, token, arguments: parts = [] } = argument;
     if (argument.isOptional && !chooser.includes(argument)) return [];
@@ -90,13 +100,13 @@ export function generateCall({ name, definition }: Command, chooser: Chooser): W
     const expanded = all.map(expand);
     // `numkeys` and `numfields` count the repetitions of the next argument.
     all.forEach((argument, i) => {
-      if (!/^num(?:keys|fields)$/.test(argument.name) || i + 1 === all.length) return;
+      if (!/^num(?:keys|fields|ids)$/.test(argument.name) || i + 1 === all.length) return;
       const count = expanded[i + 1].length / (all[i + 1].arguments?.length ?? 1);
       expanded[i].splice(-1, 1, String(count));
     });
     return expanded.flat();
   };
-  return [...name.split("|"), ...sequence(syntaxOf(definition.syntax ?? ""))];
+  return [...name.split("|"), ...sequence(syntax)];
 }
 
 const parsed = new Map<string, CommandArgument[]>();

@@ -88,6 +88,8 @@ function checkPending(rows: readonly Row[], nextNumber: number, where: string): 
   const ofGroups: string[] = [], ofConsumers: string[] = [];
   const hashes: string[] = [], hashesByNumber: string[] = [];
   for (const { key: [space, ms, number], content } of rows) {
+    // Deduplication rows follow the groups in their space.
+    if (space === 1n && ms >> 32n !== 0n) continue;
     if (space === 1n) groups.add(number);
     else if (space !== 2n) continue;
     else if (ms >> 32n === 0n) hashesByNumber.push(`${ms} ${content[0] >>> 0}`);
@@ -99,6 +101,8 @@ function checkPending(rows: readonly Row[], nextNumber: number, where: string): 
   }
   for (const { key: [space, ms, seq], content } of rows) {
     const number = space - 2n;
+    // A released entry has no consumer.
+    if (groups.has(number) && content[0] === 0) continue;
     if (groups.has(number)) ofGroups.push(`${number} ${content[0]} ${ms}-${seq}`);
     else if (groupOf.has(number)) {
       ofConsumers.push(`${groupOf.get(number)} ${number} ${ms}-${seq}`);

@@ -15,6 +15,7 @@ import { NewFile } from "./new_file.ts";
 import { ProgressLine } from "./progress_line.ts";
 import { DATABASE_MAX, ServerSource, type SourceReader } from "./server_source.ts";
 import type { ToolOutput } from "../tool_failure.ts";
+import { portablePayload } from "../../rdb/portable_stream.ts";
 
 interface ExportOptions extends ClientOptions {
   readonly match?: string;
@@ -68,7 +69,8 @@ async function write(path: string, source: ServerSource, line: ProgressLine): Pr
     for (;;) {
       const database = await reader.find();
       if (database === null) return;
-      await reader.read((key, payload, expiresAtMs) => {
+      await reader.read((key, dumped, expiresAtMs) => {
+        const payload = portablePayload(dumped);
         if (!RdbFileWriter.fits(payload)) return leftOut.add(NO_FORM, decoder.decode(key));
         writer.entry(database, key, payload, expiresAtMs);
         count++;

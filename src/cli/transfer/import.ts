@@ -16,6 +16,7 @@ import { LiveSource } from "./live_source.ts";
 import { ProgressLine } from "./progress_line.ts";
 import { DATABASE_MAX, parseAddress, ServerSource } from "./server_source.ts";
 import { ToolFailure, type ToolOutput } from "../tool_failure.ts";
+import { importIfAppendOnly } from "./aof_command.ts";
 
 interface ImportOptions extends ClientOptions {
   readonly match?: string;
@@ -31,7 +32,7 @@ const CONNECTIONS = 8;
 export function importCommand(output: ToolOutput): Command {
   return addClientOptions(new Command("import"))
     .description(SUBCOMMANDS.import)
-    .argument("<source>", "a file such as dump.rdb, or redis://host:port")
+    .argument("<source>", "an RDB file, an appendonlydir, or redis://host:port")
     .option("--match <pattern>", "only keys that match, as SCAN does")
     .addOption(
       new Option("--db <number>", "only this database")
@@ -39,6 +40,8 @@ export function importCommand(output: ToolOutput): Command {
     )
     .option("--replace", "replace keys that are there already", false)
     .action(async (from: string, options: ImportOptions) => {
+      const isFiltered = options.match !== undefined || options.db !== undefined;
+      if (await importIfAppendOnly(from, endpointOf(options), isFiltered, output)) return;
       const tally = new ImportTally(), link = endpointOf(options);
       const targets = Array.from({ length: CONNECTIONS }, () => new ImportTarget(link, tally));
       const line = new ProgressLine(output.progress);

@@ -6,6 +6,8 @@ const SET = batchWord("SET"), PXAT = batchWord("PXAT"), NX = batchWord("NX");
 const RESTORE = batchWord("RESTORE"), ABSTTL = batchWord("ABSTTL"), REPLACE = batchWord("REPLACE");
 
 const STRING = 0;
+const NOTHING = new Uint8Array(0);
+const encoder = new TextEncoder();
 
 /** An entry's key, `keyIn[keyStart..keyEnd)`, and when it expires; 0: it does not. */
 export interface EntryKey {
@@ -65,4 +67,21 @@ export function addPayload(
     return addSet(batch, entry, payload, 2 + lengthKind, payload.length - FOOTER_BYTES, replaces);
   }
   addRestore(batch, entry, payload.length, (into, at) => into.set(payload, at), replaces);
+}
+
+/** Adds any command as an entry, whose key is its first argument. Returns the batch. */
+export function addCommand(
+  batch: CommandBatch,
+  words: readonly (string | Uint8Array)[],
+): CommandBatch {
+  const [name, ...args] = words.map((word) =>
+    typeof word === "string" ? encoder.encode(word) : word
+  );
+  batch.entry(NOTHING, words.length);
+  if (args.length === 0) batch.key(name, 0, name.length);
+  else batch.bulk(name, 0, name.length);
+  args.forEach((word, i) =>
+    i === 0 ? batch.key(word, 0, word.length) : batch.bulk(word, 0, word.length)
+  );
+  return batch;
 }

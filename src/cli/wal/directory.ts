@@ -20,7 +20,7 @@ export function openStopped(path: string): LockedDirectory {
   if (statOf(path)?.isDirectory !== true) {
     throw new ToolFailure(EXIT_FAILED, `${path} is no directory`);
   }
-  const directory = locked(path), names = directory.disk.list().sort();
+  const directory = lockedForReading(path), names = directory.disk.list().sort();
   const snapshots = names.filter((name) => sequenceOfName(name, "snapshot") !== null);
   const segments = names.filter((name) => sequenceOfName(name, "wal") !== null);
   if (snapshots.length + segments.length > 0) return { ...directory, snapshots, segments };
@@ -56,6 +56,21 @@ function locked(path: string): { readonly disk: DirectoryDisk; [Symbol.dispose](
     throw new ToolFailure(EXIT_FAILED, why);
   }
   return { disk: new DirectoryDisk(path), [Symbol.dispose]: () => lock.ok.release() };
+}
+
+/** Falls back to a shared lock where the lock file cannot be written, as on a read-only backup. */
+function lockedForReading(path: string): ReturnType<typeof locked> {
+  const disk = new DirectoryDisk(path);
+  try {
+    return locked(path);
+  } catch (error) {
+    if (!/read-only file system|permission denied/i.test((error as Error).message)) throw error;
+  }
+  if (statOf(`${path}/LOCK`) === null) return { disk, [Symbol.dispose]: () => {} };
+  const file = Deno.openSync(`${path}/LOCK`, { read: true });
+  if (file.tryLockSync(false)) return { disk, [Symbol.dispose]: () => file.close() };
+  file.close();
+  throw new ToolFailure(EXIT_FAILED, `${path} is in use by a server: stop it`);
 }
 
 function statOf(path: string): Deno.FileInfo | null {

@@ -58,7 +58,7 @@ export async function walVerify(
     if (newer !== null) throw new ToolFailure(EXIT_FAILED, `${newer}: a newer mayfly wrote it`);
     throw new ToolFailure(EXIT_DAMAGED, result.error.replace("mayfly wal verify tells more, ", ""));
   }
-  if (config !== null) checkWritable(disk, result.ok);
+  if (config !== null) checkWritable(disk, result.ok, output);
   output.print(`a start takes ${summary(result.ok)}\n`);
   const { cut } = result.ok;
   if (cut !== null) throw new ToolFailure(EXIT_TORN, tornText(path, cut));
@@ -98,8 +98,15 @@ function describeFiles(
   return { lines, newer };
 }
 
-/** Startup syncs or truncates the last segment, and creates and removes files. */
-function checkWritable(disk: DirectoryDisk, { segments }: Recovered["ok"]): void {
+/**
+ * Startup syncs or truncates the last segment, and creates and removes files. A read-only file
+ * system is taken for a mounted backup, which is not a failure.
+ */
+function checkWritable(
+  disk: DirectoryDisk,
+  { segments }: Recovered["ok"],
+  output: ToolOutput,
+): void {
   try {
     if (segments.length > 0) disk.open(segments.at(-1)!).close();
     disk.create(PROBE_NAME).close();
@@ -107,7 +114,15 @@ function checkWritable(disk: DirectoryDisk, { segments }: Recovered["ok"]): void
   } catch (error) {
     if (isMistake(error)) throw error;
     const why = (error as Error).message;
-    throw new ToolFailure(EXIT_FAILED, `${disk.path} is intact, but cannot be written: ${why}`);
+    if (/read-only file system/i.test(why)) {
+      return output.print(
+        "warning: the file system is read-only; copy the files to start a server\n",
+      );
+    }
+    throw new ToolFailure(
+      EXIT_FAILED,
+      `${disk.path} is intact, but cannot be written: ${why}; to check a read-only backup, add --no-load`,
+    );
   }
 }
 

@@ -1,9 +1,10 @@
 // CLIENT and its subcommands; other workers' clients are asked for over the bus.
-import { BAD_CLIENT_NAME, NO_SUCH_CLIENT, SYNTAX } from "../../protocol/error_replies.ts";
+import { BAD_CLIENT_NAME, NO_SUCH_CLIENT } from "../../protocol/error_replies.ts";
 import { type Command, defineCommand, defineContainer } from "../define_command.ts";
 import { CLIENT_MODE_COMMANDS } from "./client_modes.ts";
 import { TRACKING_COMMANDS } from "./client_tracking.ts";
-import { type ClientFilter, clientLine, clientType, isClientName } from "./client_line.ts";
+import { type ClientFilter, readClientFilter, VALKEY_FILTER_SYNTAX } from "./client_filter.ts";
+import { clientLine, isClientName } from "./client_line.ts";
 import type { ClientKillAnswer, ClientListAnswer, ClientQuestion } from "./client_questions.ts";
 import type { CommandContext } from "../context/context.ts";
 
@@ -47,13 +48,14 @@ function info(c: CommandContext): void {
   c.reply.verbatim(`${clientLine(c.session, c.nowMs)}\n`);
 }
 
-/** CLIENT LIST [TYPE type | ID id [id ...]] */
+/** CLIENT LIST [filter value ...] */
 function list(c: CommandContext): void {
-  const filter = listFilter(c);
+  const filter = readClientFilter(c, false);
   if (filter === null) return;
+  const ids = filter.find(({ criterion, isNegated }) => criterion === "ID" && !isNegated)?.operand;
   const answers = c.services.bus.ask<ClientListAnswer>("client-list", question(c, filter));
   c.park(answers.then(
-    (lists) => (reply) => reply.verbatim(listText(lists.flat(), filter.ids)),
+    (lists) => (reply) => reply.verbatim(listText(lists.flat(), ids as number[] | undefined)),
     (error: Error) => (reply) => reply.error(`ERR ${error.message}`),
   ));
 }
@@ -66,30 +68,12 @@ function listText(clients: ClientListAnswer, ids?: readonly number[]): string {
     .map((line) => `${line}\n`).join("");
 }
 
-/** Null if the options are wrong, and then the error is the reply. */
-function listFilter(c: CommandContext): ClientFilter | null {
-  if (c.argCount === 2) return {};
-  if (c.argCount === 4 && c.argIs(2, "TYPE")) {
-    const type = clientType(c.argText(3));
-    return type !== null ? { type } : failed(c, `ERR Unknown client type '${c.argText(3)}'`);
-  }
-  if (c.argCount === 3 || !c.argIs(2, "ID")) return failed(c, SYNTAX);
-  const ids: number[] = [];
-  for (let i = 3; i < c.argCount; i++) {
-    const id = c.argInteger(i);
-    if (id !== id) return failed(c, "ERR Invalid client ID");
-    ids.push(id);
-  }
-  return { ids };
-}
-
-/**
- * CLIENT KILL address | [ID id] [TYPE type] [USER user] [ADDR address] [LADDR address] [SKIPME yes|no]
- * [MAXAGE seconds]
- */
+/** CLIENT KILL address, CLIENT KILL filter value [filter value ...] */
 function kill(c: CommandContext): void {
   const isOldForm = c.argCount === 3;
-  const filter = isOldForm ? { address: c.argText(2) } : killFilter(c);
+  const filter: ClientFilter | null = isOldForm
+    ? [{ criterion: "ADDR", operand: c.argText(2), isNegated: false }]
+    : readClientFilter(c, true);
   if (filter === null) return;
   const session = c.session;
   const answers = c.services.bus.ask<ClientKillAnswer>("client-kill", question(c, filter));
@@ -105,45 +89,14 @@ function kill(c: CommandContext): void {
   ));
 }
 
-/** Null if the options are wrong, and then the error is the reply. */
-function killFilter(c: CommandContext): ClientFilter | null {
-  const filter: { -readonly [Name in keyof ClientFilter]: ClientFilter[Name] } = {};
-  filter.skipId = c.session.id;
-  for (let i = 2; i < c.argCount; i += 2) {
-    if (i + 1 === c.argCount) return failed(c, SYNTAX);
-    const text = c.argText(i + 1);
-    if (c.argIs(i, "ID")) {
-      const id = c.argInteger(i + 1);
-      if (!(id > 0)) return failed(c, "ERR client-id should be greater than 0");
-      filter.ids = [id];
-    } else if (c.argIs(i, "TYPE")) {
-      const type = clientType(text);
-      if (type === null) return failed(c, `ERR Unknown client type '${text}'`);
-      filter.type = type;
-    } else if (c.argIs(i, "ADDR")) filter.address = text;
-    else if (c.argIs(i, "LADDR")) filter.localAddress = text;
-    else if (c.argIs(i, "USER")) {
-      if (text !== "default") return failed(c, `ERR No such user '${text}'`);
-      filter.user = text;
-    } else if (c.argIs(i, "MAXAGE")) {
-      const ageS = c.argInteger(i + 1);
-      if (ageS !== ageS) return failed(c, "ERR maxage is not an integer or out of range");
-      if (ageS <= 0) return failed(c, "ERR maxage should be greater than 0");
-      filter.ageS = ageS;
-    } else if (c.argIs(i, "SKIPME") && c.argIs(i + 1, "YES")) filter.skipId = c.session.id;
-    else if (c.argIs(i, "SKIPME") && c.argIs(i + 1, "NO")) delete filter.skipId;
-    else return failed(c, SYNTAX);
-  }
-  return filter;
+/** CLIENT CAPA capability [capability ...]. As in Valkey, unknown ones are ignored. */
+function capa(c: CommandContext): void {
+  for (let i = 2; i < c.argCount; i++) if (c.argIs(i, "REDIRECT")) c.session.capabilities = "r";
+  c.reply.ok();
 }
 
 function question(c: CommandContext, filter: ClientFilter): ClientQuestion {
   return { filter, askerId: c.session.id, nowMs: c.nowMs };
-}
-
-function failed(c: CommandContext, text: string): null {
-  c.reply.error(text);
-  return null;
 }
 
 const CLIENT_SUBCOMMANDS: readonly Command[] = [
@@ -154,7 +107,7 @@ const CLIENT_SUBCOMMANDS: readonly Command[] = [
     group: "connection",
     since: "5.0.0",
     complexity: "O(1)",
-    summary: "Return the ID of the current connection",
+    summary: "Return the connection's ID",
     run: id,
   }),
   defineCommand({
@@ -164,7 +117,7 @@ const CLIENT_SUBCOMMANDS: readonly Command[] = [
     group: "connection",
     since: "2.6.9",
     complexity: "O(1)",
-    summary: "Return the name of the current connection",
+    summary: "Return the connection's name",
     run: getName,
   }),
   defineCommand({
@@ -175,7 +128,8 @@ const CLIENT_SUBCOMMANDS: readonly Command[] = [
     group: "connection",
     since: "2.6.9",
     complexity: "O(1)",
-    summary: "Name the current connection: one argument without blanks, empty for no name",
+    tips: "request_policy:all_nodes response_policy:all_succeeded",
+    summary: "Set the connection's name",
     run: setName,
   }),
   defineCommand({
@@ -187,7 +141,7 @@ const CLIENT_SUBCOMMANDS: readonly Command[] = [
     since: "7.2.0",
     complexity: "O(1)",
     tips: "request_policy:all_nodes response_policy:all_succeeded",
-    summary: "Tell the client library: LIB-NAME name or LIB-VER version",
+    summary: "Set the client library's name or version",
     run: setInfo,
   }),
   defineCommand({
@@ -198,35 +152,49 @@ const CLIENT_SUBCOMMANDS: readonly Command[] = [
     since: "6.2.0",
     complexity: "O(1)",
     tips: "nondeterministic_output",
-    summary: "Return information about the current connection",
+    summary: "Return information about the connection",
     run: info,
   }),
   defineCommand({
     name: "client|list",
     syntax: "[TYPE=normal_master_replica_pubsub(NORMAL | MASTER | REPLICA | PUBSUB)]@5.0.0 " +
-      "[ID=id(client-id:integer...)]@6.2.0",
+      "[ID=client-id:integer...]@6.2.0 [USER=username] [ADDR=addr] [LADDR=laddr] " +
+      `[SKIPME=skipme(YES | NO)] [MAXAGE=maxage:integer] ${VALKEY_FILTER_SYNTAX.join(" ")}`,
     arity: -2,
     flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers", "while_paused"],
     group: "connection",
     since: "2.4.0",
     complexity: "O(N)",
     tips: "nondeterministic_output",
-    summary: "Return information about connections: all, TYPE type, or ID id [id ...]",
+    summary: "List the connections that match filters",
     run: list,
   }),
   defineCommand({
     name: "client|kill",
     syntax: "filter('ip:port'@-2.8.12 | new-format([ID=client-id:integer]@2.8.12 | " +
-      "[TYPE=normal_master_slave_pubsub(NORMAL | MASTER@3.2.0 | SLAVE | REPLICA@5.0.0 | " +
+      "[TYPE=normal_master_slave_pubsub(NORMAL | MASTER@3.2.0 | PRIMARY | SLAVE | REPLICA@5.0.0 | " +
       "PUBSUB)]@2.8.12 | [USER=username] | [ADDR='ip:port'] | [LADDR='ip:port']@6.2.0 | " +
-      "[SKIPME='yes/no'])...)",
+      `[SKIPME=skipme(YES | NO)] | [MAXAGE=maxage:integer]@7.4.0 | ${
+        VALKEY_FILTER_SYNTAX.join(" | ")
+      })...)`,
     arity: -3,
     flags: ["admin", "noscript", "loading", "stale", "slow", "asks_workers", "while_paused"],
     group: "connection",
     since: "2.4.0",
     complexity: "O(N)",
-    summary: "Close connections: address, or any of ID, TYPE, USER, ADDR, LADDR, SKIPME, MAXAGE",
+    summary: "Close the connections that match filters",
     run: kill,
+  }),
+  defineCommand({
+    name: "client|capa",
+    syntax: "capability...",
+    arity: -3,
+    flags: ["noscript", "loading", "stale", "while_paused"],
+    group: "connection",
+    since: "8.0.0",
+    complexity: "O(1)",
+    summary: "Declare the client's capabilities",
+    run: capa,
   }),
   ...CLIENT_MODE_COMMANDS,
   ...TRACKING_COMMANDS,
@@ -240,6 +208,6 @@ export const CLIENT_COMMANDS: readonly Command[] = [
     helpCategories: ["connection"],
     group: "connection",
     since: "2.4.0",
-    summary: "Commands about connections",
+    summary: "Connection commands",
   }, CLIENT_SUBCOMMANDS),
 ];

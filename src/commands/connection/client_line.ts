@@ -1,38 +1,5 @@
-// A client as CLIENT LIST shows it, and the filters that choose clients; knows sessions, not commands.
+// A client as CLIENT LIST shows it.
 import type { Session } from "../../session.ts";
-
-/** Which clients are meant; what is absent holds for all. */
-export interface ClientFilter {
-  readonly ids?: readonly number[];
-  readonly type?: ClientType;
-  readonly address?: string;
-  readonly localAddress?: string;
-  readonly user?: string;
-  /** Connected for at least this many seconds. */
-  readonly ageS?: number;
-  /** The id of the client that asks, if it is to be left out. */
-  readonly skipId?: number;
-}
-
-const CLIENT_TYPES = ["normal", "master", "replica", "pubsub"] as const;
-export type ClientType = typeof CLIENT_TYPES[number];
-
-/** In any case; `slave` is the old word for a replica. Null for anything else. */
-export function clientType(text: string): ClientType | null {
-  const word = text.toLowerCase() === "slave" ? "replica" : text.toLowerCase();
-  return CLIENT_TYPES.find((type) => type === word) ?? null;
-}
-
-export function isChosen(session: Session, filter: ClientFilter, nowMs: number): boolean {
-  const { ids, type, address, localAddress, user, ageS, skipId } = filter;
-  return (ids === undefined || ids.includes(session.id)) &&
-    (type === undefined || type === typeOf(session)) &&
-    (address === undefined || address === session.address) &&
-    (localAddress === undefined || localAddress === session.localAddress) &&
-    (user === undefined || user === session.user) &&
-    (ageS === undefined || secondsSince(session.createdAtMs, nowMs) >= ageS) &&
-    skipId !== session.id;
-}
 
 /** One line without its end, with Redis's fields as far as they mean something here. */
 export function clientLine(session: Session, nowMs: number): string {
@@ -50,18 +17,16 @@ export function clientLine(session: Session, nowMs: number): string {
     ` obl=0 oll=0 omem=${output} tot-mem=${input + output} events=r` +
     ` cmd=${session.lastCommand === "" ? "NULL" : session.lastCommand} user=${session.user}` +
     ` redir=${session.tracking?.redirectId ?? -1} resp=${session.protocolVersion}` +
-    ` lib-name=${session.libraryName} lib-ver=${session.libraryVersion}`;
-}
-
-function typeOf({ subscriptions }: Session): ClientType {
-  return subscriptions === null ? "normal" : "pubsub";
+    ` lib-name=${session.libraryName} lib-ver=${session.libraryVersion}` +
+    (session.capabilities ? ` capa=${session.capabilities}` : "");
 }
 
 /**
- * O: in MONITOR mode, P: listens to channels, x: between MULTI and EXEC, b: waits for a key, t: keeps copies of keys, R: whoever was
- * to be told of changes is gone, B: is notified by prefix, N: nothing of that kind.
+ * O: MONITOR, P: subscribed, x: in MULTI, b: blocked, t: tracking, R: its tracking redirection is broken, B: broadcast
+ * tracking, e: NO-EVICT, T: NO-TOUCH, N: none of these.
  */
-function flagsOf({ isWaiting, isMonitor, subscriptions, transaction, tracking }: Session): string {
+export function flagsOf(session: Session): string {
+  const { isWaiting, isMonitor, subscriptions, transaction, tracking } = session;
   const flags = [
     isMonitor && "O",
     subscriptions !== null && "P",
@@ -70,11 +35,13 @@ function flagsOf({ isWaiting, isMonitor, subscriptions, transaction, tracking }:
     tracking !== null && "t",
     tracking?.isBroken && "R",
     tracking?.isBroadcast && "B",
+    session.isNoEvict && "e",
+    session.isNoTouch && "T",
   ];
   return flags.filter((flag) => flag).join("") || "N";
 }
 
-function secondsSince(momentMs: number, nowMs: number): number {
+export function secondsSince(momentMs: number, nowMs: number): number {
   return Math.max(0, Math.floor((nowMs - momentMs) / 1000));
 }
 

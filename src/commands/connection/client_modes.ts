@@ -100,7 +100,7 @@ export const CLIENT_MODE_COMMANDS: readonly Command[] = [
     group: "connection",
     since: "3.2.0",
     complexity: "O(1)",
-    summary: "Tell whether the server replies: ON, OFF, or SKIP the next reply",
+    summary: "Turn replies on or off, or skip the next one",
     run: reply,
   }),
   defineCommand({
@@ -111,7 +111,7 @@ export const CLIENT_MODE_COMMANDS: readonly Command[] = [
     group: "connection",
     since: "3.0.0",
     complexity: "O(1)",
-    summary: "Hold all clients' commands for a time in milliseconds, or only WRITE commands",
+    summary: "Suspend all commands, or only writes, for a time",
     run: pause,
   }),
   defineCommand({
@@ -121,7 +121,7 @@ export const CLIENT_MODE_COMMANDS: readonly Command[] = [
     group: "connection",
     since: "6.2.0",
     complexity: "O(N)",
-    summary: "End what CLIENT PAUSE began",
+    summary: "End a CLIENT PAUSE",
     run: unpause,
   }),
   defineCommand({
@@ -132,7 +132,7 @@ export const CLIENT_MODE_COMMANDS: readonly Command[] = [
     group: "connection",
     since: "7.0.0",
     complexity: "O(1)",
-    summary: "Ask that the connection is not closed to save memory: ON or OFF",
+    summary: "Exempt the connection from client eviction",
     run: toggle((c, isOn) => c.session.isNoEvict = isOn),
   }),
   defineCommand({
@@ -143,7 +143,7 @@ export const CLIENT_MODE_COMMANDS: readonly Command[] = [
     group: "connection",
     since: "7.2.0",
     complexity: "O(1)",
-    summary: "Tell whether reads leave no trace in the entries' access times: ON or OFF",
+    summary: "Choose whether the connection's reads count as key accesses",
     run: toggle((c, isOn) => {
       c.session.isNoTouch = isOn;
       c.readClock = isOn ? NOT_NOTED : c.accessClock; // for the rest of the batch
@@ -158,7 +158,7 @@ export const CLIENT_MODE_COMMANDS: readonly Command[] = [
     group: "connection",
     since: OWN_SINCE,
     complexity: "O(1)",
-    summary: "Choose what replies wait for in a cluster, those to all commands or to the next one",
+    summary: "Set the consistency level of the connection or its next command",
     run: consistency,
   }),
   defineCommand({
@@ -169,7 +169,7 @@ export const CLIENT_MODE_COMMANDS: readonly Command[] = [
     group: "connection",
     since: "5.0.0",
     complexity: "O(log N)",
-    summary: "End the wait of a client for a key, as its timeout would, or with an error",
+    summary: "Unblock a client with a timeout or an error",
     run: unblock,
   }),
 ];

@@ -1,7 +1,8 @@
 // What a worker answers when another asks about its clients: CLIENT LIST and CLIENT KILL over the bus.
 import type { Bus } from "../../process/bus.ts";
 import type { Sessions } from "../../session.ts";
-import { type ClientFilter, clientLine, isChosen } from "./client_line.ts";
+import { type ClientFilter, isChosen } from "./client_filter.ts";
+import { clientLine } from "./client_line.ts";
 import type { Services } from "../services.ts";
 
 /** The bus's payload of `client-list` and `client-kill`. */

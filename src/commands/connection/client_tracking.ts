@@ -163,7 +163,7 @@ export const TRACKING_COMMANDS: readonly Command[] = [
     group: "connection",
     since: "6.0.0",
     complexity: "O(1)",
-    summary: "Tell whether the client keeps copies of keys, and is notified when they change",
+    summary: "Enable or disable invalidations for client-side caching",
     run: tracking,
   }),
   defineCommand({
@@ -174,7 +174,7 @@ export const TRACKING_COMMANDS: readonly Command[] = [
     group: "connection",
     since: "6.0.0",
     complexity: "O(1)",
-    summary: "Tell whether the client keeps copies of what the next command reads",
+    summary: "Choose whether the next command's keys are tracked",
     run: caching,
   }),
   defineCommand({
@@ -184,7 +184,7 @@ export const TRACKING_COMMANDS: readonly Command[] = [
     group: "connection",
     since: "6.2.0",
     complexity: "O(1)",
-    summary: "Return how the connection's keys are tracked",
+    summary: "Return the connection's tracking state",
     run: trackingInfo,
   }),
   defineCommand({
@@ -194,7 +194,7 @@ export const TRACKING_COMMANDS: readonly Command[] = [
     group: "connection",
     since: "6.0.0",
     complexity: "O(1)",
-    summary: "Return the client that is notified in the place of this one; 0: itself, -1: nobody",
+    summary: "Return the client that receives this connection's invalidations",
     run: (c) => c.reply.integer(trackerOf(c.session)?.redirectId ?? -1),
   }),
 ];

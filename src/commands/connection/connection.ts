@@ -2,7 +2,6 @@
 import * as errors from "../../protocol/error_replies.ts";
 import { parseBigInteger } from "../../bytes/number_format.ts";
 import { REPLY_ON } from "../../session.ts";
-import { REDIS_VERSION } from "../../version.ts";
 import {
   argumentsFrom,
   type Command,
@@ -69,7 +68,7 @@ function authenticate(c: CommandContext, userIndex: number, passwordIndex: numbe
   const user = userIndex === 0 ? DEFAULT_USER : c.argText(userIndex);
   const { services: { users, denials }, session } = c;
   if (!users.isPassword(user, c.argBytes(passwordIndex))) {
-    denials.note(session, "auth", "toplevel", c.argIs(0, "HELLO") ? "HELLO" : "AUTH", user);
+    denials.note(session, "auth", "toplevel", c.argText(0), user);
     return false;
   }
   session.isAuthenticated = true;
@@ -114,12 +113,12 @@ function useVersion(c: CommandContext, version: 2 | 3): void {
   c.loudReply.useVersion(version);
 }
 
-function replyHello({ reply, session }: CommandContext): void {
+function replyHello({ reply, session, services }: CommandContext): void {
   reply.map(7);
   reply.bulkText("server");
   reply.bulkText("redis");
   reply.bulkText("version");
-  reply.bulkText(REDIS_VERSION);
+  reply.bulkText(services.config.redisVersion);
   reply.bulkText("proto");
   reply.integer(session.protocolVersion);
   reply.bulkText("id");
@@ -184,7 +183,7 @@ export const CONNECTION_COMMANDS: readonly Command[] = [
     group: "connection",
     since: "1.0.0",
     complexity: "O(1)",
-    summary: "Echo a message",
+    summary: "Return the given message",
     run: echo,
   }),
   defineCommand({
@@ -202,6 +201,7 @@ export const CONNECTION_COMMANDS: readonly Command[] = [
     ],
     group: "connection",
     since: "1.0.0",
+    deprecated: ["7.2.0", "closing the connection"],
     complexity: "O(1)",
     summary: "Close the connection",
     run: quit,
@@ -214,7 +214,7 @@ export const CONNECTION_COMMANDS: readonly Command[] = [
     group: "connection",
     since: "1.0.0",
     complexity: "O(1)",
-    summary: "Change the database of the connection",
+    summary: "Select a database",
     run: select,
   }),
   defineCommand({
@@ -239,7 +239,7 @@ export const CONNECTION_COMMANDS: readonly Command[] = [
     group: "connection",
     since: "6.0.0",
     complexity: "O(1)",
-    summary: "Agree on the protocol, authenticate and name the connection",
+    summary: "Choose the protocol version, authenticate and name the connection",
     run: hello,
   }),
   defineCommand({
@@ -258,7 +258,7 @@ export const CONNECTION_COMMANDS: readonly Command[] = [
     group: "connection",
     since: "6.2.0",
     complexity: "O(1)",
-    summary: "Reset the connection",
+    summary: "Reset the connection's state",
     run: reset,
   }),
 ];

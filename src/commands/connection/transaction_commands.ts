@@ -49,7 +49,7 @@ export const TRANSACTION_COMMANDS: readonly Command[] = [
     group: "transactions",
     since: "1.2.0",
     complexity: "O(1)",
-    summary: "Begin a transaction: commands are queued until EXEC",
+    summary: "Start a transaction",
     run: multi,
   }),
   defineCommand({
@@ -59,7 +59,7 @@ export const TRANSACTION_COMMANDS: readonly Command[] = [
     group: "transactions",
     since: "1.2.0",
     complexity: "Depends on commands in the transaction",
-    summary: "Run all queued commands at one moment",
+    summary: "Run the queued commands atomically",
     run: exec,
   }),
   defineCommand({
@@ -69,7 +69,7 @@ export const TRANSACTION_COMMANDS: readonly Command[] = [
     group: "transactions",
     since: "2.0.0",
     complexity: "O(N), when N is the number of queued commands",
-    summary: "Drop all queued commands",
+    summary: "Discard the queued commands",
     run: discard,
   }),
   defineCommand({
@@ -81,7 +81,7 @@ export const TRANSACTION_COMMANDS: readonly Command[] = [
     group: "transactions",
     since: "2.2.0",
     complexity: "O(1) for every key.",
-    summary: "Let the next EXEC do nothing if any of these keys has been changed by then",
+    summary: "Abort the next transaction if any of these keys changes",
     run: watch,
   }),
   defineCommand({
@@ -91,7 +91,7 @@ export const TRANSACTION_COMMANDS: readonly Command[] = [
     group: "transactions",
     since: "2.2.0",
     complexity: "O(1)",
-    summary: "Forget all watched keys",
+    summary: "Stop watching all keys",
     run: unwatch,
   }),
 ];

@@ -91,6 +91,8 @@ export interface WaitRequest {
   readonly keys: readonly WaitedKey[];
   /** The reply is a map, which RESP2 clients receive as an array of pairs. */
   readonly hasPairs?: boolean;
+  /** The passing of time can unblock the client although the key does not change. */
+  readonly isPolled?: boolean;
   readonly onTimeout: Finish;
 }
 

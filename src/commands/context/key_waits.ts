@@ -7,6 +7,7 @@ import {
 } from "../../protocol/error_replies.ts";
 import type { CommandContext, WaitedKey, WaitRequest } from "./context.ts";
 
+const MINUS = 45;
 const TIMEOUT_MS_MAX = 2 ** 63;
 
 /**
@@ -59,8 +60,9 @@ export function readTimeout(c: CommandContext, index: number): number {
   const seconds = parseLongDoubleBytes(c.argBytes(index));
   let error = "", timeoutMs = 0;
   if (seconds === null) error = TIMEOUT_NO_NUMBER;
-  else if (typeof seconds !== "object") error = TIMEOUT_OUT_OF_RANGE;
-  else {
+  else if (typeof seconds !== "object") {
+    error = c.argBytes(index)[0] === MINUS ? TIMEOUT_NEGATIVE : TIMEOUT_OUT_OF_RANGE;
+  } else {
     timeoutMs = Math.ceil(Number(formatLongDouble(seconds)) * 1_000);
     if (timeoutMs + c.nowMs >= TIMEOUT_MS_MAX) error = TIMEOUT_OUT_OF_RANGE;
     else if (timeoutMs < 0) error = TIMEOUT_NEGATIVE;

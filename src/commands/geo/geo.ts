@@ -77,7 +77,7 @@ export const GEO_COMMANDS: readonly Command[] = [
     group: "geo",
     since: "3.2.0",
     complexity: "O(log(N))",
-    summary: "Add positions to a sorted set, or change them",
+    summary: "Add or update members of a geospatial index",
     run: geoadd,
   }),
   defineCommand({
@@ -89,7 +89,7 @@ export const GEO_COMMANDS: readonly Command[] = [
     group: "geo",
     since: "3.2.0",
     complexity: "O(N)",
-    summary: "Get the longitudes and latitudes of members",
+    summary: "Return the coordinates of members",
     run: geopos,
   }),
   defineCommand({
@@ -101,7 +101,7 @@ export const GEO_COMMANDS: readonly Command[] = [
     group: "geo",
     since: "3.2.0",
     complexity: "O(log(N))",
-    summary: "Get the positions of members as geohashes, which other programs read",
+    summary: "Return the geohashes of members",
     run: geohash,
   }),
   defineCommand({
@@ -113,7 +113,7 @@ export const GEO_COMMANDS: readonly Command[] = [
     group: "geo",
     since: "3.2.0",
     complexity: "O(log(N))",
-    summary: "Get the distance between two members",
+    summary: "Return the distance between two members",
     run: geodist,
   }),
 ];

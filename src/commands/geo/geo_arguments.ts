@@ -13,7 +13,6 @@ const UNITS: readonly (readonly [name: string, metres: number])[] = [
   ["MI", 1609.34],
 ];
 const DISTANCE_DIGITS = 4;
-const POSITION_DIGITS = 17;
 /** Numbers from here on have an exponent in this language. */
 const PLAIN_MAX = 1e21;
 
@@ -57,11 +56,6 @@ export function replyDistance(reply: ReplyWriter, distance: number): void {
 
 export function replyPosition(reply: ReplyWriter, { longitude, latitude }: Position): void {
   reply.array(2);
-  reply.decimal(digitsOf(longitude));
-  reply.decimal(digitsOf(latitude));
-}
-
-function digitsOf(degrees: number): string {
-  const digits = degrees.toFixed(POSITION_DIGITS).replace(/\.?0+$/, "");
-  return digits === "-0" ? "0" : digits;
+  reply.double(longitude);
+  reply.double(latitude);
 }

@@ -15,7 +15,7 @@ import {
 import { argPosition } from "../strings/string_ranges.ts";
 import { type Position, positionOf } from "./cells.ts";
 import { readNumber, readPosition, readUnit } from "./geo_arguments.ts";
-import { SearchArea } from "./search_area.ts";
+import { polygonArea, SearchArea } from "./search_area.ts";
 
 /** Which of the commands it is. */
 export interface SearchForm {
@@ -76,6 +76,7 @@ export function readSearch(c: CommandContext, form: SearchForm): SearchRequest |
     }
   }
   const isByOptions = center === "options";
+  let polygon: Position[] | null = null;
   for (; i < c.argCount; i++) {
     const left = c.argCount - i - 1;
     if (c.argIs(i, "WITHDIST")) hasDistance = true;
@@ -110,21 +111,28 @@ export function readSearch(c: CommandContext, form: SearchForm): SearchRequest |
       shape = readBox(c, i + 1);
       if (shape === null) return null;
       i += 3;
+    } else if (isByOptions && c.argIs(i, "BYPOLYGON") && left >= 2) {
+      polygon = readPolygon(c, i + 1);
+      if (polygon === null) return null;
+      i += 1 + polygon.length * 2;
     } else return fail(SYNTAX);
   }
+  if (polygon !== null && (shape !== null || from !== null || hasMember)) return fail(SYNTAX);
   if (storeIndex > 0 && (hasDistance || hasHash || hasPosition)) {
     const what = isStore ? "GEOSEARCHSTORE" : "STORE option in GEORADIUS";
     return fail(`ERR ${what} is not compatible with WITHDIST, WITHHASH and WITHCOORD options`);
   }
   const name = isByOptions ? c.argText(0) : "";
-  if (isByOptions && from === null && !hasMember) {
+  if (isByOptions && polygon === null && from === null && !hasMember) {
     return fail(`ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for ${name}`);
   }
-  if (isByOptions && shape === null) {
+  if (isByOptions && polygon === null && shape === null) {
     return fail(`ERR exactly one of BYRADIUS and BYBOX can be specified for ${name}`);
   }
   if (isAny && count === 0) return fail(ANY_WITHOUT_COUNT);
-  const area = from === null || shape === null || !isThere
+  const area = polygon !== null && isThere
+    ? polygonArea(polygon)
+    : from === null || shape === null || !isThere
     ? null
     : new SearchArea(from, shape.isCircle, shape.width, shape.height, shape.unit);
   // The nearest are meant where only some are wanted.
@@ -146,6 +154,21 @@ function positionOfMember(c: CommandContext, index: number): Position | null {
   if (c.sortedSet.findMember(index)) return positionOf(c.sortedSet.set.score);
   c.reply.error(NO_POSITION);
   return null;
+}
+
+/** Reads `count longitude latitude ...`. Returns null after an error reply. */
+function readPolygon(c: CommandContext, index: number): Position[] | null {
+  const count = c.argInteger(index), vertices: Position[] = [];
+  if (count !== count) return c.reply.error("ERR invalid number of vertices"), null;
+  if (count < 3 || index + count * 2 >= c.argCount) {
+    return c.reply.error("ERR GEOSEARCH BYPOLYGON must have at least 3 vertices"), null;
+  }
+  for (let i = 0; i < count; i++) {
+    const vertex = readPosition(c, index + 1 + i * 2);
+    if (vertex === null) return null;
+    vertices.push(vertex);
+  }
+  return vertices;
 }
 
 /** `radius unit`; null: the error is the reply. */

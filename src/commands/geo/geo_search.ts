@@ -117,7 +117,9 @@ export const GEO_SEARCH_COMMANDS: readonly Command[] = [
     name: "geosearch",
     syntax: "key from(FROMMEMBER=member | FROMLONLAT=longitude_latitude(longitude:double " +
       "latitude:double)) by(circle(BYRADIUS=radius:double unit(M | KM | FT | MI)) | " +
-      "box(BYBOX=width:double height:double unit(M | KM | FT | MI))) [order(ASC | DESC)] " +
+      "box(BYBOX=width:double height:double unit(M | KM | FT | MI)) | " +
+      "polygon(BYPOLYGON=num-vertices:integer vertices(longitude:double latitude:double)...)) " +
+      "[order(ASC | DESC)] " +
       "[count(COUNT=count:integer [ANY])] [WITHCOORD] [WITHDIST] [WITHHASH]",
     arity: -7,
     keys: [keyAt(1, "RO access")],
@@ -126,7 +128,7 @@ export const GEO_SEARCH_COMMANDS: readonly Command[] = [
     group: "geo",
     since: "6.2.0",
     complexity: "O(N+log(M))",
-    summary: "Get the members in a circle or a box",
+    summary: "Find the members in a circle, box or polygon",
     run: searchCommand(SEARCH),
   }),
   defineCommand({
@@ -134,7 +136,9 @@ export const GEO_SEARCH_COMMANDS: readonly Command[] = [
     syntax: "destination:key source:key#1 from(FROMMEMBER=member | " +
       "FROMLONLAT=longitude_latitude(longitude:double latitude:double)) " +
       "by(circle(BYRADIUS=radius:double unit(M | KM | FT | MI)) | box(BYBOX=width:double " +
-      "height:double unit(M | KM | FT | MI))) [order(ASC | DESC)] [count(COUNT=count:integer " +
+      "height:double unit(M | KM | FT | MI)) | " +
+      "polygon(BYPOLYGON=num-vertices:integer vertices(longitude:double latitude:double)...)) " +
+      "[order(ASC | DESC)] [count(COUNT=count:integer " +
       "[ANY])] [STOREDIST]",
     arity: -8,
     keys: [keyAt(1, "OW update"), keyAt(2, "RO access")],
@@ -143,7 +147,7 @@ export const GEO_SEARCH_COMMANDS: readonly Command[] = [
     group: "geo",
     since: "6.2.0",
     complexity: "O(N+log(M))",
-    summary: "Store the members in a circle or a box under another key",
+    summary: "Store the members in a circle, box or polygon",
     run: searchCommand(SEARCH_STORE),
   }),
   defineCommand({
@@ -163,7 +167,7 @@ export const GEO_SEARCH_COMMANDS: readonly Command[] = [
     since: "3.2.0",
     deprecated: ["6.2.0", "GEOSEARCH or GEOSEARCHSTORE"],
     complexity: "O(N+log(M))",
-    summary: "Get or store the members in a circle around a position; GEOSEARCH does the same",
+    summary: "Find or store the members within a radius of a point",
     prepare: prepareCommand(RADIUS),
     run: searchCommand(RADIUS),
   }),
@@ -184,7 +188,7 @@ export const GEO_SEARCH_COMMANDS: readonly Command[] = [
     since: "3.2.0",
     deprecated: ["6.2.0", "GEOSEARCH or GEOSEARCHSTORE"],
     complexity: "O(N+log(M))",
-    summary: "Get or store the members in a circle around another; GEOSEARCH does the same",
+    summary: "Find or store the members within a radius of a member",
     prepare: prepareCommand(RADIUS_BY_MEMBER),
     run: searchCommand(RADIUS_BY_MEMBER),
   }),
@@ -201,7 +205,7 @@ export const GEO_SEARCH_COMMANDS: readonly Command[] = [
     since: "3.2.10",
     deprecated: ["6.2.0", "GEOSEARCH"],
     complexity: "O(N+log(M))",
-    summary: "As GEORADIUS, without STORE",
+    summary: "Read-only form of GEORADIUS",
     run: searchCommand({ ...RADIUS, mayStore: false }),
   }),
   defineCommand({
@@ -216,7 +220,7 @@ export const GEO_SEARCH_COMMANDS: readonly Command[] = [
     since: "3.2.10",
     deprecated: ["6.2.0", "GEOSEARCH"],
     complexity: "O(N+log(M))",
-    summary: "As GEORADIUSBYMEMBER, without STORE",
+    summary: "Read-only form of GEORADIUSBYMEMBER",
     run: searchCommand({ ...RADIUS_BY_MEMBER, mayStore: false }),
   }),
 ];

@@ -1,4 +1,4 @@
-// A circle or a box on the globe: what is in it, and the cells that cover it.
+// A circle, a box or a polygon on the globe: what is in it, and the cells that cover it.
 //
 // Cells and their order are Redis's, because what is found without ASC or DESC is replied in the order of the cells.
 import { boundsOf, type Cell, cellAt, type Position, STEPS_MAX } from "./cells.ts";
@@ -22,6 +22,51 @@ export function distanceBetween(a: Position, b: Position): number {
   return 2 * EARTH_RADIUS * Math.asin(chord);
 }
 
+/** A polygon, with edges that are straight in longitude and latitude, as in Valkey. Distances are from its centroid. */
+export function polygonArea(vertices: readonly Position[]): SearchArea {
+  let x = 0, y = 0, z = 0;
+  for (const { longitude, latitude } of vertices) {
+    x += Math.cos(latitude * DEGREE) * Math.cos(longitude * DEGREE);
+    y += Math.cos(latitude * DEGREE) * Math.sin(longitude * DEGREE);
+    z += Math.sin(latitude * DEGREE);
+  }
+  const center = {
+    longitude: Math.atan2(y, x) / DEGREE,
+    latitude: Math.atan2(z, Math.hypot(x, y)) / DEGREE,
+  };
+  return new SearchArea(center, false, 0, 0, 1, vertices);
+}
+
+/** Ray casting. */
+function isInside({ longitude, latitude }: Position, vertices: readonly Position[]): boolean {
+  let crossings = 0;
+  for (let i = 0, before = vertices.at(-1)!; i < vertices.length; before = vertices[i++]) {
+    const vertex = vertices[i];
+    if (vertex.latitude > latitude === before.latitude > latitude) continue;
+    const part = (latitude - vertex.latitude) / (before.latitude - vertex.latitude);
+    if (longitude < vertex.longitude + part * (before.longitude - vertex.longitude)) crossings++;
+  }
+  return crossings % 2 === 1;
+}
+
+/** The smallest cells of which four cover the polygon's bounding box. */
+function cellsAround(vertices: readonly Position[]): Cell[] {
+  const corner = (pick: (a: number, b: number) => number) =>
+    vertices.reduce((a, b) => ({
+      longitude: pick(a.longitude, b.longitude),
+      latitude: pick(a.latitude, b.latitude),
+    }));
+  const southWest = corner(Math.min), northEast = corner(Math.max);
+  for (let steps = STEPS_MAX;; steps--) {
+    const first = cellAt(southWest, steps), last = cellAt(northEast, steps);
+    if (steps > 1 && (last.x - first.x > 1 || last.y - first.y > 1)) continue;
+    const both = (from: number, to: number) => [...new Set([from, Math.min(to, 2 ** steps - 1)])];
+    return both(first.x, last.x).flatMap((x) =>
+      both(first.y, last.y).map((y) => ({ x, y, steps }))
+    );
+  }
+}
+
 export class SearchArea {
   /** In metres; of a circle `width` is the radius. */
   readonly width: number;
@@ -36,6 +81,7 @@ export class SearchArea {
     width: number,
     height: number,
     readonly unit: number,
+    readonly vertices: readonly Position[] | null = null,
   ) {
     this.width = width * unit;
     this.height = height * unit;
@@ -46,7 +92,9 @@ export class SearchArea {
   /** How many metres a position is from the middle; −1: it is not in the area. */
   distanceTo(position: Position): number {
     const { center, width, height } = this;
-    if (!this.isCircle) {
+    if (this.vertices !== null) {
+      if (!isInside(position, this.vertices)) return -1;
+    } else if (!this.isCircle) {
       const { longitude } = position;
       const sideways = distanceBetween(position, { ...position, longitude: center.longitude });
       const upwards = distanceBetween(position, { longitude, latitude: center.latitude });
@@ -58,6 +106,7 @@ export class SearchArea {
 
   /** The cells that cover the area; two neighbours may be the same one where they are large. */
   cells(): Cell[] {
+    if (this.vertices !== null) return cellsAround(this.vertices);
     const { center } = this, bounds = this.#bounds();
     let steps = stepsFor(this.#reach, center.latitude), middle = cellAt(center, steps);
     if (steps > 1 && !this.#isCovered(middle, bounds)) middle = cellAt(center, --steps);

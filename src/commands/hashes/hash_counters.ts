@@ -97,7 +97,7 @@ export const HASH_COUNTER_COMMANDS: readonly Command[] = [
     group: "hash",
     since: "2.0.0",
     complexity: "O(1)",
-    summary: "Add to the number in a field",
+    summary: "Increment a field by an integer",
     run: hincrby,
   }),
   defineCommand({
@@ -111,7 +111,7 @@ export const HASH_COUNTER_COMMANDS: readonly Command[] = [
     group: "hash",
     since: "2.6.0",
     complexity: "O(1)",
-    summary: "Add a fraction to the number in a field",
+    summary: "Increment a field by a floating-point value",
     run: hincrbyfloat,
   }),
 ];

@@ -27,7 +27,7 @@ function hscan(c: CommandContext): void {
   const { hash } = c, found = hash.find(1);
   if (found < 0) return;
   if (found === 0) return replyStep(c, 0, 0);
-  const options = readScanOptions(c, true);
+  const options = readScanOptions(c, "HSCAN");
   if (options === null) return;
   const { countMin, hasValues } = options;
   let next = Math.min(cursor, Number.MAX_SAFE_INTEGER), fields = 0, looked = 0;
@@ -171,7 +171,7 @@ export const HASH_SCAN_COMMANDS: readonly Command[] = [
     since: "2.8.0",
     complexity: "O(1)",
     tips: "nondeterministic_output",
-    summary: "Walk over the fields of a hash in steps",
+    summary: "Iterate over a hash",
     run: hscan,
   }),
   defineCommand({
@@ -185,7 +185,7 @@ export const HASH_SCAN_COMMANDS: readonly Command[] = [
     since: "6.2.0",
     complexity: "O(N)",
     tips: "nondeterministic_output",
-    summary: "Get fields of a hash at random",
+    summary: "Return random fields of a hash",
     run: hrandfield,
   }),
 ];

@@ -173,7 +173,7 @@ export const HASH_COMMANDS: readonly Command[] = [
     since: "2.0.0",
     deprecated: ["4.0.0", "HSET"],
     complexity: "O(N)",
-    summary: "Set fields of a hash; the older name of HSET, which replies OK",
+    summary: "Set fields of a hash and reply OK",
     run: hmset,
   }),
   defineCommand({
@@ -187,7 +187,7 @@ export const HASH_COMMANDS: readonly Command[] = [
     group: "hash",
     since: "2.0.0",
     complexity: "O(1)",
-    summary: "Set a field of a hash, only if it does not exist",
+    summary: "Set a field if it does not exist",
     run: hsetnx,
   }),
   defineCommand({
@@ -201,7 +201,7 @@ export const HASH_COMMANDS: readonly Command[] = [
     group: "hash",
     since: "2.0.0",
     complexity: "O(1)",
-    summary: "Get a field of a hash",
+    summary: "Return the value of a field",
     run: hget,
   }),
   defineCommand({
@@ -215,7 +215,7 @@ export const HASH_COMMANDS: readonly Command[] = [
     group: "hash",
     since: "2.0.0",
     complexity: "O(N)",
-    summary: "Get the given fields of a hash",
+    summary: "Return the values of several fields",
     run: hmget,
   }),
   defineCommand({
@@ -229,7 +229,7 @@ export const HASH_COMMANDS: readonly Command[] = [
     since: "2.0.0",
     complexity: "O(N)",
     tips: "nondeterministic_output_order",
-    summary: "Get all fields of a hash and their values",
+    summary: "Return all fields and values of a hash",
     run: readCommand(NAMES | VALUES),
   }),
   defineCommand({
@@ -243,7 +243,7 @@ export const HASH_COMMANDS: readonly Command[] = [
     since: "2.0.0",
     complexity: "O(N)",
     tips: "nondeterministic_output_order",
-    summary: "Get the names of all fields",
+    summary: "Return all field names of a hash",
     run: readCommand(NAMES),
   }),
   defineCommand({
@@ -257,7 +257,7 @@ export const HASH_COMMANDS: readonly Command[] = [
     since: "2.0.0",
     complexity: "O(N)",
     tips: "nondeterministic_output_order",
-    summary: "Get the values of all fields",
+    summary: "Return all values of a hash",
     run: readCommand(VALUES),
   }),
   defineCommand({
@@ -272,7 +272,7 @@ export const HASH_COMMANDS: readonly Command[] = [
     group: "hash",
     since: "2.0.0",
     complexity: "O(N)",
-    summary: "Delete fields; a hash without fields is gone",
+    summary: "Delete fields from a hash",
     run: hdel,
   }),
   defineCommand({
@@ -286,7 +286,7 @@ export const HASH_COMMANDS: readonly Command[] = [
     group: "hash",
     since: "2.0.0",
     complexity: "O(1)",
-    summary: "Tell whether a field exists",
+    summary: "Check whether a field exists",
     run: hexists,
   }),
   defineCommand({
@@ -299,7 +299,7 @@ export const HASH_COMMANDS: readonly Command[] = [
     group: "hash",
     since: "2.0.0",
     complexity: "O(1)",
-    summary: "Count the fields of a hash",
+    summary: "Return the number of fields in a hash",
     run: hlen,
   }),
   defineCommand({
@@ -313,7 +313,7 @@ export const HASH_COMMANDS: readonly Command[] = [
     group: "hash",
     since: "3.2.0",
     complexity: "O(1)",
-    summary: "Get the length of the value of a field",
+    summary: "Return the length of a field's value",
     run: hstrlen,
   }),
 ];

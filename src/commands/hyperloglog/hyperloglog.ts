@@ -144,7 +144,7 @@ export const HYPERLOGLOG_COMMANDS: readonly Command[] = [
     group: "hyperloglog",
     since: "2.8.9",
     complexity: "O(N)",
-    summary: "Estimate how many different elements HyperLogLogs have seen together",
+    summary: "Estimate the cardinality of the union of HyperLogLogs",
     run: pfcount,
   }),
   defineCommand({

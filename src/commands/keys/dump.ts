@@ -28,16 +28,16 @@ function dump(c: CommandContext): void {
 
 /** RESTORE key ttl payload [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency] */
 function restore(c: CommandContext): void {
-  let replaces = false, isMoment = false, idleS = 0, useCount = -1;
+  let replaces = false, isMoment = false, idleS = -1, useCount = -1;
   for (let i = 4; i < c.argCount; i++) {
     const hasMore = i + 1 < c.argCount;
     if (c.argIs(i, "REPLACE")) replaces = true;
     else if (c.argIs(i, "ABSTTL")) isMoment = true;
-    else if (c.argIs(i, "IDLETIME") && hasMore) {
+    else if (c.argIs(i, "IDLETIME") && hasMore && useCount < 0) {
       idleS = c.argInteger(++i);
       if (idleS !== idleS) return c.failNotInteger();
       if (idleS < 0) return c.reply.error("ERR Invalid IDLETIME value, must be >= 0");
-    } else if (c.argIs(i, "FREQ") && hasMore) {
+    } else if (c.argIs(i, "FREQ") && hasMore && idleS < 0) {
       const frequency = c.argInteger(++i);
       if (frequency !== frequency) return c.failNotInteger();
       if (frequency < 0 || frequency > FREQUENCY_MAX) {
@@ -75,7 +75,7 @@ function restore(c: CommandContext): void {
     return c.reply.ok();
   }
   const { accessClock } = c;
-  if (idleS > 0 || useCount >= 0) c.accessClock = stampBefore(c, idleS, useCount);
+  if (idleS > 0 || useCount >= 0) c.accessClock = stampBefore(c, Math.max(0, idleS), useCount);
   if (kind.restore(c, value, live, expiresAtMs)) {
     c.notify("restore", 1);
     c.reply.ok();
@@ -95,7 +95,7 @@ export const DUMP_COMMANDS: readonly Command[] = [
     since: "2.6.0",
     complexity: "O(1)",
     tips: "nondeterministic_output",
-    summary: "Get the value of a key as a payload for RESTORE",
+    summary: "Serialize a value for RESTORE",
     run: dump,
   }),
   defineCommand({
@@ -111,7 +111,7 @@ export const DUMP_COMMANDS: readonly Command[] = [
     since: "2.6.0",
     complexity: "O(1)",
     example: "<new> 0 payload",
-    summary: "Store a payload that DUMP gave",
+    summary: "Create a key from a DUMP payload",
     run: restore,
   }),
 ];

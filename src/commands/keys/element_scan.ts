@@ -1,4 +1,4 @@
-// What HSCAN and SSCAN have in common: options, and the head of the reply.
+// The options and the reply header that HSCAN, SSCAN and ZSCAN share.
 import { NOT_AN_INTEGER, SYNTAX } from "../../protocol/error_replies.ts";
 import { globMatches, PATTERN_BYTES_MAX } from "../../bytes/glob.ts";
 import type { CommandContext } from "../context/context.ts";
@@ -16,11 +16,15 @@ export interface ScanOptions {
   readonly hasValues: boolean;
 }
 
-/**
- * [MATCH pattern] [COUNT count] from argument 3 on, and [NOVALUES] where elements have values; null: the error is the reply.
- */
-export function readScanOptions(c: CommandContext, mayHaveValues: boolean): ScanOptions | null {
-  let pattern: Uint8Array | null = null, count = COUNT_DEFAULT, hasValues = mayHaveValues;
+/** The option with which each command omits the values. */
+const OMISSIONS = { HSCAN: "NOVALUES", ZSCAN: "NOSCORES" } as const;
+
+/** Reads `[MATCH pattern] [COUNT count] [NOVALUES | NOSCORES]` from argument 3 on. Returns null after an error reply. */
+export function readScanOptions(
+  c: CommandContext,
+  command: "HSCAN" | "SSCAN" | "ZSCAN",
+): ScanOptions | null {
+  let pattern: Uint8Array | null = null, count = COUNT_DEFAULT, hasValues = command !== "SSCAN";
   let error = "";
   for (let i = 3; i < c.argCount && error === ""; i++) {
     const hasMore = i + 1 < c.argCount;
@@ -32,8 +36,13 @@ export function readScanOptions(c: CommandContext, mayHaveValues: boolean): Scan
       pattern = c.argBytes(++i);
       if (pattern.length > PATTERN_BYTES_MAX) error = PATTERN_TOO_LONG;
       else if (pattern.length === 1 && pattern[0] === STAR) pattern = null;
-    } else if (mayHaveValues && c.argIs(i, "NOVALUES")) hasValues = false;
-    else error = SYNTAX;
+    } else {
+      const [owner, option] = Object.entries(OMISSIONS).find(([, word]) => c.argIs(i, word)) ?? [];
+      if (owner === command) hasValues = false;
+      else {error = owner === undefined
+          ? SYNTAX
+          : `ERR ${option} option can only be used in ${owner}`;}
+    }
   }
   if (error === "") return { countMin: Math.min(count, COUNT_MAX), pattern, hasValues };
   c.reply.error(error);

@@ -33,7 +33,7 @@ const EXPIRY_SUBCOMMANDS: readonly Command[] = [
     since: OWN_SINCE,
     complexity: "O(N) where N is the number of keys that expire within an hour",
     tips: "nondeterministic_output request_policy:all_shards response_policy:special",
-    summary: "Return how many keys and bytes expire within 1 s, 10 s, 1 m, 10 m, 1 h",
+    summary: "Return how many keys and bytes expire within 1 s, 10 s, 1 min, 10 min and 1 h",
     run: forecast,
   }),
 ];
@@ -44,6 +44,6 @@ export const EXPIRY_COMMANDS: readonly Command[] = [
     arity: -2,
     group: "server",
     since: OWN_SINCE,
-    summary: "Commands about when keys expire",
+    summary: "Expiry introspection commands",
   }, EXPIRY_SUBCOMMANDS),
 ];

@@ -120,7 +120,7 @@ export const KEY_MOVE_COMMANDS: readonly Command[] = [
     group: "generic",
     since: "1.0.0",
     complexity: "O(1)",
-    summary: "Give a key another name, over whatever had it",
+    summary: "Rename a key, replacing the destination",
     run: rename(false),
   }),
   defineCommand({
@@ -133,7 +133,7 @@ export const KEY_MOVE_COMMANDS: readonly Command[] = [
     group: "generic",
     since: "1.0.0",
     complexity: "O(1)",
-    summary: "Give a key another name, only if no key has it",
+    summary: "Rename a key if the destination does not exist",
     run: rename(true),
   }),
   defineCommand({
@@ -146,7 +146,7 @@ export const KEY_MOVE_COMMANDS: readonly Command[] = [
     group: "generic",
     since: "6.2.0",
     complexity: "O(N)",
-    summary: "Copy the value of a key to another key, in this database or another",
+    summary: "Copy a key",
     prepare: prepareCopy,
     run: copy,
   }),
@@ -173,7 +173,7 @@ export const KEY_MOVE_COMMANDS: readonly Command[] = [
     group: "server",
     since: "4.0.0",
     complexity: "O(N)",
-    summary: "Let two databases change their numbers, for all clients at once",
+    summary: "Swap two databases atomically",
     run: swapdb,
   }),
 ];

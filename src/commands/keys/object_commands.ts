@@ -145,7 +145,7 @@ const OBJECT_SUBCOMMANDS: readonly Command[] = [
     since: "2.2.3",
     complexity: "O(1)",
     tips: "nondeterministic_output",
-    summary: "Return how the value of a key is held, in Redis's words",
+    summary: "Return the encoding that Redis would report for a value",
     run: encoding,
   }),
   defineCommand({
@@ -158,7 +158,7 @@ const OBJECT_SUBCOMMANDS: readonly Command[] = [
     since: "4.0.0",
     complexity: "O(1)",
     tips: "nondeterministic_output",
-    summary: "Return how often a key is used, where the policy counts that",
+    summary: "Return a key's access frequency under an LFU policy",
     run: frequency,
   }),
   defineCommand({
@@ -171,7 +171,7 @@ const OBJECT_SUBCOMMANDS: readonly Command[] = [
     since: "2.2.3",
     complexity: "O(1)",
     tips: "nondeterministic_output",
-    summary: "Return how many seconds ago a key was used, up to 13 hours",
+    summary: "Return the seconds since a key was last accessed",
     run: idleTime,
   }),
   defineCommand({
@@ -184,7 +184,7 @@ const OBJECT_SUBCOMMANDS: readonly Command[] = [
     since: "2.2.3",
     complexity: "O(1)",
     tips: "nondeterministic_output",
-    summary: "Return how many references a value has, which is one",
+    summary: "Return a value's reference count, which is always 1",
     run: refcount,
   }),
 ];
@@ -199,7 +199,7 @@ const MEMORY_SUBCOMMANDS: readonly Command[] = [
     group: "server",
     since: "4.0.0",
     complexity: "O(N)",
-    summary: "Return the bytes that a key and its value take",
+    summary: "Return the memory used by a key and its value",
     run: usage,
   }),
   defineCommand({
@@ -210,7 +210,7 @@ const MEMORY_SUBCOMMANDS: readonly Command[] = [
     since: "4.0.0",
     complexity: "O(1)",
     tips: "nondeterministic_output request_policy:all_shards response_policy:special",
-    summary: "Return what is wrong with the use of memory",
+    summary: "Return a readable report of memory problems",
     run: doctor,
   }),
   defineCommand({
@@ -221,7 +221,7 @@ const MEMORY_SUBCOMMANDS: readonly Command[] = [
     since: "4.0.0",
     complexity: "O(1)",
     tips: "nondeterministic_output request_policy:all_shards response_policy:special",
-    summary: "Return where memory goes",
+    summary: "Return a breakdown of memory use",
     run: stats,
   }),
   defineCommand({
@@ -231,7 +231,7 @@ const MEMORY_SUBCOMMANDS: readonly Command[] = [
     group: "server",
     since: "4.0.0",
     tips: "request_policy:all_shards response_policy:all_succeeded",
-    summary: "Close holes between entries",
+    summary: "Compact fragmented memory",
     run: purge,
   }),
   defineCommand({
@@ -241,7 +241,7 @@ const MEMORY_SUBCOMMANDS: readonly Command[] = [
     group: "server",
     since: "4.0.0",
     tips: "nondeterministic_output request_policy:all_shards response_policy:special",
-    summary: "Return the numbers of the allocator",
+    summary: "Return allocator statistics",
     run: mallocStats,
   }),
 ];
@@ -253,13 +253,13 @@ export const OBJECT_COMMANDS: readonly Command[] = [
     helpCategories: ["keyspace"],
     group: "generic",
     since: "2.2.3",
-    summary: "Commands about how values are held",
+    summary: "Key introspection commands",
   }, OBJECT_SUBCOMMANDS),
   defineContainer({
     name: "memory",
     arity: -2,
     group: "server",
     since: "4.0.0",
-    summary: "Commands about memory",
+    summary: "Memory commands",
   }, MEMORY_SUBCOMMANDS),
 ];

@@ -21,9 +21,8 @@ const SCAN_BYTES_MAX = 2 ** 24;
 /** Entries that KEYS looks at per step. */
 const KEYS_STEP = 1_000;
 export const PATTERN_TOO_LONG = `ERR pattern is longer than ${PATTERN_BYTES_MAX} bytes`;
-const ZERO = 48;
-const PLUS = 43;
-const MINUS = 45;
+const CURSOR = /^[ \t-\r]*\+?(\d+)$/;
+const CURSOR_BYTES_MAX = 1024;
 const CURSOR_MAX = 2n ** 64n - 1n;
 const STAR = 42;
 
@@ -110,21 +109,15 @@ function randomKey(c: CommandContext): void {
   else c.reply.bulk(key, 0, key.length);
 }
 
-/**
- * Argument `index` as a cursor, as C's strtoul reads it for Redis: no digits at all are 0, and a number below 0 counts
- * from 2^64, which is past every cursor of ours. NaN for anything else.
- */
+/** Reads an unsigned 64-bit cursor, after optional white space and a plus sign. Returns NaN for anything else. */
 export function readCursor(c: CommandContext, index: number): number {
-  const bytes = c.argBytes(index), isSigned = bytes[0] === MINUS || bytes[0] === PLUS;
-  let cursor = 0n;
-  for (let i = isSigned ? 1 : 0; i < bytes.length; i++) {
-    const digit = bytes[i] - ZERO;
-    if (!(digit >= 0 && digit <= 9)) return NaN;
-    cursor = cursor * 10n + BigInt(digit);
-    if (cursor > CURSOR_MAX) return NaN;
-  }
-  if (isSigned && bytes.length === 1) return NaN;
-  return bytes[0] === MINUS && cursor > 0n ? Number(CURSOR_MAX) : Number(cursor);
+  const small = c.argInteger(index);
+  if (small >= 0) return small;
+  if (c.argLength(index) === 2 && c.argText(index) === "-0") return 0;
+  const digits = c.argLength(index) > CURSOR_BYTES_MAX
+    ? undefined
+    : CURSOR.exec(c.argText(index))?.[1];
+  return digits === undefined || BigInt(digits) > CURSOR_MAX ? NaN : Number(digits);
 }
 
 export const SCAN_COMMANDS: readonly Command[] = [
@@ -136,8 +129,8 @@ export const SCAN_COMMANDS: readonly Command[] = [
     group: "generic",
     since: "2.8.0",
     complexity: "O(1)",
-    tips: "nondeterministic_output request_policy:special",
-    summary: "Walk over the keys in steps",
+    tips: "nondeterministic_output request_policy:special response_policy:special",
+    summary: "Iterate over the keys",
     run: scan,
   }),
   defineCommand({
@@ -150,7 +143,7 @@ export const SCAN_COMMANDS: readonly Command[] = [
     since: "1.0.0",
     complexity: "O(N)",
     tips: "request_policy:all_shards nondeterministic_output_order",
-    summary: "Get all keys that match a pattern",
+    summary: "Return all keys that match a pattern",
     run: keys,
   }),
   defineCommand({
@@ -160,8 +153,8 @@ export const SCAN_COMMANDS: readonly Command[] = [
     group: "generic",
     since: "1.0.0",
     complexity: "O(1)",
-    tips: "request_policy:all_shards nondeterministic_output",
-    summary: "Get any key",
+    tips: "request_policy:all_shards response_policy:special nondeterministic_output",
+    summary: "Return a random key",
     run: randomKey,
   }),
 ];

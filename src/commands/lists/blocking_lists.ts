@@ -39,8 +39,8 @@ function popCommand(isFirst: boolean) {
 
 /** BLMPOP timeout numkeys key [key ...] LEFT | RIGHT [COUNT count] */
 function blmpop(c: CommandContext): void {
-  const timeoutMs = readTimeout(c, 1), pop = timeoutMs < 0 ? null : readPop(c, 2);
-  if (pop === null || popFirstList(c, 3, pop) !== NOTHING) return;
+  const pop = readPop(c, 2), timeoutMs = pop === null ? -1 : readTimeout(c, 1);
+  if (pop === null || timeoutMs < 0 || popFirstList(c, 3, pop) !== NOTHING) return;
   waitForKeys(c, {
     timeoutMs,
     type: TYPE_LIST,
@@ -76,11 +76,11 @@ export const BLOCKING_LIST_COMMANDS: readonly Command[] = [
     arity: -3,
     keys: [keyRange(1, -2, "RW access delete")],
     kind: CHANGE_ALL,
-    flags: ["noscript", "blocking"],
+    flags: ["blocking"],
     group: "list",
     since: "2.0.0",
     complexity: "O(N)",
-    summary: "Remove the first element of a list and get it, or wait for one",
+    summary: "Blocking form of LPOP, over several lists",
     run: popCommand(true),
   }),
   defineCommand({
@@ -89,11 +89,11 @@ export const BLOCKING_LIST_COMMANDS: readonly Command[] = [
     arity: -3,
     keys: [keyRange(1, -2, "RW access delete")],
     kind: CHANGE_ALL,
-    flags: ["noscript", "blocking"],
+    flags: ["blocking"],
     group: "list",
     since: "2.0.0",
     complexity: "O(N)",
-    summary: "Remove the last element of a list and get it, or wait for one",
+    summary: "Blocking form of RPOP, over several lists",
     run: popCommand(false),
   }),
   defineCommand({
@@ -106,7 +106,7 @@ export const BLOCKING_LIST_COMMANDS: readonly Command[] = [
     group: "list",
     since: "7.0.0",
     complexity: "O(N+M)",
-    summary: "Remove elements from an end of the first list that has any, or wait for one",
+    summary: "Blocking form of LMPOP",
     run: blmpop,
   }),
   defineCommand({
@@ -116,11 +116,11 @@ export const BLOCKING_LIST_COMMANDS: readonly Command[] = [
     arity: 6,
     keys: [keyAt(1, "RW access delete"), keyAt(2, "RW insert")],
     kind: CHANGE_ALL,
-    flags: ["denyoom", "noscript", "blocking"],
+    flags: ["denyoom", "blocking"],
     group: "list",
     since: "6.2.0",
     complexity: "O(1)",
-    summary: "Move an element from an end of a list to an end of another, or wait for one",
+    summary: "Blocking form of LMOVE",
     run: blmove,
   }),
   defineCommand({
@@ -129,12 +129,12 @@ export const BLOCKING_LIST_COMMANDS: readonly Command[] = [
     arity: 4,
     keys: [keyAt(1, "RW access delete"), keyAt(2, "RW insert")],
     kind: CHANGE_ALL,
-    flags: ["denyoom", "noscript", "blocking"],
+    flags: ["denyoom", "blocking"],
     group: "list",
     since: "2.2.0",
     deprecated: ["6.2.0", "BLMOVE"],
     complexity: "O(1)",
-    summary: "Move the last element of a list before the first one of another, or wait for one",
+    summary: "Blocking form of RPOPLPUSH",
     run: brpoplpush,
   }),
 ];

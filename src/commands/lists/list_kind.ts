@@ -12,8 +12,10 @@ export const LIST_KIND: ValueKind = {
   name: "list",
   heldAs: "list",
   isThere: () => true,
-  // Redis before 7.2 has no other.
-  encoding: () => "quicklist",
+  encoding: ({ list: access }) => {
+    access.openFound();
+    return access.list.isLarge ? "quicklist" : "listpack";
+  },
   dump,
   restores: (value) => value instanceof RestoredElements,
   countLive: (_c, value) => (value as RestoredElements).elements.length,

@@ -107,7 +107,7 @@ export const LIST_MOVE_COMMANDS: readonly Command[] = [
     since: "1.2.0",
     deprecated: ["6.2.0", "LMOVE"],
     complexity: "O(1)",
-    summary: "Move the last element of a list before the first one of another",
+    summary: "Move the last element of a list to the head of another",
     run: rpoplpush,
   }),
   defineCommand({
@@ -120,7 +120,7 @@ export const LIST_MOVE_COMMANDS: readonly Command[] = [
     group: "list",
     since: "6.2.0",
     complexity: "O(1)",
-    summary: "Move an element from an end of a list to an end of another",
+    summary: "Pop an element from a list and push it to another",
     run: lmove,
   }),
   defineCommand({
@@ -133,7 +133,7 @@ export const LIST_MOVE_COMMANDS: readonly Command[] = [
     group: "list",
     since: "7.0.0",
     complexity: "O(N+M)",
-    summary: "Remove elements from an end of the first list that has any",
+    summary: "Pop elements from the first non-empty list",
     run: lmpop,
   }),
 ];

@@ -41,6 +41,10 @@ interface Search {
   looks: number;
 }
 
+const INT64_MIN = "-9223372036854775808";
+const NOT_NEGATABLE =
+  "ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807";
+
 /** [RANK rank] [COUNT count] [MAXLEN elements] from argument 3 on; null: the error is the reply. */
 function readSearch(c: CommandContext): Search | null {
   const search: Search = { rank: 1, count: -1, looks: 0 };
@@ -50,6 +54,7 @@ function readSearch(c: CommandContext): Search | null {
     else if (c.argIs(i, "RANK")) {
       search.rank = argPosition(c, i + 1);
       if (search.rank !== search.rank) error = NOT_AN_INTEGER;
+      else if (c.argText(i + 1) === INT64_MIN) error = NOT_NEGATABLE;
       else if (search.rank === 0) error = LPOS_RANK;
     } else if (c.argIs(i, "COUNT")) {
       search.count = argPosition(c, i + 1);
@@ -89,6 +94,7 @@ function lpos(c: CommandContext): void {
 function lrem(c: CommandContext): void {
   const { list, reply } = c, given = argPosition(c, 2);
   if (given !== given) return c.failNotInteger();
+  if (given < 0 && c.argText(2) === INT64_MIN) return reply.error(NOT_NEGATABLE);
   const found = list.findForChange(1);
   if (found < 0) return;
   if (found === 0) return reply.integer(0);
@@ -134,7 +140,7 @@ export const LIST_SEARCH_COMMANDS: readonly Command[] = [
     group: "list",
     since: "2.2.0",
     complexity: "O(N)",
-    summary: "Add an element before or behind another one of a list",
+    summary: "Insert an element before or after another",
     run: linsert,
   }),
   defineCommand({
@@ -147,7 +153,7 @@ export const LIST_SEARCH_COMMANDS: readonly Command[] = [
     group: "list",
     since: "6.0.6",
     complexity: "O(N)",
-    summary: "Get the places of an element in a list",
+    summary: "Return the indexes of matching elements",
     run: lpos,
   }),
   defineCommand({
@@ -160,7 +166,7 @@ export const LIST_SEARCH_COMMANDS: readonly Command[] = [
     group: "list",
     since: "1.0.0",
     complexity: "O(N+M)",
-    summary: "Remove elements that are equal to one from a list",
+    summary: "Remove matching elements from a list",
     run: lrem,
   }),
 ];

@@ -158,7 +158,7 @@ export const LIST_COMMANDS: readonly Command[] = [
     group: "list",
     since: "1.0.0",
     complexity: "O(1)",
-    summary: "Add elements before the first one of a list",
+    summary: "Prepend elements to a list",
     run: pushCommand(true, true),
   }),
   defineCommand({
@@ -171,7 +171,7 @@ export const LIST_COMMANDS: readonly Command[] = [
     group: "list",
     since: "1.0.0",
     complexity: "O(1)",
-    summary: "Add elements behind the last one of a list",
+    summary: "Append elements to a list",
     run: pushCommand(false, true),
   }),
   defineCommand({
@@ -184,7 +184,7 @@ export const LIST_COMMANDS: readonly Command[] = [
     group: "list",
     since: "2.2.0",
     complexity: "O(1)",
-    summary: "Add elements before the first one of a list if it exists",
+    summary: "Prepend elements to an existing list",
     run: pushCommand(true, false),
   }),
   defineCommand({
@@ -197,7 +197,7 @@ export const LIST_COMMANDS: readonly Command[] = [
     group: "list",
     since: "2.2.0",
     complexity: "O(1)",
-    summary: "Add elements behind the last one of a list if it exists",
+    summary: "Append elements to an existing list",
     run: pushCommand(false, false),
   }),
   defineCommand({
@@ -210,7 +210,7 @@ export const LIST_COMMANDS: readonly Command[] = [
     group: "list",
     since: "1.0.0",
     complexity: "O(N)",
-    summary: "Remove the first elements of a list and get them",
+    summary: "Pop the first elements of a list",
     run: popCommand(true),
   }),
   defineCommand({
@@ -223,7 +223,7 @@ export const LIST_COMMANDS: readonly Command[] = [
     group: "list",
     since: "1.0.0",
     complexity: "O(N)",
-    summary: "Remove the last elements of a list and get them",
+    summary: "Pop the last elements of a list",
     run: popCommand(false),
   }),
   defineCommand({
@@ -236,7 +236,7 @@ export const LIST_COMMANDS: readonly Command[] = [
     group: "list",
     since: "1.0.0",
     complexity: "O(1)",
-    summary: "Get the length of a list",
+    summary: "Return the length of a list",
     run: llen,
   }),
   defineCommand({
@@ -248,7 +248,7 @@ export const LIST_COMMANDS: readonly Command[] = [
     group: "list",
     since: "1.0.0",
     complexity: "O(N)",
-    summary: "Get the element at a place in a list",
+    summary: "Return the element at an index",
     run: lindex,
   }),
   defineCommand({
@@ -261,7 +261,7 @@ export const LIST_COMMANDS: readonly Command[] = [
     group: "list",
     since: "1.0.0",
     complexity: "O(N)",
-    summary: "Replace the element at a place in a list",
+    summary: "Replace the element at an index",
     run: lset,
   }),
   defineCommand({
@@ -274,7 +274,7 @@ export const LIST_COMMANDS: readonly Command[] = [
     group: "list",
     since: "1.0.0",
     complexity: "O(S+N)",
-    summary: "Get the elements between two places in a list",
+    summary: "Return a range of elements",
     run: lrange,
   }),
   defineCommand({
@@ -287,7 +287,7 @@ export const LIST_COMMANDS: readonly Command[] = [
     group: "list",
     since: "1.0.0",
     complexity: "O(N)",
-    summary: "Remove the elements that are not between two places in a list",
+    summary: "Trim a list to a range",
     run: ltrim,
   }),
 ];

@@ -68,7 +68,7 @@ const PUBSUB_SUBCOMMANDS: readonly Command[] = [
     since: "2.8.0",
     complexity:
       "O(N) where N is the number of active channels, and assuming constant time pattern matching (relatively short channels and patterns)",
-    summary: "Return the channels that anybody listens to, or those that match a pattern",
+    summary: "List the channels that have subscribers",
     run: channels(CHANNEL),
   }),
   defineCommand({
@@ -79,7 +79,7 @@ const PUBSUB_SUBCOMMANDS: readonly Command[] = [
     group: "pubsub",
     since: "2.8.0",
     complexity: "O(N) for the NUMSUB subcommand, where N is the number of requested channels",
-    summary: "Return how many clients listen to each channel, patterns aside",
+    summary: "Return the number of subscribers of channels",
     run: subscriberCounts(CHANNEL),
   }),
   defineCommand({
@@ -89,7 +89,7 @@ const PUBSUB_SUBCOMMANDS: readonly Command[] = [
     group: "pubsub",
     since: "2.8.0",
     complexity: "O(1)",
-    summary: "Return how many patterns anybody listens to",
+    summary: "Return the number of subscribed patterns",
     run: (c) => c.reply.integer(c.services.messages.nameCount(PATTERN)),
   }),
   defineCommand({
@@ -101,7 +101,7 @@ const PUBSUB_SUBCOMMANDS: readonly Command[] = [
     since: "7.0.0",
     complexity:
       "O(N) where N is the number of active shard channels, and assuming constant time pattern matching (relatively short shard channels).",
-    summary: "Return the sharded channels that anybody listens to, or those that match a pattern",
+    summary: "List the shard channels that have subscribers",
     run: channels(SHARD_CHANNEL),
   }),
   defineCommand({
@@ -113,7 +113,7 @@ const PUBSUB_SUBCOMMANDS: readonly Command[] = [
     since: "7.0.0",
     complexity:
       "O(N) for the SHARDNUMSUB subcommand, where N is the number of requested shard channels",
-    summary: "Return how many clients listen to each sharded channel",
+    summary: "Return the number of subscribers of shard channels",
     run: subscriberCounts(SHARD_CHANNEL),
   }),
 ];
@@ -129,7 +129,7 @@ export const PUBLISH_COMMANDS: readonly Command[] = [
     since: "2.0.0",
     complexity:
       "O(N+M) where N is the number of clients subscribed to the receiving channel and M is the total number of subscribed patterns (by any client).",
-    summary: "Send a message to all who listen to a channel; return how many they are",
+    summary: "Publish a message to a channel",
     run: publish(CHANNEL),
   }),
   defineCommand({
@@ -143,7 +143,7 @@ export const PUBLISH_COMMANDS: readonly Command[] = [
     since: "7.0.0",
     complexity: "O(N) where N is the number of clients subscribed to the receiving shard channel.",
     example: "<channel> hello",
-    summary: "Send a message to all who listen to a sharded channel; return how many they are",
+    summary: "Publish a message to a shard channel",
     run: publish(SHARD_CHANNEL),
   }),
   defineContainer({
@@ -152,6 +152,6 @@ export const PUBLISH_COMMANDS: readonly Command[] = [
     group: "pubsub",
     since: "2.8.0",
     complexity: "Depends on subcommand.",
-    summary: "Questions about channels and who listens",
+    summary: "Pub/Sub introspection commands",
   }, PUBSUB_SUBCOMMANDS),
 ];

@@ -1,8 +1,11 @@
-// SUBSCRIBE and its like: a reply for each name, which says how many the client has.
+// SUBSCRIBE and its like: a reply for each name, which says how many the client has. CLIENT REPLY OFF does not
+// suppress these replies, because they are push messages.
 import { CHANNEL, type NameKind, PATTERN, SHARD_CHANNEL } from "../../messages/messages.ts";
 import { CHANNELS_FULL, channelTooLong } from "../../protocol/error_replies.ts";
 import { type Command, defineCommand, nameRange, shardChannels } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
+import type { ReplyWriter } from "../../protocol/reply_writer.ts";
+import { REPLY_OFF } from "../../session.ts";
 
 /** What the replies are called, by kind. */
 const WORDS: readonly string[] = ["subscribe", "ssubscribe", "psubscribe"];
@@ -11,7 +14,7 @@ const END_WORDS: readonly string[] = ["unsubscribe", "sunsubscribe", "punsubscri
 /** SUBSCRIBE channel [channel ...], SSUBSCRIBE, PSUBSCRIBE pattern [pattern ...] */
 function subscribe(kind: NameKind): (c: CommandContext) => void {
   return (c) => {
-    const { services: { messages, config: { keyBytesMax } }, session, reply } = c;
+    const { services: { messages, config: { keyBytesMax } }, session } = c, reply = pushWriter(c);
     // JSON has one reply for each command.
     if (session.speaksJson) reply.array(c.argCount - 1);
     for (let i = 1; i < c.argCount; i++) {
@@ -26,7 +29,7 @@ function subscribe(kind: NameKind): (c: CommandContext) => void {
 /** UNSUBSCRIBE [channel [channel ...]], SUNSUBSCRIBE, PUNSUBSCRIBE [pattern [pattern ...]]; without names: from all. */
 function unsubscribe(kind: NameKind): (c: CommandContext) => void {
   return (c) => {
-    const { services: { messages }, session, reply } = c;
+    const { services: { messages }, session } = c, reply = pushWriter(c);
     const names: (Uint8Array | null)[] = c.argCount === 1
       ? messages.namesOf(session, kind)
       : Array.from({ length: c.argCount - 1 }, (_, i) => c.argBytes(i + 1));
@@ -41,11 +44,12 @@ function unsubscribe(kind: NameKind): (c: CommandContext) => void {
 
 /** As Redis counts them: sharded channels by themselves. */
 function confirm(
-  { reply, session: { subscriptions: has } }: CommandContext,
+  c: CommandContext,
   word: string,
   kind: NameKind,
   name: Uint8Array | null,
 ): void {
+  const reply = pushWriter(c), has = c.session.subscriptions;
   reply.push(3);
   reply.bulkText(word);
   if (name === null) reply.nil();
@@ -55,6 +59,12 @@ function confirm(
   else reply.integer(has.channelCount + has.patternCount);
 }
 
+function pushWriter(c: CommandContext): ReplyWriter {
+  return c.session.replyMode === REPLY_OFF && !c.isInTransaction && !c.isText
+    ? c.loudReply
+    : c.reply;
+}
+
 export const SUBSCRIBE_COMMANDS: readonly Command[] = [
   defineCommand({
     name: "subscribe",
@@ -62,10 +72,11 @@ export const SUBSCRIBE_COMMANDS: readonly Command[] = [
     arity: -2,
     channels: nameRange(1, -1),
     flags: ["pubsub", "noscript", "loading", "stale", "while_subscribed"],
+    listedOnlyFlags: ["denyoom"],
     group: "pubsub",
     since: "2.0.0",
     complexity: "O(N) where N is the number of channels to subscribe to.",
-    summary: "Listen to channels",
+    summary: "Subscribe to channels",
     run: subscribe(CHANNEL),
   }),
   defineCommand({
@@ -76,7 +87,7 @@ export const SUBSCRIBE_COMMANDS: readonly Command[] = [
     group: "pubsub",
     since: "2.0.0",
     complexity: "O(N) where N is the number of clients already subscribed to a channel.",
-    summary: "Stop listening to channels, or to all",
+    summary: "Unsubscribe from channels",
     run: unsubscribe(CHANNEL),
   }),
   defineCommand({
@@ -85,10 +96,11 @@ export const SUBSCRIBE_COMMANDS: readonly Command[] = [
     arity: -2,
     channelPatterns: nameRange(1, -1),
     flags: ["pubsub", "noscript", "loading", "stale", "while_subscribed"],
+    listedOnlyFlags: ["denyoom"],
     group: "pubsub",
     since: "2.0.0",
     complexity: "O(N) where N is the number of patterns the client is already subscribed to.",
-    summary: "Listen to all channels whose names match patterns",
+    summary: "Subscribe to channel patterns",
     run: subscribe(PATTERN),
   }),
   defineCommand({
@@ -100,7 +112,7 @@ export const SUBSCRIBE_COMMANDS: readonly Command[] = [
     since: "2.0.0",
     complexity:
       "O(N+M) where N is the number of patterns the client is already subscribed and M is the number of total patterns subscribed in the system (by any client).",
-    summary: "Stop listening to patterns, or to all",
+    summary: "Unsubscribe from channel patterns",
     run: unsubscribe(PATTERN),
   }),
   defineCommand({
@@ -110,11 +122,12 @@ export const SUBSCRIBE_COMMANDS: readonly Command[] = [
     keys: [shardChannels(1, -1)],
     channels: nameRange(1, -1),
     flags: ["pubsub", "noscript", "loading", "stale", "while_subscribed", "no_forward"],
+    listedOnlyFlags: ["denyoom"],
     group: "pubsub",
     since: "7.0.0",
     complexity: "O(N) where N is the number of shard channels to subscribe to.",
     example: "<channel> <channel>",
-    summary: "Listen to sharded channels, which are names of their own here",
+    summary: "Subscribe to shard channels",
     run: subscribe(SHARD_CHANNEL),
   }),
   defineCommand({
@@ -127,7 +140,7 @@ export const SUBSCRIBE_COMMANDS: readonly Command[] = [
     since: "7.0.0",
     complexity: "O(N) where N is the number of clients already subscribed to a shard channel.",
     example: "<channel> <channel>",
-    summary: "Stop listening to sharded channels, or to all",
+    summary: "Unsubscribe from shard channels",
     run: unsubscribe(SHARD_CHANNEL),
   }),
 ];

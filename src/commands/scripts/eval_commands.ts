@@ -17,7 +17,7 @@ export const EVAL_COMMANDS: readonly Command[] = [
     group: "scripting",
     since: "2.6.0",
     complexity: "Depends on the script that is executed.",
-    summary: "Run a script in Lua",
+    summary: "Run a Lua script",
     run: (c) => c.runners.scripts.run(c, BY_TEXT),
   }),
   defineCommand({
@@ -29,7 +29,7 @@ export const EVAL_COMMANDS: readonly Command[] = [
     group: "scripting",
     since: "2.6.0",
     complexity: "Depends on the script that is executed.",
-    summary: "Run a script that the server has, by its SHA-1",
+    summary: "Run a cached script by its SHA-1",
     run: (c) => c.runners.scripts.run(c, BY_SHA1),
   }),
   defineCommand({
@@ -41,7 +41,7 @@ export const EVAL_COMMANDS: readonly Command[] = [
     group: "scripting",
     since: "7.0.0",
     complexity: "Depends on the script that is executed.",
-    summary: "Run a script that changes nothing",
+    summary: "Run a read-only Lua script",
     run: (c) => c.runners.scripts.run(c, READ_BY_TEXT),
   }),
   defineCommand({
@@ -53,7 +53,7 @@ export const EVAL_COMMANDS: readonly Command[] = [
     group: "scripting",
     since: "7.0.0",
     complexity: "Depends on the script that is executed.",
-    summary: "Run a script that the server has and that changes nothing, by its SHA-1",
+    summary: "Run a cached read-only script by its SHA-1",
     run: (c) => c.runners.scripts.run(c, READ_BY_SHA1),
   }),
 ];

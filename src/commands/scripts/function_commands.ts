@@ -155,7 +155,7 @@ const FUNCTION_SUBCOMMANDS: readonly Command[] = [
     group: "scripting",
     since: "7.0.0",
     complexity: "O(N) where N is the number of functions",
-    summary: "Get all libraries as a payload for FUNCTION RESTORE",
+    summary: "Serialize all libraries for FUNCTION RESTORE",
     run: dump,
   }),
   defineCommand({
@@ -178,7 +178,7 @@ const FUNCTION_SUBCOMMANDS: readonly Command[] = [
     since: "7.0.0",
     complexity: "O(1)",
     tips: "request_policy:all_shards response_policy:one_succeeded",
-    summary: "End a function that runs for long and has changed nothing",
+    summary: "Stop a running function that has not written",
     run: (c) => endLongScripts(c, RUNNING_FUNCTION),
   }),
   defineCommand({
@@ -190,7 +190,7 @@ const FUNCTION_SUBCOMMANDS: readonly Command[] = [
     since: "7.0.0",
     complexity: "O(N) where N is the number of functions",
     tips: "nondeterministic_output_order",
-    summary: "Return the libraries and their functions",
+    summary: "List the libraries and their functions",
     run: list,
   }),
   defineCommand({
@@ -202,7 +202,7 @@ const FUNCTION_SUBCOMMANDS: readonly Command[] = [
     since: "7.0.0",
     complexity: "O(1) (considering compilation time is redundant)",
     tips: "request_policy:all_shards response_policy:all_succeeded",
-    summary: "Create a library of functions",
+    summary: "Load a library of functions",
     run: load,
   }),
   defineCommand({
@@ -214,7 +214,7 @@ const FUNCTION_SUBCOMMANDS: readonly Command[] = [
     since: "7.0.0",
     complexity: "O(N) where N is the number of functions on the payload",
     tips: "request_policy:all_shards response_policy:all_succeeded",
-    summary: "Create the libraries that FUNCTION DUMP gave",
+    summary: "Restore libraries from FUNCTION DUMP",
     run: restore,
   }),
   defineCommand({
@@ -225,7 +225,7 @@ const FUNCTION_SUBCOMMANDS: readonly Command[] = [
     since: "7.0.0",
     complexity: "O(1)",
     tips: "nondeterministic_output request_policy:all_shards response_policy:special",
-    summary: "Tell of the function that runs, and count libraries and functions",
+    summary: "Return the running function and library counts",
     run: stats,
   }),
 ];
@@ -252,7 +252,7 @@ export const FUNCTION_COMMANDS: readonly Command[] = [
     group: "scripting",
     since: "7.0.0",
     complexity: "Depends on the function that is executed.",
-    summary: "Call a function that changes nothing",
+    summary: "Call a read-only function",
     run: (c) => c.runners.scripts.callFunction(c, true),
   }),
   defineContainer({
@@ -261,7 +261,7 @@ export const FUNCTION_COMMANDS: readonly Command[] = [
     helpCategories: ["scripting"],
     group: "scripting",
     since: "7.0.0",
-    summary: "Commands about functions",
+    summary: "Function commands",
   }, FUNCTION_SUBCOMMANDS),
 ];
 

@@ -12,6 +12,13 @@ function exists(c: CommandContext): void {
   }
 }
 
+/** SCRIPT SHOW sha1 */
+function show(c: CommandContext): void {
+  const code = c.store.scripts.find(c.argText(2).toLowerCase());
+  if (code === null) c.reply.error("NOSCRIPT No matching script.");
+  else c.reply.bulk(code, 0, code.length);
+}
+
 /** SCRIPT FLUSH [ASYNC | SYNC] */
 function flush(c: CommandContext): void {
   if (!isFlushMode(c)) return c.reply.error("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
@@ -48,7 +55,7 @@ const SCRIPT_SUBCOMMANDS: readonly Command[] = [
     since: "2.6.0",
     complexity: "O(N)",
     tips: "request_policy:all_shards response_policy:agg_logical_and",
-    summary: "Return which of these scripts the server has",
+    summary: "Check whether scripts are cached",
     run: exists,
   }),
   defineCommand({
@@ -60,7 +67,7 @@ const SCRIPT_SUBCOMMANDS: readonly Command[] = [
     since: "2.6.0",
     complexity: "O(N)",
     tips: "request_policy:all_nodes response_policy:all_succeeded",
-    summary: "Forget all scripts",
+    summary: "Clear the script cache",
     run: flush,
   }),
   defineCommand({
@@ -71,8 +78,20 @@ const SCRIPT_SUBCOMMANDS: readonly Command[] = [
     since: "2.6.0",
     complexity: "O(1)",
     tips: "request_policy:all_shards response_policy:one_succeeded",
-    summary: "End a script that runs for long and has changed nothing",
+    summary: "Stop a running script that has not written",
     run: (c) => endLongScripts(c, RUNNING_SCRIPT),
+  }),
+  defineCommand({
+    name: "script|show",
+    syntax: "sha1",
+    arity: 3,
+    flags: ["noscript", "stale"],
+    group: "scripting",
+    since: "8.0.0",
+    complexity: "O(1)",
+    example: "e0e1f9fabfc9d4800c877a703b823ac0578ff8db",
+    summary: "Return the source of a cached script",
+    run: show,
   }),
   defineCommand({
     name: "script|load",
@@ -83,7 +102,7 @@ const SCRIPT_SUBCOMMANDS: readonly Command[] = [
     since: "2.6.0",
     complexity: "O(N) with N being the length in bytes of the script body.",
     tips: "request_policy:all_nodes response_policy:all_succeeded",
-    summary: "Give the server a script, and return its SHA-1",
+    summary: "Cache a script and return its SHA-1",
     run: (c) => c.runners.scripts.load(c),
   }),
 ];
@@ -94,5 +113,5 @@ export const SCRIPT_COMMANDS: readonly Command[] = [defineContainer({
   helpCategories: ["scripting"],
   group: "scripting",
   since: "2.6.0",
-  summary: "Commands about scripts",
+  summary: "Script cache commands",
 }, SCRIPT_SUBCOMMANDS)];

@@ -4,7 +4,7 @@ import type { CommandContext } from "../context/context.ts";
 import { NOT_AN_INTEGER, wrongArity, wrongSubcommand } from "../../protocol/error_replies.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import { type DenialEntry, merged } from "../../users/denial_log.ts";
-import { denialText } from "../../users/denial_text.ts";
+import { denialMessage } from "../../users/denial_text.ts";
 import type { Selector } from "../../users/selector.ts";
 import { DEFAULT_USER } from "../../users/users.ts";
 
@@ -134,7 +134,7 @@ function dryRun(c: CommandContext): void {
   if (!command.hasArity(argCount)) return reply.error(wrongArity(command.name));
   const denial = users.rightsOf(name)?.denial(command, batch, c.first + 3, argCount) ?? null;
   if (denial === null) reply.ok();
-  else reply.bulkText(denialText(denial, true));
+  else reply.bulkText(denialMessage(denial, name, true));
 }
 
 /** ACL LOG [count | RESET] */
@@ -159,7 +159,7 @@ function log(c: CommandContext): void {
 
 function writeEntry(reply: ReplyWriter, entry: DenialEntry): void {
   const { count, reason, context, object, userName, atMs, client } = entry;
-  reply.map(7);
+  reply.map(10);
   reply.bulkText("count");
   reply.integer(count);
   for (const [name, text] of [["reason", reason], ["context", context]]) {
@@ -175,6 +175,15 @@ function writeEntry(reply: ReplyWriter, entry: DenialEntry): void {
   reply.double(Math.max(0, Date.now() - atMs) / 1000);
   reply.bulkText("client-info");
   reply.bulkText(client);
+  const numbers = {
+    "entry-id": entry.id,
+    "timestamp-created": entry.createdAtMs,
+    "timestamp-last-updated": atMs,
+  };
+  for (const [name, number] of Object.entries(numbers)) {
+    reply.bulkText(name);
+    reply.integer(number);
+  }
 }
 
 /** ACL LOAD */
@@ -205,7 +214,7 @@ const ACL_SUBCOMMANDS: readonly Command[] = [
     group: "server",
     since: "6.0.0",
     complexity: "O(1) since the categories and commands are a fixed set.",
-    summary: "Return the categories of commands, or the commands of one",
+    summary: "List the ACL categories, or the commands in one",
     run: categories,
   }),
   defineCommand({
@@ -216,7 +225,8 @@ const ACL_SUBCOMMANDS: readonly Command[] = [
     group: "server",
     since: "6.0.0",
     complexity: "O(1) amortized time considering the typical user.",
-    summary: "Remove users, and close their connections",
+    tips: "request_policy:all_nodes response_policy:all_succeeded",
+    summary: "Delete users and close their connections",
     run: deleteUsers,
   }),
   defineCommand({
@@ -229,7 +239,7 @@ const ACL_SUBCOMMANDS: readonly Command[] = [
     group: "server",
     since: "7.0.0",
     complexity: "O(1).",
-    summary: "Tell whether a user may run a command, without running it",
+    summary: "Check whether a user may run a command",
     run: dryRun,
   }),
   defineCommand({
@@ -240,7 +250,7 @@ const ACL_SUBCOMMANDS: readonly Command[] = [
     group: "server",
     since: "6.0.0",
     complexity: "O(1)",
-    summary: "Return a random password, of 256 bits if not told",
+    summary: "Generate a random password",
     run: generatePassword,
   }),
   defineCommand({
@@ -262,7 +272,7 @@ const ACL_SUBCOMMANDS: readonly Command[] = [
     group: "server",
     since: "6.0.0",
     complexity: "O(N). Where N is the number of configured users.",
-    summary: "Return the rules of all users, as a file has them",
+    summary: "Return all users in the format of an ACL file",
     run: ({ reply, services }) => replyTexts(reply, services.users.all.map(({ line }) => line)),
   }),
   defineCommand({
@@ -272,7 +282,7 @@ const ACL_SUBCOMMANDS: readonly Command[] = [
     group: "server",
     since: "6.0.0",
     complexity: "O(N). Where N is the number of configured users.",
-    summary: "Read the users from the file of --aclfile again",
+    summary: "Reload the ACL file",
     run: load,
   }),
   defineCommand({
@@ -283,7 +293,7 @@ const ACL_SUBCOMMANDS: readonly Command[] = [
     group: "server",
     since: "6.0.0",
     complexity: "O(N) with N being the number of entries shown.",
-    summary: "Return what users were refused lately, or forget it",
+    summary: "Return or clear the log of denied commands and logins",
     run: log,
   }),
   defineCommand({
@@ -293,7 +303,8 @@ const ACL_SUBCOMMANDS: readonly Command[] = [
     group: "server",
     since: "6.0.0",
     complexity: "O(N). Where N is the number of configured users.",
-    summary: "Write the users into the file of --aclfile",
+    tips: "request_policy:all_nodes response_policy:all_succeeded",
+    summary: "Write the users to the ACL file",
     run: save,
   }),
   defineCommand({
@@ -305,7 +316,8 @@ const ACL_SUBCOMMANDS: readonly Command[] = [
     group: "server",
     since: "6.0.0",
     complexity: "O(N). Where N is the number of rules provided.",
-    summary: "Make a user, or change what it may do",
+    tips: "request_policy:all_nodes response_policy:all_succeeded",
+    summary: "Create or modify a user",
     run: setUser,
   }),
   defineCommand({
@@ -325,7 +337,7 @@ const ACL_SUBCOMMANDS: readonly Command[] = [
     group: "server",
     since: "6.0.0",
     complexity: "O(1)",
-    summary: "Return the user of the connection",
+    summary: "Return the connection's user",
     run: (c) => c.reply.bulkText(c.session.user),
   }),
 ];
@@ -336,7 +348,7 @@ export const ACL_COMMANDS: readonly Command[] = [defineContainer({
   group: "server",
   since: "6.0.0",
   complexity: "Depends on subcommand.",
-  summary: "Commands about users and what they may do",
+  summary: "Access control commands",
 }, ACL_SUBCOMMANDS)];
 
 const strict = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });

@@ -24,9 +24,9 @@ function replyAll({ reply }: CommandContext, table: CommandTable): void {
 /** COMMAND LIST [FILTERBY MODULE name | ACLCAT category | PATTERN pattern] */
 function list(c: CommandContext, table: CommandTable): void {
   const { topLevel } = table;
-  let chosen = topLevel;
+  const all = [...topLevel, ...topLevel.flatMap(listedSubcommands)];
+  let chosen = all;
   if (c.argCount > 2) {
-    const all = [...topLevel, ...topLevel.flatMap(listedSubcommands)];
     if (c.argCount !== 5 || !c.argIs(2, "FILTERBY")) return c.reply.error(SYNTAX);
     if (c.argIs(3, "MODULE")) chosen = [];
     else if (c.argIs(3, "ACLCAT")) {
@@ -103,26 +103,28 @@ export function defineCatalog(table: () => CommandTable): Command {
     }),
     defineCommand({
       name: "command|getkeys",
-      arity: -4,
+      syntax: "command [arg...]",
+      arity: -3,
       flags: ["loading", "stale", "slow"],
       categories: ["connection"],
       group: "server",
       since: "2.8.13",
       complexity: "O(N)",
       example: "GET key",
-      summary: "Return the keys among the arguments of a command",
+      summary: "Return the keys of a command call",
       run: (c) => getKeys(c, table(), false),
     }),
     defineCommand({
       name: "command|getkeysandflags",
-      arity: -4,
+      syntax: "command [arg...]",
+      arity: -3,
       flags: ["loading", "stale", "slow"],
       categories: ["connection"],
       group: "server",
       since: "7.0.0",
       complexity: "O(N)",
       example: "GET key",
-      summary: "Return the keys among the arguments of a command, and what is done to them",
+      summary: "Return the keys of a command call with their access flags",
       run: (c) => getKeys(c, table(), true),
     }),
     defineCommand({
@@ -148,7 +150,7 @@ export function defineCatalog(table: () => CommandTable): Command {
       since: "2.8.13",
       complexity: "O(N)",
       tips: "nondeterministic_output_order",
-      summary: "Return details about the named commands, or about all",
+      summary: "Return details about commands",
       run: (c) => info(c, table()),
     }),
     defineCommand({
@@ -161,7 +163,7 @@ export function defineCatalog(table: () => CommandTable): Command {
       since: "7.0.0",
       complexity: "O(N)",
       tips: "nondeterministic_output_order",
-      summary: "Return what the named commands do, or what all do",
+      summary: "Return the documentation of commands",
       run: (c) => docs(c, table()),
     }),
   ];

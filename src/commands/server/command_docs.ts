@@ -39,6 +39,7 @@ function writeArguments(reply: ReplyWriter, all: readonly CommandArgument[]): vo
     writeFields(reply, {
       name,
       type,
+      display_text: parts === undefined ? name : undefined,
       key_spec_index: keySpec === undefined ? undefined : () => reply.integer(keySpec),
       token,
       since,

@@ -33,6 +33,8 @@ const CATEGORY_ORDER: readonly Category[] = [
   "scripting",
   "connection",
   "pubsub",
+  "json",
+  "search",
 ];
 
 /** Redis's ten fields: name, arity, flags, first key, last key, step, categories, tips, keys, subcommands. */

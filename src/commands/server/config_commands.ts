@@ -122,7 +122,8 @@ const CONFIG_SUBCOMMANDS: readonly Command[] = [
     group: "server",
     since: "2.0.0",
     complexity: "O(1)",
-    summary: "Count from zero again what INFO tells",
+    tips: "request_policy:all_nodes response_policy:all_succeeded",
+    summary: "Reset the statistics of INFO",
     run: resetStatistics,
   }),
   defineCommand({
@@ -132,7 +133,8 @@ const CONFIG_SUBCOMMANDS: readonly Command[] = [
     group: "server",
     since: "2.8.0",
     complexity: "O(1)",
-    summary: "Write what was changed into the file that the server was started with",
+    tips: "request_policy:all_nodes response_policy:all_succeeded",
+    summary: "Write the current settings to the config file",
     run: rewrite,
   }),
   defineCommand({
@@ -143,7 +145,7 @@ const CONFIG_SUBCOMMANDS: readonly Command[] = [
     group: "server",
     since: "2.0.0",
     complexity: "O(N)",
-    summary: "Return parameters that match the given patterns, and their values",
+    summary: "Return the parameters that match patterns",
     run: get,
   }),
   defineCommand({
@@ -156,7 +158,7 @@ const CONFIG_SUBCOMMANDS: readonly Command[] = [
     since: "2.0.0",
     complexity: "O(N)",
     tips: "request_policy:all_nodes response_policy:all_succeeded",
-    summary: "Set parameters to the given values",
+    summary: "Change parameters at run time",
     run: set,
   }),
 ];
@@ -167,6 +169,6 @@ export const CONFIG_COMMANDS: readonly Command[] = [
     arity: -2,
     group: "server",
     since: "2.0.0",
-    summary: "Commands about the configuration",
+    summary: "Configuration commands",
   }, CONFIG_SUBCOMMANDS),
 ];

@@ -49,7 +49,7 @@ const DEBUG_SUBCOMMANDS: readonly Command[] = [
     group: "server",
     since: "6.0.0",
     example: "string",
-    summary: "Reply with an example of one kind of reply",
+    summary: "Return a sample of a RESP type",
     run: debugProtocol,
   }),
   defineCommand({
@@ -60,7 +60,7 @@ const DEBUG_SUBCOMMANDS: readonly Command[] = [
     group: "server",
     since: "1.0.0",
     example: "0",
-    summary: `Let this worker stand still for some seconds, at most ${SLEEP_S_MAX}`,
+    summary: `Stall this worker for up to ${SLEEP_S_MAX} seconds`,
     run: sleep,
   }),
   defineCommand({
@@ -72,7 +72,7 @@ const DEBUG_SUBCOMMANDS: readonly Command[] = [
     group: "server",
     since: "1.0.0",
     example: "1",
-    summary: "Tell whether expired keys are removed in the background: 0 or 1",
+    summary: "Enable or disable background expiry",
     run: setActiveExpire,
   }),
   defineCommand({
@@ -83,7 +83,7 @@ const DEBUG_SUBCOMMANDS: readonly Command[] = [
     group: "server",
     since: "1.0.0",
     example: "key",
-    summary: "Return where and how the value of a key lies",
+    summary: "Return low-level information about a key",
     run: debugObject,
   }),
 ];
@@ -95,6 +95,6 @@ export const DEBUG_COMMANDS: readonly Command[] = [
     flags: ["admin", "noscript", "loading", "stale", "protected"],
     group: "server",
     since: "1.0.0",
-    summary: "Commands for those who test servers and clients",
+    summary: "Commands for testing",
   }, DEBUG_SUBCOMMANDS),
 ];

@@ -7,7 +7,7 @@ import { readHostFacts } from "../../process/host.ts";
 import { withRedisParameters } from "../../config/parameters.ts";
 import { type Store } from "../../store/store.ts";
 import { ADMISSIONS, EVICTION_POLICIES } from "../../config/eviction_policies.ts";
-import { REDIS_VERSION, VERSION } from "../../version.ts";
+import { VERSION } from "../../version.ts";
 import { ProcessState } from "../../config/settings.ts";
 import type { CommandContext } from "../context/context.ts";
 import type { Services } from "../services.ts";
@@ -98,7 +98,7 @@ function serverLines({ services, nowMs }: Source): InfoLine[] {
   const { config, settings } = services;
   const uptimeS = Math.max(0, Math.floor((nowMs - services.startedAtMs) / 1000));
   return [
-    ["redis_version", REDIS_VERSION],
+    ["redis_version", config.redisVersion],
     ["redis_mode", "standalone"],
     ["mayfly_version", VERSION],
     ["os", services.systemName],
@@ -253,6 +253,9 @@ function statsLines({ services, store, nowMs }: Source): InfoLine[] {
     ["total_error_replies", metrics.counter("errors")],
     ["protocol_errors", metrics.counter("protocolErrors")],
     ["acl_access_denied_auth", metrics.counter("passwordFailures")],
+    ["acl_access_denied_cmd", metrics.counter("commandsDenied")],
+    ["acl_access_denied_key", metrics.counter("keysDenied")],
+    ["acl_access_denied_channel", metrics.counter("channelsDenied")],
     ["handler_exceptions", metrics.counter("handlerExceptions")],
     ["out_of_memory_replies", metrics.counter("outOfMemory")],
     ["client_output_buffer_limit_disconnections", metrics.counter("connectionsDroppedSlow")],

@@ -141,7 +141,7 @@ const LATENCY_SUBCOMMANDS: readonly Command[] = [
     since: "2.8.13",
     complexity: "O(1)",
     tips: "nondeterministic_output request_policy:all_nodes response_policy:special",
-    summary: "Tell what took long and what may help",
+    summary: "Return a readable report of latency events",
     run: doctor,
   }),
   defineCommand({
@@ -153,7 +153,7 @@ const LATENCY_SUBCOMMANDS: readonly Command[] = [
     since: "2.8.13",
     complexity: "O(1)",
     tips: "nondeterministic_output request_policy:all_nodes response_policy:special",
-    summary: "Draw an event's moments that took long",
+    summary: "Return an ASCII graph of a latency event",
     run: graph,
   }),
   defineCommand({
@@ -165,7 +165,7 @@ const LATENCY_SUBCOMMANDS: readonly Command[] = [
     since: "7.0.0",
     complexity: "O(N)",
     tips: "nondeterministic_output request_policy:all_nodes response_policy:special",
-    summary: "Return the distribution of times of all commands, or of the given ones",
+    summary: "Return the latency distribution of commands",
     run: histogram,
   }),
   defineCommand({
@@ -177,7 +177,7 @@ const LATENCY_SUBCOMMANDS: readonly Command[] = [
     since: "2.8.13",
     complexity: "O(1)",
     tips: "nondeterministic_output request_policy:all_nodes response_policy:special",
-    summary: "Return an event's moments that took long, with their times in ms",
+    summary: "Return the samples of a latency event",
     run: history,
   }),
   defineCommand({
@@ -188,7 +188,7 @@ const LATENCY_SUBCOMMANDS: readonly Command[] = [
     since: "2.8.13",
     complexity: "O(1)",
     tips: "nondeterministic_output request_policy:all_nodes response_policy:special",
-    summary: "Return each event's last moment that took long, and its worst",
+    summary: "Return the latest and the worst sample of each latency event",
     run: latest,
   }),
   defineCommand({
@@ -199,8 +199,8 @@ const LATENCY_SUBCOMMANDS: readonly Command[] = [
     group: "server",
     since: "2.8.13",
     complexity: "O(1)",
-    tips: "request_policy:all_nodes response_policy:all_succeeded",
-    summary: "Forget the moments of all events, or of the given ones",
+    tips: "request_policy:all_nodes response_policy:agg_sum",
+    summary: "Delete the samples of latency events",
     run: reset,
   }),
 ];
@@ -211,6 +211,6 @@ export const LATENCY_COMMANDS: readonly Command[] = [
     arity: -2,
     group: "server",
     since: "2.8.13",
-    summary: "Commands about how long things take",
+    summary: "Latency monitoring commands",
   }, LATENCY_SUBCOMMANDS),
 ];

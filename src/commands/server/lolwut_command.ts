@@ -1,5 +1,5 @@
 // LOLWUT.
-import { REDIS_VERSION, VERSION } from "../../version.ts";
+import { VERSION } from "../../version.ts";
 import type { CommandContext } from "../context/context.ts";
 import { type Command, defineCommand } from "../define_command.ts";
 
@@ -10,7 +10,9 @@ function lolwut(c: CommandContext): void {
     if (version !== version) return c.failNotInteger();
   }
   c.reply.verbatim(
-    `${wings(Math.floor(c.nowMs / 1000))}\nRedis ver. ${REDIS_VERSION}, mayfly ${VERSION}\n`,
+    `${
+      wings(Math.floor(c.nowMs / 1000))
+    }\nRedis ver. ${c.services.config.redisVersion}, mayfly ${VERSION}\n`,
   );
 }
 
@@ -40,7 +42,7 @@ export const LOLWUT_COMMANDS: readonly Command[] = [
     unlistedFlags: ["loading"],
     group: "server",
     since: "5.0.0",
-    summary: "Draw a picture and return the version",
+    summary: "Return ASCII art and the version",
     run: lolwut,
   }),
 ];

@@ -1,49 +1,7 @@
-// What a server without modules answers to MODULE, and how WAIT waits for replicas.
+// MODULE, on a server that loads no modules.
 import * as errors from "../../protocol/error_replies.ts";
 import { type Command, defineCommand, defineContainer } from "../define_command.ts";
-import { type ClusterBoard, NODE_PRIMARY } from "../../process/cluster_board.ts";
-import { usualLevel } from "../cluster/consistency_choice.ts";
-import type { CommandContext, Finish } from "../context/context.ts";
-import { CONSISTENCY_ONE } from "../../session.ts";
-
-/** Between two looks at how far replicas are. */
-const LOOK_MS = 20;
-
-/** WAIT numreplicas timeout: a server by itself has none, so nobody is waited for. */
-function wait(c: CommandContext): void {
-  const timeoutMs = c.argInteger(2);
-  if (Number.isNaN(c.argInteger(1))) c.failNotInteger();
-  else if (Number.isNaN(timeoutMs)) {
-    c.reply.error("ERR timeout is not an integer or out of range");
-  } else if (timeoutMs < 0) c.reply.error("ERR timeout is negative");
-  else if (c.services.cluster === null) c.reply.integer(0);
-  else waitForReplicas(c, c.services.cluster, c.argInteger(1), timeoutMs);
-}
-
-/** Until so many replicas say that they have all that the group's log has of this primary; 0 ms: for ever. */
-function waitForReplicas(
-  c: CommandContext,
-  board: ClusterBoard,
-  wanted: number,
-  timeoutMs: number,
-): void {
-  const sequence = board.acceptedSequence, endMs = performance.now() + (timeoutMs || Infinity);
-  const count = () =>
-    (board.facts?.members ?? []).slice(1).filter((member) =>
-      member.role === "replica" && member.sequence >= sequence
-    ).length;
-  // The log may not have the client's own writes yet, and that is not known here.
-  const level = c.session.consistency?.running ?? usualLevel(c.services.config);
-  if (level === CONSISTENCY_ONE) return c.reply.integer(0);
-  if (count() >= wanted || c.session.transaction !== null) return c.reply.integer(count());
-  c.park((async (): Promise<Finish> => {
-    while (count() < wanted && performance.now() < endMs && board.role === NODE_PRIMARY) {
-      await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
-    }
-    const reached = count();
-    return (reply) => reply.integer(reached);
-  })());
-}
+import type { CommandContext } from "../context/context.ts";
 
 /** Older versions of RedisVL and LangChain make no index unless there is a module of this name and of at least this version. */
 const SEARCH_MODULE_VERSION = 20_600;
@@ -74,7 +32,7 @@ const MODULE_SUBCOMMANDS: readonly Command[] = [
     since: "4.0.0",
     complexity: "O(N) where N is the number of loaded modules.",
     tips: "nondeterministic_output_order",
-    summary: "Return the modules whose commands there are: search",
+    summary: "List the built-in modules",
     run: listModules,
   }),
   defineCommand({
@@ -86,7 +44,7 @@ const MODULE_SUBCOMMANDS: readonly Command[] = [
     group: "server",
     since: "4.0.0",
     complexity: "O(1)",
-    summary: "Answered with an error: this server takes no modules",
+    summary: "Not supported: modules cannot be loaded",
     run: refuseModule,
   }),
   defineCommand({
@@ -98,7 +56,7 @@ const MODULE_SUBCOMMANDS: readonly Command[] = [
     group: "server",
     since: "7.0.0",
     complexity: "O(1)",
-    summary: "Answered with an error: this server takes no modules",
+    summary: "Not supported: modules cannot be loaded",
     run: refuseModule,
   }),
   defineCommand({
@@ -110,7 +68,7 @@ const MODULE_SUBCOMMANDS: readonly Command[] = [
     group: "server",
     since: "4.0.0",
     complexity: "O(1)",
-    summary: "Answered with an error: this server takes no modules",
+    summary: "Not supported: modules cannot be unloaded",
     run: refuseModule,
   }),
 ];
@@ -122,19 +80,6 @@ export const MODULE_COMMANDS: readonly Command[] = [
     group: "server",
     since: "4.0.0",
     complexity: "Depends on subcommand.",
-    summary: "Questions about modules",
+    summary: "Module commands",
   }, MODULE_SUBCOMMANDS),
-  defineCommand({
-    name: "wait",
-    syntax: "numreplicas:integer timeout:integer",
-    arity: 3,
-    flags: ["noscript"],
-    group: "connection",
-    since: "3.0.0",
-    complexity: "O(1)",
-    tips: "request_policy:all_shards response_policy:agg_min",
-    summary:
-      "Wait until so many replicas have the connection's writes; a server by itself has none",
-    run: wait,
-  }),
 ];

@@ -17,7 +17,7 @@ export const MONITOR_COMMANDS: readonly Command[] = [
     flags: ["admin", "noscript", "loading", "stale"],
     group: "server",
     since: "1.0.0",
-    summary: "Show every command that the server runs, of all clients",
+    summary: "Stream every command that the server runs",
     run: monitor,
   }),
 ];

@@ -82,7 +82,7 @@ export const PERSISTENCE_COMMANDS: readonly Command[] = [
     group: "server",
     since: "1.0.0",
     complexity: "O(N) where N is the total number of keys in all databases",
-    summary: "Make a snapshot and wait for it",
+    summary: "Write a snapshot and wait for it",
     run: save,
   }),
   defineCommand({
@@ -93,7 +93,7 @@ export const PERSISTENCE_COMMANDS: readonly Command[] = [
     group: "server",
     since: "1.0.0",
     complexity: "O(1)",
-    summary: "Make a snapshot in the background",
+    summary: "Write a snapshot in the background",
     run: bgsave,
   }),
   defineCommand({
@@ -103,7 +103,7 @@ export const PERSISTENCE_COMMANDS: readonly Command[] = [
     group: "server",
     since: "1.0.0",
     complexity: "O(1)",
-    summary: "Compact the log in the background",
+    summary: "Compact the WAL in the background",
     run: bgrewriteaof,
   }),
   defineCommand({
@@ -116,7 +116,7 @@ export const PERSISTENCE_COMMANDS: readonly Command[] = [
     since: "1.0.0",
     complexity: "O(1)",
     tips: "nondeterministic_output",
-    summary: "Tell when the last snapshot was made",
+    summary: "Return the Unix time of the last snapshot",
     run: lastsave,
   }),
   defineCommand({
@@ -126,7 +126,7 @@ export const PERSISTENCE_COMMANDS: readonly Command[] = [
     group: "server",
     since: OWN_SINCE,
     complexity: "O(N) where N is the total number of keys in all databases",
-    summary: "Make a snapshot, drop the log that it covers, and wait for both",
+    summary: "Write a snapshot, delete the WAL that it covers, and wait for both",
     run: save,
   }),
 ];

@@ -48,7 +48,7 @@ export const ROLE_COMMANDS: readonly Command[] = [
     group: "server",
     since: "2.8.12",
     complexity: "O(1)",
-    summary: "Return the role of the server",
+    summary: "Return the server's replication role",
     run: role,
   }),
 ];

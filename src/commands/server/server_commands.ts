@@ -88,7 +88,7 @@ export const SERVER_COMMANDS: readonly Command[] = [
     since: "1.0.0",
     complexity: "O(1)",
     tips: "request_policy:all_shards response_policy:agg_sum",
-    summary: "Count the keys of the database",
+    summary: "Return the number of keys in the database",
     run: dbsize,
   }),
   defineCommand({
@@ -102,7 +102,7 @@ export const SERVER_COMMANDS: readonly Command[] = [
     since: "1.0.0",
     complexity: "O(N)",
     tips: "request_policy:all_shards response_policy:all_succeeded",
-    summary: "Delete all keys of the database",
+    summary: "Delete all keys in the database",
     run: flush(false),
   }),
   defineCommand({
@@ -116,7 +116,7 @@ export const SERVER_COMMANDS: readonly Command[] = [
     since: "1.0.0",
     complexity: "O(N)",
     tips: "request_policy:all_shards response_policy:all_succeeded",
-    summary: "Delete all keys of all databases",
+    summary: "Delete all keys in all databases",
     run: flush(true),
   }),
   defineCommand({
@@ -129,7 +129,7 @@ export const SERVER_COMMANDS: readonly Command[] = [
     since: "1.0.0",
     complexity: "O(1)",
     tips: "nondeterministic_output request_policy:all_shards response_policy:special",
-    summary: "Tell about the server in sections of lines",
+    summary: "Return server information and statistics",
     run: replyInfo,
   }),
   defineCommand({
@@ -140,7 +140,7 @@ export const SERVER_COMMANDS: readonly Command[] = [
     since: "2.6.0",
     complexity: "O(1)",
     tips: "nondeterministic_output",
-    summary: "Tell the server's time",
+    summary: "Return the server's time",
     run: time,
   }),
   defineCommand({
@@ -151,7 +151,7 @@ export const SERVER_COMMANDS: readonly Command[] = [
     group: "server",
     since: "1.0.0",
     complexity: "O(N)",
-    summary: "Stop the server",
+    summary: "Shut down the server",
     run: shutdown,
   }),
   defineCommand({
@@ -162,7 +162,7 @@ export const SERVER_COMMANDS: readonly Command[] = [
     since: OWN_SINCE,
     complexity: "O(1)",
     tips: "nondeterministic_output",
-    summary: "Tell hits, misses and service times as one line of JSON",
+    summary: "Return hits, misses and latencies as one line of JSON",
     run: stats,
   }),
 ];

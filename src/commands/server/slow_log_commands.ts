@@ -80,7 +80,7 @@ const SLOW_LOG_SUBCOMMANDS: readonly Command[] = [
     since: "2.2.12",
     complexity: "O(N)",
     tips: "request_policy:all_nodes nondeterministic_output",
-    summary: "Return the newest entries of the slow log, 10 of them if not told, all for -1",
+    summary: "Return the newest slow log entries",
     run: get,
   }),
   defineCommand({
@@ -91,7 +91,7 @@ const SLOW_LOG_SUBCOMMANDS: readonly Command[] = [
     since: "2.2.12",
     complexity: "O(1)",
     tips: "request_policy:all_nodes response_policy:agg_sum nondeterministic_output",
-    summary: "Return the number of entries in the slow log",
+    summary: "Return the number of slow log entries",
     run: len,
   }),
   defineCommand({
@@ -102,7 +102,7 @@ const SLOW_LOG_SUBCOMMANDS: readonly Command[] = [
     since: "2.2.12",
     complexity: "O(N)",
     tips: "request_policy:all_nodes response_policy:all_succeeded",
-    summary: "Empty the slow log",
+    summary: "Clear the slow log",
     run: reset,
   }),
 ];
@@ -113,6 +113,6 @@ export const SLOW_LOG_COMMANDS: readonly Command[] = [
     arity: -2,
     group: "server",
     since: "2.2.12",
-    summary: "Commands about the commands that took long",
+    summary: "Slow log commands",
   }, SLOW_LOG_SUBCOMMANDS),
 ];

@@ -154,7 +154,7 @@ export const SET_ALGEBRA_COMMANDS: readonly Command[] = [
     since: "1.0.0",
     complexity: "O(N*M)",
     tips: "nondeterministic_output_order",
-    summary: "Get the members that several sets have in common",
+    summary: "Return the intersection of sets",
     run: replyResult(intersection),
   }),
   defineCommand({
@@ -167,20 +167,20 @@ export const SET_ALGEBRA_COMMANDS: readonly Command[] = [
     group: "set",
     since: "7.0.0",
     complexity: "O(N*M)",
-    summary: "Count the members that several sets have in common",
+    summary: "Return the size of the intersection of sets",
     run: sintercard,
   }),
   defineCommand({
     name: "sinterstore",
     syntax: "destination:key key#1...",
     arity: -3,
-    keys: [keyAt(1, "RW update"), keyRange(2, -1, "RO access")],
+    keys: [keyAt(1, "OW update"), keyRange(2, -1, "RO access")],
     kind: CHANGE_ALL,
     flags: ["denyoom", "slow"],
     group: "set",
     since: "1.0.0",
     complexity: "O(N*M)",
-    summary: "Store the members that several sets have in common",
+    summary: "Store the intersection of sets",
     run: storeResult(intersection, "sinterstore"),
   }),
   defineCommand({
@@ -194,7 +194,7 @@ export const SET_ALGEBRA_COMMANDS: readonly Command[] = [
     since: "1.0.0",
     complexity: "O(N)",
     tips: "nondeterministic_output_order",
-    summary: "Get the members of several sets together",
+    summary: "Return the union of sets",
     run: replyResult(union),
   }),
   defineCommand({
@@ -207,7 +207,7 @@ export const SET_ALGEBRA_COMMANDS: readonly Command[] = [
     group: "set",
     since: "1.0.0",
     complexity: "O(N)",
-    summary: "Store the members of several sets together",
+    summary: "Store the union of sets",
     run: storeResult(union, "sunionstore"),
   }),
   defineCommand({
@@ -221,7 +221,7 @@ export const SET_ALGEBRA_COMMANDS: readonly Command[] = [
     since: "1.0.0",
     complexity: "O(N)",
     tips: "nondeterministic_output_order",
-    summary: "Get the members of the first set that no other has",
+    summary: "Return the difference of sets",
     run: replyResult(difference),
   }),
   defineCommand({
@@ -234,7 +234,7 @@ export const SET_ALGEBRA_COMMANDS: readonly Command[] = [
     group: "set",
     since: "1.0.0",
     complexity: "O(N)",
-    summary: "Store the members of the first set that no other has",
+    summary: "Store the difference of sets",
     run: storeResult(difference, "sdiffstore"),
   }),
 ];

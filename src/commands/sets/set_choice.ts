@@ -114,7 +114,7 @@ function sscan(c: CommandContext): void {
   const { members, members: { set } } = c, found = members.find(1);
   if (found < 0) return;
   if (found === 0) return replyStep(c, 0, 0);
-  const options = readScanOptions(c, false);
+  const options = readScanOptions(c, "SSCAN");
   if (options === null || !members.mayWalk()) return;
   const met = new NameList(c.store);
   const note = () => {
@@ -143,7 +143,7 @@ export const SET_CHOICE_COMMANDS: readonly Command[] = [
     since: "1.0.0",
     complexity: "O(1), and O(N) for a count of N",
     tips: "nondeterministic_output",
-    summary: "Remove members of a set at random and get them",
+    summary: "Pop random members from a set",
     run: spop,
   }),
   defineCommand({
@@ -157,7 +157,7 @@ export const SET_CHOICE_COMMANDS: readonly Command[] = [
     since: "1.0.0",
     complexity: "O(1), and O(N) for a count of N",
     tips: "nondeterministic_output",
-    summary: "Get members of a set at random",
+    summary: "Return random members of a set",
     run: srandmember,
   }),
   defineCommand({
@@ -171,7 +171,7 @@ export const SET_CHOICE_COMMANDS: readonly Command[] = [
     since: "2.8.0",
     complexity: "O(1)",
     tips: "nondeterministic_output",
-    summary: "Walk over the members of a set in steps",
+    summary: "Iterate over a set",
     run: sscan,
   }),
 ];

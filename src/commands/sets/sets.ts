@@ -114,7 +114,7 @@ export const SET_COMMANDS: readonly Command[] = [
     group: "set",
     since: "1.0.0",
     complexity: "O(N)",
-    summary: "Remove members; a set without members is gone",
+    summary: "Remove members from a set",
     run: srem,
   }),
   defineCommand({
@@ -140,7 +140,7 @@ export const SET_COMMANDS: readonly Command[] = [
     group: "set",
     since: "1.0.0",
     complexity: "O(1)",
-    summary: "Tell whether a set has a member",
+    summary: "Check whether a member is in a set",
     run: sismember,
   }),
   defineCommand({
@@ -153,7 +153,7 @@ export const SET_COMMANDS: readonly Command[] = [
     group: "set",
     since: "6.2.0",
     complexity: "O(N)",
-    summary: "Tell of each of several members whether a set has it",
+    summary: "Check which of several members are in a set",
     run: smismember,
   }),
   defineCommand({
@@ -166,7 +166,7 @@ export const SET_COMMANDS: readonly Command[] = [
     group: "set",
     since: "1.0.0",
     complexity: "O(1)",
-    summary: "Count the members of a set",
+    summary: "Return the number of members in a set",
     run: scard,
   }),
   defineCommand({
@@ -179,7 +179,7 @@ export const SET_COMMANDS: readonly Command[] = [
     since: "1.0.0",
     complexity: "O(N)",
     tips: "nondeterministic_output_order",
-    summary: "Get all members of a set",
+    summary: "Return all members of a set",
     run: smembers,
   }),
 ];

@@ -39,8 +39,8 @@ function popCommand(isMax: boolean) {
 
 /** BZMPOP timeout numkeys key [key ...] MIN | MAX [COUNT count] */
 function bzmpop(c: CommandContext): void {
-  const timeoutMs = readTimeout(c, 1), pop = timeoutMs < 0 ? null : readMemberPop(c, 2);
-  if (pop === null || popFirstSet(c, 3, pop)) return;
+  const pop = readMemberPop(c, 2), timeoutMs = pop === null ? -1 : readTimeout(c, 1);
+  if (pop === null || timeoutMs < 0 || popFirstSet(c, 3, pop)) return;
   waitForKeys(c, {
     timeoutMs,
     type: TYPE_SORTED_SET,
@@ -56,11 +56,11 @@ export const BLOCKING_SORTED_SET_COMMANDS: readonly Command[] = [
     arity: -3,
     keys: [keyRange(1, -2, "RW access delete")],
     kind: CHANGE_ALL,
-    flags: ["noscript", "blocking", "fast"],
+    flags: ["blocking", "fast"],
     group: "sorted-set",
     since: "5.0.0",
     complexity: "O(log(N))",
-    summary: "Remove the member with the lowest score and get it, or wait for one",
+    summary: "Blocking form of ZPOPMIN",
     run: popCommand(false),
   }),
   defineCommand({
@@ -69,11 +69,11 @@ export const BLOCKING_SORTED_SET_COMMANDS: readonly Command[] = [
     arity: -3,
     keys: [keyRange(1, -2, "RW access delete")],
     kind: CHANGE_ALL,
-    flags: ["noscript", "blocking", "fast"],
+    flags: ["blocking", "fast"],
     group: "sorted-set",
     since: "5.0.0",
     complexity: "O(log(N))",
-    summary: "Remove the member with the highest score and get it, or wait for one",
+    summary: "Blocking form of ZPOPMAX",
     run: popCommand(true),
   }),
   defineCommand({
@@ -86,7 +86,7 @@ export const BLOCKING_SORTED_SET_COMMANDS: readonly Command[] = [
     group: "sorted-set",
     since: "7.0.0",
     complexity: "O(K+M*log(N))",
-    summary: "Remove members from an end of the first sorted set that has any, or wait for one",
+    summary: "Blocking form of ZMPOP",
     run: bzmpop,
   }),
 ];

@@ -31,6 +31,8 @@ const AGGREGATES: Readonly<Record<string, Aggregate>> = {
   SUM: (a, b) => numberOf(a + b),
   MIN: (a, b) => Math.min(a, b),
   MAX: (a, b) => Math.max(a, b),
+  // Sums the weights: each score counts as 1.
+  COUNT: (a, b) => numberOf(a + b),
 };
 
 function numberOf(score: number): number {
@@ -61,7 +63,7 @@ function readKeyCount(c: CommandContext, at: number): number {
 }
 
 /**
- * numkeys key [key ...] [WEIGHTS weight ...] [AGGREGATE SUM | MIN | MAX] [WITHSCORES] [LIMIT limit]; null: the error is the
+ * numkeys key [key ...] [WEIGHTS weight ...] [AGGREGATE SUM | MIN | MAX | COUNT] [WITHSCORES] [LIMIT limit]; null: the error is the
  * reply, or the handler runs again. The keys come first: a wrong type is reported before a wrong option.
  */
 function readRequest(c: CommandContext, at: number, operation: Operation): Request | null {
@@ -108,12 +110,16 @@ function bySize({ sources, weights }: Request): { source: ScoreSource | null; we
     .sort((a, b) => (a.source?.count ?? 0) - (b.source?.count ?? 0));
 }
 
+function weightedScore({ aggregate }: Request, weight: number, score: number): number {
+  return aggregate === AGGREGATES.COUNT ? weight : numberOf(weight * score);
+}
+
 function union(store: Store, request: Request): MemberRefs {
   const weighted = bySize(request), { aggregate } = request;
   const members = new MemberRefs(store, weighted.at(-1)!.source?.count ?? 0);
   for (const { source, weight } of weighted) {
     source?.forEach((score) => {
-      const value = numberOf(weight * score);
+      const value = weightedScore(request, weight, score);
       source.addTo(members, value);
       const earlier = members.dropDuplicate();
       if (earlier >= 0) members.setScore(earlier, aggregate(members.scoreOf(earlier), value));
@@ -127,11 +133,11 @@ function union(store: Store, request: Request): MemberRefs {
 function eachCommon(request: Request, use: (source: ScoreSource, score: number) => boolean): void {
   const [{ source: least, weight: leastWeight }, ...others] = bySize(request);
   least?.forEach((score) => {
-    let sum = numberOf(leastWeight * score);
+    let sum = weightedScore(request, leastWeight, score);
     for (const { source, weight } of others) {
       const other = least.scoreIn(source!);
       if (other !== other) return true;
-      sum = request.aggregate(sum, numberOf(weight * other));
+      sum = request.aggregate(sum, weightedScore(request, weight, other));
     }
     return use(least, sum);
   });
@@ -206,7 +212,7 @@ export const SORTED_SET_ALGEBRA_COMMANDS: readonly Command[] = [
   defineCommand({
     name: "zunion",
     syntax: "numkeys:integer key... [WEIGHTS=weight:integer...] [AGGREGATE=aggregate(SUM | " +
-      "MIN | MAX)] [WITHSCORES]",
+      "MIN | MAX | COUNT@8.8.0)] [WITHSCORES]",
     arity: -3,
     keys: [countedKeys(1, "RO access")],
     kind: READ_ALL,
@@ -214,13 +220,13 @@ export const SORTED_SET_ALGEBRA_COMMANDS: readonly Command[] = [
     group: "sorted-set",
     since: "6.2.0",
     complexity: "O(N+M*log(M))",
-    summary: "Get the members that any of the sorted sets has",
+    summary: "Return the union of sorted sets",
     run: replyCommand("union"),
   }),
   defineCommand({
     name: "zinter",
     syntax: "numkeys:integer key... [WEIGHTS=weight:integer...] [AGGREGATE=aggregate(SUM | " +
-      "MIN | MAX)] [WITHSCORES]",
+      "MIN | MAX | COUNT@8.8.0)] [WITHSCORES]",
     arity: -3,
     keys: [countedKeys(1, "RO access")],
     kind: READ_ALL,
@@ -228,7 +234,7 @@ export const SORTED_SET_ALGEBRA_COMMANDS: readonly Command[] = [
     group: "sorted-set",
     since: "6.2.0",
     complexity: "O(N*K+M*log(M))",
-    summary: "Get the members that all sorted sets have",
+    summary: "Return the intersection of sorted sets",
     run: replyCommand("inter"),
   }),
   defineCommand({
@@ -241,7 +247,7 @@ export const SORTED_SET_ALGEBRA_COMMANDS: readonly Command[] = [
     group: "sorted-set",
     since: "6.2.0",
     complexity: "O(L + (N-K)log(N))",
-    summary: "Get the members of the first sorted set that no other has",
+    summary: "Return the difference of sorted sets",
     run: replyCommand("diff"),
   }),
   defineCommand({
@@ -254,13 +260,13 @@ export const SORTED_SET_ALGEBRA_COMMANDS: readonly Command[] = [
     group: "sorted-set",
     since: "7.0.0",
     complexity: "O(N*K)",
-    summary: "Count the members that all sorted sets have",
+    summary: "Return the size of the intersection of sorted sets",
     run: zintercard,
   }),
   defineCommand({
     name: "zunionstore",
     syntax: "destination:key numkeys:integer key#1... [WEIGHTS=weight:integer...] " +
-      "[AGGREGATE=aggregate(SUM | MIN | MAX)]",
+      "[AGGREGATE=aggregate(SUM | MIN | MAX | COUNT@8.8.0)]",
     arity: -4,
     keys: [keyAt(1, "OW update"), countedKeys(2, "RO access")],
     kind: CHANGE_ALL,
@@ -268,13 +274,13 @@ export const SORTED_SET_ALGEBRA_COMMANDS: readonly Command[] = [
     group: "sorted-set",
     since: "2.0.0",
     complexity: "O(N+M*log(M))",
-    summary: "Store the members that any of the sorted sets has",
+    summary: "Store the union of sorted sets",
     run: storeCommand("union", "zunionstore"),
   }),
   defineCommand({
     name: "zinterstore",
     syntax: "destination:key numkeys:integer key#1... [WEIGHTS=weight:integer...] " +
-      "[AGGREGATE=aggregate(SUM | MIN | MAX)]",
+      "[AGGREGATE=aggregate(SUM | MIN | MAX | COUNT@8.8.0)]",
     arity: -4,
     keys: [keyAt(1, "OW update"), countedKeys(2, "RO access")],
     kind: CHANGE_ALL,
@@ -282,7 +288,7 @@ export const SORTED_SET_ALGEBRA_COMMANDS: readonly Command[] = [
     group: "sorted-set",
     since: "2.0.0",
     complexity: "O(N*K+M*log(M))",
-    summary: "Store the members that all sorted sets have",
+    summary: "Store the intersection of sorted sets",
     run: storeCommand("inter", "zinterstore"),
   }),
   defineCommand({
@@ -295,7 +301,7 @@ export const SORTED_SET_ALGEBRA_COMMANDS: readonly Command[] = [
     group: "sorted-set",
     since: "6.2.0",
     complexity: "O(L + (N-K)log(N))",
-    summary: "Store the members of the first sorted set that no other has",
+    summary: "Store the difference of sorted sets",
     run: storeCommand("diff", "zdiffstore"),
   }),
 ];

@@ -1,5 +1,5 @@
 // ZPOPMIN, ZPOPMAX, ZMPOP, ZRANDMEMBER and ZSCAN: members from the ends, at random, and in steps.
-import { formatGeneral } from "../../bytes/general_format.ts";
+import { formatDouble } from "../../bytes/double_format.ts";
 import {
   CHANGE,
   CHANGE_ALL,
@@ -183,14 +183,14 @@ function drawn(count: number): number {
   return Math.floor(Math.random() * count);
 }
 
-/** ZSCAN key cursor [MATCH pattern] [COUNT count] */
+/** ZSCAN key cursor [MATCH pattern] [COUNT count] [NOSCORES] */
 function zscan(c: CommandContext): void {
   const cursor = readCursor(c, 2), { sortedSet, reply } = c, { set } = sortedSet;
   if (cursor !== cursor) return reply.error("ERR invalid cursor");
   const found = sortedSet.find(1);
   if (found < 0) return;
   if (found === 0) return replyStep(c, 0, 0);
-  const scan = readScanOptions(c, false), members = new ScoredMembers();
+  const scan = readScanOptions(c, "ZSCAN"), members = new ScoredMembers();
   if (scan === null || !c.mayWalk(set.isLarge ? Infinity : 0)) return;
   const note = () => {
     const { u8 } = names.read(set.shard, set.place.word, set.place.bytes);
@@ -204,10 +204,10 @@ function zscan(c: CommandContext): void {
     next = sortedSet.scan(next, scan.countMin, note);
     looked += scan.countMin;
   } while (members.count === 0 && next !== 0 && looked < LOOKS_MAX);
-  replyStep(c, next, members.count * 2);
+  replyStep(c, next, members.count * (scan.hasValues ? 2 : 1));
   for (let i = 0; i < members.count; i++) {
     reply.bulk(members.bytes, members.startOf(i), members.endOf(i));
-    reply.bulkText(formatGeneral(members.scoreOf(i), 17));
+    if (scan.hasValues) reply.bulkText(formatDouble(members.scoreOf(i)));
   }
 }
 
@@ -222,7 +222,7 @@ export const SORTED_SET_POP_COMMANDS: readonly Command[] = [
     group: "sorted-set",
     since: "5.0.0",
     complexity: "O(log(N)*M)",
-    summary: "Remove the members with the lowest scores and get them",
+    summary: "Pop the members with the lowest scores",
     run: popCommand(false),
   }),
   defineCommand({
@@ -235,7 +235,7 @@ export const SORTED_SET_POP_COMMANDS: readonly Command[] = [
     group: "sorted-set",
     since: "5.0.0",
     complexity: "O(log(N)*M)",
-    summary: "Remove the members with the highest scores and get them",
+    summary: "Pop the members with the highest scores",
     run: popCommand(true),
   }),
   defineCommand({
@@ -248,7 +248,7 @@ export const SORTED_SET_POP_COMMANDS: readonly Command[] = [
     group: "sorted-set",
     since: "7.0.0",
     complexity: "O(K+M*log(N))",
-    summary: "Remove members from an end of the first sorted set that has any",
+    summary: "Pop members from the first non-empty sorted set",
     run: zmpop,
   }),
   defineCommand({
@@ -262,12 +262,12 @@ export const SORTED_SET_POP_COMMANDS: readonly Command[] = [
     since: "6.2.0",
     complexity: "O(N)",
     tips: "nondeterministic_output",
-    summary: "Get members of a sorted set at random",
+    summary: "Return random members of a sorted set",
     run: zrandmember,
   }),
   defineCommand({
     name: "zscan",
-    syntax: "key cursor:integer [MATCH=pattern:pattern] [COUNT=count:integer]",
+    syntax: "key cursor:integer [MATCH=pattern:pattern] [COUNT=count:integer] [NOSCORES]",
     arity: -3,
     keys: [keyAt(1, "RO access")],
     kind: READ,
@@ -276,7 +276,7 @@ export const SORTED_SET_POP_COMMANDS: readonly Command[] = [
     since: "2.8.0",
     complexity: "O(1)",
     tips: "nondeterministic_output",
-    summary: "Walk over the members of a sorted set in steps",
+    summary: "Iterate over a sorted set",
     run: zscan,
   }),
 ];

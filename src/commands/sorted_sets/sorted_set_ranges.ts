@@ -189,7 +189,7 @@ export const SORTED_SET_RANGE_COMMANDS: readonly Command[] = [
     group: "sorted-set",
     since: "1.2.0",
     complexity: "O(log(N)+M)",
-    summary: "Get a range of members, by place, by score or by member",
+    summary: "Return a range of members by rank, score or lexical order",
     run: rangeCommand(null, null),
   }),
   defineCommand({
@@ -202,7 +202,7 @@ export const SORTED_SET_RANGE_COMMANDS: readonly Command[] = [
     since: "1.2.0",
     deprecated: ["6.2.0", "ZRANGE with REV"],
     complexity: "O(log(N)+M)",
-    summary: "Get members by place, the highest score first",
+    summary: "Return a range of members by rank, descending",
     run: rangeCommand("rank", true),
   }),
   defineCommand({
@@ -217,7 +217,7 @@ export const SORTED_SET_RANGE_COMMANDS: readonly Command[] = [
     since: "1.0.5",
     deprecated: ["6.2.0", "ZRANGE with BYSCORE"],
     complexity: "O(log(N)+M)",
-    summary: "Get the members with scores in a range",
+    summary: "Return the members in a score range",
     run: rangeCommand("score", false),
   }),
   defineCommand({
@@ -232,7 +232,7 @@ export const SORTED_SET_RANGE_COMMANDS: readonly Command[] = [
     since: "2.2.0",
     deprecated: ["6.2.0", "ZRANGE with BYSCORE and REV"],
     complexity: "O(log(N)+M)",
-    summary: "Get the members with scores in a range, the highest first",
+    summary: "Return the members in a score range, descending",
     run: rangeCommand("score", true),
   }),
   defineCommand({
@@ -247,7 +247,7 @@ export const SORTED_SET_RANGE_COMMANDS: readonly Command[] = [
     deprecated: ["6.2.0", "ZRANGE with BYLEX"],
     complexity: "O(log(N)+M)",
     example: "<zset> - +",
-    summary: "Get a range of members that have the same score, in the order of their bytes",
+    summary: "Return the members in a lexical range",
     run: rangeCommand("lex", false),
   }),
   defineCommand({
@@ -262,7 +262,7 @@ export const SORTED_SET_RANGE_COMMANDS: readonly Command[] = [
     deprecated: ["6.2.0", "ZRANGE with BYLEX and REV"],
     complexity: "O(log(N)+M)",
     example: "<zset> + -",
-    summary: "Get a range of members that have the same score, the last first",
+    summary: "Return the members in a lexical range, descending",
     run: rangeCommand("lex", true),
   }),
   defineCommand({
@@ -276,7 +276,7 @@ export const SORTED_SET_RANGE_COMMANDS: readonly Command[] = [
     group: "sorted-set",
     since: "6.2.0",
     complexity: "O(log(N)+M)",
-    summary: "Store a range of members under another key",
+    summary: "Store a range of members in another key",
     run: zrangestore,
   }),
   defineCommand({
@@ -289,7 +289,7 @@ export const SORTED_SET_RANGE_COMMANDS: readonly Command[] = [
     group: "sorted-set",
     since: "2.0.0",
     complexity: "O(log(N))",
-    summary: "Count the members with scores in a range",
+    summary: "Count the members in a score range",
     run: countCommand("score"),
   }),
   defineCommand({
@@ -303,7 +303,7 @@ export const SORTED_SET_RANGE_COMMANDS: readonly Command[] = [
     since: "2.8.9",
     complexity: "O(log(N))",
     example: "<zset> - +",
-    summary: "Count the members between two others, if all have the same score",
+    summary: "Count the members in a lexical range",
     run: countCommand("lex"),
   }),
   defineCommand({
@@ -316,7 +316,7 @@ export const SORTED_SET_RANGE_COMMANDS: readonly Command[] = [
     group: "sorted-set",
     since: "2.0.0",
     complexity: "O(log(N)+M)",
-    summary: "Remove the members in a range of places",
+    summary: "Remove the members in a rank range",
     run: removeCommand("rank", "zremrangebyrank"),
   }),
   defineCommand({
@@ -329,7 +329,7 @@ export const SORTED_SET_RANGE_COMMANDS: readonly Command[] = [
     group: "sorted-set",
     since: "1.2.0",
     complexity: "O(log(N)+M)",
-    summary: "Remove the members with scores in a range",
+    summary: "Remove the members in a score range",
     run: removeCommand("score", "zremrangebyscore"),
   }),
   defineCommand({
@@ -343,7 +343,7 @@ export const SORTED_SET_RANGE_COMMANDS: readonly Command[] = [
     since: "2.8.9",
     complexity: "O(log(N)+M)",
     example: "<zset> - +",
-    summary: "Remove the members between two others, if all have the same score",
+    summary: "Remove the members in a lexical range",
     run: removeCommand("lex", "zremrangebylex"),
   }),
 ];

@@ -9,6 +9,7 @@ import {
   NX_WITH_GT_OR_LT,
   NX_WITH_XX,
   SYNTAX,
+  wrongArity,
 } from "../../protocol/error_replies.ts";
 
 /** Scores of a ZADD: kept, because there may be many. */
@@ -164,7 +165,8 @@ function zrevrank(c: CommandContext): void {
 
 function replyRank(c: CommandContext, isReverse: boolean): void {
   const hasScore = c.argCount === 4, { sortedSet, reply } = c;
-  if (c.argCount > 4 || hasScore && !c.argIs(3, "WITHSCORE")) return reply.error(SYNTAX);
+  if (c.argCount > 4) return reply.error(wrongArity(c.command.name));
+  if (hasScore && !c.argIs(3, "WITHSCORE")) return reply.error(SYNTAX);
   if (sortedSet.find(1) < 0) return;
   if (!sortedSet.findMember(2)) return hasScore ? reply.nilArray() : reply.nil();
   const { set } = sortedSet, { rank } = set;
@@ -185,7 +187,7 @@ export const SORTED_SET_COMMANDS: readonly Command[] = [
     group: "sorted-set",
     since: "1.2.0",
     complexity: "O(log(N))",
-    summary: "Add members to a sorted set, or change their scores",
+    summary: "Add members to a sorted set or update their scores",
     run: zadd,
   }),
   defineCommand({
@@ -198,7 +200,7 @@ export const SORTED_SET_COMMANDS: readonly Command[] = [
     group: "sorted-set",
     since: "1.2.0",
     complexity: "O(log(N))",
-    summary: "Add to the score of a member",
+    summary: "Increment a member's score",
     run: zincrby,
   }),
   defineCommand({
@@ -211,7 +213,7 @@ export const SORTED_SET_COMMANDS: readonly Command[] = [
     group: "sorted-set",
     since: "1.2.0",
     complexity: "O(M*log(N))",
-    summary: "Remove members; a sorted set without members is gone",
+    summary: "Remove members from a sorted set",
     run: zrem,
   }),
   defineCommand({
@@ -224,7 +226,7 @@ export const SORTED_SET_COMMANDS: readonly Command[] = [
     group: "sorted-set",
     since: "1.2.0",
     complexity: "O(1)",
-    summary: "Count the members of a sorted set",
+    summary: "Return the number of members in a sorted set",
     run: zcard,
   }),
   defineCommand({
@@ -237,7 +239,7 @@ export const SORTED_SET_COMMANDS: readonly Command[] = [
     group: "sorted-set",
     since: "1.2.0",
     complexity: "O(1)",
-    summary: "Get the score of a member",
+    summary: "Return a member's score",
     run: zscore,
   }),
   defineCommand({
@@ -250,7 +252,7 @@ export const SORTED_SET_COMMANDS: readonly Command[] = [
     group: "sorted-set",
     since: "6.2.0",
     complexity: "O(N)",
-    summary: "Get the scores of the given members",
+    summary: "Return the scores of several members",
     run: zmscore,
   }),
   defineCommand({
@@ -263,7 +265,7 @@ export const SORTED_SET_COMMANDS: readonly Command[] = [
     group: "sorted-set",
     since: "2.0.0",
     complexity: "O(log(N))",
-    summary: "Get the place of a member, the lowest score first",
+    summary: "Return a member's rank in ascending order",
     run: zrank,
   }),
   defineCommand({
@@ -276,7 +278,7 @@ export const SORTED_SET_COMMANDS: readonly Command[] = [
     group: "sorted-set",
     since: "2.0.0",
     complexity: "O(log(N))",
-    summary: "Get the place of a member, the highest score first",
+    summary: "Return a member's rank in descending order",
     run: zrevrank,
   }),
 ];

@@ -11,7 +11,6 @@ import { ValueTexts } from "./value_texts.ts";
 
 /** Elements that are looked at in one step: each takes a look-up at most, of about a microsecond. */
 const LOOKED_AT_PER_STEP = 256;
-const BLANKS = [32, 9, 10, 11, 12, 13];
 
 export class Sorter {
   /** Why there is no result; null: there is one, once `step()` gives true. */
@@ -146,12 +145,10 @@ export class Sorter {
   }
 }
 
-/** As C's strtod() reads it, up to a NUL: nothing is 0. NaN for what is no number. */
+/** Parses the text up to its first NUL. Returns NaN if that is not a number. */
 function weightOf(bytes: Uint8Array, start: number, end: number): number {
   const weight = parseDouble(bytes, start, end);
   if (weight === weight) return weight;
   const nul = bytes.subarray(start, end).indexOf(0), to = nul < 0 ? end : start + nul;
-  let from = start;
-  while (from < to && BLANKS.includes(bytes[from])) from++;
-  return to === start ? 0 : parseDouble(bytes, from, to);
+  return parseDouble(bytes, start, to);
 }

@@ -149,7 +149,7 @@ export const SORT_COMMANDS: readonly Command[] = [
     since: "1.0.0",
     complexity: "O(N+M*log(M))",
     example: "<list> STORE <list>",
-    summary: "Sort a list, a set or a sorted set, by its elements or by other keys",
+    summary: "Sort a list, set or sorted set, and optionally store the result",
     prepare: prepareSort,
     run: storeSorted,
   }),
@@ -166,7 +166,7 @@ export const SORT_COMMANDS: readonly Command[] = [
     since: "7.0.0",
     complexity: "O(N+M*log(M))",
     example: "<list>",
-    summary: "As SORT, without STORE",
+    summary: "Read-only form of SORT",
     run: sortReadOnly,
   }),
 ];

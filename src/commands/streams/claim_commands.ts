@@ -1,15 +1,22 @@
-// XCLAIM and XAUTOCLAIM: entries that are pending for one consumer become another one's.
+// XCLAIM, XAUTOCLAIM and XNACK, which change the owner of pending entries.
 import { ANY_SEQ, readStreamId, StreamId } from "../../bytes/stream_id.ts";
 import { fromWallMs } from "../../clock.ts";
-import { type Consumer, type Group, type Pending } from "../../store/store.ts";
+import {
+  type Consumer,
+  DELIVERIES_MAX,
+  type Group,
+  NO_CONSUMER,
+  type Pending,
+} from "../../store/store.ts";
 import { CHANGE, type Command, defineCommand, keyAt, nameRange } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { SYNTAX } from "../../protocol/error_replies.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 import { findOrAddConsumer } from "./consumers.ts";
+import { acknowledge } from "./entry_deletion.ts";
 import { replyEntry, replyId } from "../../keyspace/entry_content.ts";
 import { ROW_LOG_BYTES } from "../../keyspace/stream_access.ts";
-import { consumerName, readId, readRangeEnd } from "./stream_arguments.ts";
+import { consumerName, readId, readIds, readRangeEnd } from "./stream_arguments.ts";
 import * as errors from "./stream_errors.ts";
 
 /** Entries that XAUTOCLAIM claims, if it is not told how many; and how many it looks at for each. */
@@ -31,12 +38,6 @@ function readMinIdle(c: CommandContext, command: string): number {
   if (ms === ms) return Math.max(0, ms);
   c.reply.error(errors.badNumber("min-idle-time", command));
   return -1;
-}
-
-/** Removes what is pending of an entry that has gone. */
-function forget({ stream: access }: CommandContext, group: Group, id: StreamId): void {
-  if (!access.stream.groups.removePending(group.number, id)) return;
-  access.noteSettled(group, id);
 }
 
 /** Replies with entries that were claimed, or with their IDs alone. */
@@ -110,8 +111,7 @@ function xclaim(c: CommandContext): void {
   const pendingOf = (id: StreamId) => stream.groups.findPending(group.number, id);
   const mayClaim = (id: StreamId, pending = pendingOf(id)) =>
     stream.has(id) && (pending === null ? isForced : isIdle(c, pending, minIdleMs));
-  // As with Redis 7.0, a new consumer is made with the first entry it gets.
-  const consumer = ids.some((id) => mayClaim(id)) ? findOrAddConsumer(c, 1, group, 3) : undefined;
+  const consumer = findOrAddConsumer(c, 1, group, 3, ids.some((id) => mayClaim(id)));
   if (consumer === null) return;
   if (lastId.compare(group.lastId) > 0) {
     stream.groups.put({ ...group, lastId });
@@ -120,8 +120,8 @@ function xclaim(c: CommandContext): void {
   const claimed: StreamId[] = [];
   for (const id of ids) {
     const before = pendingOf(id);
-    if (consumer === undefined || !mayClaim(id, before)) {
-      if (!stream.has(id)) forget(c, group, id);
+    if (!mayClaim(id, before)) {
+      if (!stream.has(id)) acknowledge(c, group, id);
       continue;
     }
     // A new one counts as delivered once already.
@@ -136,7 +136,8 @@ function xclaim(c: CommandContext): void {
 
 /** Whether so much time has passed since the last delivery. */
 function isIdle({ nowMs }: CommandContext, pending: Pending, minIdleMs: number): boolean {
-  return minIdleMs === 0 || nowMs - pending.deliveredAtMs >= minIdleMs;
+  return minIdleMs === 0 || pending.consumer === NO_CONSUMER ||
+    nowMs - pending.deliveredAtMs >= minIdleMs;
 }
 
 /** Whether there is log space for so many rows; if not, the command runs again: return without reply. */
@@ -187,14 +188,14 @@ function xautoclaim(c: CommandContext): void {
     else continue;
     left--;
   }
-  const consumer = wanted.length > 0 ? findOrAddConsumer(c, 1, group, 3) : undefined;
+  const consumer = findOrAddConsumer(c, 1, group, 3, wanted.length > 0);
   if (consumer === null) return;
-  for (const id of deleted) forget(c, group, id);
+  for (const id of deleted) acknowledge(c, group, id);
   const claimed: StreamId[] = [];
   let next = looked[at]?.id ?? START;
-  for (const { id, deliveries: before } of consumer === undefined ? [] : wanted) {
+  for (const { id, deliveries: before } of wanted) {
     const deliveries = before + (hasOnlyIds ? 0 : 1);
-    if (!claim(c, group, consumer!, { id, deliveries, deliveredAtMs: nowMs })) {
+    if (!claim(c, group, consumer, { id, deliveries, deliveredAtMs: nowMs })) {
       next = id;
       break;
     }
@@ -209,6 +210,59 @@ function xautoclaim(c: CommandContext): void {
 
 const START = new StreamId();
 
+/** The delivery count that each mode of XNACK leaves. */
+const RELEASE_MODES: readonly (readonly [word: string, count: (deliveries: number) => number])[] = [
+  [
+    "SILENT",
+    (deliveries) => deliveries === DELIVERIES_MAX ? deliveries : Math.max(0, deliveries - 1),
+  ],
+  ["FAIL", (deliveries) => deliveries],
+  ["FATAL", () => DELIVERIES_MAX],
+];
+
+/** XNACK key group SILENT | FAIL | FATAL IDS numids id [id ...] [RETRYCOUNT count] [FORCE] */
+function xnack(c: CommandContext): void {
+  const { stream: access, reply, nowMs, argCount } = c, { stream } = access, group = findGroup(c);
+  if (group === null) return;
+  const countOf = RELEASE_MODES.find(([word]) => c.argIs(3, word))?.[1];
+  if (countOf === undefined) return reply.error("ERR mode must be SILENT, FAIL, or FATAL");
+  let first = 0, count = 0, retries = -1, isForced = false;
+  for (let i = 4; i < argCount; i++) {
+    if (c.argIs(i, "IDS") && i + 1 < argCount) {
+      count = argPosition(c, i + 1);
+      first = i + 2;
+      if (!(count > 0)) return reply.error("ERR numids must be a positive integer");
+      if (count > argCount - first) return reply.error("ERR number of IDs doesn't match numids");
+      i = first + count - 1;
+    } else if (c.argIs(i, "RETRYCOUNT") && i + 1 < argCount) {
+      retries = argPosition(c, ++i);
+      if (retries !== retries) return c.failNotInteger();
+      if (retries < 0) return reply.error("ERR Invalid RETRYCOUNT value, must be >= 0");
+    } else if (c.argIs(i, "FORCE")) isForced = true;
+    else return reply.error(`ERR Unrecognized XNACK option '${c.argText(i)}'`);
+  }
+  if (first === 0) return reply.error("ERR syntax error, expected IDS keyword");
+  const ids = readIds(c, first, first + count);
+  if (ids === null || !hasLogSpace(c, ids.length)) return;
+  let released = 0;
+  for (const id of ids) {
+    const before = stream.groups.findPending(group.number, id);
+    if (before === null && !(isForced && stream.has(id))) continue;
+    const deliveries = retries >= 0 ? retries : countOf(before?.deliveries ?? 0);
+    const pending = { id, consumer: NO_CONSUMER, deliveries, deliveredAtMs: nowMs };
+    // Only FORCE needs memory.
+    if (!stream.groups.putPending(group.number, pending)) {
+      if (released === 0) return void access.wantMemory(0);
+      break;
+    }
+    access.notePending(group, pending);
+    released++;
+  }
+  access.end(1);
+  if (released > 0) c.runners.waits.note(c, 1);
+  reply.integer(released);
+}
+
 export const CLAIM_COMMANDS: readonly Command[] = [
   defineCommand({
     name: "xautoclaim",
@@ -222,7 +276,7 @@ export const CLAIM_COMMANDS: readonly Command[] = [
     since: "6.2.0",
     complexity: "O(1) if COUNT is small",
     tips: "nondeterministic_output",
-    summary: "Make entries that have been pending for long those of another consumer",
+    summary: "Transfer idle pending entries to a consumer",
     run: xautoclaim,
   }),
   defineCommand({
@@ -239,7 +293,22 @@ export const CLAIM_COMMANDS: readonly Command[] = [
     since: "5.0.0",
     complexity: "O(log N)",
     tips: "nondeterministic_output",
-    summary: "Make entries that are pending those of another consumer",
+    summary: "Transfer the given pending entries to a consumer",
     run: xclaim,
+  }),
+  defineCommand({
+    name: "xnack",
+    syntax: "key group mode(SILENT | FAIL | FATAL) IDS=ids(numids:integer id...) " +
+      "[RETRYCOUNT=count:integer] [FORCE]",
+    arity: -7,
+    keys: [keyAt(1, "RW update")],
+    kind: CHANGE,
+    flags: ["fast"],
+    group: "stream",
+    since: "8.8.0",
+    complexity: "O(log N) for each entry",
+    example: "<stream> 1 FAIL IDS 1 1-1 FORCE",
+    summary: "Release pending entries so that any consumer can claim them immediately",
+    run: xnack,
   }),
 ];

@@ -1,41 +1,50 @@
-// Consumers of a group, which are made where they are first named.
-import { type Consumer, type Group } from "../../store/store.ts";
+// Consumers of a group, which are created by the first command that names them.
+import { type Consumer, DELIVERIES_MAX, type Group, NEVER_ACTIVE } from "../../store/store.ts";
+import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { CommandContext } from "../context/context.ts";
 
 /**
- * The consumer that argument `index` names, of a group of the stream that was found for a change; it was seen just now. Null: there is
- * no memory for a new one, return without reply.
+ * Returns the consumer that argument `index` names and marks it as seen, or also as active. The stream must be open for
+ * a change. Returns null, having requested a retry, if there is no memory for a new consumer.
  */
 export function findOrAddConsumer(
   c: CommandContext,
   keyIndex: number,
   group: Group,
   index: number,
+  isActive: boolean,
 ): Consumer | null {
-  const { stream: access, nowMs } = c, { stream } = access, { groups } = stream;
+  const { stream: access, nowMs } = c, { groups } = access.stream;
   const found = groups.findConsumer(group.number, c.bytes, c.argStart(index), c.argEnd(index));
-  if (found !== null) {
-    groups.noteSeen(nowMs);
-    access.noteConsumer(group, { ...found, seenAtMs: nowMs });
-    return found;
-  }
-  return addConsumer(c, keyIndex, group, index);
+  if (found === null) return addConsumer(c, keyIndex, group, index, isActive);
+  const seen = { ...found, seenAtMs: nowMs, activeAtMs: isActive ? nowMs : found.activeAtMs };
+  groups.setTimes(seen);
+  access.noteConsumer(group, seen);
+  return seen;
 }
 
-/** The same of one that is not there. */
+/** The same for a consumer that does not exist. */
 export function addConsumer(
   c: CommandContext,
   keyIndex: number,
   group: Group,
   index: number,
+  isActive = false,
 ): Consumer | null {
   const { stream: access, nowMs } = c, { stream } = access, name = c.argBytes(index).slice();
-  const made: Consumer = { number: stream.takeNumber(), name, seenAtMs: nowMs };
-  if (!stream.groups.putConsumer(group.number, made)) {
+  const activeAtMs = isActive ? nowMs : NEVER_ACTIVE;
+  const created: Consumer = { number: stream.nextNumber, name, seenAtMs: nowMs, activeAtMs };
+  if (!stream.groups.putConsumer(group.number, created)) {
     access.wantMemory(name.length);
     return null;
   }
-  access.noteConsumer(group, made);
+  stream.takeNumber();
+  access.noteConsumer(group, created);
   c.notify("xgroup-createconsumer", keyIndex);
-  return made;
+  return created;
+}
+
+export function replyDeliveries(reply: ReplyWriter, deliveries: number): void {
+  if (deliveries >= DELIVERIES_MAX) reply.bigInteger(2n ** 63n - 1n);
+  else reply.integer(deliveries);
 }

@@ -69,7 +69,8 @@ function create(c: CommandContext): void {
   } else if (!readId(c, ID, lastId)) return;
   if (access.group(GROUP) !== null) return reply.error(errors.BUSY_GROUP);
   if (found === 0 && !access.make(KEY)) return;
-  const { entriesRead } = options, name = c.argBytes(GROUP).slice();
+  const entriesRead = Math.min(options.entriesRead, stream.entriesAdded),
+    name = c.argBytes(GROUP).slice();
   const group = { number: stream.takeNumber(), name, lastId, entriesRead };
   if (!stream.groups.put(group)) return void access.wantMemory(name.length);
   access.noteGroup(group);
@@ -85,7 +86,11 @@ function setId(c: CommandContext): void {
   if (options === null || group === null) return;
   if (isSign(c, ID, "$")) stream.readLastId(lastId);
   else if (!readRangeEnd(c, ID, lastId, false)) return;
-  const changed = { ...group, lastId, entriesRead: options.entriesRead };
+  const changed = {
+    ...group,
+    lastId,
+    entriesRead: Math.min(options.entriesRead, stream.entriesAdded),
+  };
   stream.groups.put(changed);
   access.noteGroup(changed);
   access.end(KEY);
@@ -145,7 +150,7 @@ const GROUP_SUBCOMMANDS: readonly Command[] = [
     since: "5.0.0",
     complexity: "O(1)",
     example: "<stream> other $",
-    summary: "Make a consumer group",
+    summary: "Create a consumer group",
     run: create,
   }),
   defineCommand({
@@ -159,7 +164,7 @@ const GROUP_SUBCOMMANDS: readonly Command[] = [
     group: "stream",
     since: "6.2.0",
     complexity: "O(1)",
-    summary: "Make a consumer of a group",
+    summary: "Create a consumer in a group",
     run: createConsumer,
   }),
   defineCommand({
@@ -171,7 +176,7 @@ const GROUP_SUBCOMMANDS: readonly Command[] = [
     group: "stream",
     since: "5.0.0",
     complexity: "O(1)",
-    summary: "Remove a consumer with what is pending for it",
+    summary: "Delete a consumer and its pending entries",
     run: deleteConsumer,
   }),
   defineCommand({
@@ -183,7 +188,7 @@ const GROUP_SUBCOMMANDS: readonly Command[] = [
     group: "stream",
     since: "5.0.0",
     complexity: "O(N)",
-    summary: "Remove a consumer group",
+    summary: "Delete a consumer group",
     run: destroy,
   }),
   defineCommand({
@@ -195,7 +200,7 @@ const GROUP_SUBCOMMANDS: readonly Command[] = [
     group: "stream",
     since: "5.0.0",
     complexity: "O(1)",
-    summary: "Set the last ID that a group was given",
+    summary: "Set a group's last delivered ID",
     run: setId,
   }),
 ];
@@ -208,6 +213,6 @@ export const GROUP_COMMANDS: readonly Command[] = [
     group: "stream",
     since: "5.0.0",
     complexity: "Depends on subcommand.",
-    summary: "Commands about consumer groups",
+    summary: "Consumer group commands",
   }, GROUP_SUBCOMMANDS),
 ];

@@ -1,7 +1,13 @@
-// XREADGROUP: gives entries of streams to the consumers of a group, each to one of them, and notes them as pending; or gives a
-// consumer again what is pending for it.
+// XREADGROUP: delivers each entry of a stream to one consumer of a group and marks it as pending. It also delivers a
+// consumer's pending entries again, and with CLAIM those that other consumers have left idle.
 import { StreamId } from "../../bytes/stream_id.ts";
-import { type Consumer, type Group, TYPE_STREAM } from "../../store/store.ts";
+import {
+  type Consumer,
+  type Group,
+  NO_CONSUMER,
+  type Pending,
+  TYPE_STREAM,
+} from "../../store/store.ts";
 import {
   CHANGE_ALL,
   type Command,
@@ -12,8 +18,9 @@ import {
 import type { CommandContext, WaitedKey } from "../context/context.ts";
 import { waitForKeys } from "../context/key_waits.ts";
 import { isSameKey } from "../keys/key_moves.ts";
-import { findOrAddConsumer } from "./consumers.ts";
-import { replyEntry, replyId } from "../../keyspace/entry_content.ts";
+import { toWallMs } from "../../clock.ts";
+import { findOrAddConsumer, replyDeliveries } from "./consumers.ts";
+import { replyEntry, replyFields, replyId } from "../../keyspace/entry_content.ts";
 import { ReadCounter } from "./read_counter.ts";
 import {
   READ_OPTIONS,
@@ -27,10 +34,10 @@ import { consumerName, isSign, readId } from "./stream_arguments.ts";
 import * as errors from "./stream_errors.ts";
 
 const LAST = new StreamId().setMax();
+/** Positions in the command that runs for a blocked client. */
+const GROUP_ARGUMENT = 2;
+const IDLE_ARGUMENT = 5;
 const encoder = new TextEncoder();
-
-/** Who runs the command in the name of a client that waits. */
-const NO_CLIENT = 0;
 
 /** What a consumer asks of one stream. */
 interface Asked {
@@ -38,6 +45,8 @@ interface Asked {
   readonly group: Group;
   /** Behind this one it wants what is pending for it; null: what is new to the group. */
   readonly seen: StreamId | null;
+  /** With CLAIM: the idle entries, oldest first. */
+  readonly idle: readonly Pending[];
   /** IDs of new entries. */
   readonly ids: StreamId[];
   /** The most pending entries that are delivered again. */
@@ -46,28 +55,22 @@ interface Asked {
 
 /** Looks the stream of a key up, and the group in it; null: the error is the reply. */
 function findGroup(c: CommandContext, keyIndex: number, groupIndex: number): Group | null {
-  const hasWaited = c.session.id === NO_CLIENT;
-  if (hasWaited && (c.findForChange(keyIndex) === 0 || c.type !== TYPE_STREAM)) {
-    c.reply.error(errors.STREAM_GONE);
-    return null;
-  }
   if (c.stream.findForChange(keyIndex) < 0) return null;
   const group = c.stream.group(groupIndex);
   if (group === null) {
-    const names = [c.argText(keyIndex), c.argText(groupIndex)] as const;
-    c.reply.error(hasWaited ? errors.GROUP_GONE : errors.noGroupToRead(...names));
+    c.reply.error(errors.noGroupToRead(c.argText(keyIndex), c.argText(groupIndex)));
   }
   return group;
 }
 
 /** Null: the error is the reply. */
 function readAsked(c: CommandContext, given: ReadArguments): Asked[] | null {
-  const { firstKey, streams, groupIndex, countMax } = given, all: Asked[] = [];
+  const { firstKey, streams, groupIndex, countMax, claimIdleMs } = given, all: Asked[] = [];
   for (let keyIndex = firstKey; keyIndex < firstKey + streams; keyIndex++) {
     const group = findGroup(c, keyIndex, groupIndex), at = keyIndex + streams;
     if (group === null) return null;
-    if (isSign(c, at, "$")) {
-      c.reply.error(errors.LAST_OF_GROUP);
+    if (isSign(c, at, "$") || isSign(c, at, "+")) {
+      c.reply.error(errors.meaninglessId(c.argText(at)));
       return null;
     }
     if (isSign(c, at, ">")) {
@@ -75,7 +78,13 @@ function readAsked(c: CommandContext, given: ReadArguments): Asked[] | null {
         each.ids.length > 0 && isSameKey(c, each.keyIndex, keyIndex)
       );
       const lastId = same === undefined ? group.lastId : same.ids.at(-1)!;
-      all.push({ keyIndex, group, seen: null, ids: newIds(c, lastId, countMax), repeatsMax: 0 });
+      const isRepeated = claimIdleMs >= 0 &&
+        all.some((each) => each.idle.length > 0 && isSameKey(c, each.keyIndex, keyIndex));
+      const idle = claimIdleMs < 0 || isRepeated
+        ? []
+        : idleEntries(c, group, claimIdleMs, countMax);
+      const ids = newIds(c, lastId, countMax - idle.length);
+      all.push({ keyIndex, group, seen: null, idle, ids, repeatsMax: idle.length });
       continue;
     }
     const seen = new StreamId();
@@ -83,11 +92,26 @@ function readAsked(c: CommandContext, given: ReadArguments): Asked[] | null {
     const { groups } = c.stream.stream, name = groupIndex + 1;
     const consumer = groups.findConsumer(group.number, c.bytes, c.argStart(name), c.argEnd(name));
     // The same key may come earlier in this command, and add pending entries.
-    const added = all.reduce((sum, { ids }) => sum + ids.length, 0);
+    const added = all.reduce((sum, { ids, idle }) => sum + ids.length + idle.length, 0);
     const pending = added + (consumer === null ? 0 : groups.pendingCount(consumer.number));
-    all.push({ keyIndex, group, seen, ids: [], repeatsMax: Math.min(countMax, pending) });
+    all.push({ keyIndex, group, seen, idle: [], ids: [], repeatsMax: Math.min(countMax, pending) });
   }
   return all;
+}
+
+/** The pending entries that CLAIM takes: first the released ones, then by time of delivery. Deleted ones are skipped. */
+function idleEntries(
+  { stream: { stream }, nowMs }: CommandContext,
+  group: Group,
+  minIdleMs: number,
+  countMax: number,
+): Pending[] {
+  const untilMs = minIdleMs === 0 ? Infinity : nowMs - minIdleMs, found: Pending[] = [];
+  const rank = ({ consumer }: Pending) => consumer === NO_CONSUMER ? 0 : 1;
+  const idle = stream.groups.pending(group.number, 0, { untilMs })
+    .sort((a, b) => rank(a) - rank(b) || a.deliveredAtMs - b.deliveredAtMs);
+  for (const pending of idle) if (stream.has(pending.id) && found.push(pending) >= countMax) break;
+  return found;
 }
 
 /** IDs of the first entries behind the last one that the group was given. */
@@ -104,7 +128,10 @@ function newIds(
   return ids;
 }
 
-/** XREADGROUP GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key [key ...] id [id ...] */
+/**
+ * XREADGROUP GROUP group consumer [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-time] [NOACK]
+ * STREAMS key [key ...] id [id ...]
+ */
 function xreadgroup(c: CommandContext): void {
   const given = readArguments(c, "xreadgroup"), all = given === null ? null : readAsked(c, given);
   if (given === null || all === null) return;
@@ -115,72 +142,97 @@ function xreadgroup(c: CommandContext): void {
     logBytes += names + ROW_LOG_BYTES * (3 + repeatsMax + (isAcknowledged ? 0 : ids.length));
   }
   if (!c.hasLogSpace(logBytes)) return;
-  const isServed = ({ seen, ids }: Asked) => seen !== null || ids.length > 0;
+  const isServed = ({ seen, idle, ids }: Asked) => seen !== null || idle.length + ids.length > 0;
   const served = all.filter(isServed).length;
   let hasChanged = false;
   if (served > 0) replyStreams(c, served);
-  // As with Redis 7.0, a new consumer is made with the first reply it gets.
-  for (const { keyIndex, group: found, seen, ids } of all.filter(isServed)) {
-    let group = found;
+  for (const asked of all) {
+    const { keyIndex, seen, idle, ids } = asked;
+    let { group } = asked;
     if (all.length > 1) {
       c.stream.findForChange(keyIndex);
       // The same key may have come before.
       group = c.stream.group(groupIndex)!;
     }
-    const consumer = findOrAddConsumer(c, keyIndex, group, groupIndex + 1);
+    const isActive = idle.length > 0 || ids.length > 0 && !isAcknowledged;
+    const consumer = findOrAddConsumer(c, keyIndex, group, groupIndex + 1, isActive);
     if (consumer === null) {
-      // What was given to the client of the streams before has to reach it.
-      if (!hasChanged) return;
+      // Entries that were delivered from earlier streams must reach the client.
+      if (!hasChanged && isServed(asked)) return;
       c.retry.clear();
     }
-    replyStreamKey(c, keyIndex);
-    if (consumer === null) c.reply.array(0);
-    else if (seen !== null) replyPending(c, group, consumer, seen, given);
-    else if (!replyNew(c, group, consumer, ids, isAcknowledged) && !hasChanged) {
-      c.stream.wantMemory(0);
-      return;
+    if (isServed(asked)) {
+      replyStreamKey(c, keyIndex);
+      if (consumer === null) c.reply.array(0);
+      else if (seen !== null) replyPending(c, group, consumer, seen, given);
+      else if (deliver(c, group, consumer, asked, given) === 0 && !hasChanged) {
+        c.stream.end(keyIndex);
+        return void c.stream.wantMemory(0);
+      }
+      hasChanged = true;
     }
     c.stream.end(keyIndex);
-    hasChanged = true;
   }
   if (served > 0) return;
   if (given.blockMs < 0) c.reply.nilArray();
   else wait(c, given);
 }
 
-/** Notes new entries as pending, and replies with them; false: there is no memory for any, and the reply is an empty array. */
-function replyNew(
+/**
+ * Delivers the idle and the new entries, and returns how many. If memory runs out, the rest is left for the next call.
+ */
+function deliver(
   c: CommandContext,
   group: Group,
   consumer: Consumer,
-  ids: readonly StreamId[],
-  isAcknowledged: boolean,
-): boolean {
-  const { stream: access, nowMs } = c,
-    { stream } = access,
-    counter = new ReadCounter(stream, group);
-  let given = 0;
-  for (const id of ids) {
-    const pending = { id, consumer: consumer.number, deliveries: 1, deliveredAtMs: nowMs };
-    if (!isAcknowledged) {
-      // Where memory ends, the rest is left for the next time.
-      if (!stream.groups.putPending(group.number, pending)) break;
-      access.notePending(group, pending);
-    }
-    counter.pass(id);
-    given++;
+  { idle, ids }: Asked,
+  { isAcknowledged, claimIdleMs }: ReadArguments,
+): number {
+  const { stream: access, nowMs, reply } = c, { stream } = access;
+  const markPending = (id: StreamId, deliveries: number): boolean => {
+    const pending = { id, consumer: consumer.number, deliveries, deliveredAtMs: nowMs };
+    if (!stream.groups.putPending(group.number, pending)) return false;
+    access.notePending(group, pending);
+    return true;
+  };
+  let claimed = 0, read = 0;
+  while (claimed < idle.length && markPending(idle[claimed].id, idle[claimed].deliveries + 1)) {
+    claimed++;
   }
-  c.reply.array(given);
-  if (given === 0) return false;
-  const changed = { ...group, lastId: ids[given - 1], entriesRead: counter.entriesRead };
+  const counter = new ReadCounter(stream, group);
+  while (read < ids.length && (isAcknowledged || markPending(ids[read], 1))) {
+    counter.pass(ids[read++]);
+  }
+  reply.array(claimed + read);
+  for (const { id, consumer: owner, deliveries, deliveredAtMs } of idle.slice(0, claimed)) {
+    stream.has(id);
+    // Redis counts a released entry's idle time from 1970.
+    replyClaimed(c, owner === NO_CONSUMER ? toWallMs(nowMs) : nowMs - deliveredAtMs, deliveries);
+  }
+  if (read === 0) return claimed;
+  const changed = { ...group, lastId: ids[read - 1], entriesRead: counter.entriesRead };
   stream.groups.put(changed);
   access.noteGroup(changed);
   let isThere = stream.seek(ids[0]);
-  for (let left = given; left > 0 && isThere; left--) {
-    replyEntry(c.reply, stream);
+  for (let left = read; left > 0 && isThere; left--) {
+    if (claimIdleMs < 0) replyEntry(reply, stream);
+    else replyClaimed(c, 0, 0);
     if (left > 1) isThere = stream.next();
   }
-  return true;
+  return claimed + read;
+}
+
+/** The current entry as CLAIM returns it: with its idle time and its earlier deliveries. */
+function replyClaimed(
+  { reply, stream: { stream } }: CommandContext,
+  idleMs: number,
+  deliveries: number,
+): void {
+  reply.array(4);
+  replyId(reply, stream.id);
+  replyFields(reply, stream);
+  reply.integer(Math.max(0, Math.floor(idleMs)));
+  replyDeliveries(reply, deliveries);
 }
 
 /** Replies with what is pending for a consumer behind an ID. Of an entry that was removed there is only the ID. */
@@ -212,13 +264,15 @@ function replyPending(
 }
 
 function wait(c: CommandContext, given: ReadArguments): void {
-  const { countMax, blockMs, isAcknowledged, groupIndex, firstKey, streams } = given;
+  const { countMax, blockMs, claimIdleMs, isAcknowledged, groupIndex, firstKey, streams } = given;
   const keys: WaitedKey[] = [], encode = (word: string) => encoder.encode(word);
   const words = [
     encode("GROUP"),
     c.argBytes(groupIndex).slice(),
     c.argBytes(groupIndex + 1).slice(),
   ];
+  // `hasEntries()` finds the idle time in a fixed position. A COUNT below 0 has no effect.
+  words.push(encode(claimIdleMs < 0 ? "COUNT" : "CLAIM"), encode(String(claimIdleMs)));
   if (countMax !== Infinity) words.push(encode("COUNT"), encode(String(countMax)));
   if (isAcknowledged) words.push(encode("NOACK"));
   words.push(encode("STREAMS"));
@@ -227,7 +281,7 @@ function wait(c: CommandContext, given: ReadArguments): void {
     keys.push({ index, args, keyArgument: words.length + 1 });
   }
   const request = { timeoutMs: blockMs, type: TYPE_STREAM, keys, hasPairs: true };
-  waitForKeys(c, { ...request, command: "xreadgroup" });
+  waitForKeys(c, { ...request, command: "xreadgroup", isPolled: claimIdleMs >= 0 });
 }
 
 /** Of a client that waits, which has GROUP first and one key: there is something new, or the group or the stream has gone. */
@@ -236,15 +290,18 @@ function hasEntries(c: CommandContext): boolean {
   // Nothing may be replied here.
   if (c.findForChange(argCount - 2) === 0 || c.type !== TYPE_STREAM) return true;
   access.openFound();
-  const group = access.group(2), first = group?.lastId.clone();
-  return first === undefined || first.increment() && access.stream.countRange(first, LAST, 1) > 0;
+  const group = access.group(GROUP_ARGUMENT);
+  if (group === null) return true;
+  const first = group.lastId.clone(), idleMs = c.argInteger(IDLE_ARGUMENT);
+  if (first.increment() && access.stream.countRange(first, LAST, 1) > 0) return true;
+  return idleMs >= 0 && idleEntries(c, group, idleMs, 1).length > 0;
 }
 
 export const GROUP_READ_COMMANDS: readonly Command[] = [
   defineCommand({
     name: "xreadgroup",
     syntax: "GROUP=group_consumer(group consumer) [COUNT=count:integer] " +
-      "[BLOCK=milliseconds:integer] [NOACK] STREAMS=streams(key... id...)",
+      "[BLOCK=milliseconds:integer] [CLAIM=min-idle-time:integer] [NOACK] STREAMS=streams(key... id...)",
     arity: -7,
     keys: [streamKeys(4, READ_OPTIONS, "RO access")],
     names: [consumerName(nameAfter("GROUP", 1, { ...READ_OPTIONS, STREAMS: Infinity }))],
@@ -252,12 +309,11 @@ export const GROUP_READ_COMMANDS: readonly Command[] = [
     flags: ["blocking", "slow"],
     group: "stream",
     since: "5.0.0",
-    complexity: "O(N) for N entries that are returned",
+    complexity: "O(N) for N entries that are returned; with CLAIM, also for N pending entries",
     example: "GROUP 1 1 BLOCK 1000 STREAMS <stream> <stream> > >",
-    summary: "Get entries of streams as a consumer of a group, or wait for some",
+    summary: "Read or claim stream entries as a consumer of a group, optionally blocking",
     run: xreadgroup,
     hasReply: hasEntries,
-    // The group.
-    hasReplyArgument: 2,
+    hasReplyArguments: [GROUP_ARGUMENT, IDLE_ARGUMENT],
   }),
 ];

@@ -2,10 +2,12 @@
 import { argPosition } from "../strings/string_ranges.ts";
 import { replyId } from "../../keyspace/entry_content.ts";
 import { StreamId } from "../../bytes/stream_id.ts";
-import { type Group, type Pending } from "../../store/store.ts";
+import { type Group, NO_CONSUMER, type Pending } from "../../store/store.ts";
 import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { SYNTAX } from "../../protocol/error_replies.ts";
+import { replyDeliveries } from "./consumers.ts";
+import { acknowledge } from "./entry_deletion.ts";
 import { readIds, readRangeEnd } from "./stream_arguments.ts";
 import * as errors from "./stream_errors.ts";
 
@@ -15,14 +17,9 @@ function xack(c: CommandContext): void {
   if (found < 0) return;
   const group = access.group(2);
   if (group === null) return reply.integer(0);
-  const ids = readIds(c, 3), { groups } = access.stream;
+  const ids = readIds(c, 3);
   if (ids === null) return;
-  let acknowledged = 0;
-  for (const id of ids) {
-    if (!groups.removePending(group.number, id)) continue;
-    access.noteSettled(group, id);
-    acknowledged++;
-  }
+  const acknowledged = ids.filter((id) => acknowledge(c, group, id)).length;
   // As in Redis, no event tells of it, and no watch breaks.
   if (acknowledged > 0) access.end(1);
   reply.integer(acknowledged);
@@ -108,8 +105,10 @@ function replyPending(c: CommandContext, { number }: Group, asked: PendingArgume
     reply.array(4);
     replyId(reply, pending.id);
     reply.bulk(name, 0, name.length);
-    reply.integer(Math.max(0, nowMs - pending.deliveredAtMs));
-    reply.integer(pending.deliveries);
+    reply.integer(
+      pending.consumer === NO_CONSUMER ? -1 : Math.max(0, nowMs - pending.deliveredAtMs),
+    );
+    replyDeliveries(reply, pending.deliveries);
   }
 }
 
@@ -118,7 +117,7 @@ export function consumerNames(
   { stream: { stream } }: CommandContext,
   group: number,
 ): (pending: Pending) => Uint8Array {
-  const names = new Map<number, Uint8Array>();
+  const names = new Map<number, Uint8Array>([[NO_CONSUMER, new Uint8Array(0)]]);
   return ({ consumer }) => {
     const name = names.get(consumer) ?? stream.groups.numberedConsumer(group, consumer)!.name;
     names.set(consumer, name);
@@ -137,7 +136,7 @@ export const PENDING_COMMANDS: readonly Command[] = [
     group: "stream",
     since: "5.0.0",
     complexity: "O(1)",
-    summary: "Acknowledge entries that were given to a consumer of a group",
+    summary: "Acknowledge pending entries",
     run: xack,
   }),
   defineCommand({
@@ -152,7 +151,7 @@ export const PENDING_COMMANDS: readonly Command[] = [
     since: "5.0.0",
     complexity: "O(N) for N entries that are returned, or looked at with IDLE",
     tips: "nondeterministic_output",
-    summary: "Get the entries of a group that are not acknowledged",
+    summary: "Return a group's pending entries",
     run: xpending,
   }),
 ];

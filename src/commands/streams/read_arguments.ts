@@ -5,13 +5,15 @@ import { argPosition } from "../strings/string_ranges.ts";
 import * as errors from "./stream_errors.ts";
 
 /** The options that take values, for the key finder. */
-export const READ_OPTIONS = { COUNT: 1, BLOCK: 1, GROUP: 2 };
+export const READ_OPTIONS = { COUNT: 1, BLOCK: 1, CLAIM: 1, GROUP: 2 };
 
 export interface ReadArguments {
   /** Entries of each stream at most. */
   readonly countMax: number;
   /** For so long the client waits if there is nothing, 0: for ever; −1: not at all. */
   readonly blockMs: number;
+  /** With CLAIM, the idle time after which pending entries are delivered again. Otherwise −1. */
+  readonly claimIdleMs: number;
   readonly isAcknowledged: boolean;
   /** Argument that is the name of the group, with that of the consumer behind it; 0: there is none. */
   readonly groupIndex: number;
@@ -27,23 +29,27 @@ export function readArguments(c: CommandContext, command: string): ReadArguments
     reply.error(error);
     return null;
   };
-  let countMax = 0, blockMs = -1, isAcknowledged = false, groupIndex = 0;
+  let countMax = 0, blockMs = -1, claimIdleMs = -1, isAcknowledged = false, groupIndex = 0;
   for (let i = 1; i < argCount; i++) {
     const more = argCount - 1 - i;
     if (c.argIs(i, "BLOCK") && more > 0) {
-      if (isInScript(c)) return fail(errors.blockInScript(c.argText(0)));
-      blockMs = c.argInteger(++i);
+      blockMs = argPosition(c, ++i);
       if (blockMs !== blockMs) return fail(errors.BLOCK_NO_INTEGER);
       if (blockMs < 0) return fail(TIMEOUT_NEGATIVE);
+    } else if (c.argIs(i, "CLAIM") && more > 0) {
+      if (!hasGroup) return fail(errors.CLAIM_OF_XREAD);
+      claimIdleMs = argPosition(c, ++i);
+      if (claimIdleMs !== claimIdleMs) return fail(errors.CLAIM_NO_INTEGER);
+      if (claimIdleMs < 0) return fail(errors.CLAIM_NEGATIVE);
     } else if (c.argIs(i, "COUNT") && more > 0) {
       countMax = argPosition(c, ++i);
       if (countMax !== countMax) return c.failNotInteger(), null;
     } else if (c.argIs(i, "STREAMS") && more > 0) {
-      if (more % 2 !== 0) return fail(errors.UNBALANCED);
+      if (more % 2 !== 0) return fail(errors.unbalanced(command));
       if (hasGroup && groupIndex === 0) return fail(errors.NO_GROUP_OPTION);
       const streams = more / 2, firstKey = i + 1;
       countMax = countMax <= 0 ? Infinity : countMax;
-      return { countMax, blockMs, isAcknowledged, groupIndex, firstKey, streams };
+      return { countMax, blockMs, claimIdleMs, isAcknowledged, groupIndex, firstKey, streams };
     } else if (c.argIs(i, "GROUP") && more >= 2) {
       if (!hasGroup) return fail(errors.GROUP_OF_XREAD);
       groupIndex = i + 1;
@@ -54,11 +60,6 @@ export function readArguments(c: CommandContext, command: string): ReadArguments
     } else return fail(SYNTAX);
   }
   return fail(SYNTAX);
-}
-
-/** A command of EXEC may have the option, and does not wait. */
-function isInScript({ isInTransaction, session }: CommandContext): boolean {
-  return isInTransaction && session.transaction?.isOpen !== true;
 }
 
 /** Replies with the head of so many streams: a map, or in RESP2 an array with a pair for each. */
@@ -73,6 +74,6 @@ export function replyStreamKey(c: CommandContext, keyIndex: number): void {
   c.reply.bulk(c.bytes, c.argStart(keyIndex), c.argEnd(keyIndex));
 }
 
-function hasMaps({ session }: CommandContext): boolean {
-  return session.protocolVersion === 3 || session.speaksJson;
+function hasMaps({ session, reply }: CommandContext): boolean {
+  return reply.isResp3 ?? (session.protocolVersion === 3 || session.speaksJson);
 }

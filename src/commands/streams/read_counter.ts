@@ -7,6 +7,7 @@ import { type Group, type Stream, UNKNOWN_READ } from "../../store/store.ts";
 
 export class ReadCounter {
   entriesRead: number;
+  #lastRead: StreamId;
   readonly #length: number;
   readonly #added: number;
   readonly #last = new StreamId();
@@ -15,6 +16,7 @@ export class ReadCounter {
 
   constructor(stream: Stream, readonly group: Group) {
     this.entriesRead = group.entriesRead;
+    this.#lastRead = group.lastId;
     this.#length = stream.length;
     this.#added = stream.entriesAdded;
     stream.readLastId(this.#last);
@@ -27,21 +29,31 @@ export class ReadCounter {
     return this.#length > 0 && !this.#deleted.isZero && id.compare(this.#deleted) <= 0;
   }
 
-  /** The group has read this entry, which comes after all that it had. */
-  pass(id: StreamId): void {
-    if (this.entriesRead !== UNKNOWN_READ && !this.#isFragmented(id)) this.entriesRead++;
-    else if (this.#added > 0) this.entriesRead = this.#estimate(id);
+  /** Whether entries that the group has not read may have been trimmed. */
+  #isBehindFirst(id: StreamId): boolean {
+    return id.compare(this.#first) < 0;
   }
 
-  /** Entries that it has not read, −1: that cannot be told. */
-  get lag(): number {
+  /** The group has read this entry, which comes after all that it had. */
+  pass(id: StreamId): void {
+    const before = this.#lastRead;
+    const isExact = this.entriesRead !== UNKNOWN_READ && !this.#isBehindFirst(before) &&
+      !this.#isFragmented(before);
+    if (isExact) this.entriesRead++;
+    else if (this.#added > 0) this.entriesRead = this.#estimate(id);
+    this.#lastRead = id;
+  }
+
+  /** The number of entries that it has not read, or null if that is unknown. */
+  get lag(): number | null {
     const { group: { lastId } } = this;
-    if (this.#added === 0) return 0;
+    if (this.#added === 0 || this.#length === 0) return 0;
+    if (this.#isBehindFirst(lastId) && this.#isBehindFirst(this.#deleted)) return this.#length;
     if (this.entriesRead !== UNKNOWN_READ && !this.#isFragmented(lastId)) {
       return this.#added - this.entriesRead;
     }
     const read = this.#estimate(lastId);
-    return read === UNKNOWN_READ ? -1 : this.#added - read;
+    return read === UNKNOWN_READ ? null : this.#added - read;
   }
 
   /** How many entries were ever added up to an ID. */

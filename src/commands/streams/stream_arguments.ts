@@ -71,6 +71,18 @@ export interface Trimming {
   readonly isAbout: boolean;
   /** Entries that go at most, 0: any number. */
   readonly limit: number;
+  readonly policy: ReferencePolicy;
+}
+
+/**
+ * What deleting an entry does about consumer groups: it stays pending, it is also removed from their pending entries, or
+ * it is deleted only if all have acknowledged it.
+ */
+export type ReferencePolicy = typeof REFERENCE_POLICIES[number];
+const REFERENCE_POLICIES = ["KEEPREF", "DELREF", "ACKED"] as const;
+
+export function referencePolicy(c: CommandContext, index: number): ReferencePolicy | null {
+  return REFERENCE_POLICIES.find((policy) => c.argIs(index, policy)) ?? null;
 }
 
 /** Of trimming that is about right, if no LIMIT is given. */
@@ -85,6 +97,8 @@ export interface AddArguments {
   readonly id: StreamId;
   /** What `readStreamId()` gave; 0: any ID. */
   readonly idKind: number;
+  /** The argument after IDMP or IDMPAUTO, or 0. */
+  readonly producerIndex: number;
 }
 
 /** What nearly every XADD says. */
@@ -94,6 +108,7 @@ const ANY_ID: AddArguments = {
   idIndex: 2,
   id: new StreamId(),
   idKind: 0,
+  producerIndex: 0,
 };
 
 /** Reads the options of XADD up to its ID, or all arguments of XTRIM; null: the error is the reply. */
@@ -106,7 +121,7 @@ export function readTrimming(c: CommandContext, isAdding: boolean): AddArguments
     return null;
   };
   let maxLength = -1, hasStrategy = false, isAbout = false, limit = -1, makesNone = false;
-  let i = 2, idKind = 0;
+  let i = 2, idKind = 0, producerIndex = 0, policy: ReferencePolicy | null = null;
   for (; i < argCount; i++) {
     const more = argCount - 1 - i;
     if (isAdding && isSign(c, i, "*")) break;
@@ -129,19 +144,33 @@ export function readTrimming(c: CommandContext, isAdding: boolean): AddArguments
       if (limit !== limit) return c.failNotInteger(), null;
       if (limit < 0) return fail(errors.LIMIT_NEGATIVE);
     } else if (isAdding && c.argIs(i, "NOMKSTREAM")) makesNone = true;
-    else if (isAdding) {
+    else if (policy === null && referencePolicy(c, i) !== null) policy = referencePolicy(c, i);
+    else if (isAdding && (c.argIs(i, "IDMPAUTO") && more >= 1 || c.argIs(i, "IDMP") && more >= 2)) {
+      const hasMessage = c.argIs(i, "IDMP");
+      if (producerIndex !== 0) return fail(errors.IDMP_TWICE);
+      producerIndex = ++i;
+      if (c.argLength(i) === 0) {
+        return fail(errors.emptyName(hasMessage ? "IDMP" : "IDMPAUTO", "producer"));
+      }
+      if (hasMessage && c.argLength(++i) === 0) return fail(errors.emptyName("IDMP", "idempotent"));
+    } else if (isAdding) {
       idKind = readStreamId(id, c.bytes, c.argStart(i), c.argEnd(i));
       if (idKind === 0) return fail(errors.BAD_ID);
+      if (producerIndex !== 0) return fail(errors.IDMP_WITH_ID);
       break;
     } else return fail(SYNTAX);
   }
   if (limit > 0 && !hasStrategy) return fail(errors.LIMIT_ALONE);
   if (!isAdding && !hasStrategy) return fail(errors.NO_STRATEGY);
   if (limit >= 0 && !isAbout) return fail(errors.LIMIT_EXACT);
-  const trimming = !hasStrategy
-    ? null
-    : { maxLength, minId, isAbout, limit: isAbout ? limit < 0 ? LIMIT_USUAL : limit : 0 };
-  return { trimming, makesNone, idIndex: i, id, idKind };
+  const trimming = !hasStrategy ? null : {
+    maxLength,
+    minId,
+    isAbout,
+    limit: isAbout ? limit < 0 ? LIMIT_USUAL : limit : 0,
+    policy: policy ?? "KEEPREF",
+  };
+  return { trimming, makesNone, idIndex: i, id, idKind, producerIndex };
 }
 
 /** For `names` in the definition of a command that stores the name. */

@@ -1,12 +1,21 @@
 // XINFO: what is known of a stream, of its groups, and of their consumers.
 import { StreamId } from "../../bytes/stream_id.ts";
 import { toWallMs } from "../../clock.ts";
-import { type Consumer, type Group, UNKNOWN_READ } from "../../store/store.ts";
+import {
+  type Consumer,
+  type Group,
+  NEVER_ACTIVE,
+  NO_CONSUMER,
+  UNKNOWN_READ,
+} from "../../store/store.ts";
 import { type Command, defineCommand, defineContainer, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { NO_SUCH_KEY, wrongSubcommand } from "../../protocol/error_replies.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 import { replyEntry, replyId } from "../../keyspace/entry_content.ts";
+import { latin1 } from "../../bytes/latin1.ts";
+import { replyDeliveries } from "./consumers.ts";
+import { effectiveState, liveRecords } from "./deduplication.ts";
 import { consumerNames } from "./pending_commands.ts";
 import { ReadCounter } from "./read_counter.ts";
 import * as errors from "./stream_errors.ts";
@@ -39,13 +48,14 @@ function info(c: CommandContext): void {
     if (countMax < 0) countMax = COUNT_USUAL;
     else if (countMax === 0) countMax = Infinity;
   }
-  reply.map(isFull ? 9 : 10);
+  reply.map(isFull ? 15 : 16);
   replyHead(c);
   if (isFull) replyFull(c, countMax);
   else replyEnds(c);
 }
 
-function replyHead({ reply, stream: { stream } }: CommandContext): void {
+function replyHead(c: CommandContext): void {
+  const { reply, stream: { stream } } = c;
   const id = new StreamId(), { length } = stream, nodes = Math.ceil(length / NODE_ENTRIES);
   const number = (name: string, value: number) => {
     reply.bulkText(name);
@@ -63,6 +73,13 @@ function replyHead({ reply, stream: { stream } }: CommandContext): void {
   text("max-deleted-entry-id", stream.readMaxDeletedId(id).text);
   number("entries-added", stream.entriesAdded);
   text("recorded-first-entry-id", (length > 0 && stream.seek(FIRST) ? stream.id : FIRST).text);
+  const { durationS, recordsMax, added, duplicates } = effectiveState(c), records = liveRecords(c);
+  number("idmp-duration", durationS);
+  number("idmp-maxsize", recordsMax);
+  number("pids-tracked", new Set(records.map(({ producer }) => latin1(producer))).size);
+  number("iids-tracked", records.length);
+  number("iids-added", added);
+  number("iids-duplicates", duplicates);
 }
 
 function replyEnds({ reply, stream: { stream } }: CommandContext): void {
@@ -83,11 +100,13 @@ function replyFull(c: CommandContext, countMax: number): void {
   reply.bulkText("groups");
   reply.array(groups.length);
   for (const group of groups) {
-    reply.map(7);
+    reply.map(8);
     replyName(c, group);
     replyProgress(c, group);
     reply.bulkText("pel-count");
     reply.integer(stream.groups.pendingCount(group.number));
+    reply.bulkText("nacked-count");
+    reply.integer(stream.groups.pending(group.number, 0, { untilMs: -Infinity }).length);
     replyPending(c, group, countMax);
     replyConsumers(c, group, countMax);
   }
@@ -108,7 +127,7 @@ function replyProgress({ reply, stream: { stream } }: CommandContext, group: Gro
   else reply.integer(entriesRead);
   const { lag } = new ReadCounter(stream, group);
   reply.bulkText("lag");
-  if (lag < 0) reply.nil();
+  if (lag === null) reply.nil();
   else reply.integer(lag);
 }
 
@@ -122,8 +141,8 @@ function replyPending(c: CommandContext, { number }: Group, countMax: number): v
     reply.array(4);
     replyId(reply, pending.id);
     reply.bulk(name, 0, name.length);
-    reply.integer(toWallMs(pending.deliveredAtMs));
-    reply.integer(pending.deliveries);
+    reply.integer(pending.consumer === NO_CONSUMER ? 0 : toWallMs(pending.deliveredAtMs));
+    replyDeliveries(reply, pending.deliveries);
   }
 }
 
@@ -132,12 +151,14 @@ function replyConsumers(c: CommandContext, group: Group, countMax: number): void
   reply.bulkText("consumers");
   reply.array(consumers.length);
   for (const consumer of consumers) {
-    const { number, seenAtMs } = consumer;
+    const { number, seenAtMs, activeAtMs } = consumer;
     const found = groups.pending(group.number, number, { countMax });
-    reply.map(4);
+    reply.map(5);
     replyName(c, consumer);
     reply.bulkText("seen-time");
     reply.integer(toWallMs(seenAtMs));
+    reply.bulkText("active-time");
+    reply.integer(activeAtMs === NEVER_ACTIVE ? -1 : toWallMs(activeAtMs));
     reply.bulkText("pel-count");
     reply.integer(groups.pendingCount(number));
     reply.bulkText("pending");
@@ -146,7 +167,7 @@ function replyConsumers(c: CommandContext, group: Group, countMax: number): void
       reply.array(3);
       replyId(reply, id);
       reply.integer(toWallMs(deliveredAtMs));
-      reply.integer(deliveries);
+      replyDeliveries(reply, deliveries);
     }
   }
 }
@@ -175,13 +196,15 @@ function consumersInfo(c: CommandContext): void {
   const consumers = groups.consumers(group.number);
   reply.array(consumers.length);
   for (const consumer of consumers) {
-    const { number, seenAtMs } = consumer;
-    reply.map(3);
+    const { number, seenAtMs, activeAtMs } = consumer;
+    reply.map(4);
     replyName(c, consumer);
     reply.bulkText("pending");
     reply.integer(groups.pendingCount(number));
     reply.bulkText("idle");
     reply.integer(Math.max(0, nowMs - seenAtMs));
+    reply.bulkText("inactive");
+    reply.integer(activeAtMs === NEVER_ACTIVE ? -1 : Math.max(0, nowMs - activeAtMs));
   }
 }
 
@@ -196,7 +219,7 @@ const INFO_SUBCOMMANDS: readonly Command[] = [
     since: "5.0.0",
     complexity: "O(1)",
     tips: "nondeterministic_output",
-    summary: "Get what is known of the consumers of a group",
+    summary: "List the consumers of a group",
     run: consumersInfo,
   }),
   defineCommand({
@@ -208,7 +231,7 @@ const INFO_SUBCOMMANDS: readonly Command[] = [
     group: "stream",
     since: "5.0.0",
     complexity: "O(1)",
-    summary: "Get what is known of the consumer groups of a stream",
+    summary: "List the consumer groups of a stream",
     run: groupsInfo,
   }),
   defineCommand({
@@ -221,7 +244,7 @@ const INFO_SUBCOMMANDS: readonly Command[] = [
     group: "stream",
     since: "5.0.0",
     complexity: "O(1)",
-    summary: "Get what is known of a stream",
+    summary: "Return information about a stream",
     run: info,
   }),
 ];
@@ -234,6 +257,6 @@ export const INFO_COMMANDS: readonly Command[] = [
     group: "stream",
     since: "5.0.0",
     complexity: "Depends on subcommand.",
-    summary: "Commands about what is known of streams",
+    summary: "Stream introspection commands",
   }, INFO_SUBCOMMANDS),
 ];

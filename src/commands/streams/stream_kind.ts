@@ -2,13 +2,14 @@
 import { StreamId } from "../../bytes/stream_id.ts";
 import { fromWallMs, toWallMs } from "../../clock.ts";
 import { RDB_VERSION, sealed } from "../../rdb/payload.ts";
-import { RestoredStream, type StreamEntry, writeStream } from "../../rdb/stream.ts";
+import { RELEASED, RestoredStream, type StreamEntry, writeStream } from "../../rdb/stream.ts";
 import { RdbWriter } from "../../rdb/writer.ts";
-import type { Stream } from "../../store/store.ts";
+import { NEVER_ACTIVE, NO_CONSUMER, type Stream } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
 import type { ValueKind } from "../value_kind.ts";
 import { ContentReader } from "../../keyspace/entry_content.ts";
 import { ROW_LOG_BYTES } from "../../keyspace/stream_access.ts";
+import { dumpProducers, restoreProducers } from "./deduplication.ts";
 
 const START = new StreamId();
 
@@ -31,11 +32,10 @@ function dump(c: CommandContext): Uint8Array | undefined {
   access.openFound();
   if (!c.mayWalk(Infinity)) return undefined;
   const writer = new RdbWriter();
-  writeStream(writer, recordOf(access.stream));
-  return sealed(writer, RDB_VERSION);
+  return sealed(writer, writeStream(writer, recordOf(c, access.stream)) || RDB_VERSION);
 }
 
-function recordOf(stream: Stream): RestoredStream {
+function recordOf(c: CommandContext, stream: Stream): RestoredStream {
   const entries: StreamEntry[] = [], reader = new ContentReader();
   for (let is = stream.length > 0 && stream.seek(START); is; is = stream.next()) {
     const strings: Uint8Array[] = [], id = stream.id.clone();
@@ -52,15 +52,26 @@ function recordOf(stream: Stream): RestoredStream {
     const places = new Map(consumers.map(({ number }, place) => [number, place]));
     const pending = stream.groups.pending(group.number).map((each) => ({
       ...each,
-      consumer: places.get(each.consumer)!,
+      consumer: places.get(each.consumer) ?? RELEASED,
       deliveredAtMs: toWallMs(each.deliveredAtMs),
     }));
-    const seen = consumers.map(({ name, seenAtMs }) => ({ name, seenAtMs: toWallMs(seenAtMs) }));
+    const seen = consumers.map(({ name, seenAtMs, activeAtMs }) => ({
+      name,
+      seenAtMs: toWallMs(seenAtMs),
+      activeAtMs: activeAtMs === NEVER_ACTIVE ? -1 : toWallMs(activeAtMs),
+    }));
     return { ...group, consumers: seen, pending };
   });
   const lastId = stream.readLastId(new StreamId());
   const deletedId = stream.readMaxDeletedId(new StreamId());
-  return new RestoredStream(entries, lastId, deletedId, stream.entriesAdded, groups);
+  return new RestoredStream(
+    entries,
+    lastId,
+    deletedId,
+    stream.entriesAdded,
+    groups,
+    dumpProducers(c),
+  );
 }
 
 /** False: there is no memory, or no log space: return without reply. */
@@ -72,7 +83,10 @@ function restore(c: CommandContext, value: RestoredStream, expiresAtMs: number):
     rows++;
   }
   for (const { consumers, pending } of value.groups) rows += 1 + consumers.length + pending.length;
-  bytes += rows * ROW_LOG_BYTES;
+  for (const { producer, message } of value.producers?.records ?? []) {
+    bytes += producer.length + message.length + ROW_LOG_BYTES;
+  }
+  bytes += (rows + 1) * ROW_LOG_BYTES;
   if (!c.hasLogSpace(bytes) || !access.make(1, expiresAtMs)) return false;
   for (const { id, strings } of value.entries) {
     content.begin(strings.length, strings.reduce((sum, { length }) => sum + length, 0));
@@ -85,21 +99,25 @@ function restore(c: CommandContext, value: RestoredStream, expiresAtMs: number):
   for (const { name, lastId, entriesRead, consumers, pending } of value.groups) {
     const number = stream.takeNumber(), numbers = consumers.map(() => stream.takeNumber());
     const isStored = stream.groups.put({ number, name, lastId, entriesRead }) &&
-      consumers.every(({ name, seenAtMs }, i) =>
+      consumers.every(({ name, seenAtMs, activeAtMs }, i) =>
         stream.groups.putConsumer(number, {
           number: numbers[i],
           name,
           seenAtMs: fromWallMs(seenAtMs),
+          activeAtMs: activeAtMs < 0 ? NEVER_ACTIVE : fromWallMs(activeAtMs),
         })
       ) &&
       pending.every((each) =>
         stream.groups.putPending(number, {
           ...each,
-          consumer: numbers[each.consumer],
+          consumer: numbers[each.consumer] ?? NO_CONSUMER,
           deliveredAtMs: fromWallMs(each.deliveredAtMs),
         })
       );
     if (!isStored) return access.wantMemory(bytes);
+  }
+  if (value.producers !== null && !restoreProducers(c, value.producers)) {
+    return access.wantMemory(bytes);
   }
   access.end(1);
   return true;

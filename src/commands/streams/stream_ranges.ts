@@ -85,7 +85,7 @@ export const STREAM_RANGE_COMMANDS: readonly Command[] = [
     group: "stream",
     since: "5.0.0",
     complexity: "O(N) for N entries that are returned",
-    summary: "Get the entries between two IDs of a stream",
+    summary: "Return the entries in an ID range",
     run: rangeCommand(false),
   }),
   defineCommand({
@@ -98,7 +98,7 @@ export const STREAM_RANGE_COMMANDS: readonly Command[] = [
     group: "stream",
     since: "5.0.0",
     complexity: "O(N) for N entries that are returned",
-    summary: "Get the entries between two IDs of a stream, the last one first",
+    summary: "Return the entries in an ID range, newest first",
     run: rangeCommand(true),
   }),
 ];

@@ -26,6 +26,8 @@ function seenIds(c: CommandContext, { firstKey, streams }: ReadArguments): Strea
     if (found < 0) return null;
     if (isSign(c, at, "$")) {
       if (found !== 0) access.stream.readLastId(id);
+    } else if (isSign(c, at, "+")) {
+      if (found !== 0 && access.stream.seekLast(LAST)) id.copy(access.stream.id).decrement();
     } else if (isSign(c, at, ">")) {
       c.reply.error(errors.NEW_WITHOUT_GROUP);
       return null;
@@ -119,7 +121,7 @@ export const STREAM_READ_COMMANDS: readonly Command[] = [
     since: "5.0.0",
     complexity: "O(N) for N entries that are returned",
     example: "BLOCK 1000 STREAMS <stream> <stream> 0 0",
-    summary: "Get entries of streams that come after the ones seen last, or wait for some",
+    summary: "Read new entries from streams, optionally blocking",
     run: xread,
     hasReply: hasEntries,
   }),

@@ -1,4 +1,4 @@
-// Commands that add, count and remove entries of streams; they know no lock and no protocol.
+// XADD, XTRIM, XLEN and XSETID.
 import { ANY_SEQ, StreamId } from "../../bytes/stream_id.ts";
 import { toWallMs } from "../../clock.ts";
 import { PLAIN_VALUE_BYTES_MAX } from "../../store/store.ts";
@@ -7,9 +7,17 @@ import type { CommandContext } from "../context/context.ts";
 import { NO_SUCH_KEY, SYNTAX, wrongArity } from "../../protocol/error_replies.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 import { replyId } from "../../keyspace/entry_content.ts";
-import { type AddArguments, readId, readIds, readTrimming } from "./stream_arguments.ts";
+import { type AddArguments, readId, readTrimming } from "./stream_arguments.ts";
 import * as errors from "./stream_errors.ts";
-import { trim } from "./trimming.ts";
+import {
+  countDuplicate,
+  findMessage,
+  type MessageName,
+  readMessageName,
+  recordLogBytes,
+  recordMessage,
+} from "./deduplication.ts";
+import { hasLogSpaceFor, planTrim, trim } from "./trimming.ts";
 
 /** Of the entry that is added, and of the last one of its stream. */
 const next = new StreamId();
@@ -37,11 +45,15 @@ function findNext(c: CommandContext, { id, idKind }: AddArguments): boolean {
   return false;
 }
 
-/** XADD key [NOMKSTREAM] [MAXLEN | MINID [= | ~] threshold [LIMIT count]] * | id field value [field value ...] */
+/**
+ * XADD key [NOMKSTREAM] [KEEPREF | DELREF | ACKED] [IDMPAUTO producer | IDMP producer message]
+ * [MAXLEN | MINID [= | ~] threshold [LIMIT count]] * | id field value [field value ...]
+ */
 function xadd(c: CommandContext): void {
   const given = readTrimming(c, true), { stream: access, reply, argCount } = c;
   if (given === null) return;
-  const { trimming, makesNone, idIndex, id, idKind } = given, firstField = idIndex + 1;
+  const { trimming, makesNone, idIndex, id, idKind, producerIndex } = given,
+    firstField = idIndex + 1;
   if (argCount - firstField < 2 || (argCount - firstField) % 2 === 1) {
     return reply.error(wrongArity("xadd"));
   }
@@ -49,19 +61,31 @@ function xadd(c: CommandContext): void {
   const found = access.findForChange(1), { stream, content } = access;
   if (found < 0) return;
   if (found === 0 && makesNone) return reply.nil();
+  let name: MessageName | null = null;
+  if (producerIndex !== 0) {
+    name = readMessageName(c, producerIndex, c.argIs(producerIndex - 1, "IDMP") ? 0 : firstField);
+    if (name === null || found !== 0 && repliedDuplicate(c, name)) return;
+  }
   if (found === 0) last.setMin();
   else stream.readLastId(last);
   if (last.compare(LAST) === 0) return reply.error(errors.IDS_EXHAUSTED);
   if (!findNext(c, given)) return;
   content.takeArguments(c, firstField);
-  const { bytes, end, words } = content;
-  // Long arguments are stored elsewhere by other commands, which reserve less for them.
-  if (end > PLAIN_VALUE_BYTES_MAX && !c.hasLogSpace(end)) return;
+  const { bytes, end, words } = content,
+    logBytes = name === null ? end : end + recordLogBytes(name);
+  // The engine reserves WAL space only for short arguments.
+  if ((end > PLAIN_VALUE_BYTES_MAX || name !== null) && !c.hasLogSpace(logBytes)) return;
   if (found === 0 && !access.make(1)) return;
   if (!stream.add(next, bytes, end, words)) return void access.wantMemory(end);
+  const plan = trimming === null ? null : planTrim(stream, trimming, stream.entriesAdded + 1);
+  if (plan !== null && !hasLogSpaceFor(c, plan, logBytes)) return void stream.remove(next, next);
+  if (name !== null && !recordMessage(c, name, next)) {
+    stream.remove(next, next);
+    return void access.wantMemory(logBytes);
+  }
   stream.setLastId(next);
   stream.entriesAdded++;
-  const isTrimmed = trimming !== null && trim(access, trimming) > 0;
+  const isTrimmed = plan !== null && trim(c, plan) > 0;
   access.noteEntry(next);
   access.end(1);
   replyId(reply, next);
@@ -69,14 +93,28 @@ function xadd(c: CommandContext): void {
   if (isTrimmed) c.notify("xtrim", 1);
 }
 
+/** If the message was added before, replies with its ID and returns true. */
+function repliedDuplicate(c: CommandContext, name: MessageName): boolean {
+  const record = findMessage(c, name);
+  if (record === null) return false;
+  if (!c.hasLogSpace(recordLogBytes(name))) return true;
+  countDuplicate(c);
+  c.stream.end(1);
+  replyId(c.reply, record.id);
+  return true;
+}
+
 const LAST = new StreamId().setMax();
 
-/** XTRIM key MAXLEN | MINID [= | ~] threshold [LIMIT count] */
+/** XTRIM key MAXLEN | MINID [= | ~] threshold [LIMIT count] [KEEPREF | DELREF | ACKED] */
 function xtrim(c: CommandContext): void {
   const given = readTrimming(c, false), { stream: access, reply } = c;
   const found = given === null ? -1 : access.findForChange(1);
   if (found < 0) return;
-  const removed = found === 0 ? 0 : trim(access, given!.trimming!);
+  const { stream } = access;
+  const plan = found === 0 ? null : planTrim(stream, given!.trimming!, stream.entriesAdded);
+  if (plan !== null && !hasLogSpaceFor(c, plan, 0)) return;
+  const removed = plan === null ? 0 : trim(c, plan);
   if (removed > 0) {
     access.end(1);
     c.notify("xtrim", 1);
@@ -88,30 +126,6 @@ function xtrim(c: CommandContext): void {
 function xlen(c: CommandContext): void {
   const found = c.stream.find(1);
   if (found >= 0) c.reply.integer(found === 0 ? 0 : c.stream.stream.length);
-}
-
-/** XDEL key id [id ...] */
-function xdel(c: CommandContext): void {
-  const { stream: access, reply } = c, { stream } = access, found = access.findForChange(1);
-  if (found < 0) return;
-  if (found === 0) return reply.integer(0);
-  const ids = readIds(c, 2);
-  if (ids === null) return;
-  const greatest = stream.readMaxDeletedId(new StreamId());
-  let removed = 0;
-  for (const id of ids) {
-    if (stream.remove(id, id) === 0) continue;
-    removed++;
-    if (id.compare(greatest) > 0) greatest.copy(id);
-    access.noteRemoved(id.text);
-  }
-  if (removed > 0) {
-    stream.setMaxDeletedId(greatest);
-    access.noteHead();
-    access.end(1);
-    c.notify("xdel", 1);
-  }
-  reply.integer(removed);
 }
 
 /** XSETID key last-id [ENTRIESADDED entries-added] [MAXDELETEDID max-deleted-id] */
@@ -134,6 +148,9 @@ function xsetid(c: CommandContext): void {
   const found = access.findForChange(1);
   if (found < 0) return;
   if (found === 0) return reply.error(NO_SUCH_KEY);
+  if (id.compare(stream.readMaxDeletedId(new StreamId())) < 0) {
+    return reply.error(errors.SETID_BELOW_CURRENT);
+  }
   if (stream.seekLast(LAST)) {
     if (id.compare(stream.id) < 0) return reply.error(errors.SETID_TOO_SMALL);
     if (added !== -1 && stream.length > added) return reply.error(errors.ADDED_TOO_SMALL);
@@ -150,7 +167,9 @@ function xsetid(c: CommandContext): void {
 export const STREAM_COMMANDS: readonly Command[] = [
   defineCommand({
     name: "xadd",
-    syntax: "key [NOMKSTREAM]@6.2.0 [trim(strategy(MAXLEN | MINID@6.2.0) [operator('='/equal " +
+    syntax: "key [NOMKSTREAM]@6.2.0 [condition(KEEPREF | DELREF | ACKED)] " +
+      "[idmp(IDMPAUTO=pid | IDMP=idmp(pid iid))]@8.6.0 " +
+      "[trim(strategy(MAXLEN | MINID@6.2.0) [operator('='/equal " +
       "| '~'/approximately)] threshold [LIMIT=count:integer]@6.2.0)] id_or_auto('*'/auto_id | " +
       "id) field_value(field value)...",
     arity: -5,
@@ -161,21 +180,8 @@ export const STREAM_COMMANDS: readonly Command[] = [
     since: "5.0.0",
     complexity: "O(1), and O(N) for N entries that are trimmed",
     tips: "nondeterministic_output",
-    summary: "Add an entry behind the last one of a stream",
+    summary: "Append an entry to a stream",
     run: xadd,
-  }),
-  defineCommand({
-    name: "xdel",
-    syntax: "key id...",
-    arity: -3,
-    keys: [keyAt(1, "RW delete")],
-    kind: CHANGE,
-    flags: ["fast", "small_effects"],
-    group: "stream",
-    since: "5.0.0",
-    complexity: "O(1) for each",
-    summary: "Remove entries from a stream",
-    run: xdel,
   }),
   defineCommand({
     name: "xlen",
@@ -187,7 +193,7 @@ export const STREAM_COMMANDS: readonly Command[] = [
     group: "stream",
     since: "5.0.0",
     complexity: "O(1)",
-    summary: "Get the number of entries of a stream",
+    summary: "Return the number of entries in a stream",
     run: xlen,
   }),
   defineCommand({
@@ -208,7 +214,8 @@ export const STREAM_COMMANDS: readonly Command[] = [
   defineCommand({
     name: "xtrim",
     syntax: "key trim(strategy(MAXLEN | MINID@6.2.0) [operator('='/equal | " +
-      "'~'/approximately)] threshold [LIMIT=count:integer]@6.2.0)",
+      "'~'/approximately)] threshold [LIMIT=count:integer]@6.2.0 " +
+      "[condition(KEEPREF | DELREF | ACKED)])",
     arity: -4,
     keys: [keyAt(1, "RW delete")],
     kind: CHANGE,
@@ -217,7 +224,7 @@ export const STREAM_COMMANDS: readonly Command[] = [
     since: "5.0.0",
     complexity: "O(N) for N entries that are removed",
     tips: "nondeterministic_output",
-    summary: "Remove the first entries of a stream",
+    summary: "Remove the oldest entries of a stream",
     run: xtrim,
   }),
 ];

@@ -1,25 +1,103 @@
-// Removes the first entries of a stream, as XADD and XTRIM ask for it.
+// Removes the oldest entries of a stream, for XADD and XTRIM.
 import { StreamId } from "../../bytes/stream_id.ts";
-import type { Stream } from "../../store/store.ts";
-import type { StreamAccess } from "../../keyspace/stream_access.ts";
+import { ROW_LOG_BYTES } from "../../keyspace/stream_access.ts";
+import type { Group, Stream } from "../../store/store.ts";
+import type { CommandContext } from "../context/context.ts";
+import { acknowledge } from "./entry_deletion.ts";
 import type { Trimming } from "./stream_arguments.ts";
 
-/** Where trimming may be about right, so many entries go together, or as many as come to so many bytes: as in Redis. */
-const GROUP_ENTRIES = 100;
-const GROUP_BYTES = 4_096;
+/** Approximate trimming removes whole nodes, which in Redis have at most this many entries and bytes. */
+const NODE_ENTRIES = 100;
+const NODE_BYTES = 4_096;
 const START = new StreamId();
 
-/** Gives how many have gone. The caller ends the change. */
-export function trim(access: StreamAccess, trimming: Trimming): number {
-  const { stream } = access, count = countToTrim(stream, trimming);
-  if (count <= 0 || !stream.seekPlace(count - 1)) return 0;
-  const last = stream.id.clone();
-  access.noteRemoved(START.text, last.text);
-  return stream.remove(START, last, count);
+/** Consecutive entries. */
+interface Run {
+  readonly first: StreamId;
+  last: StreamId;
+  count: number;
 }
 
-function countToTrim(stream: Stream, { maxLength, minId, isAbout, limit }: Trimming): number {
-  const { length } = stream;
+/** What trimming will remove. It is planned first, because its WAL size must be known before anything changes. */
+export interface TrimPlan {
+  readonly runs: readonly Run[];
+  readonly references: readonly { readonly group: Group; readonly id: StreamId }[];
+}
+
+/** Returns null if nothing is to be removed. `entriesAdded` includes an entry that XADD is adding. */
+export function planTrim(
+  stream: Stream,
+  trimming: Trimming,
+  entriesAdded: number,
+): TrimPlan | null {
+  const count = countToTrim(stream, trimming, entriesAdded), { policy } = trimming;
+  if (count <= 0) return null;
+  const groups = policy === "KEEPREF" ? [] : stream.groups.all();
+  if (policy === "ACKED" && groups.length > 0) {
+    return { runs: acknowledgedRuns(stream, groups, trimming, count), references: [] };
+  }
+  if (!stream.seekPlace(count - 1)) return null;
+  const last = stream.id.clone();
+  const references = groups.flatMap((group) =>
+    stream.groups.pending(group.number, 0, { last }).filter(({ id }) => stream.has(id))
+      .map(({ id }) => ({ group, id }))
+  );
+  return { runs: [{ first: START, last, count }], references };
+}
+
+/** Up to `countMax` of the oldest entries that every group has read and acknowledged. */
+function acknowledgedRuns(
+  stream: Stream,
+  groups: readonly Group[],
+  { maxLength, minId }: Trimming,
+  countMax: number,
+): Run[] {
+  const last = groups.map(({ lastId }) => lastId).reduce((a, b) => a.compare(b) < 0 ? a : b);
+  const pending = new Set(
+    groups.flatMap(({ number }) =>
+      stream.groups.pending(number, 0, { last }).map(({ id }) => id.text)
+    ),
+  );
+  const runs: Run[] = [];
+  let run: Run | null = null;
+  for (let is = stream.seek(START), left = countMax; is && left > 0; is = stream.next()) {
+    const id = stream.id.clone();
+    if (id.compare(last) > 0 || maxLength < 0 && id.compare(minId) >= 0) break;
+    if (pending.has(id.text)) {
+      run = null;
+      continue;
+    }
+    if (run === null) runs.push(run = { first: id, last: id, count: 0 });
+    run.last = id;
+    run.count++;
+    left--;
+  }
+  return runs;
+}
+
+/** Checks for WAL space for the plan and `otherBytes`. The engine has reserved enough for a single run. */
+export function hasLogSpaceFor(
+  c: CommandContext,
+  { runs, references }: TrimPlan,
+  otherBytes: number,
+): boolean {
+  const rows = runs.length + references.length;
+  return rows <= 1 || c.hasLogSpace(otherBytes + ROW_LOG_BYTES * (rows + 1));
+}
+
+/** Returns the number of removed entries. The caller ends the change. */
+export function trim(c: CommandContext, { runs, references }: TrimPlan): number {
+  let removed = 0;
+  for (const { group, id } of references) acknowledge(c, group, id);
+  for (const { first, last, count } of runs) {
+    c.stream.noteRemoved(first.text, last.text);
+    removed += c.stream.stream.remove(first, last, count);
+  }
+  return removed;
+}
+
+function countToTrim(stream: Stream, trimming: Trimming, entriesAdded: number): number {
+  const { length } = stream, { maxLength, minId, isAbout, limit, policy } = trimming;
   if (length === 0) return 0;
   let count = length - maxLength;
   if (maxLength < 0) {
@@ -30,8 +108,11 @@ function countToTrim(stream: Stream, { maxLength, minId, isAbout, limit }: Trimm
   const most = limit === 0 ? count : Math.min(count, limit);
   if (most >= length) return length;
   if (!stream.seek(START)) return 0;
-  const group = Math.max(1, Math.min(GROUP_ENTRIES, Math.floor(GROUP_BYTES / stream.pieceBytes)));
-  // Groups begin where they did when they were added, whatever has gone since.
-  const before = stream.entriesAdded - length;
-  return Math.floor((before + most) / group) * group - before;
+  const node = Math.max(1, Math.min(NODE_ENTRIES, Math.floor(NODE_BYTES / stream.pieceBytes)));
+  // A node keeps the boundaries that it had when its entries were added.
+  const before = entriesAdded - length;
+  const inWholeNodes = (entries: number) => Math.floor((before + entries) / node) * node - before;
+  if (policy === "KEEPREF") return inWholeNodes(most);
+  // Redis examines the entries one by one here, but only in the nodes that fit the limit.
+  return limit === 0 || limit >= length ? count : Math.min(count, inWholeNodes(limit));
 }

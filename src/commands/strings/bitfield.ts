@@ -219,7 +219,7 @@ export const BITFIELD_COMMANDS: readonly Command[] = [
     group: "bitmap",
     since: "3.2.0",
     complexity: "O(1)",
-    summary: "Get, set and add to integers of any width in the value of a key",
+    summary: "Read, set and increment integers of any bit width in a string",
     run: bitfield,
   }),
   defineCommand({
@@ -232,7 +232,7 @@ export const BITFIELD_COMMANDS: readonly Command[] = [
     group: "bitmap",
     since: "6.0.0",
     complexity: "O(1)",
-    summary: "Get integers of any width in the value of a key",
+    summary: "Read integers of any bit width in a string",
     run: bitfieldRo,
   }),
 ];

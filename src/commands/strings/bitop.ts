@@ -15,8 +15,16 @@ import { CHANGE_ALL, type Command, defineCommand, keyAt, keyRange } from "../def
 import type { CommandContext } from "../context/context.ts";
 import { FlatBytes } from "./value_reading.ts";
 
-type Operation = "AND" | "OR" | "XOR" | "NOT";
-const OPERATIONS: readonly Operation[] = ["AND", "OR", "XOR", "NOT"];
+const OPERATIONS = ["AND", "OR", "XOR", "NOT", "DIFF", "DIFF1", "ANDOR", "ONE"] as const;
+type Operation = typeof OPERATIONS[number];
+/** What is done with each byte of the result and of one source. */
+type Step = "SET" | "NOT" | "AND" | "OR" | "XOR" | "AND_NOT" | "NOT_AND";
+/** These combine the first source with the union of all others. */
+const LAST_STEPS: Readonly<Partial<Record<Operation, Step>>> = {
+  DIFF: "NOT_AND",
+  DIFF1: "AND_NOT",
+  ANDOR: "AND",
+};
 const DESTINATION = 2;
 const FIRST_SOURCE = 3;
 const CHUNK_BYTES = 65_536;
@@ -39,6 +47,9 @@ function bitop(c: CommandContext): void {
   const operation = OPERATIONS.find((each) => c.argIs(1, each));
   if (operation === undefined) return c.reply.error(SYNTAX);
   if (operation === "NOT" && c.argCount !== 4) return c.reply.error(BITOP_NOT_KEYS);
+  if (operation in LAST_STEPS && c.argCount === 4) {
+    return c.reply.error(`ERR BITOP ${operation} must be called with at least two source keys.`);
+  }
   const sources: Source[] = [];
   for (let index = FIRST_SOURCE; index < c.argCount; index++) {
     if (c.findForChange(index) !== 0 && (!c.requireString() || c.openRead() < 0)) return;
@@ -120,27 +131,37 @@ function combine(
   offset: number,
   into: Uint8Array,
 ): void {
-  let end = 0;
-  eachPiece(sources[0].value, offset, into.length, (bytes, at) => {
-    end = at + bytes.length;
-    merge(operation === "NOT" ? "NOT" : "SET", into, at, bytes);
-  });
-  into.fill(operation === "NOT" ? 0xff : 0, end);
-  for (let n = 1; n < sources.length; n++) {
-    end = 0;
+  const apply = (step: Step, value: StringValue, target = into): void => {
+    let end = 0;
+    eachPiece(value, offset, target.length, (bytes, at) => {
+      end = at + bytes.length;
+      merge(step, target, at, bytes);
+    });
+    if (step === "NOT") target.fill(0xff, end);
+    else if (step === "SET" || step === "AND" || step === "NOT_AND") target.fill(0, end);
+  };
+  const lastStep = LAST_STEPS[operation], first = lastStep === undefined ? 0 : 1;
+  apply(operation === "NOT" ? "NOT" : "SET", sources[first].value);
+  // For ONE: the bits that several sources have, and those that the current one shares with earlier ones.
+  const repeated = new Uint8Array(operation === "ONE" ? into.length : 0), shared = repeated.slice();
+  for (let n = first + 1; n < sources.length; n++) {
+    const { value } = sources[n];
     // A thousand sources of 64 MiB take a minute.
     c.services.signOfLife();
-    eachPiece(sources[n].value, offset, into.length, (bytes, at) => {
-      end = at + bytes.length;
-      merge(operation, into, at, bytes);
-    });
-    if (operation === "AND") into.fill(0, end);
+    if (operation === "ONE") {
+      shared.set(into);
+      apply("AND", value, shared);
+      merge("OR", repeated, 0, shared);
+    }
+    apply(operation === "AND" || operation === "XOR" ? operation : "OR", value);
   }
+  if (operation === "ONE") merge("AND_NOT", into, 0, repeated);
+  if (lastStep !== undefined) apply(lastStep, sources[0].value);
 }
 
 /** Word by word where both lie so that words can be read, which takes a quarter of the time. */
 function merge(
-  operation: Operation | "SET",
+  operation: Step,
   into: Uint8Array,
   at: number,
   bytes: Uint8Array,
@@ -156,7 +177,7 @@ function merge(
 
 /** Merges `from`, from element `first` on, into as many elements of `into` behind `at`. */
 function mergeEach(
-  operation: Operation | "SET",
+  operation: Step,
   into: Uint8Array | Int32Array,
   at: number,
   from: Uint8Array | Int32Array,
@@ -175,6 +196,12 @@ function mergeEach(
       break;
     case "OR":
       for (let i = first; i < count; i++) into[at + i] |= from[i];
+      break;
+    case "AND_NOT":
+      for (let i = first; i < count; i++) into[at + i] &= ~from[i];
+      break;
+    case "NOT_AND":
+      for (let i = first; i < count; i++) into[at + i] = ~into[at + i] & from[i];
       break;
     case "XOR":
       for (let i = first; i < count; i++) into[at + i] ^= from[i];
@@ -211,7 +238,7 @@ function areSame(now: readonly Source[], then: readonly Source[]): boolean {
 export const BITOP_COMMANDS: readonly Command[] = [
   defineCommand({
     name: "bitop",
-    syntax: "operation destkey:key key#1...",
+    syntax: "operation(AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE) destkey:key key#1...",
     arity: -4,
     keys: [keyAt(2, "OW update"), keyRange(3, -1, "RO access")],
     kind: CHANGE_ALL,
@@ -220,7 +247,7 @@ export const BITOP_COMMANDS: readonly Command[] = [
     since: "2.6.0",
     complexity: "O(N)",
     example: "AND <string> <string> <string>",
-    summary: "Combine the bits of several values and store what comes out",
+    summary: "Combine strings bitwise and store the result",
     run: bitop,
   }),
 ];

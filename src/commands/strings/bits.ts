@@ -98,19 +98,17 @@ function onesIn(value: StringValue, from: number, to: number): StringSearch {
   }, (reply) => reply.integer(ones));
 }
 
-/** BITCOUNT key [start end [BYTE | BIT]] */
+/** BITCOUNT key [start [end [BYTE | BIT]]]. A start without an end is Valkey's. */
 function bitcount(c: CommandContext): void {
-  if (c.find(1) === 0) return c.reply.integer(0);
-  if (!c.requireString()) return;
-  if (c.argCount === 2) {
-    return searchAside(c, (value) => onesIn(value, 0, value.lengthBytes * 8));
-  }
-  if (c.argCount !== 4 && c.argCount !== 5) return c.reply.error(SYNTAX);
-  const start = argPosition(c, 2), end = argPosition(c, 3);
+  if (c.argCount > 5) return c.reply.error(SYNTAX);
+  const start = c.argCount > 2 ? argPosition(c, 2) : 0,
+    end = c.argCount > 3 ? argPosition(c, 3) : -1;
   if (start !== start || end !== end) return c.failNotInteger();
-  if (start < 0 && end < 0 && start > end) return c.reply.integer(0);
   const unit = c.argCount === 5 ? bitsPerUnit(c, 4) : 8;
   if (unit === 0) return c.reply.error(SYNTAX);
+  if (c.find(1) === 0) return c.reply.integer(0);
+  if (!c.requireString()) return;
+  if (start < 0 && end < 0 && start > end) return c.reply.integer(0);
   searchAside(c, (value) => {
     const { first, last } = clamped(start, end, value.lengthBytes * 8 / unit);
     return onesIn(value, first * unit, (last + 1) * unit);
@@ -122,8 +120,6 @@ function bitpos(c: CommandContext): void {
   const wanted = argPosition(c, 2);
   if (wanted !== wanted) return c.failNotInteger();
   if (wanted !== 0 && wanted !== 1) return c.reply.error(BIT_ARGUMENT);
-  if (c.find(1) === 0) return c.reply.integer(wanted === 1 ? -1 : 0);
-  if (!c.requireString()) return;
   if (c.argCount > 6) return c.reply.error(SYNTAX);
   const start = c.argCount > 3 ? argPosition(c, 3) : 0;
   if (start !== start) return c.failNotInteger();
@@ -131,6 +127,8 @@ function bitpos(c: CommandContext): void {
   if (unit === 0) return c.reply.error(SYNTAX);
   const hasEnd = c.argCount > 4, end = hasEnd ? argPosition(c, 4) : -1;
   if (end !== end) return c.failNotInteger();
+  if (c.find(1) === 0) return c.reply.integer(wanted === 1 ? -1 : 0);
+  if (!c.requireString()) return;
   searchAside(c, (value) => {
     const { first, last } = clamped(start, end, value.lengthBytes * 8 / unit);
     const to = (last + 1) * unit;
@@ -155,7 +153,7 @@ export const BIT_COMMANDS: readonly Command[] = [
     group: "bitmap",
     since: "2.2.0",
     complexity: "O(1)",
-    summary: "Set a bit of the value of a key, and get what it was",
+    summary: "Set a bit and return its old value",
     run: setbit,
   }),
   defineCommand({
@@ -168,19 +166,19 @@ export const BIT_COMMANDS: readonly Command[] = [
     group: "bitmap",
     since: "2.2.0",
     complexity: "O(1)",
-    summary: "Get a bit of the value of a key",
+    summary: "Return a bit",
     run: getbit,
   }),
   defineCommand({
     name: "bitcount",
-    syntax: "key [index(start:integer end:integer [index_unit(BYTE | BIT)]@7.0.0)]",
+    syntax: "key [range(start:integer [end-unit(end:integer [unit(BYTE | BIT)]@7.0.0)])]",
     arity: -2,
     keys: [keyAt(1, "RO access")],
     kind: READ,
     group: "bitmap",
     since: "2.6.0",
     complexity: "O(N)",
-    summary: "Count the ones in the value of a key, or in a part of it",
+    summary: "Count the set bits in a string or a range",
     run: bitcount,
   }),
   defineCommand({
@@ -193,7 +191,7 @@ export const BIT_COMMANDS: readonly Command[] = [
     group: "bitmap",
     since: "2.8.7",
     complexity: "O(N)",
-    summary: "Find the first one or zero in the value of a key, or in a part of it",
+    summary: "Find the first set or clear bit",
     run: bitpos,
   }),
 ];

@@ -48,7 +48,12 @@ const options = {
  * the new value, and what was added
  */
 function increx(c: CommandContext): void {
-  if (!readOptions(c)) return;
+  if (!readOptions(c) || !isValidNumber(c, options.by, "Increment")) return;
+  if (options.onlyNew && options.persists) return c.reply.error(SYNTAX);
+  if (!isValidNumber(c, options.lower, "LBOUND") || !isValidNumber(c, options.upper, "UBOUND")) {
+    return;
+  }
+  if (options.onlyNew && options.form === null) return c.reply.error(ENX_ALONE);
   let expiresAtMs = 0;
   if (options.form !== null) {
     expiresAtMs = readExpiry(c, options.time, options.form, "increx");
@@ -88,8 +93,16 @@ function readOptions(c: CommandContext): boolean {
     else if (!options.onlyNew && c.argIs(i, "ENX")) options.onlyNew = true;
     else return failed(c, SYNTAX);
   }
-  if (!options.onlyNew || options.form !== null) return true;
-  return failed(c, options.persists ? SYNTAX : ENX_ALONE);
+  return true;
+}
+
+/** Redis reports a malformed increment or bound before it looks at the key. */
+function isValidNumber(c: CommandContext, index: number, name: string): boolean {
+  if (index === 0 || !Number.isNaN(c.argInteger(index))) return true;
+  if (!options.isFraction) return bigArgument(c, index, name) !== null;
+  const given = parseLongDoubleBytes(c.argBytes(index));
+  if (given === INFINITE && index === options.by) return failed(c, INCREMENT_INFINITE);
+  return given !== null || failed(c, `ERR ${name} is not a valid float`);
 }
 
 // ---- whole numbers ----------------------------------------------------------------------------------
@@ -275,7 +288,7 @@ export const BOUNDED_COUNTER_COMMANDS: readonly Command[] = [
   defineCommand({
     name: "increx",
     syntax: "key [increment(BYFLOAT=float:double | BYINT=integer:integer)] " +
-      "[LBOUND=lowerbound] [UBOUND=upperbound] [SATURATE] [expiration(EX=seconds:integer | " +
+      "[SATURATE] [LBOUND=lowerbound] [UBOUND=upperbound] [expiration(EX=seconds:integer | " +
       "PX=milliseconds:integer | EXAT=unix-time-seconds:unix-time | " +
       "PXAT=unix-time-milliseconds:unix-time | PERSIST)] [ENX]",
     arity: -2,
@@ -285,7 +298,7 @@ export const BOUNDED_COUNTER_COMMANDS: readonly Command[] = [
     group: "string",
     since: "8.8.0",
     complexity: "O(1)",
-    summary: "Add to the number at a key within bounds, and set when it expires",
+    summary: "Increment a number within bounds and set its TTL",
     run: increx,
   }),
 ];

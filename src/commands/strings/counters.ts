@@ -73,7 +73,7 @@ export const COUNTER_COMMANDS: readonly Command[] = [
     group: "string",
     since: "1.0.0",
     complexity: "O(1)",
-    summary: "Add one to the number at a key",
+    summary: "Increment an integer by one",
     run: addOne(1),
   }),
   defineCommand({
@@ -86,7 +86,7 @@ export const COUNTER_COMMANDS: readonly Command[] = [
     group: "string",
     since: "1.0.0",
     complexity: "O(1)",
-    summary: "Take one off the number at a key",
+    summary: "Decrement an integer by one",
     run: addOne(-1),
   }),
   defineCommand({
@@ -99,7 +99,7 @@ export const COUNTER_COMMANDS: readonly Command[] = [
     group: "string",
     since: "1.0.0",
     complexity: "O(1)",
-    summary: "Add to the number at a key",
+    summary: "Increment an integer",
     run: addArgument(1),
   }),
   defineCommand({
@@ -112,7 +112,7 @@ export const COUNTER_COMMANDS: readonly Command[] = [
     group: "string",
     since: "1.0.0",
     complexity: "O(1)",
-    summary: "Take off the number at a key",
+    summary: "Decrement an integer",
     run: addArgument(-1),
   }),
 ];

@@ -172,7 +172,7 @@ export const LCS_COMMANDS: readonly Command[] = [
     group: "string",
     since: "7.0.0",
     complexity: "O(N*M)",
-    summary: "Find the longest common subsequence of two values",
+    summary: "Find the longest common subsequence of two strings",
     begin,
     each: takeValue,
     run: lcs,

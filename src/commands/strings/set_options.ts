@@ -1,16 +1,15 @@
 // The options of SET, in any order; it reads arguments and changes nothing.
 import { fromWallMs } from "../../clock.ts";
 import {
-  comparisonTooLong,
   invalidExpire,
   LEASE_TOKEN,
   NOT_AN_INTEGER,
   SOFT_END_TOO_LATE,
   SYNTAX,
 } from "../../protocol/error_replies.ts";
-import { COMPARE_BYTES_MAX } from "../../limits.ts";
 import type { CommandContext } from "../context/context.ts";
 import { EX, EXAT, OUT_OF_RANGE, PX, PXAT, readMoment, type TimeForm } from "../moments.ts";
+import { type ValueCondition, valueCondition } from "./conditions.ts";
 
 /** Filled by `readSetOptions()`; one per worker, so that SET allocates nothing. */
 export interface SetOptions {
@@ -18,8 +17,9 @@ export interface SetOptions {
   onlyPresent: boolean;
   keepsExpiry: boolean;
   repliesOld: boolean;
-  /** The argument that the value has to equal if anything is to change, 0 for none. */
-  equalIndex: number;
+  /** IFEQ and its relatives, and the argument with the operand. */
+  condition: ValueCondition | null;
+  operandIndex: number;
   /** 0 for never. A moment that is past is taken as it is. */
   expiresAtMs: number;
   /** From when on the value is stale; 0 for never. */
@@ -36,7 +36,8 @@ export function readSetOptions(c: CommandContext, from: number, options: SetOpti
     options.repliesOld =
       false;
   options.expiresAtMs = 0;
-  options.equalIndex = options.softEndsAtMs = options.leaseIndex = 0;
+  options.condition = null;
+  options.operandIndex = options.softEndsAtMs = options.leaseIndex = 0;
   let form: TimeForm | null = null, timeIndex = 0, softForm: TimeForm | null = null, softIndex = 0;
   for (let i = from; i < c.argCount; i++) {
     const asked = timeForm(c, i);
@@ -47,24 +48,21 @@ export function readSetOptions(c: CommandContext, from: number, options: SetOpti
       }
       form = asked;
       timeIndex = ++i;
-    } else if (c.argIs(i, "NX") && !options.onlyPresent && options.equalIndex === 0) {
+    } else if (c.argIs(i, "NX") && !options.onlyPresent && options.condition === null) {
       options.onlyAbsent = true;
-    } else if (c.argIs(i, "XX") && !options.onlyAbsent && options.equalIndex === 0) {
+    } else if (c.argIs(i, "XX") && !options.onlyAbsent && options.condition === null) {
       options.onlyPresent = true;
-    } else if (c.argIs(i, "IFEQ") && isComparison(c, i, options)) options.equalIndex = ++i;
-    else if (c.argIs(i, "GET")) options.repliesOld = true;
+    } else if (c.argIs(i, "GET")) options.repliesOld = true;
     else if (c.argIs(i, "KEEPTTL") && form === null) options.keepsExpiry = true;
     else if (i + 1 === c.argCount) return failed(c, SYNTAX);
     else if (c.argIs(i, "LEASE") && options.leaseIndex === 0) options.leaseIndex = ++i;
+    else if (readCondition(c, i, options)) options.operandIndex = ++i;
     else {
       const soft = c.argIs(i, "SOFTEX") ? EX : c.argIs(i, "SOFTPX") ? PX : null;
       if (soft === null || softForm !== null) return failed(c, SYNTAX);
       softForm = soft;
       softIndex = ++i;
     }
-  }
-  if (options.equalIndex !== 0 && c.argLength(options.equalIndex) > COMPARE_BYTES_MAX) {
-    return failed(c, comparisonTooLong("IFEQ"));
   }
   if (options.leaseIndex !== 0 && !(c.argInteger(options.leaseIndex) > 0)) {
     return failed(c, LEASE_TOKEN);
@@ -99,10 +97,11 @@ function readEnds(
   return true;
 }
 
-/** Whether IFEQ at argument `index` has its value, and stands alone among the conditions. */
-function isComparison(c: CommandContext, index: number, options: SetOptions): boolean {
-  return index + 1 < c.argCount && !options.onlyAbsent && !options.onlyPresent &&
-    options.equalIndex === 0;
+/** Returns false unless argument `index` is a condition that contradicts no earlier one. */
+function readCondition(c: CommandContext, index: number, options: SetOptions): boolean {
+  const condition = valueCondition(c, index);
+  if (condition === null || options.onlyAbsent || options.onlyPresent) return false;
+  return (options.condition ??= condition) === condition;
 }
 
 /**

@@ -107,7 +107,7 @@ export const SEVERAL_STRINGS_COMMANDS: readonly Command[] = [
     since: "8.4.0",
     complexity: "O(N)",
     tips: "request_policy:multi_shard response_policy:all_succeeded",
-    summary: "Set several keys and their expiry, all at the same moment or none",
+    summary: "Set several keys and their TTL atomically, with an optional condition",
     run: msetex,
   }),
   defineCommand({
@@ -121,7 +121,7 @@ export const SEVERAL_STRINGS_COMMANDS: readonly Command[] = [
     group: "string",
     since: OWN_SINCE,
     complexity: "O(N)",
-    summary: "Get the values of several keys, each with its time to live in ms",
+    summary: "Return the values and TTLs of several keys",
     begin: beginMgetx,
     each: mgetxOne,
     run: () => {},

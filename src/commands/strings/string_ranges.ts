@@ -95,7 +95,7 @@ export const STRING_RANGE_COMMANDS: readonly Command[] = [
     group: "string",
     since: "2.4.0",
     complexity: "O(N)",
-    summary: "Get a part of the value of a key",
+    summary: "Return a substring",
     run: getrange,
   }),
   defineCommand({
@@ -108,7 +108,7 @@ export const STRING_RANGE_COMMANDS: readonly Command[] = [
     since: "1.0.0",
     deprecated: ["2.0.0", "GETRANGE"],
     complexity: "O(N)",
-    summary: "Get a part of the value of a key; the older name of GETRANGE",
+    summary: "Return a substring, like GETRANGE",
     run: getrange,
   }),
   defineCommand({
@@ -121,8 +121,7 @@ export const STRING_RANGE_COMMANDS: readonly Command[] = [
     group: "string",
     since: "2.2.0",
     complexity: "O(1)",
-    summary:
-      "Overwrite a part of the value of a key, with zeros before it where the value is shorter",
+    summary: "Overwrite part of a string, padding it with zero bytes if necessary",
     run: setrange,
   }),
   defineCommand({
@@ -135,7 +134,7 @@ export const STRING_RANGE_COMMANDS: readonly Command[] = [
     group: "string",
     since: "2.6.0",
     complexity: "O(1)",
-    summary: "Add a fraction to the number at a key",
+    summary: "Increment a number by a floating-point value",
     run: incrbyfloat,
   }),
 ];

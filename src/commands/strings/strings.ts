@@ -16,6 +16,7 @@ import {
   READ_EACH,
 } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
+import { holds, operandError } from "./conditions.ts";
 import { readExpiry, readSetOptions, type SetOptions, timeForm } from "./set_options.ts";
 
 const options: SetOptions = {
@@ -23,7 +24,8 @@ const options: SetOptions = {
   onlyPresent: false,
   keepsExpiry: false,
   repliesOld: false,
-  equalIndex: 0,
+  condition: null,
+  operandIndex: 0,
   expiresAtMs: 0,
   softEndsAtMs: 0,
   leaseIndex: 0,
@@ -48,8 +50,8 @@ function mgetOne(c: CommandContext, index: number): void {
 }
 
 /**
- * SET key value [NX | XX | IFEQ comparison] [GET] [EX s | PX ms | EXAT s | PXAT ms | KEEPTTL] [SOFTEX s | SOFTPX ms]
- * [LEASE token]
+ * SET key value [NX | XX | IFEQ value | IFNE value | IFDEQ digest | IFDNE digest] [GET]
+ * [EX s | PX ms | EXAT s | PXAT ms | KEEPTTL] [SOFTEX s | SOFTPX ms] [LEASE token]
  */
 export function set(c: CommandContext): void {
   if (c.argCount === 3) {
@@ -58,13 +60,19 @@ export function set(c: CommandContext): void {
 }
 
 function setWith(c: CommandContext): void {
-  const { onlyAbsent, onlyPresent, keepsExpiry, repliesOld, equalIndex, leaseIndex } = options;
+  const { onlyAbsent, onlyPresent, keepsExpiry, repliesOld, condition, operandIndex, leaseIndex } =
+    options;
   let expiresAtMs = options.expiresAtMs === 0 ? c.defaultExpiry(1) : options.expiresAtMs;
-  if (onlyAbsent || onlyPresent || keepsExpiry || repliesOld || equalIndex !== 0) {
+  if (onlyAbsent || onlyPresent || keepsExpiry || repliesOld || condition !== null) {
     const isThere = c.findForChange(1) !== 0;
+    if (isThere && condition !== null) {
+      if (!isReadable(c)) return;
+      const error = operandError(c, condition, operandIndex);
+      if (error !== null) return c.reply.error(error);
+    }
     if (repliesOld && !replyOld(c)) return;
-    if (isThere && equalIndex !== 0 && !repliesOld && !isReadable(c)) return;
-    const isOther = equalIndex !== 0 && !(isThere && c.valueEquals(equalIndex));
+    const isOther = condition !== null &&
+      (isThere ? !holds(c, condition, operandIndex) : condition.wantsEqual);
     if (isOther || (isThere ? onlyAbsent : onlyPresent)) {
       if (!repliesOld) c.reply.nil();
       return;
@@ -76,8 +84,9 @@ function setWith(c: CommandContext): void {
     if (!repliesOld) c.reply.nil();
     return;
   }
-  if (expiresAtMs !== 0 && expiresAtMs <= c.nowMs) putExpired(c, 1);
-  else if (options.softEndsAtMs !== 0) {
+  if (expiresAtMs !== 0 && expiresAtMs <= c.nowMs) {
+    if (c.findForChange(1) !== 0) c.remove(1);
+  } else if (options.softEndsAtMs !== 0) {
     if (!c.string.putSoft(1, 2, expiresAtMs, options.softEndsAtMs)) return;
     if (options.expiresAtMs !== 0) c.notify("expire", 1);
   } else if (!c.string.put(1, 2, expiresAtMs)) return;
@@ -241,7 +250,7 @@ export const STRING_COMMANDS: readonly Command[] = [
     group: "string",
     since: "1.0.0",
     complexity: "O(1)",
-    summary: "Get the value of a key",
+    summary: "Return the value of a key",
     run: get,
   }),
   defineCommand({
@@ -256,14 +265,15 @@ export const STRING_COMMANDS: readonly Command[] = [
     since: "1.0.0",
     complexity: "O(N)",
     tips: "request_policy:multi_shard",
-    summary: "Get the values of all the given keys",
+    summary: "Return the values of several keys",
     begin: beginMget,
     each: mgetOne,
     run: () => {},
   }),
   defineCommand({
     name: "set",
-    syntax: "key value [condition(NX | XX)]@2.6.12 [GET]@6.2.0 " +
+    syntax: "key value [condition(NX | XX | IFEQ=ifeq-value@8.4.0 | IFNE=ifne-value@8.4.0 | " +
+      "IFDEQ=ifdeq-digest@8.4.0 | IFDNE=ifdne-digest@8.4.0)]@2.6.12 [GET]@6.2.0 " +
       "[expiration(EX=seconds:integer@2.6.12 | PX=milliseconds:integer@2.6.12 | " +
       "EXAT=unix-time-seconds:unix-time@6.2.0 | PXAT=unix-time-milliseconds:unix-time@6.2.0 | " +
       "KEEPTTL@6.0.0)]",
@@ -275,7 +285,7 @@ export const STRING_COMMANDS: readonly Command[] = [
     group: "string",
     since: "1.0.0",
     complexity: "O(1)",
-    summary: "Set the value and the expiry of a key",
+    summary: "Set the value of a key, with an optional condition and TTL",
     run: set,
   }),
   defineCommand({
@@ -289,7 +299,7 @@ export const STRING_COMMANDS: readonly Command[] = [
     group: "string",
     since: OWN_SINCE,
     complexity: "O(1)",
-    summary: "Set the value of a key; in text mode the value is the rest of the line",
+    summary: "Set the value of a key, which in the text protocol is the rest of the line",
     run: put,
   }),
   defineCommand({
@@ -302,8 +312,9 @@ export const STRING_COMMANDS: readonly Command[] = [
     flags: ["denyoom", "fast", "small_effects"],
     group: "string",
     since: "1.0.0",
+    deprecated: ["2.6.12", "SET with NX"],
     complexity: "O(1)",
-    summary: "Set the value of a key, only if the key does not exist",
+    summary: "Set a key if it does not exist",
     run: setnx,
   }),
   defineCommand({
@@ -316,8 +327,9 @@ export const STRING_COMMANDS: readonly Command[] = [
     flags: ["denyoom", "small_effects"],
     group: "string",
     since: "2.0.0",
+    deprecated: ["2.6.12", "SET with EX"],
     complexity: "O(1)",
-    summary: "Set the value of a key and its time to live in seconds",
+    summary: "Set a key with a TTL in seconds",
     run: setFor("setex", EX),
   }),
   defineCommand({
@@ -330,8 +342,9 @@ export const STRING_COMMANDS: readonly Command[] = [
     flags: ["denyoom", "small_effects"],
     group: "string",
     since: "2.6.0",
+    deprecated: ["2.6.12", "SET with PX"],
     complexity: "O(1)",
-    summary: "Set the value of a key and its time to live in milliseconds",
+    summary: "Set a key with a TTL in milliseconds",
     run: setFor("psetex", PX),
   }),
   defineCommand({
@@ -346,7 +359,7 @@ export const STRING_COMMANDS: readonly Command[] = [
     since: "1.0.0",
     deprecated: ["6.2.0", "SET with GET"],
     complexity: "O(1)",
-    summary: "Set the value of a key and return its old value",
+    summary: "Set a key and return its old value",
     run: getset,
   }),
   defineCommand({
@@ -360,7 +373,7 @@ export const STRING_COMMANDS: readonly Command[] = [
     group: "string",
     since: "6.2.0",
     complexity: "O(1)",
-    summary: "Get the value of a key and delete the key",
+    summary: "Return the value of a key and delete it",
     run: getdel,
   }),
   defineCommand({
@@ -376,7 +389,7 @@ export const STRING_COMMANDS: readonly Command[] = [
     since: "1.0.1",
     complexity: "O(N)",
     tips: "request_policy:multi_shard response_policy:all_succeeded",
-    summary: "Set several keys to their values, all at the same moment",
+    summary: "Set several keys atomically",
     run: mset,
   }),
   defineCommand({
@@ -390,8 +403,7 @@ export const STRING_COMMANDS: readonly Command[] = [
     group: "string",
     since: "1.0.1",
     complexity: "O(N)",
-    tips: "request_policy:multi_shard response_policy:agg_min",
-    summary: "Set several keys to their values, only if none of them exists",
+    summary: "Set several keys if none of them exists",
     run: msetnx,
   }),
   defineCommand({
@@ -405,7 +417,7 @@ export const STRING_COMMANDS: readonly Command[] = [
     group: "string",
     since: "6.2.0",
     complexity: "O(1)",
-    summary: "Get the value of a key and set or remove when it expires",
+    summary: "Return the value of a key and change its TTL",
     run: getex,
   }),
   defineCommand({
@@ -419,7 +431,7 @@ export const STRING_COMMANDS: readonly Command[] = [
     group: "string",
     since: "2.0.0",
     complexity: "O(1)",
-    summary: "Append a value to a key",
+    summary: "Append to a string",
     run: append,
   }),
   defineCommand({
@@ -432,7 +444,7 @@ export const STRING_COMMANDS: readonly Command[] = [
     group: "string",
     since: "2.2.0",
     complexity: "O(1)",
-    summary: "Get the length of the value of a key",
+    summary: "Return the length of a string",
     run: strlen,
   }),
 ];

@@ -68,6 +68,6 @@ export const VECTOR_COMMANDS: readonly Command[] = [defineCommand({
   since: OWN_SINCE,
   complexity: "O(N)",
   example: "FP32 1 PREFIX <prefix> IDS 12345678",
-  summary: "Get the vectors of many keys, which are numbered, in one piece",
+  summary: "Return the vectors of many numbered keys as one string",
   run: vecget,
 })];

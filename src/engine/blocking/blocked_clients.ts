@@ -150,6 +150,17 @@ export class BlockedClients {
     if (wait !== undefined && this.#claim(wait)) this.#end(wait, () => {});
   }
 
+  /** The keys that the command of a blocked client may write. */
+  writtenKeys(ticket: number): readonly Uint8Array[] {
+    const wait = this.#byTicket.get(ticket);
+    if (wait === undefined || wait.session.tracking === null) return [];
+    const { isWrite, keySpecs: [, destination] } = COMMANDS.get(wait.request.command);
+    if (!isWrite) return [];
+    return destination === undefined
+      ? wait.keys
+      : [...wait.keys, wait.request.keys[0].args[destination.first - 1]];
+  }
+
   /** Delivers the reply for a claimed ticket. With `hasPairs`, a map becomes an array of pairs in RESP2. */
   served(
     ticket: number,
@@ -187,6 +198,16 @@ export class BlockedClients {
       else for (const key of keys) moved.push(key);
     }
     return moved;
+  }
+
+  /** The distinct keys of the clients whose request `isPolled`. */
+  polledKeys(): AwaitedKey[] {
+    const keys = new Map<string, AwaitedKey>();
+    for (const { request, database, keys: names } of this.#byTicket.values()) {
+      if (request.isPolled !== true) continue;
+      for (const name of names) keys.set(`${database} ${name}`, this.keyOf(name, database, 0));
+    }
+    return [...keys.values()];
   }
 
   keyOf(bytes: Uint8Array, database: number, type: number): AwaitedKey {

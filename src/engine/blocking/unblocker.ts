@@ -40,6 +40,9 @@ const SLACK_BYTES = 8;
 /** Consumer groups of one key that are remembered as drained. Each blocked client is compared with all of them. */
 const UNSERVED_MAX = 32;
 
+/** How often clients are checked that the passing of time can unblock. Redis does so at the same rate. */
+const POLL_MS = 100;
+
 /** The first byte of a RESP3 map. */
 const MAP = 37;
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
@@ -78,6 +81,7 @@ export class Unblocker implements ChangeListener, Waits {
   #late: AwaitedKey[] = [];
   #lateTask: Promise<unknown> | null = null;
   #isServingLate = false;
+  #pollTimer: ReturnType<typeof setTimeout> | undefined;
   readonly #allShards: HeldShards;
   #served: Served[] = [];
   /** The additional shards that were locked for the clients' other keys. */
@@ -119,10 +123,22 @@ export class Unblocker implements ChangeListener, Waits {
 
   changed(_event: ChangeEvent, database: number, key: Uint8Array, hash: number | null): void {
     if (hash !== null) this.#note({ hash, database, bytes: key, type: 0 });
+    else this.#note(this.clients.keyOf(key, database, 0));
   }
 
   begin(c: CommandContext, request: WaitRequest): void {
     this.clients.begin(c, request);
+    if (request.isPolled === true) this.#poll();
+  }
+
+  /** Checks the keys of polled clients periodically, for as long as there are any. */
+  #poll(): void {
+    this.#pollTimer ??= setTimeout(() => {
+      const keys = this.clients.polledKeys();
+      this.#pollTimer = undefined;
+      this.#serveLate(keys);
+      if (keys.length > 0) this.#poll();
+    }, POLL_MS);
   }
 
   note(c: CommandContext, index: number): void {
@@ -162,6 +178,8 @@ export class Unblocker implements ChangeListener, Waits {
   /** Sends the served clients' replies, without waiting for the writer's own reply. */
   unlocked(): void {
     const served = this.#served, { workerIndex } = this.#context.services;
+    // Expiry and eviction change keys outside any command, so nothing has called `serve()`.
+    if (this.isDue) this.postpone();
     if (served.length === 0) return;
     this.#served = [];
     for (const { worker, message } of served) {
@@ -177,11 +195,13 @@ export class Unblocker implements ChangeListener, Waits {
   /** Delivers a reply to one of this worker's clients. */
   #take(message: Uint8Array<ArrayBuffer>): void {
     const [ticket, failures] = new Int32Array(message.buffer, 0, 2),
-      { ring } = this.#context.services;
+      { ring, messages } = this.#context.services,
+      written = this.clients.writtenKeys(ticket);
     const session = this.clients.served(ticket, (reply, hasPairs) => {
       if (hasPairs && message[HEAD_BYTES] === MAP) reply.array(1);
       copyReply(message, HEAD_BYTES, reply);
     });
+    if (session !== null && written.length > 0) messages.tracking.catchUp(session, written);
     // The WAL has failed since, so the change may not survive a restart.
     if (ring !== null && ring.failures !== failures) session?.kill();
   }
@@ -244,7 +264,7 @@ export class Unblocker implements ChangeListener, Waits {
       const unserved: number[] = [];
       while (entry !== 0) {
         const next = waits.next(entry, awaited);
-        const shared = COMMANDS.all[waits.rowOf(entry)].hasReplyArgument;
+        const shared = COMMANDS.all[waits.rowOf(entry)].hasReplyArguments;
         if (shared !== undefined && this.#sharesArgument(entry, unserved, shared)) {
           outcome = NOTHING;
         } else {
@@ -263,10 +283,11 @@ export class Unblocker implements ChangeListener, Waits {
     }
   }
 
-  #sharesArgument(entry: number, others: readonly number[], index: number): boolean {
+  #sharesArgument(entry: number, others: readonly number[], indexes: readonly number[]): boolean {
     const { waits } = this.#context.store;
-    for (const other of others) if (waits.sharesArgument(entry, other, index)) return true;
-    return false;
+    return others.some((other) =>
+      indexes.every((index) => waits.sharesArgument(entry, other, index))
+    );
   }
 
   #serveClient(

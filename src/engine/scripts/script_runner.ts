@@ -396,6 +396,10 @@ export class ScriptRunner implements Scripts, ScriptHost {
     return `ERR the reply takes more than scripts have, which is ${bytesMax} bytes`;
   }
 
+  get redisVersion(): string {
+    return this.#context.services.config.redisVersion;
+  }
+
   get memoryBytesMax(): number {
     const { settings, config } = this.#context.services;
     return settings.scriptBytesMax(config.workerCount);

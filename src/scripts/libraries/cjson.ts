@@ -6,7 +6,7 @@ import { ByteWriter } from "../byte_writer.ts";
 import { checkInt } from "../c_integers.ts";
 import { BOOLEAN, LIGHT_USERDATA, type LuaState, NIL, NUMBER, STRING, TABLE } from "../lua_api.ts";
 import type { LuaMachine } from "../lua_machine.ts";
-import { JsonParser } from "./json_parser.ts";
+import { ARRAY_MARK, JsonParser } from "./json_parser.ts";
 import type { Library } from "./library.ts";
 
 const INT_MAX = 2 ** 31 - 1;
@@ -33,6 +33,7 @@ const START = {
   encodesInvalid: 0,
   decodesInvalid: 1,
   keepsBuffer: 1,
+  marksArrays: 0,
   precision: 14,
 };
 type Options = { -readonly [Name in keyof typeof START]: number };
@@ -87,8 +88,10 @@ export class CjsonLibrary {
       encode: (l) => this.#encode(l),
       decode: (l) => {
         if (api.lua_gettop(l) !== 1) api.luaL_argerror(l, 1, lua.name("expected 1 argument"));
-        const at = lua.checkedAt(l, 1), { decodeDepthMax, decodesInvalid } = this.#options;
+        const at = lua.checkedAt(l, 1),
+          { decodeDepthMax, decodesInvalid, marksArrays } = this.#options;
         const bytes = lua.bytes.subarray(at, at + lua.length);
+        this.#parser.marksArrays = marksArrays !== 0;
         this.#parser.parse(l, bytes, decodeDepthMax, decodesInvalid !== 0);
         return 1;
       },
@@ -103,6 +106,8 @@ export class CjsonLibrary {
       decode_max_depth: (l) =>
         this.#begin(l, 1) && this.#number(l, 1, "decodeDepthMax", 1, INT_MAX),
       encode_number_precision: (l) => this.#begin(l, 1) && this.#number(l, 1, "precision", 1, 14),
+      decode_array_with_array_mt: (l) =>
+        this.#begin(l, 1) && this.#choice(l, 1, "marksArrays", ["off", "on"]),
       encode_keep_buffer: (l) =>
         this.#begin(l, 1) && this.#choice(l, 1, "keepsBuffer", ["off", "on"]),
       encode_invalid_numbers: (l) =>
@@ -181,7 +186,9 @@ export class CjsonLibrary {
     if (depth > this.#options.encodeDepthMax || api.lua_checkstack(l, 3) === 0) {
       lua.fail(l, `Cannot serialise, excessive nesting (${depth})`);
     }
-    const length = this.#arrayLength(l);
+    const isMarked = this.#isMarkedArray(l);
+    const length = isMarked ? api.lua_objlen(l, -1) : this.#arrayLength(l);
+    if (isMarked && length === 0) return to.text("[]");
     if (length > 0) {
       for (let i = 1; i <= length; i++) {
         to.byte(i === 1 ? OPEN_ARRAY : COMMA);
@@ -204,6 +211,16 @@ export class CjsonLibrary {
       api.lua_settop(l, -2);
     }
     to.text("}");
+  }
+
+  /** Whether the table on top of the stack has the metatable of `decode_array_with_array_mt`. */
+  #isMarkedArray(l: LuaState): boolean {
+    const { api } = this.#lua;
+    if (api.lua_getmetatable(l, -1) === 0) return false;
+    api.lua_getfield(l, -1, this.#lua.name(ARRAY_MARK));
+    const isMarked = api.lua_toboolean(l, -1) !== 0;
+    api.lua_settop(l, -3);
+    return isMarked;
   }
 
   /** Elements of the table on top of the stack if it is an array; else not above 0. */

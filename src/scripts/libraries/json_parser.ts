@@ -47,7 +47,11 @@ const MINUS = 45;
 const KEPT_BYTES_MAX = 65_536;
 const encoder = new TextEncoder();
 
+/** The metatable field by which an empty array stays an array when it is encoded again. */
+export const ARRAY_MARK = "__is_cjson_array";
+
 export class JsonParser {
+  marksArrays = false;
   readonly #lua: LuaMachine;
   /** A copy of the text with a zero behind its end. Escapes are decoded in place. */
   #bytes = new Uint8Array(0);
@@ -118,6 +122,12 @@ export class JsonParser {
   #array(l: LuaState): void {
     const { api } = this.#lua;
     this.#descend(l);
+    if (this.marksArrays) {
+      api.lua_createtable(l, 0, 0);
+      api.lua_pushboolean(l, 1);
+      api.lua_setfield(l, -2, this.#lua.name(ARRAY_MARK));
+      api.lua_setmetatable(l, -2);
+    }
     for (let token = this.#next(), i = 1;; i++) {
       if (i === 1 && token === "T_ARR_END") break;
       this.#value(l, token);

@@ -4,8 +4,8 @@ import { denialText } from "../../users/denial_text.ts";
 import { DENIED_COMMAND, type Rights } from "../../users/rights.ts";
 
 /** Returns the error that `command`, named in lower case, would get; null if the session may run it. */
-export function commandDenial({ rights }: Session, command: string): string | null {
+export function commandDenial({ rights, user }: Session, command: string): string | null {
   return rights === null || (rights as Rights).mayRun(command)
     ? null
-    : denialText({ reason: DENIED_COMMAND, command, object: command });
+    : denialText({ reason: DENIED_COMMAND, command, object: command }, user);
 }

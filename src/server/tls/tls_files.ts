@@ -1,5 +1,6 @@
 // The files of certificate and key, read when they change; knows no connection.
 import type { Config } from "../../config/config.ts";
+import { decodeText } from "../../config/typed_text.ts";
 
 type TlsConfig = Pick<
   Config,
@@ -14,7 +15,21 @@ export interface TlsTexts {
   readonly ca: string | null;
 }
 
+const DER_INTEGER = 2;
 const PEM = /-----BEGIN [A-Z ]+-----/;
+
+const VERSION_1 =
+  "is an X.509 version 1 certificate, which is not supported; reissue it as version 3 by adding " +
+  "an extension such as subjectAltName (openssl x509 -req -extfile FILE)";
+
+/** Whether the first certificate lacks the version field, which is tagged [0] and is the first of its signed part. */
+function isVersion1(pem: string): boolean {
+  const start = /-----BEGIN CERTIFICATE-----\s*([A-Za-z0-9+/]{16})/.exec(pem)?.[1];
+  if (start === undefined) return false;
+  const der = Uint8Array.fromBase64(start);
+  const skipHeader = (at: number) => at + 2 + (der[at + 1] < 0x80 ? 0 : der[at + 1] - 0x80);
+  return der[skipHeader(skipHeader(0))] === DER_INTEGER;
+}
 
 export class TlsFiles {
   readonly #files: readonly (readonly [flag: string, path: string | null])[];
@@ -44,8 +59,15 @@ export class TlsFiles {
       }
       const name = `${flag} ${JSON.stringify(path)}`;
       try {
-        const text = Deno.readTextFileSync(path);
+        const decoded = decodeText(Deno.readFileSync(path));
+        // Byte-order marks also remain inside a chain that was concatenated.
+        const text = "ok" in decoded
+          ? decoded.ok.replaceAll("\ufeff", "")
+          : Deno.readTextFileSync(path);
         if (!PEM.test(text)) return { error: `${name} holds nothing in PEM` };
+        if (flag === "--tls-cert-file" && isVersion1(text)) {
+          return { error: `${name} ${VERSION_1}` };
+        }
         texts.push(text);
       } catch (error) {
         return { error: `cannot read ${name}: ${(error as Error).message.split("\n")[0]}` };

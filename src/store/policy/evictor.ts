@@ -104,6 +104,7 @@ export interface VictimSink {
 
 /** What the evictor needs of the store; see there. */
 interface EvictableStore {
+  readonly onQueueEvicted?: (() => void) | null;
   readonly shards: readonly Shard[];
   readonly shardMask: number;
   readonly account: Account;
@@ -506,6 +507,10 @@ export class Evictor {
         sink.removing(shard, ref, shard.buckets[slot]);
       }
       this.#store.eviction[shard.number].noteEvicted();
+      const type = typeOf(shard, ref);
+      const mayBeQueue = type === L.TYPE_LIST || type === L.TYPE_STREAM ||
+        type === L.TYPE_SORTED_SET;
+      if (mayBeQueue && expiresAtMsOf(shard, ref) === 0) this.#store.onQueueEvicted?.();
     }
     if (shard.words[L.WATCHES] !== 0) tellRecord(shard, isGone ? "expired" : "evicted", ref);
     removeAt(shard, slot, ref);

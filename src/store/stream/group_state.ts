@@ -1,10 +1,16 @@
-// What is known of a consumer group, of a consumer, and of an entry that is pending; it imports no store.
+// The state of a consumer group, a consumer and a pending entry.
 import type { StreamId } from "../../bytes/stream_id.ts";
 
-/** Entries read by a group that does not know it. */
+/** The `entriesRead` of a group for which it cannot be determined. */
 export const UNKNOWN_READ = -1;
+/** The `consumer` of a pending entry that XNACK has released. */
+export const NO_CONSUMER = 0;
+/** The `activeAtMs` of a consumer that has never received an entry. */
+export const NEVER_ACTIVE = -Infinity;
+/** Delivery counts saturate here. Replies show it as Redis's maximum, 2^63 − 1. */
+export const DELIVERIES_MAX = 2 ** 32 - 1;
 
-/** A group or a consumer as it was when it was found. */
+/** A copy of a group or a consumer. */
 export interface Named {
   readonly number: number;
   readonly name: Uint8Array;
@@ -12,12 +18,13 @@ export interface Named {
 
 export interface Group extends Named {
   readonly lastId: StreamId;
-  /** UNKNOWN_READ: it cannot be told. */
   readonly entriesRead: number;
 }
 
 export interface Consumer extends Named {
+  /** Its last attempt to read or claim, and its last successful one. */
   readonly seenAtMs: number;
+  readonly activeAtMs: number;
 }
 
 /** An entry that was delivered and is not acknowledged. */
@@ -26,5 +33,24 @@ export interface Pending {
   /** The consumer's number. */
   readonly consumer: number;
   readonly deliveries: number;
+  /** With NO_CONSUMER, the time at which it was released. */
   readonly deliveredAtMs: number;
+}
+
+/** A stream's deduplication settings (XCFGSET) and counters. */
+export interface DedupState {
+  /** 0 means the server's setting. */
+  readonly durationS: number;
+  readonly recordsMax: number;
+  readonly added: number;
+  readonly duplicates: number;
+}
+
+/** A message that was added with XADD IDMP. */
+export interface DedupRecord {
+  /** Unique within the stream, and ascending. */
+  readonly sequence: number;
+  readonly producer: Uint8Array;
+  readonly message: Uint8Array;
+  readonly id: StreamId;
 }

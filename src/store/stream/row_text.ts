@@ -3,14 +3,25 @@
 //   stream                 last ID, greatest deleted ID, entries ever added, next number
 //   1526919030474-55       the content of that entry
 //   group 3                last delivered ID, entries read (−1: unknown), name
-//   consumer 3 4           of group 3: when it was seen, name
-//   pending 3 1526-0       in group 3: number of the consumer, deliveries, time of the last one
+//   consumer 3 4 1526      of group 3, last active then (−1: never; absent: when seen): when it was seen, name
+//   pending 3 1526-0       in group 3: number of the consumer or `none`, deliveries, time of the last one
+//   idmp                   seconds and records per producer to remember (0: default), messages added, duplicates
+//   idmp 7                 the 7th message: its entry's ID, length of the producer, producer and message ID
 // Words are parted by one blank, and a name may have any bytes. Times are those of the machine's clock.
 import { readStreamId, StreamId } from "../../bytes/stream_id.ts";
 import { fromWallMs, toWallMs } from "../../clock.ts";
-import type { Consumer, Group, Pending } from "./group_state.ts";
+import {
+  type Consumer,
+  type DedupRecord,
+  type DedupState,
+  type Group,
+  NEVER_ACTIVE,
+  NO_CONSUMER,
+  type Pending,
+} from "./group_state.ts";
 
 const BLANK = 32;
+const LETTER_N = 110;
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 /** What a row has beside its name: `bytes[0..end)`. */
@@ -42,8 +53,11 @@ export function groupName(number: number): string {
   return `group ${number}`;
 }
 
-export function consumerRow(group: number, { number, seenAtMs, name }: Consumer): StreamRow {
-  return row(consumerName(group, number), `${toWallMs(seenAtMs)} `, name);
+export function consumerRow(group: number, consumer: Consumer): StreamRow {
+  const { number, seenAtMs, activeAtMs, name } = consumer;
+  // In the row's name, where 0.1.0 ignores it.
+  const active = activeAtMs === NEVER_ACTIVE ? -1 : toWallMs(activeAtMs);
+  return row(`${consumerName(group, number)} ${active}`, `${toWallMs(seenAtMs)} `, name);
 }
 
 export function consumerName(group: number, number: number): string {
@@ -52,11 +66,27 @@ export function consumerName(group: number, number: number): string {
 
 export function pendingRow(group: number, pending: Pending): StreamRow {
   const { id, consumer, deliveries, deliveredAtMs } = pending;
-  return row(pendingName(group, id), `${consumer} ${deliveries} ${toWallMs(deliveredAtMs)}`);
+  const owner = consumer === NO_CONSUMER ? "none" : consumer;
+  return row(pendingName(group, id), `${owner} ${deliveries} ${toWallMs(deliveredAtMs)}`);
 }
 
 export function pendingName(group: number, id: StreamId): string {
   return `pending ${group} ${id.text}`;
+}
+
+export function dedupStateRow({ durationS, recordsMax, added, duplicates }: DedupState): StreamRow {
+  return row("idmp", `${durationS} ${recordsMax} ${added} ${duplicates}`);
+}
+
+export function dedupRecordRow({ sequence, id, producer, message }: DedupRecord): StreamRow {
+  const both = new Uint8Array(producer.length + message.length);
+  both.set(producer);
+  both.set(message, producer.length);
+  return row(dedupRecordName(sequence), `${id.text} ${producer.length} `, both);
+}
+
+export function dedupRecordName(sequence: number): string {
+  return `idmp ${sequence}`;
 }
 
 function row(name: string, text: string, rest: Uint8Array = NO_BYTES): StreamRow {
@@ -111,6 +141,19 @@ export class RowWords {
 
   time(): number {
     return fromWallMs(this.number());
+  }
+
+  /** A consumer's number, or `none`. */
+  owner(): number {
+    if (this.first !== LETTER_N) return this.number();
+    this.skip();
+    return NO_CONSUMER;
+  }
+
+  /** A consumer's time of last activity. */
+  activeTime(): number {
+    const wallMs = this.number();
+    return wallMs === -1 ? NEVER_ACTIVE : fromWallMs(wallMs);
   }
 
   id(): StreamId {

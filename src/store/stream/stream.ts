@@ -17,6 +17,7 @@ import { readId, writeId } from "./row_ids.ts";
 import { RowKey } from "./row_key.ts";
 import type { StreamRow } from "./row_text.ts";
 import { ROW_BYTES_MAX, RowTree } from "./row_tree.ts";
+import { StreamDedup } from "./stream_dedup.ts";
 import { StreamGroups } from "./stream_groups.ts";
 import { copyLeaf, topOf } from "./stream_parts.ts";
 
@@ -52,6 +53,7 @@ export class Stream {
 
   readonly #rows = new RowTree();
   readonly groups: StreamGroups = new StreamGroups(this.#rows);
+  readonly dedup: StreamDedup = new StreamDedup(this.#rows);
   #top = 0;
 
   // ---- opening --------------------------------------------------------------------------------------
@@ -66,6 +68,7 @@ export class Stream {
     this.#top = topOf(shard, ref);
     this.#rows.open(shard, this.#top, ownerHash);
     this.groups.open(shard, this.#top);
+    this.dedup.open(shard);
   }
 
   /** Opens it for changes: `slot` refers to it, and its key has that hash. */
@@ -187,6 +190,7 @@ export class Stream {
   /** That row as the log has it; null: it follows from others. */
   readRow(): StreamRow | null {
     const { key } = this.#rows;
+    if (this.dedup.isAtRow) return this.dedup.readRow();
     if (key.space !== ENTRIES) return this.groups.readRow();
     if (key.piece !== 0) return null;
     this.readEntry();

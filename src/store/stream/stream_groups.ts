@@ -2,7 +2,8 @@
 //
 // They are rows of the stream's tree:
 //   space 1       groups, by a hash of their name and their number: last delivered ID, entries read, name
-//   space 2       consumers, by the number of their group, a hash of their name, and their own number: when seen, name
+//                 after them, the rows of `stream_dedup.ts`
+//   space 2       consumers, by the number of their group, a hash of their name, and their own number: when seen and active, name
 //                 under group 0, which does not exist: the hash of each consumer's name, by the consumer's number
 //   space 2 + n   of group n: what is pending, by ID: consumer's number, deliveries, time of the last one
 //                 of consumer n: the IDs of what is pending for it, without content
@@ -11,7 +12,14 @@
 // Reading needs no lock but for long walks, changes need the lock for changes; see `stream.ts`.
 import { StreamId } from "../../bytes/stream_id.ts";
 import type { Shard } from "../shard.ts";
-import type { Consumer, Group, Named, Pending } from "./group_state.ts";
+import {
+  type Consumer,
+  DELIVERIES_MAX,
+  type Group,
+  type Named,
+  NO_CONSUMER,
+  type Pending,
+} from "./group_state.ts";
 import { readId, writeId } from "./row_ids.ts";
 import { RowKey } from "./row_key.ts";
 import { consumerRow, groupRow, pendingRow, type StreamRow } from "./row_text.ts";
@@ -22,9 +30,9 @@ const CONSUMERS = 2;
 const PENDING = 2;
 const BY_NUMBER = 0;
 const WORD_MAX = 2 ** 32 - 1;
-/** Words before the name: last delivered ID and entries read of a group; when a consumer was seen. */
+/** Words before the name: last delivered ID and entries read of a group; when a consumer was seen and active. */
 const GROUP_WORDS = 6;
-const CONSUMER_WORDS = 2;
+const CONSUMER_WORDS = 4;
 const PENDING_BYTES = 16;
 /** The longest name of a group or a consumer: it shares one row with the words before it. */
 export const STREAM_NAME_BYTES_MAX = ROW_BYTES_MAX - GROUP_WORDS * 4;
@@ -39,7 +47,7 @@ export interface PendingRange {
   readonly first?: StreamId;
   readonly last?: StreamId;
   readonly countMax?: number;
-  /** Only what was delivered last until then. */
+  /** Only entries that were last delivered up to this time, or are released. */
   readonly untilMs?: number;
 }
 
@@ -79,9 +87,10 @@ export class StreamGroups {
     return rows.find(named(from, CONSUMERS, group, hash, number)) ? this.#readConsumer() : null;
   }
 
-  /** The consumer that was found just now is seen. */
-  noteSeen(seenAtMs: number): void {
+  /** Updates the times of the consumer that was just found or stored. */
+  setTimes({ seenAtMs, activeAtMs }: Consumer): void {
     this.#shard.view.setFloat64(this.rows.word * 4, seenAtMs, true);
+    this.#shard.view.setFloat64(this.rows.word * 4 + 8, activeAtMs, true);
   }
 
   #find(
@@ -114,7 +123,8 @@ export class StreamGroups {
 
   #readConsumer(): Consumer {
     const { word, key } = this.rows, seenAtMs = this.#shard.view.getFloat64(word * 4, true);
-    return { number: key.seqLow, name: this.#readName(CONSUMER_WORDS), seenAtMs };
+    const activeAtMs = this.#shard.view.getFloat64(word * 4 + 8, true);
+    return { number: key.seqLow, name: this.#readName(CONSUMER_WORDS), seenAtMs, activeAtMs };
   }
 
   #readName(words: number): Uint8Array {
@@ -164,15 +174,15 @@ export class StreamGroups {
   }
 
   /** The same of a consumer. */
-  putConsumer(group: number, { number, name, seenAtMs }: Consumer): boolean {
-    const { rows } = this, isNew = !rows.find(numberRow(number));
+  putConsumer(group: number, consumer: Consumer): boolean {
+    const { rows } = this, { number, name } = consumer, isNew = !rows.find(numberRow(number));
     if (isNew && !rows.put(numberRow(number), 4)) return false;
     this.#shard.i32[rows.word] = hashName(name, 0, name.length);
     if (!this.#put(CONSUMERS, group, number, name, CONSUMER_WORDS)) {
       if (isNew) rows.removeOne(numberRow(number));
       return false;
     }
-    this.#shard.view.setFloat64(this.rows.word * 4, seenAtMs, true);
+    this.setTimes(consumer);
     return true;
   }
 
@@ -286,9 +296,10 @@ export class StreamGroups {
     for (; isThere; isThere = rows.next()) {
       if (key.space !== space || key.compare(last) > 0) break;
       if (consumer !== 0 && !details.find(from.at(PENDING + group, key))) continue;
-      const pending = this.#readPending(consumer === 0 ? rows : details);
-      if (pending.deliveredAtMs > untilMs) continue;
-      if (found.push(pending) >= countMax) break;
+      const at = consumer === 0 ? rows : details, { i32, view } = this.#shard;
+      const isRecent = view.getFloat64((at.word + 2) * 4, true) > untilMs;
+      if (isRecent && i32[at.word] !== NO_CONSUMER) continue;
+      if (found.push(this.#readPending(at)) >= countMax) break;
     }
     return found;
   }
@@ -297,16 +308,17 @@ export class StreamGroups {
   putPending(group: number, { id, consumer, deliveries, deliveredAtMs }: Pending): boolean {
     const { rows } = this, before = this.findPending(group, id);
     const isOther = before === null || before.consumer !== consumer;
-    if (isOther && !rows.put(to.at(PENDING + consumer, id), 0)) return false;
+    const isOwned = consumer !== NO_CONSUMER;
+    if (isOther && isOwned && !rows.put(to.at(PENDING + consumer, id), 0)) return false;
     if (!rows.put(to.at(PENDING + group, id), PENDING_BYTES)) {
-      rows.removeOne(from.at(PENDING + consumer, id));
+      if (isOwned) rows.removeOne(from.at(PENDING + consumer, id));
       return false;
     }
     const { i32, view } = this.#shard, { word } = rows;
     i32[word] = consumer;
-    i32[word + 1] = Math.min(deliveries, WORD_MAX);
+    i32[word + 1] = Math.min(deliveries, DELIVERIES_MAX);
     view.setFloat64((word + 2) * 4, deliveredAtMs, true);
-    if (isOther && before !== null) rows.removeOne(from.at(PENDING + before.consumer, id));
+    if (isOther && before !== null) this.#removeOwner(before);
     return true;
   }
 
@@ -315,8 +327,12 @@ export class StreamGroups {
     const before = this.findPending(group, id), { rows } = this;
     if (before === null) return false;
     rows.removeOne(from.at(PENDING + group, before.id));
-    rows.removeOne(from.at(PENDING + before.consumer, before.id));
+    this.#removeOwner(before);
     return true;
+  }
+
+  #removeOwner({ consumer, id }: Pending): void {
+    if (consumer !== NO_CONSUMER) this.rows.removeOne(from.at(PENDING + consumer, id));
   }
 }
 

@@ -74,8 +74,8 @@ Deno.test("XADD serves one blocked consumer of each group without loading the ot
     await Promise.all([consumers[0].done, consumers[1].done]);
   });
   assert.deepEqual(served, ["c1", "c2"]);
-  // Per group: the one that is served, and the next one in each of two passes.
-  assert.equal(loaded, 6);
+  // Per group: the one that is served, and the next one.
+  assert.equal(loaded, 4);
   for (const { consumer } of consumers) consumer.close();
 });
 

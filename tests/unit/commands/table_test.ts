@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { type CommandArgument, parseSyntax } from "../../../src/commands/command_syntax.ts";
 import * as D from "../../../src/commands/define_command.ts";
 import { COMMANDS } from "../../../src/commands/table.ts";
-import { FOREIGN_COMMANDS } from "../../../src/users/foreign_commands.ts";
+import { isForeignCommand } from "../../../src/users/foreign_commands.ts";
 
 function flatten(all: readonly CommandArgument[]): CommandArgument[] {
   return all.flatMap((argument) => [argument, ...flatten(argument.arguments ?? [])]);
@@ -17,7 +17,8 @@ Deno.test("definitions have unique names, a summary and a version", () => {
     assert.match(definition.summary, /^[^\r\n]*[^.\r\n]$/, name);
     assert.match(definition.since, /^\d+\.\d+\.\d+$/, name);
     assert.ok(definition.run !== undefined || subcommands !== null, name);
-    assert.ok(!FOREIGN_COMMANDS.has(name), name);
+    // Modules and these containers have more commands in Redis than here.
+    if (!/\.|^(?:cluster|debug|module)\|/.test(name)) assert.ok(!isForeignCommand(name), name);
     for (const [word, each] of subcommands ?? []) assert.equal(each.name, `${name}|${word}`);
   }
 });

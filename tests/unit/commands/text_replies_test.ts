@@ -1,11 +1,6 @@
 // What INFO, STATS and CLIENT LIST write, from facts made up here.
 import assert from "node:assert/strict";
-import {
-  clientLine,
-  clientType,
-  isChosen,
-  isClientName,
-} from "../../../src/commands/connection/client_line.ts";
+import { clientLine, isClientName } from "../../../src/commands/connection/client_line.ts";
 import {
   answerClientKill,
   answerClientList,
@@ -19,6 +14,7 @@ import {
 import { latencyStats, requestStats } from "../../../src/telemetry/stats.ts";
 import { createMetricsMemory, Metrics, WorkerMetrics } from "../../../src/telemetry/metrics.ts";
 import type { Session, Sessions } from "../../../src/session.ts";
+import { type ClientFilter, isChosen } from "../../../src/commands/connection/client_filter.ts";
 
 Deno.test("infoText() parts sections by an empty line and ends lines in CRLF", () => {
   assert.equal(infoText([]), "");
@@ -177,23 +173,28 @@ Deno.test("clientLine() shows what the session knows", () => {
 Deno.test("isChosen() holds only where every filter does", () => {
   const one = session(4);
   const now = 20_000;
-  assert.ok(isChosen(one, {}, now));
-  assert.ok(isChosen(one, { ids: [1, 4], type: "normal", user: "default", ageS: 10 }, now));
-  assert.ok(!isChosen(one, { ids: [1, 4], type: "pubsub" }, now));
-  assert.ok(!isChosen(one, { ids: [] }, now));
-  assert.ok(!isChosen(one, { address: "127.0.0.1:1" }, now));
-  assert.ok(isChosen(one, { localAddress: "127.0.0.1:6379" }, now));
-  assert.ok(!isChosen(one, { localAddress: "127.0.0.1:5004" }, now));
-  assert.ok(!isChosen(one, { user: "other" }, now));
-  assert.ok(!isChosen(one, { ageS: 11 }, now));
-  assert.ok(!isChosen(one, { skipId: 4 }, now));
+  const chosen = (...conditions: ClientFilter[]) => isChosen(one, conditions.flat(), now);
+  assert.ok(chosen());
+  assert.ok(
+    chosen(by("ID", [1, 4]), by("TYPE", "normal"), by("USER", "default"), by("MAXAGE", 10)),
+  );
+  assert.ok(!chosen(by("ID", [1, 4]), by("TYPE", "pubsub")));
+  assert.ok(!chosen(by("ID", [])));
+  assert.ok(!chosen(by("ADDR", "127.0.0.1:1")));
+  assert.ok(chosen(by("LADDR", "127.0.0.1:6379")));
+  assert.ok(!chosen(by("LADDR", "127.0.0.1:5004")));
+  assert.ok(!chosen(by("USER", "other")));
+  assert.ok(!chosen(by("MAXAGE", 11)));
+  assert.ok(!chosen(by("ID", [4], true)));
 });
 
-Deno.test("clientType() takes Redis's words in any case", () => {
-  assert.equal(clientType("Normal"), "normal");
-  assert.equal(clientType("SLAVE"), "replica");
-  assert.equal(clientType("wrong"), null);
-});
+function by(
+  criterion: ClientFilter[number]["criterion"],
+  operand: ClientFilter[number]["operand"],
+  isNegated = false,
+): ClientFilter {
+  return [{ criterion, operand, isNegated }];
+}
 
 Deno.test("isClientName() refuses what would break a line", () => {
   for (const good of ["", "a", "!~", "a=b"]) {
@@ -207,10 +208,10 @@ Deno.test("isClientName() refuses what would break a line", () => {
 Deno.test("answerClientKill() kills all it chose but the asker, and counts it", () => {
   const all = [session(1), session(2), session(3, { user: "other" })];
   const sessions: Sessions = new Map(all.map((each) => [each.id, each]));
-  const question = { filter: { user: "default" }, askerId: 2, nowMs: 0 };
+  const question = { filter: by("USER", "default"), askerId: 2, nowMs: 0 };
   assert.deepEqual(answerClientKill(sessions, question), { count: 2, isAskerChosen: true });
   assert.deepEqual(all.map((each) => each.killed), [1, 0, 0]);
-  const skipping = { filter: { skipId: 2 }, askerId: 2, nowMs: 0 };
+  const skipping = { filter: by("ID", [2], true), askerId: 2, nowMs: 0 };
   assert.deepEqual(answerClientKill(sessions, skipping), { count: 2, isAskerChosen: false });
   assert.deepEqual(all.map((each) => each.killed), [2, 0, 1]);
   assert.deepEqual(answerClientList(sessions, skipping).map(({ id }) => id), [1, 3]);

@@ -71,6 +71,7 @@ Deno.test("parseConfig() gives the documented defaults without flags and with se
     activeExpireEffort: 1,
     compressMinBytes: 0,
     clientsMax: 10_000,
+    redisVersion: "8.4.0",
     keyBytesMax: 32_768,
     valueBytesMax: 512 * 1024 ** 2,
     idleTimeoutS: 0,
@@ -114,7 +115,10 @@ Deno.test("parseConfig() gives the documented defaults without flags and with se
     fileParameters: [],
     fsync: "interval",
     fsyncIntervalMs: 100,
+    fileUsers: [],
+    isPasswordOverriding: false,
     notices: [],
+    warnings: [],
   });
 });
 
@@ -451,8 +455,8 @@ Deno.test("parseConfig() prints help within any terminal's width, with all that 
     for (const group of [...FLAG_GROUPS, "Commands"]) assert.ok(lines.includes(`${group}:`), group);
     const words = parsed.print.replace(/\s+/g, " ");
     for (const policy of EVICTION_POLICIES) assert.ok(words.includes(policy), policy);
-    assert.match(words, /--max-clients <count> connections [^-]* \(default: 10000\)/);
-    assert.match(words, / serve Run .* ping Ask .* bench Measure .* wal Check, /);
+    assert.match(words, /--max-clients <count> maximum number of connections \(default: 10000\)/);
+    assert.match(words, / serve Run .* ping Check .* bench Measure .* wal Verify, /);
   }
 });
 

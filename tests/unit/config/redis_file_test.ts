@@ -68,12 +68,12 @@ Deno.test("parseConfig() takes 0 for no port, and asks for certificates, where t
 });
 
 Deno.test("parseConfig() says so where Redis's default would not evict", () => {
-  assert.match(configOf("timeout 0").notices.join(), /names no maxmemory-policy/);
-  assert.deepEqual(configOf("port 1\nslowlog-max-len 5").notices, []);
+  assert.match(configOf("timeout 0").warnings.join(), /sets no maxmemory-policy/);
+  assert.deepEqual(configOf("maxmemory-policy allkeys-lru").warnings, []);
 });
 
 Deno.test("parseConfig() refuses lines of Redis that it could not do without", () => {
-  for (const name of ["include", "loadmodule", "rename-command", "replicaof", "slaveof", "user"]) {
+  for (const name of ["include", "rename-command", "replicaof", "slaveof"]) {
     const parsed = parse(`port 1\n${name} a b`);
     assert.ok("error" in parsed, name);
     assert.match(parsed.error, new RegExp(`line 2: "${name}": `));
@@ -97,7 +97,7 @@ Deno.test("applyFileParameters() sets what CONFIG SET would, and names what has 
     client-output-buffer-limit normal 0 0 0
     client-output-buffer-limit pubsub 64mb 8mb 60`);
   assert.deepEqual(applied, {
-    idle: ["daemonize", "masterauth", "activedefrag", "locale-collate"],
+    idle: ["daemonize", "masterauth", "activedefrag"],
   });
   assert.equal(settings.slowLogEntriesMax, 7);
   assert.equal(log.compactBytesMin, 64 * 1024 ** 2);
@@ -110,6 +110,7 @@ Deno.test("applyFileParameters() gives the line of a value that is none", () => 
     error: "line 2: slowlog-max-len: argument couldn't be parsed into an integer",
   });
   assert.match(JSON.stringify(started("cluster-enabled yes").applied), /line 1: cluster-enabled: /);
+  assert.match(JSON.stringify(started("loadmodule /a/own.so").applied), /line 1: loadmodule: /);
   const without = started('save ""\nauto-aof-rewrite-percentage 50').applied;
   assert.deepEqual(without, { idle: ["auto-aof-rewrite-percentage"] });
 });

@@ -232,13 +232,12 @@ Deno.test("setParameters() answers Redis's error texts and changes nothing", () 
   const integer = "argument couldn't be parsed into an integer";
   const between = (min: number, max: number) =>
     `argument must be between ${min} and ${max} inclusive`;
-  const INT_MAX = 2 ** 31 - 1;
   const WRONG_CLASS = "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.";
   const cases: [[string, string][], string][] = [
     [[["maxmemory", "abc"]], about("maxmemory", memory)],
     [[["maxmemory", "-1"]], about("maxmemory", memory)],
     [[["hz", "x"]], about("hz", integer)],
-    [[["hz", "7"], ["maxmemory-samples", "0"]], about("maxmemory-samples", between(1, INT_MAX))],
+    [[["hz", "7"], ["maxmemory-samples", "0"]], about("maxmemory-samples", between(1, 64))],
     [[["notify-keyspace-events", "KEq"]], about("notify-keyspace-events", WRONG_CLASS)],
     [
       [["client-output-buffer-limit", "normal 0 0"]],

@@ -2,7 +2,12 @@
 import assert from "node:assert/strict";
 import { StreamId } from "../../../src/bytes/stream_id.ts";
 import { RDB_VERSION, readPayload, sealed, WRONG_FORMAT } from "../../../src/rdb/payload.ts";
-import { RestoredStream, type StreamEntry, writeStream } from "../../../src/rdb/stream.ts";
+import {
+  RELEASED,
+  RestoredStream,
+  type StreamEntry,
+  writeStream,
+} from "../../../src/rdb/stream.ts";
 import { RdbWriter } from "../../../src/rdb/writer.ts";
 
 const encoder = new TextEncoder();
@@ -36,7 +41,11 @@ Deno.test("readPayload() gives the stream that writeStream() was given", () => {
     deliveredAtMs: 1_700_000_000_000 + i,
     deliveries: 1 + i * 100,
   }));
-  const consumers = ["one", "two", "nobody"].map((name) => ({ name: bytes(name), seenAtMs: 7 }));
+  const consumers = ["one", "two", "nobody"].map((name) => ({
+    name: bytes(name),
+    seenAtMs: 7,
+    activeAtMs: 7,
+  }));
   const groups = [
     { name: bytes("group"), lastId: id(5, 0), entriesRead: 12, consumers, pending },
     { name: bytes("12"), lastId: id(0, 0), entriesRead: -1, consumers: [], pending: [] },
@@ -80,15 +89,15 @@ const OF_REDIS_8 = [
   "0143e84064010270310102693181000001a2a77f1a550001010e00ff22a4be2f274fae",
 ].join("");
 
-Deno.test("readPayload() takes streams of Redis 8.8, and what was given back is nobody's", () => {
+Deno.test("readPayload() takes streams of Redis 8.8, and released entries have no consumer", () => {
   const stream = readPayload(Uint8Array.fromHex(OF_REDIS_8), 1_000);
   assert.ok(stream instanceof RestoredStream);
   const { entries, entriesAdded, lastId, groups: [{ consumers, pending, entriesRead }] } = stream;
   assert.deepEqual(entries.map(({ id }) => id.text), ["1-1", "2-1", "3-1", lastId.text]);
   assert.deepEqual([entriesAdded, entriesRead], [4, 3]);
-  assert.deepEqual(consumers.map(({ name }) => new TextDecoder().decode(name)), ["one", ""]);
+  assert.deepEqual(consumers.map(({ name }) => new TextDecoder().decode(name)), ["one"]);
   const owners = pending.map(({ id, consumer, deliveries }) => [id.text, consumer, deliveries]);
-  assert.deepEqual(owners, [["1-1", 1, 1], ["2-1", 0, 1], ["3-1", 0, 1]]);
+  assert.deepEqual(owners, [["1-1", RELEASED, 1], ["2-1", 0, 1], ["3-1", 0, 1]]);
   assert.equal(pending[0].deliveredAtMs, 0);
 });
 
@@ -101,8 +110,14 @@ Deno.test("readPayload() takes streams of Redis 8.6, which name their producers"
     for (const byte of [26, ...body, ...producers]) writer.byte(byte);
     return readPayload(sealed(writer, 13), 1_000);
   };
-  assert.deepEqual(read(9, 9, 0, 0, 0), stream);
-  assert.deepEqual(read(9, 9, 1, 1, 97, 2, 1, 98, 1, 1, 1, 99, 1, 1, 5, 5), stream);
+  assert.deepEqual((read(9, 9, 0, 0, 0) as RestoredStream).entries, entries);
+  const { producers } = read(9, 8, 1, 1, 97, 2, 1, 98, 1, 1, 1, 99, 1, 1, 5, 4) as RestoredStream;
+  const records = ["b", "c"].map((name) => ({
+    producer: bytes("a"),
+    message: bytes(name),
+    id: id(1, 1),
+  }));
+  assert.deepEqual(producers, { durationS: 9, recordsMax: 8, added: 5, duplicates: 4, records });
   assert.equal(read(9, 9, 1, 1, 97, 2, 1, 98, 1, 1, 5, 5), WRONG_FORMAT);
   assert.equal(read(), WRONG_FORMAT);
 });

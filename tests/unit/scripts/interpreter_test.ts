@@ -33,6 +33,7 @@ class Scripts {
       call: () => "ERR there is no server",
       isCommand: () => false,
       isAllowed: () => false,
+      redisVersion: "8.4.0",
       memoryBytesMax: SCRIPT_MEMORY_BYTES_MIN,
       replyBytesMax: REPLY_BYTES_MAX,
       replyTooLarge: () => "TOOLARGE",

@@ -6,7 +6,8 @@ import fc from "fast-check";
 import { sha256Hex } from "../../../src/bytes/digest.ts";
 import { merged } from "../../../src/users/denial_log.ts";
 import { createUsersMemory } from "../../../src/users/user_board.ts";
-import { Users, usersText } from "../../../src/users/users.ts";
+import { usersText } from "../../../src/users/user_text.ts";
+import { Users } from "../../../src/users/users.ts";
 import { COMMANDS } from "../../../src/commands/table.ts";
 import { invocationOf } from "../../support/invocation.ts";
 import { createUsers, EnginePath } from "../../support/engine_path.ts";
@@ -46,7 +47,7 @@ Deno.test("a user's line makes the same user again, whatever the rules were", ()
   fc.assert(fc.property(fc.array(rule, { maxLength: 12 }), (rules) => {
     const users = createUsers();
     for (const each of rules) users.set("a", [each]);
-    const line = users.find("a")?.line ?? "user a off resetchannels -@all";
+    const line = users.find("a")?.line ?? "user a off sanitize-payload resetchannels -@all";
     const again = createUsers(usersText("", line));
     assert.equal(again.find("a")!.line, line);
     const text = (user: Users) =>
@@ -138,10 +139,17 @@ Deno.test("a file of users is taken as a whole, and its faults are told by line 
   assert.equal(users.isPassword("default", bytes("secret")), true);
   assert.equal(users.isPassword("default", bytes("")), false);
   const problem = users.load("user b on\nnobody\nuser c on >hidden x\nuser b off")!;
-  for (const part of [/line 2: should start with user/, /line 3: .*'x'/, /line 4: .*'b'.*twice/]) {
+  for (
+    const part of [
+      /line 2: should start with user/,
+      /line 3: Error in rule 3 of user 'c'/,
+      /line 4: .*'b'.*twice/,
+    ]
+  ) {
     assert.match(problem, part);
   }
   assert.doesNotMatch(users.load("user c >a#hidden (")!, /hidden/);
+  assert.doesNotMatch(users.load("user c on hidden\nuser d +hidden\nuser e (hidden")!, /hidden/);
   assert.equal(users.find("b"), undefined);
   // Every line end that editors write.
   assert.match(users.load("user b on\ruser c on\r\nnobody\r")!, /^ERR line 3: should start/);
@@ -157,8 +165,7 @@ Deno.test("a file of users is taken as a whole, and its faults are told by line 
 Deno.test("a user of one prefix has each command of a batch looked at, and those behind AUTH as the new user", () => {
   const path = new EnginePath(), { users } = path.engine.services;
   users.set("app", ["on", "nopass", "~app:*", "+get", "+set"]);
-  const denied =
-    "-NOPERM this user has no permissions to access one of the keys used as arguments\r\n";
+  const denied = "-NOPERM No permissions to access a key\r\n";
   const replies = path.replies(
     "SET b 0\r\nAUTH app x\r\nSET app:1 1\r\nSET app 1\r\nGET app:1\r\nGET b\r\nGET app:\r\nGET app:1\r\n" +
       "AUTH default x\r\nGET b\r\n",
@@ -175,6 +182,8 @@ Deno.test("merged() counts what was refused again within a minute, over all work
     context: "toplevel" as const,
     object,
     userName: "a",
+    id: atMs,
+    createdAtMs: atMs,
     atMs,
     client: "",
     count: 1,

@@ -18,8 +18,14 @@ export function jsonText(
     return problem("media-type", "content-type has to be application/json");
   }
   const text = uploads.takeText(request);
+  // An empty text also stands for a body that is not UTF-8.
+  if (text === "" && headerOf(request, "content-length") !== "0") return notUtf8();
   if (text !== null) return withoutMark(text);
   return uploads.read(request, HTTP_JSON_BYTES_MAX).then(textOf);
+}
+
+function notUtf8(): Response {
+  return problem("bad-request", "the body is not valid UTF-8; send other bytes as base64");
 }
 
 function textOf(body: Uint8Array<ArrayBuffer> | BodyFailure): string | Response {
@@ -29,5 +35,5 @@ function textOf(body: Uint8Array<ArrayBuffer> | BodyFailure): string | Response 
     });
   }
   const text = strictText(body);
-  return text === null ? problem("bad-request", "the body is no UTF-8") : withoutMark(text);
+  return text === null ? notUtf8() : withoutMark(text);
 }

@@ -222,9 +222,7 @@ export class SocketClient {
     if (denial !== null) return denial;
     const isDenied = rights !== null &&
       namesIn(wanted).some(([kind, name]) => !rights.mayUseChannel(name, kind === PATTERN));
-    return isDenied
-      ? "NOPERM this user has no permissions to access one of the channels used as arguments"
-      : null;
+    return isDenied ? "NOPERM No permissions to access a channel" : null;
   }
 
   #listen(names: ChannelNames): void {

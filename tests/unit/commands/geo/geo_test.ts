@@ -12,7 +12,7 @@ const CASES: readonly (readonly [line: string, reply: string])[] = [
   ["GEOADD s NX 1 1 Palermo", "0"],
   ["GEOADD s XX CH 1 1 nobody 15.087269 37.502669 Catania", "0"],
   ["ZSCORE s Palermo", "3479099956230698"],
-  ["GEOPOS s Palermo nobody", "13.36138933897018433 38.11555639549629859 nil"],
+  ["GEOPOS s Palermo nobody", "13.361389338970184 38.1155563954963 nil"],
   ["GEOHASH s Palermo Catania nobody", "sqc8b49rny0 sqdtr74hyu0 nil"],
   ["GEODIST s Palermo Catania", "166274.1516"],
   ["GEODIST s Palermo Catania mi", "103.3182"],
@@ -50,7 +50,7 @@ Deno.test("GEOPOS replies with numbers in RESP3", async () => {
   await client.run("GEOADD s 0 0 here");
   client.session.protocolVersion = 3;
   const reply = new TextDecoder().decode(await client.send(["GEOPOS", "s", "here"]));
-  assert.equal(reply, "*1\r\n*2\r\n,0.00000268220901489\r\n,0.00000126736058093\r\n");
+  assert.equal(reply, "*1\r\n*2\r\n,2.682209014892578e-6\r\n,1.2673605809254695e-6\r\n");
 });
 
 Deno.test("positionOf() is within a metre of what scoreOf() was given", () => {

@@ -53,7 +53,7 @@ Deno.test("RESTORE saturates a stream's counters", () => {
     }
   }
   restore(path, { deliveries: 2 ** 32 });
-  assert.match(run(path, "XPENDING s n - + 1"), /:4294967295\r\n$/);
+  assert.match(run(path, "XPENDING s n - + 1"), /:9223372036854775807\r\n$/);
 });
 
 Deno.test("RESTORE rejects a stream with impossible times or duplicate groups", () => {

@@ -58,7 +58,7 @@ Deno.test("XREADGROUP BLOCK ends with its timeout, or once its group has gone", 
   const wait = b.run("XREADGROUP GROUP g one BLOCK 0 STREAMS s >");
   assert.deepEqual(await settled([wait]), [null]);
   await a.run("XGROUP DESTROY s g");
-  assert.match(await wait, /^-NOGROUP the consumer group this client was/);
+  assert.match(await wait, /^-NOGROUP No such key 's' or consumer group 'g'/);
 });
 
 Deno.test("a client that waits gets what RENAME and RESTORE bring", async () => {
@@ -79,11 +79,14 @@ Deno.test("XREADGROUP BLOCK ends once its stream has gone, and XREAD BLOCK waits
   ];
   assert.deepEqual(await settled(waits), [null, null]);
   assert.equal(await a.run("DEL s"), "1");
-  assert.deepEqual(await settled(waits), ["-UNBLOCKED the stream key no longer exists", null]);
+  assert.deepEqual(await settled(waits), [
+    "-NOGROUP No such key 's' or consumer group 'g' in XREADGROUP with GROUP option",
+    null,
+  ]);
   await a.run("XGROUP CREATE s g $ MKSTREAM");
   const other = d.run("XREADGROUP GROUP g one BLOCK 0 STREAMS s >");
   assert.equal(await a.run("SET s string"), "OK");
-  assert.equal(await other, "-UNBLOCKED the stream key no longer exists");
+  assert.equal(await other, "-WRONGTYPE Operation against a key holding the wrong kind of value");
   assert.equal(await a.run("DEL s"), "1");
   await a.run("XADD s 1-1 f v");
   assert.equal(await waits[1], "s 1-1 f v");
@@ -102,7 +105,7 @@ Deno.test("XREADGROUP BLOCK ends with FLUSHALL and FLUSHDB, but for one of anoth
     ];
     assert.deepEqual(await settled(waits), [null, null, null]);
     assert.equal(await a.run(flush), "OK");
-    const gone = "-UNBLOCKED the stream key no longer exists";
+    const gone = "-NOGROUP No such key 's' or consumer group 'g' in XREADGROUP with GROUP option";
     assert.equal(await waits[0], gone);
     assert.deepEqual(await settled(waits.slice(1)), [null, flush === "FLUSHALL" ? gone : null]);
     await a.run("XADD s 1-1 f v");

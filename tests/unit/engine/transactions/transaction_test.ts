@@ -42,7 +42,7 @@ Deno.test("EXEC is refused after a command that could not be queued", () => {
   const aborted = "-EXECABORT Transaction discarded because of previous errors.\r\n";
   for (
     const [wrong, reply] of [
-      ["NOSUCH", "-ERR unknown command 'NOSUCH', with args beginning with: \r\n"],
+      ["NOSUCH", "-ERR unknown command 'NOSUCH'\r\n"],
       ["GET", "-ERR wrong number of arguments for 'get' command\r\n"],
       ["CONFIG NOSUCH", "-ERR unknown subcommand 'NOSUCH'. Try CONFIG HELP.\r\n"],
       ["CONFIG SET a", "-ERR wrong number of arguments for 'config|set' command\r\n"],

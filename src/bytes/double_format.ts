@@ -1,0 +1,35 @@
+// Formats doubles as Redis does since 7.2: the shortest digits that parse back to the same number.
+import { writeInteger } from "./number_format.ts";
+
+/** `-1234567890123456700000000`. */
+export const DOUBLE_BYTES_MAX = 25;
+/** Integers up to here are written with all their digits. */
+const EXACT_MAX = 2 ** 62;
+/** The most zeros after an integer's digits that are written out. */
+const TRAILING_ZEROS_MAX = 7;
+/** A number with more decimal places gets an exponent, unless it is from 0.001 to 10,000. */
+const DECIMAL_PLACES_MAX = 6;
+
+/** Non-finite values are `inf`, `-inf` and `nan`. */
+export function formatDouble(value: number): string {
+  const size = Math.abs(value);
+  if (value === 0) return Object.is(value, -0) ? "-0" : "0";
+  if (size >= 0.001 && size < 10_000 || Number.isSafeInteger(value)) return String(value);
+  if (!Number.isFinite(value)) return value !== value ? "nan" : value > 0 ? "inf" : "-inf";
+  if (Number.isInteger(value) && size <= EXACT_MAX) return String(BigInt(value));
+  const scientific = value.toExponential(), [mantissa, exponent] = scientific.split("e");
+  const digits = mantissa.replace(/[-.]/g, ""), zeros = Number(exponent) + 1 - digits.length;
+  if (zeros < -DECIMAL_PLACES_MAX || zeros > TRAILING_ZEROS_MAX) return scientific;
+  return zeros < 0 ? String(value) : `${value < 0 ? "-" : ""}${digits}${"0".repeat(zeros)}`;
+}
+
+/** Writes the same at `position`, and returns the position after it. */
+export function writeDouble(bytes: Uint8Array, position: number, value: number): number {
+  // Most scores are integers.
+  if (value === (value | 0) && (value !== 0 || 1 / value > 0)) {
+    return writeInteger(bytes, position, value);
+  }
+  const text = formatDouble(value);
+  for (let i = 0; i < text.length; i++) bytes[position++] = text.charCodeAt(i);
+  return position;
+}

@@ -1,0 +1,156 @@
+// Turns append-only files into the commands that rebuild their data.
+//
+// Redis lets no key expire while it replays, because a later command may extend a TTL that has passed by now. Here every
+// expiry time is postponed by EXPIRY_SHIFT_MS instead, and `aof_import.ts` moves it back at the end.
+import { RdbFileReader } from "../../rdb/file_reader.ts";
+import { FOOTER_BYTES, writeFooter } from "../../rdb/footer.ts";
+import type { HashFields } from "../../rdb/hash.ts";
+import { readPayload } from "../../rdb/payload.ts";
+import { AofReader, hasPreamble } from "./aof_files.ts";
+
+/** 127 years. Expiry times from here on are the shifted ones. */
+export const EXPIRY_SHIFT_MS = 4e12;
+
+export type Words = readonly (string | Uint8Array)[];
+
+/** The RDB types of hashes whose fields have TTLs. */
+const TIMED_HASH_TYPES = [22, 24, 25];
+/** By command: the argument that is an absolute expiry time, and its unit in ms. */
+const EXPIRY_ARGUMENTS: Readonly<Record<string, number>> = {
+  PEXPIREAT: 1,
+  HPEXPIREAT: 1,
+  EXPIREAT: 1000,
+  HEXPIREAT: 1000,
+};
+const decoder = new TextDecoder();
+
+const textOf = (word: string | Uint8Array | undefined): string =>
+  typeof word === "string"
+    ? word
+    : word === undefined || word.length > 24
+    ? ""
+    : decoder.decode(word).toUpperCase();
+
+export class AofCommands {
+  /** Set while reading: whether any hash field has a TTL, and whether the last file ends with an incomplete write. */
+  hasFieldTtls = false;
+  isTruncated = false;
+
+  constructor(readonly paths: readonly string[]) {}
+
+  /** Throws if a file is missing or corrupt. Transactions are unwrapped, and an incomplete last one is dropped. */
+  *all(): Generator<Words> {
+    for (const path of this.paths) {
+      if (this.isTruncated) throw new Error(`the file before ${path} is truncated`);
+      using file = Deno.openSync(path, { read: true });
+      try {
+        if (hasPreamble(file)) yield* this.#preamble(file);
+        yield ["SELECT", "0"];
+        yield* this.#commands(new AofReader(file));
+      } catch (error) {
+        throw new Error(`${path}: ${(error as Error).message}`, { cause: error });
+      }
+    }
+  }
+
+  *#preamble(file: Deno.FsFile): Generator<Words> {
+    const reader = new RdbFileReader((into) => file.readSync(into));
+    reader.isPreamble = true;
+    for (let database = -1; reader.next(); database = reader.database) {
+      const { type, value, version, key, expiresAtMs } = reader;
+      const payload = new Uint8Array(1 + value.length + FOOTER_BYTES);
+      payload[0] = type;
+      payload.set(value, 1);
+      writeFooter(payload, 0, 1 + value.length, version);
+      if (database !== reader.database) yield ["SELECT", String(reader.database)];
+      yield* this.#restore(key.slice(), payload, String(expiresAtMs));
+    }
+    for (const code of reader.libraries) yield ["FUNCTION", "LOAD", "REPLACE", code];
+    file.seekSync(reader.endBytes, Deno.SeekMode.Start);
+  }
+
+  *#commands(reader: AofReader): Generator<Words> {
+    let queued: Uint8Array[][] | null = null;
+    for (let words = reader.next(); words !== null; words = reader.next()) {
+      const name = textOf(words[0]);
+      if (name === "MULTI") queued = [];
+      else if (name === "EXEC") {
+        for (const each of queued ?? []) yield* this.#shifted(each);
+        queued = null;
+      } else if (queued !== null) queued.push(words);
+      else yield* this.#shifted(words);
+    }
+    this.isTruncated = reader.isTruncated || queued !== null;
+  }
+
+  *#shifted(words: Uint8Array[]): Generator<Words> {
+    const name = textOf(words[0]);
+    if (name === "RESTORE" || name === "RESTORE-ASKING") {
+      const isAbsolute = words.slice(4).some((word) => textOf(word) === "ABSTTL"),
+        ttl = textOf(words[2]);
+      return yield* this.#restore(
+        words[1],
+        words[3],
+        isAbsolute || ttl === "0" ? ttl : String(Date.now() + Number(ttl)),
+      );
+    }
+    const [index, unitMs] = expiryArgument(name, words);
+    if (index < 0) return yield words;
+    this.hasFieldTtls ||= name[0] === "H";
+    yield (words as Words).with(index, shift(textOf(words[index]), unitMs));
+  }
+
+  *#restore(key: Uint8Array, payload: Uint8Array, expiresAtMs: string): Generator<Words> {
+    const hasTtl = expiresAtMs !== "0",
+      hash = TIMED_HASH_TYPES.includes(payload[0]) ? readPayload(payload, Infinity) : null;
+    if (typeof hash !== "object" || hash === null || !("rewind" in hash)) {
+      return yield [
+        "RESTORE",
+        key,
+        hasTtl ? shift(expiresAtMs, 1) : "0",
+        payload,
+        "ABSTTL",
+        "REPLACE",
+      ];
+    }
+    // RESTORE would drop the fields that have expired by now.
+    const fields = hash as HashFields;
+    this.hasFieldTtls = true;
+    yield ["DEL", key];
+    for (fields.rewind(); fields.next();) {
+      const pair = [fields.name, fields.value].map(({ bytes, start, end }) =>
+        bytes.slice(start, end)
+      );
+      const expiry = fields.expiresAtMs === 0 ? [] : ["PXAT", shift(String(fields.expiresAtMs), 1)];
+      yield ["HSETEX", key, ...expiry, "FIELDS", "1", ...pair];
+    }
+    if (hasTtl) yield ["PEXPIREAT", key, shift(expiresAtMs, 1)];
+  }
+}
+
+function shift(time: string, unitMs: number): string {
+  return String(BigInt(time) + BigInt(EXPIRY_SHIFT_MS / unitMs));
+}
+
+/** The index of the command's absolute expiry time, or −1, and its unit. */
+function expiryArgument(
+  name: string,
+  words: readonly Uint8Array[],
+): [index: number, unitMs: number] {
+  if (name in EXPIRY_ARGUMENTS) return [2, EXPIRY_ARGUMENTS[name]];
+  const first = name === "SET"
+    ? 3
+    : name === "MSETEX"
+    ? 2 + 2 * Number(textOf(words[1]))
+    : /^(?:H[GS]ETEX|GETEX|INCREX)$/.test(name)
+    ? 2
+    : Infinity;
+  for (let i = first; i < words.length - 1; i++) {
+    const option = textOf(words[i]);
+    if (option === "PXAT" || option === "EXAT") return [i + 1, option === "PXAT" ? 1 : 1000];
+    // Skips operands, which may look like options.
+    if (option === "FIELDS") i += 1 + Number(textOf(words[i + 1])) * (name === "HSETEX" ? 2 : 1);
+    else if (option.startsWith("IF")) i++;
+  }
+  return [-1, 1];
+}

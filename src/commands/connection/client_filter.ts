@@ -1,0 +1,160 @@
+// The filters of CLIENT LIST and CLIENT KILL: those of Redis, and Valkey's additions.
+import { DATABASE_COUNT } from "../../limits.ts";
+import { SYNTAX } from "../../protocol/error_replies.ts";
+import type { Session } from "../../session.ts";
+import type { CommandContext } from "../context/context.ts";
+import { argPosition } from "../strings/string_ranges.ts";
+import { flagsOf, secondsSince } from "./client_line.ts";
+
+type Operand = string | number | readonly number[];
+
+interface Criterion {
+  /** Reads the operand at argument `index`. An Error has the error reply as its message. */
+  readonly read?: (c: CommandContext, index: number) => Operand | Error;
+  readonly matches: (session: Session, operand: never, nowMs: number) => boolean;
+}
+
+const CLIENT_TYPES: ReadonlyMap<string, string> = new Map(
+  Object.entries({
+    normal: "normal",
+    pubsub: "pubsub",
+    master: "master",
+    primary: "master",
+    replica: "replica",
+    slave: "replica",
+  }),
+);
+const KNOWN_FLAGS = /^[OSMPxbtRBdcuAUreTIiEN]*$/;
+
+function equals(valueOf: (session: Session) => string | number): Criterion["matches"] {
+  return (session, operand: string | number) => valueOf(session) === operand;
+}
+
+function hasLetters(lettersOf: (session: Session) => string): Criterion["matches"] {
+  return (session, letters: string) =>
+    [...letters].every((each) => lettersOf(session).includes(each));
+}
+
+function readSeconds(name: string): NonNullable<Criterion["read"]> {
+  return (c, index) => {
+    const seconds = argPosition(c, index);
+    if (seconds !== seconds) return new Error(`ERR ${name} is not an integer or out of range`);
+    return seconds > 0 ? seconds : new Error(`ERR ${name} should be greater than 0`);
+  };
+}
+
+function readLetters(name: string, known: RegExp): NonNullable<Criterion["read"]> {
+  return (c, index) => {
+    const text = c.argText(index);
+    return known.test(text)
+      ? text
+      : new Error(`ERR Unknown ${name} found in the provided filter: ${text}`);
+  };
+}
+
+const CRITERIA = {
+  "ID": { matches: ({ id }, ids: readonly number[]) => ids.includes(id) },
+  "TYPE": {
+    read: (c, index) =>
+      CLIENT_TYPES.get(c.argText(index).toLowerCase()) ??
+        new Error(`ERR Unknown client type '${c.argText(index)}'`),
+    matches: equals(({ subscriptions }) => subscriptions === null ? "normal" : "pubsub"),
+  },
+  "USER": {
+    read: (c, index) =>
+      c.services.users.find(c.argText(index))?.name ??
+        new Error(`ERR No such user '${c.argText(index)}'`),
+    matches: equals(({ user }) => user),
+  },
+  "DB": {
+    read: (c, index) => {
+      const number = c.argInteger(index);
+      if (number !== number) return new Error("ERR DB is not an integer or out of range");
+      return number >= 0 && number < DATABASE_COUNT
+        ? number
+        : new Error(`ERR DB number should be between 0 and ${DATABASE_COUNT - 1}`);
+    },
+    matches: equals(({ databaseNumber }) => databaseNumber),
+  },
+  "ADDR": { matches: equals(({ address }) => address) },
+  "LADDR": { matches: equals(({ localAddress }) => localAddress) },
+  "IP": { matches: equals(({ address }) => address.replace(/^\[|\]?:\d+$/g, "")) },
+  "NAME": { matches: equals(({ name }) => name) },
+  "LIB-NAME": { matches: equals(({ libraryName }) => libraryName) },
+  "LIB-VER": { matches: equals(({ libraryVersion }) => libraryVersion) },
+  "FLAGS": { read: readLetters("flags", KNOWN_FLAGS), matches: hasLetters(flagsOf) },
+  "CAPA": {
+    read: readLetters("capa", /^r*$/),
+    matches: hasLetters(({ capabilities }) => capabilities ?? ""),
+  },
+  "MAXAGE": {
+    read: readSeconds("maxage"),
+    matches: ({ createdAtMs }, seconds: number, nowMs) =>
+      secondsSince(createdAtMs, nowMs) >= seconds,
+  },
+  "IDLE": {
+    read: readSeconds("idle"),
+    matches: ({ lastCommandAtMs }, seconds: number, nowMs) =>
+      secondsSince(lastCommandAtMs, nowMs) >= seconds,
+  },
+} as const satisfies Record<string, Criterion>;
+
+/** Plain data, because it is sent to the other workers. A client must pass all conditions. */
+export type ClientFilter = readonly {
+  readonly criterion: keyof typeof CRITERIA;
+  readonly operand: Operand;
+  readonly isNegated: boolean;
+}[];
+
+export function isChosen(session: Session, filter: ClientFilter, nowMs: number): boolean {
+  return filter.every(({ criterion, operand, isNegated }) =>
+    (CRITERIA[criterion] as Criterion).matches(session, operand as never, nowMs) !== isNegated
+  );
+}
+
+/** Reads the filters from argument 2 on; of a repeated one the last counts. Returns null after an error reply. */
+export function readClientFilter(c: CommandContext, isKill: boolean): ClientFilter | null {
+  const fail = (error: string): null => (c.reply.error(error), null);
+  const conditions = new Map<string, ClientFilter[number]>();
+  let skipsAsker = isKill;
+  for (let i = 2; i < c.argCount; i++) {
+    const word = c.argText(i).toUpperCase(), name = word.replace(/^NOT-(?!MAXAGE|IDLE)/, "");
+    if (++i === c.argCount) return fail(SYNTAX);
+    if (word === "SKIPME" && (c.argIs(i, "YES") || c.argIs(i, "NO"))) {
+      skipsAsker = c.argIs(i, "YES");
+      continue;
+    }
+    if (!Object.hasOwn(CRITERIA, name)) return fail(SYNTAX);
+    const criterion = name as keyof typeof CRITERIA, { read }: Criterion = CRITERIA[criterion];
+    const operand = criterion === "ID" ? readIds(c, i, isKill) : read?.(c, i) ?? c.argText(i);
+    if (operand instanceof Error) return fail(operand.message);
+    if (Array.isArray(operand)) i += operand.length - 1;
+    conditions.set(word, { criterion, operand, isNegated: name !== word });
+  }
+  if (skipsAsker) {
+    conditions.set("SKIPME", { criterion: "ID", operand: [c.session.id], isNegated: true });
+  }
+  return [...conditions.values()];
+}
+
+/** The integers from argument `from` on. */
+function readIds(c: CommandContext, from: number, isKill: boolean): number[] | Error {
+  const ids: number[] = [];
+  for (let i = from; i < c.argCount && !Number.isNaN(argPosition(c, i)); i++) {
+    ids.push(argPosition(c, i));
+  }
+  if (isKill && !(ids.length > 0 && ids.every((id) => id > 0))) {
+    return new Error("ERR client-id should be greater than 0");
+  }
+  // Another filter needs two more arguments.
+  const isMalformed = ids.length === 0 || !isKill && from + ids.length === c.argCount - 1;
+  return isMalformed ? new Error("ERR Invalid client ID") : ids;
+}
+
+/** The filters of Valkey that Redis lacks, for COMMAND DOCS. */
+export const VALKEY_FILTER_SYNTAX: readonly string[] = [
+  ..."NAME IDLE FLAGS LIB-NAME LIB-VER DB CAPA IP".split(" "),
+  ...Object.keys(CRITERIA).filter((name) => name !== "MAXAGE" && name !== "IDLE").map((name) =>
+    `NOT-${name}`
+  ),
+].map((word) => `[${word}=${word.toLowerCase()}]`);

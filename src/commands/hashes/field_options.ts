@@ -1,0 +1,168 @@
+// The arguments of the commands with a `FIELDS numfields ...` block. Options may precede or follow the block.
+//
+// Each function replies with the error itself, and then returns null, 0 or NaN.
+import { parseBigInteger } from "../../bytes/number_format.ts";
+import { fromWallMs } from "../../clock.ts";
+import { KEEP_EXPIRY } from "../../keyspace/hash_access.ts";
+import { FIELD_EXPIRES_AT_MS_MAX } from "../../limits.ts";
+import {
+  FIELDS_MISSING,
+  FIELDS_NOT_COUNTED,
+  invalidExpire,
+  NEGATIVE_EXPIRE,
+  NO_FIELDS,
+  NOT_AN_INTEGER,
+} from "../../protocol/error_replies.ts";
+import type { CommandContext } from "../context/context.ts";
+import type { Condition } from "../keys/keys.ts";
+import type { TimeForm } from "../moments.ts";
+import { timeForm } from "../strings/set_options.ts";
+import { argPosition } from "../strings/string_ranges.ts";
+
+const ALWAYS: Condition = { nx: false, xx: false, gt: false, lt: false };
+const CONDITIONS: readonly (readonly [word: string, condition: Condition])[] = [
+  ["NX", { ...ALWAYS, nx: true }],
+  ["XX", { ...ALWAYS, xx: true }],
+  ["GT", { ...ALWAYS, gt: true }],
+  ["LT", { ...ALWAYS, lt: true }],
+];
+const FIELDS_TWICE = "ERR FIELDS keyword specified multiple times";
+const NO_BLOCK = "ERR missing FIELDS argument";
+const COUNT_MAX = 2 ** 31 - 1;
+
+/** The arguments `[from, end)` are the fields, or the fields and their values. */
+interface FieldBlock {
+  from: number;
+  end: number;
+}
+
+export interface AccessOptions extends FieldBlock {
+  /** Whether the key, and all fields, must exist (true) or be missing (false). */
+  needsKey: boolean | null;
+  needsFields: boolean | null;
+  hasExpiryOption: boolean;
+  /** 0 for no TTL, or KEEP_EXPIRY. */
+  expiresAtMs: number;
+}
+
+function fail(c: CommandContext, text: string): null {
+  c.reply.error(text);
+  return null;
+}
+
+/** The expiry time that argument `index` specifies. */
+export function readFieldExpiry(
+  c: CommandContext,
+  index: number,
+  form: TimeForm,
+  name: string,
+): number {
+  const given = parseBigInteger(c.bytes, c.argStart(index), c.argEnd(index));
+  const fromMs = form.isRelative ? c.nowMs : fromWallMs(0);
+  if (given === null) c.reply.error(NOT_AN_INTEGER);
+  else if (given < 0n) c.reply.error(NEGATIVE_EXPIRE);
+  else {
+    const moment = fromMs + Number(given) * (form.isSeconds ? 1000 : 1);
+    if (moment <= FIELD_EXPIRES_AT_MS_MAX) {
+      return form.isRelative && given > 0n ? c.jitteredExpiry(moment) : moment;
+    }
+    c.reply.error(invalidExpire(name));
+  }
+  return NaN;
+}
+
+/** For commands without options, whose block directly follows the key. Returns the first field's argument. */
+export function readFields(c: CommandContext): number {
+  const count = argPosition(c, 3);
+  if (!c.argIs(2, "FIELDS")) c.reply.error(FIELDS_MISSING);
+  else if (!(count >= 1)) c.reply.error(NO_FIELDS);
+  else if (count !== c.argCount - 4) c.reply.error(FIELDS_NOT_COUNTED);
+  else return 4;
+  return 0;
+}
+
+/** Reads the block whose keyword is argument `at`. `step` is the number of arguments per field. */
+function readBlock(
+  c: CommandContext,
+  at: number,
+  step: number,
+  badCount: string,
+  into: FieldBlock,
+): boolean {
+  const count = at + 1 < c.argCount ? argPosition(c, at + 1) : NaN;
+  if (into.from !== 0) c.reply.error(FIELDS_TWICE);
+  else if (!(count >= 1 && count <= COUNT_MAX)) c.reply.error(badCount);
+  else if (at + 2 + count * step > c.argCount) c.reply.error("ERR wrong number of arguments");
+  else {
+    into.from = at + 2;
+    into.end = into.from + count * step;
+    return true;
+  }
+  return false;
+}
+
+/** The arguments of HEXPIRE and its relatives, after the time. */
+export function readExpireOptions(c: CommandContext): FieldBlock & { condition: Condition } | null {
+  const options = { from: 0, end: 0, condition: ALWAYS };
+  for (let i = 3; i < c.argCount; i++) {
+    if (c.argIs(i, "FIELDS")) {
+      if (options.from === 0 && i + 2 >= c.argCount) {
+        return fail(c, "ERR FIELDS requires at least numfields and one field argument");
+      }
+      if (!readBlock(c, i, 1, "ERR Parameter `numFields` should be greater than 0", options)) {
+        return null;
+      }
+      i = options.end - 1;
+      continue;
+    }
+    const condition = CONDITIONS.find(([word]) => c.argIs(i, word))?.[1];
+    if (condition === undefined) return fail(c, `ERR unknown argument: ${c.argText(i)}`);
+    if (options.condition !== ALWAYS) return fail(c, "ERR Multiple condition flags specified");
+    options.condition = condition;
+  }
+  return options.from === 0 ? fail(c, NO_BLOCK) : options;
+}
+
+/** The arguments of HGETEX and HSETEX, after the key. */
+export function readAccessOptions(
+  c: CommandContext,
+  name: "hgetex" | "hsetex",
+): AccessOptions | null {
+  const isSet = name === "hsetex", noTime = isSet ? "KEEPTTL" : "PERSIST";
+  const options: AccessOptions = {
+    from: 0,
+    end: 0,
+    needsKey: null,
+    needsFields: null,
+    hasExpiryOption: false,
+    expiresAtMs: 0,
+  };
+  for (let i = 2; i < c.argCount; i++) {
+    const form = timeForm(c, i);
+    if (c.argIs(i, "FIELDS")) {
+      if (!readBlock(c, i, isSet ? 2 : 1, "ERR invalid number of fields", options)) return null;
+      i = options.end - 1;
+    } else if (form !== null || c.argIs(i, noTime)) {
+      if (options.hasExpiryOption) {
+        return fail(
+          c,
+          `ERR Only one of EX, PX, EXAT, PXAT or ${noTime} arguments can be specified`,
+        );
+      }
+      options.hasExpiryOption = true;
+      if (form === null) options.expiresAtMs = isSet ? KEEP_EXPIRY : 0;
+      else if (++i === c.argCount) return fail(c, "ERR missing expire time");
+      // 0 would mean no TTL.
+      else options.expiresAtMs = Math.max(1, readFieldExpiry(c, i, form, name));
+      if (Number.isNaN(options.expiresAtMs)) return null;
+    } else if (isSet && (c.argIs(i, "FXX") || c.argIs(i, "FNX"))) {
+      if (options.needsFields !== null) {
+        return fail(c, "ERR Only one of FXX or FNX arguments can be specified");
+      }
+      options.needsFields = c.argIs(i, "FXX");
+    } else if (isSet && options.needsKey === null && (c.argIs(i, "XX") || c.argIs(i, "NX"))) {
+      options.needsKey = c.argIs(i, "XX");
+    } else return fail(c, `ERR unknown argument: ${c.argText(i)}`);
+  }
+  return options.from === 0 ? fail(c, NO_BLOCK) : options;
+}

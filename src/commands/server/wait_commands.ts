@@ -1,0 +1,129 @@
+// WAIT and WAITAOF, which wait until a connection's writes are replicated or on disk.
+import { type ClusterBoard, NODE_PRIMARY } from "../../process/cluster_board.ts";
+import { TIMEOUT_NEGATIVE } from "../../protocol/error_replies.ts";
+import { CONSISTENCY_ONE } from "../../session.ts";
+import { ASK_SYNC } from "../../wal/log_board.ts";
+import type { Ring } from "../../wal/ring.ts";
+import { usualLevel } from "../cluster/consistency_choice.ts";
+import type { CommandContext, Finish } from "../context/context.ts";
+import { type Command, defineCommand } from "../define_command.ts";
+import { argPosition } from "../strings/string_ranges.ts";
+
+/** How often the progress of replicas, and the health of the WAL, are checked. */
+const LOOK_MS = 20;
+
+/** Reads a timeout in ms. Returns Infinity for 0, and NaN after an error reply. */
+function readTimeoutMs(c: CommandContext, index: number): number {
+  const timeoutMs = argPosition(c, index);
+  if (timeoutMs >= 0) return timeoutMs || Infinity;
+  c.reply.error(timeoutMs < 0 ? TIMEOUT_NEGATIVE : "ERR timeout is not an integer or out of range");
+  return NaN;
+}
+
+/** WAIT numreplicas timeout. A standalone server has no replicas, and replies immediately. */
+function wait(c: CommandContext): void {
+  const wanted = argPosition(c, 1);
+  if (Number.isNaN(wanted)) return c.failNotInteger();
+  const timeoutMs = readTimeoutMs(c, 2);
+  if (Number.isNaN(timeoutMs)) return;
+  if (c.services.cluster === null) c.reply.integer(0);
+  else waitForReplicas(c, c.services.cluster, wanted, timeoutMs);
+}
+
+/** Waits until `wanted` replicas have applied everything that this primary has written to the replication log. */
+function waitForReplicas(
+  c: CommandContext,
+  board: ClusterBoard,
+  wanted: number,
+  timeoutMs: number,
+): void {
+  const sequence = board.acceptedSequence, endMs = performance.now() + timeoutMs;
+  const count = () =>
+    (board.facts?.members ?? []).slice(1).filter((member) =>
+      member.role === "replica" && member.sequence >= sequence
+    ).length;
+  // The log may not have the client's own writes yet, and that is not known here.
+  const level = c.session.consistency?.running ?? usualLevel(c.services.config);
+  if (level === CONSISTENCY_ONE) return c.reply.integer(0);
+  if (count() >= wanted || c.isInTransaction) return c.reply.integer(count());
+  c.park((async (): Promise<Finish> => {
+    while (count() < wanted && performance.now() < endMs && board.role === NODE_PRIMARY) {
+      await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
+    }
+    const reached = count();
+    return (reply) => reply.integer(reached);
+  })());
+}
+
+/** WAITAOF numlocal numreplicas timeout. Replicas have no WAL of their own, so their count is always 0. */
+function waitaof(c: CommandContext): void {
+  const { reply, services } = c, local = argPosition(c, 1);
+  if (Number.isNaN(local)) return c.failNotInteger();
+  if (local !== 0 && local !== 1) {
+    return reply.error("ERR value is out of range, value must between 0 and 1");
+  }
+  if (!(argPosition(c, 2) >= 0)) return reply.error("ERR value is out of range, must be positive");
+  const timeoutMs = readTimeoutMs(c, 3), ring = services.cluster === null ? services.ring : null;
+  if (Number.isNaN(timeoutMs)) return;
+  if (ring === null && local === 1) {
+    return reply.error(
+      "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.",
+    );
+  }
+  // The writes of a running transaction or script are not in the WAL yet.
+  if (ring === null || c.isInTransaction) return replySynced(false)(reply);
+  c.park(synced(ring, local === 1 ? timeoutMs : 0).then(replySynced));
+}
+
+function replySynced(isSynced: boolean): Finish {
+  return (reply) => {
+    reply.array(2);
+    reply.integer(isSynced ? 1 : 0);
+    reply.integer(0);
+  };
+}
+
+/** Requests an fsync, whatever the policy, and resolves to whether everything written so far is on disk in time. */
+async function synced(ring: Ring, timeoutMs: number): Promise<boolean> {
+  const { failures } = ring, endMs = performance.now() + timeoutMs;
+  // The batch publishes its last record when it ends.
+  await null;
+  const { tail } = ring, isIntact = () => !ring.isFailed && ring.failures === failures;
+  if (timeoutMs > 0 && !ring.isSynced(tail)) ring.ask(ASK_SYNC);
+  for (let seen = ring.synced; isIntact() && !ring.isSynced(tail); seen = ring.synced) {
+    const leftMs = endMs - performance.now();
+    if (leftMs <= 0) return false;
+    await ring.syncedChanged(seen, Math.min(leftMs, LOOK_MS));
+  }
+  return isIntact();
+}
+
+export const WAIT_COMMANDS: readonly Command[] = [
+  defineCommand({
+    name: "wait",
+    syntax: "numreplicas:integer timeout:integer",
+    arity: 3,
+    flags: ["blocking"],
+    categories: ["connection"],
+    group: "generic",
+    since: "3.0.0",
+    complexity: "O(1)",
+    tips: "request_policy:all_shards response_policy:agg_min",
+    summary: "Wait until replicas have the connection's writes",
+    run: wait,
+  }),
+  defineCommand({
+    name: "waitaof",
+    syntax: "numlocal:integer numreplicas:integer timeout:integer",
+    arity: 4,
+    flags: ["blocking"],
+    categories: ["connection"],
+    group: "generic",
+    since: "7.2.0",
+    complexity: "O(1)",
+    tips: "request_policy:all_shards response_policy:agg_min",
+    example: "0 0 1",
+    summary: "Wait until the connection's writes are synced to disk",
+    run: waitaof,
+  }),
+];

@@ -1,0 +1,230 @@
+// Idempotent producers: XADD IDMP and IDMPAUTO, XCFGSET and XIDMPRECORD.
+//
+// A record expires by the time in its entry's ID. Expired records are ignored, and later writes delete them.
+import { sha256Hex } from "../../bytes/digest.ts";
+import { StreamId } from "../../bytes/stream_id.ts";
+import { toWallMs } from "../../clock.ts";
+import { ROW_LOG_BYTES } from "../../keyspace/stream_access.ts";
+import { NO_SUCH_KEY, SYNTAX } from "../../protocol/error_replies.ts";
+import type { StreamProducers } from "../../rdb/stream.ts";
+import {
+  DEDUP_NAME_BYTES_MAX,
+  type DedupRecord,
+  type DedupState,
+  streamRows,
+} from "../../store/store.ts";
+import type { CommandContext } from "../context/context.ts";
+import { CHANGE, type Command, defineCommand, keyAt } from "../define_command.ts";
+import { argPosition } from "../strings/string_ranges.ts";
+import { readId } from "./stream_arguments.ts";
+
+/** Expired records that each new one deletes. More than one, so that a backlog shrinks. */
+const SWEPT_MAX = 8;
+const NAME_TOO_LONG =
+  `ERR producer ID and idempotent ID may have at most ${DEDUP_NAME_BYTES_MAX} bytes`;
+const OPTIONS = [
+  { word: "IDMP-DURATION", field: "durationS", max: 86_400, unit: "seconds" },
+  { word: "IDMP-MAXSIZE", field: "recordsMax", max: 10_000, unit: "entries" },
+] as const;
+
+/** What identifies a message. */
+export type MessageName = Pick<DedupRecord, "producer" | "message">;
+
+/** The state of the stream that was found, with the server's settings where it has none of its own. */
+export function effectiveState(
+  { stream: { stream }, services: { settings } }: CommandContext,
+): DedupState {
+  const { state } = stream.dedup;
+  const durationS = state.durationS || settings.dedupDurationS;
+  return { ...state, durationS, recordsMax: state.recordsMax || settings.dedupRecordsMax };
+}
+
+function isLive({ nowMs }: CommandContext, { id }: DedupRecord, durationS: number): boolean {
+  return id.msHigh * 2 ** 32 + id.msLow > toWallMs(nowMs) - durationS * 1000;
+}
+
+export function liveRecords(c: CommandContext): DedupRecord[] {
+  const { durationS } = effectiveState(c);
+  return c.stream.stream.dedup.oldest().filter((record) => isLive(c, record, durationS));
+}
+
+/**
+ * Reads the producer at argument `index`, and the message after it. With `firstField`, the message is named by its
+ * fields, in any order. Returns null after an error reply.
+ */
+export function readMessageName(
+  c: CommandContext,
+  index: number,
+  firstField = 0,
+): MessageName | null {
+  const longest = Math.max(c.argLength(index), firstField === 0 ? c.argLength(index + 1) : 0);
+  if (longest > DEDUP_NAME_BYTES_MAX) return c.reply.error(NAME_TOO_LONG), null;
+  const producer = c.argBytes(index).slice();
+  if (firstField === 0) return { producer, message: c.argBytes(index + 1).slice() };
+  const pairs: string[] = [];
+  for (let i = firstField; i < c.argCount; i += 2) {
+    pairs.push(sha256Hex(c.argBytes(i).slice()) + sha256Hex(c.argBytes(i + 1).slice()));
+  }
+  const digest = sha256Hex(new TextEncoder().encode(pairs.sort().join("")));
+  return { producer, message: Uint8Array.fromHex(digest.slice(0, 32)) };
+}
+
+/** The live record of a message in the stream that was found, or null. */
+export function findMessage(
+  c: CommandContext,
+  { producer, message }: MessageName,
+): DedupRecord | null {
+  const record = c.stream.stream.dedup.find(producer, message);
+  return record !== null && isLive(c, record, effectiveState(c).durationS) ? record : null;
+}
+
+/** An upper bound on the WAL bytes of `recordMessage()`. */
+export function recordLogBytes({ producer, message }: MessageName): number {
+  return producer.length + message.length + ROW_LOG_BYTES * (SWEPT_MAX + 4);
+}
+
+export function countDuplicate(c: CommandContext): void {
+  const { state } = c.stream.stream.dedup;
+  putState(c, { ...state, duplicates: state.duplicates + 1 });
+}
+
+function putState({ stream: access }: CommandContext, state: DedupState): boolean {
+  if (!access.stream.dedup.putState(state)) return false;
+  access.noteRow(streamRows.dedupStateRow(state));
+  return true;
+}
+
+/** Remembers that the message is the entry `id`. Returns false if there is no memory. */
+export function recordMessage(c: CommandContext, name: MessageName, id: StreamId): boolean {
+  const { stream: access } = c, { dedup } = access.stream, { state } = dedup;
+  const { durationS, recordsMax } = effectiveState(c);
+  const record = { ...name, id, sequence: state.added + 1 };
+  const expired = dedup.find(name.producer, name.message);
+  if (!dedup.put(record)) return false;
+  if (!putState(c, { ...state, added: record.sequence })) {
+    dedup.remove(record);
+    return false;
+  }
+  access.noteRow(streamRows.dedupRecordRow(record));
+  const forget = (old: DedupRecord | null) => {
+    if (old === null) return;
+    dedup.remove(old);
+    access.noteRemoved(streamRows.dedupRecordName(old.sequence));
+  };
+  forget(expired);
+  for (const old of dedup.oldest(SWEPT_MAX)) if (!isLive(c, old, durationS)) forget(old);
+  forget(dedup.excess(name.producer, recordsMax));
+  return true;
+}
+
+/** For DUMP. Null if there is nothing to lose, so that older servers can restore the payload. */
+export function dumpProducers(c: CommandContext): StreamProducers | null {
+  const { durationS, recordsMax } = c.stream.stream.dedup.state, records = liveRecords(c);
+  const isUnused = durationS === 0 && recordsMax === 0 && records.length === 0;
+  return isUnused ? null : { ...effectiveState(c), records };
+}
+
+/** For RESTORE, into a new stream. Returns false if there is no memory. */
+export function restoreProducers(c: CommandContext, producers: StreamProducers): boolean {
+  const { dedup } = c.stream.stream, usual = effectiveState(c);
+  // XADD rejects longer names, so their records could never match.
+  const records = producers.records.filter(({ producer, message }) =>
+    Math.max(producer.length, message.length) <= DEDUP_NAME_BYTES_MAX
+  );
+  const state: DedupState = {
+    durationS: producers.durationS === usual.durationS ? 0 : producers.durationS,
+    recordsMax: producers.recordsMax === usual.recordsMax ? 0 : producers.recordsMax,
+    added: Math.max(producers.added, records.length),
+    duplicates: producers.duplicates,
+  };
+  if (Object.values(state).every((value) => value === 0)) return true;
+  return dedup.putState(state) &&
+    records.every((each, i) => dedup.put({ ...each, sequence: i + 1 }));
+}
+
+function findStream(c: CommandContext): boolean {
+  const found = c.stream.findForChange(1);
+  if (found === 0) c.reply.error(NO_SUCH_KEY);
+  return found > 0;
+}
+
+/** XCFGSET key [IDMP-DURATION seconds] [IDMP-MAXSIZE entries] */
+function xcfgset(c: CommandContext): void {
+  const { stream: access, reply, argCount } = c;
+  if (!findStream(c)) return;
+  const given: { durationS?: number; recordsMax?: number } = {};
+  for (let i = 2; i < argCount; i += 2) {
+    const option = OPTIONS.find(({ word }) => c.argIs(i, word));
+    if (option === undefined || i + 1 === argCount) return reply.error(SYNTAX);
+    const { word, field, max, unit } = option, value = argPosition(c, i + 1);
+    if (field in given) return reply.error(`ERR ${word} specified multiple times`);
+    if (value !== value) return c.failNotInteger();
+    if (value < 1 || value > max) {
+      return reply.error(`ERR ${word} must be between 1 and ${max} ${unit}`);
+    }
+    given[field] = value;
+  }
+  if (argCount === 2) return reply.error("ERR At least one parameter must be specified");
+  const { dedup } = access.stream, before = effectiveState(c);
+  if (OPTIONS.every(({ field }) => (given[field] ?? before[field]) === before[field])) {
+    return reply.ok();
+  }
+  if (!putState(c, { ...dedup.state, ...given })) return void access.wantMemory(0);
+  // As in Redis, a new setting clears the records.
+  dedup.removeThrough(before.added);
+  access.noteRemoved(streamRows.dedupRecordName(0), String(before.added));
+  access.end(1);
+  reply.ok();
+}
+
+/** XIDMPRECORD key producer message id. Redis writes it to its append-only file. */
+function xidmprecord(c: CommandContext): void {
+  const { stream: access, reply } = c, id = new StreamId();
+  if (!readId(c, 4, id)) return;
+  if (c.argLength(2) === 0) return reply.error("ERR producer ID must be non-empty");
+  if (c.argLength(3) === 0) return reply.error("ERR idempotent ID must be non-empty");
+  if (!findStream(c)) return;
+  if (!access.stream.has(id)) return reply.error("ERR No such message in stream");
+  const name = readMessageName(c, 2);
+  if (name === null) return;
+  const known = findMessage(c, name);
+  if (known !== null) {
+    if (known.id.compare(id) === 0) return reply.ok();
+    return reply.error("ERR IID already exists for this producer with a different stream ID");
+  }
+  if (!c.hasLogSpace(recordLogBytes(name))) return;
+  if (!recordMessage(c, name, id)) return void access.wantMemory(recordLogBytes(name));
+  access.end(1);
+  reply.ok();
+}
+
+export const DEDUPLICATION_COMMANDS: readonly Command[] = [
+  defineCommand({
+    name: "xcfgset",
+    syntax: "key [IDMP-DURATION=idmp-duration:integer] [IDMP-MAXSIZE=idmp-maxsize:integer]",
+    arity: -2,
+    keys: [keyAt(1, "RW update")],
+    kind: CHANGE,
+    flags: ["fast"],
+    group: "stream",
+    since: "8.6.0",
+    complexity: "O(N) for N remembered messages",
+    example: "<stream> IDMP-MAXSIZE 5",
+    summary: "Set how long a stream remembers the messages of idempotent producers",
+    run: xcfgset,
+  }),
+  defineCommand({
+    name: "xidmprecord",
+    syntax: "key pid iid stream-id",
+    arity: 5,
+    keys: [keyAt(1, "RW update")],
+    kind: CHANGE,
+    flags: ["denyoom", "fast"],
+    group: "stream",
+    since: "8.6.2",
+    complexity: "O(log N)",
+    example: "<stream> producer message 1-1",
+    summary: "Record an existing entry as a producer's message; used in Redis's append-only file",
+    run: xidmprecord,
+  }),
+];

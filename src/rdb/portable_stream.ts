@@ -1,0 +1,33 @@
+// Converts the payload of a stream that only Redis 8.6 and later can read into one for any server since 7.0.
+import { RDB_VERSION, readPayload, sealed } from "./payload.ts";
+import { isStreamType, RELEASED, RestoredStream, type StreamGroup, writeStream } from "./stream.ts";
+import { RdbWriter } from "./writer.ts";
+
+const FIRST_TYPE_OF_REDIS_8 = 26;
+
+/** Drops the records of idempotent producers. Other payloads are returned as they are. */
+export function portablePayload(payload: Uint8Array): Uint8Array {
+  if (payload[0] < FIRST_TYPE_OF_REDIS_8 || !isStreamType(payload[0])) return payload;
+  const stream = readPayload(payload, Infinity), writer = new RdbWriter();
+  if (!(stream instanceof RestoredStream)) return payload;
+  const { entries, lastId, maxDeletedId, entriesAdded, groups } = stream;
+  writeStream(
+    writer,
+    new RestoredStream(entries, lastId, maxDeletedId, entriesAdded, groups.map(withOwners)),
+  );
+  return sealed(writer, RDB_VERSION);
+}
+
+/** Released entries go to a consumer without a name. They are idle since 1970, so anyone can claim them. */
+function withOwners(group: StreamGroup): StreamGroup {
+  if (!group.pending.some(({ consumer }) => consumer === RELEASED)) return group;
+  const consumers = [...group.consumers];
+  let nameless = consumers.findIndex(({ name }) => name.length === 0);
+  if (nameless < 0) {
+    nameless = consumers.push({ name: new Uint8Array(0), seenAtMs: 0, activeAtMs: -1 }) - 1;
+  }
+  const pending = group.pending.map((each) =>
+    each.consumer === RELEASED ? { ...each, consumer: nameless, deliveredAtMs: 0 } : each
+  );
+  return { ...group, consumers, pending };
+}

@@ -1,0 +1,180 @@
+// The messages that producers have recently added to a stream, for XADD IDMP.
+//
+// They are rows of the stream's tree, in the space of the groups and after them. The first word of a row's ID selects:
+//   1               the settings and counters
+//   2               by sequence: a record, with the entry's ID, the producer's length, producer and message
+//   2^30 + digest   by a 126-bit digest of producer and message: the record's sequence
+//   2^31 + digest   by a 63-bit digest of the producer, then by sequence: no content
+// The last two are indexes and are not logged. Producers whose digests collide only share their limit of records.
+import { sha256Hex } from "../../bytes/digest.ts";
+import { StreamId } from "../../bytes/stream_id.ts";
+import type { Shard } from "../shard.ts";
+import type { DedupRecord, DedupState } from "./group_state.ts";
+import { readId, writeId } from "./row_ids.ts";
+import { RowKey } from "./row_key.ts";
+import { dedupRecordRow, dedupStateRow, type StreamRow } from "./row_text.ts";
+import { ROW_BYTES_MAX, type RowTree } from "./row_tree.ts";
+
+const SPACE = 1;
+const STATE = 1;
+const RECORDS = 2;
+const BY_MESSAGE = 2 ** 30;
+const BY_PRODUCER = 2 ** 31;
+const WORD = 2 ** 32;
+const STATE_BYTES = 24;
+const RECORD_WORDS = 5;
+/** The longest producer ID or message ID: both share one row. */
+export const DEDUP_NAME_BYTES_MAX = (ROW_BYTES_MAX - RECORD_WORDS * 4) >> 1;
+
+const UNUSED: DedupState = { durationS: 0, recordsMax: 0, added: 0, duplicates: 0 };
+
+export class StreamDedup {
+  #shard!: Shard;
+
+  constructor(readonly rows: RowTree) {}
+
+  open(shard: Shard): void {
+    this.#shard = shard;
+  }
+
+  get state(): DedupState {
+    return this.rows.find(keyOf(STATE, 0, 0)) ? this.#readState() : UNUSED;
+  }
+
+  /** Returns false if there is no memory, which can only happen the first time. */
+  putState({ durationS, recordsMax, added, duplicates }: DedupState): boolean {
+    if (!this.rows.put(keyOf(STATE, 0, 0), STATE_BYTES)) return false;
+    const { i32, view } = this.#shard, { word } = this.rows;
+    i32[word] = durationS;
+    i32[word + 1] = recordsMax;
+    view.setFloat64(word * 4 + 8, added, true);
+    view.setFloat64(word * 4 + 16, duplicates, true);
+    return true;
+  }
+
+  #readState(): DedupState {
+    const { i32, view } = this.#shard, { word } = this.rows;
+    const added = view.getFloat64(word * 4 + 8, true);
+    const duplicates = view.getFloat64(word * 4 + 16, true);
+    return { durationS: i32[word], recordsMax: i32[word + 1], added, duplicates };
+  }
+
+  /** The record of a message, however old it is, or null. */
+  find(producer: Uint8Array, message: Uint8Array): DedupRecord | null {
+    return this.rows.find(messageKey(producer, message)) ? this.at(this.#readSequence()) : null;
+  }
+
+  at(sequence: number): DedupRecord | null {
+    return this.rows.find(keyOf(RECORDS, 0, sequence)) ? this.#readRecord() : null;
+  }
+
+  /** Up to `countMax` records, oldest first. */
+  oldest(countMax: number = Infinity): DedupRecord[] {
+    const { rows } = this, found: DedupRecord[] = [];
+    for (
+      let is = rows.seek(keyOf(RECORDS, 0, 0));
+      is && found.length < countMax;
+      is = rows.next()
+    ) {
+      if (rows.key.space !== SPACE || rows.key.msHigh !== RECORDS) break;
+      found.push(this.#readRecord());
+    }
+    return found;
+  }
+
+  /** The producer's oldest record if it has more than `recordsMax`, otherwise null. */
+  excess(producer: Uint8Array, recordsMax: number): DedupRecord | null {
+    const { rows } = this, first = producerKey(producer, 0);
+    const count = rows.countTo(first.cloneRow().setLastOfMs()) - rows.countTo(first);
+    return count > recordsMax && rows.seek(first) ? this.at(sequenceOf(rows.key)) : null;
+  }
+
+  /** Returns false, having changed nothing, if there is no memory. */
+  put({ sequence, producer, message, id }: DedupRecord): boolean {
+    const { rows } = this, { i32, u8, view } = this.#shard;
+    const own = keyOf(RECORDS, 0, sequence), byProducer = producerKey(producer, sequence);
+    if (!rows.put(own, RECORD_WORDS * 4 + producer.length + message.length)) return false;
+    writeId(id, i32, rows.word);
+    i32[rows.word + 4] = producer.length;
+    u8.set(producer, (rows.word + RECORD_WORDS) * 4);
+    u8.set(message, (rows.word + RECORD_WORDS) * 4 + producer.length);
+    if (rows.put(byProducer, 0) && rows.put(messageKey(producer, message), 8)) {
+      view.setFloat64(rows.word * 4, sequence, true);
+      return true;
+    }
+    rows.removeOne(byProducer);
+    rows.removeOne(own);
+    return false;
+  }
+
+  remove({ sequence, producer, message }: DedupRecord): void {
+    const { rows } = this, byMessage = messageKey(producer, message);
+    // A newer record of the same message may have taken over the index row.
+    if (rows.find(byMessage) && this.#readSequence() === sequence) rows.removeOne(byMessage);
+    rows.removeOne(producerKey(producer, sequence));
+    rows.removeOne(keyOf(RECORDS, 0, sequence));
+  }
+
+  /** Removes the records with a sequence up to `last`. */
+  removeThrough(last: number): void {
+    for (let [record] = this.oldest(1); record?.sequence <= last; [record] = this.oldest(1)) {
+      this.remove(record);
+    }
+  }
+
+  /** Whether the current row is one of this class. */
+  get isAtRow(): boolean {
+    return this.rows.key.space === SPACE && this.rows.key.msHigh !== 0;
+  }
+
+  /** The current row as it is logged, or null for an index row. */
+  readRow(): StreamRow | null {
+    const { msHigh } = this.rows.key;
+    if (msHigh === STATE) return dedupStateRow(this.#readState());
+    return msHigh === RECORDS ? dedupRecordRow(this.#readRecord()) : null;
+  }
+
+  #readSequence(): number {
+    return this.#shard.view.getFloat64(this.rows.word * 4, true);
+  }
+
+  #readRecord(): DedupRecord {
+    const { word, bytes, key } = this.rows, { i32, u8 } = this.#shard;
+    const start = (word + RECORD_WORDS) * 4, middle = start + i32[word + 4];
+    return {
+      sequence: sequenceOf(key),
+      id: readId(new StreamId(), i32, word),
+      producer: u8.slice(start, middle),
+      message: u8.slice(middle, word * 4 + bytes),
+    };
+  }
+}
+
+function keyOf(first: number, second: number, sequence: number): RowKey {
+  const key = new RowKey().set(first, second, Math.floor(sequence / WORD), sequence % WORD);
+  key.space = SPACE;
+  return key;
+}
+
+function sequenceOf({ seqHigh, seqLow }: RowKey): number {
+  return seqHigh * WORD + seqLow;
+}
+
+function producerKey(producer: Uint8Array, sequence: number): RowKey {
+  const [first, second] = digestWords(producer);
+  return keyOf(BY_PRODUCER + (first >>> 1), second, sequence);
+}
+
+function messageKey(producer: Uint8Array, message: Uint8Array): RowKey {
+  const both = new Uint8Array(4 + producer.length + message.length);
+  new DataView(both.buffer).setUint32(0, producer.length);
+  both.set(producer, 4);
+  both.set(message, 4 + producer.length);
+  const [first, second, third, fourth] = digestWords(both);
+  return keyOf(0, 0, 0).set(BY_MESSAGE + (first >>> 2), second, third, fourth);
+}
+
+function digestWords(bytes: Uint8Array): number[] {
+  const hex = sha256Hex(bytes);
+  return [0, 8, 16, 24].map((at) => parseInt(hex.slice(at, at + 8), 16));
+}

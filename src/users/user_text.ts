@@ -1,0 +1,50 @@
+// The rules with which a server starts, from its password, its ACL file or the `user` lines of its config file.
+import { sha256Hex } from "../bytes/digest.ts";
+import { SPACE } from "./user.ts";
+import { DEFAULT_USER } from "./users.ts";
+
+const DEFAULT_LINE = /^[ \t]*user[ \t]+default(?:[ \t].*)?$/m;
+
+function digestOf(password: string): string {
+  return sha256Hex(new TextEncoder().encode(password));
+}
+
+/** Appends the default user unless `rules` defines it. The other lines keep their numbers. */
+export function usersText(requirepass: string, rules: string | null): string {
+  if (rules !== null && DEFAULT_LINE.test(rules)) return rules;
+  const password = requirepass === "" ? "nopass" : `#${digestOf(requirepass)}`;
+  return `${
+    rules === null ? "" : `${rules}\n`
+  }user ${DEFAULT_USER} on ${password} resetchannels ~* &* +@all`;
+}
+
+/** Makes `password` the only one of the default user. */
+export function withDefaultPassword(rules: string, password: string): string {
+  return rules.replace(DEFAULT_LINE, (line) => `${line} resetpass #${digestOf(password)}`);
+}
+
+/** Converts the `user` lines of a config file to an ACL file with the same line numbers. */
+export function configuredRules(
+  users: readonly { readonly words: readonly string[]; readonly line: number }[],
+): string {
+  const lines: string[] = [];
+  for (const { words, line } of users) {
+    // A quoted password may contain spaces, which an ACL file cannot express.
+    const rules = words.map((word, i) =>
+      i > 0 && /^[<>]/.test(word) && SPACE.test(word)
+        ? `${word[0] === ">" ? "#" : "!"}${digestOf(word.slice(1))}`
+        : word
+    );
+    lines[line - 1] = `user ${rules.join(" ")}`;
+  }
+  return lines.join("\n");
+}
+
+/** Applies `acl-pubsub-default allchannels`: users, selectors and resets start with all channels. */
+export function withAllChannels(rules: string): string {
+  return rules.replace(
+    /^([ \t]*user[ \t]+\S+)(.*)$/gm,
+    (_, head: string, rest: string) =>
+      `${head} allchannels${rest.replace(/(?<=\s)(?:\(|reset(?=\s|$))/gi, "$& allchannels ")}`,
+  );
+}

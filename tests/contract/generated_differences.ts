@@ -1,0 +1,134 @@
+// When two observations of a generated call count as equal, and the differences from Redis 8.8 that remain.
+import type { Observation } from "./observed_server.ts";
+
+type Call = readonly string[];
+
+/** Replies without a defined order, and replies that are drawn at random. */
+const UNORDERED = /^(?:keys|[hs]?scan|smembers|sinter|sunion|sdiff|hgetall|hkeys|hvals)$/;
+const RANDOM = /^(?:randomkey|spop|srandmember|hrandfield|zrandmember)$/;
+/** Replies with times, which may differ by the duration of a sequence. */
+const TIMES = /ttl$|expiretime$|^x(?:pending|info|readgroup)$/;
+const TIME_SLACK_MS = 20_000;
+const IDLE_FIELDS = /^(?:idle|inactive)$/;
+
+/** Replaces the stream IDs that `*` generates from the clock. */
+function withoutClockIds(text: string): string {
+  return text.replace(
+    /"(\d{13})-\d+"/g,
+    (id, ms) => Math.abs(Number(ms) - Date.now()) < 600_000 ? '"now"' : id,
+  );
+}
+
+function sorted(tree: unknown): unknown {
+  if (!Array.isArray(tree) && typeof tree === "object" && tree !== null && "map" in tree) {
+    return { map: sorted((tree as { map: unknown[] }).map) };
+  }
+  return Array.isArray(tree) ? tree.map(sorted).sort() : tree;
+}
+
+function shapeOf(tree: unknown): unknown {
+  if (Array.isArray(tree)) return tree.map(shapeOf);
+  if (typeof tree !== "object" || tree === null || "ErrorReply" in tree) {
+    return typeof tree === "string" ? "" : tree;
+  }
+  return Object.entries(tree).map(([type, value]) => [type, shapeOf(value)]);
+}
+
+/** Equal except for numbers that can be times. `isIdle` says that even a small number is one. */
+function isClose(expected: unknown, actual: unknown, isIdle: boolean): boolean {
+  if (typeof expected === "number" && typeof actual === "number") {
+    const isTime = Math.min(expected, actual) >= (isIdle ? 0 : 40);
+    return Math.abs(expected - actual) <= (isTime ? TIME_SLACK_MS : 0);
+  }
+  if (
+    typeof expected !== "object" || typeof actual !== "object" || expected === null ||
+    actual === null
+  ) return expected === actual;
+  const wanted = Object.entries(expected), found = Object.entries(actual);
+  // Rows of XPENDING and of XREADGROUP CLAIM have the idle time third.
+  const isRow = wanted.length === 4 && typeof wanted[3][1] !== "string" &&
+    /^(?:\d+-\d+|now)$/.test(wanted[0][1]);
+  return wanted.length === found.length && wanted.every(([key, value], i) => {
+    const label = typeof wanted[i - 1]?.[1] === "string" ? wanted[i - 1][1] : "";
+    return key === found[i][0] &&
+      (label.startsWith("radix-tree") ||
+        isClose(value, found[i][1], isRow && i === 2 || IDLE_FIELDS.test(label)));
+  });
+}
+
+function hasSameReply(call: Call, expected: Observation, actual: Observation): boolean {
+  const name = call[0].toLowerCase();
+  const normalize = RANDOM.test(name)
+    ? shapeOf
+    : UNORDERED.test(name)
+    ? sorted
+    : (tree: unknown) => tree;
+  const [wanted, found] = [expected, actual].map(({ reply }) =>
+    withoutClockIds(JSON.stringify(normalize(reply)))
+  );
+  return wanted === found ||
+    TIMES.test(name) && isClose(JSON.parse(wanted), JSON.parse(found), false);
+}
+
+export function isEquivalent(call: Call, expected: Observation, actual: Observation): boolean {
+  return hasSameReply(call, expected, actual) && `${expected.events}` === `${actual.events}` &&
+    `${expected.invalidated}` === `${actual.invalidated}`;
+}
+
+export interface KnownDifference {
+  /** For the manual. */
+  readonly calls: string;
+  readonly reason: string;
+  readonly explains: (call: Call, expected: Observation, actual: Observation) => boolean;
+}
+
+function isError({ reply }: Observation): boolean {
+  return JSON.stringify(reply).includes('"ErrorReply"') || JSON.stringify(reply).includes('"err"');
+}
+
+function differsOnlyIn(
+  field: keyof Observation,
+  call: Call,
+  expected: Observation,
+  actual: Observation,
+): boolean {
+  return isEquivalent(call, expected, { ...actual, [field]: expected[field] });
+}
+
+export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
+  {
+    calls: "SCAN, HSCAN, SSCAN, ZSCAN",
+    reason: "Cursors, and the keys of each step, depend on the hash table.",
+    explains: ([name], expected, actual) =>
+      name.endsWith("scan") && !isError(expected) && !isError(actual),
+  },
+  {
+    calls: "PFCOUNT",
+    reason: "Redis caches the result in the value, which invalidates the key. mayfly only reads.",
+    explains: (call, expected, actual) =>
+      /^pfcount$/i.test(call[0]) && differsOnlyIn("invalidated", call, expected, actual),
+  },
+  {
+    calls: "Commands that create or change a consumer group or a consumer",
+    reason:
+      "They invalidate the stream for client-side caches and WATCH, because XINFO changes. Redis does not.",
+    explains: (call, expected, actual) =>
+      actual.events.some((event) => /xgroup-|xsetid/.test(event)) &&
+      differsOnlyIn("invalidated", call, expected, actual),
+  },
+  {
+    calls: "A write with an expiry time in the past",
+    reason: "The key is deleted immediately. Redis may store it and report it as expired later.",
+    explains: (call, expected, actual) =>
+      [...expected.events, ...actual.events].some((event) => event.includes(":expired ")) &&
+      hasSameReply(call, expected, actual),
+  },
+  {
+    calls: "MSETEX",
+    reason:
+      "All `set` events precede the `expire` events, as for SET. Redis sends each key's `expire` first.",
+    explains: (call, expected, actual) =>
+      call[0] === "msetex" && differsOnlyIn("events", call, expected, actual) &&
+      expected.events.every((event) => actual.events.includes(event)),
+  },
+];
