@@ -1,9 +1,9 @@
 // A cluster node's snapshot thread. It scans the store, so that the cluster thread never blocks.
-import { slotOf, type SlotRange, slotsOf } from "./bytes/slots.ts";
+import { slotMask, slotOf, type SlotRange } from "./bytes/slots.ts";
 import { Clock } from "./clock.ts";
 import { Settings } from "./config/settings.ts";
 import { SNAPSHOT_EXPIRED_MS } from "./limits.ts";
-import { type KeyName, type SnapshotPart, writeSnapshot } from "./persistence/snapshot_writer.ts";
+import { type SnapshotPart, writeSnapshot } from "./persistence/snapshot_writer.ts";
 import type { LogThreadStart } from "./process/wal_messages.ts";
 import { failureText } from "./process/thread_failure.ts";
 import { record, Store, type StoreMemory } from "./store/store.ts";
@@ -15,11 +15,8 @@ export interface WalkMessage {
   readonly start: LogThreadStart;
   readonly directory: string;
   readonly sequence: number;
-  /** Restricts the snapshot to these slots, and to the given keys unless they are null. */
-  readonly part?: {
-    readonly slots: readonly SlotRange[];
-    readonly keys: readonly KeyName[] | null;
-  };
+  /** Restricts the snapshot to the keys of these slots; null for everything. */
+  readonly slots: readonly SlotRange[] | null;
 }
 /** The file's name, or an error message. */
 export type WalkAnswer = { readonly file: string } | { readonly error: string };
@@ -41,18 +38,17 @@ scope.onmessage = ({ data }) => {
   }
 };
 
-function partOf({ slots, keys }: NonNullable<WalkMessage["part"]>): SnapshotPart {
-  const all = new Set(slotsOf(slots));
+function partOf(slots: readonly SlotRange[]): SnapshotPart {
+  const mask = slotMask(slots);
   return {
-    keys,
     has: (shard, ref) => {
       const start = record.keyStartOf(shard, ref);
-      return all.has(slotOf(shard.u8, start, start + record.keyBytesOf(shard, ref)));
+      return mask[slotOf(shard.u8, start, start + record.keyBytesOf(shard, ref))] !== 0;
     },
   };
 }
 
-function walk({ start, directory, sequence, part }: WalkMessage): string {
+function walk({ start, directory, sequence, slots }: WalkMessage): string {
   const memory = start.storeMemory as StoreMemory, clock = new Clock(memory.clock);
   const sleeper = new Int32Array(new SharedArrayBuffer(4));
   let restedAtMs = performance.now();
@@ -68,6 +64,7 @@ function walk({ start, directory, sequence, part }: WalkMessage): string {
       Atomics.wait(sleeper, 0, 0, REST_MS);
       restedAtMs = performance.now();
     },
-    ...part === undefined ? {} : { part: partOf(part) },
+    isScratch: true,
+    ...slots === null ? {} : { part: partOf(slots) },
   }).temporaryName;
 }

@@ -1,14 +1,20 @@
 // The cluster thread, which replaces the WAL thread: connects to NATS and assembles the node.
+import { createHash } from "node:crypto";
 import type { NatsConnection } from "@nats-io/transport-node";
+import type { SlotRange } from "./bytes/slots.ts";
 import { Clock } from "./clock.ts";
+import { announcedAddresses } from "./cluster/announced_address.ts";
+import { BACKUP_MANIFEST, type BackupManifest } from "./cluster/migration/group_snapshots.ts";
 import { ClusterBus } from "./cluster/nats/cluster_bus.ts";
 import { connectNats, hostsOf } from "./cluster/nats/connection.ts";
-import { type GroupStreams, openGroupStreams } from "./cluster/nats/group_streams.ts";
+import { messageOf, NatsErrorLog } from "./cluster/nats/error_log.ts";
+import { GroupStreams } from "./cluster/nats/group_streams.ts";
+import { openJetStream } from "./cluster/nats/jetstream_api.ts";
 import { JetStreamSnapshots } from "./cluster/nats/jetstream_snapshots.ts";
 import { MessageRelay } from "./cluster/nats/message_relay.ts";
-import { createTransfer } from "./cluster/nats/slot_transfer.ts";
 import { rootOf } from "./cluster/nats/subjects.ts";
 import { Node } from "./cluster/node.ts";
+import { answerRequest } from "./cluster/node_requests.ts";
 import { BlockedKeyNotifier } from "./cluster/replication/blocked_key_notifier.ts";
 import { ReplicaStore } from "./cluster/replication/replica_store.ts";
 import { sleep } from "./cluster/replication/sleep.ts";
@@ -23,12 +29,13 @@ import { EffectRecorder } from "./persistence/effect_recorder.ts";
 import type { EntryLoader } from "./persistence/entry_loader.ts";
 import { FollowedLoader } from "./persistence/followed_loader.ts";
 import { StoreParts } from "./persistence/ring_parts.ts";
-import { ClusterBoard } from "./process/cluster_board.ts";
+import { ClusterBoard, hostAndPort } from "./process/cluster_board.ts";
 import { NODE_TOPIC, NodeInboxes } from "./process/node_inboxes.ts";
 import { tellFailures } from "./process/thread_failure.ts";
 import type { LogThreadStart, MessageFromLog, MessageToKeeper } from "./process/wal_messages.ts";
 import { RowFollower } from "./search/row_follower.ts";
 import { setCounting, type StoreMemory } from "./store/store.ts";
+import { UserBoard } from "./users/user_board.ts";
 import { DirectoryDisk, logBytesOf } from "./wal/disk/disk.ts";
 import { ASK_STOP } from "./wal/log_board.ts";
 import { recover } from "./wal/recovery/recovery.ts";
@@ -46,72 +53,112 @@ const POLL_MS = 20;
 /** `.ts` in the source tree, `.js` in the npm package. */
 const EXTENSION = import.meta.url.slice(import.meta.url.lastIndexOf("."));
 const NO_SERVER_ID = new Uint8Array(16);
-/** As in Redis, a node ID is 40 hexadecimal digits. Each start draws a new one. */
+/** As in Redis, a node ID is 40 hexadecimal digits. */
 const NODE_ID_BYTES = 20;
 
 const fail = (error: string, environment: boolean) =>
   scope.postMessage({ type: "failed", error, environment });
 const say = (level: "info" | "warning" | "error", text: string) =>
   scope.postMessage({ type: "log", level, text });
-tellFailures((error) => fail(error, false));
+const errors = new NatsErrorLog((text) => say("warning", text));
+tellFailures((error) => fail(error, false), (error) => {
+  // The NATS client removes its listeners from a socket that can still fail. It reconnects anyway.
+  const isOfSocket = error instanceof Error && "syscall" in error;
+  if (isOfSocket) errors.report("use the connection", error);
+  return isOfSocket;
+});
 
 let node: Node | null = null;
 
 scope.onmessage = async ({ data }) => {
+  const error = "the server is starting";
   if (data.type === "start") {
     const nats = await openNats(data.config);
-    if (nats !== null) node = startNode(data, nats.connection, nats.streams);
-    return;
+    if (nats === null) return;
+    const board = new ClusterBoard(data.clusterMemory!);
+    while (!board.areUsersCanonical) await sleep(POLL_MS);
+    node = startNode(data, board, nats);
+  } else if (data.type === "request") {
+    const response = node === null ? { error } : await answerRequest(node, data.request);
+    scope.postMessage({ type: "response", id: data.id, response });
+  } else {
+    const result = node === null ? error : await node.snapshot();
+    scope.postMessage({ type: "snapshot", id: data.id, error: result });
   }
-  const error = node === null
-    ? "the server is starting"
-    : data.gift === undefined
-    ? await node.snapshot()
-    : await node.slots.offer(data.gift.slots, data.gift.group);
-  scope.postMessage({ type: "snapshot", id: data.id, error });
 };
 
+interface Nats {
+  readonly connection: NatsConnection;
+  readonly streams: GroupStreams;
+  readonly address: string;
+  readonly http: string | null;
+}
+
 /** Returns null after reporting a failure to the main thread. */
-async function openNats(
-  config: Config,
-): Promise<{ connection: NatsConnection; streams: GroupStreams } | null> {
-  const path = config.clusterCredentials;
-  let step = "--cluster-credentials cannot be read";
+async function openNats(config: Config): Promise<Nats | null> {
+  let step = "cannot read --cluster-credentials";
   try {
-    const credentials = path === null ? null : Deno.readFileSync(path);
-    step = `--cluster: no NATS server can be used at ${hostsOf(config)}`;
-    const connection = await connectNats(config, credentials);
-    step = `--cluster: JetStream at ${hostsOf(config)} cannot be used`;
-    const streams = await openGroupStreams(connection, config, (text) => say("warning", text));
-    return { connection, streams };
+    if (config.clusterCredentials !== null) Deno.readFileSync(config.clusterCredentials);
+    step = `--cluster: cannot connect to NATS at ${hostsOf(config)}`;
+    const info = (text: string) => say("info", text), readFile = Deno.readFileSync;
+    const connection = await connectNats({ config, errors, readFile, info });
+    void connection.closed().then((error) => {
+      if (error) fail(`the connection to NATS has failed for good: ${messageOf(error)}`, true);
+    });
+    step = "cannot determine this node's address: set --cluster-announce";
+    const addresses = await announcedAddresses(config, () => localHostTo(connection.getServer()));
+    step = `--cluster: cannot use JetStream at ${hostsOf(config)}`;
+    const jetStream = await openJetStream(connection, config.clusterDomain, errors);
+    const streams = new GroupStreams(jetStream, config, say);
+    await streams.open();
+    return { connection, streams, ...addresses };
   } catch (error) {
-    fail(`${step}: ${(error as Error).message}`, true);
+    fail(`${step}: ${messageOf(error)}`, true);
     return null;
   }
 }
 
-function startNode(start: LogThreadStart, connection: NatsConnection, streams: GroupStreams): Node {
+/** The address of the network interface through which this machine reaches the server. */
+async function localHostTo(server: string): Promise<string> {
+  const [hostname, port] = hostAndPort(server);
+  using socket = await Deno.connect({ hostname, port: Number(port) });
+  return socket.localAddr.hostname;
+}
+
+function startNode(start: LogThreadStart, board: ClusterBoard, nats: Nats): Node {
   const { config } = start, { clusterName: name, clusterGroup: group, dataDir } = config;
-  const { log, recordBytesMax, snapshotStoreOf } = streams;
+  const { connection, streams, address, http } = nats, { log, recordBytesMax } = streams;
   const memory = start.storeMemory as StoreMemory, store = new ReplicaStore(memory);
   const settings = new Settings(start.settingsMemory), ring = new Ring(start.ringMemory);
-  const bus = new ClusterBus(connection, name, group), inboxes = createInboxes(start, connection);
+  const bus = new ClusterBus(connection, name, group, errors);
+  const inboxes = createInboxes(start, connection), users = new UserBoard(start.usersMemory!);
+  const tellUsersChanged = (disconnects: boolean) => {
+    for (let worker = 0; worker < config.workerCount; worker++) {
+      const message = Uint8Array.of(disconnects ? 1 : 0);
+      void inboxes.send(worker, NODE_TOPIC.usersChanged, message, RESIGN_MS_MAX);
+    }
+  };
+  const { clusterReplicaReply: reply } = config;
+  board.redirectsWrites = reply === "auto" ? !streams.isLegacy : reply === "moved";
   const loader = createLoader(start, store, settings, inboxes);
   const disk = openScratchDirectory(`${dataDir}/cluster`), walk = createWalker(start, disk.path);
   const snapshots = new JetStreamSnapshots({
-    snapshotStore: snapshotStoreOf(group),
+    snapshotStore: streams.snapshots,
     disk,
     loader,
-    walk,
-    loadStandaloneData: () => loadStandaloneData(dataDir, loader, settings),
+    walk: () => walk(null),
+    loadDirectory: () => {
+      const manifest = loadDirectory(config, loader);
+      if (loader.table !== null) settings.setDatabaseTable(loader.table);
+      return manifest;
+    },
   });
   const id = crypto.getRandomValues(new Uint8Array(NODE_ID_BYTES)).toHex();
-  const address = config.clusterAnnounce ?? `${config.hosts[0]}:${config.port}`;
-  const host = address.slice(0, address.lastIndexOf(":"));
   const node = new Node({
     node: id,
+    id: createHash("sha1").update(`${name} ${group} ${address}`).digest("hex"),
     address,
-    http: config.httpPort === null ? null : `${host}:${config.httpPort}`,
+    http,
     name,
     group,
     store,
@@ -121,7 +168,15 @@ function startNode(start: LogThreadStart, connection: NatsConnection, streams: G
     loader,
     settings,
     clock: new Clock(memory.clock),
-    board: new ClusterBoard(start.clusterMemory!),
+    board,
+    users: { read: () => users.read().text, change: (edit) => void users.change(edit) },
+    onUsersChanged: () => tellUsersChanged(false),
+    onUsersLoaded: (names) => {
+      if (names.length === 0) return;
+      say("info", `the shard group's runtime changes override these users: ${names.join(", ")}`);
+      // These clients were admitted under the configured users.
+      tellUsersChanged(true);
+    },
     evictFor: (bytes) => {
       const message = new Uint8Array(new Float64Array([bytes]).buffer);
       void inboxes.send(0, NODE_TOPIC.room, message, NODE_DELIVERY_MS);
@@ -129,10 +184,19 @@ function startNode(start: LogThreadStart, connection: NatsConnection, streams: G
     log,
     recordBytesMax,
     snapshots,
-    transfer: createTransfer({ disk, walk, snapshotStoreOf, group }),
+    usage: () => streams.usage(),
+    scan: async (slots) => {
+      const fileName = await walk(slots), file = disk.openToRead(fileName);
+      const remove = () => {
+        file.close();
+        disk.remove(fileName);
+      };
+      return { file, remove };
+    },
     ask: (to, request) => bus.request(to, request),
     announceSlots: (entries) => bus.announceSlots(entries),
     beat: (heartbeat) => bus.sendHeartbeat(heartbeat),
+    onPrimary: (isPrimary) => bus.setPrimary(isPrimary),
     onReady: () => {
       if (!snapshots.hasSeeded && logBytesOf(dataDir) > 0) {
         say("warning", `the WAL in ${dataDir} is ignored: the shard group has its own data`);
@@ -176,11 +240,15 @@ function stopOnRequest(ring: Ring, node: Node, connection: NatsConnection): void
 
 /** The channel to this node's workers. */
 function createInboxes(start: LogThreadStart, connection: NatsConnection): NodeInboxes {
+  const onError = (error: unknown) => {
+    errors.report("send messages to other nodes", error);
+    return sleep(POLL_MS);
+  };
   return new NodeInboxes(
     start.nodeInboxes,
     null,
     // Backpressure: the connection is flushed before more messages are taken from the workers.
-    () => Promise.race([connection.flush().catch(() => sleep(POLL_MS)), sleep(NODE_DELIVERY_MS)]),
+    () => Promise.race([connection.flush().catch(onError), sleep(NODE_DELIVERY_MS)]),
   );
 }
 
@@ -220,14 +288,22 @@ function createLoader(
   return loader;
 }
 
-/** Returns false if the directory holds no data. Throws if it cannot be loaded. */
-function loadStandaloneData(dataDir: string, loader: EntryLoader, settings: Settings): boolean {
-  if (logBytesOf(dataDir) === 0) return false;
-  const result = recover(new DirectoryDisk(dataDir), loader);
+/** Loads a standalone server's data or a backup. Null if there is none for this group. */
+function loadDirectory(
+  { dataDir, clusterGroup: group }: Config,
+  loader: EntryLoader,
+): Partial<BackupManifest> | null {
+  const disk = new DirectoryDisk(dataDir), path = `${dataDir}/${BACKUP_MANIFEST}`;
+  const isBackup = disk.list().includes(BACKUP_MANIFEST);
+  const manifest: Partial<BackupManifest> = isBackup ? JSON.parse(Deno.readTextFileSync(path)) : {};
+  if (isBackup && manifest.group !== group) {
+    throw new Error(`${dataDir} is a backup of group ${manifest.group}, not of group ${group}`);
+  }
+  if (!isBackup && (group !== 1 || logBytesOf(dataDir) === 0)) return null;
+  const result = recover(disk, loader);
   if ("error" in result) throw new Error(`${dataDir}: ${result.error}`);
-  if (loader.table !== null) settings.setDatabaseTable(loader.table);
   say("info", `the shard group starts with the keys in ${dataDir}, unless another node is first`);
-  return true;
+  return manifest;
 }
 
 /** Creates the directory for temporary snapshot files, or empties it after a crash. */
@@ -242,9 +318,9 @@ function openScratchDirectory(path: string): DirectoryDisk {
 function createWalker(
   start: LogThreadStart,
   directory: string,
-): (part?: WalkMessage["part"]) => Promise<string> {
+): (slots: readonly SlotRange[] | null) => Promise<string> {
   let sequence = 0, thread: Worker | null = null, last: Promise<unknown> = Promise.resolve();
-  const walk = (part?: WalkMessage["part"]) =>
+  const walk = (slots: readonly SlotRange[] | null) =>
     new Promise<string>((resolve, reject) => {
       thread ??= new Worker(new URL(`./cluster_keeper${EXTENSION}`, import.meta.url), {
         type: "module",
@@ -257,11 +333,11 @@ function createWalker(
         thread = null;
         reject(new Error(event.message));
       };
-      const message: WalkMessage = { type: "walk", start, directory, sequence: ++sequence };
-      thread.postMessage(part === undefined ? message : { ...message, part });
+      const message: WalkMessage = { type: "walk", start, directory, sequence: ++sequence, slots };
+      thread.postMessage(message);
     });
-  return (part) => {
-    const file = last.then(() => walk(part));
+  return (slots) => {
+    const file = last.then(() => walk(slots));
     last = file.catch(() => {});
     return file;
   };

@@ -449,6 +449,26 @@ export const SLOT_ASKS_MAX = 60;
 export const SLOT_HOLD_MS_MAX = 2000;
 /** At most so many move at once: what an interruption costs is bounded, and each walk over memory finds many. */
 export const SLOTS_PER_MOVE = 1024;
+/** An import whose source has sent nothing for this long is discarded. */
+export const IMPORT_IDLE_MS_MAX = 15_000;
+/** The changes that a migration or backup may buffer while it copies the keys. */
+export const COPY_BACKLOG_BYTES_MAX = 268_435_456;
+/** A backup whose client has read nothing for this long is discarded. */
+export const BACKUP_IDLE_MS_MAX = 60_000;
+/** A node with seed data claims before the others, but first hears from any that hold newer data. */
+export const SEED_CLAIM_MS = 1000;
+/** How long a primary collects writes for which no reply waits. It adds to the loss window of ONE. */
+export const BATCH_DELAY_MS = 20;
+/** The longest wait for the clients that the last commit has answered. */
+export const REGROUP_MS_MAX = 4;
+/** The log is compacted at this size, or at that of the last snapshot if it is larger. */
+export const CLUSTER_COMPACT_BYTES_MIN = 16_777_216;
+/** The same for many small records, which take long to replay. */
+export const CLUSTER_COMPACT_RECORDS_MIN = 50_000;
+/** How long a trim waits for replicas that have not read the records yet. */
+export const TRIM_DELAY_MS_MAX = 5000;
+/** How often a worker announces its clock, which bounds expiry on replicas. */
+export const CLOCK_ANNOUNCE_MS = 100;
 /** Each replica that is not as far as another claims so much later than it. */
 export const CLAIM_RANK_MS = 1000;
 /** A primary that lives but cannot append is replaced after so long: the log's own elections take up to 9 s. */
@@ -463,12 +483,10 @@ export const LOG_SERVER_MS = 5000;
 export const LOG_ANSWER_MS = 800;
 /** The log says so often that it is there; after three without a word its reader begins anew. */
 export const LOG_BEAT_MS = 500;
-/** Pieces of a snapshot that are on their way to the log's servers at once. */
-export const SHELF_PIECES_UNDER_WAY = 4;
+/** The chunks of a snapshot that are uploaded concurrently. */
+export const SNAPSHOT_CHUNKS_IN_FLIGHT = 4;
 /** The longest record of a group's log: three quarters of the throughput of eight times as much, and an eighth of the wait. */
 export const RECORD_BYTES_MAX = 524_288;
-/** What has expired is removed from replicas so much later: a script of the primary may have begun before. */
-export const REPLICA_EXPIRY_MS = 30_000;
 /** A message between a node's threads that finds no space for so long is dropped; one that is published reaches others at most once. */
 export const NODE_DELIVERY_MS = 1000;
 /** From other nodes, for this one's workers; past it, messages are dropped. */

@@ -44,7 +44,6 @@ import { type DirectoryLock, lockDirectory } from "./wal/disk/disk.ts";
 import { ASK_STOP, FSYNC_NAMES, ROLE_OF_WORKERS } from "./wal/log_board.ts";
 import { createRingMemory, Ring } from "./wal/ring.ts";
 import { openLogOutput } from "./process/log_output.ts";
-import type { SlotGift } from "./process/wal_messages.ts";
 import { createClusterMemory } from "./process/cluster_board.ts";
 import { createNodeInboxes } from "./process/node_inboxes.ts";
 import { LogThreads } from "./process/wal_threads.ts";
@@ -178,11 +177,9 @@ async function serve(): Promise<void> {
     onCheck: clients.look,
     ...ring === null ? {} : {
       snapshot: () => log?.snapshot() ?? Promise.resolve("starting"),
-      ...clusterMemory === null ? {} : {
-        giveSlots: (gift: SlotGift) => log?.giveSlots(gift) ?? Promise.resolve("starting"),
-      },
       waitsForDisk: (workerIndex: number) => ring.role === ROLE_OF_WORKERS + workerIndex,
     },
+    askCluster: (request) => log?.askCluster(request),
     rewriteConfig: (values) => rewriteFile(config, values, new UserBoard(usersMemory), logger),
   });
   stopOnSignals({ stop: (signal) => supervisor.stop(signal), end: Deno.exit, logger });
@@ -197,6 +194,7 @@ async function serve(): Promise<void> {
       storeMemory: memory.storeMemory,
       searchMemory: memory.searchMemory,
       messagesMemory: memory.messagesMemory,
+      usersMemory,
       // In a cluster the group's log takes the place of one on disk. Only then is any package of NATS loaded.
       spawn: (name) =>
         clusterMemory !== null

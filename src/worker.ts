@@ -38,7 +38,7 @@ import { clientsAllowed } from "./process/open_files.ts";
 import { TcpServer } from "./server/tcp/tcp_server.ts";
 import type { Sessions } from "./session.ts";
 import { Searches } from "./search/searches.ts";
-import { ClusterBoard, SharedLease } from "./process/cluster_board.ts";
+import { ClusterBoard, LOG_FULL, SharedLease } from "./process/cluster_board.ts";
 import { ProcessState, Settings } from "./config/settings.ts";
 import { PageRelease, setCounting, Store, type StoreMemory, whileWaiting } from "./store/store.ts";
 import { failureText, tellFailures } from "./process/thread_failure.ts";
@@ -244,12 +244,12 @@ function openParts(message: StartMessage, io: Backend) {
 type Log = Awaited<ReturnType<typeof openLog>>;
 async function openLog(message: StartMessage, { settings, store, io }: Parts) {
   const { config, workerIndex, ringMemory, clusterMemory } = message;
-  const cluster = clusterMemory === null ? null : new ClusterBoard(clusterMemory);
+  const ring = ringMemory === null ? null : new Ring(ringMemory);
+  const cluster = clusterMemory === null ? null : new ClusterBoard(clusterMemory, ring);
   const lease = cluster === null ? null : new SharedLease(cluster);
   const none = { ring: null, onDisk: null, cluster, lease, inPlace: null, recorder: null };
-  if (ringMemory === null) return { ...none, createGate: () => null, helpLoading: () => {} };
+  if (ring === null) return { ...none, createGate: () => null, helpLoading: () => {} };
   const parts: typeof WorkerLog = await import("./persistence/worker_log.ts" as string);
-  const ring = new Ring(ringMemory);
   // In a cluster there is no log on disk: the ring is for the group's.
   const onDisk = cluster === null ? ring : null;
   const own = parts.openWorkerLog(ring, onDisk !== null, store, config, workerIndex);
@@ -277,10 +277,13 @@ async function openLog(message: StartMessage, { settings, store, io }: Parts) {
 /** The way to the cluster's other nodes; null on a server by itself. */
 async function linkNodes(
   { config, workerIndex, nodeInboxes }: StartMessage,
-  { messages, sessions, turns }: Parts,
+  { messages, sessions, turns, users }: Parts,
   cluster: ClusterBoard | null,
 ): Promise<NodeLink | null> {
   if (cluster === null) return null;
+  // Any change rewrites the users in the canonical form that the cluster thread compares.
+  users.delete([]);
+  cluster.areUsersCanonical = true;
   const parts = await import("./cluster/routing/node_link.ts");
   return new parts.NodeLink({
     memories: nodeInboxes,
@@ -411,7 +414,7 @@ function createServers(
     counters: metrics.counters,
     gate: log.createGate(),
     turns,
-    notReadyReason: () => notReadyReason(settings, log.onDisk),
+    notReadyReason: () => notReadyReason(settings, log.onDisk, log.cluster),
     log: (level, text) => logger[level](text),
     fail: reportError,
   });
@@ -438,10 +441,10 @@ function startChores(
     inPlace?.tidy();
     if (settings.state === ProcessState.READY) searches.tend();
     lease?.measure();
-    nodes?.look();
     engine.followCluster();
     return HEARTBEAT_MS;
   });
+  if (nodes !== null) ticker.repeat(() => nodes.tick(clock.nowMs()));
   ticker.repeat(() => sweeper.slice());
   ticker.repeat(evictionTask({
     shards: store.shards,
@@ -465,8 +468,13 @@ function startChores(
 }
 
 /** What /readyz tells; null: requests are welcome. */
-function notReadyReason(settings: Settings, ring: Ring | null): string | null {
+function notReadyReason(
+  settings: Settings,
+  ring: Ring | null,
+  cluster: ClusterBoard | null,
+): string | null {
   if (settings.state === ProcessState.READY) {
+    if (cluster !== null) return cluster.logState < LOG_FULL ? null : cluster.facts!.problem;
     return ring?.isFailed ? `writes are refused: ${ring.reason}` : null;
   }
   return settings.state === ProcessState.STARTING ? "loading" : "stopping";

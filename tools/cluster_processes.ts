@@ -1,31 +1,35 @@
-// NATS servers and nodes as processes of this machine, for a trial of a cluster; all of them end with the program that
-// started them.
+// Runs the NATS servers and nodes of a trial cluster as local processes. They end with the program that started them.
 import { type ChildProcess, spawn } from "node:child_process";
 import { ROOT, serveTaskArguments } from "./serve_task.ts";
 import { assertNoHandlerException } from "./handler_exceptions.ts";
 
 const HTTP_ABOVE = 100;
-/** Where NATS listens, above the first port: for nodes, for each other, and for who looks whether it is ready. */
+/** Offsets from the first port of NATS's client, route and monitoring ports. */
 const LOG_ABOVE = 200;
 const ROUTE_ABOVE = 210;
 const MONITOR_ABOVE = 220;
 const NOBODY_ABOVE = 219;
 export const LOGS = 3;
-/** From the first node's on. */
+/** How many ports a cluster uses, starting at the first node's. */
 export const PORTS = MONITOR_ABOVE + LOGS;
 const READY_MS = 60_000;
 const STOP_MS = 15_000;
 const LOOK_MS = 100;
-/** Servers before it lost whole streams after crashes. */
+const LOCK = "authorization { user: nobody, password: locked }\n";
+/** Earlier versions could lose whole streams after a crash. */
 const VERSION_MIN = [2, 10, 23];
 
 export const HOW_TO_GET_NATS = `A cluster needs nats-server ${VERSION_MIN.join(".")} or later.
   Debian 13:  apt install nats-server
   macOS:      brew install nats-server
   others:     https://github.com/nats-io/nats-server/releases
-Another one than that of the path is named by the variable NATS_SERVER.`;
+Set NATS_SERVER to use a program that is not on the PATH.`;
 
-/** The program, if it is there and new enough. */
+function serveArguments(root: string): string[] {
+  return serveTaskArguments(Deno.readTextFileSync(`${root}deno.json`));
+}
+
+/** Returns the nats-server program, or null if it is missing or too old. */
 export function findNats(): string | null {
   const program = Deno.env.get("NATS_SERVER") ?? "nats-server";
   try {
@@ -35,7 +39,7 @@ export function findNats(): string | null {
   }
 }
 
-/** Whether it keeps what it has acknowledged over crashes of its own. Throws if it cannot be run. */
+/** Throws if the program cannot be run. */
 function isNewEnough(nats: string): boolean {
   const { stdout } = new Deno.Command(nats, { args: ["--version"] }).outputSync();
   const found = /v(\d+)\.(\d+)\.(\d+)/.exec(new TextDecoder().decode(stdout));
@@ -44,7 +48,7 @@ function isNewEnough(nats: string): boolean {
   return first < 0 || version[first]! > VERSION_MIN[first]!;
 }
 
-/** In a process group of its own, so that Ctrl-C reaches the program alone that started it. */
+/** Runs in its own process group, so that Ctrl-C reaches only the parent. */
 export class ClusterProcess {
   readonly exit: Promise<number | null>;
   hasEnded = false;
@@ -55,10 +59,11 @@ export class ClusterProcess {
     program: string,
     args: readonly string[],
     readonly log: string,
+    cwd = ROOT,
   ) {
     Deno.openSync(log, { create: true, append: true }).close();
     const child = this.#child = spawn(program, args, {
-      cwd: ROOT,
+      cwd,
       detached: true,
       stdio: ["ignore", "pipe", "pipe"],
     });
@@ -81,27 +86,29 @@ export class ClusterProcess {
     return this.#child.pid!;
   }
 
-  signal(signal: "SIGTERM" | "SIGKILL" | "SIGSTOP" | "SIGCONT"): void {
-    // The child's own function sends one signal and no other.
+  signal(signal: "SIGTERM" | "SIGKILL" | "SIGSTOP" | "SIGCONT" | "SIGHUP"): void {
+    // `ChildProcess.kill()` ignores every signal after the first.
     if (!this.hasEnded) Deno.kill(this.#child.pid!, signal);
   }
 }
 
-/** How a node is started otherwise than usual. */
-export interface NodeWays {
-  /** Where it finds the NATS servers. */
+/** Options for starting a node. */
+export interface NodeOptions {
+  /** The ports at which it reaches NATS. */
   readonly logPorts?: readonly number[];
-  /** For Deno, which runs it. */
+  /** Flags for `deno run`. */
   readonly runFlags?: readonly string[];
+  /** The checkout whose version it runs, with a trailing slash. */
+  readonly root?: string | undefined;
 }
 
 export class ClusterProcesses {
-  /** By their names, the last of each. */
+  /** The latest process of each name. */
   readonly all = new Map<string, ClusterProcess>();
   readonly directory = Deno.makeTempDirSync({ prefix: "mayfly-cluster-" });
   readonly #nats: string;
   readonly #base: number;
-  /** Older servers know no such setting, and will do where none of them is killed. */
+  /** Older servers lack this setting. They are good enough as long as none is killed. */
   readonly #sync: string;
   #stopped: Promise<void> | null = null;
 
@@ -112,25 +119,31 @@ export class ClusterProcesses {
     this.#sync = isNewEnough(nats) ? ", sync_interval: always" : "";
   }
 
-  /** Where the NATS servers listen for nodes. */
+  /** The NATS servers' client ports. */
   get logPorts(): number[] {
     return Array.from({ length: LOGS }, (_, i) => this.#base + LOG_ABOVE + i);
   }
 
-  #start(name: string, program: string, args: readonly string[], log: string): ClusterProcess {
-    // Who goes on meanwhile would leave it behind.
-    if (this.#stopped !== null) throw new Error(`${name} is not started: all are being stopped`);
-    const started = new ClusterProcess(name, program, args, `${this.directory}/${log}.log`);
+  #start(
+    name: string,
+    program: string,
+    args: readonly string[],
+    log: string,
+    root = ROOT,
+  ): ClusterProcess {
+    // A process started now would be left running.
+    if (this.#stopped !== null) throw new Error(`${name} was not started: the cluster is stopping`);
+    const started = new ClusterProcess(name, program, args, `${this.directory}/${log}.log`, root);
     this.all.set(name, started);
     return started;
   }
 
-  /** Where the NATS servers listen for each other. */
+  /** The NATS servers' route ports. */
   get routePorts(): number[] {
     return Array.from({ length: LOGS }, (_, i) => this.#base + ROUTE_ABOVE + i);
   }
 
-  /** `routes`: the only ports by which it is to reach others, who are not told of it either; without them it finds all. */
+  /** With `routes`, the server reaches its peers through these ports only, and does not advertise its own. */
   startLog(i: number, routes?: readonly number[]): ClusterProcess {
     const { directory, routePorts } = this, path = `${directory}/nats-${i}.conf`;
     const urls = (routes ?? routePorts).map((port) => `"nats://127.0.0.1:${port}"`).join(", ");
@@ -143,7 +156,7 @@ export class ClusterProcesses {
 listen: "127.0.0.1:${this.logPorts[i]}"
 http: "127.0.0.1:${this.#base + MONITOR_ABOVE + i}"
 max_payload: 8MB
-jetstream { store_dir: "${directory}/nats-${i}"${this.#sync} }
+jetstream { store_dir: "${this.storeOf(i)}"${this.#sync} }
 cluster { name: mayfly, listen: "127.0.0.1:${
         routePorts[i]
       }", routes: [${urls}], no_advertise: true${told} }
@@ -152,11 +165,39 @@ cluster { name: mayfly, listen: "127.0.0.1:${
     return this.#start(`nats-server ${i}`, this.#nats, ["-c", path], `nats-${i}`);
   }
 
+  storeOf(log: number): string {
+    return `${this.directory}/nats-${log}`;
+  }
+
+  /** Makes the NATS servers require a password that no node has, or stop requiring it. */
+  setLogsLocked(isLocked: boolean): void {
+    for (let i = 0; i < LOGS; i++) {
+      const path = `${this.directory}/nats-${i}.conf`;
+      const text = Deno.readTextFileSync(path).replace(LOCK, "");
+      Deno.writeTextFileSync(path, isLocked ? text + LOCK : text);
+      this.all.get(`nats-server ${i}`)!.signal("SIGHUP");
+    }
+  }
+
+  /** Starts a server without a cluster or persistence. */
+  startStandalone(port: number, flags: readonly string[]): ClusterProcess {
+    const own = [
+      "--port",
+      `${port}`,
+      "--http-port",
+      `${port + HTTP_ABOVE}`,
+      "--persistence",
+      "off",
+    ];
+    const args = [...serveArguments(ROOT), ...own, "--workers", "1", ...flags];
+    return this.#start(`node ${port}`, Deno.execPath(), args, `${port}`);
+  }
+
   startNode(
     port: number,
     group: number,
     flags: readonly string[],
-    { logPorts = this.logPorts, runFlags = [] }: NodeWays = {},
+    { logPorts = this.logPorts, runFlags = [], root = ROOT }: NodeOptions = {},
   ): ClusterProcess {
     const urls = logPorts.map((port) => `nats://127.0.0.1:${port}`);
     const own = [
@@ -169,13 +210,14 @@ cluster { name: mayfly, listen: "127.0.0.1:${
     const usual = flags.some((flag) => flag.startsWith("--maxmemory"))
       ? []
       : ["--maxmemory", "256mb"];
-    const [run, ...rest] = serveTaskArguments(Deno.readTextFileSync(`${ROOT}deno.json`));
+    const [run, ...rest] = serveArguments(root);
     const args = [run!, ...runFlags, ...rest, ...own];
     return this.#start(
       `node ${port}`,
       Deno.execPath(),
       [...args, "--workers", "1", ...usual, ...flags],
       `${port}`,
+      root,
     );
   }
 
@@ -187,7 +229,7 @@ cluster { name: mayfly, listen: "127.0.0.1:${
     return this.#untilReady(`node ${port}`, port + HTTP_ABOVE, "readyz");
   }
 
-  /** Until it answers there with 200. */
+  /** Polls the path until it returns 200. */
   async #untilReady(name: string, port: number, path: string): Promise<void> {
     const endMs = performance.now() + READY_MS;
     for (;;) {
@@ -197,28 +239,38 @@ cluster { name: mayfly, listen: "127.0.0.1:${
         await answer.body?.cancel();
         if (answer.ok) return;
       } catch {
-        // It does not listen yet.
+        // Not listening yet.
       }
       const process = this.all.get(name)!;
-      if (process.hasEnded) throw new Error(`${name} has ended: ${process.lastWords}`);
-      if (performance.now() > endMs) throw new Error(`${name} is not ready in time`);
+      if (process.hasEnded) throw new Error(`${name} has exited: ${process.lastWords}`);
+      if (performance.now() > endMs) throw new Error(`${name} did not become ready in time`);
       await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
     }
   }
 
-  /** Gives new groups their share of the slots; resolves with what `mayfly cluster` says once they have it. */
-  async addGroups(groups: readonly number[]): Promise<string> {
-    const [run, ...rest] = serveTaskArguments(Deno.readTextFileSync(`${ROOT}deno.json`));
-    const tool = ["cluster", "add-group", ...groups.map(String), "--port", `${this.#base}`];
+  /** Gives new groups their share of the slots, and returns the output of `mayfly cluster`. */
+  addGroups(groups: readonly number[], root = ROOT): Promise<string> {
+    return this.runTool(["cluster", "add-group", ...groups.map(String)], root);
+  }
+
+  /** Runs `mayfly ...` against the first node, and returns its output. Throws if it fails. */
+  async runTool(words: readonly string[], root = ROOT): Promise<string> {
     const { success, stdout, stderr } = await new Deno.Command(Deno.execPath(), {
-      args: [run!, ...rest.slice(0, -1), ...tool],
-      cwd: ROOT,
+      args: [...serveArguments(root).slice(0, -1), ...words, "--port", `${this.#base}`],
+      cwd: root,
     }).output();
     if (!success) throw new Error(new TextDecoder().decode(stderr).trim());
     return new TextDecoder().decode(stdout).trimEnd();
   }
 
-  /** Ends all of them, and removes what they have kept. */
+  copyLogs(directory: string): void {
+    Deno.mkdirSync(directory, { recursive: true });
+    for (const { name, log } of this.all.values()) {
+      Deno.copyFileSync(log, `${directory}/${name.replace(" ", "-")}.log`);
+    }
+  }
+
+  /** Stops all processes and removes their files. */
   stop(): Promise<void> {
     return this.#stopped ??= this.#stop();
   }
@@ -226,7 +278,7 @@ cluster { name: mayfly, listen: "127.0.0.1:${
   async #stop(): Promise<void> {
     const late = new Promise((resolve) => setTimeout(resolve, STOP_MS)),
       all = [...this.all.values()];
-    // The nodes first: they finish what they have taken, for which they need the log.
+    // Nodes first, because they need NATS to commit their pending writes.
     for (const isNode of [true, false]) {
       const some = all.filter(({ name }) => name.startsWith("node") === isNode);
       for (const child of some) child.signal("SIGTERM");

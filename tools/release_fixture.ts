@@ -1,9 +1,12 @@
-// Has a released server write a data directory for tests/fixtures:
+// Has a released server write its data for tests/fixtures: a data directory, or for a name that ends in .gz the JetStream
+// streams of two clusters.
 //
 //   deno run -A tools/release_fixture.ts CHECKOUT_OF_THE_RELEASE tests/fixtures/release-X.Y.Z
+//   deno run -A tools/release_fixture.ts CHECKOUT_OF_THE_RELEASE tests/fixtures/release-X.Y.Z-jetstream.json.gz
 
 import assert from "node:assert/strict";
 import { resolve } from "node:path";
+import { ask, fill, groupsOf, NodeGroup, until } from "../tests/support/node_group.ts";
 import {
   checkDataset,
   type Placement,
@@ -12,6 +15,7 @@ import {
 } from "../tests/support/release_dataset.ts";
 import { connect, ErrorReply, plain, type RespClient } from "../tests/support/resp_client.ts";
 import { startServer } from "../tests/support/server.ts";
+import { saveStreams } from "../tests/support/stream_archive.ts";
 
 async function write(client: RespClient, placement: Placement, ...parts: ("create" | "change")[]) {
   await selectPlacement(client, placement);
@@ -22,19 +26,8 @@ async function write(client: RespClient, placement: Placement, ...parts: ("creat
   }
 }
 
-if (Deno.args.length !== 2) {
-  console.error("usage: release_fixture.ts CHECKOUT NEW_DIRECTORY");
-  Deno.exit(2);
-}
-const [checkout, directory] = Deno.args.map((path) => resolve(path));
-await Deno.mkdir(directory); // Fails if it exists: a fixture is never rewritten.
-{
-  await using server = await startServer({
-    mainPath: `${checkout}/src/main.ts`,
-    workers: 1,
-    flags: ["--persistence", "on", "--data-dir", directory, "--maxmemory", "256mb"],
-  });
-  using client = await connect(server.port);
+async function writeDataset(port: number): Promise<void> {
+  using client = await connect(port);
   await write(client, "snapshot", "create", "change");
   await write(client, "split", "create");
   assert.equal(plain(await client.command("SAVE")), "+OK");
@@ -42,6 +35,44 @@ await Deno.mkdir(directory); // Fails if it exists: a fixture is never rewritten
   await write(client, "wal", "create", "change");
   await checkDataset(client);
 }
-for (const { name } of [...Deno.readDirSync(directory)]) {
-  if (!/\.(?:mfs|log)$/.test(name)) await Deno.remove(`${directory}/${name}`);
+
+async function writeDirectory(mainPath: string, directory: string): Promise<void> {
+  await Deno.mkdir(directory); // Fails if it exists: a fixture is never rewritten.
+  {
+    const flags = ["--persistence", "on", "--data-dir", directory, "--maxmemory", "256mb"];
+    await using server = await startServer({ mainPath, workers: 1, flags });
+    await writeDataset(server.port);
+  }
+  for (const { name } of [...Deno.readDirSync(directory)]) {
+    if (!/\.(?:mfs|log)$/.test(name)) await Deno.remove(`${directory}/${name}`);
+  }
 }
+
+async function writeStreams(mainPath: string, path: string): Promise<void> {
+  await using group = await NodeGroup.start();
+  group.mainPath = mainPath;
+  await writeDataset((await group.primary([await group.add()])).port);
+  // One migration is in the source's snapshot, and one only in the logs.
+  const [source] = await Promise.all(
+    ["1", "2"].map((number) => group.add("--cluster-name", "sharded", "--cluster-group", number)),
+  );
+  await fill(await group.primary([source]), "key", 200);
+  for (const [slots, all] of [["0-999", "0-999"], ["1000-1999", "0-1999"]]) {
+    assert.equal(await ask(source, "SAVE"), "+OK");
+    assert.equal(await ask(source, "CLUSTER", "GIVE", "2", slots), "+OK");
+    await until(
+      "the slots move",
+      async () => (await groupsOf(source)).includes(`2: ${all}`) || undefined,
+    );
+    await new Promise((resolve) => setTimeout(resolve, 1000));
+  }
+  for (const node of [...group.nodes]) await group.kill(node);
+  await saveStreams(group.urls, path);
+}
+
+if (Deno.args.length !== 2) {
+  console.error("usage: release_fixture.ts CHECKOUT NEW_DIRECTORY_OR_FILE");
+  Deno.exit(2);
+}
+const [checkout, target] = Deno.args.map((path) => resolve(path));
+await (target.endsWith(".gz") ? writeStreams : writeDirectory)(`${checkout}/src/main.ts`, target);

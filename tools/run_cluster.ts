@@ -1,5 +1,5 @@
-// `deno task cluster`: three NATS servers and three groups of two nodes on this machine, for a trial; stops all of them with
-// one Ctrl-C. Nothing that it keeps outlives it.
+// `deno task cluster`: three NATS servers and three groups of two nodes on this machine, to try a cluster out. Ctrl-C
+// stops them all and removes their files.
 import { ClusterProcesses, findNats, HOW_TO_GET_NATS, LOGS } from "./cluster_processes.ts";
 import { readServeTask } from "./serve_task.ts";
 
@@ -41,15 +41,17 @@ async function run(): Promise<number> {
         console.log(said);
         isReady = true;
         console.log(`cluster ready: ${ports.map((port) => `127.0.0.1:${port}`).join(" ")}`);
-        console.log(`logs are in ${processes.directory}; Ctrl-C stops all and removes it`);
+        console.log(
+          `logs are in ${processes.directory}; Ctrl-C stops the cluster and removes them`,
+        );
         return stopped;
       });
     const ended = [...processes.all.values()].map(({ name, exit }) =>
       exit.then((code): Promise<never> => {
-        const text = `${name} has ended with exit code ${code}`;
+        const text = `${name} has exited with code ${code}`;
         if (!isReady) throw new Error(text);
-        // Somebody may want to see what happens then.
-        if (!isStopping) console.log(`${text}; the others go on`);
+        // The user may have killed it to watch a failover.
+        if (!isStopping) console.log(`${text}; the others keep running`);
         return new Promise(() => {});
       })
     );

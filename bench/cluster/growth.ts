@@ -1,4 +1,4 @@
-// A third group comes to two whose clients write: how much moves, how long it takes, and whether any client notices.
+// Adds a third group to two under write load, and measures the migration and its effect on clients.
 import { Cluster } from "ioredis";
 import { connect, ErrorReply, plain } from "../../tests/support/resp_client.ts";
 import type { ClusterProcesses } from "../../tools/cluster_processes.ts";
@@ -16,7 +16,7 @@ async function keysOf(port: number): Promise<number> {
   return count;
 }
 
-/** A node answers before its group has made it the primary. */
+/** A node accepts connections before it becomes primary. */
 async function untilPrimary(port: number): Promise<void> {
   const client = await connect(port);
   while (await client.command("SET", numberedKey("key", 0), VALUE) instanceof ErrorReply) {
@@ -25,7 +25,7 @@ async function untilPrimary(port: number): Promise<void> {
   client.close();
 }
 
-/** `ports`: a node of each group; the first one has all slots as yet. */
+/** `ports` has one node of each group. The first still owns all slots. */
 export async function growUnderLoad(
   processes: ClusterProcesses,
   ports: readonly number[],
@@ -50,12 +50,12 @@ export async function growUnderLoad(
   isOver = true;
   await Promise.all(writers);
   client.disconnect();
-  const moved = Number(/^(\d+) slots have moved/.exec(said)?.[1]), there = await keysOf(ports[2]!);
+  const moved = Number(/^(\d+) slots have moved/m.exec(said)?.[1]), there = await keysOf(ports[2]!);
   const held = await Promise.all(ports.map(keysOf));
   const kept = held.reduce((sum, count) => sum + count, 0);
   times.sort((a, b) => a - b);
   const [p99, worst] = [times[Math.floor(times.length * 0.99)]!, times.at(-1)!];
-  console.log(`\nA third group comes to two, which hold ${keys} keys:\n`);
+  console.log(`\nAdding a third group to two that hold ${keys} keys:\n`);
   console.log(`| | |
 |---|---|
 | slots that moved | ${(100 * moved / SLOTS).toFixed(1)} % |

@@ -1,5 +1,5 @@
-// What each level of consistency costs: throughput, latency and CPU of a group, of the same server by itself, and of a Redis
-// Cluster with a replica.
+// Measures throughput, latency and CPU time of a shard group at each consistency level, of a standalone server, and of a
+// Redis Cluster with a replica.
 import { generateLoad, LOAD_DEFAULTS, type LoadSpec } from "../peers/load_generator.ts";
 import { processCpuUs } from "../peers/process_cpu.ts";
 import { request } from "../peers/request_loader.ts";
@@ -8,26 +8,26 @@ const KEYS = 10_000;
 const PIPELINES = [1, 16];
 const WARM_SECONDS = 0.5;
 
-/** Something that takes commands, and whose CPU is told in parts. */
+/** A server under test. */
 export interface Measured {
   readonly port: number;
-  /** Of the server that is asked. */
+  /** The process that serves the clients. */
   readonly pid: number;
-  /** Of all that keep copies for it. */
+  /** Its replicas and NATS servers. */
   readonly helperPids: readonly number[];
 }
 
-/** How clients ask. */
+/** What clients send besides the measured commands. */
 export interface Way {
   readonly name: string;
   readonly opening?: string;
   readonly closing?: string;
-  /** Reads are no different from those of another way. */
+  /** Reads are not measured, because this setting does not affect them. */
   readonly isOfWritesOnly?: boolean;
 }
 
 export const GROUP_WAYS: readonly Way[] = ["ONE", "QUORUM", "ALL", "STRONG"].map((level) => ({
-  name: `a group, ${level}`,
+  name: `group, ${level}`,
   opening: request(["CLIENT", "CONSISTENCY", level]),
 }));
 
@@ -38,12 +38,12 @@ export const REDIS_WAYS: readonly Way[] = [
 
 export function printHead(): void {
   console.log(
-    "| | command | pipeline | a second | p50, ms | p99, ms | server's CPU, µs | others' CPU, µs |",
+    "| | command | pipeline | per second | p50, ms | p99, ms | server's CPU, µs | others' CPU, µs |",
   );
   console.log("|---|---|---|---|---|---|---|---|");
 }
 
-/** Until their code is compiled, the server and the load's own thread take several times the CPU. */
+/** The server and the load generator use several times the CPU until their code is optimized. */
 export async function warmUp({ port }: Measured, seconds: number): Promise<void> {
   for (const pipeline of PIPELINES) {
     await generateLoad({

@@ -1,5 +1,5 @@
-// `deno task bench:cluster`: what a cluster's levels of consistency cost, and how it grows under load. NATS servers, nodes and
-// clients share this machine: compare within a run.
+// `deno task bench:cluster`: measures the cost of each consistency level, and of adding a group under load. NATS servers,
+// nodes and clients share this machine, so compare figures only within a run.
 import { fileURLToPath } from "node:url";
 import { Command } from "commander";
 import {
@@ -18,12 +18,17 @@ import { startRedisPair } from "./redis_pair.ts";
 const isToy = Deno.env.get("MAYFLY_BENCH_TOY") !== undefined;
 const PARTS = ["levels", "growth"];
 const { seconds, keys, only, portBase } = new Command("deno task bench:cluster")
-  .option("--seconds <n>", "for each line", Number, isToy ? 0.2 : 1)
-  .option("--keys <n>", "while a group is added", Number, isToy ? 2000 : 100_000)
+  .option("--seconds <n>", "the duration of each measurement", Number, isToy ? 0.2 : 1)
+  .option(
+    "--keys <n>",
+    "how many keys the cluster holds when a group is added",
+    Number,
+    isToy ? 2000 : 100_000,
+  )
   .option("--only <part>", PARTS.join(" or "))
   .option(
     "--port-base <port>",
-    "the first node's; those up to 222 above are used, too",
+    "the first node's port; the 222 above it are used too",
     Number,
     7601,
   )
@@ -32,7 +37,7 @@ const { seconds, keys, only, portBase } = new Command("deno task bench:cluster")
 const warmSeconds = isToy ? 0.2 : 3;
 const program = findNats(), scratchDir = Deno.makeTempDirSync({ prefix: "mayfly-bench-" });
 
-/** Runs it beside NATS servers and nodes, as many as there are groups given. */
+/** Starts the NATS servers and one node for each entry of `groups`, and calls `run`. */
 async function withNodes(
   groups: readonly number[],
   run: (processes: ClusterProcesses, ports: readonly number[]) => Promise<void>,
@@ -45,7 +50,7 @@ async function withNodes(
     const ports = groups.map((_, i) => portBase + i);
     for (const [i, port] of ports.entries()) {
       processes.startNode(port, groups[i]!, []);
-      // The first one leads.
+      // So that the first node becomes the primary.
       if (i === 0) await processes.nodeIsReady(port);
     }
     for (const port of ports) await processes.nodeIsReady(port);
@@ -64,7 +69,7 @@ async function compareLevels(): Promise<void> {
     const server = await peer.start({ workers: 1 });
     const alone = { ...server, helperPids: [] };
     await warmUp(alone, warmSeconds);
-    await measure(alone, { name: "by itself, without a log" }, seconds);
+    await measure(alone, { name: "standalone, no persistence" }, seconds);
     await server.stop();
   }
   await withNodes([1, 1], async (processes, [port, other]) => {
@@ -94,7 +99,7 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) {
 }
 try {
   if (program === null) throw new Error(HOW_TO_GET_NATS);
-  if (only !== undefined && !PARTS.includes(only)) throw new Error(`--only: there is no ${only}`);
+  if (only !== undefined && !PARTS.includes(only)) throw new Error(`--only: unknown part ${only}`);
   console.log(describeMachine());
   if (only !== "growth") await compareLevels();
   if (only !== "levels") {

@@ -1,4 +1,4 @@
-// A Redis Cluster of one primary with a replica, to compare a group with; knows no load.
+// A Redis Cluster of one primary with a replica, to compare a shard group with.
 import { connect, plain, type RespClient } from "../../tests/support/resp_client.ts";
 import { type Child, startChild } from "../peers/children.ts";
 import { freePort } from "../peers/peers.ts";
@@ -13,7 +13,7 @@ export interface RedisPair {
   stop(): Promise<void>;
 }
 
-/** Resolves once the replica follows. */
+/** Resolves once the replica is in sync. */
 export async function startRedisPair(scratchDir: string): Promise<RedisPair> {
   const ports = [freePort(), freePort()], buses = [freePort(), freePort()];
   const children = ports.map((port, i) => {

@@ -58,6 +58,13 @@ export function* slotsOf(ranges: readonly SlotRange[]): Generator<number> {
   for (const [first, last] of ranges) for (let slot = first; slot <= last; slot++) yield slot;
 }
 
+/** A byte for each slot, which is 1 for those in the ranges. */
+export function slotMask(ranges: readonly SlotRange[]): Uint8Array {
+  const mask = new Uint8Array(SLOTS);
+  for (const [first, last] of ranges) mask.fill(1, first, last + 1);
+  return mask;
+}
+
 export function slotCount(ranges: readonly SlotRange[]): number {
   return ranges.reduce((count, [first, last]) => count + last - first + 1, 0);
 }

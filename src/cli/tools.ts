@@ -3,7 +3,7 @@ import { Command, CommanderError } from "commander";
 import { spellFlags } from "../config/flag_spelling.ts";
 import { HELP_COLUMNS, layOutHelp } from "../config/help_layout.ts";
 import { benchCommand } from "./bench/bench.ts";
-import { clusterCommand } from "./cluster.ts";
+import { clusterCommand } from "./cluster/cluster_command.ts";
 import { exportCommand } from "./transfer/export.ts";
 import { importCommand } from "./transfer/import.ts";
 import { pingCommand } from "./ping.ts";

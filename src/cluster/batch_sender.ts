@@ -1,156 +1,216 @@
-// A primary's write path: sends the ring's contents, slot records and lease renewals to the
+// A primary's write path: sends the ring's contents, control records and lease renewals to the
 // replication log, one batch at a time.
 import { type Clock, toWallMs } from "../clock.ts";
-import { LEASE_MS, NODE_TICK_MS, RENEW_MS, REPLICA_EXPIRY_MS } from "../limits.ts";
+import { BATCH_DELAY_MS, LEASE_MS, NODE_TICK_MS, REGROUP_MS_MAX, RENEW_MS } from "../limits.ts";
+import type { ClusterBoard } from "../process/cluster_board.ts";
 import { FRAME_GROUPS } from "../wal/files/frame.ts";
 import type { Ring } from "../wal/ring.ts";
-import type { SlotRecord } from "./migration/slot_table.ts";
-import {
-  BATCH_PART,
-  BATCH_SLOTS,
-  encodeEmpty,
-  encodeText,
-  writeBatchHeader,
-} from "./replication/batch.ts";
+import { BATCH_PART, encodeEmpty, encodeText, writeBatchHeader } from "./replication/batch.ts";
 import type { Batcher, PendingBatch } from "./replication/batcher.ts";
 import type { GroupMember } from "./replication/group_member.ts";
 
-/** A slot record that waits for its commit. */
-export interface SlotChange {
-  readonly record: SlotRecord;
-  /** The ring's tail when it was queued. Everything before it is committed first. */
+/** A batch whose payload is text. */
+export interface ControlRecord {
+  readonly kind: number;
+  readonly text: string;
+}
+
+interface QueuedRecord extends ControlRecord {
+  /** The ring and the batcher's queue are committed up to these positions first. */
   readonly tail: number;
+  readonly queuedTotal: number;
   readonly resolve: (isCommitted: boolean) => void;
+}
+
+export interface SenderOptions {
+  readonly member: GroupMember;
+  readonly batcher: Batcher;
+  readonly ring: Ring;
+  readonly clock: Clock;
+  readonly board: ClusterBoard;
+  /** Returns records that must be committed before the ring's current contents. */
+  takeUrgent(): readonly ControlRecord[];
+  /** Replicas must keep keys that expire after this time, whatever the workers' clocks say. */
+  expiryHoldMs(): number;
 }
 
 export class BatchSender {
   /** When the lease of the last batch sent ends, by the store's clock. */
   leaseClockMs = 0;
 
-  readonly #member: GroupMember;
-  readonly #batcher: Batcher;
-  readonly #ring: Ring;
-  readonly #clock: Clock;
-  readonly #queuedChanges: SlotChange[] = [];
+  readonly #options: SenderOptions;
+  readonly #urgent: ControlRecord[] = [];
+  readonly #queued: QueuedRecord[] = [];
   /** What is being sent and is not committed yet; at most one of the two. */
-  #change: SlotChange | null = null;
+  #record: ControlRecord | QueuedRecord | null = null;
   #batch: PendingBatch | null = null;
+  /** No change that is still unsent was made by an earlier clock than this. */
+  #oldestMs = 0;
+  /** The same, once the ring has been sent up to `tail`. */
+  #nextOldest: { readonly ms: number; readonly tail: number } | null = null;
   #sentAtMs = -Infinity;
+  /** The number of replies that waited for the batch in flight, and when the last one committed. */
+  #repliesInFlight = 0;
+  #committedAtMs = -Infinity;
+  /** How many waiting replies the next batch should cover, and until when it waits for them. */
+  #repliesExpected = 0;
+  #gatherUntilMs = -Infinity;
   #wake: () => void = () => {};
   #isStopped = false;
 
-  constructor(member: GroupMember, batcher: Batcher, ring: Ring, clock: Clock) {
-    this.#member = member;
-    this.#batcher = batcher;
-    this.#ring = ring;
-    this.#clock = clock;
+  constructor(options: SenderOptions) {
+    this.#options = options;
   }
 
-  /** Whether all of the ring is committed, and nothing is in flight. */
+  /** Whether everything is committed, and nothing is in flight. */
   get isDrained(): boolean {
-    return this.#member.canSend && this.#batch === null && this.#ring.isEmpty;
+    return this.#options.member.canSend && !this.#hasChanges;
   }
 
   /** Whether only some parts of a WAL record are committed. */
   get isMidRecord(): boolean {
-    return this.#batcher.isMidRecord || this.#batch?.kind === BATCH_PART;
+    return this.#options.batcher.isMidRecord || this.#batch?.kind === BATCH_PART;
+  }
+
+  get #hasChanges(): boolean {
+    const { ring, batcher } = this.#options;
+    return this.#batch !== null || !ring.isEmpty || batcher.queuedBytes > 0;
   }
 
   /** Sends whatever arrives in the ring, until `stop()`. */
   async run(): Promise<void> {
-    const ring = this.#ring, member = this.#member;
+    const { ring, member } = this.#options;
     while (!this.#isStopped) {
-      await ring.slept(NODE_TICK_MS, () => !ring.isEmpty && member.canSend);
+      if (!member.canSend) {
+        // Woken by the commit. A timer per batch would cost a tenth of this thread's CPU.
+        await new Promise<void>((resolve) => this.#wake = resolve);
+        continue;
+      }
+      if (!this.#hasChanges && this.#queued.length === 0) {
+        await ring.slept(NODE_TICK_MS, () => !ring.isEmpty);
+      }
+      await this.#gather();
       this.send();
-      if (ring.isEmpty || member.role !== "primary") continue;
-      // Woken by the commit. A timer per batch would cost a tenth of this thread's CPU.
-      await new Promise<void>((resolve) => this.#wake = resolve);
+      // A worker is still writing the ring's first record.
+      if (member.canSend && this.#hasChanges) await new Promise((resolve) => setTimeout(resolve));
     }
+  }
+
+  /** Delays a small batch, since each one costs three syncs however small it is. */
+  async #gather(): Promise<void> {
+    const { ring, batcher, board } = this.#options;
+    const isDue = () => this.#queued.length > 0 || this.#batch !== null || batcher.hasFullBatch;
+    if (ring.isEmpty || isDue()) return;
+    // No reply waits, so only the loss window of consistency level ONE limits the delay.
+    await board.repliesWaited(1, this.#sentAtMs + BATCH_DELAY_MS - performance.now());
+    if (isDue()) return;
+    // The clients that were just answered are about to write again.
+    await board.repliesWaited(this.#repliesExpected, this.#gatherUntilMs - performance.now());
   }
 
   stop(): void {
     this.#isStopped = true;
+    this.#wake();
   }
 
   /** Call after each commit and on each tick. */
   resume(): void {
-    this.send();
     this.#wake();
   }
 
-  /** Appends a slot record after all current changes. Resolves to false if no longer primary. */
-  appendSlotRecord(record: SlotRecord): Promise<boolean> {
-    if (this.#member.role !== "primary") return Promise.resolve(false);
+  /** Appends a record after all current changes. Resolves to false if no longer primary. */
+  append(record: ControlRecord): Promise<boolean> {
+    const { member, ring, batcher } = this.#options;
+    if (member.role !== "primary") return Promise.resolve(false);
     return new Promise((resolve) => {
-      this.#queuedChanges.push({ record, resolve, tail: this.#ring.tail });
+      this.#queued.push({ ...record, resolve, tail: ring.tail, queuedTotal: batcher.queuedTotal });
       this.send();
     });
   }
 
-  /** Returns what the last batch held, and forgets it. Both are null for a lease renewal. */
-  takeCommitted(): { readonly batch: PendingBatch | null; readonly change: SlotChange | null } {
-    const committed = { batch: this.#batch, change: this.#change };
-    this.#batch = this.#change = null;
-    return committed;
+  /** Resolves to true once all current changes, and then a new record, are committed. */
+  flush(): Promise<boolean> {
+    return this.append({ kind: FRAME_GROUPS, text: "" });
   }
 
-  /** Fails all waiting slot records. Returns whether anything is uncommitted. */
+  /** Forgets what has just been committed, and passes it to `apply`. A lease renewal has neither. */
+  commit(apply: (batch: PendingBatch | null, record: ControlRecord | null) => void): void {
+    const batch = this.#batch, record = this.#record;
+    this.#batch = this.#record = null;
+    this.#committedAtMs = performance.now();
+    this.#repliesExpected = this.#repliesInFlight + this.#options.board.waitingReplies;
+    this.#gatherUntilMs = this.#committedAtMs +
+      Math.min(REGROUP_MS_MAX, this.#committedAtMs - this.#sentAtMs);
+    apply(batch, record);
+    if (record !== null && "resolve" in record) record.resolve(true);
+  }
+
+  /** Fails all waiting records. Returns whether anything is uncommitted. */
   stepDown(): boolean {
-    for (const { resolve } of this.#queuedChanges.splice(0)) resolve(false);
-    this.#change?.resolve(false);
-    const batcher = this.#batcher;
-    return this.#change !== null || this.#batch !== null || !this.#ring.isEmpty ||
-      batcher.insertedCount > 0 || batcher.isMidRecord;
+    const record = this.#record;
+    for (const { resolve } of this.#queued.splice(0)) resolve(false);
+    if (record !== null && "resolve" in record) record.resolve(false);
+    this.#urgent.length = this.#oldestMs = 0;
+    this.#nextOldest = null;
+    return record !== null && record.text !== "" || this.#hasChanges;
   }
 
-  /** Forgets the batch in flight. */
-  dropBatch(): void {
-    this.#batch = null;
+  /** Forgets what is in flight. */
+  dropInFlight(): void {
+    this.#batch = this.#record = null;
   }
 
-  /** Forgets all uncommitted changes of keys. */
-  discardChanges(): void {
-    this.#batcher.discard();
-    this.#batch = null;
-  }
-
-  /** Forgets everything uncommitted, before the store is reloaded. */
+  /** Forgets everything uncommitted. */
   reset(): void {
-    this.discardChanges();
-    this.#change = null;
+    this.#options.batcher.discard();
+    this.dropInFlight();
   }
 
   /** Sends the next batch, if the log is ready for one and there is a reason to. */
   send(): void {
-    const member = this.#member;
+    const { member, clock, expiryHoldMs } = this.#options;
     if (!member.canSend || this.#isStopped) return;
     this.#chooseNext();
-    const batch = this.#batch, change = this.#change;
-    if (batch === null && change === null && performance.now() - this.#sentAtMs < RENEW_MS) return;
-    const clockMs = this.#clock.nowMs(), wallMs = toWallMs(clockMs);
+    const batch = this.#batch, record = this.#record;
+    if (batch === null && record === null && performance.now() - this.#sentAtMs < RENEW_MS) return;
+    const clockMs = clock.nowMs();
     this.leaseClockMs = clockMs + LEASE_MS;
     const header = {
       ...member.next,
-      kind: batch?.kind ?? FRAME_GROUPS,
+      kind: record?.kind ?? batch?.kind ?? FRAME_GROUPS,
       groups: batch?.groups ?? 0,
-      oldestMs: wallMs - REPLICA_EXPIRY_MS,
-      clockMs: wallMs + LEASE_MS,
+      oldestMs: toWallMs(Math.min(this.#oldestMs, expiryHoldMs())),
+      clockMs: toWallMs(clockMs) + LEASE_MS,
     };
-    const bytes = change !== null
-      ? encodeText({ ...header, kind: BATCH_SLOTS }, JSON.stringify(change.record))
+    const bytes = record !== null
+      ? encodeText(header, record.text)
       : batch?.bytes ?? encodeEmpty(header);
     if (batch !== null) writeBatchHeader(bytes, header);
     this.#sentAtMs = performance.now();
     member.send(bytes, this.#sentAtMs);
   }
 
-  /** An uncommitted batch or slot record is sent again before anything else. */
+  /** An uncommitted batch or record is sent again before anything else. */
   #chooseNext(): void {
-    if (this.#batch !== null || this.#change !== null) return;
-    const batcher = this.#batcher, next = this.#queuedChanges.at(0);
-    const isAtBoundary = !batcher.isMidRecord && batcher.insertedCount === 0;
-    if (next !== undefined && isAtBoundary && this.#ring.isSynced(next.tail)) {
-      this.#change = this.#queuedChanges.shift()!;
-    } else this.#batch = batcher.next();
+    if (this.#batch !== null || this.#record !== null) return;
+    const { ring, batcher, board, takeUrgent } = this.#options;
+    // In this order: a worker announces its clock, and notes a catalog change, before it appends.
+    const oldestMs = board.slots.oldestClockMs, end = ring.tail;
+    this.#nextOldest ??= { ms: oldestMs, tail: end };
+    this.#urgent.push(...takeUrgent());
+    this.#record = batcher.isMidRecord ? null : this.#urgent.shift() ?? this.#takeQueued();
+    this.#repliesInFlight = 0;
+    if (this.#record === null) this.#batch = batcher.next(end);
+    if (this.#batch !== null) this.#repliesInFlight = board.takeWaitingReplies();
+    const cursor = this.#batch?.cursor ?? ring.synced;
+    if (((cursor - this.#nextOldest.tail) | 0) < 0) return;
+    this.#oldestMs = this.#nextOldest.ms;
+    this.#nextOldest = null;
+  }
+
+  #takeQueued(): QueuedRecord | null {
+    const { ring, batcher } = this.#options, next = this.#queued.at(0);
+    if (next === undefined || batcher.takenTotal < next.queuedTotal) return null;
+    return ring.isSynced(next.tail) ? this.#queued.shift()! : null;
   }
 }

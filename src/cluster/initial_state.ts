@@ -1,38 +1,41 @@
 // Loads the state from which a node replays the replication log: a snapshot, seed data or nothing.
-import type { SnapshotPosition } from "./migration/group_snapshots.ts";
+import { type Seed, SnapshotDamaged, type SnapshotPosition } from "./migration/group_snapshots.ts";
 import type { NodeOptions } from "./node_options.ts";
 import { NO_RECORD } from "./replication/batch.ts";
 import { beginsHistory } from "./replication/log_history.ts";
 import type { Renewal } from "./replication/member_actions.ts";
 
 export interface InitialState extends SnapshotPosition {
-  /** The snapshot of a standalone server's data that the store now holds; "" if it holds none. */
-  readonly seedSnapshot: string;
+  /** Set if the store holds data from the node's directory. */
+  readonly seed?: Seed;
 }
 
-const EMPTY: InitialState = { records: [NO_RECORD], coveredBy: 0, seedSnapshot: "" };
+const EMPTY: InitialState = { records: [NO_RECORD], coveredBy: 0 };
 
-/** Replaces the store's contents. Returns null, after logging any error, if it has to be retried. */
+/** Replaces the store's contents. Returns null if the log does not answer. Throws on failure. */
 export async function loadInitialState(
-  { store, snapshots, log, group, say }: NodeOptions,
+  { store, snapshots, log }: NodeOptions,
   renewal: Renewal | null,
 ): Promise<InitialState | null> {
   store.flush(-1);
   store.searches.removeAll(-1);
   for (const name of store.functions.names) store.functions.remove(name);
-  try {
-    const position = await snapshots.load(renewal?.snapshot);
-    if (position !== null) return { ...position, seedSnapshot: "" };
-    const logInfo = renewal === null ? await log.inspect(0) : null;
-    if (logInfo === null) return null;
-    if (logInfo.last < Math.max(1, logInfo.first)) {
-      const seedSnapshot = group === 1 ? await snapshots.seed() : null;
-      return { ...EMPTY, seedSnapshot: seedSnapshot ?? "" };
-    }
-    if (beginsHistory(logInfo)) return EMPTY;
-    say("error", "the replication log was trimmed, and its snapshot is missing");
-  } catch (error) {
-    say("warning", `cannot load the shard group's data: ${(error as Error).message}`);
+  if (renewal !== null) {
+    const { sequence } = renewal.record;
+    const position = await snapshots.load(renewal.snapshot).catch((error) => {
+      throw error instanceof SnapshotDamaged ? new SnapshotDamaged(error.message, sequence) : error;
+    });
+    if (position !== null) return position;
+    throw new SnapshotDamaged("the snapshot from which the log restarts is missing", sequence);
   }
-  return null;
+  const position = await snapshots.load(undefined);
+  if (position !== null) return position;
+  const logInfo = await log.inspect(0);
+  if (logInfo === null) return null;
+  if (logInfo.last < Math.max(1, logInfo.first)) {
+    const seed = await snapshots.seed();
+    return seed === null ? EMPTY : { ...EMPTY, seed };
+  }
+  if (beginsHistory(logInfo)) return EMPTY;
+  throw new SnapshotDamaged("the log was trimmed, and its snapshot is missing", logInfo.first);
 }

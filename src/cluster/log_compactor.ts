@@ -1,73 +1,264 @@
 // Bounds the replication log: the primary saves a snapshot and trims the records that it covers.
+//
+// Writers wait before the log reaches a known limit, or several times the size of the data, since a
+// server does not tell its clients how much it can store. A snapshot that does not fit stops the writes that add data, while the log still has space for deletions and leases.
 import {
-  COMPACT_BYTES_MIN,
-  NODE_TICK_MS,
+  CLUSTER_COMPACT_BYTES_MIN,
+  CLUSTER_COMPACT_RECORDS_MIN,
   RECORD_REPLAY_BYTES,
   SNAPSHOT_RETRY_MS,
+  TRIM_DELAY_MS_MAX,
 } from "../limits.ts";
 import type { BatchSender } from "./batch_sender.ts";
-import type { SlotManager } from "./migration/slot_manager.ts";
+import type { Catalog } from "./catalog.ts";
+import { StorageFull, type StorageUsage } from "./migration/group_snapshots.ts";
+import { NOT_PRIMARY, type SlotManager } from "./migration/slot_manager.ts";
 import type { NodeOptions } from "./node_options.ts";
+import type { CommittedRecord } from "./replication/batch.ts";
 import type { GroupMember } from "./replication/group_member.ts";
+import type { Heartbeats } from "./replication/heartbeats.ts";
+import { containsRecord } from "./replication/log_history.ts";
 import { sleep } from "./replication/sleep.ts";
 
-export interface CompactorOptions extends Pick<NodeOptions, "snapshots" | "ring" | "log" | "say"> {
+/** What JetStream stores with each record: subject, headers and checksum. */
+const RECORD_OVERHEAD_BYTES = 160;
+/** The parts of the log's limit that writes may fill, and that deletions may. */
+const WRITABLE_SHARE = 0.75;
+const DELETABLE_SHARE = 0.9;
+const USAGE_POLL_MS = 5000;
+/** The shortest time between two snapshots that are not made for the log's growth. */
+const REPEAT_MS = 1000;
+/** A loading node may delay a snapshot until the log is this many times the usual size. */
+const LOADING_FACTOR = 2;
+/** Writers wait for a snapshot while the log is this many times larger than the data. */
+const OUTGROWN_FACTOR = 4;
+const POLL_MS = 2;
+/** A failed snapshot is retried early once the data has shrunk to this part. */
+const SHRUNK_SHARE = 0.8;
+
+export interface CompactorOptions
+  extends Pick<NodeOptions, "snapshots" | "ring" | "log" | "usage" | "store" | "say"> {
   readonly member: GroupMember;
   readonly sender: BatchSender;
+  readonly heartbeats: Heartbeats;
   readonly slots: SlotManager;
+  readonly catalog: Catalog;
 }
 
 export class LogCompactor {
+  /** Why writes that add data are rejected, or null. */
+  shortage: string | null = null;
+
   readonly #options: CompactorOptions;
-  #bytesSinceSnapshot = 0;
+  /** The last poll, plus what has been committed since. */
+  #usage: StorageUsage = { logBytes: 0, logRecords: 0, logBytesMax: Infinity, freeBytes: Infinity };
   #snapshotBytes = 0;
-  #isRunning = false;
-  #retryAtMs = -Infinity;
+  /** The position of the last snapshot of this term; -1 before the first. */
+  #snapshotSequence = -1;
+  #failures = 0;
+  /** The store's size when a snapshot last failed. */
+  #failedAtBytes = 0;
+  /** Tasks run one at a time. */
+  #last: Promise<unknown> = Promise.resolve();
+  #tasks = 0;
+  #pollAtMs = 0;
+  #retryAtMs = 0;
+  #finishedAtMs = -Infinity;
+  /** Whether a writer was waiting for space when the last snapshot started. */
+  #wasSpaceMissing = false;
 
   constructor(options: CompactorOptions) {
     this.#options = options;
   }
 
-  /** Counts a committed batch. */
-  addBatch(bytes: number): void {
-    this.#bytesSinceSnapshot += bytes + RECORD_REPLAY_BYTES;
+  /** Finishes what an earlier primary left behind. */
+  becomePrimary(): void {
+    const { snapshots, sender } = this.#options;
+    this.shortage = null;
+    this.#snapshotSequence = -1;
+    this.#failures = this.#retryAtMs = 0;
+    this.#background("clean up JetStream", async () => {
+      const latest = await snapshots.latest(), position = latest?.records?.at(-1);
+      this.#snapshotBytes = latest?.bytes ?? 0;
+      await snapshots.cleanUp({ keepsRenewals: true, confirm: () => sender.flush() });
+      if (position !== undefined) await this.#trim(position);
+      await this.#poll();
+    });
   }
 
-  /** Compacts once the log has grown by the size of the last snapshot. */
-  async compactIfDue(): Promise<void> {
-    if (this.#bytesSinceSnapshot < Math.max(COMPACT_BYTES_MIN, this.#snapshotBytes)) return;
-    if (this.#isRunning || performance.now() < this.#retryAtMs) return;
-    const error = await this.compact();
-    if (error === null) return;
-    this.#retryAtMs = performance.now() + SNAPSHOT_RETRY_MS;
-    this.#options.say("warning", `cannot save a snapshot of the shard group: ${error}`);
+  /** Counts a batch that this node has committed. */
+  addBatch(length: number): void {
+    const { logBytes, logRecords, logBytesMax, freeBytes } = this.#usage;
+    const bytes = length + RECORD_OVERHEAD_BYTES;
+    this.#usage = {
+      logBytes: logBytes + bytes,
+      logRecords: logRecords + 1,
+      logBytesMax,
+      freeBytes: freeBytes - bytes,
+    };
+    this.#options.ring.addNumber("bytes", bytes);
+    this.#limitWriters();
+  }
+
+  /** Call several times a second on the primary. */
+  tick(): void {
+    const nowMs = performance.now();
+    if (this.#tasks > 0) return;
+    const hasShrunk = this.#options.store.account.usedBytes < this.#failedAtBytes * SHRUNK_SHARE;
+    if ((nowMs >= this.#retryAtMs || hasShrunk) && this.#isDue(nowMs)) {
+      this.#background("save a snapshot of the shard group", () => this.#compact());
+    } else if (nowMs >= this.#pollAtMs) {
+      this.#background("read the storage usage", () => this.#poll());
+    }
   }
 
   /** Saves a snapshot and trims the log. Returns an error message, or null. */
-  async compact(): Promise<string | null> {
-    const { snapshots, ring, log, member, sender, slots } = this.#options;
-    if (this.#isRunning) return "another snapshot is being made";
+  compact(): Promise<string | null> {
+    return this.#run(() => this.#compact());
+  }
+
+  /** Deletes what interrupted uploads have left, while the log is too full to confirm anything. */
+  freeSpace(): Promise<void> {
+    const confirm = () => Promise.resolve(true);
+    return this.#options.snapshots.cleanUp({ keepsRenewals: true, confirm });
+  }
+
+  /** Deletes the log and all snapshots. The data is only in memory until the next snapshot. */
+  async discardStorage(): Promise<void> {
+    const { snapshots, member } = this.#options;
+    await this.#trim(member.last);
+    await snapshots.deleteAll();
+    this.#retryAtMs = 0;
+    this.shortage ??= "the shard group's data has no snapshot yet";
+  }
+
+  #isDue(nowMs: number): boolean {
+    const { ring, heartbeats } = this.#options, { logBytes, logRecords } = this.#usage;
+    const peers = heartbeats.peers(nowMs);
+    if (logBytes > Math.max(this.#room(WRITABLE_SHARE), ring.capacityBytes >> 3)) return true;
+    if (nowMs - this.#finishedAtMs >= REPEAT_MS) {
+      const isRequested = peers.some(({ needsSnapshotAfter = -Infinity }) =>
+        needsSnapshotAfter >= this.#snapshotSequence
+      );
+      if (isRequested || this.shortage !== null) return true;
+      const isMissing = ring.takeMissingSpace() > 0;
+      // A write that still does not fit the trimmed log never will.
+      if (isMissing && this.#wasSpaceMissing && logBytes < ring.capacityBytes >> 3) {
+        this.#setShortage("the storage limit leaves no space for a write");
+        this.#wasSpaceMissing = false;
+        this.#finishedAtMs = nowMs;
+        return false;
+      }
+      this.#wasSpaceMissing = isMissing;
+      if (isMissing) return true;
+    }
+    const factor = peers.some(({ role }) => role === "loading") ? LOADING_FACTOR : 1;
+    const recordsMin = this.#snapshotBytes / RECORD_REPLAY_BYTES;
+    return logBytes >= factor * Math.max(CLUSTER_COMPACT_BYTES_MIN, this.#snapshotBytes) ||
+      logRecords >= factor * Math.max(CLUSTER_COMPACT_RECORDS_MIN, recordsMin);
+  }
+
+  /** How much the log may still grow. Writes leave space for the next snapshot. */
+  #room(share: number): number {
+    const { logBytes, logBytesMax, freeBytes } = this.#usage;
+    const logRoom = logBytesMax * share - logBytes;
+    if (share === DELETABLE_SHARE) return Math.min(logRoom, freeBytes * share);
+    const { usedBytes } = this.#options.store.account;
+    const nextSnapshotBytes = Math.min(this.#snapshotBytes + logBytes, usedBytes);
+    // Each byte that is written may be needed again in that snapshot.
+    return Math.min(logRoom, (freeBytes - nextSnapshotBytes) / 2 * share);
+  }
+
+  async #poll(): Promise<void> {
+    this.#pollAtMs = performance.now() + USAGE_POLL_MS;
+    this.#usage = await this.#options.usage();
+    this.#limitWriters();
+  }
+
+  #limitWriters(): void {
+    const { ring, store } = this.#options, { logBytes } = this.#usage;
+    let room = this.#room(this.shortage === null ? WRITABLE_SHARE : DELETABLE_SHARE);
+    // Waiting helps only if a snapshot is due and likely to succeed.
+    if (logBytes >= CLUSTER_COMPACT_BYTES_MIN && this.#failures === 0) {
+      const dataBytes = Math.max(store.account.usedBytes, this.#snapshotBytes);
+      const bytesMax = Math.max(2 * CLUSTER_COMPACT_BYTES_MIN, OUTGROWN_FACTOR * dataBytes);
+      room = Math.min(room, bytesMax - logBytes);
+    }
+    ring.setSpace(Math.min(Number.MAX_SAFE_INTEGER, ring.number("bytes") + room));
+  }
+
+  async #compact(): Promise<void> {
+    const { snapshots, member, sender, slots, catalog } = this.#options;
     const isPrimary = () => member.role === "primary";
-    if (!isPrimary()) return "this node does not lead its group: ask the primary";
-    this.#isRunning = true;
+    // Replay cannot start in the middle of a WAL record.
+    while (isPrimary() && sender.isMidRecord) await sleep(POLL_MS);
+    if (!isPrimary()) throw new Error(NOT_PRIMARY);
+    const { records, last } = member, { entries } = slots;
+    for (const record of catalog.encode(catalog.contents)) void sender.append(record);
     try {
-      // Replay cannot start in the middle of a WAL record.
-      while (sender.isMidRecord) await sleep(NODE_TICK_MS);
-      const { records } = member, { entries } = slots, bytesBefore = this.#bytesSinceSnapshot;
       const bytes = await snapshots.save(crypto.randomUUID(), async () => {
         // The scan may have seen changes that are not committed yet.
-        const { tail } = ring;
-        while (isPrimary() && !ring.isSynced(tail)) await sleep(NODE_TICK_MS);
-        return isPrimary() ? { records, coveredBy: member.last.sequence, slots: entries } : null;
+        const isCommitted = await sender.flush() && member.last.epoch.id === last.epoch.id;
+        return isCommitted ? { records, coveredBy: member.last.sequence, slots: entries } : null;
       });
-      if (bytes === null) return "this node does not lead its group any more";
+      if (bytes === null) throw new Error(NOT_PRIMARY);
       this.#snapshotBytes = bytes;
-      this.#bytesSinceSnapshot -= bytesBefore;
-      return await log.trim(records.at(-1)!.sequence) ? null : "the log cannot be trimmed";
+      this.#snapshotSequence = last.sequence;
+      await this.#waitForReplicas(last.sequence);
+      await this.#trim(last);
+      this.#setShortage(null);
+      this.#failures = this.#retryAtMs = 0;
+      await snapshots.cleanUp({ keepsRenewals: false, confirm: () => sender.flush() });
     } catch (error) {
-      return (error as Error).message;
+      if (error instanceof StorageFull) this.#setShortage(error.message);
+      this.#failedAtBytes = this.#options.store.account.usedBytes;
+      this.#retryAtMs = performance.now() +
+        Math.min(SNAPSHOT_RETRY_MS, REPEAT_MS * 2 ** this.#failures++);
+      throw error;
     } finally {
-      this.#isRunning = false;
+      this.#finishedAtMs = performance.now();
+      await this.#poll();
+      // Only a writer that still waits is of interest.
+      this.#options.ring.takeMissingSpace();
     }
+  }
+
+  /** A replica that has not read up to the trim would have to reload. */
+  async #waitForReplicas(sequence: number): Promise<void> {
+    const { heartbeats } = this.#options, endMs = performance.now() + TRIM_DELAY_MS_MAX;
+    const isBehind = () =>
+      heartbeats.members.alive(performance.now()).some(({ role, last, isAhead }) =>
+        role === "replica" && isAhead !== true && last.sequence < sequence
+      );
+    heartbeats.poll();
+    while (isBehind() && performance.now() < endMs) await sleep(POLL_MS);
+  }
+
+  /** Trims only a log that has this record: a recreated one reuses its sequence. */
+  async #trim(position: CommittedRecord): Promise<void> {
+    const { log } = this.#options, logInfo = await log.inspect(position.sequence);
+    if (logInfo === null) throw new Error("the replication log does not answer");
+    if (logInfo.first < position.sequence && containsRecord(position, logInfo)) {
+      await log.trim(position.sequence);
+    }
+  }
+
+  #setShortage(reason: string | null): void {
+    if (reason === null && this.shortage !== null) {
+      this.#options.say("info", "JetStream has space again: writes are accepted");
+    }
+    this.shortage = reason;
+  }
+
+  #background(action: string, task: () => Promise<void>): void {
+    void this.#run(task).then((error) => {
+      if (error !== null) this.#options.say("warning", `cannot ${action}: ${error}`);
+    });
+  }
+
+  #run(task: () => Promise<void>): Promise<string | null> {
+    this.#tasks++;
+    return this.#last = this.#last.then(task).then(() => null, ({ message }: Error) => message)
+      .finally(() => this.#tasks--);
   }
 }

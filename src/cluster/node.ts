@@ -4,23 +4,27 @@
 // The cluster thread must never block for long, or the lease expires, so another thread scans the
 // store for snapshots. A loading node serves nobody and may block.
 import { fromWallMs, toWallMs } from "../clock.ts";
-import { ProcessState } from "../config/settings.ts";
-import { DOWN_MS, HEARTBEAT_MS, NODE_TICK_MS, RELOAD_MS } from "../limits.ts";
-import { NODE_LOADING, NODE_PRIMARY, NODE_REPLICA } from "../process/cluster_board.ts";
-import { BatchSender } from "./batch_sender.ts";
-import { loadInitialState } from "./initial_state.ts";
+import { DOWN_MS, HEARTBEAT_MS, LEASE_MS, NODE_TICK_MS, RELOAD_MS } from "../limits.ts";
+import * as states from "../process/cluster_board.ts";
+import { BackupSource } from "./backup_source.ts";
+import { BatchSender, type ControlRecord } from "./batch_sender.ts";
+import { Catalog } from "./catalog.ts";
+import { ClientAccess } from "./client_access.ts";
+import { type InitialState, loadInitialState } from "./initial_state.ts";
 import { LogCompactor } from "./log_compactor.ts";
+import { SnapshotDamaged } from "./migration/group_snapshots.ts";
 import { SlotManager } from "./migration/slot_manager.ts";
 import type { SlotTableEntry } from "./migration/slot_table.ts";
 import type { NodeOptions } from "./node_options.ts";
 import { Applier } from "./replication/applier.ts";
-import { type Batch, BATCH_SLOTS, decodeText } from "./replication/batch.ts";
+import { type Batch, BATCH_CATALOG, BATCH_SLOTS, decodeText } from "./replication/batch.ts";
 import { Batcher } from "./replication/batcher.ts";
 import { GroupMember } from "./replication/group_member.ts";
 import { Heartbeats } from "./replication/heartbeats.ts";
 import { LogDriver } from "./replication/log_driver.ts";
 import type { Renewal, StateActions } from "./replication/member_actions.ts";
 import type { Heartbeat } from "./replication/membership.ts";
+import { describeObstacle } from "./replication/recovery_rules.ts";
 import { sleep } from "./replication/sleep.ts";
 
 /** Effectively no limit: a replica holds what its primary holds and never evicts. */
@@ -29,60 +33,88 @@ const REPLICA_LIMIT_BYTES = 2 ** 42;
 const CLOCK_SKEW_WARNING_MS = 1000;
 /** A primary announces its slot table this often, and after each change. */
 const ANNOUNCE_SLOTS_MS = 2000;
+/** Other nodes reconnect within this time, so an obstacle is not reported before. */
+const OBSTACLE_GRACE_MS = 3000;
+const FREE_SPACE_MS = 5000;
 
 const nowMs = () => performance.now();
 
 export class Node implements StateActions {
   readonly member: GroupMember;
   readonly slots: SlotManager;
+  readonly backups: BackupSource;
   readonly #options: NodeOptions;
   readonly #heartbeats: Heartbeats;
+  readonly #batcher: Batcher;
   readonly #sender: BatchSender;
   readonly #applier: Applier;
+  readonly #catalog: Catalog;
   readonly #compactor: LogCompactor;
+  readonly #clients: ClientAccess;
   readonly #timers: ReturnType<typeof setInterval>[] = [];
   /** The node is a replica, and its store holds only committed changes. */
   #isClean = false;
-  #isReady = false;
-  /** The node has served clients before, and currently replies with -LOADING. */
-  #isPaused = false;
   #hasEnded = false;
   #loadCount = 0;
+  /** The position of the last load, until the node has caught up from there. */
+  #loadedAt: number | null = null;
+  #loadError: string | null = null;
+  /** The `catalogVersion` that has been logged; null if there may be other changes. */
+  #catalogVersion: number | null = null;
+  /** What keeps the node from working normally, and since when the member has an obstacle. */
+  #problem: string | null = null;
+  #obstacleSinceMs = Infinity;
   #announcedRole = "";
   #slotsAnnouncedAtMs = -Infinity;
+  #spaceFreedAtMs = -Infinity;
   #committedAtMs = 0;
   #onResigned: (() => void) | null = null;
 
   constructor(options: NodeOptions) {
-    const { node, group, log, ring, clock } = options;
+    const { node, group, log, ring, board } = options, driver = new LogDriver(log, nowMs);
     this.#options = options;
     this.#applier = new Applier(options.store, options.loader);
-    this.#heartbeats = new Heartbeats(options, () => this.member);
-    const driver = new LogDriver(log, nowMs);
+    this.#clients = new ClientAccess(options);
+    const catalog = this.#catalog = new Catalog(options);
+    const heartbeats = this.#heartbeats = new Heartbeats(options, () => this.member);
     const member = this.member = new GroupMember({
       node,
       group,
-      members: this.#heartbeats.members,
+      members: heartbeats.members,
       log: driver,
       state: this,
       randomId: () => crypto.getRandomValues(new BigUint64Array(1))[0]!,
     });
     driver.attach(member);
-    const batcher = new Batcher(ring, options.parts, options.recordBytesMax);
-    const sender = this.#sender = new BatchSender(member, batcher, ring, clock);
+    const batcher = this.#batcher = new Batcher(ring, options.parts, options.recordBytesMax);
+    const sender = this.#sender = new BatchSender({
+      ...options,
+      member,
+      batcher,
+      takeUrgent: () => this.#takeCatalogChanges(),
+      expiryHoldMs: () => this.slots.expiryHoldMs,
+    });
     const slots = this.slots = new SlotManager({
       ...options,
-      board: options.board.slots,
+      board: board.slots,
       batcher,
       isPrimary: () => member.role === "primary",
-      log: (record) => sender.appendSlotRecord(record),
+      log: (record) => sender.append({ kind: BATCH_SLOTS, text: JSON.stringify(record) }),
+      send: () => sender.send(),
+      catalog: () => catalog.contents,
+      catalogVersion: () => this.#catalogVersion ?? -1,
+      installCatalog: (update) => {
+        catalog.install(update);
+        this.#catalogVersion = null;
+      },
     });
-    this.#compactor = new LogCompactor({ ...options, member, sender, slots });
+    this.#compactor = new LogCompactor({ ...options, member, sender, heartbeats, slots, catalog });
+    this.backups = new BackupSource({ group, slots, sender, catalog });
   }
 
   /** Runs until `leave()`. */
   start(): void {
-    this.#rejectWrites();
+    this.#clients.rejectWrites();
     this.member.start(null, nowMs());
     this.#timers.push(
       setInterval(() => this.#tick(), NODE_TICK_MS),
@@ -115,14 +147,32 @@ export class Node implements StateActions {
     return this.#compactor.compact();
   }
 
+  /** Continues with this node's data, at an operator's request. Returns an error, or null. */
+  async recover(): Promise<string | null> {
+    const { member } = this, { say } = this.#options, obstacle = member.obstacle(nowMs());
+    if (member.isLogFull(nowMs()) || member.role === "primary" && this.#compactor.shortage) {
+      say("warning", "deleting the replication log and its snapshots on request, to free space");
+      await this.#compactor.discardStorage();
+      return null;
+    }
+    if (obstacle === null) return "this node is not waiting for an operator";
+    const hasPrimary = this.#heartbeats.peers(nowMs()).some(({ role }) => role === "primary");
+    if (obstacle.kind === "gap" && hasPrimary) return "the primary has all data, and will send it";
+    say("warning", `continuing with this node's data at record ${member.last.sequence} on request`);
+    member.force();
+    return null;
+  }
+
   /** Receives the slot table of any group's primary. */
   onSlotTable(group: number, entries: readonly SlotTableEntry[]): void {
-    if (group !== this.#options.group) this.slots.onSlotTable(group, entries);
+    if (group === this.#options.group) return;
+    this.slots.onSlotTable(group, entries);
+    this.#publish();
   }
 
   /** Receives the heartbeat of any node, including this one. */
   onHeartbeat(heartbeat: Heartbeat, group = this.#options.group): void {
-    this.#heartbeats.onHeartbeat(heartbeat, group, nowMs());
+    if (this.#heartbeats.onHeartbeat(heartbeat, group, nowMs())) this.#publish();
   }
 
   // ---- StateActions ------------------------------------------------------------------------------
@@ -130,48 +180,48 @@ export class Node implements StateActions {
   apply(_sequence: number, batch: Batch): void {
     this.#checkClean();
     if (!this.#isClean) return;
-    if (batch.kind === BATCH_SLOTS) return this.slots.apply(JSON.parse(decodeText(batch)));
-    const { board, onBroken } = this.#options, error = this.#applier.apply(batch);
-    // Skipping a change would make this node diverge for good.
-    if (error !== null) return onBroken(`a change of the group's log cannot be applied: ${error}`);
-    this.#applyDatabaseTable();
-    this.#compactor.addBatch(batch.bytes.length);
-    board.expiryBoundMs = Math.max(board.expiryBoundMs, fromWallMs(batch.oldestMs));
+    const { board, onBroken } = this.#options;
+    if (batch.kind === BATCH_SLOTS) this.#applySlots(decodeText(batch));
+    else if (batch.kind === BATCH_CATALOG) this.#catalog.applyRecord(decodeText(batch));
+    else {
+      const error = this.#applier.apply(batch);
+      // Skipping a change would make this node diverge for good.
+      if (error !== null) return onBroken(`cannot apply a record of the replication log: ${error}`);
+      this.#applyDatabaseTable();
+    }
+    this.#committedAtMs = nowMs();
+    board.expiryBoundMs = fromWallMs(batch.oldestMs);
     // Reported once the member has finished with this batch.
     if (this.#heartbeats.isPolled) queueMicrotask(() => this.#heartbeats.report());
   }
 
   accept(): void {
-    const { ring, board } = this.#options, { batch, change } = this.#sender.takeCommitted();
-    if (change !== null) {
-      this.slots.apply(change.record);
-      this.#slotsAnnouncedAtMs = -Infinity;
-      change.resolve(true);
-    }
+    const { ring, board } = this.#options;
+    this.#sender.commit((batch, record) => {
+      if (record?.kind === BATCH_SLOTS) this.#applySlots(record.text);
+      this.#compactor.addBatch(batch?.bytes.length ?? record?.text.length ?? 0);
+      if (batch === null || batch.cursor === null) return;
+      ring.setSynced(batch.cursor);
+      this.#heartbeats.accept(batch.cursor);
+    });
     this.#committedAtMs = nowMs();
-    if (batch !== null) {
-      this.#compactor.addBatch(batch.bytes.length);
-      if (batch.cursor !== null) {
-        ring.setSynced(batch.cursor);
-        this.#heartbeats.accept(batch.cursor);
-      }
-      board.acceptedSequence = this.member.last.sequence;
-    }
     board.leaseEndsAtMs = this.member.leaseEndsAtMs;
-    board.expiryBoundMs = this.#sender.leaseClockMs;
+    board.expiryBoundMs = Math.min(this.#sender.leaseClockMs, this.slots.expiryHoldMs);
     board.tellProgress();
     this.#onResigned?.();
     // The member has to finish with this batch before it takes the next.
     queueMicrotask(() => {
-      this.#heartbeats.pollReplicas(nowMs());
+      this.#heartbeats.pollIfWanted(nowMs());
       this.#sender.resume();
     });
   }
 
   becomePrimary(isRenewed: boolean): void {
-    const { ring, store, settings, board, clock, say } = this.#options;
-    if (isRenewed) this.#sender.discardChanges();
+    const { ring, store, settings, board, clock, say, onPrimary } = this.#options;
+    const catalog = this.#catalog;
+    if (isRenewed) this.#sender.reset();
     this.#isClean = false;
+    this.#catalogVersion = null;
     this.#committedAtMs = nowMs();
     // A key that the previous primary reported as expired must not reappear.
     const raisedMs = clock.raise(fromWallMs(this.member.clockMs));
@@ -182,16 +232,30 @@ export class Node implements StateActions {
     this.#heartbeats.becomePrimary();
     store.account.limitBytes = settings.maxmemoryBytes;
     board.leaseEndsAtMs = this.member.leaseEndsAtMs;
-    board.role = NODE_PRIMARY;
+    board.role = states.NODE_PRIMARY;
     ring.setWorking();
-    this.slots.becomePrimary();
-    queueMicrotask(() => this.#sender.send());
+    onPrimary(true);
+    // The member has to finish with its claim before it takes a batch.
+    queueMicrotask(() => {
+      for (const record of isRenewed ? catalog.encode(catalog.contents) : []) {
+        void this.#sender.append(record);
+      }
+      this.slots.becomePrimary();
+      this.#compactor.becomePrimary();
+      this.#sender.resume();
+      this.#beat();
+    });
   }
 
   stepDown(): boolean {
+    const { board, onPrimary } = this.#options;
     // Paused first, because a read that starts now might see uncommitted changes.
-    this.#pauseClients();
-    this.#rejectWrites();
+    this.#clients.pause();
+    this.#publish();
+    this.#clients.rejectWrites();
+    // The next primary's clock may be behind this one's.
+    board.expiryBoundMs = 0;
+    onPrimary(false);
     this.slots.stepDown();
     const hasUncommitted = this.#sender.stepDown();
     if (!hasUncommitted) this.follow();
@@ -200,10 +264,10 @@ export class Node implements StateActions {
 
   follow(): void {
     const { store, board } = this.#options;
-    this.#sender.dropBatch();
+    this.#sender.dropInFlight();
     this.#isClean = true;
     store.account.limitBytes = REPLICA_LIMIT_BYTES;
-    board.role = NODE_REPLICA;
+    board.role = states.NODE_REPLICA;
   }
 
   load(renewal: Renewal | null): void {
@@ -213,10 +277,11 @@ export class Node implements StateActions {
   save(): void {
     const { node, snapshots, say } = this.#options, id = `renewal-${node}-${Math.floor(nowMs())}`;
     const position = { records: null, coveredBy: 0, slots: this.slots.entries };
+    say("warning", "the replication log has lost records: rebuilding it from this node's data");
     snapshots.save(id, () => Promise.resolve(position)).then(
       () => this.member.saved(id, nowMs()),
       ({ message }) => {
-        say("warning", `the replication log lost its tail, and a snapshot failed: ${message}`);
+        say("warning", `cannot save the snapshot from which the log restarts: ${message}`);
         this.member.saved(null, nowMs());
       },
     );
@@ -226,26 +291,47 @@ export class Node implements StateActions {
 
   async #load(renewal: Renewal | null): Promise<void> {
     const { board, store, say } = this.#options;
-    this.#pauseClients();
+    this.#clients.pause();
     this.#isClean = false;
-    board.role = NODE_LOADING;
+    board.role = states.NODE_LOADING;
     board.expiryBoundMs = 0;
     if (this.#loadCount++ > 0) {
-      say("warning", "this node has diverged from its shard group: reloading");
+      if (this.#loadedAt === null) say("warning", "this node cannot follow the log: reloading");
       await sleep(RELOAD_MS);
     }
-    for (;; await sleep(RELOAD_MS)) {
+    for (; !this.#hasEnded; await sleep(RELOAD_MS)) {
       this.#sender.reset();
       this.#applier.reset();
       this.slots.load(null);
       store.account.limitBytes = REPLICA_LIMIT_BYTES;
-      const state = await loadInitialState(this.#options, renewal);
-      if (state === null) continue;
-      this.#applyDatabaseTable();
-      this.slots.load(state.slots ?? null);
-      this.#isClean = state.seedSnapshot === "";
-      return this.member.loaded(state.records, state.coveredBy, nowMs(), state.seedSnapshot);
+      const state = await loadInitialState(this.#options, renewal).catch((error) => {
+        if (error instanceof SnapshotDamaged) this.#heartbeats.needsSnapshotAfter = error.sequence;
+        // A later snapshot may have replaced the renewal's.
+        renewal = null;
+        this.#loadError = `cannot load the shard group's data: ${error.message}`;
+        return null;
+      });
+      if (state !== null) return this.#loaded(state);
     }
+  }
+
+  #loaded({ records, coveredBy, slots, seed }: InitialState): void {
+    const position = records?.at(-1)?.sequence ?? null;
+    const isRepeated = position !== null && position === this.#loadedAt;
+    if (isRepeated) this.#heartbeats.needsSnapshotAfter = position;
+    this.#loadError = isRepeated ? "the replication log does not continue the snapshot" : null;
+    this.#loadedAt = position;
+    this.#applyDatabaseTable();
+    this.slots.load(slots ?? seed?.slots ?? null);
+    if (seed?.catalog !== undefined) this.#catalog.apply(seed.catalog);
+    this.#isClean = seed === undefined;
+    this.member.loaded(records, coveredBy, nowMs(), seed?.snapshot);
+  }
+
+  #applySlots(text: string): void {
+    this.slots.apply(JSON.parse(text));
+    this.#slotsAnnouncedAtMs = -Infinity;
+    if (this.#clients.isReady) queueMicrotask(() => this.#beat());
   }
 
   /** Publishes a replicated SWAPDB. */
@@ -256,6 +342,13 @@ export class Node implements StateActions {
     loader.table = null;
   }
 
+  #takeCatalogChanges(): ControlRecord[] {
+    const { catalogVersion } = this.#options.board;
+    if (catalogVersion === this.#catalogVersion) return [];
+    this.#catalogVersion = catalogVersion;
+    return this.#catalog.takeChanges();
+  }
+
   /** A command that started before the node stepped down may have changed the store after it. */
   #checkClean(): void {
     if (this.#isClean && !this.#options.ring.isEmpty) {
@@ -264,71 +357,90 @@ export class Node implements StateActions {
     }
   }
 
-  // ---- clients -----------------------------------------------------------------------------------
-
-  #rejectWrites(): void {
-    const { ring, board } = this.#options;
-    board.leaseEndsAtMs = -Infinity;
-    board.role = NODE_REPLICA;
-    ring.setFailed("READONLY You can't write against a read only replica.");
-    board.tellProgress();
-  }
-
-  /** Commands get -LOADING until `#serveClients()`. */
-  #pauseClients(): void {
-    const { settings, board, say } = this.#options;
-    if (settings.state !== ProcessState.READY) return;
-    settings.state = ProcessState.STARTING;
-    board.isPaused = true;
-    this.#isPaused = true;
-    if (this.member.role === "primary") {
-      say("warning", "the replication log accepts no writes: commands are rejected");
-    }
-  }
-
-  #serveClients(): void {
-    const { settings, board, onReady } = this.#options;
-    if (!this.#isReady) {
-      this.#isReady = true;
-      onReady();
-    } else if (this.#isPaused) {
-      this.#isPaused = false;
-      board.isPaused = false;
-      if (settings.state === ProcessState.STARTING) settings.state = ProcessState.READY;
-    }
-  }
-
   // ---- timers ------------------------------------------------------------------------------------
 
   #tick(): void {
     if (this.#hasEnded) return;
-    const { board, store } = this.#options, { role } = this.member;
+    const { board, store } = this.#options, { member } = this;
     board.showClock(nowMs());
     this.#checkClean();
     // CONFIG SET maxmemory takes effect when the node becomes primary.
     if (this.#isClean) store.account.limitBytes = REPLICA_LIMIT_BYTES;
-    this.member.tick(nowMs());
+    member.tick(nowMs());
     this.#sender.resume();
+    this.backups.tick();
+    this.#checkHealth();
     // Clients are looking for the primary, so a new role is announced immediately.
-    if (this.member.role !== this.#announcedRole) this.#beat();
-    if (role === "primary" && nowMs() - this.#committedAtMs >= DOWN_MS) return this.#pauseClients();
-    if (role === "loading") return;
-    if (role === "replica" && !(this.#isClean && this.member.isCaughtUp)) return;
-    this.#serveClients();
-    if (this.member.role !== "loading") this.slots.tick();
+    if (member.role !== this.#announcedRole) this.#beat();
+    if (member.role === "loading") return this.#clients.pause();
+    if (member.role === "primary") this.#compactor.tick();
+    else if (!this.#isClean || !member.isCaughtUp || !this.#mayHoldAll()) return;
+    this.#loadedAt = this.#loadError = this.#heartbeats.needsSnapshotAfter = null;
+    if (!this.#clients.isReady) this.#options.onUsersLoaded(this.#catalog.overriddenUsers);
+    this.#clients.serve();
+    this.slots.tick();
+  }
+
+  /** An empty replica must not serve while another node is about to rebuild the log. */
+  #mayHoldAll(): boolean {
+    return this.member.last.sequence > 0 ||
+      this.#heartbeats.members.current.every(({ last }) => last.sequence === 0);
+  }
+
+  /** Reports what keeps the node from working, and restricts a primary's clients accordingly. */
+  #checkHealth(): void {
+    const { log, say } = this.#options, { member } = this, obstacle = member.obstacle(nowMs());
+    const silentMs = nowMs() - this.#committedAtMs, { shortage } = this.#compactor;
+    const isPrimary = member.role === "primary", isFull = member.isLogFull(nowMs());
+    this.#obstacleSinceMs = obstacle === null ? Infinity : Math.min(this.#obstacleSinceMs, nowMs());
+    if (obstacle?.kind === "gap") this.#heartbeats.needsSnapshotAfter = obstacle.sequence - 1;
+    if (isFull) this.#freeSpace();
+    let state: number = states.LOG_OK, problem = this.#loadError;
+    if (isFull && silentMs >= LEASE_MS) {
+      [state, problem] = [states.LOG_FULL, `JetStream is full: ${log.fullReason}`];
+    } else if (isPrimary && silentMs >= DOWN_MS) {
+      [state, problem] = [states.LOG_UNAVAILABLE, "the replication log in NATS is unavailable"];
+    } else if (isPrimary && shortage !== null) {
+      [state, problem] = [states.LOG_NEARLY_FULL, `JetStream is nearly full: ${shortage}`];
+    } else if (obstacle?.kind === "gap" || nowMs() - this.#obstacleSinceMs > OBSTACLE_GRACE_MS) {
+      problem = describeObstacle(obstacle!);
+    }
+    if (problem !== this.#problem) {
+      if (problem !== null) say("error", problem);
+      else say("info", "the replication log works again");
+      this.#problem = problem;
+      this.#publish();
+    }
+    if (!isPrimary) return;
+    this.#clients.setLogState(state, problem ?? "");
+    // A command that is halfway through may be blocking its worker until the ring has space.
+    if (state === states.LOG_FULL || state === states.LOG_UNAVAILABLE) this.#batcher.drain();
+  }
+
+  #freeSpace(): void {
+    if (nowMs() - this.#spaceFreedAtMs < FREE_SPACE_MS) return;
+    this.#spaceFreedAtMs = nowMs();
+    this.#compactor.freeSpace().catch(({ message }) =>
+      this.#options.say("warning", `cannot clean up JetStream: ${message}`)
+    );
+  }
+
+  #publish(): void {
+    const status = { loads: this.#loadCount - 1, problem: this.#problem };
+    this.#heartbeats.publish(this.slots.slotsByGroup, status, nowMs());
   }
 
   #beat(): void {
     if (this.#hasEnded) return;
-    const { name, say, announceSlots } = this.#options, { role, last } = this.member;
-    this.#heartbeats.beat(this.slots.slotsByGroup, this.#loadCount - 1, nowMs());
+    const { name, say, announceSlots } = this.#options, { role, last, isAhead } = this.member;
+    if (!isAhead && nowMs() - this.#committedAtMs < LEASE_MS) this.#heartbeats.prune(nowMs());
+    this.#heartbeats.beat(nowMs());
+    this.#publish();
     if (role !== this.#announcedRole) {
       this.#announcedRole = role;
       say("info", `cluster ${name}: this node is ${role}, epoch ${last.epoch.number}`);
     }
-    if (role !== "primary") return;
-    void this.#compactor.compactIfDue();
-    if (nowMs() - this.#slotsAnnouncedAtMs < ANNOUNCE_SLOTS_MS) return;
+    if (role !== "primary" || nowMs() - this.#slotsAnnouncedAtMs < ANNOUNCE_SLOTS_MS) return;
     this.#slotsAnnouncedAtMs = nowMs();
     announceSlots(this.slots.entries);
   }

@@ -6,16 +6,20 @@ import type { EntryLoader } from "../persistence/entry_loader.ts";
 import type { ClusterBoard } from "../process/cluster_board.ts";
 import type { Ring } from "../wal/ring.ts";
 import type { PartSource } from "../wal/writer/log_writer.ts";
-import type { GroupSnapshots } from "./migration/group_snapshots.ts";
+import type { UserText } from "./catalog.ts";
+import type { GroupSnapshots, StorageUsage } from "./migration/group_snapshots.ts";
 import type { MigrationRequest, MigrationResponse } from "./migration/migration_messages.ts";
-import type { SlotTransfer } from "./migration/slot_manager.ts";
+import type { KeyCopyOptions } from "./migration/key_copy.ts";
 import type { SlotTableEntry } from "./migration/slot_table.ts";
 import type { Heartbeat } from "./replication/membership.ts";
 import type { ReplicaStore } from "./replication/replica_store.ts";
 import type { ReplicationLog } from "./replication/replication_log.ts";
 
 export interface NodeOptions {
+  /** New with each start. */
   readonly node: string;
+  /** The ID that clients see. */
+  readonly id: string;
   readonly address: string;
   /** The address for HTTP clients; null without HTTP. */
   readonly http: string | null;
@@ -35,10 +39,23 @@ export interface NodeOptions {
   /** Asks a worker to evict this many bytes, to make room for migrating keys. */
   readonly evictFor: (bytes: number) => void;
 
-  readonly log: ReplicationLog & { trim(first: number): Promise<boolean> };
+  readonly users: UserText;
+  /** Makes the workers apply changed users to their connections. */
+  readonly onUsersChanged: () => void;
+  /** Called before the node first serves clients, with the users that the log defines. */
+  readonly onUsersLoaded: (names: readonly string[]) => void;
+
+  readonly log: ReplicationLog & {
+    /** Removes all records before `first`. Throws on failure. */
+    trim(first: number): Promise<void>;
+    /** Why the log last answered FULL. */
+    readonly fullReason: string;
+  };
+  /** Throws on failure. */
+  readonly usage: () => Promise<StorageUsage>;
   readonly recordBytesMax: number;
   readonly snapshots: GroupSnapshots;
-  readonly transfer: SlotTransfer;
+  readonly scan: KeyCopyOptions["scan"];
   /** Sends a request to another group's primary. Null on a timeout. */
   readonly ask: (group: number, request: MigrationRequest) => Promise<MigrationResponse | null>;
   /** Broadcasts this group's slot table. */
@@ -46,6 +63,8 @@ export interface NodeOptions {
   /** Broadcasts a heartbeat. */
   readonly beat: (heartbeat: Heartbeat) => void;
 
+  /** Called when the node becomes primary, and when it steps down. */
+  readonly onPrimary: (isPrimary: boolean) => void;
   /** Called once, when the node can first serve clients. */
   readonly onReady: () => void;
   /** Called when the process has to exit. */

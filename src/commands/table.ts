@@ -1,5 +1,6 @@
 // The table of all commands. Each file of handlers contributes one list.
 import { CLUSTER_COMMANDS } from "./cluster/cluster_commands.ts";
+import { SENTINEL_COMMANDS } from "./cluster/sentinel_commands.ts";
 import { CommandTable } from "./command_table.ts";
 import { CLIENT_COMMANDS } from "./connection/client_commands.ts";
 import { CONNECTION_COMMANDS } from "./connection/connection.ts";
@@ -155,5 +156,6 @@ export const COMMANDS: CommandTable = new CommandTable([
   ...LOLWUT_COMMANDS,
   ...DEBUG_COMMANDS,
   ...CLUSTER_COMMANDS,
+  ...SENTINEL_COMMANDS,
   defineCatalog(() => COMMANDS),
 ]);

@@ -174,7 +174,7 @@ export function parseConfig(
     if (portTrouble(settings) === ALL_PORTS_OFF) return { error: unsupported, isOfMachine: true };
     notices.push(`${unsupported} and is ignored`);
   }
-  const trouble = portTrouble(settings) ?? tlsTrouble(settings);
+  const trouble = portTrouble(settings) ?? tlsTrouble(settings) ?? clusterTrouble(settings);
   if (trouble !== null) return { error: trouble };
   const sizes = sizesFor(settings, memoryLimitBytes, facts, notices);
   // The group's log is the one that counts.
@@ -212,6 +212,12 @@ function portTrouble({ port, httpPort, tlsPort, httpsPort, unixSocket }: Settled
   }
   const isReachable = unixSocket !== null || ports.some(([, number]) => number !== null);
   return isReachable ? null : ALL_PORTS_OFF;
+}
+
+function clusterTrouble({ clusterTlsCertFile, clusterTlsKeyFile }: Settled): string | null {
+  return (clusterTlsCertFile === null) === (clusterTlsKeyFile === null)
+    ? null
+    : "--cluster-tls-cert-file and --cluster-tls-key-file must be given together";
 }
 
 function tlsTrouble(

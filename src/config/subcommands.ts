@@ -6,7 +6,7 @@ export const SUBCOMMANDS = {
   bench: "Measure a server's throughput and latency",
   import: "Import keys from an RDB file, an AOF directory or a Redis server",
   export: "Export a server's keys to an RDB file",
-  cluster: "Show a cluster's state and rebalance its slots",
+  cluster: "Show, reshard, back up or recover a cluster",
   wal: "Verify, dump, load or repair a data directory",
 } as const;
 

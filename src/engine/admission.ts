@@ -8,9 +8,9 @@ import * as errors from "../protocol/error_replies.ts";
 import { COMMANDS } from "../commands/table.ts";
 import { ProcessState } from "../config/settings.ts";
 import { HLD_TEXT_BYTES_MAX, PAUSE_LOOK_MS } from "../limits.ts";
-import { NODE_PRIMARY } from "../process/cluster_board.ts";
+import { LOG_FULL, LOG_NEARLY_FULL, LOG_OK, NODE_PRIMARY } from "../process/cluster_board.ts";
 import { findArguments } from "../protocol/key_spec.ts";
-import { CONSISTENCY_QUORUM } from "../session.ts";
+import { CONSISTENCY_ONE, CONSISTENCY_QUORUM } from "../session.ts";
 import {
   denialText,
   queuedDenialText,
@@ -58,6 +58,7 @@ export class Admission {
   readonly #defaultLevel: number;
   #isLoading = false;
   #isReplica = false;
+  #logState = LOG_OK;
   /** The remaining time of CLIENT PAUSE when the batch began. */
   #pausedMs = 0;
 
@@ -84,6 +85,7 @@ export class Admission {
     const { services: { settings, cluster }, nowMs } = this.#context;
     this.#isLoading = settings.state === ProcessState.STARTING;
     this.#isReplica = cluster !== null && cluster.role !== NODE_PRIMARY;
+    if (cluster !== null) this.#logState = cluster.logState;
     this.#pausedMs = settings.pauseEndsAtMs - nowMs;
     if (this.#router !== null) this.#router.enter();
   }
@@ -117,7 +119,7 @@ export class Admission {
       if (denial !== null) return this.#deny(denial, path);
     }
     const isSent = path <= QUEUEING;
-    if (isSent && (session.subscriptions !== null || this.#isLoading)) {
+    if (isSent && (session.subscriptions !== null || this.#isLoading || this.#logState !== 0)) {
       const error = this.#checkState(command);
       if (error !== null) return error;
     }
@@ -208,9 +210,22 @@ export class Admission {
     if (subscriptions?.isRestricted && !command.has("while_subscribed")) {
       return errors.notWhileSubscribed(command.name);
     }
-    return this.#isLoading && !command.runsWhileLoading && this.#context.session.isLoader !== true
-      ? errors.LOADING
-      : null;
+    if (this.#isLoading) {
+      const isAllowed = command.runsWhileLoading || this.#context.session.isLoader === true;
+      return isAllowed ? null : errors.LOADING;
+    }
+    return this.#logState === LOG_OK ? null : this.#checkLog(command);
+  }
+
+  /** Rejects what a primary cannot serve while its replication log is full or unavailable. */
+  #checkLog(command: Command): string | null {
+    const { session, services } = this.#context, state = this.#logState;
+    const problem = services.cluster!.facts?.problem ?? "the replication log is unavailable";
+    if (state === LOG_NEARLY_FULL) return command.deniesOom ? `MISCONF ${problem}` : null;
+    const level = session.consistency?.upcoming ?? this.#defaultLevel;
+    const isAllowed = level <= (state === LOG_FULL ? CONSISTENCY_QUORUM : CONSISTENCY_ONE) ||
+      command !== EXEC && (command.runsWhileLoading || command.definition.group === "connection");
+    return isAllowed ? null : `CLUSTERDOWN ${problem}`;
   }
 
   /** Whether a replica may answer at the client's consistency level. */

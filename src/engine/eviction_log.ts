@@ -30,7 +30,7 @@ export class EvictionLog implements VictimSink {
     end: 0,
   };
 
-  constructor(effects: EffectLog) {
+  constructor(effects: EffectLog, readonly logsExpired = false) {
     this.#effects = effects;
   }
 

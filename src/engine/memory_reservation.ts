@@ -40,7 +40,9 @@ export class MemoryReservation {
     this.#context = context;
     this.#effects = effects;
     this.#metrics = metrics;
-    this.evictionLog = effects === null ? null : new EvictionLog(effects);
+    this.evictionLog = effects === null
+      ? null
+      : new EvictionLog(effects, context.services.cluster !== null);
     this.evictor = new Evictor(context.store, this.evictionLog);
     context.staging.evictor = this.evictor;
   }

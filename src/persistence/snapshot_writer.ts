@@ -46,18 +46,10 @@ const encoder = new TextEncoder();
 /** Whole words are read past a key's end. */
 const KEY_SLACK_BYTES = 8;
 
-/** A key by its bytes, in the database that entries know. */
-export interface KeyName {
-  readonly database: number;
-  readonly bytes: Uint8Array;
-}
-
 /** A part of the store, to be put into another one: without functions and search indexes. */
 export interface SnapshotPart {
   /** Whether the entry belongs to it; called under a lock. */
   has(shard: Shard, ref: number): boolean;
-  /** Only these keys, each removed before it is put, or for good where it is gone; null: all that belongs to the part. */
-  readonly keys: readonly KeyName[] | null;
 }
 
 export interface SnapshotOptions {
@@ -73,6 +65,8 @@ export interface SnapshotOptions {
   /** Runs between two holds of a lock: lets others go first. */
   readonly pause: () => void;
   readonly part?: SnapshotPart;
+  /** The file is read back by this process and deleted, so it need not be synced. */
+  readonly isScratch?: boolean;
 }
 
 export interface SnapshotWritten {
@@ -118,20 +112,18 @@ class SnapshotWriter {
       const { serverId, sequence } = this.#options;
       const header = { isSnapshot: true, flags: 0, serverId, firstSequence: sequence };
       this.#file.write(encodeFileHeader({ ...header, segmentId: this.#segmentId }), 0);
-      const keys = this.#options.part?.keys ?? null;
       if (this.#options.part === undefined) {
         writer.databases(this.#options.table);
         this.#writeLibraries();
         this.#writeSearchIndexes();
       }
-      if (keys === null) { for (const shard of store.shards) this.#walk(shard); }
-      else this.#replace(keys);
+      for (const shard of store.shards) this.#walk(shard);
       this.#flush();
       const end = new Uint8Array(FRAME_HEADER_BYTES);
       writeFrameHeader(end, this.#frame(0, this.#groups, FRAME_SNAPSHOT_END), []);
       this.#file.write(end, this.#at);
       this.#at += end.length;
-      this.#file.sync();
+      if (this.#options.isScratch !== true) this.#file.sync();
     } finally {
       writer.bytes.buffer.transfer(0);
       for (const { pin } of this.#blocks) pin.release();
@@ -184,24 +176,6 @@ class SnapshotWriter {
       else this.#walkElements(shard, key, type);
     }
     if (this.#writer.length >= SNAPSHOT_FRAME_BYTES) this.#flush();
-  }
-
-  #replace(keys: readonly KeyName[]): void {
-    const { store, pause } = this.#options;
-    for (const { database, bytes } of keys) {
-      const copy = new Uint8Array(bytes.length + KEY_SLACK_BYTES), view = new DataView(copy.buffer);
-      copy.set(bytes);
-      const hash = store.hash(view, 0, bytes.length, database), shard = store.shardOf(hash);
-      const key = { hash, database, view, start: 0, end: bytes.length };
-      this.#writer.reserve(EFFECT_OVERHEAD_BYTES + bytes.length);
-      this.#writer.remove(key);
-      store.lockReading(shard);
-      const ref = entries.findKey(shard, key);
-      if (ref !== 0) this.#visit(shard, ref);
-      store.unlockReading(shard);
-      this.#endHold(shard);
-      pause();
-    }
   }
 
   /** Under the lock: copies an entry, or pins its value. */

@@ -7,7 +7,7 @@ import { Outbox } from "./outbox.ts";
 import { TOPIC } from "./topics.ts";
 
 /** What main alone can do. */
-const MAIN_QUESTIONS = ["rewrite-config", "shutdown", "snapshot", "give-slots"] as const;
+const MAIN_QUESTIONS = ["rewrite-config", "shutdown", "snapshot", "cluster-request"] as const;
 export type MainQuestion = typeof MAIN_QUESTIONS[number];
 
 /** What can be asked; all but main's questions are answered by every worker. */

@@ -1,6 +1,6 @@
-// What a node's threads tell each other about their group: who leads, until when a primary may answer, who the members are.
+// The state of a cluster node that its threads share: role, lease, replication progress and topology.
 //
-// The cluster's thread writes all of it but the asking for its clock; workers read. It knows no log and no store.
+// The cluster thread writes it and the workers read it, except for the workers' requests.
 
 import type { SlotRange } from "../bytes/slots.ts";
 import { loadFloat, readSequenced, storeFloat, writeSequenced } from "../runtime/seqlock.ts";
@@ -10,22 +10,40 @@ export const NODE_LOADING = 0;
 export const NODE_REPLICA = 1;
 export const NODE_PRIMARY = 2;
 
+/** The health of a primary's replication log. */
+export const LOG_OK = 0;
+/** Writes that add data are rejected. */
+export const LOG_NEARLY_FULL = 1;
+/** All writes are rejected, and so are reads at ALL and STRONG. */
+export const LOG_FULL = 2;
+/** Only reads at ONE are served. */
+export const LOG_UNAVAILABLE = 3;
+
 const ROLE = 0;
 const TEXT_VERSION = 1;
 const TEXT_LENGTH = 2;
 const CLOCK_ASKED = 3;
 const CLOCK_ANSWERED = 4;
 const PAUSED = 5;
+const LOG_STATE = 6;
+const REDIRECTS_WRITES = 7;
 // Float64 cells.
 const LEASE_ENDS_AT = 4;
 const EXPIRY_BOUND = 5;
 const CLOCK = 6;
-const ACCEPTED = 7;
 // Int32 words again: places in the ring wrap as those do.
 const EVERYWHERE = 16;
 const IS_EVERYWHERE_WANTED = 17;
 const PROGRESS = 18;
-const TEXT_AT = 128;
+const WAITING_REPLIES = 19;
+const REPLIES_WANTED = 20;
+const CATALOG_VERSION = 21;
+const ARE_USERS_CANONICAL = 22;
+const REPLICA_COUNT = 31;
+const REPLICA_CURSORS = 32;
+/** WAIT counts no more than this many. */
+const REPLICAS_MAX = 32;
+const TEXT_AT = 256;
 const TEXT_BYTES_MAX = 262_144;
 const TEXT_TRIES_MAX = 100;
 
@@ -43,6 +61,8 @@ export interface MemberFacts {
   readonly health: "alive" | "suspect" | "dead";
   /** Place in the log of the record up to which it holds everything. */
   readonly sequence: number;
+  /** The epoch of that record. */
+  readonly epoch: number;
 }
 
 /** A group of the cluster, as clients are told of it. */
@@ -62,6 +82,15 @@ export interface GroupFacts {
   /** Records that count for nobody, and takes of snapshots instead of the log. */
   readonly skipped: number;
   readonly loads: number;
+  /** What keeps this node from working normally, or null. */
+  readonly problem: string | null;
+}
+
+/** What a worker's board needs of the WAL's ring. */
+export interface RingEnd {
+  readonly tail: number;
+  /** Appends an empty record, so that a reply which follows waits for a new commit. */
+  mark(): void;
 }
 
 /** Who leads, by its own word. */
@@ -83,7 +112,8 @@ export class ClusterBoard {
   #factsVersion = -1;
   #facts: GroupFacts | null = null;
 
-  constructor(memory: SharedArrayBuffer) {
+  /** Commands need `ring`. */
+  constructor(memory: SharedArrayBuffer, readonly ring: RingEnd | null = null) {
     this.#words = new Int32Array(memory, 0, TEXT_AT / 4);
     this.#numbers = new Float64Array(memory, 0, TEXT_AT / 8);
     this.#text = new Uint8Array(memory, TEXT_AT, TEXT_BYTES_MAX);
@@ -103,6 +133,64 @@ export class ClusterBoard {
   }
   set isPaused(isPaused: boolean) {
     Atomics.store(this.#words, PAUSED, isPaused ? 1 : 0);
+  }
+
+  /** One of `LOG_*`; LOG_OK on a replica. `facts.problem` describes any other. */
+  get logState(): number {
+    return Atomics.load(this.#words, LOG_STATE);
+  }
+  set logState(state: number) {
+    Atomics.store(this.#words, LOG_STATE, state);
+  }
+
+  /** Whether a replica of the only shard group answers writes with MOVED instead of READONLY. */
+  get redirectsWrites(): boolean {
+    return Atomics.load(this.#words, REDIRECTS_WRITES) !== 0;
+  }
+  set redirectsWrites(redirects: boolean) {
+    Atomics.store(this.#words, REDIRECTS_WRITES, redirects ? 1 : 0);
+  }
+
+  /** Whether a worker has rewritten the configured users in canonical form. */
+  get areUsersCanonical(): boolean {
+    return Atomics.load(this.#words, ARE_USERS_CANONICAL) !== 0;
+  }
+  set areUsersCanonical(areCanonical: boolean) {
+    Atomics.store(this.#words, ARE_USERS_CANONICAL, areCanonical ? 1 : 0);
+  }
+
+  get catalogVersion(): number {
+    return Atomics.load(this.#words, CATALOG_VERSION);
+  }
+
+  /** Call after changing users or loaded scripts. On a primary, the reply waits for the commit. */
+  noteCatalogChange(): void {
+    Atomics.add(this.#words, CATALOG_VERSION, 1);
+    if (this.role === NODE_PRIMARY) this.ring?.mark();
+  }
+
+  /** The number of replies that have started to wait since the last batch was sent. */
+  get waitingReplies(): number {
+    return Atomics.load(this.#words, WAITING_REPLIES);
+  }
+
+  takeWaitingReplies(): number {
+    return Atomics.exchange(this.#words, WAITING_REPLIES, 0);
+  }
+
+  noteWaitingReply(): void {
+    const words = this.#words, count = Atomics.add(words, WAITING_REPLIES, 1) + 1;
+    if (count === Atomics.load(words, REPLIES_WANTED)) Atomics.notify(words, WAITING_REPLIES);
+  }
+
+  /** Resolves once `waitingReplies` reaches `count`, or after the timeout. */
+  async repliesWaited(count: number, timeoutMs: number): Promise<void> {
+    if (timeoutMs <= 0) return;
+    Atomics.store(this.#words, REPLIES_WANTED, count);
+    for (let seen = this.waitingReplies; seen < count; seen = this.waitingReplies) {
+      const { async, value } = Atomics.waitAsync(this.#words, WAITING_REPLIES, seen, timeoutMs);
+      if (async) return void await value;
+    }
   }
 
   /** By the monotonic clock of the cluster's thread. */
@@ -139,14 +227,6 @@ export class ClusterBoard {
     return isAnswered ? this.#numbers[CLOCK]! : null;
   }
 
-  /** Place in the log of the last record that holds changes of this primary. */
-  get acceptedSequence(): number {
-    return loadFloat(this.#numbers, ACCEPTED);
-  }
-  set acceptedSequence(sequence: number) {
-    storeFloat(this.#numbers, ACCEPTED, sequence);
-  }
-
   /** The place in the ring before which all replicas have applied everything. */
   get everywhere(): number {
     return Atomics.load(this.#words, EVERYWHERE);
@@ -160,7 +240,23 @@ export class ClusterBoard {
     Atomics.store(this.#words, IS_EVERYWHERE_WANTED, 1);
   }
 
-  /** Whether that was so since the last call. */
+  /** Sets the ring cursor up to which each live replica has applied this primary's changes. */
+  setReplicaCursors(cursors: readonly number[]): void {
+    const known = cursors.slice(0, REPLICAS_MAX);
+    known.forEach((cursor, i) => Atomics.store(this.#words, REPLICA_CURSORS + i, cursor));
+    Atomics.store(this.#words, REPLICA_COUNT, known.length);
+  }
+
+  /** The number of replicas that have applied the ring up to `cursor`. */
+  replicasAt(cursor: number): number {
+    let count = 0;
+    for (let i = Atomics.load(this.#words, REPLICA_COUNT) - 1; i >= 0; i--) {
+      if (((Atomics.load(this.#words, REPLICA_CURSORS + i) - cursor) | 0) >= 0) count++;
+    }
+    return count;
+  }
+
+  /** Whether a reply has waited for the replicas since the last call. */
   takeEverywhereWanted(): boolean {
     return Atomics.exchange(this.#words, IS_EVERYWHERE_WANTED, 0) !== 0;
   }
@@ -240,6 +336,10 @@ export class SharedLease {
 
   wantEverywhere(): void {
     this.#board.wantEverywhere();
+  }
+
+  noteWaitingReply(): void {
+    this.#board.noteWaitingReply();
   }
 
   get progress(): number {

@@ -17,6 +17,8 @@ export const NODE_TOPIC = {
   changedCopies: 7,
   /** Memory is needed for what comes from another group: so many bytes, as a float64. */
   room: 6,
+  /** The replication log has changed users. One byte: 1 to disconnect all clients. */
+  usersChanged: 8,
 } as const;
 
 /** One for each worker, then that of the cluster's thread. */

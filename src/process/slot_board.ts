@@ -3,6 +3,7 @@
 // Workers say when they begin and end to run commands. So the cluster's thread can wait until no command is under way that
 // has seen a slot as it was before.
 import { SLOTS } from "../bytes/slots.ts";
+import { loadFloat, storeFloat } from "../runtime/seqlock.ts";
 
 /** Nobody is known to have the slot. */
 export const NO_GROUP = 0;
@@ -17,20 +18,25 @@ const VERSION = 1;
 const OWN_GROUP = 2;
 const STRAY_KEYS = 3;
 const IS_STRAY_DROP_REQUESTED = 4;
+const WORKER_COUNT = 5;
 /** One cache line for each worker: odd while it runs commands. */
 const WORKERS_AT = 16;
 const WORKER_WORDS = 16;
+/** The float64 in that line which holds the clock that the worker has announced. */
+const CLOCK_CELL = 1;
 const OWNERS_AT_BYTES = (WORKERS_AT + WORKERS_MAX * WORKER_WORDS) * 4;
 const STRAYS_AT_BYTES = OWNERS_AT_BYTES + SLOTS * 2;
 export const SLOT_BOARD_BYTES = STRAYS_AT_BYTES + SLOTS;
 
 export class SlotBoard {
   readonly #words: Int32Array;
+  readonly #clocks: Float64Array;
   readonly #owners: Uint16Array;
   readonly #hasStrayKeys: Uint8Array;
 
   constructor(memory: SharedArrayBuffer, offsetBytes = 0) {
     this.#words = new Int32Array(memory, offsetBytes, OWNERS_AT_BYTES / 4);
+    this.#clocks = new Float64Array(memory, offsetBytes + WORKERS_AT * 4, WORKERS_MAX * 8);
     this.#owners = new Uint16Array(memory, offsetBytes + OWNERS_AT_BYTES, SLOTS);
     this.#hasStrayKeys = new Uint8Array(memory, offsetBytes + STRAYS_AT_BYTES, SLOTS);
   }
@@ -93,6 +99,21 @@ export class SlotBoard {
 
   leave(worker: number): void {
     Atomics.add(this.#words, WORKERS_AT + worker * WORKER_WORDS, 1);
+  }
+
+  /** Call between commands: none of the worker's later commands uses an earlier time. */
+  announceClock(worker: number, workerCount: number, nowMs: number): void {
+    Atomics.store(this.#words, WORKER_COUNT, workerCount);
+    storeFloat(this.#clocks, worker * 8 + CLOCK_CELL, nowMs);
+  }
+
+  /** The earliest time that any worker may still use to decide expiry; 0 if unknown. */
+  get oldestClockMs(): number {
+    let oldestMs = loadFloat(this.#clocks, CLOCK_CELL);
+    for (let worker = Atomics.load(this.#words, WORKER_COUNT) - 1; worker > 0; worker--) {
+      oldestMs = Math.min(oldestMs, loadFloat(this.#clocks, worker * 8 + CLOCK_CELL));
+    }
+    return oldestMs;
   }
 
   // ---- the cluster's thread -------------------------------------------------------------------------

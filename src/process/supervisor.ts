@@ -1,7 +1,7 @@
 // Starts the workers, watches over them and stops them, from the main thread; it takes no lock,
 // never blocks, and must not know sockets or signals. How the process ends is handed in.
 
-import type { SlotGift } from "./wal_messages.ts";
+import type { ClusterRequest, ClusterResponse } from "./cluster_requests.ts";
 import { counted } from "../config/counted.ts";
 import type { FlagName } from "../config/flags.ts";
 import { ControlPlane } from "./control_plane.ts";
@@ -42,8 +42,8 @@ export interface SupervisorOptions {
   readonly waitsForDisk?: (workerIndex: number) => boolean;
   /** Makes a snapshot; resolves with why not, or null. */
   readonly snapshot?: () => Promise<string | null>;
-  /** In a cluster: has slots moved to another group; resolves with why not, or null once that has begun. */
-  readonly giveSlots?: (gift: SlotGift) => Promise<string | null>;
+  /** Sends a request to the cluster thread. */
+  readonly askCluster?: (request: ClusterRequest) => Promise<ClusterResponse> | undefined;
   /** Runs once all workers listen, while entries may still be loaded. */
   readonly onListening?: () => void;
   /** Runs with each look at the heartbeats, once a second. */
@@ -97,8 +97,9 @@ export class Supervisor {
       () => options.snapshot?.() ?? "the server was started with --persistence off",
     );
     this.#controlPlane.answer(
-      "give-slots",
-      (payload) => options.giveSlots?.(payload as SlotGift) ?? "this server is in no cluster",
+      "cluster-request",
+      (payload) =>
+        options.askCluster?.(payload as ClusterRequest) ?? { error: "the server is starting" },
     );
     this.#isLoaded = options.waitsForLoad !== true;
   }

@@ -6,14 +6,17 @@ export function failureText(error: unknown): string {
   return error instanceof Error ? error.stack ?? error.message : String(error);
 }
 
-/** Has `tell` called with every error of this thread that nothing catches. */
-export function tellFailures(tell: (text: string) => void): void {
+/** Calls `tell` for each uncaught error of this thread, unless `handle` returns true for it. */
+export function tellFailures(
+  tell: (text: string) => void,
+  handle: (error: unknown) => boolean = () => false,
+): void {
   addEventListener("error", (event) => {
     event.preventDefault();
-    tell(failureText(event.error));
+    if (!handle(event.error)) tell(failureText(event.error));
   });
   addEventListener("unhandledrejection", (event) => {
     event.preventDefault();
-    tell(failureText(event.reason));
+    if (!handle(event.reason)) tell(failureText(event.reason));
   });
 }

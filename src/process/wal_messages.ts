@@ -1,6 +1,6 @@
 // What main and the threads of the log say to each other by postMessage; it holds no behaviour.
-import type { SlotRange } from "../bytes/slots.ts";
 import type { Config } from "../config/config.ts";
+import type { ClusterRequest, ClusterResponse } from "./cluster_requests.ts";
 
 /** The first message to the log's thread and to the keeper. */
 export interface LogThreadStart {
@@ -15,26 +15,24 @@ export interface LogThreadStart {
   readonly searchMemory: unknown;
   /** Whether clients keep copies of keys, which are told when these change; null without a cluster. */
   readonly messagesMemory: unknown;
+  /** The ACL users, which a cluster replicates. */
+  readonly usersMemory?: SharedArrayBuffer | undefined;
   /** The way between workers and the cluster's thread. */
   readonly nodeInboxes: readonly SharedArrayBuffer[];
   /** For the keeper: 16 bytes that all files of the directory bear. */
   readonly serverId: Uint8Array | null;
 }
 
-/** Slots that another group is to have. */
-export interface SlotGift {
-  readonly slots: readonly SlotRange[];
-  readonly group: number;
-}
-
-/** To the keeper: make a snapshot now; or to the cluster's thread, have slots moved. */
+/** Asks the snapshot thread or the cluster thread for a snapshot. */
 export interface SnapshotMessage {
   readonly type: "snapshot";
   readonly id: number;
-  readonly gift?: SlotGift;
 }
 
-export type MessageToKeeper = LogThreadStart | SnapshotMessage;
+export type MessageToKeeper =
+  | LogThreadStart
+  | SnapshotMessage
+  | { readonly type: "request"; readonly id: number; readonly request: ClusterRequest };
 
 export type MessageFromLog =
   /** `isEmpty`: nothing was ever written, so the snapshot thread is not needed before "used". */
@@ -58,5 +56,6 @@ export type MessageFromLog =
   | { readonly type: "failed"; readonly error: string; readonly environment: boolean }
   /** `isWhole`: the log was closed in order; else it had failed, and what memory held may not be on disk. */
   | { readonly type: "stopped"; readonly isWhole: boolean }
+  | { readonly type: "response"; readonly id: number; readonly response: ClusterResponse }
   /** The keeper's answer: `error` null if the snapshot stands. */
   | { readonly type: "snapshot"; readonly id: number; readonly error: string | null };

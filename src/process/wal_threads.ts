@@ -1,7 +1,8 @@
 // Main's side of the log's two threads: starts them, passes on what they say, ends them; knows no file.
 import { counted } from "../config/counted.ts";
 import type { Config } from "../config/config.ts";
-import type { LogThreadStart, MessageFromLog, MessageToKeeper, SlotGift } from "./wal_messages.ts";
+import type { LogThreadStart, MessageFromLog, MessageToKeeper } from "./wal_messages.ts";
+import type { ClusterRequest, ClusterResponse } from "./cluster_requests.ts";
 import type { Logger } from "./logger.ts";
 
 /** What is needed of a Worker. */
@@ -23,6 +24,7 @@ export interface LogThreadsOptions {
   readonly storeMemory: unknown;
   readonly searchMemory: unknown;
   readonly messagesMemory: unknown;
+  readonly usersMemory?: SharedArrayBuffer;
   readonly spawn: (name: "log" | "keeper") => LogThread;
   /** Whether the process can open the files that a new thread needs. */
   readonly canSpawn: () => boolean;
@@ -53,6 +55,7 @@ export class LogThreads {
   #toldAtMs = 0;
   #lastSnapshotId = 0;
   readonly #snapshots = new Map<number, (error: string | null) => void>();
+  readonly #requests = new Map<number, (response: ClusterResponse) => void>();
   #onStopped: ((isWhole: boolean) => void) | null = null;
   #isShowing = false;
 
@@ -62,24 +65,24 @@ export class LogThreads {
     this.#log.postMessage(this.#start(null));
   }
 
+  /** Sends a request to the cluster thread, which answers even while the node is loading. */
+  askCluster(request: ClusterRequest): Promise<ClusterResponse> {
+    const id = ++this.#lastSnapshotId;
+    return new Promise((resolve) => {
+      this.#requests.set(id, resolve);
+      this.#log.postMessage({ type: "request", id, request });
+    });
+  }
+
   /** Makes a snapshot; resolves with why not, or null once it stands. */
   snapshot(): Promise<string | null> {
-    return this.#ask();
-  }
-
-  /** In a cluster: has slots moved to another group; resolves with why not, or null once that has begun. */
-  giveSlots(gift: SlotGift): Promise<string | null> {
-    return this.#ask(gift);
-  }
-
-  #ask(gift?: SlotGift): Promise<string | null> {
     if (this.#serverId === null) return Promise.resolve("the server is starting");
     const keeper = this.#startKeeper();
     if (keeper === null) return Promise.resolve(NO_FILES);
     const id = ++this.#lastSnapshotId;
     return new Promise((resolve) => {
       this.#snapshots.set(id, resolve);
-      keeper.postMessage({ type: "snapshot", id, ...gift === undefined ? {} : { gift } });
+      keeper.postMessage({ type: "snapshot", id });
     });
   }
 
@@ -132,6 +135,7 @@ export class LogThreads {
       clusterMemory,
       searchMemory: clusterMemory === null ? null : this.#options.searchMemory,
       messagesMemory: clusterMemory === null ? null : this.#options.messagesMemory,
+      usersMemory: this.#options.usersMemory,
       nodeInboxes,
       serverId,
     };
@@ -182,6 +186,10 @@ export class LogThreads {
         return;
       case "stopped":
         this.#onStopped?.(message.isWhole);
+        return;
+      case "response":
+        this.#requests.get(message.id)?.(message.response);
+        this.#requests.delete(message.id);
         return;
       case "snapshot":
         this.#snapshots.get(message.id)?.(message.error);

@@ -11,8 +11,8 @@ export const VALUE_DAMAGED = "ERR the compressed value of this key is damaged";
 export const OUT_OF_MEMORY = "OOM command not allowed when used memory > 'maxmemory'.";
 /** The log cannot be written: Redis's words for its own. */
 export function logFailed(reason: string): string {
-  // A node of a cluster says so itself.
-  if (reason.startsWith("READONLY ")) return reason;
+  // A cluster node chooses the error code itself.
+  if (/^(?:READONLY|CLUSTERDOWN|MISCONF) /.test(reason)) return reason;
   return `MISCONF Errors writing to the AOF file: ${reason}`;
 }
 export const NO_AUTH = "NOAUTH Authentication required.";
@@ -203,13 +203,14 @@ export const SEARCH_IN_SEVERAL_GROUPS =
 export const SLOT_NOT_SERVED = "CLUSTERDOWN Hash slot not served";
 /** Whether the error says that a command's keys are not here. */
 export function isElsewhere(refusal: string): boolean {
-  return refusal.startsWith("MOVED ") || refusal === SLOT_NOT_SERVED || refusal === CROSS_SLOT;
+  return refusal.startsWith("MOVED ") || refusal.startsWith("CLUSTERDOWN ") ||
+    refusal === CROSS_SLOT;
 }
 
-export const NO_SUCH_LEVEL = "ERR the levels of consistency are ONE, QUORUM, ALL and STRONG";
+export const NO_SUCH_LEVEL = "ERR the consistency level must be ONE, QUORUM, ALL or STRONG";
 /** A replica may lack what the primary has just answered. */
 export const ONLY_PRIMARY =
-  "READONLY a replica answers nothing at the consistency level ALL or STRONG: ask the primary";
+  "READONLY only the primary serves commands at consistency level ALL or STRONG";
 
 export const NO_MODULES =
   'ERR MODULE command not allowed. If the enable-module-command option is set to "local", you can run it from a local connection, otherwise you need to set this option in the configuration file, and then restart the server.';

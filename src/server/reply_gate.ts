@@ -51,6 +51,8 @@ interface Lease {
   isEverywhere(cursor: number): boolean;
   /** Has them asked with the next record of the group's log. */
   wantEverywhere(): void;
+  /** Ends the delay of the next batch. */
+  noteWaitingReply(): void;
   /** Changes whenever the log has taken something, or a replica applied it. */
   readonly progress: number;
   progressed(seen: number, timeoutMs: number): Promise<void>;
@@ -99,7 +101,11 @@ export class ReplyGate implements ReplyHold {
   /** What the session's replies since `begin()` wait for: a place in the ring, null for nothing, or that they are lost. */
   judge({ consistency }: Asker): number | null {
     const ring = this.#ring, lease = this.#lease;
-    if (lease !== null) return this.#judgeInGroup(lease, consistency?.take() ?? this.#usualLevel);
+    if (lease !== null) {
+      const cursor = this.#judgeInGroup(lease, consistency?.take() ?? this.#usualLevel);
+      if (cursor !== null) lease.noteWaitingReply();
+      return cursor;
+    }
     if (ring.fsync !== FSYNC_ALWAYS) return null;
     if (ring.isFailed || ring.failures !== this.#failuresAtBegin) {
       return this.#published() === this.#publishedAtBegin ? null : LOST;

@@ -372,12 +372,16 @@ function expiryFamilies(expiry: MetricsSnapshot["expiry"]): Family[] {
 }
 
 /** Of a node of a group; places are counted in records of its log. */
-function groupFamilies({ epoch, members, loads, skipped }: GroupFacts): Family[] {
+function groupFamilies({ epoch, members, loads, skipped, problem }: GroupFacts): Family[] {
   const own = members[0]!, furthest = Math.max(...members.map(({ sequence }) => sequence));
   return [
-    gauge("mayfly_cluster_primary", "Whether this node leads its group.", [
+    gauge("mayfly_cluster_primary", "Whether this node is the primary of its shard group.", [
       ALONE,
       own.role === "primary" ? 1 : 0,
+    ]),
+    gauge("mayfly_cluster_problem", "Whether INFO reports a cluster_problem on this node.", [
+      ALONE,
+      problem === null ? 0 : 1,
     ]),
     gauge("mayfly_cluster_epoch", "Changes of primary since the group began.", [ALONE, epoch]),
     gauge("mayfly_cluster_lag_records", "Records that another node has and this one has not.", [
@@ -392,8 +396,8 @@ function groupFamilies({ epoch, members, loads, skipped }: GroupFacts): Family[]
         members.filter(({ health }) => health === state).length,
       ]),
     ),
-    counter("mayfly_cluster_loads", "Times that this node had to load anew.", [ALONE, loads]),
-    counter("mayfly_cluster_records_skipped", "Records of the log that count for no node.", [
+    counter("mayfly_cluster_loads", "Times that this node had to reload.", [ALONE, loads]),
+    counter("mayfly_cluster_records_skipped", "Late or duplicate records in the replication log.", [
       ALONE,
       skipped,
     ]),

@@ -5,14 +5,15 @@ const COMMANDS: ReadonlySet<string> = new Set(
     "arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget armset",
     "arnext arop arring arscan arseek arset",
     "vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim",
-    "failover migrate psync replconf replicaof restore-asking sentinel slaveof sync",
+    "failover migrate psync replconf replicaof restore-asking slaveof sync",
     "clusterscan commandlog hotkeys pfdebug pfselftest sflush trimslots",
     "client|import-source script|debug",
   ].flatMap((line) => line.split(" ")),
 );
 
 /** Containers that have more subcommands there, and the commands of modules. */
-const FAMILIES = /^(?:cluster|debug|module)\||^(?:bf|cf|cms|_?ft|json|tdigest|topk|ts)\.\w/;
+const FAMILIES =
+  /^(?:cluster|debug|module|sentinel)\||^(?:bf|cf|cms|_?ft|json|tdigest|topk|ts)\.\w/;
 
 /** The categories of the modules for probabilistic types and time series. */
 export const FOREIGN_CATEGORIES: ReadonlySet<string> = new Set([

@@ -36,7 +36,7 @@ export const UNSUPPORTED: readonly Unsupported[] = [
   },
   {
     feature: "Cluster inspection",
-    names: "clusterscan cluster|myshardid cluster|slot-stats",
+    names: "clusterscan cluster|slot-stats",
     alternative: "SCAN on each primary; CLUSTER SHARDS",
   },
   {

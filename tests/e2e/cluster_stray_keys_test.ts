@@ -1,7 +1,5 @@
 // A real cluster whose log holds keys of another group's slots: they are reported, exported and dropped.
 import assert from "node:assert/strict";
-import { connect as connectNats } from "@nats-io/transport-node";
-import { JetStreamLog } from "../../src/cluster/nats/jetstream_log.ts";
 import {
   BATCH_HEADER_BYTES,
   encodeClaim,
@@ -12,6 +10,7 @@ import { EffectWriter } from "../../src/wal/encoding/effect_writer.ts";
 import { FRAME_GROUPS } from "../../src/wal/files/frame.ts";
 import { GROUP_HEAD_BYTES, groupFirstWord, groupSecondWord } from "../../src/wal/record.ts";
 import { put, writeEffect } from "../support/log_maker.ts";
+import { openStreams } from "../support/nats_servers.ts";
 import { needs } from "../support/needs.ts";
 import { ask, NodeGroup, until } from "../support/node_group.ts";
 import { connect, plain } from "../support/resp_client.ts";
@@ -23,9 +22,8 @@ const KEYS = Array.from({ length: 20 }, (_, i) => `key:${i}`);
 
 /** Writes the log of an earlier primary of group 2, which stored keys without owning any slot. */
 async function writeStrayLog(url: string): Promise<void> {
-  const connection = await connectNats({ servers: new URL(url).host });
-  const names = { stream: `MAYFLY_${CLUSTER}_2`, subject: `mayfly.${CLUSTER}.2.log` };
-  const log = new JetStreamLog(connection, names), effects = new EffectWriter(4096);
+  await using streams = await openStreams(url, CLUSTER, 2);
+  const { log } = streams, effects = new EffectWriter(4096);
   for (const key of KEYS) writeEffect(effects, put(key, "stray"));
   const { length } = effects, start = BATCH_HEADER_BYTES + GROUP_HEAD_BYTES;
   const batch = new Uint8Array((start + length + 7) & ~7), view = new DataView(batch.buffer);
@@ -34,10 +32,8 @@ async function writeStrayLog(url: string): Promise<void> {
   batch.set(effects.bytes.subarray(0, length), start);
   const header = { group: 2, epoch: { number: 1, id: 1n }, oldestMs: 0, clockMs: 0 };
   writeBatchHeader(batch, { ...header, kind: FRAME_GROUPS, number: 1, groups: 1 });
-  await log.open();
   await log.append(0, encodeClaim(header, { after: NO_RECORD, node: "old", snapshot: "" }));
   assert.equal(await log.append(1, batch), 2);
-  await connection.close();
 }
 
 Deno.test("stray keys are reported, can be exported, and stop add-group until dropped", {
@@ -73,7 +69,10 @@ Deno.test("stray keys are reported, can be exported, and stop add-group until dr
   }
 
   const folder = await Deno.makeTempDir(), file = `${folder}/keys.rdb`;
-  assert.match((await tool("export", file)).stdout, /0 entries\n {2}20 left out: .*--stray-keys/);
+  assert.match(
+    (await tool("export", file, "--node-only")).stdout,
+    /0 entries\n {2}20 left out: .*--stray-keys/,
+  );
   assert.equal((await tool("export", file, "--stray-keys")).stdout, `${file}: 20 entries\n`);
   await using target = await startServer();
   assert.equal((await runHere("import", file, "--port", String(target.port))).code, 0);

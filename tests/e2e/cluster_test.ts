@@ -97,7 +97,7 @@ Deno.test({
       );
 
     await test.step("a replica names its primary, and shows what was answered at ALL", async () => {
-      assert.match(String(await ask(second, "SET", "a", "b")), /^-READONLY /);
+      assert.match(String(await ask(second, "SET", "a", "b")), /^-MOVED /);
       const url = `http://127.0.0.1:${second.httpPort}/v1/keys/over-http`;
       assert.equal((await fetch(url, { method: "PUT", body: "hello" })).status, 201);
       await until("the replica names its primary", async () => {

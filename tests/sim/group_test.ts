@@ -28,6 +28,11 @@ interface Disturbances {
   readonly lostEnds: number;
   /** Nodes that held something before there was a group. */
   readonly directories?: number;
+  /** Single records that are lost, and losses of the whole log. */
+  readonly gaps?: number;
+  readonly wipes?: number;
+  /** Whether an operator steps in when the group is stuck. */
+  readonly hasOperator?: boolean;
 }
 
 function disturbNode(group: SimulatedGroup): void {
@@ -62,23 +67,44 @@ function joinAll({ nodes }: SimulatedGroup): void {
   for (const { link } of nodes) if (link.isCut) link.isCut = false;
 }
 
+/** The log is lost, and a replica restarts. The others may be unreachable until that one leads. */
+function wipe(group: SimulatedGroup): void {
+  const { nodes, random, time } = group, replica = nodes.findIndex(({ leads }) => !leads);
+  group.log.wipe();
+  group.kept.clear();
+  const pausedToMs = time.nowMs + random.below(2) * PAUSE_MS_MAX;
+  for (const { link } of nodes) link.pausedToMs = pausedToMs;
+  group.restart(replica);
+}
+
 async function settle(group: SimulatedGroup): Promise<void> {
   let ms = 0;
-  do await group.run(HEAL_STEP_MS); while (!group.isSettled && (ms += HEAL_STEP_MS) < HEAL_MS);
+  do {
+    await group.run(HEAL_STEP_MS);
+    group.repairGaps();
+  } while (!group.isSettled && (ms += HEAL_STEP_MS) < HEAL_MS);
 }
 
 /** Runs one history to its end, when nothing is disturbed any more; gives the group and who leads it. */
-async function runHistory(seed: number, { faults, ofNodes, lostEnds, directories }: Disturbances) {
+async function runHistory(seed: number, disturbances: Disturbances) {
+  const { faults, ofNodes, lostEnds, directories, gaps = 0, wipes = 0, hasOperator } = disturbances;
   const random = randomFrom(seed), group = new SimulatedGroup(random, NODES), { log } = group;
   // Two servers that held something before: the group takes over what one of them had, or nothing.
   for (let i = 0; i < (directories ?? 0); i++) {
     group.directories.set(i, [group.newChange(), group.newChange()]);
   }
   log.faults = faults;
+  group.loadsFromPeers = gaps + wipes === 0;
   for (let step = 0; step < STEPS; step++) {
     await group.run(STEP_MS);
     for (const node of group.nodes) {
-      if (random.below(3) > 0) node.change();
+      // A node that has started a new log without the data takes no writes in these histories.
+      if (wipes > 0 && !group.acknowledged.slice(0, 1).every((i) => node.changes.includes(i))) {
+        continue;
+      }
+      if (random.below(3) > 0 && node.link.pausedToMs * wipes <= group.time.nowMs * wipes) {
+        node.change();
+      }
       // Nobody answers an old value: who may answer holds everything that was acknowledged.
       if (!node.canAnswer || lostEnds > 0) continue;
       for (const change of group.acknowledged.slice(-5)) {
@@ -88,12 +114,22 @@ async function runHistory(seed: number, { faults, ofNodes, lostEnds, directories
     const drawn = random.below(30);
     if (drawn < ofNodes) disturbNode(group);
     else if (drawn < ofNodes + lostEnds && group.isBegun) log.loseEnd(1 + random.below(12));
+    else if (drawn >= 30 - gaps && group.isBegun) log.loseRecord();
+    else if (drawn >= 30 - wipes && group.acknowledged.length > 0 && group.isBegun && group.isLed) {
+      wipe(group);
+    }
+    if (random.below(8) === 0) group.repairGaps();
   }
   log.faults = NO_FAULTS;
   log.isUp = true;
   joinAll(group);
   await group.run(PAUSE_MS_MAX);
   await settle(group);
+  let isOperated = false;
+  for (let i = 0; hasOperator === true && !group.isSettled && i < NODES; i++) {
+    isOperated = group.operate() || isOperated;
+    await settle(group);
+  }
   const count = group.acknowledged.length, leading = group.nodes.filter(({ leads }) => leads);
   assert.equal(leading.length, 1, `${leading.length} nodes lead in the end`);
   leading[0]!.change();
@@ -105,7 +141,7 @@ async function runHistory(seed: number, { faults, ofNodes, lostEnds, directories
   if (directories === 1 && ofNodes === 0) {
     assert.deepEqual(leading[0]!.changes.slice(0, 2), group.directories.get(0));
   }
-  return { acknowledged: group.acknowledged, held: new Set(leading[0]!.changes) };
+  return { acknowledged: isOperated ? [] : group.acknowledged, held: new Set(leading[0]!.changes) };
 }
 
 function histories(what: string, disturbances: Disturbances, isAllKept: boolean): void {
@@ -136,7 +172,7 @@ histories(
 );
 histories(
   "a group ends in one state where its log loses its end and grows again without some nodes",
-  { faults: FAULTS, ofNodes: 8, lostEnds: 2 },
+  { faults: FAULTS, ofNodes: 8, lostEnds: 2, hasOperator: true },
   false,
 );
 histories(
@@ -147,5 +183,15 @@ histories(
 histories(
   "a group begins with the entries of one server, or none, whoever starts and falls",
   { faults: FAULTS, ofNodes: 9, lostEnds: 0, directories: 2 },
+  true,
+);
+histories(
+  "no node serves or leads without a record that the log has lost, unless an operator says so",
+  { faults: { ...NO_FAULTS, lost: 0.02 }, ofNodes: 6, lostEnds: 0, gaps: 3, hasOperator: true },
+  true,
+);
+histories(
+  "a group rebuilds a lost log, and a node without data never overrides it",
+  { faults: { ...NO_FAULTS, lost: 0.02 }, ofNodes: 0, lostEnds: 0, wipes: 2 },
   true,
 );

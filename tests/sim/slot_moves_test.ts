@@ -38,6 +38,8 @@ async function runHistory(seed: number, isDisturbed: boolean): Promise<number> {
     const group = all.groups[random.below(GROUPS)]!;
     if (random.below(25) === 0) group.replace(random.below(2) === 0);
     if (random.below(60) === 0) all.flush(group);
+    if (random.below(40) === 0) void group.primary.outgoing.cancel(random.below(GROUPS + 1));
+    if (random.below(80) === 0) void group.primary.incoming.setRetired(random.below(2) === 0);
   }
   all.lost = all.late = 0;
   await all.time.runTo(all.time.nowMs + HEAL_MS);
@@ -56,7 +58,9 @@ async function runHistory(seed: number, isDisturbed: boolean): Promise<number> {
 }
 
 for (const isDisturbed of [false, true]) {
-  const what = isDisturbed ? "whatever happens to primaries and messages" : "while clients write";
+  const what = isDisturbed
+    ? "despite failovers, lost messages and cancellations"
+    : "while clients write";
   Deno.test(`slots move between groups and lose nothing, ${what}`, async () => {
     let moved = 0;
     for (let i = 0; i < HISTORIES; i++) {

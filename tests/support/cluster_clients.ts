@@ -27,37 +27,45 @@ for line in sys.stdin:
             time.sleep(0.1)
 `;
 
-/** redis-py, in a process of its own. */
-export class PythonClusterClient implements AsyncDisposable {
+/** A program that prints one line for each line of its input. */
+export class LineClient implements AsyncDisposable {
   readonly #process: Deno.ChildProcess;
   readonly #input: WritableStreamDefaultWriter<Uint8Array>;
   readonly #output: ReadableStreamDefaultReader<string>;
 
-  constructor(port: number) {
-    this.#process = new Deno.Command(pythonWith("redis")!, {
-      args: ["-c", PYTHON_CLIENT, String(port)],
-      stdin: "piped",
-      stdout: "piped",
-    }).spawn();
+  constructor(readonly program: string, ...args: (string | number)[]) {
+    const options = { args: args.map(String), stdin: "piped", stdout: "piped" } as const;
+    this.#process = new Deno.Command(program, options).spawn();
     this.#input = this.#process.stdin.getWriter();
     this.#output = this.#process.stdout.pipeThrough(new TextDecoderStream()).getReader();
   }
 
-  async use(key: string, value: string): Promise<void> {
-    await this.#input.write(new TextEncoder().encode(`${key} ${value}\n`));
+  async ask(line: string): Promise<string> {
+    await this.#input.write(new TextEncoder().encode(`${line}\n`));
     let printed = "";
     while (!printed.endsWith("\n")) {
       const { value: piece, done } = await this.#output.read();
-      assert.ok(!done, `redis-py has ended at ${key}`);
+      assert.ok(!done, `${this.program} has ended at ${line}`);
       printed += piece;
     }
-    assert.equal(printed.trim(), value, `redis-py, ${key}`);
+    return printed.trim();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#input.close().catch(() => {});
     await this.#output.cancel();
     await this.#process.status;
+  }
+}
+
+/** redis-py, in a process of its own. */
+export class PythonClusterClient extends LineClient {
+  constructor(port: number) {
+    super(pythonWith("redis")!, "-c", PYTHON_CLIENT, port);
+  }
+
+  async use(key: string, value: string): Promise<void> {
+    assert.equal(await this.ask(`${key} ${value}`), value, `redis-py, ${key}`);
   }
 }
 

@@ -8,12 +8,13 @@ import {
   REFUSED,
   type ReplicationLog,
 } from "../../src/cluster/replication/replication_log.ts";
+import type { MigrationRequest } from "../../src/cluster/migration/migration_messages.ts";
 import { Node } from "../../src/cluster/node.ts";
 import { BlockedKeyNotifier } from "../../src/cluster/replication/blocked_key_notifier.ts";
 import { EffectRecorder } from "../../src/persistence/effect_recorder.ts";
 import { FollowedLoader } from "../../src/persistence/followed_loader.ts";
 import { writeSnapshot } from "../../src/persistence/snapshot_writer.ts";
-import { slotOf, slotsOf } from "../../src/bytes/slots.ts";
+import { slotMask, slotOf } from "../../src/bytes/slots.ts";
 import { ProcessState } from "../../src/config/settings.ts";
 import { ClusterBoard, createClusterMemory } from "../../src/process/cluster_board.ts";
 import { record, type Store } from "../../src/store/store.ts";
@@ -36,6 +37,7 @@ export async function until(what: string, isSo: () => boolean): Promise<void> {
 
 /** A log that never fails. */
 class ListLog implements ReplicationLog {
+  readonly fullReason = "";
   readonly #records: Uint8Array[] = [];
   #grown: (() => void)[] = [];
 
@@ -68,15 +70,17 @@ class ListLog implements ReplicationLog {
     };
   }
 
-  trim(): Promise<boolean> {
-    return Promise.resolve(true);
+  trim(): Promise<void> {
+    return Promise.resolve();
   }
 }
 
 export class LocalCluster implements AsyncDisposable {
   readonly nodes: LocalNode[] = [];
   readonly #logs = new Map<number, ListLog>();
-  /** What was sent from group to group. */
+  /** Called before each request between groups. It may delay the request. */
+  beforeRequest: (request: MigrationRequest) => Promise<void> | void = () => {};
+  /** Holds the scans of migrations. */
   readonly disk = new SimulatedDisk();
 
   add(group: number, ...flags: readonly string[]): LocalNode {
@@ -97,9 +101,10 @@ export class LocalNode {
   readonly node: Node;
   readonly path: EnginePath;
   readonly store: ReplicaStore;
-  readonly board = new ClusterBoard(createClusterMemory());
+  readonly board: ClusterBoard;
   /** What the node has written to the server log. */
   readonly logLines: string[] = [];
+  readonly #ring = new Ring(createRingMemory(RING_BYTES));
   isReady = false;
 
   constructor(
@@ -109,7 +114,8 @@ export class LocalNode {
     index: number,
     flags: readonly string[],
   ) {
-    const ring = new Ring(createRingMemory(RING_BYTES)), { board } = this;
+    const ring = this.#ring;
+    const board = this.board = new ClusterBoard(createClusterMemory(), ring);
     const record = (store: Store) => new EffectRecorder(store, ring);
     this.path = new EnginePath(record, flags, null, board);
     const store = this.store = new ReplicaStore(this.path.memory);
@@ -132,8 +138,10 @@ export class LocalNode {
       }),
     ];
     let files = 0;
+    const { users } = this.path.engine.services;
     this.node = new Node({
       node: `${index}`,
+      id: `${index}`,
       address: `10.0.0.1:${7001 + index}`,
       http: null,
       name: "test",
@@ -149,29 +157,30 @@ export class LocalNode {
       loader,
       effects: new EffectRecorder(store, ring),
       snapshots: {
+        latest: () => Promise.resolve(null),
+        cleanUp: () => Promise.resolve(),
+        deleteAll: () => Promise.resolve(),
         load: () => Promise.resolve(null),
         seed: () => Promise.resolve(null),
         save: () => Promise.reject(new Error("there is no place for snapshots")),
       },
-      transfer: {
-        send: (slots, keys) => {
-          const all = new Set(slotsOf(slots)), table = settings.databaseTable();
-          const { temporaryName } = writeSnapshot({
-            disk,
-            store,
-            serverId: new Uint8Array(16),
-            sequence: index * 1000 + ++files,
-            nowMs: 0,
-            table,
-            pause: () => {},
-            part: { has: (shard, ref) => all.has(slotOfRecord(shard, ref)), keys },
-          });
-          return Promise.resolve(new TextEncoder().encode(temporaryName));
-        },
-        receive: (note, use) => use(disk.openToRead(new TextDecoder().decode(note))),
-        drop: (note) => disk.remove(new TextDecoder().decode(note)),
+      scan: (slots) => {
+        const mask = slots && slotMask(slots);
+        const { temporaryName } = writeSnapshot({
+          disk,
+          store,
+          serverId: new Uint8Array(16),
+          sequence: index * 1000 + ++files,
+          nowMs: 0,
+          table: settings.databaseTable(),
+          pause: () => {},
+          ...mask && { part: { has: (shard, ref) => mask[slotOfRecord(shard, ref)] !== 0 } },
+        });
+        const remove = () => disk.remove(temporaryName);
+        return Promise.resolve({ file: disk.openToRead(temporaryName), remove });
       },
       ask: async (to, request) => {
+        await cluster.beforeRequest(request);
         for (const { group, node } of cluster.nodes) {
           const answer = group === to ? await node.slots.answer(request) : null;
           if (answer !== null) return answer;
@@ -183,8 +192,15 @@ export class LocalNode {
         for (const { node } of others()) node.onSlotTable(group, entries);
       },
       beat: (heartbeat) => {
+        board.slots.announceClock(0, 1, clock.nowMs());
         for (const { node } of cluster.nodes) node.onHeartbeat(heartbeat, group);
       },
+      users: { read: () => users.text, change: (edit) => void users.load(edit(users.text)) },
+      onUsersChanged: () => {},
+      onUsersLoaded: () => {},
+      onPrimary: () => {},
+      usage: () =>
+        Promise.resolve({ logBytes: 0, logRecords: 0, logBytesMax: Infinity, freeBytes: Infinity }),
       onReady: () => {
         settings.state = ProcessState.READY;
         this.isReady = true;
@@ -194,6 +210,12 @@ export class LocalNode {
       },
       say: (level, text) => void this.logLines.push(`${level}: ${text}`),
     });
+  }
+
+  /** Resolves once all of this node's writes are committed. */
+  committed(): Promise<void> {
+    const { tail } = this.#ring;
+    return until("the writes are committed", () => this.#ring.isSynced(tail));
   }
 
   /** Replies to lines of text, which run at once. */

@@ -1,27 +1,55 @@
-// A cluster of real nodes on a real nats-server, each with a directory of its own.
-import { NatsServers } from "./nats_servers.ts";
+// A cluster of real nodes on a real nats-server. Each node has its own data directory.
+import { type NatsConfig, NatsServers } from "./nats_servers.ts";
 import { connect, plain } from "./resp_client.ts";
 import { type RunningServer, startServer } from "./server.ts";
 
-export const WAIT_MS = 20_000;
+export const WAIT_MS = 40_000;
 
 export class NodeGroup implements AsyncDisposable {
   readonly nodes: RunningServer[] = [];
   readonly #directories: string[] = [];
 
-  private constructor(readonly nats: NatsServers) {}
+  /** The value of MAYFLY_CLUSTER for new nodes. */
+  urls: string;
+  /** The main module of another version, for new nodes. */
+  mainPath: string | null = null;
 
-  static async start(): Promise<NodeGroup> {
-    return new NodeGroup(await NatsServers.start());
+  constructor(readonly nats: NatsServers) {
+    this.urls = nats.urls.join(",");
+  }
+
+  static async start(config: NatsConfig = {}): Promise<NodeGroup> {
+    return new NodeGroup(await NatsServers.start(1, config));
   }
 
   async add(...flags: string[]): Promise<RunningServer> {
     const directory = await Deno.makeTempDir({ prefix: "mayfly-node-" });
     this.#directories.push(directory);
-    const own = ["--cluster", this.nats.urls.join(","), "--data-dir", directory];
-    const node = await startServer({ flags: [...own, "--maxmemory", "128mb", ...flags] });
+    const port = flags.includes("--port")
+      ? { port: Number(flags[flags.indexOf("--port") + 1]) }
+      : {};
+    const node = await startServer({
+      flags: ["--data-dir", directory, "--maxmemory", "128mb", ...flags],
+      env: { MAYFLY_CLUSTER: this.urls },
+      workers: 1,
+      ...this.mainPath === null ? {} : { mainPath: this.mainPath },
+      ...port,
+    });
     this.nodes.push(node);
     return node;
+  }
+
+  /** Starts a primary and its replica. */
+  async addPair(...flags: string[]): Promise<[primary: RunningServer, replica: RunningServer]> {
+    const nodes = await Promise.all([this.add(...flags), this.add(...flags)]);
+    const primary = await this.primary(nodes);
+    return [primary, nodes.find((node) => node !== primary)!];
+  }
+
+  /** Shuts a node down gracefully, so that a replica takes over immediately. */
+  async stop(node: RunningServer): Promise<void> {
+    this.nodes.splice(this.nodes.indexOf(node), 1);
+    await node.stop();
   }
 
   async kill(node: RunningServer): Promise<void> {
@@ -29,7 +57,7 @@ export class NodeGroup implements AsyncDisposable {
     await node.kill();
   }
 
-  /** The one of these nodes that leads, once one does. */
+  /** Waits until one of these nodes is primary, and returns it. */
   primary(nodes: readonly RunningServer[] = this.nodes): Promise<RunningServer> {
     return until(() => `a node leads\n${this.output}`, async () => {
       for (const node of nodes) {
@@ -42,7 +70,7 @@ export class NodeGroup implements AsyncDisposable {
     });
   }
 
-  /** What the nodes have logged, for who looks why something is not as it should be. */
+  /** The nodes' logs, for failure messages. */
   get output(): string {
     return this.nodes.map((node) => `${node.port}:\n${node.output().stderr}`).join("\n");
   }
@@ -69,13 +97,48 @@ export async function until<Value>(
   }
 }
 
-export async function ask(node: RunningServer, ...command: string[]): Promise<unknown> {
-  const client = await connect(node.port);
+export async function ask(node: { readonly port: number }, ...command: string[]): Promise<unknown> {
+  const client = await connect(node.port, { timeoutMs: WAIT_MS });
   try {
     return plain(await client.command(...command));
   } finally {
     client.close();
   }
+}
+
+/** Repeats a command until its reply matches. */
+export function untilReply(
+  node: Pick<RunningServer, "port"> & Partial<RunningServer>,
+  expected: RegExp,
+  ...command: string[]
+) {
+  let reply = "";
+  return until(
+    () => `${command[0]} gives ${reply}, not ${expected}\n${node.output?.().stderr ?? ""}`,
+    async () => {
+      reply = String(await ask(node, ...command).catch((error) => error));
+      return expected.test(reply) || undefined;
+    },
+  );
+}
+
+/** Sets `count` keys to values of `bytes` bytes, and returns the distinct replies. */
+export async function fill(node: RunningServer, prefix: string, count: number, bytes = 10) {
+  using client = await connect(node.port, { timeoutMs: WAIT_MS });
+  const commands = Array.from(
+    { length: count },
+    (_, i) => ["SET", `${prefix}:${i}`, "x".repeat(bytes)],
+  );
+  return [...new Set((await client.pipeline(commands)).map(plain))].join();
+}
+
+/** Runs the steps concurrently, since they mostly wait for timers. */
+export async function concurrently(
+  test: Deno.TestContext,
+  steps: Readonly<Record<string, () => Promise<void>>>,
+): Promise<void> {
+  const options = { sanitizeOps: false, sanitizeResources: false, sanitizeExit: false };
+  await Promise.all(Object.entries(steps).map(([name, fn]) => test.step({ name, fn, ...options })));
 }
 
 /** Groups and their slots, as the node sees them. */

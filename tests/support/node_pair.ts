@@ -40,6 +40,7 @@ export function createBoard(group: number): ClusterBoard {
       role: "primary",
       health: "alive",
       sequence: 1,
+      epoch: 1,
     }],
   }));
   board.role = NODE_PRIMARY;
@@ -50,6 +51,7 @@ export function createBoard(group: number): ClusterBoard {
     members: groups[group - 1]!.members,
     skipped: 0,
     loads: 0,
+    problem: null,
   });
   board.slots.tell(group, Uint16Array.from({ length: SLOTS }, (_, i) => isOfFirst(i) ? 1 : 2));
 

@@ -16,7 +16,7 @@ export type Reference = keyof typeof REFERENCES;
 const located = new Map<Reference, string | null>();
 
 /** Searches all of PATH, because a distribution's older server often comes first. */
-function locate(reference: Reference): string | null {
+export function locate(reference: Reference): string | null {
   if (!located.has(reference)) {
     const { program, version, banner } = REFERENCES[reference];
     const folders = (Deno.env.get("PATH") ?? "").split(delimiter);

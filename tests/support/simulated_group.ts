@@ -46,6 +46,8 @@ export class SimulatedGroup {
   readonly acknowledged: number[] = [];
   /** By the record that counted last: what memory held. */
   readonly #states = new Map<string, string>();
+  /** False: nodes load only what the log and its latest snapshot hold. */
+  loadsFromPeers = true;
   #changes = 0;
   #wrong: unknown = null;
 
@@ -87,6 +89,16 @@ export class SimulatedGroup {
     return this.nodes.every(({ member }) => member.last.sequence > 0);
   }
 
+  /** Whether the only primary holds every acknowledged change, and no node is rebuilding the log. */
+  get isLed(): boolean {
+    const primaries = this.nodes.filter(({ canAnswer }) => canAnswer),
+      last = this.acknowledged.at(-1)!;
+    return primaries.length === 1 && primaries[0]!.changes.includes(last) &&
+      this.nodes.every(({ member }) =>
+        !member.isAhead && member.role !== "loading" && member.isCaughtUp
+      );
+  }
+
   newChange(): number {
     return ++this.#changes;
   }
@@ -96,6 +108,22 @@ export class SimulatedGroup {
     const { run } = this.nodes[index]!;
     this.nodes[index]!.hasEnded = true;
     this.nodes[index] = new SimulatedNode(this, index, run + 1);
+  }
+
+  /** Does what a primary does for a node that has met a gap in the log. */
+  repairGaps(): void {
+    const primary = this.nodes.findIndex(({ leads }) => leads);
+    const hasGap = this.nodes.some(({ member, nowMs }) => member.obstacle(nowMs)?.kind === "gap");
+    if (primary >= 0 && hasGap) this.trim(primary);
+  }
+
+  /** Does what the manual tells an operator to. Returns whether any node was waiting for one. */
+  operate(): boolean {
+    const waiting = this.nodes.filter(({ member, nowMs }) => member.obstacle(nowMs) !== null);
+    if (this.nodes.some(({ leads }) => leads)) {
+      for (const { index } of waiting) this.restart(index);
+    } else waiting.sort((a, b) => compareProgress(b.member.last, a.member.last))[0]?.member.force();
+    return waiting.length > 0;
   }
 
   /** Keeps what a replica holds, and removes from the log what that covers. */
@@ -226,7 +254,7 @@ export class SimulatedNode implements StateActions {
         if (this.hasEnded) return;
         if (renewal === null && this.#beginWithDirectory()) return;
         const found = this.#findSnapshot(renewal);
-        if (found === null) return this.load(renewal);
+        if (found === null) return this.load(null);
         this.changes = [...found.changes];
         const last = found.records === null ? renewal!.record : found.records.at(-1)!;
         this.#acceptTo(found.changes.length, last);
@@ -259,15 +287,15 @@ export class SimulatedNode implements StateActions {
   #findSnapshot(renewal: Renewal | null): Snapshot | null {
     const { nodes, kept, log } = this.group;
     if (this.link.isCut) return null;
-    if (renewal !== null) {
-      return kept.get(renewal.snapshot)!;
-    }
-    const peers = nodes.filter(({ member, link }) => !link.isCut && member.role !== "loading");
+    if (renewal !== null) return kept.get(renewal.snapshot) ?? null;
+    const peers = nodes.filter(({ member, link }) =>
+      this.group.loadsFromPeers && !link.isCut && member.role !== "loading"
+    );
     if (peers.length > 0) {
       return peers.reduce((a, b) => compareProgress(a.member.last, b.member.last) < 0 ? b : a)
         .copy();
     }
-    return beginsHistory(log.inspect(0))
+    return beginsHistory(log.inspect(0)) || log.last === 0
       ? { changes: [], records: [NO_RECORD] }
       : kept.get("latest") ?? null;
   }
@@ -308,7 +336,8 @@ export class SimulatedNode implements StateActions {
     const { time, nodes, random } = this.group, { member, node } = this;
     time.after(HEARTBEAT_MS, () => this.link.hear(() => this.#beat()));
     if (this.link.isCut) return;
-    const heartbeat = { node, address: "", role: member.role, last: member.last };
+    const { role, last, isAhead } = member;
+    const heartbeat = { node, address: `${this.index}`, role, last, isAhead };
     for (const other of nodes) {
       if (other === this || other.link.isCut || random.below(50) === 0) continue;
       time.after(1, () => other.link.hear(() => other.members.onHeartbeat(heartbeat, other.nowMs)));

@@ -35,7 +35,7 @@ export class SimulatedGroupLog {
   isUp = true;
   faults: LogFaults = NO_FAULTS;
   #first = 1;
-  #records: Uint8Array[] = [];
+  #records: (Uint8Array | null)[] = [];
   readonly #links = new Set<SimulatedLogLink>();
 
   constructor(readonly time: SimulatedTime, readonly random: Random) {}
@@ -60,8 +60,11 @@ export class SimulatedGroupLog {
 
   /** The first record from a sequence on. */
   from(sequence: number): LogRecord | null {
-    const found = Math.max(sequence, this.#first), bytes = this.at(found);
-    return bytes === null ? null : { sequence: found, bytes };
+    for (let found = Math.max(sequence, this.#first); found <= this.last; found++) {
+      const bytes = this.at(found);
+      if (bytes !== null) return { sequence: found, bytes };
+    }
+    return null;
   }
 
   /** What the log's leader does with an append that has arrived. */
@@ -76,7 +79,27 @@ export class SimulatedGroupLog {
     const isBehind = this.happens(this.faults.behind);
     const last = isBehind ? Math.max(this.#first - 1, this.last - this.random.below(5)) : this.last;
     const at = sequence === 0 ? this.#first : sequence;
-    return { first: this.#first, last, record: at <= last ? this.at(at) : null };
+    const first = this.#first, missingFrom = first + this.#records.findLastIndex(Boolean) + 1;
+    return {
+      first,
+      last,
+      record: at <= last ? this.at(at) : null,
+      ...at < first ? { firstRecord: this.at(first) } : {},
+      ...missingFrom <= last ? { missingFrom } : {},
+    };
+  }
+
+  /** Loses one of the last records, but not the first. */
+  loseRecord(): void {
+    const index = this.#records.length - 1 - this.random.below(20);
+    if (index > 0) this.#records[index] = null;
+  }
+
+  /** The stream is lost and created again. */
+  wipe(): void {
+    this.#records = [];
+    this.#first = 1;
+    for (const link of this.#links) link.interrupt();
   }
 
   /** Removes what is before a sequence. */

@@ -120,11 +120,13 @@ export class SlotNode {
   readonly values = new Map<number, number>();
   readonly slotTable: SlotTable;
   readonly incoming: IncomingMigration;
+  readonly outgoing: OutgoingMigration;
   hasEnded = false;
   #isPrimary = true;
   #held = new Set<number>();
   #taken = new Set<number>();
   #lastAppendMs = 0;
+  readonly #imports = new Set<{ slots: SlotMove["slots"]; isValid: boolean }>();
   readonly #copies = new Set<{ changed: Set<number>; isBroken: boolean }>();
 
   constructor(readonly group: SlotGroup) {
@@ -137,7 +139,13 @@ export class SlotNode {
     const shared = {
       slotTable: this.slotTable,
       isPrimary: () => this.#isPrimary,
-      log: (record: SlotRecord) => this.#append({ record }),
+      log: (record: SlotRecord) => {
+        // A flush from here on follows the `take`, and the model flushes only served slots.
+        for (const each of record.step === "take" ? this.#imports : []) {
+          if (each.slots[0]![0] === record.slots[0]![0]) this.#imports.delete(each);
+        }
+        return this.#append({ record });
+      },
       remove: async (slots: SlotMove["slots"]) => {
         await this.#removeStrangers(new Set(slotsOf(slots)));
       },
@@ -145,16 +153,26 @@ export class SlotNode {
     this.incoming = new IncomingMigration({
       ...shared,
       areEmpty: (slots) => Promise.resolve(!slotsOf(slots).some((slot) => this.values.has(slot))),
-      put: (bytes) => {
-        const [slot, value] = JSON.parse(new TextDecoder().decode(bytes));
-        void this.change(new Map([[slot, value]]));
-        return Promise.resolve(true);
+      nowMs: () => all.time.nowMs,
+      open: ({ slots }) => {
+        const current = { slots, isValid: true };
+        this.#imports.add(current);
+        return {
+          put: (bytes) => {
+            const [slot, value] = JSON.parse(new TextDecoder().decode(bytes));
+            void this.change(new Map([[slot, value]]));
+            return Promise.resolve();
+          },
+          isValid: () => current.isValid,
+          close: () => void this.#imports.delete(current),
+        };
       },
     });
-    const outgoing = new OutgoingMigration({
+    this.outgoing = new OutgoingMigration({
       ...shared,
       group: number,
       ask: (to, request) => this.#ask(to, request),
+      oldestMs: () => 0,
       copy: (slots) => this.#copy(new Set(slotsOf(slots))),
       hold: (slots) => {
         this.#held = new Set(slotsOf(slots));
@@ -167,7 +185,12 @@ export class SlotNode {
       randomId: () => String(random.below(2 ** 31)),
       pause: (ms) => this.#after(ms),
     });
-    void this.incoming.cleanUp().then(() => outgoing.run());
+    void this.incoming.ready.then(() => this.outgoing.run());
+    void this.#expireImports();
+  }
+
+  async #expireImports(): Promise<void> {
+    for (; this.group.primary === this; await this.#after(1000)) this.incoming.expire();
   }
 
   serves(slot: number): boolean {
@@ -190,8 +213,8 @@ export class SlotNode {
 
   /** All keys were removed, also those that are on their way here. */
   lose(): void {
-    const coming = new Set(slotsOf(this.incoming.slots));
-    this.incoming.abort();
+    const coming = new Set([...this.#imports].flatMap(({ slots }) => [...slotsOf(slots)]));
+    for (const current of this.#imports) current.isValid = false;
     void this.#removeStrangers(coming);
     for (const copy of this.#copies) copy.isBroken = true;
   }
@@ -242,7 +265,10 @@ export class SlotNode {
         const isAccepted = this.group.primary === this;
         if (isAccepted) {
           this.group.log.push(entry);
-          if ("record" in entry) assert.ok(this.slotTable.apply(entry.record), entry.record.step);
+          // A withdrawal and a handover may overtake each other.
+          if ("record" in entry && !this.slotTable.apply(entry.record)) {
+            assert.match(entry.record.step, /withdraw|give|offer/);
+          }
         } else this.#isPrimary = false;
         if (!this.hasEnded) resolve(isAccepted);
       })

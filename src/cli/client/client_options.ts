@@ -91,10 +91,18 @@ function clientPassword(options: ClientOptions): string | null {
 
 /** The server that the options name. Throws if the password or the port cannot be determined. */
 export function endpointOf(options: ClientOptions): Endpoint {
+  return endpointWith(options, clientLogin(options));
+}
+
+/** The same with a given AUTH command. */
+export function endpointWith(options: ClientOptions, login: Endpoint["login"]): Endpoint {
+  const { unixSocket: _, ...overTcp } = options;
   return {
     name: clientTarget(options),
-    login: clientLogin(options),
+    login,
     open: () => openClient(options),
+    // Redis announces an empty host for "the one that you have used".
+    at: (host, port) => endpointWith({ ...overTcp, host: host || options.host, port }, login),
   };
 }
 

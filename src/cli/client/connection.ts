@@ -12,6 +12,8 @@ export interface Endpoint {
   /** The AUTH command; null if none is needed. */
   readonly login: readonly string[] | null;
   open(): Promise<ClientSocket>;
+  /** Another node of the same cluster, with the same login and TLS options. */
+  at?(host: string, port: number): Endpoint;
 }
 
 /** The server could not be reached, or the connection was lost. */

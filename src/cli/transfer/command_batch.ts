@@ -46,6 +46,17 @@ export class CommandBatch {
     this.command(name, words);
   }
 
+  /** Appends an entry of another batch. */
+  copyEntry(other: CommandBatch, entry: number): void {
+    const start = other.#starts[entry], shift = this.length - start;
+    const end = entry + 1 < other.count ? other.#starts[entry + 1] : other.length;
+    this.#starts[this.count] = this.length;
+    this.#keyStarts[this.count] = other.#keyStarts[entry] + shift;
+    this.#keyEnds[this.count++] = other.#keyEnds[entry] + shift;
+    this.#reserve(end - start);
+    this.#copy(other.#bytes, start, end);
+  }
+
   /** Begins another command of the same entry. */
   command(name: Uint8Array, words: number): void {
     this.#reserve(FRAME_BYTES);

@@ -9,11 +9,12 @@ import {
   endpointOf,
   wholeNumber,
 } from "../client/client_options.ts";
-import { READ_STRAY_KEYS, strayKeyFilter } from "../stray_keys.ts";
+import { READ_STRAY_KEYS, strayKeyFilter } from "../cluster/stray_keys.ts";
 import { LeftOut } from "./left_out.ts";
 import { NewFile } from "./new_file.ts";
 import { ProgressLine } from "./progress_line.ts";
-import { DATABASE_MAX, ServerSource, type SourceReader } from "./server_source.ts";
+import { DATABASE_MAX, functionsOf, ServerSource, type SourceReader } from "./server_source.ts";
+import { findSourceNodes, singleNode } from "./source_nodes.ts";
 import type { ToolOutput } from "../tool_failure.ts";
 import { portablePayload } from "../../rdb/portable_stream.ts";
 
@@ -21,6 +22,7 @@ interface ExportOptions extends ClientOptions {
   readonly match?: string;
   readonly db?: number;
   readonly strayKeys?: true;
+  readonly nodeOnly?: true;
 }
 
 /** While the tool writes what one has brought, the server's workers answer the others. */
@@ -39,28 +41,35 @@ export function exportCommand(output: ToolOutput): Command {
       new Option("--db <number>", "only this database")
         .argParser(wholeNumber(0, DATABASE_MAX)),
     )
+    .option("--node-only", "only this node's keys, instead of those of its whole cluster")
     .option("--stray-keys", "only a cluster node's keys in slots that its group does not own")
     .action(async (path: string, options: ExportOptions) => {
       const choice = { database: options.db ?? null, match: options.match ?? null };
       const endpoint = endpointOf(options);
-      const source = options.strayKeys
-        ? new ServerSource({ ...endpoint, setup: READ_STRAY_KEYS }, {
-          ...choice,
-          filter: await strayKeyFilter(endpoint),
-        })
-        : new ServerSource(endpoint, choice);
+      const { nodes, verify } = options.strayKeys
+        ? singleNode({ ...endpoint, setup: READ_STRAY_KEYS })
+        : options.nodeOnly
+        ? singleNode(endpoint)
+        : await findSourceNodes(endpoint);
+      const filter = options.strayKeys ? { filter: await strayKeyFilter(endpoint) } : {};
+      const sources = nodes.map((node) => new ServerSource(node, { ...choice, ...filter }));
       try {
-        output.print(await write(path, source, new ProgressLine(output.progress)));
+        output.print(await write(path, sources, verify, new ProgressLine(output.progress)));
       } finally {
-        source.close();
+        for (const source of sources) source.close();
       }
     });
 }
 
 /** Gives what is to be printed. */
-async function write(path: string, source: ServerSource, line: ProgressLine): Promise<string> {
+async function write(
+  path: string,
+  sources: readonly ServerSource[],
+  verify: () => Promise<void>,
+  line: ProgressLine,
+): Promise<string> {
   const leftOut = new LeftOut();
-  source.onRefused = (key, reason) =>
+  const onRefused = (key: string, reason: string) =>
     leftOut.add(reason.startsWith("MOVED ") ? FOREIGN_SLOT : reason, key);
   let count = 0;
   using file = new NewFile(path);
@@ -79,12 +88,16 @@ async function write(path: string, source: ServerSource, line: ProgressLine): Pr
     }
   };
   try {
-    const readers = Array.from({ length: CONNECTIONS }, () => source.reader());
-    await Promise.all(readers.map(async (reader) => carry(await reader)));
+    for (const source of sources) {
+      source.onRefused = onRefused;
+      const readers = Array.from({ length: CONNECTIONS }, () => source.reader());
+      await Promise.all(readers.map(async (reader) => carry(await reader)));
+    }
+    await verify();
   } finally {
     line.clear();
   }
-  const { codes, refusal } = await source.functions();
+  const { codes, refusal } = await functionsOf(sources);
   for (const code of codes) writer.library(code);
   writer.finish();
   file.keep();

@@ -9,12 +9,15 @@ import {
   endpointOf,
   wholeNumber,
 } from "../client/client_options.ts";
+import { ClusterMap } from "./cluster_map.ts";
+import { ClusterTarget } from "./cluster_target.ts";
 import { openFile } from "./file_source.ts";
 import type { ImportSource } from "./import_source.ts";
 import { ImportTally, ImportTarget } from "./import_target.ts";
 import { LiveSource } from "./live_source.ts";
 import { ProgressLine } from "./progress_line.ts";
 import { DATABASE_MAX, parseAddress, ServerSource } from "./server_source.ts";
+import { findSourceNodes } from "./source_nodes.ts";
 import { ToolFailure, type ToolOutput } from "../tool_failure.ts";
 import { importIfAppendOnly } from "./aof_command.ts";
 
@@ -43,20 +46,23 @@ export function importCommand(output: ToolOutput): Command {
       const isFiltered = options.match !== undefined || options.db !== undefined;
       if (await importIfAppendOnly(from, endpointOf(options), isFiltered, output)) return;
       const tally = new ImportTally(), link = endpointOf(options);
-      const targets = Array.from({ length: CONNECTIONS }, () => new ImportTarget(link, tally));
+      const map = await ClusterMap.read(link);
+      const targets = Array.from(
+        { length: CONNECTIONS },
+        () => map === null ? new ImportTarget(link, tally) : new ClusterTarget(link, map, tally),
+      );
       const line = new ProgressLine(output.progress);
       let source: ImportSource | null = null;
       try {
-        // A missing server is reported at once.
-        await targets[0].link.open();
-        source = open(from, options, line);
+        source = await open(from, options, line, tally);
         await bring(source, targets, tally, line);
+        await source.verify?.();
         const { codes, refusal } = await source.functions();
         for (const code of codes) await targets[0].loadLibrary(code, options.replace);
         output.print(describe(from, tally, source.expired, refusal, line.seconds));
       } finally {
         source?.close();
-        for (const { link } of targets) link.close();
+        for (const target of targets) target.close();
       }
       const { count } = tally.leftOut;
       if (count === 0) return;
@@ -67,15 +73,24 @@ export function importCommand(output: ToolOutput): Command {
     });
 }
 
-function open(
+async function open(
   from: string,
   { match, db, replace }: ImportOptions,
   line: ProgressLine,
-): ImportSource {
+  { leftOut }: ImportTally,
+): Promise<ImportSource> {
   if (/^rediss?:\/\//.test(from)) {
     const { link, database } = parseAddress(from);
     const choice = { database: db ?? database, match: match ?? null };
-    return new LiveSource(new ServerSource(link, choice), replace);
+    const { nodes, verify } = await findSourceNodes(link);
+    const sources = nodes.map((node) => new ServerSource(node, choice));
+    for (const source of sources) {
+      source.onRefused = (key, reason) => {
+        // A copy in a slot of another primary, from which the key is read.
+        if (!reason.startsWith("MOVED ") || nodes.length === 1) leftOut.add(reason, key);
+      };
+    }
+    return Object.assign(new LiveSource(sources, replace), { verify });
   }
   const pattern = match === undefined ? null : new TextEncoder().encode(match);
   const matches = pattern === null ? null : (key: Uint8Array) => globMatches(pattern, key);
@@ -84,7 +99,7 @@ function open(
 
 async function bring(
   source: ImportSource,
-  targets: readonly ImportTarget[],
+  targets: readonly (ImportTarget | ClusterTarget)[],
   tally: ImportTally,
   line: ProgressLine,
 ): Promise<void> {

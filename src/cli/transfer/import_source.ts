@@ -15,6 +15,8 @@ export type StoreBatch = (batch: CommandBatch, database: number) => Promise<void
 export interface ImportSource {
   /** Gives entries to `store` until there are no more. Several may do so at the same time. */
   carry(store: StoreBatch): Promise<void>;
+  /** Call after `carry()`. Throws if keys may have been missed. */
+  verify?(): Promise<void>;
   /** To be asked at the end. */
   functions(): FunctionsFound | Promise<FunctionsFound>;
   /** Entries that had expired. */

@@ -24,8 +24,16 @@ export class ImportTarget {
     this.#tally = tally;
   }
 
-  /** Stores entries of one command each. */
-  async store(batch: CommandBatch, database: number): Promise<void> {
+  close(): void {
+    this.link.close();
+  }
+
+  /** Stores keys of one command each. An error for which `willRetry` returns true is not counted. */
+  async store(
+    batch: CommandBatch,
+    database: number,
+    willRetry: (entry: number, error: string) => boolean = () => false,
+  ): Promise<void> {
     const { replies } = this.link, tally = this.#tally;
     await this.link.send(batch, database, 1, (entry) => {
       if (replies.kind === STATUS) tally.stored++;
@@ -33,7 +41,7 @@ export class ImportTarget {
       else {
         const reason = replies.text();
         if (reason.startsWith("BUSYKEY")) tally.kept++;
-        else tally.leftOut.add(reason, batch.keyTextOf(entry));
+        else if (!willRetry(entry, reason)) tally.leftOut.add(reason, batch.keyTextOf(entry));
       }
     });
   }

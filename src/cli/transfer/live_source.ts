@@ -2,30 +2,35 @@
 import { CommandBatch } from "./command_batch.ts";
 import { addPayload } from "./import_commands.ts";
 import type { FunctionsFound, ImportSource, StoreBatch } from "./import_source.ts";
-import type { ServerSource } from "./server_source.ts";
+import { functionsOf, type ServerSource } from "./server_source.ts";
 
 export class LiveSource implements ImportSource {
   /** It gives none that has. */
   readonly expired = 0;
   readonly part = NaN;
-  readonly #source: ServerSource;
+  readonly #sources: readonly ServerSource[];
   readonly #replaces: boolean;
 
-  constructor(source: ServerSource, replaces: boolean) {
-    this.#source = source;
+  /** A cluster has a source for each primary. */
+  constructor(sources: readonly ServerSource[], replaces: boolean) {
+    this.#sources = sources;
     this.#replaces = replaces;
   }
 
   close(): void {
-    this.#source.close();
+    for (const source of this.#sources) source.close();
   }
 
   functions(): Promise<FunctionsFound> {
-    return this.#source.functions();
+    return functionsOf(this.#sources);
   }
 
   async carry(store: StoreBatch): Promise<void> {
-    const reader = await this.#source.reader(), batch = new CommandBatch();
+    for (const source of this.#sources) await this.#carry(source, store);
+  }
+
+  async #carry(source: ServerSource, store: StoreBatch): Promise<void> {
+    const reader = await source.reader(), batch = new CommandBatch();
     const flush = async (database: number) => {
       if (batch.count > 0) await store(batch, database);
       batch.clear();

@@ -2,7 +2,7 @@
 // Several readers share one walk over its keys, so that server and tool work at the same time.
 import { readVariable } from "../../process/host.ts";
 import { readFunctions } from "../../rdb/functions.ts";
-import { openClient } from "../client/client_options.ts";
+import { endpointWith } from "../client/client_options.ts";
 import { batchWord, CommandBatch } from "./command_batch.ts";
 import type { FunctionsFound } from "./import_source.ts";
 import { readPasswordFile } from "../password_file.ts";
@@ -56,12 +56,9 @@ export function parseAddress(address: string): { link: RetryingEndpoint; databas
   const password = sourcePassword();
   const user = decodeURIComponent(url.username);
   const named = /^\/(\d+)$/.exec(url.pathname)?.[1];
+  const login = password === null ? null : ["AUTH", ...user === "" ? [] : [user], password];
   return {
-    link: {
-      name: address,
-      login: password === null ? null : user === "" ? ["AUTH", password] : ["AUTH", user, password],
-      open: () => openClient(options),
-    },
+    link: { ...endpointWith(options, login), name: address },
     database: named === undefined ? null : Number(named),
   };
 }
@@ -73,6 +70,15 @@ function sourcePassword(): string | null {
   const read = readPasswordFile(path);
   if ("ok" in read) return read.ok;
   throw new Error(read.error.replace("--requirepass-file", `${PASSWORD_VARIABLE}_FILE`));
+}
+
+/** The libraries of all sources. Of those with the same first line, which has the name, the first counts. */
+export async function functionsOf(sources: readonly ServerSource[]): Promise<FunctionsFound> {
+  const found = await Promise.all(sources.map((source) => source.functions()));
+  const nameOf = (code: Uint8Array) => new TextDecoder().decode(code).split("\n", 1)[0];
+  const byName = Map.groupBy(found.flatMap(({ codes }) => codes), nameOf);
+  const refusal = found.find(({ refusal }) => refusal !== null)?.refusal ?? null;
+  return { codes: Array.from(byName.values(), ([code]) => code), refusal };
 }
 
 export class ServerSource {

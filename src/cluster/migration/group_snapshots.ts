@@ -1,5 +1,6 @@
 // The interface to a shard group's snapshots, each of which holds the keys and the slot table.
 import type { CommittedRecord } from "../replication/batch.ts";
+import type { CatalogUpdate } from "./definitions.ts";
 import type { SlotTableEntry } from "./slot_table.ts";
 
 /** Where in the replication log a snapshot belongs; see `GroupMember.loaded()`. */
@@ -10,18 +11,61 @@ export interface SnapshotPosition {
   readonly coveredBy: number;
 }
 
+/** The file `cluster.json` in the backup of a shard group. */
+export interface BackupManifest {
+  readonly group: number;
+  readonly slots: readonly SlotTableEntry[];
+  readonly catalog: CatalogUpdate;
+}
+
+export const BACKUP_MANIFEST = "cluster.json";
+
+/** Data from a node's directory, with which a new shard group can start. */
+export interface Seed extends Partial<BackupManifest> {
+  /** The ID of the snapshot that holds the keys. */
+  readonly snapshot: string;
+}
+
+/** JetStream has no space for a message. */
+export class StorageFull extends Error {}
+
+/** A snapshot is incomplete or corrupt, so that only a newer one can help. */
+export class SnapshotDamaged extends Error {
+  /** `sequence` is the snapshot's position in the log. */
+  constructor(message: string, readonly sequence: number) {
+    super(message);
+  }
+}
+
+export interface StorageUsage {
+  readonly logBytes: number;
+  readonly logRecords: number;
+  /** The log's own limit, and what the account may still store; Infinity if not known. */
+  readonly logBytesMax: number;
+  readonly freeBytes: number;
+}
+
+export interface CleanUpRules {
+  /** Whether a snapshot that a claim may name is still needed. */
+  readonly keepsRenewals: boolean;
+  /** Called after the candidates were listed. They are deleted only if it returns true. */
+  confirm(): Promise<boolean>;
+}
+
 /** All methods throw on failure. */
 export interface GroupSnapshots {
+  /** The position and size of the latest snapshot; null if there is none. */
+  latest(): Promise<SnapshotPosition & { readonly bytes: number } | null>;
   /** Loads the latest snapshot, or the one with this ID, into the store. Null if there is none. */
   load(id: string | undefined): Promise<SnapshotPosition | null>;
-  /**
-   * Loads a standalone server's data from the data directory and saves it as a snapshot. Returns
-   * the snapshot's ID, or null if there is no such data.
-   */
-  seed(): Promise<string | null>;
+  /** Loads the data directory into the store and saves it as a snapshot. Null if it has no data. */
+  seed(): Promise<Seed | null>;
   /**
    * Saves the store and returns the snapshot's size. `position` is called after the store has been
    * scanned; if it returns null, so does this method, and nothing is saved.
    */
   save(id: string, position: () => Promise<SnapshotPosition | null>): Promise<number | null>;
+  /** Deletes superseded snapshots and the remains of interrupted uploads. */
+  cleanUp(rules: CleanUpRules): Promise<void>;
+  deleteAll(): Promise<void>;
 }

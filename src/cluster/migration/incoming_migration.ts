@@ -1,15 +1,25 @@
-// The destination side of a slot migration: imports the keys, invisible to clients, and serves them
-// once the `take` record is committed.
+// The destination side of slot migrations: imports the keys, invisible to clients, and serves them
+// once the `take` record is committed. Each source group has its own import.
 //
 // The slots are marked as importing in the replication log before their first key arrives. Only
 // keys of marked slots are ever deleted here: they are copies of keys that the source still has.
-import type { SlotRange } from "../../bytes/slots.ts";
+import { rangesOf, type SlotRange, SLOTS, slotsOf } from "../../bytes/slots.ts";
+import { IMPORT_IDLE_MS_MAX } from "../../limits.ts";
 import type {
   MigrationAttempt,
   MigrationRequest,
   MigrationResponse,
 } from "./migration_messages.ts";
-import { importRecord, type SlotRecord, type SlotTable } from "./slot_table.ts";
+import { noteRecord, type SlotRecord, type SlotTable } from "./slot_table.ts";
+
+/** Receives the keys of one attempt. */
+export interface Importer {
+  /** Stores and logs a piece of the copy. */
+  put(bytes: Uint8Array): Promise<void>;
+  /** False if a piece has failed, or a flush has deleted imported keys. */
+  isValid(): boolean;
+  close(): void;
+}
 
 export interface IncomingOptions {
   readonly slotTable: SlotTable;
@@ -20,103 +30,163 @@ export interface IncomingOptions {
   remove(slots: readonly SlotRange[]): Promise<void>;
   /** Whether the store has no keys in these slots, which an import could overwrite. */
   areEmpty(slots: readonly SlotRange[]): Promise<boolean>;
-  /** Stores and logs a piece of the copy. Returns false on failure. */
-  put(bytes: Uint8Array): Promise<boolean>;
+  open(request: MigrationRequest & { type: "begin" }): Importer;
+  nowMs(): number;
 }
 
 interface Import extends MigrationAttempt {
+  readonly importer: Importer;
   nextPiece: number;
+  activeAtMs: number;
 }
 
 type Response = MigrationResponse | null;
 
+/** The key of the queue for the records that decide ownership. No group has this number. */
+const DECISIONS = 0;
+
 export class IncomingMigration {
   readonly #options: IncomingOptions;
-  #import: Import | null = null;
-  /** Requests and cleanups run one at a time. */
-  #queue: Promise<unknown> = Promise.resolve();
+  /** By source group. */
+  readonly #imports = new Map<number, Import>();
+  /** For each slot, the source group whose keys it may hold; 0 for none. */
+  readonly #sources = new Uint16Array(SLOTS);
+  /** The requests and cleanups of each source run one at a time. */
+  readonly #queues = new Map<number, Promise<unknown>>();
+  /** Resolves once the keys of an earlier primary's unfinished imports are deleted. */
+  readonly ready: Promise<unknown>;
 
   constructor(options: IncomingOptions) {
     this.#options = options;
-  }
-
-  /** The slots of the import in progress. */
-  get slots(): readonly SlotRange[] {
-    return this.#import?.slots ?? [];
-  }
-
-  /** Aborts the import in progress, because a flush has deleted its keys. */
-  abort(): void {
-    this.#import = null;
-  }
-
-  /** Deletes the keys of an import that an earlier primary did not finish. */
-  cleanUp(): Promise<unknown> {
-    return this.#enqueue(async () => {
-      const { slotTable, log } = this.#options, { importing } = slotTable;
-      // A `take` from this node's previous term may still be in flight. It commits before this.
-      return importing.length > 0 && await log(importRecord(importing)) && await this.#discard();
-    });
+    this.ready = this.#cleanUp();
   }
 
   /** Null means that the source should ask again, possibly another node. */
   answer(request: MigrationRequest): Promise<Response> {
-    return this.#enqueue(() => {
-      if (request.type === "begin") return this.#begin(request);
-      return request.type === "put" ? this.#put(request) : this.#take(request);
+    return this.#enqueue(request.from, async () => {
+      if (request.type === "begin") return await this.#begin(request);
+      if (request.type === "put") return await this.#put(request);
+      if (request.type === "take") return await this.#enqueue(DECISIONS, () => this.#take(request));
+      if (this.#imports.get(request.from)?.id === request.id) await this.#discard(request.from);
+      return "ok";
     });
   }
 
-  #enqueue<Result>(step: () => Promise<Result>): Promise<Result | null> {
-    const result = this.#queue.then(() => this.#options.isPrimary() ? step() : null);
-    this.#queue = result.catch(() => {});
+  /** A retired group takes no slots. Resolves to false if the node is no longer primary. */
+  async setRetired(isRetired: boolean): Promise<boolean> {
+    const isLogged = await this.#enqueue(
+      DECISIONS,
+      () => this.#options.log(noteRecord({ isRetired })),
+    );
+    if (isRetired) { for (const from of this.#imports.keys()) this.#abandon(from); }
+    return isLogged === true;
+  }
+
+  /** Call periodically. Abandons the imports whose source has gone silent. */
+  expire(): void {
+    for (const current of this.#imports.values()) {
+      if (this.#options.nowMs() - current.activeAtMs < IMPORT_IDLE_MS_MAX) continue;
+      current.activeAtMs = Infinity;
+      this.#abandon(current.from);
+    }
+  }
+
+  async #cleanUp(): Promise<void> {
+    const { slotTable, log, remove } = this.#options;
+    if (slotTable.importing.length === 0) return;
+    // A `take` from this node's previous term may still be in flight. It commits before this.
+    if (!await log(noteRecord({ importing: slotTable.importing }))) return;
+    await remove(slotTable.importing);
+    await log(noteRecord({ importing: [] }));
+  }
+
+  #enqueue<Result>(queue: number, step: () => Promise<Result>): Promise<Result | null> {
+    const last = this.#queues.get(queue) ?? this.ready;
+    const result = last.then(() => this.#options.isPrimary() ? step() : null);
+    this.#queues.set(queue, result.catch(() => {}));
     return result;
   }
 
-  /** Deletes the keys of an unfinished import. Returns false if no longer primary. */
-  async #discard(): Promise<boolean> {
-    const { slotTable, remove, log } = this.#options, { importing } = slotTable;
-    this.#import = null;
-    if (importing.length === 0) return true;
-    await remove(importing);
-    return await log(importRecord([]));
+  /** Discards the source's import after its queued requests, unless they start another. */
+  #abandon(from: number): void {
+    const current = this.#imports.get(from);
+    void this.#enqueue(from, async () => {
+      if ((this.#imports.get(from) ?? current) === current) await this.#discard(from);
+    });
   }
 
-  async #begin({ id, from, slots, move }: MigrationAttempt): Promise<Response> {
-    const { slotTable, areEmpty, log } = this.#options;
-    if (move < slotTable.nextMove(slots) || !slotTable.isAbsent(slots)) return "declined";
-    if (!await this.#discard()) return null;
-    if (!await areEmpty(slots)) return "declined";
-    if (!await log(importRecord(slots))) return null;
-    this.#import = { id, from, slots, move, nextPiece: 0 };
-    return "ok";
+  #close(from: number): void {
+    this.#imports.get(from)?.importer.close();
+    this.#imports.delete(from);
   }
 
-  async #put({ id, piece, bytes }: MigrationRequest & { type: "put" }): Promise<Response> {
-    const current = this.#import;
+  /** Deletes the keys of the source's unfinished import. Returns false if no longer primary. */
+  async #discard(from: number): Promise<boolean> {
+    const slots = rangesOf((slot) => this.#sources[slot] === from);
+    this.#close(from);
+    if (slots.length === 0) return true;
+    await this.#options.remove(slots);
+    this.#mark(slots, 0);
+    return await this.#logMarks();
+  }
+
+  #mark(slots: readonly SlotRange[], source: number): void {
+    for (const [first, last] of slots) this.#sources.fill(source, first, last + 1);
+  }
+
+  #logMarks(): Promise<boolean> {
+    return this.#options.log(noteRecord({ importing: rangesOf((i) => this.#sources[i] !== 0) }));
+  }
+
+  async #begin(request: MigrationRequest & { type: "begin" }): Promise<Response> {
+    const { id, from, slots, move } = request, { slotTable, areEmpty, open, nowMs } = this.#options;
+    const isWanted = () => move >= slotTable.nextMove(slots) && slotTable.isAbsent(slots);
+    if (slotTable.isRetired) return "retired";
+    if (!isWanted()) return "declined";
+    if (!await this.#discard(from)) return null;
+    const isEmpty = await areEmpty(slots);
+    // Only one of two sources can own a slot, and it will try again.
+    const others = new Set(slotsOf(slots).map((slot) => this.#sources[slot]!));
+    others.delete(0);
+    for (const other of others) this.#abandon(other);
+    if (!isEmpty || others.size > 0 || !isWanted()) return "declined";
+    this.#mark(slots, from);
+    const current = { id, from, slots, move, nextPiece: 0, activeAtMs: nowMs() };
+    this.#imports.set(from, { ...current, importer: open(request) });
+    return await this.#logMarks() ? "ok" : null;
+  }
+
+  async #put({ id, from, piece, bytes }: MigrationRequest & { type: "put" }): Promise<Response> {
+    const current = this.#imports.get(from);
     if (current?.id !== id || piece > current.nextPiece) return "declined";
-    // A retry after a lost response.
-    if (piece < current.nextPiece) return "ok";
-    const isStored = await this.#options.put(bytes);
-    if (!isStored || this.#import !== current) return "declined";
-    current.nextPiece++;
-    return "ok";
+    // A lower number is a retry after a lost response.
+    if (piece === current.nextPiece) {
+      current.activeAtMs = Infinity;
+      await current.importer.put(bytes);
+      current.nextPiece++;
+      current.activeAtMs = this.#options.nowMs();
+    }
+    return current.importer.isValid() ? "ok" : "declined";
   }
 
   async #take(request: MigrationRequest & { type: "take" }): Promise<Response> {
     const { id, from: peer, slots, move, pieces } = request;
-    const { slotTable, log } = this.#options, current = this.#import;
+    const { slotTable, log } = this.#options, current = this.#imports.get(peer);
     if (slotTable.hasTaken({ slots, peer, move })) return "taken";
     if (move < slotTable.nextMove(slots)) return "declined";
     // The slots are coming back before this group has finished giving them away.
     if (!slotTable.isAbsent(slots)) return null;
-    const isComplete = current?.id === id && current.nextPiece === pieces && current.move === move;
-    this.#import = null;
+    const isComplete = current?.id === id && current.nextPiece === pieces &&
+      current.move === move && current.importer.isValid() && !slotTable.isRetired;
     // A refusal is logged too: only the real primary can promise never to take the slots.
     if (!await log({ step: isComplete ? "take" : "refuse", slots, peer, move })) return null;
-    if (isComplete) return "taken";
-    // The source need not wait for the cleanup. A request queued before it may start a new import.
-    void this.#enqueue(async () => this.#import === null && await this.#discard());
-    return "declined";
+    if (!isComplete) {
+      // The source need not wait for the cleanup.
+      this.#abandon(peer);
+      return "declined";
+    }
+    this.#close(peer);
+    this.#mark(slots, 0);
+    return "taken";
   }
 }

@@ -1,39 +1,51 @@
 // The messages between two groups' primaries during a slot migration.
+//
+//   request   JSON | for `put`: a newline and the piece
+import { joinBytes } from "../../bytes/piecewise_bytes.ts";
 import type { SlotRange } from "../../bytes/slots.ts";
 import { decodeJson, encodeJson } from "../bigint_json.ts";
 
-/** One attempt to move slots. Each attempt has a new `id`. */
-export interface MigrationAttempt {
+/** What a request takes at most in addition to its piece. */
+export const REQUEST_OVERHEAD_BYTES = 256;
+const NEWLINE = 0x0a;
+
+/** Each attempt to move slots has a new `id`. */
+export interface AttemptId {
   readonly id: string;
+  /** The source group. */
   readonly from: number;
+}
+
+export interface MigrationAttempt extends AttemptId {
   readonly slots: readonly SlotRange[];
   readonly move: number;
 }
 
 export type MigrationRequest =
-  /** Prepares the destination for the keys. */
-  | ({ readonly type: "begin" } & MigrationAttempt)
+  /** Prepares the destination. No effect of the copy was made by a clock before `oldestMs`. */
+  | ({ readonly type: "begin"; readonly oldestMs: number } & MigrationAttempt)
   /** Delivers a piece of the copy. Pieces are numbered from 0. */
-  | {
-    readonly type: "put";
-    readonly id: string;
-    readonly piece: number;
-    readonly bytes: Uint8Array;
-  }
+  | ({ readonly type: "put"; readonly piece: number; readonly bytes: Uint8Array } & AttemptId)
+  /** The source has abandoned the attempt. */
+  | ({ readonly type: "cancel" } & AttemptId)
   /** The copy is complete, and the source no longer serves the slots. */
   | ({ readonly type: "take"; readonly pieces: number } & MigrationAttempt);
 
-/** After `take`, `declined` means that the slots will never be taken under that move number. */
-export type MigrationResponse = "ok" | "taken" | "declined";
+/**
+ * After `take`, `declined` means that the slots will never be taken under that move number.
+ * `retired` answers `begin` in a group that has been removed.
+ */
+export type MigrationResponse = "ok" | "taken" | "declined" | "retired";
 
-/** A piece's `bytes` are its manifest, which is text. */
 export function encodeMigrationRequest(request: MigrationRequest): Uint8Array {
   if (request.type !== "put") return encodeJson(request);
-  return encodeJson({ ...request, bytes: new TextDecoder().decode(request.bytes) });
+  const { bytes, ...fields } = request;
+  return joinBytes([encodeJson(fields), Uint8Array.of(NEWLINE), bytes]);
 }
 
 export function decodeMigrationRequest(bytes: Uint8Array): MigrationRequest {
-  const request = decodeJson<MigrationRequest>(bytes);
-  if (request.type !== "put") return request;
-  return { ...request, bytes: new TextEncoder().encode(request.bytes as unknown as string) };
+  const end = bytes.indexOf(NEWLINE);
+  if (end < 0) return decodeJson(bytes);
+  const fields = decodeJson<MigrationRequest & { type: "put" }>(bytes.subarray(0, end));
+  return { ...fields, bytes: bytes.subarray(end + 1) };
 }

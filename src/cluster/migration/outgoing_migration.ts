@@ -4,7 +4,7 @@
 // All durable state is in the replication log, so a new primary can continue. It restarts the copy
 // of offered slots, and asks the destination whether it took the given ones.
 import { SLOT_ASKS_MAX, SLOT_RETRY_MS, SLOTS_PER_MOVE } from "../../limits.ts";
-import type { SlotRange } from "../../bytes/slots.ts";
+import { rangesOf, type SlotRange, slotsOf } from "../../bytes/slots.ts";
 import {
   SLOT_GIVEN,
   SLOT_OFFERED,
@@ -14,11 +14,11 @@ import {
 } from "./slot_table.ts";
 import type { MigrationRequest, MigrationResponse } from "./migration_messages.ts";
 
-/** A copy in progress. Keys that change during it are sent again. */
+/** A copy in progress: the keys, and then their changes. */
 export interface SlotCopy {
   /**
    * Returns the next piece, null at the end, or undefined if the copy is invalid. Until commands
-   * are held, a few changed keys may remain at the end.
+   * are held, a few changes may remain at the end.
    */
   next(isHeld: boolean): Promise<Uint8Array | null | undefined>;
   end(): void;
@@ -29,15 +29,18 @@ export interface OutgoingOptions {
   readonly slotTable: SlotTable;
   readonly isPrimary: () => boolean;
   /**
-   * Appends to the replication log. True once committed and applied; false if no longer primary.
+   * Appends to the replication log. True once committed; false if no longer primary. A record whose
+   * slots are in the wrong state by then changes nothing.
    */
   log(record: SlotRecord): Promise<boolean>;
   /** Sends a request to a group's primary. Null on a timeout. */
   ask(group: number, request: MigrationRequest): Promise<MigrationResponse | null>;
+  /** No change that a copy can contain from now on was made by an earlier clock. */
+  oldestMs(): number;
   copy(slots: readonly SlotRange[]): SlotCopy;
   /**
-   * Pauses commands for these slots. Resolves once running ones have ended and their changes are
-   * committed, or to false on a timeout.
+   * Pauses commands for these slots. Resolves once running ones have ended and the copy has their
+   * changes, or to false on a timeout.
    */
   hold(slots: readonly SlotRange[]): Promise<boolean>;
   /** Resumes commands. The `taken` slots now belong to the destination. */
@@ -50,6 +53,8 @@ export interface OutgoingOptions {
 
 export class OutgoingMigration {
   readonly #options: OutgoingOptions;
+  /** The destination of the last attempt. One that fails must not block the others. */
+  #lastPeer = 0;
 
   constructor(options: OutgoingOptions) {
     this.#options = options;
@@ -64,46 +69,89 @@ export class OutgoingMigration {
         if (!await this.#settle(given, "", 0)) await pause(SLOT_RETRY_MS);
         continue;
       }
-      const offered = slotTable.find(SLOT_OFFERED, SLOTS_PER_MOVE);
+      const offered = slotTable.find(SLOT_OFFERED, SLOTS_PER_MOVE, this.#lastPeer + 1) ??
+        slotTable.find(SLOT_OFFERED, SLOTS_PER_MOVE);
+      this.#lastPeer = offered?.peer ?? 0;
       if (offered === null || !await this.#move(offered)) await pause(SLOT_RETRY_MS);
     }
   }
 
+  /**
+   * Withdraws the slots that are offered to `peer`, or to any group for 0. A handover that has begun
+   * is finished or refused first. Resolves to false if the node is no longer primary.
+   */
+  async cancel(peer: number): Promise<boolean> {
+    const { slotTable, log, isPrimary, pause } = this.#options;
+    const slotsIn = (state: number) =>
+      rangesOf((slot) =>
+        slotTable.stateOf(slot) === state && (peer === 0 || slotTable.peerOf(slot) === peer)
+      );
+    while (isPrimary()) {
+      const slots = slotsIn(SLOT_OFFERED);
+      if (slots.length > 0) await log({ step: "withdraw", slots, peer, move: 0 });
+      else if (slotsIn(SLOT_GIVEN).length === 0) return true;
+      else await pause(SLOT_RETRY_MS / 10);
+    }
+    return false;
+  }
+
+  #areAll(state: number, { slots, peer }: SlotMove): boolean {
+    const { slotTable } = this.#options;
+    return slotsOf(slots).every((slot) =>
+      slotTable.stateOf(slot) === state && slotTable.peerOf(slot) === peer
+    );
+  }
+
   /** Returns whether the destination has taken the slots. */
-  async #move({ slots, peer }: SlotMove): Promise<boolean> {
-    const { group, slotTable, isPrimary, log, ask, copy, hold, release, randomId } = this.#options;
-    const move = slotTable.nextMove(slots), id = randomId(), copying = copy(slots);
-    let isHeld = false, pieces = 0;
+  async #move(offered: SlotMove): Promise<boolean> {
+    const { group, slotTable, log, ask, oldestMs, copy, hold, release, randomId } = this.#options;
+    const { slots, peer } = offered, move = slotTable.nextMove(slots);
+    const attempt = { id: randomId(), from: group };
+    const response = await ask(peer, {
+      type: "begin",
+      ...attempt,
+      slots,
+      move,
+      oldestMs: oldestMs(),
+    });
+    if (response === "retired") await this.cancel(peer);
+    if (response !== "ok") return false;
+    const copying = copy(slots);
+    let isHeld = false, isGiven = false, pieces = 0;
     const putAll = async () => {
-      for (;;) {
+      while (this.#areAll(SLOT_OFFERED, offered)) {
         const bytes = await copying.next(isHeld);
         if (bytes === null) return true;
         if (bytes === undefined) return false;
-        let response: MigrationResponse | null = null;
-        // Pieces are idempotent, but held commands must not wait for retries.
-        for (
-          let attempts = isHeld ? SLOT_ASKS_MAX : 1;
-          response === null && isPrimary();
-          attempts++
-        ) {
-          response = await ask(peer, { type: "put", id, piece: pieces, bytes });
-          if (attempts >= SLOT_ASKS_MAX) break;
-        }
-        if (response !== "ok") return false;
-        pieces++;
+        const request = { type: "put", ...attempt, piece: pieces++, bytes } as const;
+        // Held commands must not wait for retries.
+        if (!await this.#put(peer, request, isHeld ? 1 : SLOT_ASKS_MAX)) return false;
       }
+      return false;
     };
     try {
-      if (await ask(peer, { type: "begin", id, from: group, slots, move }) !== "ok") return false;
       if (!await putAll()) return false;
       isHeld = true;
       if (!await hold(slots) || !await putAll()) return false;
-      if (!await log({ step: "give", slots, peer, move })) return false;
-      return await this.#settle({ slots, peer, move }, id, pieces);
+      // The record changes nothing if the slots were withdrawn before it.
+      isGiven = await log({ step: "give", slots, peer, move }) && this.#areAll(SLOT_GIVEN, offered);
+      copying.end();
+      return isGiven && await this.#settle({ slots, peer, move }, attempt.id, pieces);
     } finally {
       copying.end();
       if (isHeld) release(null);
+      if (!isGiven) void ask(peer, { type: "cancel", ...attempt });
     }
+  }
+
+  /** Pieces are idempotent, so one without a response is sent again. */
+  async #put(peer: number, request: MigrationRequest, attempts: number): Promise<boolean> {
+    const { ask, isPrimary } = this.#options;
+    for (; attempts > 0 && isPrimary(); attempts--) {
+      const response = await ask(peer, request);
+      if (response !== null) return response === "ok";
+    }
+    return false;
   }
 
   /** The slots are not served until the destination says whether it has taken them. */

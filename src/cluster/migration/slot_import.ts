@@ -1,56 +1,196 @@
-// Loads a partial snapshot from another shard group into the store and the replication log.
-import { GROUP_HEAD_BYTES, groupBytes } from "../../wal/record.ts";
+// Applies a copy of another shard group's keys to the store and to the replication log.
+//
+// Each slice is applied with all shards locked and the ring drained. So the log has it in the order
+// of the store, and every eviction of an imported key is known before the key changes again.
+import { latin1 } from "../../bytes/latin1.ts";
+import { slotMask, slotOf, type SlotRange } from "../../bytes/slots.ts";
+import { isVolatile, NO_EVICTION } from "../../config/eviction_policies.ts";
+import type { Settings } from "../../config/settings.ts";
 import type { EntryLoader } from "../../persistence/entry_loader.ts";
-import type { DiskFile } from "../../wal/disk/disk_seam.ts";
-import { FRAME_GROUPS, FRAME_SNAPSHOT_END } from "../../wal/files/frame.ts";
-import { FrameFile } from "../../wal/files/frame_file.ts";
-import { decodeFileHeader, FILE_HEADER_BYTES } from "../../wal/files/segment.ts";
+import * as effects from "../../wal/effect_kinds.ts";
+import { EffectReader } from "../../wal/encoding/effect_reader.ts";
+import { EffectWriter } from "../../wal/encoding/effect_writer.ts";
+import { EFFECT_OVERHEAD_BYTES } from "../../wal/record.ts";
+import type { Batcher } from "../replication/batcher.ts";
+import type { ReplicaStore } from "../replication/replica_store.ts";
+import { sleep } from "../replication/sleep.ts";
+import { changesKey, COPY_HEADER, CopyDecoder, visitEffects, visitRecords } from "./copy_format.ts";
+import { type CatalogUpdate, type Definitions, missingDefinitions } from "./definitions.ts";
 
+/** Applied under one lock: about a millisecond of work. */
+const SLICE_BYTES = 65_536;
+/** Imported effects that may wait for the log. */
+const QUEUED_BYTES_MAX = 1_048_576;
 /** Clients may use up the memory that was freed for the import. */
 const MEMORY_TRIES = 100;
+const MEMORY_RETRY_MS = 5;
+/** The loader reads whole words past the end of the effects. */
+const SLACK_BYTES = 8;
+/** In an effect, after the array's header and the kind. */
+const DATABASE_AT = 2;
 
-export interface ImportTarget {
+export interface ImportOptions {
+  readonly slots: readonly SlotRange[];
+  /** The group has no slots yet, so it takes the source's definitions and users as they are. */
+  readonly isNewGroup: boolean;
+  readonly store: ReplicaStore;
   readonly loader: EntryLoader;
-  /** Queues a WAL record for the log and applies backpressure. False if no longer primary. */
-  send(group: Uint8Array): Promise<boolean>;
-  pause(): Promise<void>;
+  readonly batcher: Batcher;
+  readonly settings: Settings;
+  isPrimary(): boolean;
+  /** Whether JetStream has space for more. */
+  hasSpace(): boolean;
+  /** Starts sending what the batcher has queued. */
+  send(): void;
+  installCatalog(update: CatalogUpdate): void;
   /** Asks a worker to evict this many bytes, if the policy allows. Asynchronous. */
   evictFor(bytes: number): void;
 }
 
-/** Returns why the file could not be imported completely, or null. */
-export async function importSlots(file: DiskFile, target: ImportTarget): Promise<string | null> {
-  const head = new Uint8Array(FILE_HEADER_BYTES);
-  const decoded = decodeFileHeader(head.subarray(0, file.read(head, 0)));
-  if ("error" in decoded) return decoded.error;
-  const frames = new FrameFile(file, decoded.ok.segmentId);
-  while (frames.next()) {
-    if (frames.header.kind === FRAME_SNAPSHOT_END) return null;
-    if (frames.header.kind !== FRAME_GROUPS) return "a frame of unknown kind";
-    const problem = await importFrame(frames, target);
-    if (problem !== null) return problem;
+export class SlotImport {
+  /** Why the import cannot be completed, or null. */
+  error: string | null = null;
+
+  readonly #options: ImportOptions;
+  readonly #mask: Uint8Array;
+  readonly #decoder = new CopyDecoder();
+  /** Maps the source's internal databases to this store's. */
+  #databases: number[] = [];
+  /** Imported keys that were evicted here, by database and name. */
+  readonly #evicted = new Set<string>();
+
+  constructor(options: ImportOptions) {
+    this.#options = options;
+    this.#mask = slotMask(options.slots);
   }
-  return "a frame is not whole";
+
+  /** Observes this group's own WAL records. */
+  watch(bytes: Uint8Array, start: number, end: number): void {
+    visitRecords(bytes, start, end, (reader) => {
+      const { kind, database, keyStart, keyEnd } = reader;
+      if (kind === effects.FLUSH || kind === effects.DATABASES) {
+        this.error ??= "a database was flushed or swapped";
+      } else if (kind === effects.REMOVE && this.#mask[slotOf(bytes, keyStart, keyEnd)] !== 0) {
+        this.#evicted.add(nameOf(database, bytes, reader));
+      }
+    });
+  }
+
+  /** Applies the next piece of the copy, or sets `error`. */
+  async put(piece: Uint8Array): Promise<void> {
+    for (const { type, payload } of this.#decoder.add(piece)) {
+      if (this.error !== null) return;
+      if (type === COPY_HEADER) await this.#define(JSON.parse(new TextDecoder().decode(payload)));
+      else for (const slice of slicesOf(payload)) await this.#import(() => this.#select(slice));
+    }
+  }
+
+  async #define(definitions: Definitions): Promise<void> {
+    const { store, settings, isNewGroup, installCatalog } = this.#options;
+    const own = settings.databaseTable(), { users, scripts } = definitions.catalog;
+    definitions.databases.forEach((internal, number) => this.#databases[internal] = own[number]!);
+    installCatalog({ users: isNewGroup ? users : [], scripts });
+    await this.#import(() =>
+      withSlack([missingDefinitions(store, definitions, this.#databases, isNewGroup)])
+    );
+  }
+
+  /** Applies and logs the effects that `select` returns under the lock. */
+  async #import(select: () => Uint8Array): Promise<void> {
+    const { store, batcher, isPrimary, hasSpace, send, evictFor } = this.#options;
+    while (isPrimary() && (batcher.queuedBytes > QUEUED_BYTES_MAX || !hasSpace())) await sleep(1);
+    for (let tries = 0; this.error === null; tries++) {
+      if (!isPrimary()) this.error = "this node is no longer primary";
+      const missingBytes = store.changeAtomically(() => this.#attempt(select, tries));
+      send();
+      if (missingBytes === 0) return;
+      evictFor(missingBytes);
+      await sleep(MEMORY_RETRY_MS);
+    }
+  }
+
+  /** Returns the memory to free before the next try, or 0 if there is none. */
+  #attempt(select: () => Uint8Array, tries: number): number {
+    const { batcher } = this.#options;
+    if (this.error !== null) return 0;
+    batcher.drain();
+    const bytes = select();
+    if (this.error !== null || bytes.length === 0) return 0;
+    const problem = this.#apply(bytes);
+    // A failed try may have stored some keys. Replicas must not have fewer than the primary, whose
+    // keys are what the cleanup deletes.
+    if (problem === null || tries === 0) batcher.insert(bytes);
+    if (problem === null) return 0;
+    if (problem.startsWith("no memory") && tries < MEMORY_TRIES) return bytes.length;
+    this.error = problem;
+    const removals = removalsOf(bytes);
+    this.#apply(removals);
+    batcher.insert(removals);
+    return 0;
+  }
+
+  #apply(bytes: Uint8Array): string | null {
+    const { loader } = this.#options, padded = new Uint8Array(bytes.buffer);
+    return loader.take(padded, new DataView(bytes.buffer), 0, bytes.length) ?? loader.endFrame();
+  }
+
+  /** A copy of the effects for this store's databases, without the parts of evicted values. */
+  #select(slice: Uint8Array): Uint8Array {
+    const bytes = withSlack([slice]), evicted = this.#evicted, kept: Uint8Array[] = [];
+    const { evictionPolicy: policy } = this.#options.settings;
+    let from = 0;
+    visitEffects(new EffectReader(bytes), 0, bytes.length, (reader, start, end) => {
+      const { kind, expiresAtMs } = reader, database = this.#databases[reader.database]!;
+      bytes[start + DATABASE_AT] = database;
+      const name = evicted.size === 0 ? "" : nameOf(database, bytes, reader);
+      if (!evicted.has(name)) return;
+      if (kind === effects.PUT || kind === effects.PUT_SOFT) return void evicted.delete(name);
+      const isEvictable = policy !== NO_EVICTION && (!isVolatile(policy) || expiresAtMs !== 0);
+      if (kind === effects.EXPIRE && !isEvictable) {
+        this.error = "a key was evicted here before the source changed its TTL";
+      }
+      kept.push(bytes.subarray(from, start));
+      from = end;
+    });
+    return from === 0 ? bytes : withSlack([...kept, bytes.subarray(from)]);
+  }
 }
 
-async function importFrame(
-  { bytes, view, payloadStart, payloadEnd }: FrameFile,
-  { loader, send, pause, evictFor }: ImportTarget,
-): Promise<string | null> {
-  for (let at = payloadStart; at < payloadEnd;) {
-    const start = at + GROUP_HEAD_BYTES;
-    const end = start + groupBytes(view.getInt32(at, true), view.getInt32(at + 4, true));
-    const next = payloadStart + (end - payloadStart + 7 & ~7);
-    const take = () => loader.take(bytes, view, start, end) ?? loader.endFrame();
-    let problem = take();
-    for (let tries = 0; problem?.startsWith("no memory") && tries < MEMORY_TRIES; tries++) {
-      evictFor(end - start);
-      await pause();
-      problem = take();
-    }
-    if (problem !== null) return problem;
-    if (!await send(bytes.slice(at, next))) return "this node is no longer primary";
-    at = next;
+function nameOf(database: number, bytes: Uint8Array, { keyStart, keyEnd }: EffectReader): string {
+  return `${database} ${latin1(bytes.subarray(keyStart, keyEnd))}`;
+}
+
+function slicesOf(payload: Uint8Array): Uint8Array[] {
+  if (payload.length <= SLICE_BYTES) return [payload];
+  const slices: Uint8Array[] = [];
+  let from = 0;
+  visitEffects(new EffectReader(payload), 0, payload.length, (_, _start, end) => {
+    if (end - from < SLICE_BYTES && end < payload.length) return;
+    slices.push(payload.subarray(from, end));
+    from = end;
+  });
+  return slices;
+}
+
+/** Joins the pieces at the start of a buffer that has SLACK_BYTES more. */
+function withSlack(pieces: readonly Uint8Array[]): Uint8Array {
+  const length = pieces.reduce((sum, piece) => sum + piece.length, 0);
+  const bytes = new Uint8Array(length + SLACK_BYTES);
+  let at = 0;
+  for (const piece of pieces) {
+    bytes.set(piece, at);
+    at += piece.length;
   }
-  return null;
+  return bytes.subarray(0, length);
+}
+
+/** Effects that delete the keys of these effects. */
+function removalsOf(bytes: Uint8Array): Uint8Array {
+  const writer = new EffectWriter(0), view = new DataView(bytes.buffer);
+  visitEffects(new EffectReader(bytes), 0, bytes.length, ({ kind, database, keyStart, keyEnd }) => {
+    if (!changesKey(kind)) return;
+    writer.reserve(EFFECT_OVERHEAD_BYTES + keyEnd - keyStart);
+    writer.remove({ database, view, start: keyStart, end: keyEnd });
+  });
+  return writer.bytes.subarray(0, writer.length);
 }

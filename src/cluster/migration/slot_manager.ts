@@ -1,60 +1,45 @@
 // Maintains a node's slot table and, on the primary, runs slot migrations against its store.
-import { rangesOf, type SlotRange, slotsOf } from "../../bytes/slots.ts";
-import type { Clock } from "../../clock.ts";
+import { rangesOf, slotCount, slotMask, slotOf, type SlotRange } from "../../bytes/slots.ts";
+import { type Clock, fromWallMs, toWallMs } from "../../clock.ts";
 import { counted } from "../../config/counted.ts";
+import { BulkDelete, keyOf } from "../../keyspace/bulk_delete.ts";
 import { SLOT_HOLD_MS_MAX } from "../../limits.ts";
 import type { EffectRecorder } from "../../persistence/effect_recorder.ts";
-import type { EntryLoader } from "../../persistence/entry_loader.ts";
-import type { KeyName } from "../../persistence/snapshot_writer.ts";
 import type { SlotBoard } from "../../process/slot_board.ts";
-import type { Store } from "../../store/store.ts";
-import type { DiskFile } from "../../wal/disk/disk_seam.ts";
 import type { Ring } from "../../wal/ring.ts";
-import type { Batcher } from "../replication/batcher.ts";
 import { sleep } from "../replication/sleep.ts";
-import { DirtyKeys } from "./dirty_keys.ts";
-import { IncomingMigration } from "./incoming_migration.ts";
-import type { MigrationRequest, MigrationResponse } from "./migration_messages.ts";
+import { type CatalogUpdate, definitionsOf } from "./definitions.ts";
+import { type Importer, IncomingMigration } from "./incoming_migration.ts";
+import { KeyCopy, type KeyCopyOptions } from "./key_copy.ts";
+import {
+  type MigrationRequest,
+  type MigrationResponse,
+  REQUEST_OVERHEAD_BYTES,
+} from "./migration_messages.ts";
 import { OutgoingMigration, type SlotCopy } from "./outgoing_migration.ts";
-import { importSlots } from "./slot_import.ts";
+import { type ImportOptions, SlotImport } from "./slot_import.ts";
 import { SlotOwners } from "./slot_owners.ts";
-import { BulkDelete, keyOf } from "../../keyspace/bulk_delete.ts";
-import { slotOf } from "../../bytes/slots.ts";
-import { type SlotRecord, SlotTable, type SlotTableEntry } from "./slot_table.ts";
+import { noteRecord, type SlotRecord, SlotTable, type SlotTableEntry } from "./slot_table.ts";
 import { StrayKeys } from "./stray_keys.ts";
 
-/** Commands are paused for the last round once no more than this many keys are dirty. */
-const KEYS_HELD_MAX = 1000;
-/** More rounds do not help if keys change as fast as they are copied. */
-const ROUNDS_MAX = 5;
-/** Imported WAL records, of about 1 MB each, that may wait for the log. */
-const RECORDS_AHEAD_MAX = 4;
-const POLL_MS = 5;
+/** Commands are paused for the handover once no more than this remains to be copied, */
+const HELD_BYTES_MAX = 65_536;
+/** or when the changes have kept ahead of the copy for this long. */
+const CATCH_UP_MS_MAX = 5000;
+export const NOT_PRIMARY = "this node is not the primary of its shard group";
 
-/** Carries keys from one shard group to another. `send` and `receive` throw on failure. */
-export interface SlotTransfer {
-  /** Uploads all keys of the slots, or only the given ones. Returns a manifest for `receive`. */
-  send(slots: readonly SlotRange[], keys: readonly KeyName[] | null): Promise<Uint8Array>;
-  /** Downloads a partial snapshot. The file exists only during `use`. */
-  receive<Result>(manifest: Uint8Array, use: (file: DiskFile) => Promise<Result>): Promise<Result>;
-  /** Deletes an upload. */
-  drop(manifest: Uint8Array): void;
-}
-
-export interface SlotManagerOptions {
+export interface SlotManagerOptions
+  extends Omit<ImportOptions, "slots" | "isNewGroup" | "hasSpace">, Pick<KeyCopyOptions, "scan"> {
   readonly group: number;
   readonly board: SlotBoard;
-  readonly store: Store;
   readonly ring: Ring;
-  readonly batcher: Batcher;
-  readonly loader: EntryLoader;
   /** Logs the cluster thread's own changes. */
   readonly effects: EffectRecorder;
   readonly clock: Clock;
-  readonly transfer: SlotTransfer;
-  readonly isPrimary: () => boolean;
-  /** See ImportTarget. */
-  evictFor(bytes: number): void;
+  readonly recordBytesMax: number;
+  catalog(): CatalogUpdate;
+  /** Changes whenever the catalog does. */
+  catalogVersion(): number;
   log(record: SlotRecord): Promise<boolean>;
   ask(group: number, request: MigrationRequest): Promise<MigrationResponse | null>;
   say(level: "info" | "warning", text: string): void;
@@ -64,9 +49,12 @@ export class SlotManager {
   readonly #options: SlotManagerOptions;
   readonly #owners: SlotOwners;
   readonly #strayKeys: StrayKeys;
-  /** One for each outgoing copy in progress. */
-  readonly #dirtyKeys = new Set<DirtyKeys>();
+  /** The copies and imports that observe this group's WAL records. */
+  readonly #watchers = new Set<Pick<KeyCopy, "watch">>();
+  /** For each import, the time from which its keys must not expire here. */
+  readonly #expiryHolds = new Map<SlotImport, number>();
   #incoming: IncomingMigration | null = null;
+  #outgoing: OutgoingMigration | null = null;
   /** Changes whenever the node becomes primary or steps down. */
   #term = 0;
 
@@ -74,6 +62,9 @@ export class SlotManager {
     this.#options = options;
     this.#owners = new SlotOwners(options.group, options.board);
     this.#strayKeys = new StrayKeys(options, this.#owners.table);
+    options.batcher.watch = (bytes, start, end) => {
+      for (const watcher of this.#watchers) watcher.watch(bytes, start, end);
+    };
   }
 
   get entries(): SlotTableEntry[] {
@@ -82,6 +73,11 @@ export class SlotManager {
 
   get slotsByGroup(): ReadonlyMap<number, readonly SlotRange[]> {
     return this.#owners.slotsByGroup;
+  }
+
+  /** Keys that expire after this time must stay, because an imported change may extend their TTL. */
+  get expiryHoldMs(): number {
+    return Math.min(...this.#expiryHolds.values());
   }
 
   /** Takes the slot table of a snapshot, or the initial one for null. */
@@ -93,96 +89,130 @@ export class SlotManager {
   /** Applies a committed record of this group's log. */
   apply(record: SlotRecord): void {
     this.#owners.apply(record);
+    if (record.forfeited !== undefined) this.#strayKeys.scanSoon();
   }
 
   /** Receives another group's slot table. */
   onSlotTable(group: number, entries: readonly SlotTableEntry[]): void {
-    this.#owners.setOtherTable(group, entries);
+    const { isPrimary, log, say } = this.#options;
+    const forfeited = this.#owners.setOtherTable(group, entries);
+    if (forfeited.length === 0 || !isPrimary()) return;
+    say(
+      "warning",
+      `group ${group} took ${counted(slotCount(forfeited), "slot")} in a migration that this ` +
+        "group's log has lost: giving them up",
+    );
+    void log(noteRecord({ forfeited }));
   }
 
   /** Call several times a second while the node serves clients. */
   tick(): void {
     if (this.#options.board.takeStrayKeyDrop()) void this.#dropStrayKeys();
     this.#strayKeys.tick();
+    this.#incoming?.expire();
   }
 
   // ---- on the primary ----------------------------------------------------------------------------
 
   becomePrimary(): void {
     this.#term++;
-    const { group, log, ask } = this.#options, owners = this.#owners, isPrimary = this.#inTerm();
+    const { group, board, log, ask } = this.#options, owners = this.#owners;
+    const isPrimary = this.inTerm();
     const shared = {
       slotTable: owners.table,
       isPrimary,
       // A removal stops when the term ends, so the record that follows it must not be logged.
       log: (record: SlotRecord) => isPrimary() ? log(record) : Promise.resolve(false),
       remove: async (slots: readonly SlotRange[]) => {
-        const all = new Set(slotsOf(slots));
-        await this.#deleteSlots(isPrimary, (slot) => all.has(slot));
+        const mask = slotMask(slots);
+        await this.#deleteSlots(isPrimary, (slot) => mask[slot] !== 0);
       },
     };
     const incoming = this.#incoming = new IncomingMigration({
       ...shared,
       areEmpty: (slots) => this.#strayKeys.areAbsentFrom(slots),
-      put: (manifest) => this.#import(manifest, isPrimary),
+      open: (request) => this.#import(request, isPrimary),
+      nowMs: () => performance.now(),
     });
-    const outgoing = new OutgoingMigration({
+    const outgoing = this.#outgoing = new OutgoingMigration({
       ...shared,
       group,
       ask,
+      oldestMs: () => toWallMs(board.oldestClockMs),
       copy: (slots) => this.#copy(slots),
-      hold: (slots) => this.#hold(slots),
-      release: (taken) => owners.release(taken),
+      hold: (slots) => this.#hold(slots, isPrimary),
+      release: (taken) => {
+        if (isPrimary()) owners.release(taken);
+      },
       randomId: () => crypto.randomUUID(),
       pause: sleep,
     });
     owners.startTerm();
-    this.#watchChanges(incoming);
     this.#strayKeys.scanSoon();
-    void incoming.cleanUp().then(() => outgoing.run());
+    void incoming.ready.then(() => outgoing.run());
   }
 
   stepDown(): void {
     this.#term++;
-    this.#incoming = null;
-    this.#options.batcher.watch = null;
+    this.#incoming = this.#outgoing = null;
+    this.#watchers.clear();
+    this.#expiryHolds.clear();
+    this.#owners.release(null);
   }
 
   /** Answers another group's primary. Null if this node is not primary. */
   async answer(request: MigrationRequest): Promise<MigrationResponse | null> {
-    const { ring, isPrimary } = this.#options, { tail } = ring;
-    // A flush that aborts the import is noticed only when its record leaves the ring.
-    while (!ring.isSynced(tail)) {
-      if (!isPrimary()) return null;
-      await sleep(POLL_MS);
-    }
     return await this.#incoming?.answer(request) ?? null;
   }
 
   /** Starts to migrate slots to the group `peer`. Returns an error message, or null. */
   async offer(slots: readonly SlotRange[], peer: number): Promise<string | null> {
     const { group, log, isPrimary } = this.#options;
-    if (!isPrimary()) return "this node does not lead its group: ask the primary";
-    if (peer === group) return "the group has these slots itself";
+    if (!isPrimary()) return NOT_PRIMARY;
+    if (peer === group) return "a shard group cannot migrate slots to itself";
     // Repeating an offer is harmless.
-    const { table } = this.#owners, wanted = new Set(slotsOf(slots));
-    const left = rangesOf((slot) => wanted.has(slot) && table.peerOf(slot) !== peer);
+    const { table } = this.#owners, wanted = slotMask(slots);
+    const left = rangesOf((slot) => wanted[slot] !== 0 && table.peerOf(slot) !== peer);
     if (left.length === 0) return null;
     const record = { step: "offer", slots: left, peer, move: 0 } as const;
     if (!SlotTable.from(this.entries).apply(record)) {
-      return "the group does not have all of these slots, or moves them already";
+      return "this shard group does not own all of these slots, or is already migrating them";
     }
-    return await log(record) ? null : "this node does not lead its group any more";
+    return await log(record) ? null : NOT_PRIMARY;
+  }
+
+  /** Cancels the migrations to the group `peer`, or to all for 0. Returns an error, or null. */
+  async cancel(peer: number): Promise<string | null> {
+    return await this.#outgoing?.cancel(peer) ? null : NOT_PRIMARY;
+  }
+
+  /** A retired group takes no slots. Returns an error message, or null. */
+  async setRetired(isRetired: boolean): Promise<string | null> {
+    if (this.#incoming !== null && this.#owners.table.isRetired === isRetired) return null;
+    return await this.#incoming?.setRetired(isRetired) ? null : NOT_PRIMARY;
   }
 
   /** Returns a test for whether the node is still primary in the current term. */
-  #inTerm(): () => boolean {
+  inTerm(): () => boolean {
     const term = this.#term;
     return () => this.#term === term && this.#options.isPrimary();
   }
 
+  /** Starts a copy of these slots, or of everything. It collects changes until `stopWatching()`. */
+  startCopy(slots: readonly SlotRange[] | null): { copy: KeyCopy; stopWatching(): void } {
+    const { scan, recordBytesMax, batcher } = this.#options;
+    batcher.drain();
+    const copy = new KeyCopy({
+      slots,
+      scan,
+      pieceBytesMax: recordBytesMax - REQUEST_OVERHEAD_BYTES,
+    });
+    this.#watchers.add(copy);
+    return { copy, stopWatching: () => void this.#watchers.delete(copy) };
+  }
+
   async #dropStrayKeys(): Promise<void> {
-    const { table } = this.#owners, mayGoOn = this.#inTerm();
+    const { table } = this.#owners, mayGoOn = this.inTerm();
     // Only what has been reported, and so could be exported.
     const isStray = (slot: number) =>
       table.isForeign(slot) && this.#options.board.hasStrayKeys(slot);
@@ -196,79 +226,86 @@ export class SlotManager {
     mayContinue: () => boolean,
     isGone: (slot: number) => boolean,
   ): Promise<number> {
-    const yieldTurn = () => new Promise<void>((resolve) => setTimeout(resolve, 0));
+    const yieldTurn = () => sleep(0);
     const deletion = new BulkDelete({ ...this.#options, notifies: false, yieldTurn, mayContinue });
     await deletion.deleteAll((shard, ref) => isGone(slotOf(keyOf(shard, ref))));
     return deletion.count;
   }
 
-  /** Tracks dirty keys for outgoing copies, and flushes, which abort an import. */
-  #watchChanges(incoming: IncomingMigration): void {
-    const flushes = new DirtyKeys([]);
-    this.#options.batcher.watch = (bytes, start, end) => {
-      for (const dirtyKeys of this.#dirtyKeys) dirtyKeys.scan(bytes, start, end);
-      if (incoming.slots.length === 0) return;
-      flushes.scan(bytes, start, end);
-      if (flushes.isFlushed) incoming.abort();
-      flushes.isFlushed = false;
-    };
-  }
-
   #copy(slots: readonly SlotRange[]): SlotCopy {
-    const { transfer, say } = this.#options, dirty = new DirtyKeys(slots), sent: Uint8Array[] = [];
-    this.#dirtyKeys.add(dirty);
+    const { store, settings, catalog, catalogVersion, say } = this.#options;
+    const { copy, stopWatching } = this.startCopy(slots);
+    let definedVersion = "", catchUpEndsAtMs = Infinity;
     const next = async (isHeld: boolean) => {
-      if (dirty.isFlushed) return undefined;
-      const isFirst = sent.length === 0, areFew = dirty.count <= KEYS_HELD_MAX;
-      if (!isFirst && (isHeld ? dirty.count === 0 : areFew || sent.length > ROUNDS_MAX)) {
-        return null;
+      copy.check();
+      const version = `${store.functions.changes} ${store.searches.changes} ${catalogVersion()}`;
+      if (version !== definedVersion) {
+        definedVersion = version;
+        copy.addHeader(JSON.stringify(definitionsOf(store, settings.databaseTable(), catalog())));
       }
-      try {
-        const manifest = await transfer.send(slots, isFirst ? null : dirty.take());
-        sent.push(manifest);
-        return manifest;
-      } catch (error) {
-        say("warning", `cannot copy slots: ${(error as Error).message}`);
-        return undefined;
-      }
+      if (!copy.isScanSent) return await copy.next();
+      catchUpEndsAtMs = Math.min(catchUpEndsAtMs, performance.now() + CATCH_UP_MS_MAX);
+      const isClose = copy.backlogBytes <= HELD_BYTES_MAX || performance.now() > catchUpEndsAtMs;
+      return (isHeld ? copy.backlogBytes === 0 : isClose) ? null : await copy.next();
     };
     return {
-      next,
+      next: (isHeld) =>
+        next(isHeld).catch(({ message }: Error) =>
+          void say("warning", `restarting a slot migration: ${message}`)
+        ),
       end: () => {
-        this.#dirtyKeys.delete(dirty);
-        for (const manifest of sent) transfer.drop(manifest);
+        stopWatching();
+        copy.close();
       },
     };
   }
 
-  async #hold(slots: readonly SlotRange[]): Promise<boolean> {
-    const { board, ring } = this.#options, endMs = performance.now() + SLOT_HOLD_MS_MAX;
+  /** The changes need not be committed yet: the `give` record commits only after them. */
+  async #hold(slots: readonly SlotRange[], isPrimary: () => boolean): Promise<boolean> {
+    const { board, ring, batcher, send } = this.#options;
+    const endMs = performance.now() + SLOT_HOLD_MS_MAX;
+    if (!isPrimary()) return false;
     this.#owners.hold(slots);
     const runs = board.runs();
-    while (!board.hasPassed(runs)) {
-      if (performance.now() > endMs) return false;
-      await sleep(1);
+    let tail: number | null = null;
+    for (; isPrimary() && performance.now() < endMs; await sleep(1)) {
+      if (!board.hasPassed(runs)) continue;
+      tail ??= ring.tail;
+      batcher.drain();
+      send();
+      if (((ring.head - tail) | 0) >= 0) return true;
     }
-    const { tail } = ring;
-    while (!ring.isSynced(tail)) {
-      if (performance.now() > endMs) return false;
-      await sleep(1);
-    }
-    return true;
+    return false;
   }
 
-  async #import(manifest: Uint8Array, isPrimary: () => boolean): Promise<boolean> {
-    const { transfer, loader, batcher, say, evictFor } = this.#options;
-    const send = async (record: Uint8Array) => {
-      batcher.insert(record);
-      while (batcher.insertedCount > RECORDS_AHEAD_MAX && isPrimary()) await sleep(1);
-      return isPrimary();
+  #import(request: MigrationRequest & { type: "begin" }, isPrimary: () => boolean): Importer {
+    const { ring, batcher, send, say } = this.#options, { slots, from, oldestMs } = request;
+    // The deletions of an earlier attempt are not evictions.
+    batcher.drain();
+    const slotImport = new SlotImport({
+      ...this.#options,
+      slots,
+      isNewGroup: this.#owners.table.ownsNone,
+      isPrimary,
+      hasSpace: () => ring.hasSpace,
+    });
+    this.#watchers.add(slotImport);
+    this.#expiryHolds.set(slotImport, fromWallMs(oldestMs));
+    return {
+      put: (bytes) =>
+        slotImport.put(bytes).catch(({ message }: Error) => void (slotImport.error = message)),
+      isValid: () => {
+        // A flush is noticed when its record leaves the ring.
+        if (isPrimary()) batcher.drain();
+        send();
+        const { error } = slotImport;
+        if (error !== null) say("warning", `cannot import slots from group ${from}: ${error}`);
+        return error === null;
+      },
+      close: () => {
+        this.#watchers.delete(slotImport);
+        this.#expiryHolds.delete(slotImport);
+      },
     };
-    const target = { loader, send, evictFor, pause: () => sleep(POLL_MS) };
-    const error = await transfer.receive(manifest, (file) => importSlots(file, target))
-      .catch(({ message }: Error) => message);
-    while (batcher.insertedCount > 0 && isPrimary()) await sleep(1);
-    if (error !== null) say("warning", `cannot import slots: ${error}`);
-    return error === null;
   }
 }

@@ -22,7 +22,12 @@ export class SlotOwners {
   readonly #isHeld = new Uint8Array(SLOTS);
   /** Given slots that the destination has confirmed. */
   readonly #isTaken = new Uint8Array(SLOTS);
-  #owners = new Uint16Array(SLOTS);
+  readonly #owners = new Uint16Array(SLOTS);
+  #slotsByGroup: ReadonlyMap<number, readonly SlotRange[]> | null = null;
+  /** The announcements of `#otherTables` as JSON. Most repeat the previous one. */
+  readonly #announced = new Map<number, string>();
+  /** Slots in this group's table that another group has taken in a later move. */
+  #forfeited: SlotRange[] = [];
 
   constructor(group: number, board: SlotBoard) {
     this.#group = group;
@@ -37,10 +42,12 @@ export class SlotOwners {
 
   /** The slots of each group that has any. */
   get slotsByGroup(): ReadonlyMap<number, readonly SlotRange[]> {
+    if (this.#slotsByGroup !== null) return this.#slotsByGroup;
     const owners = this.#owners, groups = new Set(owners);
     groups.delete(NO_GROUP);
     const slotsOfGroup = (group: number) => rangesOf((slot) => owners[slot] === group);
-    return new Map([...groups].sort((a, b) => a - b).map((group) => [group, slotsOfGroup(group)]));
+    const sorted = [...groups].sort((a, b) => a - b);
+    return this.#slotsByGroup = new Map(sorted.map((group) => [group, slotsOfGroup(group)]));
   }
 
   /** Takes the table of a snapshot, or the initial one for null. */
@@ -59,9 +66,15 @@ export class SlotOwners {
     this.#publish();
   }
 
-  setOtherTable(group: number, entries: readonly SlotTableEntry[]): void {
-    this.#otherTables.set(group, SlotTable.from(entries));
-    this.#publish();
+  /** Returns the slots that this group must give up, because its log has lost their move. */
+  setOtherTable(group: number, entries: readonly SlotTableEntry[]): readonly SlotRange[] {
+    const announced = JSON.stringify(entries);
+    if (announced !== this.#announced.get(group)) {
+      this.#announced.set(group, announced);
+      this.#otherTables.set(group, SlotTable.from(entries));
+      this.#publish();
+    }
+    return this.#forfeited;
   }
 
   /** Pauses commands for these slots. */
@@ -86,17 +99,23 @@ export class SlotOwners {
     this.release(null);
   }
 
+  #ownerOf(slot: number): number {
+    const table = this.#table, state = table.stateOf(slot), move = table.moveOf(slot);
+    if (state === SLOT_ABSENT) return this.#otherOwner(slot, 1) ?? this.#movedTo[slot]!;
+    if (state !== SLOT_GIVEN) return this.#otherOwner(slot, move + 1) ?? this.#group;
+    if (this.#isTaken[slot] !== 0) return this.#movedTo[slot]!;
+    // A replica learns that the slot was taken from the destination's table.
+    return this.#otherOwner(slot, move) ?? this.#group;
+  }
+
   #publish(): void {
-    const group = this.#group, table = this.#table;
-    this.#owners = Uint16Array.from({ length: SLOTS }, (_, slot) => {
-      const state = table.stateOf(slot);
-      if (state === SLOT_ABSENT) return this.#otherOwner(slot, 1) ?? this.#movedTo[slot]!;
-      if (state !== SLOT_GIVEN) return group;
-      // A replica learns that the slot was taken from the destination's table.
-      return this.#isTaken[slot] !== 0
-        ? this.#movedTo[slot]!
-        : this.#otherOwner(slot, table.moveOf(slot)) ?? group;
-    });
+    const group = this.#group, table = this.#table, owners = this.#owners;
+    for (let slot = 0; slot < SLOTS; slot++) owners[slot] = this.#ownerOf(slot);
+    this.#slotsByGroup = null;
+    this.#forfeited = rangesOf((slot) =>
+      owners[slot] !== group && table.stateOf(slot) !== SLOT_ABSENT &&
+      table.stateOf(slot) !== SLOT_GIVEN
+    );
     const isHeld = (slot: number) => this.#isHeld[slot] !== 0 || table.stateOf(slot) === SLOT_GIVEN;
     const served = this.#owners.map((owner, slot) =>
       owner === group && isHeld(slot) ? HELD : owner

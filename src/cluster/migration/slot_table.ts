@@ -25,25 +25,28 @@ export interface SlotMove {
   readonly move: number;
 }
 
-export interface SlotRecord extends SlotMove {
+/** Changes of the table other than moves. */
+export interface SlotNote {
+  /** The absent slots that are being imported, in place of those marked before. */
+  readonly importing?: readonly SlotRange[];
+  /** A retired group takes no slots. */
+  readonly isRetired?: boolean;
+  /** Slots that another group took in a move which this group's log has lost. */
+  readonly forfeited?: readonly SlotRange[];
+}
+
+export interface SlotRecord extends SlotMove, SlotNote {
   readonly step: SlotStep;
-  /** Replaces the set of slots that are being imported; see `importRecord()`. */
-  readonly importing?: readonly SlotRange[];
 }
 
-/** Slots with the same state, move number and peer. */
-export interface SlotTableEntry extends SlotMove {
+/** Slots with the same state, move number and peer. A note is an entry of its own, without slots. */
+export interface SlotTableEntry extends SlotMove, SlotNote {
   readonly state: number;
-  /** The slots that are being imported, in an entry of their own without `slots`. */
-  readonly importing?: readonly SlotRange[];
 }
 
-/**
- * A record that marks absent slots as being imported, in place of those marked before. Its step
- * applies to no slot, so that a node which does not know `importing` ignores the record.
- */
-export function importRecord(importing: readonly SlotRange[]): SlotRecord {
-  return { step: "refuse", slots: [], peer: 0, move: 0, importing };
+/** The record's step applies to no slot, so that a node which does not know the note ignores it. */
+export function noteRecord(note: SlotNote): SlotRecord {
+  return { step: "refuse", slots: [], peer: 0, move: 0, ...note };
 }
 
 const STEPS: Readonly<Record<SlotStep, readonly [from: number, to: number]>> = {
@@ -59,6 +62,7 @@ const STEPS: Readonly<Record<SlotStep, readonly [from: number, to: number]>> = {
 const STARTS_MOVE: ReadonlySet<SlotStep> = new Set(["give", "take", "refuse"]);
 
 export class SlotTable {
+  isRetired = false;
   readonly #states = new Uint8Array(SLOTS);
   /** Each slot's last move number. */
   readonly #moves = new Uint32Array(SLOTS);
@@ -76,8 +80,8 @@ export class SlotTable {
 
   static from(entries: readonly SlotTableEntry[]): SlotTable {
     const slotTable = new SlotTable(false);
-    for (const { slots, state, move, peer, importing } of entries) {
-      if (importing !== undefined) slotTable.#markImporting(importing);
+    for (const { slots, state, move, peer, ...note } of entries) {
+      slotTable.#applyNote(note);
       for (const slot of slotsOf(slots)) slotTable.#set(slot, state, move, peer);
     }
     return slotTable;
@@ -96,9 +100,10 @@ export class SlotTable {
       peer: this.#peers[first]!,
       slots: rangesOf((slot) => this.#kind(slot) === kind),
     }));
-    const { importing } = this;
-    if (importing.length === 0) return entries;
-    return [...entries, { state: SLOT_ABSENT, move: 0, peer: 0, slots: [], importing }];
+    const { importing, isRetired } = this;
+    if (importing.length === 0 && !isRetired) return entries;
+    const note = { importing, ...isRetired ? { isRetired } : {} };
+    return [...entries, { state: SLOT_ABSENT, move: 0, peer: 0, slots: [], ...note }];
   }
 
   get importing(): SlotRange[] {
@@ -127,6 +132,10 @@ export class SlotTable {
     return this.#states.every((state) => state === SLOT_OWNED);
   }
 
+  get ownsNone(): boolean {
+    return this.#states.every((state) => state === SLOT_ABSENT);
+  }
+
   /** The lowest unused move number for these slots. */
   nextMove(slots: readonly SlotRange[]): number {
     let last = 0;
@@ -134,9 +143,16 @@ export class SlotTable {
     return last + 1;
   }
 
-  /** Finds up to `slotsMax` slots in `state` with the same destination and move number. */
-  find(state: number, slotsMax = SLOTS): SlotMove | null {
-    const first = this.#states.indexOf(state);
+  /**
+   * Finds up to `slotsMax` slots in `state` with the same move number and the same destination,
+   * which is the lowest from `peerMin` on.
+   */
+  find(state: number, slotsMax = SLOTS, peerMin = 0): SlotMove | null {
+    const states = this.#states, peers = this.#peers;
+    let first = -1;
+    for (let slot = states.indexOf(state); slot >= 0; slot = states.indexOf(state, slot + 1)) {
+      if (peers[slot]! >= peerMin && (first < 0 || peers[slot]! < peers[first]!)) first = slot;
+    }
     if (first < 0) return null;
     const kind = this.#kind(first);
     let count = 0;
@@ -160,8 +176,8 @@ export class SlotTable {
   }
 
   /** Applies a record. Returns false, and changes nothing, if a slot is in the wrong state. */
-  apply({ step, slots, peer, move, importing }: SlotRecord): boolean {
-    if (importing !== undefined) this.#markImporting(importing);
+  apply({ step, slots, peer, move, ...note }: SlotRecord): boolean {
+    this.#applyNote(note);
     const [from, to] = STEPS[step], isNew = STARTS_MOVE.has(step);
     for (const slot of slotsOf(slots)) {
       if (this.#states[slot] !== from || isNew && this.#moves[slot]! >= move) return false;
@@ -180,9 +196,12 @@ export class SlotTable {
     if (state !== SLOT_ABSENT) this.#isImporting[slot] = 0;
   }
 
-  #markImporting(slots: readonly SlotRange[]): void {
+  #applyNote({ importing, isRetired, forfeited = [] }: SlotNote): void {
+    this.isRetired = isRetired ?? this.isRetired;
+    for (const slot of slotsOf(forfeited)) this.#set(slot, SLOT_ABSENT, this.#moves[slot]!, 0);
+    if (importing === undefined) return;
     this.#isImporting.fill(0);
-    for (const slot of slotsOf(slots)) {
+    for (const slot of slotsOf(importing)) {
       if (this.#states[slot] === SLOT_ABSENT) this.#isImporting[slot] = 1;
     }
   }

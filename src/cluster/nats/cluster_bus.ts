@@ -1,5 +1,5 @@
 // The messages between nodes over core NATS: heartbeats, slot tables and migration requests.
-import type { Msg, NatsConnection } from "@nats-io/transport-node";
+import type { Msg, NatsConnection, Subscription } from "@nats-io/transport-node";
 import { SLOT_ANSWER_MS } from "../../limits.ts";
 import { decodeJson, encodeJson } from "../bigint_json.ts";
 import {
@@ -10,13 +10,14 @@ import {
 } from "../migration/migration_messages.ts";
 import type { SlotTableEntry } from "../migration/slot_table.ts";
 import type { Heartbeat } from "../replication/membership.ts";
+import type { NatsErrorLog } from "./error_log.ts";
 import type { PubSub } from "./message_transport.ts";
 import { groupOfSubject, subjectOf } from "./subjects.ts";
 
 export interface BusListener {
   onHeartbeat(heartbeat: Heartbeat, group: number): void;
   onSlotTable(group: number, entries: readonly SlotTableEntry[]): void;
-  /** Null sends no response: every node of the group gets the request, and the primary answers. */
+  /** Null sends no response, as from a node that is not primary. */
   onRequest(request: MigrationRequest): Promise<MigrationResponse | null>;
 }
 
@@ -24,8 +25,12 @@ export class ClusterBus implements PubSub {
   readonly #connection: NatsConnection;
   readonly #cluster: string;
   readonly #group: number;
+  readonly #errors: NatsErrorLog;
+  #listener!: BusListener;
+  #imports: Subscription | null = null;
 
-  constructor(connection: NatsConnection, cluster: string, group: number) {
+  constructor(connection: NatsConnection, cluster: string, group: number, errors: NatsErrorLog) {
+    this.#errors = errors;
     this.#connection = connection;
     this.#cluster = cluster;
     this.#group = group;
@@ -33,6 +38,7 @@ export class ClusterBus implements PubSub {
 
   listen(listener: BusListener): void {
     const cluster = this.#cluster;
+    this.#listener = listener;
     this.subscribe(subjectOf(cluster, "*", "beat"), (subject, bytes) => {
       listener.onHeartbeat(decodeJson(bytes), groupOfSubject(subject));
     });
@@ -40,9 +46,25 @@ export class ClusterBus implements PubSub {
       listener.onSlotTable(groupOfSubject(subject), decodeJson(bytes));
     });
     this.#onMessage(subjectOf(cluster, this.#group, "ask"), async (message) => {
-      const response = await listener.onRequest(decodeMigrationRequest(message.data));
-      if (response !== null) message.respond(encodeJson(response));
+      const request = decodeMigrationRequest(message.data);
+      // Release 0.1.0 sends its copies here, in another format.
+      if (request.type === "take") await this.#answer(message, request);
+      else message.respond(encodeJson("declined" satisfies MigrationResponse));
     });
+  }
+
+  /** Only a primary subscribes to the keys that other groups send. */
+  setPrimary(isPrimary: boolean): void {
+    this.#imports?.unsubscribe();
+    this.#imports = !isPrimary ? null : this.#onMessage(
+      subjectOf(this.#cluster, this.#group, "import"),
+      (message) => this.#answer(message, decodeMigrationRequest(message.data)),
+    );
+  }
+
+  async #answer(message: Msg, request: MigrationRequest): Promise<void> {
+    const response = await this.#listener.onRequest(request);
+    if (response !== null && !this.#connection.isClosed()) message.respond(encodeJson(response));
   }
 
   sendHeartbeat(heartbeat: Heartbeat): void {
@@ -57,12 +79,13 @@ export class ClusterBus implements PubSub {
   async request(group: number, request: MigrationRequest): Promise<MigrationResponse | null> {
     try {
       const { data } = await this.#connection.request(
-        subjectOf(this.#cluster, group, "ask"),
+        subjectOf(this.#cluster, group, request.type === "take" ? "ask" : "import"),
         encodeMigrationRequest(request),
         { timeout: SLOT_ANSWER_MS },
       );
       return decodeJson<MigrationResponse>(data);
-    } catch {
+    } catch (error) {
+      this.#errors.report(`reach the primary of group ${group} for a migration`, error);
       return null;
     }
   }
@@ -75,10 +98,11 @@ export class ClusterBus implements PubSub {
     this.#onMessage(pattern, ({ subject, data }) => onMessage(subject, data));
   }
 
-  #onMessage(pattern: string, onMessage: (message: Msg) => void): void {
-    this.#connection.subscribe(pattern, {
+  #onMessage(pattern: string, onMessage: (message: Msg) => void): Subscription {
+    return this.#connection.subscribe(pattern, {
       callback: (error, message) => {
         if (error === null) onMessage(message);
+        else this.#errors.report(`subscribe to ${pattern}`, error);
       },
     });
   }

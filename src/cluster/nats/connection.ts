@@ -1,32 +1,90 @@
-// Connects to the NATS servers that --cluster names.
-import { connect, credsAuthenticator, type NatsConnection } from "@nats-io/transport-node";
+// Connects to the NATS servers that --cluster names, and logs what happens to the connection.
+import {
+  type Authenticator,
+  connect,
+  credsAuthenticator,
+  type NatsConnection,
+  type TlsOptions,
+} from "@nats-io/transport-node";
 import type { Config } from "../../config/config.ts";
+import type { NatsErrorLog } from "./error_log.ts";
 
 /** Per server, after which the next one is tried. */
 const CONNECT_TIMEOUT_MS = 5000;
+
+export interface ConnectionOptions {
+  readonly config: Config;
+  readonly errors: NatsErrorLog;
+  /** Throws if the file cannot be read. */
+  readFile(path: string): Uint8Array;
+  info(text: string): void;
+}
 
 /** The servers' addresses without credentials, for messages. */
 export function hostsOf({ cluster }: Config): string {
   return cluster!.map((url) => new URL(url).host).join(", ");
 }
 
-/** `credentials` is the content of a `.creds` file. Throws if no server accepts the connection. */
-export function connectNats(
-  config: Config,
-  credentials: Uint8Array | null,
-): Promise<NatsConnection> {
-  const servers = config.cluster!;
-  return connect({
+/** Throws if no server accepts the connection. Once connected, it reconnects for ever. */
+export async function connectNats(options: ConnectionOptions): Promise<NatsConnection> {
+  const { config } = options, servers = config.cluster!, tls = tlsOf(config);
+  const connection = await connect({
     servers: servers.map((url) => new URL(url).host),
     ...loginOf(servers[0]!),
-    ...credentials === null ? {} : { authenticator: credsAuthenticator(credentials) },
-    ...servers[0]!.startsWith("tls:") ? { tls: {} } : {},
+    ...config.clusterCredentials === null ? {} : { authenticator: authenticatorOf(options) },
+    ...tls === null ? {} : { tls },
     name: `mayfly ${config.clusterName}`,
     maxReconnectAttempts: -1,
+    ignoreAuthErrorAbort: true,
     reconnectTimeWait: 250,
     pingInterval: 5000,
     timeout: CONNECT_TIMEOUT_MS,
+    // A stack trace for each request would double the cost of an append.
+    noAsyncTraces: true,
   });
+  void logStatus(connection, options);
+  return connection;
+}
+
+async function logStatus(
+  connection: NatsConnection,
+  { errors, info }: ConnectionOptions,
+): Promise<void> {
+  for await (const status of connection.status()) {
+    if (status.type === "error") errors.report("use the connection", status.error);
+    else if (status.type === "reconnect") info(`NATS: connected to ${status.server}`);
+    else if (status.type === "disconnect") {
+      errors.report(`reach ${status.server}`, "the connection was lost; reconnecting");
+    } else if (status.type === "staleConnection") {
+      errors.report("use the connection", "the server does not answer pings");
+    }
+  }
+}
+
+/** Reads the file for each attempt, so that credentials can be rotated without a restart. */
+function authenticatorOf({ config, errors, readFile }: ConnectionOptions): Authenticator {
+  const path = config.clusterCredentials!;
+  let credentials = readFile(path);
+  return (nonce) => {
+    try {
+      const read = readFile(path), login = credsAuthenticator(read)(nonce);
+      credentials = read;
+      return login;
+    } catch (error) {
+      errors.report(`read the credentials in ${path}`, error);
+      return credsAuthenticator(credentials)(nonce);
+    }
+  };
+}
+
+/** The client library reads these files for each attempt. */
+function tlsOf(config: Config): TlsOptions | null {
+  const { clusterTlsCaFile: caFile, clusterTlsCertFile: certFile } = config;
+  if (caFile === null && certFile === null && !config.cluster![0]!.startsWith("tls:")) return null;
+  return {
+    ...caFile === null ? {} : { caFile },
+    ...certFile === null ? {} : { certFile, keyFile: config.clusterTlsKeyFile! },
+  };
 }
 
 /** The user and password, or the token, in a URL. */

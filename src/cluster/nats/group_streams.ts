@@ -1,10 +1,12 @@
-// Opens a shard group's JetStream streams: the replication log and the snapshots.
-import type { NatsConnection } from "@nats-io/transport-node";
+// Opens and maintains a shard group's JetStream streams: the replication log and the snapshots.
 import type { Config } from "../../config/config.ts";
+import { counted } from "../../config/counted.ts";
 import { RECORD_BYTES_MAX } from "../../limits.ts";
+import type { StorageUsage } from "../migration/group_snapshots.ts";
 import { sleep } from "../replication/sleep.ts";
-import { StreamRejected } from "./jetstream_api.ts";
+import type { JetStream } from "./jetstream_api.ts";
 import { JetStreamLog } from "./jetstream_log.ts";
+import { ManagedStream, REPLICAS, StreamRejected } from "./managed_stream.ts";
 import { SnapshotStore } from "./snapshot_store.ts";
 import { logStreamOf, snapshotStreamOf, subjectOf } from "./subjects.ts";
 
@@ -12,57 +14,131 @@ import { logStreamOf, snapshotStreamOf, subjectOf } from "./subjects.ts";
 const MESSAGE_HEADER_BYTES = 1024;
 /** Servers that have just started, or lost their leader, do not answer for some seconds. */
 const OPEN_MS_MAX = 30_000;
-const RETRY_MS = 20;
+const RETRY_MS = 100;
+/** The log's part of --cluster-max-bytes. The rest holds two snapshots. */
+const LOG_SHARE = 1 / 3;
 
-export interface GroupStreams {
+type StreamConfig = Pick<Config, "clusterName" | "clusterGroup" | "clusterMaxBytes">;
+type Say = (level: "info" | "warning", text: string) => void;
+
+export class GroupStreams {
   readonly log: JetStreamLog;
-  /** The snapshots of any group; a migration reads those of its source. */
-  snapshotStoreOf(group: number): SnapshotStore;
+  readonly snapshots: SnapshotStore;
   /** The largest payload of a message. */
   readonly recordBytesMax: number;
-}
+  readonly #jetStream: JetStream;
+  readonly #logStream: ManagedStream;
+  readonly #snapshotStream: ManagedStream;
+  readonly #say: Say;
+  #restoring: Promise<void> | null = null;
 
-/** Creates the streams if needed. Throws if JetStream rejects them or does not answer. */
-export async function openGroupStreams(
-  connection: NatsConnection,
-  { clusterName: cluster, clusterGroup: ownGroup }: Config,
-  warn: (text: string) => void,
-): Promise<GroupStreams> {
-  const { max_payload: payloadBytes = RECORD_BYTES_MAX, version = "" } = connection.info ?? {};
-  const recordBytesMax = Math.min(RECORD_BYTES_MAX, payloadBytes - MESSAGE_HEADER_BYTES);
-  const log = new JetStreamLog(connection, {
-    stream: logStreamOf(cluster, ownGroup),
-    subject: subjectOf(cluster, ownGroup, "log"),
-  });
-  const snapshotStoreOf = (group: number) =>
-    new SnapshotStore(
-      connection,
-      snapshotStreamOf(cluster, group),
-      subjectOf(cluster, group, "snapshot"),
-      recordBytesMax,
+  constructor(jetStream: JetStream, config: StreamConfig, say: Say) {
+    const { clusterName: cluster, clusterGroup: group, clusterMaxBytes: bytesMax } = config;
+    const payloadBytes = jetStream.connection.info?.max_payload ?? RECORD_BYTES_MAX;
+    const share = (part: number) => bytesMax === null ? null : Math.floor(bytesMax * part);
+    const log = { stream: logStreamOf(cluster, group), subject: subjectOf(cluster, group, "log") };
+    const stream = snapshotStreamOf(cluster, group),
+      subject = subjectOf(cluster, group, "snapshot");
+    const restore = () => this.#restore();
+    this.#jetStream = jetStream;
+    this.#say = say;
+    this.recordBytesMax = Math.min(RECORD_BYTES_MAX, payloadBytes - MESSAGE_HEADER_BYTES);
+    this.#logStream = new ManagedStream(jetStream, log, share(LOG_SHARE));
+    this.#snapshotStream = new ManagedStream(
+      jetStream,
+      { stream, subject: `${subject}.>` },
+      share(1 - LOG_SHARE),
     );
-  if (isTooOld(version)) {
-    warn(`NATS server ${version} can lose data in a crash: use 2.10.23 or later`);
+    this.log = new JetStreamLog(jetStream, log, restore);
+    this.snapshots = new SnapshotStore(
+      jetStream,
+      { stream, subject },
+      this.recordBytesMax,
+      restore,
+    );
   }
-  const replicas = await retried(async () => {
-    const replicas = await log.open();
-    await snapshotStoreOf(ownGroup).open();
-    return replicas;
-  });
-  if (replicas < 3) {
-    warn(`the replication log has ${replicas} copy: a cluster of three NATS servers keeps three`);
-  }
-  return { log, snapshotStoreOf, recordBytesMax };
-}
 
-async function retried<Result>(open: () => Promise<Result>): Promise<Result> {
-  const endMs = performance.now() + OPEN_MS_MAX;
-  for (;; await sleep(RETRY_MS)) {
-    try {
-      return await open();
-    } catch (error) {
-      if (error instanceof StreamRejected || performance.now() > endMs) throw error;
+  /** Whether release 0.1.0 created the shard group. */
+  get isLegacy(): boolean {
+    return this.#logStream.isLegacy;
+  }
+
+  /** Creates the streams if needed. Throws if JetStream rejects them or does not answer. */
+  async open(): Promise<void> {
+    const { connection, errors } = this.#jetStream, version = connection.info?.version ?? "";
+    if (isTooOld(version)) {
+      this.#say("warning", `NATS server ${version} can lose data in a crash: use 2.10.23 or later`);
     }
+    const endMs = performance.now() + OPEN_MS_MAX;
+    for (;; await sleep(RETRY_MS)) {
+      try {
+        return await this.#open();
+      } catch (error) {
+        if (error instanceof StreamRejected || performance.now() > endMs) throw error;
+        errors.report("open the streams", error);
+      }
+    }
+  }
+
+  async #open(): Promise<void> {
+    let replicas = REPLICAS;
+    for (const stream of [this.#logStream, this.#snapshotStream]) {
+      const info = await stream.ensure();
+      replicas = Math.min(replicas, info.config.num_replicas);
+      await stream.raiseLimit(info)
+        .catch((error) => this.#jetStream.errors.report("apply --cluster-max-bytes", error));
+    }
+    if (replicas === REPLICAS) return;
+    this.#say(
+      "warning",
+      `JetStream keeps ${counted(replicas, "copy", "copies")} of the shard group's data; ` +
+        `it will keep ${REPLICAS} once a cluster of ${REPLICAS} NATS servers is available`,
+    );
+  }
+
+  /** Reads the storage usage, and adds missing replicas. For the primary. Throws on failure. */
+  async usage(): Promise<StorageUsage> {
+    const [log, snapshots, account] = await Promise.all([
+      this.#logStream.ensure(),
+      this.#snapshotStream.ensure(),
+      this.#jetStream.queries.getAccountInfo().catch((error) => {
+        this.#jetStream.errors.report("read the account's limits", error);
+        return null;
+      }),
+    ]);
+    for (
+      const [stream, info] of [[this.#logStream, log], [this.#snapshotStream, snapshots]] as const
+    ) {
+      stream.raiseReplicas(info).then(
+        (isRaised) =>
+          isRaised && this.#say("info", `${info.config.name} now has ${REPLICAS} copies`),
+        (error) => this.#jetStream.errors.report(`add copies of ${info.config.name}`, error),
+      );
+    }
+    const { num_replicas: replicas, max_bytes: logBytesMax } = log.config;
+    const tier = account?.tiers?.[replicas === 1 ? "R1" : "R3"];
+    const { storage = 0, limits } = tier ?? account ?? {}, limit = limits?.max_storage ?? -1;
+    // Usage includes all replicas. The limit of a tier is per replica.
+    const freeBytes = (limit * (tier === undefined ? 1 : replicas) - storage) / replicas;
+    return {
+      logBytes: log.state.bytes,
+      logRecords: log.state.messages,
+      logBytesMax: logBytesMax > 0 ? logBytesMax : Infinity,
+      freeBytes: limit > 0 ? freeBytes : Infinity,
+    };
+  }
+
+  /** Called when a stream is not found. */
+  #restore(): Promise<void> {
+    return this.#restoring ??= Promise.all([
+      this.#logStream.ensure(),
+      this.#snapshotStream.ensure(),
+    ])
+      .then(
+        () =>
+          this.#say("warning", "a stream of the shard group was lost and has been created again"),
+        (error) => this.#jetStream.errors.report("create the lost streams", error),
+      ).finally(() => this.#restoring = null);
   }
 }
 

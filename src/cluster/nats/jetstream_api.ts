@@ -1,75 +1,88 @@
-// Requests to the JetStream API, and the creation of streams.
-import type { NatsConnection } from "@nats-io/transport-node";
+// Access to JetStream: stream management, and publishing with acknowledgement.
+import { JetStreamApiError, type JetStreamManager, jetstreamManager } from "@nats-io/jetstream";
+import { headers, type NatsConnection } from "@nats-io/transport-node";
+import { type NatsErrorLog } from "./error_log.ts";
 
-/** JetStream error codes. */
-const STREAM_IN_USE = 10058;
-const NOT_CLUSTERED = 10074;
-const NO_PEERS = 10005;
+/** JetStream's error codes. */
+export const CODE = {
+  accountResourcesExceeded: 10002,
+  noPeers: 10005,
+  insufficientResources: 10023,
+  storageExceeded: 10047,
+  streamInUse: 10058,
+  streamNotFound: 10059,
+  wrongLastSequence: 10071,
+  notClustered: 10074,
+  storeFailed: 10077,
+  maxBytesRequired: 10113,
+  noLimitsForReplicas: 10120,
+  wrongLastSequenceConstant: 10164,
+} as const;
+
 /** Creating a stream waits for three disks. */
-const API_TIMEOUT_MS = 5000;
-
-const encoder = new TextEncoder();
+const MANAGE_TIMEOUT_MS = 5000;
+/** A stream's leader answers from memory. Without a leader, it is better to retry soon. */
+const QUERY_TIMEOUT_MS = 1500;
 
 export interface StreamNames {
   readonly stream: string;
   readonly subject: string;
 }
 
-export interface JetStreamResponse {
-  readonly error?: { readonly err_code?: number; readonly description?: string };
-}
-interface StreamConfig extends JetStreamResponse {
-  readonly config?: { readonly num_replicas?: number };
+export interface JetStream {
+  readonly connection: NatsConnection;
+  readonly errors: NatsErrorLog;
+  /** The subject prefix of the API, which includes the domain. */
+  readonly prefix: string;
+  readonly manager: JetStreamManager;
+  /** The same with a short timeout. */
+  readonly queries: JetStreamManager;
 }
 
-/** JetStream will not create the stream, so retrying is pointless. */
-export class StreamRejected extends Error {}
-
-/** Sends a request to the JetStream API. Throws on a timeout. */
-export async function requestApi<Reply>(
+export async function openJetStream(
   connection: NatsConnection,
-  what: string,
-  body: unknown,
-  timeoutMs = API_TIMEOUT_MS,
-): Promise<Reply> {
-  const payload = encoder.encode(JSON.stringify(body));
-  const reply = await connection.request(`$JS.API.${what}`, payload, { timeout: timeoutMs });
-  return reply.json<Reply>();
+  domain: string | null,
+  errors: NatsErrorLog,
+): Promise<JetStream> {
+  const prefix = domain === null ? "$JS.API" : `$JS.${domain}.API`;
+  const open = (timeout: number) =>
+    jetstreamManager(connection, { apiPrefix: prefix, timeout, checkAPI: false });
+  const manager = await open(MANAGE_TIMEOUT_MS), queries = await open(QUERY_TIMEOUT_MS);
+  return { connection, errors, prefix, manager, queries };
 }
 
-/**
- * Creates a stream if needed, with three replicas or, on a single server, one. Returns the replica
- * count. Throws if JetStream rejects it.
- */
-export async function ensureStream(
-  connection: NatsConnection,
-  stream: string,
+/** Stores a message and returns its sequence. Throws a JetStreamApiError if it is rejected. */
+export async function publish(
+  { connection }: JetStream,
   subject: string,
+  bytes: Uint8Array,
+  timeout: number,
+  condition?: readonly [header: string, sequence: number],
 ): Promise<number> {
-  const info = () => requestApi<StreamConfig>(connection, `STREAM.INFO.${stream}`, {});
-  // A create request is slow even if the stream exists.
-  const found = await info();
-  if (found.error === undefined) return found.config?.num_replicas ?? 1;
-  for (const replicas of [3, 1]) {
-    const { error } = await requestApi<JetStreamResponse>(connection, `STREAM.CREATE.${stream}`, {
-      name: stream,
-      subjects: [subject],
-      storage: "file",
-      retention: "limits",
-      // A full stream rejects new records instead of dropping old ones.
-      discard: "new",
-      num_replicas: replicas,
-      max_age: 0,
-      max_msgs: -1,
-      max_bytes: -1,
-    });
-    const code = error?.err_code;
-    if (error === undefined) return replicas;
-    // Another node created it first.
-    if (code === STREAM_IN_USE) return (await info()).config?.num_replicas ?? 1;
-    if (replicas === 1 || code !== NOT_CLUSTERED && code !== NO_PEERS) {
-      throw new StreamRejected(`JetStream refuses the stream ${stream}: ${error.description}`);
-    }
-  }
-  return 1;
+  const options = { headers: headers(), timeout };
+  if (condition !== undefined) options.headers.set(condition[0], String(condition[1]));
+  const reply = await connection.request(subject, bytes, options);
+  const { error, seq } = reply.json<PublishReply>();
+  if (error !== undefined) throw new JetStreamApiError(error);
+  return seq;
+}
+
+interface PublishReply {
+  readonly seq: number;
+  readonly error?: ConstructorParameters<typeof JetStreamApiError>[0];
+}
+
+export function hasCode(error: unknown, ...codes: readonly number[]): boolean {
+  return error instanceof JetStreamApiError && codes.includes(error.code);
+}
+
+/** Whether the stream, the account or the server has reached a storage limit. */
+export function isFull(error: unknown): boolean {
+  if (hasCode(error, CODE.storeFailed)) return /maximum|no space/i.test((error as Error).message);
+  return hasCode(
+    error,
+    CODE.accountResourcesExceeded,
+    CODE.insufficientResources,
+    CODE.storageExceeded,
+  );
 }

@@ -1,112 +1,106 @@
 // The replication log as a NATS JetStream stream.
-import { headers, type NatsConnection } from "@nats-io/transport-node";
 import { LOG_ANSWER_MS } from "../../limits.ts";
 import {
+  FULL,
   type LogInfo,
   type LogReader,
   REFUSED,
   type ReplicationLog,
   UNKNOWN,
 } from "../replication/replication_log.ts";
+import { messageOf } from "./error_log.ts";
 import {
-  ensureStream,
-  type JetStreamResponse,
-  requestApi,
+  CODE,
+  hasCode,
+  isFull,
+  type JetStream,
+  publish,
   type StreamNames,
 } from "./jetstream_api.ts";
 import { ServerWatchdog } from "./server_watchdog.ts";
 import { StreamConsumer } from "./stream_consumer.ts";
 
-/** JetStream error codes. */
-const WRONG_LAST_SEQUENCE = 10071;
-const WRONG_LAST_SEQUENCE_CONSTANT = 10164;
-const NO_MESSAGE = 10037;
-
-interface StreamInfo extends JetStreamResponse {
-  readonly state: { readonly first_seq: number; readonly last_seq: number };
-}
-interface StoredMessage extends JetStreamResponse {
-  readonly message: { readonly seq: number; readonly data?: string };
-}
-interface Published extends JetStreamResponse {
-  readonly seq?: number;
-}
-
-/** The stream's leader answers from memory. Without a leader, it is better to retry soon. */
-const INSPECT_TIMEOUT_MS = 1500;
+const EXPECTED_SEQUENCE = "Nats-Expected-Last-Sequence";
 
 export class JetStreamLog implements ReplicationLog {
-  readonly #connection: NatsConnection;
+  /** JetStream's reason for the last FULL. */
+  fullReason = "";
+  readonly #jetStream: JetStream;
   readonly #names: StreamNames;
+  readonly #restore: () => Promise<void>;
   readonly #consumers = new Set<StreamConsumer>();
   readonly #watchdog: ServerWatchdog;
 
-  constructor(connection: NatsConnection, names: StreamNames) {
-    this.#connection = connection;
-    // Reconnecting moves to the next server.
-    this.#watchdog = new ServerWatchdog(() => void connection.reconnect());
+  /** `restore` creates the stream again if it is lost. */
+  constructor(jetStream: JetStream, names: StreamNames, restore: () => Promise<void>) {
+    const { connection, errors } = jetStream;
+    this.#jetStream = jetStream;
     this.#names = names;
+    this.#restore = restore;
+    // Reconnecting moves to the next server.
+    this.#watchdog = new ServerWatchdog(() =>
+      void connection.reconnect().catch((error) => errors.report("change the server", error))
+    );
     void this.#endConsumersOnDisconnect();
   }
 
-  /** Creates the stream if needed and returns its replica count. Throws if JetStream rejects it. */
-  open(): Promise<number> {
-    return ensureStream(this.#connection, this.#names.stream, this.#names.subject);
-  }
-
   async append(expected: number, bytes: Uint8Array): Promise<number> {
-    const condition = headers();
-    condition.set("Nats-Expected-Last-Sequence", String(expected));
-    const sentAtMs = performance.now();
-    let outcome = UNKNOWN;
+    const jetStream = this.#jetStream, sentAtMs = performance.now();
     try {
-      const options = { headers: condition, timeout: LOG_ANSWER_MS };
-      const reply = await this.#connection.request(this.#names.subject, bytes, options);
-      const { error, seq } = reply.json<Published>();
-      if (error === undefined) {
+      const condition = [EXPECTED_SEQUENCE, expected] as const;
+      const sequence = await publish(
+        jetStream,
+        this.#names.subject,
+        bytes,
+        LOG_ANSWER_MS,
+        condition,
+      );
+      this.#watchdog.recordSuccess();
+      return sequence;
+    } catch (error) {
+      jetStream.errors.report("append to the replication log", error);
+      if (isFull(error)) {
+        this.fullReason = messageOf(error);
         this.#watchdog.recordSuccess();
-        return seq ?? UNKNOWN;
+        return FULL;
       }
-      const { err_code: code } = error;
-      if (code === WRONG_LAST_SEQUENCE || code === WRONG_LAST_SEQUENCE_CONSTANT) outcome = REFUSED;
-    } catch {
-      // Timeout, no connection or no stream leader.
+      // A rejection is a failure too: a partitioned leader rejects appends after one it cannot
+      // replicate.
+      this.#watchdog.recordFailure(sentAtMs, performance.now());
+      const isRefused = hasCode(error, CODE.wrongLastSequence, CODE.wrongLastSequenceConstant);
+      return isRefused ? REFUSED : UNKNOWN;
     }
-    // A rejection is a failure too: a partitioned leader rejects appends after one it cannot
-    // replicate.
-    this.#watchdog.recordFailure(sentAtMs, performance.now());
-    return outcome;
   }
 
   async inspect(sequence: number): Promise<LogInfo | null> {
-    const { stream } = this.#names, sentAtMs = performance.now();
+    const sentAtMs = performance.now();
     try {
-      const info = await this.#requestApi<StreamInfo>(
-        `STREAM.INFO.${stream}`,
-        {},
-        INSPECT_TIMEOUT_MS,
-      );
-      if (info.error !== undefined) return null;
-      const { first_seq: first, last_seq: last } = info.state, seq = sequence || first;
-      if (seq === 0 || seq < first || seq > last) return { first, last, record: null };
-      const found = await this.#requestApi<StoredMessage>(
-        `STREAM.MSG.GET.${stream}`,
-        { seq },
-        INSPECT_TIMEOUT_MS,
-      );
-      if (found.error === undefined) {
-        return { first, last, record: Uint8Array.fromBase64(found.message.data ?? "") };
-      }
-      return found.error.err_code === NO_MESSAGE ? { first, last, record: null } : null;
-    } catch {
-      this.#watchdog.recordFailure(sentAtMs, performance.now());
+      return await this.#inspect(sequence);
+    } catch (error) {
+      this.#jetStream.errors.report("query the replication log", error);
+      if (hasCode(error, CODE.streamNotFound)) await this.#restore();
+      else this.#watchdog.recordFailure(sentAtMs, performance.now());
       return null;
     }
   }
 
+  async #inspect(sequence: number): Promise<LogInfo> {
+    const { streams } = this.#jetStream.queries, { stream, subject } = this.#names;
+    const { first_seq: first, last_seq: last, messages } = (await streams.info(stream)).state;
+    const read = async (seq: number) =>
+      seq === 0 || seq < first || seq > last
+        ? null
+        : (await streams.getMessage(stream, { seq }))?.data ?? null;
+    const info = { first, last, record: await read(sequence || first) };
+    if (sequence > 0 && sequence < first) return { ...info, firstRecord: await read(first) };
+    if (messages === 0 || messages > last - first) return info;
+    // A reader notices a gap by the record after it, unless the gap is at the end.
+    const present = (await streams.getMessage(stream, { last_by_subj: subject }))?.seq ?? last;
+    return present < last ? { ...info, missingFrom: present + 1 } : info;
+  }
+
   read(from: number): LogReader {
-    const { stream, subject } = this.#names;
-    const consumer = new StreamConsumer(this.#connection, { stream, subject, from }, {
+    const consumer = new StreamConsumer(this.#jetStream, { ...this.#names, from }, {
       onRecord: () => this.#watchdog.recordSuccess(),
       onEnd: () => this.#consumers.delete(consumer),
     });
@@ -114,29 +108,15 @@ export class JetStreamLog implements ReplicationLog {
     return consumer;
   }
 
-  /** Removes all records before `first`. Returns whether JetStream confirmed it. */
-  async trim(first: number): Promise<boolean> {
-    try {
-      const response = await this.#requestApi<JetStreamResponse>(
-        `STREAM.PURGE.${this.#names.stream}`,
-        {
-          seq: first,
-        },
-      );
-      return response.error === undefined;
-    } catch {
-      return false;
-    }
-  }
-
-  #requestApi<Reply>(what: string, body: unknown, timeoutMs?: number): Promise<Reply> {
-    return requestApi(this.#connection, what, body, timeoutMs);
+  /** Removes all records before `first`. Throws on failure. */
+  async trim(first: number): Promise<void> {
+    await this.#jetStream.manager.streams.purge(this.#names.stream, { seq: first });
   }
 
   async #endConsumersOnDisconnect(): Promise<void> {
-    for await (const { type } of this.#connection.status()) {
+    for await (const { type } of this.#jetStream.connection.status()) {
       if (type === "disconnect" || type === "reconnect") {
-        for (const consumer of this.#consumers) consumer.end();
+        for (const consumer of this.#consumers) consumer.stop();
       }
     }
   }

@@ -2,8 +2,14 @@
 import type { EntryLoader } from "../../persistence/entry_loader.ts";
 import type { Disk } from "../../wal/disk/disk_seam.ts";
 import { recover } from "../../wal/recovery/recovery.ts";
-import type { GroupSnapshots, SnapshotPosition } from "../migration/group_snapshots.ts";
-import type { SnapshotStore } from "./snapshot_store.ts";
+import type {
+  BackupManifest,
+  CleanUpRules,
+  GroupSnapshots,
+  Seed,
+  SnapshotPosition,
+} from "../migration/group_snapshots.ts";
+import type { SnapshotManifest, SnapshotStore } from "./snapshot_store.ts";
 
 export interface SnapshotOptions {
   readonly snapshotStore: SnapshotStore;
@@ -12,17 +18,29 @@ export interface SnapshotOptions {
   readonly loader: EntryLoader;
   /** Writes a snapshot of the store to `disk` and returns its name. */
   walk(): Promise<string>;
-  /** Loads a standalone server's data into the store. Returns false if there is none. */
-  loadStandaloneData(): boolean;
+  /** Loads a standalone server's data, or a backup, into the store. Null if there is none. */
+  loadDirectory(): Partial<BackupManifest> | null;
 }
 
 export class JetStreamSnapshots implements GroupSnapshots {
-  /** Whether this node has offered its standalone data as the group's seed. */
+  /** Whether this node has offered its data directory as the group's seed. */
   hasSeeded = false;
   readonly #options: SnapshotOptions;
 
   constructor(options: SnapshotOptions) {
     this.#options = options;
+  }
+
+  latest(): Promise<SnapshotManifest | null> {
+    return this.#options.snapshotStore.find();
+  }
+
+  cleanUp(rules: CleanUpRules): Promise<void> {
+    return this.#options.snapshotStore.cleanUp(rules);
+  }
+
+  deleteAll(): Promise<void> {
+    return this.#options.snapshotStore.deleteAll();
   }
 
   async load(id: string | undefined): Promise<SnapshotPosition | null> {
@@ -39,12 +57,14 @@ export class JetStreamSnapshots implements GroupSnapshots {
     }
   }
 
-  async seed(): Promise<string | null> {
-    if (!this.#options.loadStandaloneData()) return null;
-    const id = `beginning-${crypto.randomUUID()}`;
-    await this.save(id, () => Promise.resolve({ records: null, coveredBy: 0 }));
+  async seed(): Promise<Seed | null> {
+    const manifest = this.#options.loadDirectory();
+    if (manifest === null) return null;
+    const snapshot = `beginning-${crypto.randomUUID()}`, { slots } = manifest;
+    const position = { records: null, coveredBy: 0, ...slots === undefined ? {} : { slots } };
+    await this.save(snapshot, () => Promise.resolve(position));
     this.hasSeeded = true;
-    return id;
+    return { ...manifest, snapshot };
   }
 
   async save(
@@ -53,15 +73,13 @@ export class JetStreamSnapshots implements GroupSnapshots {
   ): Promise<number | null> {
     const { snapshotStore, disk, walk } = this.#options, temporaryName = await walk();
     try {
-      const position = await findPosition();
+      // Read while `findPosition` has yet to confirm that this node is primary.
+      const version = await snapshotStore.version(), position = await findPosition();
       if (position === null) return null;
       const file = disk.openToRead(temporaryName);
       try {
-        const previous = position.records === null ? null : await snapshotStore.find();
         const name = temporaryName.replace(/\.tmp$/, "");
-        const { bytes } = await snapshotStore.upload(file, { id, name, ...position });
-        if (previous !== null) await snapshotStore.drop(previous);
-        return bytes;
+        return (await snapshotStore.upload(file, { id, name, ...position }, version)).bytes;
       } finally {
         file.close();
       }

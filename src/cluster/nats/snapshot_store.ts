@@ -1,18 +1,34 @@
 // Stores a shard group's snapshots as chunks in a JetStream stream.
 //
+//   <subject>.piece.<id>     the chunks of a snapshot, in order
+//   <subject>.note.latest    the manifest of the snapshot from which the log is replayed
+//   <subject>.note.<id>      the manifest of a snapshot that a renewal claim names
+//
 // A snapshot exists once its manifest is published. The chunks are read back before that, so that
 // the log can safely be trimmed.
-import { headers, type NatsConnection } from "@nats-io/transport-node";
 import { crc32 } from "node:zlib";
-import { LOG_ANSWER_MS, SHELF_PIECES_UNDER_WAY } from "../../limits.ts";
+import { SNAPSHOT_CHUNKS_IN_FLIGHT } from "../../limits.ts";
 import type { DiskFile } from "../../wal/disk/disk_seam.ts";
-import type { CommittedRecord } from "../replication/batch.ts";
 import { decodeJson, encodeJson } from "../bigint_json.ts";
-import type { SlotTableEntry } from "../migration/slot_table.ts";
-import { ensureStream, type JetStreamResponse, requestApi } from "./jetstream_api.ts";
+import {
+  type CleanUpRules,
+  SnapshotDamaged,
+  type SnapshotPosition,
+  StorageFull,
+} from "../migration/group_snapshots.ts";
+import { sleep } from "../replication/sleep.ts";
+import { messageOf } from "./error_log.ts";
+import {
+  CODE,
+  hasCode,
+  isFull,
+  type JetStream,
+  publish,
+  type StreamNames,
+} from "./jetstream_api.ts";
 import { StreamConsumer } from "./stream_consumer.ts";
 
-export interface SnapshotManifest {
+export interface SnapshotManifest extends SnapshotPosition {
   readonly id: string;
   /** The stream sequence of the first chunk. */
   readonly first: number;
@@ -21,112 +37,205 @@ export interface SnapshotManifest {
   readonly checksum: number;
   /** The file name, which must match the sequence in the file's header. */
   readonly name: string;
-  /** The primary's log history; null if the state restarts from this snapshot. */
-  readonly records: readonly CommittedRecord[] | null;
-  readonly coveredBy: number;
-  /** The slot table at the last of `records`. */
-  readonly slots?: readonly SlotTableEntry[];
 }
 
 type ManifestFields = Pick<SnapshotManifest, "id" | "name" | "records" | "coveredBy" | "slots">;
 
-/** The manifest name of the log's latest snapshot. Others are stored under their ID. */
 const LATEST = "latest";
-const CHUNK_MS_MAX = 10_000;
+const EXPECTED_SUBJECT_SEQUENCE = "Nats-Expected-Last-Subject-Sequence";
+const PUBLISH_TIMEOUT_MS = 10_000;
+/** NATS 2.10 may place a consumer on a server that is down, and streams elect new leaders. */
+const UPLOAD_ATTEMPTS = 3;
+const DOWNLOAD_ATTEMPTS = 12;
+const RETRY_MS = 200;
 
 export class SnapshotStore {
-  readonly #connection: NatsConnection;
+  readonly #jetStream: JetStream;
   readonly #stream: string;
   readonly #subject: string;
   readonly #chunkBytes: number;
+  readonly #restore: () => Promise<void>;
+  /** The IDs of this node's uploads in progress. */
+  readonly #uploading = new Set<string>();
 
-  constructor(connection: NatsConnection, stream: string, subject: string, chunkBytes: number) {
-    this.#connection = connection;
+  /** `restore` creates the stream again if it is lost. */
+  constructor(
+    jetStream: JetStream,
+    { stream, subject }: StreamNames,
+    chunkBytes: number,
+    restore: () => Promise<void>,
+  ) {
+    this.#jetStream = jetStream;
     this.#stream = stream;
     this.#subject = subject;
     this.#chunkBytes = chunkBytes;
+    this.#restore = restore;
   }
 
-  async open(): Promise<void> {
-    await ensureStream(this.#connection, this.#stream, `${this.#subject}.>`);
-  }
-
-  /** Finds the latest snapshot, or the one with this ID. Throws on a timeout. */
+  /** Finds the latest snapshot, or the one with this ID. */
   async find(id = LATEST): Promise<SnapshotManifest | null> {
-    const body = { last_by_subj: `${this.#subject}.note.${id}` };
-    const found = await requestApi<JetStreamResponse & { message?: { data?: string } }>(
-      this.#connection,
-      `STREAM.MSG.GET.${this.#stream}`,
-      body,
-    );
-    if (found.message?.data === undefined) return null;
-    return decodeJson(Uint8Array.fromBase64(found.message.data));
+    return (await this.#readManifest(id)).manifest;
   }
 
-  /** Uploads a file. If it throws, the snapshot does not exist. */
-  async upload(file: DiskFile, fields: ManifestFields): Promise<SnapshotManifest> {
-    const subject = `${this.#subject}.piece.${fields.id}`, size = file.sizeBytes();
+  /** Changes whenever the latest manifest is published. */
+  async version(): Promise<number> {
+    return (await this.#readManifest(LATEST)).version;
+  }
+
+  async #readManifest(id: string): Promise<{ manifest: SnapshotManifest | null; version: number }> {
+    const query = { last_by_subj: this.#noteSubject(id) };
+    const read = () => this.#jetStream.manager.streams.getMessage(this.#stream, query);
+    const message = await read().catch(async (error) => {
+      if (!hasCode(error, CODE.streamNotFound)) throw error;
+      await this.#restore();
+      return await read();
+    });
+    return { manifest: message && decodeJson(message.data), version: message?.seq ?? 0 };
+  }
+
+  /**
+   * Uploads a file. A snapshot with `records` becomes the latest only if `version()` is still
+   * `version`, so that a deposed primary cannot replace its successor's.
+   */
+  async upload(file: DiskFile, fields: ManifestFields, version: number): Promise<SnapshotManifest> {
+    for (let attempt = 1;; attempt++) {
+      // A chunk of a failed attempt may still arrive, so each attempt has its own subject.
+      const id = attempt === 1 ? fields.id : `${fields.id}-${attempt}`;
+      this.#uploading.add(id);
+      let isPublishing = false;
+      try {
+        const manifest = { ...fields, id, ...await this.#uploadChunks(file, id) };
+        await this.download(manifest, null);
+        isPublishing = true;
+        if (fields.records === null) await this.#publish(this.#noteSubject(fields.id), manifest);
+        else await this.#publishLatest(manifest, version);
+        if (!await this.#isComplete(manifest)) throw new Error("another node deleted the upload");
+        return manifest;
+      } catch (error) {
+        // After a timeout the manifest may exist, and then needs its chunks.
+        if (!isPublishing || isFull(error)) await this.#deleteUpload(id);
+        if (isFull(error)) throw new StorageFull(`no space for a snapshot: ${messageOf(error)}`);
+        if (isPublishing || attempt === UPLOAD_ATTEMPTS) throw error;
+        this.#jetStream.errors.report("upload a snapshot", error);
+        await sleep(RETRY_MS);
+      } finally {
+        this.#uploading.delete(id);
+      }
+    }
+  }
+
+  async #uploadChunks(file: DiskFile, id: string) {
+    const subject = this.#pieceSubject(id), size = file.sizeBytes();
     const inFlight: Promise<number>[] = [];
     let first = 0, pieces = 0, checksum = 0;
     const settle = async () => {
       const sequence = await inFlight.shift()!;
       first ||= sequence;
     };
-    for (let at = 0; at < size; at += this.#chunkBytes) {
-      const bytes = new Uint8Array(Math.min(this.#chunkBytes, size - at));
-      if (file.read(bytes, at) !== bytes.length) {
-        throw new Error("the snapshot file was truncated");
-      }
-      checksum = crc32(bytes, checksum);
-      pieces++;
-      inFlight.push(this.#publish(subject, bytes));
-      // Prevents an unhandled rejection while an earlier chunk is awaited.
-      inFlight.at(-1)!.catch(() => {});
-      if (inFlight.length >= SHELF_PIECES_UNDER_WAY) await settle();
-    }
-    while (inFlight.length > 0) await settle();
-    const manifest: SnapshotManifest = { ...fields, first, pieces, bytes: size, checksum };
-    await this.download(manifest, null);
-    const name = fields.records === null ? fields.id : LATEST;
-    await this.#publish(`${this.#subject}.note.${name}`, encodeJson(manifest));
-    return manifest;
-  }
-
-  /** Downloads a snapshot, or only verifies it. Throws on corruption or a timeout. */
-  async download(manifest: SnapshotManifest, into: DiskFile | null): Promise<void> {
-    const subject = `${this.#subject}.piece.${manifest.id}`;
-    const names = { stream: this.#stream, subject, from: manifest.first };
-    const consumer = new StreamConsumer(this.#connection, names);
-    let at = 0, checksum = 0;
     try {
-      for (let i = 0; i < manifest.pieces; i++) {
-        const record = await consumer.next();
-        if (record === null) throw new Error("the snapshot download was interrupted");
-        checksum = crc32(record.bytes, checksum);
-        into?.write(record.bytes, at);
-        at += record.bytes.length;
+      for (let at = 0; at < size; at += this.#chunkBytes) {
+        const bytes = new Uint8Array(Math.min(this.#chunkBytes, size - at));
+        if (file.read(bytes, at) !== bytes.length) {
+          throw new Error("the snapshot file is truncated");
+        }
+        checksum = crc32(bytes, checksum);
+        pieces++;
+        inFlight.push(publish(this.#jetStream, subject, bytes, PUBLISH_TIMEOUT_MS));
+        // Prevents an unhandled rejection while an earlier chunk is awaited.
+        inFlight.at(-1)!.catch(() => {});
+        if (inFlight.length >= SNAPSHOT_CHUNKS_IN_FLIGHT) await settle();
       }
+      while (inFlight.length > 0) await settle();
     } finally {
-      consumer.stop();
+      await Promise.allSettled(inFlight);
     }
-    if (at !== manifest.bytes || checksum !== manifest.checksum) {
-      throw new Error("a snapshot is damaged");
-    }
+    return { first, pieces, bytes: size, checksum };
   }
 
-  /** Deletes a snapshot's chunks. */
-  async drop({ id }: SnapshotManifest): Promise<void> {
-    const filter = `${this.#subject}.piece.${id}`;
-    await requestApi(this.#connection, `STREAM.PURGE.${this.#stream}`, { filter });
+  /** Downloads a snapshot, or only verifies it. An interrupted download resumes. */
+  async download(manifest: SnapshotManifest, into: DiskFile | null): Promise<void> {
+    const names = { stream: this.#stream, subject: this.#pieceSubject(manifest.id) };
+    const damaged = (what: string) =>
+      new SnapshotDamaged(`the snapshot is ${what}`, manifest.records?.at(-1)?.sequence ?? 0);
+    let from = manifest.first, pieces = 0, at = 0, checksum = 0;
+    for (let failures = 0; pieces < manifest.pieces; failures++) {
+      if (failures === DOWNLOAD_ATTEMPTS) throw new Error("the snapshot download was interrupted");
+      if (failures > 0) await sleep(RETRY_MS);
+      if (!await this.#isComplete(manifest)) throw damaged("incomplete");
+      const consumer = new StreamConsumer(this.#jetStream, { ...names, from, endsWhenIdle: true });
+      try {
+        for (; pieces < manifest.pieces; pieces++, failures = 0) {
+          const record = await consumer.next();
+          if (record === null) break;
+          checksum = crc32(record.bytes, checksum);
+          into?.write(record.bytes, at);
+          at += record.bytes.length;
+          from = record.sequence + 1;
+        }
+      } finally {
+        consumer.stop();
+      }
+    }
+    if (at !== manifest.bytes || checksum !== manifest.checksum) throw damaged("corrupt");
   }
 
-  async #publish(subject: string, bytes: Uint8Array): Promise<number> {
-    const options = { headers: headers(), timeout: CHUNK_MS_MAX + LOG_ANSWER_MS };
-    const reply = await this.#connection.request(subject, bytes, options);
-    const { error, seq } = reply.json<JetStreamResponse & { seq?: number }>();
-    if (error !== undefined || seq === undefined) {
-      throw new Error(`JetStream rejects the snapshot: ${error?.description}`);
+  /** Deletes what the latest snapshot does not need. */
+  async cleanUp({ keepsRenewals, confirm }: CleanUpRules): Promise<void> {
+    const counts = await this.#countMessages(`${this.#subject}.>`);
+    const { manifest: latest, version } = await this.#readManifest(LATEST);
+    const ids = [...this.#uploading, ...latest === null ? [] : [latest.id]];
+    const kept = new Set([this.#noteSubject(LATEST), ...ids.map((id) => this.#pieceSubject(id))]);
+    for (const subject of keepsRenewals ? Object.keys(counts) : []) {
+      const id = subject.slice(subject.lastIndexOf(".") + 1);
+      const renewal = subject === this.#noteSubject(id) ? await this.find(id) : null;
+      if (renewal !== null) kept.add(subject).add(this.#pieceSubject(renewal.id));
     }
-    return seq;
+    const unused = Object.keys(counts).filter((subject) => !kept.has(subject));
+    if (unused.length === 0 || !await confirm()) return;
+    if (keepsRenewals) {
+      // A deposed primary may still be uploading. This makes its manifest fail.
+      await this.#publishLatest(latest, version).catch((error) => {
+        if (!isFull(error)) throw error;
+      });
+    }
+    const { streams } = this.#jetStream.manager;
+    for (const filter of unused) await streams.purge(this.#stream, { filter });
+    await streams.purge(this.#stream, { filter: this.#noteSubject(LATEST), keep: 1 });
+  }
+
+  async deleteAll(): Promise<void> {
+    await this.#jetStream.manager.streams.purge(this.#stream);
+  }
+
+  async #deleteUpload(id: string): Promise<void> {
+    const { manager, errors } = this.#jetStream;
+    await manager.streams.purge(this.#stream, { filter: this.#pieceSubject(id) })
+      .catch((error) => errors.report("delete a failed upload", error));
+  }
+
+  async #isComplete({ id, pieces }: SnapshotManifest): Promise<boolean> {
+    const subject = this.#pieceSubject(id);
+    return (await this.#countMessages(subject))[subject] === pieces;
+  }
+
+  async #countMessages(filter: string): Promise<Record<string, number>> {
+    const { streams } = this.#jetStream.manager;
+    return (await streams.info(this.#stream, { subjects_filter: filter })).state.subjects ?? {};
+  }
+
+  #publishLatest(manifest: SnapshotManifest | null, version: number): Promise<number> {
+    return this.#publish(this.#noteSubject(LATEST), manifest, [EXPECTED_SUBJECT_SEQUENCE, version]);
+  }
+
+  #publish(subject: string, value: unknown, condition?: [string, number]): Promise<number> {
+    return publish(this.#jetStream, subject, encodeJson(value), PUBLISH_TIMEOUT_MS, condition);
+  }
+
+  #pieceSubject(id: string): string {
+    return `${this.#subject}.piece.${id}`;
+  }
+
+  #noteSubject(id: string): string {
+    return `${this.#subject}.note.${id}`;
   }
 }

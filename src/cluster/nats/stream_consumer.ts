@@ -2,10 +2,10 @@
 //
 // The client library's consumers hide such interruptions, which a reader of the replication log
 // has to know about.
-import type { Msg, NatsConnection, Subscription } from "@nats-io/transport-node";
+import type { Msg, Subscription } from "@nats-io/transport-node";
 import { LOG_ANSWER_MS, LOG_BEAT_MS } from "../../limits.ts";
 import type { LogReader, LogRecord } from "../replication/replication_log.ts";
-import type { JetStreamResponse, StreamNames } from "./jetstream_api.ts";
+import type { JetStream, StreamNames } from "./jetstream_api.ts";
 
 const encoder = new TextEncoder();
 
@@ -15,9 +15,16 @@ export interface ConsumerListener {
   onEnd(): void;
 }
 
+export interface ConsumerOptions extends StreamNames {
+  readonly from: number;
+  /** Ends the consumer when the server has nothing more to deliver. */
+  readonly endsWhenIdle?: boolean;
+}
+
 /** An ephemeral push consumer. The server deletes it soon after the subscription ends. */
 export class StreamConsumer implements LogReader {
-  readonly #connection: NatsConnection;
+  readonly #jetStream: JetStream;
+  readonly #options: ConsumerOptions;
   readonly #records: LogRecord[] = [];
   readonly #subscription: Subscription;
   readonly #listener: ConsumerListener | null;
@@ -28,18 +35,21 @@ export class StreamConsumer implements LogReader {
   #waiting: ((record: LogRecord | null) => void) | null = null;
 
   constructor(
-    connection: NatsConnection,
-    { stream, subject, from }: StreamNames & { readonly from: number },
+    jetStream: JetStream,
+    options: ConsumerOptions,
     listener: ConsumerListener | null = null,
   ) {
-    this.#connection = connection;
+    const { connection, prefix } = jetStream, { stream, subject, from } = options;
+    this.#jetStream = jetStream;
+    this.#options = options;
     this.#listener = listener;
     const inbox = `_INBOX.mayfly.${crypto.randomUUID()}`;
     this.#subscription = connection.subscribe(inbox, {
-      callback: (error, message) => error === null ? this.#receive(message) : this.end(),
+      callback: (error, message) => error === null ? this.#receive(message) : this.#fail(error),
     });
     this.#timer = setInterval(() => {
-      if (performance.now() - this.#lastMessageAtMs > 3 * LOG_BEAT_MS) this.end();
+      const isSilent = performance.now() - this.#lastMessageAtMs > 3 * LOG_BEAT_MS;
+      if (isSilent) this.#fail("the server is silent");
     }, LOG_BEAT_MS);
     const config = {
       deliver_subject: inbox,
@@ -56,11 +66,11 @@ export class StreamConsumer implements LogReader {
       num_replicas: 1,
     };
     const body = encoder.encode(JSON.stringify({ stream_name: stream, config }));
-    const options = { timeout: 2 * LOG_ANSWER_MS };
-    connection.request(`$JS.API.CONSUMER.CREATE.${stream}`, body, options).then(
-      (reply) => reply.json<JetStreamResponse>().error !== undefined && this.end(),
-      () => this.end(),
-    );
+    const timeout = 2 * LOG_ANSWER_MS;
+    connection.request(`${prefix}.CONSUMER.CREATE.${stream}`, body, { timeout }).then((reply) => {
+      const { error } = reply.json<{ error?: { description: string } }>();
+      if (error !== undefined) this.#fail(error.description);
+    }).catch((error) => this.#fail(error));
   }
 
   next(): Promise<LogRecord | null> {
@@ -72,10 +82,15 @@ export class StreamConsumer implements LogReader {
 
   stop(): void {
     this.#records.length = 0;
-    this.end();
+    this.#end();
   }
 
-  end(): void {
+  #fail(error: unknown): void {
+    if (!this.#hasEnded) this.#jetStream.errors.report(`read ${this.#options.stream}`, error);
+    this.#end();
+  }
+
+  #end(): void {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
     clearInterval(this.#timer);
@@ -90,16 +105,16 @@ export class StreamConsumer implements LogReader {
     if (status !== undefined && status.code !== 0) {
       // Flow control requests need a reply. A heartbeat may name one that was missed.
       const stalled = status.get("Nats-Consumer-Stalled");
-      if (stalled !== "") this.#connection.publish(stalled);
+      if (stalled !== "") this.#jetStream.connection.publish(stalled);
       else if (reply) message.respond();
-      else if (status.code !== 100) this.end();
+      else if (status.code !== 100) this.#fail(status.description);
       else this.#compare(Number(status.get("Nats-Last-Consumer")));
       return;
     }
     // $JS.ACK.stream.consumer.deliveries.sequence.delivered.time.pending, with domain and account before the stream
     const parts = reply?.split(".") ?? [], at = parts.length >= 11 ? 7 : 5;
     const sequence = Number(parts[at]), delivered = Number(parts[at + 1]);
-    if (delivered !== this.#delivered + 1) return this.end();
+    if (delivered !== this.#delivered + 1) return this.#fail("a message was lost in transit");
     this.#delivered = delivered;
     this.#listener?.onRecord();
     const record = { sequence, bytes: message.data };
@@ -113,6 +128,7 @@ export class StreamConsumer implements LogReader {
 
   /** Ends the consumer if the server has delivered messages that did not arrive. */
   #compare(delivered: number): void {
-    if (delivered > this.#delivered) this.end();
+    if (delivered > this.#delivered) this.#fail("a message was lost in transit");
+    else if (this.#options.endsWhenIdle === true) this.#end();
   }
 }

@@ -16,6 +16,7 @@ import {
   readFrameHeader,
   writeFrameHeader,
 } from "../../wal/files/frame.ts";
+import { GROUP_HEAD_BYTES } from "../../wal/record.ts";
 
 /** Bytes before the payload. */
 export const BATCH_HEADER_BYTES = FRAME_HEADER_BYTES + 16;
@@ -34,6 +35,8 @@ export const BATCH_RENEWED = 6;
 
 /** A change of slot ownership; see `migration/slot_table.ts`. */
 export const BATCH_SLOTS = 7;
+/** A change of users or scripts; see `catalog.ts`. Release 0.1.0 commits it and ignores it. */
+export const BATCH_CATALOG = 8;
 
 /** One primary's term. The random ID distinguishes equal numbers in diverged histories. */
 export interface Epoch {
@@ -165,9 +168,21 @@ export function decodeBatch(bytes: Uint8Array): Batch | null {
   };
 }
 
-/** Whether the batch changes keys or slots. */
+/** Whether the batch is to be applied. That includes lease renewals, for their times. */
 export function hasEffects({ kind }: BatchHeader): boolean {
-  return kind === FRAME_GROUPS || kind === BATCH_PART || kind === BATCH_SLOTS;
+  return kind === FRAME_GROUPS || kind === BATCH_PART || kind === BATCH_SLOTS ||
+    kind === BATCH_CATALOG;
+}
+
+/** Whether the batch changes keys or slots. Empty WAL records only confirm the primary. */
+export function changesData({ kind, groups, start, end }: Batch): boolean {
+  if (kind === FRAME_GROUPS) return end - start > groups * GROUP_HEAD_BYTES;
+  return kind === BATCH_PART || kind === BATCH_SLOTS;
+}
+
+/** The position of a batch that is committed at `sequence`. */
+export function recordOf(sequence: number, { epoch, number }: BatchHeader): CommittedRecord {
+  return { sequence, epoch, number };
 }
 
 export function isSameEpoch(a: Epoch, b: Epoch): boolean {

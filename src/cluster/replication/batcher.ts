@@ -10,23 +10,24 @@ export interface PendingBatch {
   readonly bytes: Uint8Array<ArrayBuffer>;
   readonly kind: number;
   readonly groups: number;
-  /**
-   * The ring is committed up to here with this batch. Null for all but the last part of a record.
-   */
+  /** The ring is committed up to here with this batch. Null if it completes no ring record. */
   readonly cursor: number | null;
 }
 
 export class Batcher {
+  /** The bytes that have entered the queue, and those that have left it, since the start. */
+  queuedTotal = 0;
+  takenTotal = 0;
+  /** Observes the ring's records, `bytes[start..end)` with their headers, as they are queued. */
+  watch: ((bytes: Uint8Array, start: number, end: number) => void) | null = null;
+
   readonly #ring: Ring;
   readonly #parts: PartSource;
   readonly #payloadBytesMax: number;
-  /** A WAL record that exceeds one batch, and how much of it has been sent. */
-  #oversized: Uint8Array | null = null;
-  #sentBytes = 0;
-  /** Records that bypass the ring. They are sent before its contents. */
-  readonly #inserted: Uint8Array[] = [];
-  /** Observes the ring's records, `bytes[start..end)` with their headers, before they are sent. */
-  watch: ((bytes: Uint8Array, start: number, end: number) => void) | null = null;
+  /** Records that have left the ring or bypass it. An item above the limit is a single record. */
+  readonly #queue: PendingBatch[] = [];
+  /** How much of the first item has been taken as parts. */
+  #partOffset = 0;
 
   constructor(ring: Ring, parts: PartSource, recordBytesMax: number) {
     this.#ring = ring;
@@ -34,107 +35,139 @@ export class Batcher {
     this.#payloadBytesMax = (recordBytesMax - BATCH_HEADER_BYTES) & ~7;
   }
 
-  /** Queues a record, with header and padding, that the cluster thread has applied itself. */
-  insert(group: Uint8Array): void {
-    this.#inserted.push(group);
-  }
-
-  /** Inserted records that are still queued. */
-  get insertedCount(): number {
-    return this.#inserted.length;
+  get queuedBytes(): number {
+    return this.queuedTotal - this.takenTotal;
   }
 
   /** Whether only some parts of a record have been taken. */
   get isMidRecord(): boolean {
-    return this.#oversized !== null;
+    return this.#partOffset > 0;
   }
 
-  /** Takes as many published records as fit a batch. Returns null if there are none. */
-  next(): PendingBatch | null {
-    if (this.#oversized === null && this.#inserted.length > 0) {
-      this.#oversized = this.#inserted.shift()!;
-      this.#sentBytes = 0;
+  /** Whether enough is waiting that a longer wait would not make the batch cheaper. */
+  get hasFullBatch(): boolean {
+    const ring = this.#ring;
+    return this.#queue.length > 0 || ((ring.tail - ring.head) | 0) * 16 >= this.#payloadBytesMax;
+  }
+
+  /** Moves all published records from the ring to the queue, which frees the ring. */
+  drain(): void {
+    const end = this.#ring.tail;
+    while (this.#takeFromRing(end));
+  }
+
+  /**
+   * Queues effects that the cluster thread applies itself. To keep the log in the order of the
+   * store, lock all shards, then call `drain()`, then this.
+   */
+  insert(effects: Uint8Array): void {
+    this.#push({ bytes: wrap([effects]), kind: FRAME_GROUPS, groups: 1, cursor: null });
+  }
+
+  /** Takes as many records as fit a batch, from the ring up to `end`. Null if there are none. */
+  next(end: number): PendingBatch | null {
+    const queue = this.#queue;
+    if (queue.length === 0 && !this.#takeFromRing(end)) return null;
+    let count = 0, bytes = 0;
+    while (count < queue.length && bytes + payloadBytes(queue[count]!) <= this.#payloadBytesMax) {
+      bytes += payloadBytes(queue[count++]!);
     }
-    if (this.#oversized !== null) return this.#nextPart(this.#oversized);
-    const ring = this.#ring, end = ring.tail, { head } = ring;
-    let cursor = head, groups = 0, bytes = 0;
-    while (cursor !== end) {
-      const lengthBytes = ring.groupAt(cursor);
-      if (lengthBytes < 0 || ring.hasParts(cursor)) break;
-      const units = unitsOf(lengthBytes);
-      if (bytes + units * 8 > this.#payloadBytesMax) break;
-      cursor = (cursor + units) | 0;
-      bytes += units * 8;
-      groups++;
-    }
-    if (groups === 0) return this.#takeOversized();
-    const batch = new Uint8Array(BATCH_HEADER_BYTES + bytes);
-    ring.copy(head, cursor, batch, BATCH_HEADER_BYTES);
-    ring.consume(cursor);
-    this.watch?.(batch, BATCH_HEADER_BYTES, batch.length);
-    return { bytes: batch, kind: FRAME_GROUPS, groups, cursor };
+    const batch = count === 0 ? this.#nextPart() : merge(queue.splice(0, count), bytes);
+    this.takenTotal += payloadBytes(batch);
+    return batch;
   }
 
   /** Drops everything unsent, before the store is reloaded. */
   discard(): void {
-    const ring = this.#ring;
-    this.#oversized = null;
-    this.#inserted.length = 0;
-    while (!ring.isEmpty) {
-      const lengthBytes = ring.groupAt(ring.head);
+    this.drain();
+    this.#queue.length = this.#partOffset = 0;
+    this.takenTotal = this.queuedTotal;
+    this.#ring.setSynced(this.#ring.head);
+  }
+
+  #push(item: PendingBatch): void {
+    this.#queue.push(item);
+    this.queuedTotal += payloadBytes(item);
+  }
+
+  /** Queues one item. Returns false if the ring has no published record before `end`. */
+  #takeFromRing(end: number): boolean {
+    const ring = this.#ring, { head } = ring;
+    let cursor = head, groups = 0, length = 0, hasParts = false;
+    while (((end - cursor) | 0) > 0 && !hasParts) {
+      const lengthBytes = ring.groupAt(cursor);
       if (lengthBytes < 0) break;
-      if (ring.hasParts(ring.head)) this.#takeGroup(lengthBytes);
-      else ring.consume((ring.head + unitsOf(lengthBytes)) | 0);
+      const units = unitsOf(lengthBytes), isAlone = ring.hasParts(cursor);
+      if (groups > 0 && (isAlone || length + units * 8 > this.#payloadBytesMax)) break;
+      hasParts = isAlone;
+      cursor = (cursor + units) | 0;
+      length += units * 8;
+      groups++;
     }
-    ring.setSynced(ring.head);
-  }
-
-  #takeOversized(): PendingBatch | null {
-    const ring = this.#ring;
-    if (ring.isEmpty) return null;
-    const lengthBytes = ring.groupAt(ring.head);
-    if (lengthBytes < 0) return null;
-    this.#oversized = this.#takeGroup(lengthBytes);
-    this.#sentBytes = 0;
-    this.watch?.(this.#oversized, 0, this.#oversized.length);
-    return this.#nextPart(this.#oversized);
-  }
-
-  /** Takes the ring's first record and inlines the blocks that it refers to. */
-  #takeGroup(lengthBytes: number): Uint8Array {
-    const ring = this.#ring, units = unitsOf(lengthBytes), hasParts = ring.hasParts(ring.head);
-    const cursor = (ring.head + units) | 0, group = new Uint8Array(units * 8);
-    ring.copy(ring.head, cursor, group, 0);
+    if (groups === 0) return false;
+    const referenceBytes = ring.groupAt(head);
+    let bytes = new Uint8Array(BATCH_HEADER_BYTES + length);
+    ring.copy(head, cursor, bytes, BATCH_HEADER_BYTES);
     ring.consume(cursor);
-    if (!hasParts) return group;
-    const references = group.subarray(GROUP_HEAD_BYTES, GROUP_HEAD_BYTES + lengthBytes);
-    const pieces = this.#parts.pieces(references);
-    const bytes = pieces.reduce((sum, piece) => sum + piece.length, 0);
-    const whole = new Uint8Array(unitsOf(bytes) * 8).fill(NIL), view = new DataView(whole.buffer);
-    view.setInt32(0, groupFirstWord(bytes, false), true);
-    view.setInt32(4, groupSecondWord(bytes), true);
-    let at = GROUP_HEAD_BYTES;
-    for (const piece of pieces) {
-      whole.set(piece, at);
-      at += piece.length;
+    if (hasParts) {
+      const start = BATCH_HEADER_BYTES + GROUP_HEAD_BYTES;
+      bytes = this.#inlineBlocks(bytes.subarray(start, start + referenceBytes));
     }
-    ring.addReferred(-bytes);
-    this.#parts.release(references);
-    return whole;
+    this.watch?.(bytes, BATCH_HEADER_BYTES, bytes.length);
+    this.#push({ bytes, kind: FRAME_GROUPS, groups, cursor });
+    return true;
   }
 
-  #nextPart(oversized: Uint8Array): PendingBatch {
-    const end = Math.min(oversized.length, this.#sentBytes + this.#payloadBytesMax);
-    const bytes = new Uint8Array(BATCH_HEADER_BYTES + end - this.#sentBytes);
-    bytes.set(oversized.subarray(this.#sentBytes, end), BATCH_HEADER_BYTES);
-    this.#sentBytes = end;
-    const isLast = end === oversized.length;
-    if (isLast) this.#oversized = null;
-    return {
-      bytes,
-      kind: BATCH_PART,
-      groups: isLast ? 1 : 0,
-      cursor: isLast ? this.#ring.head : null,
-    };
+  #inlineBlocks(references: Uint8Array): Uint8Array<ArrayBuffer> {
+    const pieces = this.#parts.pieces(references), bytes = wrap(pieces);
+    this.#ring.addReferred(-pieces.reduce((sum, piece) => sum + piece.length, 0));
+    this.#parts.release(references);
+    return bytes;
   }
+
+  #nextPart(): PendingBatch {
+    const item = this.#queue[0]!, start = BATCH_HEADER_BYTES + this.#partOffset;
+    const part = item.bytes.subarray(start, start + this.#payloadBytesMax);
+    const bytes = new Uint8Array(BATCH_HEADER_BYTES + part.length);
+    bytes.set(part, BATCH_HEADER_BYTES);
+    this.#partOffset += part.length;
+    if (this.#partOffset < payloadBytes(item)) {
+      return { bytes, kind: BATCH_PART, groups: 0, cursor: null };
+    }
+    this.#queue.shift();
+    this.#partOffset = 0;
+    return { bytes, kind: BATCH_PART, groups: 1, cursor: item.cursor };
+  }
+}
+
+function payloadBytes({ bytes }: PendingBatch): number {
+  return bytes.length - BATCH_HEADER_BYTES;
+}
+
+/** Makes one WAL record of the pieces, with space for a batch header in front. */
+function wrap(pieces: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
+  const length = pieces.reduce((sum, piece) => sum + piece.length, 0);
+  const bytes = new Uint8Array(BATCH_HEADER_BYTES + unitsOf(length) * 8);
+  const view = new DataView(bytes.buffer, BATCH_HEADER_BYTES);
+  view.setInt32(0, groupFirstWord(length, false), true);
+  view.setInt32(4, groupSecondWord(length), true);
+  let at = BATCH_HEADER_BYTES + GROUP_HEAD_BYTES;
+  for (const piece of pieces) {
+    bytes.set(piece, at);
+    at += piece.length;
+  }
+  return bytes.fill(NIL, at);
+}
+
+function merge(items: readonly PendingBatch[], length: number): PendingBatch {
+  if (items.length === 1) return items[0]!;
+  const bytes = new Uint8Array(BATCH_HEADER_BYTES + length);
+  let at = BATCH_HEADER_BYTES, groups = 0, cursor: number | null = null;
+  for (const item of items) {
+    bytes.set(item.bytes.subarray(BATCH_HEADER_BYTES), at);
+    at += payloadBytes(item);
+    groups += item.groups;
+    cursor = item.cursor ?? cursor;
+  }
+  return { bytes, kind: FRAME_GROUPS, groups, cursor };
 }

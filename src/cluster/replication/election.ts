@@ -3,7 +3,7 @@
 // Safety does not depend on this: only one of several claims commits. The timing keeps successive
 // leases apart, lets the most advanced replica go first, and delays a claim that would lose data
 // which another node still holds.
-import { CLAIM_MS, CLAIM_RANK_MS, STUCK_MS } from "../../limits.ts";
+import { CLAIM_MS, CLAIM_RANK_MS, SEED_CLAIM_MS, STUCK_MS } from "../../limits.ts";
 import type { CommittedRecord } from "./batch.ts";
 import { compareProgress } from "./log_history.ts";
 import type { Membership, Peer } from "./membership.ts";
@@ -20,19 +20,26 @@ export interface ElectionView {
   readonly recordAtMs: number;
   readonly endReachedAtMs: number;
   readonly hasResigned: boolean;
+  /** The node offers a standalone server's data or a backup to an empty log. */
+  readonly hasSeed: boolean;
+  /** The log holds an unrelated history, whose primary this node will replace. */
+  readonly hasRival: boolean;
 }
 
 /** The earliest time for a claim; Infinity if the node must wait for another. */
 export function claimAtMs(view: ElectionView, members: Membership, nowMs: number): number {
-  const { last, logEnd, recordAtMs, endReachedAtMs, hasResigned } = view;
-  const peers = members.alive(nowMs).filter(({ role }) => role !== "loading");
-  // The log has lost its tail and the peer holds more of it, so the peer renews the log.
-  if (peers.some((peer) => peer.last.sequence > logEnd && compareProgress(peer.last, last) > 0)) {
-    return Infinity;
-  }
+  const { last, logEnd, recordAtMs, endReachedAtMs, hasResigned, hasSeed, hasRival } = view;
+  const peers = members.alive(nowMs).filter(({ role, isAhead }) =>
+    role !== "loading" && (!hasRival || isAhead === true)
+  );
+  // The log has lost records and the peer holds more of them, so the peer renews the log.
+  const holdsMore = (peer: Peer) =>
+    (peer.isAhead === true || peer.last.sequence > logEnd) && compareProgress(peer.last, last) > 0;
+  if (peers.some(holdsMore)) return Infinity;
   const further = peers.filter((peer) => peer.role === "replica" && isBefore(peer, view)).length;
+  if (hasRival) return endReachedAtMs + CLAIM_MS + further * CLAIM_RANK_MS;
   const hasLivePrimary = members.primary(last.epoch, nowMs) !== null;
-  const waitMs = hasResigned ? 0 : hasLivePrimary ? STUCK_MS : CLAIM_MS;
+  const waitMs = hasResigned ? 0 : hasSeed ? SEED_CLAIM_MS : hasLivePrimary ? STUCK_MS : CLAIM_MS;
   return Math.max(recordAtMs, endReachedAtMs) + waitMs + further * CLAIM_RANK_MS;
 }
 

@@ -5,12 +5,13 @@
 // that the log still has the last committed record, then read from there to the end.
 //
 // The file is long because all transitions share one state.
-import { CLAIM_MS, LEASE_MS, LOG_RETRY_MS, SILENT_MS } from "../../limits.ts";
+import { CLAIM_MS, LEASE_MS, LOG_RETRY_MS, RELOAD_MS, SILENT_MS } from "../../limits.ts";
 import {
   type Batch,
   BATCH_RENEWED,
   BATCH_RESIGN,
   type BatchHeader,
+  changesData,
   type Claim,
   type CommittedRecord,
   decodeBatch,
@@ -20,12 +21,19 @@ import {
   hasEffects,
   isSameEpoch,
   isSameRecord,
+  recordOf,
 } from "./batch.ts";
 import { claimAtMs } from "./election.ts";
-import { type LogInfo, UNKNOWN } from "./replication_log.ts";
+import { FULL, type LogInfo, UNKNOWN } from "./replication_log.ts";
 import { COMMITTED, containsRecord, FOREIGN, LogHistory, SKIPPED } from "./log_history.ts";
 import type { LogActions, StateActions } from "./member_actions.ts";
 import type { Membership, Role } from "./membership.ts";
+import {
+  LostRecords,
+  type Obstacle,
+  obstacleToRenewal,
+  obstacleToStart,
+} from "./recovery_rules.ts";
 
 export interface MemberOptions {
   readonly node: string;
@@ -61,8 +69,8 @@ const READING = 2;
 export class GroupMember {
   readonly #options: MemberOptions;
   #history = new LogHistory();
-  /** The store's history if the log has lost its tail; `#history` then follows the log. */
-  #ahead: LogHistory | null = null;
+  /** Set if the log has lost records that the store holds; `#history` then follows the log. */
+  #ahead: LostRecords | null = null;
   #isLoading = true;
   /** The store is a fuzzy snapshot until this sequence is applied. */
   #coveredBy = 0;
@@ -76,9 +84,21 @@ export class GroupMember {
   #seedSnapshot = "";
   #isLeaving = false;
   #hasResigned = false;
-  /** The history that is being saved, and the ID of the finished snapshot. */
-  #saving: LogHistory | null = null;
-  #savedAs = "";
+  /** The state that is being saved for a renewal. */
+  #saving: LostRecords | null = null;
+  /** An operator has chosen this node's data, whatever the log and the other nodes hold. */
+  #isForced = false;
+  /** The node has reached the end of an intact log since it loaded. */
+  #hasFollowed = false;
+  /** The primary of `last`; "" if unknown. */
+  #primary = "";
+  /** The sequence of a missing record: as seen once, and as confirmed by a second read. */
+  #suspectedGap = 0;
+  #gap = 0;
+  /** The first record since the last commit that could not be decoded; 0 for none. */
+  #unreadable = 0;
+  /** The log's last records are missing from this sequence on. */
+  #missingFrom = Infinity;
 
   #activity = IDLE;
   #isAppending = false;
@@ -107,6 +127,9 @@ export class GroupMember {
   #recordAtMs = -Infinity;
   #countedAtMs = -Infinity;
   #checkedAtMs = -Infinity;
+  /** When `last` was committed, and when the log last answered FULL. */
+  #committedAtMs = -Infinity;
+  #fullAtMs = -Infinity;
   /** Infinity until the node catches up after a start or an interruption. */
   #endReachedAtMs = Infinity;
 
@@ -118,17 +141,45 @@ export class GroupMember {
 
   get role(): Role {
     if (this.#isPrimary) return "primary";
-    return this.#isLoading || this.last.sequence < this.#coveredBy ? "loading" : "replica";
+    const isIncomplete = this.#gap !== 0 || this.last.sequence < this.#coveredBy;
+    return this.#isLoading || isIncomplete ? "loading" : "replica";
+  }
+
+  /** Whether the store holds records that the log has lost. */
+  get isAhead(): boolean {
+    return this.#ahead !== null;
+  }
+
+  /** Whether the log has just rejected this node's record for lack of space. */
+  isLogFull(nowMs: number): boolean {
+    return nowMs - this.#fullAtMs < LEASE_MS;
+  }
+
+  /** What keeps this node from becoming primary even if there is none, or null. */
+  obstacle(nowMs: number): Obstacle | null {
+    const { node, members } = this.#options;
+    if (this.#isPrimary || this.#isLoading || this.#isForced) return null;
+    if (this.#gap !== 0) return { kind: "gap", sequence: this.#gap };
+    if (this.#ahead === null) {
+      return this.last.sequence === 0 && this.isCaughtUp ? obstacleToStart(members, nowMs) : null;
+    }
+    const view = {
+      node,
+      primary: this.#primary,
+      committedAtMs: this.#committedAtMs,
+      hasFollowed: this.#hasFollowed,
+    };
+    return obstacleToRenewal(this.#ahead, view, members, nowMs);
   }
 
   /** The last committed record that the store reflects. */
   get last(): CommittedRecord {
-    return (this.#ahead ?? this.#history).last;
+    return (this.#ahead?.history ?? this.#history).last;
   }
 
   /** A sample of records up to `last`. Snapshots store it to distinguish histories. */
   get records(): readonly CommittedRecord[] {
-    return (this.#ahead ?? this.#history).records;
+    return (this.#ahead?.history ?? this.#history).records;
   }
 
   /** The number of duplicate or late records. */
@@ -209,17 +260,34 @@ export class GroupMember {
     if (!this.#isPrimary && !this.#isLoading) this.#load();
   }
 
+  /** Overrides the obstacle: the group continues with this node's data. */
+  force(): void {
+    this.#isForced = true;
+    this.#coveredBy = 0;
+    if (this.#gap === 0 && this.#ahead === null) return;
+    this.#gap = 0;
+    if (this.#ahead === null) {
+      this.#ahead = new LostRecords(this.#history);
+      this.#history = new LogHistory(this.#history.records);
+    }
+    this.#ahead.hasRival = true;
+    this.#check();
+  }
+
   /** The result of `save()`: the snapshot's ID, or null on failure. */
   saved(snapshot: string | null, nowMs: number): void {
     const saved = this.#saving;
     this.#saving = null;
     if (this.#ahead === null || this.#ahead !== saved) return;
     if (snapshot === null) this.#retryAtMs = nowMs + CLAIM_MS;
-    else this.#savedAs = snapshot;
+    else this.#ahead.savedAs = snapshot;
   }
 
   /** Call several times a second. */
   tick(nowMs: number): void {
+    if (this.#primary === "" && this.#ahead === null) {
+      this.#primary = this.#options.members.primary(this.last.epoch, nowMs)?.node ?? "";
+    }
     if (this.#isLoading || this.#isAppending || this.#activity === CHECKING) return;
     if (nowMs < this.#retryAtMs) return;
     if (this.#mustCheck) return this.#check();
@@ -242,10 +310,12 @@ export class GroupMember {
       return;
     }
     const { first, last } = logInfo, position = this.#history.last;
-    if (!containsRecord(position, logInfo)) {
-      // The log was trimmed past this position, so a snapshot is needed.
+    // Nothing is lost if the log lacks just the record that this node has applied last.
+    const isInGap = logInfo.record === null && position.sequence >= Math.max(1, first) &&
+      position.sequence <= last;
+    if (!isInGap && !containsRecord(position, logInfo)) {
       const isTrimmed = position.sequence < first && first <= last;
-      if (isTrimmed || position.sequence === 0) return this.#load();
+      if (isTrimmed || position.sequence === 0) return this.#onTrimmed(logInfo);
       return this.#rewind(Math.min(last, position.sequence - 1), first);
     }
     this.#checkedAtMs = nowMs;
@@ -253,9 +323,11 @@ export class GroupMember {
     this.#readTo = Math.max(position.sequence, first - 1);
     this.#logEnd = last;
     this.#seenTo = Math.min(this.#seenTo, last);
+    this.#missingFrom = logInfo.missingFrom ?? Infinity;
+    this.#unreadable = 0;
     this.#activity = READING;
     this.#options.log.follow(this.#readTo + 1);
-    if (this.#readTo >= last) this.#reachEnd(nowMs);
+    this.#checkEnd(nowMs);
   }
 
   read(sequence: number, bytes: Uint8Array, nowMs: number): void {
@@ -265,7 +337,17 @@ export class GroupMember {
     // history of the same length, so a claim is accepted only after a check.
     const isVerified = sequence <= this.#logEnd, isGap = sequence !== this.#readTo + 1;
     if (!isVerified && (isGap || isOurs && batch.claim !== null)) return this.#check();
-    const verdict = isOurs ? this.#history.classify(sequence, batch) : SKIPPED;
+    const mayCross = isOurs && this.#ahead !== null &&
+      (this.#isForced || this.#ahead.history.contains(recordOf(sequence, batch)));
+    if (isGap && !mayCross) return this.#onGap(this.#readTo + 1, nowMs);
+    let verdict = isOurs ? this.#history.classify(sequence, batch) : SKIPPED;
+    if (mayCross && verdict !== COMMITTED && (isGap || this.#followsUnreadable(batch, verdict))) {
+      // The store needs nothing from the missing records, so the history resumes after them.
+      this.#history.commit(recordOf(sequence, batch));
+      verdict = COMMITTED;
+    }
+    if (batch === null) this.#unreadable ||= sequence;
+    else if (this.#followsUnreadable(batch, verdict)) return this.#onGap(this.#unreadable, nowMs);
     if (!isVerified && verdict === FOREIGN) return this.#onForeignBatch(sequence);
     // A higher epoch implies a committed claim, so this node's history has diverged.
     const isOvertaken = verdict === FOREIGN &&
@@ -279,7 +361,7 @@ export class GroupMember {
       if (verdict !== COMMITTED) this.#skipped++;
     }
     if (verdict === COMMITTED) this.#onCommitted(sequence, batch!, nowMs);
-    if (this.#activity === READING && this.#readTo >= this.#logEnd) this.#reachEnd(nowMs);
+    if (this.#activity === READING) this.#checkEnd(nowMs);
   }
 
   interrupted(nowMs: number): void {
@@ -290,20 +372,26 @@ export class GroupMember {
     this.#endReachedAtMs = Infinity;
   }
 
-  /** The result of `append()`: a sequence, REFUSED or UNKNOWN. */
+  /** The result of `append()`: a sequence, REFUSED, UNKNOWN or FULL. */
   answered(sequence: number, nowMs: number): void {
     this.#isAppending = false;
     const own = this.#own;
     if (own === null || this.#isLoading) return;
     const isTrusted = this.#isPrimary && this.#activity === IDLE &&
       nowMs - this.#leaseFromMs < LEASE_MS;
-    if (sequence === UNKNOWN) {
+    if (sequence === FULL) {
+      this.#fullAtMs = nowMs;
+      // The primary could not append either, so its silence is no reason to replace it.
+      if (this.#options.members.primary(this.last.epoch, nowMs) !== null) this.#recordAtMs = nowMs;
+    }
+    if (sequence === UNKNOWN || sequence === FULL) {
       // The same append is retried. Without a lease another node may have taken over: check first.
       this.#retryAtMs = nowMs + LOG_RETRY_MS;
       this.#mustCheck ||= !isTrusted;
     } else if (isTrusted && sequence === this.#expected + 1) {
       this.#readTo = this.#logEnd = sequence;
       this.#history.commit({ sequence, epoch: this.#history.last.epoch, number: own.number });
+      this.#committedAtMs = nowMs;
       this.#accept(sequence);
     } else if (this.#activity !== CHECKING) this.#check();
   }
@@ -333,30 +421,82 @@ export class GroupMember {
     else this.#check();
   }
 
+  /** Whether the batch continues from a record that could not be decoded. */
+  #followsUnreadable({ claim }: Batch, verdict: number): boolean {
+    if (this.#unreadable === 0 || verdict === COMMITTED) return false;
+    return verdict === FOREIGN || claim !== null && claim.after.sequence >= this.#unreadable;
+  }
+
+  /** Stops before a missing record. The store stays as it is, in case no node has more. */
+  #onGap(sequence: number, nowMs: number): void {
+    // A trim between the check and the read looks the same.
+    if (this.#suspectedGap !== sequence) {
+      this.#suspectedGap = sequence;
+      return this.#check();
+    }
+    this.#gap = sequence;
+    this.#isElected = false;
+    this.#own = null;
+    this.#stepDown();
+    this.#options.log.stopReading();
+    this.interrupted(nowMs);
+    this.#retryAtMs = nowMs + RELOAD_MS;
+  }
+
+  /** The log starts after this node's position. */
+  #onTrimmed({ first, record, firstRecord = record }: LogInfo): void {
+    const batch = firstRecord === null ? null : decodeBatch(firstRecord), held = this.last;
+    if (batch === null || held.sequence === 0) return this.#load();
+    const start = recordOf(first, batch), { epoch } = batch;
+    const isHeld = this.#ahead?.history.contains(start) === true;
+    const isLater = epoch.number > held.epoch.number || isSameEpoch(epoch, held.epoch);
+    if (isLater && !isHeld) return this.#load();
+    const ahead = this.#keepStore();
+    if (!isHeld) ahead.hasRival = ahead.hasRivalWrites = true;
+    this.#history = new LogHistory([start]);
+    if (isSameRecord(start, held)) this.#rejoin();
+    this.#check();
+  }
+
   /**
    * The log has lost the last committed record: follows it again from a common record at or before
    * `end`. It rewinds well before that, because a late duplicate may occupy its old sequence.
    */
   #rewind(end: number, first: number): void {
-    if (this.#ahead === null) {
-      this.#ahead = this.#history;
-      this.#savedAs = "";
-      this.#isElected = false;
-      this.#stepDown();
-    }
-    this.#history = this.#ahead.upTo(end, first);
+    this.#history = this.#keepStore().history.upTo(end, first);
     this.#check();
+  }
+
+  /** From here on the log is read without being applied. */
+  #keepStore(): LostRecords {
+    this.#gap = 0;
+    if (this.#ahead !== null) return this.#ahead;
+    const ahead = this.#ahead = new LostRecords(this.#history);
+    this.#isElected = false;
+    this.#stepDown();
+    return ahead;
   }
 
   /** The log contains the store's whole history after all. */
   #rejoin(): void {
-    this.#history = this.#ahead!;
+    this.#history = this.#ahead!.history;
     this.#ahead = null;
     this.#isElected = this.#isMine(this.#history.last.epoch);
   }
 
+  #checkEnd(nowMs: number): void {
+    if (this.#readTo < this.#logEnd) {
+      if (this.#readTo + 1 < this.#missingFrom) return;
+      if (this.#ahead === null) return this.#onGap(this.#readTo + 1, nowMs);
+      this.#readTo = this.#logEnd;
+    }
+    this.#reachEnd(nowMs);
+  }
+
   #reachEnd(nowMs: number): void {
     if (this.#endReachedAtMs === Infinity) this.#endReachedAtMs = nowMs;
+    this.#hasFollowed ||= this.#ahead === null;
+    this.#gap = 0;
     if (!this.#isPrimary && !this.#isElected) {
       // The claim is not in the log, though it may still arrive.
       this.#own = null;
@@ -391,26 +531,43 @@ export class GroupMember {
   #onCommitted(sequence: number, batch: Batch, nowMs: number): void {
     const { claim, kind } = batch, isMine = this.#isMine(batch.epoch);
     this.#countedAtMs = nowMs;
-    this.#foreignBatches = 0;
+    this.#foreignBatches = this.#unreadable = 0;
+    if (sequence >= this.#gap) this.#gap = 0;
     this.#oldestMs = Math.max(this.#oldestMs, batch.oldestMs);
     // A resigning primary gives up the rest of its lease, so the time may decrease.
     this.#clockMs = kind === BATCH_RESIGN ? batch.clockMs : Math.max(this.#clockMs, batch.clockMs);
-    if (this.#ahead !== null) {
-      // Either a lagging NATS server had answered, or the lost records were appended again.
-      if (isSameRecord(this.#history.last, this.#ahead.last)) return this.#rejoin();
-      if (this.#ahead.contains(this.#history.last)) return;
-      // The log has continued without the lost records, possibly through an earlier claim of this
-      // node.
-      if (!isMine || kind !== BATCH_RENEWED) return this.#load(claim?.snapshot);
+    if (this.#ahead !== null && !(isMine && kind === BATCH_RENEWED && this.#isNewer(batch))) {
+      return this.#onCommittedWhileAhead(this.#ahead, batch);
     }
+    this.#committedAtMs = nowMs;
     if (claim !== null) return this.#onClaim(claim, isMine);
     if (kind === BATCH_RESIGN) this.#hasResigned = true;
     if (isMine) this.#accept(sequence);
     else if (hasEffects(batch)) this.#options.state.apply(sequence, batch);
   }
 
-  #onClaim({ snapshot }: Claim, isMine: boolean): void {
-    this.#hasResigned = false;
+  #onCommittedWhileAhead(ahead: LostRecords, batch: Batch): void {
+    const { claim, kind } = batch, isRenewal = kind === BATCH_RENEWED && this.#isNewer(batch);
+    if (!ahead.hasRival) {
+      // Either a lagging NATS server had answered, or the lost records were appended again.
+      if (isSameRecord(this.#history.last, ahead.history.last)) return this.#rejoin();
+      if (ahead.history.contains(this.#history.last)) return;
+      // A node that knows nothing of the store's history has started a new one.
+      ahead.hasRival = claim?.after.sequence === 0 && !isRenewal;
+    }
+    // The log has continued without the lost records, possibly through an earlier claim of this
+    // node.
+    if (!ahead.hasRival || isRenewal) return this.#load(claim?.snapshot);
+    ahead.hasRivalWrites ||= changesData(batch);
+  }
+
+  #isNewer({ epoch }: Batch): boolean {
+    return epoch.number > this.last.epoch.number;
+  }
+
+  #onClaim({ node, snapshot }: Claim, isMine: boolean): void {
+    this.#primary = node;
+    this.#hasResigned = this.#isForced = false;
     this.#seedSnapshot = "";
     this.#own = null;
     if (isMine) {
@@ -429,6 +586,7 @@ export class GroupMember {
   #accept(sequence: number): void {
     if (this.#own !== null) this.#leaseFromMs = this.#own.firstSentAtMs;
     this.#own = null;
+    this.#fullAtMs = -Infinity;
     this.#options.state.accept(sequence);
     if (!this.#isLeaving) return;
     this.#stepDown();
@@ -443,7 +601,8 @@ export class GroupMember {
 
   #isTimeToClaim(nowMs: number): boolean {
     if (this.role !== "replica" || this.#isLeaving || this.#isElected) return false;
-    if (this.#saving !== null) return false;
+    if (this.#saving !== null || this.obstacle(nowMs) !== null) return false;
+    if (this.#isForced) return this.isCaughtUp;
     const { node, members } = this.#options;
     const view = {
       node,
@@ -451,25 +610,31 @@ export class GroupMember {
       logEnd: Math.max(this.#logEnd, this.#readTo),
       recordAtMs: this.#recordAtMs,
       endReachedAtMs: this.#endReachedAtMs,
-      // An empty log has no primary to wait for, and a node with seed data goes first.
-      hasResigned: this.#hasResigned || this.#seedSnapshot !== "",
+      // After a loss the other nodes need time to report what they hold.
+      hasResigned: this.#hasResigned && this.#ahead === null,
+      hasSeed: this.#seedSnapshot !== "",
+      hasRival: this.#ahead?.hasRival === true,
     };
     return nowMs >= claimAtMs(view, members, nowMs);
   }
 
   #campaign(nowMs: number): void {
     if (this.#ahead === null) return this.#sendClaim(this.#seedSnapshot, nowMs);
-    if (this.#savedAs !== "") return this.#sendClaim(this.#savedAs, nowMs);
+    if (this.#ahead.savedAs !== "") return this.#sendClaim(this.#ahead.savedAs, nowMs);
     this.#saving = this.#ahead;
     this.#options.state.save();
   }
 
   #sendClaim(snapshot: string, nowMs: number): void {
-    const { node, group, randomId } = this.#options, after = this.#history.last;
+    const { node, group, members, randomId } = this.#options, after = this.#history.last;
     let claim = this.#claim;
     // A retry sends identical bytes, so it does not matter which copy commits.
     if (claim === null || claim.snapshot !== snapshot || !isSameRecord(claim.after, after)) {
-      const number = Math.max(this.#epochsSeen, this.last.epoch.number) + 1;
+      // Other nodes accept a renewal only from a higher epoch than their own.
+      const known = this.#ahead === null
+        ? []
+        : members.current.map(({ last }) => last.epoch.number);
+      const number = Math.max(this.#epochsSeen, this.last.epoch.number, ...known) + 1;
       const epoch = { number, id: randomId() };
       const times = { oldestMs: this.#oldestMs, clockMs: this.#clockMs };
       const bytes = encodeClaim({ group, epoch, ...times }, { after, node, snapshot });
@@ -494,8 +659,9 @@ export class GroupMember {
     this.#own = null;
     // Its own batches are no longer in the store, so it must apply them like any others.
     this.#claim = null;
-    this.#isRenewed = false;
-    this.#foreignBatches = 0;
+    this.#isRenewed = this.#isForced = this.#hasFollowed = false;
+    this.#foreignBatches = this.#gap = this.#suspectedGap = 0;
+    this.#primary = "";
     this.#activity = IDLE;
     this.#mustCheck = false;
     this.#options.log.stopReading();

@@ -1,6 +1,7 @@
 // Sends this node's heartbeats, and tracks the other nodes' health, roles and replication progress.
 import {
   type ClusterBoard,
+  type GroupFacts,
   type GroupOfSlots,
   type MemberFacts,
 } from "../../process/cluster_board.ts";
@@ -12,6 +13,8 @@ import { healthOf, type Heartbeat, Membership, type Peer } from "./membership.ts
 
 export interface HeartbeatOptions {
   readonly node: string;
+  /** The ID that clients see. */
+  readonly id: string;
   readonly address: string;
   /** The address for HTTP clients; null without HTTP. */
   readonly http: string | null;
@@ -23,11 +26,14 @@ export interface HeartbeatOptions {
   readonly beat: (heartbeat: Heartbeat) => void;
 }
 
-type MemberStatus = Pick<GroupMember, "role" | "last" | "skipped">;
+type MemberStatus = Pick<GroupMember, "role" | "last" | "skipped" | "isAhead">;
 
 export class Heartbeats {
   /** The nodes of this shard group. */
   readonly members = new Membership();
+  /** Set while this node needs a snapshot from after this sequence. */
+  needsSnapshotAfter: number | null = null;
+
   readonly #options: HeartbeatOptions;
   readonly #status: () => MemberStatus;
   /** By group number. */
@@ -37,8 +43,9 @@ export class Heartbeats {
    * Replicas are polled after each batch up to this ring cursor; null if no reply waits for them.
    */
   #pollUntil: number | null = null;
-  /** The sequence at which this replica must report to the primary. */
+  /** The sequences at which this replica must report to the primary: the next and the last. */
   #reportAt = Infinity;
+  #lastReportAt = 0;
 
   /** `status` returns this node's current state. */
   constructor(options: HeartbeatOptions, status: () => MemberStatus) {
@@ -46,19 +53,34 @@ export class Heartbeats {
     this.#status = status;
   }
 
-  onHeartbeat(heartbeat: Heartbeat, group: number, nowMs: number): void {
+  /** The other nodes of this group that are not dead. */
+  peers(nowMs: number): Peer[] {
+    return this.members.current.filter((peer) =>
+      peer.node !== this.#options.node && healthOf(peer, nowMs) !== "dead"
+    );
+  }
+
+  /** Returns whether the sender is new, or has a new role. */
+  onHeartbeat(heartbeat: Heartbeat, group: number, nowMs: number): boolean {
     if (group !== this.#options.group) {
       const members = this.#otherGroups.get(group) ?? new Membership();
       this.#otherGroups.set(group, members);
       return members.onHeartbeat(heartbeat, nowMs);
     }
-    this.members.onHeartbeat(heartbeat, nowMs);
-    if (heartbeat.node === this.#options.node) return;
+    const isNews = this.members.onHeartbeat(heartbeat, nowMs);
+    if (heartbeat.node === this.#options.node) return false;
     if (heartbeat.isAsking === true && this.#status().role !== "primary") {
-      this.#reportAt = heartbeat.last.sequence;
+      this.#lastReportAt = heartbeat.last.sequence;
+      this.#reportAt = Math.min(this.#reportAt, this.#lastReportAt);
       this.report();
     }
     this.#updateReplicaProgress(nowMs);
+    return isNews;
+  }
+
+  /** Forgets nodes that are gone. Call only while the log works. */
+  prune(nowMs: number): void {
+    for (const members of [this.members, ...this.#otherGroups.values()]) members.prune(nowMs);
   }
 
   // ---- replication progress ---------------------------------------------------------------------
@@ -68,6 +90,7 @@ export class Heartbeats {
     const { ring, board } = this.#options, cursor = ring.synced;
     this.#progress.becomePrimary({ sequence: this.#status().last.sequence, cursor });
     board.everywhere = (cursor - 1) | 0;
+    board.setReplicaCursors([]);
   }
 
   /** The last committed record covers the ring up to `cursor`. */
@@ -76,14 +99,19 @@ export class Heartbeats {
   }
 
   /** Polls the replicas if a reply waits for them. */
-  pollReplicas(nowMs: number): void {
+  pollIfWanted(nowMs: number): void {
     const { board, ring } = this.#options;
     // A waiting reply's cursor is at or before the current tail.
     if (board.takeEverywhereWanted()) this.#pollUntil = ring.tail;
     if (this.#pollUntil === null) return;
     if (ring.isSynced(this.#pollUntil)) this.#pollUntil = null;
-    this.#send(true);
+    this.poll();
     this.#updateReplicaProgress(nowMs);
+  }
+
+  /** Asks the replicas to report once they have applied the last committed record. */
+  poll(): void {
+    this.#send(true);
   }
 
   /** Whether the primary awaits a report for a record that this replica has not reached. */
@@ -93,45 +121,45 @@ export class Heartbeats {
 
   /** Sends the awaited report once this replica has reached the record. */
   report(): void {
-    if (this.#status().last.sequence < this.#reportAt) return;
-    this.#reportAt = Infinity;
+    const { sequence } = this.#status().last;
+    if (sequence < this.#reportAt) return;
+    this.#reportAt = sequence < this.#lastReportAt ? this.#lastReportAt : Infinity;
     this.#send(false);
   }
 
-  /** Publishes the cursor that all replicas have applied. */
+  /** Publishes the cursor of each replica, and the one that all have applied. */
   #updateReplicaProgress(nowMs: number): void {
-    const { role, last: { epoch } } = this.#status(), { node, board } = this.#options;
+    const { role, last: { epoch } } = this.#status(), { board } = this.#options;
     if (role !== "primary") return;
-    const replicas = [...this.members.peers].filter((peer) =>
-      peer.node !== node && peer.role !== "loading" && healthOf(peer, nowMs) !== "dead"
-    );
     // A replica in another epoch has none of this primary's changes.
-    const cursor = this.#progress.appliedByAll(
-      replicas.map(({ last }) => isSameEpoch(last.epoch, epoch) ? last.sequence : 0),
-    );
-    if (cursor === board.everywhere) return;
-    board.everywhere = cursor;
+    const sequences = this.peers(nowMs).filter(({ role }) => role !== "loading")
+      .map(({ last }) => isSameEpoch(last.epoch, epoch) ? last.sequence : 0);
+    board.everywhere = this.#progress.appliedByAll(sequences);
+    board.setReplicaCursors(sequences.map((sequence) => this.#progress.cursorAt(sequence)));
     board.tellProgress();
   }
 
   // ---- topology ---------------------------------------------------------------------------------
 
-  /** Sends a heartbeat, and publishes the topology to this node's workers. */
-  beat(
-    slotsByGroup: ReadonlyMap<number, GroupOfSlots["slots"]>,
-    loads: number,
-    nowMs: number,
-  ): void {
-    const { node, name, board } = this.#options, { role, last, skipped } = this.#status();
+  beat(nowMs: number): void {
     this.#send(false);
     this.#updateReplicaProgress(nowMs);
-    const members = [
-      { node, ...this.#addresses, role, health: "alive" as const, sequence: last.sequence },
-      ...[...this.members.peers].filter((peer) => peer.node !== node)
-        .map((peer) => factsOf(peer, nowMs)),
-    ];
+  }
+
+  /** Publishes the topology to this node's workers. */
+  publish(
+    slotsByGroup: ReadonlyMap<number, GroupOfSlots["slots"]>,
+    status: Pick<GroupFacts, "loads" | "problem">,
+    nowMs: number,
+  ): void {
+    const { node, address, name, board } = this.#options, { last, skipped } = this.#status();
+    const own = { ...this.#heartbeat(), firstSeenAtMs: nowMs, lastSeenAtMs: nowMs };
+    const others = this.members.current.filter((peer) =>
+      peer.node !== node && (peer.address !== address || healthOf(peer, nowMs) === "alive")
+    );
+    const members = factsOf([own, ...others], nowMs);
     const groups = this.#groups(slotsByGroup, members, nowMs);
-    board.tell({ name, epoch: last.epoch.number, groups, members, skipped, loads });
+    board.tell({ name, epoch: last.epoch.number, groups, members, skipped, ...status });
   }
 
   /** All shard groups that have nodes or slots. */
@@ -147,23 +175,48 @@ export class Heartbeats {
       slots: slotsByGroup.get(number) ?? [],
       members: number === group
         ? own
-        : [...this.#otherGroups.get(number)?.peers ?? []].map((peer) => factsOf(peer, nowMs)),
-    }));
+        : factsOf(this.#otherGroups.get(number)?.current ?? [], nowMs),
+    })).filter(({ slots, members }) => slots.length > 0 || members.length > 0);
   }
 
   #send(isAsking: boolean): void {
-    const { node, beat } = this.#options, { role, last } = this.#status();
-    beat({ node, ...this.#addresses, role, last, ...isAsking ? { isAsking } : {} });
+    this.#options.beat({ ...this.#heartbeat(), ...isAsking ? { isAsking } : {} });
   }
 
-  get #addresses() {
-    const { address, http } = this.#options;
-    return http === null ? { address } : { address, http };
+  #heartbeat(): Heartbeat {
+    const { node, id, address, http } = this.#options, { role, last, isAhead } = this.#status();
+    const { needsSnapshotAfter } = this;
+    return {
+      node,
+      id,
+      address,
+      role,
+      last,
+      ...http === null ? {} : { http },
+      ...isAhead ? { isAhead } : {},
+      ...needsSnapshotAfter === null ? {} : { needsSnapshotAfter },
+    };
   }
 }
 
-function factsOf(peer: Peer, nowMs: number): MemberFacts {
-  const { node, address, http, role, last: { sequence } } = peer;
-  const facts = { node, address, role, health: healthOf(peer, nowMs), sequence };
-  return http === undefined ? facts : { ...facts, http };
+/** A primary that has been replaced but has not reported since is shown as a replica. */
+function factsOf(peers: readonly Peer[], nowMs: number): MemberFacts[] {
+  const epochs = peers.filter(({ role }) => role === "primary").map(({ last }) =>
+    last.epoch.number
+  );
+  return peers.map((peer) => {
+    const { node, id = node, address, http, last: { sequence, epoch: { number: epoch } } } = peer;
+    const health = healthOf(peer, nowMs);
+    const isReplaced = peer.role === "primary" && health === "alive" && epoch < Math.max(...epochs);
+    const role = isReplaced ? "replica" : peer.role;
+    return {
+      node: id,
+      address,
+      role,
+      health,
+      sequence,
+      epoch,
+      ...http === undefined ? {} : { http },
+    };
+  });
 }

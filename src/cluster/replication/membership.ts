@@ -17,30 +17,47 @@ export interface Heartbeat {
   readonly last: CommittedRecord;
   /** Asks replicas to send a heartbeat as soon as they reach `last`. */
   readonly isAsking?: boolean;
+  /** The ID that clients see, which survives a restart. `node` is new with each start. */
+  readonly id?: string;
+  /** The sender holds records that the log has lost. */
+  readonly isAhead?: boolean;
+  /** The sender cannot load the data from a snapshot at or before this sequence. */
+  readonly needsSnapshotAfter?: number;
 }
 
 export interface Peer extends Heartbeat {
   /** By this node's monotonic clock. */
+  readonly firstSeenAtMs: number;
   readonly lastSeenAtMs: number;
 }
 
 export class Membership {
   readonly #peers = new Map<string, Peer>();
 
-  onHeartbeat(heartbeat: Heartbeat, nowMs: number): void {
-    this.#peers.set(heartbeat.node, { ...heartbeat, lastSeenAtMs: nowMs });
-    for (const [node, { lastSeenAtMs }] of this.#peers) {
-      if (nowMs - lastSeenAtMs > FORGET_MS) this.#peers.delete(node);
+  /** Returns whether the sender is new, or has a new role. */
+  onHeartbeat(heartbeat: Heartbeat, nowMs: number): boolean {
+    const known = this.#peers.get(heartbeat.node), firstSeenAtMs = known?.firstSeenAtMs ?? nowMs;
+    this.#peers.set(heartbeat.node, { ...heartbeat, firstSeenAtMs, lastSeenAtMs: nowMs });
+    return known?.role !== heartbeat.role;
+  }
+
+  /** Forgets peers that have restarted or have long been silent. Call only while the log works. */
+  prune(nowMs: number): void {
+    for (const peer of this.#peers.values()) {
+      const isGone = healthOf(peer, nowMs) === "dead" && this.#hasRestarted(peer);
+      if (isGone || nowMs - peer.lastSeenAtMs > FORGET_MS) this.#peers.delete(peer.node);
     }
   }
 
-  /** Peers seen within FORGET_MS. */
-  get peers(): Iterable<Peer> {
-    return this.#peers.values();
+  /** The known peers, without the earlier runs of those that have restarted. */
+  get current(): Peer[] {
+    return [...this.#peers.values()].filter((peer) => !this.#hasRestarted(peer));
   }
 
-  find(node: string): Peer | null {
-    return this.#peers.get(node) ?? null;
+  #hasRestarted({ address, lastSeenAtMs }: Peer): boolean {
+    return this.#peers.values().some((peer) =>
+      peer.address === address && peer.firstSeenAtMs > lastSeenAtMs
+    );
   }
 
   /** Peers seen within SUSPECT_MS. */

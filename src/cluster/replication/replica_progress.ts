@@ -1,37 +1,46 @@
-// Converts the log sequences that replicas report into a cursor in the primary's ring.
+// Converts the log sequences that replicas report into cursors in the primary's ring.
 
-/** Beyond this many, positions are merged and so reported slightly late. */
+/** Beyond this many, every second position is dropped, so a lagging replica is credited late. */
 const POSITIONS_MAX = 1024;
 
 interface Position {
   /** A record's sequence in the replication log, and the ring cursor after its contents. */
-  sequence: number;
-  cursor: number;
+  readonly sequence: number;
+  readonly cursor: number;
 }
 
 export class ReplicaProgress {
-  #reached = 0;
-  readonly #positions: Position[] = [];
+  /** The cursor of a replica that is before all positions. */
+  #floor = 0;
+  #positions: Position[] = [];
 
   /** The node is primary from this record on. No replica is known to have applied it yet. */
   becomePrimary(position: Position): void {
-    this.#positions.splice(0, Infinity, { ...position });
-    this.#reached = (position.cursor - 1) | 0;
+    this.#positions = [position];
+    this.#floor = (position.cursor - 1) | 0;
   }
 
   /** The ring is committed up to this position. */
   accept(position: Position): void {
-    const positions = this.#positions;
-    if (positions.length < POSITIONS_MAX) positions.push({ ...position });
-    else Object.assign(positions.at(-1)!, position);
+    if (this.#positions.length === POSITIONS_MAX) {
+      this.#positions = this.#positions.filter((_, i) => i % 2 === 0);
+    }
+    this.#positions.push(position);
+  }
+
+  /** The cursor up to which a replica at this sequence has applied the ring. */
+  cursorAt(sequence: number): number {
+    return this.#positions.findLast((each) => each.sequence <= sequence)?.cursor ?? this.#floor;
   }
 
   /** Returns the cursor that all replicas have reached, given the last sequence of each. */
   appliedByAll(applied: Iterable<number>): number {
     const least = Math.min(...applied), positions = this.#positions;
-    let count = 0;
-    while (count < positions.length && positions[count]!.sequence <= least) count++;
-    if (count > 0) this.#reached = positions.splice(0, count).at(-1)!.cursor;
-    return this.#reached;
+    const index = positions.findLastIndex(({ sequence }) => sequence <= least);
+    if (index < 0) return this.#floor;
+    positions.splice(0, index);
+    const { cursor } = positions[0]!;
+    this.#floor = (cursor - 1) | 0;
+    return cursor;
   }
 }

@@ -18,6 +18,8 @@ export interface LogRange {
 export const REFUSED = -1;
 /** The append timed out. The record may have been appended, or may still be. */
 export const UNKNOWN = -2;
+/** The log has no space for the record. */
+export const FULL = -3;
 
 /** Reads records in order while the log is reachable. */
 export interface LogReader {
@@ -32,12 +34,16 @@ export interface LogReader {
 export interface LogInfo extends LogRange {
   /** The requested record; null if the log has none at that sequence. */
   readonly record: Uint8Array | null;
+  /** The first record, if the requested one is before it. */
+  readonly firstRecord?: Uint8Array | null;
+  /** Set if the records from this sequence to `last` are missing. */
+  readonly missingFrom?: number;
 }
 
 export interface ReplicationLog {
   /**
-   * Appends a record if `expected` is the last sequence. Returns its sequence, REFUSED or UNKNOWN.
-   * The log may test the condition too early, so only `expected + 1` proves success.
+   * Appends a record if `expected` is the last sequence. Returns its sequence, REFUSED, UNKNOWN
+   * or FULL. The log may test the condition too early, so only `expected + 1` proves success.
    */
   append(expected: number, bytes: Uint8Array): Promise<number>;
   /**

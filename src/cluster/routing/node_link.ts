@@ -1,7 +1,9 @@
 // Connects a worker to the other nodes. Loaded only in a cluster.
 import { listedBytes } from "../../bytes/listed_bytes.ts";
+import { renewSessions } from "../../commands/connection/user_answers.ts";
 import type { Config } from "../../config/config.ts";
 import type { Engine } from "../../engine/engine.ts";
+import { CLOCK_ANNOUNCE_MS } from "../../limits.ts";
 import type { Messages } from "../../messages/messages.ts";
 import type { ClusterBoard } from "../../process/cluster_board.ts";
 import { NODE_TOPIC, NodeInboxes } from "../../process/node_inboxes.ts";
@@ -13,6 +15,7 @@ import { MessageRelay } from "./message_relay.ts";
 import { MovedChannels } from "./moved_channels.ts";
 import { MovedCopies } from "./moved_copies.ts";
 import { NodeQuestions } from "./node_questions.ts";
+import { SentinelEvents } from "./sentinel_events.ts";
 import { SlotRouter } from "./slot_router.ts";
 
 export interface LinkOptions {
@@ -34,6 +37,8 @@ export class NodeLink {
   readonly #channels: MovedChannels;
   /** Null except on one worker, which notifies the clients of all. */
   readonly #copies: MovedCopies | null;
+  readonly #sentinel: SentinelEvents | null;
+  readonly #announceClock: (nowMs: number) => void;
 
   constructor(
     { memories, workerIndex, cluster, config, messages, sessions, yieldTurn }: LinkOptions,
@@ -50,6 +55,9 @@ export class NodeLink {
     this.relay = new MessageRelay(this.#inboxes, messages);
     this.#channels = new MovedChannels(cluster.slots, messages, sessions);
     this.#copies = workerIndex === 0 ? new MovedCopies(cluster.slots, messages.tracking) : null;
+    this.#sentinel = workerIndex === 0 ? new SentinelEvents(cluster, messages) : null;
+    this.#announceClock = (nowMs) =>
+      cluster.slots.announceClock(workerIndex, config.workerCount, nowMs);
   }
 
   /** Invalidates client-side caches for keys that the replication log has changed. */
@@ -71,12 +79,21 @@ export class NodeLink {
     this.#inboxes.reader.listen(NODE_TOPIC.room, (bytes, start, end) => {
       engine.makeRoom(new Float64Array(bytes.slice(start, end).buffer)[0]!);
     });
+    this.#inboxes.reader.listen(NODE_TOPIC.usersChanged, (bytes, start) => {
+      renewSessions(engine.services, -1);
+      if (bytes[start] === 1) {
+        for (const session of engine.services.sessions.values()) session.kill();
+      }
+    });
     void this.#inboxes.reader.run();
   }
 
-  /** Call once a second. */
-  look(): void {
+  /** Call between commands, with the store's clock. Returns the delay until the next call. */
+  tick(nowMs: number): number {
+    this.#announceClock(nowMs);
+    this.#sentinel?.look();
     this.#channels.look();
     this.#copies?.look();
+    return CLOCK_ANNOUNCE_MS;
   }
 }

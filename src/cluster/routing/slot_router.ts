@@ -58,7 +58,8 @@ export class SlotRouter implements Router {
     const isPrimary = this.#checkRole();
     this.#isShared = this.#slots.isShared;
     this.#admittedSlot = NO_SLOT;
-    this.isActive = this.#isShared || this.#forwarder.isEnabled && !isPrimary;
+    this.isActive = this.#isShared ||
+      !isPrimary && (this.#forwarder.isEnabled || this.#cluster.redirectsWrites);
   }
 
   leave(): void {
@@ -78,7 +79,26 @@ export class SlotRouter implements Router {
       if (slot !== NO_SLOT) return this.#routeSlot(c, command, path, access, slot);
     }
     const isForPrimary = access === "none" || access === "read" && command.isWrite;
-    return isForPrimary && mayForward ? this.#forwarder.toSlot(c, command, null) : null;
+    const forwarded = isForPrimary && mayForward ? this.#forwarder.toSlot(c, command, null) : null;
+    return forwarded ?? this.#redirectToPrimary(c, command, path, access);
+  }
+
+  /** In a cluster of one shard group, whose commands may have keys of several slots. */
+  #redirectToPrimary(
+    c: CommandContext,
+    command: Command,
+    path: EntryPath,
+    access: Access,
+  ): Decision {
+    if (this.#isShared || !this.#cluster.redirectsWrites) return null;
+    if (path !== FROM_CLIENT && path !== QUEUEING) return null;
+    // A script may only read. If it does not, the client should have been redirected.
+    const writes = command.isWrite || command.mayWrite && !this.#forwarder.isEnabled;
+    if (access === "write" || access === "read" && !writes) return null;
+    const { count, positions } = findArguments(command.keys, c.batch, c.first, c.argCount);
+    if (count === 0) return null;
+    const slot = slotOf(c.argBytes(positions[0]));
+    return redirection(this.#cluster, slot, this.#slots.ownGroup);
   }
 
   #routeSlot(

@@ -1,8 +1,7 @@
 // CLUSTER and its subcommands, READONLY, READWRITE and ASKING.
-import { slotOf, type SlotRange, SLOTS } from "../../bytes/slots.ts";
-import { GROUPS_MAX } from "../../limits.ts";
+import { slotOf } from "../../bytes/slots.ts";
 import type { GroupFacts } from "../../process/cluster_board.ts";
-import type { CommandContext, Finish } from "../context/context.ts";
+import type { CommandContext } from "../context/context.ts";
 import {
   type Command,
   type CommandDefinition,
@@ -11,12 +10,21 @@ import {
   OWN_SINCE,
 } from "../define_command.ts";
 import { CLUSTER_DISABLED, NOT_IN_MULTI } from "../../protocol/error_replies.ts";
+import { backup, cancelGive, give, recover, retire, slotStates } from "./operator_commands.ts";
 import { countKeysInSlot, getKeysInSlot } from "./slot_keys.ts";
 import { strayKeys } from "./stray_keys.ts";
-import { replyGroups, replyInfo, replyNodes, replyShards, replySlots } from "./topology_replies.ts";
+import {
+  replyFailureReports,
+  replyGroups,
+  replyInfo,
+  replyNodes,
+  replyReplicas,
+  replyShards,
+  replySlots,
+  shardIdOf,
+} from "./topology_replies.ts";
 
-const UNSUPPORTED =
-  "ERR the groups' logs decide who leads and who has which slots: CLUSTER GIVE moves some";
+const UNSUPPORTED = "ERR not supported: failover is automatic, and `mayfly cluster` migrates slots";
 
 type Handler = (c: CommandContext) => void;
 type NodeHandler = (c: CommandContext, facts: GroupFacts) => void;
@@ -38,26 +46,6 @@ function outsideTransaction(run: NodeHandler): Handler {
 function acknowledge(c: CommandContext): void {
   if (c.services.cluster === null) c.reply.error(CLUSTER_DISABLED);
   else c.reply.ok();
-}
-
-/** CLUSTER GIVE group slots [slots ...] */
-function give(c: CommandContext): void {
-  const group = c.argInteger(2), slots: SlotRange[] = [];
-  for (let i = 3; i < c.argCount; i++) {
-    const found = /^(\d{1,5})(?:-(\d{1,5}))?$/.exec(c.argText(i));
-    const first = Number(found?.[1]), last = Number(found?.[2] ?? found?.[1]);
-    if (!(first <= last && last < SLOTS)) {
-      return c.reply.error("ERR Invalid or out of range slot");
-    }
-    slots.push([first, last]);
-  }
-  if (!(group >= 1 && group <= GROUPS_MAX)) return c.reply.error("ERR there is no such group");
-  const asked = c.services.bus.ask<string | null>("give-slots", { slots, group });
-  c.park(
-    asked.then(([problem]) => problem, (error: Error) => error.message).then(
-      (problem): Finish => (reply) => problem === null ? reply.ok() : reply.error(`ERR ${problem}`),
-    ),
-  );
 }
 
 function subcommand(definition: Omit<CommandDefinition, "group">): Command {
@@ -87,6 +75,16 @@ const CLUSTER_SUBCOMMANDS: readonly Command[] = [
     since: "7.0.0",
     complexity: "O(N)",
   }),
+  subcommand({
+    name: "cluster|backup",
+    syntax: "[id]",
+    arity: -2,
+    flags: ["admin", "noscript", "stale", "slow"],
+    since: OWN_SINCE,
+    complexity: "O(N)",
+    summary: "Start a backup of this primary and return its ID, or return the next piece of one",
+    run: outsideTransaction(backup),
+  }),
   unsupported({
     name: "cluster|bumpepoch",
     arity: 2,
@@ -95,7 +93,17 @@ const CLUSTER_SUBCOMMANDS: readonly Command[] = [
     complexity: "O(1)",
     tips: "nondeterministic_output",
   }),
-  unsupported({
+  subcommand({
+    name: "cluster|cancelgive",
+    syntax: "[group:integer]",
+    arity: -2,
+    flags: ["admin", "noscript", "stale", "slow"],
+    since: OWN_SINCE,
+    complexity: "O(N)",
+    summary: "Cancel this primary's slot migrations to one shard group, or to all",
+    run: outsideTransaction(cancelGive),
+  }),
+  subcommand({
     name: "cluster|count-failure-reports",
     syntax: "node-id",
     arity: 3,
@@ -103,6 +111,8 @@ const CLUSTER_SUBCOMMANDS: readonly Command[] = [
     since: "3.0.0",
     complexity: "O(N)",
     tips: "nondeterministic_output",
+    summary: "Return 0: nodes do not report failures to each other",
+    run: inCluster(replyFailureReports),
   }),
   subcommand({
     name: "cluster|countkeysinslot",
@@ -232,6 +242,18 @@ const CLUSTER_SUBCOMMANDS: readonly Command[] = [
     run: inCluster(({ reply }, { members }) => reply.bulkText(members[0].node)),
   }),
   subcommand({
+    name: "cluster|myshardid",
+    arity: 2,
+    flags: ["stale"],
+    since: "7.2.0",
+    complexity: "O(1)",
+    tips: "nondeterministic_output",
+    summary: "Return the ID of this node's shard group",
+    run: inCluster(({ reply, services }) =>
+      reply.bulkText(shardIdOf(services.cluster!.slots.ownGroup))
+    ),
+  }),
+  subcommand({
     name: "cluster|nodes",
     arity: 2,
     flags: ["stale"],
@@ -241,7 +263,16 @@ const CLUSTER_SUBCOMMANDS: readonly Command[] = [
     summary: "Return the nodes of the cluster, one per line",
     run: inCluster(replyNodes),
   }),
-  unsupported({
+  subcommand({
+    name: "cluster|recover",
+    arity: 2,
+    flags: ["admin", "noscript", "stale", "slow"],
+    since: OWN_SINCE,
+    complexity: "O(N)",
+    summary: "Rebuild the shard group's storage in JetStream from this node's data",
+    run: outsideTransaction(recover),
+  }),
+  subcommand({
     name: "cluster|replicas",
     syntax: "node-id",
     arity: 3,
@@ -249,6 +280,8 @@ const CLUSTER_SUBCOMMANDS: readonly Command[] = [
     since: "5.0.0",
     complexity: "O(1)",
     tips: "nondeterministic_output",
+    summary: "Return the replicas of a primary",
+    run: inCluster(replyReplicas),
   }),
   unsupported({
     name: "cluster|replicate",
@@ -265,6 +298,16 @@ const CLUSTER_SUBCOMMANDS: readonly Command[] = [
     flags: ["admin", "noscript", "stale"],
     since: "3.0.0",
     complexity: "O(N)",
+  }),
+  subcommand({
+    name: "cluster|retire",
+    syntax: "retired(YES | NO)",
+    arity: 3,
+    flags: ["admin", "noscript", "stale", "slow"],
+    since: OWN_SINCE,
+    complexity: "O(1)",
+    summary: "Make this primary's shard group reject slots from other groups, or accept them again",
+    run: outsideTransaction(retire),
   }),
   unsupported({
     name: "cluster|saveconfig",
@@ -300,7 +343,7 @@ const CLUSTER_SUBCOMMANDS: readonly Command[] = [
     summary: "Return the shard groups with their slots and nodes",
     run: inCluster(replyShards),
   }),
-  unsupported({
+  subcommand({
     name: "cluster|slaves",
     syntax: "node-id",
     arity: 3,
@@ -309,6 +352,8 @@ const CLUSTER_SUBCOMMANDS: readonly Command[] = [
     deprecated: ["5.0.0", "CLUSTER REPLICAS"],
     complexity: "O(1)",
     tips: "nondeterministic_output",
+    summary: "Return the replicas of a primary",
+    run: inCluster(replyReplicas),
   }),
   subcommand({
     name: "cluster|slots",
@@ -320,6 +365,16 @@ const CLUSTER_SUBCOMMANDS: readonly Command[] = [
     tips: "nondeterministic_output",
     summary: "Return the slot ranges and the nodes that serve them",
     run: inCluster(replySlots),
+  }),
+  subcommand({
+    name: "cluster|slotstates",
+    arity: 2,
+    flags: ["noscript", "stale", "slow"],
+    since: OWN_SINCE,
+    complexity: "O(N)",
+    tips: "nondeterministic_output",
+    summary: "Return this primary's slots: owned, migrating, handing-over and importing",
+    run: outsideTransaction(slotStates),
   }),
   subcommand({
     name: "cluster|straykeys",

@@ -1,4 +1,4 @@
-// The replies of CLUSTER SLOTS, SHARDS, NODES, INFO and GROUPS, from which cluster clients learn the topology.
+// The replies of CLUSTER SLOTS, SHARDS, NODES and others, from which cluster clients learn the topology.
 import { rangesText, slotCount, SLOTS } from "../../bytes/slots.ts";
 import {
   type GroupFacts,
@@ -9,23 +9,25 @@ import {
 } from "../../process/cluster_board.ts";
 import type { CommandContext } from "../context/context.ts";
 
+/** As in Redis, an ID has 40 hexadecimal digits. */
+const ID_DIGITS = 40;
+
 export function replySlots({ reply }: CommandContext, { groups }: GroupFacts): void {
-  const served = groups.map((group) => ({ group, members: shown(group) }))
-    .filter(({ members }) => members.length > 0);
-  reply.array(served.reduce((count, { group }) => count + group.slots.length, 0));
-  for (const { group: { slots }, members } of served) {
-    for (const [first, last] of slots) {
-      reply.array(2 + members.length);
-      reply.integer(first);
-      reply.integer(last);
-      for (const { address, node } of members) {
-        const [host, port] = hostAndPort(address);
-        reply.array(4);
-        reply.bulkText(host);
-        reply.integer(Number(port));
-        reply.bulkText(node);
-        reply.array(0);
-      }
+  const ranges = groups.filter(isLed)
+    .flatMap((group) => group.slots.map((range) => ({ range, members: shown(group) })))
+    .sort((a, b) => a.range[0] - b.range[0]);
+  reply.array(ranges.length);
+  for (const { range: [first, last], members } of ranges) {
+    reply.array(2 + members.length);
+    reply.integer(first);
+    reply.integer(last);
+    for (const { address, node } of members) {
+      const [host, port] = hostAndPort(address);
+      reply.array(4);
+      reply.bulkText(host);
+      reply.integer(Number(port));
+      reply.bulkText(node);
+      reply.map(0);
     }
   }
 }
@@ -39,18 +41,39 @@ export function replyShards({ reply }: CommandContext, { groups }: GroupFacts): 
     for (const slot of slots.flat()) reply.integer(slot);
     reply.bulkText("nodes");
     reply.array(members.length);
-    for (const member of members) writeNode(reply, member);
+    const primaryFirst = members.toSorted((a, b) => Number(isLeading(b)) - Number(isLeading(a)));
+    for (const member of primaryFirst) writeNode(reply, member);
   }
 }
 
 export function replyNodes({ reply }: CommandContext, facts: GroupFacts): void {
-  reply.verbatim(nodesText(facts));
+  const lines = facts.groups.flatMap((group) =>
+    group.members.map((member) => `${nodeLine(facts, group, member)}\n`)
+  );
+  reply.verbatim(lines.join(""));
+}
+
+/** CLUSTER REPLICAS node-id */
+export function replyReplicas(c: CommandContext, facts: GroupFacts): void {
+  const found = findNode(c, facts);
+  if (found === null) return;
+  const { group, member } = found,
+    replicas = group.members.filter(({ role }) => role !== "primary");
+  if (member.role !== "primary") return c.reply.error("ERR The specified node is not a master");
+  c.reply.array(replicas.length);
+  for (const replica of replicas) c.reply.bulkText(nodeLine(facts, group, replica));
+}
+
+/** CLUSTER COUNT-FAILURE-REPORTS node-id. Each node judges by heartbeats, so none reports to another. */
+export function replyFailureReports(c: CommandContext, facts: GroupFacts): void {
+  if (findNode(c, facts) !== null) c.reply.integer(0);
 }
 
 export function replyInfo({ reply }: CommandContext, { groups, epoch }: GroupFacts): void {
   const count = (some: readonly GroupOfSlots[]) =>
     some.reduce((sum, { slots }) => sum + slotCount(slots), 0);
   const assigned = count(groups), served = count(groups.filter(isLed));
+  const members = groups.flatMap(({ members }) => members);
   reply.verbatim(
     [
       ["cluster_state", served === SLOTS ? "ok" : "fail"],
@@ -58,10 +81,14 @@ export function replyInfo({ reply }: CommandContext, { groups, epoch }: GroupFac
       ["cluster_slots_ok", served],
       ["cluster_slots_pfail", 0],
       ["cluster_slots_fail", assigned - served],
-      ["cluster_known_nodes", groups.reduce((sum, { members }) => sum + members.length, 0)],
+      ["cluster_known_nodes", members.length],
       ["cluster_size", groups.filter(({ slots }) => slots.length > 0).length],
-      ["cluster_current_epoch", epoch],
+      ["cluster_current_epoch", Math.max(...members.map((member) => member.epoch))],
       ["cluster_my_epoch", epoch],
+      // There is no cluster bus.
+      ["cluster_stats_messages_sent", 0],
+      ["cluster_stats_messages_received", 0],
+      ["total_cluster_links_buffer_limit_exceeded", 0],
     ].map(([name, value]) => `${name}:${value}\r\n`).join(""),
   );
 }
@@ -80,18 +107,33 @@ export function replyGroups({ reply }: CommandContext, { groups }: GroupFacts): 
   }
 }
 
+/** The ID of a shard group, for CLUSTER MYSHARDID and as its replication ID. */
+export function shardIdOf(group: number): string {
+  return group.toString(16).padStart(ID_DIGITS, "0");
+}
+
+/** Finds the node that argument 2 names, or replies with an error. */
+function findNode(
+  c: CommandContext,
+  { groups }: GroupFacts,
+): { group: GroupOfSlots; member: MemberFacts } | null {
+  const id = c.argText(2);
+  for (const group of groups) {
+    const member = group.members.find(({ node }) => node === id);
+    if (member !== undefined) return { group, member };
+  }
+  c.reply.error(`ERR Unknown node ${id.slice(0, ID_DIGITS)}`);
+  return null;
+}
+
 function isLed({ members }: GroupOfSlots): boolean {
   return members.some(isLeading);
 }
 
-/** The primary, then the live replicas. Empty if the group has no primary. */
+/** The primary, then the live replicas. */
 function shown({ members }: GroupOfSlots): readonly MemberFacts[] {
-  const primary = members.find(isLeading);
-  if (primary === undefined) return [];
-  return [
-    primary,
-    ...members.filter(({ role, health }) => role === "replica" && health === "alive"),
-  ];
+  const replicas = members.filter(({ role, health }) => role === "replica" && health === "alive");
+  return [members.find(isLeading)!, ...replicas];
 }
 
 function writeNode(
@@ -99,37 +141,40 @@ function writeNode(
   { node, address, role, sequence, health }: MemberFacts,
 ): void {
   const [host, port] = hostAndPort(address);
-  const state = health !== "alive" ? "fail" : role === "loading" ? "loading" : "online";
-  reply.map(7);
-  for (const [name, text] of [["id", node], ["endpoint", host], ["ip", host]] as const) {
+  const fields = Object.entries({
+    id: node,
+    port: Number(port),
+    ip: host,
+    endpoint: host,
+    role: role === "primary" ? "master" : "replica",
+    "replication-offset": sequence,
+    health: health !== "alive" ? "fail" : role === "loading" ? "loading" : "online",
+  });
+  reply.map(fields.length);
+  for (const [name, value] of fields) {
     reply.bulkText(name);
-    reply.bulkText(text);
+    if (typeof value === "number") reply.integer(value);
+    else reply.bulkText(value);
   }
-  reply.bulkText("port");
-  reply.integer(Number(port));
-  reply.bulkText("role");
-  reply.bulkText(role === "primary" ? "master" : "replica");
-  reply.bulkText("replication-offset");
-  reply.integer(sequence);
-  reply.bulkText("health");
-  reply.bulkText(state);
 }
 
-function nodesText({ epoch, groups, members: [own] }: GroupFacts): string {
-  return groups.flatMap(({ slots, members }) => {
-    const primary = members.find(isLeading);
-    return members.map((member) => {
-      const { node, address, role, health } = member, isPrimary = member === primary;
-      const flags = [
-        ...node === own!.node ? ["myself"] : [],
-        role === "primary" ? "master" : "slave",
-        ...health === "dead" ? ["fail"] : health === "suspect" ? ["fail?"] : [],
-      ];
-      // There is no cluster bus port, because nodes communicate through NATS.
-      const place = `${address}@0`, above = isPrimary ? "-" : primary?.node ?? "-";
-      const link = health === "dead" ? "disconnected" : "connected";
-      const has = isPrimary && slots.length > 0 ? ` ${rangesText(slots)}` : "";
-      return `${node} ${place} ${flags.join(",")} ${above} 0 0 ${epoch} ${link}${has}\n`;
-    });
-  }).join("");
+function nodeLine(
+  facts: GroupFacts,
+  { slots, members }: GroupOfSlots,
+  member: MemberFacts,
+): string {
+  const { node, address, role, health, epoch } = member;
+  // A failed primary keeps its slots until another node takes over.
+  const primary = members.find(isLeading) ??
+    members.filter(({ role }) => role === "primary").sort((a, b) => b.epoch - a.epoch).at(0);
+  const flags = [
+    ...node === facts.members[0]!.node ? ["myself"] : [],
+    role === "primary" ? "master" : "slave",
+    ...health === "dead" ? ["fail"] : health === "suspect" ? ["fail?"] : [],
+  ];
+  const above = role === "primary" ? "-" : primary?.node ?? "-";
+  const link = health === "dead" ? "disconnected" : "connected";
+  const owned = member === primary && slots.length > 0 ? ` ${rangesText(slots)}` : "";
+  // There is no cluster bus port, because nodes communicate through NATS.
+  return `${node} ${address}@0 ${flags.join(",")} ${above} 0 0 ${epoch} ${link}${owned}`;
 }

@@ -10,6 +10,7 @@ import {
   isWord,
 } from "../define_command.ts";
 import { isClientName } from "./client_line.ts";
+import { NODE_PRIMARY } from "../../process/cluster_board.ts";
 import { ConsistencyChoice, usualLevel } from "../cluster/consistency_choice.ts";
 import type { CommandContext } from "../context/context.ts";
 import { readDatabase, selectDatabase } from "../databases.ts";
@@ -114,6 +115,7 @@ function useVersion(c: CommandContext, version: 2 | 3): void {
 }
 
 function replyHello({ reply, session, services }: CommandContext): void {
+  const { cluster } = services;
   reply.map(7);
   reply.bulkText("server");
   reply.bulkText("redis");
@@ -124,9 +126,9 @@ function replyHello({ reply, session, services }: CommandContext): void {
   reply.bulkText("id");
   reply.integer(session.id);
   reply.bulkText("mode");
-  reply.bulkText("standalone");
+  reply.bulkText(cluster === null ? "standalone" : "cluster");
   reply.bulkText("role");
-  reply.bulkText("master");
+  reply.bulkText(cluster === null || cluster.role === NODE_PRIMARY ? "master" : "replica");
   reply.bulkText("modules");
   reply.array(0);
 }

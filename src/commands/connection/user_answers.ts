@@ -15,7 +15,7 @@ export function registerUserAnswers(services: Services): void {
  * Goes by what users may do now. Clients whose user is gone, or may no longer listen to what they listen to, are closed;
  * the one that asks closes by itself, after its reply: gives whether it has to.
  */
-function renewSessions(services: Services, askerId: number): boolean {
+export function renewSessions(services: Services, askerId: number): boolean {
   const { users, sessions } = services;
   users.renew();
   let isAskerGone = false;

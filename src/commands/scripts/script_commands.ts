@@ -23,6 +23,7 @@ function show(c: CommandContext): void {
 function flush(c: CommandContext): void {
   if (!isFlushMode(c)) return c.reply.error("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
   c.store.scripts.clear();
+  c.services.cluster?.noteCatalogChange();
   c.reply.ok();
 }
 

@@ -38,6 +38,7 @@ function textsFrom(c: CommandContext, from: number): string[] | null {
 /** Replies once every worker goes by what was changed; a client whose own user is gone leaves then. */
 export function whenAllKnow(c: CommandContext, reply: (reply: ReplyWriter) => void): void {
   const { services, session } = c;
+  services.cluster?.noteCatalogChange();
   c.park(
     services.bus.ask<boolean>("users-changed", session.id).then(
       (answers) => (writer) => {

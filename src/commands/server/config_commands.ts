@@ -72,6 +72,7 @@ function set(c: CommandContext): void {
   c.services.messages.countInterest();
   if (!setsPassword) return c.reply.ok();
   if (c.session.transaction === null) return whenAllKnow(c, (reply) => reply.ok());
+  c.services.cluster?.noteCatalogChange();
   // EXEC waits for no other worker: they learn of it some milliseconds later.
   void c.services.bus.ask("users-changed", c.session.id).catch(() => {});
   c.reply.ok();

@@ -1,5 +1,5 @@
 // INFO: the server in sections of `name:value` lines, with Redis's names where they mean the same.
-import { type GroupFacts, hostAndPort, isLeading } from "../../process/cluster_board.ts";
+import { nodeReplicationLines } from "../cluster/replication_info.ts";
 import { DATABASE_COUNT } from "../../limits.ts";
 import { toWallMs } from "../../clock.ts";
 import { History } from "../../telemetry/history.ts";
@@ -99,7 +99,7 @@ function serverLines({ services, nowMs }: Source): InfoLine[] {
   const uptimeS = Math.max(0, Math.floor((nowMs - services.startedAtMs) / 1000));
   return [
     ["redis_version", config.redisVersion],
-    ["redis_mode", "standalone"],
+    ["redis_mode", services.cluster === null ? "standalone" : "cluster"],
     ["mayfly_version", VERSION],
     ["os", services.systemName],
     ["arch_bits", 64],
@@ -378,49 +378,9 @@ function persistenceLines({ services, nowMs }: Source): InfoLine[] {
   ];
 }
 
-/** A group's members, in the words of Redis's replication; places are those of the group's log. */
-function groupLines({ name, epoch, members, skipped, loads }: GroupFacts): InfoLine[] {
-  const [own, ...others] = members, primary = others.find(isLeading);
-  const replicas = others.filter(({ role, health }) => role !== "primary" && health !== "dead");
-  const lines: InfoLine[] = [["role", own!.role === "primary" ? "master" : "slave"]];
-  if (own!.role === "primary") {
-    lines.push(["connected_slaves", replicas.length]);
-    replicas.forEach(({ address, role, sequence }, i) => {
-      const [host, port] = hostAndPort(address), state = role === "loading" ? "sync" : "online";
-      const lag = Math.max(0, own!.sequence - sequence);
-      lines.push([
-        `slave${i}`,
-        `ip=${host},port=${port},state=${state},offset=${sequence},lag=${lag}`,
-      ]);
-    });
-  } else {
-    const [host, port] = hostAndPort(primary?.address ?? ":0");
-    lines.push(
-      ["master_host", host],
-      ["master_port", port],
-      ["master_link_status", primary === undefined ? "down" : "up"],
-      ["master_sync_in_progress", own!.role === "loading" ? 1 : 0],
-      ["slave_repl_offset", own!.sequence],
-      ["slave_read_only", 1],
-      ["connected_slaves", 0],
-    );
-  }
-  return [
-    ...lines,
-    ["master_repl_offset", primary?.sequence ?? own!.sequence],
-    ["cluster_name", name],
-    ["cluster_node", own!.node],
-    ["cluster_epoch", epoch],
-    ["cluster_records_skipped", skipped],
-    ["cluster_loads", loads],
-  ];
-}
-
 function replicationLines({ services }: Source): InfoLine[] {
   const group = services.cluster?.facts ?? null;
-  if (group !== null) {
-    return [...groupLines(group), ["cluster_stray_keys", services.cluster!.slots.strayKeyCount]];
-  }
+  if (group !== null) return nodeReplicationLines(services.cluster!, group);
   return [
     ["role", "master"],
     ["connected_slaves", 0],

@@ -1,15 +1,13 @@
 // WAIT and WAITAOF, which wait until a connection's writes are replicated or on disk.
-import { type ClusterBoard, NODE_PRIMARY } from "../../process/cluster_board.ts";
 import { TIMEOUT_NEGATIVE } from "../../protocol/error_replies.ts";
-import { CONSISTENCY_ONE } from "../../session.ts";
 import { ASK_SYNC } from "../../wal/log_board.ts";
 import type { Ring } from "../../wal/ring.ts";
-import { usualLevel } from "../cluster/consistency_choice.ts";
+import { waitForReplicas } from "../cluster/replica_wait.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { type Command, defineCommand } from "../define_command.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 
-/** How often the progress of replicas, and the health of the WAL, are checked. */
+/** How often the health of the WAL is checked. */
 const LOOK_MS = 20;
 
 /** Reads a timeout in ms. Returns Infinity for 0, and NaN after an error reply. */
@@ -28,31 +26,6 @@ function wait(c: CommandContext): void {
   if (Number.isNaN(timeoutMs)) return;
   if (c.services.cluster === null) c.reply.integer(0);
   else waitForReplicas(c, c.services.cluster, wanted, timeoutMs);
-}
-
-/** Waits until `wanted` replicas have applied everything that this primary has written to the replication log. */
-function waitForReplicas(
-  c: CommandContext,
-  board: ClusterBoard,
-  wanted: number,
-  timeoutMs: number,
-): void {
-  const sequence = board.acceptedSequence, endMs = performance.now() + timeoutMs;
-  const count = () =>
-    (board.facts?.members ?? []).slice(1).filter((member) =>
-      member.role === "replica" && member.sequence >= sequence
-    ).length;
-  // The log may not have the client's own writes yet, and that is not known here.
-  const level = c.session.consistency?.running ?? usualLevel(c.services.config);
-  if (level === CONSISTENCY_ONE) return c.reply.integer(0);
-  if (count() >= wanted || c.isInTransaction) return c.reply.integer(count());
-  c.park((async (): Promise<Finish> => {
-    while (count() < wanted && performance.now() < endMs && board.role === NODE_PRIMARY) {
-      await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
-    }
-    const reached = count();
-    return (reply) => reply.integer(reached);
-  })());
 }
 
 /** WAITAOF numlocal numreplicas timeout. Replicas have no WAL of their own, so their count is always 0. */

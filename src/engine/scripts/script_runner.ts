@@ -248,6 +248,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     const script = this.#cache.ofText(c.batch, c.first + 2);
     if (typeof script === "string") return c.reply.error(`ERR ${script}`);
     if (!this.#keep(c, script)) return c.reply.error(errors.SCRIPTS_FULL);
+    c.services.cluster?.noteCatalogChange();
     c.reply.bulkText(script.sha1);
   }
 

@@ -133,7 +133,7 @@ export class CommandRunner {
     // A command is refused where this node may not answer at the level that was chosen.
     if (session.consistency !== null || engine.services.cluster?.slots.isShared) return UNSURE;
     gate.begin();
-    if (gate.judge(session) !== null) return UNSURE;
+    if (engine.services.cluster?.logState || gate.judge(session) !== null) return UNSURE;
     const found = engine.single.look(session, url, from);
     // What came into the log meanwhile may be what was read: it is run again, as a command that waits.
     return gate.judge(session) === null ? found : UNSURE;

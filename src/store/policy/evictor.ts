@@ -92,6 +92,8 @@ export const NONE_SPARED: readonly number[] = [];
 
 /** Who is told of what goes, so that it can be logged. Called under the shard's lock. */
 export interface VictimSink {
+  /** Whether expired keys are logged too. A slot migration must know of every key that is removed. */
+  readonly logsExpired?: boolean;
   /** Whether there is room to log the removal of a key of so many bytes and this hash, which follows if so. */
   admits(keyBytes: number, hash: number): boolean;
   /** The entry is about to be removed. */
@@ -495,17 +497,15 @@ export class Evictor {
     if (this.spared.length > 0 && this.spared.includes(shard.buckets[slot])) return false;
     const ref = shard.buckets[slot + L.BUCKET_REFS], sink = this.#sink;
     const isGone = isExpired(shard, ref, this.#by.nowMs);
-    if (isGone) {
-      // It had gone already, as far as anybody could see: that is not logged.
-      shard.words[L.EXPIRED_COUNT]++;
-    } else {
-      if (sink !== null) {
-        if (!sink.admits(keyBytesOf(shard, ref), shard.buckets[slot])) {
-          this.isStarved = true;
-          return false;
-        }
-        sink.removing(shard, ref, shard.buckets[slot]);
+    if (sink !== null && (!isGone || sink.logsExpired === true)) {
+      if (!sink.admits(keyBytesOf(shard, ref), shard.buckets[slot])) {
+        this.isStarved = true;
+        return false;
       }
+      sink.removing(shard, ref, shard.buckets[slot]);
+    }
+    if (isGone) shard.words[L.EXPIRED_COUNT]++;
+    else {
       this.#store.eviction[shard.number].noteEvicted();
       const type = typeOf(shard, ref);
       const mayBeQueue = type === L.TYPE_LIST || type === L.TYPE_STREAM ||

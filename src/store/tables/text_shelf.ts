@@ -66,6 +66,12 @@ export class TextShelf {
     return this.#locked(() => [...this.#places.keys()]);
   }
 
+  /** The names of the texts that are never evicted. */
+  get keptNames(): string[] {
+    const isKept = (name: string) => this.#words[this.#places.get(name)! / 4 + 3] === 0;
+    return this.#locked(() => [...this.#places.keys()].filter(isKept));
+  }
+
   /** Bytes that all texts take. */
   get usedBytes(): number {
     return Atomics.load(this.#words, END) - HEADER_BYTES - this.#words[DEAD];

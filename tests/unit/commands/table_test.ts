@@ -18,7 +18,9 @@ Deno.test("definitions have unique names, a summary and a version", () => {
     assert.match(definition.since, /^\d+\.\d+\.\d+$/, name);
     assert.ok(definition.run !== undefined || subcommands !== null, name);
     // Modules and these containers have more commands in Redis than here.
-    if (!/\.|^(?:cluster|debug|module)\|/.test(name)) assert.ok(!isForeignCommand(name), name);
+    if (!/\.|^(?:cluster|debug|module|sentinel)\|/.test(name)) {
+      assert.ok(!isForeignCommand(name), name);
+    }
     for (const [word, each] of subcommands ?? []) assert.equal(each.name, `${name}|${word}`);
   }
 });

@@ -45,9 +45,18 @@ Deno.test("ClusterBoard tells a group's facts, and none before the first", () =>
     role: "primary",
     health: "alive",
     sequence: 7,
+    epoch: 3,
   } as const;
   const groups = [{ number: 1, slots: [[0, 16_383]], members: [own] }] as const;
-  const facts = { name: "main", groups, epoch: 3, members: [own], skipped: 0, loads: 0 };
+  const facts = {
+    name: "main",
+    groups,
+    epoch: 3,
+    members: [own],
+    skipped: 0,
+    loads: 0,
+    problem: null,
+  };
   board.tell(facts);
   assert.deepEqual(new ClusterBoard(memory).facts, facts);
   assert.deepEqual(board.facts, facts);

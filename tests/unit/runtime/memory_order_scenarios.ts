@@ -89,7 +89,15 @@ function smallSeqlocks(): void {
   smallSeqlock("the namespace census", () => board.write([]), () => board.read());
 
   const cluster = new ClusterBoard(createClusterMemory());
-  const facts = { name: "a", groups: [], epoch: 1, members: [], skipped: 0, loads: 0 };
+  const facts = {
+    name: "a",
+    groups: [],
+    epoch: 1,
+    members: [],
+    skipped: 0,
+    loads: 0,
+    problem: null,
+  };
   smallSeqlock("the cluster's facts", () => cluster.tell(facts), () => cluster.facts);
 
   const memory = names.createNamespaceMemory(1), key = Uint8Array.of(97, 58);
@@ -194,7 +202,7 @@ function floatCell(name: string, write: () => unknown, read: () => unknown): voi
 
 function floatCells(): void {
   const board = new ClusterBoard(createClusterMemory()), ring = new Ring(createRingMemory(4096));
-  for (const name of ["leaseEndsAtMs", "expiryBoundMs", "acceptedSequence"] as const) {
+  for (const name of ["leaseEndsAtMs", "expiryBoundMs"] as const) {
     floatCell(name, () => board[name] = 1, () => board[name]);
   }
   floatCell(

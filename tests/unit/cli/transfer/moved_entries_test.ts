@@ -116,7 +116,7 @@ Deno.test("entries of all types come through a file, and from server to server, 
   const file = await exported(new ServerSource(linkTo(from), everything));
   const sources = [
     fileOf(file),
-    new LiveSource(new ServerSource(linkTo(from), everything), false),
+    new LiveSource([new ServerSource(linkTo(from), everything)], false),
   ];
   const before = await contents(await filled());
   for (const source of sources) {
@@ -186,7 +186,7 @@ Deno.test("an import goes on with the next entry where a connection breaks, or a
       close: () => socket.close(),
     } as unknown as ClientSocket;
   };
-  const source = new LiveSource(new ServerSource(linkTo(from, breaking), everything), true);
+  const source = new LiveSource([new ServerSource(linkTo(from, breaking), everything)], true);
   const tally = await bring(source, linkTo(to, breaking));
   assert.ok(opened > 8, `${opened} connections`);
   assert.deepEqual([tally.stored, tally.kept, tally.leftOut.count], [KEYS.length + 1, 0, 0]);

@@ -72,7 +72,7 @@ Deno.test({
     const upper = [[MIDDLE, LAST_SLOT]] as const;
     assert.equal(await first.node.slots.offer(upper, 2), null);
     assert.equal(await first.node.slots.offer(upper, 2), null, "asked for again it goes on");
-    assert.match(String(await first.node.slots.offer(upper, 3)), /moves them already/);
+    assert.match(String(await first.node.slots.offer(upper, 3)), /already migrating them/);
     const isSettled = ({ node }: LocalNode) => node.slots.entries.every(({ state }) => state <= 1);
     await until("the second group has them", () => isSettled(first));
     isMoving = false;

@@ -15,12 +15,12 @@ const owns = ({ node }: LocalNode) => node.slots.entries.some(({ state }) => sta
 
 /** Commits writes without the slot check. */
 async function writeUnchecked(node: LocalNode, ...lines: string[]): Promise<void> {
-  const { slots, acceptedSequence } = node.board;
+  const { slots } = node.board;
   const owners = Array.from({ length: SLOTS }, (_, slot) => slots.ownerOf(slot));
   slots.tell(node.group, owners.map(() => node.group));
   assert.equal(node.run(...lines), "+OK\r\n".repeat(lines.length));
   slots.tell(node.group, owners);
-  await until("the writes are committed", () => node.board.acceptedSequence > acceptedSequence);
+  await node.committed();
 }
 
 /** Hands group 2 over to a new node. */
@@ -60,7 +60,14 @@ Deno.test("a new primary deletes only the keys of an unfinished import", OPTIONS
   await using cluster = new LocalCluster();
   const old = cluster.add(2);
   await until("it is primary", () => isPrimary(old));
-  const begin = { type: "begin", id: "x", from: 1, slots: SLOTS_OF_A, move: 2 } as const;
+  const begin = {
+    type: "begin",
+    id: "x",
+    from: 1,
+    slots: SLOTS_OF_A,
+    move: 2,
+    oldestMs: 0,
+  } as const;
   assert.equal(await old.node.slots.answer(begin), "ok");
   await writeUnchecked(old, "set a copy", "set b stray");
   const next = await failOver(cluster, old);

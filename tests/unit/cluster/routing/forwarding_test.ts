@@ -87,12 +87,12 @@ Deno.test("who listens to a sharded channel is told when its slot moves", async 
   path.engine.services.sessions.set(1, path.session);
   await ask(`ssubscribe {${a}}1 {${a}}2`);
   await ask(`ssubscribe ${c}`);
-  link.look();
+  link.tick(0);
   assert.equal(pushed.length, 0);
   const moved = slotOf(new TextEncoder().encode(a));
   const owners = Uint16Array.from({ length: SLOTS }, (_, i) => isOfFirst(i) && i !== moved ? 1 : 2);
   board.slots.tell(1, owners);
-  link.look();
+  link.tick(0);
   assert.deepEqual(pushed.map((text) => text.split("\r\n").slice(2, -1)), [
     ["sunsubscribe", `$${a!.length + 3}`, `{${a}}1`, ":2"],
     ["sunsubscribe", `$${a!.length + 3}`, `{${a}}2`, ":1"],
@@ -111,7 +111,7 @@ Deno.test("who keeps copies of keys is told to forget them when slots go away", 
     const owners = Uint16Array.from({ length: SLOTS }, (_, i) => isOfFirst(i) ? 1 : 2);
     owners[moved] = owner;
     board.slots.tell(1, owners);
-    link.look();
+    link.tick(0);
     await turn();
     return pushed.splice(0).join("");
   };

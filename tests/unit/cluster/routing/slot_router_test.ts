@@ -19,6 +19,7 @@ const member = (node: string, role: "primary" | "replica"): MemberFacts => ({
   role,
   health: "alive",
   sequence: 1,
+  epoch: 3,
 });
 const slot = (key: string) => slotOf(new TextEncoder().encode(key));
 
@@ -37,7 +38,15 @@ function createNode(isOwn: (slot: number) => boolean, role = NODE_PRIMARY) {
   ];
   board.role = role;
   board.slots.tell(OWN, owners);
-  board.tell({ name: "main", epoch: 3, groups, members: groups[0]!.members, skipped: 0, loads: 0 });
+  board.tell({
+    name: "main",
+    epoch: 3,
+    groups,
+    members: groups[0]!.members,
+    skipped: 0,
+    loads: 0,
+    problem: null,
+  });
   const run = (...lines: string[]) =>
     path.replies(lines.map((line) => `${line}\r\n`).join("")).trimEnd().split("\r\n");
   return { board, owners, run, path };
@@ -200,4 +209,21 @@ Deno.test("SlotBoard tells when all commands have ended that may have seen other
   slots.enter(5);
   slots.leave(3);
   assert.equal(slots.hasPassed(runs), true, "who began later has seen the new ones");
+});
+
+Deno.test("a replica of the only group redirects writes, unless it keeps the reply of 0.1.0", () => {
+  const { board, run } = createNode(() => true, NODE_REPLICA);
+  const moved = `-MOVED ${slot("a")} 10.0.0.1:7001`;
+  board.redirectsWrites = true;
+  assert.deepEqual(run("set a 1", "mset a 1 b 2", "get a", "mget a b"), [
+    moved,
+    moved,
+    "$-1",
+    "*2",
+    "$-1",
+    "$-1",
+  ]);
+  assert.deepEqual(run("multi", "set a 1", "exec").slice(0, 2), ["+OK", moved]);
+  board.redirectsWrites = false;
+  assert.doesNotMatch(run("set a 1")[0], /MOVED/);
 });

@@ -46,7 +46,10 @@ Deno.test("CLIENT CONSISTENCY holds for all commands behind it, NEXT for one", (
 Deno.test("CLIENT CONSISTENCY refuses what is no level", () => {
   const path = createPath(NODE_PRIMARY);
   for (const words of ["two", "next", "now one", "next one two"]) {
-    assert.match(path.replies(`client consistency ${words}\r\n`), /^-ERR (syntax|the levels)/);
+    assert.match(
+      path.replies(`client consistency ${words}\r\n`),
+      /^-ERR (syntax|the consistency level)/,
+    );
   }
   assert.match(path.replies("client consistency\r\n"), /^-ERR wrong number/);
   assert.equal(path.session.consistency, null);
@@ -57,7 +60,7 @@ Deno.test("a replica answers at ONE and QUORUM, and says who does at ALL and STR
   assert.match(path.replies("get a\r\n"), /^\$-1/);
   assert.match(
     path.replies("client consistency next strong\r\nget a\r\nget a\r\n"),
-    /^\+OK\r\n-READONLY a replica.*\r\n\$-1\r\n$/,
+    /^\+OK\r\n-READONLY only the primary.*\r\n\$-1\r\n$/,
   );
   assert.match(
     path.replies(

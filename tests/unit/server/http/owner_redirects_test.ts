@@ -6,6 +6,7 @@ import { commandProblem } from "../../../../src/server/http/problem.ts";
 
 const client = { remoteAddr: { transport: "tcp", hostname: "127.0.0.1", port: 1 } } as const;
 const member = (port: number, http?: string): MemberFacts => ({
+  epoch: 1,
   node: `${port}`,
   address: `10.0.0.2:${port}`,
   role: "primary",
@@ -20,6 +21,7 @@ const facts: GroupFacts = {
   groups: [{ number: 1, slots: [], members }],
   members,
   skipped: 0,
+  problem: null,
   loads: 0,
 };
 

@@ -1,7 +1,7 @@
 // The tools' side of stray keys: keys that a cluster node holds in slots of other shard groups.
-import { parseRanges, slotOf, slotsOf } from "../bytes/slots.ts";
-import { counted } from "../config/counted.ts";
-import { askOnce, type Endpoint } from "./client/connection.ts";
+import { parseRanges, slotOf, slotsOf } from "../../bytes/slots.ts";
+import { counted } from "../../config/counted.ts";
+import { askOnce, type Endpoint } from "../client/connection.ts";
 
 const POLL_MS = 250;
 /** A drop scans the whole keyspace twice. */

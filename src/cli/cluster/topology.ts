@@ -1,0 +1,143 @@
+// A cluster's shard groups, nodes and slots, as one node reports them.
+import { parseRanges, slotCount, type SlotRange, SLOTS, slotsOf } from "../../bytes/slots.ts";
+import { counted } from "../../config/counted.ts";
+import type { SlotState } from "../../process/cluster_requests.ts";
+import { askOnce, type Endpoint, ErrorReply, type Reply } from "../client/connection.ts";
+
+export const POLL_MS = 100;
+/** A new group, or one that has lost its primary, has one within this time. */
+const SETTLE_MS_MAX = 15_000;
+
+interface NodeLine {
+  readonly host: string;
+  readonly port: number;
+  readonly isPrimary: boolean;
+  readonly health: string;
+}
+
+export interface GroupLine {
+  readonly group: number;
+  readonly slots: readonly SlotRange[];
+  readonly nodes: readonly NodeLine[];
+}
+
+export function pause(): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve, POLL_MS));
+}
+
+export class Topology {
+  private constructor(readonly seed: Endpoint, readonly groups: readonly GroupLine[]) {}
+
+  static async read(seed: Endpoint): Promise<Topology> {
+    const groups = await askOnce(seed, ["CLUSTER", "GROUPS"]) as readonly Reply[];
+    return new Topology(seed, groups.map(groupOf));
+  }
+
+  /** Waits until every slot has a known owner, and these groups and all owners have a primary. */
+  static async settled(seed: Endpoint, needed: readonly number[] = []): Promise<Topology> {
+    const endMs = performance.now() + SETTLE_MS_MAX;
+    for (;; await pause()) {
+      const topology = await Topology.read(seed);
+      const unknown = topology.groups.reduce((count, { slots }) => count - slotCount(slots), SLOTS);
+      const headless = [...topology.owners, ...needed].find((group) => !topology.hasPrimary(group));
+      if (unknown === 0 && headless === undefined) return topology;
+      if (performance.now() < endMs) continue;
+      if (headless !== undefined) throw noPrimary(headless);
+      throw new Error(
+        `the owner of ${counted(unknown, "slot")} is unknown: is every group running?`,
+      );
+    }
+  }
+
+  /** The groups that have slots. */
+  get owners(): number[] {
+    return this.groups.filter(({ slots }) => slots.length > 0).map(({ group }) => group);
+  }
+
+  /** Each slot's group; 0 if unknown. */
+  get ownerOfSlots(): Uint16Array {
+    const owners = new Uint16Array(SLOTS);
+    for (const { group, slots } of this.groups) {
+      for (const slot of slotsOf(slots)) owners[slot] = group;
+    }
+    return owners;
+  }
+
+  hasPrimary(group: number): boolean {
+    return this.#findPrimary(group) !== undefined;
+  }
+
+  /** Throws if the group has none. */
+  primaryOf(group: number): Endpoint {
+    const primary = this.#findPrimary(group);
+    if (primary === undefined) throw noPrimary(group);
+    return this.seed.at!(primary.host, primary.port);
+  }
+
+  /** The group's slots, as its primary knows them. */
+  async slotStatesOf(group: number): Promise<SlotState[]> {
+    const states = await this.askPrimary(group, ["CLUSTER", "SLOTSTATES"]) as Reply[][];
+    return states.map((
+      [state, slots, group, move],
+    ) => ({ state, slots, group, move } as SlotState));
+  }
+
+  async askPrimary(group: number, command: readonly string[]): Promise<Reply> {
+    try {
+      return await askOnce(this.primaryOf(group), command);
+    } catch (error) {
+      if (!(error instanceof ErrorReply && /unknown subcommand/.test(error.reason))) throw error;
+      throw new Error(`the primary of group ${group} runs an older version: upgrade it first`);
+    }
+  }
+
+  /** For `mayfly cluster status`. */
+  async describe(): Promise<string> {
+    const lines: string[] = [];
+    for (const { group, slots, nodes } of this.groups) {
+      const count = slotCount(slots);
+      lines.push(`group ${group}: ${count} slots, ${(100 * count / SLOTS).toFixed(1)} %`);
+      for (const { host, port, isPrimary, health } of nodes) {
+        const role = isPrimary ? "primary" : "replica";
+        lines.push(`  ${host}:${port}  ${role}${health === "online" ? "" : `, ${health}`}`);
+      }
+      // The status must be available even if a primary is not.
+      const leaving = (await this.slotStatesOf(group).catch(() => [])).filter((each) => each.group);
+      for (const [to, states] of Map.groupBy(leaving, (each) => each.group)) {
+        const count = slotCount(states.flatMap(({ slots }) => parseRanges(slots)));
+        lines.push(`  migrating ${counted(count, "slot")} to group ${to}`);
+      }
+    }
+    return lines.map((line) => `${line}\n`).join("");
+  }
+
+  #findPrimary(number: number): NodeLine | undefined {
+    const { nodes = [] } = this.groups.find(({ group }) => group === number) ?? {};
+    return nodes.find(({ isPrimary, health }) => isPrimary && health === "online");
+  }
+}
+
+function noPrimary(group: number): Error {
+  return new Error(`group ${group} has no primary: start nodes with --cluster-group ${group}`);
+}
+
+function groupOf(reply: Reply): GroupLine {
+  const { group, slots, nodes } = fieldsOf(reply);
+  return {
+    group: group as number,
+    slots: parseRanges(slots as string),
+    nodes: (nodes as readonly Reply[]).map(fieldsOf).map(({ ip, port, role, health }) => ({
+      host: ip as string,
+      port: port as number,
+      isPrimary: role === "master",
+      health: health as string,
+    })),
+  };
+}
+
+/** A map, which RESP2 has as a list of names and values. */
+function fieldsOf(reply: Reply): Record<string, Reply> {
+  const list = reply as readonly Reply[], fields: Record<string, Reply> = {};
+  for (let i = 0; i < list.length; i += 2) fields[list[i] as string] = list[i + 1]!;
+  return fields;
+}

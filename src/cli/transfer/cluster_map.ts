@@ -1,0 +1,45 @@
+// The primaries of a cluster, mayfly's or Redis's, and their slots.
+import { rangesOf, rangesText, SLOTS } from "../../bytes/slots.ts";
+import { askOnce, type Endpoint, ErrorReply, type Reply } from "../client/connection.ts";
+
+type SlotsRow = readonly [first: number, last: number, ...nodes: [string, number, string][]];
+
+export class ClusterMap {
+  /** Each slot's primary; undefined if it has none. */
+  readonly owners = new Array<Endpoint | undefined>(SLOTS).fill(undefined);
+  readonly primaries: readonly Endpoint[];
+
+  /** `seed` stands for the node `seedId`, whose announced address may not be reachable from here. */
+  private constructor(rows: readonly SlotsRow[], seed: Endpoint, seedId: Reply) {
+    const byId = new Map<string, Endpoint>();
+    for (const [first, last, [host, port, id]] of rows) {
+      if (!byId.has(id)) byId.set(id, id === seedId ? seed : seed.at!(host, port));
+      this.owners.fill(byId.get(id), first, last + 1);
+    }
+    this.primaries = [...byId.values()];
+  }
+
+  /** Returns null for a standalone server. */
+  static async read(seed: Endpoint): Promise<ClusterMap | null> {
+    let rows: Reply;
+    try {
+      rows = await askOnce(seed, ["CLUSTER", "SLOTS"]);
+    } catch (error) {
+      if (!(error instanceof ErrorReply)) throw error;
+      // A user may lack the permission for CLUSTER on either kind of server.
+      const info = await askOnce(seed, ["INFO", "cluster"]).catch(() => "");
+      if (String(info).includes("cluster_enabled:1")) throw error;
+      return null;
+    }
+    const id = await askOnce(seed, ["CLUSTER", "MYID"]);
+    return new ClusterMap(rows as unknown as SlotsRow[], seed, id);
+  }
+
+  get isComplete(): boolean {
+    return !this.owners.includes(undefined);
+  }
+
+  slotsOf(primary: Endpoint): string {
+    return rangesText(rangesOf((slot) => this.owners[slot] === primary));
+  }
+}

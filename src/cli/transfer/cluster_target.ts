@@ -1,0 +1,67 @@
+// Imports into a cluster: sends each key to the primary of its slot, and follows slots that move.
+import { slotOf } from "../../bytes/slots.ts";
+import type { Endpoint } from "../client/connection.ts";
+import { ClusterMap } from "./cluster_map.ts";
+import { CommandBatch } from "./command_batch.ts";
+import { type ImportTally, ImportTarget } from "./import_target.ts";
+
+/** The command has not run, and may succeed on another node or later. */
+const IS_REDIRECTED = /^(?:MOVED|ASK|TRYAGAIN|CLUSTERDOWN|READONLY) /;
+const RETRY_MS = 250;
+const RETRIES_MAX = 120;
+
+export class ClusterTarget {
+  readonly #seed: Endpoint;
+  readonly #tally: ImportTally;
+  #map: ClusterMap;
+  /** By the node's name. */
+  readonly #targets = new Map<string, ImportTarget>();
+  /** Reused for each node's part of a batch. */
+  readonly #part = new CommandBatch();
+
+  constructor(seed: Endpoint, map: ClusterMap, tally: ImportTally) {
+    this.#seed = seed;
+    this.#map = map;
+    this.#tally = tally;
+  }
+
+  async store(batch: CommandBatch, database: number): Promise<void> {
+    let entries = Array.from({ length: batch.count }, (_, entry) => entry);
+    for (let retries = 0;; retries++) {
+      const { owners } = this.#map, part = this.#part, redirected: number[] = [];
+      const byNode = Map.groupBy(entries, (i) => owners[slotOf(batch.keyOf(i))] ?? this.#seed);
+      for (const [node, own] of byNode) {
+        part.clear();
+        for (const entry of own) part.copyEntry(batch, entry);
+        await this.#targetOf(node).store(part, database, (entry, error) => {
+          if (!IS_REDIRECTED.test(error)) return false;
+          if (retries === RETRIES_MAX) throw new Error(`${node.name} keeps answering: ${error}`);
+          redirected.push(own[entry]);
+          return true;
+        });
+      }
+      if (redirected.length === 0) return;
+      entries = redirected;
+      await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+      this.#map = await ClusterMap.read(this.#seed) ?? this.#map;
+    }
+  }
+
+  /** Loads the library on every primary, and counts it once. */
+  async loadLibrary(code: Uint8Array, replaces: boolean): Promise<void> {
+    const tally = this.#tally, { libraries, kept } = tally;
+    for (const node of this.#map.primaries) await this.#targetOf(node).loadLibrary(code, replaces);
+    tally.libraries = Math.min(tally.libraries, libraries + 1);
+    tally.kept = tally.libraries > libraries ? kept : Math.min(tally.kept, kept + 1);
+  }
+
+  close(): void {
+    for (const target of this.#targets.values()) target.close();
+  }
+
+  #targetOf(node: Endpoint): ImportTarget {
+    const target = this.#targets.get(node.name) ?? new ImportTarget(node, this.#tally);
+    this.#targets.set(node.name, target);
+    return target;
+  }
+}

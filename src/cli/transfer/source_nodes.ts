@@ -1,0 +1,44 @@
+// The servers that hold a source's keys: one, or all primaries of a cluster.
+import { askOnce, type Endpoint } from "../client/connection.ts";
+import { ClusterMap } from "./cluster_map.ts";
+import type { RetryingEndpoint } from "./retrying_connection.ts";
+
+export interface SourceNodes {
+  readonly nodes: readonly RetryingEndpoint[];
+  /** Call after reading. Throws if keys may have been missed, because the cluster has changed. */
+  verify(): Promise<void>;
+}
+
+export function singleNode(node: RetryingEndpoint): SourceNodes {
+  return { nodes: [node], verify: () => Promise.resolve() };
+}
+
+/** Throws if some slots have no primary. */
+export async function findSourceNodes(seed: Endpoint): Promise<SourceNodes> {
+  const map = await ClusterMap.read(seed);
+  if (map === null) return singleNode(seed);
+  if (!map.isComplete) throw new Error(`some slots of the cluster at ${seed.name} have no primary`);
+  const runIds = await Promise.all(map.primaries.map((node) => checkNode(node, map)));
+  const verify = async () => {
+    for (const [i, node] of map.primaries.entries()) {
+      if (await checkNode(node, map) !== runIds[i]) throw changed(`${node.name} has restarted`);
+    }
+  };
+  return { nodes: map.primaries, verify };
+}
+
+/** Throws unless the node itself confirms its slots. Returns its run ID, since a restart invalidates SCAN cursors. */
+async function checkNode(node: Endpoint, map: ClusterMap): Promise<string | undefined> {
+  if ((await ClusterMap.read(node))?.slotsOf(node) !== map.slotsOf(node)) {
+    throw changed(`the slots of ${node.name} have changed`);
+  }
+  // Redis marks a slot whose keys are being moved as `[slot->-node]`.
+  if (String(await askOnce(node, ["CLUSTER", "NODES"])).includes("->-")) {
+    throw changed(`${node.name} is migrating slots`);
+  }
+  return /run_id:(\w+)/.exec(String(await askOnce(node, ["INFO", "server"])))?.[1];
+}
+
+function changed(what: string): Error {
+  return new Error(`${what}, so keys may be missing: try again when the cluster is stable`);
+}

@@ -1,0 +1,134 @@
+// Replicates what a primary's clients change outside the keyspace: ACL users and loaded scripts.
+//
+// Workers change their own node's users and scripts. The primary compares those with what it has
+// logged, and appends the difference. Snapshots do not contain the catalog; all of it is logged
+// again after each snapshot's position instead.
+//
+//   record   index of the piece, number of pieces, piece of the update's JSON in Base64
+import type { Store } from "../store/store.ts";
+import type { ControlRecord } from "./batch_sender.ts";
+import type { CatalogUpdate } from "./migration/definitions.ts";
+import { BATCH_CATALOG } from "./replication/batch.ts";
+
+/** A node's users as lines of an ACL file, in canonical form and with hashed passwords. */
+export interface UserText {
+  read(): string;
+  /** Changes the text atomically. */
+  change(edit: (text: string) => string): void;
+}
+
+export interface CatalogOptions {
+  readonly store: Store;
+  readonly users: UserText;
+  readonly recordBytesMax: number;
+  /** Makes the workers apply changed users to their connections. */
+  onUsersChanged(): void;
+}
+
+export class Catalog {
+  readonly #options: CatalogOptions;
+  /** Each user's line, as of the last comparison or update. */
+  #lines: Map<string, string>;
+  /** The users that differ from the configuration: their lines, or null if deleted. */
+  readonly #overrides = new Map<string, string | null>();
+  /** The SHA-1 of each replicated script. */
+  readonly #scripts = new Set<string>();
+  #pieces: string[] = [];
+
+  constructor(options: CatalogOptions) {
+    this.#options = options;
+    this.#lines = linesOf(options.users.read());
+  }
+
+  /** The names of the users that override this node's configuration. */
+  get overriddenUsers(): string[] {
+    return [...this.#overrides.keys()];
+  }
+
+  /** The whole catalog, as an update. */
+  get contents(): CatalogUpdate {
+    const scripts = [...this.#scripts].map((sha1) => [sha1, this.#scriptText(sha1)] as const);
+    return { users: [...this.#overrides], scripts: scripts.filter(([, text]) => text !== null) };
+  }
+
+  /** Returns the records for what has changed on this node since the last call. */
+  takeChanges(): ControlRecord[] {
+    const before = this.#lines, lines = this.#lines = linesOf(this.#options.users.read());
+    const users = [...new Set([...before.keys(), ...lines.keys()])]
+      .filter((name) => before.get(name) !== lines.get(name))
+      .map((name) => [name, lines.get(name) ?? null] as const);
+    const loaded = new Set(this.#options.store.scripts.keptNames);
+    const scripts = [...loaded.symmetricDifference(this.#scripts)]
+      .map((sha1) => [sha1, loaded.has(sha1) ? this.#scriptText(sha1) : null] as const);
+    this.#remember({ users, scripts });
+    return this.encode({ users, scripts });
+  }
+
+  /** Returns no record for an empty update. */
+  encode(update: CatalogUpdate): ControlRecord[] {
+    if (update.users.length === 0 && update.scripts.length === 0) return [];
+    const text = new TextEncoder().encode(JSON.stringify(update)).toBase64();
+    const step = this.#options.recordBytesMax >> 1, count = Math.ceil(text.length / step);
+    return Array.from({ length: count }, (_, i) => ({
+      kind: BATCH_CATALOG,
+      text: `${i} ${count} ${text.slice(i * step, (i + 1) * step)}`,
+    }));
+  }
+
+  /** Applies a record of another node. An update whose first pieces are missing is skipped. */
+  applyRecord(text: string): void {
+    const [index, count, piece] = text.split(" ");
+    if (index === "0") this.#pieces = [];
+    if (Number(index) !== this.#pieces.length) return;
+    if (this.#pieces.push(piece!) < Number(count)) return;
+    const json = new TextDecoder().decode(Uint8Array.fromBase64(this.#pieces.splice(0).join("")));
+    this.apply(JSON.parse(json));
+  }
+
+  /** Applies an update that is already in the log, or will be logged with the whole catalog. */
+  apply(update: CatalogUpdate): void {
+    this.install(update);
+    this.#remember(update);
+  }
+
+  /** Changes this node's users and scripts as a client would. */
+  install({ users, scripts }: CatalogUpdate): void {
+    const { store, users: userText, onUsersChanged } = this.#options;
+    for (const [sha1, text] of scripts) {
+      if (text === null) store.scripts.remove(sha1);
+      else if (store.scripts.has(sha1)) store.scripts.keep(sha1);
+      else store.scripts.put(sha1, Uint8Array.fromBase64(text));
+    }
+    const current = linesOf(userText.read());
+    if (users.every(([name, line]) => (current.get(name) ?? null) === line)) return;
+    userText.change((text) => [...update(linesOf(text), users).values()].join("\n"));
+    onUsersChanged();
+  }
+
+  #remember({ users, scripts }: CatalogUpdate): void {
+    update(this.#lines, users);
+    for (const [name, line] of users) this.#overrides.set(name, line);
+    for (const [sha1, text] of scripts) {
+      if (text === null) this.#scripts.delete(sha1);
+      else this.#scripts.add(sha1);
+    }
+  }
+
+  #scriptText(sha1: string): string | null {
+    return this.#options.store.scripts.find(sha1)?.toBase64() ?? null;
+  }
+}
+
+/** By user name. */
+function linesOf(text: string): Map<string, string> {
+  const lines = text.split("\n").filter((line) => line !== "");
+  return new Map(lines.map((line) => [line.split(" ", 2)[1]!, line]));
+}
+
+function update(lines: Map<string, string>, users: CatalogUpdate["users"]): Map<string, string> {
+  for (const [name, line] of users) {
+    if (line === null) lines.delete(name);
+    else lines.set(name, line);
+  }
+  return lines;
+}

@@ -1,0 +1,68 @@
+// Tells a node's workers which commands they may serve, as its role and the log's health change.
+import { ProcessState } from "../config/settings.ts";
+import { LOG_FULL, LOG_NEARLY_FULL, LOG_OK, NODE_REPLICA } from "../process/cluster_board.ts";
+import type { NodeOptions } from "./node_options.ts";
+
+const READ_ONLY = "READONLY You can't write against a read only replica.";
+
+export class ClientAccess {
+  readonly #options: NodeOptions;
+  #isReady = false;
+  /** The node has served clients before, and currently replies with -LOADING. */
+  #isPaused = false;
+
+  constructor(options: NodeOptions) {
+    this.#options = options;
+  }
+
+  /** Whether the node has ever served clients. */
+  get isReady(): boolean {
+    return this.#isReady;
+  }
+
+  /** Makes the node a replica. Replies that wait for the log are never sent. */
+  rejectWrites(): void {
+    const { ring, board } = this.#options;
+    board.leaseEndsAtMs = -Infinity;
+    board.role = NODE_REPLICA;
+    ring.setFailed(READ_ONLY);
+    board.logState = LOG_OK;
+    board.tellProgress();
+  }
+
+  /** Commands get -LOADING until `serve()`. */
+  pause(): void {
+    const { settings, board } = this.#options;
+    if (settings.state !== ProcessState.READY) return;
+    settings.state = ProcessState.STARTING;
+    board.isPaused = true;
+    this.#isPaused = true;
+  }
+
+  serve(): void {
+    const { settings, board, onReady } = this.#options;
+    if (!this.#isReady) {
+      this.#isReady = true;
+      onReady();
+    } else if (this.#isPaused) {
+      this.#isPaused = false;
+      board.isPaused = false;
+      if (settings.state === ProcessState.STARTING) settings.state = ProcessState.READY;
+    }
+  }
+
+  /** Sets a primary's state, one of `LOG_*`. `problem` is what rejected commands are told. */
+  setLogState(state: number, problem: string): void {
+    const { ring, board } = this.#options;
+    if (state === board.logState) return;
+    // A worker must never find the ring failed and the log in order: it would skip the lease.
+    if (state === LOG_OK || state === LOG_NEARLY_FULL) {
+      ring.setWorking();
+      board.logState = state;
+    } else {
+      board.logState = state;
+      ring.setFailed(`${state === LOG_FULL ? "MISCONF" : "CLUSTERDOWN"} ${problem}`);
+    }
+    board.tellProgress();
+  }
+}

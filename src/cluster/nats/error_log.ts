@@ -1,0 +1,32 @@
+// Writes NATS errors to the server log. Retries repeat an error, so repetitions are only counted.
+
+const REPEAT_MS = 10_000;
+/** Messages can contain addresses and sequences, so the set of them is not bounded. */
+const MESSAGES_MAX = 100;
+
+export class NatsErrorLog {
+  readonly #warn: (text: string) => void;
+  readonly #nowMs: () => number;
+  readonly #seen = new Map<string, { loggedAtMs: number; repeats: number }>();
+
+  constructor(warn: (text: string) => void, nowMs = () => performance.now()) {
+    this.#warn = warn;
+    this.#nowMs = nowMs;
+  }
+
+  /** `action` completes "cannot ...". */
+  report(action: string, error: unknown): void {
+    const text = `NATS: cannot ${action}: ${messageOf(error)}`, seen = this.#seen.get(text);
+    if (seen !== undefined && this.#nowMs() - seen.loggedAtMs < REPEAT_MS) {
+      seen.repeats++;
+      return;
+    }
+    if (this.#seen.size >= MESSAGES_MAX) this.#seen.clear();
+    this.#seen.set(text, { loggedAtMs: this.#nowMs(), repeats: 0 });
+    this.#warn(seen?.repeats ? `${text} (and ${seen.repeats} times since the last report)` : text);
+  }
+}
+
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message || error.name : String(error);
+}

@@ -1,0 +1,86 @@
+// Creates one of a shard group's streams, and restores it and its three replicas when they are lost.
+import {
+  DiscardPolicy,
+  JetStreamApiError,
+  RetentionPolicy,
+  StorageType,
+  type StreamInfo,
+} from "@nats-io/jetstream";
+import { CODE, hasCode, type JetStream, type StreamNames } from "./jetstream_api.ts";
+
+export const REPLICAS = 3;
+/** Streams that release 0.1.0 created have no description. */
+const DESCRIPTION = "mayfly shard group, format 2";
+/** JetStream's status for a temporary condition, such as an election. */
+const UNAVAILABLE = 503;
+
+/** JetStream will not create the stream, so retrying is pointless. */
+export class StreamRejected extends Error {}
+
+export class ManagedStream {
+  /** Whether release 0.1.0 created the stream. This is kept if it has to be created again. */
+  isLegacy = false;
+  readonly #jetStream: JetStream;
+  readonly #names: StreamNames;
+  readonly #bytesMax: number | null;
+
+  constructor(jetStream: JetStream, names: StreamNames, bytesMax: number | null) {
+    this.#jetStream = jetStream;
+    this.#names = names;
+    this.#bytesMax = bytesMax;
+  }
+
+  /** Creates the stream if it does not exist. */
+  async ensure(): Promise<StreamInfo> {
+    const { streams } = this.#jetStream.manager;
+    // A create request is slow even if the stream exists.
+    const info = await streams.info(this.#names.stream).catch((error) => {
+      if (!hasCode(error, CODE.streamNotFound)) throw error;
+      return this.#create(REPLICAS);
+    });
+    this.isLegacy ||= !info.config.description;
+    return info;
+  }
+
+  /** Applies a higher limit. A lower one could make JetStream delete records. */
+  async raiseLimit({ config: { max_bytes: current }, state }: StreamInfo): Promise<void> {
+    const wanted = this.#bytesMax;
+    if (wanted === null || (current < 0 ? state.bytes * 2 > wanted : current >= wanted)) return;
+    await this.#jetStream.manager.streams.update(this.#names.stream, { max_bytes: wanted });
+  }
+
+  /** Returns whether the stream had fewer replicas than it should, and now has them. */
+  async raiseReplicas({ config }: StreamInfo): Promise<boolean> {
+    const { manager, connection } = this.#jetStream;
+    if (config.num_replicas >= REPLICAS || !connection.info?.cluster) return false;
+    await manager.streams.update(this.#names.stream, { num_replicas: REPLICAS });
+    return true;
+  }
+
+  async #create(replicas: number): Promise<StreamInfo> {
+    const { streams } = this.#jetStream.manager, { stream, subject } = this.#names;
+    try {
+      return await streams.add({
+        name: stream,
+        ...this.isLegacy ? {} : { description: DESCRIPTION },
+        subjects: [subject],
+        storage: StorageType.File,
+        retention: RetentionPolicy.Limits,
+        // A full stream rejects new records instead of dropping old ones.
+        discard: DiscardPolicy.New,
+        num_replicas: replicas,
+        max_age: 0,
+        max_msgs: -1,
+        max_bytes: this.#bytesMax ?? -1,
+      });
+    } catch (error) {
+      // Another node created it first.
+      if (hasCode(error, CODE.streamInUse)) return await streams.info(stream);
+      const hasTooFew = hasCode(error, CODE.notClustered, CODE.noPeers, CODE.noLimitsForReplicas);
+      if (hasTooFew && replicas > 1) return await this.#create(1);
+      if (!(error instanceof JetStreamApiError) || error.status === UNAVAILABLE) throw error;
+      const advice = hasCode(error, CODE.maxBytesRequired) ? ": set --cluster-max-bytes" : "";
+      throw new StreamRejected(`cannot create the stream ${stream}: ${error.message}${advice}`);
+    }
+  }
+}

@@ -1,0 +1,47 @@
+// Carries out the requests that CLUSTER subcommands make to the cluster thread.
+import { rangesText } from "../bytes/slots.ts";
+import type { ClusterRequest, ClusterResponse, SlotState } from "../process/cluster_requests.ts";
+import { NOT_PRIMARY } from "./migration/slot_manager.ts";
+import {
+  SLOT_GIVEN,
+  SLOT_OFFERED,
+  SLOT_OWNED,
+  type SlotTableEntry,
+} from "./migration/slot_table.ts";
+import type { Node } from "./node.ts";
+
+const STATE_NAMES: Readonly<Record<number, SlotState["state"] | undefined>> = {
+  [SLOT_OWNED]: "owned",
+  [SLOT_OFFERED]: "migrating",
+  [SLOT_GIVEN]: "handing-over",
+};
+
+export async function answerRequest(node: Node, request: ClusterRequest): Promise<ClusterResponse> {
+  try {
+    switch (request.type) {
+      case "give":
+        return { error: await node.slots.offer(request.slots, request.group) };
+      case "cancel":
+        return { error: await node.slots.cancel(request.group) };
+      case "retire":
+        return { error: await node.slots.setRetired(request.isRetired) };
+      case "recover":
+        return { error: await node.recover() };
+      case "slot-states":
+        if (node.member.role !== "primary") return { error: NOT_PRIMARY };
+        return { error: null, value: node.slots.entries.flatMap(statesOf) };
+      case "backup-start":
+        return { error: null, value: node.backups.start() };
+      case "backup-read":
+        return { error: null, value: await node.backups.read(request.id) };
+    }
+  } catch (error) {
+    return { error: (error as Error).message };
+  }
+}
+
+function statesOf({ state, slots, peer, move, importing }: SlotTableEntry): SlotState[] {
+  const name = importing?.length ? "importing" : STATE_NAMES[state];
+  if (name === undefined) return [];
+  return [{ state: name, slots: rangesText(importing ?? slots), group: peer, move }];
+}

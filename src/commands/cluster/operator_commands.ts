@@ -1,0 +1,95 @@
+// The CLUSTER subcommands behind `mayfly cluster`. The cluster thread carries them out.
+import { type SlotRange, SLOTS } from "../../bytes/slots.ts";
+import { GROUPS_MAX } from "../../limits.ts";
+import type { ClusterRequest, ClusterResponse, SlotState } from "../../process/cluster_requests.ts";
+import { SYNTAX } from "../../protocol/error_replies.ts";
+import type { ReplyWriter } from "../../protocol/reply_writer.ts";
+import type { CommandContext, Finish } from "../context/context.ts";
+
+/** A request may wait for the replication log, or for another group's primary. */
+const REQUEST_MS_MAX = 30_000;
+const INVALID_GROUP = `ERR the group must be a number from 1 to ${GROUPS_MAX}`;
+
+function request(
+  c: CommandContext,
+  request: ClusterRequest,
+  write: (reply: ReplyWriter, value: unknown) => void = (reply) => reply.ok(),
+): void {
+  const asked = c.services.bus.ask<ClusterResponse>("cluster-request", request, REQUEST_MS_MAX);
+  c.park(
+    asked.catch(({ message }: Error): ClusterResponse[] => [{ error: message }]).then(
+      ([{ error, value }]): Finish => (reply) =>
+        error === null ? write(reply, value) : reply.error(`ERR ${error}`),
+    ),
+  );
+}
+
+function isGroup(group: number): boolean {
+  return group >= 1 && group <= GROUPS_MAX;
+}
+
+/** CLUSTER GIVE group slots [slots ...] */
+export function give(c: CommandContext): void {
+  const group = c.argInteger(2), slots: SlotRange[] = [];
+  for (let i = 3; i < c.argCount; i++) {
+    const found = /^(\d{1,5})(?:-(\d{1,5}))?$/.exec(c.argText(i));
+    const first = Number(found?.[1]), last = Number(found?.[2] ?? found?.[1]);
+    if (!(first <= last && last < SLOTS)) return c.reply.error("ERR Invalid or out of range slot");
+    slots.push([first, last]);
+  }
+  if (isGroup(group)) request(c, { type: "give", slots, group });
+  else c.reply.error(INVALID_GROUP);
+}
+
+/** CLUSTER CANCELGIVE [group] */
+export function cancelGive(c: CommandContext): void {
+  if (c.argCount > 3) return c.reply.error(SYNTAX);
+  if (c.argCount === 2) return request(c, { type: "cancel", group: 0 });
+  const group = c.argInteger(2);
+  if (isGroup(group)) request(c, { type: "cancel", group });
+  else c.reply.error(INVALID_GROUP);
+}
+
+/** CLUSTER RETIRE YES | NO */
+export function retire(c: CommandContext): void {
+  const isRetired = c.argIs(2, "YES");
+  if (isRetired || c.argIs(2, "NO")) request(c, { type: "retire", isRetired });
+  else c.reply.error(SYNTAX);
+}
+
+/** CLUSTER RECOVER */
+export function recover(c: CommandContext): void {
+  request(c, { type: "recover" });
+}
+
+/** CLUSTER SLOTSTATES */
+export function slotStates(c: CommandContext): void {
+  request(c, { type: "slot-states" }, (reply, value) => {
+    const states = value as readonly SlotState[];
+    reply.array(states.length);
+    for (const { state, slots, group, move } of states) {
+      reply.array(4);
+      reply.bulkText(state);
+      reply.bulkText(slots);
+      reply.integer(group);
+      reply.integer(move);
+    }
+  });
+}
+
+/** CLUSTER BACKUP [id] */
+export function backup(c: CommandContext): void {
+  if (c.argCount > 3) return c.reply.error(SYNTAX);
+  // A backup has all keys, and the password hashes of users.
+  if (c.session.rights !== null) {
+    return c.reply.error("NOPERM a backup needs a user with access to all keys and commands");
+  }
+  if (c.argCount === 2) {
+    return request(c, { type: "backup-start" }, (reply, id) => reply.bulkText(id as string));
+  }
+  request(c, { type: "backup-read", id: c.argText(2) }, (reply, value) => {
+    const piece = value as Uint8Array | null;
+    if (piece === null) reply.nil();
+    else reply.bulk(piece, 0, piece.length);
+  });
+}

@@ -1,0 +1,64 @@
+// The Replication section of INFO on a cluster node. Offsets are sequences of the replication log.
+import {
+  type ClusterBoard,
+  type GroupFacts,
+  hostAndPort,
+  isLeading,
+} from "../../process/cluster_board.ts";
+import { shardIdOf } from "./topology_replies.ts";
+
+type InfoLine = readonly [name: string, value: string | number];
+
+export function nodeReplicationLines({ slots }: ClusterBoard, facts: GroupFacts): InfoLine[] {
+  const { name, epoch, members: [own, ...others], skipped, loads, problem } = facts;
+  return [
+    ...own!.role === "primary" ? primaryLines(facts) : replicaLines(facts),
+    ["master_failover_state", "no-failover"],
+    ["master_replid", shardIdOf(slots.ownGroup)],
+    ["master_replid2", shardIdOf(0)],
+    ["master_repl_offset", Math.max(others.find(isLeading)?.sequence ?? 0, own!.sequence)],
+    ["second_repl_offset", -1],
+    ["repl_backlog_active", 0],
+    ["repl_backlog_size", 0],
+    ["repl_backlog_first_byte_offset", 0],
+    ["repl_backlog_histlen", 0],
+    ["cluster_name", name],
+    ["cluster_node", own!.node],
+    ["cluster_epoch", epoch],
+    ["cluster_records_skipped", skipped],
+    ["cluster_loads", loads],
+    ["cluster_stray_keys", slots.strayKeyCount],
+    ["cluster_problem", problem ?? "none"],
+  ];
+}
+
+function primaryLines({ members: [own, ...others] }: GroupFacts): InfoLine[] {
+  const replicas = others.filter(({ role, health }) => role !== "primary" && health !== "dead");
+  return [
+    ["role", "master"],
+    ["connected_slaves", replicas.length],
+    ...replicas.map(({ address, role, sequence }, i): InfoLine => {
+      const [host, port] = hostAndPort(address), state = role === "loading" ? "sync" : "online";
+      const lag = Math.max(0, own!.sequence - sequence);
+      return [`slave${i}`, `ip=${host},port=${port},state=${state},offset=${sequence},lag=${lag}`];
+    }),
+  ];
+}
+
+function replicaLines({ members: [own, ...others] }: GroupFacts): InfoLine[] {
+  const primary = others.find(isLeading), [host, port] = hostAndPort(primary?.address ?? ":0");
+  return [
+    ["role", "slave"],
+    ["master_host", host],
+    ["master_port", port],
+    ["master_link_status", primary === undefined ? "down" : "up"],
+    ["master_last_io_seconds_ago", primary === undefined ? -1 : 0],
+    ["master_sync_in_progress", own!.role === "loading" ? 1 : 0],
+    ["slave_read_repl_offset", own!.sequence],
+    ["slave_repl_offset", own!.sequence],
+    ["slave_priority", 100],
+    ["slave_read_only", 1],
+    ["replica_announced", 1],
+    ["connected_slaves", 0],
+  ];
+}

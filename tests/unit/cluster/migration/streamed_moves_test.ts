@@ -1,0 +1,143 @@
+// suite: long
+// Migrations between whole nodes: concurrent sources, large keys under writes, definitions, expiry and cancellation.
+import assert from "node:assert/strict";
+import { slotOf, type SlotRange } from "../../../../src/bytes/slots.ts";
+import type { MigrationRequest } from "../../../../src/cluster/migration/migration_messages.ts";
+import { SLOT_OWNED } from "../../../../src/cluster/migration/slot_table.ts";
+import { sleep } from "../../../../src/cluster/replication/sleep.ts";
+import { LocalClient } from "../../../support/local_client.ts";
+import { LocalCluster, type LocalNode, until } from "../../../support/local_node.ts";
+import { plain } from "../../../support/resp_client.ts";
+
+// Waits on shared memory outlive a test.
+const OPTIONS = { sanitizeOps: false, sanitizeResources: false };
+const slotsOf = (key: string) => {
+  const slot = slotOf(new TextEncoder().encode(key));
+  return [[slot, slot]] as const;
+};
+const isSettled = ({ node }: LocalNode) =>
+  node.slots.entries.every(({ state, importing }) => state <= SLOT_OWNED && !importing?.length);
+
+async function startGroups(cluster: LocalCluster, count: number): Promise<LocalNode[]> {
+  const nodes = Array.from({ length: count }, (_, i) => cluster.add(i + 1));
+  await until("all are primary", () => nodes.every(({ node }) => node.member.role === "primary"));
+  return nodes;
+}
+
+async function move(from: LocalNode, to: LocalNode, slots: readonly SlotRange[]) {
+  assert.equal(await from.node.slots.offer(slots, to.group), null);
+  await until("the slots have moved", () => isSettled(from));
+}
+
+Deno.test("slot migration", OPTIONS, async (test) => {
+  await using cluster = new LocalCluster();
+  const [first, second, third] = await startGroups(cluster, 3), client = new LocalClient(first);
+  const requests: MigrationRequest[] = [];
+  let beforeRequest: (request: MigrationRequest) => Promise<void> | void = () => {};
+  cluster.beforeRequest = (request) => beforeRequest(requests[requests.push(request) - 1]);
+  const step = (name: string, fn: () => Promise<void>) =>
+    test.step(name, () => {
+      requests.length = 0;
+      beforeRequest = () => {};
+      return fn();
+    });
+
+  await step(
+    "a new group receives functions, indexes, scripts, users and swapped databases",
+    async () => {
+      const code = "#!lua name=lib\nredis.register_function('one', function() return 1 end)";
+      await first.path.engine.scripts.prepare();
+      await second.path.engine.scripts.prepare();
+      await client.command("FUNCTION", "LOAD", code);
+      const sha1 = plain(await client.command("SCRIPT", "LOAD", "return 2")) as string;
+      first.path.engine.services.users.set("app", ["on", ">secret"]);
+      first.board.noteCatalogChange();
+      first.run("select 3", "hset doc tag red", "select 0");
+      await client.command("SWAPDB", "0", "3");
+      first.store.searches.put(3, "index", new TextEncoder().encode("{}"));
+      await first.committed();
+      await move(first, second, slotsOf("doc"));
+      assert.equal(
+        second.run("hget doc tag", "fcall one 0", `evalsha ${sha1} 0`),
+        "$3\r\nred\r\n:1\r\n:2\r\n",
+      );
+      assert.deepEqual(second.store.searches.list().map(({ database, name }) => [database, name]), [
+        [0, "index"],
+      ]);
+      assert.match(second.run("acl users"), /app/);
+    },
+  );
+
+  await step("a large hash is sent once, and then only its changes", async () => {
+    const fields = Array.from({ length: 5000 }, (_, i) => [`${i}`, "v".repeat(100)]);
+    await client.command("HSET", "large", ...fields.flat());
+    let count = 0;
+    beforeRequest = ({ type }) => {
+      if (type === "put" && count < 4) {
+        assert.equal(first.run("hincrby large count 1"), `:${++count}\r\n`);
+      }
+    };
+    await move(first, second, slotsOf("large"));
+    assert.equal(second.run("hlen large", "hget large count"), ":5001\r\n$1\r\n4\r\n");
+    const bytes = requests.reduce(
+      (sum, each) => sum + ("bytes" in each ? each.bytes.length : 0),
+      0,
+    );
+    assert.ok(bytes < 700_000, `${bytes} bytes were sent`);
+  });
+
+  await step("the destination holds back expiry while a TTL may still be extended", async () => {
+    first.run("set brief 1 px 100000");
+    let boundMs = Infinity;
+    beforeRequest = async ({ type }) => {
+      if (type !== "put") return;
+      await sleep(600);
+      boundMs = second.board.expiryBoundMs;
+    };
+    const beforeMs = Date.now();
+    await move(first, second, slotsOf("brief"));
+    assert.ok(boundMs <= beforeMs + 100, `${boundMs - beforeMs} ms`);
+    await until("expiry continues", () => second.board.expiryBoundMs > Date.now());
+  });
+
+  await step(
+    "a cancelled migration leaves nothing behind, and a retired group takes nothing",
+    async () => {
+      first.run("set stays 1");
+      let cancelled: Promise<unknown> | null = null;
+      beforeRequest = async ({ type }) => {
+        if (type === "put") await (cancelled ??= first.node.slots.cancel(3));
+      };
+      await move(first, third, slotsOf("stays"));
+      await until(
+        "the copy is deleted",
+        () => requests.at(-1)!.type === "cancel" && isSettled(third),
+      );
+      beforeRequest = () => {};
+      assert.equal(await third.node.slots.setRetired(true), null);
+      await move(first, third, slotsOf("stays"));
+      assert.equal(first.run("get stays") + third.run("dbsize"), "$1\r\n1\r\n:0\r\n");
+      assert.equal(await third.node.slots.setRetired(false), null);
+    },
+  );
+
+  await step("two sources send to one destination without restarting each other", async () => {
+    for (const key of ["{stays}1", "{stays}2"]) first.run(`set ${key} 1`);
+    const { promise: bothHaveBegun, resolve } = Promise.withResolvers<void>();
+    const count = (type: string) => requests.filter((request) => request.type === type).length;
+    beforeRequest = ({ type }) => {
+      if (count("begin") === 2) resolve();
+      return type === "put" ? bothHaveBegun.then(() => sleep(20)) : undefined;
+    };
+    await Promise.all([
+      move(first, third, slotsOf("stays")),
+      move(second, third, slotsOf("large")),
+    ]);
+    assert.equal(count("begin"), 2);
+    assert.equal(third.run("dbsize"), ":4\r\n");
+    const replica = cluster.add(3);
+    await until("the replica is ready", () => replica.isReady);
+    assert.equal(replica.run("dbsize"), ":4\r\n");
+    assert.equal(replica.run("hlen large", "hget large count"), ":5001\r\n$1\r\n4\r\n");
+  });
+});
