@@ -4,6 +4,7 @@ import { Deployment } from "kubernetes-models/apps/v1/Deployment";
 import { StatefulSet } from "kubernetes-models/apps/v1/StatefulSet";
 import { NetworkPolicy } from "kubernetes-models/networking.k8s.io/v1/NetworkPolicy";
 import { PodDisruptionBudget } from "kubernetes-models/policy/v1/PodDisruptionBudget";
+import { ConfigMap } from "kubernetes-models/v1/ConfigMap";
 import { Service } from "kubernetes-models/v1/Service";
 import { parse, parseAllDocuments } from "yaml";
 import { environmentName, FLAG_NAMES } from "../../../src/config/flags.ts";
@@ -14,6 +15,7 @@ const read = (path: string) => Deno.readTextFileSync(`${ROOT}${path}`);
 // deno-lint-ignore no-explicit-any
 type Manifest = any;
 const MODELS: Record<string, new (data: Manifest) => { validate(): void }> = {
+  ConfigMap,
   Deployment,
   NetworkPolicy,
   PodDisruptionBudget,
@@ -45,6 +47,40 @@ Deno.test("each Kubernetes manifest has the shape that its kind has, and names v
     ]);
   }
   assert.equal(manifests.length, 5);
+});
+
+Deno.test("the Kubernetes manifests of a cluster are valid, and the nodes find NATS", () => {
+  const manifests = ["nats", "cluster"]
+    .flatMap((name) => parseAllDocuments(read(`deploy/kubernetes/${name}.yaml`)))
+    .map((document) => document.toJS() as Manifest);
+  for (const manifest of manifests) new MODELS[manifest.kind](manifest).validate();
+  const ofKind = (kind: string) => manifests.filter((manifest) => manifest.kind === kind);
+  const [nats, ...groups] = ofKind("StatefulSet"), [{ data }] = ofKind("ConfigMap");
+  for (const { spec } of [nats, ...groups]) {
+    const service = ofKind("Service").find(({ metadata }) => metadata.name === spec.serviceName);
+    assert.equal(service.spec.clusterIP, "None");
+    assert.deepEqual(
+      { ...spec.template.metadata.labels, ...service.spec.selector },
+      spec.template.metadata.labels,
+    );
+  }
+  const hosts = [0, 1, 2].map((i) => `${nats.metadata.name}-${i}.${nats.spec.serviceName}`);
+  assert.match(data["nats.conf"], /sync_interval: always/);
+  for (const host of hosts) assert.ok(data["nats.conf"].includes(`${host}:6222`), host);
+  for (const { spec } of groups) {
+    const env = new Map<string, string>(
+      spec.template.spec.containers[0].env.map(({ name, value }: Manifest) => [name, value]),
+    );
+    for (const name of env.keys()) {
+      assert.ok(VARIABLES.has(name) || !name.startsWith("MAYFLY"), name);
+    }
+    const urls = env.get("MAYFLY_CLUSTER")!.replaceAll("$(NATS_PASSWORD)", "x").split(",");
+    assert.deepEqual(urls.map((url) => new URL(url).hostname), hosts);
+    assert.equal(
+      env.get("MAYFLY_CLUSTER_ANNOUNCE"),
+      `$(POD_NAME).${spec.serviceName}.$(POD_NAMESPACE).svc:6379`,
+    );
+  }
 });
 
 Deno.test("compose.yaml names variables, secrets and volumes that exist", () => {
