@@ -517,3 +517,15 @@ export const DEAD_MS = 5000;
 export const FORGET_MS = 600_000;
 /** SORT copies what it sorts: so much at most, of elements and of what BY and GET name, each. */
 export const SORTED_BYTES_MAX = 2 ** 30 - 1;
+
+// ---- JSON and search ----------------------------------------------------------------------------------
+
+/** A JSONPath is parsed in one go, by a recursive parser. */
+export const JSON_PATH_LENGTH_MAX = 16_384;
+export const JSON_PATH_NESTING_MAX = 32;
+/** A step visits one value or skips 32 bytes. This many take well under a second, and can scan a 256 MB document. */
+export const JSON_PATH_STEPS_MAX = 10_000_000;
+/** Each match is an object on the worker's heap. */
+export const JSON_PATH_MATCHES_MAX = 1_000_000;
+/** Compiling a regular expression cannot be interrupted. */
+export const JSON_PATTERN_LENGTH_MAX = 1000;

@@ -72,6 +72,7 @@ export class Command implements RuledCommand {
   readonly copiesValue: boolean;
 
   readonly run: (c: CommandContext) => void;
+  readonly load: CommandDefinition["load"];
   readonly prepare: CommandDefinition["prepare"];
   readonly begin: CommandDefinition["begin"];
   readonly each: CommandDefinition["each"];
@@ -113,6 +114,7 @@ export class Command implements RuledCommand {
     this.copiesValue = this.has("copies_value");
 
     this.run = definition.run ?? ((c) => c.reply.error(wrongArity(name)));
+    this.load = definition.load;
     this.prepare = definition.prepare;
     this.begin = definition.begin;
     this.each = definition.each;

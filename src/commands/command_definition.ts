@@ -210,6 +210,8 @@ export interface CommandDefinition {
    */
   readonly example?: string;
 
+  /** Loads code that the handler needs. The command waits unless this returns null. */
+  readonly load?: (c: CommandContext) => Promise<void> | null;
   /** Runs the command and replies. For the kinds `*_EACH` it runs after the last key. Optional for a container. */
   readonly run?: (c: CommandContext) => void;
   /** For CHANGE_ALL: runs before the locks are taken. Returns false if it has replied. */

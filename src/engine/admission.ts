@@ -38,6 +38,7 @@ const SCRIPT_LOG_BYTES = 65_536;
 const SCRIPT_UNKNOWN = "ERR Unknown Redis command called from script";
 const SCRIPT_WRONG_ARITY = "ERR Wrong number of args calling Redis command from script";
 const SCRIPT_NOT_ALLOWED = "ERR This Redis command is not allowed from script";
+const SCRIPT_NOT_LOADED = "TRYAGAIN the code for this command is still loading";
 /** The number of arguments that the error for an unknown command quotes. */
 const QUOTED_ARGUMENTS_MAX = 32;
 
@@ -140,6 +141,10 @@ export class Admission {
       if (decision !== null) return decision;
     }
     if (!mayRead) return errors.ONLY_PRIMARY;
+    if (command.load !== undefined) {
+      const loading = command.load(c);
+      if (loading !== null) return isSent ? wait(loading.then(() => () => {})) : SCRIPT_NOT_LOADED;
+    }
     if (isSent && this.#pausedMs > 0 && this.#isPaused(command)) return this.#waitForPause();
     if (!command.mayWrite) return command === EXEC ? this.#beginExec() : null;
     if (failure === null) {
@@ -170,6 +175,7 @@ export class Admission {
       if (number < 0 || argCount >= ALONE_FROM[number]) return null;
       command = TABLE[number];
       if (command.kind !== running.kind || !command.hasArity(argCount)) return null;
+      if (command.load !== undefined && command.load(c) !== null) return null;
     }
     if (commandStyle[index] !== commandStyle[index - 1]) return null;
     if (!this.#isShortKey(command, first)) return null;

@@ -21,6 +21,9 @@ Deno.test("JSON documents are there for node-redis and LangChain's calls, before
       assert.deepEqual(await client.json.get("doc", { path: "$" }), [DOCUMENT]);
       assert.equal(await client.json.get("none"), null);
       assert.deepEqual(await client.json.mGet(["doc", "none"], "$"), [[DOCUMENT], null]);
+      assert.deepEqual(await client.json.arrAppend("doc", "$.scores", 2), [3]);
+      assert.deepEqual(await client.json.numIncrBy("doc", "$.scores[2]", 1), [3]);
+      assert.equal(await client.json.del("doc", { path: "$.scores[?(@ > 1)]" }), 1);
       assert.equal(await client.json.del("none"), 0);
       assert.equal(await client.type("doc"), "ReJSON-RL");
       client.destroy();
@@ -30,7 +33,12 @@ Deno.test("JSON documents are there for node-redis and LangChain's calls, before
     const answer = '[{"lc": 1, "kwargs": {"text": "yes"}}]';
     assert.equal(plain(await client.command("JSON.SET", "redis:1:2", ".", answer)), "+OK");
     assert.equal(await client.command("EXPIRE", "redis:1:2", "3600"), 1);
-    assert.equal(plain(await client.command("JSON.GET", "redis:1:2", ".")), answer);
+    assert.equal(
+      plain(await client.command("JSON.GET", "redis:1:2", ".")),
+      answer.replaceAll(" ", ""),
+    );
+    const script = "return redis.call('JSON.NUMINCRBY', KEYS[1], '$[0].lc', 1)";
+    assert.equal(plain(await client.command("EVAL", script, "1", "redis:1:2")), "[2]");
     const found = plain(await client.command("SCAN", "0", "COUNT", "1000", "TYPE", "ReJSON-RL"));
     assert.deepEqual((found as string[][])[1].sort(), ["doc", "redis:1:2"]);
     return server.port;

@@ -30,6 +30,7 @@ import type { Session, Sessions } from "../../src/session.ts";
 import { Messages } from "../../src/messages/messages.ts";
 import { createMessagesMemory } from "../../src/messages/messages_memory.ts";
 import { parseConfig } from "./parsed_config.ts";
+import { JSON_HANDLERS } from "../../src/commands/json/json_commands.ts";
 import { Searches } from "../../src/search/searches.ts";
 import type { ClusterBoard } from "../../src/process/cluster_board.ts";
 import { COMMANDS } from "../../src/commands/table.ts";
@@ -41,6 +42,9 @@ import { createSettingsMemory, ProcessState, Settings } from "../../src/config/s
 import { createStoreMemory, Store, type StoreMemory } from "../../src/store/store.ts";
 import { NodeLink } from "../../src/cluster/routing/node_link.ts";
 import { createNodeInboxes } from "../../src/process/node_inboxes.ts";
+
+// Tests run commands synchronously, so they cannot wait for this.
+await JSON_HANDLERS.load();
 
 /** The parser loads whole words past the end. */
 const SLACK_BYTES = 8;

@@ -1,195 +1,312 @@
-// JSON.SET, JSON.GET, JSON.MGET and JSON.DEL for whole documents; what a document holds is its clients' business.
-//
-// The text is stored as it came, once it is known to be JSON. That takes some ns per byte, so it is found out before the
-// shard is locked.
-import { jsonFault } from "../../bytes/json_syntax.ts";
-import type { ValueSource } from "../../protocol/reply_writer.ts";
-import { type PinnedBlock, TYPE_JSON } from "../../store/store.ts";
-import { SYNTAX, WRONG_TYPE } from "../../protocol/error_replies.ts";
+// The definitions of the JSON commands. Their handlers and the JSONPath parser are loaded on first use.
+import type { CommandDefinition } from "../command_definition.ts";
 import {
-  CHANGE,
   CHANGE_ALL,
   type Command,
   defineCommand,
+  defineContainer,
   keyAt,
   keyRange,
   READ,
   READ_EACH,
 } from "../define_command.ts";
-import type { CommandContext } from "../context/context.ts";
+import { LateModule } from "../late_module.ts";
+import type * as Handlers from "./json_handlers.ts";
 
-const INNER_PATH = "ERR only whole documents are stored: the path has to be $ or .";
-const OPEN = 91, CLOSE = 93;
+export const JSON_HANDLERS = new LateModule<typeof Handlers>(() =>
+  import("./json_handlers.ts" as string)
+);
 
-/** Whether the argument is a path to the whole document; if not, the error is the reply. */
-function isRoot(c: CommandContext, index: number): boolean {
-  if (c.argIs(index, "$") || c.argIs(index, ".")) return true;
-  c.reply.error(INNER_PATH);
-  return false;
+const COMMON = {
+  group: "json",
+  complexity: "O(N) where N is the size of the document.",
+  load: JSON_HANDLERS.load,
+} as const;
+
+type Part = Pick<CommandDefinition, "keys" | "kind" | "flags" | "run" | "prepare"> & typeof COMMON;
+
+function reading(
+  name: Exclude<keyof typeof Handlers.reads, "beginMget" | "mgetOne" | "stringBytes" | "writeNode">,
+): Part {
+  return {
+    ...COMMON,
+    keys: [keyAt(1, "RO access")],
+    kind: READ,
+    flags: ["slow"],
+    run(c) {
+      const { orError, reads } = JSON_HANDLERS.exports;
+      orError(c, () => reads[name](c));
+    },
+  };
 }
 
-/** Whether what was found is JSON; if not, the error is the reply. */
-function requireJson(c: CommandContext): boolean {
-  if (c.type === TYPE_JSON) return true;
-  c.reply.error(WRONG_TYPE);
-  return false;
+/** CHANGE_ALL, because its `prepare()` parses the arguments before the lock is taken. */
+function writing(name: keyof typeof Handlers.writes): Part {
+  return {
+    ...COMMON,
+    keys: [keyAt(1, "RW update")],
+    kind: CHANGE_ALL,
+    flags: ["denyoom", "slow"],
+    prepare: (c) => JSON_HANDLERS.exports.prepareUpdate(c, JSON_HANDLERS.exports.writes[name]),
+    run: (c) => JSON_HANDLERS.exports.runUpdate(c),
+  };
 }
 
-/** JSON.SET key path value [NX | XX] */
-function prepareSet(c: CommandContext): boolean {
-  const hasCondition = c.argCount === 5 && (c.argIs(4, "NX") || c.argIs(4, "XX"));
-  if (c.argCount > 4 && !hasCondition) {
-    c.reply.error(SYNTAX);
-    return false;
-  }
-  if (!isRoot(c, 2)) return false;
-  const fault = jsonFault(c.argBytes(3));
-  if (fault >= 0) c.reply.error(`ERR the value is no JSON: wrong or cut off at byte ${fault}`);
-  return fault < 0;
-}
-
-function set(c: CommandContext): void {
-  const isThere = c.findForChange(1) !== 0;
-  if (isThere && !requireJson(c)) return;
-  if (c.argCount === 5 && c.argIs(4, "NX") === isThere) return c.reply.nil();
-  if (!c.string.putText(1, 3, c.defaultExpiry(1), TYPE_JSON)) return;
-  c.notify("json.set", 1);
-  c.reply.ok();
-}
-
-/** JSON.GET key [path]: the text, in an array if the path is `$` */
-function get(c: CommandContext): void {
-  if (c.argCount > 3) return c.reply.error("ERR JSON.GET takes one path and no options");
-  if (c.argCount === 3 && !isRoot(c, 2)) return;
-  if (c.find(1) === 0) c.reply.nil();
-  else if (requireJson(c)) replyDocument(c, c.argCount === 3 && c.argIs(2, "$"));
-}
-
-function replyDocument(c: CommandContext, isInArray: boolean): void {
-  if (!isInArray) return c.replyValue();
-  const lengthBytes = c.openRead();
-  if (lengthBytes < 0) return;
-  const pinned = c.pinFound();
-  if (pinned !== null) return c.reply.bulkSource(new DocumentInArray(pinned));
-  const text = new Uint8Array(lengthBytes + 2);
-  text[0] = OPEN;
-  text.set(c.valueCopy().subarray(0, lengthBytes), 1);
-  text[lengthBytes + 1] = CLOSE;
-  c.reply.bulk(text, 0, text.length);
-}
-
-/** A long document with brackets around it, sent from where it is stored. */
-class DocumentInArray implements ValueSource {
-  readonly lengthBytes: number;
-
-  constructor(readonly document: PinnedBlock) {
-    this.lengthBytes = document.lengthBytes + 2;
-  }
-
-  piece(offset: number, bytesMax: number): Uint8Array {
-    if (offset === 0) return Uint8Array.of(OPEN);
-    if (offset === this.lengthBytes - 1) return Uint8Array.of(CLOSE);
-    return this.document.piece(offset - 1, Math.min(bytesMax, this.lengthBytes - 1 - offset));
-  }
-
-  release(): void {
-    this.document.release();
-  }
-}
-
-/** JSON.MGET key [key ...] path: texts as of JSON.GET, nil where there is no JSON */
-function beginMget(c: CommandContext, keys: number): boolean {
-  if (!isRoot(c, c.argCount - 1)) return false;
-  c.reply.array(keys);
-  return true;
-}
-
-function mgetOne(c: CommandContext, index: number): void {
-  if (c.find(index) === 0 || c.type !== TYPE_JSON) c.reply.nil();
-  else replyDocument(c, c.argIs(c.argCount - 1, "$"));
-}
-
-/** JSON.DEL key [path] */
-function del(c: CommandContext): void {
-  if (c.argCount > 3) return c.reply.error(SYNTAX);
-  if (c.argCount === 3 && !isRoot(c, 2)) return;
-  if (c.findForChange(1) === 0) return c.reply.integer(0);
-  if (!requireJson(c)) return;
-  c.remove(1, "json.del");
-  c.reply.integer(1);
+/** A write that shrinks its document, and therefore runs at full memory. */
+function shrinking(name: keyof typeof Handlers.writes): Part {
+  return { ...writing(name), keys: [keyAt(1, "RW delete")], flags: ["slow"] };
 }
 
 export const JSON_COMMANDS: readonly Command[] = [
   defineCommand({
+    ...writing("set"),
     name: "json.set",
-    syntax: "key path value [condition(NX | XX)]",
+    syntax: "key path value [condition(NX | XX)] [FPHA=precision(BF16 | FP16 | FP32 | FP64)]",
     arity: -4,
-    keys: [keyAt(1, "OW update")],
-    valueArgument: 3,
-    // Not CHANGE, because the text is validated before the lock is taken.
-    kind: CHANGE_ALL,
-    flags: ["denyoom", "slow"],
-    group: "json",
     since: "1.0.0",
-    complexity: "O(N), N the length of the value",
     example: "<json> $ 1",
-    summary: "Store a JSON document under a key, without expiry",
-    prepare: prepareSet,
-    run: set,
+    summary: "Set the value at a path, keeping the key's TTL",
   }),
   defineCommand({
-    name: "json.get",
+    ...writing("mset"),
+    name: "json.mset",
+    syntax: "{triplet(key path value)}...",
+    arity: -4,
+    keys: [keyRange(1, -1, "RW update", 3)],
+    since: "2.6.0",
+    example: "<json> $ 1 <json> $ 2",
+    summary: "Set values in several documents atomically",
+  }),
+  defineCommand({
+    ...writing("merge"),
+    name: "json.merge",
+    syntax: "key path value",
+    arity: 4,
+    since: "2.6.0",
+    example: "<json> $ 1",
+    summary: "Apply a merge patch (RFC 7396) to the values at a path",
+  }),
+  defineCommand({
+    ...shrinking("del"),
+    name: "json.del",
     syntax: "key [path]",
     arity: -2,
-    keys: [keyAt(1, "RO access")],
-    kind: READ,
-    flags: ["fast"],
-    group: "json",
     since: "1.0.0",
-    complexity: "O(1)",
-    summary: "Get a JSON document; with the path $ as the only element of an array",
-    run: get,
+    example: "<json> $",
+    summary: "Delete the values at a path",
   }),
   defineCommand({
+    ...shrinking("del"),
+    name: "json.forget",
+    syntax: "key [path]",
+    arity: -2,
+    since: "1.0.0",
+    example: "<json> $",
+    summary: "Delete the values at a path, like JSON.DEL",
+  }),
+  defineCommand({
+    ...shrinking("clear"),
+    name: "json.clear",
+    syntax: "key [path]",
+    arity: -2,
+    since: "2.0.0",
+    example: "<json> $",
+    summary: "Empty the arrays and objects at a path, and set numbers to 0",
+  }),
+  defineCommand({
+    ...writing("toggle"),
+    name: "json.toggle",
+    syntax: "key [path]",
+    arity: -2,
+    keys: [keyAt(1, "RW access update")],
+    since: "2.0.0",
+    example: "<json> $",
+    summary: "Invert the booleans at a path",
+  }),
+  defineCommand({
+    ...writing("numincrby"),
+    name: "json.numincrby",
+    syntax: "key path value:double",
+    arity: 4,
+    keys: [keyAt(1, "RW access update")],
+    since: "1.0.0",
+    example: "<json> $ 1",
+    summary: "Add to the numbers at a path",
+  }),
+  defineCommand({
+    ...writing("nummultby"),
+    name: "json.nummultby",
+    syntax: "key path value:double",
+    arity: 4,
+    keys: [keyAt(1, "RW access update")],
+    since: "1.0.0",
+    example: "<json> $ 2",
+    summary: "Multiply the numbers at a path",
+  }),
+  defineCommand({
+    ...writing("numpowby"),
+    name: "json.numpowby",
+    syntax: "key path value:double",
+    arity: 4,
+    keys: [keyAt(1, "RW access update")],
+    since: "1.0.0",
+    example: "<json> $ 2",
+    summary: "Raise the numbers at a path to a power",
+  }),
+  defineCommand({
+    ...writing("strappend"),
+    name: "json.strappend",
+    syntax: "key [path] value",
+    arity: -3,
+    keys: [keyAt(1, "RW access update")],
+    since: "1.0.0",
+    example: '<json> $ "a"',
+    summary: "Append to the strings at a path",
+  }),
+  defineCommand({
+    ...writing("arrappend"),
+    name: "json.arrappend",
+    syntax: "key path value...",
+    arity: -4,
+    keys: [keyAt(1, "RW access update")],
+    since: "1.0.0",
+    example: "<json> $ 1",
+    summary: "Append values to the arrays at a path",
+  }),
+  defineCommand({
+    ...writing("arrinsert"),
+    name: "json.arrinsert",
+    syntax: "key path index:integer value...",
+    arity: -5,
+    keys: [keyAt(1, "RW access update")],
+    since: "1.0.0",
+    example: "<json> $ 0 1",
+    summary: "Insert values into the arrays at a path",
+  }),
+  defineCommand({
+    ...shrinking("arrpop"),
+    name: "json.arrpop",
+    syntax: "key [path] [index:integer]",
+    arity: -2,
+    keys: [keyAt(1, "RW access delete")],
+    since: "1.0.0",
+    example: "<json> $",
+    summary: "Remove and return an element of the arrays at a path",
+  }),
+  defineCommand({
+    ...shrinking("arrtrim"),
+    name: "json.arrtrim",
+    syntax: "key path start:integer stop:integer",
+    arity: 5,
+    keys: [keyAt(1, "RW access delete")],
+    since: "1.0.0",
+    example: "<json> $ 0 1",
+    summary: "Trim the arrays at a path to a range",
+  }),
+  defineCommand({
+    ...reading("get"),
+    name: "json.get",
+    syntax: "key [INDENT=indent] [NEWLINE=newline] [SPACE=space] [path...]",
+    arity: -2,
+    since: "1.0.0",
+    example: "<json> $",
+    summary: "Return the values at one or more paths as JSON",
+  }),
+  defineCommand({
+    ...reading("type"),
+    name: "json.type",
+    syntax: "key [path]",
+    arity: -2,
+    since: "1.0.0",
+    example: "<json> $",
+    summary: "Return the types of the values at a path",
+  }),
+  defineCommand({
+    ...reading("strlen"),
+    name: "json.strlen",
+    syntax: "key [path]",
+    arity: -2,
+    since: "1.0.0",
+    example: "<json> $",
+    summary: "Return the lengths of the strings at a path",
+  }),
+  defineCommand({
+    ...reading("arrlen"),
+    name: "json.arrlen",
+    syntax: "key [path]",
+    arity: -2,
+    since: "1.0.0",
+    example: "<json> $",
+    summary: "Return the lengths of the arrays at a path",
+  }),
+  defineCommand({
+    ...reading("arrindex"),
+    name: "json.arrindex",
+    syntax: "key path value [start:integer] [stop:integer]",
+    arity: -4,
+    since: "1.0.0",
+    example: "<json> $ 1",
+    summary: "Return the first index of a value in the arrays at a path",
+  }),
+  defineCommand({
+    ...reading("objlen"),
+    name: "json.objlen",
+    syntax: "key [path]",
+    arity: -2,
+    since: "1.0.0",
+    example: "<json> $",
+    summary: "Return the number of members of the objects at a path",
+  }),
+  defineCommand({
+    ...reading("objkeys"),
+    name: "json.objkeys",
+    syntax: "key [path]",
+    arity: -2,
+    since: "1.0.0",
+    example: "<json> $",
+    summary: "Return the member names of the objects at a path",
+  }),
+  defineCommand({
+    ...reading("resp"),
+    name: "json.resp",
+    syntax: "key [path]",
+    arity: -2,
+    since: "1.0.0",
+    example: "<json> $",
+    summary: "Return the values at a path as RESP",
+  }),
+  defineCommand({
+    ...COMMON,
     name: "json.mget",
     syntax: "key... path",
     arity: -3,
     keys: [keyRange(1, -2, "RO access")],
     kind: READ_EACH,
     flags: ["slow"],
-    group: "json",
     since: "1.0.0",
-    complexity: "O(N)",
     example: "<json> <json> $",
-    summary: "Get the JSON documents of all the given keys",
-    begin: beginMget,
-    each: mgetOne,
+    summary: "Return the values at a path in several documents",
+    begin: (c, keys) => JSON_HANDLERS.exports.reads.beginMget(c, keys),
+    each: (c, index) => JSON_HANDLERS.exports.reads.mgetOne(c, index),
     run: () => {},
   }),
-  defineCommand({
-    name: "json.del",
-    syntax: "key [path]",
+  defineContainer({
+    name: "json.debug",
     arity: -2,
-    keys: [keyAt(1, "RW delete")],
-    kind: CHANGE,
-    flags: ["fast"],
     group: "json",
     since: "1.0.0",
-    complexity: "O(1)",
-    summary: "Delete a JSON document",
-    run: del,
-  }),
-  defineCommand({
-    name: "json.forget",
-    syntax: "key [path]",
-    arity: -2,
-    keys: [keyAt(1, "RW delete")],
-    kind: CHANGE,
-    flags: ["fast"],
-    group: "json",
-    since: "1.0.0",
-    complexity: "O(1)",
-    summary: "Delete a JSON document, as JSON.DEL does",
-    run: del,
-  }),
+    complexity: "Depends on subcommand.",
+    summary: "A container for JSON debugging commands",
+  }, [
+    defineCommand({
+      ...reading("debugMemory"),
+      name: "json.debug|memory",
+      syntax: "key [path]",
+      arity: -3,
+      keys: [keyAt(2, "RO")],
+      since: "1.0.0",
+      example: "<json> $",
+      summary: "Return the size in bytes of the values at a path",
+    }),
+  ]),
 ];

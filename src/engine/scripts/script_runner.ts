@@ -4,6 +4,7 @@
 // first write. From then on it runs to its end: it may overdraw `maxmemory`, and only the hard time limit stops it.
 //
 // The file is long because the commands that start a script and the calls that it makes share the state of its run.
+import { JSON_HANDLERS } from "../../commands/json/json_commands.ts";
 import * as errors from "../../protocol/error_replies.ts";
 import type { Command } from "../../commands/command.ts";
 import type {
@@ -118,7 +119,11 @@ export class ScriptRunner implements Scripts, ScriptHost {
   /** Loads the interpreter. Returns null if it is ready. */
   prepare(): Promise<void> | null {
     if (this.#create !== null) return null;
-    const parts = Promise.all([loadLuaModule(), import("../../scripts/interpreter.ts")]);
+    const parts = Promise.all([
+      loadLuaModule(),
+      import("../../scripts/interpreter.ts"),
+      JSON_HANDLERS.load(),
+    ]);
     return parts.then(([module, { Interpreter }]) => {
       this.#create = () => new Interpreter(module, this);
     });

@@ -14,7 +14,7 @@ import { openStore, type StoreAccess } from "../../../support/store_access.ts";
 import { checkInvariants } from "../../../support/store_invariants.ts";
 
 const WRONG_TYPE = "-WRONGTYPE Operation against a key holding the wrong kind of value";
-const INNER = "-ERR only whole documents are stored: the path has to be $ or .";
+const BAD_PATH = "-ERR invalid JSONPath '$[': unclosed bracketed selection";
 
 const CASES: readonly (readonly [line: string, reply: string])[] = [
   ['JSON.SET a . {"n":[1,2]}', "OK"],
@@ -30,16 +30,17 @@ const CASES: readonly (readonly [line: string, reply: string])[] = [
   ["JSON.SET b $ 2 xx", "OK"],
   ["JSON.MGET a none b $", '[{"n":[1,2]}] nil [2]'],
   ["JSON.MGET b a .", '2 {"n":[1,2]}'],
-  ["JSON.MGET a b $.n", INNER],
-  ["JSON.GET a $.n", INNER],
-  ["JSON.SET a n 1", INNER],
-  ["JSON.DEL a $.n", INNER],
-  ["JSON.SET a $ {n:1}", "-ERR the value is no JSON: wrong or cut off at byte 1"],
+  ["JSON.MGET a b $.n", "[[1,2]] []"],
+  ["JSON.MGET a b n", "[1,2] nil"],
+  ["JSON.GET a $[", BAD_PATH],
+  ["JSON.SET a $ {n:1}", "-ERR invalid JSON: unexpected character at byte 1"],
   ["JSON.SET a $ 1 GT", "-ERR syntax error"],
-  ["JSON.GET a INDENT x", "-ERR JSON.GET takes one path and no options"],
+  ["JSON.GET a INDENT _ NEWLINE / SPACE ~", '{/_"n":~[/__1,/__2/_]/}'],
   ["EXPIRE a 100", "1"],
   ["JSON.SET a . 3", "OK"],
-  ["TTL a", "-1"],
+  ["TTL a", "100"],
+  ["JSON.NUMINCRBY a . 0", "3"],
+  ["TTL a", "100"],
   ["GET a", WRONG_TYPE],
   ["INCR a", WRONG_TYPE],
   ["APPEND a 1", WRONG_TYPE],
@@ -61,18 +62,92 @@ const CASES: readonly (readonly [line: string, reply: string])[] = [
   ["JSON.SET d . [4]", "QUEUED"],
   ["JSON.SET d . [", "QUEUED"],
   ["JSON.MGET d .", "QUEUED"],
-  ["JSON.MGET d n", "QUEUED"],
-  ["EXEC", `${WRONG_TYPE} 1 OK -ERR the value is no JSON: wrong or cut off at byte 1 [4] ${INNER}`],
+  ["JSON.MGET d $[", "QUEUED"],
+  ["EXEC", `${WRONG_TYPE} 1 OK -ERR invalid JSON: unexpected end at byte 1 [4] ${BAD_PATH}`],
   ["JSON.DEL b", "1"],
   ["JSON.DEL b", "0"],
   ["JSON.FORGET d $", "1"],
   ["COMMAND GETKEYS JSON.MGET a b $", "a b"],
 ];
 
-Deno.test("JSON commands take and give whole documents, which other commands leave alone", () => {
+Deno.test("JSON commands store whole documents, which other commands leave alone", () => {
   const path = new EnginePath();
   for (const [line, reply] of CASES) {
     assert.equal(linesOf(path.replies(command(...line.split(" ")))).join(" "), reply, line);
+  }
+});
+
+const STORE = '{"a":{"n":1,"f":1.0},"b":{"n":"x"},"l":[1,2,3],"t":true,"9":0,"x-y":"é"}';
+
+/** Each case starts from STORE in the key `k`. The commands are separated by semicolons. */
+const PATH_CASES: readonly (readonly [lines: string, replies: string])[] = [
+  ["JSON.GET k $..n; JSON.GET k a.f; JSON.GET k $.x-y; JSON.GET k .l[-1]", '[1,"x"] 1.0 ["é"] 3'],
+  ["JSON.GET k .t $.l[:2]; JSON.GET k t 9", '{".t":[true],"$.l[:2]":[1,2]} {"t":true,"9":0}'],
+  ["JSON.GET k $.none; JSON.GET k .none", "[] -ERR Path '.none' does not exist"],
+  ['JSON.GET k $.l[?(@>1&&@!=3)]; JSON.GET k $[?(@.n=~"(?i)^X")]', '[2] [{"n":"x"}]'],
+  ["JSON.SET k $.a.z [1]; JSON.SET k $..n 7; JSON.GET k a", 'OK OK {"n":7,"f":1.0,"z":[1]}'],
+  ["JSON.SET k $.t 1 NX; JSON.SET k $.u 1 XX; JSON.SET k $.u.v 1", "nil nil nil"],
+  ["JSON.SET k $.l[3] 1", "-ERR array index out of range"],
+  ["JSON.SET new $.a 1", "-ERR new objects must be created at the root"],
+  ['JSON.SET k $ {"a":1,"b":"\\u00e9\\/","a":2}; JSON.GET k', 'OK {"a":2,"b":"é/"}'],
+  ["JSON.SET k $ [0.1,2.00001] FPHA FP16; JSON.GET k", "OK [0.1,2.0]"],
+  ['JSON.MERGE k $.a {"n":null,"g":{"h":null}}; JSON.GET k a', 'OK {"f":1.0,"g":{}}'],
+  ["JSON.MERGE k $.t null; JSON.OBJKEYS k", "OK a b l 9 x-y"],
+  ["JSON.DEL k $.l[1:]; JSON.DEL k $..n; JSON.GET k l b", '2 2 {"l":[1],"b":{}}'],
+  ["JSON.CLEAR k $.*; JSON.GET k", '3 {"a":{},"b":{},"l":[],"t":true,"9":0,"x-y":"é"}'],
+  ["JSON.NUMINCRBY k $..n 2; JSON.NUMINCRBY k a.f 1; JSON.NUMMULTBY k a.n 0.5", "[3,null] 2.0 1.5"],
+  ["JSON.NUMINCRBY k a.n 9007199254740992; JSON.RESP k a.n", "9007199254740993 9007199254740993"],
+  [
+    "JSON.SET k $ [9007199254740993,9007199254740992]; JSON.GET k $[?@>9007199254740992]",
+    "OK [9007199254740993]",
+  ],
+  ["JSON.NUMINCRBY k a.n 9223372036854775807", "-ERR numeric overflow"],
+  ["JSON.NUMPOWBY k $.l[*] 2; JSON.NUMMULTBY k l[1] 1e308", "[1,4,9] -ERR result is not a number"],
+  [
+    "JSON.NUMINCRBY k t 1",
+    "-WRONGTYPE wrong type of path value - expected number but found boolean",
+  ],
+  ["JSON.TOGGLE k t; JSON.TOGGLE k $.t", "false 1"],
+  ['JSON.STRAPPEND k $..n "y"; JSON.STRLEN k x-y; JSON.GET k b.n', 'nil 2 2 "xy"'],
+  ["JSON.ARRAPPEND k l 4 5; JSON.ARRINSERT k l -1 {}; JSON.GET k l", "5 6 [1,2,3,4,{},5]"],
+  ["JSON.ARRINSERT k l 4 0", "-ERR index out of bounds"],
+  ["JSON.ARRPOP k l; JSON.ARRPOP k $.l -9; JSON.ARRLEN k l", "3 1 1"],
+  ["JSON.ARRTRIM k l 1 -2; JSON.GET k l; JSON.ARRTRIM k l 5 9", "1 [2] 0"],
+  ["JSON.ARRINDEX k l 2; JSON.ARRINDEX k l 2.0; JSON.ARRINDEX k l 2 2", "1 -1 -1"],
+  ["JSON.TYPE k $.a.*; JSON.OBJLEN k $.*", "integer number 2 1 nil nil nil nil"],
+  ["JSON.RESP k b; JSON.DEBUG MEMORY k l", "{ n x 7"],
+  [
+    'JSON.MSET k $.t 1 new $ {} new $.a 2; JSON.MGET k new $["t","a"].n; JSON.GET new',
+    'OK [1] [] {"a":2}',
+  ],
+  [
+    "JSON.MSET k $.t 1 new $.a 2; JSON.GET k t",
+    "-ERR new objects must be created at the root true",
+  ],
+  [
+    `JSON.SET k $.a.n ${"[".repeat(127)}${"]".repeat(127)}`,
+    "-ERR the document would be nested more than 128 levels deep",
+  ],
+  [
+    `JSON.SET k $ ${"[0,".repeat(100)}0${"]".repeat(100)}; JSON.GET k $${"[?@..*".repeat(8)}${
+      "]".repeat(8)
+    }`,
+    "OK -ERR the path takes more than 10000000 steps to evaluate",
+  ],
+  [`JSON.SET k $ ["${"a".repeat(50)}!"]; JSON.GET k $[?@=~"(a+)+$"]`, "OK []"],
+  ["JSON.GET k $.constructor; JSON.GET k $.l.length; JSON.SET k $.__proto__ 1", "[] [] OK"],
+];
+
+Deno.test("JSON commands read and change the values at a path", () => {
+  const path = new EnginePath(), encoder = new TextEncoder(), decoder = new TextDecoder();
+  const run = (line: string) => {
+    const reply = path.longReplies(encoder.encode(command(...line.split(" "))));
+    return linesOf(decoder.decode(Uint8Array.from(reply, (char) => char.charCodeAt(0))));
+  };
+  for (const [lines, replies] of PATH_CASES) {
+    run("DEL new");
+    run(`JSON.SET k $ ${STORE}`);
+    assert.equal(lines.split("; ").flatMap(run).join(" "), replies, lines);
   }
 });
 
@@ -110,7 +185,13 @@ Deno.test("JSON documents of every length are those of the log and of snapshots"
     decoder.decode(Uint8Array.from(path.longReplies(encoder.encode(text)), (c) => c.charCodeAt(0)));
   for (const [name, text] of Object.entries(DOCUMENTS)) {
     assert.equal(replies(command("JSON.SET", "first", "$", text)), "+OK\r\n");
-    replies(command("RENAME", "first", name));
+    // Edits in place, alone and in a transaction, that leave the text as it was.
+    const [add, remove] = text[0] === "["
+      ? [command("JSON.ARRAPPEND", "first", "$", "1"), command("JSON.ARRPOP", "first")]
+      : [command("JSON.SET", "first", "$.b", "1"), command("JSON.DEL", "first", "$.b")];
+    assert.doesNotMatch(replies(add + command("MULTI") + remove + add + command("EXEC")), /^-/m);
+    assert.ok(replies(command("JSON.GET", "first")).length > text.length + 8, name);
+    replies(remove + command("RENAME", "first", name));
     // By way of its payload, in which a byte is a character here.
     const dumped = path.longReplies(encoder.encode(command("DUMP", name)));
     const payload = dumped.slice(dumped.indexOf("\n") + 1, -2);

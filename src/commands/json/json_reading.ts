@@ -1,0 +1,82 @@
+// What the JSON handlers share: reading a document, and replying for each match of a path.
+import { copyPiece } from "../../bytes/piecewise_bytes.ts";
+import { JsonError, JsonNode, type JsonType } from "../../json/json_node.ts";
+import type { ParsedPath } from "../../json/path_parser.ts";
+import type { ReplyWriter } from "../../protocol/reply_writer.ts";
+import { record } from "../../store/store.ts";
+import type { CommandContext } from "../context/context.ts";
+
+export const NO_KEY = "ERR could not perform this operation on a key that doesn't exist";
+/** A fresh buffer costs more in page faults than scanning it does. Larger documents get one all the same. */
+const REUSED_BYTES_MAX = 4 * 2 ** 20;
+let reused = new Uint8Array(0);
+
+/** A copy of the document that was found, valid until the next call. Null means that the handler must return. */
+export function readDocument(c: CommandContext): Uint8Array | null {
+  if (!c.isLocked) {
+    // The scanner cannot handle torn bytes.
+    c.needsLock = true;
+    return null;
+  }
+  const length = c.openRead();
+  if (length < 0) return null;
+  if (length > REUSED_BYTES_MAX || record.isCompressed(c.shard, c.ref)) return c.valueCopy();
+  if (reused.length < length) reused = new Uint8Array(Math.min(REUSED_BYTES_MAX, length * 2));
+  const { value } = c;
+  for (let at = 0; at < length;) at += copyPiece(value, at, length - at, reused, at);
+  return reused.subarray(0, length);
+}
+
+/** Runs `use` on the document that was found, after the shard has been unlocked. */
+export function withDocument(c: CommandContext, use: (root: JsonNode) => void): void {
+  const text = readDocument(c);
+  if (text !== null) c.afterUnlock = () => void orError(c, () => use(JsonNode.root(text)));
+}
+
+/** Replies with the message of a JsonError, and then returns undefined. `run` must throw before it replies. */
+export function orError<Result>(c: CommandContext, run: () => Result): Result | undefined {
+  try {
+    return run();
+  } catch (error) {
+    if (!(error instanceof JsonError)) throw error;
+    c.reply.error(error.message);
+    return undefined;
+  }
+}
+
+export function isResp3({ session }: CommandContext): boolean {
+  return session.protocolVersion === 3 && !session.speaksJson;
+}
+
+export function noSuchPath({ source }: ParsedPath): JsonError {
+  return new JsonError(`ERR Path '${source}' does not exist`);
+}
+
+export function wrongType(expected: JsonType, found: JsonNode): JsonError {
+  return new JsonError(
+    `WRONGTYPE wrong type of path value - expected ${expected} but found ${found.type}`,
+  );
+}
+
+export function hasType(node: JsonNode, type: JsonType): boolean {
+  return type === "number" ? node.isNumber : node.type === type;
+}
+
+export type Result = null | number | string | Uint8Array | readonly Result[];
+
+export function writeResult(reply: ReplyWriter, result: Result): void {
+  if (result === null) reply.nil();
+  else if (typeof result === "number") reply.integer(result);
+  else if (typeof result === "string") reply.bulkText(result);
+  else if (result instanceof Uint8Array) reply.bulk(result, 0, result.length);
+  else {
+    reply.array(result.length);
+    for (const each of result) writeResult(reply, each);
+  }
+}
+
+export function integerArgument(c: CommandContext, index: number, fallback = NaN): number {
+  const value = index < c.argCount ? c.argInteger(index) : fallback;
+  if (Number.isNaN(value)) throw new JsonError("ERR value is not an integer or out of range");
+  return value;
+}

@@ -1,0 +1,230 @@
+// The handlers of the JSON commands that only read.
+import { arrayOf, compactJson, objectOf } from "../../json/compact_json.ts";
+import { JsonError, JsonNode, type JsonType } from "../../json/json_node.ts";
+import { indent, type Layout, replyTooLong } from "../../json/json_operations.ts";
+import { type ParsedPath, parsePath } from "../../json/path_parser.ts";
+import { isEqual } from "../../json/path_selection.ts";
+import { SYNTAX } from "../../protocol/error_replies.ts";
+import type { ReplyWriter, ValueSource } from "../../protocol/reply_writer.ts";
+import { type PinnedBlock, TYPE_JSON } from "../../store/store.ts";
+import type { CommandContext } from "../context/context.ts";
+import * as json from "./json_reading.ts";
+
+const OPEN = 91, CLOSE = 93;
+const NOTHING = new Uint8Array(0);
+const LAYOUT_OPTIONS = ["INDENT", "NEWLINE", "SPACE"] as const;
+/** Each level of a document repeats the indentation. */
+const LAYOUT_BYTES_MAX = 1024;
+
+/** JSON.GET key [INDENT text] [NEWLINE text] [SPACE text] [path ...] */
+export function get(c: CommandContext): void {
+  const paths: ParsedPath[] = [];
+  let layout: Layout | null = null;
+  for (let at = 2; at < c.argCount; at++) {
+    const option = LAYOUT_OPTIONS.find((name) => c.argIs(at, name));
+    if (option !== undefined) {
+      if (++at === c.argCount || c.argLength(at) > LAYOUT_BYTES_MAX) throw new JsonError(SYNTAX);
+      (layout ??= { INDENT: NOTHING, NEWLINE: NOTHING, SPACE: NOTHING })[option] = c.argBytes(at);
+    } else if (!c.argIs(at, "NOESCAPE")) paths.push(parsePath(c.argText(at)));
+  }
+  if (paths.length === 0) paths.push(parsePath("."));
+  const ref = c.findOfType(1, TYPE_JSON);
+  if (ref === 0) c.reply.nil();
+  if (ref <= 0) return;
+  if (layout === null && paths.length === 1 && paths[0].isRoot) return replyWhole(c, paths[0]);
+  json.withDocument(c, (root) => {
+    const bytesMax = c.services.settings.valueBytesMax, text = serialize(root, paths, bytesMax);
+    json.writeResult(c.reply, layout === null ? text : indent(text, layout, bytesMax));
+  });
+}
+
+function serialize(root: JsonNode, paths: readonly ParsedPath[], bytesMax: number): Uint8Array {
+  const isLegacy = paths.every((path) => path.isLegacy);
+  let totalBytes = 0;
+  const values = paths.map((path) => {
+    const matches = path.select(root).slice(0, isLegacy ? 1 : undefined);
+    for (const { start, end } of matches) totalBytes += end - start;
+    if (totalBytes > bytesMax) throw replyTooLong(bytesMax);
+    if (!isLegacy) return arrayOf(matches.map(({ bytes }) => bytes));
+    if (matches.length === 0) throw json.noSuchPath(path);
+    return matches[0].bytes;
+  });
+  if (paths.length === 1) return values[0];
+  return objectOf(new Map(paths.map(({ source }, i) => [source, values[i]])));
+}
+
+/** Sends the stored text without scanning it. */
+function replyWhole(c: CommandContext, { isLegacy }: ParsedPath): void {
+  if (isLegacy) return c.replyValue();
+  if (c.openRead() < 0) return;
+  const pinned = c.pinFound();
+  if (pinned !== null) c.reply.bulkSource(new DocumentInArray(pinned));
+  else json.writeResult(c.reply, arrayOf([c.valueCopy()]));
+}
+
+/** A large document in brackets, sent from where it is stored. */
+class DocumentInArray implements ValueSource {
+  readonly lengthBytes: number;
+
+  constructor(readonly document: PinnedBlock) {
+    this.lengthBytes = document.lengthBytes + 2;
+  }
+
+  piece(offset: number, bytesMax: number): Uint8Array {
+    if (offset === 0) return Uint8Array.of(OPEN);
+    if (offset === this.lengthBytes - 1) return Uint8Array.of(CLOSE);
+    return this.document.piece(offset - 1, Math.min(bytesMax, this.lengthBytes - 1 - offset));
+  }
+
+  release(): void {
+    this.document.release();
+  }
+}
+
+/** JSON.MGET key [key ...] path */
+export function beginMget(c: CommandContext, keys: number): boolean {
+  if (json.orError(c, () => parsePath(c.argText(c.argCount - 1))) === undefined) return false;
+  c.reply.array(keys);
+  return true;
+}
+
+export function mgetOne(c: CommandContext, index: number): void {
+  if (c.find(index) === 0 || c.type !== TYPE_JSON) return c.reply.nil();
+  const path = parsePath(c.argText(c.argCount - 1));
+  if (path.isRoot) return replyWhole(c, path);
+  const text = json.readDocument(c);
+  if (text === null) return;
+  json.orError(c, () => {
+    const root = JsonNode.root(text), bytesMax = c.services.settings.valueBytesMax;
+    const value = path.isLegacy ? path.select(root)[0]?.bytes : serialize(root, [path], bytesMax);
+    json.writeResult(c.reply, value ?? null);
+  });
+}
+
+function optionalPath(c: CommandContext, index: number): ParsedPath {
+  if (c.argCount > index + 1) throw new JsonError(SYNTAX);
+  return parsePath(index < c.argCount ? c.argText(index) : ".");
+}
+
+/** Replies with a result for each match of that type. A legacy path gives the result of its first match. */
+function inspect(
+  c: CommandContext,
+  path: ParsedPath,
+  type: JsonType,
+  resultOf: (node: JsonNode) => json.Result,
+): void {
+  const ref = c.findOfType(1, TYPE_JSON);
+  if (ref === 0) return path.isLegacy ? c.reply.nil() : c.reply.error(json.NO_KEY);
+  if (ref < 0) return;
+  json.withDocument(c, (root) => {
+    const matches = path.select(root), [first] = matches;
+    if (!path.isLegacy) {
+      const results = matches.map((node) => json.hasType(node, type) ? resultOf(node) : null);
+      return json.writeResult(c.reply, results);
+    }
+    if (first === undefined && type === "object") return c.reply.nil();
+    if (first === undefined) throw json.noSuchPath(path);
+    if (!json.hasType(first, type)) throw json.wrongType(type, first);
+    json.writeResult(c.reply, resultOf(first));
+  });
+}
+
+/** The length of a string in UTF-8. */
+export function stringBytes(node: JsonNode): number {
+  return new TextEncoder().encode(node.string).length;
+}
+
+/** JSON.STRLEN key [path] */
+export function strlen(c: CommandContext): void {
+  inspect(c, optionalPath(c, 2), "string", stringBytes);
+}
+
+/** JSON.ARRLEN key [path] */
+export function arrlen(c: CommandContext): void {
+  inspect(c, optionalPath(c, 2), "array", (node) => node.length);
+}
+
+/** JSON.OBJLEN key [path] */
+export function objlen(c: CommandContext): void {
+  inspect(c, optionalPath(c, 2), "object", (node) => node.length);
+}
+
+/** JSON.OBJKEYS key [path] */
+export function objkeys(c: CommandContext): void {
+  inspect(c, optionalPath(c, 2), "object", (node) => node.children().map(({ name }) => name));
+}
+
+/** JSON.ARRINDEX key path value [start [stop]]. A `stop` of 0 means the end. */
+export function arrindex(c: CommandContext): void {
+  if (c.argCount > 6) throw new JsonError(SYNTAX);
+  const wanted = compactJson(c.argBytes(3)).root;
+  const start = json.integerArgument(c, 4, 0), stop = json.integerArgument(c, 5, 0);
+  inspect(c, parsePath(c.argText(2)), "array", (node) => {
+    const elements = node.children(), { length } = elements;
+    const from = start < 0 ? Math.max(0, length + start) : Math.min(start, length - 1);
+    const to = stop <= 0 ? length + stop : stop;
+    return elements.findIndex((each, i) => i >= from && i < to && isEqual(each, wanted, true));
+  });
+}
+
+/** JSON.TYPE key [path] */
+export function type(c: CommandContext): void {
+  const path = optionalPath(c, 2), ref = c.findOfType(1, TYPE_JSON);
+  const reply = (result: json.Result) =>
+    json.writeResult(c.reply, json.isResp3(c) ? [result] : result);
+  if (ref === 0) reply(null);
+  if (ref <= 0) return;
+  json.withDocument(c, (root) => {
+    const types = path.select(root).map((node) => node.type);
+    reply(path.isLegacy ? types[0] ?? null : types);
+  });
+}
+
+/** JSON.RESP key [path] */
+export function resp(c: CommandContext): void {
+  const path = optionalPath(c, 2), ref = c.findOfType(1, TYPE_JSON);
+  if (ref === 0) c.reply.nil();
+  if (ref <= 0) return;
+  json.withDocument(c, (root) => {
+    const matches = path.select(root), bytesMax = c.services.settings.valueBytesMax;
+    if (matches.reduce((sum, { start, end }) => sum + end - start, 0) > bytesMax) {
+      throw replyTooLong(bytesMax);
+    }
+    if (!path.isLegacy) c.reply.array(matches.length);
+    else if (matches.length === 0) throw json.noSuchPath(path);
+    for (const node of path.isLegacy ? [matches[0]] : matches) writeNode(c.reply, node);
+  });
+}
+
+export function writeNode(reply: ReplyWriter, node: JsonNode): void {
+  const { type, isObject } = node;
+  if (type === "null") reply.nil();
+  else if (type === "boolean") reply.status(node.source);
+  else if (type === "string") reply.bulkText(node.string);
+  else if (type === "number") reply.double(Number(node.source));
+  else if (type === "integer") {
+    const value = node.integer!;
+    if (BigInt.asIntN(64, value) === value) reply.bigInteger(value);
+    else reply.bigNumber(node.source);
+  } else {
+    const children = node.children();
+    reply.array(1 + children.length * (isObject ? 2 : 1));
+    reply.status(isObject ? "{" : "[");
+    for (const child of children) {
+      if (isObject) reply.bulkText(child.name);
+      writeNode(reply, child);
+    }
+  }
+}
+
+/** JSON.DEBUG MEMORY key [path] */
+export function debugMemory(c: CommandContext): void {
+  const path = optionalPath(c, 3), ref = c.findOfType(2, TYPE_JSON);
+  if (ref === 0) json.writeResult(c.reply, path.isLegacy ? 0 : []);
+  if (ref <= 0) return;
+  json.withDocument(c, (root) => {
+    const sizes = path.select(root).map(({ start, end }) => end - start);
+    if (path.isLegacy && sizes.length === 0) throw json.noSuchPath(path);
+    json.writeResult(c.reply, path.isLegacy ? sizes[0] : sizes);
+  });
+}

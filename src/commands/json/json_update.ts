@@ -1,0 +1,116 @@
+// Runs a JSON write: its arguments are parsed before the shards are locked, and its edits are stored under the lock.
+import { Buffer } from "node:buffer";
+import { latin1 } from "../../bytes/latin1.ts";
+import { joinBytes } from "../../bytes/piecewise_bytes.ts";
+import { JsonError, JsonNode } from "../../json/json_node.ts";
+import { TextEdits } from "../../json/text_edits.ts";
+import { type NewDocument, putDocuments } from "../../keyspace/document_access.ts";
+import type { ReplyWriter } from "../../protocol/reply_writer.ts";
+import { type ChangeEvent, record, TYPE_JSON } from "../../store/store.ts";
+import type { CommandContext } from "../context/context.ts";
+import { orError, readDocument } from "./json_reading.ts";
+
+export type Reply = (reply: ReplyWriter) => void;
+
+/** A document that a command is changing. */
+export class Draft {
+  /** Null if the key does not exist. */
+  readonly root: JsonNode | null;
+  readonly edits: TextEdits;
+  /** Replaces the document, whatever the edits are. Null deletes the key. */
+  whole: Uint8Array | null | undefined;
+
+  constructor(text: Uint8Array | null) {
+    this.root = text === null ? null : JsonNode.root(text);
+    this.edits = new TextEdits(text ?? new Uint8Array(0));
+  }
+}
+
+export interface Change {
+  readonly keyIndex: number;
+  /** It replaces the whole document, so it only needs to know whether the key exists. */
+  readonly isBlind?: boolean;
+  /** Throws a JsonError to reject the command. */
+  apply(draft: Draft): Reply;
+}
+
+/** A command's changes, in order. It replies like the last one. */
+export interface Update {
+  readonly event: ChangeEvent;
+  readonly changes: readonly Change[];
+}
+
+interface Outcome {
+  readonly documents: NewDocument[];
+  readonly removesKey: boolean;
+  readonly reply: Reply;
+}
+
+/** Stands in for a document whose content does not matter. */
+const UNREAD = Uint8Array.of(48);
+
+/** The running command. The engine calls `prepareUpdate()` and `runUpdate()` without another command in between. */
+let running: Update | null = null;
+/** The outcome of an attempt that had to wait for memory, and the document that it was computed from. */
+let attempt: { readonly outcome: Outcome; readonly text: Uint8Array } | null = null;
+
+export function prepareUpdate(c: CommandContext, parse: (c: CommandContext) => Update): boolean {
+  attempt = null;
+  running = orError(c, () => parse(c)) ?? null;
+  return running !== null;
+}
+
+export function runUpdate(c: CommandContext): void {
+  const { event, changes } = running!;
+  const outcome = orError(c, () => repeatedOutcome(c, changes) ?? compute(c, changes));
+  if (outcome != null) {
+    if (outcome.removesKey) c.remove(1, "json.del");
+    const { documents } = outcome;
+    if (documents.length === 0 || putDocuments(c, documents, event)) outcome.reply(c.reply);
+  }
+  if (!c.retry.isRequested) running = attempt = null;
+}
+
+/** Storing a large document takes two attempts. Comparing it is ten times faster than scanning it again. */
+function repeatedOutcome(c: CommandContext, [{ keyIndex }]: readonly Change[]): Outcome | null {
+  if (attempt === null || c.findForChange(keyIndex) === 0 || c.type !== TYPE_JSON) return null;
+  const { outcome, text } = attempt;
+  if (!record.isBlock(c.shard, c.ref) || c.valueBytes !== text.length) return null;
+  if (outcome.documents[0]?.expiresAtMs !== c.expiresAtMs) return null;
+  for (let at = 0, { value } = c; at < text.length;) {
+    const piece = value.piece(at, text.length - at);
+    if (Buffer.compare(piece, text.subarray(at, at += piece.length)) !== 0) return null;
+  }
+  return outcome;
+}
+
+/** Null means that the handler must return. */
+function compute(c: CommandContext, changes: readonly Change[]): Outcome | null {
+  const documents = new Map<string, NewDocument>(), isSingle = changes.length === 1;
+  let reply!: Reply, removesKey = false, text: Uint8Array | null = null;
+  attempt = null;
+  for (const { keyIndex, isBlind, apply } of changes) {
+    const name = isSingle ? "" : latin1(c.argBytes(keyIndex)), earlier = documents.get(name);
+    const ref = c.findOfTypeForChange(keyIndex, TYPE_JSON);
+    if (ref < 0) return null;
+    if (earlier !== undefined) text = isBlind ? UNREAD : joinBytes(earlier.pieces);
+    else if (ref === 0 || isBlind) text = ref === 0 ? null : UNREAD;
+    else if ((text = readDocument(c)) === null) return null;
+    const draft = new Draft(isSingle ? text : text?.slice() ?? null);
+    reply = apply(draft);
+    removesKey = draft.whole === null;
+    if (draft.whole === null || draft.whole === undefined && draft.edits.isEmpty) continue;
+    const pieces = draft.whole === undefined ? draft.edits.result() : [draft.whole];
+    const lengthBytes = pieces.reduce((sum, { length }) => sum + length, 0);
+    if (lengthBytes > c.services.settings.valueBytesMax) throw documentTooLong();
+    const expiresAtMs = ref === 0 ? c.defaultExpiry(keyIndex) : c.expiresAtMs;
+    documents.set(name, { keyIndex, pieces, lengthBytes, expiresAtMs });
+  }
+  const outcome = { documents: [...documents.values()], removesKey, reply };
+  if (isSingle && text !== null) attempt = { outcome, text };
+  return outcome;
+}
+
+export function documentTooLong(): JsonError {
+  return new JsonError("ERR the document would exceed the maximum size (proto-max-bulk-len)");
+}

@@ -1,0 +1,271 @@
+// The JSON commands that write. Each function parses its command's arguments into an update.
+import { CompactJson, compactJson, listOf, memberOf } from "../../json/compact_json.ts";
+import { JsonError, JsonNode, type JsonType } from "../../json/json_node.ts";
+import * as operations from "../../json/json_operations.ts";
+import { type ParsedPath, parsePath } from "../../json/path_parser.ts";
+import { outermost, type TextEdits } from "../../json/text_edits.ts";
+import { SYNTAX, wrongArity } from "../../protocol/error_replies.ts";
+import type { ChangeEvent } from "../../store/store.ts";
+import type { CommandContext } from "../context/context.ts";
+import * as json from "./json_reading.ts";
+import { stringBytes, writeNode } from "./json_reads.ts";
+import {
+  type Change,
+  documentTooLong,
+  type Draft,
+  type Reply,
+  type Update,
+} from "./json_update.ts";
+
+const NOT_AT_ROOT = "ERR new objects must be created at the root";
+const OK: Reply = (reply) => reply.ok(), NIL: Reply = (reply) => reply.nil();
+const encoder = new TextEncoder();
+
+function single(event: ChangeEvent, apply: Change["apply"], isBlind = false): Update {
+  return { event, changes: [{ keyIndex: 1, isBlind, apply }] };
+}
+
+function pathAt(c: CommandContext, index: number, argCountMax = Infinity): ParsedPath {
+  if (c.argCount > argCountMax) throw new JsonError(SYNTAX);
+  return parsePath(index < c.argCount ? c.argText(index) : ".");
+}
+
+/** JSON.SET key path value [NX | XX] [FPHA type] */
+export function set(c: CommandContext): Update {
+  let condition = "", round: ((value: number) => number) | undefined;
+  for (let at = 4; at < c.argCount; at++) {
+    const option = c.argText(at).toUpperCase();
+    if (option === "FPHA" && ++at < c.argCount) {
+      round = operations.FLOAT_ROUNDINGS.get(c.argText(at).toUpperCase());
+      if (round === undefined) throw new JsonError("ERR FPHA must be BF16, FP16, FP32 or FP64");
+    } else if (condition === "" && (option === "NX" || option === "XX")) condition = option;
+    else throw new JsonError(SYNTAX);
+  }
+  const path = pathAt(c, 2), parsed = compactJson(c.argBytes(3));
+  const value = round === undefined
+    ? parsed
+    : new CompactJson(operations.roundFloatArrays(parsed.root, round), parsed.depth);
+  return single(
+    "json.set",
+    (draft) => assign(draft, path, value, condition) ? OK : NIL,
+    path.isRoot,
+  );
+}
+
+/** Replaces the matches, or else adds the member that the path ends with. Returns whether anything was set. */
+function assign(draft: Draft, path: ParsedPath, value: CompactJson, condition: string): boolean {
+  const { root, edits } = draft;
+  if (path.isRoot) {
+    if (condition === (root === null ? "XX" : "NX")) return false;
+    draft.whole = value.bytes;
+    return true;
+  }
+  if (root === null) throw new JsonError(NOT_AT_ROOT);
+  const matches = path.select(root);
+  if (matches.length === 0) return condition !== "XX" && addMember(draft, path, value);
+  if (condition === "NX") return false;
+  for (const node of outermost(matches)) edits.replace(node, value.at(node.depth));
+  return true;
+}
+
+function addMember({ root, edits }: Draft, path: ParsedPath, value: CompactJson): boolean {
+  const isStatic = path.segments.every(({ isDeep, selectors: [{ kind }, other] }) =>
+    !isDeep && other === undefined && (kind === "name" || kind === "index")
+  );
+  if (!isStatic) throw new JsonError("ERR wrong static path");
+  const [last] = path.segments.at(-1)!.selectors;
+  if (last.kind !== "name") throw new JsonError("ERR array index out of range");
+  const [parent] = path.select(root!, path.segments.slice(0, -1));
+  if (parent?.isObject) edits.append(parent, memberOf(last.name, value.at(parent.depth + 1)));
+  return !edits.isEmpty;
+}
+
+/** JSON.MSET key path value [key path value ...] */
+export function mset(c: CommandContext): Update {
+  if (c.argCount % 3 !== 1) throw new JsonError(wrongArity("json.mset"));
+  const changes: Change[] = [];
+  for (let keyIndex = 1; keyIndex < c.argCount; keyIndex += 3) {
+    const path = pathAt(c, keyIndex + 1), value = compactJson(c.argBytes(keyIndex + 2));
+    const apply = (draft: Draft) => {
+      if (!assign(draft, path, value, "")) throw json.noSuchPath(path);
+      return OK;
+    };
+    changes.push({ keyIndex, isBlind: path.isRoot, apply });
+  }
+  return { event: "json.mset", changes };
+}
+
+/** JSON.MERGE key path value */
+export function merge(c: CommandContext): Update {
+  const path = pathAt(c, 2),
+    patch = compactJson(c.argBytes(3)),
+    deletes = patch.root.type === "null";
+  const merged = (node: JsonNode | null) =>
+    new CompactJson(operations.mergePatch(node, patch.root), patch.depth);
+  return single("json.merge", (draft) => {
+    const { root, edits } = draft;
+    if (path.isRoot) draft.whole = merged(root).bytes;
+    else if (root === null) throw new JsonError(NOT_AT_ROOT);
+    else {
+      const matches = outermost(path.select(root));
+      if (matches.length === 0) return deletes || addMember(draft, path, merged(null)) ? OK : NIL;
+      if (patch.bytes.length * matches.length > c.services.settings.valueBytesMax) {
+        throw documentTooLong();
+      }
+      for (const node of matches) {
+        if (deletes && node.parent!.isObject) edits.remove(node);
+        else edits.replace(node, merged(node).at(node.depth));
+      }
+    }
+    return OK;
+  });
+}
+
+/** JSON.DEL key [path] */
+export function del(c: CommandContext): Update {
+  const path = pathAt(c, 2, 3);
+  return single("json.del", (draft) => {
+    const matches = draft.root === null ? [] : outermost(path.select(draft.root));
+    if (!path.isRoot) matches.forEach((node) => draft.edits.remove(node));
+    else if (draft.root !== null) draft.whole = null;
+    return (reply) => reply.integer(matches.length);
+  }, path.isRoot);
+}
+
+/** JSON.CLEAR key [path] */
+export function clear(c: CommandContext): Update {
+  const path = pathAt(c, 2, 3);
+  return single("json.clear", ({ root, edits }) => {
+    if (root === null) throw new JsonError(json.NO_KEY);
+    const cleared = outermost(path.select(root)).filter((node) =>
+      node.isNumber ? Number(node.source) !== 0 : (node.isArray || node.isObject) && !node.isEmpty
+    );
+    for (const node of cleared) {
+      edits.replace(node, encoder.encode(node.isNumber ? "0" : node.isArray ? "[]" : "{}"));
+    }
+    return (reply) => reply.integer(cleared.length);
+  });
+}
+
+/**
+ * Changes each match of that type, once. The reply has a result for each match, or for a legacy path the result of
+ * the last one that was changed.
+ */
+function changeEach<Result extends json.Result>(
+  event: ChangeEvent,
+  path: ParsedPath,
+  type: JsonType,
+  change: (node: JsonNode, edits: TextEdits) => Result,
+  replyOf = (result: Result | (Result | null)[]): Reply => (reply) =>
+    json.writeResult(reply, result),
+): Update {
+  return single(event, ({ root, edits }) => {
+    if (root === null) throw new JsonError(json.NO_KEY);
+    const matches = path.select(root), changed = new Map<number, Result>();
+    const results = matches.map((node) => {
+      if (!json.hasType(node, type)) return null;
+      if (!changed.has(node.start)) changed.set(node.start, change(node, edits));
+      return changed.get(node.start)!;
+    });
+    if (!path.isLegacy) return replyOf(results);
+    if (matches.length === 0) throw json.noSuchPath(path);
+    if (changed.size === 0) throw json.wrongType(type, matches[0]);
+    return replyOf([...changed.values()].at(-1)!);
+  });
+}
+
+function arithmetic(c: CommandContext, event: ChangeEvent, operator: operations.Operator): Update {
+  const operand = compactJson(c.argBytes(3)).root, isResp3 = json.isResp3(c);
+  if (!operand.isNumber) throw json.wrongType("number", operand);
+  return changeEach(event, pathAt(c, 2), "number", (node, edits) => {
+    const text = operations.calculate(node, operator, operand);
+    edits.replace(node, encoder.encode(text));
+    return text;
+  }, (result) => (reply) => {
+    const texts = [result].flat().map((text) => text ?? "null");
+    if (!isResp3) return reply.bulkText(typeof result === "string" ? result : `[${texts}]`);
+    reply.array(texts.length);
+    for (const text of texts) writeNode(reply, JsonNode.root(encoder.encode(text)));
+  });
+}
+
+/** JSON.NUMINCRBY key path number, and likewise the next two. */
+export const numincrby = (c: CommandContext): Update => arithmetic(c, "json.numincrby", "+");
+export const nummultby = (c: CommandContext): Update => arithmetic(c, "json.nummultby", "*");
+export const numpowby = (c: CommandContext): Update => arithmetic(c, "json.numpowby", "**");
+
+/** JSON.TOGGLE key [path] */
+export function toggle(c: CommandContext): Update {
+  const path = pathAt(c, 2, 3);
+  return changeEach("json.toggle", path, "boolean", (node, edits) => {
+    const value = node.source === "false";
+    edits.replace(node, encoder.encode(String(value)));
+    return path.isLegacy ? String(value) : Number(value);
+  });
+}
+
+/** JSON.STRAPPEND key [path] string */
+export function strappend(c: CommandContext): Update {
+  const path = c.argCount === 3 ? parsePath(".") : pathAt(c, 2, 4);
+  const added = compactJson(c.argBytes(c.argCount - 1)).root;
+  if (!added.isString) throw json.wrongType("string", added);
+  const addedBytes = stringBytes(added);
+  return changeEach("json.strappend", path, "string", (node, edits) => {
+    edits.insert(node.end - 1, added.bytes.subarray(1, -1));
+    return stringBytes(node) + addedBytes;
+  });
+}
+
+/** Inserts the arguments from `first` on at an index. Without one they are appended. */
+function insertion(c: CommandContext, event: ChangeEvent, first: number, index?: number): Update {
+  const values = Array.from(
+    { length: c.argCount - first },
+    (_, i) => compactJson(c.argBytes(first + i)),
+  );
+  const depth = values.reduce((deepest, value) => Math.max(deepest, value.depth), 0);
+  const list = new CompactJson(listOf(values.map(({ bytes }) => bytes)), depth);
+  let bytesLeft = 0;
+  return changeEach(event, pathAt(c, 2), "array", (node, edits) => {
+    const { length } = node, at = index === undefined ? length : index < 0 ? index + length : index;
+    if (at < 0 || at > length) throw new JsonError("ERR index out of bounds");
+    if (edits.isEmpty) bytesLeft = c.services.settings.valueBytesMax;
+    if ((bytesLeft -= list.bytes.length) < 0) throw documentTooLong();
+    if (at === length) edits.append(node, list.at(node.depth + 1));
+    else edits.insertBefore(node.element(at)!, list.at(node.depth + 1));
+    return length + values.length;
+  });
+}
+
+/** JSON.ARRAPPEND key path value [value ...] */
+export function arrappend(c: CommandContext): Update {
+  return insertion(c, "json.arrappend", 3);
+}
+
+/** JSON.ARRINSERT key path index value [value ...] */
+export function arrinsert(c: CommandContext): Update {
+  return insertion(c, "json.arrinsert", 4, json.integerArgument(c, 3));
+}
+
+/** JSON.ARRPOP key [path [index]]. An index out of range means the nearest end. */
+export function arrpop(c: CommandContext): Update {
+  const index = json.integerArgument(c, 3, -1);
+  return changeEach("json.arrpop", pathAt(c, 2, 4), "array", (node, edits) => {
+    const element = node.element(index) ?? node.element(index < 0 ? 0 : -1);
+    if (element !== null) edits.remove(element);
+    return element?.bytes ?? null;
+  });
+}
+
+/** JSON.ARRTRIM key path start stop */
+export function arrtrim(c: CommandContext): Update {
+  const start = json.integerArgument(c, 3), stop = json.integerArgument(c, 4);
+  return changeEach("json.arrtrim", pathAt(c, 2), "array", (node, edits) => {
+    const elements = node.children(), { length } = elements;
+    const [from, to] = [start, stop].map((index) =>
+      index < 0 ? Math.max(0, length + index) : index
+    );
+    const removed = elements.filter((_, i) => i < from || i > to);
+    for (const element of removed) edits.remove(element);
+    return length - removed.length;
+  });
+}

@@ -1,0 +1,228 @@
+// A value inside a JSON text, found by skipping over bytes. No tree is built, so reading one field of a large
+// document allocates almost nothing. The text must be valid JSON.
+
+export type JsonType = "object" | "array" | "string" | "integer" | "number" | "boolean" | "null";
+
+const QUOTE = 34, COMMA = 44, POINT = 46, BACKSLASH = 92, LETTER_E = 101;
+const OPEN_ARRAY = 91, CLOSE_ARRAY = 93, OPEN_OBJECT = 123, CLOSE_OBJECT = 125;
+/** Digits that a float64 always holds exactly. */
+const EXACT_DIGITS = 15;
+const encoder = new TextEncoder(), decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+
+/** An error that is reported to the client with its message. */
+export class JsonError extends Error {}
+
+export class JsonNode {
+  #end = -1;
+
+  /** `memberStart` is the offset of the member's name in an object, and equals `start` elsewhere. */
+  constructor(
+    readonly text: Uint8Array,
+    readonly start: number,
+    readonly memberStart: number,
+    readonly parent: JsonNode | null,
+  ) {}
+
+  static root(text: Uint8Array): JsonNode {
+    const start = skipBlanks(text, 0), node = new JsonNode(text, start, start, null);
+    for (node.#end = text.length; text[node.#end - 1] <= 32;) node.#end--;
+    return node;
+  }
+
+  get end(): number {
+    return this.#end >= 0 ? this.#end : this.#end = skipValue(this.text, this.start);
+  }
+
+  get bytes(): Uint8Array {
+    return this.text.subarray(this.start, this.end);
+  }
+
+  /** The number of containers around it. */
+  get depth(): number {
+    return this.parent === null ? 0 : this.parent.depth + 1;
+  }
+
+  get isObject(): boolean {
+    return this.text[this.start] === OPEN_OBJECT;
+  }
+
+  get isArray(): boolean {
+    return this.text[this.start] === OPEN_ARRAY;
+  }
+
+  get isString(): boolean {
+    return this.text[this.start] === QUOTE;
+  }
+
+  get isNumber(): boolean {
+    const byte = this.text[this.start];
+    return byte > COMMA && byte <= 57;
+  }
+
+  get isEmpty(): boolean {
+    return isClosing(this.text[skipBlanks(this.text, this.start + 1)]);
+  }
+
+  /** As in RedisJSON, an integer has neither a fraction nor an exponent, and fits in 64 bits. */
+  get type(): JsonType {
+    if (this.isNumber) return this.integer === null ? "number" : "integer";
+    if (this.isString) return "string";
+    if (this.isObject || this.isArray) return this.isObject ? "object" : "array";
+    return this.text[this.start] === 110 ? "null" : "boolean";
+  }
+
+  get integer(): bigint | null {
+    const { bytes } = this;
+    if (bytes.length > 20 || bytes.some((byte) => byte === POINT || (byte | 32) === LETTER_E)) {
+      return null;
+    }
+    const value = BigInt(this.source);
+    return BigInt.asIntN(64, value) === value || BigInt.asUintN(64, value) === value ? value : null;
+  }
+
+  /** A bigint if a float64 would round it. */
+  get exactNumber(): number | bigint {
+    return (this.end - this.start > EXACT_DIGITS ? this.integer : null) ?? Number(this.source);
+  }
+
+  /** The value as JSON text. */
+  get source(): string {
+    return decoder.decode(this.bytes);
+  }
+
+  get string(): string {
+    return stringAt(this.text, this.start, this.end);
+  }
+
+  /** Its name, if it is a member of an object. */
+  get name(): string {
+    return stringAt(this.text, this.memberStart, skipString(this.text, this.memberStart));
+  }
+
+  /** The number of members or elements. */
+  get length(): number {
+    let count = 0;
+    for (let at = this.#first(); at >= 0; at = this.#next(this.#valueOf(at))) count++;
+    return count;
+  }
+
+  /** The members or elements. A scalar has none. */
+  children(): JsonNode[] {
+    const { text } = this, children: JsonNode[] = [];
+    for (let at = this.#first(); at >= 0;) {
+      const child = new JsonNode(text, this.#valueOf(at), at, this);
+      children.push(child);
+      at = afterComma(text, child.end);
+    }
+    return children;
+  }
+
+  member(name: string): JsonNode | null {
+    if (!this.isObject) return null;
+    const { text } = this, wanted = quotedName(name);
+    for (let at = this.#first(); at >= 0;) {
+      let same = 1;
+      while (same < wanted.length && text[at + same] === wanted[same]) same++;
+      const nameEnd = skipString(text, at), start = skipBlanks(text, skipBlanks(text, nameEnd) + 1);
+      // The same name can be written with other escapes.
+      const isIt = same === wanted.length ||
+        (text[at + same] === BACKSLASH || text[at + same - 1] === BACKSLASH) &&
+          stringAt(text, at, nameEnd) === name;
+      if (isIt) return new JsonNode(text, start, at, this);
+      at = this.#next(start);
+    }
+    return null;
+  }
+
+  /** A negative index counts from the end. */
+  element(index: number): JsonNode | null {
+    if (!this.isArray) return null;
+    let at = this.#first(), left = index < 0 ? index + this.length : index;
+    for (; left > 0 && at >= 0; left--) at = this.#next(at);
+    return at < 0 || left < 0 ? null : new JsonNode(this.text, at, at, this);
+  }
+
+  /** The offset of the first member or element, or −1. */
+  #first(): number {
+    if (!this.isObject && !this.isArray) return -1;
+    const at = skipBlanks(this.text, this.start + 1);
+    return isClosing(this.text[at]) ? -1 : at;
+  }
+
+  #next(valueStart: number): number {
+    return afterComma(this.text, skipValue(this.text, valueStart));
+  }
+
+  #valueOf(memberStart: number): number {
+    const { text } = this;
+    if (!this.isObject) return memberStart;
+    return skipBlanks(text, skipBlanks(text, skipString(text, memberStart)) + 1);
+  }
+}
+
+const QUOTED_NAMES_MAX = 1000;
+const CACHED_NAME_LENGTH_MAX = 200;
+const quotedNames = new Map<string, Uint8Array>();
+
+/** A member name as JSON text. */
+export function quotedName(name: string): Uint8Array {
+  let quoted = quotedNames.get(name);
+  if (quoted !== undefined) return quoted;
+  quoted = encoder.encode(JSON.stringify(name));
+  if (quotedNames.size === QUOTED_NAMES_MAX) quotedNames.clear();
+  if (name.length <= CACHED_NAME_LENGTH_MAX) quotedNames.set(name, quoted);
+  return quoted;
+}
+
+function stringAt(text: Uint8Array, start: number, end: number): string {
+  const content = decoder.decode(text.subarray(start + 1, end - 1));
+  return content.includes("\\") ? JSON.parse(`"${content}"`) : content;
+}
+
+function isClosing(byte: number): boolean {
+  return byte === CLOSE_ARRAY || byte === CLOSE_OBJECT;
+}
+
+export function skipBlanks(text: Uint8Array, at: number): number {
+  while (at < text.length && text[at] <= 32) at++;
+  return at;
+}
+
+/** The start of the member or element that follows a value, or −1 if the value is the last one. */
+export function afterComma(text: Uint8Array, valueEnd: number): number {
+  const at = skipBlanks(text, valueEnd);
+  return text[at] === COMMA ? skipBlanks(text, at + 1) : -1;
+}
+
+/** From an opening quote to after the closing one. */
+export function skipString(text: Uint8Array, at: number): number {
+  for (const end = text.length; ++at < end;) {
+    const byte = text[at];
+    if (byte === QUOTE) break;
+    if (byte === BACKSLASH) at++;
+  }
+  return at + 1;
+}
+
+function skipValue(text: Uint8Array, at: number): number {
+  const first = text[at], end = text.length;
+  if (first === QUOTE) return skipString(text, at);
+  // Brackets and braces differ only in bit 5.
+  if ((first | 32) !== OPEN_OBJECT) {
+    while (at < end && text[at] > 32 && text[at] !== COMMA && (text[at] | 32) !== CLOSE_OBJECT) {
+      at++;
+    }
+    return at;
+  }
+  for (let depth = 0; at < end;) {
+    const byte = text[at];
+    if (byte === QUOTE) {
+      at = skipString(text, at);
+      continue;
+    }
+    at++;
+    if ((byte | 32) === OPEN_OBJECT) depth++;
+    else if ((byte | 32) === CLOSE_OBJECT && --depth === 0) break;
+  }
+  return at;
+}

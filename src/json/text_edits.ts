@@ -1,0 +1,80 @@
+// Changes to a JSON text, collected as replacements of byte ranges. The rest of the text is copied as it is.
+import { joinBytes } from "../bytes/piecewise_bytes.ts";
+import { afterComma, type JsonNode } from "./json_node.ts";
+
+const COMMA = 44;
+const SEPARATOR = Uint8Array.of(COMMA), NOTHING = new Uint8Array(0);
+
+interface Edit {
+  readonly start: number;
+  readonly end: number;
+  readonly bytes: Uint8Array;
+  /** It removes the last member or element, so the comma before it has to go too. */
+  readonly removesLast?: boolean;
+}
+
+export class TextEdits {
+  readonly #edits: Edit[] = [];
+
+  constructor(readonly text: Uint8Array) {}
+
+  get isEmpty(): boolean {
+    return this.#edits.length === 0;
+  }
+
+  replace(node: JsonNode, bytes: Uint8Array): void {
+    this.#edits.push({ start: node.start, end: node.end, bytes });
+  }
+
+  insert(offset: number, bytes: Uint8Array): void {
+    this.#edits.push({ start: offset, end: offset, bytes });
+  }
+
+  /** Inserts a comma-separated list before an element. */
+  insertBefore(element: JsonNode, list: Uint8Array): void {
+    this.insert(element.start, joinBytes([list, SEPARATOR]));
+  }
+
+  /** Adds a comma-separated list at the end of an array or object. */
+  append(container: JsonNode, list: Uint8Array): void {
+    this.insert(container.end - 1, container.isEmpty ? list : joinBytes([SEPARATOR, list]));
+  }
+
+  /** Removes a member or element. */
+  remove({ memberStart: start, end }: JsonNode): void {
+    const next = afterComma(this.text, end), removesLast = next < 0;
+    this.#edits.push({ start, end: removesLast ? end : next, bytes: NOTHING, removesLast });
+  }
+
+  /** The pieces of the new text. An edit inside a range that is replaced has no effect. */
+  result(): Uint8Array[] {
+    const { text } = this, kept: Edit[] = [];
+    for (let edit of this.#edits.sort((a, b) => a.start - b.start)) {
+      if (edit.start < (kept.at(-1)?.end ?? 0)) continue;
+      if (edit.removesLast) {
+        let { start } = edit;
+        while (kept.at(-1)?.end === start) start = kept.pop()!.start;
+        while (text[start - 1] <= 32) start--;
+        edit = { ...edit, start: text[start - 1] === COMMA ? start - 1 : start };
+      }
+      kept.push(edit);
+    }
+    const pieces: Uint8Array[] = [];
+    let at = 0;
+    for (const { start, end, bytes } of kept) {
+      pieces.push(text.subarray(at, start), bytes);
+      at = end;
+    }
+    pieces.push(text.subarray(at));
+    return pieces;
+  }
+}
+
+/** The nodes that are not inside another one of the list, each once. */
+export function outermost(nodes: readonly JsonNode[]): JsonNode[] {
+  const kept: JsonNode[] = [];
+  for (const node of nodes.toSorted((a, b) => a.start - b.start)) {
+    if (node.start >= (kept.at(-1)?.end ?? 0)) kept.push(node);
+  }
+  return kept;
+}

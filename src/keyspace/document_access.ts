@@ -1,0 +1,90 @@
+// Stores JSON documents that a command has computed: all of them, or none.
+import { fillPieces } from "../bytes/piecewise_bytes.ts";
+import { COMPRESS_BYTES_MIN } from "../limits.ts";
+import {
+  type ChangeEvent,
+  entries,
+  LONG_VALUE_BYTES_MAX,
+  PLAIN_VALUE_BYTES_MAX,
+  TYPE_JSON,
+} from "../store/store.ts";
+import type { KeyAccess } from "./key_access.ts";
+
+/** A chained value may need a new page for its last part, and one for its record. */
+const CLASSES_BYTES = 131_072;
+/** The store copies whole words. */
+const SLACK_BYTES = 8;
+/** WAL space for the effect around a value. */
+const EFFECT_BYTES = 64;
+
+export interface NewDocument {
+  readonly keyIndex: number;
+  /** The text is their concatenation. */
+  readonly pieces: readonly Uint8Array[];
+  readonly lengthBytes: number;
+  readonly expiresAtMs: number;
+}
+
+/** For CHANGE_ALL commands. Each key may appear once. */
+export function putDocuments(
+  c: KeyAccess,
+  documents: readonly NewDocument[],
+  event: ChangeEvent,
+): boolean {
+  const shardOf = (keyIndex: number) => c.store.shardOf(c.key(keyIndex).hash);
+  const large = documents.filter(({ lengthBytes }) => lengthBytes > LONG_VALUE_BYTES_MAX);
+  if (large.some((each) => c.staging.of(each.keyIndex)?.block.lengthBytes !== each.lengthBytes)) {
+    return c.retry.after(() =>
+      large.every(({ keyIndex, lengthBytes }) =>
+        c.staging.stageFresh(shardOf(keyIndex), keyIndex, lengthBytes, c.nowMs)
+      )
+    );
+  }
+  let copiedBytes = 0, logBytes = 0, chains = 0;
+  for (const { keyIndex, lengthBytes } of documents) {
+    logBytes += c.argLength(keyIndex) + EFFECT_BYTES;
+    if (lengthBytes > LONG_VALUE_BYTES_MAX) continue;
+    copiedBytes += lengthBytes;
+    if (lengthBytes > PLAIN_VALUE_BYTES_MAX) chains++;
+  }
+  if (!c.hasLogSpace(logBytes + copiedBytes)) return false;
+  c.store.beginUnloggedChange();
+  const refs: number[] = [];
+  for (const document of documents) {
+    const ref = allocate(c, document);
+    if (ref === 0) {
+      refs.forEach((each, i) => entries.discardPrepared(shardOf(documents[i].keyIndex), each));
+      const shards = Math.min(chains, c.store.shards.length);
+      return c.retry.forMemory(copiedBytes + shards * CLASSES_BYTES);
+    }
+    refs.push(ref);
+  }
+  documents.forEach(({ keyIndex, lengthBytes }, i) => {
+    const shard = shardOf(keyIndex), key = c.key(keyIndex);
+    const block = lengthBytes > LONG_VALUE_BYTES_MAX ? c.staging.of(keyIndex)!.block : null;
+    entries.linkPrepared(shard, key, refs[i], block, c.accessClock);
+    entries.setTextType(shard, key, TYPE_JSON);
+    c.effects?.put(shard.number, key);
+    if (lengthBytes >= COMPRESS_BYTES_MIN) c.compressor.note(key, lengthBytes);
+  });
+  c.store.endUnloggedChange();
+  for (const { keyIndex } of documents) c.notify(event, keyIndex);
+  return true;
+}
+
+/** A record that is not linked yet, or 0 if out of memory. */
+function allocate(c: KeyAccess, document: NewDocument): number {
+  const { keyIndex, pieces, lengthBytes, expiresAtMs } = document;
+  const key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
+  const block = lengthBytes > LONG_VALUE_BYTES_MAX ? c.staging.of(keyIndex)!.block : null;
+  const bytes = new Uint8Array(block === null ? lengthBytes + SLACK_BYTES : 0);
+  let end = 0;
+  for (const piece of pieces) {
+    if (block === null) bytes.set(piece, end);
+    else fillPieces(block, end, piece);
+    end += piece.length;
+  }
+  if (block !== null) return entries.prepareStaged(shard, key, block, expiresAtMs);
+  const value = { bytes, view: new DataView(bytes.buffer), start: 0, end };
+  return entries.prepareString(shard, key, value, expiresAtMs);
+}
