@@ -1,32 +1,36 @@
-// One search of a semantic cache by itself: vectors of 768 dimensions, no engine, no socket. `bench/search/` has a whole server.
+// The search index by itself, without engine or socket. `bench/search/` measures a whole server.
 //
-// MAYFLY_BENCH_TOY makes the index small: then it only proves that the benches run.
-import { indexedStore, vectorField } from "../tests/support/indexed_store.ts";
+// MAYFLY_BENCH_TOY makes the index small, which only proves that the benchmarks run.
+import { IndexedStore, vectorField } from "../tests/support/indexed_store.ts";
+import { syntheticVectors } from "../tests/support/synthetic_vectors.ts";
 
-const ROWS = Deno.env.get("MAYFLY_BENCH_TOY") === undefined ? 10_000 : 500;
+const COUNT = Deno.env.get("MAYFLY_BENCH_TOY") === undefined ? 10_000 : 500;
 const DIMENSIONS = 768;
-const QUERY_NOISE = 0.3;
-const ASKED = 64;
 
-const made = indexedStore([vectorField(DIMENSIONS)], 7), asked: Float32Array[] = [];
-for (let row = 0; row < ROWS; row++) {
-  const vector = made.vector(DIMENSIONS);
-  made.put(`k${row}`, { v: vector });
-  if (row % Math.floor(ROWS / ASKED) !== 0) continue;
-  const noise = made.vector(DIMENSIONS, QUERY_NOISE);
-  asked.push(vector.map((value, i) => value + noise[i]));
-}
-const strangers = asked.map(() => made.vector(DIMENSIONS));
+const indexed = new IndexedStore(
+  `${vectorField(DIMENSIONS, "COSINE", "FLOAT32", "HNSW")} text TEXT`,
+);
+const vectorOf = syntheticVectors("clustered", DIMENSIONS);
+const queries = Array.from({ length: 64 }, (_, i) => vectorOf(-1 - i));
 let at = 0;
+indexed.graphVectorsMin = 1;
+for (let i = 0; i < COUNT; i++) {
+  indexed.put(`k${i}`, { v: vectorOf(i), text: `common words and w${i}` });
+}
+indexed.maintain();
 
-Deno.bench(`nearest of ${ROWS} vectors, one is near`, () => {
-  made.search("*=>[KNN 1 @v $v]", asked[at++ % asked.length]);
+Deno.bench(`nearest of ${COUNT} vectors, exact`, () => {
+  indexed.search("*=>[KNN 1 @v $v HYBRID_POLICY ADHOC_BF]", queries[at++ % queries.length]);
 });
 
-Deno.bench(`nearest of ${ROWS} vectors, all are as far`, () => {
-  made.search("*=>[KNN 1 @v $v]", strangers[at++ % strangers.length]);
+Deno.bench(`nearest of ${COUNT} vectors, by the graph`, () => {
+  indexed.search("*=>[KNN 1 @v $v]", queries[at++ % queries.length]);
 });
 
-Deno.bench("a vector is written over", () => {
-  made.put("k1", { v: asked[at++ % asked.length] });
+Deno.bench("a rare word", () => {
+  indexed.search(`w${at++ % COUNT}`);
+});
+
+Deno.bench("a vector is overwritten", () => {
+  indexed.put("k1", { v: queries[at++ % queries.length] });
 });

@@ -33,7 +33,7 @@ import { ClusterBoard, hostAndPort } from "./process/cluster_board.ts";
 import { NODE_TOPIC, NodeInboxes } from "./process/node_inboxes.ts";
 import { tellFailures } from "./process/thread_failure.ts";
 import type { LogThreadStart, MessageFromLog, MessageToKeeper } from "./process/wal_messages.ts";
-import { RowFollower } from "./search/row_follower.ts";
+import { ReplicaIndexer } from "./search/replica_indexer.ts";
 import { setCounting, type StoreMemory } from "./store/store.ts";
 import { UserBoard } from "./users/user_board.ts";
 import { DirectoryDisk, logBytesOf } from "./wal/disk/disk.ts";
@@ -276,7 +276,7 @@ function createLoader(
   });
   loader.followers = [
     invalidator,
-    new RowFollower(store, start.searchMemory as WebAssembly.Memory | null),
+    new ReplicaIndexer(store, start.searchMemory as WebAssembly.Memory | null),
     // Any worker can serve the blocked clients of all workers.
     new BlockedKeyNotifier(store, (database, key) => {
       const message = new Uint8Array(1 + key.length);

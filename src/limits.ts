@@ -529,3 +529,9 @@ export const JSON_PATH_STEPS_MAX = 10_000_000;
 export const JSON_PATH_MATCHES_MAX = 1_000_000;
 /** Compiling a regular expression cannot be interrupted. */
 export const JSON_PATTERN_LENGTH_MAX = 1000;
+/** Each has a slot in shared memory, and every write is compared with the prefixes of all. */
+export const SEARCH_INDEXES_MAX = 128;
+/** The characters of one document that an index takes. They are split into words while the shard is locked. */
+export const SEARCH_TEXT_LENGTH_MAX = 16_000_000;
+/** For each index, as in RediSearch. */
+export const SEARCH_CURSORS_MAX = 128;

@@ -54,7 +54,7 @@ import { createMetricsMemory } from "./telemetry/metrics.ts";
 import { ClientFiles, findClientPlaces, hasFilesForThread } from "./process/open_files.ts";
 import type { ClientPlaces, StartMessage } from "./process/worker_messages.ts";
 import { createSettingsMemory, Settings } from "./config/settings.ts";
-import { createRowMemory } from "./search/row_memory.ts";
+import { createIndexMemory } from "./search/memory/index_memory.ts";
 import { createStoreMemory } from "./store/store_memory.ts";
 import { EVICTION_POLICIES } from "./config/eviction_policies.ts";
 import { startupLines } from "./process/startup_log.ts";
@@ -434,7 +434,7 @@ function reserveMemory(
       storeMemory: createStoreMemory({ ...storeOptions(config, reservation), ringBytes }),
       metricsMemory: createMetricsMemory(config.workerCount),
       messagesMemory: createMessagesMemory(config.maxmemoryBytes),
-      searchMemory: createRowMemory(config.maxmemoryBytes),
+      searchMemory: createIndexMemory(config.maxmemoryBytes),
     };
   } catch (error) {
     // What V8 throws when the system grants no address space.

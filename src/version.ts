@@ -4,3 +4,9 @@ export const VERSION = "0.1.0";
 
 /** The default of `--redis-version`. Client libraries choose their commands by it. */
 export const REDIS_VERSION = "8.4.0";
+
+/** The Redis modules whose commands are built in. Client libraries choose features by these names and versions. */
+export const MODULES: readonly { readonly name: string; readonly version: number }[] = [
+  { name: "search", version: 80_400 },
+  { name: "ReJSON", version: 80_400 },
+];

@@ -309,6 +309,7 @@ function createServices(
   const services: Services = {
     config,
     relay: nodes?.relay ?? null,
+    shardGroups: nodes?.forwarder ?? null,
     abort,
     settings,
     ring: onDisk,
@@ -328,6 +329,7 @@ function createServices(
       memory: message.searchMemory as WebAssembly.Memory | null,
       nowMs: () => clock.nowMs(),
       pause: () => turns.wait(),
+      graphVectorsMin: () => settings.searchGraphVectorsMin,
     }),
     channelCount: () => messages.nameCount(CHANNEL),
     bus,

@@ -10,8 +10,7 @@ export const TEXTS: Readonly<Record<string, string>> = {
   "scripts/integer_arguments": "INTEGER_ARGUMENTS_CODE",
   "scripts/script_call": "SCRIPT_CALL_CODE",
   "scripts/text_search": "TEXT_SEARCH_CODE",
-  "search/row_scan": "ROW_SCAN_CODE",
-  "search/turn": "TURN_CODE",
+  "search/vectors/vector_kernel": "VECTOR_KERNEL_CODE",
 };
 
 /** The file that has a text's code. */

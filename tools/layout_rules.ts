@@ -173,9 +173,12 @@ export const LATE_PARTS: readonly string[] = [
   "src/cli/transfer/dump_import.ts",
   "src/cli/wal/trial_start.ts",
   "src/commands/json/json_handlers.ts",
+  "src/commands/search/search_handlers.ts",
   "src/config/command_line.ts",
   "src/config/file_parameters.ts",
   "src/persistence/worker_log.ts",
+  "src/search/index_maintenance.ts",
+  "src/search/text/snowball_stemmers.ts",
   "src/server/http/request_service.ts",
   "src/server/tls/tls_ports.ts",
 ];

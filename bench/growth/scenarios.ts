@@ -13,6 +13,7 @@ export interface Scenario {
   readonly scripts: Partial<Record<Complexity, readonly string[]>>;
 }
 
+const VECTOR = "v VECTOR FLAT 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2";
 const GROUP = "XGROUP CREATE x g 0 MKSTREAM";
 const ADD_AND_ACKNOWLEDGE = "XADD x * f v; XREADGROUP GROUP g c1 NOACK STREAMS x >";
 
@@ -278,6 +279,58 @@ export const SCENARIOS: readonly Scenario[] = [{
   setup: `${GROUP}; * XGROUP CREATE x g# 0`,
   scripts: {
     "N": ["* & XREADGROUP GROUP g# c BLOCK 0 NOACK STREAMS x >; XADD x MAXLEN 1 * f v"],
+  },
+}, {
+  name: "JSON array elements",
+  size: 2000,
+  setup: `JSON.SET j $ {"n":1,"list":[]}; JSON.ARRAPPEND j $.list [{"id":#}]`,
+  scripts: {
+    "N": [
+      "JSON.GET j",
+      "JSON.GET j $.list[{mid}]; JSON.ARRLEN j $.list",
+      "JSON.SET j $.n 2; JSON.NUMINCRBY j $.n 1",
+      "JSON.ARRAPPEND j $.list 1; JSON.ARRPOP j $.list",
+      "JSON.GET j $..id",
+      "JSON.GET j $.list[?(@.id>{mid})]",
+      "JSON.NUMINCRBY j $.list[*].id 0",
+      "COPY j t REPLACE; JSON.DEL t $.list[::2]",
+      `JSON.MERGE j $ {"n":3}`,
+    ],
+  },
+}, {
+  name: "indexed documents",
+  size: 1000,
+  setup:
+    `FT.CREATE i PREFIX 1 d SCHEMA t TEXT g TAG n NUMERIC ${VECTOR}; * HSET d# t 'common w#x' g g# n # v abcdefgh`,
+  scripts: {
+    "1": [
+      "HSET d0 t 'common new' g g1 n 1 v abcdefgh; DEL d0",
+      "FT.SEARCH i w7x; FT.SEARCH i 'common w7x'; FT.SEARCH i w7x*",
+      "FT.SEARCH i '@g:{g7} @n:[0 inf]'",
+      "FT.SEARCH i '@g:{g7}=>[KNN 1 @v $v]' PARAMS 2 v abcdefgh",
+      "FT.INFO i",
+    ],
+    "N": [
+      "FT.SEARCH i common",
+      "FT.SEARCH i '@n:[0 {mid}]' SORTBY n DESC",
+      "FT.SEARCH i *7x",
+      "FT.AGGREGATE i * GROUPBY 1 @g REDUCE COUNT 0",
+      "FT.TAGVALS i g",
+    ],
+    "N log N": [
+      "FT.SEARCH i * SORTBY t LIMIT 0 {n}",
+      "FT.SEARCH i '*=>[KNN 10 @v $v]' PARAMS 2 v abcdefgh",
+    ],
+  },
+}, {
+  name: "words of a document",
+  size: 1000,
+  setup:
+    `FT.CREATE i ON JSON SCHEMA $.t AS t TEXT; JSON.SET d $ {"t":[]}; JSON.ARRAPPEND d $.t ["w#"]`,
+  scripts: {
+    "1": ["FT.SEARCH i w7 NOCONTENT"],
+    "N": [`FT.SEARCH i '"w7 w8"' NOCONTENT`],
+    "N log N": ["COPY d e; DEL e"],
   },
 }, {
   name: "scripts",

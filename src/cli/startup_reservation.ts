@@ -6,7 +6,7 @@ import { messagesReservationBytes } from "../messages/messages_memory.ts";
 import { readHostFacts } from "../process/host.ts";
 import { canReserve } from "../process/memory_probe.ts";
 import { platform } from "../runtime/platform.ts";
-import { rowReservationBytes } from "../search/row_memory.ts";
+import { indexReservationBytes } from "../search/memory/index_memory.ts";
 import { type StoreOptions, storeReservationBytes } from "../store/store_memory.ts";
 import { logBytesOf } from "../wal/disk/disk.ts";
 
@@ -46,5 +46,5 @@ export function storeOptions(
 export function reservationBytes(config: Config, reservation: Reservation): number {
   const { maxmemoryBytes } = reservation;
   return storeReservationBytes(storeOptions(config, reservation)) +
-    messagesReservationBytes(maxmemoryBytes) + rowReservationBytes(maxmemoryBytes);
+    messagesReservationBytes(maxmemoryBytes) + indexReservationBytes(maxmemoryBytes);
 }

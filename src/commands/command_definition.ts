@@ -94,9 +94,7 @@ export type EngineFlag =
   /** Any node runs it, whatever the slot of its arguments. */
   | "any_slot"
   /** Every shard group runs it, and the integer replies are added up. */
-  | "all_groups"
-  /** It needs all keys on this node, so it is rejected if the cluster has several shard groups. */
-  | "single_group";
+  | "all_groups";
 
 export type CommandFlag = RedisFlag | EngineFlag;
 

@@ -4,7 +4,7 @@ import type { Config } from "../config/config.ts";
 import type { Parameter } from "../config/parameter_kinds.ts";
 import type { Messages } from "../messages/messages.ts";
 import type { Searches } from "../search/searches.ts";
-import type { Sessions } from "../session.ts";
+import type { Session, Sessions } from "../session.ts";
 import type { LatencyEvents } from "../telemetry/latency_events.ts";
 import type { MonitorFeed } from "../telemetry/monitor_feed.ts";
 import type { ServerFacts } from "../telemetry/server_facts.ts";
@@ -24,6 +24,17 @@ export interface MessageRelay {
   publish(kind: number, channel: Uint8Array, data: Uint8Array): Promise<unknown> | null;
 }
 
+/** Sends commands to the shard groups of a cluster. */
+export interface ShardGroups {
+  /** Returns the group's reply in RESP3, which is an error if the group is unavailable. */
+  ask(
+    session: Session,
+    group: number,
+    args: readonly Uint8Array[],
+    isRead: boolean,
+  ): Promise<Uint8Array>;
+}
+
 export interface Services extends ServerFacts {
   readonly config: Config;
   readonly parameters: readonly Parameter[];
@@ -37,6 +48,7 @@ export interface Services extends ServerFacts {
   readonly searches: Searches;
   /** Null on a standalone server. */
   readonly relay: MessageRelay | null;
+  readonly shardGroups: ShardGroups | null;
   readonly bus: Bus;
   readonly sessions: Sessions;
   readonly workerIndex: number;

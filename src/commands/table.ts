@@ -30,11 +30,7 @@ import { SUBSCRIBE_COMMANDS } from "./messages/subscribe_commands.ts";
 import { EVAL_COMMANDS } from "./scripts/eval_commands.ts";
 import { FUNCTION_COMMANDS } from "./scripts/function_commands.ts";
 import { SCRIPT_COMMANDS } from "./scripts/script_commands.ts";
-import { AGGREGATE_COMMANDS } from "./search/aggregate_command.ts";
-import { ALIAS_COMMANDS } from "./search/alias_commands.ts";
-import { SEARCH_INDEX_COMMANDS } from "./search/index_commands.ts";
-import { SEARCH_COMMANDS } from "./search/search_command.ts";
-import { TAG_VALUE_COMMANDS } from "./search/tag_values.ts";
+import { SEARCH_COMMANDS } from "./search/search_commands.ts";
 import { ACL_COMMANDS } from "./server/acl_commands.ts";
 import { defineCatalog } from "./server/catalog.ts";
 import { CONFIG_COMMANDS } from "./server/config_commands.ts";
@@ -137,11 +133,7 @@ export const COMMANDS: CommandTable = new CommandTable([
   ...FUNCTION_COMMANDS,
   ...PUBLISH_COMMANDS,
   ...SUBSCRIBE_COMMANDS,
-  ...SEARCH_INDEX_COMMANDS,
   ...SEARCH_COMMANDS,
-  ...AGGREGATE_COMMANDS,
-  ...TAG_VALUE_COMMANDS,
-  ...ALIAS_COMMANDS,
   ...CLIENT_COMMANDS,
   ...CONFIG_COMMANDS,
   ...SERVER_COMMANDS,

@@ -299,6 +299,14 @@ export const FLAGS = {
     fallback: "0",
     help: "compress strings from this size up to 64kb if that saves an eighth; 0 disables",
   },
+  "search-graph-min-vectors": {
+    ...wholeNumber("<count>", 0, 1_000_000_000),
+    field: "searchGraphVectorsMin",
+    parameter: "search-graph-min-vectors",
+    group: "Memory",
+    fallback: "10000",
+    help: "HNSW fields are searched exactly below this many vectors; 0: at any size",
+  },
   "max-key-bytes": {
     ...wholeNumber("<bytes>", 1, KEY_BYTES_BOUND),
     field: "keyBytesMax",

@@ -24,6 +24,7 @@ import { HeldShards } from "./held_shards.ts";
 import { RemainingKeys } from "./remaining_keys.ts";
 import { LongReader } from "./long_reads.ts";
 import { LookAhead } from "./look_ahead.ts";
+import { loadSearch } from "../commands/search/search_commands.ts";
 import { COMMANDS } from "../commands/table.ts";
 import { ScriptRunner } from "./scripts/script_runner.ts";
 import { TransactionRunner } from "./transactions/runner.ts";
@@ -326,11 +327,17 @@ export class Engine implements Runners {
     const decision = this.#admission.admit(command, path);
     if (decision !== null || command!.kind !== UNLOCKED) return decision;
     const task = command!.needsLua
-      ? this.scripts.prepare()?.then(() => () => {})
+      ? this.#loadForScripts()?.then(() => () => {})
       : isQueueing && command === EXEC
       ? this.transactions.prepare(this.#context)
       : null;
     return task == null ? null : wait(task);
+  }
+
+  /** A script cannot wait for the code of the commands that it calls. */
+  #loadForScripts(): Promise<void> | null {
+    const c = this.#context;
+    return this.scripts.prepare() ?? (c.store.searches.isEmpty ? null : loadSearch(c));
   }
 
   /**

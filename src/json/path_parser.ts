@@ -142,7 +142,7 @@ function convertExpression(node: jsonpath.expressions.FilterExpression): Express
   return { kind: "literal", source: JSON.stringify("value" in node ? node.value : null) };
 }
 
-function compilePattern(source: string): LinearPattern | null {
+export function compilePattern(source: string): LinearPattern | null {
   if (source.length > JSON_PATTERN_LENGTH_MAX) {
     throw new JsonError(`ERR the pattern is longer than ${JSON_PATTERN_LENGTH_MAX} characters`);
   }

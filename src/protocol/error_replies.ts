@@ -198,8 +198,6 @@ export function wrongSubcommand(container: string, subcommand: string): string {
 
 export const CROSS_SLOT = "CROSSSLOT Keys in request don't hash to the same slot";
 export const TRY_AGAIN = "TRYAGAIN Multiple keys request during rehashing of slot";
-export const SEARCH_IN_SEVERAL_GROUPS =
-  "ERR a search finds the keys of one group, and this cluster has several";
 export const SLOT_NOT_SERVED = "CLUSTERDOWN Hash slot not served";
 /** Whether the error says that a command's keys are not here. */
 export function isElsewhere(refusal: string): boolean {

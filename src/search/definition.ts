@@ -1,61 +1,84 @@
-// What a search index is made of: the definition that log and snapshots keep, as JSON; knows neither rows nor commands.
+// The definition of a search index. The WAL and snapshots store it as JSON, so new properties must be optional.
+import type { JsonPath } from "../json/json_path.ts";
 
-export type VectorType = "FLOAT32" | "FLOAT64" | "FLOAT16" | "BFLOAT16";
+export type VectorType = "FLOAT32" | "FLOAT64" | "FLOAT16" | "BFLOAT16" | "INT8" | "UINT8";
 export type Metric = "COSINE" | "IP" | "L2";
 
-interface OfField {
-  /** The field of the hash, and what queries call it. */
+/** Where a value is in a document. */
+export interface Attribute {
+  /** A hash field, or the text of a JSONPath. */
   readonly name: string;
+  /** The parsed path, for JSON documents. */
+  readonly path?: JsonPath;
+}
+
+interface BaseField extends Attribute {
+  /** Its name in queries. */
   readonly alias: string;
-  /** Words that only FT.INFO repeats: SORTABLE, UNF, NOSTEM and the like. */
+  /** Options without a value, such as SORTABLE or NOSTEM. */
   readonly flags: readonly string[];
 }
 
-export interface TextField extends OfField {
+export interface TextField extends BaseField {
   readonly type: "TEXT";
   readonly weight: number;
+  readonly phonetic?: string;
 }
 
-export interface TagField extends OfField {
+export interface TagField extends BaseField {
   readonly type: "TAG";
+  /** Empty if values are not split. */
   readonly separator: string;
   readonly isCaseSensitive: boolean;
 }
 
-export interface NumericField extends OfField {
-  readonly type: "NUMERIC";
+export interface NumericField extends BaseField {
+  readonly type: "NUMERIC" | "GEO";
 }
 
-export interface VectorField extends OfField {
+export interface VectorField extends BaseField {
   readonly type: "VECTOR";
-  /** As it was asked for; all are searched in the same exact way. */
-  readonly algorithm: "FLAT" | "HNSW";
+  readonly algorithm: "FLAT" | "HNSW" | "SVS-VAMANA";
   readonly numbers: VectorType;
   readonly dimensions: number;
   readonly metric: Metric;
-  /** Further attributes, by name, for FT.INFO. */
-  readonly attributes: Readonly<Record<string, number>>;
+  /** Further attributes by name, such as M. */
+  readonly attributes: Readonly<Record<string, number | string>>;
 }
 
 export type IndexField = TextField | TagField | NumericField | VectorField;
 
 export interface IndexDefinition {
-  /** Drawn at random: an index of the same name that comes later is another one. */
+  /** Random, so that a later index with the same name is a different one. */
   readonly id: number;
+  /** Missing in indexes of release 0.1, which keep their behaviour: see `isLegacy()`. */
+  readonly version?: 2;
+  readonly isJson?: boolean;
   readonly prefixes: readonly string[];
+  /** FT.ALTER only appends, so a field keeps its position. */
   readonly fields: readonly IndexField[];
-  /** Null: the usual ones, which FT.INFO does not list. */
+  /** Null for the default list. */
   readonly stopwords: readonly string[] | null;
-  /** Other names of the index. */
+  readonly language?: string;
+  /** The score of every document. */
+  readonly score?: number;
+  /** Options without a value, such as NOFREQS. */
+  readonly options?: readonly string[];
+  /** Counts the changes that require existing keys to be scanned again. */
+  readonly scanNumber?: number;
   readonly aliases?: readonly string[];
 }
 
-/** Bytes of a number of a vector. */
+/** An error that is reported to the client with its message. */
+export class SearchError extends Error {}
+
 export const NUMBER_BYTES: Readonly<Record<VectorType, number>> = {
   FLOAT32: 4,
   FLOAT64: 8,
   FLOAT16: 2,
   BFLOAT16: 2,
+  INT8: 1,
+  UINT8: 1,
 };
 
 const encoder = new TextEncoder(), decoder = new TextDecoder();
@@ -66,6 +89,23 @@ export function encodeDefinition(definition: IndexDefinition): Uint8Array {
 
 export function decodeDefinition(text: Uint8Array): IndexDefinition {
   return JSON.parse(decoder.decode(text));
+}
+
+/** Such an index is always exact, does not stem, splits words at all punctuation, and ignores NOINDEX. */
+export function isLegacy(definition: IndexDefinition): boolean {
+  return definition.version === undefined;
+}
+
+export function isSearchable(definition: IndexDefinition, field: IndexField): boolean {
+  return isLegacy(definition) || !field.flags.includes("NOINDEX");
+}
+
+export function isStemmed(definition: IndexDefinition, field: IndexField): boolean {
+  return field.type === "TEXT" && !isLegacy(definition) && !field.flags.includes("NOSTEM");
+}
+
+export function hasOption(definition: IndexDefinition, option: string): boolean {
+  return definition.options?.includes(option) === true;
 }
 
 export function fieldCalled(definition: IndexDefinition, alias: string): IndexField | undefined {

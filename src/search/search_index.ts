@@ -1,45 +1,139 @@
-// One search index as a thread has it: its definition, its rows, and what it takes to keep them.
-import { type IndexDefinition } from "./definition.ts";
-import type { EntryFields } from "./entry_fields.ts";
-import { layoutOf, type RowLayout } from "./row_layout.ts";
-import * as M from "./row_memory.ts";
-import type { RowMemory } from "./row_memory.ts";
-import { Rows } from "./rows.ts";
-import { RowWriter } from "./row_writer.ts";
+// One thread's view of a search index. All its state is in shared memory, behind one readers-writer lock that is held
+// for a fraction of a millisecond at a time.
+import { type IndexDefinition, SearchError } from "./definition.ts";
+import { DocumentParser } from "./documents/document_parser.ts";
+import type { DocumentSource } from "./documents/document_source.ts";
+import { DocumentTable } from "./documents/document_table.ts";
+import { IndexHeap, IndexOverflow, type MemoryAccount, UNIT_BYTES } from "./memory/index_heap.ts";
+import { type IndexMemory, SLOT, SLOT_WORDS } from "./memory/index_memory.ts";
+import { TermDictionary } from "./text/term_dictionary.ts";
+import { VectorStore } from "./vectors/vector_store.ts";
 
-const encoder = new TextEncoder();
+const FAILURE_BYTES_MAX = (SLOT.sizeClasses - SLOT.lastFailure - 1) * 4;
+const encoder = new TextEncoder(), decoder = new TextDecoder();
+
+/** The figures of an index. Any thread can read them. */
+export interface IndexNumbers {
+  readonly name: string;
+  readonly database: number;
+  /** Documents, whether hashes or JSON. */
+  readonly hashes: number;
+  readonly bytes: number;
+  readonly searches: number;
+  /** The time that workers have spent on all searches. */
+  readonly searchTimeUs: number;
+  /** Writes of documents that did not fit the schema. */
+  readonly failures: number;
+  readonly isFilled: boolean;
+}
 
 export class SearchIndex {
-  readonly layout: RowLayout;
-  readonly rows: Rows;
-  /** None: those of all keys. */
+  /** Empty for all keys. */
   readonly prefixes: readonly Uint8Array[];
-  readonly #writer: RowWriter;
+  readonly heap: IndexHeap;
+  readonly dictionary: TermDictionary;
+  readonly documents: DocumentTable;
+  /** By field number. */
+  readonly vectors = new Map<number, VectorStore>();
+  readonly #parser: DocumentParser;
+  readonly #epoch: number;
 
   constructor(
     readonly database: number,
     readonly name: string,
     readonly definition: IndexDefinition,
-    memory: RowMemory,
-    slot: number,
+    readonly memory: IndexMemory,
+    readonly slot: number,
+    account: MemoryAccount,
   ) {
-    this.layout = layoutOf(definition)!;
-    this.rows = new Rows(memory, slot, definition.id, this.layout);
     this.prefixes = definition.prefixes.map((prefix) => encoder.encode(prefix));
-    this.#writer = new RowWriter(this.layout);
+    const heap = this.heap = new IndexHeap(memory, slot, account);
+    definition.fields.forEach((field, number) => {
+      if (field.type === "VECTOR") {
+        this.vectors.set(number, new VectorStore(heap, definition, field));
+      }
+    });
+    this.dictionary = new TermDictionary(heap);
+    this.documents = new DocumentTable(
+      heap,
+      this.dictionary,
+      this.vectors,
+      definition.fields.flatMap(({ type }, number) => type === "TEXT" ? [number] : []),
+    );
+    this.#parser = new DocumentParser(definition);
+    this.#epoch = this.word(SLOT.id) === definition.id ? this.word(SLOT.epoch) : -1;
   }
 
-  /** False once it was dropped, also where an index of its name has come since. */
-  get isThere(): boolean {
-    return this.rows.number(M.ID) === this.definition.id;
+  /** A word of the slot. */
+  word(offset: number): number {
+    return Atomics.load(this.memory.words, this.slot + offset);
+  }
+
+  /** False once it has been dropped. */
+  get exists(): boolean {
+    return this.word(SLOT.epoch) === this.#epoch;
+  }
+
+  /** Whether it can be locked. */
+  get isUsable(): boolean {
+    return this.exists && this.word(SLOT.isOverflowed) === 0;
+  }
+
+  /** The value of `SLOT.scanned` once all existing keys have been indexed. */
+  get scanMark(): number {
+    return (this.definition.scanNumber ?? 0) + 1;
   }
 
   get isFilled(): boolean {
-    return this.rows.number(M.STATE) === M.FILLED;
+    return this.word(SLOT.scanned) >= this.scanMark;
   }
 
-  /** Whether it has the hashes of such keys. */
-  has(database: number, key: Uint8Array): boolean {
+  /** Raises `SLOT.scanning` or `SLOT.scanned`. Returns false if it was raised already. */
+  markScan(offset: number): boolean {
+    for (let old; this.exists && (old = this.word(offset)) < this.scanMark;) {
+      const found = Atomics.compareExchange(
+        this.memory.words,
+        this.slot + offset,
+        old,
+        this.scanMark,
+      );
+      if (found === old) return true;
+    }
+    return false;
+  }
+
+  get numbers(): IndexNumbers {
+    const counter = (offset: number) =>
+      Number(Atomics.load(this.memory.counters, (this.slot + offset) / 2));
+    return {
+      name: this.name,
+      database: this.database,
+      hashes: this.documents.ids.liveCount,
+      bytes: this.word(SLOT.accountUnits) * UNIT_BYTES,
+      searches: counter(SLOT.queries),
+      searchTimeUs: counter(SLOT.queryTimeUs),
+      failures: this.word(SLOT.failures),
+      isFilled: this.isFilled,
+    };
+  }
+
+  countQuery(timeMs: number): void {
+    const { memory: { counters }, slot } = this;
+    Atomics.add(counters, (slot + SLOT.queries) / 2, 1n);
+    Atomics.add(counters, (slot + SLOT.queryTimeUs) / 2, BigInt(Math.round(timeMs * 1000)));
+  }
+
+  /** The reason and the key of the last indexing failure. The index must be locked. */
+  get lastFailure(): string[] {
+    const bytes = this.memory.bytesAt(
+      this.slot + SLOT.lastFailure + 1,
+      this.word(SLOT.lastFailure),
+    );
+    return bytes.length === 0 ? [] : decoder.decode(bytes.slice()).split("\n", 2);
+  }
+
+  /** Whether a key with this name belongs to it, if it has the right type. */
+  covers(database: number, key: Uint8Array): boolean {
     if (database !== this.database) return false;
     for (const prefix of this.prefixes) {
       let at = 0;
@@ -49,15 +143,73 @@ export class SearchIndex {
     return this.prefixes.length === 0;
   }
 
-  countSearch(): void {
-    this.rows.add(M.SEARCHES, 1);
+  // ---- the lock -------------------------------------------------------------------------------------
+
+  /** Throws a SearchError if the index is unusable. */
+  read<Result>(use: () => Result): Result {
+    const { memory } = this, lock = this.slot + SLOT.lock;
+    memory.lockReading(lock);
+    try {
+      if (this.isUsable) return use();
+    } finally {
+      memory.unlockReading(lock);
+    }
+    throw new SearchError(
+      this.exists
+        ? `ERR the search index ${this.name} has outgrown the memory reserved for all indexes: ` +
+          "drop it, and create it again with fewer documents"
+        : `ERR the search index ${this.name} was dropped during the query`,
+    );
   }
 
-  /** Gives a key the row that its hash, which is open, comes to; under the shard's lock. */
-  keep(hash: number, check: number, fields: EntryFields): void {
-    const { rows } = this;
-    if (this.#writer.write(fields) && rows.put(hash, check, this.#writer.content)) return;
-    rows.remove(hash, check);
-    rows.add(M.FAILURES, 1);
+  /** Does nothing if the index is unusable. */
+  write(change: () => void): void {
+    const { memory, slot } = this;
+    memory.lockWriting(slot + SLOT.lock);
+    try {
+      if (this.isUsable) change();
+    } catch (error) {
+      if (!(error instanceof IndexOverflow)) throw error;
+      // The change is half done, and an index that lacks documents would give wrong results.
+      clearSlot(this.heap);
+      Atomics.store(memory.words, slot + SLOT.isOverflowed, 1);
+    } finally {
+      memory.unlockWriting(slot + SLOT.lock);
+    }
   }
+
+  /** Indexes a key, or removes it if `source` is null. Its shard must be locked. */
+  update(key: Uint8Array, hash: number, source: DocumentSource | null): void {
+    const isDocument = source !== null && source.isJson === (this.definition.isJson ?? false);
+    const parsed = isDocument && this.isUsable ? this.#parser.parse(source) : null;
+    this.write(() => {
+      if (typeof parsed === "string") this.#noteFailure(parsed, key);
+      else if (parsed !== null) return this.documents.put(key, hash, parsed, source!);
+      this.documents.remove(key);
+    });
+  }
+
+  #noteFailure(reason: string, key: Uint8Array): void {
+    const { memory, slot } = this, name = decoder.decode(key.slice(0, FAILURE_BYTES_MAX));
+    const bytes = encoder.encode(`${reason}\n${name}`).subarray(0, FAILURE_BYTES_MAX);
+    memory.bytesAt(slot + SLOT.lastFailure + 1, bytes.length).set(bytes);
+    memory.words[slot + SLOT.lastFailure] = bytes.length;
+    memory.words[slot + SLOT.failures]++;
+  }
+}
+
+/** Frees an index's memory and its slot, unless the slot has been assigned again since `epoch`. */
+export function releaseSlot(heap: IndexHeap, epoch: number): void {
+  const { memory, slot } = heap, { words } = memory;
+  memory.lockWriting(slot + SLOT.lock);
+  if (Atomics.compareExchange(words, slot + SLOT.epoch, epoch, 0) === epoch && epoch !== 0) {
+    clearSlot(heap);
+    Atomics.store(words, slot + SLOT.id, 0);
+  }
+  memory.unlockWriting(slot + SLOT.lock);
+}
+
+function clearSlot(heap: IndexHeap): void {
+  heap.freeAll();
+  heap.words.fill(0, heap.slot + SLOT.keys, heap.slot + SLOT_WORDS);
 }

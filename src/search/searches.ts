@@ -1,8 +1,7 @@
-// The search indexes as a worker has them: it hears of each change that the worker makes, and keeps the rows in step.
+// The search indexes as one thread sees them. It listens to the thread's changes and updates the indexes.
 //
-// Definitions are on the store's shelf and rows in a memory of their own, which all workers share. A row is changed while its
-// key's shard is locked, so rows have the order of the entries. Entries that were there before the index, or are loaded at the
-// start, are gone through afterwards, by the first worker that comes to it.
+// Definitions are on the store's shelf. A document is indexed while its shard is locked, so it is searchable before
+// its write is acknowledged. Keys that are older than the index, or were loaded at startup, are scanned afterwards.
 import {
   type ChangeEvent,
   type ChangeListener,
@@ -11,159 +10,173 @@ import {
   type Store,
 } from "../store/store.ts";
 import { decodeDefinition } from "./definition.ts";
-import { EntryFields } from "./entry_fields.ts";
-import { checkOf } from "./key_check.ts";
-import * as M from "./row_memory.ts";
-import { RowMemory } from "./row_memory.ts";
-import { RowScan } from "./row_scan.ts";
-import { Rows } from "./rows.ts";
-import { SearchIndex } from "./search_index.ts";
+import { DocumentSource, viewOfKey } from "./documents/document_source.ts";
+import type * as Maintenance from "./index_maintenance.ts";
+import { IndexHeap } from "./memory/index_heap.ts";
+import { IndexMemory, SLOT } from "./memory/index_memory.ts";
+import { type IndexNumbers, releaseSlot, SearchIndex } from "./search_index.ts";
 
-/** Chains of a shard that are gone through under one hold of its lock: some entries of 5 µs each. */
+/** Hash chains that are scanned under one hold of a shard's lock. */
 const CHAINS_PER_HOLD = 4;
-const FILL_TURN_MS = 0.5;
-const LOOK_AGAIN_MS = 2;
-
-/** Events after which a hash has the same fields as before. */
-const IRRELEVANT: ReadonlySet<ChangeEvent> = new Set(["expire", "persist", "hexpire", "hpersist"]);
-/** Events that are told of what is still there. */
-const GOING: ReadonlySet<ChangeEvent> = new Set(["expired", "evicted"]);
+const SCAN_TURN_MS = 0.5;
+const POLL_MS = 2;
 
 export interface SearchesOptions {
   readonly store: Store;
-  /** Null: the system granted no address space for rows. */
+  /** Null if the system granted no address space. */
   readonly memory: WebAssembly.Memory | null;
   readonly nowMs: () => number;
-  /** Lets others have their turn. */
+  /** Resolves after other clients have been served. */
   readonly pause: () => Promise<void>;
-}
-
-export interface IndexNumbers {
-  readonly name: string;
-  readonly database: number;
-  readonly hashes: number;
-  readonly bytes: number;
-  readonly searches: number;
-  /** Hashes that do not fit the index. */
-  readonly failures: number;
-  readonly isFilled: boolean;
+  /** The number of vectors from which approximate indexes use a graph. 0 or missing means never. */
+  readonly graphVectorsMin?: () => number;
 }
 
 export class Searches implements ChangeListener {
-  readonly memory: RowMemory | null;
-  readonly fields: EntryFields;
-  readonly #options: SearchesOptions;
-  #scan: RowScan | null = null;
+  readonly store: Store;
+  readonly memory: IndexMemory | null;
+  readonly source: DocumentSource;
+  readonly nowMs: () => number;
+  readonly pause: () => Promise<void>;
+  readonly graphVectorsMin: () => number;
   #indexes: SearchIndex[] = [];
-  /** Of the shelf, when `#indexes` was read from it. */
+  /** The shelf's change count when `#indexes` was read. */
   #changes = 0;
   #isStale = false;
+  #maintenance: Promise<typeof Maintenance> | null = null;
 
-  constructor(options: SearchesOptions) {
-    const { store, memory } = this.#options = options;
-    this.memory = memory === null ? null : new RowMemory(memory, store);
-    this.fields = new EntryFields(store);
+  constructor({ store, memory, nowMs, pause, graphVectorsMin = () => 0 }: SearchesOptions) {
+    this.store = store;
+    this.memory = memory === null ? null : new IndexMemory(memory);
+    this.source = new DocumentSource(store);
+    this.nowMs = nowMs;
+    this.pause = pause;
+    this.graphVectorsMin = graphVectorsMin;
     store.listeners.add(this);
   }
 
-  readonly nowMs = () => this.#options.nowMs();
-
-  /** What this worker looks through rows with; null: there is no memory for it. */
-  scan(): RowScan | null {
-    return this.#scan ??= this.memory === null ? null : RowScan.create(this.memory);
+  /** The indexes of all databases, the oldest first. */
+  get all(): readonly SearchIndex[] {
+    this.refresh();
+    return this.#indexes;
   }
 
-  /** Those of a database, the newest first. */
+  /** The indexes of a database, the newest first. */
   list(database: number): SearchIndex[] {
-    this.#refresh();
-    return this.#indexes.filter((index) => index.database === database).reverse();
+    return this.all.filter((index) => index.database === database).reverse();
   }
 
-  /** What there is to tell of each index, the oldest first. */
   numbers(): IndexNumbers[] {
-    this.#refresh();
-    return this.#indexes.map(({ name, database, rows, isFilled }) => ({
-      name,
-      database,
-      hashes: rows.count,
-      bytes: rows.usedBytes,
-      searches: rows.number(M.SEARCHES),
-      failures: rows.number(M.FAILURES),
-      isFilled,
-    }));
+    return this.all.map((index) => index.numbers);
   }
 
-  /** By its name, or by another one that it was given. */
+  /** By name or alias. */
   find(database: number, name: string): SearchIndex | null {
-    this.#refresh();
-    const all = this.#indexes.filter((each) => each.database === database);
+    const all = this.all.filter((each) => each.database === database);
     return all.find((each) => each.name === name) ??
       all.find(({ definition: { aliases } }) => aliases?.includes(name)) ?? null;
   }
 
-  /** Makes rows for what is there, if nobody has begun to, and resolves when all have theirs. */
-  async fill(index: SearchIndex): Promise<void> {
-    const { pause } = this.#options,
-      { rows } = index,
-      { words } = rows.memory,
-      word = rows.slot + M.STATE;
-    if (Atomics.compareExchange(words, word, M.NEW, M.BEING_FILLED) === M.NEW) {
-      await this.#walk(index, pause);
-      if (index.isThere) Atomics.store(words, word, M.FILLED);
-    }
-    while (!index.isFilled && index.isThere) {
-      await new Promise((resolve) => setTimeout(resolve, LOOK_AGAIN_MS));
-    }
+  /** Whether any index covers the key. */
+  covers(database: number, key: Uint8Array): boolean {
+    return this.all.some((index) => index.covers(database, key));
   }
 
-  /** Indexes that came with the data have their rows made; to be called now and then once all is loaded. */
+  /** Empties the indexes of a database (−1 for all). They are scanned again if their definitions remain. */
+  reset(database: number): void {
+    for (const index of this.all) {
+      if (database < 0 || index.database === database) {
+        releaseSlot(index.heap, index.word(SLOT.epoch));
+      }
+    }
+    this.#changes = -1;
+  }
+
+  // ---- background work ------------------------------------------------------------------------------
+
+  /** Starts what is due. Workers call it once a second, after the data has been loaded. */
   tend(): void {
-    if (this.memory === null || this.#options.store.searches.isEmpty) return;
-    this.#refresh();
-    for (const index of this.#indexes) {
-      if (index.rows.number(M.STATE) === M.NEW) void this.fill(index);
+    if (this.memory === null || this.store.searches.isEmpty) return;
+    for (const index of this.all) {
+      if (index.word(SLOT.scanning) < index.scanMark) void this.fill(index);
+    }
+    void (this.#maintenance ??= import("./index_maintenance.ts" as string))
+      .then(({ maintain }) => this.all.forEach((index) => void maintain(this, index)));
+  }
+
+  /** Scans the existing keys unless another worker does. Resolves when the index is complete, or dropped. */
+  async fill(index: SearchIndex): Promise<void> {
+    if (index.markScan(SLOT.scanning)) {
+      let turnEndsAtMs = performance.now() + SCAN_TURN_MS;
+      for (const _ of this.#scan(index)) {
+        if (performance.now() < turnEndsAtMs) continue;
+        await this.pause();
+        turnEndsAtMs = performance.now() + SCAN_TURN_MS;
+      }
+    }
+    while (!index.isFilled && index.exists) {
+      await new Promise((resolve) => setTimeout(resolve, POLL_MS));
     }
   }
 
-  /** Whether an index has the hashes of such keys. */
-  has(database: number, key: Uint8Array): boolean {
-    this.#refresh();
-    return this.#indexes.some((index) => index.has(database, key));
+  /** The same for a transaction, which holds all shards and cannot wait for another worker. */
+  fillNow(index: SearchIndex, signOfLife: () => void): void {
+    if (index.isFilled) return;
+    index.markScan(SLOT.scanning);
+    for (const _ of this.#scan(index)) signOfLife();
   }
 
-  /** The indexes of a database (−1: all) begin anew, even if their definitions stay. */
-  dropRows(database: number): void {
-    this.#refresh();
-    for (const index of this.#indexes) {
-      if (database < 0 || index.database === database) index.rows.drop();
+  *#scan(index: SearchIndex): Generator<void> {
+    const { store, source } = this;
+    const visit = (shard: Shard, ref: number) => {
+      const start = record.keyStartOf(shard, ref), nowMs = this.nowMs();
+      const key = shard.u8.subarray(start, start + record.keyBytesOf(shard, ref));
+      if (!index.covers(record.databaseOf(shard, ref), key)) return;
+      if (record.isExpired(shard, ref, nowMs) || !source.open(shard, ref, nowMs)) return;
+      this.current(index).update(key, store.hashOfRecord(shard, ref), source);
+    };
+    for (const shard of store.shards) {
+      let cursor = 0;
+      do {
+        if (index.isFilled || !index.exists) return;
+        cursor = store.walkDatabase(shard, cursor, CHAINS_PER_HOLD, index.database, visit);
+        yield;
+      } while (cursor !== 0);
     }
+    index.markScan(SLOT.scanned);
   }
+
+  /** The view with all fields that FT.ALTER has added meanwhile. Documents must be written through it. */
+  current(index: SearchIndex): SearchIndex {
+    return this.all.find(({ definition }) => definition.id === index.definition.id) ?? index;
+  }
+
+  // ---- changes --------------------------------------------------------------------------------------
 
   mayWant(): boolean {
-    this.#refresh();
-    return this.#indexes.length > 0;
+    return this.all.length > 0;
   }
 
   changed(event: ChangeEvent, database: number, key: Uint8Array): void {
-    this.#refresh();
-    if (this.#indexes.length === 0 || IRRELEVANT.has(event)) return;
-    let hash = 0, check = 0, isOpen = false, isKnown = false;
-    for (const index of this.#indexes) {
-      if (!index.has(database, key)) continue;
-      if (!isKnown) {
-        isKnown = true;
-        check = checkOf(key, 0, key.length);
-        const { store, nowMs } = this.#options, view = paddedView(key);
-        hash = store.hash(view, 0, key.length, database);
-        const shard = store.shardOf(hash),
-          ref = GOING.has(event)
-            ? 0
-            : record.findHinted(shard, hash, database, view, 0, key.length, 0);
-        isOpen = ref !== 0 && this.fields.open(shard, ref, nowMs());
+    let source: DocumentSource | null | undefined, hash = 0;
+    for (const index of this.all) {
+      if (!index.covers(database, key)) continue;
+      if (source === undefined) {
+        hash = this.store.hash(viewOfKey(key), 0, key.length, database);
+        // These events precede the removal.
+        source = event === "expired" || event === "evicted" ? null : this.open(database, key, hash);
       }
-      if (isOpen) index.keep(hash, check, this.fields);
-      else index.rows.remove(hash, check);
+      if (source === null || event !== "expire" && event !== "persist") {
+        index.update(key, hash, source);
+      } else index.write(() => index.documents.setExpiry(key, source!.expiresAtMs));
     }
+  }
+
+  /** Opens a key, whose shard must be locked. Null if it is neither a hash nor JSON. */
+  open(database: number, key: Uint8Array, hash: number): DocumentSource | null {
+    const shard = this.store.shardOf(hash);
+    const ref = record.findHinted(shard, hash, database, viewOfKey(key), 0, key.length, 0);
+    return ref !== 0 && this.source.open(shard, ref, this.nowMs()) ? this.source : null;
   }
 
   replaced(): void {
@@ -173,77 +186,30 @@ export class Searches implements ChangeListener {
   unlocked(): void {
     if (!this.#isStale) return;
     this.#isStale = false;
-    this.#refresh();
+    this.refresh();
   }
 
-  async #walk(index: SearchIndex, pause: () => Promise<void>): Promise<void> {
-    const { store } = this.#options;
-    const visit = (shard: Shard, ref: number) => this.#visit(index, shard, ref);
-    let turnEndsAtMs = performance.now() + FILL_TURN_MS;
-    for (const shard of store.shards) {
-      let cursor = 0;
-      do {
-        cursor = store.walkDatabase(shard, cursor, CHAINS_PER_HOLD, index.database, visit);
-        if (performance.now() < turnEndsAtMs) continue;
-        await pause();
-        if (!index.isThere) return;
-        turnEndsAtMs = performance.now() + FILL_TURN_MS;
-      } while (cursor !== 0);
-    }
-  }
-
-  #visit(index: SearchIndex, shard: Shard, ref: number): void {
-    const { store, nowMs } = this.#options, now = nowMs(), start = record.keyStartOf(shard, ref);
-    const key = shard.u8.subarray(start, start + record.keyBytesOf(shard, ref));
-    if (!index.has(record.databaseOf(shard, ref), key) || record.isExpired(shard, ref, now)) return;
-    if (!this.fields.open(shard, ref, now)) return;
-    index.keep(store.hashOfRecord(shard, ref), checkOf(key, 0, key.length), this.fields);
-  }
-
-  /** Reads the definitions anew if any has come or gone. */
-  #refresh(): void {
-    const { store: { searches } } = this.#options, { memory } = this;
+  /** Reads the definitions again if they have changed, and frees the memory of dropped indexes. */
+  refresh(): void {
+    const { store: { searches, account }, memory } = this;
     if (searches.changes === this.#changes || memory === null) return;
-    // Slots first: what has one now, and no definition afterwards, is gone.
-    const slots = memory.slots().map((slot) => ({ slot, id: memory.words[slot + M.ID] }));
+    // Slots first: an index that has one now, and no definition afterwards, has been dropped.
+    const slots = memory.slots();
     this.#changes = searches.changes;
-    const known = new Map(this.#indexes.map((index) => [index.definition.id, index]));
-    this.#indexes = searches.list().flatMap(({ database, name, text }) => {
-      const definition = decodeDefinition(text), old = known.get(definition.id);
-      const isSame = String(old?.definition.aliases) === String(definition.aliases);
-      if (old?.isThere === true && isSame) return [old];
+    const listed = searches.list().map((each) => ({
+      ...each,
+      definition: decodeDefinition(each.text),
+    }));
+    const ids = new Set(listed.map(({ definition }) => definition.id));
+    for (const { slot, id, epoch } of slots) {
+      if (!ids.has(id)) releaseSlot(new IndexHeap(memory, slot, account), epoch);
+    }
+    const known = new Map(this.#indexes.map((index) => [JSON.stringify(index.definition), index]));
+    this.#indexes = listed.flatMap(({ database, name, definition }) => {
+      const old = known.get(JSON.stringify(definition));
+      if (old?.exists) return [old];
       const slot = memory.slotOf(definition.id);
-      return slot === 0 ? [] : [new SearchIndex(database, name, definition, memory, slot)];
+      return slot === 0 ? [] : [new SearchIndex(database, name, definition, memory, slot, account)];
     });
-    const ids = new Set(this.#indexes.map(({ definition }) => definition.id));
-    for (const { slot, id } of slots) if (id !== 0 && !ids.has(id)) dropRows(memory, slot, id);
   }
-}
-
-/** What is needed of its layout to drop rows: nothing. */
-function dropRows(memory: RowMemory, slot: number, id: number): void {
-  new Rows(memory, slot, id, NO_LAYOUT).drop();
-}
-
-const NO_LAYOUT = {
-  headWords: 0,
-  vectorBytes: 0,
-  rowsPerPage: 1,
-  vectorsAt: 0,
-  vectors: [],
-  codeBits: 0,
-  columns: [],
-};
-
-let padded = new Uint8Array(256);
-let paddedBytes = new DataView(padded.buffer);
-
-/** A copy of the key that is readable past its end; for use until the next call. */
-function paddedView(key: Uint8Array): DataView {
-  if (key.length + 8 > padded.length) {
-    padded = new Uint8Array(key.length * 2 + 8);
-    paddedBytes = new DataView(padded.buffer);
-  }
-  padded.set(key);
-  return paddedBytes;
 }

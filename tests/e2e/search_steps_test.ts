@@ -93,12 +93,12 @@ Deno.test("FT.AGGREGATE groups, sorts and computes as RediSearch does", async ()
     "GROUPBY 1 @x": /`x` not loaded nor in schema/,
     "GROUPBY 1 @t SORTBY 1 @n": /`n` not loaded nor in pipeline/,
     "GROUPBY 1 @t REDUCE SUM 2 @n": /Bad arguments for SUM/,
-    "GROUPBY 1 @t LOAD 1 @n": /LOAD has to come before GROUPBY/,
-    "LIMIT 0": /nothing follows LIMIT/,
-    "LIMIT 0 x": /x is no number of rows/,
-    "LOAD 5 @n": /no such number of values/,
+    "GROUPBY 1 @t LOAD 1 @n": /LOAD cannot be applied after GROUPBY/,
+    "LIMIT 0": /LIMIT requires two arguments/,
+    "LIMIT 0 x": /LIMIT: expected an integer/,
+    "LOAD 5 @n": /as many arguments as this count/,
     "FILTER @n>": /in the expression: Syntax error at offset 3/,
-    "WITHCURSOR": /WITHCURSOR is not supported/,
+    "WITHCURSOR COUNT 0": /COUNT: expected an integer from 1/,
     "SUMMARIZE": /Unknown argument `SUMMARIZE`/,
   };
   for (const [text, error] of Object.entries(errors)) {

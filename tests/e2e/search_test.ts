@@ -30,7 +30,7 @@ async function ask(client: RespClient, ...command: (string | Uint8Array)[]): Pro
   return plain(await client.command(...command));
 }
 
-Deno.test("the calls of RedisVL, LiteLLM, GPTCache and Bifrost are answered, before and after a restart", async () => {
+Deno.test("a semantic cache finds its answers, before and after a restart", async () => {
   using directory = new DataDirectory();
   const flags = directory.flags("always");
   const near = ["vector_distance", "0.051316678524", "prompt", "hi", "response", "there"];
@@ -40,7 +40,9 @@ Deno.test("the calls of RedisVL, LiteLLM, GPTCache and Bifrost are answered, bef
     using client = await connect(server.port);
     assert.match(String(await ask(client, "FT.INFO", "llmcache")), /no such index/);
     // Older versions make no index without it.
-    const module = [["name", "search", "ver", 20600, "path", "", "args", []]];
+    const module = ["search", "ReJSON"].map((
+      name,
+    ) => ["name", name, "ver", 80400, "path", "", "args", []]);
     assert.deepEqual(await ask(client, "MODULE", "LIST"), module);
     assert.equal(await ask(client, ...CREATE), "+OK");
     assert.equal(await ask(client, ...CREATE), "-Index already exists");
@@ -277,17 +279,18 @@ Deno.test("FT.CREATE and FT.SEARCH say what is wrong, and what is not there", as
   const vector = (...attributes: string[]) =>
     `SCHEMA v VECTOR FLAT ${attributes.length} ${attributes.join(" ")}`;
   const errors: Readonly<Record<string, RegExp>> = {
-    "ON JSON SCHEMA a TEXT": /made of hashes/,
-    "ON LIST SCHEMA a TEXT": /Unknown index type `LIST`/,
-    "FILTER @a>1 SCHEMA a TEXT": /FILTER is not supported/,
-    "PREFIX 3 a SCHEMA a": /nothing follows/,
-    "PREFIX x a SCHEMA a TEXT": /x is no number/,
-    "SCHEMA a GEO": /GEO is none of TEXT, TAG, NUMERIC, VECTOR/,
+    "ON JSON SCHEMA $[ TEXT": /invalid JSONPath/,
+    "ON LIST SCHEMA a TEXT": /expected one of HASH, JSON, got 'LIST'/,
+    "FILTER @a>1 SCHEMA a TEXT": /does not support FILTER/,
+    "LANGUAGE klingon SCHEMA a TEXT": /No such language/,
+    "PREFIX 3 a SCHEMA a": /No schema found/,
+    "PREFIX x a SCHEMA a TEXT": /PREFIX: expected an integer/,
+    "SCHEMA a GEOSHAPE": /Invalid field type for field `a`/,
     "SCHEMA a TAG a TEXT": /Duplicate field in schema - a/,
     "SCHEMA a TAG SEPARATOR ::": /single character/,
-    "SCHEMA v VECTOR SVS-VAMANA 0": /neither FLAT nor HNSW/,
-    [vector("TYPE", "FLOAT32", "DIM", "2")]: /DISTANCE_METRIC, one of COSINE, IP, L2/,
-    [vector("TYPE", "INT8", "DIM", "2", "DISTANCE_METRIC", "L2")]: /INT8 is none of FLOAT32/,
+    "SCHEMA v VECTOR IVF 0": /expected one of FLAT, HNSW, SVS-VAMANA/,
+    [vector("TYPE", "FLOAT32", "DIM", "2")]: /without specifying DISTANCE_METRIC/,
+    [vector("TYPE", "INT4", "DIM", "2", "DISTANCE_METRIC", "L2")]: /TYPE: expected one of FLOAT32/,
     [vector("TYPE", "FLOAT32", "DIM", "40000", "DISTANCE_METRIC", "L2")]: /from 1 to 32768/,
     "SCHEMA v VECTOR FLAT 60 TYPE FLOAT32": /Bad number of arguments/,
   };
@@ -302,11 +305,11 @@ Deno.test("FT.CREATE and FT.SEARCH say what is wrong, and what is not there", as
   const wrong: Readonly<Record<string, RegExp>> = {
     "RETURN 5 a": /Bad arguments for RETURN/,
     "LIMIT 0": /LIMIT requires two/,
-    "LIMIT 0 -1": /two numbers from 0 on/,
+    "LIMIT 0 -1": /LIMIT: expected an integer of at least 0/,
     "SORTBY x": /not loaded nor in schema/,
     "PARAMS 1 x": /PARAM VALUE pairs/,
     "SUMMARIZE": /Unknown argument `SUMMARIZE`/,
-    "SORTBY": /nothing follows SORTBY/,
+    "SORTBY": /SORTBY: Expected an argument/,
   };
   for (const [text, error] of Object.entries(wrong)) {
     assert.match(String(await ask(client, "FT.SEARCH", "i", "*", ...text.split(" "))), error, text);

@@ -19,7 +19,6 @@ export type Outcome =
   | "cross-slot"
   | "too long"
   | "out of memory"
-  | "needs one group"
   | "not allowed here";
 
 /** A rejection has other words in a script or in EXEC, as in Redis. */
@@ -30,7 +29,6 @@ export const ERROR_PATTERNS: Readonly<Record<Exclude<Outcome, "runs">, RegExp>> 
   "cross-slot": /^CROSSSLOT |^TRYAGAIN |don't hash to the same slot/,
   "too long": /is too long/,
   "out of memory": /OOM command not allowed/,
-  "needs one group": /this cluster has several/,
   "not allowed here": /not allowed (?:inside a transaction|from script)/,
 };
 
@@ -111,22 +109,21 @@ export function storable(keys: readonly Key[]): Key[] {
 const isKey = ({ type }: Key) => type !== "prefix" && type !== "channel";
 const isRouted = (command: Command) =>
   command.keySpecs.length > 0 && !command.has("any_slot") && !command.has("all_groups");
-const usually = (command: Command): Outcome =>
-  command.has("single_group") ? "needs one group" : "runs";
 
-const callIfWrite = (command: Command) =>
-  command.mayWrite ? [callOf(command, usually(command))] : [];
+const callIfWrite = (command: Command) => command.mayWrite ? [callOf(command, "runs")] : [];
 
 const USUAL = {
   isNormal: false,
   isRestricted: false,
   hasProxy: true,
-  prepare: () => {},
+  // A search would wait for the other shard group, which has no node here.
+  prepare: (server: MatrixServer, { definition }: Command) =>
+    definition.group === "search" && server.takeAllSlots(),
   enter: () => {},
 };
 
 export const STATES: readonly State[] = [
-  { ...USUAL, name: "normal", isNormal: true, calls: (each) => [callOf(each, usually(each))] },
+  { ...USUAL, name: "normal", isNormal: true, calls: (each) => [callOf(each, "runs")] },
   {
     ...USUAL,
     name: "one group, keys in several slots",
@@ -154,7 +151,6 @@ export const STATES: readonly State[] = [
     name: "command not permitted",
     isRestricted: true,
     calls: (each) => [callOf(each, each.needsAuth ? "no command permission" : "runs")],
-    prepare: (server, command) => command.has("single_group") && server.takeAllSlots(),
     enter: (server, { name }) => server.setRules(`-${name}`),
   },
   {
@@ -179,7 +175,7 @@ export const STATES: readonly State[] = [
     ...USUAL,
     name: "replica",
     hasProxy: false,
-    calls: (each) => [callOf(each, each.mayWrite ? "wrong node" : usually(each))],
+    calls: (each) => [callOf(each, each.mayWrite ? "wrong node" : "runs")],
     enter: (server) => server.becomeReplica(),
   },
   {
@@ -187,7 +183,7 @@ export const STATES: readonly State[] = [
     name: "memory full, noeviction",
     calls: (
       each,
-    ) => [callOf(each, each.deniesOom && each.isWrite ? "out of memory" : usually(each))],
+    ) => [callOf(each, each.deniesOom && each.isWrite ? "out of memory" : "runs")],
     enter: (server) => server.fillMemory("noeviction"),
   },
   {

@@ -31,6 +31,8 @@ import { Messages } from "../../src/messages/messages.ts";
 import { createMessagesMemory } from "../../src/messages/messages_memory.ts";
 import { parseConfig } from "./parsed_config.ts";
 import { JSON_HANDLERS } from "../../src/commands/json/json_commands.ts";
+import { SEARCH_HANDLERS } from "../../src/commands/search/search_commands.ts";
+import { createIndexMemory } from "../../src/search/memory/index_memory.ts";
 import { Searches } from "../../src/search/searches.ts";
 import type { ClusterBoard } from "../../src/process/cluster_board.ts";
 import { COMMANDS } from "../../src/commands/table.ts";
@@ -44,7 +46,7 @@ import { NodeLink } from "../../src/cluster/routing/node_link.ts";
 import { createNodeInboxes } from "../../src/process/node_inboxes.ts";
 
 // Tests run commands synchronously, so they cannot wait for this.
-await JSON_HANDLERS.load();
+await Promise.all([JSON_HANDLERS.load(), SEARCH_HANDLERS.load()]);
 
 /** The parser loads whole words past the end. */
 const SLACK_BYTES = 8;
@@ -83,6 +85,7 @@ export class EnginePath {
     flags: readonly string[] = [],
     shared: SharedMemories | null = null,
     cluster: ClusterBoard | null = null,
+    hasIndexMemory = false,
   ) {
     const workerIndex = shared?.workerIndex ?? 0;
     const metricsMemory = createMetricsMemory(workerIndex + 1);
@@ -98,7 +101,7 @@ export class EnginePath {
     const store = new Store(memory), clock = new Clock(memory.clock);
     const searches = new Searches({
       store,
-      memory: null,
+      memory: hasIndexMemory ? createIndexMemory(config.maxmemoryBytes) : null,
       nowMs: () => clock.nowMs(),
       pause: known.othersTurn,
     });
@@ -110,7 +113,13 @@ export class EnginePath {
     });
     this.engine = new Engine(
       store,
-      { ...known, searches, cluster, relay: this.link?.relay ?? null },
+      {
+        ...known,
+        searches,
+        cluster,
+        relay: this.link?.relay ?? null,
+        shardGroups: this.link?.forwarder ?? null,
+      },
       clock,
       metrics,
       typeof effects === "function" ? effects(store) : effects,
@@ -297,6 +306,7 @@ function createServices(
     denials: new DenialLog(() => settings.denialsMax, () => "", () => 0, () => {}),
     userFile: null,
     relay: null,
+    shardGroups: null,
     abort: (error) => {
       throw error;
     },

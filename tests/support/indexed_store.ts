@@ -1,9 +1,15 @@
-// A store with one search index, and hashes that are put there as commands do: for tests without a server.
-import { type IndexField, type Metric, type VectorField } from "../../src/search/definition.ts";
+// A store with one search index and no server. Hashes whose keys start with `k` are indexed.
+import { ArgumentReader } from "../../src/commands/search/argument_reader.ts";
+import { collect, MergedHits } from "../../src/commands/search/query_plan.ts";
+import { readDefinition } from "../../src/commands/search/schema_arguments.ts";
+import { planSearch } from "../../src/commands/search/search_plan.ts";
 import { encodeDefinition } from "../../src/search/definition.ts";
-import { parseQuery, type Query } from "../../src/search/query.ts";
-import { createRowMemory } from "../../src/search/row_memory.ts";
-import { type Hit, SearchRun } from "../../src/search/search_run.ts";
+import { pendingWork } from "../../src/search/index_maintenance.ts";
+import { createIndexMemory, SLOT } from "../../src/search/memory/index_memory.ts";
+import { startStep, type Work } from "../../src/search/pacing.ts";
+import type { Hit } from "../../src/search/query/hit.ts";
+import { IndexSnapshot } from "../../src/search/query/index_snapshot.ts";
+import { SearchRun } from "../../src/search/query/search_run.ts";
 import type { SearchIndex } from "../../src/search/search_index.ts";
 import { Searches } from "../../src/search/searches.ts";
 import {
@@ -13,133 +19,166 @@ import {
   Store,
   type StoreMemory,
 } from "../../src/store/store.ts";
+import { bytesOf, seededRandom } from "./synthetic_vectors.ts";
 
 const SLACK_BYTES = 8;
 const encoder = new TextEncoder(), decoder = new TextDecoder();
 
+type Argument = string | ArrayBufferView;
+
+/** The schema of a vector field named `v`. */
 export function vectorField(
   dimensions: number,
-  metric: Metric = "COSINE",
-  numbers: VectorField["numbers"] = "FLOAT32",
-): VectorField {
-  const own = { algorithm: "FLAT", numbers, dimensions, metric, attributes: {} } as const;
-  return { type: "VECTOR", name: "v", alias: "v", flags: [], ...own };
+  metric = "COSINE",
+  type = "FLOAT32",
+  algorithm = "FLAT",
+): string {
+  return `v VECTOR ${algorithm} 6 TYPE ${type} DIM ${dimensions} DISTANCE_METRIC ${metric}`;
 }
 
-export interface IndexedStore {
+export interface IndexedStoreOptions {
+  readonly seed?: number;
+  readonly limitBytes?: number;
+  /** Options of FT.CREATE. */
+  readonly options?: string;
+  /** Defines the index as release 0.1 did. */
+  readonly isLegacy?: boolean;
+}
+
+export class IndexedStore {
+  nowMs = 1000;
+  graphVectorsMin = 0;
   readonly storeMemory: StoreMemory;
   readonly store: Store;
   readonly searches: Searches;
   readonly index: SearchIndex;
-  /** From 0 to 1, the same numbers each time. */
-  random(): number;
-  vector(dimensions: number, size?: number): Float32Array;
-  put(
-    key: string,
-    fields: Readonly<Record<string, string | Float32Array>>,
-    expiresAtMs?: number,
-  ): void;
-  remove(key: string): void;
-  /** Runs a query to its end; `$v` is the vector. `between` is called after each step. */
+  /** From 0 to 1. */
+  readonly random: () => number;
+
+  constructor(
+    schema: string,
+    { seed = 1, limitBytes = 2 ** 27, options = "", isLegacy }: IndexedStoreOptions = {},
+  ) {
+    this.storeMemory = createStoreMemory({ maxmemoryBytes: limitBytes, maxValueBytes: 2 ** 20 });
+    const store = this.store = new Store(this.storeMemory);
+    this.random = seededRandom(seed);
+    this.searches = new Searches({
+      store,
+      memory: createIndexMemory(limitBytes),
+      nowMs: () => this.nowMs,
+      pause: () => Promise.resolve(),
+      graphVectorsMin: () => this.graphVectorsMin,
+    });
+    const words = `FT.CREATE i PREFIX 1 k ${options} SCHEMA ${schema}`.split(/ +/);
+    const { definition } = readDefinition(new ArgumentReader(words.map(toBytes)));
+    const { id, prefixes, fields, stopwords } = definition;
+    store.searches.put(
+      0,
+      "i",
+      encodeDefinition(isLegacy ? { id, prefixes, fields, stopwords } : definition),
+    );
+    this.index = this.searches.find(0, "i")!;
+    this.index.markScan(SLOT.scanned);
+  }
+
+  vector(dimensions: number, size = 1): Float32Array {
+    return Float32Array.from(
+      { length: dimensions },
+      () => size * (this.random() + this.random() - 1),
+    );
+  }
+
+  /** Replaces the hash. */
+  put(name: string, values: Readonly<Record<string, Argument>>, expiresAtMs = 0): void {
+    const { store } = this,
+      key = keyOf(store, name),
+      shard = store.shardOf(key.hash),
+      hash = store.createHash();
+    store.lockChange(shard);
+    entries.findKey(shard, key);
+    if (!hash.prepare(shard, key, 100, expiresAtMs, this.nowMs)) throw new Error("out of memory");
+    for (const [field, value] of Object.entries(values)) {
+      const bytes = padded(toBytes(value)), nameView = new DataView(padded(toBytes(field)).buffer);
+      hash.set(
+        nameView,
+        0,
+        field.length,
+        bytes,
+        new DataView(bytes.buffer),
+        0,
+        bytes.length - SLACK_BYTES,
+        0,
+      );
+    }
+    hash.link(key, 0);
+    store.tellChange(shard, "hset", key);
+    store.unlockChange(shard);
+  }
+
+  remove(name: string): void {
+    const { store } = this, key = keyOf(store, name), shard = store.shardOf(key.hash);
+    store.lockChange(shard);
+    const ref = entries.findKey(shard, key);
+    if (ref !== 0) entries.removeFound(shard, ref);
+    store.tellChange(shard, "del", key);
+    store.unlockChange(shard);
+  }
+
+  /** Does all background work. */
+  maintain(): void {
+    finish(pendingWork(this.searches, this.index));
+  }
+
+  /**
+   * Runs FT.SEARCH, with `$v` for the vector. If there is a `between`, the search pauses wherever it can, and that is
+   * called each time.
+   */
   search(
-    query: string | Query,
-    vector?: Float32Array,
-    count?: number,
+    query: string,
+    vector?: Argument,
+    options = "",
     between?: () => void,
-  ): { total: number; hits: readonly Hit<unknown>[] };
-  /** Keys of what it finds. */
-  find(query: string, vector?: Float32Array, count?: number): string[];
-  nowMs: number;
+  ): { total: number; hits: Hit[] } {
+    const args = [
+      "FT.SEARCH",
+      "i",
+      query,
+      "NOCONTENT",
+      ...options.split(" ").filter(Boolean),
+      "PARAMS",
+      "2",
+      "v",
+      vector ?? "",
+    ];
+    const [request] = planSearch(args.map(toBytes), this.index.definition).requests;
+    const found = new MergedHits(request, [
+      new SearchRun(new IndexSnapshot(this.searches, this.index), request),
+    ]);
+    const hits = finish(collect(found.flow), between).slice(request.offset);
+    return { total: found.total, hits };
+  }
+
+  /** The keys of the hits. */
+  find(
+    query: string,
+    vector?: Argument,
+    options = "LIMIT 0 100000",
+    between?: () => void,
+  ): string[] {
+    return this.search(query, vector, options, between).hits.map(({ key }) => decoder.decode(key));
+  }
 }
 
-/** Hashes whose keys begin with `k` are indexed. */
-export function indexedStore(
-  fields: readonly IndexField[],
-  seed = 1,
-  limitBytes = 2 ** 28,
-): IndexedStore {
-  const storeMemory = createStoreMemory({ maxmemoryBytes: limitBytes, maxValueBytes: 2 ** 20 });
-  const store = new Store(storeMemory);
-  const searches = new Searches({
-    store,
-    memory: createRowMemory(limitBytes),
-    nowMs: () => made.nowMs,
-    pause: () => Promise.resolve(),
-  });
-  store.searches.put(0, "i", encodeDefinition({ id: 1, prefixes: ["k"], fields, stopwords: null }));
-  const index = searches.find(0, "i")!, hash = store.createHash();
-  const made: IndexedStore = {
-    storeMemory,
-    store,
-    searches,
-    index,
-    nowMs: 1000,
-    random: () => (seed = Math.imul(seed, 48_271) >>> 0 % 2_147_483_647) / 2 ** 32,
-    vector: (dimensions, size = 1) =>
-      Float32Array.from({ length: dimensions }, () => size * (made.random() + made.random() - 1)),
-    put(name, values, expiresAtMs = 0) {
-      const key = keyOf(store, name), shard = store.shardOf(key.hash);
-      store.lockChange(shard);
-      entries.findKey(shard, key);
-      if (!hash.prepare(shard, key, 100, expiresAtMs, made.nowMs)) throw new Error("no memory");
-      for (const [field, value] of Object.entries(values)) {
-        const bytes = padded(
-          typeof value === "string" ? encoder.encode(value) : new Uint8Array(value.buffer),
-        );
-        const view = new DataView(bytes.buffer), end = bytes.length - SLACK_BYTES;
-        hash.set(
-          new DataView(padded(encoder.encode(field)).buffer),
-          0,
-          field.length,
-          bytes,
-          view,
-          0,
-          end,
-          0,
-        );
-      }
-      hash.link(key, 0);
-      store.tellChange(shard, "hset", key);
-      store.unlockChange(shard);
-    },
-    remove(name) {
-      const key = keyOf(store, name), shard = store.shardOf(key.hash);
-      store.lockChange(shard);
-      const ref = entries.findKey(shard, key);
-      if (ref !== 0) entries.removeFound(shard, ref);
-      store.tellChange(shard, "del", key);
-      store.unlockChange(shard);
-    },
-    search(asked, vector = new Float32Array(0), count = 10, between = () => {}) {
-      const parameters = new Map([[
-        "v",
-        new Uint8Array(vector.buffer, vector.byteOffset, vector.byteLength),
-      ]]);
-      const query = typeof asked === "string"
-        ? parseQuery(asked, index.definition, index.layout, parameters)
-        : asked;
-      if (typeof query === "string") throw new Error(query);
-      const run = new SearchRun({
-        store,
-        fields: searches.fields,
-        index,
-        scan: searches.scan()!,
-        query,
-        sortField: null,
-        isDescending: false,
-        offset: 0,
-        count,
-        hasScores: true,
-        nowMs: () => made.nowMs,
-        read: () => [],
-      });
-      while (!run.step()) between();
-      return run;
-    },
-    find: (text, vector, count) =>
-      made.search(text, vector, count).hits.map(({ key }) => decoder.decode(key)),
-  };
-  return made;
+function finish<Result>(work: Work<Result>, between?: () => void): Result {
+  for (;; between?.()) {
+    startStep(between === undefined ? Infinity : -Infinity);
+    const { done, value } = work.next();
+    if (done) return value;
+  }
+}
+
+function toBytes(value: Argument): Uint8Array {
+  return typeof value === "string" ? encoder.encode(value) : bytesOf(value);
 }
 
 function keyOf(store: Store, name: string): KeyRange {

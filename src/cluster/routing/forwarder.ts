@@ -3,6 +3,8 @@
 import { slotOf } from "../../bytes/slots.ts";
 import type { Command } from "../../commands/command.ts";
 import type { CommandContext } from "../../commands/context/context.ts";
+import type { ShardGroups } from "../../commands/services.ts";
+import type { Session } from "../../session.ts";
 import { usualLevel } from "../../commands/cluster/consistency_choice.ts";
 import { SLOT_NOT_SERVED, wrongArity } from "../../protocol/error_replies.ts";
 import type { Deferral } from "../../engine/router.ts";
@@ -36,7 +38,7 @@ const NO_ANSWER = errorReply(
 
 const pause = () => new Promise<void>((resolve) => setTimeout(resolve, FORWARD_RETRY_MS));
 
-export class Forwarder {
+export class Forwarder implements ShardGroups {
   /** Whether `--cluster-forward` is on. Commands for all groups are proxied regardless. */
   readonly isEnabled: boolean;
   readonly #questions: NodeQuestions;
@@ -83,6 +85,18 @@ export class Forwarder {
     return deferral(c, this.#askAll(argumentsOf(c), this.#question(c, false)));
   }
 
+  async ask(
+    session: Session,
+    group: number,
+    args: readonly Uint8Array[],
+    isRead: boolean,
+  ): Promise<Uint8Array> {
+    for (const question = this.#question({ session }, isRead);; await pause()) {
+      const reply = await this.#try(group, args, question);
+      if (reply !== null) return reply;
+    }
+  }
+
   #mayForward({ session }: CommandContext, command: Command): boolean {
     if (!this.isEnabled || session.isNode === true || session.tracking !== null) return false;
     if (command.has("blocking") || command.has("no_forward")) return false;
@@ -90,7 +104,7 @@ export class Forwarder {
     return session.rights === null || !command.needsLua && !command.has("undeclared_keys");
   }
 
-  #question({ session }: CommandContext, isRead: boolean): Question {
+  #question({ session }: { session: Session }, isRead: boolean): Question {
     return {
       level: session.consistency?.upcoming ?? this.#usualLevel,
       database: session.databaseNumber,

@@ -32,6 +32,7 @@ export interface LinkOptions {
 export class NodeLink {
   readonly router: SlotRouter;
   readonly relay: MessageRelay;
+  readonly forwarder: Forwarder;
   readonly #inboxes: NodeInboxes;
   readonly #messages: Messages;
   readonly #channels: MovedChannels;
@@ -50,7 +51,7 @@ export class NodeLink {
     });
     this.#messages = messages;
     const questions = new NodeQuestions(this.#inboxes, workerIndex);
-    const forwarder = new Forwarder(questions, cluster, config);
+    const forwarder = this.forwarder = new Forwarder(questions, cluster, config);
     this.router = new SlotRouter(cluster, workerIndex, sessions, forwarder);
     this.relay = new MessageRelay(this.#inboxes, messages);
     this.#channels = new MovedChannels(cluster.slots, messages, sessions);

@@ -69,7 +69,6 @@ export class SlotRouter implements Router {
   route(c: CommandContext, command: Command, path: EntryPath, access: Access): Decision {
     const mayForward = path === FROM_CLIENT && c.session.isNode !== true;
     if (this.#isShared) {
-      if (command.has("single_group")) return errors.SEARCH_IN_SEVERAL_GROUPS;
       if (command.has("all_groups")) {
         const isRunnable = mayForward && (access === "write" || this.#forwarder.isEnabled);
         return isRunnable ? this.#forwarder.toAllGroups(c) : null;

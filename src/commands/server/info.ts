@@ -7,7 +7,7 @@ import { readHostFacts } from "../../process/host.ts";
 import { withRedisParameters } from "../../config/parameters.ts";
 import { type Store } from "../../store/store.ts";
 import { ADMISSIONS, EVICTION_POLICIES } from "../../config/eviction_policies.ts";
-import { VERSION } from "../../version.ts";
+import { MODULES, VERSION } from "../../version.ts";
 import { ProcessState } from "../../config/settings.ts";
 import type { CommandContext } from "../context/context.ts";
 import type { Services } from "../services.ts";
@@ -41,7 +41,22 @@ const SECTIONS: Readonly<Record<string, (source: Source) => InfoLine[]>> = {
   Expiry: expirySettingLines,
   Replication: replicationLines,
   CPU: cpuLines,
-  Modules: () => [],
+  Modules: () =>
+    MODULES.map(({ name, version }) => [
+      "module",
+      `name=${name},ver=${version},api=1,filters=0,usedby=[],using=[],options=[]`,
+    ]),
+  Search: ({ services }) => {
+    const indexes = services.searches.numbers();
+    const sum = (name: "bytes" | "searches" | "searchTimeUs") =>
+      indexes.reduce((total, index) => total + index[name], 0);
+    return [
+      ["search_number_of_indexes", indexes.length],
+      ["search_used_memory_indexes", sum("bytes")],
+      ["search_total_queries_processed", sum("searches")],
+      ["search_total_query_execution_time_ms", Math.round(sum("searchTimeUs") / 1000)],
+    ];
+  },
   Errorstats: ({ services }) =>
     services.metrics.errorKinds().map(([kind, count]) => [`errorstat_${kind}`, `count=${count}`]),
   Commandstats: commandLines,
@@ -52,7 +67,12 @@ const SECTIONS: Readonly<Record<string, (source: Source) => InfoLine[]>> = {
 };
 export const SECTION_TITLES: readonly string[] = Object.keys(SECTIONS);
 /** Long ones, which are told only if asked for. */
-const ON_DEMAND: ReadonlySet<string> = new Set(["Commandstats", "Latencystats", "Namespaces"]);
+const ON_DEMAND: ReadonlySet<string> = new Set([
+  "Commandstats",
+  "Latencystats",
+  "Namespaces",
+  "Search",
+]);
 const ASKS_ALL = /^(?:all|everything)$/;
 
 /** INFO [section ...] */

@@ -2,22 +2,18 @@
 import * as errors from "../../protocol/error_replies.ts";
 import { type Command, defineCommand, defineContainer } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-
-/** Older versions of RedisVL and LangChain make no index unless there is a module of this name and of at least this version. */
-const SEARCH_MODULE_VERSION = 20_600;
+import { MODULES } from "../../version.ts";
 
 /** MODULE LIST */
 function listModules({ reply }: CommandContext): void {
-  reply.array(1);
-  reply.map(4);
-  reply.bulkText("name");
-  reply.bulkText("search");
-  reply.bulkText("ver");
-  reply.integer(SEARCH_MODULE_VERSION);
-  reply.bulkText("path");
-  reply.bulkText("");
-  reply.bulkText("args");
-  reply.array(0);
+  reply.array(MODULES.length);
+  for (const { name, version } of MODULES) {
+    reply.map(4);
+    for (const text of ["name", name, "ver"]) reply.bulkText(text);
+    reply.integer(version);
+    for (const text of ["path", "", "args"]) reply.bulkText(text);
+    reply.array(0);
+  }
 }
 
 const refuseModule = (c: CommandContext) => c.reply.error(errors.NO_MODULES);

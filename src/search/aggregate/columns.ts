@@ -1,23 +1,32 @@
-// The columns that rows have at a point of an aggregation: those of a hash are found when they are first named.
+// The columns that rows have at one point of an aggregation. A document's attribute becomes one when it is first named.
 import { latin1 } from "../../bytes/latin1.ts";
-import type { IndexDefinition, IndexField } from "../definition.ts";
-import { AggregateProblem } from "./value.ts";
+import { parsePath } from "../../json/path_parser.ts";
+import { type Attribute, fieldCalled, type IndexDefinition, SearchError } from "../definition.ts";
+import type { Hit } from "../query/hit.ts";
+import type { VectorQuery } from "../query/query.ts";
+import { reportedDistance } from "../vectors/vector_math.ts";
+import type { Row, Value } from "./value.ts";
 
 export interface Column {
   readonly index: number;
-  /** Of a NUMERIC field: its text is compared as a number. */
+  /** Its texts are compared as numbers. */
   readonly isNumeric: boolean;
 }
 
-/** What a column is filled with as a hash is read. */
-export type Source =
-  | { readonly kind: "field"; readonly field: Pick<IndexField, "name"> }
-  | { readonly kind: "distance"; readonly vector: number }
-  | { readonly kind: "key" }
-  | { readonly kind: "score" };
+/** Undefined if the hit has no such value. */
+type Source = (hit: Hit) => Value | undefined;
 
-const KEY = "__key", SCORE = "__score";
-const encoder = new TextEncoder();
+export const KEY = "__key", SCORE = "__score";
+/** The name of the column for LOAD *, which has all names and values in one list. */
+export const ALL_FIELDS = "";
+const encoder = new TextEncoder(), decoder = new TextDecoder();
+
+/** What a name in RETURN or LOAD refers to: a field of the index, a hash field or a JSONPath. */
+export function attributeCalled(definition: IndexDefinition, name: string): Attribute {
+  const isPath = definition.isJson === true && name.startsWith("$");
+  return fieldCalled(definition, name) ??
+    (isPath ? { name, path: parsePath(name).segments } : { name });
+}
 
 export class Columns {
   readonly #columns = new Map<string, Column>();
@@ -26,7 +35,7 @@ export class Columns {
     return [...this.#columns.keys()];
   }
 
-  /** Gives the number of the column, which another of that name loses. */
+  /** Returns the column's index. It replaces any column of that name. */
   add(name: string, isNumeric = false): number {
     const index = this.#columns.get(name)?.index ?? this.#columns.size;
     this.#columns.set(name, { index, isNumeric });
@@ -37,62 +46,69 @@ export class Columns {
     return this.#columns.get(name) ?? this.missing(name);
   }
 
-  protected has(name: string): boolean {
+  has(name: string): boolean {
     return this.#columns.has(name);
   }
 
   protected missing(name: string): Column {
-    throw new AggregateProblem(`Property \`${name}\` not loaded nor in pipeline`);
+    throw new SearchError(`Property \`${name}\` not loaded nor in pipeline`);
   }
 }
 
-/** Those that rows begin with. */
-export class HashColumns extends Columns {
-  /** By the number of the column; undefined: it is computed. */
-  readonly sources: (Source | undefined)[] = [];
-  /** Whether rows have all fields of the hash, also those that no column is named after. */
-  hasAll = false;
-  readonly #definition: IndexDefinition;
+/** The columns that rows start with. */
+export class DocumentColumns extends Columns {
+  /** What the search has to read. */
+  readonly attributes: Attribute[] = [];
+  /** Computed columns have none. */
+  readonly #sources: (Source | undefined)[] = [];
 
-  /** `distances`: what the query calls them; null: it gives them no name. */
-  constructor(definition: IndexDefinition, distances: readonly (string | null)[]) {
+  constructor(readonly definition: IndexDefinition, vectors: readonly VectorQuery[]) {
     super();
-    this.#definition = definition;
-    distances.forEach((name, vector) => {
-      if (name !== null) this.#load(byteText(name), { kind: "distance", vector }, true);
+    vectors.forEach(({ distanceName, field }, i) => {
+      if (distanceName === null) return;
+      const source = ({ distances }: Hit) =>
+        Number.isNaN(distances[i]) ? undefined : reportedDistance(distances[i], field);
+      this.define(byteText(distanceName), source, true);
     });
   }
 
-  /** A field by its name in the index or in the hash, shown as `as`. */
+  define(name: string, source: Source, isNumeric = false): void {
+    this.#sources[this.add(name, isNumeric)] = source;
+  }
+
   load(name: string, as = name): void {
     if (name === as && this.has(name)) return;
-    const field = this.#fieldCalled(name);
-    if (name === KEY) this.#load(as, { kind: "key" });
-    else if (name === SCORE) this.#load(as, { kind: "score" });
-    else {
-      const source = field ?? { name: new TextDecoder().decode(bytesOf(name)) };
-      this.#load(as, { kind: "field", field: source }, field?.type === "NUMERIC");
-    }
+    if (name === KEY) return this.define(as, ({ key }) => latin1(key));
+    if (name === SCORE) return this.define(as, ({ score }) => score, true);
+    const text = decoder.decode(bytesOf(name));
+    const at = this.attributes.push(attributeCalled(this.definition, text)) - 1;
+    const isNumeric = fieldCalled(this.definition, text)?.type === "NUMERIC";
+    this.define(
+      as,
+      ({ values }) => values[at] === null ? undefined : latin1(values[at]),
+      isNumeric,
+    );
+  }
+
+  loadAll(): void {
+    this.define(ALL_FIELDS, ({ all }) => all.map((each) => latin1(each)));
+  }
+
+  rowOf(hit: Hit): Row {
+    return Array.from(this.#sources, (source) => source?.(hit));
   }
 
   protected override missing(name: string): Column {
-    if (name !== KEY && name !== SCORE && !this.hasAll && this.#fieldCalled(name) === undefined) {
-      throw new AggregateProblem(`Property \`${name}\` not loaded nor in schema`);
+    const isField = fieldCalled(this.definition, decoder.decode(bytesOf(name))) !== undefined;
+    if (name !== KEY && name !== SCORE && !this.has(ALL_FIELDS) && !isField) {
+      throw new SearchError(`Property \`${name}\` not loaded nor in schema`);
     }
     this.load(name);
     return this.find(name);
   }
-
-  #load(as: string, source: Source, isNumeric = false): void {
-    this.sources[this.add(as, isNumeric)] = source;
-  }
-
-  #fieldCalled(name: string): IndexField | undefined {
-    return this.#definition.fields.find(({ alias }) => byteText(alias) === name);
-  }
 }
 
-/** A text as values have it: a character for each byte. */
+/** A text as values have it: one character for each byte. */
 export function byteText(text: string): string {
   return latin1(encoder.encode(text));
 }

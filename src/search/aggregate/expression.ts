@@ -4,18 +4,11 @@
 //   and    not { && not }                      value  number · text · @name · NULL · function(or, ...) · (or) · -value
 //   not    ! not · sum [== != < <= > >= sum]   power  value [^ power]
 //   sum    product { + - product }             product  power { * / % power }
-import { QUERY_CHARACTERS_MAX } from "../query.ts";
-import { SyntaxCursor, unescaped } from "../syntax_cursor.ts";
+import { SearchError } from "../definition.ts";
+import { QUERY_CHARACTERS_MAX } from "../query/query_parser.ts";
+import { SyntaxCursor, unescaped } from "../query/syntax_cursor.ts";
 import { FUNCTIONS } from "./functions.ts";
-import {
-  AggregateProblem,
-  compareValues,
-  isTrue,
-  numberIn,
-  orNull,
-  type Row,
-  type Value,
-} from "./value.ts";
+import { compareValues, isTrue, numberIn, orNull, type Row, type Value } from "./value.ts";
 
 /** What an expression comes to for a row. */
 export type Term = (row: Row) => Value;
@@ -41,7 +34,7 @@ const COMPARISONS: Readonly<Record<string, (order: number) => boolean>> = {
   ">": (order) => order > 0,
 };
 
-/** Throws an AggregateProblem if it is none. */
+/** Throws a SearchError if it is none. */
 export function readExpression(text: string, lookup: Lookup): Term {
   return new ExpressionReader(text, lookup).read();
 }
@@ -56,7 +49,7 @@ class ExpressionReader extends SyntaxCursor {
 
   read(): Term {
     if (this.text.length > QUERY_CHARACTERS_MAX) {
-      throw new AggregateProblem(
+      throw new SearchError(
         `ERR an expression has more than ${QUERY_CHARACTERS_MAX} characters`,
       );
     }
@@ -66,7 +59,7 @@ class ExpressionReader extends SyntaxCursor {
 
   #or(): Term {
     if (++this.#depth > NESTING_MAX) {
-      throw new AggregateProblem(`ERR an expression has more than ${NESTING_MAX} levels`);
+      throw new SearchError(`ERR an expression has more than ${NESTING_MAX} levels`);
     }
     let term = this.#and();
     while (this.takes("||")) {
@@ -130,7 +123,7 @@ class ExpressionReader extends SyntaxCursor {
 
   #value(): Term {
     if (++this.#values > VALUES_MAX) {
-      throw new AggregateProblem(`ERR an expression has more than ${VALUES_MAX} values`);
+      throw new SearchError(`ERR an expression has more than ${VALUES_MAX} values`);
     }
     if (this.takes("(")) {
       const term = this.#or();
@@ -157,7 +150,7 @@ class ExpressionReader extends SyntaxCursor {
 
   #call(name: string): Term {
     const called = Object.hasOwn(FUNCTIONS, name.toLowerCase()) && FUNCTIONS[name.toLowerCase()];
-    if (!called) throw new AggregateProblem(`ERR Unknown function name '${name}'`);
+    if (!called) throw new SearchError(`ERR Unknown function name '${name}'`);
     const terms: Term[] = [], { least, most, call } = called;
     this.demand("(");
     if (!this.takes(")")) {
@@ -166,7 +159,7 @@ class ExpressionReader extends SyntaxCursor {
     }
     if (terms.length < least || terms.length > most) {
       const count = least === most ? `${least}` : `${least} to ${most}`;
-      throw new AggregateProblem(
+      throw new SearchError(
         `ERR Function '${name}' expects ${count} arguments, but got ${terms.length}`,
       );
     }
@@ -180,7 +173,7 @@ class ExpressionReader extends SyntaxCursor {
   }
 
   protected override fail(what: string): never {
-    throw new AggregateProblem(`ERR in the expression: ${what}`);
+    throw new SearchError(`ERR in the expression: ${what}`);
   }
 }
 

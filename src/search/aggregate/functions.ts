@@ -1,5 +1,7 @@
-// The functions that expressions of an aggregation may call, by name; those of Redis but for places and full text.
-import { countOccurrences } from "../occurrences.ts";
+// The functions that expressions of an aggregation may call, by name.
+import { positionOf } from "../documents/document_parser.ts";
+import { metresBetween } from "../query/value_filters.ts";
+import { countOccurrences } from "./occurrences.ts";
 import { isTrue, numberIn, orNull, textOf, type Value } from "./value.ts";
 
 export interface ValueFunction {
@@ -42,6 +44,7 @@ export const FUNCTIONS: Readonly<Record<string, ValueFunction>> = {
   to_str: ofText((text) => text),
   exists: { least: 1, most: 1, call: (value) => value === null ? 0 : 1 },
   case: { least: 3, most: 3, call: (when, then, otherwise) => isTrue(when) ? then : otherwise },
+  geodistance: { least: 2, most: 4, call: geodistance },
   timefmt: { least: 1, most: 2, call: (seconds, text) => timeText(seconds, text ?? "%FT%TZ") },
   minute: ofTime((date, seconds) => seconds - date.getUTCSeconds()),
   hour: ofTime((_, seconds) => seconds - seconds % 3600),
@@ -80,6 +83,14 @@ function ofTime(call: (date: Date, seconds: number) => number): ValueFunction {
       return seconds >= 0 && date.getTime() === date.getTime() ? call(date, seconds) : null;
     },
   };
+}
+
+/** In metres. Each position is a text `longitude,latitude`, or two numbers. */
+function geodistance(...values: Value[]): Value {
+  const numbers = values.flatMap((value) => positionOf(textOf(value)) ?? numberIn(value));
+  if (numbers.length !== 4) return null;
+  const [x1, y1, x2, y2] = numbers;
+  return orNull(Math.round(metresBetween(x1, y1, x2, y2) * 100) / 100);
 }
 
 function dayOfYear(date: Date): number {

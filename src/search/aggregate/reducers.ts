@@ -1,12 +1,6 @@
 // What GROUPBY makes of the rows of a group: REDUCE's functions, by name.
-import {
-  AggregateProblem,
-  compareValues,
-  numberIn,
-  type Row,
-  textOf,
-  type Value,
-} from "./value.ts";
+import { SearchError } from "../definition.ts";
+import { compareValues, numberIn, type Row, textOf, type Value } from "./value.ts";
 import type { Lookup } from "./expression.ts";
 
 /** One for each group. */
@@ -26,6 +20,8 @@ interface Reducer {
 interface ReducerArguments {
   readonly words: readonly string[];
   column(at: number): (row: Row) => Value;
+  /** The same without converting numbers, so that a 64-bit integer keeps its digits. */
+  stored(at: number): (row: Row) => Value;
   number(at: number): number;
 }
 
@@ -38,8 +34,8 @@ export const REDUCERS: Readonly<Record<string, Reducer>> = {
   COUNT_DISTINCTISH: ofDistinct((values) => values.length),
   TOLIST: ofDistinct((values) => values),
   SUM: ofNumbers((numbers) => numbers.sum),
-  MIN: ofNumbers((numbers) => numbers.count === 0 ? null : numbers.least),
-  MAX: ofNumbers((numbers) => numbers.count === 0 ? null : numbers.most),
+  MIN: extreme(-1),
+  MAX: extreme(1),
   AVG: ofNumbers((numbers) => numbers.count === 0 ? null : numbers.sum / numbers.count),
   STDDEV: ofNumbers((numbers) =>
     numbers.count < 2 ? 0 : Math.sqrt(numbers.squares / (numbers.count - 1))
@@ -49,16 +45,16 @@ export const REDUCERS: Readonly<Record<string, Reducer>> = {
   RANDOM_SAMPLE: { least: 2, most: 2, begin: randomSample },
 };
 
-/** The function of that name, with its arguments; throws an AggregateProblem if there is none. */
+/** The function of that name, with its arguments; throws a SearchError if there is none. */
 export function readReducer(
   name: string,
   words: readonly string[],
   lookup: Lookup,
 ): () => Accumulator {
   const reducer = Object.hasOwn(REDUCERS, name.toUpperCase()) && REDUCERS[name.toUpperCase()];
-  if (!reducer) throw new AggregateProblem(`ERR No such reducer: ${name}`);
+  if (!reducer) throw new SearchError(`ERR No such reducer: ${name}`);
   if (words.length < reducer.least || words.length > reducer.most) {
-    throw new AggregateProblem(`ERR Bad arguments for ${name}: ${words.length} are a wrong number`);
+    throw new SearchError(`ERR Bad arguments for ${name}: wrong number of arguments`);
   }
   return reducer.begin({
     words,
@@ -71,10 +67,14 @@ export function readReducer(
         return number === number ? number : null;
       };
     },
+    stored(at) {
+      const { index } = lookup(words[at].replace(/^@/, ""));
+      return (row) => row[index] ?? null;
+    },
     number(at) {
       const number = numberIn(words[at]);
       if (number === number) return number;
-      throw new AggregateProblem(`ERR Bad arguments for ${name}: ${words[at]} is no number`);
+      throw new SearchError(`ERR Bad arguments for ${name}: ${words[at]} is not a number`);
     },
   });
 }
@@ -89,7 +89,7 @@ function ofDistinct(result: (values: Value[]) => Value): Reducer {
     least: 1,
     most: 1,
     begin: (args) => {
-      const read = args.column(0);
+      const read = args.stored(0);
       return () => {
         const values = new Map<string, Value>();
         return {
@@ -104,11 +104,34 @@ function ofDistinct(result: (values: Value[]) => Value): Reducer {
   };
 }
 
+/** The smallest (−1) or largest (1) number. Integers beyond a float64's precision are compared and returned exactly. */
+function extreme(sign: number): Reducer {
+  return {
+    least: 1,
+    most: 1,
+    begin: (args) => {
+      const read = args.stored(0);
+      return () => {
+        let best: number | bigint | null = null;
+        return {
+          add: (row) => {
+            const value = read(row),
+              isLong = typeof value === "string" && /^-?\d{16,20}$/.test(value);
+            const number = isLong ? BigInt(value) : numberIn(value);
+            if (
+              number === number && (best === null || (sign < 0 ? number < best : number > best))
+            ) best = number;
+          },
+          result: () => typeof best === "bigint" ? String(best) : best,
+        };
+      };
+    },
+  };
+}
+
 class Numbers {
   count = 0;
   sum = 0;
-  least = Infinity;
-  most = -Infinity;
   /** Of the distances from the mean, as Welford (1962) keeps them. */
   squares = 0;
   #mean = 0;
@@ -116,8 +139,6 @@ class Numbers {
   add(number: number): void {
     this.count++;
     this.sum += number;
-    if (number < this.least) this.least = number;
-    if (number > this.most) this.most = number;
     const apart = number - this.#mean;
     this.#mean += apart / this.count;
     this.squares += apart * (number - this.#mean);
@@ -149,7 +170,7 @@ function ofNumbers(result: (numbers: Numbers) => Value): Reducer {
 function quantile(args: ReducerArguments): () => Accumulator {
   const read = args.column(0), part = args.number(1);
   if (!(part >= 0 && part <= 1)) {
-    throw new AggregateProblem("ERR Bad arguments for QUANTILE: it is a number from 0 to 1");
+    throw new SearchError("ERR Bad arguments for QUANTILE: expected a number from 0 to 1");
   }
   return () => {
     const numbers: number[] = [];
@@ -168,13 +189,13 @@ function quantile(args: ReducerArguments): () => Accumulator {
 
 /** `@name [BY @other [ASC | DESC]]` */
 function firstValue(args: ReducerArguments): () => Accumulator {
-  const { words } = args, read = args.column(0);
+  const { words } = args, read = args.stored(0);
   const order = words[3]?.toUpperCase() ?? "ASC";
   if (
     words.length > 1 && (words.length === 2 || words[1].toUpperCase() !== "BY") ||
     !/^(?:A|DE)SC$/.test(order)
   ) {
-    throw new AggregateProblem("ERR Bad arguments for FIRST_VALUE: @name [BY @other [ASC | DESC]]");
+    throw new SearchError("ERR Bad arguments for FIRST_VALUE: @name [BY @other [ASC | DESC]]");
   }
   const by = words.length > 1 ? args.column(2) : null, sign = order === "ASC" ? 1 : -1;
   return () => {
@@ -196,10 +217,10 @@ function firstValue(args: ReducerArguments): () => Accumulator {
 
 /** `@name size`: each row has the same chance to be among them (Vitter's algorithm R, 1985). */
 function randomSample(args: ReducerArguments): () => Accumulator {
-  const read = args.column(0), size = args.number(1);
+  const read = args.stored(0), size = args.number(1);
   if (!Number.isInteger(size) || size < 1 || size > SAMPLE_MAX) {
-    throw new AggregateProblem(
-      `ERR Bad arguments for RANDOM_SAMPLE: a size from 1 to ${SAMPLE_MAX}`,
+    throw new SearchError(
+      `ERR Bad arguments for RANDOM_SAMPLE: expected a size from 1 to ${SAMPLE_MAX}`,
     );
   }
   return () => {

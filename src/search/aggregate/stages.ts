@@ -2,18 +2,11 @@
 //
 // A flow gives null now and then, where the caller may stop for a while: at least every `ROWS_PER_PAUSE` rows that it
 // has come by on its own.
-import { FirstInOrder } from "../first_in_order.ts";
+import { SearchError } from "../definition.ts";
+import { FirstInOrder } from "../query/first_in_order.ts";
 import type { Term } from "./expression.ts";
 import type { Accumulator } from "./reducers.ts";
-import {
-  AggregateProblem,
-  compareValues,
-  isTrue,
-  numberIn,
-  type Row,
-  textOf,
-  type Value,
-} from "./value.ts";
+import { compareValues, isTrue, numberIn, type Row, textOf, type Value } from "./value.ts";
 
 export type Flow = Generator<Row | null, void>;
 export type Stage = (rows: Flow) => Flow;
@@ -75,13 +68,8 @@ function* sorted(rows: Flow, columns: readonly SortColumn[], count: number): Flo
     if (row === null) yield null;
     else found.add({ row, at: at++ });
   }
-  const first: Row[] = [];
-  while (found.count > 0) {
-    first.push(found.pop().row);
-    if (first.length % ROWS_PER_PAUSE === 0) yield null;
-  }
-  for (let i = first.length - 1; i >= 0; i--) {
-    yield first[i];
+  for (const [i, { row }] of (yield* found.drain()).entries()) {
+    yield row;
     if (i % ROWS_PER_PAUSE === 0) yield null;
   }
 }
@@ -141,7 +129,7 @@ function keysOf(values: readonly Value[]): Value[][] {
     return Array.isArray(value) && value.length > 0 ? all * value.length : all;
   }, 1);
   if (count > GROUPS_PER_ROW_MAX) {
-    throw new AggregateProblem(
+    throw new SearchError(
       `ERR GROUPBY puts a row into more than ${GROUPS_PER_ROW_MAX} groups`,
     );
   }

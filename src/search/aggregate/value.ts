@@ -1,6 +1,5 @@
 // What the rows of an aggregation hold, and how values compare; knows neither expressions nor hashes.
-import { formatGeneral } from "../../bytes/general_format.ts";
-import { numberOf } from "../filter.ts";
+import { numberOf } from "../text/tokenizer.ts";
 
 /** Texts have one character for each byte: what a hash holds stays as it is, also where it is no UTF-8. */
 export type Value = null | number | string | readonly Value[];
@@ -8,11 +7,13 @@ export type Value = null | number | string | readonly Value[];
 /** By the number of the column; undefined: the hash lacks the field. */
 export type Row = (Value | undefined)[];
 
-/** As Redis writes numbers that it has computed. */
-const DIGITS = 12;
-
-/** What is wrong with an aggregation, as it is read or as it runs. */
-export class AggregateProblem extends Error {}
+/** A number with all its digits: it parses back to the same float64, and an integer has no exponent. */
+export function numberText(number: number): string {
+  if (!Number.isFinite(number)) return Number.isNaN(number) ? "nan" : number > 0 ? "inf" : "-inf";
+  const isLong = Number.isInteger(number) && !Number.isSafeInteger(number) &&
+    Math.abs(number) <= 2 ** 64;
+  return String(isLong ? BigInt(number) : number);
+}
 
 /** NaN for what is no number. */
 export function numberIn(value: Value | undefined): number {
@@ -26,7 +27,7 @@ export function orNull(number: number): Value {
 
 export function textOf(value: Value | undefined): string {
   if (typeof value === "string") return value;
-  if (typeof value === "number") return formatGeneral(value, DIGITS);
+  if (typeof value === "number") return numberText(value);
   return value?.map(textOf).join(",") ?? "";
 }
 
@@ -39,7 +40,7 @@ export function isTrue(value: Value): boolean {
 export function compareValues(a: Value, b: Value): number {
   if (typeof a === "number" || typeof b === "number") {
     const first = numberIn(a), second = numberIn(b);
-    if (first === first && second === second) return first - second;
+    if (first === first && second === second) return first === second ? 0 : first - second;
     return first === first ? -1 : second === second ? 1 : 0;
   }
   const first = textOf(a), second = textOf(b);

@@ -7,8 +7,6 @@ import { parseConfig } from "../../../src/config/config.ts";
 import { createSettingsMemory, Settings } from "../../../src/config/settings.ts";
 import { ClusterBoard, createClusterMemory } from "../../../src/process/cluster_board.ts";
 import { loadFloat } from "../../../src/runtime/seqlock.ts";
-import * as M from "../../../src/search/row_memory.ts";
-import { RowPages } from "../../../src/search/row_pages.ts";
 import { LOCK, WAITERS } from "../../../src/store/layout.ts";
 import * as lock from "../../../src/store/shard_lock.ts";
 import * as census from "../../../src/telemetry/namespace_census.ts";
@@ -109,46 +107,6 @@ function smallSeqlocks(): void {
   scenarios.push({ ...scenario, threads: [writer, reader.slice(0, end)] });
 }
 
-function searchRows(): void {
-  const memory = new M.RowMemory(M.createRowMemory(0)!, null!),
-    SLOT = 64,
-    ROWS_LOCK = SLOT + M.ROWS_LOCK;
-  class Rows extends RowPages {
-    override set = super.set;
-    override noteRemoval = super.noteRemoval;
-  }
-  const rows = new Rows(memory, SLOT), row = words("data");
-
-  label("flag", () => rows.pageCount);
-  add("a new page of search rows", "publication", () => {
-    row[0] = 1;
-    rows.set(M.ROW_PAGES, 1);
-  }, () => [rows.pageCount, row[0]]);
-  label("page count", () => rows.pageCount);
-
-  // The last row moves into the place of a removed one, and the next insert overwrites its old place.
-  const oldPlace = words("flag");
-  const moveAndInsert = (move: () => void) => () => {
-    move();
-    memory.unlock(ROWS_LOCK);
-    memory.lock(ROWS_LOCK);
-    oldPlace[0] = 1;
-  };
-  add(
-    "a search row that moves during a scan",
-    "publication",
-    moveAndInsert(() => row[0] = 1),
-    () => [oldPlace[0], rows.count, row[0]],
-  );
-  label("data", () => rows.number(M.REMOVALS));
-  add(
-    "the list of moved search rows",
-    "publication",
-    moveAndInsert(() => rows.noteRemoval(0)),
-    () => [oldPlace[0], rows.placesSince(0)],
-  );
-}
-
 function settings(): void {
   const parsed = parseConfig(new Map(), {}, { coreCount: 1, memoryBytes: 2 ** 30 });
   if ("error" in parsed) throw new Error(parsed.error);
@@ -216,7 +174,6 @@ findScratch(() => loadFloat(new Float64Array(1), 0));
 shardLock();
 clientTracking();
 smallSeqlocks();
-searchRows();
 settings();
 clock();
 floatCells();

@@ -1,100 +1,98 @@
-// The language of queries: what is accepted, and what the errors say.
+// suite: test
+// The query language and the options of FT.SEARCH: what they match, and what their errors say.
 import assert from "node:assert/strict";
-import type { IndexDefinition } from "../../../src/search/definition.ts";
-import { EntryTexts } from "../../../src/search/entry_texts.ts";
-import { askEntry } from "../../../src/search/filter.ts";
-import { parseQuery, type Query } from "../../../src/search/query.ts";
-import { layoutOf } from "../../../src/search/row_layout.ts";
-import { vectorField } from "../../support/indexed_store.ts";
+import { loadLanguage } from "../../../src/search/text/word_forms.ts";
+import { IndexedStore, vectorField } from "../../support/indexed_store.ts";
 
-const encoder = new TextEncoder();
-const NAMED = { flags: [] } as const;
-const DEFINITION: IndexDefinition = {
-  id: 1,
-  prefixes: [],
-  stopwords: null,
-  fields: [
-    { ...NAMED, type: "TAG", name: "t", alias: "t", separator: ",", isCaseSensitive: false },
-    {
-      ...NAMED,
-      type: "TAG",
-      name: "exact",
-      alias: "meta.x",
-      separator: ";",
-      isCaseSensitive: true,
-    },
-    { ...NAMED, type: "NUMERIC", name: "n", alias: "n" },
-    { ...NAMED, type: "TEXT", name: "text", alias: "text", weight: 1 },
-    vectorField(2),
-  ],
-};
-const VECTOR = new Uint8Array(8);
-const PARAMETERS = new Map([
-  ["v", VECTOR],
-  ["short", new Uint8Array(7)],
-  ["k", new TextEncoder().encode("7")],
-  ["word", new TextEncoder().encode("Thought")],
-  ["tag", new TextEncoder().encode("a*b")],
-]);
+const SCHEMA =
+  "t TAG exact AS meta.x TAG SEPARATOR ; CASESENSITIVE INDEXEMPTY n NUMERIC g GEO text TEXT " +
+  `other TEXT NOSTEM PHONETIC dm:en hidden TAG NOINDEX ${vectorField(2, "L2")}`;
+const PARAMETERS = "PARAMS 8 k 7 word Thought tag a*b short 1234567";
+const ORIGIN = new Float32Array(2);
+const indexed = new IndexedStore(SCHEMA);
 
-function parse(text: string): Query | string {
-  return parseQuery(text, DEFINITION, layoutOf(DEFINITION)!, PARAMETERS);
+/** A query may be followed by ` # ` and options. */
+function check(
+  fields: Record<string, string | Float32Array>,
+  hits: string[],
+  misses: string[],
+  on = indexed,
+): void {
+  on.put("k", fields);
+  for (const text of [...hits, ...misses]) {
+    const [query, options = ""] = text.split(" # ");
+    assert.equal(
+      on.find(query, ORIGIN, `${PARAMETERS} ${options}`).length,
+      hits.includes(text) ? 1 : 0,
+      text,
+    );
+  }
 }
 
-function matches(text: string, entry: Readonly<Record<string, string>>): boolean {
-  const query = parse(text);
-  if (typeof query === "string") throw new Error(query);
-  const texts = new EntryTexts(query.filter);
-  texts.copy(({ name }, bytesMax) =>
-    entry[name] === undefined ? null : encoder.encode(entry[name]).subarray(0, bytesMax)
-  );
-  while (!texts.count(0));
-  return askEntry(query.filter, texts);
-}
-
-Deno.test("parseQuery() reads filters as they are written", () => {
-  const entry = { t: "Red, Light Blue", exact: "A;b,c", n: "10" };
-  for (
-    const text of [
+Deno.test("tags, numbers and positions filter documents", () => {
+  check({ t: "Red, Light Blue", exact: "A;b,c;", n: "10", g: "13.4,52.5", hidden: "x" }, [
+    ...[
       "*",
       "@t:{red}",
       "@t:{ green | light blue }",
       '@t:{"light blue"}',
       "@t:{light\\ bl*}",
       "@t:{*blue}",
-      "@t:({green}|{red})",
-      "@meta.x:{A}",
-      "@meta\\.x:{b,c}",
+    ],
+    ...["@t:({green}|{red})", "@meta.x:{A}", "@meta\\.x:{b,c}", '@meta.x:{""}', "@t:{w'l?ght*e'}"],
+    ...[
       "@n:[10]",
       "@n:[-inf (10.5]",
       "@n:[1e1 $k] | @t:{red}",
       "-@n:[11 20] @t:{red}",
-      "(@t:{green} @n:[10 10]) | (@t:{red})",
-      "@t:{green} @n:[0 1] | @t:{red}",
       "* @n:[10 10]",
-    ]
-  ) assert.ok(matches(text, entry), text);
-  for (
-    const text of ["@t:{re}", "@meta.x:{a}", "@n:[(10 20]", "-*", "@t:{red} @n:[0 9]", "@t:{$tag}"]
-  ) assert.ok(!matches(text, entry), text);
-  assert.ok(matches("@t:{$tag}", { t: "A*B" }) && !matches("@t:{$tag}", { t: "axb" }));
-  assert.ok(!matches("@n:[-inf +inf]", {}) && matches("-@n:[-inf +inf]", {}));
+    ],
+    ...["@n==10", "@n != 9", "@n>=10", "@n>-$k", "@n<11", "(@t:{green} @n:[10 10]) | (@t:{red})"],
+    ...[
+      "@t:{green} @n:[0 1] | @t:{red}",
+      "@g:[13.41 52.5 1 km]",
+      "* # FILTER n 5 10",
+      "* # INKEYS 2 j k",
+    ],
+    "* # GEOFILTER g 13.41 52.5 700 m",
+  ], [
+    ...[
+      "@t:{re}",
+      "@meta.x:{a}",
+      "@n:[(10 20]",
+      "-*",
+      "@t:{red} @n:[0 9]",
+      "@t:{$tag}",
+      "@n>10",
+      "@n!=10",
+    ],
+    ...["@g:[13.41 52.5 600 m]", "@hidden:{x}", "* # FILTER n 5 (10", "* # INKEYS 1 j"],
+    "@t:{green} @n:[0 1] | @t:{red} # DIALECT 1",
+  ]);
+  check({ t: "A*B" }, ["@t:{$tag}", "-@n:[-inf +inf]", "ismissing(@n)"], [
+    "@n:[-inf +inf]",
+    "ismissing(@t)",
+  ]);
+  check({ t: "axb" }, [], ["@t:{$tag}"]);
 });
 
-Deno.test("parseQuery() reads words, which a text has in any order, or next to each other in quotes", () => {
-  const entry = { text: "The Engineer's train of thought, in Köln", t: "red" };
-  for (
-    const text of [
+Deno.test("words match by stem, in any order unless they are quoted", () => {
+  check({ text: "The Engineer's train of thought, in Köln", t: "red", other: "John runs" }, [
+    ...[
       "train engineer",
       "@text:(thought train) @t:{red}",
       "@text:train @t:{red}",
-      '@text:"the engineer s train"',
       "köln",
       "the train",
+    ],
+    ...[
+      '@text:"the engineer s train"',
       "train AND @t:{red}",
       "@text:(plane | train)",
       "@text:eng*",
       "*ought",
+    ],
+    ...[
       "*hou*",
       "%enginer%",
       "%%enginr%%",
@@ -102,74 +100,112 @@ Deno.test("parseQuery() reads words, which a text has in any order, or next to e
       "train-of-thought",
       "-plane",
       "~plane",
+      "w'tr?i*'",
+    ],
+    ...[
       "@text:(train=>{$weight: 2} | plane)",
-      "ismissing(@n)",
       "ismissing(@n) train",
-    ]
-  ) assert.ok(matches(text, entry), text);
-  for (
-    const text of [
+      "thoughts",
+      "engineering",
+      "jon",
+    ],
+    ...[
+      "@text:train john",
+      "@text|other:john",
+      "john # INFIELDS 1 other",
+      "engineer train # SLOP 1 INORDER",
+    ],
+    ...[
+      "(thought train)=>{$slop: 0}",
+      "jon=>{$phonetic: true} # VERBATIM",
+      "thoughts # EXPANDER SBSTEM",
+    ],
+  ], [
+    ...[
       "plane",
       "train plane",
-      "thoughts",
       '"thought train"',
       "the",
       "@text:(the | of)",
       "*eng",
       "%engine%",
       "-train",
+    ],
+    ...[
       "train -thought",
       "ismissing(@text)",
-    ]
-  ) assert.ok(!matches(text, entry), text);
-  assert.ok(!matches("@text:a", {}) && matches("ismissing(@text)", {}));
-  const others = parse(
-    "@v:[VECTOR_RANGE 1 $v]=>{$yield_distance_as: a} AND @v:[VECTOR_RANGE 2 $v]",
-  );
-  assert.deepEqual(typeof others !== "string" && others.others.map(({ radius }) => radius), [2]);
-});
-
-Deno.test("parseQuery() reads KNN and VECTOR_RANGE with their attributes", () => {
-  const vectorOf = (text: string) => {
-    const query = parse(text);
-    if (typeof query === "string") throw new Error(query);
-    const { count, radius, distanceName, bytes } = query.vector!;
-    assert.equal(bytes, VECTOR);
-    return [count, radius, distanceName];
-  };
-  assert.deepEqual(vectorOf("*=>[KNN 3 @v $v]"), [3, Infinity, "__v_score"]);
-  assert.deepEqual(vectorOf("* => [knn $k @v $v EF_RUNTIME 9 AS d]"), [7, Infinity, "d"]);
-  assert.deepEqual(vectorOf("(@t:{a})=>[KNN 1 @v $v]=>{$YIELD_DISTANCE_AS: d; $EF_RUNTIME: 5}"), [
-    1,
-    Infinity,
-    "d",
-  ]);
-  assert.deepEqual(vectorOf("@v:[VECTOR_RANGE 0.2 $v]"), [0, 0.2, null]);
-  assert.deepEqual(vectorOf("(@v:[VECTOR_RANGE 1 $v]=>{$yield_distance_as: d} @t:{a})"), [
-    0,
-    1,
-    "d",
+      "thoughts # VERBATIM",
+      '"thoughts"',
+      "@other:running",
+    ],
+    ...[
+      "@text:train john # DIALECT 1",
+      "john # INFIELDS 1 text",
+      "engineer train # SLOP 0",
+      '"köln john"',
+    ],
+    ...["train engineer # INORDER", "(thought train)=>{$inorder: true}", "jon=>{$phonetic: false}"],
+    ...["the train # NOSTOPWORDS", "jon # EXPANDER SBSTEM"],
   ]);
 });
 
-Deno.test("texts and numbers of any length are read in no more time than they take", () => {
-  const digits = `${"1".repeat(1_000_000)}x`, beganMs = performance.now();
-  assert.ok(!matches("@n:[-inf +inf]", { n: digits }));
-  assert.ok(matches("first", { text: `first ${"𝒳".repeat(10_000_000)}` }));
-  assert.ok(matches("b".repeat(499_999), { text: "b".repeat(499_999) }));
-  const last = "𝒳".repeat(499_997);
-  assert.ok(
-    matches("last", { text: `${last} last` }) && !matches("last", { text: `${last}XX last` }),
+Deno.test("a backslash joins words, in documents and in queries", () => {
+  check(
+    { text: "notes\\.u1\\.private" },
+    ["notes\\.u1\\.private", '"notes\\.u1\\.private"', "notes\\.u1*", "*u1\\.private"],
+    ["notes\\.u1", "notes", "private", "notes\\.u2*"],
   );
-  // By a pattern that goes back and forth it would be a quarter of an hour.
-  assert.ok(performance.now() - beganMs < 10_000);
 });
 
-Deno.test("parseQuery() says what is wrong, and where", () => {
+Deno.test("the options of FT.CREATE change how text is indexed", async () => {
+  await loadLanguage("german");
+  const on = (options: string) => new IndexedStore("text TEXT", { options });
+  check({ text: "die Kinder" }, ["Kindern"], ["Kindern # LANGUAGE english"], on("LANGUAGE german"));
+  check({ text: "我喜欢编程" }, ["编程"], ["喜"], on("LANGUAGE chinese"));
+  check({ text: "the cat" }, ["the"], ["cat"], on("STOPWORDS 1 cat"));
+  assert.throws(() => on("NOOFFSETS").find('"red fox"'), /NOOFFSETS/);
+  assert.throws(() => on("NOFIELDS").find("@text:fox"), /NOFIELDS/);
+  const scores = ["", "NOFREQS", "SCORE 0.5"].map((options) => {
+    const store = on(options);
+    store.put("k", { text: "fox fox" });
+    return store.search("fox", "", "SCORER BM25").hits[0].score.toFixed(3);
+  });
+  assert.deepEqual(scores, ["0.526", "0.357", "0.263"]);
+});
+
+Deno.test("an index of the first release does not stem, and searches NOINDEX fields", () => {
+  const legacy = new IndexedStore("text TEXT hidden TAG NOINDEX", { isLegacy: true });
+  check({ text: "it’s running", hidden: "x" }, ["running", "s", "@hidden:{x}"], ["runs"], legacy);
+});
+
+Deno.test("vector clauses combine with other filters", () => {
+  check({ v: Float32Array.of(1, 0), t: "a" }, [
+    ...[
+      "*=>[KNN 3 @v $v]",
+      "* => [knn $k @v $v EF_RUNTIME 9 AS d] # SORTBY d",
+      "@v:[VECTOR_RANGE 1 $v]",
+    ],
+    "(@t:{a})=>[KNN 1 @v $v]=>{$YIELD_DISTANCE_AS: d; $EF_RUNTIME: 5} # SORTBY d",
+    "@v:[VECTOR_RANGE 1 $v]=>{$yield_distance_as: a} AND @v:[VECTOR_RANGE 2 $v] # SORTBY a",
+    ...["@v:[VECTOR_RANGE 0.5 $v] | @t:{a}", "-@v:[VECTOR_RANGE 0.5 $v]"],
+  ], [
+    "*=>[KNN 0 @v $v]",
+    "@t:{b}=>[KNN 1 @v $v]",
+    "@v:[VECTOR_RANGE 0.99 $v]",
+    "-@v:[VECTOR_RANGE 1 $v]",
+  ]);
+});
+
+Deno.test("long texts and numbers are indexed in full", () => {
+  check({ n: `${"1".repeat(300_000)}x` }, [], ["*"]);
+  check({ text: `${"𝒳".repeat(100_000)} last` }, ["last", "𝒳".repeat(100_000)], ["𝒳"]);
+});
+
+Deno.test("an invalid query is rejected with its cause", () => {
   const errors: Readonly<Record<string, RegExp>> = {
-    "": /^Syntax error at offset 0$/,
+    "": /Syntax error at offset 0$/,
     "@text:": /Syntax error at offset 6/,
-    "@text|n:hello": /'n' is no TEXT field/,
+    "@text|n:hello": /Expected a TEXT field, but 'n' is NUMERIC/,
     '"hello': /Syntax error at offset 0/,
     "%hello": /Syntax error at offset 6/,
     "ismissing(@none)": /Unknown field 'none'/,
@@ -177,21 +213,24 @@ Deno.test("parseQuery() says what is wrong, and where", () => {
     "@t:{a": /Syntax error at offset 5/,
     "@t:{}": /Syntax error at offset 4 near \}/,
     '@t:{"a}': /quotation mark/,
-    "@n:[a b]": /no number at offset 4/,
+    '@t:{""}': /Use `INDEXEMPTY`/,
+    "@n:[a b]": /at offset 4: expected a number/,
+    "@g:[1 2 3 parsec]": /Invalid GeoFilter unit/,
     "(@t:{a}": /Syntax error at offset 7/,
     "@t:{a})": /Syntax error at offset 6 near \)/,
-    "*=>[KNN 0 @v $v]": /whole number from 1 to/,
-    "*=>[KNN 1 @t $v]": /'t' is no vector field/,
+    "fox=>{$colour: red}": /Invalid attribute colour/,
+    "*=>[KNN -1 @v $v]": /K: expected an integer from 0 to/,
+    "*=>[KNN 1 @t $v]": /Expected a VECTOR field/,
     "*=>[KNN 1 @v $w]": /No such parameter `w`/,
+    "*=>[KNN 1 @v $v EF_RUNTIME x]": /EF_RUNTIME: expected a positive integer/,
     "*=>[KNN 1 @v $short]": /blob size \(7\) does not match index's expected size \(8\)/,
-    "@v:[VECTOR_RANGE 1 $v] | @t:{a}": /one of several alternatives/,
-    "-@v:[VECTOR_RANGE 1 $v]": /cannot be excluded/,
-    ["(".repeat(200)]: /filters within each other/,
-    ["-".repeat(100_000)]: /filters within each other/,
-    [`@t:${"(".repeat(100_000)}`]: /filters within each other/,
-    ["w".repeat(5_000_000)]: /more than 4000000 characters/,
+    ["(".repeat(200)]: /nested more than 100 levels/,
+    ["-".repeat(100_000)]: /nested more than 100 levels/,
+    [`@t:${"(".repeat(100_000)}`]: /nested more than 100 levels/,
+    ["w ".repeat(10_001)]: /more than 10000 terms/,
+    ["w".repeat(5_000_000)]: /longer than 4000000 characters/,
   };
   for (const [text, error] of Object.entries(errors)) {
-    assert.match(String(parse(text)), error, text.slice(0, 50));
+    assert.throws(() => indexed.find(text, ORIGIN, PARAMETERS), error, text.slice(0, 50));
   }
 });

@@ -1,195 +1,148 @@
 // suite: test
-// Searches over rows that come, change and go, against a plain scan of the same vectors; and what rows leave behind.
+// Filters, ranking and memory of an index whose documents are added, changed and removed, compared with a model.
 import assert from "node:assert/strict";
 import { ALLKEYS_RANDOM } from "../../../src/config/eviction_policies.ts";
-import type { IndexField, Metric } from "../../../src/search/definition.ts";
-import { REMOVALS } from "../../../src/search/row_memory.ts";
-import type { TextWords } from "../../../src/search/text_match.ts";
+import { SLOT } from "../../../src/search/memory/index_memory.ts";
 import { LOCK } from "../../../src/store/layout.ts";
 import { Evictor } from "../../../src/store/store.ts";
-import { indexedStore, vectorField } from "../../support/indexed_store.ts";
+import { IndexedStore, vectorField } from "../../support/indexed_store.ts";
+import { SEED } from "../../support/seed.ts";
 
-const TAG: IndexField = {
-  type: "TAG",
-  name: "t",
-  alias: "t",
-  flags: [],
-  separator: ",",
-  isCaseSensitive: false,
-};
-const NUMBER: IndexField = { type: "NUMERIC", name: "n", alias: "n", flags: [] };
+const WORDS = "run runs running fox foxes box boxer köln k a1 a12 a123".split(" ");
 
-function distance(a: Float32Array, b: Float32Array, metric: Metric): number {
-  let dot = 0, aa = 0, bb = 0, apart = 0;
-  for (let i = 0; i < a.length; i++) {
-    dot += a[i] * b[i], aa += a[i] ** 2, bb += b[i] ** 2, apart += (a[i] - b[i]) ** 2;
-  }
-  return metric === "L2" ? apart : 1 - (metric === "IP" ? dot : dot / Math.sqrt(aa * bb));
+interface Document {
+  readonly words: string[];
+  readonly tag: string;
+  readonly n: number;
 }
 
-for (const metric of ["COSINE", "IP", "L2"] as const) {
-  Deno.test(`SearchRun finds what a plain scan finds, while hashes come, change and go, by ${metric}`, () => {
-    const made = indexedStore([vectorField(128, metric), TAG, NUMBER], 7), { random } = made;
-    const model = new Map<string, { v: Float32Array; t: string; n: number }>();
-    for (let round = 0; round < 16; round++) {
-      for (let i = 0; i < 60; i++) {
-        const key = `k${Math.floor(random() * 900)}`;
-        if (random() < 0.35) {
-          model.delete(key);
-          made.remove(key);
-          continue;
-        }
-        const entry = {
-          v: made.vector(128),
-          t: `t${Math.floor(random() * 5)}`,
-          n: Math.floor(random() * 100),
-        };
-        model.set(key, entry);
-        made.put(key, { v: entry.v, t: `X,${entry.t}`, n: String(entry.n) });
-      }
-      assert.equal(made.index.rows.count, model.size);
-      const query = made.vector(128),
-        nearest = (use: (t: string, n: number) => boolean) =>
-          [...model].filter(([, { t, n }]) => use(t, n))
-            .sort(([, a], [, b]) => distance(a.v, query, metric) - distance(b.v, query, metric))
-            .map(([key]) => key);
-      assert.deepEqual(made.find("*=>[KNN 5 @v $v]", query), nearest(() => true).slice(0, 5));
-      const some = nearest((t, n) => t === "t3" && n >= 20 && n < 70);
-      assert.deepEqual(made.find("(@t:{T3} @n:[20 (70])=>[KNN 3 @v $v]", query), some.slice(0, 3));
-      assert.deepEqual(made.find("@t:{t3} @n:[20 (70]", undefined, 1000).sort(), [...some].sort());
-      const radius = distance(model.get(nearest(() => true)[9])!.v, query, metric) + 1e-5;
-      if (radius < 0) continue;
-      const within = made.find(`@v:[VECTOR_RANGE ${radius} $v]`, query, 100);
-      assert.deepEqual(within, nearest(() => true).slice(0, 10));
-    }
-  });
-}
+const QUERIES: readonly (readonly [string, (document: Document) => boolean])[] = [
+  ["run", ({ words }) => words.some((word) => word.startsWith("run"))],
+  ['"fox box"', ({ words }) => ` ${words.join(" ")} `.includes(" fox box ")],
+  ["a1* -@t:{t3}", ({ words, tag }) => words.some((word) => word.startsWith("a1")) && tag !== "t3"],
+  ["*ox | @t:{t1}", ({ words, tag }) => words.some((word) => word.endsWith("ox")) || tag === "t1"],
+  ["@t:{t1*} @n:[20 (70]", ({ tag, n }) => tag.startsWith("t1") && n >= 20 && n < 70],
+  ["-köln", ({ words }) => !words.includes("köln")],
+];
 
-Deno.test("SearchRun has the texts first that fit the words best, and tells how well", () => {
-  const text = { type: "TEXT", name: "x", alias: "x", flags: [], weight: 1 } as const;
-  const made = indexedStore([text, vectorField(2)], 5), v = Float32Array.of(1, 0);
-  const texts = [
-    "a long answer that has the word mayfly in it, and many others besides",
-    "mayfly",
-    "a mayfly is no fish",
-    "a rare mayfly: the mayfly that everybody knows is another mayfly",
-    "nothing",
-  ];
-  texts.forEach((x, i) => made.put(`k${i}`, { x, v }));
-  for (let i = 0; i < 50; i++) made.put(`kx${i}`, { x: "a fish", v });
-  assert.deepEqual(made.find("mayfly"), ["k3", "k1", "k2", "k0"]);
-  assert.deepEqual(made.find("mayfly", undefined, 2), ["k3", "k1"]);
-  assert.equal(made.search("mayfly", undefined, 2).total, 4);
-  assert.equal(
-    made.find("rare | fish")[0],
-    "k3",
-    "few texts have the one word, and many the other",
-  );
-  assert.equal(made.find("fish ~mayfly")[0], "k2");
-  const { hits } = made.search("(~rare)=>[KNN 55 @v $v]", v, 55);
-  const scored = hits.filter(({ score }) => score > 0).map(({ key }) =>
-    new TextDecoder().decode(key)
-  );
-  assert.deepEqual([scored, hits.length], [["k3"], 55]);
-  assert.equal(made.search("*").hits[0].score, 1);
-});
-
-Deno.test("SearchRun looks through a text once for thousands of words, in steps and with no shard locked", () => {
-  const text = { type: "TEXT", name: "x", alias: "x", flags: [], weight: 1 } as const;
-  const made = indexedStore([text]), { store } = made;
-  const words = Array.from({ length: 130_000 }, (_, i) => `w${i}`);
-  made.put("k1", { x: words.join(" ") });
-  made.put("k2", { x: "w7 w8" });
-  const asked = Array.from({ length: 5_000 }, (_, i) => `w${i * 30 + 7}`),
-    beganMs = performance.now();
-  assert.deepEqual(made.find(asked.join(" | ")).sort(), ["k1", "k2"]);
-  assert.deepEqual(made.find(asked.slice(0, 4_000).join(" ")), ["k1"]);
-  // Once for each word it would take minutes.
-  assert.ok(performance.now() - beganMs < 20_000);
-
-  let counts = 0, steps = 0;
-  const count = ({ inOrder }: TextWords) => {
-    assert.ok(store.shards.every((shard) => shard.words[LOCK] % 4 === 0), "a shard is locked");
-    for (const endMs = performance.now() + 1; performance.now() < endMs;);
-    counts++;
-    return inOrder.length;
+Deno.test("a search finds what a model finds, also while other documents change between its steps", () => {
+  const indexed = new IndexedStore("x TEXT t TAG n NUMERIC", { seed: SEED }), { index } = indexed;
+  const model = new Map<string, Document>(), touched = new Map<string, Document[]>();
+  const below = (count: number) => Math.floor(indexed.random() * count);
+  const change = () => {
+    const key = `k${below(600)}`,
+      versions = touched.get(key) ?? (model.has(key) ? [model.get(key)!] : []);
+    touched.set(key, versions);
+    if (below(3) === 0) return model.delete(key), indexed.remove(key);
+    const words = Array.from(
+      { length: below(6) },
+      () => below(4) === 0 ? `a1x${below(999)}` : WORDS[below(WORDS.length)],
+    );
+    const document = { words, tag: `t${below(40)}`, n: below(100) };
+    model.set(key, document);
+    versions.push(document);
+    indexed.put(key, { x: words.join(" "), t: `X,${document.tag}`, n: String(document.n) });
   };
-  const one = { kind: "text", fields: [text], stopwords: new Set<string>(), count } as const;
-  const of = Array.from({ length: 20 }, () => ({ ...one }));
-  const found = made.search(
-    { filter: { kind: "and", of }, vector: null, others: [] },
-    undefined,
-    10,
-    () => steps++,
-  );
-  assert.deepEqual([found.total, found.hits.length], [2, 2]);
-  assert.ok(steps >= counts - 4 && counts >= 2 * of.length, `${steps} steps for ${counts} counts`);
+  for (let round = 0; round < 20; round++) {
+    for (let i = 0; i < 100; i++) change();
+    assert.equal(index.numbers.hashes, model.size);
+    for (const [query, matches] of QUERIES) {
+      touched.clear();
+      const found = indexed.find(query, "", "LIMIT 0 1000", round % 2 === 0 ? undefined : change);
+      const expected = [...model].filter(([key, each]) => matches(each) && !touched.has(key));
+      assert.deepEqual(
+        found.filter((key) => !touched.has(key)).sort(),
+        expected.map(([key]) => key).sort(),
+        query,
+      );
+      assert.equal(new Set(found).size, found.length);
+      for (const key of found) {
+        assert.ok(touched.get(key)?.some(matches) ?? true, `${query}: ${key}`);
+      }
+    }
+    const numbers = indexed.find("*", "", "SORTBY n DESC LIMIT 3 5").map((key) =>
+      model.get(key)!.n
+    );
+    assert.deepEqual(
+      numbers,
+      [...model.values()].map(({ n }) => n).sort((a, b) => b - a).slice(3, 8),
+    );
+  }
+  for (const key of model.keys()) indexed.remove(key);
+  assert.deepEqual([index.numbers.bytes, index.word(SLOT.termCount), index.word(SLOT.wordCount)], [
+    0,
+    0,
+    0,
+  ]);
 });
 
-Deno.test("SearchRun finds the nearest of many near-tied vectors of 768 dimensions", () => {
-  const made = indexedStore([vectorField(768)], 3), vectors: Float32Array[] = [];
-  for (let i = 0; i < 900; i++) {
-    // Wordings of one question are next to each other.
-    const base = i % 30 === 0 ? null : vectors[i - i % 30],
-      own = made.vector(768, base === null ? 1 : 0.1);
-    vectors.push(base === null ? own : own.map((value, at) => value + base[at]));
-    made.put(`k${i}`, { v: vectors[i] });
-  }
-  let right = 0;
-  const tries = 100;
-  for (let i = 0; i < tries; i++) {
-    const near = vectors[Math.floor(made.random() * vectors.length)], own = made.vector(768, 0.1);
-    const query = own.map((value, at) => value + near[at]);
-    const distances = vectors.map((vector) => distance(vector, query, "COSINE"));
-    const best = distances.indexOf(Math.min(...distances));
-    if (made.find("*=>[KNN 1 @v $v]", query)[0] === `k${best}`) right++;
-  }
-  assert.equal(right, tries);
+Deno.test("hits are ranked by BM25", () => {
+  const indexed = new IndexedStore(`x TEXT title TEXT WEIGHT 5 ${vectorField(2)}`),
+    v = Float32Array.of(1, 0);
+  [
+    "a long answer that has the word gnat in it, and many others besides",
+    "gnat",
+    "a gnat is no fish",
+    "a rare gnat: the gnat that everybody knows is another gnat",
+    "nothing",
+  ].forEach((x, i) => indexed.put(`k${i}`, { x, v }));
+  for (let i = 0; i < 50; i++) indexed.put(`kx${i}`, { x: "a fish", v });
+  assert.deepEqual(indexed.find("gnat"), ["k1", "k2", "k3", "k0"]);
+  const { total, hits } = indexed.search("gnat", "", "LIMIT 0 2"),
+    averageLength = (8 + 1 + 2 + 7 + 1 + 50) / 55;
+  const score = Math.log(1 + 51.5 / 4.5) * 2.2 / (1 + 1.2 * (0.25 + 0.75 / averageLength));
+  assert.deepEqual([total, hits.length, hits[0].score.toFixed(9)], [4, 2, score.toFixed(9)]);
+  assert.equal(indexed.find("rare | fish")[0], "k3");
+  assert.equal(indexed.find("rare | fish=>{$weight: 100}")[0], "kx0");
+  assert.equal(indexed.find("fish ~gnat")[0], "k2");
+  assert.equal(indexed.search("gnat", "", "SCORER BM25STD.NORM").hits[0].score, 1);
+  const nearest = indexed.search("(~rare)=>[KNN 55 @v $v]", v, "LIMIT 0 55").hits;
+  assert.deepEqual([nearest.filter(({ score }) => score > 0).length, nearest.length], [1, 55]);
+  assert.equal(indexed.search("*").hits[0].score, 1);
+  indexed.put("k-title", { title: "gnat" });
+  assert.equal(indexed.find("gnat", "", "SCORER DISMAX")[0], "k-title");
 });
 
-Deno.test("SearchRun finds a row that takes the place of another while it searches", () => {
-  const made = indexedStore([vectorField(128)]), rows = 2000, added = 40;
-  for (let i = 0; i < rows; i++) made.put(`k${i}`, { v: made.vector(128) });
-  const queries = Array.from({ length: 6 }, () => made.vector(128));
-  // Without another that is near, all rows would be compared.
-  queries.forEach((query, i) => {
-    const apart = made.vector(128, 0.3);
-    made.put(`k${500 + i}`, { v: query.map((value, at) => value + apart[at]) });
-  });
-  const { memory: { words }, slot } = made.index.rows;
-  // As after 2 billion of them.
-  words[slot + REMOVALS] = 2 ** 31 - 60;
-  for (let last = 1; last <= 4; last++) {
-    const query = queries[last], key = `k-near${last}`;
-    made.put(key, { v: query });
-    let step = 0;
-    // After the first step each row has been estimated. The last ones go to other places, and new ones come to theirs.
-    const { hits } = made.search("*=>[KNN 1 @v $v]", query, 1, () => {
-      if (++step !== 1) return;
-      for (let i = 0; i < added; i++) made.remove(`k${last * 100 + i}`);
-      for (let i = 0; i < added; i++) made.put(`k-new${last}-${i}`, { v: made.vector(128) });
+Deno.test("a search for a rare word reads only its documents, and a long one pauses with nothing locked", () => {
+  const indexed = new IndexedStore("x TEXT"), { store, index } = indexed;
+  const words = Array.from({ length: 30_000 }, (_, i) => `w${i}`);
+  indexed.put("k1", { x: words.join(" ") });
+  for (let i = 2; i < 3000; i++) indexed.put(`k${i}`, { x: `common x${i}` });
+  indexed.maintain();
+  const pauses = (query: string, total: number) => {
+    let count = 0;
+    const found = indexed.search(query, "", "", () => {
+      assert.ok(
+        store.shards.every((shard) => shard.words[LOCK] % 4 === 0) && index.word(SLOT.lock) === 0,
+      );
+      count++;
     });
-    assert.equal(new TextDecoder().decode(hits[0].key), key);
-  }
+    assert.equal(found.total, total, query.slice(0, 20));
+    return count;
+  };
+  assert.ok(pauses("common x77", 1) < 20 && pauses("common", 2998) > 150);
+  pauses(`"${words.slice(0, 4000).join(" ")}"`, 1);
+  // More terms than a pattern is expanded to.
+  pauses("w*", 1);
 });
 
-Deno.test("SearchRun tells of no hash that has expired, and looks further for one that has not", () => {
-  const made = indexedStore([vectorField(16), TAG]), query = made.vector(16);
+Deno.test("expired documents are neither found nor counted", () => {
+  const indexed = new IndexedStore(`${vectorField(16)} t TAG`), query = indexed.vector(16);
   for (let i = 0; i < 200; i++) {
-    made.put(`k${i}`, { v: query.map((value) => value + i / 100), t: "a" }, 2000);
+    indexed.put(`k${i}`, { v: query.map((value) => value + i / 100), t: "a" }, 2000);
   }
-  made.put("k-stays", { v: made.vector(16) });
-  assert.equal(made.find("*=>[KNN 1 @v $v]", query)[0], "k0");
-  made.nowMs = 2000;
-  assert.deepEqual(made.find("*=>[KNN 1 @v $v]", query), ["k-stays"]);
-  assert.deepEqual(made.find("*"), ["k-stays"]);
+  indexed.put("k-stays", { v: indexed.vector(16) });
+  assert.deepEqual(indexed.find("*=>[KNN 1 @v $v]", query), ["k0"]);
+  indexed.nowMs = 2000;
+  assert.deepEqual(indexed.find("*=>[KNN 1 @v $v]", query), ["k-stays"]);
+  assert.equal(indexed.search("*", "", "LIMIT 0 0").total, 1);
 });
 
-Deno.test("hashes that are evicted or swept take their rows with them", () => {
-  const made = indexedStore([vectorField(16)]), { store, index } = made, query = made.vector(16);
-  for (let i = 0; i < 100; i++) made.put(`k${i}`, { v: made.vector(16) }, i < 50 ? 2000 : 0);
+Deno.test("documents that are evicted or swept leave the index", () => {
+  const indexed = new IndexedStore(vectorField(16)), { store, index } = indexed;
+  for (let i = 0; i < 100; i++) indexed.put(`k${i}`, { v: indexed.vector(16) }, i < 50 ? 2000 : 0);
   for (const shard of store.shards) store.sweepAll(shard, 2000);
-  assert.equal(index.rows.count, 50);
+  assert.equal(index.numbers.hashes, 50);
   const evictor = new Evictor(store, null);
   evictor.begin(ALLKEYS_RANDOM, 2000, false);
   for (const shard of store.shards) {
@@ -198,42 +151,49 @@ Deno.test("hashes that are evicted or swept take their rows with them", () => {
     store.unlockChange(shard);
   }
   const left = store.entryCounts(0).entries;
-  assert.ok(left < 50, `${left} entries`);
-  assert.equal(index.rows.count, left);
-  assert.equal(made.find("*=>[KNN 100 @v $v]", query, 100).length, left);
+  assert.ok(left < 50, `${left} keys`);
+  assert.equal(index.numbers.hashes, left);
+  assert.equal(indexed.find("*=>[KNN 100 @v $v]", indexed.vector(16)).length, left);
 });
 
-Deno.test("SearchIndex has no row for a vector of wrong length, of zeros or NaN, and counts it; the old one goes", () => {
-  const made = indexedStore([vectorField(4), NUMBER]), good = new Float32Array([1, 2, 3, 4]);
-  const { rows } = made.index, failures = () => rows.number(6);
-  for (const bad of [new Float32Array(3), new Float32Array(4), new Float32Array([1, NaN, 0, 0])]) {
-    made.put("k", { v: good });
-    assert.equal(rows.count, 1);
-    const before = failures();
-    made.put("k", { v: bad });
-    assert.deepEqual([rows.count, failures() - before], [0, 1]);
-  }
-  made.put("k", { v: good, n: "twelve" });
-  assert.equal(rows.count, 0);
-  made.put("k", { n: "12" });
-  assert.deepEqual([made.find("@n:[12]"), made.find("*=>[KNN 1 @v $v]", good)], [["k"], []]);
-  made.put("other", { v: good });
-  assert.equal(rows.count, 1);
+Deno.test("a document that does not fit the schema is counted as a failure, and its old version is removed", () => {
+  const indexed = new IndexedStore(`${vectorField(4)} n NUMERIC`), { index } = indexed;
+  const v = Float32Array.of(1, 2, 3, 4);
+  [{ v: new Float32Array(3) }, { v: Float32Array.of(1, NaN, 0, 0) }, { v, n: "twelve" }].forEach(
+    (bad, i) => {
+      indexed.put("k", { v });
+      indexed.put("k", bad as Record<string, Float32Array | string>);
+      assert.deepEqual([index.numbers.hashes, index.numbers.failures], [0, i + 1]);
+    },
+  );
+  assert.deepEqual(index.lastFailure, ["Invalid value in field 'n': invalid numeric value", "k"]);
+  indexed.put("k", { n: "12" });
+  assert.deepEqual([indexed.find("@n:[12]"), indexed.find("*=>[KNN 1 @v $v]", v)], [["k"], []]);
+  indexed.put("k", { v: new Float32Array(4) });
+  indexed.put("other", { v });
+  assert.deepEqual(indexed.search("*=>[KNN 5 @v $v]", v).hits.map(({ distances }) => distances), [[
+    1,
+  ]]);
 });
 
-Deno.test("rows count as used memory, and give all of it back", () => {
-  const made = indexedStore([vectorField(768)]), { store: { account }, index } = made;
-  made.put("k", { v: made.vector(768) });
-  made.remove("k");
-  const before = account.usedBytes;
-  for (let i = 0; i < 1000; i++) made.put(`k${i}`, { v: made.vector(768) });
-  assert.ok(index.rows.usedBytes > 1000 * 768 && index.rows.usedBytes < 1000 * 768 * 1.5);
-  assert.ok(account.usedBytes - before > 1000 * (768 + 3072));
-  for (let i = 0; i < 1000; i++) made.remove(`k${i}`);
-  assert.equal(index.rows.pageCount, 0);
-  made.store.flush(0);
-  made.store.searches.removeAll(0);
-  const kept = account.usedBytes;
-  made.searches.find(0, "i");
-  assert.ok(!index.isThere && account.usedBytes === kept - 2 * 65_536);
+Deno.test("an index counts as used memory, and returns all of it when it is dropped", () => {
+  const indexed = new IndexedStore(vectorField(768)),
+    { store, index } = indexed,
+    { account } = store;
+  for (let i = 0; i < 1000; i++) indexed.put(`k${i}`, { v: indexed.vector(768) });
+  const { bytes } = index.numbers, before = account.usedBytes;
+  assert.ok(bytes > 1000 * 768 && bytes < 1000 * 768 * 1.5, `${bytes} bytes`);
+  store.searches.removeAll(0);
+  indexed.searches.refresh();
+  assert.ok(!index.exists && account.usedBytes === before - bytes);
+  assert.throws(() => indexed.find("*"), /was dropped/);
+});
+
+Deno.test("an index that outgrows the reserved memory fails its queries instead of omitting documents", () => {
+  const indexed = new IndexedStore(vectorField(768)), { memory } = indexed.index;
+  indexed.put("k", { v: indexed.vector(768) });
+  while (memory.takePages(1) !== 0);
+  for (let i = 0; i < 100; i++) indexed.put(`k${i}`, { v: indexed.vector(768) });
+  assert.throws(() => indexed.find("*"), /has outgrown the memory/);
+  assert.deepEqual([indexed.store.entryCounts(0).entries, indexed.index.numbers.bytes], [101, 0]);
 });

@@ -1,7 +1,8 @@
 // Expressions of FILTER and APPLY, and what they come to for a row.
+import { SearchError } from "../../../../src/search/definition.ts";
 import assert from "node:assert/strict";
 import { readExpression } from "../../../../src/search/aggregate/expression.ts";
-import { AggregateProblem, type Value } from "../../../../src/search/aggregate/value.ts";
+import { type Value } from "../../../../src/search/aggregate/value.ts";
 
 const ROW = { name: "Ada Lovelace", n: "7.5", at: "1700000000", big: 12, list: "a, b,,c" };
 const NAMES = Object.keys(ROW);
@@ -9,7 +10,7 @@ const NAMES = Object.keys(ROW);
 function evaluate(text: string): Value {
   const lookup = (name: string) => {
     const index = NAMES.indexOf(name);
-    if (name !== "absent" && index < 0) throw new AggregateProblem(`no ${name}`);
+    if (name !== "absent" && index < 0) throw new SearchError(`no ${name}`);
     return { index: index < 0 ? 99 : index, isNumeric: name === "n" };
   };
   return readExpression(text, lookup)(Object.values(ROW));

@@ -1,0 +1,124 @@
+// Reads a copy of a search command's arguments from left to right. Its methods throw a SearchError.
+import { latin1 } from "../../bytes/latin1.ts";
+import { SearchError } from "../../search/definition.ts";
+import { numberOf } from "../../search/text/tokenizer.ts";
+import type { CommandContext } from "../context/context.ts";
+
+/** No option is longer, so longer arguments need not be decoded to compare them. */
+const OPTION_BYTES_MAX = 32;
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+
+/** They remain valid while the command is parked. */
+export function copyArguments(c: CommandContext): Uint8Array[] {
+  return Array.from({ length: c.argCount }, (_, i) => c.argBytes(i).slice());
+}
+
+export function textOf(bytes: Uint8Array): string {
+  return decoder.decode(bytes);
+}
+
+export function fail(message: string): never {
+  throw new SearchError(message);
+}
+
+export class ArgumentReader {
+  /** The option that was read last, for error messages. */
+  #option: string;
+
+  constructor(readonly args: readonly Uint8Array[], public at = 2) {
+    this.#option = textOf(args[0]).toUpperCase();
+  }
+
+  get isDone(): boolean {
+    return this.at >= this.args.length;
+  }
+
+  /** The next argument in upper case, without consuming it. Empty at the end. */
+  get next(): string {
+    return this.isDone
+      ? ""
+      : latin1(this.args[this.at].subarray(0, OPTION_BYTES_MAX)).toUpperCase();
+  }
+
+  option(): string {
+    const { next } = this;
+    this.bytes();
+    return this.#option = next;
+  }
+
+  takes(option: string): boolean {
+    return this.next === option && this.option() === option;
+  }
+
+  demand(option: string): void {
+    if (!this.takes(option)) fail(`ERR Bad arguments: expected ${option} at position ${this.at}`);
+  }
+
+  /** Rejects the option that was read last. */
+  failUnknown(): never {
+    fail(
+      `ERR Unknown argument \`${textOf(this.args[this.at - 1]).slice(0, 100)}\` at position ${
+        this.at - 1
+      }`,
+    );
+  }
+
+  failValue(expected: string): never {
+    const found = textOf(this.args[this.at - 1]).slice(0, 100);
+    fail(`ERR Bad arguments for ${this.#option}: expected ${expected}, got '${found}'`);
+  }
+
+  bytes(): Uint8Array {
+    if (this.isDone) {
+      fail(`ERR Bad arguments for ${this.#option}: Expected an argument, but none provided`);
+    }
+    return this.args[this.at++];
+  }
+
+  text(): string {
+    return textOf(this.bytes());
+  }
+
+  /** One of the keys, in upper case. */
+  choice<const Choice extends string>(choices: readonly Choice[]): Choice {
+    const text = this.text().toUpperCase();
+    return choices.find((each) => each.toUpperCase() === text) ??
+      this.failValue(`one of ${choices.join(", ")}`);
+  }
+
+  integer(min = 0, max = Number.MAX_SAFE_INTEGER): number {
+    const text = this.text(), value = /^-?\d+$/.test(text) ? Number(text) : NaN;
+    if (value >= min && value <= max) return value;
+    this.failValue(
+      max === Number.MAX_SAFE_INTEGER
+        ? `an integer of at least ${min}`
+        : `an integer from ${min} to ${max}`,
+    );
+  }
+
+  number(min = 0, max = Number.MAX_VALUE): number {
+    const value = numberOf(this.text());
+    if (value >= min && value <= max) return value;
+    this.failValue(
+      max === Number.MAX_VALUE ? `a number of at least ${min}` : `a number from ${min} to ${max}`,
+    );
+  }
+
+  /** `count argument ...` */
+  list(countMax?: number): Uint8Array[] {
+    const count = this.integer(0, countMax);
+    if (count > this.args.length - this.at) this.failValue("as many arguments as this count");
+    return this.args.slice(this.at, this.at += count);
+  }
+
+  /** `count name value ...` */
+  pairs(): [string, Uint8Array][] {
+    const list = this.list();
+    if (list.length % 2 !== 0) {
+      fail(
+        `ERR Bad arguments for ${this.#option}: Parameters must be specified in PARAM VALUE pairs`,
+      );
+    }
+    return list.flatMap((name, i) => i % 2 === 0 ? [[textOf(name), list[i + 1]]] : []);
+  }
+}

@@ -1,0 +1,58 @@
+// Finds the index that a command names, checks permissions, and turns errors into replies.
+import { JsonError } from "../../json/json_node.ts";
+import { INDEX_DENIED } from "../../protocol/error_replies.ts";
+import { type IndexDefinition, SearchError } from "../../search/definition.ts";
+import type { SearchIndex } from "../../search/search_index.ts";
+import type { KeyAccess, Rights } from "../../users/rights.ts";
+import type { CommandContext, Finish } from "../context/context.ts";
+import { EVERY_KEY } from "../prefix_rights.ts";
+import { fail } from "./argument_reader.ts";
+
+const encoder = new TextEncoder();
+
+/** Client libraries recognize a missing index by one of these three phrases. */
+export function noSuchIndex(name: string): string {
+  return `ERR Unknown index name: ${name}: no such index (index not found)`;
+}
+
+/** The index of that name or alias, if the user may use its keys in this way. */
+export function openIndex(c: CommandContext, name: string, access: KeyAccess): SearchIndex {
+  const index = c.services.searches.find(c.session.database, name) ?? fail(noSuchIndex(name));
+  checkRights(c, index.definition, access);
+  return index;
+}
+
+export function checkRights(
+  c: CommandContext,
+  { prefixes }: IndexDefinition,
+  access: KeyAccess,
+): void {
+  const rights = c.session.rights as Rights | null;
+  if (rights === null) return;
+  const covered = prefixes.length === 0
+    ? EVERY_KEY
+    : prefixes.map((prefix) => encoder.encode(prefix));
+  if (!rights.mayUsePrefixes(c.command, c, covered, access)) fail(INDEX_DENIED);
+}
+
+/** The reply for an expected error. Others are thrown again. */
+export function errorReply(error: unknown): Finish {
+  if (!(error instanceof SearchError || error instanceof JsonError)) throw error;
+  return (reply) => reply.error(error.message);
+}
+
+/** Runs a handler that returns its reply, a promise of it, or nothing if it has replied or parked. */
+export function respond(c: CommandContext, handle: () => Finish | Promise<Finish> | void): void {
+  let outcome;
+  try {
+    outcome = handle();
+  } catch (error) {
+    outcome = errorReply(error);
+  }
+  if (outcome instanceof Promise) c.park(outcome.catch(errorReply));
+  else outcome?.(c.reply);
+}
+
+export function isResp3({ session }: CommandContext): boolean {
+  return session.protocolVersion === 3 && !session.speaksJson;
+}

@@ -1,0 +1,239 @@
+// The commands that create, change and drop indexes, as one shard group runs them.
+import { copyKey, keyOf, settleChanges } from "../../keyspace/bulk_delete.ts";
+import { SEARCH_INDEXES_MAX } from "../../limits.ts";
+import { logFailed, OUT_OF_MEMORY, SYNTAX } from "../../protocol/error_replies.ts";
+import { encodeDefinition, type IndexDefinition } from "../../search/definition.ts";
+import { viewOfKey } from "../../search/documents/document_source.ts";
+import { HASH } from "../../search/documents/document_view.ts";
+import { SLOT } from "../../search/memory/index_memory.ts";
+import type { SearchIndex } from "../../search/search_index.ts";
+import { record, type Shard, TYPE_HASH, TYPE_JSON } from "../../store/store.ts";
+import type { EffectLog } from "../../wal/effects.ts";
+import { createBulkDelete, writeFailure } from "../context/bulk_deletion.ts";
+import type { CommandContext, Finish } from "../context/context.ts";
+import { CHANGES, READS } from "../prefix_rights.ts";
+import { ArgumentReader, fail, textOf } from "./argument_reader.ts";
+import { checkRights, noSuchIndex, openIndex } from "./index_access.ts";
+import { readAlteration, readDefinition } from "./schema_arguments.ts";
+
+/** The reply waits this long for existing keys to be indexed. The scan then continues in the background. */
+const SCAN_WAIT_MS = 1000;
+const DEFINITION_BYTES_MAX = 262_144;
+const ALIASES_MAX = 100;
+/** WAL space for the effect around a definition. */
+const EFFECT_BYTES = 64;
+const NO_DEFINITION = new Uint8Array(0);
+const OK: Finish = (reply) => reply.ok();
+const encoder = new TextEncoder();
+
+/** Definitions by index name. Null drops an index. */
+export type Definitions = ReadonlyMap<string, IndexDefinition | null>;
+export type Outcome = Finish | Promise<Finish>;
+
+/** A command whose arguments and permissions have been checked. */
+export interface IndexChange {
+  /** What to store. It runs again with all shards locked, and throws a SearchError to reject the command. */
+  definitions(): Definitions;
+  readonly skipsScan?: boolean;
+  /** For FT.DROPINDEX DD. */
+  readonly emptiedIndex?: SearchIndex;
+}
+
+type Parser = (c: CommandContext, args: readonly Uint8Array[]) => IndexChange;
+
+/** By command name. */
+export const INDEX_CHANGES: Readonly<Record<string, Parser>> = {
+  "ft.create"(c, args) {
+    const { definition, skipsScan } = readDefinition(new ArgumentReader(args)),
+      name = textOf(args[1]);
+    const find = finder(c);
+    checkRights(c, definition, READS);
+    const definitions = () =>
+      find(name)?.name === name ? fail("Index already exists") : new Map([[name, definition]]);
+    return { definitions, skipsScan };
+  },
+
+  "ft.alter"(c, args) {
+    const { name } = openIndex(c, textOf(args[1]), CHANGES), get = getter(c, name);
+    return {
+      definitions: () => new Map([[name, readAlteration(new ArgumentReader(args), get())]]),
+    };
+  },
+
+  "ft.dropindex"(c, args) {
+    const reader = new ArgumentReader(args), deletesKeys = reader.takes("DD");
+    if (!reader.isDone) fail(SYNTAX);
+    if (deletesKeys && c.isInTransaction) {
+      fail("ERR FT.DROPINDEX DD is not allowed in a transaction");
+    }
+    const index = openIndex(c, textOf(args[1]), CHANGES), get = getter(c, index.name);
+    const definitions = () => (get(), new Map([[index.name, null]]));
+    return deletesKeys ? { definitions, emptiedIndex: index } : { definitions };
+  },
+
+  "ft.aliasadd": (c, args) => moveAlias(c, textOf(args[1]), textOf(args[2]), false),
+  "ft.aliasupdate": (c, args) => moveAlias(c, textOf(args[1]), textOf(args[2]), true),
+  "ft.aliasdel": (c, args) => moveAlias(c, textOf(args[1]), null, true),
+};
+
+/** The context serves other commands while this one waits. */
+function finder(
+  { services: { searches }, session: { database } }: CommandContext,
+): (name: string) => SearchIndex | null {
+  return (name) => searches.find(database, name);
+}
+
+/** Returns the current definition of the index that has this name now. */
+function getter(c: CommandContext, name: string): () => IndexDefinition {
+  const find = finder(c), id = find(name)?.definition.id;
+  return () => {
+    const definition = find(name)?.definition;
+    return definition !== undefined && definition.id === id ? definition : fail(noSuchIndex(name));
+  };
+}
+
+function moveAlias(
+  c: CommandContext,
+  alias: string,
+  to: string | null,
+  mayExist: boolean,
+): IndexChange {
+  const find = finder(c), target = to === null ? null : openIndex(c, to, CHANGES).name;
+  const getTarget = target === null ? null : getter(c, target), owner = find(alias);
+  if (owner !== null && mayExist) checkRights(c, owner.definition, CHANGES);
+  return {
+    definitions() {
+      const changed = new Map<string, IndexDefinition>(), old = find(alias);
+      if (target === null && (old === null || old.name === alias)) {
+        fail(`ERR Alias does not exist: ${alias}`);
+      }
+      if (old !== null) {
+        if (!mayExist || old.name === alias || old.name !== owner?.name) {
+          fail(`ERR Alias already exists: ${alias}`);
+        }
+        const aliases = old.definition.aliases!.filter((each) => each !== alias);
+        changed.set(old.name, { ...old.definition, aliases });
+      }
+      if (target === null) return changed;
+      const definition = changed.get(target) ?? getTarget!(),
+        aliases = [...definition.aliases ?? [], alias];
+      if (aliases.length > ALIASES_MAX) {
+        fail(`ERR an index can have at most ${ALIASES_MAX} aliases`);
+      }
+      return changed.set(target, { ...definition, aliases });
+    },
+  };
+}
+
+export function applyChange(c: CommandContext, change: IndexChange): Outcome {
+  const { store, services: { searches }, session: { database }, isInTransaction } = c;
+  const effects = c.effects as EffectLog | null;
+  if (searches.memory === null) {
+    fail("ERR the system granted no address space for search indexes at startup");
+  }
+  const logBytes = () =>
+    encode(change.definitions()).reduce(
+      (sum, { name, text }) => sum + name.length * 3 + text.length + EFFECT_BYTES,
+      0,
+    );
+  const commit = (): Outcome => {
+    const names = publish(c, database, change, isInTransaction);
+    const scans = names.flatMap((name) => {
+      const index = searches.find(database, name);
+      if (index === null || index.isFilled) return [];
+      if (change.skipsScan) return index.markScan(SLOT.scanning), index.markScan(SLOT.scanned), [];
+      // A transaction's locks and time are not to be shared with the scan.
+      return isInTransaction
+        ? searches.pause().then(() => searches.fill(index))
+        : searches.fill(index);
+    });
+    if (scans.length === 0 || isInTransaction) return OK;
+    return new Promise((resolve) => {
+      const timer = setTimeout(() => resolve(OK), SCAN_WAIT_MS);
+      void Promise.all(scans).then(() => (clearTimeout(timer), resolve(OK)));
+    });
+  };
+  const bytes = logBytes(), { emptiedIndex } = change;
+  if (emptiedIndex === undefined) {
+    if (effects === null || effects.hasRoomFor(bytes)) return commit();
+    if (isInTransaction) return effects.admitHeld(bytes) ? commit() : fail(OUT_OF_MEMORY);
+  }
+  const deletion = emptiedIndex === undefined ? true : deleteDocuments(c, emptiedIndex);
+  return (async () => {
+    // The index goes last, so that the command can be repeated if the server stops midway.
+    if (!await deletion) fail(logFailed(writeFailure(c) ?? ""));
+    while (effects?.admit(logBytes(), searches.nowMs()) === false) await effects.whenRoom();
+    try {
+      return commit();
+    } finally {
+      settleChanges(store, effects);
+    }
+  })();
+}
+
+function encode(definitions: Definitions): { name: string; text: Uint8Array }[] {
+  return [...definitions].map(([name, definition]) => {
+    const text = definition === null ? NO_DEFINITION : encodeDefinition(definition);
+    if (text.length + name.length <= DEFINITION_BYTES_MAX) return { name, text };
+    return fail(`ERR an index definition can have at most ${DEFINITION_BYTES_MAX} bytes`);
+  });
+}
+
+/** All shards are locked, so that an index sees every later write. Returns the names of the changed indexes. */
+function publish(
+  { store, effects, services: { searches } }: CommandContext,
+  database: number,
+  change: IndexChange,
+  isInTransaction: boolean,
+): string[] {
+  let names: string[] = [], failure: unknown = null;
+  store.withAllLocked(() => {
+    try {
+      const changes = encode(change.definitions());
+      const added = changes.filter(({ name, text }) =>
+        text.length > 0 && searches.find(database, name)?.name !== name
+      );
+      const dropped = changes.filter(({ text }) => text.length === 0);
+      if (searches.all.length + added.length - dropped.length > SEARCH_INDEXES_MAX) {
+        fail(`ERR a server can have at most ${SEARCH_INDEXES_MAX} search indexes`);
+      }
+      for (const { name, text } of changes) {
+        if (text.length === 0) store.searches.remove(database, name);
+        else if (!store.searches.put(database, name, text)) fail(OUT_OF_MEMORY);
+        effects?.searchIndex(database, encoder.encode(name), text);
+      }
+      names = changes.map(({ name }) => name);
+    } catch (error) {
+      failure = error;
+    }
+    if (!isInTransaction) effects?.publish();
+  });
+  if (failure !== null) throw failure;
+  searches.refresh();
+  return names;
+}
+
+/** Returns false if it stopped early. */
+async function deleteDocuments(c: CommandContext, index: SearchIndex): Promise<boolean> {
+  const { store, services: { searches } } = c, deletion = createBulkDelete(c);
+  const { documents: { ids, keys }, memory: { words }, database } = index;
+  const type = index.definition.isJson ? TYPE_JSON : TYPE_HASH;
+  const isDocument = (shard: Shard, ref: number) =>
+    record.typeOf(shard, ref) === type &&
+    index.covers(record.databaseOf(shard, ref), keyOf(shard, ref));
+  await searches.fill(index);
+  for (let id = 0; id < index.read(() => ids.size); id++) {
+    const found = index.read(() => {
+      const address = ids.get(id);
+      return address === 0 ? null : { key: keys.keyOf(address), hash: words[address + HASH] };
+    });
+    if (found === null) continue;
+    const { key, hash } = found, shard = store.shardOf(hash);
+    store.lockReading(shard);
+    const ref = record.findHinted(shard, hash, database, viewOfKey(key), 0, key.length, 0);
+    const doomed = ref === 0 ? [] : [copyKey(store, shard, ref)];
+    store.unlockReading(shard);
+    if (!await deletion.deleteKeys(shard, doomed, isDocument)) return false;
+  }
+  return true;
+}

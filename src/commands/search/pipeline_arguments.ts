@@ -1,0 +1,213 @@
+// The steps of FT.AGGREGATE and FT.HYBRID. They run in the order in which they are written, and refer to the columns
+// of the steps before them. Names and expressions have one character for each byte, like values.
+import { latin1 } from "../../bytes/latin1.ts";
+import { ALL_FIELDS, Columns, type DocumentColumns } from "../../search/aggregate/columns.ts";
+import { readExpression } from "../../search/aggregate/expression.ts";
+import { readReducer } from "../../search/aggregate/reducers.ts";
+import {
+  apply,
+  arrange,
+  filter,
+  type Flow,
+  group,
+  type SortColumn,
+  type Stage,
+} from "../../search/aggregate/stages.ts";
+import { numberText, type Row, type Value } from "../../search/aggregate/value.ts";
+import { type ArgumentReader, fail } from "./argument_reader.ts";
+import { readLimit, RESULTS_MAX } from "./query_arguments.ts";
+
+/** As in RediSearch, a sort keeps this many rows unless MAX or LIMIT says otherwise. */
+const DEFAULT_SORTED_ROWS = 10;
+const STEPS_MAX = 100;
+
+/** A value in a reply, with one character for each byte. */
+export type Cell = null | string | readonly Cell[];
+export type NamedRow = readonly (readonly [name: string, value: Cell])[];
+
+/** Adjacent SORTBY and LIMIT are one step. */
+interface Arrangement {
+  sortBy: readonly SortColumn[];
+  sortedMax: number;
+  limit: { readonly offset: number; readonly count: number } | null;
+}
+
+export class Pipeline {
+  /** The options that have been read. */
+  readonly seen = new Set<string>();
+  /** They are compiled once the query is known, because its parameters may come last. */
+  readonly #steps: (() => void)[] = [];
+  readonly #stages: Stage[] = [];
+  #documentColumns!: DocumentColumns;
+  #columns!: Columns;
+  #arrangement: Arrangement | null = null;
+
+  constructor(readonly reader: ArgumentReader) {}
+
+  /** Reads the values of an option. Returns false if it is not a step. */
+  read(option: string): boolean {
+    const step = this.#step(option);
+    if (step === null) return false;
+    if (this.#steps.push(step) > STEPS_MAX) {
+      fail(`ERR an aggregation can have at most ${STEPS_MAX} steps`);
+    }
+    this.seen.add(option);
+    return true;
+  }
+
+  compile(columns: DocumentColumns): void {
+    this.#columns = this.#documentColumns = columns;
+    for (const step of this.#steps) step();
+    this.#endArrangement();
+  }
+
+  *run(rows: Flow): Generator<NamedRow | null, void> {
+    const { names } = this.#columns;
+    for (const row of this.#stages.reduce((flow, stage) => stage(flow), rows)) {
+      yield row === null ? null : named(row, names);
+    }
+  }
+
+  #step(option: string): (() => void) | null {
+    const { reader } = this;
+    switch (option) {
+      case "LOAD":
+        return this.#load();
+      case "GROUPBY":
+        return this.#groupBy();
+      case "SORTBY":
+        return this.#sortBy();
+      case "LIMIT": {
+        const limit = readLimit(reader);
+        return () => void (this.#arranging().limit = limit);
+      }
+      case "APPLY": {
+        const text = this.#word(), name = reader.takes("AS") ? this.#word() : text;
+        return () => {
+          const term = readExpression(text, (each) => this.#columns.find(each));
+          this.#add(apply(term, this.#columns.add(name)));
+        };
+      }
+      case "FILTER": {
+        const text = this.#word();
+        return () => this.#add(filter(readExpression(text, (name) => this.#columns.find(name))));
+      }
+      default:
+        return null;
+    }
+  }
+
+  /** `*` or `count name [AS name] ...` */
+  #load(): () => void {
+    const names: [name: string, as: string][] = [], isAll = this.reader.takes("*");
+    const words = isAll ? [] : this.#list();
+    for (let i = 0; i < words.length; i++) {
+      const name = words[i].replace(/^@/, ""), isRenamed = words[i + 1]?.toUpperCase() === "AS";
+      if (isRenamed && i + 2 >= words.length) fail("ERR Bad arguments for LOAD: AS needs a name");
+      names.push([name, isRenamed ? words[i += 2] : name]);
+    }
+    return () => {
+      if (this.#columns !== this.#documentColumns) fail("ERR LOAD cannot be applied after GROUPBY");
+      for (const [name, as] of names) this.#documentColumns.load(name, as);
+      if (isAll) this.#documentColumns.loadAll();
+    };
+  }
+
+  /** `count @name ... [REDUCE function count argument ... [AS name]] ...` */
+  #groupBy(): () => void {
+    const { reader } = this, names = this.#list().map(columnName);
+    const reducers: { name: string; words: string[]; as: string }[] = [];
+    while (reader.takes("REDUCE")) {
+      const name = reader.option(), words = this.#list();
+      const generated = `__generated_alias${name}${words.join(",").replaceAll("@", "")}`
+        .toLowerCase();
+      reducers.push({ name, words, as: reader.takes("AS") ? this.#word() : generated });
+    }
+    return () => {
+      const before = this.#columns, after = new Columns();
+      const keys = names.map((name) => before.find(name));
+      const create = reducers.map(({ name, words }) =>
+        readReducer(name, words, (each) => before.find(each))
+      );
+      this.#add(group(keys.map(({ index }) => index), create));
+      names.forEach((name, i) => after.add(name, keys[i].isNumeric));
+      for (const { name, words, as } of reducers) {
+        const keepsType = /^FIRST_VALUE$/i.test(name) &&
+          before.find(words[0].replace(/^@/, "")).isNumeric;
+        after.add(as, keepsType || /^M(?:IN|AX)$/i.test(name));
+      }
+      if (after.names.length < names.length + reducers.length) {
+        fail("ERR GROUPBY specifies a property more than once");
+      }
+      this.#columns = after;
+    };
+  }
+
+  /** `count @name [ASC | DESC] ... [MAX count]`. Some clients include MAX in the count. */
+  #sortBy(): () => void {
+    const words = this.#list(), sortBy: { name: string; isDescending: boolean }[] = [];
+    if (words.at(-2)?.toUpperCase() === "MAX") this.reader.at -= words.splice(-2).length;
+    for (let i = 0; i < words.length; i++) {
+      const direction = words[i + 1]?.toUpperCase();
+      sortBy.push({ name: columnName(words[i]), isDescending: direction === "DESC" });
+      if (direction === "ASC" || direction === "DESC") i++;
+    }
+    const sortedMax = this.reader.takes("MAX") ? this.reader.integer(0, RESULTS_MAX) : 0;
+    return () => {
+      const columns = sortBy.map(({ name, isDescending }) => ({
+        ...this.#columns.find(name),
+        isDescending,
+      }));
+      Object.assign(this.#arranging(), { sortBy: columns, sortedMax });
+    };
+  }
+
+  #arranging(): Arrangement {
+    return this.#arrangement ??= { sortBy: [], sortedMax: 0, limit: null };
+  }
+
+  #endArrangement(): void {
+    if (this.#arrangement === null) return;
+    const { sortBy, sortedMax, limit } = this.#arrangement;
+    const { offset, count } = limit ?? { offset: 0, count: sortedMax || DEFAULT_SORTED_ROWS };
+    this.#stages.push(arrange(sortBy, offset, count));
+    this.#arrangement = null;
+  }
+
+  #add(stage: Stage): void {
+    this.#endArrangement();
+    this.#stages.push(stage);
+  }
+
+  #list(): string[] {
+    return this.reader.list().map((each) => latin1(each));
+  }
+
+  #word(): string {
+    return latin1(this.reader.bytes());
+  }
+}
+
+function columnName(word: string): string {
+  if (word[0] === "@") return word.slice(1);
+  return fail(`ERR Bad arguments: Unknown property \`${word}\`. Did you mean \`@${word}\`?`);
+}
+
+/** The fields from LOAD * that have no column of their own come last. */
+function named(row: Row, names: readonly string[]): NamedRow {
+  const pairs: [string, Cell][] = [];
+  names.forEach((name, column) => {
+    const value = row[column];
+    if (value !== undefined && name !== ALL_FIELDS) pairs.push([name, cellOf(value)]);
+  });
+  const all = row[names.indexOf(ALL_FIELDS)];
+  for (let i = 0; Array.isArray(all) && i < all.length; i += 2) {
+    if (!names.includes(all[i])) pairs.push([all[i], all[i + 1]]);
+  }
+  return pairs;
+}
+
+function cellOf(value: Value): Cell {
+  if (typeof value === "number") return numberText(value);
+  return value === null || typeof value === "string" ? value : value.map(cellOf);
+}

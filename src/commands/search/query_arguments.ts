@@ -1,0 +1,45 @@
+// The arguments that FT.SEARCH, FT.AGGREGATE and FT.HYBRID have in common.
+import { QueryOptions } from "../../search/query/query.ts";
+import { DEFAULT_SCORER, type Scorer, SCORERS } from "../../search/query/scorers.ts";
+import { type ArgumentReader, fail } from "./argument_reader.ts";
+import { readLanguage } from "./schema_arguments.ts";
+
+export const RESULTS_MAX = 1_000_000;
+const EXPANDERS = {
+  DEFAULT: "default",
+  SBSTEM: "sbstem",
+  PHONETIC: "phonetic",
+  SYNONYM: "none",
+} as const;
+
+export class QueryArguments extends QueryOptions {
+  scorer: Scorer = DEFAULT_SCORER;
+  timeoutMs = 0;
+
+  /** Reads the values of an option. Returns false if it is not a common one. */
+  read(option: string, reader: ArgumentReader): boolean {
+    if (option === "PARAMS") {
+      for (const [name, value] of reader.pairs()) this.parameters.set(name, value);
+    } else if (option === "DIALECT") this.dialect = reader.integer(1, 4);
+    else if (option === "TIMEOUT") this.timeoutMs = reader.integer();
+    else if (option === "SCORER") this.scorer = SCORERS.get(reader.choice([...SCORERS.keys()]))!;
+    else if (option === "LANGUAGE") this.language = readLanguage(reader);
+    else if (option === "VERBATIM") this.isVerbatim = true;
+    else if (option === "NOSTOPWORDS") this.keepsStopwords = true;
+    else if (option === "INORDER") this.isInOrder = true;
+    else if (option === "SLOP") this.slop = reader.integer(-1);
+    else if (option === "EXPANDER") {
+      this.expander =
+        EXPANDERS[reader.choice(Object.keys(EXPANDERS) as (keyof typeof EXPANDERS)[])];
+    } else return option === "WITHCOUNT" || option === "WITHOUTCOUNT";
+    return true;
+  }
+}
+
+export function readLimit(reader: ArgumentReader): { offset: number; count: number } {
+  if (reader.args.length - reader.at < 2) fail("ERR LIMIT requires two arguments");
+  const offset = reader.integer(), count = reader.integer();
+  return count > RESULTS_MAX
+    ? fail(`ERR LIMIT exceeds maximum of ${RESULTS_MAX}`)
+    : { offset, count };
+}

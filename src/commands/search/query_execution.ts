@@ -1,0 +1,108 @@
+// Runs a query plan on this node's index: as a whole, or as one shard group's share.
+import { rangesOf, SLOTS } from "../../bytes/slots.ts";
+import type { Work } from "../../search/pacing.ts";
+import { IndexSnapshot } from "../../search/query/index_snapshot.ts";
+import { SearchRun } from "../../search/query/search_run.ts";
+import type { SearchIndex } from "../../search/search_index.ts";
+import type { CommandContext, Finish } from "../context/context.ts";
+import { inTurns, withTurns } from "../context/turns.ts";
+import { planAggregate } from "./aggregate_plan.ts";
+import { planHybrid } from "./hybrid_plan.ts";
+import { errorReply, isResp3 } from "./index_access.ts";
+import { planAliasList, planInfo, planTagValues } from "./info_plans.ts";
+import {
+  collect,
+  MergedHits,
+  type Planner,
+  QUERY_TURN_MS,
+  type QueryPlan,
+  TimedWork,
+} from "./query_plan.ts";
+import { planSearch } from "./search_plan.ts";
+import { encodeHit, type ShardResult } from "./shard_protocol.ts";
+
+/** By command name. */
+export const PLANNERS: Readonly<Record<string, Planner>> = {
+  "ft.search": planSearch,
+  "ft.aggregate": planAggregate,
+  "ft.hybrid": planHybrid,
+  "ft.info": planInfo,
+  "ft.tagvals": planTagValues,
+  "ft.aliaslist": planAliasList,
+};
+
+export function runLocally(c: CommandContext, index: SearchIndex, plan: QueryPlan): void {
+  const { searches } = c.services, wantsResp3 = isResp3(c);
+  const snapshot = () => new IndexSnapshot(searches, index);
+  runWork(
+    c,
+    index,
+    plan,
+    function* () {
+      const summaries = plan.summarize === undefined
+        ? []
+        : [yield* plan.summarize(index, snapshot)];
+      const hits = plan.requests.map((request) =>
+        new MergedHits(request, [new SearchRun(snapshot(), request)])
+      );
+      return yield* plan.finish({ hits, summaries, index, searches, isResp3: wantsResp3 });
+    }(),
+  );
+}
+
+/** Replies with a ShardResult for the keys of the slots that this group owns. */
+export function runShare(c: CommandContext, index: SearchIndex, plan: QueryPlan): void {
+  const { searches } = c.services, { slots } = c.services.cluster!;
+  runWork(
+    c,
+    index,
+    plan,
+    function* (): Work<Finish> {
+      const { version, ownGroup } = slots, owned = new Uint8Array(SLOTS);
+      for (let slot = 0; slot < SLOTS; slot++) {
+        owned[slot] = slots.ownerOf(slot) === ownGroup ? 1 : 0;
+      }
+      const snapshot = () => new IndexSnapshot(searches, index, owned), hits = [];
+      const summary = plan.summarize === undefined ? null : yield* plan.summarize(index, snapshot);
+      for (const request of plan.requests) {
+        const run = new SearchRun(snapshot(), { ...request, offset: 0 });
+        const encoded = yield* collect(run.flow.map((hit) => hit === null ? null : encodeHit(hit)));
+        hits.push({ total: run.total, hits: encoded });
+      }
+      // The keys of a slot that has moved meanwhile may have been deleted. The coordinator then asks again.
+      const covered = slots.version === version ? rangesOf((slot) => owned[slot] === 1) : [];
+      const text = JSON.stringify({ slots: covered, hits, summary } satisfies ShardResult);
+      return (reply) => reply.bulkText(text);
+    }(),
+  );
+}
+
+/** Runs work as the command's last act, between other clients' commands. */
+export function runWork(
+  c: CommandContext,
+  index: SearchIndex,
+  { timeoutMs, isInfo }: Pick<QueryPlan, "timeoutMs" | "isInfo">,
+  work: Work<Finish>,
+): void {
+  const { services, session } = c, { searches } = services, timed = new TimedWork(work, timeoutMs);
+  const finish: Finish = (reply) => {
+    if (!isInfo && index.exists) index.countQuery(timed.busyMs);
+    let write;
+    try {
+      write = timed.result;
+    } catch (error) {
+      write = errorReply(error);
+    }
+    write(reply);
+  };
+  if (!isInfo && c.isInTransaction) searches.fillNow(index, services.signOfLife);
+  if (isInfo || index.isFilled || c.isInTransaction) {
+    return inTurns(c, timed.step, finish, undefined, QUERY_TURN_MS);
+  }
+  // A result from a partly scanned index would look complete.
+  c.park(
+    searches.fill(index).then(() => withTurns(services, session, timed.step, QUERY_TURN_MS)).then(
+      () => finish,
+    ),
+  );
+}

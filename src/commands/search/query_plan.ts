@@ -1,0 +1,131 @@
+// A command that reads an index, split into what every shard group does and what is done with their results.
+import { type IndexDefinition, SearchError } from "../../search/definition.ts";
+import { isStepOver, startStep, type Work } from "../../search/pacing.ts";
+import { FirstInOrder } from "../../search/query/first_in_order.ts";
+import {
+  byDistance,
+  comparing,
+  type Hit,
+  type Hits,
+  type SearchRequest,
+} from "../../search/query/hit.ts";
+import type { IndexSnapshot } from "../../search/query/index_snapshot.ts";
+import type { SearchIndex } from "../../search/search_index.ts";
+import type { Searches } from "../../search/searches.ts";
+import type { Finish } from "../context/context.ts";
+
+/** Other clients wait at most this long for a query. */
+export const QUERY_TURN_MS = 0.4;
+
+/** A longer step was interrupted by the system or the compiler, which TIMEOUT does not hold against the query. */
+const CHARGED_STEP_MS_MAX = 0.5;
+
+export interface QueryPlan<Summary = unknown> {
+  readonly requests: readonly SearchRequest[];
+  /** 0 for none. */
+  readonly timeoutMs: number;
+  /** It only describes the index, so it neither waits for the initial scan nor counts as a query. */
+  readonly isInfo?: boolean;
+  /** Anything else that a shard group contributes. It must survive JSON. */
+  summarize?(index: SearchIndex, snapshot: () => IndexSnapshot): Work<Summary>;
+  finish(results: QueryResults<Summary>): Work<Finish>;
+}
+
+export interface QueryResults<Summary> {
+  /** For each request. */
+  readonly hits: readonly Hits[];
+  /** From each shard group. */
+  readonly summaries: readonly Summary[];
+  /** The index on this node. */
+  readonly index: SearchIndex;
+  readonly searches: Searches;
+  readonly isResp3: boolean;
+}
+
+export type Planner = (args: readonly Uint8Array[], definition: IndexDefinition) => QueryPlan;
+
+/** Drives work step by step, and measures the time that it takes on this worker. */
+export class TimedWork<Result> {
+  busyMs = 0;
+  #chargedMs = 0;
+  #outcome: { value: Result } | { error: unknown } | null = null;
+
+  constructor(readonly work: Work<Result>, readonly timeoutMs: number) {}
+
+  /** Returns true once it has ended. */
+  readonly step = (): boolean => {
+    const startMs = performance.now();
+    startStep(startMs);
+    try {
+      const { done, value } = this.work.next();
+      if (done) this.#outcome = { value };
+    } catch (error) {
+      this.#outcome = { error };
+    }
+    const tookMs = performance.now() - startMs;
+    this.busyMs += tookMs;
+    this.#chargedMs += Math.min(tookMs, CHARGED_STEP_MS_MAX);
+    if (this.timeoutMs > 0 && this.#chargedMs > this.timeoutMs) {
+      this.#outcome ??= { error: new SearchError("Timeout limit was reached") };
+    }
+    return this.#outcome !== null;
+  };
+
+  /** Throws what the work has thrown. */
+  get result(): Result {
+    if (this.#outcome === null) throw new SearchError("ERR the client has disconnected");
+    if ("error" in this.#outcome) throw this.#outcome.error;
+    return this.#outcome.value;
+  }
+}
+
+/** Combines the hits of the shard groups, and puts the nearest of a KNN query into the requested order. */
+export class MergedHits implements Hits {
+  total = 0;
+  readonly flow: Generator<Hit | null, void> = this.#merge();
+
+  constructor(readonly request: SearchRequest, readonly parts: readonly Hits[]) {}
+
+  *#merge(): Generator<Hit | null, void> {
+    const { parts, request: { query: { nearest }, order, count } } = this;
+    const flow = (function* () {
+      for (const part of parts) yield* part.flow;
+    })();
+    if (nearest === null && (order === null || parts.length === 1)) {
+      yield* flow;
+      this.total = parts.reduce((sum, { total }) => sum + total, 0);
+      return;
+    }
+    let hits = yield* firstOf(
+      flow,
+      nearest?.count ?? count,
+      nearest === null ? comparing(order!) : byDistance,
+    );
+    this.total = nearest === null ? parts.reduce((sum, { total }) => sum + total, 0) : hits.length;
+    if (nearest !== null && order !== null) hits = yield* firstOf(hits, count, comparing(order));
+    yield* hits;
+  }
+}
+
+function* firstOf(
+  flow: Iterable<Hit | null>,
+  count: number,
+  order: (a: Hit, b: Hit) => number,
+): Work<Hit[]> {
+  const first = new FirstInOrder(count, order);
+  for (const hit of flow) {
+    if (hit !== null) first.add(hit);
+    if (hit === null || isStepOver()) yield null;
+  }
+  return yield* first.drain();
+}
+
+/** The items of a flow. */
+export function* collect<Item>(flow: Iterable<Item | null>): Work<Item[]> {
+  const items: Item[] = [];
+  for (const item of flow) {
+    if (item !== null) items.push(item);
+    if ((item === null || items.length % 16 === 0) && isStepOver()) yield null;
+  }
+  return items;
+}

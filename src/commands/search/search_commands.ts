@@ -1,0 +1,226 @@
+// The definitions of the search commands. Their handlers are loaded on first use.
+import { type CommandDefinition, type CommandFlag, OWN_SINCE } from "../command_definition.ts";
+import type { CommandContext } from "../context/context.ts";
+import { type Command, defineCommand, defineContainer } from "../define_command.ts";
+import { LateModule } from "../late_module.ts";
+import type * as Handlers from "./search_handlers.ts";
+
+export const SEARCH_HANDLERS = new LateModule<typeof Handlers>(() =>
+  import("./search_handlers.ts" as string)
+);
+
+/** Returns null if all code that the search commands need is ready. */
+export function loadSearch(c: CommandContext): Promise<void> | null {
+  return SEARCH_HANDLERS.load() ?? SEARCH_HANDLERS.exports.loadLanguages(c);
+}
+
+const READS: readonly CommandFlag[] = ["readonly", "slow", "undeclared_keys"];
+const CHANGES: readonly CommandFlag[] = ["write", "noscript", "slow", "undeclared_keys"];
+const INTERNAL: readonly CommandFlag[] = ["admin", "noscript", "slow", "no_forward"];
+
+function handledBy(
+  name: keyof typeof Handlers.handlers,
+  flags: readonly CommandFlag[],
+): Pick<CommandDefinition, "group" | "flags" | "load" | "run"> {
+  return {
+    group: "search",
+    flags,
+    load: loadSearch,
+    run(c) {
+      const { respond, handlers } = SEARCH_HANDLERS.exports;
+      respond(c, () => handlers[name](c));
+    },
+  };
+}
+
+export const SEARCH_COMMANDS: readonly Command[] = [
+  defineCommand({
+    ...handledBy("change", CHANGES),
+    name: "ft.create",
+    syntax: "index [options...] SCHEMA=schema...",
+    arity: -5,
+    since: "1.0.0",
+    complexity: "O(N) where N is the number of keys in the database.",
+    example: "index SCHEMA title TAG",
+    summary: "Create a search index over hashes or JSON documents",
+  }),
+  defineCommand({
+    ...handledBy("change", CHANGES),
+    name: "ft.alter",
+    syntax: "index [SKIPINITIALSCAN] SCHEMA ADD=fields...",
+    arity: -6,
+    since: "1.0.0",
+    complexity: "O(N) where N is the number of keys in the database.",
+    example: "index SCHEMA ADD title TAG",
+    summary: "Add fields to a search index",
+  }),
+  defineCommand({
+    ...handledBy("change", CHANGES),
+    name: "ft.dropindex",
+    syntax: "index [DD]",
+    arity: -2,
+    since: "2.0.0",
+    complexity: "O(1), or O(N) with DD where N is the number of documents.",
+    summary: "Delete a search index, and with DD its documents",
+  }),
+  defineCommand({
+    ...handledBy("change", CHANGES),
+    name: "ft.aliasadd",
+    syntax: "alias index",
+    arity: 3,
+    since: "1.0.0",
+    complexity: "O(1)",
+    summary: "Add an alias to a search index",
+  }),
+  defineCommand({
+    ...handledBy("change", CHANGES),
+    name: "ft.aliasupdate",
+    syntax: "alias index",
+    arity: 3,
+    since: "1.0.0",
+    complexity: "O(1)",
+    summary: "Add an alias to a search index, or move it there",
+  }),
+  defineCommand({
+    ...handledBy("change", CHANGES),
+    name: "ft.aliasdel",
+    syntax: "alias",
+    arity: 2,
+    since: "1.0.0",
+    complexity: "O(1)",
+    summary: "Delete an alias of a search index",
+  }),
+  defineCommand({
+    ...handledBy("query", READS),
+    name: "ft.aliaslist",
+    syntax: "index",
+    arity: 2,
+    since: "8.10.0",
+    complexity: "O(N) where N is the number of aliases.",
+    summary: "List the aliases of a search index",
+  }),
+  defineCommand({
+    ...handledBy("query", READS),
+    name: "ft.info",
+    syntax: "index",
+    arity: 2,
+    since: "1.0.0",
+    complexity: "O(1)",
+    summary: "Return the definition and statistics of a search index",
+  }),
+  defineCommand({
+    ...handledBy("list", READS),
+    name: "ft._list",
+    arity: 1,
+    since: "2.0.0",
+    complexity: "O(N) where N is the number of indexes.",
+    summary: "List the search indexes of the database",
+  }),
+  defineCommand({
+    ...handledBy("query", READS),
+    name: "ft.search",
+    syntax: "index query [options...]",
+    arity: -3,
+    since: "1.0.0",
+    complexity: "O(N) where N is the number of documents that the most selective filter matches.",
+    summary: "Search by text, tags, numbers, location or vector similarity",
+  }),
+  defineCommand({
+    ...handledBy("query", READS),
+    name: "ft.aggregate",
+    syntax: "index query [steps...]",
+    arity: -3,
+    since: "1.1.0",
+    complexity: "O(N) where N is the number of documents that the most selective filter matches.",
+    summary: "Search, and then group, sort and transform the results",
+  }),
+  defineCommand({
+    ...handledBy("query", READS),
+    name: "ft.hybrid",
+    syntax: "index SEARCH=query VSIM=field vector [options...]",
+    arity: -7,
+    since: "8.4.0",
+    complexity: "O(N) where N is the number of documents that the most selective filter matches.",
+    summary: "Fuse the rankings of a text search and a vector search",
+  }),
+  defineCommand({
+    ...handledBy("query", READS),
+    name: "ft.tagvals",
+    syntax: "index field",
+    arity: 3,
+    since: "1.0.0",
+    complexity: "O(N) where N is the number of distinct tags.",
+    summary: "List the distinct values of a tag field",
+  }),
+  defineContainer({
+    name: "ft.cursor",
+    arity: -2,
+    group: "search",
+    since: "1.1.0",
+    complexity: "Depends on subcommand.",
+    summary: "A container for aggregation cursor commands",
+  }, [
+    defineCommand({
+      ...handledBy("readCursor", READS),
+      name: "ft.cursor|read",
+      syntax: "index cursor:integer [COUNT=count:integer]",
+      arity: -4,
+      since: "1.1.0",
+      complexity: "O(N) where N is the number of rows returned.",
+      summary: "Return the next rows of an aggregation",
+    }),
+    defineCommand({
+      ...handledBy("deleteCursor", READS),
+      name: "ft.cursor|del",
+      syntax: "index cursor:integer",
+      arity: 4,
+      since: "1.1.0",
+      complexity: "O(N) where N is the number of rows left.",
+      summary: "Delete an aggregation cursor",
+    }),
+  ]),
+  defineContainer({
+    name: "ft._shard",
+    arity: -2,
+    group: "search",
+    since: OWN_SINCE,
+    complexity: "Depends on subcommand.",
+    summary: "A container for the internal search commands of a cluster",
+  }, [
+    defineCommand({
+      ...handledBy("shardQuery", ["readonly", ...INTERNAL]),
+      name: "ft._shard|query",
+      syntax: "fingerprint command index [argument...]",
+      arity: -5,
+      since: OWN_SINCE,
+      complexity: "O(N) where N is the number of documents that the most selective filter matches.",
+      summary: "Internal: run a query on one shard group",
+    }),
+    defineCommand({
+      ...handledBy("shardDefinitions", ["readonly", ...INTERNAL]),
+      name: "ft._shard|definitions",
+      arity: 2,
+      since: OWN_SINCE,
+      complexity: "O(N) where N is the number of indexes.",
+      summary: "Internal: return a shard group's index definitions",
+    }),
+    defineCommand({
+      ...handledBy("shardChange", ["write", ...INTERNAL]),
+      name: "ft._shard|change",
+      syntax: "command argument...",
+      arity: -4,
+      since: OWN_SINCE,
+      complexity: "O(N) where N is the number of keys in the database.",
+      summary: "Internal: change an index on one shard group",
+    }),
+    defineCommand({
+      ...handledBy("shardAdopt", ["write", ...INTERNAL]),
+      name: "ft._shard|adopt",
+      syntax: "definitions",
+      arity: 3,
+      since: OWN_SINCE,
+      complexity: "O(N) where N is the number of keys in the database.",
+      summary: "Internal: replace a shard group's index definitions",
+    }),
+  ]),
+];

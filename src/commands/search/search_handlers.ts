@@ -1,0 +1,140 @@
+// The handlers of the search commands. They are loaded on first use, with everything that queries need.
+import { SYNTAX } from "../../protocol/error_replies.ts";
+import { CursorStore } from "../../search/cursor_store.ts";
+import type { IndexDefinition } from "../../search/definition.ts";
+import { loadLanguage } from "../../search/text/word_forms.ts";
+import type { CommandContext, Finish } from "../context/context.ts";
+import { READS } from "../prefix_rights.ts";
+import { replyRows } from "./aggregate_plan.ts";
+import { ArgumentReader, copyArguments, fail, textOf } from "./argument_reader.ts";
+import { ClusterSearch } from "./cluster_search.ts";
+import { checkRights, isResp3, openIndex } from "./index_access.ts";
+import { applyChange, INDEX_CHANGES, type Outcome } from "./index_changes.ts";
+import type { NamedRow } from "./pipeline_arguments.ts";
+import { RESULTS_MAX } from "./query_arguments.ts";
+import { PLANNERS, runLocally, runShare, runWork } from "./query_execution.ts";
+import { type DefinitionList, fingerprintOf } from "./shard_protocol.ts";
+
+export { respond } from "./index_access.ts";
+
+/** Loads the stemmers that the indexes or the running command need. Returns null if they are ready. */
+export function loadLanguages(c: CommandContext): Promise<void> | null {
+  let loading: Promise<void> | null = null;
+  for (const { definition } of c.services.searches.all) {
+    loading ??= loadLanguage(definition.language);
+  }
+  for (let i = 2; i < c.argCount - 1; i++) {
+    if (c.argIs(i, "LANGUAGE")) loading ??= loadLanguage(c.argText(i + 1).toLowerCase());
+  }
+  return loading;
+}
+
+function commandName(args: readonly Uint8Array[]): string {
+  return textOf(args[0]).toLowerCase();
+}
+
+export const handlers = {
+  /** The commands in PLANNERS. */
+  query(c: CommandContext): Outcome | void {
+    const args = copyArguments(c),
+      planner = PLANNERS[commandName(args)],
+      cluster = ClusterSearch.of(c);
+    if (cluster === null) {
+      const index = openIndex(c, c.argText(1), READS);
+      return runLocally(c, index, planner(args, index.definition));
+    }
+    const index = c.services.searches.find(c.session.database, c.argText(1));
+    if (index !== null) checkRights(c, index.definition, READS);
+    return cluster.query(args, planner, index);
+  },
+
+  /** The commands in INDEX_CHANGES. */
+  change(c: CommandContext): Outcome {
+    const args = copyArguments(c), name = commandName(args), cluster = ClusterSearch.of(c);
+    if (cluster === null) return applyChange(c, INDEX_CHANGES[name](c, args));
+    // The other nodes do not know the user.
+    if (c.session.rights !== null) INDEX_CHANGES[name](c, args);
+    return cluster.change(args, name === "ft.dropindex" && args.length > 2);
+  },
+
+  /** FT._LIST */
+  list(c: CommandContext): Outcome {
+    const finish = (list: DefinitionList): Finish => (reply) => {
+      reply.set(list.length);
+      for (const [name] of list) reply.bulkText(name);
+    };
+    return ClusterSearch.of(c)?.definitions().then(finish) ?? finish(localDefinitions(c));
+  },
+
+  /** FT.CURSOR READ index cursor [COUNT count] */
+  readCursor(c: CommandContext): void {
+    const index = openIndex(c, c.argText(2), READS),
+      reader = new ArgumentReader(copyArguments(c), 3);
+    const id = reader.integer(), count = reader.takes("COUNT") ? reader.integer(1, RESULTS_MAX) : 0;
+    if (!reader.isDone) fail(SYNTAX);
+    const wantsResp3 = isResp3(c), { nowMs } = c;
+    runWork(
+      c,
+      index,
+      { timeoutMs: 0, isInfo: true },
+      function* () {
+        const page = yield* new CursorStore(index).read<NamedRow>(id, count, nowMs);
+        return yield* replyRows(page.rows, page.id, wantsResp3);
+      }(),
+    );
+  },
+
+  /** FT.CURSOR DEL index cursor */
+  deleteCursor(c: CommandContext): Outcome {
+    const cursors = new CursorStore(openIndex(c, c.argText(2), READS));
+    cursors.delete(new ArgumentReader(copyArguments(c), 3).integer());
+    return (reply) => reply.ok();
+  },
+
+  /** FT._SHARD QUERY fingerprint command index [argument ...] */
+  shardQuery(c: CommandContext): Outcome | void {
+    const [fingerprint, ...args] = nodeArguments(c);
+    const index = c.services.searches.find(c.session.database, textOf(args[1]));
+    if (index === null || fingerprintOf(index.definition) !== textOf(fingerprint)) {
+      return (reply) => reply.bulkText("null");
+    }
+    runShare(c, index, PLANNERS[commandName(args)](args, index.definition));
+  },
+
+  /** FT._SHARD DEFINITIONS */
+  shardDefinitions(c: CommandContext): Outcome {
+    nodeArguments(c);
+    return (reply) => reply.bulkText(JSON.stringify(localDefinitions(c)));
+  },
+
+  /** FT._SHARD CHANGE command [argument ...] */
+  shardChange(c: CommandContext): Outcome {
+    const args = nodeArguments(c);
+    return applyChange(c, INDEX_CHANGES[commandName(args)](c, args));
+  },
+
+  /** FT._SHARD ADOPT definitions: makes the database's indexes equal to those. */
+  shardAdopt(c: CommandContext): Outcome {
+    const list: DefinitionList = JSON.parse(textOf(nodeArguments(c)[0]));
+    const { services: { searches }, session: { database } } = c;
+    const definitions = () => {
+      const wanted = new Map(list.toReversed());
+      const changes = new Map<string, IndexDefinition | null>();
+      for (const { name, definition } of searches.list(database)) {
+        if (!wanted.has(name)) changes.set(name, null);
+        else if (fingerprintOf(wanted.get(name)) === fingerprintOf(definition)) wanted.delete(name);
+      }
+      return new Map([...changes, ...wanted]);
+    };
+    return definitions().size === 0 ? (reply) => reply.ok() : applyChange(c, { definitions });
+  },
+};
+
+function localDefinitions({ services: { searches }, session }: CommandContext): DefinitionList {
+  return searches.list(session.database).map(({ name, definition }) => [name, definition]);
+}
+
+function nodeArguments(c: CommandContext): Uint8Array[] {
+  if (c.session.isNode !== true) fail("ERR FT._SHARD is only for the nodes of a cluster");
+  return copyArguments(c).slice(2);
+}

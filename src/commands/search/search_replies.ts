@@ -1,0 +1,47 @@
+// The reply formats of RediSearch.
+import type { ReplyWriter } from "../../protocol/reply_writer.ts";
+
+/** A number that RESP3 sends as a double. Other numbers are integers. */
+export class Decimal {
+  constructor(readonly value: number) {}
+}
+
+/** A Map is a flat array in RESP2. */
+export type Tree =
+  | null
+  | number
+  | string
+  | Decimal
+  | Uint8Array
+  | readonly Tree[]
+  | ReadonlyMap<Tree, Tree>;
+
+export function writeTree(reply: ReplyWriter, tree: Tree, isResp3: boolean): void {
+  if (tree === null) reply.nil();
+  else if (typeof tree === "number") reply.integer(tree);
+  else if (typeof tree === "string") reply.bulkText(tree);
+  else if (tree instanceof Uint8Array) reply.bulk(tree, 0, tree.length);
+  else if (tree instanceof Decimal) reply.double(tree.value);
+  else if ("length" in tree) {
+    reply.array(tree.length);
+    for (const each of tree) writeTree(reply, each, isResp3);
+  } else {
+    if (isResp3) reply.map(tree.size);
+    else reply.array(tree.size * 2);
+    for (const pair of tree) for (const each of pair) writeTree(reply, each, isResp3);
+  }
+}
+
+/** Properties that are undefined are left out. */
+export function mapOf(properties: Readonly<Record<string, Tree | undefined>>): Map<Tree, Tree> {
+  const map = new Map<Tree, Tree>();
+  for (const name in properties) {
+    if (properties[name] !== undefined) map.set(name, properties[name]);
+  }
+  return map;
+}
+
+/** The RESP3 reply of FT.SEARCH and FT.AGGREGATE. */
+export function resultMap(results: readonly Tree[], total: number): Tree {
+  return mapOf({ attributes: [], format: "STRING", results, total_results: total, warning: [] });
+}

@@ -1,0 +1,58 @@
+// What the shard groups of a cluster exchange for a search, as JSON in the replies of FT._SHARD.
+import { Buffer } from "node:buffer";
+import { crc32 } from "node:zlib";
+import type { SlotRange } from "../../bytes/slots.ts";
+import { encodeDefinition, type IndexDefinition } from "../../search/definition.ts";
+import type { Hit } from "../../search/query/hit.ts";
+
+/** One group's share of a query. Null if its definition of the index is missing or different. */
+export type ShardResult = null | {
+  /** The hash slots that it owned during the whole query. */
+  readonly slots: readonly SlotRange[];
+  readonly hits: readonly { readonly total: number; readonly hits: readonly WireHit[] }[];
+  readonly summary: unknown;
+};
+
+/** The indexes of a database, the newest first. */
+export type DefinitionList = readonly (readonly [name: string, definition: IndexDefinition])[];
+
+/** Bytes are Base64, and numbers are strings, because JSON has no infinity. */
+type WireHit = readonly [
+  key: string,
+  numbers: readonly string[],
+  sortText: string | null,
+  values: readonly (string | null)[],
+  all: readonly string[],
+];
+
+export function fingerprintOf(definition: IndexDefinition | undefined): string {
+  return definition === undefined ? "" : `${definition.id}:${crc32(encodeDefinition(definition))}`;
+}
+
+const toText = (bytes: Uint8Array) => Buffer.from(bytes).toString("base64");
+const toBytes = (text: string) => new Uint8Array(Buffer.from(text, "base64"));
+
+export function encodeHit({ key, created, score, sortKey, distances, values, all }: Hit): WireHit {
+  const numbers = [created, score, typeof sortKey === "number" ? sortKey : NaN, ...distances];
+  return [
+    toText(key),
+    numbers.map(String),
+    typeof sortKey === "string" ? sortKey : null,
+    values.map((value) => value === null ? null : toText(value)),
+    all.map(toText),
+  ];
+}
+
+/** `tieBreak` is below 1, and orders documents of different groups that have the same sequence number. */
+export function decodeHit([key, numbers, sortText, values, all]: WireHit, tieBreak: number): Hit {
+  const [created, score, sortNumber, ...distances] = numbers.map(Number);
+  return {
+    key: toBytes(key),
+    created: created + tieBreak,
+    score,
+    sortKey: Number.isNaN(sortNumber) ? sortText : sortNumber,
+    distances,
+    values: values.map((value) => value === null ? null : toBytes(value)),
+    all: all.map(toBytes),
+  };
+}

@@ -1,0 +1,146 @@
+// Reads one hash or JSON document after another from the store. Its shard must be locked.
+import { copyPiece } from "../../bytes/piecewise_bytes.ts";
+import { copyFromShared } from "../../bytes/shared_copy.ts";
+import { expandValue } from "../../bytes/value_codec.ts";
+import { JsonError, JsonNode } from "../../json/json_node.ts";
+import { type PatternCompiler, select } from "../../json/path_selection.ts";
+import {
+  compressed,
+  type Hash,
+  NameReader,
+  record,
+  type Shard,
+  type Store,
+  stringValue,
+  TYPE_HASH,
+  TYPE_JSON,
+} from "../../store/store.ts";
+import type { Attribute } from "../definition.ts";
+
+/** The store reads whole words past the end of a name. */
+const SLACK_BYTES = 8;
+const NAMES_MAX = 1000;
+const REUSED_BYTES_MAX = 4 * 2 ** 20;
+const encoder = new TextEncoder();
+const nameReader = new NameReader();
+const paddedNames = new Map<string, DataView>();
+
+export class DocumentSource {
+  isJson = false;
+  /** Infinity for never. */
+  expiresAtMs = Infinity;
+  /** The earliest expiry time of the hash fields that were read. */
+  fieldExpiresAtMs = Infinity;
+  readonly #hash: Hash;
+  #shard!: Shard;
+  #ref = 0;
+  #root: JsonNode | null = null;
+  #buffer = new Uint8Array(0);
+
+  constructor(store: Store) {
+    this.#hash = store.createHash();
+  }
+
+  /** Returns false if the record has another type, or if all its fields have expired. */
+  open(shard: Shard, ref: number, nowMs: number): boolean {
+    const type = record.typeOf(shard, ref);
+    this.#shard = shard;
+    this.#ref = ref;
+    this.#root = null;
+    this.isJson = type === TYPE_JSON;
+    this.expiresAtMs = record.expiresAtMsOf(shard, ref) || Infinity;
+    this.fieldExpiresAtMs = Infinity;
+    if (type !== TYPE_HASH) return this.isJson;
+    this.#hash.open(shard, ref, nowMs);
+    return this.#hash.liveCount() > 0;
+  }
+
+  // ---- JSON; nodes are valid until the next document is opened --------------------------------------
+
+  get root(): JsonNode {
+    return this.#root ??= JsonNode.root(this.#text());
+  }
+
+  select({ path }: Attribute, compile?: PatternCompiler): JsonNode[] {
+    return path === undefined ? [] : select(this.root, path, compile);
+  }
+
+  #text(): Uint8Array {
+    const shard = this.#shard, ref = this.#ref;
+    if (record.isCompressed(shard, ref)) {
+      const text = expandValue(compressed.storedCopy(shard, ref));
+      if (text === null) throw new JsonError("ERR the stored document is corrupt");
+      return text;
+    }
+    const value = stringValue(shard, ref), length = value.lengthBytes, text = this.#scratch(length);
+    for (let at = 0; at < length;) at += copyPiece(value, at, length - at, text, at);
+    return text;
+  }
+
+  // ---- hashes ---------------------------------------------------------------------------------------
+
+  /** A field's value, aligned and valid until the next call. Null if it is missing. */
+  peek({ name }: Attribute): Uint8Array | null {
+    const hash = this.#hash, view = paddedName(name);
+    if (!hash.find(view, 0, view.byteLength - SLACK_BYTES)) return null;
+    this.fieldExpiresAtMs = Math.min(this.fieldExpiresAtMs, hash.place.expiresAtMs || Infinity);
+    return this.#copyValue(this.#scratch(hash.lengthBytes));
+  }
+
+  /** Copies of all names and values, alternating. */
+  allFields(): Uint8Array[] {
+    const found: Uint8Array[] = [], hash = this.#hash, { place } = hash;
+    for (hash.rewind(); hash.next();) {
+      const { u8 } = nameReader.read(this.#shard, place.nameWord, place.nameBytes);
+      found.push(u8.slice(nameReader.start, nameReader.end));
+      found.push(this.#copyValue(new Uint8Array(hash.lengthBytes)));
+    }
+    return found;
+  }
+
+  #copyValue(into: Uint8Array): Uint8Array {
+    const { place } = this.#hash, { length } = into;
+    if (place.isOutside) {
+      const value = this.#hash.outsideValue();
+      for (let at = 0; at < length;) at += copyPiece(value, at, length - at, into, at);
+    } else {
+      const start = place.valueWord * 4;
+      copyFromShared(this.#shard.u8.subarray(start, start + length), into, 0);
+    }
+    return into;
+  }
+
+  #scratch(length: number): Uint8Array {
+    if (length > REUSED_BYTES_MAX) return new Uint8Array(length);
+    if (this.#buffer.length < length) this.#buffer = new Uint8Array(length * 2);
+    return this.#buffer.subarray(0, length);
+  }
+}
+
+function paddedName(name: string): DataView {
+  let view = paddedNames.get(name);
+  if (view === undefined) {
+    // Queries may name any field.
+    if (paddedNames.size === NAMES_MAX) paddedNames.clear();
+    paddedNames.set(name, view = paddedView(encoder.encode(name)));
+  }
+  return view;
+}
+
+function paddedView(bytes: Uint8Array): DataView {
+  const padded = new Uint8Array(bytes.length + SLACK_BYTES);
+  padded.set(bytes);
+  return new DataView(padded.buffer);
+}
+
+let keyBuffer = new Uint8Array(256), keyView = new DataView(keyBuffer.buffer);
+
+/** A copy of a key that the store can read, valid until the next call. */
+export function viewOfKey(key: Uint8Array): DataView {
+  if (key.length + SLACK_BYTES > keyBuffer.length) {
+    keyBuffer = new Uint8Array(key.length * 2 + SLACK_BYTES);
+    keyView = new DataView(keyBuffer.buffer);
+  }
+  keyBuffer.set(key);
+  return keyView;
+}

@@ -1,0 +1,128 @@
+// The allocator of one index: slabs of size classes, and runs of pages for large objects. The caller holds the
+// index's lock for writing. Memory counts toward maxmemory in units of 4 KiB, as it is first used.
+import { type IndexMemory, PAGE_WORDS, SLOT } from "./index_memory.ts";
+
+export const UNIT_BYTES = 4096;
+const UNIT_WORDS = UNIT_BYTES / 4;
+const SLAB_WORDS_MAX = PAGE_WORDS / 2;
+
+// Words of a page's table entry. A slab with free space is in a doubly linked list of its class.
+const OBJECT_WORDS = 1, USED = 2, UNTOUCHED_AT = 3, FREE = 4, NEXT = 5, PREVIOUS = 6;
+
+/** The memory that is reserved for all indexes is exhausted. */
+export class IndexOverflow extends Error {}
+
+export interface MemoryAccount {
+  /** Charges units even beyond the limit, because the key is already stored. Others are then evicted. */
+  force(units: number): void;
+}
+
+export class IndexHeap {
+  readonly words: Int32Array;
+
+  constructor(
+    readonly memory: IndexMemory,
+    readonly slot: number,
+    readonly account: MemoryAccount,
+  ) {
+    this.words = memory.words;
+  }
+
+  /** An even address of at least this many words, with any content. Throws IndexOverflow. */
+  allocate(wordCount: number): number {
+    if (wordCount > SLAB_WORDS_MAX) return this.#allocateRun(wordCount);
+    const { words } = this, size = roundToClass(wordCount), head = this.#headOf(size);
+    if (words[head] === 0) this.#link(this.#takePages(1, size), head);
+    const page = words[head], entry = this.memory.entryOf(page);
+    let address = words[entry + FREE];
+    if (address !== 0) words[entry + FREE] = words[address];
+    else {
+      const at = words[entry + UNTOUCHED_AT];
+      address = page * PAGE_WORDS + at;
+      words[entry + UNTOUCHED_AT] = at + size;
+      this.#charge(unitsOf(at + size) - unitsOf(at));
+    }
+    if (++words[entry + USED] === Math.floor(PAGE_WORDS / size)) this.#unlink(page, head);
+    return address;
+  }
+
+  /** Does nothing for 0. */
+  free(address: number): void {
+    if (address === 0) return;
+    const { words } = this, page = Math.floor(address / PAGE_WORDS);
+    const entry = this.memory.entryOf(page), size = words[entry + OBJECT_WORDS];
+    if (size > SLAB_WORDS_MAX) return this.#release(page, size);
+    const head = this.#headOf(size);
+    if (words[entry + USED]-- === Math.floor(PAGE_WORDS / size)) this.#link(page, head);
+    words[address] = words[entry + FREE];
+    words[entry + FREE] = address;
+    if (words[entry + USED] > 0) return;
+    this.#unlink(page, head);
+    this.#release(page, words[entry + UNTOUCHED_AT]);
+  }
+
+  /** Frees everything. The caller must reset the slot's addresses. */
+  freeAll(): void {
+    this.memory.releasePages(this.slot);
+    this.#charge(-this.words[this.slot + SLOT.accountUnits]);
+  }
+
+  #allocateRun(wordCount: number): number {
+    const page = this.#takePages(Math.ceil(wordCount / PAGE_WORDS), wordCount);
+    this.#charge(unitsOf(wordCount));
+    return page * PAGE_WORDS;
+  }
+
+  #takePages(count: number, objectWords: number): number {
+    const page = this.memory.takePages(count, this.slot), entry = this.memory.entryOf(page);
+    if (page === 0) throw new IndexOverflow();
+    this.words.fill(0, entry + USED, entry + PREVIOUS + 1);
+    this.words[entry + OBJECT_WORDS] = objectWords;
+    return page;
+  }
+
+  #release(page: number, touchedWords: number): void {
+    this.#charge(-unitsOf(touchedWords));
+    this.memory.releasePages(this.slot, page, Math.ceil(touchedWords / PAGE_WORDS));
+  }
+
+  #charge(units: number): void {
+    if (units === 0) return;
+    this.words[this.slot + SLOT.accountUnits] += units;
+    this.account.force(units);
+  }
+
+  #headOf(size: number): number {
+    const shift = stepShift(size);
+    return this.slot + SLOT.sizeClasses + (shift - 1) * 8 + (size >> shift);
+  }
+
+  #link(page: number, head: number): void {
+    const { words, memory } = this, next = words[head];
+    words[memory.entryOf(page) + NEXT] = next;
+    words[memory.entryOf(page) + PREVIOUS] = 0;
+    if (next !== 0) words[memory.entryOf(next) + PREVIOUS] = page;
+    words[head] = page;
+  }
+
+  #unlink(page: number, head: number): void {
+    const { words, memory } = this, entry = memory.entryOf(page);
+    const next = words[entry + NEXT], previous = words[entry + PREVIOUS];
+    words[previous === 0 ? head : memory.entryOf(previous) + NEXT] = next;
+    if (next !== 0) words[memory.entryOf(next) + PREVIOUS] = previous;
+  }
+}
+
+/** Size classes are 2 words apart up to 32 words, and then there are eight for each doubling. */
+function stepShift(wordCount: number): number {
+  return Math.max(1, 28 - Math.clz32(wordCount - 1));
+}
+
+export function roundToClass(wordCount: number): number {
+  const shift = stepShift(wordCount);
+  return ((wordCount - 1 >> shift) + 1) << shift;
+}
+
+function unitsOf(wordCount: number): number {
+  return Math.ceil(wordCount / UNIT_WORDS);
+}

@@ -1,0 +1,224 @@
+// The shared memory of all search indexes. It is WebAssembly memory, because vectors are compared by SIMD code.
+//
+//   header | a slot for each index | a table entry for each page | pages
+//
+// Addresses are indexes of 32-bit words. Byte indexes above 2^31 would make every access 25 times slower.
+import { SEARCH_INDEXES_MAX } from "../../limits.ts";
+
+export const PAGE_BYTES = 65_536;
+export const PAGE_WORDS = PAGE_BYTES / 4;
+const BYTES_MAX = 2 ** 32 - PAGE_BYTES;
+/** Each index has a partly used page for each size class. Only the used part counts as memory. */
+const BYTES_MIN = 2 ** 28;
+
+// Words of the header.
+const LOCK = 0;
+/** No page below it is free. */
+const FREE_FROM = 2;
+/** No page from it on has ever been used. */
+const USED_TO = 3;
+const LAST_EPOCH = 4;
+
+const SLOTS_AT = 64;
+export const SLOT_WORDS = 512;
+const TABLE_AT = SLOTS_AT + SEARCH_INDEXES_MAX * SLOT_WORDS;
+const ENTRY_WORDS = 8;
+/** The first word of a page's table entry: its index's slot, or 0 if it is free. The heap uses the others. */
+const OWNER = 0;
+const NO_INDEX = -1;
+
+/** The words of a slot. Unless noted, they are guarded by its lock. */
+export const SLOT = {
+  /** Two words, which survive the slot's reuse. */
+  lock: 0,
+  id: 2,
+  /** Differs each time that the slot is assigned. */
+  epoch: 3,
+  /** Atomic: one more than the last scan number that was completed, and that was started. */
+  scanned: 4,
+  scanning: 5,
+  /** Atomic: whether a thread is doing the index's background work. */
+  isMaintained: 6,
+  isOverflowed: 7,
+  /** Atomic, 64 bits each. */
+  queries: 8,
+  queryTimeUs: 10,
+  /** Float64: counts the writes. */
+  sequence: 12,
+  /** Float64: the sum of the documents' lengths. */
+  totalLength: 14,
+  accountUnits: 16,
+  failures: 17,
+  /** Roots of trees. */
+  keys: 18,
+  terms: 19,
+  wordForms: 20,
+  termCount: 21,
+  postingCount: 22,
+  cursors: 23,
+  /** An id table, and a list of the terms whose word forms are still missing. */
+  documents: 24,
+  newTerms: 29,
+  wordCount: 32,
+  /** A length and that many bytes. */
+  lastFailure: 33,
+  sizeClasses: 96,
+  vectors: 192,
+} as const;
+
+const WRITER = 1 << 30, WRITER_WAITS = 1 << 29;
+const SPINS_MAX = 1000;
+const WAIT_MS = 100;
+
+/** Reserves the address space. Returns null if the system refuses, and then there are no search indexes. */
+export function createIndexMemory(maxmemoryBytes: number): WebAssembly.Memory | null {
+  const pages = indexReservationBytes(maxmemoryBytes) / PAGE_BYTES;
+  try {
+    return new WebAssembly.Memory({ initial: pages, maximum: pages, shared: true });
+  } catch (error) {
+    if (error instanceof RangeError) return null;
+    throw error;
+  }
+}
+
+export function indexReservationBytes(maxmemoryBytes: number): number {
+  return Math.max(BYTES_MIN, Math.min(BYTES_MAX, 2 ** Math.ceil(Math.log2(maxmemoryBytes) + 1)));
+}
+
+export class IndexMemory {
+  readonly buffer: SharedArrayBuffer;
+  readonly words: Int32Array;
+  readonly floats: Float32Array;
+  /** Indexed by half of an address. */
+  readonly doubles: Float64Array;
+  readonly counters: BigInt64Array;
+  readonly #firstPage: number;
+  readonly #pageCount: number;
+
+  constructor(readonly memory: WebAssembly.Memory) {
+    const buffer = this.buffer = memory.buffer as unknown as SharedArrayBuffer;
+    this.words = new Int32Array(buffer);
+    this.floats = new Float32Array(buffer);
+    this.doubles = new Float64Array(buffer);
+    this.counters = new BigInt64Array(buffer);
+    this.#pageCount = buffer.byteLength / PAGE_BYTES;
+    this.#firstPage = Math.ceil(this.entryOf(this.#pageCount) / PAGE_WORDS);
+  }
+
+  /** A view of bytes at an address. */
+  bytesAt(address: number, length: number): Uint8Array {
+    return new Uint8Array(this.buffer, address * 4, length);
+  }
+
+  /** The slot of the index with this id, which is assigned if necessary. 0 if all are taken. */
+  slotOf(id: number): number {
+    const { words } = this;
+    this.lockWriting(LOCK);
+    let slot = this.#findSlot(id);
+    if (slot === 0 && (slot = this.#findSlot(0)) !== 0) {
+      words.fill(0, slot + SLOT.scanned, slot + SLOT_WORDS);
+      Atomics.store(words, slot + SLOT.epoch, ++words[LAST_EPOCH]);
+      Atomics.store(words, slot + SLOT.id, id);
+    }
+    this.unlockWriting(LOCK);
+    return slot;
+  }
+
+  /** The slots that are in use. */
+  slots(): { slot: number; id: number; epoch: number }[] {
+    const { words } = this, found = [];
+    this.lockReading(LOCK);
+    for (let slot = SLOTS_AT; slot < TABLE_AT; slot += SLOT_WORDS) {
+      const id = Atomics.load(words, slot + SLOT.id);
+      if (id !== 0) found.push({ slot, id, epoch: words[slot + SLOT.epoch] });
+    }
+    this.unlockReading(LOCK);
+    return found;
+  }
+
+  #findSlot(id: number): number {
+    for (let slot = SLOTS_AT; slot < TABLE_AT; slot += SLOT_WORDS) {
+      if (Atomics.load(this.words, slot + SLOT.id) === id) return slot;
+    }
+    return 0;
+  }
+
+  // ---- pages ----------------------------------------------------------------------------------------
+
+  entryOf(page: number): number {
+    return TABLE_AT + page * ENTRY_WORDS;
+  }
+
+  /** The first of `count` adjacent pages with any content, or 0. The lowest are taken, because they are resident. */
+  takePages(count: number, owner = NO_INDEX): number {
+    const { words } = this;
+    this.lockWriting(LOCK);
+    let page = Math.max(words[FREE_FROM], this.#firstPage), run = 0;
+    while (page < this.#pageCount && words[this.entryOf(page) + OWNER] !== 0) page++;
+    words[FREE_FROM] = page;
+    for (; run < count && page < this.#pageCount; page++) {
+      run = words[this.entryOf(page) + OWNER] === 0 ? run + 1 : 0;
+    }
+    if (run === count) {
+      for (let i = page - count; i < page; i++) words[this.entryOf(i) + OWNER] = owner;
+      words[USED_TO] = Math.max(words[USED_TO], page);
+    }
+    this.unlockWriting(LOCK);
+    return run === count ? page - count : 0;
+  }
+
+  /** Frees the pages of this owner in a range, by default all of them. */
+  releasePages(owner: number, first = this.#firstPage, count = Infinity): void {
+    const { words } = this;
+    this.lockWriting(LOCK);
+    for (let page = first; page < Math.min(first + count, words[USED_TO]); page++) {
+      if (words[this.entryOf(page) + OWNER] === owner) words[this.entryOf(page) + OWNER] = 0;
+    }
+    words[FREE_FROM] = Math.min(words[FREE_FROM], first);
+    this.unlockWriting(LOCK);
+  }
+
+  // ---- locks ----------------------------------------------------------------------------------------
+  //
+  // A readers-writer lock is two words: its state, and the number of sleeping threads. Writers have priority. It is
+  // not reentrant, and a thread that holds one never waits for a shard.
+
+  lockReading(lock: number): void {
+    for (let spins = 0;; spins++) {
+      const state = Atomics.load(this.words, lock);
+      if (state >= WRITER_WAITS) this.#wait(lock, state, spins);
+      else if (Atomics.compareExchange(this.words, lock, state, state + 1) === state) return;
+    }
+  }
+
+  unlockReading(lock: number): void {
+    Atomics.sub(this.words, lock, 1);
+    this.#wake(lock);
+  }
+
+  lockWriting(lock: number): void {
+    for (let spins = 0;; spins++) {
+      const state = Atomics.load(this.words, lock);
+      if ((state & ~WRITER_WAITS) === 0) {
+        if (Atomics.compareExchange(this.words, lock, state, WRITER) === state) return;
+      } else if ((state & WRITER_WAITS) === 0) Atomics.or(this.words, lock, WRITER_WAITS);
+      else this.#wait(lock, state, spins);
+    }
+  }
+
+  unlockWriting(lock: number): void {
+    Atomics.and(this.words, lock, ~WRITER);
+    this.#wake(lock);
+  }
+
+  #wait(lock: number, state: number, spins: number): void {
+    if (spins < SPINS_MAX) return;
+    Atomics.add(this.words, lock + 1, 1);
+    Atomics.wait(this.words, lock, state, WAIT_MS);
+    Atomics.sub(this.words, lock + 1, 1);
+  }
+
+  #wake(lock: number): void {
+    if (Atomics.load(this.words, lock + 1) !== 0) Atomics.notify(this.words, lock);
+  }
+}

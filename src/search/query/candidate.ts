@@ -1,0 +1,56 @@
+// A document while a query examines it.
+import { DocumentView } from "../documents/document_view.ts";
+
+/** The distance between the values of a multi-value field, as in RediSearch. Fields are one position apart. */
+const VALUE_GAP = 100;
+/** After this many scans of a document's words, a table of their positions is cheaper. */
+const SCANS_MAX = 8;
+
+export class Candidate extends DocumentView {
+  /** Whether it was written after the query started, so that it may have terms which the query has not looked up. */
+  isNewer = false;
+  /** The numbers of the TEXT fields, and the write sequence when the query started. */
+  textFields: readonly number[] = [];
+  startSequence = 0;
+  #scans = 0;
+  #table: Map<number, number[]> | null = null;
+
+  override open(record: number): this {
+    super.open(record);
+    this.isNewer = this.updated > this.startSequence;
+    this.#scans = 0;
+    this.#table = null;
+    return this;
+  }
+
+  /** The ascending positions of these terms. */
+  positionsOf(terms: readonly number[]): number[] {
+    if (terms.length === 0) return [];
+    if (++this.#scans <= SCANS_MAX && terms.length <= SCANS_MAX) {
+      const positions: number[] = [];
+      this.#eachWord((term, position) => terms.includes(term) && positions.push(position));
+      return positions;
+    }
+    if (this.#table === null) {
+      const table = this.#table = new Map<number, number[]>();
+      this.#eachWord((term, position) =>
+        table.get(term)?.push(position) ?? table.set(term, [position])
+      );
+    }
+    if (terms.length === 1) return this.#table.get(terms[0]) ?? [];
+    return terms.flatMap((term) => this.#table!.get(term) ?? []).sort((a, b) => a - b);
+  }
+
+  #eachWord(visit: (term: number, position: number) => void): void {
+    const { words } = this;
+    let position = 0;
+    for (const field of this.textFields) {
+      if (this.countOf(field) <= 0) continue;
+      for (let at = this.startOf(field), end = at + this.countOf(field); at < end; at++) {
+        if (words[at] === 0) position += VALUE_GAP;
+        else visit(words[at], position++);
+      }
+      position++;
+    }
+  }
+}

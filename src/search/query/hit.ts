@@ -1,0 +1,74 @@
+// What a search is asked for, what it finds, and the order of its results.
+import type { Attribute } from "../definition.ts";
+import type { Query } from "./query.ts";
+import type { Scorer } from "./scorers.ts";
+
+export interface Order {
+  /** A field's number, or the position of a distance among the query's vectors. */
+  readonly by: "score" | { readonly field: number } | { readonly vector: number };
+  readonly isDescending: boolean;
+}
+
+export interface SearchRequest {
+  readonly query: Query;
+  /** Null for any order. Then hits are streamed as they are found. */
+  readonly order: Order | null;
+  /** The number of hits that are wanted, which may be Infinity, and how many of the first need no content. */
+  readonly count: number;
+  readonly offset: number;
+  readonly scorer: Scorer;
+  /** The score of every match if the query has no words. The default is the index's SCORE. */
+  readonly wordlessScore?: number;
+  /** What is read from each document, and whether all of it is too. */
+  readonly attributes: readonly Attribute[];
+  readonly readsAll: boolean;
+  /** Dialect 3: JSON values are returned as an array of all matches. */
+  readonly returnsArrays: boolean;
+}
+
+/** Null if the document lacks the field. */
+export type SortKey = number | string | null;
+
+export interface Ranked {
+  sortKey: SortKey;
+  /** Breaks ties: older documents come first. */
+  readonly created: number;
+}
+
+export interface Hit extends Ranked {
+  readonly key: Uint8Array;
+  score: number;
+  /** Exact, for each of the query's vectors. NaN if the document is out of range. */
+  readonly distances: readonly number[];
+  /** For each attribute of the request. */
+  readonly values: readonly (Uint8Array | null)[];
+  /** All names and values, alternating. */
+  readonly all: readonly Uint8Array[];
+}
+
+export interface Hits {
+  /** Yields null wherever it may be paused. */
+  readonly flow: Generator<Hit | null, void>;
+  /** The number of matches, once the flow has ended. */
+  readonly total: number;
+}
+
+/** Missing values come last in either direction. */
+export function comparing(
+  { isDescending }: Pick<Order, "isDescending">,
+): (a: Ranked, b: Ranked) => number {
+  const sign = isDescending ? -1 : 1;
+  return ({ sortKey: a, created: first }, { sortKey: b, created: second }) => {
+    if (a === b) return first - second;
+    if (a === null || b === null) return a === null ? 1 : -1;
+    return a < b ? -sign : sign;
+  };
+}
+
+export function byDistance(a: Hit, b: Hit): number {
+  return a.distances[0] - b.distances[0] || a.created - b.created;
+}
+
+export function normalizeScores(hits: readonly Hit[], highest: number): void {
+  if (highest > 0) hits.forEach((hit) => hit.score /= highest);
+}

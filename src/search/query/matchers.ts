@@ -1,0 +1,142 @@
+// Filters as they run. The most selective one lists candidates, and all of them are tested on each candidate's record.
+// Every method needs the index's lock.
+import type { Candidate } from "./candidate.ts";
+import type { Scorer } from "./scorers.ts";
+
+export interface Matcher {
+  /** The most documents that `collect()` lists. Infinity if it cannot list them. */
+  readonly estimate: number;
+  /** Passes on lists of document ids, which together include all matches. */
+  collect?(use: (ids: ArrayLike<number>) => void): void;
+  test(document: Candidate): boolean;
+  /** For a document that matches. Missing if no words are involved. */
+  score?(document: Candidate): number;
+  /** The ascending positions of the matching words. Empty if no words are involved. */
+  positions?(document: Candidate): number[];
+}
+
+export function intersection(of: readonly Matcher[], slop?: number, isInOrder = false): Matcher {
+  const ordered = of.toSorted((a, b) => a.estimate - b.estimate || 0), [driver] = ordered;
+  return {
+    estimate: driver.estimate,
+    collect: (use) => driver.collect!(use),
+    test(document) {
+      for (const each of ordered) if (!each.test(document)) return false;
+      if (slop === undefined) return true;
+      const lists = positionLists(of, document);
+      return lists.length < 2 || (isInOrder ? isInSequence : isNearby)(lists, slop);
+    },
+    ...wordParts(
+      of,
+      (document) => of.reduce((sum, each) => sum + (each.score?.(document) ?? 0), 0),
+    ),
+  };
+}
+
+export function union(of: readonly Matcher[], { takesBest }: Scorer): Matcher {
+  return {
+    estimate: of.reduce((sum, { estimate }) => sum + estimate, 0),
+    collect: (use) => of.forEach((each) => each.collect!(use)),
+    test(document) {
+      for (const each of of) if (each.test(document)) return true;
+      return false;
+    },
+    ...wordParts(of, (document) => {
+      let total = 0;
+      for (const each of of) {
+        const score = each.score !== undefined && each.test(document) ? each.score(document) : 0;
+        total = takesBest ? Math.max(total, score) : total + score;
+      }
+      return total;
+    }),
+  };
+}
+
+export function negation(of: Matcher): Matcher {
+  return { estimate: Infinity, test: (document) => !of.test(document) };
+}
+
+export function optional(of: Matcher): Matcher {
+  return {
+    estimate: Infinity,
+    test: () => true,
+    ...wordParts([of], (document) => of.test(document) ? of.score!(document) : 0),
+  };
+}
+
+export function weighted(of: Matcher, weight: number): Matcher {
+  return {
+    estimate: of.estimate,
+    collect: (use) => of.collect!(use),
+    test: (document) => of.test(document),
+    ...wordParts([of], (document) => of.score!(document) * weight),
+  };
+}
+
+/** Matches a set of documents. Those that are written meanwhile are not in it unless its owner adds them. */
+export function memberOf(ids: ReadonlySet<number> | ReadonlyMap<number, unknown>): Matcher {
+  return {
+    estimate: ids.size,
+    collect: (use) => use([...ids.keys()]),
+    test: ({ id }) => ids.has(id),
+  };
+}
+
+/** The root of the sum of the squared distances between the neighbouring parts of a query, and at least 1. */
+export function wordDistance(parts: readonly Matcher[], document: Candidate): number {
+  const lists = positionLists(parts, document);
+  let squares = 0;
+  for (let i = 1; i < lists.length; i++) {
+    const left = lists[i - 1], right = lists[i];
+    let least = Infinity;
+    for (let a = 0, b = 0; a < left.length && b < right.length; left[a] < right[b] ? a++ : b++) {
+      least = Math.min(least, Math.abs(left[a] - right[b]));
+    }
+    squares += least * least;
+  }
+  return Math.max(1, Math.floor(Math.sqrt(squares)));
+}
+
+function wordParts(
+  of: readonly Matcher[],
+  score: (document: Candidate) => number,
+): Partial<Matcher> {
+  if (of.every((each) => each.score === undefined)) return {};
+  const positions = (document: Candidate) =>
+    positionLists(of.filter((each) => each.test(document)), document).flat().sort((a, b) => a - b);
+  return { score, positions };
+}
+
+function positionLists(of: readonly Matcher[], document: Candidate): number[][] {
+  return of.map((each) => each.positions?.(document) ?? []).filter(({ length }) => length > 0);
+}
+
+/** Whether one position from each list can be chosen in order, with at most `slop` other words between them. */
+function isInSequence(lists: readonly number[][], slop: number): boolean {
+  const next = lists.map(() => 0);
+  for (const first of lists[0]) {
+    let last = first, i = 1;
+    for (; i < lists.length; i++) {
+      while (lists[i][next[i]] <= last) next[i]++;
+      if (next[i] === lists[i].length) return false;
+      last = lists[i][next[i]];
+      if (last - first - i > slop) break;
+    }
+    if (i === lists.length) return true;
+  }
+  return false;
+}
+
+/** The same in any order. */
+function isNearby(lists: readonly number[][], slop: number): boolean {
+  const next = lists.map(() => 0);
+  for (;;) {
+    let lowest = 0, high = -1;
+    lists.forEach((list, i) => {
+      if (list[next[i]] < lists[lowest][next[lowest]]) lowest = i;
+      high = Math.max(high, list[next[i]]);
+    });
+    if (high - lists[lowest][next[lowest]] - (lists.length - 1) <= slop) return true;
+    if (++next[lowest] === lists[lowest].length) return false;
+  }
+}

@@ -1,0 +1,90 @@
+// A parsed query. Fields are referred to by their position in the definition.
+import type { VectorField } from "../definition.ts";
+
+export type Filter =
+  | { readonly kind: "all" }
+  | {
+    readonly kind: "and";
+    readonly of: readonly Filter[];
+    /** The most words that may lie between the matches, and whether their order matters. */
+    readonly slop?: number | undefined;
+    readonly isInOrder?: boolean | undefined;
+  }
+  | { readonly kind: "or"; readonly of: readonly Filter[] }
+  /** An optional filter matches everything, and only adds to the score. */
+  | { readonly kind: "not" | "optional"; readonly of: Filter }
+  | { readonly kind: "weighted"; readonly of: Filter; readonly weight: number }
+  | TermFilter
+  | { readonly kind: "number"; readonly field: number; test(value: number): boolean }
+  | {
+    readonly kind: "geo";
+    readonly field: number;
+    test(longitude: number, latitude: number): boolean;
+  }
+  | { readonly kind: "missing"; readonly field: number }
+  | { readonly kind: "range"; readonly vector: VectorQuery }
+  | { readonly kind: "keys"; readonly keys: readonly Uint8Array[] };
+
+/** Words or tags in any of the fields. */
+export type TermFilter =
+  & { readonly fields: readonly number[]; readonly text: string }
+  & (
+    /** The term itself, terms that have this stem, or terms that have this phonetic code. */
+    | { readonly kind: "term" | "stem" | "sound" }
+    /** Terms that start with the text and pass the test. */
+    | { readonly kind: "pattern"; test(term: string): boolean }
+  );
+
+export interface VectorQuery {
+  readonly field: VectorField;
+  readonly fieldNumber: number;
+  readonly values: Float64Array;
+  /** KNN has a count, and a range query a radius. The other one is Infinity. */
+  count: number;
+  radius: number;
+  /** The distance's name in replies. Null if they do not include it. */
+  distanceName: string | null;
+  /** For the graph: EF_RUNTIME, EPSILON, and whether the query forbids its use. */
+  width?: number;
+  epsilon?: number;
+  isExact?: boolean;
+}
+
+export interface Query {
+  readonly filter: Filter;
+  readonly nearest: VectorQuery | null;
+  /** The KNN clause, if any, and then the range filters: the order of a hit's distances. */
+  readonly vectors: readonly VectorQuery[];
+}
+
+/** The arguments of a command that change how its query is read. */
+export class QueryOptions {
+  readonly parameters = new Map<string, Uint8Array>();
+  dialect = 2;
+  language: string | undefined;
+  isVerbatim = false;
+  keepsStopwords = false;
+  /** The expansions of words: stems, phonetic codes or both. */
+  expander: "default" | "sbstem" | "phonetic" | "none" = "default";
+  slop: number | undefined;
+  isInOrder: boolean | undefined;
+  /** INFIELDS. */
+  textFields: readonly string[] | null = null;
+  /** Further conditions, from INKEYS, FILTER and GEOFILTER. */
+  readonly filters: Filter[] = [];
+}
+
+export const ALL: Filter = { kind: "all" };
+/** The result of a stop word. It matches nothing, and is dropped next to other filters. */
+export const NOTHING: Filter = { kind: "or", of: [] };
+
+export function allOf(filters: readonly Filter[]): Filter {
+  const counted = filters.filter((each) => each !== NOTHING);
+  const of = counted.filter((each) => each !== ALL);
+  return of.length > 1 ? { kind: "and", of } : of[0] ?? counted[0] ?? NOTHING;
+}
+
+export function anyOf(filters: readonly Filter[]): Filter {
+  const of = filters.filter((each) => each !== NOTHING);
+  return of.length > 1 ? { kind: "or", of } : of[0] ?? NOTHING;
+}

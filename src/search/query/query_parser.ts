@@ -1,0 +1,378 @@
+// Parses the query language of RediSearch. The file is long because it is one recursive grammar.
+//
+//   query    filter [ =>[KNN k @field $vector [attribute value ...]] [attributes] ]
+//   filter   * · words · @text:filter · @tag:{a | b} · @number:[from to] · @number>=5 · @geo:[lon lat radius unit] ·
+//            @vector:[VECTOR_RANGE radius $vector] · ismissing(@field) · (filter) · -filter · ~filter ·
+//            filter filter · filter | filter · filter=>{$attribute: value; ...}
+//   words    word · "a phrase" · prefix* · *suffix · *infix* · %fuzzy% · w'wild?ard*' · $parameter
+//
+// In dialect 1 a run of plain words is one operand, and `|` binds tighter than juxtaposition.
+import {
+  fieldCalled,
+  hasOption,
+  type IndexDefinition,
+  isSearchable,
+  SearchError,
+  type TagField,
+} from "../definition.ts";
+import { numberOf } from "../text/tokenizer.ts";
+import {
+  ALL,
+  allOf,
+  anyOf,
+  type Filter,
+  type Query,
+  type QueryOptions,
+  type VectorQuery,
+} from "./query.ts";
+import { SyntaxCursor, unescaped } from "./syntax_cursor.ts";
+import { escaped, TermFilters } from "./term_filters.ts";
+import * as values from "./value_filters.ts";
+
+const NESTING_MAX = 100;
+/** Regular expressions run out of stack on longer texts. */
+export const QUERY_CHARACTERS_MAX = 4_000_000;
+/** Each is tested against every candidate. */
+const FILTERS_MAX = 10_000;
+const WORD = /\$?(?:\\.|[^\s\\(){}[\]|@:;"'~=<>,$%*-]|(?<=[^\s(|:~-])['-])+/sy;
+const QUOTED = /"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'/sy;
+const WILDCARD = /w'(?:\\.|[^'\\])*'/sy;
+const TAG = /(?:\\.|[^\\|}])+/sy;
+const ATTRIBUTES = /=>\s*\{/y;
+const PHONETIC_AHEAD = /\$phonetic\s*:/i;
+const COMPARISONS = ["==", "!=", ">=", "<=", ">", "<"];
+const decoder = new TextDecoder();
+
+/** Throws a SearchError if the text is not a query. */
+export function parseQuery(
+  text: string,
+  definition: IndexDefinition,
+  options: QueryOptions,
+): Query {
+  return new QueryParser(text, definition, options).parse();
+}
+
+class QueryParser extends SyntaxCursor {
+  #depth = 0;
+  #filterCount = 0;
+  readonly #ranges: VectorQuery[] = [];
+  readonly #terms: TermFilters;
+  /** The fields in which words are searched. */
+  #texts: readonly number[];
+  /** The value of `$phonetic` for the filters that have it, by their offset. Null if the query has none. */
+  readonly #phonetics: Map<number, boolean> | null;
+  #isPhonetic: boolean | undefined;
+
+  constructor(text: string, readonly definition: IndexDefinition, readonly options: QueryOptions) {
+    super(text);
+    this.#terms = new TermFilters(definition, options);
+    this.#texts = options.textFields?.map((name) => this.#textField(name)) ??
+      definition.fields.flatMap(({ type }, number) => type === "TEXT" ? [number] : []);
+    this.#phonetics = PHONETIC_AHEAD.test(text) ? new Map() : null;
+  }
+
+  parse(): Query {
+    if (this.text.length > QUERY_CHARACTERS_MAX) {
+      this.fail(`The query is longer than ${QUERY_CHARACTERS_MAX} characters`);
+    }
+    // An attribute follows the words that it applies to, so a first pass finds it.
+    if (this.#phonetics !== null) this.#expression();
+    this.at = this.#ranges.length = this.#filterCount = 0;
+    const { slop, isInOrder, filters } = this.options;
+    let filter = this.#withProximity(this.#expression(), slop, isInOrder);
+    if (filters.length > 0) filter = { kind: "and", of: [filter, ...filters] };
+    const nearest = this.takes("=>") ? this.#nearest() : null;
+    if (this.next() !== "") this.failHere();
+    return {
+      filter,
+      nearest,
+      vectors: nearest === null ? this.#ranges : [nearest, ...this.#ranges],
+    };
+  }
+
+  #expression(): Filter {
+    if (this.options.dialect === 1) {
+      return this.#intersection(() => this.#union(() => this.#operand()));
+    }
+    return this.#union(() => this.#intersection(() => this.#operand()));
+  }
+
+  #union(read: () => Filter): Filter {
+    const of = [read()];
+    while (this.takes("|")) of.push(read());
+    return anyOf(of);
+  }
+
+  #intersection(read: () => Filter): Filter {
+    const of = [read()];
+    while (this.takes(",") || !/^[)|=\]}]?$/.test(this.next())) of.push(read());
+    return allOf(of);
+  }
+
+  #operand(): Filter {
+    if (++this.#depth > NESTING_MAX) {
+      this.fail(`The query is nested more than ${NESTING_MAX} levels deep`);
+    }
+    if (++this.#filterCount > FILTERS_MAX * 2) {
+      this.fail(`The query has more than ${FILTERS_MAX} terms`);
+    }
+    const start = this.at, outer = this.#isPhonetic;
+    this.#isPhonetic = this.#phonetics?.get(start) ?? outer;
+    const filter = this.#primary();
+    this.#isPhonetic = outer;
+    this.#depth--;
+    return this.match(ATTRIBUTES) === null ? filter : this.#withAttributes(filter, start);
+  }
+
+  #primary(): Filter {
+    if (this.match(/\*(?![^\s)=|])/y) !== null) return ALL;
+    if (this.takes("-")) return { kind: "not", of: this.#operand() };
+    if (this.takes("~")) return { kind: "optional", of: this.#operand() };
+    if (this.takes("@")) return this.#fieldFilter();
+    if (this.takes("(")) return this.#closed(this.#expression(), ")");
+    if (this.match(/ismissing\s*\(\s*@/iy) !== null) {
+      return this.#closed({ kind: "missing", field: this.#field() }, ")");
+    }
+    const of = [this.#words()];
+    while (this.options.dialect === 1 && /^[\p{L}\p{N}_\\]/u.test(this.next())) {
+      of.push(this.#words());
+    }
+    return allOf(of);
+  }
+
+  #closed<Result>(result: Result, sign: string): Result {
+    this.demand(sign);
+    return result;
+  }
+
+  // ---- attributes -----------------------------------------------------------------------------------
+
+  /** After `{`. */
+  *#attributes(): Generator<[name: string, value: string]> {
+    while (!this.takes("}")) {
+      this.demand("$");
+      yield [this.#closed(this.#name(), ":"), this.#value()];
+      this.takes(";");
+    }
+  }
+
+  #withAttributes(filter: Filter, start: number): Filter {
+    let weight = 1, slop: number | undefined, isInOrder: boolean | undefined;
+    for (const [name, value] of this.#attributes()) {
+      const invalid = () => this.fail(`Invalid value (${value}) for \`${name}\``);
+      const number = numberOf(value);
+      const flag = () => /^(?:true|false|0|1)$/i.test(value) ? /^[t1]/i.test(value) : invalid();
+      if (/^weight$/i.test(name)) weight = number >= 0 ? number : invalid();
+      else if (/^slop$/i.test(name)) {
+        slop = Number.isInteger(number) && number >= -1 ? number : invalid();
+      } else if (/^inorder$/i.test(name)) isInOrder = flag();
+      else if (/^phonetic$/i.test(name)) this.#phonetics!.set(start, flag());
+      else if (filter.kind !== "range") this.fail(`Invalid attribute ${name}`);
+      else this.#setVectorAttribute(filter.vector, name, value);
+    }
+    const of = this.#withProximity(filter, slop, isInOrder);
+    return weight === 1 ? of : { kind: "weighted", of, weight };
+  }
+
+  /** A phrase keeps its own. */
+  #withProximity(filter: Filter, slop?: number, isInOrder?: boolean): Filter {
+    const isLimited = slop !== undefined && slop >= 0;
+    if (filter.kind !== "and" || filter.slop !== undefined || !isLimited && !isInOrder) {
+      return filter;
+    }
+    this.#terms.requirePositions();
+    return { ...filter, slop: isLimited ? slop : Infinity, isInOrder };
+  }
+
+  #setVectorAttribute(query: VectorQuery, name: string, value: string): void {
+    if (/^(?:K|RADIUS)$/i.test(name) || !values.setVectorAttribute(query, name, value)) {
+      this.fail(`Invalid attribute ${name}`);
+    }
+  }
+
+  // ---- fields ---------------------------------------------------------------------------------------
+
+  #field(): number {
+    const name = this.#name(), field = fieldCalled(this.definition, name);
+    return field === undefined
+      ? this.fail(`Unknown field '${name}'`)
+      : this.definition.fields.indexOf(field);
+  }
+
+  #textField(name: string): number {
+    if (hasOption(this.definition, "NOFIELDS")) {
+      this.fail("Searching one TEXT field needs an index without NOFIELDS");
+    }
+    return values.fieldNumber(this.definition, name, "TEXT");
+  }
+
+  #fieldFilter(): Filter {
+    const { definition } = this, number = this.#field(), field = definition.fields[number];
+    if (field.type === "TEXT") return this.#inTextFields(field.alias);
+    const comparison = field.type === "NUMERIC" ? this.takesOneOf(COMPARISONS) : null;
+    if (comparison !== null) return this.#comparison(number, comparison);
+    this.demand(":");
+    if (field.type === "TAG") return this.#tags(number, field);
+    this.demand("[");
+    if (field.type === "VECTOR") return this.#closed(this.#range(field.alias), "]");
+    if (field.type === "GEO") {
+      const words = Array.from({ length: 4 }, () => this.#value());
+      return this.#closed(values.geoFilter(definition, number, words), "]");
+    }
+    const from = this.#bound(), to = this.next() === "]" ? from : this.#bound();
+    return this.#closed(values.numberFilter(definition, number, from, to), "]");
+  }
+
+  /** `@a|b:filter` */
+  #inTextFields(first: string): Filter {
+    const fields = [this.#textField(first)], outer = this.#texts;
+    while (this.takes("|")) fields.push(this.#textField((this.takes("@"), this.#name())));
+    this.demand(":");
+    this.#texts = fields.filter((field) => outer.includes(field));
+    const filter = this.#operand();
+    this.#texts = outer;
+    return filter;
+  }
+
+  #comparison(field: number, sign: string): Filter {
+    const bound = { value: this.#number(), isOpen: sign.length === 1 };
+    const from = sign[0] === "<" ? { value: -Infinity, isOpen: false } : bound;
+    const to = sign[0] === ">" ? { value: Infinity, isOpen: false } : bound;
+    const of = values.numberFilter(this.definition, field, from, to);
+    return sign === "!=" ? { kind: "not", of } : of;
+  }
+
+  #bound(): values.Bound {
+    this.takes(",");
+    const isOpen = this.takes("(");
+    return { value: this.#number(), isOpen };
+  }
+
+  #tags(number: number, field: TagField): Filter {
+    // LangChain writes alternatives as ({a}|{b}).
+    if (this.takes("(")) {
+      if (++this.#depth > NESTING_MAX) {
+        this.fail(`The query is nested more than ${NESTING_MAX} levels deep`);
+      }
+      const filter = this.#union(() => this.#tags(number, field));
+      this.#depth--;
+      return this.#closed(filter, ")");
+    }
+    this.demand("{");
+    const filter = this.#closed(this.#union(() => this.#tag(number, field)), "}");
+    return isSearchable(this.definition, field) ? filter : values.NO_MATCH;
+  }
+
+  #tag(number: number, field: TagField): Filter {
+    const terms = this.#terms, pattern = this.#wildcard();
+    if (pattern !== null) {
+      return terms.wildcard([number], field.isCaseSensitive ? pattern : pattern.toLowerCase());
+    }
+    const parameter = this.match(/\*?\$\w+\*?(?=\s*[|}])/y);
+    if (parameter !== null) {
+      const source = parameter.replace(
+        /\$(\w+)/,
+        (_, name) => escaped(decoder.decode(this.#parameter(name))),
+      );
+      return terms.tag(number, field, source);
+    }
+    const quoted = this.match(/"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'(?=\s*[|}])/sy);
+    if (quoted !== null) return terms.tag(number, field, escaped(unescaped(quoted.slice(1, -1))));
+    if (this.next() === '"') this.fail("Syntax error: a quotation mark is not closed");
+    const source = this.match(TAG) ?? this.failHere(), trimmed = source.trimEnd();
+    const endsInEscape = trimmed.replace(/\\[^]/g, "").endsWith("\\");
+    return terms.tag(number, field, endsInEscape ? source.slice(0, trimmed.length + 1) : trimmed);
+  }
+
+  // ---- words ----------------------------------------------------------------------------------------
+
+  #words(): Filter {
+    const fields = this.#texts, terms = this.#terms, pattern = this.#wildcard();
+    if (++this.#filterCount > FILTERS_MAX * 2) {
+      this.fail(`The query has more than ${FILTERS_MAX} terms`);
+    }
+    if (pattern !== null) return terms.wildcard(fields, pattern.toLowerCase());
+    const quoted = this.match(QUOTED);
+    if (quoted !== null) return terms.phrase(fields, quoted.slice(1, -1));
+    const distance = this.match(/%{1,3}/y)?.length ?? 0;
+    const isOpenBefore = distance === 0 && this.takes("*"),
+      word = this.match(WORD) ?? this.failHere();
+    const parameter = word[0] === "$"
+      ? decoder.decode(this.#parameter(unescaped(word.slice(1))))
+      : null;
+    const source = parameter === null ? word : escaped(parameter);
+    if (distance > 0) {
+      return this.#closed(terms.fuzzy(fields, source, distance), "%".repeat(distance));
+    }
+    const isOpenAfter = this.text[this.at] === "*" && this.takes("*");
+    if (isOpenBefore || isOpenAfter) return terms.affix(fields, source, isOpenBefore, isOpenAfter);
+    return parameter === null
+      ? terms.word(fields, word, this.#isPhonetic)
+      : terms.parameter(fields, parameter, this.#isPhonetic);
+  }
+
+  #wildcard(): string | null {
+    const pattern = this.match(WILDCARD)?.slice(2, -1) ?? null;
+    return pattern?.[0] === "$" ? decoder.decode(this.#parameter(pattern.slice(1))) : pattern;
+  }
+
+  // ---- vectors --------------------------------------------------------------------------------------
+
+  #range(alias: string): Filter {
+    if (!this.takesWord("VECTOR_RANGE")) this.failHere();
+    const radius = this.#value(), vector = this.#vector(alias);
+    values.setVectorAttribute(vector, "RADIUS", radius);
+    this.#ranges.push(vector);
+    return { kind: "range", vector };
+  }
+
+  #nearest(): VectorQuery {
+    this.demand("[");
+    if (!this.takesWord("KNN")) this.failHere();
+    const count = this.#closed(this.#value(), "@"),
+      alias = this.#name(),
+      query = this.#vector(alias);
+    values.setVectorAttribute(query, "K", count);
+    query.distanceName = `__${alias}_score`;
+    while (!this.takes("]")) this.#setVectorAttribute(query, this.#value(), this.#value());
+    if (this.match(ATTRIBUTES) === null) return query;
+    for (const [name, value] of this.#attributes()) this.#setVectorAttribute(query, name, value);
+    return query;
+  }
+
+  #vector(alias: string): VectorQuery {
+    this.demand("$");
+    return values.vectorQuery(this.definition, alias, this.#parameter(this.#token()));
+  }
+
+  // ---- tokens ---------------------------------------------------------------------------------------
+
+  #number(): number {
+    this.space();
+    const { at } = this, sign = this.match(/[+-](?=\$)/y), value = numberOf(this.#value());
+    if (Number.isNaN(value)) this.fail(`Syntax error at offset ${at}: expected a number`);
+    return sign === "-" ? -value : value;
+  }
+
+  /** A token, or the text of a parameter. */
+  #value(): string {
+    return this.takes("$") ? decoder.decode(this.#parameter(this.#token())) : this.#token();
+  }
+
+  #parameter(name: string): Uint8Array {
+    return this.options.parameters.get(name) ?? this.fail(`No such parameter \`${name}\``);
+  }
+
+  #name(): string {
+    return this.until(/[\s:;|(){}[\]=!<>]/);
+  }
+
+  #token(): string {
+    this.space();
+    return this.until(/[\s;,[\](){}|]/);
+  }
+
+  protected override fail(what: string): never {
+    throw new SearchError(what);
+  }
+}

@@ -1,0 +1,154 @@
+// Turns the words and tags of a query into filters: it splits, stems and expands them.
+import {
+  hasOption,
+  type IndexDefinition,
+  isLegacy,
+  isSearchable,
+  isStemmed,
+  SearchError,
+  type TagField,
+} from "../definition.ts";
+import { normalTag, Tokenizer } from "../text/tokenizer.ts";
+import { soundOf, stemOf } from "../text/word_forms.ts";
+import { isNear, wildcardOf } from "../text/word_patterns.ts";
+import { anyOf, type Filter, NOTHING, type QueryOptions } from "./query.ts";
+import { unescaped } from "./syntax_cursor.ts";
+import { NO_MATCH } from "./value_filters.ts";
+
+export class TermFilters {
+  readonly #tokenizer: Tokenizer;
+  readonly #language: string | undefined;
+
+  constructor(readonly definition: IndexDefinition, readonly options: QueryOptions) {
+    this.#language = options.language ?? definition.language;
+    const stopwords = options.keepsStopwords ? [] : definition.stopwords;
+    this.#tokenizer = new Tokenizer(definition, this.#language, stopwords);
+  }
+
+  /** A word with its escapes. If punctuation splits it, its parts must be adjacent. */
+  word(fields: readonly number[], source: string, isPhonetic?: boolean): Filter {
+    const parts = this.#tokenizer.words(source).map((word) =>
+      this.#expanded(fields, word, isPhonetic)
+    );
+    return this.#adjacent(parts, false);
+  }
+
+  /** The value of a parameter is one word, whatever it contains. */
+  parameter(fields: readonly number[], text: string, isPhonetic?: boolean): Filter {
+    if (text === "") return this.phrase(fields, text);
+    const whole = text.toLowerCase(), split = this.word(fields, text, isPhonetic);
+    if (this.#tokenizer.split(text)[0] === whole) return split;
+    return anyOf([{ kind: "term", fields, text: whole }, split]);
+  }
+
+  phrase(fields: readonly number[], source: string): Filter {
+    if (source === "") return this.#empty(fields);
+    return this.#adjacent(
+      this.#tokenizer.words(source).map((text) => ({ kind: "term", fields, text })),
+      true,
+    );
+  }
+
+  /** `word*`, `*word` or `*word*`. */
+  affix(
+    fields: readonly number[],
+    source: string,
+    isOpenBefore: boolean,
+    isOpenAfter: boolean,
+  ): Filter {
+    const words = this.#tokenizer.split(source), last = words.length - 1;
+    return this.#adjacent(
+      words.map((word, i) => {
+        const before = isOpenBefore && i === 0, after = isOpenAfter && i === last;
+        return before || after
+          ? affixFilter(fields, word, before, after)
+          : this.word(fields, escaped(word));
+      }).filter((each) => each !== NOTHING),
+      false,
+    );
+  }
+
+  fuzzy(fields: readonly number[], source: string, distance: number): Filter {
+    const word = unescaped(source).toLowerCase();
+    return { kind: "pattern", fields, text: "", test: (term) => isNear(term, word, distance) };
+  }
+
+  wildcard(fields: readonly number[], pattern: string): Filter {
+    const { prefix, test } = wildcardOf(pattern);
+    return { kind: "pattern", fields, text: prefix, test };
+  }
+
+  /** A tag with its escapes. An unescaped `*` at either end matches any text. */
+  tag(number: number, field: TagField, source: string): Filter {
+    const isOpenBefore = source.length > 1 && source[0] === "*";
+    const isOpenAfter = source.length > 1 && source.replace(/\\[^]/g, "_").endsWith("*");
+    const inner = source.slice(isOpenBefore ? 1 : 0, isOpenAfter ? -1 : undefined);
+    const text = normalTag(unescaped(inner), field), fields = [number];
+    if (isOpenBefore || isOpenAfter) return affixFilter(fields, text, isOpenBefore, isOpenAfter);
+    return text === "" ? this.#empty(fields) : { kind: "term", fields, text };
+  }
+
+  requirePositions(): void {
+    if (!hasOption(this.definition, "NOOFFSETS")) return;
+    throw new SearchError("Phrases, SLOP and INORDER need an index without NOOFFSETS");
+  }
+
+  #adjacent(of: Filter[], isRequired: boolean): Filter {
+    if (of.length < 2) return of[0] ?? NOTHING;
+    if (isRequired) this.requirePositions();
+    if (hasOption(this.definition, "NOOFFSETS")) return { kind: "and", of };
+    return { kind: "and", of, slop: 0, isInOrder: true };
+  }
+
+  #empty(fields: readonly number[]): Filter {
+    const { definition } = this;
+    const hasEmpty = fields.some((field) => definition.fields[field].flags.includes("INDEXEMPTY"));
+    if (hasEmpty) return { kind: "term", fields, text: "" };
+    if (
+      isLegacy(definition) ||
+      !fields.some((field) => isSearchable(definition, definition.fields[field]))
+    ) {
+      return NO_MATCH;
+    }
+    throw new SearchError(
+      "Use `INDEXEMPTY` in field creation in order to index and query for empty strings",
+    );
+  }
+
+  /** The word, or its other forms. An exact match also has the word's stem, and so scores higher. */
+  #expanded(fields: readonly number[], text: string, isPhonetic?: boolean): Filter {
+    const { definition, options: { isVerbatim, expander } } = this;
+    const of: Filter[] = [{ kind: "term", fields, text }];
+    const stemmed = fields.filter((field) => isStemmed(definition, definition.fields[field]));
+    const phonetic = fields.filter((field) => "phonetic" in definition.fields[field]);
+    if (isPhonetic === true && phonetic.length === 0) {
+      throw new SearchError("The field does not support phonetics");
+    }
+    const expands = (name: string) => !isVerbatim && (expander === "default" || expander === name);
+    if (stemmed.length > 0 && expands("sbstem")) {
+      const stem = stemOf(text, this.#language);
+      of.push({ kind: "stem", fields: stemmed, text: stem });
+      if (stem !== text) of.push({ kind: "term", fields: stemmed, text: stem });
+    }
+    if (phonetic.length > 0 && (isPhonetic ?? expands("phonetic"))) {
+      of.push({ kind: "sound", fields: phonetic, text: soundOf(text) });
+    }
+    return anyOf(of);
+  }
+}
+
+/** Makes all punctuation literal. */
+export function escaped(text: string): string {
+  return text.replace(/[^\p{L}\p{N}]/gu, "\\$&");
+}
+
+function affixFilter(
+  fields: readonly number[],
+  text: string,
+  isOpenBefore: boolean,
+  isOpenAfter: boolean,
+): Filter {
+  if (!isOpenBefore) return { kind: "pattern", fields, text, test: () => true };
+  const test = (term: string) => isOpenAfter ? term.includes(text) : term.endsWith(text);
+  return { kind: "pattern", fields, text: "", test };
+}

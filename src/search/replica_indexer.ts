@@ -1,0 +1,40 @@
+// Updates search indexes for keys that the replication log or a slot migration has changed. No command runs for those,
+// so the change hook is not called.
+import type { Store } from "../store/store.ts";
+import { Searches } from "./searches.ts";
+
+export class ReplicaIndexer {
+  readonly #store: Store;
+  readonly #searches: Searches;
+
+  constructor(store: Store, memory: WebAssembly.Memory | null) {
+    this.#store = store;
+    this.#searches = new Searches({
+      store,
+      memory,
+      // Here nothing expires before the log says so. Queries check the expiry times themselves.
+      nowMs: () => 0,
+      pause: () => Promise.resolve(),
+    });
+    store.listeners.add({
+      changed: () => {},
+      // A snapshot may bring the same definitions back, with other keys.
+      replaced: (database) => this.#searches.reset(database),
+      unlocked: () => {},
+    });
+  }
+
+  isWaiting(): boolean {
+    return !this.#store.searches.isEmpty;
+  }
+
+  changed(database: number, view: DataView, start: number, end: number): void {
+    const store = this.#store;
+    const key = new Uint8Array(view.buffer, view.byteOffset + start, end - start);
+    if (!this.#searches.covers(database, key)) return;
+    const shard = store.shardOf(store.hash(view, start, end, database));
+    store.lockChange(shard);
+    this.#searches.changed("hset", database, key);
+    store.unlockChange(shard);
+  }
+}

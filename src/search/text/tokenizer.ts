@@ -1,0 +1,80 @@
+// Splits texts into words and tags, in the same way for documents and for queries.
+import { type IndexDefinition, isLegacy, type TagField } from "../definition.ts";
+
+/** The default list of RediSearch. */
+const STOPWORDS: ReadonlySet<string> = new Set(
+  ("a is the an and are as at be but by for if in into it no not of on or such that their then " +
+    "there these they this to was will with").split(" "),
+);
+
+/** Blanks and ASCII punctuation separate words, unless a backslash precedes them. */
+const WORD_PART = /[^\s\0-/:-@[-^`{-\x7f]{1,65536}|\\[^]/g;
+const LEGACY_WORD_PART = /[\p{L}\p{M}\p{N}_]{1,65536}|\\[^]/gu;
+/** The segmenter takes quadratic time on a long run of characters. */
+const SEGMENTED_LENGTH_MAX = 1024;
+let segmenter: Intl.Segmenter | null = null;
+
+export class Tokenizer {
+  readonly #stopwords: ReadonlySet<string>;
+  readonly #pattern: RegExp;
+
+  constructor(
+    definition: IndexDefinition,
+    readonly language = definition.language ?? "english",
+    stopwords = definition.stopwords,
+  ) {
+    this.#stopwords = stopwords === null
+      ? STOPWORDS
+      : new Set(stopwords.map((word) => word.toLowerCase()));
+    this.#pattern = isLegacy(definition) ? LEGACY_WORD_PART : WORD_PART;
+  }
+
+  /** The words in lower case, in order, without stop words. */
+  words(text: string): string[] {
+    const words = this.split(text);
+    return (this.language === "chinese" ? words.flatMap(segment) : words)
+      .filter((word) => !this.#stopwords.has(word));
+  }
+
+  /** The same with stop words. */
+  split(text: string): string[] {
+    const lower = text.toLowerCase(), pattern = this.#pattern, words: string[] = [];
+    pattern.lastIndex = 0;
+    for (let end = -1, match; (match = pattern.exec(lower)) !== null; end = pattern.lastIndex) {
+      const part = match[0][0] === "\\" ? match[0].slice(1) : match[0];
+      if (match.index === end) words[words.length - 1] += part;
+      else words.push(part);
+    }
+    return words;
+  }
+}
+
+function segment(word: string): string[] {
+  if (!/\p{Script=Han}/u.test(word)) return [word];
+  segmenter ??= new Intl.Segmenter("zh", { granularity: "word" });
+  const words: string[] = [];
+  for (let at = 0; at < word.length; at += SEGMENTED_LENGTH_MAX) {
+    for (const part of segmenter.segment(word.slice(at, at + SEGMENTED_LENGTH_MAX))) {
+      if (part.isWordLike) words.push(part.segment);
+    }
+  }
+  return words;
+}
+
+export function tagsOf(text: string, field: TagField): string[] {
+  const tags = (field.separator === "" ? [text] : text.split(field.separator))
+    .map((tag) => normalTag(tag, field));
+  return field.flags.includes("INDEXEMPTY") ? tags : tags.filter((tag) => tag !== "");
+}
+
+export function normalTag(tag: string, { isCaseSensitive, separator }: TagField): string {
+  const trimmed = separator === "" ? tag : tag.trim();
+  return isCaseSensitive ? trimmed : trimmed.toLowerCase();
+}
+
+/** NaN if the text is not a number. */
+export function numberOf(text: string): number {
+  const trimmed = text.trim();
+  if (/^[+-]?inf(?:inity)?$/i.test(trimmed)) return trimmed[0] === "-" ? -Infinity : Infinity;
+  return /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i.test(trimmed) ? Number(trimmed) : NaN;
+}

@@ -1,0 +1,64 @@
+// Stems and phonetic codes. The stemmers for languages other than English are loaded on first use.
+import { doubleMetaphone } from "double-metaphone";
+import { stem as stemEnglish } from "porter2";
+import { isStemmed } from "../definition.ts";
+import { isStepOver, type Work } from "../pacing.ts";
+import type { SearchIndex } from "../search_index.ts";
+import type { Searches } from "../searches.ts";
+import { SOUND, STEM } from "./term_dictionary.ts";
+
+export const LANGUAGES: ReadonlySet<string> = new Set(
+  ("arabic armenian chinese danish dutch english finnish french german greek hindi hungarian " +
+    "indonesian irish italian lithuanian nepali norwegian portuguese romanian russian serbian " +
+    "spanish swedish tamil turkish").split(" "),
+);
+/** As in RediSearch. */
+const STEMMED_LENGTH_MIN = 4;
+/** Longer strings are not words. */
+const WORD_LENGTH_MAX = 100;
+
+const stemmers = new Map<string, (word: string) => string>([
+  ["english", stemEnglish],
+  ["chinese", stemEnglish],
+]);
+let loading: Promise<void> | null = null;
+
+/** Returns null if the language is ready, or unknown. */
+export function loadLanguage(language = "english"): Promise<void> | null {
+  if (stemmers.has(language) || !LANGUAGES.has(language)) return null;
+  return loading ??= import("./snowball_stemmers.ts" as string).then(({ STEMMERS }) => {
+    for (const name in STEMMERS) stemmers.set(name, STEMMERS[name]);
+  });
+}
+
+export function stemOf(word: string, language = "english"): string {
+  if (word.length < STEMMED_LENGTH_MIN || word.length > WORD_LENGTH_MAX) return word;
+  return stemmers.get(language)!(word) || word;
+}
+
+/** Empty if the word has no phonetic code. */
+export function soundOf(word: string): string {
+  return word.length > WORD_LENGTH_MAX ? "" : doubleMetaphone(word)[0];
+}
+
+/** Adds the word forms of the terms that writers have created. A word that is its own stem needs no entry. */
+export function* completeTerms(searches: Searches, index: SearchIndex): Work {
+  const { dictionary } = index;
+  while (index.read(() => dictionary.newTerm) !== 0) {
+    const { definition } = searches.current(index);
+    index.write(() => {
+      for (let term, count = 1; (term = dictionary.newTerm) !== 0; count++) {
+        const field = definition.fields[dictionary.fieldOf(term)], word = dictionary.textOf(term);
+        // FT.ALTER has just added the field.
+        if (field === undefined) return;
+        const stem = isStemmed(definition, field) ? stemOf(word, definition.language) : word;
+        const sound = "phonetic" in field ? soundOf(word) : "";
+        if (stem !== word) dictionary.addForm(term, STEM, stem);
+        if (sound !== "") dictionary.addForm(term, SOUND, sound);
+        dictionary.markComplete(term);
+        if (count % 8 === 0 && isStepOver()) return;
+      }
+    });
+    if (isStepOver()) yield null;
+  }
+}

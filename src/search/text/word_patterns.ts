@@ -1,0 +1,47 @@
+// Tests for words that resemble a pattern.
+
+/** `?` matches one character and `*` any number. A backslash makes the next character literal. */
+export function wildcardOf(pattern: string): { prefix: string; test(word: string): boolean } {
+  const ONE = 0, ANY = 1;
+  const parts = (pattern.match(/\\?[^]/gu) ?? [])
+    .map((part) => part === "?" ? ONE : part === "*" ? ANY : part.replace(/^\\(?=[^])/, ""));
+  const literalCount = parts.findIndex((part) => typeof part === "number");
+  return {
+    prefix: parts.slice(0, literalCount < 0 ? undefined : literalCount).join(""),
+    test(word) {
+      const chars = [...word];
+      let part = 0;
+      // Only the last `*` is ever retried.
+      for (let at = 0, starPart = -1, starAt = 0; at < chars.length;) {
+        if (parts[part] === ANY) [starPart, starAt] = [part++, at];
+        else if (parts[part] === ONE || parts[part] === chars[at]) part++, at++;
+        else if (starPart < 0) return false;
+        else [part, at] = [starPart + 1, ++starAt];
+      }
+      return parts.slice(part).every((each) => each === ANY);
+    },
+  };
+}
+
+/** Whether the Levenshtein distance is at most `distanceMax`. Only a band around the diagonal is computed. */
+export function isNear(a: string, b: string, distanceMax: number): boolean {
+  if (Math.abs(a.length - b.length) > distanceMax) return false;
+  // A row starts at the position of `b` that is `distanceMax` before that of `a`.
+  const width = 2 * distanceMax + 1, row: number[] = [];
+  for (let at = 0; at < width; at++) row.push(at < distanceMax ? Infinity : at - distanceMax);
+  for (let i = 1; i <= a.length; i++) {
+    let least = Infinity;
+    for (let at = 0; at < width; at++) {
+      const j = i + at - distanceMax;
+      if (j <= 0 || j > b.length) row[at] = j === 0 ? i : Infinity;
+      else {
+        const replaced = row[at] + (a[i - 1] === b[j - 1] ? 0 : 1);
+        const deleted = at + 1 < width ? row[at + 1] + 1 : Infinity;
+        row[at] = Math.min(replaced, deleted, at > 0 ? row[at - 1] + 1 : Infinity);
+      }
+      least = Math.min(least, row[at]);
+    }
+    if (least > distanceMax) return false;
+  }
+  return row[b.length - a.length + distanceMax] <= distanceMax;
+}

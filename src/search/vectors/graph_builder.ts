@@ -1,0 +1,243 @@
+// Links new vectors into the graph, and repairs it around deleted ones. Only one thread at a time does this for an
+// index, so linked nodes are freed nowhere else.
+import * as list from "../memory/shared_list.ts";
+import type { SearchIndex } from "../search_index.ts";
+import { GraphLinks, IN_DEGREE, tagOf, TOP_LEVEL } from "./graph_links.ts";
+import { type Beam, GraphSearch, UPPER_BEAM } from "./graph_search.ts";
+import { VectorKernel } from "./vector_kernel.ts";
+import { DOCUMENT, LINKS, TAG } from "./vector_node.ts";
+import type { VectorStore } from "./vector_store.ts";
+
+const DEFAULT_WIDTH = 100, WIDTH_MAX = 1000;
+const LEVEL_MAX = 8;
+/** A node with fewer incoming links is hard to find. It keeps them, and is linked again if deletions take them. */
+const IN_DEGREE_MIN = 4;
+
+interface Neighbour {
+  readonly tag: number;
+  readonly cost: number;
+  readonly isRedundant: boolean;
+}
+
+export class GraphBuilder {
+  readonly #words: Int32Array;
+  readonly #floats: Float32Array;
+  readonly #links: GraphLinks;
+  readonly #beam: Beam;
+
+  constructor(readonly index: SearchIndex, readonly store: VectorStore) {
+    const { words, floats } = index.memory, { attributes } = store.field;
+    this.#words = words;
+    this.#floats = floats;
+    this.#links = new GraphLinks(words, store.field);
+    const width = Number(
+      attributes.EF_CONSTRUCTION ?? attributes.CONSTRUCTION_WINDOW_SIZE ?? DEFAULT_WIDTH,
+    );
+    this.#beam = { width: Math.max(this.#links.m * 2, Math.min(WIDTH_MAX, width)) };
+  }
+
+  get #kernel(): VectorKernel {
+    return VectorKernel.of(this.index.memory);
+  }
+
+  /** Unlinks or links one node. Returns false if there was nothing to do. */
+  step(vectorsMin: number): boolean {
+    const { index, store } = this, words = this.#words;
+    if (index.read(() => list.countOf(words, store.deleted)) > 0) {
+      index.write(() => this.#unlinkLast());
+      return true;
+    }
+    // The search is the expensive part, and runs beside queries.
+    const plan = index.read(() => {
+      const count = store.pendingCount;
+      if (count === 0 || vectorsMin === 0 || store.count < vectorsMin) return null;
+      // A random order gives a better graph than that of sorted input.
+      const node = words[list.itemsOf(words, store.pending) + Math.floor(Math.random() * count)];
+      return { tag: words[node + TAG], low: words[node], levels: this.#findNeighbours(node) };
+    });
+    if (plan === null) return false;
+    index.write(() => {
+      const node = store.nodeOf(plan.tag);
+      const isSame = node !== 0 && words[node + DOCUMENT] >= 0 && words[node] === plan.low;
+      if (isSame) this.#link(node, plan.levels);
+    });
+    return true;
+  }
+
+  // ---- linking --------------------------------------------------------------------------------------
+
+  /** The neighbours for each level that the node will be on. */
+  #findNeighbours(node: number): Neighbour[][] {
+    const { store } = this, links = this.#links;
+    const drawn = Math.min(LEVEL_MAX, Math.floor(-Math.log(1 - Math.random()) / Math.log(links.m)));
+    const top = links.topLevelOf(node) < 0 ? drawn : links.topLevelOf(node);
+    const levels: Neighbour[][] = Array.from({ length: top + 1 }, () => []);
+    if (store.entry === 0) return levels;
+    const search = GraphSearch.start(store);
+    for (let level = links.topLevelOf(store.entry); level >= 0; level--) {
+      search.enter(node, level, level > top ? UPPER_BEAM : this.#beam);
+      search.expand(node, this.#beam.width * 4);
+      if (level <= top) levels[level] = this.#select(node, search, level);
+    }
+    search.release();
+    return levels;
+  }
+
+  /** Prefers neighbours in different directions, and fills up with the nearest of the others. */
+  #select(node: number, { results }: GraphSearch, level: number): Neighbour[] {
+    const { store } = this, kernel = this.#kernel, { nodes, costs } = kernel;
+    const countMax = this.#links.capacityOf(level) * 3 >> 2;
+    const order = Array.from({ length: results.count }, (_, i) => i)
+      .sort((a, b) => results.keys[b] - results.keys[a]);
+    const diverse: Neighbour[] = [], others: Neighbour[] = [];
+    for (const i of order) {
+      const tag = results.values[i], cost = -results.keys[i], other = store.nodeOf(tag);
+      if (other === node || this.#words[other + DOCUMENT] < 0) continue;
+      kernel.compare(other, diverse.length, store.field);
+      let isRedundant = false;
+      for (let j = 0; j < diverse.length && !isRedundant; j++) isRedundant = costs[j] <= cost;
+      if (!isRedundant) nodes[diverse.length] = other;
+      (isRedundant ? others : diverse).push({ tag, cost, isRedundant });
+      if (diverse.length === countMax) break;
+    }
+    return diverse.concat(others).slice(0, countMax);
+  }
+
+  #link(node: number, levels: readonly Neighbour[][]): void {
+    const { store } = this, words = this.#words, links = this.#links;
+    if (words[node + LINKS] === 0) {
+      const size = links.offsetOf(levels.length), address = store.heap.allocate(size);
+      words.fill(0, address, address + size);
+      words[address + TOP_LEVEL] = levels.length - 1;
+      words[node + LINKS] = address;
+    }
+    levels.forEach((neighbours, level) => {
+      const own = links.listOf(node, level), isNew = words[own] === 0;
+      for (const { tag, cost, isRedundant } of neighbours) {
+        const other = store.nodeOf(tag);
+        if (other === 0 || links.topLevelOf(other) < level) continue;
+        if (isNew) this.#write(own, words[own]++, level, other, cost, isRedundant);
+        else this.#connect(node, other, level, cost);
+        this.#connect(other, node, level, cost);
+      }
+    });
+    store.setPending(node, false);
+    if (store.entry === 0 || levels.length - 1 > links.topLevelOf(store.entry)) store.entry = node;
+  }
+
+  /** Adds a link. A full list loses its worst one, which may be the new link itself. */
+  #connect(from: number, to: number, level: number, cost: number): void {
+    const { store } = this, words = this.#words, floats = this.#floats, kernel = this.#kernel;
+    const own = this.#links.listOf(from, level), capacity = this.#links.capacityOf(level);
+    const count = this.#gather(own, level), { nodes, costs } = kernel;
+    for (let i = 0; i < count; i++) if (nodes[i] === to) return;
+    kernel.compare(to, count, store.field);
+    let isRedundant = false;
+    for (let i = 0; i < count && !isRedundant; i++) {
+      isRedundant = words[own + 1 + i] >= 0 && floats[own + 1 + capacity + i] <= cost &&
+        costs[i] <= cost;
+    }
+    const isDispensable = (node: number) =>
+      level > 0 || words[words[node + LINKS] + IN_DEGREE] > IN_DEGREE_MIN;
+    let worst = -1, worstCost = isDispensable(to) ? cost : -Infinity;
+    let isWorstRedundant = isRedundant && worstCost === cost;
+    for (let i = 0; i < count; i++) {
+      const at = own + 1 + i, linkCost = floats[at + capacity];
+      if (!isRedundant && linkCost > cost && costs[i] < linkCost) words[at] = ~tagOf(words[at]);
+      const isWorse = words[at] < 0 === isWorstRedundant ? linkCost > worstCost : words[at] < 0;
+      if (count < capacity || !isWorse || !isDispensable(nodes[i])) continue;
+      worst = i;
+      worstCost = linkCost;
+      isWorstRedundant = words[at] < 0;
+    }
+    if (count < capacity) worst = words[own]++;
+    else if (worst < 0) return;
+    else if (level === 0) words[words[nodes[worst] + LINKS] + IN_DEGREE]--;
+    this.#write(own, worst, level, to, cost, isRedundant);
+  }
+
+  #write(
+    own: number,
+    i: number,
+    level: number,
+    to: number,
+    cost: number,
+    isRedundant: boolean,
+  ): void {
+    const words = this.#words, tag = words[to + TAG];
+    words[own + 1 + i] = isRedundant ? ~tag : tag;
+    this.#floats[own + 1 + this.#links.capacityOf(level) + i] = cost;
+    if (level === 0) words[words[to + LINKS] + IN_DEGREE]++;
+  }
+
+  /** Drops a list's links to deleted nodes, and puts the others into the kernel's list. Returns their number. */
+  #gather(own: number, level: number): number {
+    const words = this.#words, capacity = this.#links.capacityOf(level), { nodes } = this.#kernel;
+    let count = 0;
+    for (let at = own + 1, end = at + words[own]; at < end; at++) {
+      const node = this.store.nodeOf(tagOf(words[at]));
+      if (node === 0 || words[node + DOCUMENT] < 0 || words[node + LINKS] === 0) continue;
+      words[own + 1 + count] = words[at];
+      words[own + 1 + count + capacity] = words[at + capacity];
+      nodes[count++] = node;
+    }
+    return words[own] = count;
+  }
+
+  // ---- unlinking ------------------------------------------------------------------------------------
+
+  /** Links the neighbours of a deleted node to each other, and frees it. Links from other nodes are left to dangle. */
+  #unlinkLast(): void {
+    const { store } = this, words = this.#words, links = this.#links, kernel = this.#kernel;
+    const last = list.countOf(words, store.deleted) - 1;
+    const node = words[list.itemsOf(words, store.deleted) + last];
+    let successor = 0;
+    for (let level = links.topLevelOf(node); level >= 0; level--) {
+      const neighbours = [
+        ...kernel.nodes.subarray(0, this.#gather(links.listOf(node, level), level)),
+      ]
+        .filter((other) => links.topLevelOf(other) >= level);
+      for (const other of neighbours) {
+        if (level === 0) words[words[other + LINKS] + IN_DEGREE]--;
+        if (successor === 0 || links.topLevelOf(other) > links.topLevelOf(successor)) {
+          successor = other;
+        }
+        this.#bridge(other, neighbours, level);
+      }
+      for (const other of level === 0 ? neighbours : []) {
+        if (words[words[other + LINKS] + IN_DEGREE] < IN_DEGREE_MIN) store.setPending(other, true);
+      }
+    }
+    list.removeAt(store.heap, store.deleted, last);
+    if (store.entry === node) store.entry = successor || this.#anyLinkedNode(node);
+    store.free(node);
+  }
+
+  /** Gives a node a link from the nearest of the candidates that has none to it yet. */
+  #bridge(node: number, candidates: readonly number[], level: number): void {
+    const words = this.#words, kernel = this.#kernel, tag = words[node + TAG];
+    let count = 0;
+    for (const other of candidates) {
+      const own = this.#links.listOf(other, level);
+      let at = own + words[own];
+      while (at > own && tagOf(words[at]) !== tag) at--;
+      if (at === own && other !== node) kernel.nodes[count++] = other;
+    }
+    if (count === 0) return;
+    kernel.compare(node, count, this.store.field);
+    let nearest = 0;
+    for (let i = 1; i < count; i++) if (kernel.costs[i] < kernel.costs[nearest]) nearest = i;
+    this.#connect(kernel.nodes[nearest], node, level, kernel.costs[nearest]);
+  }
+
+  /** Prefers a live node on a high level. */
+  #anyLinkedNode(except: number): number {
+    let found = 0, foundRank = -1;
+    for (const node of list.viewOf(this.#words, this.store.nodes.address)) {
+      if (node <= 0 || node === except || this.#words[node + LINKS] === 0) continue;
+      const rank = this.#words[node + DOCUMENT] < 0 ? 0 : 1 + this.#links.topLevelOf(node);
+      if (rank > foundRank) [found, foundRank] = [node, rank];
+    }
+    return found;
+  }
+}

@@ -1,0 +1,45 @@
+// The links of a node in the HNSW graph (Malkov and Yashunin, 2016).
+//
+//   links   top level · number of incoming links on level 0 | a list for each level
+//   list    count | tags | their costs (float32)
+//
+// A tag is complemented if its link is redundant: a closer neighbour leads there too. Those are replaced first.
+import type { VectorField } from "../definition.ts";
+import { LINKS } from "./vector_node.ts";
+
+export const TOP_LEVEL = 0, IN_DEGREE = 1;
+const LISTS = 2;
+const DEFAULT_M = 16, M_MIN = 4, M_MAX = 256;
+
+export class GraphLinks {
+  /** The capacity of the lists above level 0, which has twice as much. */
+  readonly m: number;
+
+  constructor(readonly words: Int32Array, { attributes }: VectorField) {
+    const asked = attributes.M ?? Number(attributes.GRAPH_MAX_DEGREE ?? DEFAULT_M * 2) / 2;
+    this.m = Math.max(M_MIN, Math.min(M_MAX, Math.floor(Number(asked))));
+  }
+
+  capacityOf(level: number): number {
+    return level === 0 ? this.m * 2 : this.m;
+  }
+
+  /** Also the size of the links of a node whose top level is one less. */
+  offsetOf(level: number): number {
+    return LISTS + (level === 0 ? 0 : level + (level + 1) * this.m * 2);
+  }
+
+  topLevelOf(node: number): number {
+    const links = this.words[node + LINKS];
+    return links === 0 ? -1 : this.words[links + TOP_LEVEL];
+  }
+
+  /** 0 if the node is not on that level. */
+  listOf(node: number, level: number): number {
+    return this.topLevelOf(node) < level ? 0 : this.words[node + LINKS] + this.offsetOf(level);
+  }
+}
+
+export function tagOf(link: number): number {
+  return link ^ link >> 31;
+}

@@ -1,0 +1,144 @@
+// A best-first search of the graph. It refers to nodes by tag, so it can be paused while the index is unlocked.
+//
+// A fixed beam wastes time where the nearest vectors stand out, and misses them where they do not. So beyond its beam
+// the search also expands the nodes that are almost as close as the k-th best (Al-Jazzazi et al., 2025).
+import { GraphLinks, tagOf } from "./graph_links.ts";
+import { NumberHeap } from "./number_heap.ts";
+import { VectorKernel } from "./vector_kernel.ts";
+import * as N from "./vector_node.ts";
+import type { VectorStore } from "./vector_store.ts";
+
+// Local copies, which V8 treats as constants. Imported bindings are looked up on each use.
+const { BIAS, DOCUMENT, GENERATION_BITS, NORM, TAG } = N;
+
+export interface Beam {
+  /** The number of results that are kept. */
+  readonly width: number;
+  /** Beyond the beam, nodes within this share of the distance of the `k`-th result are expanded, up to a count. */
+  readonly margin?: { readonly k: number; readonly share: number; readonly expansionsMax: number };
+  /** Nodes up to this cost are always expanded and kept. */
+  readonly costMax?: number;
+  /** Other documents are passed through, but are no results. */
+  readonly accepts?: (document: number) => boolean;
+}
+
+/** Well-separated clusters trap a purely greedy descent, and the upper levels are small. */
+export const UPPER_BEAM: Beam = { width: 8 };
+const SPARE_SEARCHES_MAX = 4;
+const spares: GraphSearch[] = [];
+
+export class GraphSearch {
+  /** By negated cost, so the worst is on top. */
+  readonly results = new NumberHeap();
+  expansions = 0;
+  readonly #candidates = new NumberHeap();
+  readonly #best = new NumberHeap();
+  /** For each node id, the last round in which it was visited. */
+  #visited = new Uint8Array(0);
+  #round = 0;
+  #store!: VectorStore;
+  #links!: GraphLinks;
+  #kernel!: VectorKernel;
+  #beam!: Beam;
+  #level = 0;
+  #marginCost = -Infinity;
+
+  /** Starts at the entry node. Call `release()` afterwards. */
+  static start(store: VectorStore): GraphSearch {
+    const search = spares.pop() ?? new GraphSearch(), { words, memory } = store.heap;
+    search.#store = store;
+    search.#links = new GraphLinks(words, store.field);
+    search.#kernel = VectorKernel.of(memory);
+    search.results.count = 0;
+    if (store.entry !== 0) search.results.push(0, words[store.entry + TAG]);
+    return search;
+  }
+
+  release(): void {
+    if (spares.length < SPARE_SEARCHES_MAX) spares.push(this);
+  }
+
+  /** Continues on a level from the results so far. `query` is a node. */
+  enter(query: number, level: number, beam: Beam): void {
+    const { results } = this, store = this.#store, { nodes } = this.#kernel;
+    // Nodes that are added meanwhile are not visited.
+    if (this.#visited.length < store.nodes.size) {
+      this.#visited = new Uint8Array(store.nodes.size * 1.25 + 64);
+    }
+    if (++this.#round > 255) this.#visited.fill(0), this.#round = 1;
+    let count = 0;
+    for (let i = 0; i < results.count && count < nodes.length; i++) {
+      if ((nodes[count] = store.nodeOf(results.values[i])) === 0) continue;
+      this.#visited[results.values[i] >> GENERATION_BITS] = this.#round;
+      count++;
+    }
+    this.#beam = beam;
+    this.#level = level;
+    this.#marginCost = -Infinity;
+    this.expansions =
+      results.count =
+      this.#candidates.count =
+      this.#best.count =
+        0;
+    this.#consider(query, count);
+  }
+
+  /** Expands up to `countMax` nodes. Returns true when the level is done. */
+  expand(query: number, countMax: number): boolean {
+    const store = this.#store, { words } = store.heap, candidates = this.#candidates;
+    const visited = this.#visited, round = this.#round, { nodes } = this.#kernel;
+    for (let left = countMax; left > 0; left--) {
+      if (candidates.count === 0 || candidates.keys[0] > this.#costLimit()) return true;
+      const node = store.nodeOf(candidates.pop());
+      const list = node === 0 ? 0 : this.#links.listOf(node, this.#level);
+      if (list === 0) continue;
+      let count = 0;
+      for (let at = list + 1, end = at + words[list]; at < end; at++) {
+        const tag = tagOf(words[at]), id = tag >> GENERATION_BITS;
+        if (id >= visited.length || visited[id] === round) continue;
+        if ((nodes[count] = store.nodeOf(tag)) === 0) continue;
+        visited[id] = round;
+        count++;
+      }
+      this.expansions++;
+      this.#consider(query, count);
+    }
+    return false;
+  }
+
+  #costLimit(): number {
+    const { results } = this, { width, margin, costMax = -Infinity } = this.#beam;
+    if (results.count < width) return Infinity;
+    const mayWiden = margin !== undefined && this.expansions < margin.expansionsMax;
+    return Math.max(-results.keys[0], costMax, mayWiden ? this.#marginCost : -Infinity);
+  }
+
+  /** Compares the query with the first `count` nodes of the kernel's list. */
+  #consider(query: number, count: number): void {
+    const { results } = this, kernel = this.#kernel, { nodes, costs } = kernel, best = this.#best;
+    const { field, heap: { words, memory: { doubles } } } = this.#store;
+    const { width, margin, accepts, costMax = -Infinity } = this.#beam;
+    kernel.compare(query, count, field, true);
+    let limit = this.#costLimit();
+    for (let i = 0; i < count; i++) {
+      // Vectors whose products overflow come last.
+      const cost = costs[i] === costs[i] ? costs[i] : Infinity, node = nodes[i];
+      if (cost >= limit && limit < Infinity) continue;
+      const tag = words[node + TAG], document = words[node + DOCUMENT];
+      this.#candidates.push(cost, tag);
+      if (results.count >= width && cost >= -results.keys[0] && cost > costMax) continue;
+      if (accepts !== undefined && (document < 0 || !accepts(document))) continue;
+      const isAdded = cost <= costMax && -results.keys[0] <= costMax;
+      results.pushLimited(-cost, tag, isAdded ? Infinity : width);
+      if (margin !== undefined && (best.count < margin.k || cost < -best.keys[0])) {
+        best.pushLimited(-cost, tag, margin.k);
+        // Half of the squared Euclidean distance, whatever the metric.
+        const a = query >> 1, b = node >> 1, kthCost = -best.keys[0];
+        const distance = (doubles[a + NORM] ** 2 + doubles[b + NORM] ** 2) / 2 + kthCost +
+          doubles[a + BIAS] + doubles[b + BIAS];
+        this.#marginCost = kthCost + (margin.share * Math.max(0, distance) || 0);
+      }
+      limit = this.#costLimit();
+    }
+  }
+}

@@ -1,0 +1,197 @@
+// Finds the documents that may be near a query vector, from the codes alone: by scanning, or through the graph. The
+// caller then compares their exact vectors, in the order of their lower bounds.
+import * as list from "../memory/shared_list.ts";
+import { isStepOver, type Work } from "../pacing.ts";
+import type { IndexSnapshot } from "../query/index_snapshot.ts";
+import type { Matcher } from "../query/matchers.ts";
+import { GraphLinks } from "./graph_links.ts";
+import { type Beam, GraphSearch, UPPER_BEAM } from "./graph_search.ts";
+import { NumberHeap } from "./number_heap.ts";
+import { BATCH_MAX } from "./vector_kernel.ts";
+import * as N from "./vector_node.ts";
+import type { VectorProbe } from "./vector_probe.ts";
+
+const { DOCUMENT, GENERATION_BITS, TAG } = N;
+/** Without EF_RUNTIME: the beam, and how far beyond it a search goes. */
+const WIDTH_MIN = 48, MARGIN_SHARE = 0.12, EXPANSIONS_MAX = 400;
+/** Extra results make up for the error of the codes. */
+const WIDTH_SPARE = 8;
+/** In vectors compared: the cost of expanding a node, relative to scanning. */
+const EXPANSION_COST = 24;
+const EXPANSIONS_PER_CHECK = 16;
+const DEFAULT_EPSILON = 0.01;
+/** Rounding errors mostly cancel out. The graph relies on that, up to this many standard deviations. */
+const DEVIATIONS = 5;
+const SAMPLES = 200;
+/** Below this share of matches, a scan tests the filter before it compares vectors. */
+const FILTER_FIRST_SHARE = 0.25;
+/** The number of code bytes in one call of the kernel. */
+const BATCH_BYTES = 262_144;
+
+export class VectorCandidates {
+  /** Document ids by the lower bound of their distance. An id may appear more than once. */
+  readonly queue = new NumberHeap();
+  /** Whether the graph was used. Otherwise every document that was left out is farther than `limit`. */
+  isApproximate = false;
+  limit: number;
+  /** The `count` smallest upper bounds, negated. */
+  readonly #upperBounds = new NumberHeap();
+  readonly #accepts: (id: number) => boolean;
+
+  /** It looks for the `count` nearest, which may be Infinity, within `radius`. A null filter passes everything. */
+  constructor(
+    readonly snapshot: IndexSnapshot,
+    readonly probe: VectorProbe,
+    readonly filter: Matcher | null,
+    readonly count: number,
+    radius: number,
+  ) {
+    this.limit = radius;
+    this.#accepts = (id) =>
+      filter === null ? snapshot.open(id) !== null : snapshot.mayMatch(id, filter);
+  }
+
+  *find(mayUseGraph: boolean): Work<this> {
+    const { snapshot: { index }, probe: { store } } = this;
+    const { share, beam } = index.read(() => {
+      const share = this.#matchingShare();
+      return { share, beam: mayUseGraph ? this.#beam(share) : null };
+    });
+    this.isApproximate = beam !== null;
+    if (beam !== null) {
+      // First, because a node that is linked during the search might be missed by it.
+      const pending = index.read(() =>
+        list.viewOf(index.memory.words, store.pending).map((node) =>
+          index.memory.words[node + TAG] >> GENERATION_BITS
+        )
+      );
+      yield* this.#searchGraph(beam);
+      yield* this.#scanNodes(pending.length, (at) => pending[at]);
+    } else if (share < FILTER_FIRST_SHARE) yield* this.#scanMatches(this.filter!);
+    else yield* this.#scanNodes(index.read(() => store.nodes.size), (at) => at);
+    return this;
+  }
+
+  /** An estimate of the share of documents that pass the filter. */
+  #matchingShare(): number {
+    const { filter, snapshot } = this, { ids } = snapshot.index.documents;
+    if (filter === null) return 1;
+    const listedShare = filter.estimate / Math.max(1, ids.liveCount);
+    if (listedShare < 4 / SAMPLES || ids.size < SAMPLES * 4) {
+      return Math.min(listedShare, 4 / SAMPLES);
+    }
+    let live = 0, matches = 0;
+    for (let i = 0; i < SAMPLES; i++) {
+      // The golden ratio avoids any period in the data.
+      const id = Math.floor(i * 0.6180339887 % 1 * ids.size);
+      if (ids.get(id) !== 0) live++;
+      if (this.#accepts(id)) matches++;
+    }
+    return matches / Math.max(1, live);
+  }
+
+  /** Null if scanning is required, or cheaper. */
+  #beam(share: number): Beam | null {
+    const { probe, count } = this, { store, query } = probe, { attributes } = store.field;
+    const vectorsMin = this.snapshot.searches.graphVectorsMin();
+    if (!store.isApproximate || query.isExact || vectorsMin === 0 || store.count < vectorsMin) {
+      return null;
+    }
+    if (store.entry === 0 || store.pendingCount * 2 > store.count) return null;
+    const asked = query.width ?? attributes.EF_RUNTIME ?? attributes.SEARCH_WINDOW_SIZE;
+    const k = count === Infinity ? 1 : count;
+    const width = Math.max(asked === undefined ? WIDTH_MIN : Number(asked), k + WIDTH_SPARE);
+    const expansions = (asked === undefined ? Math.max(width, EXPANSIONS_MAX / 2) : width) / share;
+    const isTooWide = this.filter === null
+      ? width * 2 > store.count
+      : expansions * EXPANSION_COST > store.count * share;
+    if (isTooWide || width > BATCH_MAX * 16) return null;
+    const margin = {
+      k,
+      share: MARGIN_SHARE,
+      expansionsMax: Math.max(EXPANSIONS_MAX, k * 4) / share,
+    };
+    return { width, accepts: this.#accepts, ...asked === undefined ? { margin } : {} };
+  }
+
+  *#searchGraph(beam: Beam): Work {
+    const { snapshot: { index }, probe } = this, { store, query } = probe;
+    const errorShare = Math.min(1, DEVIATIONS / Math.sqrt(store.field.dimensions));
+    const search = index.read(() => {
+      const started = GraphSearch.start(store), { node } = probe;
+      const top = store.entry === 0
+        ? 0
+        : new GraphLinks(index.memory.words, store.field).topLevelOf(store.entry);
+      for (let level = top; level > 0; level--) {
+        started.enter(node, level, UPPER_BEAM);
+        started.expand(node, EXPANSIONS_MAX);
+      }
+      if (this.count === Infinity && store.entry !== 0) {
+        const epsilon = Number(query.epsilon ?? store.field.attributes.EPSILON ?? DEFAULT_EPSILON);
+        const reach = this.limit * (1 + epsilon) + probe.errorOf(store.entry) * errorShare;
+        beam = { ...beam, costMax: probe.costAt(reach) };
+      }
+      started.enter(node, 0, beam);
+      return started;
+    });
+    const step = () => {
+      while (!search.expand(probe.node, EXPANSIONS_PER_CHECK)) if (isStepOver()) return false;
+      const { count, keys, values } = search.results;
+      for (let i = 0; i < count; i++) {
+        const node = store.nodeOf(values[i]);
+        if (node !== 0) this.#offer(node, -keys[i], errorShare, true);
+      }
+      return true;
+    };
+    while (!index.read(step)) yield null;
+    search.release();
+  }
+
+  *#scanNodes(end: number, idAt: (at: number) => number): Work {
+    const { snapshot: { index }, probe: { store, kernel: { nodes } } } = this;
+    const batch = Math.min(BATCH_MAX, Math.ceil(BATCH_BYTES / store.field.dimensions));
+    for (let at = 0; at < end;) {
+      index.read(() => {
+        let count = 0;
+        for (const stop = Math.min(end, at + batch); at < stop; at++) {
+          if ((nodes[count] = store.nodes.get(idAt(at))) !== 0) count++;
+        }
+        this.#compare(count);
+      });
+      if (isStepOver()) yield null;
+    }
+  }
+
+  *#scanMatches(filter: Matcher): Work {
+    const { snapshot, probe: { query: { fieldNumber } } } = this, ids: number[] = [];
+    yield* snapshot.scan(filter, (document) => {
+      if (!snapshot.isStale(document) && !filter.test(document)) return;
+      const { words } = document;
+      for (let i = 0; i < document.countOf(fieldNumber); i++) {
+        ids.push(words[words[document.startOf(fieldNumber) + i] + TAG] >> GENERATION_BITS);
+      }
+    });
+    yield* this.#scanNodes(ids.length, (at) => ids[at]);
+  }
+
+  #compare(count: number): void {
+    const { probe } = this, { nodes, costs } = probe.kernel;
+    probe.kernel.compare(probe.node, count, probe.store.field);
+    for (let i = 0; i < count; i++) this.#offer(nodes[i], costs[i], 1, false);
+  }
+
+  #offer(node: number, cost: number, errorShare: number, isAccepted: boolean): void {
+    const { probe } = this,
+      distance = probe.distanceAt(cost),
+      error = probe.errorOf(node) * errorShare;
+    if (distance - error > this.limit && distance < Infinity) return;
+    const id = this.snapshot.index.memory.words[node + DOCUMENT], uppers = this.#upperBounds;
+    if (id < 0 || !isAccepted && !this.#accepts(id)) return;
+    // If the arithmetic has overflowed, only the exact vector can tell.
+    const isBounded = Number.isFinite(distance) && Number.isFinite(error);
+    this.queue.push(isBounded ? distance - error : -Infinity, id);
+    if (!isBounded || this.count === Infinity) return;
+    uppers.pushLimited(-(distance + error), id, this.count);
+    if (uppers.count === this.count) this.limit = Math.min(this.limit, -uppers.keys[0]);
+  }
+}

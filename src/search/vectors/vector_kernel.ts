@@ -1,0 +1,59 @@
+// Runs `vector_kernel.wat` for one thread, which has a page of the shared memory for its arguments.
+import { SearchError, type VectorField } from "../definition.ts";
+import { type IndexMemory, PAGE_WORDS } from "../memory/index_memory.ts";
+import { VECTOR_KERNEL_CODE } from "./vector_kernel_code.ts";
+import { codeWordsOf } from "./vector_node.ts";
+
+export const BATCH_MAX = 1024;
+
+interface Exports {
+  prefetch(list: number, count: number, codeBytes: number): number;
+  costs(
+    query: number,
+    list: number,
+    count: number,
+    out: number,
+    codeBytes: number,
+    dimensions: number,
+  ): void;
+}
+
+const kernels = new WeakMap<IndexMemory, VectorKernel>();
+
+export class VectorKernel {
+  /** The caller puts node addresses here, and finds their costs in `costs`. */
+  readonly nodes: Int32Array;
+  readonly costs: Float64Array;
+  /** Room for the node of a query, and the query that has written it last. */
+  readonly queryNode: number;
+  queryOwner: object | null = null;
+  readonly #exports: Exports;
+  readonly #nodesAt: number;
+  readonly #costsAt: number;
+
+  private constructor(memory: IndexMemory) {
+    const page = memory.takePages(1);
+    if (page === 0) throw new SearchError("OOM the memory reserved for search indexes is full");
+    const code = Uint8Array.from(atob(VECTOR_KERNEL_CODE), (char) => char.charCodeAt(0));
+    const imports = { memory: { index: memory.memory } };
+    const { exports } = new WebAssembly.Instance(new WebAssembly.Module(code), imports);
+    this.#exports = exports as unknown as Exports;
+    this.#nodesAt = page * PAGE_WORDS;
+    this.#costsAt = this.#nodesAt + BATCH_MAX;
+    this.queryNode = this.#costsAt + BATCH_MAX * 2;
+    this.nodes = memory.words.subarray(this.#nodesAt, this.#costsAt);
+    this.costs = memory.doubles.subarray(this.#costsAt / 2, this.queryNode / 2);
+  }
+
+  static of(memory: IndexMemory): VectorKernel {
+    if (!kernels.has(memory)) kernels.set(memory, new VectorKernel(memory));
+    return kernels.get(memory)!;
+  }
+
+  /** Compares a node with the first `count` of `nodes`. `areCold` says that they are scattered and not in the cache. */
+  compare(node: number, count: number, field: VectorField, areCold = false): void {
+    const codeBytes = codeWordsOf(field) * 4;
+    if (areCold) this.#exports.prefetch(this.#nodesAt, count, codeBytes);
+    this.#exports.costs(node, this.#nodesAt, count, this.#costsAt, codeBytes, field.dimensions);
+  }
+}

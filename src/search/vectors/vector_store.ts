@@ -1,0 +1,179 @@
+// The vectors of one field. Writers only add and retire nodes; `graph_builder.ts` links them in the background.
+import { type IndexDefinition, isLegacy, type VectorField } from "../definition.ts";
+import { type IndexHeap, IndexOverflow } from "../memory/index_heap.ts";
+import { SLOT } from "../memory/index_memory.ts";
+import * as list from "../memory/shared_list.ts";
+import { decodeVector, vectorBytesOf } from "./vector_math.ts";
+import * as N from "./vector_node.ts";
+
+/** Offsets in the field's area of the slot. */
+const NODES = 0,
+  PENDING = 5,
+  DELETED = 8,
+  CENTRE = 11,
+  ENTRY = 12,
+  GENERATION = 13,
+  AREA_WORDS = 20;
+/** Codes are relative to the median of this many first vectors, because embeddings share a large common part. */
+const CENTRE_SAMPLES = 64;
+const IDS_MAX = 2 ** (31 - N.GENERATION_BITS);
+
+export class VectorStore {
+  readonly nodes: list.IdTable;
+  /** Lists of node addresses: not linked yet, and deleted but still linked. */
+  readonly pending: number;
+  readonly deleted: number;
+  /** Whether it gets a graph once it is large. */
+  readonly isApproximate: boolean;
+  /** Nodes of JSON documents end with the exact vector, because parsing it for each query would be slow. */
+  readonly #blobWords: number;
+  readonly #area: number;
+  readonly #words: Int32Array;
+  readonly #values: Float64Array;
+  readonly #zeros: Float64Array;
+
+  constructor(readonly heap: IndexHeap, definition: IndexDefinition, readonly field: VectorField) {
+    const number = definition.fields.filter(({ type }) => type === "VECTOR").indexOf(field);
+    const area = this.#area = heap.slot + SLOT.vectors + number * AREA_WORDS;
+    this.nodes = new list.IdTable(heap, area + NODES);
+    this.pending = area + PENDING;
+    this.deleted = area + DELETED;
+    this.isApproximate = field.algorithm !== "FLAT" && !isLegacy(definition);
+    this.#blobWords = definition.isJson ? Math.ceil(vectorBytesOf(field) / 4) : 0;
+    this.#words = heap.words;
+    this.#values = new Float64Array(field.dimensions);
+    this.#zeros = new Float64Array(field.dimensions);
+  }
+
+  get count(): number {
+    return this.nodes.liveCount - list.countOf(this.#words, this.deleted);
+  }
+
+  get pendingCount(): number {
+    return list.countOf(this.#words, this.pending);
+  }
+
+  get bytes(): number {
+    return this.nodes.liveCount * this.#nodeWords * 4;
+  }
+
+  /** The node at which graph searches start, or 0. */
+  get entry(): number {
+    return this.#words[this.#area + ENTRY];
+  }
+
+  set entry(node: number) {
+    this.#words[this.#area + ENTRY] = node;
+  }
+
+  /** Changes when the centre does. */
+  get centreAddress(): number {
+    return this.#words[this.#area + CENTRE];
+  }
+
+  get centre(): Float64Array {
+    const start = this.centreAddress / 2;
+    if (start === 0) return this.#zeros;
+    return this.heap.memory.doubles.subarray(start, start + this.field.dimensions);
+  }
+
+  get #nodeWords(): number {
+    return N.CODES + N.codeWordsOf(this.field) + this.#blobWords;
+  }
+
+  /** 0 if the node has been freed. */
+  nodeOf(tag: number): number {
+    const node = this.nodes.get(tag >> N.GENERATION_BITS);
+    return node !== 0 && this.#words[node + N.TAG] === tag ? node : 0;
+  }
+
+  /** The exact vector of a JSON document's node. */
+  blobOf(node: number): Uint8Array {
+    return this.heap.memory.bytesAt(
+      node + this.#nodeWords - this.#blobWords,
+      vectorBytesOf(this.field),
+    );
+  }
+
+  // ---- with the index locked for writing ------------------------------------------------------------
+
+  /** Stores a finite vector in place of the node `old` (0 for none), and returns its node. */
+  put(document: number, blob: Uint8Array, old: number): number {
+    const words = this.#words, { heap, field } = this;
+    if (this.centreAddress === 0 && this.count >= CENTRE_SAMPLES) this.#chooseCentre();
+    const node = heap.allocate(this.#nodeWords);
+    decodeVector(blob, field, this.#values);
+    N.compress(heap.memory, node, this.#values, this.centre, field);
+    if (this.#blobWords > 0) this.blobOf(node).set(blob);
+    // Keeping the id lets a running scan see either version. Links only remain valid for the same codes.
+    if (old !== 0 && (words[old + N.LINKS] === 0 || this.#hasSameCodes(old, node))) {
+      words.copyWithin(old, node, node + N.DOCUMENT);
+      words.copyWithin(old + N.CODES, node + N.CODES, node + this.#nodeWords);
+      heap.free(node);
+      return old;
+    }
+    const id = this.nodes.add(node), generation = words[this.#area + GENERATION]++;
+    if (id >= IDS_MAX) throw new IndexOverflow();
+    words[node + N.DOCUMENT] = document;
+    words[node + N.TAG] = id << N.GENERATION_BITS | generation & (1 << N.GENERATION_BITS) - 1;
+    words[node + N.LINKS] = 0;
+    words[node + N.PENDING] = -1;
+    if (this.isApproximate) this.setPending(node, true);
+    if (old !== 0) this.remove(old);
+    return node;
+  }
+
+  remove(node: number): void {
+    this.setPending(node, false);
+    this.#words[node + N.DOCUMENT] = -1;
+    if (this.#words[node + N.LINKS] === 0) this.free(node);
+    else list.push(this.heap, this.deleted, node);
+  }
+
+  free(node: number): void {
+    const words = this.#words, { heap } = this;
+    this.nodes.remove(words[node + N.TAG] >> N.GENERATION_BITS);
+    heap.free(words[node + N.LINKS]);
+    heap.free(node);
+    if (this.nodes.liveCount > 0) return;
+    heap.free(this.centreAddress);
+    words[this.#area + CENTRE] = 0;
+  }
+
+  setPending(node: number, isPending: boolean): void {
+    const words = this.#words, position = words[node + N.PENDING];
+    if (isPending === position >= 0) return;
+    words[node + N.PENDING] = isPending ? list.push(this.heap, this.pending, node) : -1;
+    const moved = isPending ? -1 : list.removeAt(this.heap, this.pending, position);
+    if (moved >= 0) words[moved + N.PENDING] = position;
+  }
+
+  #hasSameCodes(a: number, b: number): boolean {
+    const words = this.#words, end = N.CODES + N.codeWordsOf(this.field);
+    for (let at = 0; at < end; at = at === N.BIAS * 2 - 1 ? N.CODES : at + 1) {
+      if (words[a + at] !== words[b + at]) return false;
+    }
+    return true;
+  }
+
+  /** The existing nodes are compressed again from their codes, so their errors add up. */
+  #chooseCentre(): void {
+    const { heap, field } = this, { memory } = heap, { dimensions } = field;
+    const nodes = [...list.viewOf(this.#words, this.nodes.address)].filter((node) => node > 0);
+    const vectors = nodes.map((node) => N.decompress(memory, node, dimensions));
+    this.#words[this.#area + CENTRE] = heap.allocate(dimensions * 2);
+    const { centre } = this, column = new Float64Array(nodes.length);
+    for (let i = 0; i < dimensions; i++) {
+      for (let j = 0; j < column.length; j++) column[j] = vectors[j][i];
+      const median = column.sort()[column.length >> 1];
+      centre[i] = Number.isFinite(median) ? median : 0;
+    }
+    const { doubles } = memory;
+    nodes.forEach((node, j) => {
+      const head = node / 2, error = doubles[head + N.ERROR];
+      N.compress(memory, node, vectors[j], centre, field);
+      doubles[head + N.NORM] += error;
+      doubles[head + N.ERROR] = -(doubles[head + N.ERROR] + error);
+    });
+  }
+}

@@ -1,0 +1,101 @@
+// suite: long
+// The approximate vector index: its recall under churn and filters, and that it does less work than a scan.
+import assert from "node:assert/strict";
+import { VectorKernel } from "../../../src/search/vectors/vector_kernel.ts";
+import { IndexedStore, vectorField } from "../../support/indexed_store.ts";
+import { syntheticVectors, type VectorShape } from "../../support/synthetic_vectors.ts";
+
+const COUNT = 5000, DIMENSIONS = 64, QUERIES = 50;
+
+class Graph {
+  readonly indexed: IndexedStore;
+  readonly vectorOf: (number: number) => Float32Array;
+  /** The number of vectors that the last approximate searches compared, on average. */
+  compared = 0;
+
+  constructor(shape: VectorShape, metric = "COSINE", isLegacy = false) {
+    this.indexed = new IndexedStore(
+      `${vectorField(DIMENSIONS, metric, "FLOAT32", "HNSW")} n NUMERIC`,
+      { isLegacy },
+    );
+    this.indexed.graphVectorsMin = 1000;
+    this.vectorOf = syntheticVectors(shape, DIMENSIONS);
+    for (let i = 0; i < COUNT; i++) this.put(i);
+    this.indexed.maintain();
+  }
+
+  put(number: number): void {
+    this.indexed.put(`k${number}`, { v: this.vectorOf(number), n: String(number * 7 % 1000) });
+  }
+
+  recall(filter = "*", attributes = ""): number {
+    const { indexed } = this, kernel = VectorKernel.of(indexed.index.memory);
+    let right = 0, all = 0, compared = 0;
+    for (let i = 1; i <= QUERIES; i++) {
+      const query = this.vectorOf(-i),
+        exact = indexed.find(`${filter}=>[KNN 10 @v $v HYBRID_POLICY ADHOC_BF]`, query);
+      kernel.compare = (node, count, ...rest) => {
+        compared += count;
+        VectorKernel.prototype.compare.call(kernel, node, count, ...rest);
+      };
+      right += indexed.find(`${filter}=>[KNN 10 @v $v ${attributes}]`, query).filter((key) =>
+        exact.includes(key)
+      ).length;
+      kernel.compare = VectorKernel.prototype.compare;
+      all += exact.length;
+    }
+    this.compared = compared / QUERIES;
+    return right / all;
+  }
+}
+
+for (
+  const [shape, metric] of [["clustered", "COSINE"], ["diffuse", "L2"], ["diffuse", "IP"]] as const
+) {
+  Deno.test(`the graph keeps its recall on ${shape} ${metric} vectors with filters, and after three replacements of all`, () => {
+    const graph = new Graph(shape, metric), { indexed } = graph, fresh = graph.recall();
+    assert.ok(
+      fresh >= 0.98 && graph.compared < COUNT * 0.6,
+      `recall ${fresh} from ${graph.compared} vectors`,
+    );
+    const wide = graph.compared;
+    assert.ok(graph.recall("*", "EF_RUNTIME 10") <= fresh && graph.compared < wide * 0.7);
+    for (const end of [0, 49, 499, 899]) {
+      assert.ok(graph.recall(`@n:[0 ${end}]`) >= fresh - 0.01, `filter to ${end}`);
+    }
+    for (let i = 0; i < COUNT * 3; i++) {
+      indexed.remove(`k${i}`);
+      graph.put(i + COUNT);
+      if (i % 500 === 499) indexed.maintain();
+    }
+    const churned = graph.recall();
+    assert.ok(churned >= fresh - 0.01, `recall ${churned} after ${fresh}`);
+    for (let i = COUNT * 3; i < COUNT * 3.8; i++) indexed.remove(`k${i}`);
+    indexed.maintain();
+    assert.ok(graph.recall() >= fresh - 0.01, "after a mass deletion");
+    for (let i = COUNT * 3; i < COUNT * 4; i++) indexed.remove(`k${i}`);
+    indexed.maintain();
+    assert.equal(indexed.index.numbers.bytes, 0);
+  });
+}
+
+Deno.test("a write is searchable before it is linked, and a range query uses the graph", () => {
+  const graph = new Graph("clustered"), { indexed } = graph, v = graph.vectorOf(-1);
+  const nearest = () => indexed.find("*=>[KNN 1 @v $v]", v);
+  indexed.put("k-new", { v });
+  assert.deepEqual(nearest(), ["k-new"]);
+  indexed.remove("k-new");
+  indexed.put("k5", { v });
+  assert.deepEqual([nearest(), indexed.find("@v:[VECTOR_RANGE 0 $v]", v)], [["k5"], ["k5"]]);
+  indexed.maintain();
+  const within = indexed.search("@v:[VECTOR_RANGE 0.7 $v]", v).total;
+  indexed.graphVectorsMin = 0;
+  const exact = indexed.search("@v:[VECTOR_RANGE 0.7 $v]", v).total;
+  assert.ok(exact > 30 && within >= exact * 0.98, `${within} of ${exact}`);
+  assert.deepEqual([graph.recall(), graph.compared], [1, COUNT]);
+});
+
+Deno.test("an HNSW index of the first release stays exact", () => {
+  const graph = new Graph("diffuse", "COSINE", true);
+  assert.deepEqual([graph.recall(), graph.compared], [1, COUNT]);
+});
