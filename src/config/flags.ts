@@ -305,7 +305,7 @@ export const FLAGS = {
     parameter: "search-graph-min-vectors",
     group: "Memory",
     fallback: "10000",
-    help: "HNSW fields are searched exactly below this many vectors; 0: at any size",
+    help: "HNSW fields are searched exactly below this many vectors; 0 keeps all exact",
   },
   "max-key-bytes": {
     ...wholeNumber("<bytes>", 1, KEY_BYTES_BOUND),

@@ -4,19 +4,18 @@ import { CursorStore } from "./cursor_store.ts";
 import { SearchError } from "./definition.ts";
 import { SLOT } from "./memory/index_memory.ts";
 import { isStepOver, startStep, type Work } from "./pacing.ts";
-import type { SearchIndex } from "./search_index.ts";
-import type { Searches } from "./searches.ts";
+import type { IndexHost, SearchIndex } from "./search_index.ts";
 import { completeTerms, loadLanguage } from "./text/word_forms.ts";
 import { GraphBuilder } from "./vectors/graph_builder.ts";
 
-export async function maintain(searches: Searches, index: SearchIndex): Promise<void> {
+export async function maintain(host: IndexHost, index: SearchIndex): Promise<void> {
   const { memory: { words }, slot } = index;
   await loadLanguage(index.definition.language);
   if (!index.isUsable || Atomics.exchange(words, slot + SLOT.isMaintained, 1) === 1) return;
   try {
     startStep();
-    for (const _ of pendingWork(searches, index)) {
-      await searches.pause();
+    for (const _ of pendingWork(host, index)) {
+      await host.pause();
       startStep();
     }
   } catch (error) {
@@ -28,18 +27,18 @@ export async function maintain(searches: Searches, index: SearchIndex): Promise<
 }
 
 /** Runs until nothing is left to do. Scanning the keys comes first, because queries wait for that. */
-export function* pendingWork(searches: Searches, first: SearchIndex): Work {
+export function* pendingWork(host: IndexHost, first: SearchIndex): Work {
   for (let isIdle = false; !isIdle;) {
-    const index = searches.current(first);
+    const index = host.current(first);
     if (!index.isFilled) return;
-    if (index.word(SLOT.cursors) !== 0) new CursorStore(index).expire(searches.nowMs());
-    yield* completeTerms(searches, index);
+    if (index.word(SLOT.cursors) !== 0) new CursorStore(index).expire(host.nowMs());
+    yield* completeTerms(host, index);
     isIdle = true;
     for (const store of index.vectors.values()) {
       if (!store.isApproximate) continue;
       const builder = new GraphBuilder(index, store);
       // Limited, so that steady writes to one field do not starve the rest.
-      for (let left = 1000; left > 0 && builder.step(searches.graphVectorsMin()); left--) {
+      for (let left = 1000; left > 0 && builder.step(host.graphVectorsMin()); left--) {
         isIdle = false;
         if (isStepOver()) yield null;
       }

@@ -27,6 +27,17 @@ export interface IndexNumbers {
   readonly isFilled: boolean;
 }
 
+/** What an index's background work needs from its thread. */
+export interface IndexHost {
+  nowMs(): number;
+  /** Resolves after other clients have been served. */
+  pause(): Promise<void>;
+  /** The number of vectors from which approximate indexes use a graph. 0 means never. */
+  graphVectorsMin(): number;
+  /** The view with all fields that FT.ALTER has added meanwhile. Documents must be written through it. */
+  current(index: SearchIndex): SearchIndex;
+}
+
 export class SearchIndex {
   /** Empty for all keys. */
   readonly prefixes: readonly Uint8Array[];

@@ -14,7 +14,7 @@ import { DocumentSource, viewOfKey } from "./documents/document_source.ts";
 import type * as Maintenance from "./index_maintenance.ts";
 import { IndexHeap } from "./memory/index_heap.ts";
 import { IndexMemory, SLOT } from "./memory/index_memory.ts";
-import { type IndexNumbers, releaseSlot, SearchIndex } from "./search_index.ts";
+import { type IndexHost, type IndexNumbers, releaseSlot, SearchIndex } from "./search_index.ts";
 
 /** Hash chains that are scanned under one hold of a shard's lock. */
 const CHAINS_PER_HOLD = 4;
@@ -32,7 +32,7 @@ export interface SearchesOptions {
   readonly graphVectorsMin?: () => number;
 }
 
-export class Searches implements ChangeListener {
+export class Searches implements ChangeListener, IndexHost {
   readonly store: Store;
   readonly memory: IndexMemory | null;
   readonly source: DocumentSource;
@@ -146,7 +146,6 @@ export class Searches implements ChangeListener {
     index.markScan(SLOT.scanned);
   }
 
-  /** The view with all fields that FT.ALTER has added meanwhile. Documents must be written through it. */
   current(index: SearchIndex): SearchIndex {
     return this.all.find(({ definition }) => definition.id === index.definition.id) ?? index;
   }

@@ -70,8 +70,10 @@ export function pythonWith(name: string): string | null {
   const onPath = (Deno.env.get("PATH") ?? "").split(delimiter).map((folder) =>
     findProgram("python3", folder)
   );
+  // Importing some libraries takes seconds, and makes them contact other hosts.
+  const check = `import importlib.util as util; assert util.find_spec("${name}")`;
   return [SYSTEM_PYTHON, ...onPath.filter((path) => path !== null)].find((path) =>
-    succeeds(path, "-c", `import ${name}`)
+    succeeds(path, "-c", check)
   ) ?? null;
 }
 

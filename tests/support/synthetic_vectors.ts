@@ -8,7 +8,7 @@ export type VectorShape = "clustered" | "diffuse";
 
 const TOPICS = 1000;
 /** The exponents of the power laws. */
-const DIFFUSE_DECAY = 0.55, CLUSTER_DECAY = 0.5;
+const DIFFUSE_DECAY = 0.45, CLUSTER_DECAY = 0.5;
 const CLUSTER_SPREAD = 0.8;
 
 /** From 0 to 1 (Mulberry32). */

@@ -96,7 +96,7 @@ export function vectorQuery(
     );
   }
   const values = new Float64Array(field.dimensions);
-  if (!decodeVector(blob.slice(), field, values)) {
+  if (!decodeVector(blob.byteOffset % 8 === 0 ? blob : blob.slice(), field, values)) {
     throw new SearchError("The query vector is not finite");
   }
   return {

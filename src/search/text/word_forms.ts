@@ -3,8 +3,7 @@ import { doubleMetaphone } from "double-metaphone";
 import { stem as stemEnglish } from "porter2";
 import { isStemmed } from "../definition.ts";
 import { isStepOver, type Work } from "../pacing.ts";
-import type { SearchIndex } from "../search_index.ts";
-import type { Searches } from "../searches.ts";
+import type { IndexHost, SearchIndex } from "../search_index.ts";
 import { SOUND, STEM } from "./term_dictionary.ts";
 
 export const LANGUAGES: ReadonlySet<string> = new Set(
@@ -42,10 +41,10 @@ export function soundOf(word: string): string {
 }
 
 /** Adds the word forms of the terms that writers have created. A word that is its own stem needs no entry. */
-export function* completeTerms(searches: Searches, index: SearchIndex): Work {
+export function* completeTerms(host: IndexHost, index: SearchIndex): Work {
   const { dictionary } = index;
   while (index.read(() => dictionary.newTerm) !== 0) {
-    const { definition } = searches.current(index);
+    const { definition } = host.current(index);
     index.write(() => {
       for (let term, count = 1; (term = dictionary.newTerm) !== 0; count++) {
         const field = definition.fields[dictionary.fieldOf(term)], word = dictionary.textOf(term);

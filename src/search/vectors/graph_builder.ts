@@ -8,7 +8,7 @@ import { VectorKernel } from "./vector_kernel.ts";
 import { DOCUMENT, LINKS, TAG } from "./vector_node.ts";
 import type { VectorStore } from "./vector_store.ts";
 
-const DEFAULT_WIDTH = 100, WIDTH_MAX = 1000;
+const DEFAULT_WIDTH = 80, WIDTH_MAX = 1000;
 const LEVEL_MAX = 8;
 /** A node with fewer incoming links is hard to find. It keeps them, and is linked again if deletions take them. */
 const IN_DEGREE_MIN = 4;

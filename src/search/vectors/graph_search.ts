@@ -2,7 +2,8 @@
 //
 // A fixed beam wastes time where the nearest vectors stand out, and misses them where they do not. So beyond its beam
 // the search also expands the nodes that are almost as close as the k-th best (Al-Jazzazi et al., 2025).
-import { GraphLinks, tagOf } from "./graph_links.ts";
+import { itemsOf } from "../memory/shared_list.ts";
+import { GraphLinks } from "./graph_links.ts";
 import { NumberHeap } from "./number_heap.ts";
 import { VectorKernel } from "./vector_kernel.ts";
 import * as N from "./vector_node.ts";
@@ -87,6 +88,8 @@ export class GraphSearch {
   expand(query: number, countMax: number): boolean {
     const store = this.#store, { words } = store.heap, candidates = this.#candidates;
     const visited = this.#visited, round = this.#round, { nodes } = this.#kernel;
+    const table = itemsOf(words, store.nodes.address),
+      idsEnd = Math.min(visited.length, store.nodes.size);
     for (let left = countMax; left > 0; left--) {
       if (candidates.count === 0 || candidates.keys[0] > this.#costLimit()) return true;
       const node = store.nodeOf(candidates.pop());
@@ -94,11 +97,11 @@ export class GraphSearch {
       if (list === 0) continue;
       let count = 0;
       for (let at = list + 1, end = at + words[list]; at < end; at++) {
-        const tag = tagOf(words[at]), id = tag >> GENERATION_BITS;
-        if (id >= visited.length || visited[id] === round) continue;
-        if ((nodes[count] = store.nodeOf(tag)) === 0) continue;
+        // A stale link leads to an unrelated node. That is harmless, and checking the tag would cost a cache miss.
+        const id = (words[at] ^ words[at] >> 31) >> GENERATION_BITS;
+        if (id >= idsEnd || visited[id] === round) continue;
         visited[id] = round;
-        count++;
+        if ((nodes[count] = words[table + id]) > 0) count++;
       }
       this.expansions++;
       this.#consider(query, count);

@@ -111,7 +111,12 @@ export class VectorCandidates {
       share: MARGIN_SHARE,
       expansionsMax: Math.max(EXPANSIONS_MAX, k * 4) / share,
     };
-    return { width, accepts: this.#accepts, ...asked === undefined ? { margin } : {} };
+    // Without a filter nearly all documents pass, so only the results are checked.
+    return {
+      width,
+      accepts: this.filter === null ? () => true : this.#accepts,
+      ...asked === undefined ? { margin } : {},
+    };
   }
 
   *#searchGraph(beam: Beam): Work {
@@ -136,10 +141,11 @@ export class VectorCandidates {
     });
     const step = () => {
       while (!search.expand(probe.node, EXPANSIONS_PER_CHECK)) if (isStepOver()) return false;
-      const { count, keys, values } = search.results;
-      for (let i = 0; i < count; i++) {
-        const node = store.nodeOf(values[i]);
-        if (node !== 0) this.#offer(node, -keys[i], errorShare, true);
+      const { results } = search, ranked: [number, number][] = [];
+      while (results.count > 0) ranked.push([-results.keys[0], store.nodeOf(results.pop())]);
+      // The nearest come first, so that the limit excludes most others before their documents are read.
+      for (const [cost, node] of ranked.reverse()) {
+        if (node !== 0) this.#offer(node, cost, errorShare);
       }
       return true;
     };
@@ -177,16 +183,16 @@ export class VectorCandidates {
   #compare(count: number): void {
     const { probe } = this, { nodes, costs } = probe.kernel;
     probe.kernel.compare(probe.node, count, probe.store.field);
-    for (let i = 0; i < count; i++) this.#offer(nodes[i], costs[i], 1, false);
+    for (let i = 0; i < count; i++) this.#offer(nodes[i], costs[i], 1);
   }
 
-  #offer(node: number, cost: number, errorShare: number, isAccepted: boolean): void {
+  #offer(node: number, cost: number, errorShare: number): void {
     const { probe } = this,
       distance = probe.distanceAt(cost),
       error = probe.errorOf(node) * errorShare;
     if (distance - error > this.limit && distance < Infinity) return;
     const id = this.snapshot.index.memory.words[node + DOCUMENT], uppers = this.#upperBounds;
-    if (id < 0 || !isAccepted && !this.#accepts(id)) return;
+    if (!this.#accepts(id)) return;
     // If the arithmetic has overflowed, only the exact vector can tell.
     const isBounded = Number.isFinite(distance) && Number.isFinite(error);
     this.queue.push(isBounded ? distance - error : -Infinity, id);

@@ -15,6 +15,7 @@
         (br_if $done (i32.eqz (local.get $count)))
         (local.set $at (i32.shl (i32.load (local.get $list)) (i32.const 2)))
         (local.set $end (i32.add (local.get $at) (local.get $codeBytes)))
+        (local.set $sum (i32.add (local.get $sum) (i32.load (local.get $at))))
         (loop $lines
           (local.set $sum (i32.add (local.get $sum) (i32.load offset=64 (local.get $at))))
           (local.set $at (i32.add (local.get $at) (i32.const 64)))

@@ -15,7 +15,6 @@ const ROUNDING_SHARE = 1e-10;
 export class VectorProbe {
   readonly kernel: VectorKernel;
   readonly #memory: IndexMemory;
-  readonly #values: Float64Array;
   /** A distance is `base + factor × cost`. */
   readonly #factor: number;
   #base = 0;
@@ -27,7 +26,6 @@ export class VectorProbe {
   constructor(readonly store: VectorStore, readonly query: VectorQuery) {
     this.#memory = store.heap.memory;
     this.kernel = VectorKernel.of(this.#memory);
-    this.#values = new Float64Array(query.values.length);
     this.#factor = query.field.metric === "L2" ? 2 : 1;
   }
 
@@ -73,10 +71,10 @@ export class VectorProbe {
     for (let i = 0; i < document.countOf(fieldNumber); i++) {
       const node = document.words[document.startOf(fieldNumber) + i];
       const blob = source.isJson ? this.store.blobOf(node).slice() : source.peek(field);
-      if (blob?.length !== vectorBytesOf(field) || !decodeVector(blob, field, this.#values)) {
+      if (blob?.length !== vectorBytesOf(field) || !decodeVector(blob, field, this.store.scratch)) {
         continue;
       }
-      const distance = distanceOf(values, this.#values, field);
+      const distance = distanceOf(values, this.store.scratch, field);
       if (!(least <= distance)) least = distance;
     }
     return least;

@@ -25,11 +25,12 @@ export class VectorStore {
   readonly deleted: number;
   /** Whether it gets a graph once it is large. */
   readonly isApproximate: boolean;
+  /** Room for one decoded vector. */
+  readonly scratch: Float64Array;
   /** Nodes of JSON documents end with the exact vector, because parsing it for each query would be slow. */
   readonly #blobWords: number;
   readonly #area: number;
   readonly #words: Int32Array;
-  readonly #values: Float64Array;
   readonly #zeros: Float64Array;
 
   constructor(readonly heap: IndexHeap, definition: IndexDefinition, readonly field: VectorField) {
@@ -41,7 +42,7 @@ export class VectorStore {
     this.isApproximate = field.algorithm !== "FLAT" && !isLegacy(definition);
     this.#blobWords = definition.isJson ? Math.ceil(vectorBytesOf(field) / 4) : 0;
     this.#words = heap.words;
-    this.#values = new Float64Array(field.dimensions);
+    this.scratch = new Float64Array(field.dimensions);
     this.#zeros = new Float64Array(field.dimensions);
   }
 
@@ -102,8 +103,8 @@ export class VectorStore {
     const words = this.#words, { heap, field } = this;
     if (this.centreAddress === 0 && this.count >= CENTRE_SAMPLES) this.#chooseCentre();
     const node = heap.allocate(this.#nodeWords);
-    decodeVector(blob, field, this.#values);
-    N.compress(heap.memory, node, this.#values, this.centre, field);
+    decodeVector(blob, field, this.scratch);
+    N.compress(heap.memory, node, this.scratch, this.centre, field);
     if (this.#blobWords > 0) this.blobOf(node).set(blob);
     // Keeping the id lets a running scan see either version. Links only remain valid for the same codes.
     if (old !== 0 && (words[old + N.LINKS] === 0 || this.#hasSameCodes(old, node))) {

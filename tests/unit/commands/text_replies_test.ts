@@ -27,9 +27,9 @@ Deno.test("infoText() parts sections by an empty line and ends lines in CRLF", (
 
 Deno.test("wantedTitles() takes sections in any case and keeps their order", () => {
   const usual = SECTION_TITLES.filter((title) =>
-    !/^(?:(?:Command|Latency)stats|Namespaces)$/.test(title)
+    !/^(?:(?:Command|Latency)stats|Namespaces|Search)$/.test(title)
   );
-  assert.ok(usual.length > 5 && usual.length === SECTION_TITLES.length - 3);
+  assert.ok(usual.length > 5 && usual.length === SECTION_TITLES.length - 4);
   assert.deepEqual(wantedTitles([]), usual);
   assert.deepEqual(wantedTitles(["Commandstats", "DEFAULT"]).length, usual.length + 1);
   assert.deepEqual(wantedTitles(["all"]), SECTION_TITLES);

@@ -93,6 +93,7 @@ Deno.test("parseConfig() gives the documented defaults without flags and with se
     consistency: "quorum",
     requirepass: "",
     requirepassFile: null,
+    searchGraphVectorsMin: 10000,
     configPath: null,
     enablesDebug: "no",
     eventClasses: "",

@@ -65,7 +65,7 @@ Deno.test("without it clients are sent there, and DELPREFIX reaches all groups",
   assert.match(await first.ask(`mget ${a} ${b}`), /^-CROSSSLOT /);
   assert.match(
     await first.ask(`ft.search index *`),
-    /^-ERR a search finds the keys of one group/,
+    /^-ERR Unknown index name/,
   );
   assert.equal(await first.ask(`set ${a} 1`), "+OK\r\n");
   assert.equal(await second.ask(`set ${b} 1`), "+OK\r\n");

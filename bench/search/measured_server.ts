@@ -1,0 +1,78 @@
+// A client of a server whose CPU time is measured.
+import {
+  type Argument,
+  connect,
+  ErrorReply,
+  plain,
+  type RespClient,
+} from "../../tests/support/resp_client.ts";
+import { processCpuUs } from "../peers/process_cpu.ts";
+
+const COMMANDS_PER_PIPELINE = 100;
+/** The kernel counts CPU time in steps of 10 ms. */
+const MEASURED_US_MIN = 500_000;
+const TIMEOUT_MS = 600_000;
+
+export class MeasuredServer implements Disposable {
+  private constructor(readonly client: RespClient, readonly pid: number) {}
+
+  static async connect(port: number): Promise<MeasuredServer> {
+    const client = await connect(port, { timeoutMs: TIMEOUT_MS });
+    const info = String(plain(await client.command("INFO", "server")));
+    return new MeasuredServer(client, Number(/process_id:(\d+)/.exec(info)![1]));
+  }
+
+  get cpuUs(): number {
+    return processCpuUs(this.pid);
+  }
+
+  async ask<Reply = unknown>(...command: Argument[]): Promise<Reply> {
+    const reply = await this.client.command(...command);
+    if (reply instanceof ErrorReply) throw new Error(`${command[0]}: ${plain(reply)}`);
+    return plain(reply) as Reply;
+  }
+
+  /** Sends the commands for the numbers `[from, to)` in pipelines. */
+  async load(
+    from: number,
+    to: number,
+    commandsOf: (number: number) => Argument[][],
+  ): Promise<void> {
+    for (let first = from; first < to; first += COMMANDS_PER_PIPELINE) {
+      const length = Math.min(COMMANDS_PER_PIPELINE, to - first);
+      const replies = await this.client.pipeline(
+        Array.from({ length }, (_, i) => commandsOf(first + i)).flat(),
+      );
+      const error = replies.find((reply) => reply instanceof ErrorReply);
+      if (error !== undefined) throw new Error(String(plain(error)));
+    }
+  }
+
+  /** The CPU time of one of the commands, sent one at a time after as long a warm-up. */
+  async costMs(commands: readonly Argument[][]): Promise<number> {
+    let costMs = 0;
+    for (let pass = 0; pass < 2; pass++) {
+      const startUs = this.cpuUs;
+      let count = 0;
+      for (; this.cpuUs - startUs < MEASURED_US_MIN; count += commands.length) {
+        for (const command of commands) await this.ask(...command);
+      }
+      costMs = (this.cpuUs - startUs) / count / 1000;
+    }
+    return costMs;
+  }
+
+  /** A figure of FT.INFO. */
+  async info(index: string, name: string): Promise<number> {
+    const reply = await this.ask<unknown[]>("FT.INFO", index);
+    return Number(reply[reply.indexOf(name) + 1]);
+  }
+
+  [Symbol.dispose](): void {
+    this.client.close();
+  }
+}
+
+export function report(label: string, text: string): void {
+  console.log(`${label.padEnd(44)}${text}`);
+}
