@@ -35,7 +35,7 @@ function handledBy(
 
 export const SEARCH_COMMANDS: readonly Command[] = [
   defineCommand({
-    ...handledBy("change", CHANGES),
+    ...handledBy("change", [...CHANGES, "denyoom"]),
     name: "ft.create",
     syntax: "index [options...] SCHEMA=schema...",
     arity: -5,
@@ -45,7 +45,7 @@ export const SEARCH_COMMANDS: readonly Command[] = [
     summary: "Create a search index over hashes or JSON documents",
   }),
   defineCommand({
-    ...handledBy("change", CHANGES),
+    ...handledBy("change", [...CHANGES, "denyoom"]),
     name: "ft.alter",
     syntax: "index [SKIPINITIALSCAN] SCHEMA ADD=fields...",
     arity: -6,

@@ -34,6 +34,7 @@ const NESTING_MAX = 100;
 export const QUERY_CHARACTERS_MAX = 4_000_000;
 /** Each is tested against every candidate. */
 const FILTERS_MAX = 10_000;
+const PATTERN_CHARS_MAX = 256;
 const WORD = /\$?(?:\\.|[^\s\\(){}[\]|@:;"'~=<>,$%*-]|(?<=[^\s(|:~-])['-])+/sy;
 const QUOTED = /"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'/sy;
 const WILDCARD = /w'(?:\\.|[^'\\])*'/sy;
@@ -312,8 +313,13 @@ class QueryParser extends SyntaxCursor {
   }
 
   #wildcard(): string | null {
-    const pattern = this.match(WILDCARD)?.slice(2, -1) ?? null;
-    return pattern?.[0] === "$" ? decoder.decode(this.#parameter(pattern.slice(1))) : pattern;
+    const source = this.match(WILDCARD)?.slice(2, -1);
+    if (source === undefined) return null;
+    const pattern = source[0] === "$" ? decoder.decode(this.#parameter(source.slice(1))) : source;
+    if (pattern.length > PATTERN_CHARS_MAX) {
+      this.fail(`The wildcard pattern has more than ${PATTERN_CHARS_MAX} characters`);
+    }
+    return pattern;
   }
 
   // ---- vectors --------------------------------------------------------------------------------------
