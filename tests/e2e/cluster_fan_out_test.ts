@@ -38,7 +38,7 @@ Deno.test("searches cover all shard groups, also while slots move, and fail if a
 }, async () => {
   await using cluster = await NodeGroup.start();
   await using alone = await startServer();
-  const first = await cluster.add("--cluster-forward");
+  const first = await cluster.add("--cluster-forward", "yes");
   await cluster.primary([first]);
   const setup = [
     CREATE.split(" "),
