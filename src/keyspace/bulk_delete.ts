@@ -18,6 +18,8 @@ export interface BulkDeleteOptions {
   readonly clock: Clock;
   /** Whether to raise keyspace events. Keys that move to another shard group raise none. */
   readonly notifies: boolean;
+  /** Called for each key that may have been deleted, after its shard is unlocked. */
+  onDeleted?(key: KeyRange): void;
   /** Lets the thread's other work run. */
   yieldTurn(): Promise<void>;
   /** The deletion stops when this returns false. */
@@ -87,6 +89,7 @@ export class BulkDelete {
     effects?.publish();
     store.leaveChange(shard);
     settleChanges(store, effects);
+    for (const key of keys) this.#options.onDeleted?.(key);
     return true;
   }
 }

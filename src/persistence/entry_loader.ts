@@ -121,6 +121,9 @@ export class EntryLoader implements GroupTarget {
     return null;
   }
 
+  /** Reports a key that this thread has deleted itself, without a keyspace event. */
+  dropped(_key: KeyRange): void {}
+
   /** What is gathered refers to the buffer, which is filled anew for the next frame. */
   endFrame(): string | null {
     return this.#storeGathered();

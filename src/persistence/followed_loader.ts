@@ -1,5 +1,6 @@
 // Applies logged effects as `EntryLoader` does, and then tells which keys they were of: for a node that follows another, whose
 // search indexes go along with its entries, and whose clients may wait for some.
+import type { KeyRange } from "../store/store.ts";
 import { EffectReader } from "../wal/encoding/effect_reader.ts";
 import { EFFECT_KINDS, KEY, LIBRARY, SEARCH_INDEX } from "../wal/effect_kinds.ts";
 import { EntryLoader } from "./entry_loader.ts";
@@ -9,6 +10,8 @@ export interface KeyFollower {
   isWaiting(): boolean;
   /** An entry with this key, `view[start..end)`, was changed, or is gone. `view` is readable to 8 bytes past `end`. */
   changed(database: number, view: DataView, start: number, end: number): void;
+  /** The key was deleted because its slot is no longer this group's. */
+  dropped?(key: KeyRange): void;
 }
 
 export class FollowedLoader extends EntryLoader {
@@ -26,6 +29,10 @@ export class FollowedLoader extends EntryLoader {
       this.#ranges.push(start, end);
     }
     return problem;
+  }
+
+  override dropped(key: KeyRange): void {
+    for (const follower of this.followers) if (follower.isWaiting()) follower.dropped?.(key);
   }
 
   override endFrame(): string | null {

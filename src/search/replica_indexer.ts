@@ -1,6 +1,6 @@
 // Updates search indexes for keys that the replication log or a slot migration has changed. No command runs for those,
 // so the change hook is not called.
-import type { Store } from "../store/store.ts";
+import type { KeyRange, Store } from "../store/store.ts";
 import { Searches } from "./searches.ts";
 
 export class ReplicaIndexer {
@@ -26,6 +26,10 @@ export class ReplicaIndexer {
 
   isWaiting(): boolean {
     return !this.#store.searches.isEmpty;
+  }
+
+  dropped({ database, view, start, end }: KeyRange): void {
+    this.changed(database, view, start, end);
   }
 
   changed(database: number, view: DataView, start: number, end: number): void {

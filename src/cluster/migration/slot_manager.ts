@@ -227,7 +227,13 @@ export class SlotManager {
     isGone: (slot: number) => boolean,
   ): Promise<number> {
     const yieldTurn = () => sleep(0);
-    const deletion = new BulkDelete({ ...this.#options, notifies: false, yieldTurn, mayContinue });
+    const deletion = new BulkDelete({
+      ...this.#options,
+      notifies: false,
+      onDeleted: (key) => this.#options.loader.dropped(key),
+      yieldTurn,
+      mayContinue,
+    });
     await deletion.deleteAll((shard, ref) => isGone(slotOf(keyOf(shard, ref))));
     return deletion.count;
   }
