@@ -28,7 +28,8 @@ class HandlerProbe implements Disposable {
 
   constructor(command: Command, isOwnCall: () => boolean) {
     const { run, begin, prepare } = command, { group } = command.definition;
-    const isRun = !NOT_RUN.test(group) && !command.has("asks_workers");
+    // WAIT needs a replication log, and is an error on a replica.
+    const isRun = !NOT_RUN.test(group) && !command.has("asks_workers") && command.name !== "wait";
     const probed = <Handler>(handler: Handler): Handler =>
       (handler && ((c: Parameters<Command["run"]>[0], keys: number) => {
         if (isOwnCall()) this.isReached = true;
