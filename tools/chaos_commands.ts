@@ -43,6 +43,7 @@ const GENERATORS: readonly Generator[] = [
   (key) => [[pick(["ZPOPMIN", "ZPOPMAX"]), key("zset"), `${below(30)}`]],
   (key) => [["ZREMRANGEBYRANK", key("zset"), `${below(99)}`, `${below(99)}`]],
   (key) => [["ZUNIONSTORE", key("union"), "2", key("zset"), key("set"), "AGGREGATE", "MAX"]],
+  (key) => [["ZUNIONSTORE", key("union"), "1", key("zset"), "WEIGHTS", pick(["-1", "0"])]],
   (key) => [["ZRANGESTORE", key("union"), key("zset"), "0", `${below(300)}`]],
   (key) => [["PFADD", key("sketch"), ...some(20, () => [`${below(1e6)}`])]],
   (key, number) => [

@@ -7,7 +7,7 @@
 import { AFTER, OrderedTree } from "../ordered/tree.ts";
 import { PART_WORDS_MAX, partBase, partWords } from "../memory/part.ts";
 import type { Shard } from "../shard.ts";
-import { FLOAT_WIDTH, type OrderedMembers, widthFor } from "./segment.ts";
+import { FLOAT_WIDTH, type OrderedMembers, storedScoreOf, widthFor } from "./segment.ts";
 
 /** Leaves are split beyond this many entries. */
 const ENTRIES_FULL = 128;
@@ -150,7 +150,7 @@ export class ScoreTable {
       let isFloat = false;
       const isSame = () => hashes[order[end]] === hashes[order[end - 1]];
       for (; end < order.length && (end - from < ENTRIES_FILLED || isSame()); end++) {
-        isFloat ||= widthFor(members.scoreOf(order[end])) === FLOAT_WIDTH;
+        isFloat ||= widthFor(storedScoreOf(members, order[end])) === FLOAT_WIDTH;
       }
       const words = 1 + (end - from) * (isFloat ? 3 : 2), leaf = tree.makeLeaf(words, words);
       if (leaf === 0) return false;
@@ -158,7 +158,7 @@ export class ScoreTable {
       i32[base] = (end - from) | (isFloat ? FLOATS : 0);
       for (let i = from, word = base + 1; i < end; i++, word += step) {
         i32[word] = hashes[order[i]];
-        this.#write(word, members.scoreOf(order[i]));
+        this.#write(word, storedScoreOf(members, order[i]));
       }
       if (!tree.addLeaf(leaf, hashes[order[from]] >>> 0, end - from)) {
         tree.discardLeaf(leaf);

@@ -53,6 +53,11 @@ export interface OrderedMembers {
   scoreOf(index: number): number;
 }
 
+/** Turns −0 into 0, as adding a single member does. */
+export function storedScoreOf(members: OrderedMembers, index: number): number {
+  return members.scoreOf(index) + 0;
+}
+
 /** Narrowest width that holds a score. */
 export function widthFor(score: number): number {
   const whole = score | 0;

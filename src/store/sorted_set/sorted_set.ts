@@ -101,7 +101,7 @@ export class SortedSet extends SortedSetLayout {
     if (!this.isLarge && !this.becomeLarge()) return false;
     const addAlone = (index: number) => {
       this.member.set(members.viewOf(index), members.startOf(index), members.endOf(index));
-      return this.addLeaf(members.scoreOf(index), true);
+      return this.addLeaf(S.storedScoreOf(members, index), true);
     };
     return fillTree(this.tree, this.shard, members, addAlone) &&
       fillTable(this.table, members, this.k0, this.k1);

@@ -63,7 +63,7 @@ function addLeaf(
   const { i32 } = shard;
   let width = 0, words = S.HEAD_WORDS;
   for (let index = from; index < end; index++) {
-    width = Math.max(width, S.widthFor(members.scoreOf(index)));
+    width = Math.max(width, S.widthFor(S.storedScoreOf(members, index)));
     words += S.heapWordsFor(bytesOf(members, index));
   }
   words += (end - from) * (width + 1);
@@ -73,9 +73,9 @@ function addLeaf(
   S.beginSegment(i32, base, width);
   for (let index = from; index < end; index++) {
     member.set(members.viewOf(index), members.startOf(index), members.endOf(index));
-    S.insertAt(i32, base, capacity, index - from, member, members.scoreOf(index));
+    S.insertAt(i32, base, capacity, index - from, member, S.storedScoreOf(members, index));
   }
-  if (tree.addLeaf(leaf, members.scoreOf(from), end - from)) return true;
+  if (tree.addLeaf(leaf, S.storedScoreOf(members, from), end - from)) return true;
   tree.discardLeaf(leaf);
   return false;
 }

@@ -69,3 +69,12 @@ Deno.test("ZUNIONSTORE of many members leaves a sorted set that is found, ranked
   await check(path, "sum", sums);
   checkInvariants(store);
 });
+
+Deno.test("a large result stores −0 as 0, as its replicas and its WAL replay do", async () => {
+  const path = new EnginePath();
+  await add(path, "a", new Map(Array.from({ length: MEMBERS }, (_, i) => [`m${i}`, i % 2])));
+  await command(path, "ZUNIONSTORE", "negated", 1, "a", "WEIGHTS", -1);
+  assert.equal(await command(path, "ZSCORE", "negated", "m0"), "$1\r\n0\r\n");
+  assert.doesNotMatch(await command(path, "ZRANGE", "negated", 0, -1, "WITHSCORES"), /-0/);
+  checkInvariants(new Store(path.memory));
+});
