@@ -25,19 +25,22 @@ export function addClientOptions(command: Command): Command {
     .option("--host <address>", "address of the server", "127.0.0.1")
     .addOption(
       // The server's own variable, so that a health check next to it finds the right port.
-      new Option("--port <number>", `its TCP port (default: MAYFLY_PORT, else ${PORT_DEFAULT})`)
+      new Option(
+        "--port <number>",
+        `TCP port of the server (default: MAYFLY_PORT, else ${PORT_DEFAULT})`,
+      )
         .argParser(wholeNumber(1, PORT_MAX)),
     )
-    .option("--unix-socket <path>", "its unix socket, instead of address and port")
-    .option("--user <name>", "user whose password it is (default: default)")
+    .option("--unix-socket <path>", "Unix socket to connect to, instead of address and port")
+    .option("--user <name>", "user to authenticate as (default: default)")
     .option(
       "--password-file <path>",
       "file that holds the password; - is standard input (default: MAYFLY_REQUIREPASS_FILE, else MAYFLY_REQUIREPASS)",
     )
-    .option("--tls", "speak TLS; the default port is then MAYFLY_TLS_PORT")
-    .option("--tls-ca-cert-file <path>", "certificates in PEM that the server's may come from")
-    .option("--tls-cert-file <path>", "certificate for a server that asks for one")
-    .option("--tls-key-file <path>", "its private key")
+    .option("--tls", "use TLS; the default port is then MAYFLY_TLS_PORT")
+    .option("--tls-ca-cert-file <path>", "trusted CA certificates, in PEM")
+    .option("--tls-cert-file <path>", "client certificate")
+    .option("--tls-key-file <path>", "private key of the client certificate")
     .option("--tls-server-name <name>", "name in the server's certificate (default: its address)");
 }
 

@@ -41,7 +41,7 @@ export function importCommand(output: ToolOutput): Command {
       new Option("--db <number>", "only this database")
         .argParser(wholeNumber(0, DATABASE_MAX)),
     )
-    .option("--replace", "replace keys that are there already", false)
+    .option("--replace", "replace existing keys", false)
     .action(async (from: string, options: ImportOptions) => {
       const isFiltered = options.match !== undefined || options.db !== undefined;
       if (await importIfAppendOnly(from, endpointOf(options), isFiltered, output)) return;

@@ -15,12 +15,12 @@ const AFTER_TOOLS = `
 The server must be stopped.
 
 Exit codes:
-  0  done, and the directory is whole
-  1  it could not be done
+  0  success; the directory is intact
+  1  failure
   2  wrong command line
-  3  verify, dump: the log ends torn, as after a crash;
-     a start cuts the tear off
-  4  verify, dump: damage; a start is refused`;
+  3  verify, dump: the log ends in a torn write, as after a crash;
+     startup truncates it
+  4  verify, dump: damage that prevents startup`;
 
 /** The server's flags that affect loading, with their placeholders. */
 const LOAD_FLAGS: readonly (readonly [FlagName, string])[] = [
@@ -64,12 +64,12 @@ export function walCommand(output: ToolOutput): Command {
   );
   wal.addCommand(
     new Command("load").argument("<file>").argument("<directory>")
-      .description("Make a new directory of such lines; - reads standard input")
+      .description("Create a directory from dumped lines; - reads standard input")
       .action((file: string, directory: string) => walLoad(file, directory, output)),
   );
   wal.addCommand(
     new Command("repair").argument("<directory>").argument("<new-directory>")
-      .description("Copy what is whole, up to the first damage, into a new directory")
+      .description("Copy the intact data, up to the first damage, into a new directory")
       .action((directory: string, into: string) => walRepair(directory, into, output)),
   );
   const names = wal.commands.map((each) => each.name()).join(", ");

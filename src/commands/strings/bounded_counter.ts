@@ -91,7 +91,7 @@ function readOptions(c: CommandContext): boolean {
     else if (!options.saturates && c.argIs(i, "SATURATE")) options.saturates = true;
     else if (!isTimed && c.argIs(i, "PERSIST")) options.persists = true;
     else if (!options.onlyNew && c.argIs(i, "ENX")) options.onlyNew = true;
-    else return failed(c, SYNTAX);
+    else return isValidNumber(c, options.by, "Increment") && failed(c, SYNTAX);
   }
   return true;
 }
