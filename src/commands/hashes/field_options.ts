@@ -117,7 +117,9 @@ export function readExpireOptions(c: CommandContext): FieldBlock & { condition: 
     }
     const condition = CONDITIONS.find(([word]) => c.argIs(i, word))?.[1];
     if (condition === undefined) return fail(c, `ERR unknown argument: ${c.argText(i)}`);
-    if (options.condition !== ALWAYS) return fail(c, "ERR Multiple condition flags specified");
+    if (options.condition !== ALWAYS && options.condition !== condition) {
+      return fail(c, "ERR Multiple condition flags specified");
+    }
     options.condition = condition;
   }
   return options.from === 0 ? fail(c, NO_BLOCK) : options;

@@ -27,7 +27,7 @@ let form: TimeForm | null = null;
 /** MSETEX numkeys key value [key value ...] [NX | XX] [EX s | PX ms | EXAT s | PXAT ms | KEEPTTL] */
 function msetex(c: CommandContext): void {
   const keys = c.argInteger(1), end = FIRST_KEY + keys * 2;
-  if (!(keys >= 1)) return c.reply.error(BAD_COUNT);
+  if (!(keys >= 1 && keys < 2 ** 31)) return c.reply.error(BAD_COUNT);
   if (end > c.argCount) return c.reply.error(PAIRS_MISSING);
   if (!readOptions(c, end)) return;
   const { onlyAbsent, onlyPresent, keepsExpiry, momentMs } = options;
