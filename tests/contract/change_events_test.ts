@@ -15,22 +15,9 @@ const WRITES = new Set(
 /** They change whole databases, or nothing that a reader of the key would see. */
 const WITHOUT_EVENTS = ["flushall", "flushdb", "swapdb", "xack", "xcfgset", "xidmprecord", "xnack"];
 /** Not in Redis; `change_listener_test.ts` has their events. */
-const NOT_IN_REDIS = [
-  "delete",
-  "delifeq",
-  "delprefix",
-  "ft.aliasadd",
-  "ft.aliasdel",
-  "ft.aliasupdate",
-  "ft.alter",
-  "ft.create",
-  "ft.dropindex",
-  "json.del",
-  "json.forget",
-  "json.set",
-  "lease",
-  "put",
-];
+const NOT_IN_REDIS = ["delete", "delifeq", "delprefix", "lease", "put"];
+/** Commands of Redis's modules, which the reference server does not load. */
+const OF_MODULE = /^(?:ft|json)\./;
 /** Calls that find nothing, and wait for a moment. */
 const WAITS = /^B.* (?:0\.001|1e-3)\b/;
 const MARK = "call-done";
@@ -117,7 +104,7 @@ Deno.test({
       }
     }
     assert.equal(wrong.length, 0, `${wrong.length} differ\n${wrong.join("\n")}`);
-    const untold = [...WRITES].filter((name) => !told.has(name));
+    const untold = [...WRITES].filter((name) => !told.has(name) && !OF_MODULE.test(name));
     assert.deepEqual(untold.sort(), [...WITHOUT_EVENTS, ...NOT_IN_REDIS].sort());
   },
 });

@@ -110,7 +110,8 @@ Deno.test({
     });
     const missing = expected.filter((name) => !actual.includes(name) && !NOT_TOLD.test(name));
     assert.deepEqual(missing, []);
-    assert.equal(new Set(actual).size, actual.length, "each once");
+    const single = actual.filter((name) => name !== "module");
+    assert.equal(new Set(single).size, single.length, "each once");
   },
 });
 

@@ -82,6 +82,15 @@ Deno.test("a listener hears of commands that redis-server 7.0 does not know", ()
       ["HSETEX k PXAT 1 FIELDS 1 c 3", "hset", "hdel"],
       ["HPEXPIREAT k 1 FIELDS 1 d", "hdel", "del"],
       ["HSETEX k PXAT 1 FIELDS 1 c 3", "hset", "hdel", "del"],
+      ["JSON.SET k $ [1,true]", "json.set"],
+      ["JSON.SET k $ 1 NX"],
+      ["JSON.NUMINCRBY k $[0] 1", "json.numincrby"],
+      ["JSON.TOGGLE k $[1]", "json.toggle"],
+      ["JSON.ARRAPPEND k $ 3", "json.arrappend"],
+      ["JSON.ARRPOP k", "json.arrpop"],
+      ["JSON.DEL k $[9]"],
+      ["JSON.DEL k $[0]", "json.del"],
+      ["JSON.CLEAR k", "json.clear"],
     ]
   ) assert.deepEqual(listener.after(command), events.map((event) => `${event} 0 k`), command);
 });
