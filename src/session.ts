@@ -5,6 +5,11 @@ export const REPLY_ON = 0;
 export const REPLY_OFF = 1;
 export const REPLY_SKIP = 2;
 
+/** How cache rules treat a client's plain reads: they may wait for a lease, never wait, or are exempt. */
+export const READ_MAY_WAIT = 0;
+export const READ_NO_WAIT = -1;
+export const READ_PLAIN = -2;
+
 /**
  * What a reply waits for in a cluster, as bits: the group's log, an append that is sent after the command has run, and all
  * replicas.
@@ -104,6 +109,8 @@ export interface Session {
   isClosing: boolean;
   /** A command of it waits for a key to have something; set by `engine/waiters` alone. */
   isWaiting: boolean;
+  /** One of the `READ_` constants, or the deadline that the first wait of a pipeline has set. */
+  readWait: number;
   /** Whether it gets every command that is run; set by `services.monitor` alone. */
   isMonitor: boolean;
   /** Null while it listens to nothing; set by `services.messages` alone. */

@@ -109,6 +109,7 @@ function evictLoaded(
   const evictor = new Evictor(store, new EvictionLog(recorder));
   // Nobody knows how often the loaded entries were used: the policy alone decides.
   evictor.begin(settings.evictionPolicy, nowMs, false);
+  evictor.useRules(settings.cacheRules);
   for (let isMore = true; isMore && !account.hasRoom(0);) {
     isMore = false;
     for (const shard of store.shards) {

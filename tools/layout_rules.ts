@@ -122,7 +122,12 @@ const ROOT_LEAVES: readonly string[] = ["limits.ts", "clock.ts", "session.ts", "
   .map((name) => `src/${name}`);
 
 /** Platform differences, which every file may import, the root's leaves included. */
-const PORTABILITY: readonly string[] = ["platform.ts", "seqlock.ts", "runtime_work.ts"]
+const PORTABILITY: readonly string[] = [
+  "platform.ts",
+  "seqlock.ts",
+  "runtime_work.ts",
+  "shared_text.ts",
+]
   .map((name) => `src/runtime/${name}`);
 
 /**

@@ -248,7 +248,7 @@ export class Node implements StateActions {
   }
 
   stepDown(): boolean {
-    const { board, onPrimary } = this.#options;
+    const { board, store, onPrimary } = this.#options;
     // Paused first, because a read that starts now might see uncommitted changes.
     this.#clients.pause();
     this.#publish();
@@ -257,7 +257,8 @@ export class Node implements StateActions {
     board.expiryBoundMs = 0;
     onPrimary(false);
     this.slots.stepDown();
-    const hasUncommitted = this.#sender.stepDown();
+    // Transient keys are in no log. If they stayed, they could reappear after another primary has overwritten them.
+    const hasUncommitted = this.#sender.stepDown() || store.ruleState.hasTransientKeys;
     if (!hasUncommitted) this.follow();
     return hasUncommitted;
   }
@@ -303,6 +304,7 @@ export class Node implements StateActions {
       this.#sender.reset();
       this.#applier.reset();
       this.slots.load(null);
+      store.ruleState.hasTransientKeys = false;
       store.account.limitBytes = REPLICA_LIMIT_BYTES;
       const state = await loadInitialState(this.#options, renewal).catch((error) => {
         if (error instanceof SnapshotDamaged) this.#heartbeats.needsSnapshotAfter = error.sequence;

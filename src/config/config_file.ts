@@ -102,6 +102,13 @@ export function rewriteConfigFile(
     if (read === null || !("name" in read)) continue;
     const value = left.get(read.name);
     if (value === undefined) continue;
+    if ((FLAGS[read.name] as Flag<unknown>).isRepeatable === true) {
+      // A line stays if its value is still there. The others are removed, and new values are appended.
+      const all = value.split("\n"), at = all.indexOf(read.value);
+      if (at >= 0) left.set(read.name, all.toSpliced(at, 1).join("\n"));
+      else parts.splice(i, 2, "", "");
+      continue;
+    }
     left.delete(read.name);
     if (isSame(read.name, value, nearestValue(read.name, read.value))) continue;
     parts[i] = parts[i].slice(0, read.start) + value + parts[i].slice(read.end);
@@ -110,9 +117,11 @@ export function rewriteConfigFile(
   let rewritten = parts.join("");
   for (const [name, value] of left) {
     const byDefault = name === "maxmemory" ? maxmemoryDefault : FLAGS[name].fallback;
-    if (byDefault !== null && isSame(name, value, byDefault)) continue;
+    if (value === "" || byDefault !== null && isSame(name, value, byDefault)) continue;
     if (rewritten !== "" && !/[\r\n]$/.test(rewritten)) rewritten += lineEnd;
-    rewritten += `${name} ${value}${lineEnd}`;
+    for (const each of value.split("\n")) {
+      rewritten += `${name} ${/^['#]/.test(each) ? `"${each}"` : each}${lineEnd}`;
+    }
   }
   return rewritten;
 }

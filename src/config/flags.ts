@@ -24,6 +24,7 @@ import {
   wholeNumber,
 } from "./flag_shapes.ts";
 import { LIVE_SWITCH, liveChoice } from "./live_values.ts";
+import { parseCacheRules } from "./cache_rules.ts";
 import { parseTtlRules, TTL_RULES_MAX, type TtlRule } from "./ttl_rules.ts";
 import { REDIS_VERSION } from "../version.ts";
 
@@ -341,6 +342,23 @@ export const FLAGS = {
     absent: [] as readonly TtlRule[],
     isRepeatable: true,
     help: "default TTL for keys with a prefix; the longest match wins; repeatable",
+  },
+  "cache-rule": {
+    placeholder: "<prefix* option...>",
+    accepts: "a prefix and options, such as 'llm:* coalesce=3s max-age=1h'",
+    parse: (text: string) => text,
+    refusal: (text: string) => {
+      const rules = parseCacheRules(text);
+      return typeof rules === "string" ? `is invalid: ${rules}` : null;
+    },
+    isFree: true,
+    field: "cacheRules",
+    group: "Expiry",
+    fallback: null,
+    absent: "",
+    isRepeatable: true,
+    help:
+      "options for keys with a prefix: coalesce, soft-ttl, max-age, field-ttl (times such as 3s), persist=no, evict=no; repeatable",
   },
   "ttl-jitter": {
     ...wholeNumber("<percent>", 0, 100),

@@ -5,7 +5,7 @@ import type { LiveValue } from "./live_values.ts";
 export interface Parameter {
   readonly name: string;
   readonly get: () => string;
-  /** The value in the flag's own words, for CONFIG REWRITE, where they are not those of `get()`. */
+  /** The value in the flag's own words, for CONFIG REWRITE, where they are not those of `get()`. A repeatable flag has one value per line. */
   readonly flagText?: () => string;
   /** The flag of the same setting, if it can change while the server runs. */
   readonly flag?: FlagName;

@@ -70,6 +70,14 @@ export function listParameters(
   };
   return [
     ...live.map((parameter) => ({ ...parameter, ...own[parameter.name] })),
+    {
+      name: "cache-rule",
+      flag: "cache-rule",
+      isFree: true,
+      get: () => settings.cacheRules.text,
+      flagText: () => settings.cacheRules.all.map(({ text }) => text).join("\n"),
+      set: (text) => settings.setCacheRules(text),
+    },
     fixed("ttl-rule", formatTtlRules(config.ttlRules)),
     // Times are always kept: they cost nothing that can be measured.
     only("latency-tracking", "yes", "argument(s) must be one of the following: yes"),

@@ -13,6 +13,8 @@ import { isAdmissionOf } from "./eviction_policies.ts";
 import { LOG_LEVELS, type LogLevel } from "./flags.ts";
 import { LIVE_SETTINGS, type LiveCells } from "./live_settings.ts";
 import { REMEMBERED_START } from "./redis_parameters.ts";
+import { SharedText } from "../runtime/shared_text.ts";
+import { CACHE_RULES_BYTES_MAX, CacheRules, parseCacheRules } from "./cache_rules.ts";
 
 /** What the process is at; the numbers are what stands in the shared state word. */
 export const ProcessState = { STARTING: 0, READY: 1, STOPPING: 2, FAILED: 3 } as const;
@@ -30,6 +32,7 @@ const WIDE_SETTINGS = LIVE_SETTINGS.filter(({ live }) => live.isWide);
 //   a line         int32 database version, then the table of databases, one byte by number; int32 whether
 //                  expired entries are removed in the background, whether a pause is for writes only,
 //                  float64 when it ends
+//   from the next  the cache rules, as text
 //   from the next  per worker: int32 heartbeat, int32 connections + 1 (0 while it takes none from others)
 //   at the end     int64 settings of Redis without effect here
 //
@@ -50,7 +53,8 @@ const DATABASE_TABLE = DATABASES_BYTES_AT + 4;
 const ACTIVE_EXPIRE = DATABASE_VERSION + 12;
 const PAUSE_WRITES = DATABASE_VERSION + 13;
 const PAUSE_ENDS_AT = DATABASE_VERSION / 2 + 7;
-const HEARTBEATS_BYTES_AT = DATABASES_BYTES_AT + LINE_BYTES;
+const RULES_BYTES_AT = DATABASES_BYTES_AT + LINE_BYTES;
+const HEARTBEATS_BYTES_AT = RULES_BYTES_AT + CACHE_RULES_BYTES_MAX;
 const HEARTBEATS = HEARTBEATS_BYTES_AT / 4;
 
 function inLines(bytes: number): number {
@@ -75,6 +79,7 @@ export function createSettingsMemory(config: Config): SharedArrayBuffer {
   for (const { cell, start } of LIVE_SETTINGS) settings[cell] = start(config);
   settings.maxmemoryAskedBytes = config.maxmemoryBytes;
   settings.isActiveExpire = true;
+  settings.setCacheRules(config.cacheRules);
   settings.setDatabaseTable(Uint8Array.from({ length: DATABASE_COUNT }, (_, number) => number));
   return memory;
 }
@@ -115,6 +120,9 @@ export class Settings {
   readonly #int64: BigInt64Array;
   readonly #table: Uint8Array;
   readonly #remembered: BigInt64Array;
+  readonly #rulesText: SharedText;
+  #rules: CacheRules = CacheRules.NONE;
+  #rulesVersion = 0;
 
   /** `memory` comes from `createSettingsMemory`. */
   constructor(memory: SharedArrayBuffer) {
@@ -123,6 +131,7 @@ export class Settings {
     this.#int64 = new BigInt64Array(memory);
     this.#table = new Uint8Array(memory, DATABASE_TABLE, DATABASE_COUNT);
     this.#remembered = this.#int64.subarray(-REMEMBERED_START.length);
+    this.#rulesText = new SharedText(memory, RULES_BYTES_AT, CACHE_RULES_BYTES_MAX);
     this.stateWord = { cells: this.#int32, index: STATE };
   }
 
@@ -189,6 +198,24 @@ export class Settings {
   scriptBytesMax(workerCount: number): number {
     const part = Math.floor(this.maxmemoryBytes / workerCount / 2);
     return Math.min(SCRIPT_MEMORY_BYTES_MAX, Math.max(SCRIPT_MEMORY_BYTES_MIN, part));
+  }
+
+  /** Parsed again only after a change. */
+  get cacheRules(): CacheRules {
+    if (this.#rulesText.version !== this.#rulesVersion) {
+      const { text, version } = this.#rulesText.read();
+      this.#rules = parseCacheRules(text) as CacheRules;
+      this.#rulesVersion = version;
+    }
+    return this.#rules;
+  }
+
+  /** Replaces all rules, or returns what is wrong with them. */
+  setCacheRules(text: string): string | null {
+    const rules = parseCacheRules(text);
+    if (typeof rules === "string") return rules;
+    this.#rulesText.change(() => rules.text);
+    return null;
   }
 
   /** A setting of Redis that only CONFIG knows. */

@@ -26,6 +26,7 @@ import { keyHashesOf, keysOf } from "./command_keys.ts";
 import type { MemoryReservation } from "./memory_reservation.ts";
 import { effectBytes } from "./effect_bytes.ts";
 import type { HeldShards } from "./held_shards.ts";
+import { WriteRules } from "./rules/write_rules.ts";
 
 // Local copies, which V8 treats as constants. Imported bindings are looked up on each use.
 const runSet = set, GROUP_MAX = CHANGES_PER_GROUP, { writeGroups, writesGrouped } = COUNTER;
@@ -50,6 +51,8 @@ export class ChangeRunner {
    * changed; the command must wait and run again.
    */
   isStarved = false;
+
+  readonly rules: WriteRules;
 
   readonly #context: CommandContext;
   readonly #store: Store;
@@ -80,6 +83,7 @@ export class ChangeRunner {
     this.#room = room;
     this.#metrics = metrics;
     this.#shards = shards;
+    this.rules = new WriteRules(context, effects, room);
   }
 
   /**
@@ -187,7 +191,7 @@ export class ChangeRunner {
     const c = this.#context, { account } = this.#store, { overdraft } = account;
     c.reply.mark();
     this.#allowOverdraft(command);
-    command.run(c);
+    this.#runHandler(command);
     this.#runAgain(command);
     this.#releaseMemory(command);
     account.overdraft = overdraft;
@@ -234,8 +238,7 @@ export class ChangeRunner {
       if (c.isLocked && !c.isInTransaction) this.#shards.within(() => c.reply.rewind());
       else c.reply.rewind();
       c.retry.clear();
-      if (c.isInTransaction) command.run(c);
-      else if (c.isLocked) this.#runHandler(command);
+      if (c.isInTransaction || c.isLocked) this.#runHandler(command);
       else this.#runLocked(command);
     }
   }
@@ -307,8 +310,9 @@ export class ChangeRunner {
   }
 
   #runHandler(command: Command): void {
+    if (this.rules.isActive) this.rules.run(command);
     // A direct call, so that V8 can inline it.
-    if (command.run === runSet) runSet(this.#context);
+    else if (command.run === runSet) runSet(this.#context);
     else command.run(this.#context);
     this.#store.endUnloggedChange();
   }

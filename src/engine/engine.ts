@@ -43,6 +43,8 @@ import { RequestBatch, STYLE_TEXT } from "../protocol/request_batch.ts";
 import { REPLY_ON, REPLY_SKIP, type Session } from "../session.ts";
 import type { Rights } from "../users/rights.ts";
 import { NOT_NOTED, type Shard, type StagedBlock, type Store } from "../store/store.ts";
+import type { ReadWait } from "./rules/lease_waits.ts";
+import { ReadRules } from "./rules/read_rules.ts";
 
 // Local copies, which V8 treats as constants. Imported bindings are looked up on each use.
 const { CHANGE, READ, UNLOCKED } = K, { FROM_CLIENT, QUEUEING } = paths;
@@ -69,6 +71,9 @@ export class Engine implements Runners {
   /** Whether the reply of the parked command is to be discarded. */
   isParkedSilent = false;
 
+  /** After PARKED: set if the next command is a read that waits under a cache rule. */
+  parkedRead: ReadWait | null = null;
+
   /** After FULL: the remaining keys of a paused MGET, for `resume()`. */
   remainingKeys: RemainingKeys | null = null;
 
@@ -91,6 +96,7 @@ export class Engine implements Runners {
   readonly #router: Router | null;
   readonly #reads: ReadRunner;
   readonly #changes: ChangeRunner;
+  readonly #readRules: ReadRules;
   /** Blocked clients. */
   readonly waits: Unblocker;
   /** Holds one group of `remainingKeys`. Allocated lazily. */
@@ -136,6 +142,7 @@ export class Engine implements Runners {
       metrics,
       shards,
     );
+    this.#readRules = new ReadRules(this.#context, effects, this.#numberOf, metrics.namespaces);
     const held = new HeldCommands(this.#context, this.#changes, this.#failures);
     this.transactions = new TransactionRunner(
       effects,
@@ -180,8 +187,11 @@ export class Engine implements Runners {
     );
     const { leases } = this.#context, { namespaces } = metrics;
     leases.noteComputed = (key, ms) => namespaces.noteComputed(key, 0, key.length, ms);
+    leases.noteStaleHit = (key) => namespaces.noteStaleHit(key);
+    leases.noteWaiters = (key, change) => namespaces.noteWaiters(key, change);
     leases.noteAnswer = (key, hits, misses) => {
       namespaces.note(key, 0, key.length, hits, misses);
+      if (hits > 0) namespaces.noteCoalesced(key);
     };
   }
 
@@ -271,6 +281,7 @@ export class Engine implements Runners {
     }
     this.#ahead.pass(batch, from, session.database);
     this.#admission.begin();
+    this.#readRules.begin(this.#changes.rules.rules = settings.cacheRules);
   }
 
   #enter(session: Session, batch: RequestBatch, reply: ReplyWriter, nowMs: number): void {
@@ -290,6 +301,7 @@ export class Engine implements Runners {
   #prepareAlone(): void {
     const c = this.#context;
     c.nowMs = this.clock.nowMs();
+    this.#changes.rules.rules = this.services.settings.cacheRules;
     c.accessClock = c.readClock = this.#room.begin(c.nowMs);
   }
 
@@ -352,6 +364,13 @@ export class Engine implements Runners {
       this.#park(decision.task);
       return index;
     }
+    const readWait = this.#readRules.isActive && decision === null
+      ? this.#readRules.check(command!, index)
+      : null;
+    if (readWait !== null) {
+      this.#park(readWait.done.then(() => () => {}), readWait);
+      return index;
+    }
     const isSameLevel = session.consistency === null || session.consistency.step();
     if (replyMode === SKIP) session.replyMode = ON;
     let next = index + 1;
@@ -380,7 +399,11 @@ export class Engine implements Runners {
     const isGroup = isSameLevel && !isAlone && session.tracking === null && replyMode !== SKIP &&
       this.#admission.allowsGroups;
     let next = index + 1;
-    const groupEnd = isGroup ? c.batch.commandCount : next;
+    const groupEnd = !isGroup
+      ? next
+      : this.#readRules.isActive
+      ? this.#readRules.groupEnd(next)
+      : c.batch.commandCount;
     if (kind === READ) {
       next = this.#reads.run(command, next, groupEnd);
       if (c.parked !== null) this.#parkRun(TABLE[this.#numberOf[next - 1]], replyMode !== ON);
@@ -526,7 +549,8 @@ export class Engine implements Runners {
   }
 
   /** The next command waits for this task, and is then admitted again. */
-  #park(task: Promise<Finish>): void {
+  #park(task: Promise<Finish>, read: ReadWait | null = null): void {
+    this.parkedRead = read;
     this.parked = task;
     this.outcome = PARKED;
   }

@@ -54,6 +54,7 @@ export class MemoryReservation {
     const kind = clockKindOf(evictionPolicy, isAdmitting);
     if (kind === BY_FREQUENCY) setCounting(settings.lfuLogFactor, settings.lfuDecayMinutes, nowMs);
     this.evictor.begin(evictionPolicy, nowMs, isAdmitting);
+    this.evictor.useRules(settings.cacheRules);
     if (this.evictionLog !== null) {
       this.evictionLog.nowMs = nowMs;
       this.evictionLog.keptBytes = 0;

@@ -20,6 +20,7 @@ import type { BatchAccounts } from "./batch_accounts.ts";
 import { COMMANDS } from "../commands/table.ts";
 import { CommandContext, type Runners } from "../commands/context/context.ts";
 import type { Services } from "../commands/services.ts";
+import { affectsReads } from "../config/cache_rules.ts";
 
 /** What a look-up found: a value, no such key, or that it has to be run as a command. */
 export const FOUND = 1;
@@ -91,6 +92,8 @@ export class SingleReader {
       settings.state === ProcessState.STARTING
     ) return UNSURE;
     const store = this.store, keyEnd = SINGLE_KEY_AT + length, { accounts } = this;
+    const rule = settings.cacheRules.find(bytes, SINGLE_KEY_AT, keyEnd);
+    if (rule !== null && affectsReads(rule)) return UNSURE;
     const hash = store.hash(this.#view, SINGLE_KEY_AT, keyEnd, session.database);
     const shard = store.shardOf(hash), begun = store.beginRead(shard);
     if ((begun & 1) !== 0) return UNSURE;

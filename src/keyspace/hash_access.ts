@@ -78,7 +78,12 @@ export class HashAccess extends HashReading {
    */
   admitPairs(keyIndex: number, from: number, count: number, expires = false): boolean {
     this.c.store.beginUnloggedChange();
-    const isAdmitted = this.#admitPairs(keyIndex, from, count, expires);
+    const isAdmitted = this.#admitPairs(
+      keyIndex,
+      from,
+      count,
+      expires || this.c.fieldExpiresAtMs !== 0,
+    );
     if (!isAdmitted && this.#ahead.length > 0) this.#dropAhead();
     return isAdmitted;
   }
@@ -173,7 +178,7 @@ export class HashAccess extends HashReading {
    */
   overwritePairs(from: number, count: number): boolean {
     this.c.store.beginUnloggedChange();
-    if (!this.exists) return false;
+    if (!this.exists || this.c.fieldExpiresAtMs !== 0) return false;
     const { batch: { argStart, argEnd, view }, first } = this.c, hash = this.hash;
     const begin = first + from, end = begin + count * 2;
     hash.seeFirst();
@@ -240,6 +245,10 @@ export class HashAccess extends HashReading {
     const start = batch.argStart[at], end = batch.argEnd[at];
     const valueBytes = valueEnd - valueStart;
     if (valueIndex !== MADE && !isStaged(c, this.staging, valueIndex, PAIR_STEP)) return -1;
+    if (c.fieldExpiresAtMs !== 0) {
+      const hasNone = expiresAtMs === KEEP_EXPIRY ? !this.findField(fieldIndex) : expiresAtMs === 0;
+      if (hasNone) expiresAtMs = c.fieldExpiresAtMs;
+    }
     if (!this.isOpen) {
       const words = hash.wordsFor(end - start, valueBytes, expiresAtMs > 0);
       if (!this.#make(keyIndex, words)) return -1;

@@ -29,6 +29,12 @@ const PART_CLASSES_BYTES = 1_048_576;
 export class KeyAccess extends KeyReader {
   /** The access stamp that writes leave on keys. */
   accessClock = 0;
+  /** The next three are set while a cache rule applies to the running write. This one hears each of its events. */
+  onChange: ((event: ChangeEvent, keyIndex: number) => void) | null = null;
+  /** The expiry time of hash fields that are stored without one. */
+  fieldExpiresAtMs = 0;
+  /** WAL space for the effects that the rule adds. */
+  extraLogBytes = 0;
   /** The command's large values, already copied into blocks. */
   readonly staging: Staging;
   /** Compresses the values that commands have stored, after the batch. */
@@ -37,7 +43,8 @@ export class KeyAccess extends KeyReader {
 
   constructor(
     store: Store,
-    readonly effects: EffectSink | null,
+    /** Null without a WAL, and while a command writes only transient keys. */
+    public effects: EffectSink | null,
     ttl: TtlPolicy,
     settings: Settings,
   ) {
@@ -82,6 +89,7 @@ export class KeyAccess extends KeyReader {
    * handler.
    */
   notify(event: ChangeEvent, keyIndex: number): void {
+    if (this.onChange !== null) this.onChange(event, keyIndex);
     const isTarget = this.targetIndex !== 0 && keyIndex === this.targetIndex;
     const hash = isTarget ? this.targetHash : this.batch.argHash[this.first + keyIndex];
     const shard = this.store.shardOf(hash);
@@ -91,6 +99,7 @@ export class KeyAccess extends KeyReader {
   /** Checks for WAL space for a value that is not among the arguments. Call it before changing anything. */
   hasLogSpace(bytes: number): boolean {
     if (this.effects === null) return true;
+    bytes += this.extraLogBytes;
     // Argument 2 may be a second key. If it is a long member instead, `bytes` includes it.
     const second = this.argLength(2) > LONG_VALUE_BYTES_MAX ? 0 : this.argLength(2);
     const keyBytes = this.argLength(1) + second + LOG_BYTES_BESIDE;

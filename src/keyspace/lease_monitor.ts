@@ -39,6 +39,8 @@ export class LeaseMonitor {
   /** Set by the engine. They report how long a value took to compute, and what a blocked client received. */
   noteComputed: (key: Uint8Array, ms: number) => void = () => {};
   noteAnswer: (key: Uint8Array, hits: number, misses: number) => void = () => {};
+  noteStaleHit: (key: Uint8Array) => void = () => {};
+  noteWaiters: (key: Uint8Array, change: 1 | -1) => void = () => {};
 
   /**
    * Starts a timer for a lease that expires at `endsAtMs`. `count` clients start to wait, and each later calls

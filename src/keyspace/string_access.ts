@@ -84,7 +84,9 @@ export class StringAccess {
       this.#logString(keyIndex, expiresAtMs, view, argStart[valueAt], argEnd[valueAt]);
     }
     c.store.endUnloggedChange();
-    if (c.store.isObserved(shard) && c.store.isWanted(shard, argHash[keyAt])) {
+    if (
+      c.onChange !== null || c.store.isObserved(shard) && c.store.isWanted(shard, argHash[keyAt])
+    ) {
       c.notify(event, keyIndex);
     }
     return true;
@@ -118,7 +120,8 @@ export class StringAccess {
   ): void {
     const { c } = this;
     const { argStart, argEnd, argHash, view } = c.batch, keyAt = c.first + keyIndex;
-    if (c.isInTransaction) {
+    // `putString()` may publish at once, but these add more effects to the same record.
+    if (c.isInTransaction || c.onChange !== null) {
       const { number } = c.store.shardOf(argHash[keyAt]);
       c.effects!.put(number, c.key(keyIndex));
       return;
@@ -183,7 +186,7 @@ export class StringAccess {
   /**
    * If the value that `findForChange()` found is compressed, requests a retry after decompressing it and returns false.
    */
-  #isPlain(keyIndex: number): boolean {
+  isPlain(keyIndex: number): boolean {
     const { c } = this;
     const isDamaged = c.compressor.isDamaged;
     c.compressor.isDamaged = false;
@@ -210,7 +213,7 @@ export class StringAccess {
   append(keyIndex: number, valueIndex: number): boolean {
     const { c } = this;
     c.store.beginUnloggedChange();
-    if (!this.#isPlain(keyIndex)) return false;
+    if (!this.isPlain(keyIndex)) return false;
     const key = c.key(keyIndex), value = this.#value, at = c.first + valueIndex;
     value.bytes = c.batch.bytes;
     value.view = c.batch.view;
@@ -241,7 +244,7 @@ export class StringAccess {
   openString(keyIndex: number, bytesMin: number): boolean {
     const { c } = this;
     c.store.beginUnloggedChange();
-    if (!this.#isPlain(keyIndex)) return false;
+    if (!this.isPlain(keyIndex)) return false;
     this.#isNew = c.ref === 0;
     const shard = c.shard, oldBytes = c.ref === 0 ? 0 : c.valueBytes;
     const growth = Math.max(0, bytesMin - oldBytes);
@@ -392,7 +395,7 @@ export class StringAccess {
    */
   putCopy(fromIndex: number, toIndex: number, expiresAtMs: number): boolean {
     const { c } = this;
-    if (!this.#isPlain(fromIndex)) return false;
+    if (!this.isPlain(fromIndex)) return false;
     const type = c.type, softEndsAtMs = record.softEndsAtMsOf(c.shard, c.ref);
     if (!record.isBlock(c.shard, c.ref)) {
       return this.putBytes(toIndex, c.valueCopy(), expiresAtMs, type, softEndsAtMs);

@@ -2,11 +2,11 @@
 //
 // The result is stored and logged as an absolute time, so recovery reproduces it.
 import type { Settings } from "../config/settings.ts";
-import { type TtlRule, TtlRules } from "../config/ttl_rules.ts";
+import { PrefixTable } from "../config/prefix_table.ts";
+import type { TtlRule } from "../config/ttl_rules.ts";
 
 export class TtlPolicy {
-  readonly #rules: TtlRules;
-  readonly #hasRules: boolean;
+  readonly #rules: PrefixTable<TtlRule>;
   readonly #settings: Pick<Settings, "defaultTtlS" | "ttlJitterPercent">;
   readonly #random: () => number;
 
@@ -16,21 +16,19 @@ export class TtlPolicy {
     settings: Pick<Settings, "defaultTtlS" | "ttlJitterPercent">,
     random: () => number = Math.random,
   ) {
-    this.#rules = new TtlRules(rules);
-    this.#hasRules = !this.#rules.isEmpty;
+    this.#rules = new PrefixTable(rules);
     this.#settings = settings;
     this.#random = random;
   }
 
   /** Whether a key that is stored without a TTL may get one. */
   get hasDefaults(): boolean {
-    return this.#hasRules || this.#settings.defaultTtlS !== 0;
+    return !this.#rules.isEmpty || this.#settings.defaultTtlS !== 0;
   }
 
   /** The expiry time for the key `bytes[start, end)` if it is stored now without a TTL. 0 means never. */
   expiresAtMs(bytes: Uint8Array, start: number, end: number, nowMs: number): number {
-    let seconds = this.#hasRules ? this.#rules.secondsFor(bytes, start, end) : -1;
-    if (seconds < 0) seconds = this.#settings.defaultTtlS;
+    const seconds = this.#rules.find(bytes, start, end)?.seconds ?? this.#settings.defaultTtlS;
     return seconds === 0 ? 0 : this.spread(nowMs + seconds * 1000, nowMs);
   }
 

@@ -5,7 +5,7 @@
 // beforehand, for many commands at a time. The file is long because it has one method for each kind of effect.
 import { CREDIT_LOOK_MS, RECORDER_CREDIT_BYTES, UNSYNCED_MS_MAX } from "../limits.ts";
 import { SET_ELEMENTS } from "../wal/effect_kinds.ts";
-import type { EffectKey, EffectLog } from "../wal/effects.ts";
+import type { EffectDeadlines, EffectKey, EffectLog } from "../wal/effects.ts";
 import { EffectWriter } from "../wal/encoding/effect_writer.ts";
 import { EFFECT_OVERHEAD_BYTES, FIELD_OVERHEAD_BYTES } from "../wal/record.ts";
 import {
@@ -343,6 +343,10 @@ export class EffectRecorder implements EffectLog {
   expire(_shardNumber: number, key: EffectKey, expiresAtMs: number): void {
     this.#writer.reserve(EFFECT_OVERHEAD_BYTES + key.end - key.start);
     this.#writer.expire(key, expiresAtMs);
+  }
+
+  deadlines(_shardNumber: number, key: EffectKey, deadlines: EffectDeadlines): void {
+    this.#writer.deadlines(key, deadlines);
   }
 
   elements(kind: number, key: EffectKey, count: number): void {

@@ -10,6 +10,7 @@ import { EffectReader } from "../wal/encoding/effect_reader.ts";
 import type { GroupTarget } from "../wal/files/frame_groups.ts";
 import {
   DATABASES,
+  DEADLINES,
   EFFECT_KINDS,
   EXPIRE,
   FLUSH,
@@ -33,6 +34,7 @@ import {
   type KeyRange,
   LONG_VALUE_BYTES_MAX,
   record,
+  setDeadlines,
   type Store,
   stringValue,
   TYPE_STRING,
@@ -191,8 +193,9 @@ export class EntryLoader implements GroupTarget {
     } else if (kind === LIBRARY) return this.#keepLibrary(reader);
     else if (kind === SEARCH_INDEX) return this.#keepSearchIndex(reader);
     else if (kind === RANGE) return this.#writeRange(reader);
-    else if (kind === REMOVE || kind === EXPIRE) return this.#changeFound(reader);
-    else if (kind === PUT) return this.#make(reader, reader.type);
+    else if (kind === REMOVE || kind === EXPIRE || kind === DEADLINES) {
+      return this.#changeFound(reader);
+    } else if (kind === PUT) return this.#make(reader, reader.type);
     else if ((parts & OPEN_LIST) !== 0) return this.#make(reader, types[0]);
     else return this.#changeElements(reader, types);
     return null;
@@ -318,7 +321,10 @@ export class EntryLoader implements GroupTarget {
     const ref = entries.findKey(shard, key);
     if (ref === 0) this.ignored++;
     else if (reader.kind === REMOVE) entries.removeFound(shard, ref);
-    else if (entries.setExpiry(shard, ref, reader.expiresAtMs) === 0) problem = noMemory(0);
+    else if (reader.kind === DEADLINES) {
+      if (reader.ageEndsAtMs !== 0) store.ruleState.noteMarkedKey();
+      if (setDeadlines(shard, ref, reader) === 0) problem = noMemory(0);
+    } else if (entries.setExpiry(shard, ref, reader.expiresAtMs) === 0) problem = noMemory(0);
     store.unlockChange(shard);
     return problem;
   }

@@ -43,6 +43,7 @@ import { writeShared } from "./shared_bytes.ts";
 import { createEncoders, type ValueEncoder } from "./value_codecs.ts";
 
 const encoder = new TextEncoder();
+const NO_BYTES = new Uint8Array(0);
 /** Whole words are read past a key's end. */
 const KEY_SLACK_BYTES = 8;
 
@@ -91,9 +92,14 @@ class SnapshotWriter {
   #groups = 0;
   #entries = 0;
   /** Values in blocks met under the lock, written once it is released. */
-  readonly #blocks: { readonly pin: PinnedBlock; readonly head: Uint8Array }[] = [];
+  readonly #blocks: { readonly pin: PinnedBlock; readonly head: Uint8Array; tail?: Uint8Array }[] =
+    [];
   /** The same of compressed values: what their records hold, and what goes before the plain value. */
-  readonly #compressed: { readonly stored: Uint8Array; readonly head: Uint8Array }[] = [];
+  readonly #compressed: {
+    readonly stored: Uint8Array;
+    readonly head: Uint8Array;
+    readonly tail: Uint8Array;
+  }[] = [];
   /** Entries met under the lock that are copied in holds of their own: long strings, and large values of elements. */
   readonly #later: { readonly key: KeyRange; readonly type: number }[] = [];
   readonly #encoders;
@@ -180,7 +186,7 @@ class SnapshotWriter {
 
   /** Under the lock: copies an entry, or pins its value. */
   readonly #visit = (shard: Shard, ref: number): void => {
-    if (record.isExpired(shard, ref, this.#options.nowMs)) return;
+    if (record.isExpired(shard, ref, this.#options.nowMs) || !this.#isStored(shard, ref)) return;
     if (this.#options.part?.has(shard, ref) === false) return;
     const type = record.typeOf(shard, ref), encoder = this.#encoders[type];
     if (encoder !== undefined) return this.#visitElements(encoder, shard, ref);
@@ -189,9 +195,35 @@ class SnapshotWriter {
     } else this.#copyString(shard, ref);
   };
 
+  /** Transient keys are copied only for slot migrations. */
+  #isStored(shard: Shard, ref: number): boolean {
+    return this.#options.part !== undefined || !record.isTransient(shard, ref);
+  }
+
+  /**
+   * The effect with the record's deadlines, if it needs one. It follows every effect that may create the key, in the same
+   * frame, because frames are loaded in any order.
+   */
+  #deadlinesOf(shard: Shard, ref: number): Uint8Array {
+    if (!record.needsDeadlines(shard, ref)) return NO_BYTES;
+    const writer = this.#writer, before = writer.length, start = record.keyStartOf(shard, ref);
+    const database = record.databaseOf(shard, ref), end = start + record.keyBytesOf(shard, ref);
+    writer.deadlines({ database, view: shard.view, start, end }, record.deadlinesOf(shard, ref));
+    const effect = writer.bytes.slice(before, writer.length);
+    writer.length = before;
+    return effect;
+  }
+
+  #append(effect: Uint8Array): void {
+    if (effect.length === 0) return;
+    this.#writer.reserve(effect.length);
+    this.#writer.raw(effect);
+  }
+
   /** Under the lock: copies a string, or pins its block, or copies what it was compressed to. */
   #copyString(shard: Shard, ref: number): void {
     const writer = this.#writer, keyBytes = record.keyBytesOf(shard, ref);
+    const tail = this.#deadlinesOf(shard, ref);
     const isBlock = record.isBlock(shard, ref), isCompressed = record.isCompressed(shard, ref);
     const valueBytes = isCompressed
       ? compressed.plainBytesOf(shard, ref)
@@ -213,15 +245,15 @@ class SnapshotWriter {
       if (record.isLong(shard, ref)) {
         writeShared(writer, stringValue(shard, ref), 0, valueBytes);
       } else writer.words(shard.i32, record.valueStartOf(shard, ref) >>> 2, valueBytes);
-      return;
+      return this.#append(tail);
     }
     const head = writer.bytes.slice(before, writer.length);
     writer.length = before;
     if (isCompressed) {
-      this.#compressed.push({ stored: compressed.storedCopy(shard, ref), head });
+      this.#compressed.push({ stored: compressed.storedCopy(shard, ref), head, tail });
       return;
     }
-    this.#blocks.push({ pin: this.#options.store.pin(shard, ref), head });
+    this.#blocks.push({ pin: this.#options.store.pin(shard, ref), head, tail });
   }
 
   /** A long text as it is now, if the key still has one of that type: of what became of it else the log has the last word. */
@@ -229,18 +261,23 @@ class SnapshotWriter {
     const { store, pause } = this.#options;
     store.lockReading(shard);
     const ref = entries.findKey(shard, key);
-    if (ref !== 0 && record.typeOf(shard, ref) === type) this.#copyString(shard, ref);
+    if (this.#isStill(shard, ref, type)) this.#copyString(shard, ref);
     store.unlockReading(shard);
     this.#writeLarge();
     if (this.#writer.length >= SNAPSHOT_FRAME_BYTES) this.#flush();
     pause();
   }
 
+  #isStill(shard: Shard, ref: number, type: number): boolean {
+    return ref !== 0 && record.typeOf(shard, ref) === type && this.#isStored(shard, ref);
+  }
+
   /** A small value of elements is one put, as any entry is. */
   #visitElements(encoder: ValueEncoder, shard: Shard, ref: number): void {
     if (!encoder.isLarge(shard, ref)) {
-      if (encoder.put(this.#writer, shard, ref, this.#options.nowMs)) this.#entries++;
-      return;
+      if (!encoder.put(this.#writer, shard, ref, this.#options.nowMs)) return;
+      this.#entries++;
+      return this.#append(this.#deadlinesOf(shard, ref));
     }
     this.#later.push({ key: this.#keyOf(shard, ref), type: record.typeOf(shard, ref) });
     this.#entries++;
@@ -271,8 +308,12 @@ class SnapshotWriter {
     do {
       store.lockReading(shard);
       const ref = entries.findKey(shard, key);
-      const isThere = ref !== 0 && record.typeOf(shard, ref) === type;
-      cursor = !isThere ? 0 : encoder.merge(this.#writer, shard, ref, nowMs, cursor, this.#blocks);
+      if (this.#isStill(shard, ref, type)) {
+        const tail = this.#deadlinesOf(shard, ref);
+        cursor = encoder.merge(this.#writer, shard, ref, nowMs, cursor, this.#blocks);
+        this.#append(tail);
+        for (const block of this.#blocks) block.tail = tail;
+      } else cursor = 0;
       store.unlockReading(shard);
       this.#writeLarge();
       if (this.#writer.length >= SNAPSHOT_FRAME_BYTES) this.#flush();
@@ -304,7 +345,7 @@ class SnapshotWriter {
   /** The log and its snapshots hold plain values, so that who reads them needs no codec. */
   #writeCompressed(): void {
     const writer = this.#writer;
-    for (const { stored, head } of this.#compressed.splice(0)) {
+    for (const { stored, head, tail } of this.#compressed.splice(0)) {
       const plain = expandValue(stored);
       if (plain === null) {
         throw new Error("a compressed value is damaged: the snapshot is given up");
@@ -312,6 +353,7 @@ class SnapshotWriter {
       writer.reserve(head.length + plain.length);
       writer.raw(head);
       writer.raw(plain);
+      this.#append(tail);
       if (writer.length >= SNAPSHOT_FRAME_BYTES) this.#flush();
     }
   }
@@ -325,13 +367,14 @@ class SnapshotWriter {
   #writeBlocks(): void {
     this.#flush();
     while (this.#blocks.length > 0) {
-      const { pin, head } = this.#blocks[this.#blocks.length - 1];
+      const { pin, head, tail = NO_BYTES } = this.#blocks[this.#blocks.length - 1];
       const pieces = [
         new Uint8Array(GROUP_HEAD_BYTES),
         head,
         ...piecesOf(pin, 0, pin.lengthBytes),
+        tail,
       ];
-      const bytes = head.length + pin.lengthBytes;
+      const bytes = head.length + pin.lengthBytes + tail.length;
       const view = new DataView(pieces[0].buffer);
       view.setInt32(0, groupFirstWord(bytes, false), true);
       view.setInt32(4, groupSecondWord(bytes), true);

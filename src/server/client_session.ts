@@ -1,5 +1,6 @@
 // What the server remembers of a client whatever it came over; knows neither socket nor request.
 import {
+  READ_NO_WAIT,
   REPLY_ON,
   type Session,
   type SessionConsistency,
@@ -39,6 +40,7 @@ export abstract class ClientSession implements Session {
   isMonitor = false;
   isClosing = false;
   isWaiting = false;
+  readWait = READ_NO_WAIT;
   transaction: SessionTransaction | null = null;
   subscriptions: SessionSubscriptions | null = null;
   tracking: SessionTracking | null = null;

@@ -35,6 +35,7 @@ import { relinkPart } from "./memory/part_owner.ts";
 import {
   blockPageOf,
   databaseOf,
+  deadlineBytesOf,
   expiresAtMsOf,
   findHinted,
   hasExpiry,
@@ -60,7 +61,7 @@ import { valueTypeOf } from "./value_types.ts";
 import { KEY_BYTES_BOUND } from "../config/flags.ts";
 
 // Copies, which the compiler takes as constants: those of other modules are looked up at each use.
-const { FLAGS_ELSEWHERE, TYPE_MASK, TYPE_STRING } = L;
+const { FLAGS_ELSEWHERE, FLAGS_MARKED, TYPE_MASK, TYPE_STRING } = L;
 
 /** Below this, copying word by word is faster than a call of set() (measured: 3 times at 64 bytes). */
 const WORD_COPY_BYTES_MAX = 320;
@@ -403,7 +404,7 @@ export function setExpiry(shard: Shard, ref: number, expiresAtMs: number): numbe
 function makeExpiring(shard: Shard, ref: number): number {
   const head = shard.i32[ref * 2], keyBytes = keyBytesOf(shard, ref);
   const inlineBytes = insideBytesOf(shard, ref),
-    restBytes = softEndBytesOf(shard, ref) + inlineBytes;
+    restBytes = deadlineBytesOf(shard, ref) + inlineBytes;
   const units = recordUnits(keyBytes, restBytes, true);
   const isSameClass = classOfUnits(units) === classOfUnits(recordUnits(keyBytes, restBytes, false));
   // Whatever is full: with a moment to expire at, the entry gives more back than it takes now.
@@ -609,7 +610,9 @@ function isInPlace(
   hasSoftEnd: boolean,
 ): boolean {
   const softEndBytes = softEndBytesOf(shard, ref);
-  if (hasSoftEnd !== (softEndBytes !== 0)) return false;
+  if (hasSoftEnd !== (softEndBytes !== 0) || (shard.i32[ref * 2] & FLAGS_MARKED) !== 0) {
+    return false;
+  }
   const expires = hasExpiry(shard, ref), oldBytes = valueBytesOf(shard, ref);
   if (!expires && expiresAtMs !== 0) return false;
   if (valueBytes > L.PLAIN_VALUE_BYTES_MAX) {

@@ -129,6 +129,7 @@ export const ARENA_BASE_UNITS = ALIGN_BYTES / 8;
 //   word 1   value length in bytes
 //   with FLAG_EXPIRY, a float64: the moment it expires, in ms since 1970; 0 for never
 //   then the key, padded with zeros to whole words
+//   with FLAG_MAX_AGE, a float64: the time beyond which no TTL extends
 //   with FLAG_SOFT_END, a float64: the time from which on the value is stale
 //   then the value (or one word: the first page + 1 of a block, or the first part of a long string)
 // Most entries of many caches never expire, and then 8 bytes of 100 would say so.
@@ -150,11 +151,18 @@ export const TYPE_MASK = 15;
 export const DATABASE_SHIFT = 4;
 export const FLAG_BLOCK = 1 << 8;
 export const FLAG_EXPIRY = 1 << 15;
-/** Of a text: behind the key lies a float64, the moment from which on it is stale, in ms since 1970. */
+/** The record holds the time from which its value is stale. */
 export const FLAG_SOFT_END = 1 << 14;
 export const SOFT_END_BYTES = 8;
 /** Shifts FLAG_SOFT_END to the bytes by which the value lies further back. */
 export const SOFT_END_TO_BYTES = 11;
+/** The record holds the end of its maximum age. MAX_AGE_TO_BYTES shifts the flag to the size of that field. */
+export const FLAG_MAX_AGE = 1 << 13;
+export const MAX_AGE_TO_BYTES = 10;
+/** The key is in neither the WAL nor snapshots. */
+export const FLAG_TRANSIENT = 1 << 10;
+/** The state that only cache rules give a key. */
+export const FLAGS_MARKED = FLAG_MAX_AGE | FLAG_TRANSIENT;
 /** Shifts FLAG_EXPIRY to the bytes, and the words, by which the key lies further back. */
 export const EXPIRY_TO_BYTES = 12;
 export const EXPIRY_TO_WORDS = 14;

@@ -15,7 +15,9 @@ const {
   EXPIRY_TO_BYTES,
   EXPIRY_TO_WORDS,
   FLAG_EXPIRY,
+  FLAG_MAX_AGE,
   FLAG_SOFT_END,
+  MAX_AGE_TO_BYTES,
   KEY_NAME_MASK,
   KEY_SHIFT,
   RECORD_HEADER_BYTES,
@@ -241,10 +243,11 @@ export function valueBytesOf(shard: Shard, ref: number): number {
 export function valueStartOf(shard: Shard, ref: number): number {
   const head = shard.i32[ref * 2], keyBytes = head >>> KEY_SHIFT;
   return ref * 8 + RECORD_HEADER_BYTES + ((head & FLAG_EXPIRY) >> EXPIRY_TO_BYTES) +
-    ((keyBytes + 3) & ~3) + ((head & FLAG_SOFT_END) >> SOFT_END_TO_BYTES);
+    ((keyBytes + 3) & ~3) + ((head & FLAG_SOFT_END) >> SOFT_END_TO_BYTES) +
+    ((head & FLAG_MAX_AGE) >> MAX_AGE_TO_BYTES);
 }
 
-/** The moment from which on a text is stale, in ms since 1970; 0 for never. */
+/** The moment from which on the value is stale, in ms since 1970; 0 for never. */
 export function softEndsAtMsOf(shard: Shard, ref: number): number {
   if ((shard.i32[ref * 2] & L.FLAG_SOFT_END) === 0) return 0;
   return shard.view.getFloat64(valueStartOf(shard, ref) - L.SOFT_END_BYTES, true);
@@ -253,6 +256,45 @@ export function softEndsAtMsOf(shard: Shard, ref: number): number {
 /** Bytes that a record has for that moment. */
 export function softEndBytesOf(shard: Shard, ref: number): number {
   return (shard.i32[ref * 2] & FLAG_SOFT_END) >> SOFT_END_TO_BYTES;
+}
+
+/** Bytes between the key and the value. */
+export function deadlineBytesOf(shard: Shard, ref: number): number {
+  return softEndBytesOf(shard, ref) + ((shard.i32[ref * 2] & FLAG_MAX_AGE) >> MAX_AGE_TO_BYTES);
+}
+
+/** Absolute times. 0 means none. */
+export interface Deadlines {
+  readonly expiresAtMs: number;
+  /** The value is stale from then on. */
+  readonly softEndsAtMs: number;
+  /** No TTL extends beyond it. */
+  readonly ageEndsAtMs: number;
+}
+
+export function deadlinesOf(shard: Shard, ref: number): Deadlines {
+  const hasAge = (shard.i32[ref * 2] & FLAG_MAX_AGE) !== 0;
+  const ageStart = valueStartOf(shard, ref) - deadlineBytesOf(shard, ref);
+  return {
+    expiresAtMs: expiresAtMsOf(shard, ref),
+    softEndsAtMs: softEndsAtMsOf(shard, ref),
+    ageEndsAtMs: hasAge ? shard.view.getFloat64(ageStart, true) : 0,
+  };
+}
+
+/** Whether it has deadlines that a put effect cannot express. */
+export function needsDeadlines(shard: Shard, ref: number): boolean {
+  const head = shard.i32[ref * 2];
+  return (head & FLAG_MAX_AGE) !== 0 || (head & FLAG_SOFT_END) !== 0 && !isText(shard, ref);
+}
+
+export function isTransient(shard: Shard, ref: number): boolean {
+  return (shard.i32[ref * 2] & L.FLAG_TRANSIENT) !== 0;
+}
+
+/** Whether it is transient or has a maximum age. */
+export function isMarked(shard: Shard, ref: number): boolean {
+  return (shard.i32[ref * 2] & L.FLAGS_MARKED) !== 0;
 }
 
 /** First byte and length of the key. */

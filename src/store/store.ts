@@ -80,6 +80,7 @@ import { type Consumer, type Group, type Pending, UNKNOWN_READ } from "./stream/
 import { addWatch, hasChanged, removeWatch, type WatchMark } from "./tables/watch_table.ts";
 import { countListener, isWanted } from "./interests.ts";
 import * as mutation from "./mutation.ts";
+import { RuleState } from "./tables/rule_state.ts";
 
 export type { AwaitedKey, ChangeEvent, ChangeListener, LeasedKey, WaitEntry, WaitTable };
 export { ATOMIC_OVERDRAFT, DRAINING_OVERDRAFT, NO_OVERDRAFT } from "./memory/account.ts";
@@ -116,6 +117,9 @@ export {
 /** Field names and members, which may be stored outside their segment. */
 export { isBlockLength, isOutsideName, NameReader, NameReservation, outsideName, pinAt, stubHash };
 export { mutating };
+export { setDeadlines, setTransient } from "./deadlines.ts";
+export type { Deadlines } from "./record.ts";
+export type { LeaseTable, RuleState };
 export { whileWaiting } from "./shard_lock.ts";
 /** What a record, and a hash that is not opened, say, and changes of entries: for use within a section. */
 export { compressed, entries, hashes, record };
@@ -170,6 +174,7 @@ export class Store {
   readonly waits: WaitTable;
   /** Clients that compute the value of a key. */
   readonly leases: LeaseTable;
+  readonly ruleState: RuleState;
   readonly #k0: number;
   readonly #k1: number;
 
@@ -187,6 +192,7 @@ export class Store {
     this.searches = new SearchShelf(definitions, (count) => this.countInterest(count));
     this.waits = new WaitTable(memory.waits, memory.shards.length);
     this.leases = new LeaseTable(memory.leases, this.shards);
+    this.ruleState = new RuleState(memory.ruleState);
     // Before all who ask what a change has left of a lease.
     this.listeners.add(this.leases);
     [this.#k0, this.#k1] = memory.hashKey;

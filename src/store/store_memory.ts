@@ -13,6 +13,7 @@ import { createShardMemories, Shard, shardBytes, type ShardMemory } from "./shar
 import { keyCapacity, planStore, type StoreSizing } from "./store_plan.ts";
 import { createShelfMemory, SHELF_BYTES } from "./tables/text_shelf.ts";
 import { createWaitMemory, waitTableBytes } from "./tables/wait_table.ts";
+import { createRuleStateMemory } from "./tables/rule_state.ts";
 
 /** What is posted to each thread that serves the store. */
 export interface StoreMemory {
@@ -30,6 +31,7 @@ export interface StoreMemory {
   /** Clients that wait for keys. */
   readonly waits: SharedArrayBuffer;
   readonly leases: SharedArrayBuffer;
+  readonly ruleState: SharedArrayBuffer;
   /** The hash key: two int32, drawn at random. */
   readonly hashKey: readonly [number, number];
 }
@@ -81,6 +83,7 @@ export function createStoreMemory(options: StoreOptions): StoreMemory {
       isKeysOnly ? shardCount * EMPTY_PART_BYTES : waitTableBytes(shardCount),
     ),
     leases: createLeaseMemory(isKeysOnly ? shardCount * EMPTY_PART_BYTES : LEASE_TABLE_BYTES),
+    ruleState: createRuleStateMemory(),
     hashKey: options.hashKey ?? [random[0], random[1]],
   };
   const account = new Account(memory.account);

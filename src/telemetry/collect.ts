@@ -1,20 +1,19 @@
 // Gathers all numbers of the server into one snapshot, from shared memory alone: no worker is stopped or asked.
 import { toWallMs } from "../clock.ts";
 import { bucketAbove, type Latency } from "./histogram.ts";
-import { DATABASE_COUNT, NAMESPACES_TOLD_MAX } from "../limits.ts";
+import { DATABASE_COUNT } from "../limits.ts";
 import type { Counter } from "./metrics.ts";
 import type {
   CommandNumbers,
   DurationHistogram,
   LogNumbers,
   MetricsSnapshot,
-  NamespaceNumbers,
 } from "./metrics_snapshot.ts";
-import { CensusBoard } from "./namespace_census.ts";
 import { type Store } from "../store/store.ts";
 import { VERSION } from "../version.ts";
 import { expiryNumbers } from "./expiry_numbers.ts";
 import type { ServerFacts } from "./server_facts.ts";
+import { namespaceNumbers } from "./namespace_numbers.ts";
 
 /** Edges of the times that are told: powers of two of ns, at which the histogram's own buckets end. */
 const EDGE_EXPONENTS: readonly number[] = Array.from({ length: 22 }, (_, i) => 10 + i);
@@ -94,34 +93,10 @@ export function collect(services: ServerFacts, store: Store, nowMs: number): Met
       loopLagCount: metrics.counterOf("loopLagSamples", worker),
     })),
     shards: store.shardNumbers().map(({ entries, ...rest }) => ({ keys: entries, ...rest })),
-    namespaces: namespaceNumbers(services),
+    namespaces: namespaceNumbers(services, store),
     log: logNumbers(services, nowMs),
     group: services.cluster?.facts ?? null,
   };
-}
-
-/** Namespaces by look-ups and by keys: those with the most look-ups first, then those with the most keys. */
-export function namespaceNumbers({ metrics }: Pick<ServerFacts, "metrics">): NamespaceNumbers[] {
-  const sizes = new CensusBoard(metrics.memory.census).read();
-  const sizeOf = new Map(sizes.map((size) => [size.name, size]));
-  const lookups = metrics.namespaces.top();
-  const known = new Set(lookups.map(({ name }) => name));
-  return [
-    ...lookups.map(({ name, hits, misses, computeMs }) => {
-      const { keys = 0, bytes = 0 } = sizeOf.get(name) ?? {}, computeS = computeMs / 1000;
-      return { name, hits, misses, keys, bytes, computeS, savedS: computeS * hits };
-    }),
-    ...sizes.filter(({ name }) => !known.has(name))
-      .map(({ name, keys, bytes }) => ({
-        name,
-        hits: 0,
-        misses: 0,
-        keys,
-        bytes,
-        computeS: 0,
-        savedS: 0,
-      })),
-  ].slice(0, NAMESPACES_TOLD_MAX);
 }
 
 function commandNumbers({ commandNames, metrics }: ServerFacts): CommandNumbers[] {

@@ -30,6 +30,17 @@ export interface NamespaceNumbers {
   /** The mean time in which clients compute a value under a lease, and what hits have saved at that. */
   readonly computeS: number;
   readonly savedS: number;
+  /** Values stored under a lease, and the hits of a namespace that has any. */
+  readonly modelCalls: number;
+  readonly savedCalls: number;
+  /** Running leases, and the clients that wait for them. */
+  readonly leases: number;
+  readonly waiters: number;
+  /** Reads that got their value by waiting, and reads that got a stale one. */
+  readonly coalesced: number;
+  readonly staleHits: number;
+  /** The cache rules that apply to its keys. */
+  readonly rules: readonly string[];
 }
 
 export interface WorkerNumbers {

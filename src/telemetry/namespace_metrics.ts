@@ -18,7 +18,11 @@ const SEEN = 2;
 /** Values that were computed under a lease, and for how long in ms, all together. */
 const COMPUTED = 3;
 const COMPUTE_MS = 4;
-const CELLS = 5;
+/** Reads that got a stale value, reads that got their value by waiting, and those that wait now. */
+const STALE_HITS = 5;
+const COALESCED = 6;
+const WAITERS = 7;
+const CELLS = 8;
 const READ_TRIES_MAX = 8;
 const PROBES_MAX = 4;
 
@@ -83,14 +87,36 @@ export class WorkerNamespaceMetrics {
     cells[at + COMPUTE_MS] += ms;
   }
 
+  noteStaleHit(key: Uint8Array): void {
+    this.#add(key, STALE_HITS, 1);
+  }
+
+  noteCoalesced(key: Uint8Array): void {
+    this.#add(key, COALESCED, 1);
+  }
+
+  noteWaiters(key: Uint8Array, change: 1 | -1): void {
+    this.#add(key, WAITERS, change);
+  }
+
+  #add(key: Uint8Array, cell: number, change: number): void {
+    const at = this.#slot(key, 0, namespaceBytes(key, 0, key.length), 1) * CELLS;
+    const { cells } = this.#table;
+    // The namespace may have lost its slot since a waiter was counted.
+    cells[at + cell] = Math.max(0, cells[at + cell] + change);
+    cells[at + SEEN]++;
+  }
+
   reset(): void {
     for (let slot = 0; slot < this.#used; slot++) this.#clear(slot);
   }
 
-  /** All but how often it was seen. */
+  /** Clears the counters. */
   #clear(slot: number): void {
     const { cells } = this.#table, at = slot * CELLS;
-    for (const cell of [HITS, MISSES, COMPUTED, COMPUTE_MS]) cells[at + cell] = 0;
+    for (const cell of [HITS, MISSES, COMPUTED, COMPUTE_MS, STALE_HITS, COALESCED]) {
+      cells[at + cell] = 0;
+    }
   }
 
   #slot(bytes: Uint8Array, start: number, count: number, weight: number): number {
@@ -131,6 +157,7 @@ export class WorkerNamespaceMetrics {
       words[slot * WORDS + NAME_BYTES] = count;
       names.set(bytes.subarray(start, start + count), slot * NAMESPACE_BYTES_MAX);
       this.#clear(slot);
+      cells[slot * CELLS + WAITERS] = 0;
     });
     return slot;
   }
@@ -143,14 +170,11 @@ export interface NamespaceLookups {
   readonly misses: number;
   /** How long a client took on average to compute a value under a lease; 0 where none did. */
   readonly computeMs: number;
-}
-
-interface Sums {
-  readonly name: string;
-  hits: number;
-  misses: number;
-  computed: number;
-  computeMs: number;
+  /** The following are exact counts. */
+  readonly computed: number;
+  readonly staleHits: number;
+  readonly coalesced: number;
+  readonly waiters: number;
 }
 
 /** What all workers wrote. */
@@ -163,30 +187,30 @@ export class NamespaceMetrics {
 
   /** The most frequent namespaces, at most NAMESPACES_TOLD_MAX, those with the most look-ups first. */
   top(): NamespaceLookups[] {
-    const byName = new Map<string, Sums>();
+    const byName = new Map<string, Float64Array>();
     for (const table of this.#tables) {
       for (let slot = 0; slot < NAMESPACE_SLOTS; slot++) {
         const name = nameAt(table, slot);
         if (name === null) continue;
         const cells = table.cells.subarray(slot * CELLS, (slot + 1) * CELLS);
-        if (cells[HITS] + cells[MISSES] + cells[COMPUTED] === 0) continue;
-        const sums = byName.get(name) ?? { name, hits: 0, misses: 0, computed: 0, computeMs: 0 };
-        sums.hits += cells[HITS];
-        sums.misses += cells[MISSES];
-        sums.computed += cells[COMPUTED];
-        sums.computeMs += cells[COMPUTE_MS];
-        byName.set(name, sums);
+        if (cells.every((value, cell) => value === 0 || cell === SEEN)) continue;
+        const sums = byName.get(name) ?? new Float64Array(CELLS);
+        byName.set(name, sums.map((sum, cell) => sum + cells[cell]));
       }
     }
-    return [...byName.values()]
-      .sort((a, b) => b.hits + b.misses - a.hits - a.misses)
-      .slice(0, NAMESPACES_TOLD_MAX)
-      .map(({ name, hits, misses, computed, computeMs }) => ({
+    return [...byName]
+      .map(([name, sums]) => ({
         name,
-        hits,
-        misses,
-        computeMs: computed === 0 ? 0 : computeMs / computed,
-      }));
+        hits: sums[HITS],
+        misses: sums[MISSES],
+        computeMs: sums[COMPUTED] === 0 ? 0 : sums[COMPUTE_MS] / sums[COMPUTED],
+        computed: sums[COMPUTED],
+        staleHits: sums[STALE_HITS],
+        coalesced: sums[COALESCED],
+        waiters: sums[WAITERS],
+      }))
+      .sort((a, b) => b.hits + b.misses - a.hits - a.misses)
+      .slice(0, NAMESPACES_TOLD_MAX);
   }
 }
 

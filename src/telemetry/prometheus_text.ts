@@ -325,6 +325,43 @@ function families(s: MetricsSnapshot): Family[] {
       "Model time that hits have saved: their number times the average; estimated.",
       ...namespaces.map(({ name, savedS }): Value => [{ namespace: name }, savedS]),
     ),
+    counter(
+      "mayfly_namespace_model_calls",
+      "Values that clients computed and stored under a lease, by namespace.",
+      ...namespaces.map(({ name, modelCalls }): Value => [{ namespace: name }, modelCalls]),
+    ),
+    gauge(
+      "mayfly_namespace_model_calls_saved",
+      "Hits in namespaces whose values are computed under leases; estimated.",
+      ...namespaces.map(({ name, savedCalls }): Value => [{ namespace: name }, savedCalls]),
+    ),
+    gauge(
+      "mayfly_namespace_leases",
+      "Running leases, explicit and implicit, by namespace.",
+      ...namespaces.map(({ name, leases }): Value => [{ namespace: name }, leases]),
+    ),
+    gauge(
+      "mayfly_namespace_waiters",
+      "Reads that are waiting for a lease to end, by namespace.",
+      ...namespaces.map(({ name, waiters }): Value => [{ namespace: name }, waiters]),
+    ),
+    counter(
+      "mayfly_namespace_coalesced_reads",
+      "Reads that waited for another client's value instead of missing, by namespace.",
+      ...namespaces.map(({ name, coalesced }): Value => [{ namespace: name }, coalesced]),
+    ),
+    counter(
+      "mayfly_namespace_stale_hits",
+      "Reads that got a stale value while another client refreshed it, by namespace.",
+      ...namespaces.map(({ name, staleHits }): Value => [{ namespace: name }, staleHits]),
+    ),
+    gauge(
+      "mayfly_namespace_rule",
+      "1 for each cache rule that applies to keys of the namespace.",
+      ...namespaces.flatMap(({ name, rules }) =>
+        rules.map((rule): Value => [{ namespace: name, rule }, 1])
+      ),
+    ),
     gauge(
       "mayfly_namespace_keys",
       "Keys by namespace; estimated from a sample where there are many.",

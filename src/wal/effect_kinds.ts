@@ -29,6 +29,8 @@
 //                                                           in snapshots: some members of a sorted set, likewise
 //            [33, database, key, expiresAtMs, [number, element, ...]]
 //                                                           in snapshots: some elements of a list, likewise
+//            [34, database, key, expiresAtMs, softEndsAtMs, ageEndsAtMs]
+//                                                           the deadlines that a cache rule has set; 0: none
 //
 // Keys, values, names of fields, members and the table are `bin`; a value that is made of elements is one that holds
 // MessagePack itself. A hash (type 2) has name, expiresAtMs, value, name, and so on, a set (type 4) its members, and a sorted
@@ -38,7 +40,7 @@
 // Numbers once given keep their meaning. Reserved are:
 //
 //   types      3 marks parts of values in the store
-//   effects    27, and 34 to 63, for further collections
+//   effects    27, and 35 to 63, for further collections
 //              17 also removes members of sets and the like
 
 export const PUT = 1;
@@ -64,6 +66,7 @@ export const SEARCH_INDEX = 30;
 export const MERGE_MEMBERS = 31;
 export const MERGE_SCORES = 32;
 export const MERGE_ELEMENTS = 33;
+export const DEADLINES = 34;
 
 /** Type of a put's value, as the store numbers them. */
 export const VALUE_STRING = 1;
@@ -90,6 +93,8 @@ export const TABLE = 256;
 export const LIST = 512;
 /** The same, written before it is known how many there are: its length takes 4 bytes. */
 export const OPEN_LIST = 1024;
+/** The end of the maximum age. It directly follows SOFT_END, which may then be 0. */
+export const AGE_END = 2048;
 
 /** What each element of a list, or of a value that is made of elements, consists of. */
 export interface ElementForm {
@@ -193,6 +198,7 @@ export const EFFECT_KINDS: Readonly<Record<number, EffectKind | undefined>> = {
   [PUT_SOFT]: plain("putSoft", OF_KEY | TYPE | EXPIRY | SOFT_END | VALUE),
   [SEARCH_INDEX]: plain("searchIndex", OF_KEY | VALUE),
   [MERGE_ELEMENTS]: listed("mergeElements", OF_KEY | EXPIRY | OPEN_LIST, ELEMENTS, [VALUE_LIST]),
+  [DEADLINES]: plain("deadlines", OF_KEY | EXPIRY | SOFT_END | AGE_END),
 };
 
 /** What a put's value is, by its type. */

@@ -13,6 +13,13 @@ export interface EffectKey extends KeyBytes {
   readonly hash: number;
 }
 
+/** Absolute times. 0 means none. */
+export interface EffectDeadlines {
+  readonly expiresAtMs: number;
+  readonly softEndsAtMs: number;
+  readonly ageEndsAtMs: number;
+}
+
 /**
  * Told of each change while the shard is still locked, in the order of memory; all calls between two of `publish()`
  * are one group. A key is valid only during the call. `put` finds in memory what is to be
@@ -42,6 +49,7 @@ export interface EffectSink {
   range(shardNumber: number, key: EffectKey, from: number, to: number): void;
   remove(shardNumber: number, key: EffectKey): void;
   expire(shardNumber: number, key: EffectKey, expiresAtMs: number): void;
+  deadlines(shardNumber: number, key: EffectKey, deadlines: EffectDeadlines): void;
   /**
    * An effect of this kind on `count` elements of a value that was there before, above 0; as many calls of `field()`,
    * `fieldName()`, `memberScore()` or `fieldExpiry()` follow, as the kind's elements are made. What creates the value is a `put` instead,

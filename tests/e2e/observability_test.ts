@@ -123,7 +123,7 @@ Deno.test("INFO namespaces tells look-ups, keys and bytes by the keys' first wor
   const numbers = Object.fromEntries(
     info.lines().map((line) => {
       const [, name, keys, bytes, hits, misses] =
-        /^namespace\d+:name="(.*)",keys=(\d+),bytes=(\d+),hits=(\d+),misses=(\d+),model_call_ms=0,model_s_saved=0$/
+        /^namespace\d+:name="(.*)",keys=(\d+),bytes=(\d+),hits=(\d+),misses=(\d+),model_call_ms=0,model_s_saved=0,/
           .exec(line)!;
       assert.equal(Number(bytes) > 0, Number(keys) > 0, line);
       return [name, { keys: Number(keys), hits: Number(hits), misses: Number(misses) }];

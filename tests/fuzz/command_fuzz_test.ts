@@ -9,3 +9,11 @@ Deno.test({
   sanitizeResources: false,
   fn: () => fuzzRound(SEED, 20_000),
 });
+
+Deno.test({
+  name:
+    "[long] random commands under changing cache rules recover with the same deadlines, and without transient keys",
+  sanitizeOps: false,
+  sanitizeResources: false,
+  fn: () => fuzzRound(SEED, 15_000, true),
+});

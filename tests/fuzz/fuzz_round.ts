@@ -17,22 +17,34 @@ const FLAGS = [
 const RING_BYTES = 2 ** 24;
 const START_MS = Date.UTC(2030, 0);
 const COMMANDS_PER_CHECK = 10_000;
+const COMMANDS_PER_RULES = 300;
 const BYSTANDER_DATABASE = "7";
 const BYSTANDERS_PER_TYPE = 30;
 const TYPES = Object.keys(KEY_TYPES) as KeyType[];
 const KEYS = keysOfEachType("", KEYS_PER_TYPE);
 const CALL_SCRIPT = "return redis.pcall(unpack(ARGV))";
 
-/** Runs `count` commands. Throws at the first violation, naming the seed and the last command. */
-export async function fuzzRound(seed: number, count: number): Promise<void> {
+const RULE_OPTIONS = [
+  "persist=no",
+  "persist=no max-age=20s",
+  "max-age=30s",
+  "max-age=10m soft-ttl=1s coalesce=1s",
+  "field-ttl=5s max-age=1m",
+  "evict=no",
+];
+
+/** With `hasRules`, cache rules come and go. Runs `count` commands. Throws at the first violation, naming the seed and the last command. */
+export async function fuzzRound(seed: number, count: number, hasRules = false): Promise<void> {
   const round = new FuzzRound(seed);
   let done = 0;
   try {
     await round.createBystanders();
     while (done < count) {
+      if (hasRules && done % COMMANDS_PER_RULES === 0) round.changeRules();
       await round.runOne();
       if (++done % COMMANDS_PER_CHECK === 0 || done === count) await round.checkStore();
     }
+    if (hasRules) round.snapshotWhileWriting();
     round.checkRestart();
   } catch (cause) {
     throw new Error(`seed ${seed}, after ${done} commands, at ${round.lastCall}`, { cause });
@@ -68,6 +80,18 @@ class FuzzRound {
     await this.#bystander.command("SELECT", BYSTANDER_DATABASE);
     await this.#bystander.pipeline(this.#bystanderKeys.flatMap((key) => creationOf(...key)));
     this.#bystanderValues = await this.#dumpBystanders();
+  }
+
+  changeRules(): void {
+    const calls = this.#calls, ruled = KEYS.filter(() => !calls.oneIn(3));
+    const rules = ruled.map(([, name]) => `${name}* ${calls.pick(RULE_OPTIONS)}`).join(" ");
+    assert.equal(this.#engine.services.settings.setCacheRules(rules), null);
+  }
+
+  snapshotWhileWriting(): void {
+    this.#replayed.snapshot(() => {
+      this.#replayed.run(encodeCommands(creationOf(...this.#calls.pick(KEYS))));
+    });
   }
 
   async runOne(): Promise<void> {

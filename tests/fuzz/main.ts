@@ -1,4 +1,5 @@
 // A long run of the command fuzzer: `deno task fuzz [--commands N] [--seed N]`. Each round uses the next seed.
+// Rounds with odd seeds run under cache rules.
 import { parseArgs } from "node:util";
 import { fuzzRound } from "./fuzz_round.ts";
 
@@ -18,7 +19,7 @@ if (!Number.isInteger(total) || total < 1 || !Number.isInteger(firstSeed)) {
 }
 for (let done = 0, seed = firstSeed; done < total; seed++) {
   const count = Math.min(COMMANDS_PER_ROUND, total - done);
-  await fuzzRound(seed, count);
+  await fuzzRound(seed, count, seed % 2 === 1);
   console.log(`seed ${seed}: ${done += count} commands without a violation`);
 }
 // Leases that were never released still have timers.

@@ -29,6 +29,9 @@ export class EffectLines implements EffectLog {
   expire(_shard: number, key: EffectKey, expiresAtMs: number): void {
     this.#tell(`expire ${name(key)} ${expiresAtMs === 0 ? "never" : "once"}`);
   }
+  deadlines(_shard: number, key: EffectKey): void {
+    this.#tell(`deadlines ${name(key)}`);
+  }
   elements(kind: number, key: EffectKey, count: number): void {
     const what = kind === SET_FIELDS ? "fields" : EFFECT_KINDS[kind]!.name;
     this.#tell(`${what} ${name(key)} ${count}:`);

@@ -79,6 +79,10 @@ export class LoggedPath {
     return () => ring.giveCredit(units);
   }
 
+  get recordCount(): number {
+    return this.#recorder.published;
+  }
+
   get state(): string {
     return stateOf(new StoreAccess(this.path.memory), null);
   }

@@ -308,8 +308,8 @@ class ShardCheck {
       this.#fail(`${where}: a part with ${word}`);
     }
     const isString = type === L.TYPE_STRING || type === L.TYPE_JSON;
-    const softEndBytes = isString && (word & L.FLAG_SOFT_END) !== 0 ? L.SOFT_END_BYTES : 0;
-    const flags = word & 0xff00 & ~L.FLAG_EXPIRY & ~(softEndBytes === 0 ? 0 : L.FLAG_SOFT_END);
+    const deadlineBytes = deadlineBytesOf(word);
+    const flags = word & 0xff00 & ~(L.FLAG_EXPIRY | L.FLAG_SOFT_END | L.FLAGS_MARKED);
     const isCompressed = isString && flags === L.FLAG_COMPRESSED;
     const isBlock = isString && flags === L.FLAG_BLOCK;
     const isReferring = isBlock || isString && flags === L.FLAG_PARTS;
@@ -323,7 +323,7 @@ class ShardCheck {
     }
     const padded = Math.ceil(keyBytes / 4) * 4;
     const headerBytes = L.RECORD_HEADER_BYTES + ((word & L.FLAG_EXPIRY) !== 0 ? L.EXPIRY_BYTES : 0);
-    const bytes = headerBytes + padded + softEndBytes + (isReferring ? 4 : valueBytes);
+    const bytes = headerBytes + padded + deadlineBytes + (isReferring ? 4 : valueBytes);
     const wanted = classOfUnits(Math.ceil(bytes / 8));
     // Where a shard has few pages, a record may have a slot that is a quarter longer.
     const isNearby = sizeClass > wanted &&
@@ -333,7 +333,7 @@ class ShardCheck {
     for (let at = key + keyBytes; at < key + padded; at++) {
       if (this.shard.u8[at] !== 0) this.#fail(`${where}: key not padded with zeros`);
     }
-    const firstWord = i32[(key + padded + softEndBytes) / 4];
+    const firstWord = i32[(key + padded + deadlineBytes) / 4];
     if (isBlock) this.#claimBlock(firstWord - 1, valueBytes, where);
     if (isCompressed) {
       this.#compressed++;
@@ -530,8 +530,8 @@ class ShardCheck {
     if (expiresAtMs !== 0) expiring[database]++;
     const checkValue = VALUE_CHECKS.get(word & L.TYPE_MASK);
     if (checkValue !== undefined) {
-      const softEndBytes = (word & L.FLAG_SOFT_END) !== 0 ? L.SOFT_END_BYTES : 0;
-      const valueStart = start + Math.ceil(keyBytes / 4) * 4 + softEndBytes;
+      const deadlineBytes = deadlineBytesOf(word);
+      const valueStart = start + Math.ceil(keyBytes / 4) * 4 + deadlineBytes;
       const found = checkValue(this.store, this.shard, ref, hash, valueStart, (part) => {
         if (this.#records[part] !== 1) {
           this.#fail(`${where}: part ${part} is not live, or another's`);
@@ -589,4 +589,8 @@ class ShardCheck {
  */
 export function isClock(word: number): boolean {
   return word >= L.BUCKET_BASE && (word - L.BUCKET_BASE) % L.BUCKET_WORDS >= L.BUCKET_CLOCKS / 2;
+}
+
+function deadlineBytesOf(head: number): number {
+  return 8 * [L.FLAG_SOFT_END, L.FLAG_MAX_AGE].filter((flag) => (head & flag) !== 0).length;
 }

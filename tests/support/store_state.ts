@@ -70,7 +70,7 @@ const ELEMENTS: Readonly<
   },
 };
 
-/** All entries of the store, as the model writes them. */
+/** All persistent entries of the store, as the model writes them. */
 export function stateOf(access: StoreAccess, table: Uint8Array | null): string {
   const { store } = access, hashes = new StoreHashes(access);
   const model = new StateModel(), others: string[] = [];
@@ -83,6 +83,16 @@ export function stateOf(access: StoreAccess, table: Uint8Array | null): string {
         const start = record.keyStartOf(shard, ref);
         const key = shard.u8.slice(start, start + record.keyBytesOf(shard, ref));
         const expiresAtMs = record.expiresAtMsOf(shard, ref), type = record.typeOf(shard, ref);
+        if (record.isTransient(shard, ref)) return;
+        const { softEndsAtMs, ageEndsAtMs } = record.deadlinesOf(shard, ref);
+        if (ageEndsAtMs !== 0) {
+          assert.ok(
+            expiresAtMs !== 0 && expiresAtMs <= ageEndsAtMs,
+            "a TTL exceeds the maximum age",
+          );
+          const name = `${record.databaseOf(shard, ref)}:${new TextDecoder().decode(key)}`;
+          others.push(`deadlines ${name} ${softEndsAtMs} ${ageEndsAtMs}`);
+        }
         if (type in ELEMENTS) {
           const elements = ELEMENTS[type](access, shard, ref), name = new TextDecoder().decode(key);
           if (elements.length === 0) return;

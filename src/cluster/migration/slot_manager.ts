@@ -202,13 +202,18 @@ export class SlotManager {
   startCopy(slots: readonly SlotRange[] | null): { copy: KeyCopy; stopWatching(): void } {
     const { scan, recordBytesMax, batcher } = this.#options;
     batcher.drain();
+    const { ruleState } = this.#options.store;
+    if (slots !== null) ruleState.countMigration(1);
     const copy = new KeyCopy({
       slots,
       scan,
       pieceBytesMax: recordBytesMax - REQUEST_OVERHEAD_BYTES,
     });
     this.#watchers.add(copy);
-    return { copy, stopWatching: () => void this.#watchers.delete(copy) };
+    const stopWatching = () => {
+      if (this.#watchers.delete(copy) && slots !== null) ruleState.countMigration(-1);
+    };
+    return { copy, stopWatching };
   }
 
   async #dropStrayKeys(): Promise<void> {

@@ -58,6 +58,7 @@ export function overwriteSeenField(
   fieldIndex: number,
   valueIndex: number,
 ): boolean {
+  if (c.onChange !== null) return false;
   const { argStart, argEnd, argSlot, argHash, view } = c.batch;
   const at = c.first + keyIndex, fieldAt = c.first + fieldIndex, valueAt = c.first + valueIndex;
   const hash = argHash[at], shard = c.store.shardOf(hash), slot = argSlot[at];

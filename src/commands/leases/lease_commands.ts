@@ -48,7 +48,11 @@ function answer(c: CommandContext): void {
   }
   const { leases } = c.store, key = leasedKey(c), endsAtMs = leases.endsAtMs(c.shard, key);
   if (endsAtMs === 0) return takeLease(c, key, isThere);
-  if (isThere) return replyFound(c, STALE, 0);
+  if (isThere) {
+    replyFound(c, STALE, 0);
+    if (!c.retry.isRequested) c.leases.noteStaleHit(key.bytes);
+    return;
+  }
   if (options.waitMs === 0 || c.isInTransaction) replyBusy(c.reply);
   else wait(c, key, endsAtMs);
 }
@@ -157,10 +161,12 @@ function wait(c: CommandContext, key: LeasedKey, endsAtMs: number): void {
   // It counts as a hit or a miss once it is known which.
   c.misses--;
   leases.watch(key, endsAtMs, 1);
+  leases.noteWaiters(key.bytes, 1);
   if (isTied) leases.tie(session, key, token, Infinity);
   const { tracking } = c.services.messages, keepsCopies = session.tracking?.notesReads === true;
   c.park(parked.then((finish) => {
     leases.unwatch(key);
+    leases.noteWaiters(key.bytes, -1);
     if (isTied) leases.settle(session, key, token);
     if (!keepsCopies) return finish;
     return (reply) => {

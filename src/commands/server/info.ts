@@ -15,7 +15,7 @@ import { CHANNEL, PATTERN, SHARD_CHANNEL } from "../../messages/messages.ts";
 import { FSYNC_NAMES, type LogNumber } from "../../wal/log_board.ts";
 import { type ExpiryNumbers, expiryNumbers } from "../../telemetry/expiry_numbers.ts";
 import { lastSaveS } from "./persistence_commands.ts";
-import { namespaceNumbers } from "../../telemetry/collect.ts";
+import { namespaceNumbers } from "../../telemetry/namespace_numbers.ts";
 import { perWorker } from "../../telemetry/stats.ts";
 
 /** Name and value of one line; a value holds no line end. */
@@ -459,15 +459,23 @@ function latencyLines({ services }: Source): InfoLine[] {
 }
 
 /** Look-ups, keys and bytes by the part of a key before its first `:`; estimates where there are many. */
-function namespaceLines({ services }: Source): InfoLine[] {
-  return namespaceNumbers(services).map((each, i) => {
+function namespaceLines({ services, store }: Source): InfoLine[] {
+  return namespaceNumbers(services, store).map((each, i) => {
     const { name, hits, misses, keys, bytes, computeS, savedS } = each;
     const lookups = `keys=${keys},bytes=${bytes},hits=${hits},misses=${misses}`;
     const times = `model_call_ms=${Math.round(computeS * 1000)},model_s_saved=${
       Math.round(savedS)
     }`;
-    return [`namespace${i}`, `name=${JSON.stringify(name)},${lookups},${times}`];
+    const calls = `model_calls=${each.modelCalls},model_calls_saved=${each.savedCalls}`;
+    const leases = `leases=${each.leases},waiters=${each.waiters},coalesced=${each.coalesced},` +
+      `stale_hits=${each.staleHits},rule=${ruleText(each.rules.join(" "))}`;
+    return [`namespace${i}`, `name=${JSON.stringify(name)},${lookups},${times},${calls},${leases}`];
   });
+}
+
+/** A JSON string without `,` and `=`, at which client libraries split the field. */
+function ruleText(text: string): string {
+  return JSON.stringify(text).replaceAll(",", "\\u002c").replaceAll("=", " ");
 }
 
 function keyspaceLines({ store, services }: Source): InfoLine[] {

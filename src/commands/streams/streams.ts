@@ -89,7 +89,7 @@ function xadd(c: CommandContext): void {
   access.noteEntry(next);
   access.end(1);
   replyId(reply, next);
-  if (c.store.isObserved(stream.shard)) c.notify("xadd", 1);
+  c.notify("xadd", 1);
   if (isTrimmed) c.notify("xtrim", 1);
 }
 

@@ -1,5 +1,5 @@
 // The session in which a blocked client's command runs on the worker that unblocks it.
-import { REPLY_ON, type Session, type SessionRights } from "../../session.ts";
+import { READ_PLAIN, REPLY_ON, type Session, type SessionRights } from "../../session.ts";
 
 export class StandInSession implements Session {
   readonly id = 0;
@@ -26,6 +26,7 @@ export class StandInSession implements Session {
   isNoEvict = false;
   isClosing = false;
   isMonitor = false;
+  readWait = READ_PLAIN;
   isWaiting = false;
   subscriptions = null;
   tracking = null;

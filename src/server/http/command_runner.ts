@@ -12,7 +12,7 @@ import {
   STYLE_RESP,
 } from "../../protocol/request_batch.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
-import type { Session } from "../../session.ts";
+import { READ_MAY_WAIT, READ_NO_WAIT, READ_PLAIN, type Session } from "../../session.ts";
 import { StagedBlock } from "../../store/store.ts";
 import type { PlainPutter } from "./json/plain_bodies.ts";
 import { awaitInRuntime, noteRuntimeWork } from "../../runtime/runtime_work.ts";
@@ -75,10 +75,15 @@ export class CommandRunner {
   /**
    * Runs the commands one after the other for the session. Null if all is done, else what to wait for; the writer
    * then holds one reply for each, but for those that the session silenced or that came after its end. Rejects
-   * with OutcomeUnknown, and an empty writer, where nothing may be told.
+   * with OutcomeUnknown, and an empty writer, where nothing may be told. `readWait`: see `Session`.
    */
-  run(session: Session, commands: readonly Command[], writer: RunnerWriter): Promise<void> | null {
-    return orNothing(this.start(session, commands, writer), writer);
+  run(
+    session: Session,
+    commands: readonly Command[],
+    writer: RunnerWriter,
+    readWait: number = READ_MAY_WAIT,
+  ): Promise<void> | null {
+    return orNothing(this.start(session, commands, writer, readWait), writer);
   }
 
   /**
@@ -89,8 +94,10 @@ export class CommandRunner {
     session: Session,
     commands: readonly Command[],
     writer: ReplyWriter,
+    readWait: number = READ_NO_WAIT,
   ): Promise<void> | null {
     this.isParked = false;
+    session.readWait = readWait;
     try {
       return this.#run(session, commands, 0, writer);
     } catch (error) {
@@ -178,6 +185,9 @@ export class CommandRunner {
     gate?.begin();
     while (from < commands.length && !session.isClosing) {
       this.#fill(commands, from);
+      // A later batch may hold the write that a read would wait for.
+      const isLast = from + batch.commandCount === commands.length;
+      if (!isLast && session.readWait !== READ_PLAIN) session.readWait = READ_NO_WAIT;
       const ran = engine.run(session, batch, 0, writer, writer);
       from += ran;
       batch.stagedValue = null;
@@ -218,16 +228,20 @@ export class CommandRunner {
     parked: Promise<Finish>,
   ): Promise<void> {
     const { engine, fail } = this.#options, { isParkedSilent } = engine;
+    // Other requests use the session meanwhile.
+    const { readWait } = session,
+      isTimed = session.isWaiting || engine.outcome === PARKED && engine.parkedRead !== null;
     // Nothing is waited for where the outcome is unknown already; the command itself goes on.
     if (before !== null) await before;
     let rest: Promise<void> | null;
     try {
       // A command that was held back has not run: it comes again, and what it waited for writes nothing.
-      const finish = await (session.isWaiting ? parked : awaitInRuntime(parked));
+      const finish = await (isTimed ? parked : awaitInRuntime(parked));
       noteRuntimeWork();
       finish(isParkedSilent ? engine.silent : writer);
       if (writer.out.segmentBytes > this.#options.replyBytesMax()) session.kill();
       engine.silent.drop();
+      session.readWait = readWait;
       rest = this.#run(session, commands, from, writer);
     } catch (error) {
       fail(error);

@@ -31,6 +31,7 @@ import {
   valueResponse,
   withheldResponse,
 } from "./value_response.ts";
+import { READ_MAY_WAIT, READ_PLAIN } from "../../session.ts";
 
 export const KEYS_PATH = "/v1/keys/";
 const ALLOW = { allow: "GET, HEAD, PUT, DELETE, OPTIONS" };
@@ -91,7 +92,7 @@ export class KeyRoutes {
       writers.giveValues(writer);
       return values;
     };
-    const waiting = runner.run(session, commands, writer);
+    const waiting = runner.run(session, commands, writer, READ_PLAIN);
     return waiting === null ? done() : waiting.then(done);
   }
 
@@ -117,8 +118,9 @@ export class KeyRoutes {
     isHead: boolean,
   ): Response | Promise<Response> {
     const { runner, writers } = this.#tools, writer = writers.takeRaw();
-    // Both look at one moment: a batch's reads are confirmed together.
-    const waiting = runner.run(session, [["PTTL", key], ["GET", key]], writer);
+    // Both look at one moment: a batch's reads are confirmed together. GET comes first, because it may wait.
+    const commands = [["GET", key], ["PTTL", key]];
+    const waiting = runner.run(session, commands, writer, isHead ? READ_PLAIN : READ_MAY_WAIT);
     return waiting === null
       ? this.#gotten(request, writer, isHead)
       : waiting.then(() => this.#gotten(request, writer, isHead));

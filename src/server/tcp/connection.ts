@@ -29,11 +29,14 @@ import type { ConnectionHost } from "./connection_host.ts";
 import { type OutputListener, OutputQueue } from "./output_queue.ts";
 import { ReadAhead } from "./read_ahead.ts";
 import { ReadBuffer } from "./read_buffer.ts";
+import type { ReadWait } from "../../engine/rules/lease_waits.ts";
+import { READ_MAY_WAIT, READ_NO_WAIT } from "../../session.ts";
 
 /** Replies that are gathered before they are handed over, in chunks; one read can ask for hundreds of MiB. */
 const CHUNKS_GATHERED_MAX = 16;
 /** Microtasks in which some writes settle that the socket takes at once. */
 const SETTLED_AFTER = 16;
+const PARKED_INPUT_BYTES_MAX = 65_536;
 
 export class Connection extends ClientSession implements OutputListener {
   readonly id: number;
@@ -52,6 +55,8 @@ export class Connection extends ClientSession implements OutputListener {
   #isLast = false;
   /** What is no reply, and came while one was under way. */
   #pushed: Uint8Array[] = [];
+  /** The plain read that waits under a cache rule. */
+  #readWait: ReadWait | null = null;
   #neededBytes = 0;
   #staged: StagedBlock | null = null;
   #stagedAt = -1;
@@ -77,6 +82,7 @@ export class Connection extends ClientSession implements OutputListener {
     this.#input = new ReadBuffer(host.largeBuffers);
     this.#output = new OutputQueue(socket, this, { pool, gate, round, turns: round && turns });
     this.id = start.id;
+    this.readWait = READ_MAY_WAIT;
   }
 
   // ---- reading --------------------------------------------------------------------------------------
@@ -119,6 +125,7 @@ export class Connection extends ClientSession implements OutputListener {
       for (let parked = this.#process(); parked !== null; parked = this.#process()) {
         await parked;
         if (this.#isClosed || this.isClosing) break;
+        if (this.#readWait !== null && this.#takesMoreInput()) break;
       }
       if (this.#staged !== null && this.#stagedAt < 0 && !(await this.#receive(this.#staged))) {
         break;
@@ -164,6 +171,9 @@ export class Connection extends ClientSession implements OutputListener {
       let next = 0;
       if (batch.commandCount > 0) {
         this.#boundReplies();
+        if (end < input.filled && !isLookedAtSoon(batch, input.filled)) {
+          this.readWait = READ_NO_WAIT;
+        }
         next = engine.run(this, batch, 0, resp, text);
         // Held back, the value's command finds it when it runs; whether those behind it have run is no matter.
         if (isStagedUsed && batch.commandArg[next] > batch.stagedArg) this.#dropStaged();
@@ -195,6 +205,7 @@ export class Connection extends ClientSession implements OutputListener {
         break;
       }
     }
+    if (from === input.filled) this.readWait = READ_MAY_WAIT;
     input.consume(from);
     if (this.#stagedAt > 0) this.#stagedAt -= from;
     this.#host.batch.shrink();
@@ -204,6 +215,7 @@ export class Connection extends ClientSession implements OutputListener {
   }
 
   #park(engine: Engine, batch: RequestBatch, command: number): Promise<void> {
+    if (engine.parkedRead !== null) return this.#parkRead(engine.parkedRead);
     const reply = engine.isParkedSilent
       ? engine.silent
       : batch.commandStyle[command] === STYLE_TEXT
@@ -219,6 +231,26 @@ export class Connection extends ClientSession implements OutputListener {
       engine.silent.drop();
       this.#flush();
     });
+  }
+
+  /** The wait ends when more requests arrive. The read then waits again, unless one of them is a write. */
+  #parkRead(wait: ReadWait): Promise<void> {
+    const ahead = this.#ahead ??= new ReadAhead(this.#socket, () => this.#mayReadAhead());
+    this.#readWait = wait;
+    ahead.onData = wait.cancel;
+    if (ahead.filled > 0) wait.cancel();
+    else ahead.start(WAITING_PIECE_BYTES);
+    return wait.done;
+  }
+
+  /** After a read has waited: whether requests have arrived behind it, which must be parsed together with it. */
+  #takesMoreInput(): boolean {
+    const ahead = this.#ahead!;
+    this.#readWait = ahead.onData = null;
+    ahead.stop();
+    if (ahead.filled === 0) return false;
+    this.#neededBytes = this.#input.filled + 1;
+    return true;
   }
 
   /** A client that waits for a key may wait for hours: one that has gone must not get what comes. */
@@ -457,6 +489,7 @@ export class Connection extends ClientSession implements OutputListener {
       } else this.#dropOverShare();
     } else if (
       idleTimeoutMs > 0 && this.subscriptions === null && !this.isWaiting &&
+      this.#readWait === null &&
       nowMs - Math.max(this.lastCommandAtMs, this.#busyAtMs) >= idleTimeoutMs
     ) {
       counters[COUNTER.connectionsDroppedIdle]++;
@@ -500,7 +533,9 @@ export class Connection extends ClientSession implements OutputListener {
 
   /** Answers what has come, then ends. */
   stop(): void {
-    if (this.#onRead !== null || this.#ahead?.filled) {
+    if (this.#readWait !== null) this.readWait = READ_NO_WAIT;
+    this.#readWait?.cancel();
+    if (this.#onRead !== null || this.#readWait !== null || this.#ahead?.filled) {
       this.#isLast = true;
       this.#ahead!.stop();
       return;
@@ -577,6 +612,7 @@ export class Connection extends ClientSession implements OutputListener {
     else this.#socket.close();
     this.#output.close();
     this.#remainingKeys = null;
+    this.#readWait?.cancel();
     this.onRoom();
     const { counters } = this.#host;
     counters[COUNTER.inputBytesNow] -= this.#countedInput;
@@ -586,4 +622,12 @@ export class Connection extends ClientSession implements OutputListener {
     this.#countedOutput = 0;
     this.#host.onClosed(this);
   }
+}
+
+/**
+ * Whether the unparsed input is only the start of a short request, which is examined when its rest arrives. Anything else
+ * may be the write that a read would wait for.
+ */
+function isLookedAtSoon(batch: RequestBatch, filled: number): boolean {
+  return batch.neededBytes > 0 && filled + batch.neededBytes <= PARKED_INPUT_BYTES_MAX;
 }

@@ -21,6 +21,8 @@ export class ReadAhead {
   bytes = 0;
   /** Called once the source has ended, or failed. */
   onEnd: (() => void) | null = null;
+  /** Called when bytes have arrived. */
+  onData: (() => void) | null = null;
   readonly #source: ByteSource;
   /** Whether more may be read now. */
   readonly #mayGoOn: () => boolean;
@@ -107,6 +109,7 @@ export class ReadAhead {
     this.#onCame = null;
     onCame?.();
     if (ended !== null) this.onEnd?.();
+    else this.onData?.();
     this.#goOn();
   }
 

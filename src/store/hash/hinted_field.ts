@@ -15,6 +15,8 @@ const {
   BUCKET_REFS,
   EXPIRY_TO_WORDS,
   FLAG_EXPIRY,
+  FLAG_MAX_AGE,
+  FLAG_SOFT_END,
   FLAG_PARTS,
   KEY_SHIFT,
   RECORD_HEADER_WORDS,
@@ -41,7 +43,7 @@ export function seenField(
   shard.entryWord = 0;
   const i32 = shard.i32, ref = shard.buckets[slotHint + BUCKET_REFS] & shard.unitMask;
   const head = i32[ref * 2];
-  if ((head & (TYPE_MASK | FLAG_PARTS)) !== TYPE_HASH) return 0;
+  if ((head & (TYPE_MASK | FLAG_PARTS | FLAG_SOFT_END | FLAG_MAX_AGE)) !== TYPE_HASH) return 0;
   const base = ref * 2 + RECORD_HEADER_WORDS + ((head & FLAG_EXPIRY) >> EXPIRY_TO_WORDS) +
     (((head >>> KEY_SHIFT) + 3) >>> 2);
   const capacity = Math.min((i32[ref * 2 + 1] & 0x7fffffff) >>> 2, SEGMENT_WORDS_MAX);

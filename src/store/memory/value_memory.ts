@@ -5,6 +5,7 @@ import * as L from "../layout.ts";
 import { dropBlock } from "./page.ts";
 import {
   blockPageOf,
+  deadlineBytesOf,
   hasExpiry,
   insideBytesOf,
   isBlock,
@@ -12,7 +13,6 @@ import {
   keyBytesOf,
   mayHaveParts,
   recordUnits,
-  softEndBytesOf,
   valueBytesOf,
 } from "../record.ts";
 import { takeFirst, typeOfRemnant } from "./remnants.ts";
@@ -45,7 +45,7 @@ export function freeRemnants(shard: Shard, partsMax: number): number {
 /** Bytes that an entry takes in the arena: the slot of its record, and what it has outside; without lock too. */
 export function entryBytes(shard: Shard, ref: number): number {
   const insideBytes = Math.min(insideBytesOf(shard, ref), L.INLINE_VALUE_BYTES_MAX);
-  const restBytes = softEndBytesOf(shard, ref) + insideBytes;
+  const restBytes = deadlineBytesOf(shard, ref) + insideBytes;
   const units = recordUnits(keyBytesOf(shard, ref), restBytes, hasExpiry(shard, ref));
   const recordBytes = CLASS_UNITS[classOfUnits(units)] * 8;
   if (isBlock(shard, ref)) {

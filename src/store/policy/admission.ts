@@ -23,6 +23,8 @@ import * as L from "../layout.ts";
 import { expiresAtMsOf, isExpired } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import type { EvictionState } from "./eviction_state.ts";
+import { isVolatile } from "../../config/eviction_policies.ts";
+import type { Choice } from "./victim_choice.ts";
 
 /** Who left the window and is gone by another way is passed, so many times in a row. */
 const CANDIDATES_TRIED = 16;
@@ -53,22 +55,22 @@ export function tendAdmission(shard: Shard): void {
 
 /**
  * The slot of who goes: of `victim`, which the policy chose, or of the entry that has to leave the window, if it is not
- * used more often. What has expired goes in any case, and with `onlyExpiring` nobody who has no end goes.
+ * used more often. What has expired goes in any case, and keys that the policy may not evict never do.
  */
 export function contest(
   shard: Shard,
   state: EvictionState,
   victim: number,
-  onlyExpiring: boolean,
-  nowMs: number,
+  { policy, nowMs, isExempt }: Choice,
 ): number {
+  const onlyExpiring = isVolatile(policy);
   const { buckets } = shard, entries = shard.words[L.ENTRIES];
   if (isExpired(shard, buckets[victim + L.BUCKET_REFS], nowMs)) return victim;
   for (let tries = 0; tries < CANDIDATES_TRIED && isWindowFull(shard, entries); tries++) {
     const hash = leaveWindow(shard);
     countUse(shard, hash);
     const slot = slotOfHash(shard, hash);
-    if (slot === 0) continue;
+    if (slot === 0 || isExempt?.(shard, buckets[slot + L.BUCKET_REFS])) continue;
     if (slot === victim) return victim;
     if (onlyExpiring && expiresAtMsOf(shard, buckets[slot + L.BUCKET_REFS]) === 0) continue;
     if (estimateUses(shard, hash) > estimateUses(shard, buckets[victim])) {

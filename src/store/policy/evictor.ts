@@ -25,7 +25,16 @@ import { tellRecord } from "../change_hook.ts";
 import { removeAt } from "../entries.ts";
 import * as L from "../layout.ts";
 import { ownerSlot } from "../memory/part_owner.ts";
-import { expiresAtMsOf, isBlock, isExpired, keyBytesOf, mayHaveParts, typeOf } from "../record.ts";
+import {
+  expiresAtMsOf,
+  isBlock,
+  isExpired,
+  isTransient,
+  keyBytesOf,
+  keyStartOf,
+  mayHaveParts,
+  typeOf,
+} from "../record.ts";
 import { hasRemnants } from "../memory/remnants.ts";
 import type { Shard } from "../shard.ts";
 import { isHeld, isHolding } from "../shard_lock.ts";
@@ -46,6 +55,8 @@ import {
   VictimPool,
 } from "./victim_pool.ts";
 import { mutating } from "../mutation.ts";
+import { CacheRules } from "../../config/cache_rules.ts";
+import type { RuleState } from "../tables/rule_state.ts";
 
 /** Let go at once when a write finds no memory, so that the next ones find some. */
 const VICTIMS_PER_WRITE = 16;
@@ -111,6 +122,7 @@ interface EvictableStore {
   readonly shardMask: number;
   readonly account: Account;
   readonly accessClock: AccessClock;
+  readonly ruleState: RuleState;
   readonly eviction: readonly EvictionState[];
   lockChange(shard: Shard): void;
   unlockChange(shard: Shard): void;
@@ -127,7 +139,15 @@ export class Evictor {
   /** Keys with these hashes go only where nothing else does, because room is made for what is done with them. */
   spared: readonly number[] = NONE_SPARED;
   /** See `begin()`. Under admission new entries have to show that they are used more often than what would go for them. */
-  readonly #by: Choice = { policy: NO_EVICTION, isAdmitting: false, nowMs: 0, tick: 0, stamp: 0 };
+  readonly #by: Choice = {
+    policy: NO_EVICTION,
+    isAdmitting: false,
+    nowMs: 0,
+    tick: 0,
+    stamp: 0,
+    isExempt: null,
+  };
+  #rules: CacheRules = CacheRules.NONE;
 
   readonly #store: EvictableStore;
   readonly #sink: VictimSink | null;
@@ -147,6 +167,16 @@ export class Evictor {
     this.#by.policy = policy;
     this.#by.nowMs = nowMs;
     this.#by.isAdmitting = isAdmitting;
+  }
+
+  /** Keys under a rule with `evict=no` are exempt from then on. */
+  useRules(rules: CacheRules): void {
+    if (rules === this.#rules) return;
+    this.#rules = rules;
+    this.#by.isExempt = !rules.affectsEviction ? null : (shard, ref) => {
+      const start = keyStartOf(shard, ref);
+      return rules.find(shard.u8, start, start + keyBytesOf(shard, ref))?.evicts === false;
+    };
   }
 
   get isOn(): boolean {
@@ -269,14 +299,14 @@ export class Evictor {
 
   /** False if the key is gone by now or must stay. */
   #removeCandidate({ shard, hash }: Candidate): boolean {
-    const { policy, nowMs } = this.#by, onlyExpiring = isVolatile(policy);
+    const onlyExpiring = isVolatile(this.#by.policy);
     let slot = slotOfHash(shard, hash);
     if (slot === 0) return false;
     if (onlyExpiring && expiresAtMsOf(shard, shard.buckets[slot + L.BUCKET_REFS]) === 0) {
       return false;
     }
     if (this.#by.isAdmitting && isAdmitting(shard)) {
-      slot = contest(shard, this.#store.eviction[shard.number], slot, onlyExpiring, nowMs);
+      slot = contest(shard, this.#store.eviction[shard.number], slot, this.#by);
     }
     return this.#remove(shard, slot);
   }
@@ -427,7 +457,7 @@ export class Evictor {
     const kind = clockKindOf(this.#by.policy, this.#by.isAdmitting);
     this.#by.tick = this.#store.accessClock.tick;
     this.#by.stamp = accessStamp(kind, this.#by.tick, false);
-    if (kind === BY_RECENCY && this.#by.policy === ALLKEYS_LRU) {
+    if (kind === BY_RECENCY && this.#by.policy === ALLKEYS_LRU && this.#by.isExempt === null) {
       return this.#evictStalest(shard, state.words, count, usedMin);
     }
     let removed = 0;
@@ -436,7 +466,7 @@ export class Evictor {
       let slot = chooseVictim(shard, state.words, this.#by);
       if (slot === 0) break;
       if (this.#by.isAdmitting) {
-        slot = contest(shard, state, slot, isVolatile(this.#by.policy), this.#by.nowMs);
+        slot = contest(shard, state, slot, this.#by);
       }
       if (this.#remove(shard, slot)) removed++;
       else if (this.isStarved) break;
@@ -497,7 +527,9 @@ export class Evictor {
     if (this.spared.length > 0 && this.spared.includes(shard.buckets[slot])) return false;
     const ref = shard.buckets[slot + L.BUCKET_REFS], sink = this.#sink;
     const isGone = isExpired(shard, ref, this.#by.nowMs);
-    if (sink !== null && (!isGone || sink.logsExpired === true)) {
+    if (!isGone && this.#by.isExempt?.(shard, ref)) return false;
+    const isUnlogged = isTransient(shard, ref) && !this.#store.ruleState.isMigrating;
+    if (sink !== null && (!isGone || sink.logsExpired === true) && !isUnlogged) {
       if (!sink.admits(keyBytesOf(shard, ref), shard.buckets[slot])) {
         this.isStarved = true;
         return false;

@@ -35,8 +35,15 @@ const AGE_FUTURE = STAMPS - STAMPS / 8;
 /** Buckets passed in search of one that goes: some sweeps of a small shard, a part of one of a large. */
 const BUCKETS_MAX = 65_536;
 
+export type ExemptionTest = (shard: Shard, ref: number) => boolean;
+
 /** The slot of the entry that goes next; 0 if none was found in a bounded search. `state`: SIEVE_WORDS words. */
-export function chooseBySieve(shard: Shard, state: Int32Array, tick: number): number {
+export function chooseBySieve(
+  shard: Shard,
+  state: Int32Array,
+  tick: number,
+  isExempt: ExemptionTest | null = null,
+): number {
   const { words, buckets, clocks } = shard;
   let bucket = state[SWEEP_BUCKET], skip = state[SWEEP_SEEN];
   for (let passed = 0; passed < BUCKETS_MAX; passed++, bucket++) {
@@ -50,7 +57,7 @@ export function chooseBySieve(shard: Shard, state: Int32Array, tick: number): nu
     for (; base !== 0; base = nextBucketWord(shard, base)) {
       for (let place = 0; place < L.BUCKET_SLOTS; place++) {
         if (buckets[base + place + L.BUCKET_REFS] === 0) break;
-        if (seen++ < skip) continue;
+        if (seen++ < skip || isExempt?.(shard, buckets[base + place + L.BUCKET_REFS])) continue;
         const at = base * 2 + L.BUCKET_CLOCKS + place, cell = clocks[at];
         let stamp = cell >>> 1;
         const age = (chosen - stamp) & (STAMPS - 1);

@@ -28,7 +28,7 @@ import { expiresAtMsOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { valueTypeOf } from "../value_types.ts";
 import { HAND } from "./eviction_state.ts";
-import { chooseBySieve } from "./sieve_hand.ts";
+import { chooseBySieve, type ExemptionTest } from "./sieve_hand.ts";
 
 /** Entries that are looked at for one that goes. */
 const WINDOW = 16;
@@ -51,23 +51,25 @@ export interface Choice {
   /** The clock of accesses, and the stamp that an access would leave now. */
   tick: number;
   stamp: number;
+  /** Whether a key must never be evicted. Null if any may be. */
+  isExempt: ExemptionTest | null;
 }
 
 /** The slot of the entry that goes next; 0 if none was found in a bounded search. */
 export function chooseVictim(shard: Shard, state: Int32Array, by: Choice): number {
-  const { words, buckets, clocks } = shard, { policy, stamp, nowMs } = by;
+  const { words, buckets, clocks } = shard, { policy, stamp, nowMs, isExempt } = by;
   const onlyExpiring = isVolatile(policy);
   if (onlyExpiring && earliestExpiryMs(shard) === 0) return 0;
   if (policy === VOLATILE_TTL) {
     const soonest = chooseSoonest(shard);
     // Where elements of values expire before any key does, the index of expiry leads to them only.
-    if (soonest !== 0) return soonest;
+    if (soonest !== 0 && !isExempt?.(shard, buckets[soonest + L.BUCKET_REFS])) return soonest;
   }
   const isSegmented = clockKindOf(policy, by.isAdmitting) === BY_SEGMENT;
   const isRandom = policy === ALLKEYS_RANDOM || policy === VOLATILE_RANDOM;
   const count = words[L.BUCKETS];
   if (policy === ALLKEYS_SIEVE) {
-    return chooseBySieve(shard, state, by.tick);
+    return chooseBySieve(shard, state, by.tick, isExempt);
   }
   let bucket = isRandom ? nextRandom() % count : state[HAND];
   let best = 0, bestScore = -Infinity, seen = 0;
@@ -93,6 +95,7 @@ export function chooseVictim(shard: Shard, state: Int32Array, by: Choice): numbe
       for (let place = 0; place < L.BUCKET_SLOTS; place++) {
         const ref = buckets[base + place + L.BUCKET_REFS];
         if (ref === 0) break;
+        if (isExempt !== null && isExempt(shard, ref)) continue;
         let score: number;
         if (onlyExpiring) {
           const expiresAtMs = expiresAtMsOf(shard, ref);

@@ -102,7 +102,7 @@ export class VictimPool {
           const ref = buckets[slot + L.BUCKET_REFS];
           if (ref === 0) break;
           const expiresAtMs = onlyExpiring ? expiresAtMsOf(shard, ref) : Infinity;
-          if (expiresAtMs === 0) continue;
+          if (expiresAtMs === 0 || this.#by.isExempt?.(shard, ref)) continue;
           const cell = clocks[clockOf(slot)], age = this.#ageOf(cell);
           const rank = this.#rankOf(cell, age, expiresAtMs);
           this.#candidates.push({ shard, hash: buckets[slot], slot, cell, age, rank });

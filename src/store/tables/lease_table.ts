@@ -37,9 +37,14 @@ const TOKEN = 4;
 const KEY_BYTES = 5;
 const TAKEN_AT = 6;
 const ENDS_AT = 8;
-const KEY = 10;
+/** Whether a plain read has taken it under a cache rule. */
+const IS_IMPLICIT = 10;
+const KEY = 11;
 const LEASE_WORDS = 32;
 const KEY_BYTES_KEPT = (LEASE_WORDS - KEY) * 4;
+
+/** Expired leases are looked for at most this often while implicit leases find no space. */
+const PURGE_INTERVAL_MS = 100;
 
 /** Events that leave the value as it is. */
 const WITHOUT_CHANGE: ReadonlySet<ChangeEvent> = new Set<ChangeEvent>([
@@ -67,6 +72,13 @@ export function createLeaseMemory(tableBytes: number): SharedArrayBuffer {
 export class LeaseTable implements ChangeListener {
   /** The time by which leases end; tests set their own. */
   nowMs: () => number = steadyMs;
+  /**
+   * Called under the lock when a change in this thread ends a lease. `implicitMs` is the age of an implicit lease whose
+   * key was stored, and otherwise −1.
+   */
+  onWritten: ((key: Uint8Array, token: number, implicitMs: number) => void) | null = null;
+  /** By shard. */
+  readonly #purgedAtMs: Float64Array;
   readonly #words: Int32Array;
   readonly #moments: Float64Array;
   readonly #bytes: Uint8Array;
@@ -78,6 +90,7 @@ export class LeaseTable implements ChangeListener {
     this.#moments = new Float64Array(memory);
     this.#bytes = new Uint8Array(memory);
     this.#shards = shards;
+    this.#purgedAtMs = new Float64Array(shards.length).fill(-Infinity);
     this.#partWords = (this.#words.length - HEADER_WORDS) / shards.length;
   }
 
@@ -87,12 +100,61 @@ export class LeaseTable implements ChangeListener {
     return token === 0 ? this.takeToken() : token;
   }
 
+  tokenOf(lease: number): number {
+    return this.#words[lease + TOKEN];
+  }
+
+  /** Whether the lease still has this token and has not expired. Needs no lock. */
+  isRunning(lease: number, token: number, nowMs: number): boolean {
+    return Atomics.load(this.#words, lease + TOKEN) === token &&
+      this.#moment(lease, ENDS_AT) > nowMs;
+  }
+
+  /** Visits the start of the key of each running lease. It takes no lock, so the result is approximate. */
+  forEachRunning(visit: (bytes: Uint8Array, start: number, end: number) => void): void {
+    const words = this.#words, nowMs = this.nowMs();
+    for (const shard of this.#shards) {
+      const part = this.#partOf(shard), end = this.countIn(shard) === 0 ? 0 : words[part + END];
+      for (let lease = part + PART_HEADER_WORDS; lease < part + end; lease += LEASE_WORDS) {
+        if (words[lease + TOKEN] === 0 || this.#moment(lease, ENDS_AT) <= nowMs) continue;
+        const start = (lease + KEY) * 4;
+        visit(this.#bytes, start, start + Math.min(words[lease + KEY_BYTES], KEY_BYTES_KEPT));
+      }
+    }
+  }
+
   // ---- with the key's shard locked ------------------------------------------------------------------
 
   /** When the lease that a client has on the key ends; 0: nobody has one. */
   endsAtMs(shard: Shard, key: LeasedKey): number {
-    const lease = this.#find(shard, key), endsAtMs = lease === 0 ? 0 : this.#moment(lease, ENDS_AT);
-    return endsAtMs > this.nowMs() ? endsAtMs : 0;
+    const lease = this.findRunning(shard, key);
+    return lease === 0 ? 0 : this.#moment(lease, ENDS_AT);
+  }
+
+  /** The key's lease, or 0 if it has none or that has expired. */
+  findRunning(shard: Shard, key: LeasedKey): number {
+    const lease = this.#find(shard, key);
+    return lease !== 0 && this.#moment(lease, ENDS_AT) > this.nowMs() ? lease : 0;
+  }
+
+  /**
+   * Takes a lease for a plain read and returns it, or 0 if there is no space. Many misses are never followed by a write,
+   * so these leases may fill only half of the table.
+   */
+  takeImplicit(shard: Shard, key: LeasedKey, lastsMs: number): number {
+    const isCrowded = () => this.countIn(shard) * LEASE_WORDS * 2 >= this.#partWords;
+    const nowMs = this.nowMs();
+    if (isCrowded() && nowMs - this.#purgedAtMs[shard.number] >= PURGE_INTERVAL_MS) {
+      this.#purgedAtMs[shard.number] = nowMs;
+      this.#removeEach(
+        shard,
+        (lease) => this.#words[lease + IS_IMPLICIT] !== 0 && this.#moment(lease, ENDS_AT) <= nowMs,
+      );
+    }
+    if (isCrowded() || !this.take(shard, key, this.takeToken(), lastsMs)) return 0;
+    const lease = this.#find(shard, key);
+    this.#words[lease + IS_IMPLICIT] = 1;
+    return lease;
   }
 
   /** Gives a client the key for `lastsMs`, even if another had it; false: there is no space. */
@@ -102,6 +164,7 @@ export class LeaseTable implements ChangeListener {
     if (lease === 0) return false;
     if (found === 0) words[lease + FIRST_TOKEN] = token;
     words[lease + TOKEN] = token;
+    words[lease + IS_IMPLICIT] = 0;
     this.#setMoment(lease, TAKEN_AT, nowMs);
     this.#setMoment(lease, ENDS_AT, nowMs + lastsMs);
     return true;
@@ -172,7 +235,12 @@ export class LeaseTable implements ChangeListener {
   changed(event: ChangeEvent, database: number, bytes: Uint8Array, hash: number | null): void {
     if (hash === null || WITHOUT_CHANGE.has(event)) return;
     const shard = this.#shards[hash & (this.#shards.length - 1)];
-    if (this.mayWant(shard.number, hash)) this.end(shard, { hash, database, bytes });
+    const key = { hash, database, bytes }, lease = this.#find(shard, key);
+    if (lease === 0) return;
+    const isFilled = this.#words[lease + IS_IMPLICIT] !== 0 && event !== "del";
+    const implicitMs = isFilled ? this.nowMs() - this.#moment(lease, TAKEN_AT) : -1;
+    this.onWritten?.(bytes, this.tokenOf(lease), implicitMs);
+    this.end(shard, key);
   }
 
   replaced(database: number): void {
@@ -255,6 +323,7 @@ export class LeaseTable implements ChangeListener {
         continue;
       }
       words[before] = words[lease + NEXT];
+      words[lease + TOKEN] = 0;
       words[lease + NEXT] = words[part + FREE];
       words[part + FREE] = lease;
       words[part + COUNT]--;

@@ -3,6 +3,7 @@ import { DATABASE_COUNT } from "../../limits.ts";
 import { ElementReader } from "./element_reader.ts";
 import { MessageCursor } from "./message_cursor.ts";
 import {
+  AGE_END,
   DATABASE,
   DATABASE_OR_ALL,
   EFFECT_KINDS,
@@ -27,6 +28,7 @@ export class EffectReader extends MessageCursor {
   type = 0;
   /** From when on a put's value is stale; 0: never. */
   softEndsAtMs = 0;
+  ageEndsAtMs = 0;
   /** Of a range, in the value that it changes. */
   offset = 0;
   /** The value, the bytes of a range, the table of databases; or elements, for an `ElementReader`. */
@@ -71,6 +73,7 @@ export class EffectReader extends MessageCursor {
       this.elements = VALUE_FORMS[this.type]?.elements ?? null;
     }
     if ((parts & EXPIRY) !== 0 && !this.moment()) return false;
+    if ((parts & AGE_END) !== 0) return this.#deadlines();
     if ((parts & SOFT_END) !== 0 && !this.#softEnd()) return false;
     if ((parts & OFFSET) !== 0 && !this.#offset()) return false;
     if ((parts & (VALUE | TABLE)) === 0) return this.elements === null || this.#list(this.elements);
@@ -100,6 +103,16 @@ export class EffectReader extends MessageCursor {
     this.softEndsAtMs = this.expiresAtMs;
     this.expiresAtMs = expiresAtMs;
     return this.softEndsAtMs !== 0;
+  }
+
+  #deadlines(): boolean {
+    const { expiresAtMs } = this;
+    if (!this.moment()) return false;
+    this.softEndsAtMs = this.expiresAtMs;
+    if (!this.moment()) return false;
+    this.ageEndsAtMs = this.expiresAtMs;
+    this.expiresAtMs = expiresAtMs;
+    return true;
   }
 
   #value(): boolean {

@@ -1,8 +1,9 @@
 // Writes effects as MessagePack into memory, without an object for each; knows no ring and no file.
 import { toWallMs } from "../../clock.ts";
-import type { KeyBytes } from "../effects.ts";
+import type { EffectDeadlines, KeyBytes } from "../effects.ts";
 import {
   DATABASES,
+  DEADLINES,
   EFFECT_KINDS,
   EXPIRE,
   FLUSH,
@@ -23,6 +24,7 @@ import {
   BIN_16,
   BIN_32,
   BIN_8,
+  EFFECT_OVERHEAD_BYTES,
   FIELD_OVERHEAD_BYTES,
   FLOAT_64,
   HIGH,
@@ -182,6 +184,15 @@ export class EffectWriter {
   expire(key: KeyBytes, expiresAtMs: number): void {
     this.#headOfKey(ARRAY_4, EXPIRE, key);
     this.moment(expiresAtMs);
+  }
+
+  /** Reserves its own space. */
+  deadlines(key: KeyBytes, { expiresAtMs, softEndsAtMs, ageEndsAtMs }: EffectDeadlines): void {
+    this.reserve(2 * EFFECT_OVERHEAD_BYTES + key.end - key.start);
+    this.#headOfKey(ARRAY_6, DEADLINES, key);
+    this.moment(expiresAtMs);
+    this.moment(softEndsAtMs);
+    this.moment(ageEndsAtMs);
   }
 
   /**

@@ -18,9 +18,11 @@ import type { EffectReader } from "../encoding/effect_reader.ts";
 import type { KeyBytes } from "../effects.ts";
 import type { EffectWriter } from "../encoding/effect_writer.ts";
 import {
+  AGE_END,
   DATABASE,
   DATABASE_OR_ALL,
   DATABASES,
+  DEADLINES,
   EFFECT_KINDS,
   EXPIRE,
   EXPIRY,
@@ -62,6 +64,7 @@ export function writeEffectLine(
   }
   if ((parts & EXPIRY) !== 0) write(`,"expiresAtMs":${reader.expiresAtMs}`);
   if ((parts & SOFT_END) !== 0) write(`,"softEndsAtMs":${reader.softEndsAtMs}`);
+  if ((parts & AGE_END) !== 0) write(`,"ageEndsAtMs":${reader.ageEndsAtMs}`);
   if ((parts & TYPE) !== 0) {
     write(`,"type":${JSON.stringify(VALUE_FORMS[reader.type]?.name ?? reader.type)}`);
   }
@@ -169,6 +172,7 @@ function readKeyed(
     writer.expire(place, expiresAtMs);
     return excess(fields, ["database", "key", "expiresAtMs"]);
   }
+  if (kind === DEADLINES) return readDeadlines(fields, writer, place, expiresAtMs);
   const words = new Int32Array(padded.buffer);
   if (elements !== null) {
     const list = writer.openList(kind, database, words, 0, key.length, expiresAtMs);
@@ -204,6 +208,21 @@ function readKeyed(
   writer.raw(value);
   const known = ["database", "key", "expiresAtMs", "type", "value"];
   return excess(fields, isSoft ? [...known, "softEndsAtMs"] : known);
+}
+
+function readDeadlines(
+  fields: Record<string, unknown>,
+  writer: EffectWriter,
+  key: KeyBytes,
+  expiresAtMs: number,
+): string | null {
+  const softEndsAtMs = wholeNumber(fields.softEndsAtMs, 0, Number.MAX_SAFE_INTEGER);
+  const ageEndsAtMs = wholeNumber(fields.ageEndsAtMs, 0, Number.MAX_SAFE_INTEGER);
+  if (softEndsAtMs === null || ageEndsAtMs === null) {
+    return `"softEndsAtMs" and "ageEndsAtMs" must be non-negative integers`;
+  }
+  writer.deadlines(key, { expiresAtMs, softEndsAtMs, ageEndsAtMs });
+  return excess(fields, ["database", "key", "expiresAtMs", "softEndsAtMs", "ageEndsAtMs"]);
 }
 
 function readRange(

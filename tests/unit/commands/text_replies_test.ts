@@ -132,6 +132,7 @@ function session(id: number, changed: Partial<Session> = {}): TestSession {
     push: () => {},
     isClosing: false,
     isWaiting: false,
+    readWait: 0,
     killed: 0,
     kill() {
       this.killed++;

@@ -69,6 +69,7 @@ Deno.test("parseConfig() gives the documented defaults without flags and with se
     ttlRules: [],
     ttlJitterPercent: 0,
     activeExpireEffort: 1,
+    cacheRules: "",
     compressMinBytes: 0,
     clientsMax: 10_000,
     redisVersion: "8.4.0",

@@ -1,13 +1,9 @@
 // Times to live that no command gave: rules and their text, jitter, and which commands they reach.
 import assert from "node:assert/strict";
 import { TtlPolicy } from "../../../src/keyspace/ttl_policy.ts";
-import {
-  formatTtlRules,
-  parseTtlRules,
-  TTL_RULES_MAX,
-  TtlRules,
-} from "../../../src/config/ttl_rules.ts";
+import { formatTtlRules, parseTtlRules, TTL_RULES_MAX } from "../../../src/config/ttl_rules.ts";
 import { EnginePath } from "../../support/engine_path.ts";
+import { PrefixTable } from "../../../src/config/prefix_table.ts";
 
 const NOW_MS = 1_700_000_000_000.25;
 const bytes = (text: string) => new TextEncoder().encode(text);
@@ -30,13 +26,13 @@ Deno.test("parseTtlRules() takes what formatTtlRules() writes, and nothing else"
   assert.equal(parseTtlRules(`${"a".repeat(257)}*=1`), undefined);
 });
 
-Deno.test("TtlRules.secondsFor() chooses the longest prefix, whatever the order", () => {
-  const rules = new TtlRules(parseTtlRules("a*=1 a:b:*=3 a:*=2")!);
-  const of = (key: string) => rules.secondsFor(bytes(key), 0, bytes(key).length);
+Deno.test("PrefixTable.find() chooses the longest prefix, whatever the order", () => {
+  const rules = new PrefixTable(parseTtlRules("a*=1 a:b:*=3 a:*=2")!);
+  const of = (key: string) => rules.find(bytes(key), 0, bytes(key).length)?.seconds ?? -1;
   assert.deepEqual(["a", "a:", "a:b", "a:b:", "a:b:c", "b", ""].map(of), [1, 2, 2, 3, 3, -1, -1]);
   const within = bytes("xxa:yy");
-  assert.equal(rules.secondsFor(within, 2, 4), 2);
-  assert.equal(rules.secondsFor(within, 2, 3), 1);
+  assert.equal(rules.find(within, 2, 4)?.seconds, 2);
+  assert.equal(rules.find(within, 2, 3)?.seconds, 1);
 });
 
 Deno.test("TtlPolicy.expiresAtMs() prefers a rule to the default, one of 0 seconds too", () => {

@@ -21,6 +21,8 @@ function note(worker: WorkerMetrics, key: string, hits: number, misses: number):
   worker.namespaces.note(bytes, 0, bytes.length, hits, misses);
 }
 
+const NO_LEASES = { computeMs: 0, computed: 0, staleHits: 0, coalesced: 0, waiters: 0 };
+
 Deno.test("namespaceBytes() ends before the first colon, and is 0 without one or too far away", () => {
   const cases: [string, number][] = [
     ["model:a:b", 5],
@@ -44,16 +46,16 @@ Deno.test("top() sums look-ups over the workers by name, the most frequent first
   note(second, "gpt:1", 5, 0);
   note(first, "none", 1, 1);
   assert.deepEqual(metrics.namespaces.top(), [
-    { name: "bert", hits: 10, misses: 20, computeMs: 0 },
-    { name: "gpt", hits: 5, misses: 0, computeMs: 0 },
-    { name: "", hits: 1, misses: 1, computeMs: 0 },
+    { name: "bert", hits: 10, misses: 20, ...NO_LEASES },
+    { name: "gpt", hits: 5, misses: 0, ...NO_LEASES },
+    { name: "", hits: 1, misses: 1, ...NO_LEASES },
   ]);
   first.reset();
   second.reset();
   assert.deepEqual(metrics.namespaces.top(), []);
   note(first, "bert:1", 1, 0);
   assert.deepEqual(metrics.namespaces.top(), [
-    { name: "bert", hits: 1, misses: 0, computeMs: 0 },
+    { name: "bert", hits: 1, misses: 0, ...NO_LEASES },
   ]);
 });
 

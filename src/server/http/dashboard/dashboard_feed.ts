@@ -2,7 +2,7 @@
 // shared memory, runs no command and so leaves no trace in the numbers that it tells. It must not know a socket.
 import { slotCount } from "../../../bytes/slots.ts";
 import { type GroupFacts, isLeading } from "../../../process/cluster_board.ts";
-import { namespaceNumbers } from "../../../telemetry/collect.ts";
+import { namespaceNumbers } from "../../../telemetry/namespace_numbers.ts";
 import type { Services } from "../../../commands/services.ts";
 import {
   mergeSlowLogs,
@@ -118,7 +118,7 @@ export class DashboardFeed {
       shards: this.#store.shardNumbers(),
       nodes: cluster === null ? null : nodesOf(cluster.facts),
       indexes: indexes.length === 0 ? null : indexes,
-      namespaces: namespaceNumbers(this.#services),
+      namespaces: namespaceNumbers(this.#services, this.#store),
       log: ring === null ? null : {
         unsyncedBytes: ring.number("unsyncedBytes"),
         snapshotAtMs: ring.number("snapshots") > 0 ? ring.number("snapshotAtMs") : null,

@@ -1,0 +1,151 @@
+// Cache rules: their syntax, and which one applies to a key.
+//
+// A rule is a prefix followed by options, as in `llm:* coalesce=3s max-age=1h`. Several rules simply follow each other.
+import { PREFIX_CHARACTERS_MAX, PREFIX_PATTERN, PrefixTable } from "./prefix_table.ts";
+import { quoted } from "./typed_text.ts";
+
+/** A time of 0 means that the option is not set. */
+export interface CacheRule {
+  readonly prefix: string;
+  /** The rule as it was written, with single spaces. */
+  text: string;
+  coalesceMs: number;
+  softTtlMs: number;
+  maxAgeMs: number;
+  fieldTtlMs: number;
+  persists: boolean;
+  evicts: boolean;
+}
+
+export const CACHE_RULES_MAX = 256;
+/** Enough for that many rules with the longest prefixes. */
+export const CACHE_RULES_BYTES_MAX = 262_144;
+
+const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1e3, m: 6e4, h: 3.6e6, d: 8.64e7 };
+const TIME = /^(\d{1,12}(?:\.\d{1,3})?)(ms|s|m|h|d)$/;
+const PREFIX = new RegExp(`^${PREFIX_PATTERN}$`);
+const TIME_OPTIONS = new Map(
+  [
+    ["coalesce", { field: "coalesceMs", longest: "1h" }],
+    ["soft-ttl", { field: "softTtlMs", longest: "36500d" }],
+    ["max-age", { field: "maxAgeMs", longest: "36500d" }],
+    ["field-ttl", { field: "fieldTtlMs", longest: "36500d" }],
+  ] as const,
+) as ReadonlyMap<string, { readonly field: `${string}Ms` & keyof CacheRule; longest: string }>;
+const SWITCHES: ReadonlyMap<string, "persists" | "evicts"> = new Map([
+  ["persist", "persists"],
+  ["evict", "evicts"],
+]);
+const OPTION_NAMES = [...TIME_OPTIONS.keys(), ...SWITCHES.keys()].join(", ");
+
+/** The rules of one version of the setting. */
+export class CacheRules extends PrefixTable<CacheRule> {
+  static readonly NONE: CacheRules = new CacheRules([]);
+  /** Whether any rule changes what reads, writes or the evictor do. */
+  readonly affectsReads: boolean;
+  readonly affectsWrites: boolean;
+  readonly affectsEviction: boolean;
+
+  constructor(readonly all: readonly CacheRule[]) {
+    super(all);
+    this.affectsReads = all.some(affectsReads);
+    this.affectsWrites = all.some(affectsWrites);
+    this.affectsEviction = all.some((rule) => !rule.evicts);
+  }
+
+  get text(): string {
+    return this.all.map((rule) => rule.text).join(" ");
+  }
+
+  /** The rules that apply to at least some keys of a namespace, which is "" for keys without a colon. */
+  ofNamespace(name: string): CacheRule[] {
+    if (name === "") return this.all.filter(({ prefix }) => !prefix.includes(":"));
+    const start = `${name}:`, bytes = new TextEncoder().encode(start);
+    const general = this.find(bytes, 0, bytes.length);
+    const specific = this.all.filter((rule) => rule !== general && rule.prefix.startsWith(start));
+    return general === null ? specific : [general, ...specific];
+  }
+}
+
+export function affectsReads(rule: CacheRule): boolean {
+  return rule.coalesceMs > 0 || rule.softTtlMs > 0;
+}
+
+export function affectsWrites(rule: CacheRule): boolean {
+  return rule.softTtlMs > 0 || rule.maxAgeMs > 0 || rule.fieldTtlMs > 0 || !rule.persists;
+}
+
+/** Returns the rules, or what is wrong with them. */
+export function parseCacheRules(text: string): CacheRules | string {
+  const groups: string[][] = [];
+  for (const word of text.split(/\s+/)) {
+    if (word === "") continue;
+    if (groups.length === 0 || word.endsWith("*") || !word.includes("=")) groups.push([word]);
+    else groups.at(-1)!.push(word);
+  }
+  if (groups.length > CACHE_RULES_MAX) return `more than ${CACHE_RULES_MAX} rules`;
+  const rules: CacheRule[] = [];
+  for (const [pattern, ...options] of groups) {
+    const prefix = PREFIX.exec(pattern)?.[1];
+    if (prefix === undefined) {
+      return `${quoted(pattern)} is neither a prefix followed by *, such as llm:*, ` +
+        "nor an option after one, such as coalesce=3s";
+    }
+    if (prefix.length > PREFIX_CHARACTERS_MAX) {
+      return `a prefix is longer than ${PREFIX_CHARACTERS_MAX} characters`;
+    }
+    if (rules.some((rule) => rule.prefix === prefix)) return `${quoted(pattern)} has two rules`;
+    const rule = parseRule(prefix, options);
+    if (typeof rule === "string") return `${quoted(pattern)}: ${rule}`;
+    rules.push(rule);
+  }
+  // Reported last, because the cause is usually the malformed option that follows it.
+  const bare = groups.find((words) => words.length === 1);
+  if (bare === undefined) return new CacheRules(rules);
+  return `${quoted(bare[0])} has no option: the options are ${OPTION_NAMES}`;
+}
+
+function parseRule(prefix: string, options: readonly string[]): CacheRule | string {
+  const rule: CacheRule = {
+    prefix,
+    text: [`${prefix}*`, ...options].join(" "),
+    coalesceMs: 0,
+    softTtlMs: 0,
+    maxAgeMs: 0,
+    fieldTtlMs: 0,
+    persists: true,
+    evicts: true,
+  };
+  const seen = new Set<string>();
+  for (const option of options) {
+    const at = option.indexOf("="), name = option.slice(0, at).toLowerCase();
+    if (seen.has(name)) return `${name} is given twice`;
+    seen.add(name);
+    const problem = setOption(rule, name, option.slice(at + 1));
+    if (problem !== null) return problem;
+  }
+  const isNeverStale = rule.maxAgeMs > 0 && rule.softTtlMs >= rule.maxAgeMs;
+  return isNeverStale ? "soft-ttl must be shorter than max-age" : rule;
+}
+
+function setOption(rule: CacheRule, name: string, value: string): string | null {
+  const time = TIME_OPTIONS.get(name), field = SWITCHES.get(name), word = value.toLowerCase();
+  if (time !== undefined) {
+    const ms = parseTime(value);
+    if (!(ms >= 1 && ms <= parseTime(time.longest))) {
+      return `${name} must be a time from 1ms to ${time.longest}, with the unit ms, s, m, h or d: ` +
+        `received ${quoted(value)}`;
+    }
+    rule[time.field] = ms;
+  } else if (field === undefined) {
+    return `unknown option ${quoted(name)}: the options are ${OPTION_NAMES}`;
+  } else if (word === "yes" || word === "no") rule[field] = word === "yes";
+  else return `${name} must be yes or no: received ${quoted(value)}`;
+  return null;
+}
+
+/** Milliseconds, or NaN. */
+function parseTime(text: string): number {
+  const match = TIME.exec(text);
+  return match === null ? NaN : Math.round(Number(match[1]) * UNIT_MS[match[2]]);
+}

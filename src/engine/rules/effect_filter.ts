@@ -1,0 +1,33 @@
+// Drops the effects on transient keys, for a command that also writes persistent ones.
+import type { EffectKey, EffectSink } from "../../wal/effects.ts";
+
+/** The methods that name a key, as their second argument. */
+const KEYED: ReadonlySet<keyof EffectSink> = new Set(
+  ["put", "putEnd", "range", "remove", "expire", "elements", "listElements"] as const,
+);
+/** The methods that add an element to the preceding effect. */
+const CONTINUING: ReadonlySet<keyof EffectSink> = new Set(
+  [
+    "field",
+    "fieldName",
+    "numberRange",
+    "memberScore",
+    "streamRow",
+    "namedRow",
+    "fieldExpiry",
+  ] as const,
+);
+
+export function filterEffects(
+  sink: EffectSink,
+  isDropped: (key: EffectKey) => boolean,
+): EffectSink {
+  let isDropping = false;
+  return new Proxy(sink, {
+    get: (_, name: keyof EffectSink) => (...args: unknown[]) => {
+      if (KEYED.has(name)) isDropping = isDropped(args[1] as EffectKey);
+      if (isDropping && (KEYED.has(name) || CONTINUING.has(name))) return;
+      return Reflect.apply(sink[name], sink, args);
+    },
+  });
+}

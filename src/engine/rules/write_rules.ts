@@ -1,0 +1,223 @@
+// Applies cache rules to writes: `persist`, `max-age`, `soft-ttl` and `field-ttl`.
+//
+// It wraps the handler under the same locks, so handlers know nothing of rules. The outcome is stored in each record and
+// logged in the command's own WAL record. Recovery and replicas therefore never consult the rules.
+import type { Command } from "../../commands/command.ts";
+import type { CommandContext } from "../../commands/context/context.ts";
+import { kindOf } from "../../commands/value_kinds.ts";
+import { affectsWrites, type CacheRule, CacheRules } from "../../config/cache_rules.ts";
+import { latin1 } from "../../bytes/latin1.ts";
+import {
+  type ChangeEvent,
+  type Deadlines,
+  record,
+  type RuleState,
+  setDeadlines,
+  setTransient,
+} from "../../store/store.ts";
+import type { EffectKey, EffectSink } from "../../wal/effects.ts";
+import { keysOf } from "../command_keys.ts";
+import type { MemoryReservation } from "../memory_reservation.ts";
+import { filterEffects } from "./effect_filter.ts";
+import * as change from "./key_deadlines.ts";
+
+/** The WAL size of one removal and two sets of deadlines, without their keys. */
+const EFFECTS_BYTES = 160;
+const CHANGE_OF_EVENT: Partial<Record<ChangeEvent, number>> = {
+  set: change.REPLACED,
+  del: change.REPLACED,
+  restore: change.REPLACED,
+  expire: change.TTL_CHANGED,
+  persist: change.TTL_CHANGED,
+  hexpire: change.TTL_CHANGED,
+  hexpired: change.TTL_CHANGED,
+  hpersist: change.TTL_CHANGED,
+  rename_to: change.TRANSFERRED,
+  move_to: change.TRANSFERRED,
+  copy_to: change.TRANSFERRED,
+};
+
+const JSON_SET_EVENTS: readonly string[] = ["json.set", "json.mset"];
+
+/** A key of the running command. */
+interface WrittenKey {
+  readonly index: number;
+  readonly rule: CacheRule | null;
+  /** Whether it has a rule, or state from an earlier one. */
+  readonly isRuled: boolean;
+  readonly isTransient: boolean;
+  readonly before: Deadlines;
+  change: number;
+}
+
+/** One per worker. */
+export class WriteRules {
+  /** Set by the engine before each batch. */
+  rules: CacheRules = CacheRules.NONE;
+
+  readonly #context: CommandContext;
+  readonly #effects: EffectSink | null;
+  readonly #room: MemoryReservation;
+  readonly #state: RuleState;
+  /** In ascending order of their argument index. */
+  #keys: WrittenKey[] = [];
+
+  constructor(context: CommandContext, effects: EffectSink | null, room: MemoryReservation) {
+    this.#context = context;
+    this.#effects = effects;
+    this.#room = room;
+    this.#state = context.store.ruleState;
+  }
+
+  /** Whether writes must go through `run()`. */
+  get isActive(): boolean {
+    return this.rules.affectsWrites || this.#state.hasMarkedKeys;
+  }
+
+  /** Runs the handler of a write whose shards are locked. Like a handler, it may request a retry. */
+  run(command: Command): void {
+    const c = this.#context, keys = this.#keys = this.#inspect(command);
+    if (!keys.some((key) => key.isRuled)) return command.run(c);
+    const fieldTtlMs = keys[0].rule?.fieldTtlMs ?? 0;
+    try {
+      if (this.#effects !== null && !this.#prepareLog(this.#effects, keys)) return;
+      if (fieldTtlMs > 0) c.fieldExpiresAtMs = c.jitteredExpiry(c.nowMs + fieldTtlMs);
+      c.onChange = this.#noteChange;
+      command.run(c);
+    } finally {
+      c.effects = this.#effects;
+      c.onChange = null;
+      c.fieldExpiresAtMs = c.extraLogBytes = 0;
+    }
+    c.store.beginUnloggedChange();
+    // After a retry request too: the handler may have made part of its changes.
+    for (const key of this.#withoutShadowed(keys)) this.#finish(key, keys[0]);
+    c.store.endUnloggedChange();
+  }
+
+  #inspect(command: Command): WrittenKey[] {
+    const c = this.#context, { count, positions } = keysOf(c, command), keys: WrittenKey[] = [];
+    const { isMigrating } = this.#state;
+    for (let i = 0; i < count; i++) {
+      // COPY stores its second key in the target database only.
+      if (c.targetIndex === 0 || i === 0) keys.push(this.#inspectKey(positions[i], isMigrating));
+    }
+    if (c.targetIndex !== 0) keys.push(this.#inspectKey(c.targetIndex, isMigrating));
+    return keys.length > 1 ? keys.sort((a, b) => a.index - b.index) : keys;
+  }
+
+  #inspectKey(index: number, isMigrating: boolean): WrittenKey {
+    const c = this.#context, { start, end } = c.key(index);
+    const rule = this.rules.find(c.batch.bytes, start, end), ref = c.peek(index);
+    const isRuled = (rule !== null && affectsWrites(rule)) ||
+      (ref !== 0 && record.isMarked(c.shard, ref));
+    return {
+      index,
+      rule,
+      isRuled,
+      isTransient: this.#effects !== null && rule !== null && !rule.persists && !isMigrating,
+      before: ref === 0 ? change.NO_DEADLINES : record.deadlinesOf(c.shard, ref),
+      change: change.UNTOUCHED,
+    };
+  }
+
+  /** Reserves WAL space, moves keys into or out of persistence, and hides transient keys from the WAL. */
+  #prepareLog(effects: EffectSink, keys: readonly WrittenKey[]): boolean {
+    const c = this.#context;
+    let transient = 0;
+    for (const { index, isTransient } of keys) {
+      const { start, end } = c.key(index);
+      c.extraLogBytes += EFFECTS_BYTES + 3 * (end - start);
+      if (isTransient) transient++;
+    }
+    for (const key of keys) if (key.isRuled && !this.#adoptPersistence(effects, key)) return false;
+    if (!this.#hasLogSpace(0)) return false;
+    if (transient === keys.length) c.effects = null;
+    else if (transient > 0) {
+      const names = new Set(
+        keys.filter((key) => key.isTransient).map((key) => nameOf(c.key(key.index))),
+      );
+      c.effects = filterEffects(effects, (key) => names.has(nameOf(key)));
+    }
+    return true;
+  }
+
+  /** In addition to what the command itself has reserved. */
+  #hasLogSpace(bytes: number): boolean {
+    return this.#context.hasLogSpace(bytes + this.#room.logBytes);
+  }
+
+  /** A key that leaves persistence is logged as deleted, and one that enters it is logged in full. */
+  #adoptPersistence(effects: EffectSink, { index, isTransient, before }: WrittenKey): boolean {
+    const c = this.#context, ref = c.peek(index);
+    if (ref === 0 || record.isTransient(c.shard, ref) === isTransient) return true;
+    if (!isTransient && !c.string.isPlain(index)) return false;
+    if (!this.#hasLogSpace(isTransient ? 0 : kindOf(c).logBytes(c))) return false;
+    const { shard } = c;
+    c.store.beginUnloggedChange();
+    if (isTransient) this.#state.hasTransientKeys = true;
+    setTransient(shard, ref, isTransient);
+    if (isTransient) effects.remove(shard.number, c.key(index));
+    else {
+      effects.put(shard.number, c.key(index));
+      if (record.needsDeadlines(shard, ref)) effects.deadlines(shard.number, c.key(index), before);
+    }
+    c.store.endUnloggedChange();
+    return true;
+  }
+
+  readonly #noteChange = (event: ChangeEvent, index: number): void => {
+    const keys = this.#keys;
+    let low = 0, high = keys.length - 1;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (keys[middle].index < index) low = middle + 1;
+      else high = middle;
+    }
+    const key = keys[low];
+    if (key.index === index) key.change = Math.max(key.change, this.#changeOf(event, index));
+  };
+
+  #changeOf(event: ChangeEvent, index: number): number {
+    if (event.endsWith("store")) return change.REPLACED;
+    if (!JSON_SET_EVENTS.includes(event)) {
+      return CHANGE_OF_EVENT[event] ?? change.MODIFIED;
+    }
+    const c = this.#context, path = c.argLength(index + 1) === 1 ? c.argText(index + 1) : "";
+    return path === "$" || path === "." ? change.REPLACED : change.MODIFIED;
+  }
+
+  /** A key may be both source and destination. Only its role as destination counts. */
+  #withoutShadowed(keys: readonly WrittenKey[]): readonly WrittenKey[] {
+    if (keys.length === 1) return keys;
+    const c = this.#context, isChanged = (key: WrittenKey) => key.change !== change.UNTOUCHED;
+    const changed = new Set(keys.filter(isChanged).map(({ index }) => nameOf(c.key(index))));
+    return keys.filter((key) => isChanged(key) || !changed.has(nameOf(c.key(key.index))));
+  }
+
+  /** Stores the key's state in its record, which the command may have replaced, and logs it. */
+  #finish(key: WrittenKey, source: WrittenKey): void {
+    const c = this.#context, effects = this.#effects, isMoved = key.change === change.TRANSFERRED;
+    if (!key.isRuled && !(isMoved && source.isRuled)) return;
+    const ref = c.peek(key.index), { shard } = c;
+    if (ref === 0) return;
+    if (key.isTransient) {
+      this.#state.hasTransientKeys = true;
+      setTransient(shard, ref, true);
+    }
+    const current = record.deadlinesOf(shard, ref), before = isMoved ? source.before : key.before;
+    // A handler may also move a record without an event.
+    if (key.change === change.UNTOUCHED && current.ageEndsAtMs === before.ageEndsAtMs) return;
+    const next = change.deadlinesAfter(key.change, key.rule, before, current, c.nowMs);
+    const hasDeadlines = next.ageEndsAtMs !== 0 || next.softEndsAtMs !== 0;
+    if (!hasDeadlines && next.expiresAtMs === current.expiresAtMs) return;
+    if (next.ageEndsAtMs !== 0) this.#state.noteMarkedKey();
+    if (setDeadlines(shard, ref, next) === 0) {
+      c.services.log("error", "cannot apply a cache rule to a key: out of address space");
+    } else if (!key.isTransient) effects?.deadlines(shard.number, c.key(key.index), next);
+  }
+}
+
+function nameOf({ database, view, start, end }: EffectKey): string {
+  return `${database} ${latin1(new Uint8Array(view.buffer, view.byteOffset + start, end - start))}`;
+}

@@ -1,0 +1,50 @@
+// What all threads must know about the per-key state that cache rules leave in records.
+import { loadAcquire } from "../../runtime/seqlock.ts";
+
+const HAS_MARKED_KEYS = 0;
+const HAS_TRANSIENT_KEYS = 1;
+const MIGRATIONS = 2;
+
+export function createRuleStateMemory(): SharedArrayBuffer {
+  return new SharedArrayBuffer(64);
+}
+
+export class RuleState {
+  readonly #words: Int32Array;
+
+  constructor(memory: SharedArrayBuffer) {
+    this.#words = new Int32Array(memory);
+  }
+
+  /**
+   * Whether any key has ever been transient or had a maximum age. Such keys outlive their rule, so writes keep checking
+   * for them. A plain load is enough under the shard's lock.
+   */
+  get hasMarkedKeys(): boolean {
+    return this.#words[HAS_MARKED_KEYS] !== 0;
+  }
+
+  /** Call it before marking a key. */
+  noteMarkedKey(): void {
+    if (!this.hasMarkedKeys) Atomics.store(this.#words, HAS_MARKED_KEYS, 1);
+  }
+
+  /** Whether a key has become transient since the store was loaded. The store then differs from its log. */
+  get hasTransientKeys(): boolean {
+    return loadAcquire(this.#words, HAS_TRANSIENT_KEYS) !== 0;
+  }
+
+  set hasTransientKeys(hasAny: boolean) {
+    if (hasAny) this.noteMarkedKey();
+    if (hasAny !== this.hasTransientKeys) Atomics.store(this.#words, HAS_TRANSIENT_KEYS, +hasAny);
+  }
+
+  /** While slots are being copied, all changes are logged, because the destination receives them from the log. */
+  get isMigrating(): boolean {
+    return loadAcquire(this.#words, MIGRATIONS) !== 0;
+  }
+
+  countMigration(change: 1 | -1): void {
+    Atomics.add(this.#words, MIGRATIONS, change);
+  }
+}

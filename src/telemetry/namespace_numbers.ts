@@ -1,0 +1,58 @@
+// The figures per namespace that INFO, /metrics and the dashboard show.
+import { NAMESPACES_TOLD_MAX } from "../limits.ts";
+import type { Store } from "../store/store.ts";
+import type { NamespaceNumbers } from "./metrics_snapshot.ts";
+import { CensusBoard } from "./namespace_census.ts";
+import { namespaceBytes } from "./namespace_metrics.ts";
+import type { ServerFacts } from "./server_facts.ts";
+
+const decoder = new TextDecoder();
+
+/** The namespaces with the most lookups come first, then those with leases, then those with the most keys. */
+export function namespaceNumbers(
+  { metrics, settings }: Pick<ServerFacts, "metrics" | "settings">,
+  store: Store,
+): NamespaceNumbers[] {
+  const lookups = new Map(metrics.namespaces.top().map((each) => [each.name, each]));
+  const sizes = new Map(
+    new CensusBoard(metrics.memory.census).read().map((each) => [each.name, each]),
+  );
+  const leases = countLeases(store), rules = settings.cacheRules;
+  const names = new Set([...lookups.keys(), ...leases.keys(), ...sizes.keys()]);
+  return [...names].slice(0, NAMESPACES_TOLD_MAX).map((name) => {
+    const { hits = 0, misses = 0, computeMs = 0, computed = 0 } = lookups.get(name) ?? {};
+    const { staleHits = 0, coalesced = 0, waiters = 0 } = lookups.get(name) ?? {};
+    const { keys = 0, bytes = 0 } = sizes.get(name) ?? {}, computeS = computeMs / 1000;
+    return {
+      name,
+      hits,
+      misses,
+      keys,
+      bytes,
+      modelCalls: computed,
+      computeS,
+      savedCalls: computed === 0 ? 0 : hits,
+      savedS: computeS * hits,
+      leases: leases.get(name) ?? 0,
+      waiters,
+      coalesced,
+      staleHits,
+      rules: rules.ofNamespace(name).map(({ text }) => text),
+    };
+  });
+}
+
+function countLeases(store: Store): Map<string, number> {
+  const counts = new Map<string, number>();
+  let last = new Uint8Array(0), name = "";
+  store.leases.forEachRunning((bytes, start, end) => {
+    const length = namespaceBytes(bytes, start, end);
+    // Most leases share their namespace with the one before.
+    if (length !== last.length || last.some((byte, i) => byte !== bytes[start + i])) {
+      last = bytes.slice(start, start + length);
+      name = decoder.decode(last);
+    }
+    counts.set(name, (counts.get(name) ?? 0) + 1);
+  });
+  return counts;
+}
