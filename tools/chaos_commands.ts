@@ -50,10 +50,11 @@ const GENERATORS: readonly Generator[] = [
     ["XADD", key("stream"), "MAXLEN", "200", `${number}-*`, member(), text()],
     ["XDEL", key("stream"), `${below(number)}-0`],
   ],
-  (
-    key,
-    number,
-  ) => [["JSON.SET", key("json"), "$", JSON.stringify({ [member()]: [number, text()] })]],
+  (key, number) => [
+    ["JSON.SET", key("json"), "$", JSON.stringify({ [member()]: [number, text()] })],
+    // 0.1.0 removes the TTL of a replaced document, and later versions keep it.
+    ["PERSIST", key("json")],
+  ],
   (key) => [["EVAL", SCRIPT, "2", key("list"), key("zset"), member()]],
   (key) => [["PEXPIREAT", key(pick(NAMES)), later()]],
   (key) => [[below(8) === 0 ? "DEL" : "PERSIST", key(pick(NAMES))]],
@@ -95,10 +96,19 @@ export function readCommands(tag: string): string[][] {
   ];
 }
 
+/** Compares scores as numbers, because 0.1.0 formats some of them differently. */
+export function replyText(reply: unknown): string {
+  return JSON.stringify(
+    reply,
+    (_, value) =>
+      typeof value === "string" && /^-?\d+\.\d+(?:e[+-]\d+)?$/.test(value) ? `${+value}` : value,
+  );
+}
+
 /** A reply as text, without the order of a hash's fields or a set's members. */
 export function canonical([name]: readonly string[], reply: unknown): string {
   const items = reply as string[];
   if (name === "SMEMBERS") return JSON.stringify(items.toSorted());
-  if (name !== "HGETALL") return JSON.stringify(reply);
+  if (name !== "HGETALL") return replyText(reply);
   return JSON.stringify(items.flatMap((item, i) => i % 2 ? [] : `${item}=${items[i + 1]}`).sort());
 }

@@ -6,6 +6,7 @@ import {
   canonical,
   randomCommands,
   readCommands,
+  replyText,
   SCRIPT,
   worksInRelease,
 } from "./chaos_commands.ts";
@@ -72,7 +73,7 @@ export class ChaosModel {
       commands = null;
       done++;
       this.transactions++;
-      return JSON.stringify(reply);
+      return replyText(reply);
     };
     for (; !this.#isOver; await pause(this.#restMs)) {
       // WATCH keeps an earlier attempt with an unknown outcome from running in addition to this one.
@@ -94,7 +95,7 @@ export class ChaosModel {
         : [];
       const outcome = await client.ask(tag, ...load, ["MULTI"], ...attempt, ["EXEC"]);
       if (typeof outcome === "symbol" || outcome.value === null) continue;
-      if (await commit() !== JSON.stringify(outcome.value)) {
+      if (await commit() !== replyText(outcome.value)) {
         this.differences.push(`${tag}: the replies to ${attempt.map(([name]) => name)}`);
       }
     }

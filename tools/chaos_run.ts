@@ -15,7 +15,8 @@ export interface ChaosOptions extends ClusterShape {
   readonly restMs: number;
   /** A checkout of an earlier version. The nodes start with it, and are upgraded before the faults. */
   readonly upgradeFrom?: string | undefined;
-  onStep(kind: string, pausedMs: number): void;
+  /** `violations` counts the differences and returned keys so far. */
+  onStep(kind: string, pausedMs: number, violations: number): void;
 }
 
 export interface Check {
@@ -48,7 +49,7 @@ export async function runChaos(
     await cluster.isReady();
     await pause(SETTLE_MS);
     await compare();
-    onStep(kind, record.longestPauseMs(beganMs));
+    onStep(kind, record.longestPauseMs(beganMs), model.differences.length + record.returned.length);
   };
   const injectAll = async () => {
     await record.untilWritten();

@@ -65,9 +65,10 @@ async function run(options: Options): Promise<number> {
     faults,
     restMs: options.rest,
     upgradeFrom: upgradeFrom && `${resolve(upgradeFrom)}/`,
-    onStep: (kind, ms) => {
+    onStep: (kind, ms, violations) => {
       pauses.set(kind, [...pauses.get(kind) ?? [], ms]);
-      console.log(`${++steps}: ${kind}, writes paused for ${seconds(ms)}`);
+      const found = violations === 0 ? "" : `; violations so far: ${violations}`;
+      console.log(`${++steps}: ${kind}, writes paused for ${seconds(ms)}${found}`);
     },
   });
   try {

@@ -173,6 +173,7 @@ export class SlotNode {
       group: number,
       ask: (to, request) => this.#ask(to, request),
       oldestMs: () => 0,
+      clockMs: () => 0,
       copy: (slots) => this.#copy(new Set(slotsOf(slots))),
       hold: (slots) => {
         this.#held = new Set(slotsOf(slots));

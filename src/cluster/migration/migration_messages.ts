@@ -28,8 +28,11 @@ export type MigrationRequest =
   | ({ readonly type: "put"; readonly piece: number; readonly bytes: Uint8Array } & AttemptId)
   /** The source has abandoned the attempt. */
   | ({ readonly type: "cancel" } & AttemptId)
-  /** The copy is complete, and the source no longer serves the slots. */
-  | ({ readonly type: "take"; readonly pieces: number } & MigrationAttempt);
+  /** The copy is complete, and the source no longer serves the slots. It has expired keys up to `clockMs`. */
+  | (
+    & { readonly type: "take"; readonly pieces: number; readonly clockMs: number }
+    & MigrationAttempt
+  );
 
 /**
  * After `take`, `declined` means that the slots will never be taken under that move number.

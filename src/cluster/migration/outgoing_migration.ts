@@ -37,6 +37,8 @@ export interface OutgoingOptions {
   ask(group: number, request: MigrationRequest): Promise<MigrationResponse | null>;
   /** No change that a copy can contain from now on was made by an earlier clock. */
   oldestMs(): number;
+  /** The clock by which keys expire. */
+  clockMs(): number;
   copy(slots: readonly SlotRange[]): SlotCopy;
   /**
    * Pauses commands for these slots. Resolves once running ones have ended and the copy has their
@@ -156,10 +158,11 @@ export class OutgoingMigration {
 
   /** The slots are not served until the destination says whether it has taken them. */
   async #settle(given: SlotMove, id: string, pieces: number): Promise<boolean> {
-    const { group, isPrimary, log, ask, release, remove, pause } = this.#options;
+    const { group, isPrimary, log, ask, release, remove, pause, clockMs } = this.#options;
     const { slots, peer, move } = given;
     while (isPrimary()) {
-      const response = await ask(peer, { type: "take", id, from: group, slots, move, pieces });
+      const attempt = { id, from: group, slots, move };
+      const response = await ask(peer, { type: "take", ...attempt, pieces, clockMs: clockMs() });
       if (response === "taken") {
         release(given);
         await remove(slots);

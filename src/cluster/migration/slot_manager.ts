@@ -116,7 +116,7 @@ export class SlotManager {
 
   becomePrimary(): void {
     this.#term++;
-    const { group, board, log, ask } = this.#options, owners = this.#owners;
+    const { group, board, clock, log, ask } = this.#options, owners = this.#owners;
     const isPrimary = this.inTerm();
     const shared = {
       slotTable: owners.table,
@@ -139,6 +139,7 @@ export class SlotManager {
       group,
       ask,
       oldestMs: () => toWallMs(board.oldestClockMs),
+      clockMs: () => toWallMs(clock.nowMs()),
       copy: (slots) => this.#copy(slots),
       hold: (slots) => this.#hold(slots, isPrimary),
       release: (taken) => {
@@ -162,7 +163,10 @@ export class SlotManager {
 
   /** Answers another group's primary. Null if this node is not primary. */
   async answer(request: MigrationRequest): Promise<MigrationResponse | null> {
-    return await this.#incoming?.answer(request) ?? null;
+    if (this.#incoming === null) return null;
+    // A key that has expired at the source must not return if this group's clock is behind.
+    if (request.type === "take") this.#options.clock.raise(fromWallMs(request.clockMs));
+    return await this.#incoming.answer(request);
   }
 
   /** Starts to migrate slots to the group `peer`. Returns an error message, or null. */

@@ -141,3 +141,18 @@ Deno.test("slot migration", OPTIONS, async (test) => {
     assert.equal(replica.run("hlen large", "hget large count"), ":5001\r\n$1\r\n4\r\n");
   });
 });
+
+Deno.test(
+  "a key that expires during a migration stays expired behind a slower clock",
+  OPTIONS,
+  async () => {
+    await using cluster = new LocalCluster();
+    const [first, second] = await startGroups(cluster, 2), { clock } = first.path.engine;
+    first.run("set brief 1 ex 100");
+    cluster.beforeRequest = ({ type }) => {
+      if (type === "put") clock.raise(clock.nowMs() + 200_000);
+    };
+    await move(first, second, slotsOf("brief"));
+    assert.equal(second.run("get brief"), "$-1\r\n");
+  },
+);
