@@ -51,9 +51,9 @@ const GENERATORS: readonly Generator[] = [
     ["XDEL", key("stream"), `${below(number)}-0`],
   ],
   (key, number) => [
-    ["JSON.SET", key("json"), "$", JSON.stringify({ [member()]: [number, text()] })],
     // 0.1.0 removes the TTL of a replaced document, and later versions keep it.
     ["PERSIST", key("json")],
+    ["JSON.SET", key("json"), "$", JSON.stringify({ [member()]: [number, text()] })],
   ],
   (key) => [["EVAL", SCRIPT, "2", key("list"), key("zset"), member()]],
   (key) => [["PEXPIREAT", key(pick(NAMES)), later()]],
