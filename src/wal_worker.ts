@@ -119,10 +119,10 @@ function evictLoaded(
   }
   recorder.close();
   const evicted = before - countEntries(store);
-  if (evicted > 0) log("info", `evicted: ${evicted} entries that are beyond maxmemory`);
+  if (evicted > 0) log("info", `evicted: ${evicted} keys that exceeded maxmemory`);
   if (account.hasRoom(0)) return;
   log(
     "warning",
-    "loaded more than maxmemory: writes that need memory are refused until there is room",
+    "loaded more than maxmemory: writes that need memory are rejected until some is free",
   );
 }

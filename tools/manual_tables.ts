@@ -2,6 +2,7 @@
 import { fileURLToPath } from "node:url";
 import { commandTables, differenceTable, unsupportedTable } from "./command_tables.ts";
 import { flagTables } from "./flag_table.ts";
+import { metricTable } from "./metric_table.ts";
 
 /** By page the tables in it; one called `flags` is between `<!-- flags:begin -->` and `<!-- flags:end -->`. */
 const TABLES: Readonly<Record<string, Readonly<Record<string, () => string>>>> = {
@@ -11,6 +12,7 @@ const TABLES: Readonly<Record<string, Readonly<Record<string, () => string>>>> =
     unsupported: unsupportedTable,
   },
   "docs/configuration.md": { flags: flagTables },
+  "docs/metrics.md": { metrics: metricTable },
 };
 export const GENERATED_PAGES = Object.keys(TABLES);
 

@@ -84,7 +84,7 @@ function reasonOf(error: unknown, flag: string): string {
     return "the machine has no such address; choose another --host";
   }
   if (error instanceof Deno.errors.PermissionDenied) {
-    return `permission denied; ports below 1024 may need more rights, choose another ${flag}`;
+    return `permission denied; ports below 1024 may need privileges, choose another ${flag}`;
   }
   if (error instanceof Deno.errors.NotCapable) return "started without --allow-net for it";
   return error instanceof Error ? error.message.split("\n")[0]! : String(error);

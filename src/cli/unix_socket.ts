@@ -6,7 +6,7 @@ export async function freeUnixSocket(path: string): Promise<string | null> {
   const named = `--unix-socket ${JSON.stringify(path)}`;
   try {
     const { isSocket } = await Deno.lstat(path);
-    if (!isSocket) return `${named} is there and no socket; choose another path`;
+    if (!isSocket) return `${named} exists and is not a socket; choose another path`;
   } catch (error) {
     return error instanceof Deno.errors.NotFound ? null : `${named}: ${reasonOf(error)}`;
   }

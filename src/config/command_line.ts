@@ -116,8 +116,8 @@ function errorLine(error: CommanderError, words: readonly string[]): string {
   if (meaning !== null) {
     const name = unknown![1];
     return "refusal" in meaning
-      ? `'--${name}' is no flag: ${meaning.refusal}`
-      : `'--${name}' is no flag, but a line ${name} may be in the file that --config names`;
+      ? `'--${name}' is not a flag: ${meaning.refusal}`
+      : `'--${name}' is not a flag, but a line ${name} may be in the file that --config names`;
   }
   const isOfWords = error.code === "commander.excessArguments" ||
     (error.code === "commander.invalidArgument" && error.message.includes("command-argument"));
@@ -136,7 +136,7 @@ function stepForWords(words: readonly string[]): string | null {
     const name = flagNamed(word.split("=", 1)[0]);
     if (name !== null) return `flags begin with two dashes: --${name}`;
     if (TOOLS.includes(word)) return `${word} comes before its flags: mayfly ${word} --help`;
-    if (/[/\\]|\.conf$/.test(word)) return "a file of settings is given with --config";
+    if (/[/\\]|\.conf$/.test(word)) return "pass a config file with --config";
   }
   const extra = words.find((word) => word !== "serve");
   if (extra === undefined) return null;

@@ -39,7 +39,7 @@ export interface HostFacts {
 const CLUSTER_LOGIN =
   "names a user or a token on the command line, which every user sees in ps: use MAYFLY_CLUSTER or --cluster-credentials";
 
-const ALL_PORTS_OFF = "all ports are off: nobody could reach the server";
+const ALL_PORTS_OFF = "all ports are off: no client could connect";
 
 type ValueOf<Row> =
   | (Row extends { readonly parse: (text: string) => infer Value } ? Exclude<Value, undefined>
@@ -140,7 +140,7 @@ export function parseConfig(
     if (doubt !== null) notices.push(`${source} ${doubt}`);
   }
   if (given.has("requirepass") && given.has("requirepass-file")) {
-    return { error: "MAYFLY_REQUIREPASS and --requirepass-file are both given: give one of them" };
+    return { error: "MAYFLY_REQUIREPASS and --requirepass-file are both set: use only one" };
   }
   if (fileUsers.length > 0 && given.has("aclfile")) {
     return {
@@ -208,7 +208,7 @@ function portTrouble({ port, httpPort, tlsPort, httpsPort, unixSocket }: Settled
   for (const [i, [flag, number]] of ports.entries()) {
     const other = ports.slice(0, i).find(([, each]) => each === number);
     if (other === undefined || !number) continue;
-    return `--${other[0]} and --${flag} are both ${number}: give two ports`;
+    return `--${other[0]} and --${flag} are both ${number}: use different ports`;
   }
   const isReachable = unixSocket !== null || ports.some(([, number]) => number !== null);
   return isReachable ? null : ALL_PORTS_OFF;
@@ -232,7 +232,7 @@ function tlsTrouble(
   if (tlsCaFile === null) return `--tls-auth-clients ${tlsAuthClients} needs --tls-ca-cert-file`;
   return httpsPort === null
     ? null
-    : "--tls-auth-clients is for --tls-port alone: turn --https-port off, or leave it to a proxy";
+    : "--tls-auth-clients applies only to --tls-port: turn --https-port off, or leave it to a proxy";
 }
 
 /** The value that a person meant, or why there is none; the error goes on from the setting's name. */
@@ -275,13 +275,13 @@ function sizesFor(
       `with a maxmemory of ${
         formatMemorySize(maxmemoryBytes)
       } and ${workers} the process may take ` +
-        `${need}, and the machine or its container grants ${grant}: what takes more is ended by the system`,
+        `${need}, and the machine or its container grants ${grant}: the system kills a process that uses more`,
     );
   }
   if (isDefault && limitBytes === null && facts.isLimitUnknown === true) {
     notices.push(
-      `this container tells no limit of its memory, so maxmemory goes by the machine's ${grant}: ` +
-        "if it has a limit, say it with --memory-limit",
+      `this container reports no memory limit, so maxmemory is based on the machine's ${grant}: ` +
+        "if it has one, pass --memory-limit",
     );
   }
   return { workerCount, maxmemoryBytes, maxmemoryDefaultBytes, isMaxmemoryDefault: isDefault };

@@ -29,7 +29,7 @@ const UNIX_PATH_BYTES_MAX = 100;
 export function wholeNumber(placeholder: string, min: number, max: number): Shape<number> {
   return {
     placeholder,
-    accepts: `a whole number from ${min} to ${max}`,
+    accepts: `an integer from ${min} to ${max}`,
     parse: (text) => {
       const value = /^\d{1,15}$/.test(text) ? Number(text) : -1;
       return value >= min && value <= max ? value : undefined;
@@ -181,12 +181,12 @@ export const socketPath: Shape<string> = {
 
 /** Where a shell would have changed the path, or a person did not mean it so, a folder of that name would be made. */
 function pathRefusal(text: string): string | null {
-  if (/^~/.test(text)) return "begins with ~, which only a shell replaces: write the folder out";
+  if (/^~/.test(text)) return "begins with ~, which only a shell expands: use the full path";
   if (/^\$[\w({]/.test(text)) {
-    return "begins with a variable, which only a shell replaces: write the folder out";
+    return "begins with a variable, which only a shell expands: use the full path";
   }
   if (/^["'“”‘’].*["'“”‘’]$/.test(text)) {
     return "is in quotes, which would be part of the name: leave them out";
   }
-  return text.trim() === text ? null : "begins or ends with a blank: leave it out";
+  return text.trim() === text ? null : "starts or ends with a space: remove it";
 }

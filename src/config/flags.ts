@@ -94,7 +94,7 @@ function parseDecayTime(text: string): number | undefined {
 
 const portOrOff = {
   placeholder: "<port>",
-  accepts: "a whole number from 0 to 65535, or off",
+  accepts: "an integer from 0 to 65535, or off",
   parse: (text: string) =>
     /^(off|no|none|false)$/i.test(text) ? null : wholeNumber("<port>", 0, 65_535).parse(text),
 } as const;
@@ -275,7 +275,7 @@ export const FLAGS = {
   },
   "lfu-decay-time": {
     placeholder: "<minutes>",
-    accepts: `a whole number from 0 to ${LFU_NUMBER_MAX}, or ${LFU_DECAY_AUTO}`,
+    accepts: `an integer from 0 to ${LFU_NUMBER_MAX}, or ${LFU_DECAY_AUTO}`,
     parse: parseDecayTime,
     live: {
       isWide: false,

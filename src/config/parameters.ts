@@ -84,7 +84,7 @@ export function listParameters(
     only(
       "latency-tracking-info-percentiles",
       "50 99 99.9",
-      "this build tells the percentiles 50 99 99.9",
+      "this build reports only the percentiles 50 99 99.9",
     ),
     fixed("port", config.port ?? 0),
     fixed("tls-port", config.tlsPort ?? 0),
@@ -98,7 +98,7 @@ export function listParameters(
     fixed("aclfile", config.userFile ?? ""),
     fixed("databases", DATABASE_COUNT),
     // Snapshots are made as the log grows, not by a schedule.
-    only("save", "", "snapshots follow the log's length: use BGSAVE for one now"),
+    only("save", "", "snapshots are triggered by WAL size: use BGSAVE to take one now"),
     log === null
       ? only("appendonly", "no", WITHOUT_LOG)
       : only("appendonly", "yes", "persistence is chosen at start: --persistence off"),

@@ -168,7 +168,7 @@ export const REMEMBERED_START: readonly bigint[] = [
 
 const NO_REPLICATION = "there is no replication";
 const NO_CLUSTER = "there is no cluster";
-const NO_TLS = "there are no such settings of TLS here";
+const NO_TLS = "these TLS settings are not supported";
 const NO_ARRAYS = "there are no arrays";
 const FIXED_SLOW_LOG = "there is no way to change the size of slow log entries";
 const NO_DEFRAG = "the store compacts itself: there is nothing to switch on";
@@ -206,7 +206,7 @@ const ONLY: readonly (readonly [name: string, value: string, refusal: string])[]
     "0",
     "buffers of all clients have a limit of their own: a quarter of maxmemory",
   ],
-  ["aof-timestamp-enabled", "no", "the log holds no timestamps"],
+  ["aof-timestamp-enabled", "no", "the WAL holds no timestamps"],
   ["aof-disable-auto-gc", "no", "files that a snapshot replaced are always removed"],
   ["oom-score-adj", "no", BY_SYSTEM],
   ["oom-score-adj-values", "0 200 800", BY_SYSTEM],
@@ -214,12 +214,12 @@ const ONLY: readonly (readonly [name: string, value: string, refusal: string])[]
   [
     "shutdown-on-sigint",
     "default",
-    "a signal always ends the server in order, with all that was written",
+    "a signal always causes a graceful shutdown that keeps all writes",
   ],
   [
     "shutdown-on-sigterm",
     "default",
-    "a signal always ends the server in order, with all that was written",
+    "a signal always causes a graceful shutdown that keeps all writes",
   ],
 ];
 

@@ -18,7 +18,7 @@ export function withoutServiceLinks(
   const own: Record<string, string | undefined> = {}, notices: string[] = [];
   for (const [name, value] of Object.entries(environment)) {
     if (!isServiceLink(name, value)) own[name] = value;
-    else notices.push(`${name}=${value} is ignored: it tells of a service of the cluster`);
+    else notices.push(`${name}=${value} is ignored: it describes a Kubernetes service`);
   }
   return { own, notices };
 }

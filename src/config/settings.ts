@@ -339,5 +339,5 @@ export class Settings {
 
 function wholeNumber(cell: string, value: number): number {
   if (Number.isInteger(value)) return value;
-  throw new RangeError(`Cannot set ${cell}: not a whole number: received ${value}`);
+  throw new RangeError(`Cannot set ${cell}: not an integer: received ${value}`);
 }

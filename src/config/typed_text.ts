@@ -34,8 +34,8 @@ export function hiddenTrouble(text: string): string | null {
   const hidden = hiddenCharacter(text);
   if (hidden === null) return null;
   return text.includes("\ufffd")
-    ? "is not UTF-8 text, or lost a character on its way: type it anew"
-    : `holds ${hidden}, which no screen shows: type it anew`;
+    ? "is not UTF-8 text, or was corrupted: type it again"
+    : `holds ${hidden}, which is invisible: type it again`;
 }
 
 function codeOf(character: string): string {

@@ -74,7 +74,7 @@ export function load(options: LoadingOptions): RecoveryResult {
     `loaded: ${countEntries(store)} entries in ${(tookMs / 1000).toFixed(2)} s, from ` +
       `${ok.snapshotName ?? "no snapshot"} and ${counted(ok.groups, "group")} of the log, ` +
       `${expired} had expired` +
-      (loader.ignored > 0 ? `, ${loader.ignored} effects met no entry` : ""),
+      (loader.ignored > 0 ? `, ${loader.ignored} effects on missing keys were skipped` : ""),
   );
   return result;
 }
@@ -88,10 +88,10 @@ export function reportEnd(
     log(
       "warning",
       `${cut.name} was torn at offset ${cut.offset}, as after a crash: ${cut.bytes} bytes that were never ` +
-        `confirmed as synced are cut off`,
+        `confirmed as synced were truncated`,
     );
   } else if (!isClosed && segments.length > 0) {
-    log("info", "the log was not closed in order; it is whole");
+    log("info", "the last shutdown was not graceful; the WAL is intact");
   }
 }
 

@@ -93,7 +93,7 @@ export class LogKeeper {
   /** Makes a snapshot and drops what it covers; gives why not, or null. Blocks until it is done. */
   snapshot(): string | null {
     const { ring } = this.#options;
-    if (ring.state !== LOG_WORKING) return this.#failed(`the log has failed: ${ring.reason}`);
+    if (ring.state !== LOG_WORKING) return this.#failed(`the WAL has failed: ${ring.reason}`);
     return this.#snapshot();
   }
 
@@ -123,7 +123,7 @@ export class LogKeeper {
       // What waits in the ring takes its space before that of the snapshot is reckoned.
       waitDone(ASK_SYNC, ring.ask(ASK_SYNC));
       // A snapshot that began now would not learn that groups are missing from the log before it.
-      if (ring.state !== LOG_WORKING) return this.#failed(`the log has failed: ${ring.reason}`);
+      if (ring.state !== LOG_WORKING) return this.#failed(`the WAL has failed: ${ring.reason}`);
     }
     ring.setNumber("snapshotRunningSinceMs", clock.nowMs());
     this.#startedAtMs = nowMs();

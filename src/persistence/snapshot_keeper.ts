@@ -47,7 +47,7 @@ export class SnapshotKeeper {
    */
   snapshot(failures: number): string | null {
     const { disk, log, store, serverId, nowMs, table, pause, onStanding } = this.#options;
-    if (!log.rotate()) return "the log stands still";
+    if (!log.rotate()) return "the WAL is stalled";
     const sequence = log.segmentFirst;
     const made = writeSnapshot({
       disk,
@@ -59,8 +59,8 @@ export class SnapshotKeeper {
       pause,
     });
     // Else the snapshot could hold what a crash takes out of the log: half of a group.
-    if (!log.sync()) return "the log stands still";
-    if (log.failures !== failures) return `the log failed meanwhile: ${log.reason}`;
+    if (!log.sync()) return "the WAL is stalled";
+    if (log.failures !== failures) return `the WAL failed meanwhile: ${log.reason}`;
     disk.rename(made.temporaryName, made.name);
     disk.syncDirectory();
     onStanding(made, sequence);

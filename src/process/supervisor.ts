@@ -218,7 +218,7 @@ export class Supervisor {
     clearTimeout(this.#stopTimer);
     const { logger, beforeEnd } = this.#options;
     if (beforeEnd !== undefined && !(await beforeEnd())) {
-      this.fail("stopped before the log was on disk", EXIT_ENVIRONMENT);
+      this.fail("stopped before the WAL was synced", EXIT_ENVIRONMENT);
       return;
     }
     logger.info("stopped");

@@ -36,9 +36,8 @@ export function wrongArity(name: string): string {
   return `ERR wrong number of arguments for '${name}' command`;
 }
 
-const NO_REPLICA =
-  "mayfly import brings the entries of a Redis server, and --cluster keeps replicas";
-const NO_SOURCE = "mayfly export writes the entries into a file that Redis loads";
+const NO_REPLICA = "use mayfly import to copy keys from Redis, and --cluster for replication";
+const NO_SOURCE = "use mayfly export to write an RDB file for Redis";
 /** What to do instead of commands that people of Redis try first. */
 const INSTEAD: ReadonlyMap<string, string> = new Map([
   ["replicaof", NO_REPLICA],
@@ -78,14 +77,14 @@ export const NOT_AUTHENTICATED_HELLO =
 export const NO_SUCH_CLIENT = "ERR No such client";
 export const UNBLOCKED = "UNBLOCKED client unblocked via CLIENT UNBLOCK";
 export const SOFT_END_TOO_LATE =
-  "ERR invalid expire time in 'set' command: the soft end has to come before the end";
-export const LEASE_TIME = "ERR a lease and a wait are whole numbers of ms, a lease from 1 on";
-export const LEASE_TOKEN = "ERR LEASE takes the token that GETLEASE gave";
+  "ERR invalid expire time in 'set' command: the soft TTL must be shorter than the TTL";
+export const LEASE_TIME =
+  "ERR LEASE must be a positive and WAIT a non-negative number of milliseconds";
+export const LEASE_TOKEN = "ERR LEASE requires a token from GETLEASE";
 export const EMPTY_PREFIX = "ERR an empty prefix would delete all keys: FLUSHDB does that";
 export const VECTOR_DIMENSIONS = "ERR a vector has from 1 dimension up to what a value can hold";
-export const VECTOR_IDS =
-  "ERR IDS takes whole numbers of 64 bits, little-endian, one behind the other";
-export const TOO_MANY_LEASES = "ERR too many leases at once";
+export const VECTOR_IDS = "ERR IDS must be an array of little-endian 64-bit integers";
+export const TOO_MANY_LEASES = "ERR too many active leases";
 export const TOO_MANY_WAIT = "ERR too many clients wait for keys";
 export const BAD_CLIENT_NAME =
   "ERR Client names cannot contain spaces, newlines or special characters.";
@@ -248,7 +247,7 @@ export function scriptInterrupted(msMax: number): string {
 
 /** One command has to reply more at one moment than a client may leave unread. */
 export function replyTooLarge(bytesMax: number): string {
-  return `TOOLARGE the reply takes more than client-output-bytes-max, which is ${bytesMax} bytes`;
+  return `TOOLARGE the reply exceeds client-output-bytes-max, which is ${bytesMax} bytes`;
 }
 
 /** The same where that may be as much as half of maxmemory. */
@@ -258,12 +257,12 @@ export function momentTooLarge(
   const { clientOutputBytesMax, momentReplyBytesMax: bytesMax } = settings;
   return bytesMax === clientOutputBytesMax
     ? replyTooLarge(bytesMax)
-    : `TOOLARGE the reply takes more than client-output-bytes-max and half of maxmemory, which is ${bytesMax} bytes`;
+    : `TOOLARGE the reply exceeds client-output-bytes-max and half of maxmemory, which is ${bytesMax} bytes`;
 }
 
 /** KEYS found more than a client may leave unread. */
 export function keysTooLarge(bytesMax: number): string {
-  return `TOOLARGE the keys take more than client-output-bytes-max, which is ${bytesMax} bytes: use SCAN`;
+  return `TOOLARGE the keys exceed client-output-bytes-max, which is ${bytesMax} bytes: use SCAN`;
 }
 
 /** SORT has to hold more at once than it may. */

@@ -127,7 +127,7 @@ export class RdbFileReader {
     this.#need(HEADER_BYTES);
     const head = new TextDecoder().decode(this.bytes.subarray(0, HEADER_BYTES));
     const found = /^(?:REDIS|VALKEY)(\d{3,4})$/.exec(head);
-    if (found === null) throw new Error("it is no file of Redis: it does not begin with REDIS");
+    if (found === null) throw new Error("it is not an RDB file: it does not start with REDIS");
     this.version = Number(found[1]);
     this.#at = HEADER_BYTES;
   }

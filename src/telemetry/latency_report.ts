@@ -58,7 +58,7 @@ function graphLines(
 
 const ADVICE: Readonly<Record<string, readonly string[]>> = {
   command: [
-    "Look at SLOWLOG GET: commands over many keys or large values take their time; split them.",
+    "Check SLOWLOG GET, and split commands on many keys or large values.",
     "CONFIG SET slowlog-log-slower-than to the threshold in microseconds shows which they are.",
   ],
   "fast-command": [

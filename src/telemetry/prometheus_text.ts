@@ -90,7 +90,7 @@ function gauge(name: string, help: string, ...values: readonly Value[]): Family 
 
 const ALONE: Labels = {};
 
-function families(s: MetricsSnapshot): Family[] {
+export function families(s: MetricsSnapshot): Family[] {
   const { memory, connections, workers, shards, namespaces } = s;
   const hitsAndMisses = s.hits + s.misses;
   return [
@@ -100,20 +100,20 @@ function families(s: MetricsSnapshot): Family[] {
       help: "The server's version.",
       values: [[{ version: s.version }, 1]],
     },
-    gauge("mayfly_start_time_seconds", "When the server started, since 1970.", [
+    gauge("mayfly_start_time_seconds", "Start time of the server, in Unix time.", [
       ALONE,
       s.startedAtS,
     ]),
     gauge("mayfly_uptime_seconds", "Time since the server started.", [ALONE, s.uptimeS]),
     counter(
       "mayfly_cpu_seconds",
-      "Time on processors, all threads.",
+      "CPU time of all threads.",
       [{ mode: "user" }, s.cpuUserS],
       [{ mode: "system" }, s.cpuSystemS],
     ),
     counter(
       "mayfly_commands",
-      "Commands by what became of them; rejected ones were not let run.",
+      "Commands by outcome. Rejected commands did not run.",
       ...s.commands.flatMap(({ name, ok, failed, rejected }): Value[] => [
         [{ command: name, result: "ok" }, ok],
         [{ command: name, result: "error" }, failed],
@@ -123,18 +123,18 @@ function families(s: MetricsSnapshot): Family[] {
     {
       name: "mayfly_command_duration_seconds",
       type: "histogram",
-      help: "Service time of commands; of batches a sample is taken, scaled to all.",
+      help: "Service time of commands, extrapolated from a sample of batches.",
       histograms: s.commands.filter(({ durations }) => durations.count > 0)
         .map(({ name, durations }) => [{ command: name }, durations]),
     },
     counter(
       "mayfly_error_replies",
-      "Error replies by their first word.",
+      "Error replies by error code.",
       ...s.errorKinds.map(([kind, count]): Value => [{ kind }, count]),
     ),
-    counter("mayfly_keyspace_hits", "Look-ups of keys that were there.", [ALONE, s.hits]),
-    counter("mayfly_keyspace_misses", "Look-ups of keys that were not there.", [ALONE, s.misses]),
-    gauge("mayfly_hit_ratio", "Part of all look-ups that were hits.", [
+    counter("mayfly_keyspace_hits", "Lookups that found their key.", [ALONE, s.hits]),
+    counter("mayfly_keyspace_misses", "Lookups that did not find their key.", [ALONE, s.misses]),
+    gauge("mayfly_hit_ratio", "Fraction of lookups that were hits.", [
       ALONE,
       hitsAndMisses === 0 ? 0 : s.hits / hitsAndMisses,
     ]),
@@ -145,77 +145,80 @@ function families(s: MetricsSnapshot): Family[] {
     ),
     gauge(
       "mayfly_expiring_keys",
-      "Keys that have a moment at which they expire, by database.",
+      "Keys with a TTL, by database.",
       ...s.databases.map(({ number, expiring }): Value => [{ db: number }, expiring]),
     ),
-    counter("mayfly_expired_keys", "Keys removed because they had expired.", [ALONE, s.expired]),
+    counter("mayfly_expired_keys", "Expired keys that were deleted.", [ALONE, s.expired]),
     ...expiryFamilies(s.expiry),
-    counter("mayfly_evicted_keys", "Keys removed to make room.", [ALONE, s.evicted]),
+    counter("mayfly_evicted_keys", "Evicted keys.", [ALONE, s.evicted]),
     counter(
       "mayfly_admission_rejected_keys",
-      "New keys removed to make room, as used too seldom.",
+      "New keys that the admission filter rejected.",
       [
         ALONE,
         s.rejected,
       ],
     ),
-    counter("mayfly_admission_admitted_keys", "New keys in whose place another was removed.", [
+    counter("mayfly_admission_admitted_keys", "New keys that the admission filter accepted.", [
       ALONE,
       s.admitted,
     ]),
-    gauge("mayfly_admission_bytes", "Memory of the counts of uses, beside that of entries.", [
+    gauge("mayfly_admission_bytes", "Memory of the frequency sketch, in addition to used memory.", [
       ALONE,
       memory.admissionBytes,
     ]),
-    gauge("mayfly_compressed_values", "Values that lie compressed.", [
+    gauge("mayfly_compressed_values", "Compressed values.", [
       ALONE,
       memory.compressedValues,
     ]),
-    gauge("mayfly_compressed_saved_bytes", "What these values would take more if plain.", [
+    gauge("mayfly_compressed_saved_bytes", "Memory saved by compression.", [
       ALONE,
       memory.compressedSavedBytes,
     ]),
-    gauge("mayfly_memory_used_bytes", "Memory of entries and index.", [ALONE, memory.usedBytes]),
-    gauge("mayfly_memory_peak_bytes", "The most that entries and index have taken.", [
+    gauge("mayfly_memory_used_bytes", "Memory used by keys, values and the index.", [
+      ALONE,
+      memory.usedBytes,
+    ]),
+    gauge("mayfly_memory_peak_bytes", "Peak of used memory.", [
       ALONE,
       memory.peakBytes,
     ]),
-    gauge("mayfly_memory_limit_bytes", "What maxmemory allows.", [ALONE, memory.limitBytes]),
+    gauge("mayfly_memory_limit_bytes", "The maxmemory limit.", [ALONE, memory.limitBytes]),
     gauge("mayfly_memory_index_bytes", "Memory of the index.", [ALONE, memory.indexBytes]),
-    gauge("mayfly_memory_free_slot_bytes", "Freed room inside pages in use.", [
+    gauge("mayfly_memory_free_slot_bytes", "Free space inside pages that are in use.", [
       ALONE,
       memory.freeSlotBytes,
     ]),
-    gauge("mayfly_memory_free_page_bytes", "Pages that were used before and are free.", [
+    gauge("mayfly_memory_free_page_bytes", "Free pages that have been used before.", [
       ALONE,
       memory.freePageBytes,
     ]),
     gauge(
       "mayfly_memory_log_waiting_bytes",
-      "Large values that were replaced or evicted and wait to be logged, beside the memory used.",
+      "Large values that were replaced or evicted and wait for the WAL, in addition to used memory.",
       [ALONE, memory.logWaitingBytes],
     ),
     gauge(
       "mayfly_memory_log_waiting_limit_bytes",
-      "Writers wait for the log while as much waits to be logged.",
+      "The amount of such values at which writers wait for the WAL.",
       [ALONE, memory.logWaitingBytesMax],
     ),
     gauge(
       "mayfly_memory_client_value_bytes",
-      "Large values that only clients hold, who send or receive them, beside the memory used.",
+      "Large values without a key that clients are sending or receiving, in addition to used memory.",
       [ALONE, memory.clientValueBytes],
     ),
     gauge("mayfly_memory_resident_bytes", "Resident memory of the process.", [
       ALONE,
       memory.rssBytes,
     ]),
-    gauge("mayfly_memory_fragmentation_ratio", "Resident memory over memory used.", [
+    gauge("mayfly_memory_fragmentation_ratio", "Resident memory divided by used memory.", [
       ALONE,
       memory.usedBytes === 0 ? 0 : memory.rssBytes / memory.usedBytes,
     ]),
     gauge(
       "mayfly_buffer_bytes",
-      "Memory of connections' buffers.",
+      "Memory of client buffers.",
       [{ direction: "in" }, memory.inputBufferBytes],
       [{ direction: "out" }, memory.outputBufferBytes],
     ),
@@ -224,23 +227,26 @@ function families(s: MetricsSnapshot): Family[] {
       "Connections by the worker that serves them.",
       ...workers.map((worker, i): Value => [{ worker: i }, worker.connections]),
     ),
-    gauge("mayfly_connections_limit", "Connections that are allowed.", [ALONE, connections.limit]),
+    gauge("mayfly_connections_limit", "The connection limit.", [ALONE, connections.limit]),
     gauge("mayfly_monitors", "Connections in MONITOR mode.", [ALONE, connections.monitors]),
     counter("mayfly_connections_accepted", "Connections accepted.", [ALONE, connections.accepted]),
     counter("mayfly_connections_rejected", "Connections refused.", [ALONE, connections.rejected]),
     counter(
       "mayfly_connections_dropped",
-      "Connections that the server ended.",
+      "Connections that the server closed.",
       [{ reason: "slow" }, connections.droppedSlow],
       [{ reason: "idle" }, connections.droppedIdle],
     ),
-    counter("mayfly_network_received_bytes", "Bytes from clients.", [ALONE, s.receivedBytes]),
-    counter("mayfly_network_sent_bytes", "Bytes to clients.", [ALONE, s.sentBytes]),
-    counter("mayfly_protocol_errors", "Requests that could not be read.", [
+    counter("mayfly_network_received_bytes", "Bytes received from clients.", [
+      ALONE,
+      s.receivedBytes,
+    ]),
+    counter("mayfly_network_sent_bytes", "Bytes sent to clients.", [ALONE, s.sentBytes]),
+    counter("mayfly_protocol_errors", "Protocol errors.", [
       ALONE,
       s.protocolErrors,
     ]),
-    counter("mayfly_out_of_memory_replies", "Writes refused for want of memory.", [
+    counter("mayfly_out_of_memory_replies", "Writes rejected with OOM.", [
       ALONE,
       s.outOfMemory,
     ]),
@@ -248,28 +254,28 @@ function families(s: MetricsSnapshot): Family[] {
       ALONE,
       s.handlerExceptions,
     ]),
-    counter("mayfly_password_failures", "Wrong passwords, over all protocols.", [
+    counter("mayfly_password_failures", "Failed authentications, over all protocols.", [
       ALONE,
       s.passwordFailures,
     ]),
-    counter("mayfly_slow_commands", "Commands that went into the slow log.", [
+    counter("mayfly_slow_commands", "Commands added to the slow log.", [
       ALONE,
       s.slowCommands,
     ]),
-    counter("mayfly_monitor_lines_left_out", "Lines that MONITOR could not keep up with.", [
+    counter("mayfly_monitor_lines_left_out", "Lines that MONITOR dropped.", [
       ALONE,
       s.monitorLinesLeftOut,
     ]),
-    counter("mayfly_messages_published", "Messages that clients sent to channels.", [
+    counter("mayfly_messages_published", "Published messages.", [
       ALONE,
       s.messagesPublished,
     ]),
-    counter("mayfly_messages_delivered", "Messages that clients got, each of them counted.", [
+    counter("mayfly_messages_delivered", "Messages delivered, counted per subscriber.", [
       ALONE,
       s.messagesDelivered,
     ]),
-    counter("mayfly_batches", "Batches of commands that were read at once.", [ALONE, s.batches]),
-    counter("mayfly_write_groups", "Groups of writes under one hold of a lock.", [
+    counter("mayfly_batches", "Batches of commands that arrived together.", [ALONE, s.batches]),
+    counter("mayfly_write_groups", "Groups of writes that shared one lock acquisition.", [
       ALONE,
       s.writeGroups,
     ]),
@@ -277,22 +283,22 @@ function families(s: MetricsSnapshot): Family[] {
     {
       name: "mayfly_event_loop_lag_seconds",
       type: "summary",
-      help: "How late the event loop's timers were.",
+      help: "Event loop lag.",
       sums: workers.map((each, i) => [{ worker: i }, each.loopLagSumS, each.loopLagCount]),
     },
     gauge(
       "mayfly_event_loop_lag_max_seconds",
-      "The worst lateness of the event loop in the last second.",
+      "Highest event loop lag in the last second.",
       ...workers.map((worker, i): Value => [{ worker: i }, worker.loopLagMaxS]),
     ),
     counter(
       "mayfly_shard_lock_waits",
-      "How often somebody waited for the shard's lock.",
+      "Contended lock acquisitions, by shard.",
       ...shards.map((shard, i): Value => [{ shard: i }, shard.lockWaits]),
     ),
     counter(
       "mayfly_shard_read_retries",
-      "How often a read was repeated because the shard changed.",
+      "Lock-free reads that were retried, by shard.",
       ...shards.map((shard, i): Value => [{ shard: i }, shard.readRetries]),
     ),
     gauge(
@@ -307,7 +313,7 @@ function families(s: MetricsSnapshot): Family[] {
     ),
     counter(
       "mayfly_namespace_hits",
-      "Hits by namespace, the key up to its first colon; estimated, the most frequent ones.",
+      "Estimated hits of the most used namespaces. A namespace is the key up to its first colon.",
       ...namespaces.map(({ name, hits }): Value => [{ namespace: name }, hits]),
     ),
     counter(
@@ -317,12 +323,12 @@ function families(s: MetricsSnapshot): Family[] {
     ),
     gauge(
       "mayfly_namespace_model_call_seconds",
-      "How long clients take on average to compute a value under a lease, by namespace.",
+      "Mean time to compute a value under a lease, by namespace.",
       ...namespaces.map(({ name, computeS }): Value => [{ namespace: name }, computeS]),
     ),
     gauge(
       "mayfly_namespace_model_seconds_saved",
-      "Model time that hits have saved: their number times the average; estimated.",
+      "Estimated model time saved: the hits multiplied by the mean call time.",
       ...namespaces.map(({ name, savedS }): Value => [{ namespace: name }, savedS]),
     ),
     counter(
@@ -364,12 +370,12 @@ function families(s: MetricsSnapshot): Family[] {
     ),
     gauge(
       "mayfly_namespace_keys",
-      "Keys by namespace; estimated from a sample where there are many.",
+      "Keys by namespace; estimated from a sample if there are many.",
       ...namespaces.map(({ name, keys }): Value => [{ namespace: name }, keys]),
     ),
     gauge(
       "mayfly_namespace_bytes",
-      "Memory by namespace; estimated from a sample where there are many.",
+      "Memory by namespace; estimated from a sample if there are many.",
       ...namespaces.map(({ name, bytes }): Value => [{ namespace: name }, bytes]),
     ),
     ...s.log === null ? [] : logFamilies(s.log),
@@ -379,30 +385,30 @@ function families(s: MetricsSnapshot): Family[] {
 
 function expiryFamilies(expiry: MetricsSnapshot["expiry"]): Family[] {
   return [
-    gauge("mayfly_expiry_lag_seconds", "How late the oldest key was removed after it expired.", [
+    gauge("mayfly_expiry_lag_seconds", "Longest delay between a key's expiry and its deletion.", [
       ALONE,
       expiry.lagS,
     ]),
-    gauge("mayfly_expired_stale_ratio", "Part of the keys that expired and wait for removal.", [
+    gauge("mayfly_expired_stale_ratio", "Fraction of keys that have expired and await deletion.", [
       ALONE,
       expiry.stalePart,
     ]),
-    counter("mayfly_expiry_sweep_seconds", "Time that went into the removal of expired keys.", [
+    counter("mayfly_expiry_sweep_seconds", "Time spent on active expiry.", [
       ALONE,
       expiry.sweepS,
     ]),
-    counter("mayfly_expiry_slices_cut", "Slices of that which ended with work left.", [
+    counter("mayfly_expiry_slices_cut", "Active expiry cycles that reached their time limit.", [
       ALONE,
       expiry.slicesCut,
     ]),
     gauge(
       "mayfly_expiring_soon_keys",
-      "Keys that expire within so many seconds; estimated from a sample where there are many.",
+      "Keys that expire within this many seconds; estimated from a sample if there are many.",
       ...expiry.forecast.map(({ seconds, keys }): Value => [{ within: seconds }, keys]),
     ),
     gauge(
       "mayfly_expiring_soon_bytes",
-      "Memory of keys that expire within so many seconds; estimated likewise.",
+      "Estimated memory of keys that expire within this many seconds.",
       ...expiry.forecast.map(({ seconds, bytes }): Value => [{ within: seconds }, bytes]),
     ),
   ];
@@ -420,11 +426,18 @@ function groupFamilies({ epoch, members, loads, skipped, problem }: GroupFacts):
       ALONE,
       problem === null ? 0 : 1,
     ]),
-    gauge("mayfly_cluster_epoch", "Changes of primary since the group began.", [ALONE, epoch]),
-    gauge("mayfly_cluster_lag_records", "Records that another node has and this one has not.", [
+    gauge("mayfly_cluster_epoch", "Changes of primary since the shard group was created.", [
       ALONE,
-      furthest - own.sequence,
+      epoch,
     ]),
+    gauge(
+      "mayfly_cluster_lag_records",
+      "Records by which this node lags behind the most advanced one.",
+      [
+        ALONE,
+        furthest - own.sequence,
+      ],
+    ),
     gauge(
       "mayfly_cluster_nodes",
       "Nodes of the group by their state, as this one sees them.",
@@ -444,37 +457,37 @@ function groupFamilies({ epoch, members, loads, skipped, problem }: GroupFacts):
 function logFamilies(log: LogNumbers): Family[] {
   const { snapshotDurationS, snapshotAgeS } = log;
   return [
-    counter("mayfly_log_batches", "Batches written to the log.", [ALONE, log.batches]),
-    counter("mayfly_log_records", "Records written to the log.", [ALONE, log.records]),
-    counter("mayfly_log_written_bytes", "Bytes written to the log.", [ALONE, log.writtenBytes]),
+    counter("mayfly_log_batches", "Batches written to the WAL.", [ALONE, log.batches]),
+    counter("mayfly_log_records", "Records written to the WAL.", [ALONE, log.records]),
+    counter("mayfly_log_written_bytes", "Bytes written to the WAL.", [ALONE, log.writtenBytes]),
     {
       name: "mayfly_log_fsync_duration_seconds",
       type: "histogram",
-      help: "Time that a sync of the log took.",
+      help: "Duration of fsync on the WAL.",
       histograms: [[ALONE, log.fsyncDurations]],
     },
-    gauge("mayfly_log_unsynced_bytes", "Bytes of the log that are not on disk for certain.", [
+    gauge("mayfly_log_unsynced_bytes", "Bytes of the WAL that have not been synced.", [
       ALONE,
       log.unsyncedBytes,
     ]),
     gauge(
       "mayfly_log_unsynced_age_seconds",
-      "Age of the oldest change that is not on disk for certain.",
+      "Age of the oldest change that has not been synced.",
       [
         ALONE,
         log.unsyncedAgeS,
       ],
     ),
-    counter("mayfly_log_failures", "Times that the log could not be written.", [
+    counter("mayfly_log_failures", "WAL write failures.", [
       ALONE,
       log.logFailures,
     ]),
-    counter("mayfly_snapshot_failures", "Snapshots that failed or could not begin.", [
+    counter("mayfly_snapshot_failures", "Snapshots that failed or could not start.", [
       ALONE,
       log.snapshotFailures,
     ]),
     ...snapshotDurationS === null ? [] : [
-      gauge("mayfly_snapshot_duration_seconds", "Time that the last snapshot took.", [
+      gauge("mayfly_snapshot_duration_seconds", "Duration of the last snapshot.", [
         ALONE,
         snapshotDurationS,
       ]),

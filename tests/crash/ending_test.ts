@@ -36,7 +36,7 @@ for (const fsync of ["never", "interval", "always"] as const) {
       assert.equal(await server.stop(), 0);
       await using again = await startServer({ workers: 2, flags });
       await assertFilled(again.port, "a");
-      assert.doesNotMatch(again.output().stderr, /not closed in order|torn/);
+      assert.doesNotMatch(again.output().stderr, /was not graceful|torn/);
     },
   );
 }

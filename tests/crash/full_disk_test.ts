@@ -196,7 +196,7 @@ Deno.test(
       let i = 0;
       await until("writes are refused", () => set(i++), (reply) => reply !== "+OK");
       assert.equal(await server.stop(), 1);
-      assert.match(server.output().stderr, /stopped before the log was on disk/);
+      assert.match(server.output().stderr, /stopped before the WAL was synced/);
     } finally {
       await server.kill();
     }

@@ -70,7 +70,8 @@ Deno.test("a start tells of damage in a snapshot that several load, with file an
     const args = ["serve", "--port", String(freePort()), "--http-port", "off", "--workers", "3"];
     const refused = await runMayfly([...args, ...data.flags("never")]);
     assert.equal(refused.code, 1);
-    const expected = /snapshot-\w+\.mfs is damaged at offset (\d+): a frame is not whole; mayfly/;
+    const expected =
+      /snapshot-\w+\.mfs is damaged at offset (\d+): a frame is incomplete or corrupt; mayfly/;
     const offset = Number(refused.stderr.match(expected)?.[1]);
     const at = whole.length * part;
     assert.ok(offset <= at && at - offset < 300_000, `${offset} for ${at}: ${refused.stderr}`);

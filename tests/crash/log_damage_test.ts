@@ -145,7 +145,7 @@ for (const isClosed of [false, true]) {
       const outcome = recovered(disk.with(first, before.slice(0, length)));
       assert.notEqual(outcome.error, "", `first file, length ${length}`);
     }
-    assert.match(recovered(disk.without(first)).error, /a file of the log is missing/);
+    assert.match(recovered(disk.without(first)).error, /a WAL segment is missing/);
   });
 }
 

@@ -54,7 +54,10 @@ Deno.test("mayfly wal verify ends with 3 where the log is torn, and repair leave
   change(`${data}/${SECOND}`, (bytes) => Uint8Array.of(...bytes, 77, 70, 70, 82, 1));
   const verify = await runHere("wal", "verify", data);
   assert.equal(verify.code, 3);
-  assert.match(verify.stdout, new RegExp(`not whole at offset ${whole}, 5 bytes follow`));
+  assert.match(
+    verify.stdout,
+    new RegExp(`incomplete or corrupt at offset ${whole}, 5 bytes follow`),
+  );
   assert.match(verify.error, new RegExp(`${SECOND} is torn at offset ${whole}.* 5 bytes,`));
   const repair = await runHere("wal", "repair", data, `${folder}/new`);
   assert.equal(repair.code, 0, repair.error);
@@ -129,7 +132,7 @@ Deno.test("mayfly wal repair ends before a file that is missing, and takes a log
   log.sync();
   const second = Deno.readFileSync(`${data}/${SECOND}`);
   Deno.removeSync(`${data}/${SECOND}`);
-  assert.match((await runHere("wal", "verify", data)).error, /a file of the log is missing/);
+  assert.match((await runHere("wal", "verify", data)).error, /a WAL segment is missing/);
   const repair = await runHere("wal", "repair", data, `${folder}/new`);
   assert.match(repair.stdout, new RegExp(`^left out: ${last}: it begins with sequence 7, but 4`));
   assert.equal(stateOf(`${folder}/new`), states[3]);
@@ -149,7 +152,7 @@ Deno.test("mayfly wal load names the line that is wrong, and leaves nothing that
   const folder = Deno.makeTempDirSync(), lines = `${folder}/lines`, into = `${folder}/new`;
   const good = (sequence: number) => JSON.stringify({ ...PUT, sequence, key: "k", value: "v" });
   const cases: readonly (readonly [string | Uint8Array, RegExp])[] = [
-    [`${good(1)}\n\n${good(2)}\n{`, /lines, line 4: it is no JSON/],
+    [`${good(1)}\n\n${good(2)}\n{`, /lines, line 4: it is not valid JSON/],
     [`${good(0)}\n${good(5)}\n${good(4)}\n`, /lines, line 3: sequence 4 comes after 5/],
     [`${good(5)}\n${good(0)}\n`, /lines, line 2: sequence 0 comes after 5/],
     [Uint8Array.of(...new TextEncoder().encode(good(1)), 10, 255, 10), /line 2: it is not UTF-8/],

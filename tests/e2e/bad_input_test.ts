@@ -45,7 +45,7 @@ const PROTOCOL_ERRORS: readonly [what: string, input: string, reply: string][] =
     "*1000000000\r\n",
     "1000000000 arguments are too many: at most 1048576 in a request",
   ],
-  ["a count of arguments that is no number", "*x\r\n", "invalid multibulk length"],
+  ["a count of arguments that is not a number", "*x\r\n", "invalid multibulk length"],
   ["a negative bulk length", "*2\r\n$3\r\nGET\r\n$-5\r\nhello\r\n", "invalid bulk length"],
   ["a bulk length of 100 GB", "*2\r\n$3\r\nGET\r\n$99999999999\r\n", tooLong(99_999_999_999)],
   [

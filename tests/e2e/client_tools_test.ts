@@ -13,7 +13,7 @@ Deno.test("mayfly ping ends with 0 where a server serves, with 1 and a line wher
   assert.match(bad.stderr, /^mayfly: cannot reach 127\.0\.0\.1:\d+: Connection refused[^\n]*\n$/);
   const wrong = await runMayfly(["ping", "--port", "abc"]);
   assert.equal(wrong.code, 2);
-  assert.match(wrong.stderr, /whole number from 1 to 65535/);
+  assert.match(wrong.stderr, /integer from 1 to 65535/);
 });
 
 Deno.test("mayfly ping gives up on a server that says nothing, after --timeout", async () => {

@@ -49,9 +49,9 @@ Deno.test("mayfly --version prints the version and ends with 0", async () => {
 
 const WRONG: readonly [args: readonly string[], line: RegExp][] = [
   [["--prot", "1"], /unknown option '--prot' .*--port/],
-  [["serve", "--port"], /--port needs a value: a whole number from 0 to 65535/],
+  [["serve", "--port"], /--port needs a value: an integer from 0 to 65535/],
   [["destroy"], /"destroy" is neither a command/],
-  [["--port", "x"], /--port must be a whole number from 0 to 65535, or off: received "x"/],
+  [["--port", "x"], /--port must be an integer from 0 to 65535, or off: received "x"/],
   [["--maxmemory", "1025gb"], /--maxmemory must be a size from 1 to 1024gb/],
   [["--host", ""], /--host must be one to 16 addresses/],
   [["--log-level", "loud"], /--log-level must be one of debug, info, warning, error/],
@@ -76,7 +76,7 @@ Deno.test("mayfly names the variable whose value is wrong and ends with 2", asyn
   const output = await runMayfly([], { env: { MAYFLY_MAX_KEY_BYTES: "65536" } });
   assert.equal(output.code, 2);
   assertOneLine(output);
-  assert.match(output.stderr, /MAYFLY_MAX_KEY_BYTES must be a whole number from 1 to 32768/);
+  assert.match(output.stderr, /MAYFLY_MAX_KEY_BYTES must be an integer from 1 to 32768/);
 });
 
 Deno.test("mayfly ends with 1 and names the address when its port is taken", async () => {

@@ -95,7 +95,7 @@ Deno.test("server refuses a file of settings that is wrong, with its line", asyn
     const [text, expected] of [
       ["max-clients 10\nnosuch 1\n", /line 2: unknown setting "nosuch"/],
       ["port\n", /line 1: port has no value/],
-      ["\n\nport abc\n", /line 3: port must be a whole number/],
+      ["\n\nport abc\n", /line 3: port must be an integer/],
       ["config other.conf\n", /line 1: unknown setting "config"/],
     ] as const
   ) {

@@ -177,7 +177,7 @@ Deno.test("/ws answers what it cannot read, streams the numbers, and closes for 
   await using server = await startServer({ workers: 1 });
   await using peer = await SocketPeer.open(server.httpPort);
   const wrong: [string, RegExp][] = [
-    ["{", /"error":"ERR the message is no JSON/],
+    ["{", /"error":"ERR the message is not valid JSON/],
     ["{}", /"error":"ERR /],
     ['{"id":7,"command":[]}', /"id":7,"error":"ERR /],
     ['{"id":null,"command":"GET"}', /"id":null,"error":"ERR /],

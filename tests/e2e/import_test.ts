@@ -93,7 +93,7 @@ Deno.test({
     const bytes = await Deno.readFile(file);
     await Deno.writeFile(`${folder}/half.rdb`, bytes.subarray(0, bytes.length / 2));
     await Deno.writeTextFile(`${folder}/text`, "nothing of that kind");
-    for (const [name, text] of [["half.rdb", /ends in the middle/], ["text", /no file of Redis/]]) {
+    for (const [name, text] of [["half.rdb", /ends in the middle/], ["text", /not an RDB file/]]) {
       const end = await runMayfly(["import", "--port", `${server.port}`, `${folder}/${name}`]);
       assert.equal(end.code, 1);
       assert.match(end.stderr, text as RegExp);

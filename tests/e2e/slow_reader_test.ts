@@ -151,7 +151,7 @@ Deno.test("server drops a client that stops in the middle of a large value, and 
     await untilInfo(other, "client_value_bytes", 0);
     await until("its buffer is free", () => infoNumber(other, "buffers_bytes"), (n) => n < MIB);
   }
-  await untilLogged(server, /client dropped: nothing more of a large value came for 1 s/, 2);
+  await untilLogged(server, /client dropped: the upload of a large value stalled for 1 s/, 2);
   assert.equal(plain(await other.command("EXISTS", "k")), 0);
 });
 
@@ -357,7 +357,7 @@ Deno.test("server replies with an error to a hash that is longer than the limit"
   const commands = [["HLEN", "h"], ["HGETALL", "h"], ["HLEN", "h"]];
   const [before, all, after] = (await client.pipeline(commands)).map(plain);
   assert.deepEqual([before, after], [200, 200]);
-  assert.match(`${all}`, /^-TOOLARGE the reply takes more than client-output-bytes-max/);
+  assert.match(`${all}`, /^-TOOLARGE the reply exceeds client-output-bytes-max/);
 });
 
 Deno.test("server gives others their turn between the slow commands of a pipeline", async () => {

@@ -156,7 +156,7 @@ Deno.test({
 
 Deno.test("client tools refuse options of TLS that would have no effect", async () => {
   const cases: [string[], RegExp][] = [
-    [["--tls-ca-cert-file", "a"], /without --tls/],
+    [["--tls-ca-cert-file", "a"], /require --tls/],
     [["--tls", "--tls-cert-file", "a"], /give both/],
     [["--tls", "--tls-key-file", "a"], /give both/],
     [["--tls", "--tls-cert-file", "a", "--tls-key-file", "b", "--tls-server-name", "c"], /--host/],
@@ -176,7 +176,7 @@ Deno.test("ports for TLS without what they need are refused", async () => {
   const cases: [string[], number, RegExp][] = [
     [["--tls-port", "0"], 2, /--tls-port needs --tls-cert-file and --tls-key-file/],
     [["--tls-port", "0", ...files, "--tls-auth-clients", "yes"], 2, /needs --tls-ca-cert-file/],
-    [["--port", "off", "--http-port", "off"], 2, /nobody could reach/],
+    [["--port", "off", "--http-port", "off"], 2, /no client could connect/],
     [["--port", "0", "--http-port", "0", "--tls-port", "0", ...files], 1, /cannot read --tls-cert/],
   ];
   for (const [flags, expected, text] of cases) {

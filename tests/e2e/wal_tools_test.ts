@@ -60,9 +60,9 @@ Deno.test("mayfly wal dumps a stopped server's directory, and loads one that a s
   }
   const verified = await runMayfly(["wal", "verify", dataDir]);
   assert.equal(verified.code, 0, verified.stderr);
-  assert.match(verified.stdout, /^snapshot-0{15}4\.mfs: 2 frames, 1 group, 4 effects.*; whole$/m);
-  assert.match(verified.stdout, /^wal-0{15}4\.log: .*, 8 groups, 9 effects, .*closed in order$/m);
-  assert.match(verified.stdout, /^a start takes snapshot-.* goes on with sequence 12$/m);
+  assert.match(verified.stdout, /^snapshot-0{15}4\.mfs: 2 frames, 1 group, 4 effects.*; intact$/m);
+  assert.match(verified.stdout, /^wal-0{15}4\.log: .*, 8 groups, 9 effects, .*closed cleanly$/m);
+  assert.match(verified.stdout, /^startup loads snapshot-.* continues with sequence 12$/m);
 
   const dump = await runMayfly(["wal", "dump", dataDir]);
   assert.equal(dump.code, 0, dump.stderr);

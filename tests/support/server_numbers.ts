@@ -33,7 +33,7 @@ export class ServerInfo {
 
   number(name: string): number {
     const value = Number(this.text(name));
-    assert.ok(Number.isFinite(value), `INFO's ${name} is no number: ${this.text(name)}`);
+    assert.ok(Number.isFinite(value), `INFO's ${name} is not a number: ${this.text(name)}`);
     return value;
   }
 }

@@ -56,15 +56,20 @@ interface BenchResult {
 export function benchCommand(output: ToolOutput): Command {
   return addClientOptions(new Command("bench"))
     .description(SUBCOMMANDS.bench)
-    .option("--clients <count>", "connections at the same time", wholeNumber(1, 10_000), 50)
+    .option("--clients <count>", "concurrent connections", wholeNumber(1, 10_000), 50)
     .option("--requests <count>", "requests of each command", wholeNumber(1, 1e9), 100_000)
     .option(
       "--pipeline <count>",
-      "requests that each client sends at once",
+      "pipeline depth",
       wholeNumber(1, 10_000),
       1,
     )
-    .option("--keys <count>", "different keys, chosen at random", wholeNumber(1, 1e9), 100_000)
+    .option(
+      "--keys <count>",
+      "number of distinct keys, chosen at random",
+      wholeNumber(1, 1e9),
+      100_000,
+    )
     .option("--value-bytes <count>", "length of values", wholeNumber(1, 512 * 1024 ** 2), 64)
     .option(
       "--command <names>",
@@ -73,12 +78,12 @@ export function benchCommand(output: ToolOutput): Command {
       ["set", "get"],
     )
     .addOption(
-      new Option("--seconds <count>", "a steady load for so long, in the place of --requests")
+      new Option("--seconds <count>", "run a steady load for this long, instead of --requests")
         .argParser(wholeNumber(1, 86_400)),
     )
-    .option("--arrivals <count>", "clients that come in a second", wholeNumber(1, 10_000), 500)
-    .option("--rate <count>", "requests of each client in a second", wholeNumber(1, 1000), 1)
-    .option("--ttl <seconds>", "time to live of what it writes", wholeNumber(1, 1e9), 60)
+    .option("--arrivals <count>", "new clients per second", wholeNumber(1, 10_000), 500)
+    .option("--rate <count>", "requests per client and second", wholeNumber(1, 1000), 1)
+    .option("--ttl <seconds>", "TTL of the keys that it writes", wholeNumber(1, 1e9), 60)
     .option("--html <file>", "write the load's report as a page with charts")
     .option("--json", "print a line of JSON for each command", false)
     .action(async (options: BenchOptions) => {

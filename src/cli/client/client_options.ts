@@ -50,7 +50,7 @@ function portOf({ port, tls }: ClientOptions): number {
   const variable = tls ? "MAYFLY_TLS_PORT" : "MAYFLY_PORT", text = readVariable(variable);
   if (!text || isServiceLink(variable, text)) return PORT_DEFAULT;
   const found = wholeNumberIn(text, 1, PORT_MAX);
-  if (found === null) throw new Error(`${variable} must be a whole number from 1 to ${PORT_MAX}`);
+  if (found === null) throw new Error(`${variable} must be an integer from 1 to ${PORT_MAX}`);
   return found;
 }
 
@@ -59,7 +59,7 @@ export function wholeNumber(min: number, max: number): (text: string) => number 
   return (text) => {
     const value = wholeNumberIn(text, min, max);
     if (value !== null) return value;
-    throw new InvalidArgumentError(`It must be a whole number from ${min} to ${max}.`);
+    throw new InvalidArgumentError(`It must be an integer from ${min} to ${max}.`);
   };
 }
 
@@ -75,7 +75,7 @@ function wholeNumberIn(text: string, min: number, max: number): number | null {
 function clientLogin(options: ClientOptions): readonly string[] | null {
   const password = clientPassword(options), { user } = options;
   if (user === undefined) return password === null ? null : ["AUTH", password];
-  if (password === null) throw new Error("--user needs a password: give --password-file");
+  if (password === null) throw new Error("--user needs a password: pass --password-file");
   return ["AUTH", user, password];
 }
 
@@ -126,9 +126,9 @@ function tlsTrouble(options: ClientOptions): string | null {
   const isAsked = [tlsCaCertFile, tlsCertFile, tlsKeyFile, tlsServerName].some((one) =>
     one !== undefined
   );
-  if (isAsked && !tls) return "options of TLS are given without --tls";
+  if (isAsked && !tls) return "TLS options require --tls";
   if ((tlsCertFile === undefined) !== (tlsKeyFile === undefined)) {
-    return "--tls-cert-file and --tls-key-file go together: give both";
+    return "--tls-cert-file and --tls-key-file must be used together";
   }
   if (tlsCertFile === undefined || tlsServerName === undefined) return null;
   return "--tls-server-name does not go with --tls-cert-file: give the name in the server's certificate as --host";

@@ -105,6 +105,6 @@ async function write(
   if (codes.length > 0) {
     lines.push(`  ${counted(codes.length, "library", "libraries")} of functions`);
   }
-  if (refusal !== null) lines.push(`  libraries of functions left out: ${refusal}`);
+  if (refusal !== null) lines.push(`  function libraries skipped: ${refusal}`);
   return `${[...lines, ...leftOut.lines()].join("\n")}\n`;
 }

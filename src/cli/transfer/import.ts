@@ -127,9 +127,9 @@ function describe(
   ];
   if (libraries > 0) lines.push(`  ${counted(libraries, "library", "libraries")} of functions`);
   if (kept > 0) lines.push(`  ${kept} left as they are: the keys exist (--replace replaces them)`);
-  if (expired > 0) lines.push(`  ${expired} left out: they have expired`);
+  if (expired > 0) lines.push(`  ${expired} skipped: they have expired`);
   if (functionsRefusal !== null) {
-    lines.push(`  libraries of functions left out: ${functionsRefusal}`);
+    lines.push(`  function libraries skipped: ${functionsRefusal}`);
   }
   return `${[...lines, ...leftOut.lines()].join("\n")}\n`;
 }

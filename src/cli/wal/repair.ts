@@ -37,7 +37,7 @@ export function walRepair(path: string, into: string, output: ToolOutput): void 
     const { files, groups, snapshotGroups, nextSequence } = writer.finish();
     progress(allBytes);
     for (const line of repair.left) output.print(`left out: ${line}\n`);
-    if (repair.left.length === 0) output.print("nothing was left out: the directory is whole\n");
+    if (repair.left.length === 0) output.print("nothing was skipped: the directory is intact\n");
     const held = `${counted(snapshotGroups, "group")} of the snapshot, ${groups} of the log`;
     output.print(
       `${into}: ${counted(files.length, "file")}, ${held}, next sequence ${nextSequence}\n`,
@@ -113,7 +113,7 @@ class Repair {
     if (header !== null && header.firstSequence !== first) return this.#leaveMisnamed(name);
     if (header !== null && (header.flags & AFTER_FAILURE) !== 0 && first > snapshotSequence) {
       this.left.push(
-        `${name}: begun after a failure, and no snapshot followed: nothing in it counts`,
+        `${name}: started after a WAL failure without a following snapshot, so it is ignored`,
       );
       return null;
     }
@@ -151,7 +151,7 @@ class Repair {
     }
     throw new ToolFailure(
       EXIT_FAILED,
-      `${this.#source.disk.path}/${name} holds what this version does not know: a newer mayfly wrote it`,
+      `${this.#source.disk.path}/${name} holds data that this version cannot read: a newer mayfly wrote it`,
     );
   }
 

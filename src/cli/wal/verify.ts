@@ -56,10 +56,13 @@ export async function walVerify(
   for (const line of lines) output.print(`${line}\n`);
   if ("error" in result) {
     if (newer !== null) throw new ToolFailure(EXIT_FAILED, `${newer}: a newer mayfly wrote it`);
-    throw new ToolFailure(EXIT_DAMAGED, result.error.replace("mayfly wal verify tells more, ", ""));
+    throw new ToolFailure(
+      EXIT_DAMAGED,
+      result.error.replace("run mayfly wal verify for details, or ", ""),
+    );
   }
   if (config !== null) checkWritable(disk, result.ok, output);
-  output.print(`a start takes ${summary(result.ok)}\n`);
+  output.print(`startup loads ${summary(result.ok)}\n`);
   const { cut } = result.ok;
   if (cut !== null) throw new ToolFailure(EXIT_TORN, tornText(path, cut));
 }
@@ -130,7 +133,7 @@ function checkWritable(
 export function tornText(path: string, cut: NonNullable<Recovered["ok"]["cut"]>): string {
   const rest = counted(cut.bytes, "byte");
   return `${path}/${cut.name} is torn at offset ${cut.offset}, as after a crash: what follows, ${rest}, ` +
-    "was never confirmed as synced, and a start cuts it off";
+    "was never confirmed as synced, and startup truncates it";
 }
 
 class EffectCheck implements GroupTarget {
@@ -158,16 +161,16 @@ function describe(scan: FileScan): string {
     : groups > 0
     ? groups === 1 ? `, sequence ${first}` : `, sequences ${first} to ${first + groups - 1}`
     : `, from sequence ${first}`;
-  const flag = (header.flags & AFTER_FAILURE) !== 0 ? ", begun after a failure" : "";
+  const flag = (header.flags & AFTER_FAILURE) !== 0 ? ", started after a failure" : "";
   const held = [counted(frames, "frame"), counted(groups, "group"), counted(effects, "effect")];
   const counts = `${held.join(", ")}${range}${flag}`;
   switch (scan.end) {
     case "marked":
-      return `${counts}, ${size}; whole${header.isSnapshot ? "" : ", closed in order"}`;
+      return `${counts}, ${size}; intact${header.isSnapshot ? "" : ", closed cleanly"}`;
     case "open":
-      return `${counts}, ${size}; whole`;
+      return `${counts}, ${size}; intact`;
     case "filled":
-      return `${counts}, ${endOffset} bytes; whole, ${rest} filled ahead`;
+      return `${counts}, ${endOffset} bytes; intact, ${rest} preallocated`;
     case "broken":
       return `${counts}, ${endOffset} bytes; ${scan.problem} at offset ${endOffset}, ` +
         `${rest} ${restBytes === 1 ? "follows" : "follow"}`;
@@ -176,5 +179,5 @@ function describe(scan: FileScan): string {
 
 function summary({ snapshotName, groups, nextSequence, segments }: Recovered["ok"]): string {
   const log = `${counted(groups, "group")} of ${counted(segments.length, "file")} of the log`;
-  return `${snapshotName ?? "no snapshot"} and ${log}, and goes on with sequence ${nextSequence}`;
+  return `${snapshotName ?? "no snapshot"} and ${log}, and continues with sequence ${nextSequence}`;
 }

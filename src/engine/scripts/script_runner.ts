@@ -399,7 +399,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     if (batch.argEnd[batch.argCount - 1] + replyBytes > LONG_CALL_BYTES) this.#callCount = -1;
     if (replyBytes <= bytesMax) return null;
     out.discard();
-    return `ERR the reply takes more than scripts have, which is ${bytesMax} bytes`;
+    return `ERR the reply exceeds the script memory limit of ${bytesMax} bytes`;
   }
 
   get redisVersion(): string {

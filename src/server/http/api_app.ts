@@ -20,9 +20,9 @@ type Answerer = (request: Request) => Response | Promise<Response>;
 type Row = readonly [config: Omit<RouteConfig, "method"> & { method: Method }, answer: Answerer];
 
 const DESCRIPTION =
-  "An in-memory key-value cache over HTTP. With a password, every route but /healthz and /readyz wants it as a " +
-  "Bearer token or by Basic for the user default. Errors are problem details (RFC 9457), but for /put and /get, " +
-  "which speak as the system that they follow.";
+  "An in-memory key-value cache over HTTP. If a password is set, every route except /healthz and /readyz requires it as a " +
+  "Bearer token or through Basic authentication. Errors are problem details (RFC 9457), except on /put and /get, " +
+  "which have their own format.";
 const ANY_BYTES = {
   "application/octet-stream": { schema: z.string().openapi({ format: "binary" }) },
 };
@@ -44,20 +44,20 @@ const body = (schema: z.ZodType) => ({
 });
 
 const KEY = z.object({
-  key: z.string().describe("percent-encoded; any byte, slashes too").openapi({
+  key: z.string().describe("percent-encoded; may contain any byte, including slashes").openapi({
     param: { name: "key", in: "path" },
     example: "model:7",
   }),
 });
 const DATABASE = z.object({
-  db: z.int().min(0).max(15).optional().describe("the database, 0 without it"),
+  db: z.int().min(0).max(15).optional().describe("the database; 0 by default"),
 });
 const TAG_CONDITIONS = z.object({
   "if-match": z.string().optional(),
   "if-none-match": z.string().optional(),
 });
 const TAG_HEADERS = {
-  ETag: { description: "of the value's bytes", schema: { type: "string" as const } },
+  ETag: { description: "a hash of the value", schema: { type: "string" as const } },
 };
 const VALUE_HEADERS = {
   ...TAG_HEADERS,
@@ -77,12 +77,12 @@ const KEY_CONFIGS: readonly RouteConfig[] = [
     method: "get",
     path: "/v1/keys/{key}",
     tags: ["keys"],
-    summary: "The value of a key; HEAD gives the headers alone",
+    summary: "Get the value of a key; HEAD returns only the headers",
     request: {
       params: KEY,
       query: DATABASE.extend({
         lease: z.int().positive().optional().describe(
-          "take a lease where there is no fresh value, for so many milliseconds; GETLEASE's own without a number",
+          "take a lease of this many milliseconds if there is no fresh value; empty for GETLEASE's default",
         ),
         wait: z.int().min(0).optional().describe(
           "milliseconds to wait for the value that another client computes",
@@ -96,10 +96,10 @@ const KEY_CONFIGS: readonly RouteConfig[] = [
         headers: { ...VALUE_HEADERS, ...LEASE_HEADERS },
         content: ANY_BYTES,
       },
-      304: { description: "the value has the tag of If-None-Match" },
+      304: { description: "the ETag matches If-None-Match" },
       404: failure("no such key"),
-      409: failure("the key holds no string"),
-      412: failure("the value has no tag of If-Match"),
+      409: failure("the key does not hold a string"),
+      412: failure("the ETag does not match If-Match"),
     },
   },
   {
@@ -110,27 +110,27 @@ const KEY_CONFIGS: readonly RouteConfig[] = [
     request: {
       params: KEY,
       query: DATABASE.extend({
-        ttl: z.int().positive().optional().describe("seconds to live"),
-        pttl: z.int().positive().optional().describe("milliseconds to live"),
+        ttl: z.int().positive().optional().describe("TTL in seconds"),
+        pttl: z.int().positive().optional().describe("TTL in milliseconds"),
         softex: z.int().positive().optional().describe("seconds after which the value is stale"),
         softpx: z.int().positive().optional().describe("the same in milliseconds"),
-        lease: z.int().positive().optional().describe("only if this token is not void"),
-        keepttl: z.string().optional().describe("leave the end of life as it is"),
-        nx: z.string().optional().describe("only if the key is not there; as If-None-Match: *"),
-        xx: z.string().optional().describe("only if the key is there; as If-Match: *"),
+        lease: z.int().positive().optional().describe("only if this lease token is valid"),
+        keepttl: z.string().optional().describe("keep the TTL"),
+        nx: z.string().optional().describe("only if the key does not exist; like If-None-Match: *"),
+        xx: z.string().optional().describe("only if the key exists; like If-Match: *"),
       }),
       headers: z.object({
-        "if-match": z.string().optional().describe("only if the value has this tag"),
+        "if-match": z.string().optional().describe("only if the value has this ETag"),
         "if-none-match": z.string().optional().describe("only *"),
       }),
       body: { content: ANY_BYTES },
     },
     responses: {
-      201: { description: "stored, the key is new", headers: TAG_HEADERS },
-      204: { description: "stored, the key was there", headers: TAG_HEADERS },
-      412: failure("the condition does not hold"),
+      201: { description: "created", headers: TAG_HEADERS },
+      204: { description: "replaced", headers: TAG_HEADERS },
+      412: failure("the precondition failed"),
       413: failure("the value is too long"),
-      507: failure("there is no memory"),
+      507: failure("out of memory"),
     },
   },
   {
@@ -146,7 +146,7 @@ const KEY_CONFIGS: readonly RouteConfig[] = [
     responses: {
       204: { description: "deleted" },
       404: failure("no such key"),
-      412: failure("the condition does not hold"),
+      412: failure("the precondition failed"),
     },
   },
 ];
@@ -156,7 +156,7 @@ function rows(tools: HttpTools, followed: FollowedRoutes, mget: MgetRoute): Row[
   const put = {
     path: "/put",
     tags: ["put and get"],
-    summary: "Store a text under a key; ttl, in seconds, is an addition",
+    summary: "Store a string under a key, with an optional ttl in seconds",
     request: body(S.FollowedPut),
     responses: {
       200: json(S.FollowedResult, "stored"),
@@ -170,7 +170,7 @@ function rows(tools: HttpTools, followed: FollowedRoutes, mget: MgetRoute): Row[
       method: "get",
       path: "/get",
       tags: ["put and get"],
-      summary: "The text under a key; a missing one is a 200 with status ERROR",
+      summary: "Get a string; a missing key returns 200 with status ERROR",
       request: { query: z.object({ key: z.string() }) },
       responses: {
         200: json(S.FollowedResult, "the value, or `Key not found.`"),
@@ -181,22 +181,25 @@ function rows(tools: HttpTools, followed: FollowedRoutes, mget: MgetRoute): Row[
       method: "get",
       path: "/v1/keys",
       tags: ["keys"],
-      summary: "Walk over the keys: go on with the cursor until it is 0",
+      summary: "Scan the keys; repeat with the returned cursor until it is 0",
       request: {
         query: DATABASE.extend({
-          match: z.string().optional().describe("pattern as of KEYS"),
+          match: z.string().optional().describe("a glob pattern, as for KEYS"),
           cursor: z.string().optional().describe("0 at first"),
-          count: z.string().optional().describe("about so many at once, 100 without it"),
+          count: z.string().optional().describe("approximate page size; 100 by default"),
           type: z.string().optional(),
         }),
       },
-      responses: { 200: json(S.KeysResult, "a page of keys"), 400: failure("a wrong parameter") },
+      responses: {
+        200: json(S.KeysResult, "a page of keys"),
+        400: failure("an invalid parameter"),
+      },
     }, (request) => bulk.keys(request)],
     [{
       method: "post",
       path: "/v1/mget",
       tags: ["bulk"],
-      summary: "The values of many keys, null where there is none",
+      summary: "Get the values of many keys; null for missing ones",
       request: body(S.KeysBody),
       responses: { 200: json(S.ValuesResult, "in the order of the keys") },
     }, (request) => mget.answer(request)],
@@ -204,11 +207,11 @@ function rows(tools: HttpTools, followed: FollowedRoutes, mget: MgetRoute): Row[
       method: "post",
       path: "/v1/mset",
       tags: ["bulk"],
-      summary: "Store many keys at one moment",
+      summary: "Store many keys atomically",
       request: body(S.EntriesBody),
       responses: {
         200: json(S.StoredResult, "how many"),
-        507: failure("there is no memory; if any entry has an end, others of them may be stored"),
+        507: failure("out of memory; if any entry has a TTL, some entries may have been stored"),
       },
     }, (request) => bulk.mset(request)],
     [{
@@ -217,7 +220,7 @@ function rows(tools: HttpTools, followed: FollowedRoutes, mget: MgetRoute): Row[
       tags: ["bulk"],
       summary: "Delete many keys",
       request: body(S.KeysBody),
-      responses: { 200: json(S.DeletedResult, "how many were there") },
+      responses: { 200: json(S.DeletedResult, "the number of deleted keys") },
     }, (request) => bulk.delete(request)],
     [{
       method: "post",
@@ -228,54 +231,58 @@ function rows(tools: HttpTools, followed: FollowedRoutes, mget: MgetRoute): Row[
       responses: {
         200: json(
           z.union([S.CommandResult, z.array(S.CommandResult)]),
-          "the result; of a list, a result or an error for each command",
+          "the result; for a list, a result or an error for each command",
         ),
-        400: failure("the command was refused; 401, 409, 503 and 507 by the error's first word"),
+        400: failure("the command failed; some error codes map to 401, 409, 503 or 507"),
       },
     }, (request) => bulk.command(request)],
     [{
       method: "get",
       path: "/stats",
       tags: ["server"],
-      summary: "What the server did and how fast, as the command STATS tells it",
+      summary: "Server statistics, as from the STATS command",
       responses: { 200: json(S.Stats, "counters, service times, memory") },
     }, () => server.stats()],
     [{
       method: "get",
       path: "/metrics",
       tags: ["server"],
-      summary: "The same numbers and more for Prometheus; OpenMetrics if Accept asks for it",
-      responses: { 200: plain("one sample a line") },
+      summary: "Metrics for Prometheus, or OpenMetrics if Accept requests it",
+      responses: { 200: plain("one sample per line") },
     }, (request) => server.metrics(request)],
     [{
       method: "get",
       path: "/healthz",
       tags: ["server"],
-      summary: "Whether the server is alive; needs no password",
+      summary: "Liveness probe; needs no password",
       responses: { 200: json(S.Health, "it is") },
     }, () => server.health()],
     [{
       method: "get",
       path: "/readyz",
       tags: ["server"],
-      summary: "Whether it should get requests; needs no password",
+      summary: "Readiness probe; needs no password",
       responses: {
         200: json(S.Health, "it should"),
-        503: json(S.Health, "not now, for this reason"),
+        503: json(S.Health, "not ready, with the reason"),
       },
     }, () => server.ready()],
-    [{
-      method: "get",
-      path: "/ws",
-      tags: ["commands"],
-      summary: "WebSocket: messages of JSON, any number in flight, answered in their order",
-      description:
-        'A message is {"id": 1, "command": ["GET", "a"]}, and its answer {"id": 1, "result": ...} or {"id": 1, ' +
-        '"error": ...}; {"subscribe": "stats"} has {"stats": ...} sent each second, {"subscribe": "dashboard"} what ' +
-        "the page at / shows, the last 15 minutes first.",
-      request: body(S.SocketRequest),
-      responses: { 101: { description: "switching protocols" }, 426: failure("no WebSocket") },
-    }, () => problem("upgrade-required", "ask for an upgrade", { upgrade: "websocket" })],
+    [
+      {
+        method: "get",
+        path: "/ws",
+        tags: ["commands"],
+        summary: "WebSocket: JSON messages, which may be pipelined and are answered in order",
+        description:
+          'A message is {"id": 1, "command": ["GET", "a"]}, and its answer {"id": 1, "result": ...} or {"id": 1, ' +
+          '"error": ...}; {"subscribe": "stats"} has {"stats": ...} sent each second, {"subscribe": "dashboard"} what ' +
+          "the page at / shows, the last 15 minutes first.",
+        request: body(S.SocketRequest),
+        responses: { 101: { description: "switching protocols" }, 426: failure("no WebSocket") },
+      },
+      () =>
+        problem("upgrade-required", "a WebSocket upgrade is required", { upgrade: "websocket" }),
+    ],
   ];
 }
 

@@ -65,9 +65,9 @@ export class BulkRoutes {
     const command: (string | Uint8Array)[] = ["SCAN"];
     const given = (name: string) => queryParameter(request.url, name);
     const cursor = given("cursor") ?? "0", count = given("count") ?? COUNT_DEFAULT;
-    if (!/^\d{1,16}$/.test(cursor)) return problem("bad-request", "cursor is a whole number");
+    if (!/^\d{1,16}$/.test(cursor)) return problem("bad-request", "cursor must be an integer");
     if (!/^[1-9]\d{0,6}$/.test(count)) {
-      return problem("bad-request", "count is a whole number from 1 to 9999999");
+      return problem("bad-request", "count must be an integer from 1 to 9999999");
     }
     command.push(cursor, "COUNT", count);
     for (const name of ["match", "type"]) {
@@ -158,7 +158,7 @@ async function parsed<Schema extends z.ZodType>(
   try {
     value = JSON.parse(text);
   } catch (error) {
-    return problem("bad-request", `the body is no JSON: ${(error as Error).message}`);
+    return problem("bad-request", `the body is not valid JSON: ${(error as Error).message}`);
   }
   const long = longListOf(value), checked: unknown[] = [];
   if (long === null) {

@@ -40,7 +40,7 @@ interface RunnerWriter extends ReplyWriter {
 /** The log failed while commands ran: whether their changes are there after a crash is unknown, so nothing is said. */
 export class OutcomeUnknown extends Error {
   constructor() {
-    super("the log failed while the request ran: whether its changes are kept is unknown");
+    super("the WAL failed during the request: its changes may or may not be durable");
   }
 }
 

@@ -174,7 +174,7 @@ export class HttpHandler {
     app.onError((error) => {
       if (error instanceof OutcomeUnknown) return problem("outcome-unknown", error.message);
       this.#options.logError(error);
-      return problem("internal", "the log tells more");
+      return problem("internal", "see the server log");
     });
     return (request) => request.method === "HEAD" ? headOf(app.fetch(request)) : app.fetch(request);
   }

@@ -62,7 +62,7 @@ export class HttpServer {
         onListen: () => {},
         onError: (error) => {
           this.#logError(error);
-          return problem("internal", "the log tells more");
+          return problem("internal", "see the server log");
         },
       }, (request, client) => {
         noteRuntimeWork();

@@ -35,7 +35,7 @@ import { READ_MAY_WAIT, READ_PLAIN } from "../../session.ts";
 
 export const KEYS_PATH = "/v1/keys/";
 const ALLOW = { allow: "GET, HEAD, PUT, DELETE, OPTIONS" };
-const NO_SUCH_KEY = "the key is not there, or has expired";
+const NO_SUCH_KEY = "the key does not exist";
 /** Also of the walk over the keys. */
 export const WRONG_DATABASE = "db is a number from 0 to 15";
 /** A value above TAGGED_AT_ONCE_BYTES_MAX. */
@@ -232,7 +232,7 @@ export class KeyRoutes {
         : await fill(block, uploads, request, longTag);
       if (body === "body-too-large") return tooLarge();
       if (typeof body === "string") {
-        return problem(body, "the body did not come whole", { connection: "close" });
+        return problem(body, "the body was incomplete", { connection: "close" });
       }
       const tag = body instanceof Uint8Array ? tagOf(body) : longTag.end();
       return await this.#store(session, key, body, tag, options);

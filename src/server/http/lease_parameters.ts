@@ -7,11 +7,11 @@ export function readLease(query: string): readonly string[] | string | null {
   if (lease === null) return wait === null ? null : "wait goes with lease";
   // Without a number it is GETLEASE's own.
   if (lease !== "") {
-    if (!/^[1-9]\d{0,14}$/.test(lease)) return "lease is a whole number of milliseconds above 0";
+    if (!/^[1-9]\d{0,14}$/.test(lease)) return "lease must be a positive number of milliseconds";
     args.push("LEASE", lease);
   }
   if (wait !== null) {
-    if (!/^\d{1,15}$/.test(wait)) return "wait is a whole number of milliseconds";
+    if (!/^\d{1,15}$/.test(wait)) return "wait must be a number of milliseconds";
     args.push("WAIT", wait);
   }
   return args;

@@ -30,12 +30,12 @@ const SET_OPTIONS_OF = {
 /** The options, or what is wrong with them in a sentence. `query` stands behind the question mark. */
 export function readPutOptions(query: string, request: Request): PutOptions | string {
   if (headerOf(request, "content-range") !== null) {
-    return "a body with Content-Range is a part of a value, and values are stored whole";
+    return "Content-Range is not supported: send the complete value";
   }
   const given = new URLSearchParams(query);
   const args: string[] = [];
   for (const name of given.keys()) {
-    if (!NAMES.has(name)) return `there is no parameter ${name.slice(0, 40)}`;
+    if (!NAMES.has(name)) return `unknown parameter ${name.slice(0, 40)}`;
     if (given.getAll(name).length > 1) return `${name} is given twice`;
   }
   const times = ["ttl", "pttl", "keepttl"].filter((name) => given.has(name));
@@ -44,7 +44,7 @@ export function readPutOptions(query: string, request: Request): PutOptions | st
   for (const name of ["ttl", "pttl", "softex", "softpx", "lease"] as const) {
     const text = given.get(name);
     if (text === null) continue;
-    if (!/^[1-9]\d{0,15}$/.test(text)) return `${name} is a whole number above 0`;
+    if (!/^[1-9]\d{0,15}$/.test(text)) return `${name} must be a positive integer`;
     args.push(SET_OPTIONS_OF[name], text);
   }
   if (given.has("keepttl")) args.push("KEEPTTL");

@@ -118,7 +118,7 @@ export class RequestGuard {
     if (isSocket && pathOf(url) === SOCKET_PATH) return null;
     return this.userOf(request) !== null ? null : problem(
       "unauthorized",
-      "give the default user's password as a Bearer token, or any user's with Basic",
+      "send the default user's password as a Bearer token, or use Basic authentication",
     );
   }
 

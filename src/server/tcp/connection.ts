@@ -480,7 +480,7 @@ export class Connection extends ClientSession implements OutputListener {
     this.#isReceiving = false;
     if (this.#isLargeAwaited && nowMs - this.#busyAtMs >= writeTimeoutMs) {
       counters[COUNTER.connectionsDroppedIdle]++;
-      this.#drop(`nothing more of a large value came for ${writeTimeoutMs / 1000} s`);
+      this.#drop(`the upload of a large value stalled for ${writeTimeoutMs / 1000} s`);
     } else if (output.isWriting) {
       if (output.stalledSinceMs === 0) output.stalledSinceMs = nowMs;
       else if (nowMs - output.stalledSinceMs >= writeTimeoutMs) {

@@ -292,7 +292,9 @@ export class TcpServer {
 
   #sweep(): void {
     const leftOut = this.#logLines - LOG_LINES_PER_SWEEP_MAX;
-    if (leftOut > 0) this.#options.log("warning", `${leftOut} lines about clients left out`, "");
+    if (leftOut > 0) {
+      this.#options.log("warning", `${leftOut} log lines about clients suppressed`, "");
+    }
     this.#logLines = 0;
     const { settings } = this.#options;
     this.#host.unread.renew();

@@ -101,7 +101,7 @@ class Scan {
       this.#problem = "it has no end";
     } else if (!this.#header.isSnapshot && this.#isEmptyFrom(offset, sizeBytes)) {
       return this.#result(offset, "filled", sizeBytes);
-    } else this.#problem = "a frame is not whole";
+    } else this.#problem = "a frame is incomplete or corrupt";
     return this.#result(offset, "broken", sizeBytes);
   }
 
@@ -117,7 +117,7 @@ class Scan {
         firstSequence + this.#groups
       } belongs`;
     } else if (isSnapshot && header.kind === endKind && header.firstSequence !== this.#groups) {
-      this.#problem = `${this.#groups} groups, its end tells ${header.firstSequence}`;
+      this.#problem = `${this.#groups} records, but its end marker says ${header.firstSequence}`;
     }
     return this.#problem === "";
   }
@@ -149,7 +149,7 @@ class Scan {
     }
     this.#problemOffset = frames.offset;
     if (starts.length !== header.groups) {
-      this.#problem = `${starts.length} groups, the frame tells ${header.groups}`;
+      this.#problem = `${starts.length} records, but the frame header says ${header.groups}`;
       return false;
     }
     for (let i = 0; i < starts.length; i++) this.#visit(bytes, starts[i], ends[i]);

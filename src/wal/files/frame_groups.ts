@@ -52,7 +52,7 @@ export function takeGroups(
     at = payloadStart + ((end - payloadStart + 7) & ~7);
   }
   if (groups !== header.groups) {
-    const what = `${groups} groups, the frame tells ${header.groups}`;
+    const what = `${groups} records, but the frame header says ${header.groups}`;
     return problem(what, true, payloadStart - FRAME_HEADER_BYTES);
   }
   const refused = target.endFrame?.() ?? null;

@@ -69,9 +69,9 @@ export function decodeFileHeader(
   if (bytes.length < FILE_HEADER_BYTES) return { error: `only ${bytes.length} bytes long` };
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const magic = new TextDecoder().decode(bytes.subarray(0, 8));
-  if (magic !== MAGIC_WAL && magic !== MAGIC_SNAPSHOT) return { error: "no head of a mayfly file" };
+  if (magic !== MAGIC_WAL && magic !== MAGIC_SNAPSHOT) return { error: "not a mayfly file header" };
   if (view.getUint32(60, true) !== crc32(bytes.subarray(0, 60))) {
-    return { error: "its head's checksum is wrong" };
+    return { error: "its header checksum is wrong" };
   }
   const version = view.getUint32(8, true);
   if (version !== FORMAT_VERSION) {

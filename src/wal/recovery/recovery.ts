@@ -57,7 +57,7 @@ interface Segment {
 /** A refusal, on its way to `recover()`. */
 class Refused extends Error {}
 
-const REPAIR = "mayfly wal verify tells more, mayfly wal repair copies what is whole";
+const REPAIR = "run mayfly wal verify for details, or mayfly wal repair to copy the intact data";
 
 /** Opens turns at a snapshot for other threads. */
 interface Helpers {
@@ -120,7 +120,7 @@ class Recovery {
         throw new Refused(
           `${
             this.#path(segment.name)
-          } begins with sequence ${first}, but ${wanted} comes next: a file of the log is missing; ${REPAIR}`,
+          } begins with sequence ${first}, but ${wanted} comes next: a WAL segment is missing; ${REPAIR}`,
         );
       }
       const read = this.#readSegment(segment, i === segments.length - 1);
@@ -149,7 +149,7 @@ class Recovery {
     const name = found.at(-1);
     if (name === undefined) return null;
     const snapshot = this.#head(name, "snapshot");
-    if (!snapshot.header.isSnapshot) throw this.#damaged(name, 0, "it is no snapshot");
+    if (!snapshot.header.isSnapshot) throw this.#damaged(name, 0, "it is not a snapshot");
     return snapshot;
   }
 
@@ -218,7 +218,9 @@ class Recovery {
     try {
       const frames = new FrameFile(file, header.segmentId);
       for (;;) {
-        if (!frames.next()) throw this.#damaged(name, frames.offset, "a frame is not whole");
+        if (!frames.next()) {
+          throw this.#damaged(name, frames.offset, "a frame is incomplete or corrupt");
+        }
         if (frames.header.kind === FRAME_SNAPSHOT_END) break;
         if (frames.header.kind !== FRAME_GROUPS) {
           throw this.#damaged(name, frames.offset, `a frame of unknown kind ${frames.header.kind}`);
@@ -227,7 +229,11 @@ class Recovery {
       }
       if (frames.header.firstSequence !== this.#groups) {
         const told = frames.header.firstSequence;
-        throw this.#damaged(name, frames.offset, `${this.#groups} groups, its end tells ${told}`);
+        throw this.#damaged(
+          name,
+          frames.offset,
+          `${this.#groups} records, but its end marker says ${told}`,
+        );
       }
     } finally {
       file.close();
@@ -263,7 +269,7 @@ class Recovery {
       if (!isLast) {
         // Whoever began the next segment had synced this one. Whether it goes on there is seen there.
         if (end < frames.sizeBytes && !this.#isEmptyFrom(file, end, frames.sizeBytes)) {
-          throw this.#damaged(name, end, "a frame is not whole, and later segments follow");
+          throw this.#damaged(name, end, "a frame is corrupt, and later segments follow");
         }
         return { next, cut: null, isClosed: false };
       }
@@ -272,7 +278,7 @@ class Recovery {
         throw this.#damaged(
           name,
           end,
-          `a frame is not whole, but later ones tell that ${synced} was synced`,
+          `a frame is corrupt, but later ones show that ${synced} was synced`,
         );
       }
       const isTorn = end < frames.sizeBytes && !this.#isEmptyFrom(file, end, frames.sizeBytes);

@@ -88,20 +88,20 @@ export function readEffectLine(
   try {
     fields = JSON.parse(line);
   } catch (error) {
-    return `it is no JSON: ${(error as Error).message}`;
+    return `it is not valid JSON: ${(error as Error).message}`;
   }
   if (typeof fields !== "object" || fields === null || Array.isArray(fields)) {
-    return "it is no JSON object";
+    return "it is not a JSON object";
   }
   const sequence = wholeNumber(fields.sequence, 0, Number.MAX_SAFE_INTEGER);
-  if (sequence === null) return `"sequence" is no whole number from 0 on`;
+  if (sequence === null) return `"sequence" is not a non-negative integer`;
   const kind = KINDS.get(fields.effect as string);
-  if (kind === undefined) return `"effect" is none of ${[...KINDS.keys()].join(", ")}`;
+  if (kind === undefined) return `"effect" is not one of ${[...KINDS.keys()].join(", ")}`;
   if (kind === DATABASES) return readTable(fields, writer) ?? sequence;
   if (kind === LIBRARY) return readLibrary(fields, writer) ?? sequence;
   if (kind !== FLUSH) return readKeyed(kind, fields, writer, limits) ?? sequence;
   const database = wholeNumber(fields.database, -1, DATABASE_COUNT - 1);
-  if (database === null) return `"database" is no whole number from -1 to 15`;
+  if (database === null) return `"database" is not an integer from -1 to 15`;
   writer.reserve(EFFECT_OVERHEAD_BYTES);
   writer.flush(database);
   return excess(fields, ["database"]) ?? sequence;
@@ -109,7 +109,7 @@ export function readEffectLine(
 
 function readTable(fields: Record<string, unknown>, writer: EffectWriter): string | null {
   const { table } = fields;
-  const wrong = `"table" is no order of the numbers from 0 to 15`;
+  const wrong = `"table" is not a permutation of the numbers from 0 to 15`;
   if (!Array.isArray(table) || table.length !== DATABASE_COUNT) return wrong;
   for (const each of table) if (wholeNumber(each, 0, DATABASE_COUNT - 1) === null) return wrong;
   if (new Set(table).size !== DATABASE_COUNT) return wrong;
@@ -135,7 +135,7 @@ function readKeyed(
 ): string | null {
   const { keyBytesMax, valueBytesMax } = limits, { parts, elements } = EFFECT_KINDS[kind]!;
   const database = wholeNumber(fields.database, 0, DATABASE_COUNT - 1);
-  if (database === null) return `"database" is no whole number from 0 to 15`;
+  if (database === null) return `"database" is not an integer from 0 to 15`;
   const key = bytesOf(fields.key);
   if (key === null) return `"key" is neither text nor {"base64":"..."}`;
   if (key.length > keyBytesMax) return `"key" has ${key.length} bytes, at most ${keyBytesMax}`;
@@ -167,7 +167,7 @@ function readKeyed(
       );
   }
   const expiresAtMs = wholeNumber(fields.expiresAtMs, 0, Number.MAX_SAFE_INTEGER);
-  if (expiresAtMs === null) return `"expiresAtMs" is no whole number from 0 on`;
+  if (expiresAtMs === null) return `"expiresAtMs" is not a non-negative integer`;
   if (kind === EXPIRE) {
     writer.expire(place, expiresAtMs);
     return excess(fields, ["database", "key", "expiresAtMs"]);
@@ -189,8 +189,8 @@ function readKeyed(
   if (type === undefined) return `"type" is not one of: ${[...TYPES.keys()].join(", ")}`;
   const form = VALUE_FORMS[type]!.elements, isSoft = kind === PUT_SOFT;
   const softEndsAtMs = isSoft ? wholeNumber(fields.softEndsAtMs, 1, Number.MAX_SAFE_INTEGER) : 0;
-  if (softEndsAtMs === null) return `"softEndsAtMs" is no whole number from 1 on`;
-  if (isSoft && form !== null) return `"type" is not that of a text, which alone can be stale`;
+  if (softEndsAtMs === null) return `"softEndsAtMs" is not a positive integer`;
+  if (isSoft && form !== null) return `"type" must be string or json for putSoft`;
   if (form !== null) {
     const put = writer.putElements(database, words, 0, key.length, type, expiresAtMs);
     const problem = excess(fields, ["database", "key", "expiresAtMs", "type", form.plural]) ??
@@ -232,7 +232,7 @@ function readRange(
   valueBytesMax: number,
 ): string | null {
   const offset = wholeNumber(fields.offset, 0, valueBytesMax);
-  if (offset === null) return `"offset" is no whole number from 0 to ${valueBytesMax}`;
+  if (offset === null) return `"offset" is not an integer from 0 to ${valueBytesMax}`;
   const value = bytesOf(fields.value);
   if (value === null) return `"value" is neither text nor {"base64":"..."}`;
   if (offset + value.length > valueBytesMax) {

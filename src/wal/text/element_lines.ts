@@ -59,7 +59,7 @@ export function readElements(
   begin: (count: number) => void,
 ): string | null {
   const { plural } = form;
-  if (!Array.isArray(told) || told.length === 0) return `"${plural}" is no list of ${plural}`;
+  if (!Array.isArray(told) || told.length === 0) return `"${plural}" is not a list of ${plural}`;
   begin(told.length);
   for (const each of told) {
     const problem = form.numbers === undefined
@@ -79,14 +79,14 @@ function readElement(
   const { singular, hasExpiry, hasValue, hasScore } = form;
   const parts = hasMoreThanName(form) ? told as Record<string, unknown> | null : { name: told };
   if (typeof parts !== "object" || parts === null || Array.isArray(parts)) {
-    return `one of "${form.plural}" is no JSON object`;
+    return `one of "${form.plural}" is not a JSON object`;
   }
   const name = bytesOf(parts.name);
   if (name === null) return `a ${singular}'s "name" is neither text nor {"base64":"..."}`;
   // What never expires need not say so, unless the line says nothing else of it.
   const moment = hasValue ? parts.expiresAtMs ?? 0 : parts.expiresAtMs;
   const expiresAtMs = hasExpiry ? wholeNumber(moment, 0, Number.MAX_SAFE_INTEGER) : 0;
-  if (expiresAtMs === null) return `a ${singular}'s "expiresAtMs" is no whole number from 0 on`;
+  if (expiresAtMs === null) return `a ${singular}'s "expiresAtMs" is not a non-negative integer`;
   const hasFields = form.hasEntries === true && isEntry(name);
   const value = hasFields ? entryOf(parts.fields) : hasValue ? bytesOf(parts.value) : NOTHING;
   if (value === null && hasFields) return NO_ENTRY;

@@ -30,7 +30,7 @@ export function readNumbered(
 ): string | null {
   const parts = told as Record<string, unknown> | null;
   if (typeof parts !== "object" || parts === null || Array.isArray(parts)) {
-    return `one of "${plural}" is no JSON object`;
+    return `one of "${plural}" is not a JSON object`;
   }
   const names = numbers === 2 ? ["first", "last"] : ["number", "value"];
   for (const each of Object.keys(parts)) {
@@ -38,7 +38,7 @@ export function readNumbered(
   }
   for (const name of names) {
     if (name !== "value" && typeof parts[name] !== "number") {
-      return `the "${name}" of ${singular} is no number`;
+      return `the "${name}" of ${singular} is not a number`;
     }
   }
   if (numbers === 2) {

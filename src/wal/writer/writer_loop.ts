@@ -154,7 +154,10 @@ export class WriterLoop {
       const isCovered = ring.number("snapshotSequence") >= ring.number("segmentFirst");
       if (ring.state !== LOG_WORKING && isCovered) {
         writer.serveAgain();
-        log("info", "the disk takes writes again: a new snapshot stands, writes are served");
+        log(
+          "info",
+          "the disk is writable again: a new snapshot was saved, and writes are accepted",
+        );
       }
       ring.done(ASK_HEALED, healed);
     }
@@ -206,6 +209,6 @@ export class WriterLoop {
 
   #logFailure(): void {
     const { ring, log } = this.#options;
-    log("error", `the log cannot be written, writes are refused: ${ring.reason}`);
+    log("error", `cannot write the WAL, so writes are rejected: ${ring.reason}`);
   }
 }

@@ -49,6 +49,12 @@ client.mset({f"{version}:{i}": i for version in ("v1", "v2") for i in range(500)
 assert recipes["retire"](client, "v1") == 500 and client.dbsize() == 501
 
 # A budget is spent up to its bound, and no further.
+tokens, blocks = list(range(800)), [bytes([i]) * 600_000 for i in range(3)]
+recipes["store_blocks"](client, "m", tokens, blocks)
+assert recipes["cached_prefix"](client, "m", tokens) == blocks
+assert recipes["cached_prefix"](client, "m", tokens[:600] + [7] * 300) == blocks[:2]
+assert recipes["cached_prefix"](client, "m", [7] + tokens) == []
+
 assert recipes["spend"](client, "a", 600, 1000) and not recipes["spend"](client, "a", 401, 1000)
 assert recipes["spend"](client, "a", 400, 1000) and 86000 < client.ttl("budget:a") <= 86400
 

@@ -186,7 +186,7 @@ Deno.test("parseConfig() takes --memory-limit for a container that does not tell
   const [notice] = accepted([], {}, facts).notices;
   assert.match(
     notice,
-    /goes by the machine's 8 GiB: if it has a limit, say it with --memory-limit/,
+    /is based on the machine's 8 GiB: if it has one, pass --memory-limit/,
   );
   const told = accepted([], { MAYFLY_MEMORY_LIMIT: "1073741824" }, facts);
   assert.deepEqual([told.maxmemoryBytes, told.notices], [512 * MIB, []]);
@@ -269,7 +269,7 @@ Deno.test("parseConfig() names the flag and what is accepted for every wrong val
 
 Deno.test("parseConfig() refuses unknown flags, missing values and further words", () => {
   assert.match(refused(["--prot", "1"]), /'--prot'.*--port/);
-  assert.match(refused(["--port"]), /^--port needs a value: a whole number/);
+  assert.match(refused(["--port"]), /^--port needs a value: an integer/);
   assert.match(refused(["destroy"]), /"destroy" is neither a command/);
   assert.match(refused(["serve", "again"]), /"again" is neither a command/);
 });
@@ -285,7 +285,7 @@ Deno.test("parseConfig() refuses a password on the command line and never repeat
   assert.doesNotMatch(refused([], { MAYFLY_REQUIREPASS: "hunter2\nx" }), /hunter2/);
   assert.match(
     refused(["--requirepass-file", "f"], { MAYFLY_REQUIREPASS: "x" }),
-    /both given/,
+    /both set/,
   );
   assert.equal(accepted([], { MAYFLY_REQUIREPASS: "hunter2" }).requirepass, "hunter2");
 });
@@ -383,8 +383,8 @@ Deno.test("parseConfig() reads words, numbers and lists as people write them", (
 
 Deno.test("parseConfig() refuses paths and passwords that cannot be meant so, with the cause", () => {
   const cases: [string, string, RegExp][] = [
-    ["MAYFLY_DATA_DIR", "~/data", /only a shell replaces/],
-    ["MAYFLY_DATA_DIR", "$HOME/data", /only a shell replaces/],
+    ["MAYFLY_DATA_DIR", "~/data", /only a shell expands/],
+    ["MAYFLY_DATA_DIR", "$HOME/data", /only a shell expands/],
     ["MAYFLY_DATA_DIR", '"/data"', /is in quotes/],
     ["MAYFLY_DATA_DIR", "/data ", /ends with a blank/],
     ["MAYFLY_DATA_DIR", "/data\r", /holds U\+000D/],
@@ -420,13 +420,13 @@ Deno.test("parseConfig() refuses other command lines with the next step, and sho
   const cases: [string[], RegExp][] = [
     [["port", "6380"], /two dashes: --port$/],
     [["requirepass=hunter2"], /two dashes: --requirepass$/],
-    [["/etc/mayfly.conf"], /given with --config/],
+    [["/etc/mayfly.conf"], /pass a config file with --config/],
     [["--bind", "::1"], /called --host here/],
     [["--data-dir", "--persistence", "off"], /--data-dir needs a value/],
     [["--no-host"], /unknown option '--no-host'/],
     [["--maxmemory", "4", "GB"], /"GB" is neither .*quotes/],
-    [["--save", ""], /'--save' is no flag, but a line save may be in the file/],
-    [["--replicaof", "10.0.0.1", "6379"], /'--replicaof' is no flag: .*mayfly import/],
+    [["--save", ""], /'--save' is not a flag, but a line save may be in the file/],
+    [["--replicaof", "10.0.0.1", "6379"], /'--replicaof' is not a flag: .*mayfly import/],
     [["--port", "1", "ping"], /ping comes before its flags/],
   ];
   for (const [argv, expected] of cases) {

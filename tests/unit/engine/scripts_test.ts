@@ -35,7 +35,7 @@ Deno.test("a command's reply that Lua has no memory for is an error, and is not 
   path.replies("SETRANGE k 199999 x\r\n");
   const keys = (count: number) =>
     `"local t = {} for i = 1, ${count} do t[i] = 'k' end return #redis.call('mget', unpack(t))"`;
-  assert.match(path.replies(`EVAL ${keys(5000)} 0\r\n`), /^-ERR the reply takes more than scripts/);
+  assert.match(path.replies(`EVAL ${keys(5000)} 0\r\n`), /^-ERR the reply exceeds the script/);
   assert.equal(path.replies(`EVAL ${keys(50)} 0\r\n`), ":50\r\n");
 });
 

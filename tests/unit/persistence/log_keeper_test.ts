@@ -118,14 +118,14 @@ Deno.test("a snapshot that cannot begin is counted, and says why", () => {
   const log = new KeptLog(new SimulatedDisk()), { ring, keeper } = log;
   const told = () => [ring.number("snapshotFailures"), ring.number("snapshotOk")];
   log.isAnswering = false;
-  assert.equal(keeper.snapshot(), "the log stands still");
+  assert.equal(keeper.snapshot(), "the WAL is stalled");
   assert.deepEqual(told(), [1, -1]);
   log.isAnswering = true;
   log.turn();
   assert.equal(keeper.snapshot(), null);
   assert.deepEqual(told(), [1, 1]);
   ring.failInPlace("no space left");
-  assert.equal(keeper.snapshot(), "the log has failed: no space left");
+  assert.equal(keeper.snapshot(), "the WAL has failed: no space left");
   assert.deepEqual(told(), [2, -1]);
   assert.deepEqual(log.files("snapshot").length, 1);
   // Log and keeper cure it by themselves.

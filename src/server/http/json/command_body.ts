@@ -31,7 +31,7 @@ export async function commandsOf(
       if (failure !== null) return failure;
     }
   } catch (error) {
-    return `the body is no JSON of a command: ${(error as Error).message}`;
+    return `the body is not a valid JSON command: ${(error as Error).message}`;
   }
   return words.length > 0 ? { commands: [words], isList: false } : { commands, isList: true };
 }

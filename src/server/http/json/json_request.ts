@@ -30,7 +30,7 @@ function notUtf8(): Response {
 
 function textOf(body: Uint8Array<ArrayBuffer> | BodyFailure): string | Response {
   if (typeof body === "string") {
-    return problem(body, `the body did not come whole, within ${HTTP_JSON_BYTES_MAX} bytes`, {
+    return problem(body, `the body was incomplete, or longer than ${HTTP_JSON_BYTES_MAX} bytes`, {
       connection: "close",
     });
   }

@@ -8,7 +8,7 @@ export const Bytes = z.union([
   text,
   z.object({ base64: z.base64() }).strict(),
 ], "has to be a string that UTF-8 can carry, or an object with base64").openapi("Bytes", {
-  description: "A string stands for its UTF-8; an object with base64 for any bytes.",
+  description: "A string is encoded as UTF-8. Use an object with base64 for binary data.",
   example: "model:7",
 });
 export type Bytes = z.infer<typeof Bytes>;
@@ -18,7 +18,7 @@ export const CommandArgument = z.union(
   [Bytes, z.number()],
   "has to be a string that UTF-8 can carry, a number, or an object with base64",
 ).openapi({
-  description: "A number stands for its text as it is written, a whole one for its digits.",
+  description: "A number is passed as it is written, and an integer as its digits.",
 });
 
 export const CommandWords = z.array(CommandArgument).min(1).openapi("Command", {
@@ -36,8 +36,8 @@ export const KeysBody = z.object({ keys: z.array(Bytes).min(1) }).strict().opena
 export const Entry = z.object({
   key: Bytes,
   value: Bytes,
-  ttl: z.int().positive().optional().describe("seconds to live"),
-  pttl: z.int().positive().optional().describe("milliseconds to live"),
+  ttl: z.int().positive().optional().describe("TTL in seconds"),
+  pttl: z.int().positive().optional().describe("TTL in milliseconds"),
 }).strict().refine(
   (entry) => entry.ttl === undefined || entry.pttl === undefined,
   "ttl and pttl contradict each other",
@@ -61,7 +61,7 @@ export const SocketRequest = z.union([
   z.object({ subscribe: z.literal("stats") }).strict(),
   z.object({
     subscribe: z.literal("dashboard"),
-    after: z.number().optional().describe("ms since 1970: samples up to there are known"),
+    after: z.number().optional().describe("Unix time in ms of the last sample that the client has"),
   }).strict(),
   z.object({ unsubscribe: z.enum(["stats", "dashboard"]) }).strict(),
   z.object({ subscribe: ChannelNames }).strict(),
@@ -79,7 +79,7 @@ export const Problem = z.object({
     type: "urn:mayfly:problem:key-not-found",
     title: "There is no such key",
     status: 404,
-    detail: "the key is not there, or has expired",
+    detail: "the key does not exist",
   },
 });
 
@@ -101,7 +101,7 @@ export const KeysResult = z.object({ cursor: z.string(), keys: z.array(Bytes) })
 export const FollowedPut = z.object({
   key: z.string().min(1),
   value: z.string(),
-  ttl: z.number().positive().optional().describe("seconds to live"),
+  ttl: z.number().positive().optional().describe("TTL in seconds"),
 }).openapi("Put", { example: { key: "a", value: "1" } });
 export const FollowedResult = z.object({
   status: z.enum(["OK", "ERROR"]),

@@ -15,7 +15,7 @@ const BLANK = /^[ \t\r\n]*$/;
  */
 export function* listPieces(text: string, chars: number): Generator<string> {
   const open = text.indexOf("[");
-  if (open < 0 || !BLANK.test(text.slice(0, open))) throw new SyntaxError("it is no list");
+  if (open < 0 || !BLANK.test(text.slice(0, open))) throw new SyntaxError("it is not a list");
   let start = open + 1, depth = 0;
   for (let at = start; at < text.length; at++) {
     const code = text.charCodeAt(at);

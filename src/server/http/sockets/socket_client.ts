@@ -141,7 +141,7 @@ export class SocketClient {
     if (isKnown) this.#unknownSinceMs = 0;
     else if (this.#unknownSinceMs === 0) this.#unknownSinceMs = nowMs;
     else if (!this.session.isClosing && nowMs - this.#unknownSinceMs >= HTTP_SOCKET_AUTH_MS_MAX) {
-      return this.close(CLOSE_POLICY, "no password came in time");
+      return this.close(CLOSE_POLICY, "authentication timed out");
     }
     const waitMs = isKnown ? HTTP_SOCKET_CLOSE_MS_MAX : HTTP_SOCKET_CLOSE_MS_UNAUTHENTICATED;
     if (this.#output.isLost(nowMs, waitMs)) this.#closed();
@@ -176,7 +176,7 @@ export class SocketClient {
     try {
       value = parseExact(withoutMark(text));
     } catch (error) {
-      return this.#fail(`ERR the message is no JSON: ${(error as Error).message}`);
+      return this.#fail(`ERR the message is not valid JSON: ${(error as Error).message}`);
     }
     const prefix = takePrefix(value);
     const words = commandOf(value);
@@ -300,7 +300,7 @@ export class SocketClient {
     }).catch(() => this.close(CLOSE_INTERNAL, "whether the changes are kept is unknown"));
     const { clientOutputBytesMax } = this.#tools.services.settings;
     if (this.#unsent > HTTP_SOCKET_PENDING_MAX || this.#unsentBytes > clientOutputBytesMax) {
-      this.close(CLOSE_TRY_LATER, "too many answers wait for the log");
+      this.close(CLOSE_TRY_LATER, "too many replies are waiting for the WAL");
     }
   }
 

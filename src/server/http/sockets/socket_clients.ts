@@ -153,7 +153,7 @@ export class SocketClients {
     try {
       await runner.run(session, [["STATS"]], writer);
     } catch {
-      return; // the log failed meanwhile; the next reading tells
+      return; // the WAL failed meanwhile; the next reading tells
     }
     const [value] = writer.take();
     writers.giveValues(writer);

@@ -75,16 +75,16 @@ Deno.test("readEffectLine() gives the elements of lists that writeEffectLine() w
 Deno.test("readEffectLine() says what is wrong with an element of a list", () => {
   const cases = [
     ["setElements", '"elements":[{"number":0}]', /the "value" of an element is neither text nor/],
-    ["setElements", '"elements":[{"value":"a"}]', /the "number" of an element is no number/],
-    ["setElements", '"elements":["a"]', /one of "elements" is no JSON object/],
+    ["setElements", '"elements":[{"value":"a"}]', /the "number" of an element is not a number/],
+    ["setElements", '"elements":["a"]', /one of "elements" is not a JSON object/],
     ["setElements", '"elements":[{"number":0,"value":"a","x":1}]', /an element has no "x"/],
-    ["setElements", '"elements":[]', /"elements" is no list/],
+    ["setElements", '"elements":[]', /"elements" is not a list/],
     [
       "setElements",
       `"elements":[{"number":0,"value":"${"v".repeat(1001)}"}]`,
       /the "value" of an element has 1001 bytes, at most 1000/,
     ],
-    ["removeElements", '"ranges":[{"first":0}]', /the "last" of a range is no number/],
+    ["removeElements", '"ranges":[{"first":0}]', /the "last" of a range is not a number/],
   ] as const;
   for (const [effect, elements, problem] of cases) {
     const line = `{"sequence":7,"effect":"${effect}","database":0,"key":"k",${elements}}\n`;

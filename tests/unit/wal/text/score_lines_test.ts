@@ -55,7 +55,7 @@ Deno.test("readEffectLine() says what is wrong with a member", () => {
     ['[{"name":"a"}]', /a member's "score" is neither a number nor "inf" or "-inf"/],
     ['[{"name":"a","score":"1"}]', /a member's "score" is neither/],
     ['[{"name":"a","score":1,"value":"v"}]', /a member has no "value"/],
-    ['["a"]', /one of "members" is no JSON object/],
+    ['["a"]', /one of "members" is not a JSON object/],
     ['[{"score":1}]', /name/],
   ] as const;
   for (const [members, problem] of cases) {
