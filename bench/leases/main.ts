@@ -1,5 +1,5 @@
-// How often many clients call a model for the same values, by how they share the work: without any arrangement, with a lock
-// and polling, with leases, and with a soft end too. Over real sockets; the model is a timer.
+// Model calls per needed value, for each way in which clients can share the work. The sockets are real, and the model is a
+// timer.
 import { Command } from "commander";
 import { connect, type RespClient } from "../../tests/support/resp_client.ts";
 import { startServer } from "../../tests/support/server.ts";
@@ -42,8 +42,8 @@ function createZipf(count: number): () => number {
   };
 }
 
-async function measure(name: string, ask: Asker): Promise<void> {
-  await using server = await startServer({ workers: 2 });
+async function measure(name: string, ask: Asker, flags: readonly string[] = []): Promise<void> {
+  await using server = await startServer({ workers: 2, flags });
   const clients: RespClient[] = [];
   for (let i = 0; i < clientCount; i++) {
     clients.push(await connect(server.port, { timeoutMs: 60_000 }));
@@ -80,6 +80,7 @@ console.log(
 );
 console.log("|---|---|---|---|---|---|");
 await measure("GET and SET", askPlainly);
+await measure("GET and SET with a rule", askPlainly, ["--cache-rule", "answer:* coalesce=10s"]);
 await measure("lock and polling", askPolling);
 await measure("GETLEASE", askWithLease);
-await measure("GETLEASE and a soft end", askWithSoftEnd);
+await measure("GETLEASE and a soft TTL", askWithSoftEnd);

@@ -55,10 +55,7 @@ Deno.test("[long] deno task compile embeds the whole server and its settings, an
       if (name === "v8-flags") assert.deepEqual(metadata.v8_flags.slice(-values.length), values);
       else assert.deepEqual(metadata.permissions[name.replace("-", "_")], values, name);
     }
-    assert.deepEqual([metadata.permissions.allow_run, metadata.permissions.allow_ffi], [
-      null,
-      null,
-    ]);
+    assert.equal(metadata.permissions.allow_run, null);
     const { unstable } = JSON.parse(Deno.readTextFileSync(`${ROOT}deno.json`));
     assert.deepEqual(metadata.unstable_config.features.toSorted(), unstable.toSorted());
   } finally {

@@ -386,7 +386,7 @@ Deno.test("parseConfig() refuses paths and passwords that cannot be meant so, wi
     ["MAYFLY_DATA_DIR", "~/data", /only a shell expands/],
     ["MAYFLY_DATA_DIR", "$HOME/data", /only a shell expands/],
     ["MAYFLY_DATA_DIR", '"/data"', /is in quotes/],
-    ["MAYFLY_DATA_DIR", "/data ", /ends with a blank/],
+    ["MAYFLY_DATA_DIR", "/data ", /ends with a space/],
     ["MAYFLY_DATA_DIR", "/data\r", /holds U\+000D/],
     ["MAYFLY_REQUIREPASS", "hunter2\u2028", /holds U\+2028/],
   ];

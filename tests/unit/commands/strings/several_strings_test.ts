@@ -49,7 +49,7 @@ Deno.test("MSETEX sets all keys or none, with the expiry that it names", () => {
     ["MSETEX 0 a 1", "-ERR invalid numkeys value"],
     ["MSETEX x a 1", "-ERR invalid numkeys value"],
     ["MSETEX 2 a 1", "-ERR wrong number of key-value pairs"],
-    ["MSETEX 9007199254740991 a 1", "-ERR wrong number of key-value pairs"],
+    ["MSETEX 9007199254740991 a 1", "-ERR invalid numkeys value"],
     ["MSETEX 1 a 1 b", "-ERR syntax error"],
     ["MSETEX 1 a 1 NX XX", "-ERR syntax error"],
     ["MSETEX 1 a 1 EX", "-ERR syntax error"],

@@ -147,12 +147,12 @@ Deno.test("readEffectLine() says what is wrong with a line", () => {
   };
   const table = Array.from({ length: 16 }, (_, i) => i);
   const cases: readonly (readonly [string, RegExp])[] = [
-    ["{", /no JSON/],
+    ["{", /not valid JSON/],
     ["[]", /not a JSON object/],
     ["null", /not a JSON object/],
     [JSON.stringify({ ...good, sequence: -1 }), /"sequence"/],
     [JSON.stringify({ ...good, sequence: 1.5 }), /"sequence"/],
-    [JSON.stringify({ ...good, effect: "append" }), /"effect" is none of/],
+    [JSON.stringify({ ...good, effect: "append" }), /"effect" is not one of/],
     [JSON.stringify({ ...good, database: 16 }), /"database" .*0 to 15/],
     [JSON.stringify({ ...good, key: 5 }), /"key" is neither/],
     [JSON.stringify({ ...good, key: "k".repeat(301) }), /"key" has 301 bytes, at most 300/],
@@ -166,7 +166,10 @@ Deno.test("readEffectLine() says what is wrong with a line", () => {
     [JSON.stringify({ ...good, type: "module" }), /"type" is not one of: string, hash/],
     [JSON.stringify({ ...good, type: "hash" }), /no field "value"/],
     [hashLine("put", [], { expiresAtMs: 0, type: "hash" }), /"fields" is not a list/],
-    [hashLine("put", [["f", "v"]], { expiresAtMs: 0, type: "hash" }), /"fields" is not valid JSON/],
+    [
+      hashLine("put", [["f", "v"]], { expiresAtMs: 0, type: "hash" }),
+      /"fields" is not a JSON object/,
+    ],
     [hashLine("put", [{ name: "f" }], { expiresAtMs: 0, type: "hash" }), /field's "value"/],
     [hashLine("setFields", "f"), /"fields" is not a list/],
     [hashLine("setFields", [null]), /"fields" is not a JSON object/],
