@@ -15,6 +15,8 @@ export interface CacheRule {
   fieldTtlMs: number;
   persists: boolean;
   evicts: boolean;
+  /** Clients share their connections through a pool, so a connection that holds a lease may wait too. */
+  isPooled: boolean;
 }
 
 export const CACHE_RULES_MAX = 256;
@@ -32,9 +34,10 @@ const TIME_OPTIONS = new Map(
     ["field-ttl", { field: "fieldTtlMs", longest: "36500d" }],
   ] as const,
 ) as ReadonlyMap<string, { readonly field: `${string}Ms` & keyof CacheRule; longest: string }>;
-const SWITCHES: ReadonlyMap<string, "persists" | "evicts"> = new Map([
+const SWITCHES: ReadonlyMap<string, "persists" | "evicts" | "isPooled"> = new Map([
   ["persist", "persists"],
   ["evict", "evicts"],
+  ["pooled", "isPooled"],
 ]);
 const OPTION_NAMES = [...TIME_OPTIONS.keys(), ...SWITCHES.keys()].join(", ");
 
@@ -115,6 +118,7 @@ function parseRule(prefix: string, options: readonly string[]): CacheRule | stri
     fieldTtlMs: 0,
     persists: true,
     evicts: true,
+    isPooled: false,
   };
   const seen = new Set<string>();
   for (const option of options) {
@@ -124,6 +128,7 @@ function parseRule(prefix: string, options: readonly string[]): CacheRule | stri
     const problem = setOption(rule, name, option.slice(at + 1));
     if (problem !== null) return problem;
   }
+  if (rule.isPooled && rule.coalesceMs === 0) return "pooled=yes needs coalesce";
   const isNeverStale = rule.maxAgeMs > 0 && rule.softTtlMs >= rule.maxAgeMs;
   return isNeverStale ? "soft-ttl must be shorter than max-age" : rule;
 }

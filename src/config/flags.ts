@@ -358,7 +358,7 @@ export const FLAGS = {
     absent: "",
     isRepeatable: true,
     help:
-      "options for keys with a prefix: coalesce, soft-ttl, max-age, field-ttl (times such as 3s), persist=no, evict=no; repeatable",
+      "options for keys with a prefix: coalesce, soft-ttl, max-age, field-ttl (times such as 3s), pooled=yes, persist=no, evict=no; repeatable",
   },
   "ttl-jitter": {
     ...wholeNumber("<percent>", 0, 100),

@@ -165,7 +165,7 @@ export class ReadRules {
     if (session.readWait === READ_NO_WAIT) return null;
     // The first wait sets the deadline for the whole pipeline.
     if (session.readWait === READ_MAY_WAIT) session.readWait = nowMs + rule.coalesceMs;
-    if (session.readWait <= nowMs || this.#holdsLease(nowMs)) return null;
+    if (session.readWait <= nowMs || !rule.isPooled && this.#holdsLease(nowMs)) return null;
     if (this.#hasWriteAfter(index)) return null;
     // Padded, because the store reads whole words.
     const end = c.argLength(1), name = new Uint8Array(end + 4).subarray(0, end);

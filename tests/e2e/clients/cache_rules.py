@@ -7,22 +7,19 @@ from concurrent.futures import ThreadPoolExecutor
 import redis
 
 THREADS = 20
-pool = redis.ConnectionPool(port=int(sys.argv[1]), socket_timeout=60)
+client = redis.Redis(port=int(sys.argv[1]), socket_timeout=60)
 calls = []
 start = threading.Barrier(THREADS)
 
 
 def answer(_):
-    client = redis.Redis(connection_pool=pool, single_connection_client=True)
-    client.ping()
     start.wait()
     value = client.get("llm:pooled")
     if value is None:
         calls.append(1)
         time.sleep(0.2)
         value = b"answer"
-        # Through the pool, so the write uses another connection than the read.
-        redis.Redis(connection_pool=pool).set("llm:pooled", value)
+        client.set("llm:pooled", value)
     return value
 
 

@@ -7,13 +7,16 @@ import { needsPythonModule, pythonWith } from "../../support/needs.ts";
 import { startServer } from "../../support/server.ts";
 
 /** Longer than a test runs, so a wait that blocked its own write would fail it. */
-const FLAGS = ["--cache-rule", "llm:* coalesce=10m"];
+const RULE = "llm:* coalesce=10m";
 
 Deno.test(
   "threads with a redis-py pool make one model call",
   needsPythonModule("redis"),
   async () => {
-    await using server = await startServer({ workers: 2, flags: FLAGS });
+    await using server = await startServer({
+      workers: 2,
+      flags: ["--cache-rule", `${RULE} pooled=yes`],
+    });
     const args = [fileURLToPath(new URL("cache_rules.py", import.meta.url)), String(server.port)];
     const { stdout } = await new Deno.Command(pythonWith("redis")!, { args, stderr: "inherit" })
       .output();
@@ -26,7 +29,7 @@ Deno.test("multiplexed ioredis connections never wait for their own writes", {
   sanitizeOps: false,
   sanitizeResources: false,
 }, async () => {
-  await using server = await startServer({ workers: 2, flags: FLAGS });
+  await using server = await startServer({ workers: 2, flags: ["--cache-rule", RULE] });
   const clients = Array.from({ length: 4 }, () => new Redis(server.port));
   let calls = 0;
   const cached = async (client: Redis, key: string) => {

@@ -26,6 +26,7 @@ Deno.test("a rule has times with units, and switches", () => {
     fieldTtlMs: 172_800_000,
     persists: false,
     evicts: false,
+    isPooled: false,
   }]);
 });
 
@@ -53,6 +54,7 @@ Deno.test("a bad rule is rejected with its cause", () => {
     "llm:* persist=maybe": /persist must be yes or no/,
     "llm:* evict=no evict=yes": /evict is given twice/,
     "llm:* soft-ttl=1h max-age=1h": /soft-ttl must be shorter than max-age/,
+    "a* pooled=yes": /pooled=yes needs coalesce/,
     "a* evict=no a* persist=no": /"a\*" has two rules/,
     [`${"x".repeat(257)}* evict=no`]: /longer than 256 characters/,
     [Array.from({ length: 257 }, (_, i) => `${i}* evict=no`).join(" ")]: /more than 256 rules/,
