@@ -8,6 +8,7 @@ import type {
   DurationHistogram,
   LogNumbers,
   MetricsSnapshot,
+  SearchIndexNumbers,
 } from "./metrics_snapshot.ts";
 import { type Store } from "../store/store.ts";
 import { VERSION } from "../version.ts";
@@ -19,8 +20,12 @@ import { namespaceNumbers } from "./namespace_numbers.ts";
 const EDGE_EXPONENTS: readonly number[] = Array.from({ length: 22 }, (_, i) => 10 + i);
 const DURATION_EDGES_S: readonly number[] = EDGE_EXPONENTS.map((exponent) => 2 ** exponent / 1e9);
 
+interface Source extends ServerFacts {
+  readonly searches: { numbers(): readonly SearchIndexNumbers[] };
+}
+
 /** The server's numbers at `nowMs`. */
-export function collect(services: ServerFacts, store: Store, nowMs: number): MetricsSnapshot {
+export function collect(services: Source, store: Store, nowMs: number): MetricsSnapshot {
   const { metrics, settings } = services, totals = store.totals(), cpu = services.cpuSeconds();
   const counter = (name: Counter) => metrics.counter(name);
   const expiry = expiryNumbers(metrics, store, nowMs);
@@ -94,6 +99,7 @@ export function collect(services: ServerFacts, store: Store, nowMs: number): Met
     })),
     shards: store.shardNumbers().map(({ entries, ...rest }) => ({ keys: entries, ...rest })),
     namespaces: namespaceNumbers(services, store),
+    indexes: services.searches.numbers(),
     log: logNumbers(services, nowMs),
     group: services.cluster?.facts ?? null,
   };

@@ -43,6 +43,19 @@ export interface NamespaceNumbers {
   readonly rules: readonly string[];
 }
 
+export interface SearchIndexNumbers {
+  readonly name: string;
+  readonly database: number;
+  /** Documents, whether hashes or JSON. */
+  readonly hashes: number;
+  readonly bytes: number;
+  readonly searches: number;
+  /** The total time of all searches. */
+  readonly searchTimeUs: number;
+  /** Writes of documents that did not fit the schema. */
+  readonly failures: number;
+}
+
 export interface WorkerNumbers {
   readonly connections: number;
   /** Worst lateness of the event loop in the last second, and all lateness over all looks at it. */
@@ -153,6 +166,7 @@ export interface MetricsSnapshot {
     readonly readRetries: number;
   }[];
   readonly namespaces: readonly NamespaceNumbers[];
+  readonly indexes: readonly SearchIndexNumbers[];
   readonly log: LogNumbers | null;
   /** Null for a server by itself. */
   readonly group: GroupFacts | null;

@@ -378,8 +378,37 @@ export function families(s: MetricsSnapshot): Family[] {
       "Memory by namespace; estimated from a sample if there are many.",
       ...namespaces.map(({ name, bytes }): Value => [{ namespace: name }, bytes]),
     ),
+    ...indexFamilies(s.indexes),
     ...s.log === null ? [] : logFamilies(s.log),
     ...s.group === null ? [] : groupFamilies(s.group),
+  ];
+}
+
+function indexFamilies(indexes: MetricsSnapshot["indexes"]): Family[] {
+  const values = (of: (index: typeof indexes[number]) => number) =>
+    indexes.map((index): Value => [{ index: index.name, db: index.database }, of(index)]);
+  return [
+    gauge(
+      "mayfly_search_index_documents",
+      "Documents by search index.",
+      ...values((it) => it.hashes),
+    ),
+    gauge("mayfly_search_index_bytes", "Memory by search index.", ...values((it) => it.bytes)),
+    counter(
+      "mayfly_search_index_queries",
+      "Queries by search index.",
+      ...values((it) => it.searches),
+    ),
+    counter(
+      "mayfly_search_index_query_seconds",
+      "Time spent on queries, by search index. Divide by the queries for the mean latency.",
+      ...values((it) => it.searchTimeUs / 1e6),
+    ),
+    counter(
+      "mayfly_search_index_failures",
+      "Documents that did not fit the schema, by search index.",
+      ...values((it) => it.failures),
+    ),
   ];
 }
 

@@ -15,6 +15,7 @@ import { CHANNEL, PATTERN, SHARD_CHANNEL } from "../../messages/messages.ts";
 import { FSYNC_NAMES, type LogNumber } from "../../wal/log_board.ts";
 import { type ExpiryNumbers, expiryNumbers } from "../../telemetry/expiry_numbers.ts";
 import { lastSaveS } from "./persistence_commands.ts";
+import type { SearchIndexNumbers } from "../../telemetry/metrics_snapshot.ts";
 import { namespaceNumbers } from "../../telemetry/namespace_numbers.ts";
 import { perWorker } from "../../telemetry/stats.ts";
 
@@ -55,6 +56,7 @@ const SECTIONS: Readonly<Record<string, (source: Source) => InfoLine[]>> = {
       ["search_used_memory_indexes", sum("bytes")],
       ["search_total_queries_processed", sum("searches")],
       ["search_total_query_execution_time_ms", Math.round(sum("searchTimeUs") / 1000)],
+      ...indexes.map(indexLine),
     ];
   },
   Errorstats: ({ services }) =>
@@ -471,6 +473,18 @@ function namespaceLines({ services, store }: Source): InfoLine[] {
       `stale_hits=${each.staleHits},rule=${ruleText(each.rules.join(" "))}`;
     return [`namespace${i}`, `name=${JSON.stringify(name)},${lookups},${times},${calls},${leases}`];
   });
+}
+
+function indexLine(index: SearchIndexNumbers, i: number): InfoLine {
+  const { database, hashes, bytes, searches, searchTimeUs, failures } = index;
+  // Client libraries split the line at `,` and `=`.
+  const name = JSON.stringify(index.name).replaceAll(",", "\\u002c").replaceAll("=", "\\u003d");
+  const meanUs = (searchTimeUs / Math.max(1, searches)).toFixed(2);
+  return [
+    `search_index${i}`,
+    `name=${name},db=${database},documents=${hashes},bytes=${bytes},queries=${searches},` +
+    `usec=${searchTimeUs},usec_per_query=${meanUs},failures=${failures}`,
+  ];
 }
 
 /** A JSON string without `,` and `=`, at which client libraries split the field. */
