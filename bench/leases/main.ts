@@ -6,6 +6,7 @@ import { startServer } from "../../tests/support/server.ts";
 import { type Asker, askPlainly, askPolling, askWithLease, askWithSoftEnd } from "./askers.ts";
 import { cpuUsFromStat } from "../peers/process_cpu.ts";
 import { ModelLedger } from "./model_ledger.ts";
+import { createZipf } from "./zipf.ts";
 
 const isToy = Deno.env.get("MAYFLY_BENCH_TOY") !== undefined;
 const options = new Command("deno task bench:leases")
@@ -25,22 +26,6 @@ const {
   pause: pauseMs,
   seconds,
 } = options;
-
-/** Numbers of keys by Zipf's law: the first is asked for twice as often as the second. */
-function createZipf(count: number): () => number {
-  const sums = new Float64Array(count);
-  for (let i = 0, sum = 0; i < count; i++) sums[i] = sum += 1 / (i + 1);
-  return () => {
-    const at = Math.random() * sums[count - 1];
-    let low = 0, high = count - 1;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (sums[middle] < at) low = middle + 1;
-      else high = middle;
-    }
-    return low;
-  };
-}
 
 async function measure(name: string, ask: Asker, flags: readonly string[] = []): Promise<void> {
   await using server = await startServer({ workers: 2, flags });
