@@ -228,7 +228,7 @@ export const FLAGS = {
     field: "isDashboardReadonly",
     group: "HTTP",
     fallback: "no",
-    help: "hide the dashboard's key browser",
+    help: "hide the dashboard's Keys page and reject writes in its console",
   },
   maxmemory: {
     ...memorySize(1, MAXMEMORY_BYTES_MAX, "from 1 to 1024gb", true),

@@ -66,7 +66,7 @@ export class ReadRunner {
   run(command: Command, next: number, count: number): number {
     const c = this.#context, store = this.#store, batch = c.batch, shards = this.#groupShard;
     const begun = this.#groupBegun, hits = c.hits, misses = c.misses, first = next - 1;
-    const notesLookups = this.#accounts.notesLookups, { numberOf } = this.#ahead;
+    const notesLookups = this.#notesLookups(), { numberOf } = this.#ahead;
     const { out } = c.reply;
     c.reply.mark();
     c.needsLock = false;
@@ -126,7 +126,7 @@ export class ReadRunner {
       c.first = batch.commandArg[index];
       c.argCount = batch.commandArg[index + 1] - c.first;
       this.#read(COMMANDS.all[this.#ahead.numberOf[index]]);
-      if (this.#accounts.notesLookups) this.#lookups.note(index - first, c);
+      if (this.#notesLookups()) this.#lookups.note(index - first, c);
       index++;
     }
     if (!c.plainValues.isEmpty) c.plainValues.forget();
@@ -228,7 +228,7 @@ export class ReadRunner {
       c.reply.rewind();
       c.reply.error(momentTooLarge(c.services.settings));
     }
-    if (!this.#accounts.notesLookups) return;
+    if (!this.#notesLookups()) return;
     const { count, positions } = keysOf(c, command);
     if (count === 0) return;
     this.#accounts.noteLookup(c.batch, c.first + positions[0], c.hits - hits, c.misses - misses);
@@ -275,7 +275,7 @@ export class ReadRunner {
       c.count = count;
       this.#runGroupOnce(command, from, to);
     }
-    if (this.#accounts.notesLookups) this.#lookups.countKeys(c, command, from, to, hits, misses);
+    if (this.#notesLookups()) this.#lookups.countKeys(c, command, from, to, hits, misses);
     if (!values.isEmpty) values.forget();
   }
 
@@ -320,8 +320,13 @@ export class ReadRunner {
     shards.unlockReading();
   }
 
+  /** Reads under CLIENT NO-TOUCH, such as the key browser's, must not count as saved model calls. */
+  #notesLookups(): boolean {
+    return this.#accounts.notesLookups && !this.#context.session.isNoTouch;
+  }
+
   #eachKey(command: Command, from: number, to: number): void {
-    const c = this.#context, notesLookups = this.#accounts.notesLookups;
+    const c = this.#context, notesLookups = this.#notesLookups();
     let keys = 0;
     for (let key = from; key <= to && !c.needsLock; key += command.keyStep) {
       command.each!(c, key);

@@ -1,45 +1,66 @@
-// What the dashboard's browser of keys shows of each type, through the routes that it asks.
+// What the dashboard's key browser reads of each type, through the HTTP routes.
 import assert from "node:assert/strict";
+import {
+  readGroups,
+  readPage,
+} from "../../../../src/server/http/dashboard/page/collection_pages.js";
 import { KeyApi } from "../../../../src/server/http/dashboard/page/key_api.js";
 import { HttpPath } from "../../../support/http_path.ts";
 
-const MAKING = [
-  ["HSET", "hash", "name", "value"],
-  ["SADD", "set", "member"],
-  ["RPUSH", "list", ...Array.from({ length: 150 }, (_, i) => `element ${i}`)],
-  ["ZADD", "sorted", "1.5", "ann", "7", "bob"],
-  ["XADD", "stream", "7-1", "kind", "start"],
-];
+const NAMES = Array.from({ length: 250 }, (_, i) => `name ${i}`);
 
-/** Element count, and the first ones with their scores. */
-const SHOWN: Readonly<
-  Record<string, readonly [string, number, readonly [string, string | null][]]>
-> = {
-  set: ["set", 1, [["member", null]]],
-  list: ["list", 150, [["element 0", null], ["element 1", null]]],
-  sorted: ["zset", 2, [["ann", "1.5"], ["bob", "7"]]],
-  stream: ["stream", 1, [["7-1", "kind start"]]],
-};
-
-Deno.test("the browser of keys shows the elements of every type", async () => {
-  const http = new HttpPath(), api = new KeyApi(() => null), { fetch } = globalThis;
+async function withApi(run: (api: KeyApi, http: HttpPath) => Promise<void>): Promise<void> {
+  const http = new HttpPath(), { fetch } = globalThis;
   globalThis.fetch = (path, init) => http.request(String(path), init);
   try {
-    for (const { error } of await api.commands(MAKING)) assert.equal(error, undefined);
-    for (const [key, [type, count, first]] of Object.entries(SHOWN)) {
-      const told = (await api.read(key))!;
-      assert.equal(told.type, type);
-      assert.equal(told.elementCount, count);
-      assert.ok(told.memoryBytes > 0 && told.encoding !== "", key);
-      const elements = told.elements.map((each: { value: string; score: unknown }) => {
-        return [each.value, each.score === null ? null : String(each.score)];
-      });
-      assert.equal(elements.length, Math.min(count, 100));
-      assert.deepEqual(elements.slice(0, 2), first);
-    }
-    const fields = (await api.read("hash"))!.fields!;
-    assert.deepEqual([fields[0].name, fields[0].value], ["name", "value"]);
+    await run(new KeyApi(() => null), http);
   } finally {
     globalThis.fetch = fetch;
   }
-});
+}
+
+Deno.test("the key browser pages through every type without an error reply", () =>
+  withApi(async (api, http) => {
+    await api.commands([
+      ["HSET", "hash", ...NAMES.flatMap((name) => [name, "value"])],
+      ["SADD", "set", ...NAMES],
+      ["RPUSH", "list", ...NAMES],
+      ["ZADD", "zset", ...NAMES.flatMap((name, i) => [i + 0.5, name])],
+      ...NAMES.map((name, i) => ["XADD", "stream", `7-${i}`, "kind", name]),
+      ["XGROUP", "CREATE", "stream", "workers", "0"],
+      ["XREADGROUP", "GROUP", "workers", "ann", "COUNT", 2, "STREAMS", "stream", ">"],
+    ]);
+    const expected = {
+      hash: NAMES.map((name) => [name, "value", "–"]).sort(),
+      set: NAMES.map((name) => [name]).sort(),
+      list: NAMES.map((name, i) => [`${i}`, name]),
+      zset: NAMES.map((name, i) => [`${i}`, name, `${i + 0.5}`]),
+      stream: NAMES.map((name, i) => [`7-${i}`, [["kind", name]]]),
+    };
+    for (const [key, rows] of Object.entries(expected)) {
+      const facts = (await api.read(key))!, pages: unknown[][] = [];
+      assert.deepEqual([facts.type, facts.length], [key, 250]);
+      assert.ok(facts.memoryBytes > 0 && facts.encoding !== "unknown", key);
+      for (let position = undefined; position !== null;) {
+        const page = await readPage(api, facts, position);
+        pages.push(page.rows);
+        position = page.next;
+      }
+      assert.deepEqual(pages.map(({ length }) => length), [100, 100, 50], key);
+      assert.deepEqual(key === "hash" || key === "set" ? pages.flat().sort() : pages.flat(), rows);
+    }
+    const [{ name, pending, lag, members }] = await readGroups(api, "stream");
+    assert.deepEqual([name, pending, lag, members[0].name], ["workers", 2, 248, "ann"]);
+    assert.deepEqual(http.services.metrics.errorKinds(), []);
+  }));
+
+Deno.test("the key browser saves a string only if it is unchanged, up to the longest editable one", () =>
+  withApi(async (api) => {
+    const longest = "x".repeat(262_144);
+    await api.commands([["SET", "a", longest], ["SET", "b", `${longest}x`]]);
+    assert.equal((await api.read("a"))!.value, longest);
+    assert.equal((await api.read("b"))!.isComplete, false);
+    assert.equal(await api.write("a", "new", longest), true);
+    assert.equal(await api.write("a", "newer", longest), false);
+    assert.equal((await api.read("a"))!.value, "new");
+  }));

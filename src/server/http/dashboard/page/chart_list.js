@@ -14,7 +14,7 @@ const FAMILY_LABELS = {
 };
 
 /** Marks of an axis of counts: nothing between whole numbers. */
-const COUNT_INCREMENTS = Array.from(
+export const COUNT_INCREMENTS = Array.from(
   { length: 12 },
   (_, i) => [1, 2, 5].map((digit) => digit * 10 ** i),
 ).flat();
@@ -25,7 +25,7 @@ const LIMIT_SHOWN_MAX = 4;
 
 /** The charts, in their order on the page. */
 export function chartList({ families, heatExponentFirst, hasLog }) {
-  const log = hasLog ? "Log" : "Log (persistence is off)";
+  const log = hasLog ? "WAL" : "WAL (persistence is off)";
   return [
     {
       id: "commands",
@@ -48,7 +48,7 @@ export function chartList({ families, heatExponentFirst, hasLog }) {
       mark: (part) => `${Math.round(part * 100)} %`,
       high: 1,
       most: 1,
-      series: [{ label: "hits of look-ups", colour: "c2", fill: true }],
+      series: [{ label: "hits per lookup", colour: "c2", fill: true }],
       data: (samples) => {
         const misses = samples.column("missesPerS");
         return [
@@ -87,8 +87,8 @@ export function chartList({ families, heatExponentFirst, hasLog }) {
       high: 1024 ** 2,
       top: memoryTop,
       series: [
-        { label: "entries and index", colour: "c1", fill: true },
-        { label: "limit", colour: "bad", dash: [6, 4] },
+        { label: "used", colour: "c1", fill: true },
+        { label: "maxmemory", colour: "bad", dash: [6, 4] },
         { label: "resident", colour: "c7" },
       ],
       data: (samples) => ["usedBytes", "limitBytes", "rssBytes"].map((f) => samples.column(f)),
@@ -116,11 +116,11 @@ export function chartList({ families, heatExponentFirst, hasLog }) {
     },
     {
       id: "batch",
-      title: `${log}: changes per write`,
+      title: `${log}: records per write`,
       text: countText,
       increments: COUNT_INCREMENTS,
       high: 4,
-      series: [{ label: "changes in one write", colour: "c5", fill: true }],
+      series: [{ label: "mean batch size", colour: "c5", fill: true }],
       data: (samples) => {
         const frames = samples.column("logFramesPerS");
         return [
@@ -137,7 +137,7 @@ export function chartList({ families, heatExponentFirst, hasLog }) {
       text: timeText,
       series: [
         { label: "mean", colour: "c1" },
-        { label: "longest, at most", colour: "c3" },
+        { label: "maximum (upper bound)", colour: "c3" },
       ],
       data: (samples) =>
         ["syncUsMean", "syncUsMax"].map((field) =>
@@ -164,7 +164,7 @@ export function chartList({ families, heatExponentFirst, hasLog }) {
     },
     {
       id: "network",
-      title: "Network, per second",
+      title: "Network traffic per second",
       text: bytesText,
       increments: BYTE_INCREMENTS,
       high: 1024,
@@ -173,7 +173,7 @@ export function chartList({ families, heatExponentFirst, hasLog }) {
     },
     {
       id: "messages",
-      title: "Messages per second, and channels",
+      title: "Pub/Sub messages per second, and channels",
       text: countText,
       increments: COUNT_INCREMENTS,
       high: 4,
@@ -187,10 +187,10 @@ export function chartList({ families, heatExponentFirst, hasLog }) {
     },
     {
       id: "lag",
-      title: "Event loops: worst delay",
+      title: "Event loop delay",
       text: (ms) => timeText(ms * 1000),
       high: 5,
-      series: [{ label: "of all workers", colour: "c6" }],
+      series: [{ label: "maximum of all workers", colour: "c6" }],
       data: (samples) => [samples.column("loopLagMsMax")],
     },
   ];

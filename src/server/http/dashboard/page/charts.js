@@ -1,10 +1,11 @@
 // A chart over time: uPlot with this page's colours, a legend that is text, and one cursor for all charts.
 /* global uPlot */
+import { timeMarks } from "./time_marks.js";
 
 const SYNC = uPlot.sync("mayfly");
 const HEIGHT_PX = 190;
-/** Marks of the axis tell seconds where the time shown is no longer. */
-const SECONDS_SHOWN_S = 120;
+/** Room for a label with seconds. */
+const TIME_MARK_PX = 62;
 const FONT = "11px system-ui, sans-serif";
 
 /** A colour of the page's style, as it is now: light or dark. */
@@ -176,8 +177,8 @@ export class TimeChart {
             grid: { show: false },
             ticks: { show: false },
             size: 24,
-            space: () => this.#windowS > SECONDS_SHOWN_S ? 46 : 62,
-            values: (_plot, splits) => splits.map((at) => timeMark(at, this.#windowS)),
+            space: TIME_MARK_PX,
+            values: (_plot, splits) => timeMarks(splits),
           },
           {
             ...axis,
@@ -246,9 +247,4 @@ function stacked(columns) {
 
 function decadeOnly(value) {
   return Math.abs(Math.log10(value) % 1) < 1e-9 ? value : null;
-}
-
-function timeMark(at, windowS) {
-  const text = new Date(at * 1000).toLocaleTimeString("en-GB");
-  return windowS > SECONDS_SHOWN_S ? text.slice(0, 5) : text;
 }

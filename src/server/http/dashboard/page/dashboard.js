@@ -1,165 +1,158 @@
-// The page's beginning: brings the server's messages to charts, tiles and tables, and says how the line is.
+// The entry point: creates the pages, passes the feed's messages to them and shows the connection state.
 import { chartList } from "./chart_list.js";
 import { TimeChart } from "./charts.js";
+import { ConsolePage } from "./console_page.js";
+import { setText } from "./dom.js";
 import { FeedClient } from "./feed_client.js";
+import { InferencePage } from "./inference_page.js";
 import { KeyApi } from "./key_api.js";
 import { KeyBrowser } from "./key_browser.js";
+import { Navigation } from "./navigation.js";
 import { durationText } from "./number_texts.js";
 import { PasswordDialog } from "./password_dialog.js";
 import { SampleColumns } from "./sample_columns.js";
-import { ClusterTable, SearchTable } from "./section_tables.js";
-import { Tables } from "./tables.js";
-import { Tiles } from "./tiles.js";
+import { ServerTables } from "./server_tables.js";
+import { OVERVIEW_TILES, Tiles } from "./tiles.js";
 
 const WINDOWS_S = [60, 300, 900];
+const SOCKET_URL = `${location.protocol === "https:" ? "wss" : "ws"}://${location.host}/ws`;
 const byId = (id) => document.getElementById(id);
 
-const page = {
+const state = {
   facts: null,
-  samples: null,
-  charts: [],
-  windowS: WINDOWS_S[0],
-  isWindowChosen: false,
-  now: null,
+  /** By name, once the first message has arrived. A page may have `samples` and `charts`, and `activate()`. */
+  pages: {},
+  /** Null until the user chooses one. */
+  windowS: null,
   notReadyReason: null,
-  lineText: "",
+  isLost: false,
   frame: 0,
 };
-const tiles = new Tiles(byId("tiles"));
-const tables = new Tables({
+const tiles = new Tiles(byId("tiles"), OVERVIEW_TILES);
+const tables = new ServerTables({
+  nodes: byId("nodes"),
   workers: byId("workers"),
   shards: byId("shards"),
   slow: byId("slow"),
   parameters: byId("parameters"),
 });
-
-const clusterTable = new ClusterTable(byId("cluster"));
-const searchTable = new SearchTable(byId("search"));
-
-const client = new FeedClient(
-  `${location.protocol === "https:" ? "wss" : "ws"}://${location.host}/ws`,
-  {
-    lastAtMs: () => page.samples?.lastAtMs ?? 0,
-    onState,
-    onMessage,
+const client = new FeedClient(SOCKET_URL, {
+  lastAtMs: () => state.pages.overview?.samples.lastAtMs ?? 0,
+  onState,
+  onMessage,
+  onLoginNeeded(reason) {
+    byId("lamp").className = "lamp";
+    byId("state").textContent = "login required";
+    passwordDialog.ask(reason);
   },
-);
-
-const passwordDialog = new PasswordDialog(
-  byId("password"),
-  (password) => client.givePassword(password),
-);
+});
+const passwordDialog = new PasswordDialog(byId("password"), (given) => client.logIn(given));
+const navigation = new Navigation(byId("navigation"), (name) => {
+  byId("window").hidden = name !== "overview" && name !== "inference";
+  state.pages[name]?.activate?.();
+  drawCharts();
+});
 
 for (const radio of document.querySelectorAll("input[name=window]")) {
-  radio.addEventListener("change", () => {
-    page.windowS = Number(radio.value);
-    page.isWindowChosen = true;
+  radio.addEventListener("click", () => {
+    state.windowS = Number(radio.value);
     drawCharts();
   });
 }
-byId("moment").addEventListener("input", pointAtMoment);
+byId("moment").addEventListener("input", () => {
+  for (const chart of state.pages.overview?.charts ?? []) {
+    chart.point(-Number(byId("moment").value));
+  }
+  showMoment();
+});
 matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => {
-  for (const chart of page.charts) chart.repaint();
+  for (const { charts = [] } of Object.values(state.pages)) charts.forEach((it) => it.repaint());
   drawCharts();
 });
 document.addEventListener("visibilitychange", drawCharts);
+navigation.update();
 client.connect();
 
 function onMessage({ facts, samples, now, slow, parameters }) {
-  if (facts !== undefined) begin(facts);
-  if (samples !== undefined) {
-    page.samples.append(samples);
-    if (!page.isWindowChosen) fitWindow();
-    drawCharts();
-  }
+  if (facts !== undefined) onFacts(facts);
   if (now === undefined) return;
-  page.now = now;
-  tiles.show(page.samples, now);
+  const { overview, inference } = state.pages;
+  overview.samples.append(samples);
+  tiles.show({ now, last: (field) => overview.samples.last(field) });
   tables.show({ now, slow, parameters });
-  clusterTable.show(now.nodes);
-  searchTable.show(now.indexes);
-  tellFacts();
-  if (now.notReadyReason !== page.notReadyReason) {
-    page.notReadyReason = now.notReadyReason;
-    tellBanner();
+  inference.show(now);
+  drawCharts();
+  const { version, workerCount, startedAtMs } = state.facts;
+  const workers = workerCount === 1 ? "1 worker" : `${workerCount} workers`;
+  const uptime = durationText((now.atMs - startedAtMs) / 1000);
+  byId("facts").textContent = `${version} · ${workers} · up ${uptime}`;
+  state.notReadyReason = now.notReadyReason;
+  showBanner();
+}
+
+/** The first message of each connection. The charts keep their samples across reconnects. */
+function onFacts(facts) {
+  const before = state.facts;
+  state.facts = facts;
+  if (before !== null) {
+    // The server was restarted with another version or another --dashboard-readonly.
+    if (before.version !== facts.version || before.isReadOnly !== facts.isReadOnly) {
+      location.reload();
+    }
+    return;
   }
+  const credentials = () => client.credentials, { isReadOnly } = facts;
+  state.pages = {
+    overview: {
+      samples: new SampleColumns(facts.samplesMax, facts.families.length),
+      charts: chartList(facts).map((spec) => new TimeChart(byId("charts"), spec)),
+    },
+    inference: new InferencePage(byId("page-inference"), facts.samplesMax),
+    keys: facts.hasKeyBrowser ? new KeyBrowser(byId("page-keys"), new KeyApi(credentials)) : {},
+    console: new ConsolePage(byId("page-console"), { url: SOCKET_URL, credentials, isReadOnly }),
+  };
+  for (const name of ["keys", "console"]) byId(`page-${name}`).inert = false;
+  if (facts.hasKeyBrowser) navigation.update();
+  else navigation.remove("keys");
 }
 
-/** The first message of a line; what is known of an earlier one stays on the charts. */
-function begin(facts) {
-  // Another version may speak otherwise: its own page understands it.
-  if (page.facts !== null && page.facts.version !== facts.version) location.reload();
-  page.facts = facts;
-  if (page.samples !== null) return;
-  page.samples = new SampleColumns(facts.samplesMax, facts.families.length);
-  if (facts.hasKeyBrowser) {
-    byId("keys").hidden = false;
-    new KeyBrowser(byId("keys"), new KeyApi(() => client.password));
-  }
-  page.charts = chartList(facts).map((spec) => new TimeChart(byId("charts"), spec));
-}
-
-/** Until one is chosen: the shortest that shows all. */
-function fitWindow() {
-  const { times } = page.samples, spanS = (times.at(-1) ?? 0) - (times[0] ?? 0);
-  page.windowS = WINDOWS_S.find((windowS) => windowS >= spanS) ?? WINDOWS_S.at(-1);
-  document.querySelector(`input[name=window][value="${page.windowS}"]`).checked = true;
-}
-
-/** Once for all messages that come between two pictures of the screen. */
+/** Draws at most once per frame. */
 function drawCharts() {
-  cancelAnimationFrame(page.frame);
-  page.frame = requestAnimationFrame(drawNow);
+  cancelAnimationFrame(state.frame);
+  state.frame = requestAnimationFrame(() => {
+    const { samples, charts } = state.pages[navigation.current] ?? {};
+    if (document.hidden || samples === undefined || samples.times.length === 0) return;
+    // By default, the shortest window that shows all samples.
+    const spanS = samples.times.at(-1) - samples.times[0];
+    const windowS = state.windowS ?? WINDOWS_S.find((each) => each >= spanS) ?? WINDOWS_S.at(-1);
+    document.querySelector(`input[name=window][value="${windowS}"]`).checked = true;
+    for (const chart of charts) chart.show(samples, windowS);
+    if (navigation.current !== "overview") return;
+    byId("moment").min = String(-windowS);
+    showMoment();
+  });
 }
 
-function drawNow() {
-  if (document.hidden || page.samples === null || page.samples.times.length === 0) return;
-  for (const chart of page.charts) chart.show(page.samples, page.windowS);
-  byId("moment").min = String(-page.windowS);
-  tellMoment();
-}
-
-/** The values of an earlier moment for who has no mouse to point at it. */
-function pointAtMoment() {
-  for (const chart of page.charts) chart.point(-Number(byId("moment").value));
-  tellMoment();
-}
-
-function tellMoment() {
+/** The slider selects an earlier sample without a mouse. */
+function showMoment() {
   const input = byId("moment"), ago = -Number(input.value);
   const text = ago === 0 ? "now" : `${durationText(ago)} ago`;
-  if (byId("moment-text").textContent === text) return;
-  byId("moment-text").textContent = text;
-  input.setAttribute("aria-valuetext", text);
+  setText(byId("moment-text"), text);
+  if (input.ariaValueText !== text) input.ariaValueText = text;
 }
 
-function tellFacts() {
-  const { version, workerCount, startedAtMs } = page.facts;
-  const workers = workerCount === 1 ? "1 worker" : `${workerCount} workers`;
-  const up = durationText((page.now.atMs - startedAtMs) / 1000);
-  byId("facts").textContent = `${version} · ${workers} · up ${up}`;
+function onState(name) {
+  state.isLost = name === "lost";
+  byId("lamp").className = `lamp ${name}`;
+  byId("state").textContent = state.isLost ? "reconnecting" : "live";
+  showBanner();
 }
 
-function onState(state) {
-  const isLive = state === "live";
-  byId("lamp").className = `lamp ${isLive ? "live" : state === "lost" ? "lost" : ""}`;
-  byId("state").textContent = isLive ? "live" : state === "lost" ? "reconnecting" : state;
-  page.lineText = state === "lost"
-    ? "The server does not answer. The page reconnects by itself; the numbers are the last that were seen."
-    : "";
-  if (state === "password" || state === "wrong-password") {
-    byId("state").textContent = "waits for the password";
-    passwordDialog.ask(state === "wrong-password");
-  }
-  tellBanner();
-}
-
-function tellBanner() {
-  const text = page.lineText !== ""
-    ? page.lineText
-    : page.notReadyReason === null
-    ? ""
-    : `The server wants no requests: ${page.notReadyReason}.`;
-  // Read out only when it changes.
-  if (byId("banner").textContent !== text) byId("banner").textContent = text;
+function showBanner() {
+  const { isLost, notReadyReason } = state;
+  const notReady = notReadyReason === null ? "" : `The server is not ready: ${notReadyReason}.`;
+  setText(
+    byId("banner"),
+    isLost ? "Cannot reach the server. Reconnecting; the figures are the last received." : notReady,
+  );
 }

@@ -1,34 +1,29 @@
-// The page's line to the server: asks for the numbers, gives the password, and comes back by itself after a break.
+// The WebSocket connection that receives the dashboard feed. It authenticates, and reconnects automatically.
 
 const RETRY_MS_FIRST = 500;
 const RETRY_MS_MAX = 5000;
-/** A message comes each second: after so long without one the line is dead, whatever the browser thinks. */
+/** A message is due every second. After this long without one, the connection counts as dead. */
 const SILENCE_MS_MAX = 8000;
 
 export class FeedClient {
+  /** `{user, password}`, or null if the server has not asked. They are kept only in memory. */
+  credentials = null;
   #url;
   #listener;
   #socket = null;
-  #password = null;
   #retryMs = RETRY_MS_FIRST;
   #retryTimer = 0;
   #heardAtMs = 0;
-  /** For the password: nothing comes before it. */
-  #isWaiting = false;
+  #isAwaitingLogin = false;
 
   /**
-   * The listener: `onMessage(message)`; `onState(state)`, one of "connecting", "live", "lost", "password" and
-   * "wrong-password"; `lastAtMs()`, the last sample that is known.
+   * The listener has `onMessage(message)`; `onState(state)` for "live" and "lost"; `onLoginNeeded(reason)`; and
+   * `lastAtMs()`, which returns the time of the last known sample.
    */
   constructor(url, listener) {
     this.#url = url;
     this.#listener = listener;
-    setInterval(() => this.#watch(), 1000);
-  }
-
-  /** For requests of HTTP: null where none was asked for. */
-  get password() {
-    return this.#password;
+    setInterval(() => this.#checkSilence(), 1000);
   }
 
   connect() {
@@ -37,23 +32,23 @@ export class FeedClient {
     const socket = new WebSocket(this.#url);
     this.#socket = socket;
     this.#heardAtMs = Date.now();
-    const isMine = () => this.#socket === socket;
-    socket.onopen = () => isMine() && this.#greet();
-    socket.onmessage = ({ data }) => isMine() && this.#received(JSON.parse(data));
-    socket.onclose = () => isMine() && this.#lost();
+    const isCurrent = () => this.#socket === socket;
+    socket.onopen = () => isCurrent() && this.#subscribe();
+    socket.onmessage = ({ data }) => isCurrent() && this.#received(JSON.parse(data));
+    socket.onclose = () => isCurrent() && this.#lost();
   }
 
-  /** Tries again with a password. */
-  givePassword(password) {
-    this.#password = password;
-    this.#isWaiting = false;
-    this.#heardAtMs = Date.now();
-    if (this.#socket?.readyState === WebSocket.OPEN) this.#greet();
-    else this.connect();
+  logIn(credentials) {
+    this.credentials = credentials;
+    this.#isAwaitingLogin = false;
+    this.connect();
   }
 
-  #greet() {
-    if (this.#password !== null) this.#send({ id: "auth", command: ["AUTH", this.#password] });
+  #subscribe() {
+    if (this.credentials !== null) {
+      const { user, password } = this.credentials;
+      this.#send({ id: "auth", command: ["AUTH", user, password] });
+    }
     this.#send({ id: "name", command: ["CLIENT", "SETNAME", "dashboard"] });
     this.#send({ subscribe: "dashboard", after: this.#listener.lastAtMs() });
   }
@@ -62,25 +57,30 @@ export class FeedClient {
     this.#socket.send(JSON.stringify(message));
   }
 
-  #received(message) {
+  #received({ subscribed, dashboard, id, error = "" }) {
     this.#heardAtMs = Date.now();
-    if (message.subscribed === "dashboard") {
+    if (subscribed === "dashboard") {
       this.#retryMs = RETRY_MS_FIRST;
       this.#listener.onState("live");
-    } else if (message.dashboard !== undefined) this.#listener.onMessage(message.dashboard);
-    else if (message.id === "auth" && /^WRONGPASS/.test(message.error ?? "")) {
-      this.#password = null;
-      this.#isWaiting = true;
-      this.#listener.onState("wrong-password");
-    } else if (message.id === undefined && /^NOAUTH/.test(message.error ?? "")) {
-      // After a wrong one it has been said already.
-      if (!this.#isWaiting) this.#listener.onState("password");
-      this.#isWaiting = true;
+    } else if (dashboard !== undefined) this.#listener.onMessage(dashboard);
+    else if (id === "auth" && error.startsWith("WRONGPASS")) {
+      this.#askForLogin("Wrong user name or password.");
+    } else if (id === undefined && error.startsWith("NOAUTH")) this.#askForLogin("");
+    else if (id === undefined && error.startsWith("NOPERM")) {
+      this.#askForLogin("The dashboard needs a user who may run INFO.");
     }
   }
 
-  #watch() {
-    if (this.#isWaiting || this.#socket?.readyState !== WebSocket.OPEN) return;
+  #askForLogin(reason) {
+    // A failed AUTH is followed by NOAUTH, which must not replace the reason.
+    if (this.#isAwaitingLogin) return;
+    this.credentials = null;
+    this.#isAwaitingLogin = true;
+    this.#listener.onLoginNeeded(reason);
+  }
+
+  #checkSilence() {
+    if (this.#isAwaitingLogin || this.#socket?.readyState !== WebSocket.OPEN) return;
     if (Date.now() - this.#heardAtMs < SILENCE_MS_MAX) return;
     const socket = this.#socket;
     this.#socket = null;
@@ -89,8 +89,8 @@ export class FeedClient {
   }
 
   #lost() {
-    // The server closes a line that has no password for long: it is opened again with one.
-    if (this.#isWaiting) return;
+    // The server closes unauthenticated connections. `logIn()` opens a new one.
+    if (this.#isAwaitingLogin) return;
     this.#listener.onState("lost");
     clearTimeout(this.#retryTimer);
     this.#retryTimer = setTimeout(() => this.connect(), this.#retryMs);

@@ -13,7 +13,7 @@ export function heatMap(exponentFirst, rows = 19) {
   const splits = [];
   for (let row = 1; row < rows; row += MARK_ROWS) splits.push(row);
   return {
-    series: [{ label: "busiest time", colour: "heat" }],
+    series: [{ label: "most frequent", colour: "heat" }],
     high: rows,
     most: rows,
     splits,

@@ -1,240 +1,240 @@
-// One key: what it holds, and forms that change its value, its end of life, or delete it.
+// The selected key: its content, and forms to edit it, set its TTL and delete it.
+import { COLLECTIONS } from "./collection_pages.js";
+import { CollectionView } from "./collection_view.js";
+import { setText } from "./dom.js";
 import { ExactText } from "./exact_text.js";
-import { keyText } from "./key_api.js";
+import { JSON_TYPE, KEY_GONE } from "./key_api.js";
 import { bytesText, durationText, wholeText } from "./number_texts.js";
+import { bytesOf, formattedJson, hexLines, isBinary, keyText } from "./value_texts.js";
+import { isLikelyFloat32, VECTOR_TYPES, vectorOf, vectorText } from "./vectors.js";
 
 const TICK_MS = 1000;
-/** Of the name or the value of a field. */
-const SHOWN_CHARACTERS = 200;
+const HEX_BYTES_MAX = 2048;
+const UNITS = { hash: "field", set: "member", zset: "member", list: "element", stream: "entry" };
 
 export class KeyPanel {
   #root;
   #api;
   #listener;
-  #parts;
   #key = null;
-  #value = null;
-  /** The value as it is stored, with the changes made in the field, which shows each line end as LF. */
+  /** What `KeyApi.read()` returned. */
+  #facts = null;
+  /** The stored text with the user's edits. The text area itself shows every line ending as LF. */
   #edited = new ExactText("");
-  #endsAtMs = null;
+  /** Changes whenever a key is opened or closed, so that late replies are ignored. */
+  #generation = 0;
 
-  /** The listener's `onRemoved(key)` is called once the key is gone. */
+  /** The listener has `onChanged(facts)` and `onRemoved(key)`. */
   constructor(root, api, listener) {
     this.#root = root;
     this.#api = api;
     this.#listener = listener;
-    const part = (name) => root.querySelector(`#key-${name}`);
-    this.#parts = {
-      empty: part("empty"),
-      open: part("open"),
-      name: part("name"),
-      facts: part("facts"),
-      text: part("value"),
-      preview: part("preview"),
-      editor: part("editor"),
-      ttl: part("ttl"),
-      left: part("left"),
-      told: part("told"),
-      remove: part("remove"),
-      sure: part("sure"),
-    };
     this.#on("editor", "submit", () => this.#save());
     this.#on("value", "input", () => this.#noteChange());
-    this.#on("ttl-form", "submit", () => this.#expire(Number(this.#parts.ttl.value)));
+    this.#on("format", "change", () => this.#showValue());
+    this.#on("ttl-form", "submit", () => this.#expire(Number(this.#part("ttl").value)));
     this.#on("persist", "click", () => this.#expire(null));
     this.#on("reload", "click", () => this.open(this.#key));
-    this.#on("remove", "click", () => this.#ask(true));
-    this.#on("keep", "click", () => this.#ask(false));
+    this.#on("remove", "click", () => this.#confirm(true));
+    this.#on("keep", "click", () => this.#confirm(false));
     this.#on("remove-now", "click", () => this.#remove());
-    setInterval(() => this.#tellEnd(), TICK_MS);
+    setInterval(() => this.#showTtl(), TICK_MS);
   }
 
-  /** Reads a key and shows it; until then nothing of another one, whose forms would change this one. */
+  /** The previous key is closed first, because its forms would act on the new one. */
   async open(key) {
     if (this.#key !== key) this.close();
     this.#key = key;
-    this.#ask(false, false);
-    await this.#try(async () => {
-      const value = await this.#api.read(key);
-      if (this.#key === key) this.#show(key, value);
-    }, "");
+    this.#generation++;
+    this.#confirm(false, false);
+    await this.#try(async (isCurrent) => {
+      const facts = await this.#api.read(key);
+      if (!isCurrent()) return;
+      await this.#show(facts);
+      // On a phone the panel is below the table.
+      this.#part("name").scrollIntoView({ block: "nearest" });
+    });
   }
 
-  /** Shows no key any more. */
   close() {
-    this.#key = null;
-    this.#value = null;
-    this.#tell("");
-    this.#parts.open.hidden = true;
-    this.#parts.empty.hidden = false;
+    this.#key = this.#facts = null;
+    this.#generation++;
+    this.#report("");
+    this.#part("open").hidden = true;
+    this.#part("empty").hidden = false;
   }
 
-  #show(key, value) {
-    const { empty, open, name, facts, text, preview, editor } = this.#parts;
-    empty.hidden = true;
-    open.hidden = false;
-    name.textContent = keyText(key);
-    this.#value = value;
-    if (value === null) {
-      this.#tell("The key is gone: deleted, or expired.");
-      this.#endsAtMs = null;
-      editor.hidden = true;
-      preview.hidden = true;
-      facts.textContent = "";
-      this.#parts.left.textContent = "";
-      return;
+  #part(name) {
+    return this.#root.querySelector(`#key-${name}`);
+  }
+
+  async #show(facts) {
+    this.#facts = facts;
+    this.#part("empty").hidden = true;
+    this.#part("open").hidden = false;
+    this.#part("name").textContent = keyText(this.#key);
+    this.#part("facts").textContent = facts === null ? "" : factsText(facts);
+    this.#part("collection").replaceChildren();
+    for (const name of ["editor", "preview", "formats"]) this.#part(name).hidden = true;
+    this.#showTtl();
+    if (facts === null) return this.#report(KEY_GONE);
+    this.#listener.onChanged(facts);
+    if (facts.type in COLLECTIONS) {
+      const view = new CollectionView(this.#api, facts);
+      this.#part("collection").append(view.root);
+      return await view.load();
     }
-    const length = value.fields !== null
-      ? ` of ${wholeText(value.fieldCount)} ${value.fieldCount === 1 ? "field" : "fields"}`
-      : value.elements !== null
-      ? ` of ${wholeText(value.elementCount)} ${value.elementCount === 1 ? "element" : "elements"}`
-      : value.lengthBytes === null
-      ? ""
-      : ` of ${wholeText(value.lengthBytes)} bytes`;
-    facts.textContent = `${value.type}${length}, encoding ${value.encoding}, takes ${
-      bytesText(value.memoryBytes)
-    } of memory, `;
-    editor.hidden = value.text === null;
-    preview.hidden = value.text !== null;
-    if (value.text !== null) {
-      text.value = value.text;
-      this.#edited = new ExactText(value.text);
-    } else if (value.preview !== null) preview.textContent = hexLines(value.preview);
-    else if (value.fields !== null) preview.textContent = fieldLines(value);
-    else if (value.elements !== null) preview.textContent = elementLines(value);
-    else if (value.json !== null) preview.textContent = value.json;
-    else preview.textContent = "JSON above 256 KiB and streams are not shown here.";
-    this.#setEnd(value.pttlMs);
+    if (facts.value === null) return this.#report("The value is too large to display.");
+    const formats = formatsOf(facts);
+    this.#part("format").replaceChildren(...formats.map((format) => new Option(format)));
+    this.#part("formats").hidden = formats.length === 1;
+    if (isEditable(facts)) {
+      this.#part("value").value = facts.value;
+      this.#edited = new ExactText(facts.value);
+    }
+    this.#showValue();
+  }
+
+  #showValue() {
+    const facts = this.#facts, format = this.#part("format").value;
+    const isEditing = format === "Text" && isEditable(facts);
+    this.#part("editor").hidden = !isEditing;
+    this.#part("preview").hidden = isEditing;
+    this.#part("preview").classList.toggle("wrapped", format !== "Hex");
+    if (!isEditing) this.#part("preview").textContent = previewText(facts, format);
   }
 
   #noteChange() {
-    const { text } = this.#parts;
-    this.#edited.change(text.value, text.selectionEnd);
+    const { value, selectionEnd } = this.#part("value");
+    this.#edited.change(value, selectionEnd);
   }
 
   async #save() {
-    const key = this.#key;
-    // What extensions of a browser put there comes without an event.
+    // Browser extensions change the text area without an event.
     this.#noteChange();
-    await this.#try(async () => {
-      const tag = await this.#api.write(key, this.#edited.text, this.#value.tag);
-      const value = await this.#api.read(key);
-      if (this.#key !== key) return;
-      this.#show(key, value === null ? null : { ...value, tag: value.tag ?? tag });
-    }, "Saved.");
+    const { key, value } = this.#facts;
+    await this.#try(async (isCurrent) => {
+      if (!await this.#api.write(key, this.#edited.text, value)) {
+        throw new Error("Not saved: another client has changed the value. Reload to see it.");
+      }
+      const facts = await this.#api.read(key);
+      if (!isCurrent()) return;
+      await this.#show(facts);
+      if (facts === null) return;
+      // Stay in the editor, even if the text is JSON.
+      if (isEditable(facts)) {
+        this.#part("format").value = "Text";
+        this.#showValue();
+      }
+      this.#report("Saved.");
+    });
   }
 
   async #expire(seconds) {
-    const key = this.#key;
-    await this.#try(async () => {
-      const isThere = await this.#api.expire(key, seconds);
-      if (this.#key !== key) return;
-      if (isThere) this.#setEnd(seconds === null ? -1 : seconds * 1000);
-      else this.#show(key, null);
-      this.#parts.ttl.value = "";
-    }, seconds === null ? "The key has no end of life now." : "The end of life is set.");
+    await this.#try(async (isCurrent) => {
+      const expiresAtMs = await this.#api.expire(this.#key, seconds);
+      if (!isCurrent()) return;
+      this.#part("ttl").value = "";
+      if (expiresAtMs === null) return await this.#show(null);
+      if (this.#facts === null) return await this.open(this.#key);
+      this.#facts.expiresAtMs = expiresAtMs;
+      this.#listener.onChanged(this.#facts);
+      this.#showTtl();
+      if (seconds !== null) this.#report("TTL set.");
+      else if (expiresAtMs === Infinity) this.#report("TTL removed.");
+      else this.#report("The key still expires, because a cache rule limits its age.");
+    });
   }
 
   async #remove() {
     const key = this.#key;
-    await this.#try(async () => {
+    await this.#try(async (isCurrent) => {
       await this.#api.remove(key);
-      if (this.#key === key) this.close();
+      if (isCurrent()) this.close();
       this.#listener.onRemoved(key);
-    }, "");
+    });
   }
 
-  /** Asks before a key is deleted. */
-  #ask(isAsking, moves = true) {
-    const { remove, sure } = this.#parts;
-    remove.hidden = isAsking;
-    sure.hidden = !isAsking;
-    if (moves) (isAsking ? sure.querySelector("button") : remove).focus();
+  /** Shows or hides the confirmation of a deletion. */
+  #confirm(isAsking, movesFocus = true) {
+    this.#part("remove").hidden = isAsking;
+    this.#part("sure").hidden = !isAsking;
+    if (movesFocus) this.#part(isAsking ? "keep" : "remove").focus();
   }
 
-  #setEnd(pttlMs) {
-    this.#endsAtMs = pttlMs < 0 ? null : Date.now() + pttlMs;
-    this.#tellEnd();
+  #showTtl() {
+    setText(this.#part("left"), this.#facts === null ? "" : expiryText(this.#facts.expiresAtMs));
   }
 
-  #tellEnd() {
-    const { left } = this.#parts;
-    if (this.#key === null || this.#value === null) return;
-    const text = this.#endsAtMs === null
-      ? "does not expire"
-      : this.#endsAtMs <= Date.now()
-      ? "has expired"
-      : `expires in ${durationText((this.#endsAtMs - Date.now()) / 1000)}`;
-    if (left.textContent !== text) left.textContent = text;
-  }
-
-  #on(name, event, handle) {
-    this.#root.querySelector(`#key-${name}`).addEventListener(event, (given) => {
-      given.preventDefault();
+  #on(name, type, handle) {
+    this.#part(name).addEventListener(type, (event) => {
+      event.preventDefault();
       handle();
     });
   }
 
-  /** Runs it, and says what went wrong in words. */
-  async #try(run, done) {
-    this.#tell("");
+  /** Runs a request and reports its error. `run` gets a function that says whether the key is still open. */
+  async #try(run) {
+    const generation = this.#generation, isCurrent = () => generation === this.#generation;
+    this.#report("");
     try {
-      await run();
-      if (done !== "" && this.#value !== null) this.#tell(done);
+      await run(isCurrent);
     } catch (error) {
-      this.#tell(
-        error.status === 412
-          ? "Not saved: the value has changed meanwhile. Load it again to see it."
-          : error.message,
-      );
+      if (isCurrent()) this.#report(error.message);
     }
   }
 
-  #tell(text) {
-    this.#parts.told.textContent = text;
+  #report(text) {
+    this.#part("message").textContent = text;
   }
 }
 
-/** One line for each field of a hash: name, value, and when it ends. */
-function fieldLines({ fields, fieldCount }) {
-  const lines = fields.map(({ name, value, lengthBytes, pttlMs }) => {
-    const end = pttlMs < 0 ? "" : `  (expires in ${durationText(pttlMs / 1000)})`;
-    const text = value === null ? `(${bytesText(lengthBytes)})` : shortText(value);
-    return `${shortText(name)}: ${text}${end}`;
-  });
-  return withRest(lines, fieldCount);
+function isEditable({ type, value, isComplete }) {
+  return type === "string" && isComplete && typeof value === "string";
 }
 
-/** One line for each element, with its score where it has one. */
-function elementLines({ elements, elementCount }) {
-  const lines = elements.map(({ value, score }) =>
-    score === null ? shortText(value) : `${shortText(value)}: ${score}`
-  );
-  return withRest(lines, elementCount);
+/** The formats in which a value can be shown, the most likely one first. */
+function formatsOf({ type, value, isComplete }) {
+  if (type === JSON_TYPE) return ["JSON"];
+  const bytes = bytesOf(value), isText = typeof value === "string";
+  const vectors = isComplete && isBinary(value)
+    ? Object.keys(VECTOR_TYPES).filter((each) => vectorOf(bytes, each) !== null)
+    : [];
+  return [
+    ...new Set([
+      ...vectors.length > 0 && isLikelyFloat32(bytes) ? ["FLOAT32"] : [],
+      ...isText && isComplete && formattedJson(value) !== null ? ["JSON"] : [],
+      ...isText ? ["Text"] : [],
+      "Hex",
+      ...vectors,
+    ]),
+  ];
 }
 
-/** The lines, and how many more there would be. */
-function withRest(lines, count) {
-  const left = count - lines.length;
-  return (left > 0 ? [...lines, `… and ${wholeText(left)} more`] : lines).join("\n");
+function previewText({ value, length, isComplete }, format) {
+  if (format === "JSON") return formattedJson(value) ?? value;
+  const bytes = bytesOf(value);
+  if (format in VECTOR_TYPES) return vectorText(bytes, format);
+  const shown = format === "Hex" ? bytes.subarray(0, HEX_BYTES_MAX) : bytes;
+  const text = format === "Hex" ? hexLines(shown) : value;
+  return isComplete && shown.length === bytes.length
+    ? text
+    : `${text}\n… and ${wholeText(length - shown.length)} more bytes`;
 }
 
-/** A name or a value on one line, its beginning if it is long. */
-function shortText(value) {
-  const text = typeof value === "string" ? value.replaceAll(/[\r\n]/g, "␤") : keyText(value);
-  return text.length <= SHOWN_CHARACTERS ? text : `${text.slice(0, SHOWN_CHARACTERS)}…`;
+function factsText({ type, length, encoding, memoryBytes }) {
+  const unit = UNITS[type] ?? "byte", plural = unit === "entry" ? "entries" : `${unit}s`;
+  return [
+    type === JSON_TYPE ? "JSON" : type,
+    ...length === null ? [] : [`${wholeText(length)} ${length === 1 ? unit : plural}`],
+    `encoding ${encoding}`,
+    `${bytesText(memoryBytes)} in memory`,
+    "",
+  ].join(" · ");
 }
 
-/** Bytes as `xxd` shows them: place, 16 bytes, characters. */
-function hexLines(bytes) {
-  const lines = [];
-  for (let at = 0; at < bytes.length; at += 16) {
-    const part = bytes.subarray(at, at + 16);
-    const hex = Array.from(part, (byte) => byte.toString(16).padStart(2, "0")).join(" ");
-    const text = Array.from(part, (b) => b >= 32 && b < 127 ? String.fromCharCode(b) : ".").join(
-      "",
-    );
-    lines.push(`${at.toString(16).padStart(6, "0")}  ${hex.padEnd(48)} ${text}`);
-  }
-  return lines.join("\n");
+function expiryText(expiresAtMs) {
+  if (expiresAtMs === Infinity) return "no TTL";
+  const leftMs = expiresAtMs - Date.now();
+  return leftMs <= 0 ? "expired" : `expires in ${durationText(leftMs / 1000)}`;
 }

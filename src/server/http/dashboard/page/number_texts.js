@@ -1,4 +1,4 @@
-// Numbers as people read them; pure functions.
+// Number formatting.
 
 const UNITS = ["", "k", "M", "G", "T"];
 const BYTE_UNITS = ["B", "KiB", "MiB", "GiB", "TiB"];
@@ -18,7 +18,7 @@ export function timeText(us) {
   return us >= 1000 ? `${digits(us / 1000)} ms` : `${digits(us)} µs`;
 }
 
-/** A part of 1. */
+/** A fraction as a percentage. */
 export function partText(part) {
   return `${(part * 100).toFixed(part >= 0.9995 || part === 0 ? 0 : 1)} %`;
 }
@@ -34,6 +34,13 @@ export function durationText(seconds) {
   if (s < 3600) return `${Math.floor(s / 60)} min ${s % 60} s`;
   if (s < 86_400) return `${Math.floor(s / 3600)} h ${Math.floor(s % 3600 / 60)} min`;
   return `${Math.floor(s / 86_400)} d ${Math.floor(s % 86_400 / 3600)} h`;
+}
+
+/** The time left until an expiry time, which is Infinity without a TTL and null if unknown. */
+export function ttlText(expiresAtMs) {
+  if (expiresAtMs === null || expiresAtMs === Infinity) return "–";
+  const leftMs = expiresAtMs - Date.now();
+  return leftMs <= 0 ? "expired" : durationText(leftMs / 1000);
 }
 
 export function clockText(atMs) {

@@ -1,30 +1,31 @@
-// Asks for the server's password; it is kept nowhere but in memory, by who gets it.
+// The login dialog.
 
 export class PasswordDialog {
   #dialog;
-  #input;
-  #told;
+  #password;
+  #message;
 
-  /** Calls `onPassword(password)` for what is entered. */
-  constructor(dialog, onPassword) {
+  /** Calls `onLogin({user, password})` with what the user enters. */
+  constructor(dialog, onLogin) {
     this.#dialog = dialog;
-    this.#input = dialog.querySelector("input[type=password]");
-    this.#told = dialog.querySelector("[role=alert]");
+    this.#password = dialog.querySelector("#password-text");
+    this.#message = dialog.querySelector("[role=alert]");
     dialog.addEventListener("cancel", (event) => event.preventDefault());
     dialog.querySelector("form").addEventListener("submit", (event) => {
       event.preventDefault();
-      if (this.#input.value === "") return;
-      const password = this.#input.value;
-      this.#input.value = "";
+      const user = dialog.querySelector("#password-user").value || "default";
+      const password = this.#password.value;
+      if (password === "") return;
+      this.#password.value = "";
       this.#dialog.close();
-      onPassword(password);
+      onLogin({ user, password });
     });
   }
 
-  /** Opens; says why if the last password was wrong. */
-  ask(isWrong) {
-    this.#told.textContent = isWrong ? "That is not the password." : "";
+  /** `reason` says why the last attempt failed; "" at first. */
+  ask(reason) {
+    this.#message.textContent = reason;
     if (!this.#dialog.open) this.#dialog.showModal();
-    this.#input.focus();
+    this.#password.focus();
   }
 }

@@ -1,13 +1,14 @@
-// The key figures on top of the page.
-import { bytesText, countText, partText, timeText, wholeText } from "./number_texts.js";
+// The headline figures at the top of a page.
+import { setText } from "./dom.js";
+import { bytesText, countText, partText, timeText } from "./number_texts.js";
 
-const TILES = [
+export const OVERVIEW_TILES = [
   {
     id: "requests",
     label: "Commands per second",
     figure: ({ last }) => countText(last("commandsPerS")),
     detail: ({ last }) =>
-      last("errorsPerS") > 0 ? `${countText(last("errorsPerS"))} errors` : "no errors",
+      last("errorsPerS") > 0 ? `${countText(last("errorsPerS"))} errors per second` : "no errors",
   },
   {
     id: "hits",
@@ -35,7 +36,8 @@ const TILES = [
     id: "keys",
     label: "Keys",
     figure: ({ last }) => countText(last("keys")),
-    detail: ({ last }) => wholeText(last("keys")),
+    detail: ({ last }) =>
+      `${countText(last("expiredPerS") + last("evictedPerS"))} expired or evicted/s`,
   },
   {
     id: "clients",
@@ -49,8 +51,9 @@ const TILES = [
 export class Tiles {
   #tiles;
 
-  constructor(parent) {
-    this.#tiles = TILES.map((tile) => {
+  /** A tile has `id`, `label`, `figure(data)`, `detail(data)` and, for a bar, `part(data)`. */
+  constructor(parent, tiles) {
+    this.#tiles = tiles.map((tile) => {
       const box = document.createElement("div");
       box.className = "tile";
       box.id = `tile-${tile.id}`;
@@ -66,7 +69,7 @@ export class Tiles {
         bar = document.createElement("progress");
         bar.max = 1;
         bar.value = 0;
-        bar.setAttribute("aria-label", `${tile.label}, of the limit`);
+        bar.setAttribute("aria-label", `${tile.label}, share of the limit`);
         value.append(bar);
       }
       box.append(label, value);
@@ -75,16 +78,11 @@ export class Tiles {
     });
   }
 
-  show(samples, now) {
-    const given = { now, last: (field) => samples.last(field) };
+  show(data) {
     for (const { figure, detail, part, elements } of this.#tiles) {
-      setText(elements.figure, figure(given));
-      setText(elements.detail, detail(given));
-      if (part !== undefined) elements.bar.value = part(given);
+      setText(elements.figure, figure(data));
+      setText(elements.detail, detail(data));
+      if (part !== undefined) elements.bar.value = part(data);
     }
   }
-}
-
-function setText(element, text) {
-  if (element.textContent !== text) element.textContent = text;
 }

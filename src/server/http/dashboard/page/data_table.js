@@ -1,0 +1,64 @@
+// A table of texts and bars. It is updated in place, which keeps the scroll position.
+import { element, setText } from "./dom.js";
+
+/**
+ * A column has a `label`, and `text(row)` or, for a bar, `part(row)`. Its optional styles are `number`, `mono`,
+ * `whole` (no line breaks) and `minor` (hidden on phones).
+ */
+export class DataTable {
+  #columns;
+  #body = element("tbody");
+  #empty = element("p", { className: "empty" });
+  #defaultEmptyText;
+  #scroll;
+
+  constructor(parent, { id, title, columns, empty }) {
+    this.#columns = columns;
+    this.#defaultEmptyText = empty;
+    const heading = element("h3", { id: `table-${id}` }, title);
+    const headers = columns.map((column) =>
+      element("th", { scope: "col", className: classes({ ...column, mono: false }) }, column.label)
+    );
+    const head = element("thead", {}, element("tr", {}, ...headers));
+    // A region that scrolls must be reachable by keyboard.
+    this.#scroll = element(
+      "div",
+      { className: "scroll", tabIndex: 0, role: "region" },
+      element("table", {}, head, this.#body),
+    );
+    this.#scroll.setAttribute("aria-labelledby", heading.id);
+    parent.append(element("section", { className: "panel" }, heading, this.#scroll, this.#empty));
+    this.show([]);
+  }
+
+  show(rows, emptyText = this.#defaultEmptyText) {
+    setText(this.#empty, emptyText);
+    this.#scroll.hidden = rows.length === 0;
+    this.#empty.hidden = rows.length > 0;
+    while (this.#body.rows.length > rows.length) this.#body.deleteRow(-1);
+    while (this.#body.rows.length < rows.length) this.#addRow();
+    rows.forEach((row, i) => {
+      const { cells } = this.#body.rows[i];
+      this.#columns.forEach(({ text, part }, j) => {
+        if (part === undefined) setText(cells[j], text(row));
+        else cells[j].firstChild.value = part(row);
+      });
+    });
+  }
+
+  #addRow() {
+    this.#body.insertRow().append(...this.#columns.map((column, i) => {
+      const cell = i === 0 ? element("th", { scope: "row" }) : element("td");
+      cell.className = classes(column);
+      if (column.part !== undefined) {
+        cell.append(element("progress", { max: 1, ariaLabel: column.label }));
+      }
+      return cell;
+    }));
+  }
+}
+
+function classes({ number, mono, whole, minor }) {
+  return Object.entries({ number, mono, whole, minor }).filter(([, isOn]) => isOn)
+    .map(([name]) => name).join(" ");
+}

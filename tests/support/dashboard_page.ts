@@ -1,0 +1,50 @@
+// Steps that the dashboard's browser tests share.
+import assert from "node:assert/strict";
+import type { Locator, Page } from "playwright-core";
+
+const WAIT_MS = 20_000;
+const POLL_MS = 50;
+
+export async function until(what: string, isSo: () => Promise<boolean>): Promise<void> {
+  const deadlineMs = performance.now() + WAIT_MS;
+  while (!await isSo()) {
+    assert.ok(performance.now() < deadlineMs, `timed out waiting for ${what}`);
+    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+  }
+}
+
+export async function untilText(place: Locator, pattern: RegExp): Promise<string> {
+  let text = "";
+  await until(`${pattern}`, async () => pattern.test(text = await place.textContent() ?? ""))
+    .catch((cause) => assert.fail(`${cause.message}; last text: ${text.slice(0, 500)}`));
+  return text;
+}
+
+/** The cells of a table body, with `|` between cells. */
+export async function rowsOf(body: Locator): Promise<string[]> {
+  return (await body.locator("tr").allInnerTexts()).map((row) => row.replaceAll("\t", "|"));
+}
+
+export async function goTo(page: Page, name: string): Promise<void> {
+  await page.getByRole("navigation").getByRole("link", { name }).click();
+  await page.locator(`#page-${name.toLowerCase()}:not([inert])`).waitFor();
+}
+
+export async function findKeys(page: Page, text: string): Promise<void> {
+  await goTo(page, "Keys");
+  await page.getByLabel("Find keys").fill(text);
+  await page.getByRole("button", { name: "Find", exact: true }).click();
+}
+
+export async function openKey(page: Page, key: string): Promise<void> {
+  await findKeys(page, key);
+  await page.locator("#key-list").getByRole("button", { name: key, exact: true }).click();
+  await page.locator("#key-name").getByText(key, { exact: true }).waitFor();
+}
+
+/** Runs a line in the console and returns the text of its reply. */
+export async function runInConsole(page: Page, line: string): Promise<string> {
+  await page.getByRole("combobox", { name: "Command" }).fill(line);
+  await page.keyboard.press("Enter");
+  return await untilText(page.locator("#console-output .command + pre").last(), /^(?!…$)/);
+}
