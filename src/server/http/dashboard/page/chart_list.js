@@ -25,7 +25,7 @@ const LIMIT_SHOWN_MAX = 4;
 
 /** The charts, in their order on the page. */
 export function chartList({ families, heatExponentFirst, hasLog }) {
-  const log = hasLog ? "WAL" : "WAL (persistence is off)";
+  const log = hasLog ? "WAL" : "WAL (off)";
   return [
     {
       id: "commands",
@@ -173,13 +173,13 @@ export function chartList({ families, heatExponentFirst, hasLog }) {
     },
     {
       id: "messages",
-      title: "Pub/Sub messages per second, and channels",
+      title: "Pub/Sub",
       text: countText,
       increments: COUNT_INCREMENTS,
       high: 4,
       series: [
-        { label: "delivered", colour: "c1", fill: true },
-        { label: "published", colour: "c2" },
+        { label: "delivered/s", colour: "c1", fill: true },
+        { label: "published/s", colour: "c2" },
         { label: "channels", colour: "c5" },
       ],
       data: (samples) =>

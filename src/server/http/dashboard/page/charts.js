@@ -6,6 +6,7 @@ const SYNC = uPlot.sync("mayfly");
 const HEIGHT_PX = 190;
 /** Room for a label with seconds. */
 const TIME_MARK_PX = 62;
+const TIME_INCREMENTS_S = [1, 2, 5, 10, 15, 20, 30, 60, 120, 180, 300, 600];
 const FONT = "11px system-ui, sans-serif";
 
 /** A colour of the page's style, as it is now: light or dark. */
@@ -178,6 +179,7 @@ export class TimeChart {
             ticks: { show: false },
             size: 24,
             space: TIME_MARK_PX,
+            incrs: TIME_INCREMENTS_S,
             values: (_plot, splits) => timeMarks(splits),
           },
           {
