@@ -177,4 +177,5 @@ export const NOT_IN_TRANSACTIONS: Readonly<Record<string, string>> = {
   "DEBUG SLEEP": "refused within MULTI: it would hold up every worker",
   "SHUTDOWN": "refused within MULTI by both",
   "AUTH NOBODY": "Redis 8.8 leaves the error out of the reply to EXEC",
+  "HELLO 2 AUTH NOBODY": "as AUTH",
 };

@@ -71,7 +71,7 @@ Deno.test("a start tells of damage in a snapshot that several load, with file an
     const refused = await runMayfly([...args, ...data.flags("never")]);
     assert.equal(refused.code, 1);
     const expected =
-      /snapshot-\w+\.mfs is damaged at offset (\d+): a frame is incomplete or corrupt; mayfly/;
+      /snapshot-\w+\.mfs is damaged at offset (\d+): a frame is incomplete or corrupt; run mayfly/;
     const offset = Number(refused.stderr.match(expected)?.[1]);
     const at = whole.length * part;
     assert.ok(offset <= at && at - offset < 300_000, `${offset} for ${at}: ${refused.stderr}`);

@@ -190,7 +190,7 @@ Deno.test("server says what to do instead of Redis's replication", async () => {
   await using server = await startServer({ workers: 1 });
   using client = await connect(server.port);
   const replicaOf = String(plain(await client.command("REPLICAOF", "10.0.0.1", "6379")));
-  assert.match(replicaOf, /^-ERR unknown command 'REPLICAOF'.* '6379' \(mayfly import .*\)$/);
+  assert.match(replicaOf, /^-ERR unknown command 'REPLICAOF'.* '6379' \(use mayfly import .*\)$/);
   assert.match(String(plain(await client.command("SYNC"))), /mayfly export/);
 });
 
