@@ -63,7 +63,8 @@ const say = (level: "info" | "warning" | "error", text: string) =>
 const errors = new NatsErrorLog((text) => say("warning", text));
 tellFailures((error) => fail(error, false), (error) => {
   // The NATS client removes its listeners from a socket that can still fail. It reconnects anyway.
-  const isOfSocket = error instanceof Error && "syscall" in error;
+  const isOfSocket = error instanceof Error &&
+    ("syscall" in error || error.message.startsWith("received fatal alert"));
   if (isOfSocket) errors.report("use the connection", error);
   return isOfSocket;
 });

@@ -28,7 +28,7 @@ const OWN = new Set([
 
 /** What this server has not, in the words by which it says so. */
 const REFUSAL =
-  / - (?:there (?:is|are) no |.*: only the |.*(?: always | of their own|no timestamps|itself))/;
+  / - (?:there (?:is|are) no |these TLS settings |.*: only the |.*(?: always | of their own|no timestamps|itself))/;
 
 /** Sets each of the names to each of VALUES, all at once: the replies, and what CONFIG GET tells after each. */
 async function trySettings(port: number, names: readonly string[]): Promise<unknown[][]> {

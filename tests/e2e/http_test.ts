@@ -394,7 +394,7 @@ Deno.test("what HTTP and /ws have answered under --fsync always is there after k
         assert.deepEqual(await peer.next(), { id: `ws${i}`, result: "OK" });
         answered.push(`ws${i}`);
         if (i % 50 === 7) assert.equal((await peer.next() as { id: string }).id, "list");
-        if (i % 50 === 9) assert.match(JSON.stringify(await peer.next()), /no JSON/);
+        if (i % 50 === 9) assert.match(JSON.stringify(await peer.next()), /not valid JSON/);
       }
       await server.kill();
     }

@@ -46,7 +46,16 @@ import { NodeLink } from "../../src/cluster/routing/node_link.ts";
 import { createNodeInboxes } from "../../src/process/node_inboxes.ts";
 
 // Tests run commands synchronously, so they cannot wait for this.
-await Promise.all([JSON_HANDLERS.load(), SEARCH_HANDLERS.load()]);
+await keepingMessages(Promise.all([JSON_HANDLERS.load(), SEARCH_HANDLERS.load()]));
+
+/** A worker loses the messages that arrive during a top-level await, before its module has set a handler. */
+async function keepingMessages(loading: Promise<unknown>): Promise<void> {
+  const early: unknown[] = [], keep = (event: Event) => early.push((event as MessageEvent).data);
+  addEventListener("message", keep);
+  await loading;
+  removeEventListener("message", keep);
+  for (const data of early) setTimeout(() => dispatchEvent(new MessageEvent("message", { data })));
+}
 
 /** The parser loads whole words past the end. */
 const SLACK_BYTES = 8;

@@ -138,7 +138,12 @@ export async function concurrently(
   steps: Readonly<Record<string, () => Promise<void>>>,
 ): Promise<void> {
   const options = { sanitizeOps: false, sanitizeResources: false, sanitizeExit: false };
-  await Promise.all(Object.entries(steps).map(([name, fn]) => test.step({ name, fn, ...options })));
+  // Each step starts several processes, and the servers' timeouts are real.
+  const left = Object.entries(steps).values();
+  const runSteps = async () => {
+    for (const [name, fn] of left) await test.step({ name, fn, ...options });
+  };
+  await Promise.all([runSteps(), runSteps()]);
 }
 
 /** Groups and their slots, as the node sees them. */

@@ -88,15 +88,15 @@ Deno.test("slot migration", OPTIONS, async (test) => {
 
   await step("the destination holds back expiry while a TTL may still be extended", async () => {
     first.run("set brief 1 px 100000");
-    let boundMs = Infinity;
+    let boundMs = Infinity, putAtMs = 0;
     beforeRequest = async ({ type }) => {
       if (type !== "put") return;
+      putAtMs ||= Date.now();
       await sleep(600);
       boundMs = second.board.expiryBoundMs;
     };
-    const beforeMs = Date.now();
     await move(first, second, slotsOf("brief"));
-    assert.ok(boundMs <= beforeMs + 100, `${boundMs - beforeMs} ms`);
+    assert.ok(boundMs <= putAtMs + 100, `${boundMs - putAtMs} ms`);
     await until("expiry continues", () => second.board.expiryBoundMs > Date.now());
   });
 
