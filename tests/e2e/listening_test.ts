@@ -64,7 +64,7 @@ Deno.test("server takes over the unix socket of a killed server, and no other fi
     await Deno.writeTextFile(path, "precious");
     const refused = await runMayfly(["serve", "--port", "0", "--unix-socket", path]);
     assert.equal(refused.code, 1);
-    assert.match(refused.stderr, /no socket/);
+    assert.match(refused.stderr, /not a socket/);
     const nowhere = `${folder}/nosuch/mayfly.sock`;
     const lost = await runMayfly(["serve", "--port", "0", "--unix-socket", nowhere]);
     assert.equal(lost.code, 1);

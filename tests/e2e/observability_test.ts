@@ -84,7 +84,8 @@ Deno.test("SLOWLOG and LATENCY catch one slow command in the middle of a pipelin
   // The first command of a server, which the test waited for, may have been slow by the default.
   await client.command("SLOWLOG", "RESET");
   const quick = Array.from({ length: 50 }, (_, i) => ["SET", `k${i}`, "v"]);
-  await client.pipeline([...quick, ["DEBUG", "SLEEP", "0.5"], ...quick]);
+  const replies = await client.pipeline([...quick, ["DEBUG", "SLEEP", "0.5"], ...quick]);
+  assert.equal(plain(replies[quick.length]), "+OK");
   const entries = plain(await client.command("SLOWLOG", "GET")) as unknown[][];
   assert.deepEqual(entries.map((entry) => entry[3]), [["DEBUG", "SLEEP", "0.5"]]);
   assert.ok(Number(entries[0][2]) >= 500_000, String(entries[0]));

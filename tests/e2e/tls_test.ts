@@ -157,8 +157,8 @@ Deno.test({
 Deno.test("client tools refuse options of TLS that would have no effect", async () => {
   const cases: [string[], RegExp][] = [
     [["--tls-ca-cert-file", "a"], /require --tls/],
-    [["--tls", "--tls-cert-file", "a"], /give both/],
-    [["--tls", "--tls-key-file", "a"], /give both/],
+    [["--tls", "--tls-cert-file", "a"], /must be used together/],
+    [["--tls", "--tls-key-file", "a"], /must be used together/],
     [["--tls", "--tls-cert-file", "a", "--tls-key-file", "b", "--tls-server-name", "c"], /--host/],
   ];
   using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });

@@ -250,7 +250,7 @@ Deno.test("a damaged file is told from a whole one", async () => {
   await read(file.map((each, i) => i < end - 8 ? each : 0));
   await assert.rejects(read(changed(file.lastIndexOf(97), 98)), /checksum is wrong/);
   await assert.rejects(read(file.subarray(0, end - 3)), /ends in the middle/);
-  await assert.rejects(read(new Uint8Array([...file, ...encode("*1\r\n")])), /log of commands/);
+  await assert.rejects(read(new Uint8Array([...file, ...encode("*1\r\n")])), /append-only file/);
 });
 
 Deno.test("parseAddress() takes the password from a variable or a file, and never from the address", async () => {
