@@ -50,7 +50,7 @@ await keepingMessages(Promise.all([JSON_HANDLERS.load(), SEARCH_HANDLERS.load()]
 
 /** A worker loses the messages that arrive during a top-level await, before its module has set a handler. */
 async function keepingMessages(loading: Promise<unknown>): Promise<void> {
-  const early: unknown[] = [], keep = (event: Event) => early.push((event as MessageEvent).data);
+  const early: unknown[] = [], keep = (event: unknown) => early.push((event as MessageEvent).data);
   addEventListener("message", keep);
   await loading;
   removeEventListener("message", keep);
