@@ -1,6 +1,7 @@
 // Lets entries go when memory is short: how many, in which shard, and how memory is won back from them.
 //
 // Which one goes next says `victim_choice.ts`, or `victim_pool.ts` if there are few. It knows neither commands nor the log: who is to be told is a sink.
+// The file is long because eviction for a write, for a large value and in the background share one removal path and its state.
 import {
   ALLKEYS_LRU,
   ALLKEYS_SIEVE,
