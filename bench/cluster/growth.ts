@@ -1,68 +1,99 @@
-// Adds a third group to two under write load, and measures the migration and its effect on clients.
+// Measures slot migrations under write load: adding groups, and moving one large hash.
 import { Cluster } from "ioredis";
-import { connect, ErrorReply, plain } from "../../tests/support/resp_client.ts";
+import { ask, untilReply } from "../../tests/support/node_group.ts";
 import type { ClusterProcesses } from "../../tools/cluster_processes.ts";
 import { numberedKey, sendRequests } from "../peers/request_loader.ts";
 
 const WRITERS = 8;
 const VALUE = "x".repeat(64);
-const SLOTS = 16_384;
-const LOOK_MS = 50;
+/** In slot 0. */
+const HASH = "{06S}large";
+const FIELDS_PER_REQUEST = 100;
+/** Clients connect, and their code is compiled, before the measurement starts. */
+const WARM_MS = 1000;
 
-async function keysOf(port: number): Promise<number> {
-  const client = await connect(port);
-  const count = Number(plain(await client.command("DBSIZE")));
-  client.close();
-  return count;
-}
+type Write = (client: Cluster, index: number) => Promise<unknown>;
 
-/** A node accepts connections before it becomes primary. */
-async function untilPrimary(port: number): Promise<void> {
-  const client = await connect(port);
-  while (await client.command("SET", numberedKey("key", 0), VALUE) instanceof ErrorReply) {
-    await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
-  }
-  client.close();
-}
-
-/** `ports` has one node of each group. The first still owns all slots. */
+/** `ports` has one node of each of three groups. The first still owns all slots. */
 export async function growUnderLoad(
   processes: ClusterProcesses,
   ports: readonly number[],
   keys: number,
 ): Promise<void> {
-  await untilPrimary(ports[0]!);
-  await sendRequests(ports[0]!, keys, (i) => ["SET", numberedKey("key", i), VALUE]);
-  await processes.addGroups([2]);
-  const client = new Cluster([{ host: "127.0.0.1", port: ports[0]! }]), errors: string[] = [];
+  const port = ports[0]!, sizes = () => Promise.all(ports.map((port) => ask({ port }, "DBSIZE")));
+  await load(port, keys, (i) => ["SET", numberedKey("key", i), VALUE]);
+  printHead();
+  for (const group of [2, 3]) {
+    const write: Write = (client, i) => client.set(numberedKey("key", i % keys), VALUE);
+    const row = await underLoad(port, write, () => processes.addGroups([group]));
+    const held = await sizes() as number[], total = held.reduce((sum, count) => sum + count);
+    if (total !== keys) throw new Error(`the groups hold ${total} of ${keys} keys`);
+    console.log(`| add-group ${group}, ${keys} keys | ${held[group - 1]} keys | ${row}`);
+  }
+}
+
+/** `ports` has one node of each of two groups. The first still owns all slots. */
+export async function moveHashUnderLoad(ports: readonly number[], fields: number): Promise<void> {
+  const [source, target] = ports.map((port) => ({ port }));
+  const requests = Math.ceil(fields / FIELDS_PER_REQUEST), count = requests * FIELDS_PER_REQUEST;
+  await load(source!.port, requests, (request) => {
+    const pairOf = (_: unknown, i: number) => [`field:${request * FIELDS_PER_REQUEST + i}`, "1"];
+    return ["HSET", HASH, ...Array.from({ length: FIELDS_PER_REQUEST }, pairOf).flat()];
+  });
+  await untilReply(target!, /^master/, "ROLE");
+  const write: Write = (client, i) => client.hset(HASH, `field:${i % count}`, i);
+  const row = await underLoad(source!.port, write, async () => {
+    await untilReply(source!, /^\+OK$/, "CLUSTER", "GIVE", "2", "0");
+    await untilReply(source!, /^owned,1-16383,\d+,\d+$/, "CLUSTER", "SLOTSTATES");
+  });
+  const moved = await ask(target!, "HLEN", HASH);
+  if (moved !== count) throw new Error(`the hash has ${moved} of ${count} fields`);
+  printHead();
+  console.log(`| one hash | ${count} fields | ${row}`);
+}
+
+function printHead(): void {
+  console.log(
+    "\n| migration | moved | seconds | writes meanwhile | p99, ms | worst, ms | errors |",
+  );
+  console.log("|---|---|---|---|---|---|---|");
+}
+
+/** Loads at ONE: a single connection would otherwise spend most of its time waiting for commits. */
+async function load(port: number, count: number, wordsOf: (index: number) => string[]) {
+  await untilReply({ port }, /^master/, "ROLE");
+  const opening = ["CLIENT", "CONSISTENCY", "ONE"];
+  await sendRequests(port, count + 1, (i) => i === 0 ? opening : wordsOf(i - 1));
+  // Commits the data, and keeps the snapshot that is now due out of the measurement.
+  await ask({ port }, "SAVE");
+}
+
+/** Runs `migrate` while clients write at QUORUM. Returns the last cells of a row. */
+async function underLoad(
+  port: number,
+  write: Write,
+  migrate: () => Promise<unknown>,
+): Promise<string> {
+  const client = new Cluster([{ host: "127.0.0.1", port }]);
+  const errors: string[] = [], times: number[] = [];
   client.on("error", (error) => errors.push(error.message));
-  const times: number[] = [];
-  let isOver = false;
-  const writers = Array.from({ length: WRITERS }, async (_, writer) => {
-    for (let i = writer; !isOver; i = (i + WRITERS) % keys) {
-      const beganMs = performance.now();
-      await client.set(numberedKey("key", i), VALUE).catch((error) => errors.push(error.message));
-      times.push(performance.now() - beganMs);
+  let isOver = false, next = 0;
+  const writers = Array.from({ length: WRITERS }, async () => {
+    while (!isOver) {
+      const startMs = performance.now();
+      await write(client, next++).catch((error) => errors.push(error.message));
+      times.push(performance.now() - startMs);
     }
   });
-  const beganMs = performance.now(), said = await processes.addGroups([3]);
-  const seconds = (performance.now() - beganMs) / 1000;
-  isOver = true;
+  await new Promise((resolve) => setTimeout(resolve, WARM_MS));
+  times.length = 0;
+  const startMs = performance.now();
+  await migrate().finally(() => isOver = true);
+  const seconds = (performance.now() - startMs) / 1000;
   await Promise.all(writers);
   client.disconnect();
-  const moved = Number(/^(\d+) slots have moved/m.exec(said)?.[1]), there = await keysOf(ports[2]!);
-  const held = await Promise.all(ports.map(keysOf));
-  const kept = held.reduce((sum, count) => sum + count, 0);
   times.sort((a, b) => a - b);
-  const [p99, worst] = [times[Math.floor(times.length * 0.99)]!, times.at(-1)!];
-  console.log(`\nAdding a third group to two that hold ${keys} keys:\n`);
-  console.log(`| | |
-|---|---|
-| slots that moved | ${(100 * moved / SLOTS).toFixed(1)} % |
-| keys that moved | ${there} in ${seconds.toFixed(1)} s: ${
-    (seconds * 100_000 / there).toFixed(1)
-  } s for 100,000 |
-| writes meanwhile | ${times.length}, p99 ${p99.toFixed(1)} ms, worst ${worst.toFixed(0)} ms |
-| errors that clients saw | ${errors.length}${errors.length === 0 ? "" : `: ${errors[0]}`} |
-| keys afterwards | ${kept} |`);
+  const [p99, worst] = [times[Math.floor(times.length * 0.99)]!, times.at(-1)!].map(Math.round);
+  const failed = errors.length === 0 ? "0" : `${errors.length}: ${errors[0]}`;
+  return `${seconds.toFixed(1)} | ${times.length} | ${p99} | ${worst} | ${failed} |`;
 }

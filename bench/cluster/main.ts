@@ -1,4 +1,4 @@
-// `deno task bench:cluster`: measures the cost of each consistency level, and of adding a group under load. NATS servers,
+// `deno task bench:cluster`: measures the cost of each consistency level, and of migrations under load. NATS servers,
 // nodes and clients share this machine, so compare figures only within a run.
 import { fileURLToPath } from "node:url";
 import { Command } from "commander";
@@ -11,21 +11,21 @@ import {
 import { killChildren } from "../peers/children.ts";
 import { describeMachine } from "../peers/machine.ts";
 import { findPeers } from "../peers/peers.ts";
-import { growUnderLoad } from "./growth.ts";
+import { growUnderLoad, moveHashUnderLoad } from "./growth.ts";
 import { GROUP_WAYS, measure, printHead, REDIS_WAYS, warmUp } from "./level_table.ts";
 import { startRedisPair } from "./redis_pair.ts";
 
 const isToy = Deno.env.get("MAYFLY_BENCH_TOY") !== undefined;
-const PARTS = ["levels", "growth"];
+const PARTS = ["levels", "growth", "hash"];
 const { seconds, keys, only, portBase } = new Command("deno task bench:cluster")
   .option("--seconds <n>", "the duration of each measurement", Number, isToy ? 0.2 : 1)
   .option(
     "--keys <n>",
-    "how many keys the cluster holds when a group is added",
+    "the number of keys when groups are added, and of fields in the hash that moves",
     Number,
-    isToy ? 2000 : 100_000,
+    isToy ? 2000 : 1_000_000,
   )
-  .option("--only <part>", PARTS.join(" or "))
+  .option("--only <part>", PARTS.join(", "))
   .option(
     "--port-base <port>",
     "the first node's port; the 222 above it are used too",
@@ -101,10 +101,12 @@ try {
   if (program === null) throw new Error(HOW_TO_GET_NATS);
   if (only !== undefined && !PARTS.includes(only)) throw new Error(`--only: unknown part ${only}`);
   console.log(describeMachine());
-  if (only !== "growth") await compareLevels();
-  if (only !== "levels") {
+  const runs = (part: string) => (only ?? part) === part;
+  if (runs("levels")) await compareLevels();
+  if (runs("growth")) {
     await withNodes([1, 2, 3], (processes, ports) => growUnderLoad(processes, ports, keys));
   }
+  if (runs("hash")) await withNodes([1, 2], (_, ports) => moveHashUnderLoad(ports, keys));
   await leave(0);
 } catch (error) {
   console.error((error as Error).message);
