@@ -65,4 +65,12 @@ export class ClientAccess {
     }
     board.tellProgress();
   }
+
+  /** While the log is nearly full: rejects deletions too if it has no space left for them. */
+  setExhausted(isExhausted: boolean, problem: string): void {
+    const { ring } = this.#options;
+    if (isExhausted === ring.rejectsWrites) return;
+    if (isExhausted) ring.setRejecting(`MISCONF ${problem}`);
+    else ring.setWorking();
+  }
 }

@@ -1,10 +1,13 @@
 // Bounds the replication log: the primary saves a snapshot and trims the records that it covers.
 //
 // Writers wait before the log reaches a known limit, or several times the size of the data, since a
-// server does not tell its clients how much it can store. A snapshot that does not fit stops the writes that add data, while the log still has space for deletions and leases.
+// server does not tell its clients how much it can store. They wait only while a snapshot can help.
+// One that does not fit, or keeps failing, stops the writes that add data. Deletions stop when they
+// have used their share too, and the rest of the log is for leases and FLUSHALL.
 import {
   CLUSTER_COMPACT_BYTES_MIN,
   CLUSTER_COMPACT_RECORDS_MIN,
+  DOWN_MS,
   RECORD_REPLAY_BYTES,
   SNAPSHOT_RETRY_MS,
   TRIM_DELAY_MS_MAX,
@@ -35,6 +38,11 @@ const OUTGROWN_FACTOR = 4;
 const POLL_MS = 2;
 /** A failed snapshot is retried early once the data has shrunk to this part. */
 const SHRUNK_SHARE = 0.8;
+/** During a shortage: how long a deletion waits for space, and how long all are then rejected. */
+const DELETION_WAIT_MS = 500;
+const EXHAUSTED_MS = 5000;
+/** A waiting writer reports itself much more often than this. */
+const WAIT_OVER_MS = 1000;
 
 export interface CompactorOptions
   extends Pick<NodeOptions, "snapshots" | "ring" | "log" | "usage" | "store" | "say"> {
@@ -43,6 +51,8 @@ export interface CompactorOptions
   readonly heartbeats: Heartbeats;
   readonly slots: SlotManager;
   readonly catalog: Catalog;
+  /** Must stop the writes that add data before it returns. */
+  onShortage(): void;
 }
 
 export class LogCompactor {
@@ -56,7 +66,8 @@ export class LogCompactor {
   /** The position of the last snapshot of this term; -1 before the first. */
   #snapshotSequence = -1;
   #failures = 0;
-  /** The store's size when a snapshot last failed. */
+  /** Why a snapshot last failed, and the store's size at that time. */
+  #failure = "";
   #failedAtBytes = 0;
   /** Tasks run one at a time. */
   #last: Promise<unknown> = Promise.resolve();
@@ -66,9 +77,20 @@ export class LogCompactor {
   #finishedAtMs = -Infinity;
   /** Whether a writer was waiting for space when the last snapshot started. */
   #wasSpaceMissing = false;
+  /** Whether a writer has missed space since the last decision on a snapshot. */
+  #isSpaceMissing = false;
+  /** When writers first and last missed space in the current wait. */
+  #waitingSinceMs = Infinity;
+  #missedAtMs = -Infinity;
+  #exhaustedUntilMs = -Infinity;
 
   constructor(options: CompactorOptions) {
     this.#options = options;
+  }
+
+  /** During a shortage: whether the log has no space for deletions either. */
+  get isExhausted(): boolean {
+    return performance.now() < this.#exhaustedUntilMs;
   }
 
   /** Finishes what an earlier primary left behind. */
@@ -103,6 +125,7 @@ export class LogCompactor {
   /** Call several times a second on the primary. */
   tick(): void {
     const nowMs = performance.now();
+    this.#boundWaiting(nowMs);
     if (this.#tasks > 0) return;
     const hasShrunk = this.#options.store.account.usedBytes < this.#failedAtBytes * SHRUNK_SHARE;
     if ((nowMs >= this.#retryAtMs || hasShrunk) && this.#isDue(nowMs)) {
@@ -129,7 +152,21 @@ export class LogCompactor {
     await this.#trim(member.last);
     await snapshots.deleteAll();
     this.#retryAtMs = 0;
-    this.shortage ??= "the shard group's data has no snapshot yet";
+    this.#setShortage(this.shortage ?? "the shard group's data has no snapshot yet");
+  }
+
+  /** Turns a wait for space into errors once no snapshot is likely to end it. */
+  #boundWaiting(nowMs: number): void {
+    if (this.#options.ring.takeMissingSpace() === 0) return;
+    if (nowMs - this.#missedAtMs > WAIT_OVER_MS) this.#waitingSinceMs = nowMs;
+    this.#missedAtMs = nowMs;
+    this.#isSpaceMissing = true;
+    const waitedMs = nowMs - this.#waitingSinceMs;
+    if (this.shortage !== null) {
+      if (waitedMs >= DELETION_WAIT_MS) this.#exhaustedUntilMs = nowMs + EXHAUSTED_MS;
+    } else if (this.#failures > 0 && waitedMs >= DOWN_MS) {
+      this.#setShortage(`cannot save a snapshot: ${this.#failure}`);
+    }
   }
 
   #isDue(nowMs: number): boolean {
@@ -141,7 +178,8 @@ export class LogCompactor {
         needsSnapshotAfter >= this.#snapshotSequence
       );
       if (isRequested || this.shortage !== null) return true;
-      const isMissing = ring.takeMissingSpace() > 0;
+      const isMissing = this.#isSpaceMissing;
+      this.#isSpaceMissing = false;
       // A write that still does not fit the trimmed log never will.
       if (isMissing && this.#wasSpaceMissing && logBytes < ring.capacityBytes >> 3) {
         this.#setShortage("the storage limit leaves no space for a write");
@@ -211,6 +249,7 @@ export class LogCompactor {
       await snapshots.cleanUp({ keepsRenewals: false, confirm: () => sender.flush() });
     } catch (error) {
       if (error instanceof StorageFull) this.#setShortage(error.message);
+      this.#failure = (error as Error).message;
       this.#failedAtBytes = this.#options.store.account.usedBytes;
       this.#retryAtMs = performance.now() +
         Math.min(SNAPSHOT_RETRY_MS, REPEAT_MS * 2 ** this.#failures++);
@@ -220,6 +259,7 @@ export class LogCompactor {
       await this.#poll();
       // Only a writer that still waits is of interest.
       this.#options.ring.takeMissingSpace();
+      this.#isSpaceMissing = false;
     }
   }
 
@@ -244,10 +284,15 @@ export class LogCompactor {
   }
 
   #setShortage(reason: string | null): void {
-    if (reason === null && this.shortage !== null) {
-      this.#options.say("info", "JetStream has space again: writes are accepted");
-    }
+    const { say, onShortage } = this.#options,
+      isSame = (reason === null) === (this.shortage === null);
     this.shortage = reason;
+    if (isSame) return;
+    this.#missedAtMs = this.#exhaustedUntilMs = -Infinity;
+    // Before the limit rises, or the waiting writes would take the space that is kept for deletions.
+    if (reason !== null) onShortage();
+    else say("info", "JetStream has space again: writes are accepted");
+    this.#limitWriters();
   }
 
   #background(action: string, task: () => Promise<void>): void {

@@ -108,7 +108,15 @@ export class Node implements StateActions {
         this.#catalogVersion = null;
       },
     });
-    this.#compactor = new LogCompactor({ ...options, member, sender, heartbeats, slots, catalog });
+    this.#compactor = new LogCompactor({
+      ...options,
+      member,
+      sender,
+      heartbeats,
+      slots,
+      catalog,
+      onShortage: () => this.#checkHealth(),
+    });
     this.backups = new BackupSource({ group, slots, sender, catalog });
   }
 
@@ -415,6 +423,9 @@ export class Node implements StateActions {
     }
     if (!isPrimary) return;
     this.#clients.setLogState(state, problem ?? "");
+    if (state === states.LOG_NEARLY_FULL) {
+      this.#clients.setExhausted(this.#compactor.isExhausted, problem!);
+    }
     // A command that is halfway through may be blocking its worker until the ring has space.
     if (state === states.LOG_FULL || state === states.LOG_UNAVAILABLE) this.#batcher.drain();
   }

@@ -32,6 +32,7 @@ import type { WorkerMetrics } from "../telemetry/metrics.ts";
 // Local copies, which V8 treats as constants. Imported bindings are looked up on each use.
 const { FROM_CLIENT, QUEUEING, IN_EXEC, IN_SCRIPT, UNBLOCKING } = paths;
 const TABLE = COMMANDS.all, EXEC = COMMANDS.get("exec");
+const FLUSHALL = COMMANDS.get("flushall"), FLUSHDB = COMMANDS.get("flushdb");
 
 /** Ring space for a script. A longer record spills into a block; this then holds its references to 3,000 large values. */
 const SCRIPT_LOG_BYTES = 65_536;
@@ -147,7 +148,7 @@ export class Admission {
     }
     if (isSent && this.#pausedMs > 0 && this.#isPaused(command)) return this.#waitForPause();
     if (!command.mayWrite) return command === EXEC ? this.#beginExec() : null;
-    if (failure === null) {
+    if (failure === null || this.#isRescue(command, path)) {
       const decision = this.#checkMemory(command, path);
       return decision ?? (effects === null ? null : this.#reserveLogSpace(effects, command, path));
     }
@@ -226,12 +227,26 @@ export class Admission {
   /** Rejects what a primary cannot serve while its replication log is full or unavailable. */
   #checkLog(command: Command): string | null {
     const { session, services } = this.#context, state = this.#logState;
+    if (state === LOG_NEARLY_FULL) return command.deniesOom ? this.#storageError() : null;
     const problem = services.cluster!.facts?.problem ?? "the replication log is unavailable";
-    if (state === LOG_NEARLY_FULL) return command.deniesOom ? `MISCONF ${problem}` : null;
     const level = session.consistency?.upcoming ?? this.#defaultLevel;
     const isAllowed = level <= (state === LOG_FULL ? CONSISTENCY_QUORUM : CONSISTENCY_ONE) ||
       command !== EXEC && (command.runsWhileLoading || command.definition.group === "connection");
     return isAllowed ? null : `CLUSTERDOWN ${problem}`;
+  }
+
+  /** The error for writes that add data while the replication log is nearly full, or null. */
+  #storageError(): string | null {
+    if (this.#logState !== LOG_NEARLY_FULL) return null;
+    return `MISCONF ${
+      this.#context.services.cluster!.facts?.problem ?? "JetStream is nearly full"
+    }`;
+  }
+
+  /** A flush needs a few bytes and ends the shortage, so it may use the end of a nearly full log. */
+  #isRescue(command: Command, path: EntryPath): boolean {
+    return (command === FLUSHALL || command === FLUSHDB) && path === FROM_CLIENT &&
+      this.#context.services.cluster?.logState === LOG_NEARLY_FULL;
   }
 
   /** Whether a replica may answer at the client's consistency level. */
@@ -244,7 +259,7 @@ export class Admission {
   #checkMemory(command: Command, path: EntryPath): Decision {
     if (path === IN_SCRIPT) return null;
     if (command.deniesOom) return this.memory.checkCommand();
-    return !command.needsLua || path === QUEUEING || this.memory.beginAtomic()
+    return !command.needsLua || path === QUEUEING || this.memory.beginAtomic(this.#storageError())
       ? null
       : this.#waitForEviction();
   }
@@ -252,7 +267,7 @@ export class Admission {
   #beginExec(): Decision {
     const hasWrites = (this.#context.session.transaction as Transaction | null)?.hasWrites;
     if (!hasWrites || this.#effects?.refusal() != null) return null;
-    return this.memory.beginAtomic() ? null : this.#waitForEviction();
+    return this.memory.beginAtomic(this.#storageError()) ? null : this.#waitForEviction();
   }
 
   #waitForEviction(): Deferral {
@@ -275,7 +290,8 @@ export class Admission {
         : 0);
     if (path === FROM_CLIENT) {
       if (!effects.admit(bytes, c.nowMs, referredBytes(batch, first, argCount))) {
-        return wait(roomMade(effects));
+        const isRescued = this.#isRescue(command, path) && effects.admitHeld(bytes);
+        return isRescued ? null : wait(roomMade(effects));
       }
       return command.isWrite && effects.isTooLong(ownBytes) ? errors.OUT_OF_MEMORY : null;
     }

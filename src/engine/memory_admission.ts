@@ -21,6 +21,7 @@ export class MemoryAdmission {
   /** The state of memory when the running script or transaction started. It counts until the first write. */
   #isFull = false;
   #hasHeadroom = true;
+  #storageError: string | null = null;
 
   constructor(context: CommandContext, room: MemoryReservation, metrics: WorkerMetrics) {
     this.#context = context;
@@ -38,10 +39,12 @@ export class MemoryAdmission {
 
   /**
    * Call it before a script or transaction locks. It frees some of the overdraft and records the state of memory. Returns
-   * false if the caller must yield and call it again, because eviction is still catching up.
+   * false if the caller must yield and call it again, because eviction is still catching up. A `storageError` rejects
+   * the same writes as full memory does.
    */
-  beginAtomic(): boolean {
+  beginAtomic(storageError: string | null): boolean {
     const account = this.#account;
+    this.#storageError = storageError;
     this.#isFull = false;
     this.#hasHeadroom = true;
     if (!account.isOverdrawn) return true;
@@ -64,6 +67,7 @@ export class MemoryAdmission {
 
   /** The error for a transaction whose `denyoom` commands store about `bytes`, or null. */
   checkTransaction(bytes: number): string | null {
+    if (bytes > 0 && this.#storageError !== null) return this.#storageError;
     const fits = bytes === 0 ||
       !this.#isFull && (this.#room.evictor.isOn || this.#account.hasHeadroom(bytes));
     return fits && this.#hasHeadroom ? null : this.#reject();
@@ -71,6 +75,7 @@ export class MemoryAdmission {
 
   /** The error for a write of a script, or null. Only the first write of the script, or of its transaction, can fail. */
   checkWrite(deniesOom: boolean): string | null {
+    if (deniesOom && this.#storageError !== null) return this.#storageError;
     if (deniesOom && this.#isFull || !this.#hasHeadroom) return this.#reject();
     this.noteWrite();
     return null;
@@ -78,6 +83,7 @@ export class MemoryAdmission {
 
   /** The running script or transaction has started to write. */
   noteWrite(): void {
+    this.#storageError = null;
     this.#isFull = false;
     this.#hasHeadroom = true;
   }

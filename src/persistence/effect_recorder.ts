@@ -212,7 +212,7 @@ export class EffectRecorder implements EffectLog {
 
   /** A plain load, because every write asks. */
   refusal(): string | null {
-    return this.#ring.isFailed ? this.#ring.reason : null;
+    return this.#ring.rejectsWrites ? this.#ring.reason : null;
   }
 
   /** Whether a record of this size is too long for the ring, and no memory was found for it. */

@@ -44,6 +44,8 @@ const GATHERING = 2;
 export const LOG_WORKING = 0;
 /** A write or a sync failed: nothing is written, writes are refused, until a new snapshot stands. */
 export const LOG_FAILED = 1;
+/** New writes are rejected, but those in the ring are still written. */
+export const LOG_REJECTING = 2;
 
 /** A large value that a group refers to: it lies in the store, pinned until the log has it. */
 export interface RingPart {
@@ -276,6 +278,11 @@ export class Ring extends LogBoard {
 
   /** A plain load, for a look per batch. */
   get isFailed(): boolean {
+    return this.words[STATE] === LOG_FAILED;
+  }
+
+  /** A plain load too. `reason` says why. */
+  get rejectsWrites(): boolean {
     return this.words[STATE] !== LOG_WORKING;
   }
 
@@ -352,16 +359,26 @@ export class Ring extends LogBoard {
 
   /** Nothing is written any more; whoever waits for a sync is told. */
   setFailed(reason: string): void {
+    this.#setReason(reason);
+    Atomics.store(this.words, STATE, LOG_FAILED);
+    Atomics.add(this.words, FAILURES, 1);
+    this.addNumber("failures", 1);
+    Atomics.notify(this.words, SYNCED);
+  }
+
+  /** Rejects new writes until `setWorking()`. Replies that wait for a sync are not affected. */
+  setRejecting(reason: string): void {
+    this.#setReason(reason);
+    Atomics.store(this.words, STATE, LOG_REJECTING);
+  }
+
+  #setReason(reason: string): void {
     const bytes = new TextEncoder().encode(reason.replace(/[\r\n]+/g, " ")).subarray(
       0,
       REASON_BYTES_MAX,
     );
     new Uint8Array(this.memory, REASON_AT, REASON_BYTES_MAX).set(bytes);
     Atomics.store(this.words, REASON_LENGTH, bytes.length);
-    Atomics.store(this.words, STATE, LOG_FAILED);
-    Atomics.add(this.words, FAILURES, 1);
-    this.addNumber("failures", 1);
-    Atomics.notify(this.words, SYNCED);
   }
 
   setWorking(): void {

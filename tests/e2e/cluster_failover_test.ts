@@ -57,10 +57,8 @@ Deno.test({
       "GET-MASTER-ADDR-BY-NAME",
       "main",
     );
-    assert.match(
-      String(await ask(old, "SENTINEL", "REPLICAS", "main")),
-      new RegExp(`port,${next.port},.*flags,slave,`),
-    );
+    const listed = new RegExp(`port,${next.port},.*flags,slave,`);
+    await untilReply(old, listed, "SENTINEL", "REPLICAS", "main");
     assert.match(String(await ask(old, "SENTINEL", "MASTER", "other")), /No such master/);
 
     const sentinels = ports.map((port) => ({ host: "127.0.0.1", port }));

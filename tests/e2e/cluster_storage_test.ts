@@ -5,13 +5,23 @@ import { nkeys } from "@nats-io/transport-node";
 import { makeCertificates } from "../support/certificates.ts";
 import { NatsServers, openStreams } from "../support/nats_servers.ts";
 import { needs } from "../support/needs.ts";
-import { ask, concurrently, fill, NodeGroup, until, untilReply } from "../support/node_group.ts";
+import {
+  ask,
+  concurrently,
+  fill,
+  NodeGroup,
+  until,
+  untilReply,
+  WAIT_MS,
+} from "../support/node_group.ts";
+import { connect, plain } from "../support/resp_client.ts";
 import type { RunningServer } from "../support/server.ts";
 import { runHere } from "../support/tool_run.ts";
 
 const SNAPSHOTS = "MAYFLY_main_1_SNAPSHOTS";
 const VALUE_BYTES = 50_000;
 const KEYS_PER_MB = 20;
+const LONG_KEY = "k".repeat(500);
 
 async function overwrite(node: RunningServer, megabytes: number): Promise<void> {
   for (let i = 0; i < megabytes; i++) {
@@ -52,11 +62,42 @@ async function requiredMaxBytes(): Promise<void> {
   });
   await assert.rejects(group.add(), /set --cluster-max-bytes/);
   const node = await group.primary([await group.add("--cluster-max-bytes", "24mb")]);
+  assert.equal(await ask(node, "SET", LONG_KEY, "1"), "+OK");
   await overwrite(node, 30);
   await fillUp(node);
   await untilReply(node, /^-MISCONF JetStream is nearly full/, "SET", "a", "1");
   assert.equal(await ask(node, "STRLEN", "key:0"), VALUE_BYTES);
+  const script = "return redis.call(ARGV[1], KEYS[1], 1000)";
+  assert.match(`${await ask(node, "EVAL", script, "1", "a", "SET")}`, /^-MISCONF /);
+  assert.equal(await ask(node, "EVAL", script, "1", "key:0", "EXPIRE"), 1);
+  assert.equal(await ask(node, "PERSIST", "key:0"), 1, "waiting writes have left some space");
+  await exhaustLog(node);
+  assert.equal(await ask(node, "STRLEN", "key:0"), VALUE_BYTES);
   assert.equal(await ask(node, "FLUSHALL"), "+OK", "deleting is the way out");
+  await untilReply(node, /^\+OK$/, "SET", "a", "1");
+}
+
+/** Logs writes that add no data, until those are rejected too. */
+async function exhaustLog(node: RunningServer): Promise<void> {
+  using client = await connect(node.port, { timeoutMs: WAIT_MS });
+  const commands = Array.from({ length: 500 }, (_, i) => ["EXPIRE", LONG_KEY, `${1000 + i}`]);
+  for (let i = 0;; i++) {
+    const last = plain((await client.pipeline(commands)).at(-1)!);
+    if (last !== 1) return assert.match(`${last}`, /^-MISCONF JetStream is nearly full/);
+    assert.ok(i < 100, "the limit has no effect");
+  }
+}
+
+async function failingSnapshots(): Promise<void> {
+  await using group = await NodeGroup.start();
+  const directory = `${group.nats.directory}/node`;
+  const flags = ["--cluster-max-bytes", "24mb", "--data-dir", directory];
+  const node = await group.primary([await group.add(...flags)]);
+  await Deno.remove(`${directory}/cluster`, { recursive: true });
+  await fillUp(node);
+  assert.match(`${await ask(node, "SET", "a", "1")}`, /^-MISCONF .*cannot save a snapshot/);
+  await Deno.mkdir(`${directory}/cluster`);
+  assert.equal(await ask(node, "SAVE"), "+OK");
   await untilReply(node, /^\+OK$/, "SET", "a", "1");
 }
 
@@ -129,6 +170,7 @@ Deno.test("a shard group works within the limits of its NATS servers", {
   await concurrently(test, {
     "a small store is trimmed in time, and a full one names the cause": serverLimit,
     "--cluster-max-bytes satisfies an account that requires limits": requiredMaxBytes,
+    "writes do not wait for ever for snapshots that keep failing": failingSnapshots,
     "a private CA, a client certificate and a domain": tlsAndDomain,
     "rotated credentials are used without a restart": rotatedCredentials,
     "streams get their third copy, and snapshots succeed with a server down": serverDown,

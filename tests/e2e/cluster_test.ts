@@ -9,7 +9,7 @@ import {
 } from "../support/cluster_clients.ts";
 import { holdsAll, writeAll, writePairs, writeUntilEnd } from "../support/cluster_writers.ts";
 import { needs, needsPythonModule } from "../support/needs.ts";
-import { ask, groupsOf, NodeGroup, until, WAIT_MS } from "../support/node_group.ts";
+import { ask, groupsOf, NodeGroup, until, untilReply, WAIT_MS } from "../support/node_group.ts";
 import { connect, plain } from "../support/resp_client.ts";
 import { type RunningServer, startServer } from "../support/server.ts";
 
@@ -97,7 +97,7 @@ Deno.test({
       );
 
     await test.step("a replica names its primary, and shows what was answered at ALL", async () => {
-      assert.match(String(await ask(second, "SET", "a", "b")), /^-MOVED /);
+      await untilReply(second, /^-MOVED /, "SET", "a", "b");
       const url = `http://127.0.0.1:${second.httpPort}/v1/keys/over-http`;
       assert.equal((await fetch(url, { method: "PUT", body: "hello" })).status, 201);
       await until("the replica names its primary", async () => {
@@ -109,9 +109,11 @@ Deno.test({
       assert.equal(await ask(first, "CLUSTER", "COUNTKEYSINSLOT", slot), 1);
       assert.deepEqual(await ask(first, "CLUSTER", "GETKEYSINSLOT", slot, "9"), ["hash"]);
       assert.equal(await ask(first, "WAIT", "1", "10000"), 1);
-      const metrics = await (await fetch(`http://127.0.0.1:${first.httpPort}/metrics`)).text();
+      const metrics = await until("the metrics count both nodes", async () => {
+        const text = await (await fetch(`http://127.0.0.1:${first.httpPort}/metrics`)).text();
+        return /^mayfly_cluster_nodes\{state="alive"\} 2$/m.test(text) ? text : undefined;
+      });
       assert.match(metrics, /^mayfly_cluster_primary 1$/m);
-      assert.match(metrics, /^mayfly_cluster_nodes\{state="alive"\} 2$/m);
     });
 
     // The first one moves.

@@ -10,7 +10,7 @@ import { ReplyChunkPool } from "../../server/chunk_pool.ts";
 import { type AnswerGate, CommandRunner } from "../../server/http/command_runner.ts";
 import { HttpSession } from "../../server/http/http_session.ts";
 
-const UNKNOWN = "ERR the log failed while the command ran: whether its changes are kept is unknown";
+const UNKNOWN = "ERR the replication log failed during the command, so its outcome is unknown";
 const TOO_LARGE = "ERR the reply is longer than --client-output-bytes-max";
 
 /** Unrestricted, because the forwarding node has checked the permissions. */

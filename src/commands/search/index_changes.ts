@@ -162,7 +162,11 @@ export function applyChange(c: CommandContext, change: IndexChange): Outcome {
   return (async () => {
     // The index goes last, so that the command can be repeated if the server stops midway.
     if (!await deletion) fail(logFailed(writeFailure(c) ?? ""));
-    while (effects?.admit(logBytes(), searches.nowMs()) === false) await effects.whenRoom();
+    while (effects?.admit(logBytes(), searches.nowMs()) === false) {
+      const failure = writeFailure(c);
+      if (failure !== null) fail(logFailed(failure));
+      await effects.whenRoom();
+    }
     try {
       return commit();
     } finally {
