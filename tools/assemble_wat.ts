@@ -7,6 +7,7 @@ const LINE_CHARACTERS = 80;
 /** What their source files export, by the texts' names. */
 export const TEXTS: Readonly<Record<string, string>> = {
   "bytes/shared_copy": "SHARED_COPY_CODE",
+  "json/container_end": "CONTAINER_END_CODE",
   "scripts/integer_arguments": "INTEGER_ARGUMENTS_CODE",
   "scripts/script_call": "SCRIPT_CALL_CODE",
   "scripts/text_search": "TEXT_SEARCH_CODE",

@@ -1,5 +1,6 @@
 // A value inside a JSON text, found by skipping over bytes. No tree is built, so reading one field of a large
 // document allocates almost nothing. The text must be valid JSON.
+import { containerEnd } from "./container_end.ts";
 
 export type JsonType = "object" | "array" | "string" | "integer" | "number" | "boolean" | "null";
 
@@ -7,6 +8,8 @@ const QUOTE = 34, COMMA = 44, POINT = 46, BACKSLASH = 92, LETTER_E = 101;
 const OPEN_ARRAY = 91, CLOSE_ARRAY = 93, OPEN_OBJECT = 123, CLOSE_OBJECT = 125;
 /** Digits that a float64 always holds exactly. */
 const EXACT_DIGITS = 15;
+/** Longer arrays and objects are skipped with SIMD instructions, which cost a copy and a call. */
+const SHORT_CONTAINER_BYTES = 512;
 const encoder = new TextEncoder(), decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** An error that is reported to the client with its message. */
@@ -214,7 +217,8 @@ function skipValue(text: Uint8Array, at: number): number {
     }
     return at;
   }
-  for (let depth = 0; at < end;) {
+  for (let depth = 0, shortEnd = at + SHORT_CONTAINER_BYTES; at < end;) {
+    if (at >= shortEnd) return containerEnd(text, at, depth);
     const byte = text[at];
     if (byte === QUOTE) {
       at = skipString(text, at);

@@ -30,7 +30,10 @@ export function readDocument(c: CommandContext): Uint8Array | null {
 /** Runs `use` on the document that was found, after the shard has been unlocked. */
 export function withDocument(c: CommandContext, use: (root: JsonNode) => void): void {
   const text = readDocument(c);
-  if (text !== null) c.afterUnlock = () => void orError(c, () => use(JsonNode.root(text)));
+  if (text === null) return;
+  // A function literal that is assigned to a property would be allocated in V8's old heap.
+  const run = () => void orError(c, () => use(JsonNode.root(text)));
+  c.afterUnlock = run;
 }
 
 /** Replies with the message of a JsonError, and then returns undefined. `run` must throw before it replies. */
