@@ -3,11 +3,12 @@
 import * as list from "../memory/shared_list.ts";
 import type { SearchIndex } from "../search_index.ts";
 import { GraphLinks, IN_DEGREE, tagOf, TOP_LEVEL } from "./graph_links.ts";
-import { type Beam, GraphSearch, UPPER_BEAM } from "./graph_search.ts";
+import { type Beam, beamOf, GraphSearch, UPPER_BEAM } from "./graph_search.ts";
 import { VectorKernel } from "./vector_kernel.ts";
-import { DOCUMENT, LINKS, TAG } from "./vector_node.ts";
+import * as N from "./vector_node.ts";
 import type { VectorStore } from "./vector_store.ts";
 
+const { DOCUMENT, LINKS, TAG } = N;
 const DEFAULT_WIDTH = 80, WIDTH_MAX = 1000;
 const LEVEL_MAX = 8;
 /** A node with fewer incoming links is hard to find. It keeps them, and is linked again if deletions take them. */
@@ -24,16 +25,18 @@ export class GraphBuilder {
   readonly #floats: Float32Array;
   readonly #links: GraphLinks;
   readonly #beam: Beam;
+  readonly #members: Int32Array;
 
   constructor(readonly index: SearchIndex, readonly store: VectorStore) {
     const { words, floats } = index.memory, { attributes } = store.field;
     this.#words = words;
     this.#floats = floats;
     this.#links = new GraphLinks(words, store.field);
+    this.#members = new Int32Array(this.#links.capacityOf(0));
     const width = Number(
       attributes.EF_CONSTRUCTION ?? attributes.CONSTRUCTION_WINDOW_SIZE ?? DEFAULT_WIDTH,
     );
-    this.#beam = { width: Math.max(this.#links.m * 2, Math.min(WIDTH_MAX, width)) };
+    this.#beam = beamOf(Math.max(this.#links.m * 2, Math.min(WIDTH_MAX, width)));
   }
 
   get #kernel(): VectorKernel {
@@ -85,17 +88,14 @@ export class GraphBuilder {
 
   /** Prefers neighbours in different directions, and fills up with the nearest of the others. */
   #select(node: number, { results }: GraphSearch, level: number): Neighbour[] {
-    const { store } = this, kernel = this.#kernel, { nodes, costs } = kernel;
+    const { store } = this, kernel = this.#kernel, { nodes } = kernel;
     const countMax = this.#links.capacityOf(level) * 3 >> 2;
-    const order = Array.from({ length: results.count }, (_, i) => i)
-      .sort((a, b) => results.keys[b] - results.keys[a]);
+    results.sort();
     const diverse: Neighbour[] = [], others: Neighbour[] = [];
-    for (const i of order) {
+    for (let i = 0; i < results.count; i++) {
       const tag = results.values[i], cost = -results.keys[i], other = store.nodeOf(tag);
       if (other === node || this.#words[other + DOCUMENT] < 0) continue;
-      kernel.compare(other, diverse.length, store.field);
-      let isRedundant = false;
-      for (let j = 0; j < diverse.length && !isRedundant; j++) isRedundant = costs[j] <= cost;
+      const isRedundant = kernel.hasWithin(other, diverse.length, store.field, cost);
       if (!isRedundant) nodes[diverse.length] = other;
       (isRedundant ? others : diverse).push({ tag, cost, isRedundant });
       if (diverse.length === countMax) break;
@@ -129,30 +129,37 @@ export class GraphBuilder {
   #connect(from: number, to: number, level: number, cost: number): void {
     const { store } = this, words = this.#words, floats = this.#floats, kernel = this.#kernel;
     const own = this.#links.listOf(from, level), capacity = this.#links.capacityOf(level);
-    const count = this.#gather(own, level), { nodes, costs } = kernel;
-    for (let i = 0; i < count; i++) if (nodes[i] === to) return;
-    kernel.compare(to, count, store.field);
+    const count = this.#gather(own, level), members = this.#members, { nodes, costs } = kernel;
+    // Only links that are not redundant can make the new one redundant, or become so through it.
+    let compared = 0;
+    for (let i = 0; i < count; i++) {
+      if (members[i] === to) return;
+      if (words[own + 1 + i] >= 0) nodes[compared++] = members[i];
+    }
+    kernel.compare(to, compared, store.field);
     let isRedundant = false;
-    for (let i = 0; i < count && !isRedundant; i++) {
-      isRedundant = words[own + 1 + i] >= 0 && floats[own + 1 + capacity + i] <= cost &&
-        costs[i] <= cost;
+    for (let i = 0, j = 0; i < count && !isRedundant; i++) {
+      isRedundant = words[own + 1 + i] >= 0 && costs[j++] <= cost &&
+        floats[own + 1 + capacity + i] <= cost;
     }
     const isDispensable = (node: number) =>
       level > 0 || words[words[node + LINKS] + IN_DEGREE] > IN_DEGREE_MIN;
     let worst = -1, worstCost = isDispensable(to) ? cost : -Infinity;
     let isWorstRedundant = isRedundant && worstCost === cost;
-    for (let i = 0; i < count; i++) {
+    for (let i = 0, j = 0; i < count; i++) {
       const at = own + 1 + i, linkCost = floats[at + capacity];
-      if (!isRedundant && linkCost > cost && costs[i] < linkCost) words[at] = ~tagOf(words[at]);
+      if (!isRedundant && words[at] >= 0 && costs[j++] < linkCost && linkCost > cost) {
+        words[at] = ~words[at];
+      }
       const isWorse = words[at] < 0 === isWorstRedundant ? linkCost > worstCost : words[at] < 0;
-      if (count < capacity || !isWorse || !isDispensable(nodes[i])) continue;
+      if (count < capacity || !isWorse || !isDispensable(members[i])) continue;
       worst = i;
       worstCost = linkCost;
       isWorstRedundant = words[at] < 0;
     }
     if (count < capacity) worst = words[own]++;
     else if (worst < 0) return;
-    else if (level === 0) words[words[nodes[worst] + LINKS] + IN_DEGREE]--;
+    else if (level === 0) words[words[members[worst] + LINKS] + IN_DEGREE]--;
     this.#write(own, worst, level, to, cost, isRedundant);
   }
 
@@ -170,16 +177,16 @@ export class GraphBuilder {
     if (level === 0) words[words[to + LINKS] + IN_DEGREE]++;
   }
 
-  /** Drops a list's links to deleted nodes, and puts the others into the kernel's list. Returns their number. */
+  /** Drops a list's links to deleted nodes, and puts the others into `#members`. Returns their number. */
   #gather(own: number, level: number): number {
-    const words = this.#words, capacity = this.#links.capacityOf(level), { nodes } = this.#kernel;
+    const words = this.#words, capacity = this.#links.capacityOf(level);
     let count = 0;
     for (let at = own + 1, end = at + words[own]; at < end; at++) {
       const node = this.store.nodeOf(tagOf(words[at]));
       if (node === 0 || words[node + DOCUMENT] < 0 || words[node + LINKS] === 0) continue;
       words[own + 1 + count] = words[at];
       words[own + 1 + count + capacity] = words[at + capacity];
-      nodes[count++] = node;
+      this.#members[count++] = node;
     }
     return words[own] = count;
   }
@@ -188,13 +195,13 @@ export class GraphBuilder {
 
   /** Links the neighbours of a deleted node to each other, and frees it. Links from other nodes are left to dangle. */
   #unlinkLast(): void {
-    const { store } = this, words = this.#words, links = this.#links, kernel = this.#kernel;
+    const { store } = this, words = this.#words, links = this.#links;
     const last = list.countOf(words, store.deleted) - 1;
     const node = words[list.itemsOf(words, store.deleted) + last];
     let successor = 0;
     for (let level = links.topLevelOf(node); level >= 0; level--) {
       const neighbours = [
-        ...kernel.nodes.subarray(0, this.#gather(links.listOf(node, level), level)),
+        ...this.#members.subarray(0, this.#gather(links.listOf(node, level), level)),
       ]
         .filter((other) => links.topLevelOf(other) >= level);
       for (const other of neighbours) {

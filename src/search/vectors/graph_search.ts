@@ -16,21 +16,44 @@ export interface Beam {
   /** The number of results that are kept. */
   readonly width: number;
   /** Beyond the beam, nodes within this share of the distance of the `k`-th result are expanded, up to a count. */
-  readonly margin?: { readonly k: number; readonly share: number; readonly expansionsMax: number };
-  /** Nodes up to this cost are always expanded and kept. */
-  readonly costMax?: number;
+  readonly margin: Margin | null;
+  /**
+   * Nodes below this cost are always expanded, and kept in `within`. They take no room in the beam and extend the
+   * margin and its count, so the search looks as far beyond a range as beyond the same number of nearest nodes.
+   */
+  readonly costMax: number;
   /** Other documents are passed through, but are no results. */
-  readonly accepts?: (document: number) => boolean;
+  readonly accepts: ((document: number) => boolean) | null;
+}
+
+interface Margin {
+  readonly k: number;
+  readonly share: number;
+  readonly expansionsMax: number;
+}
+
+/** All beams have one shape, which keeps the inner loop monomorphic. */
+export function beamOf(
+  width: number,
+  margin: Beam["margin"] = null,
+  accepts: Beam["accepts"] = null,
+  costMax = -Infinity,
+): Beam {
+  return { width, margin, costMax, accepts };
 }
 
 /** Well-separated clusters trap a purely greedy descent, and the upper levels are small. */
-export const UPPER_BEAM: Beam = { width: 8 };
+export const UPPER_BEAM: Beam = beamOf(8);
+/** The margin allows this many expansions for each result that is wanted. */
+export const EXPANSIONS_PER_RESULT = 4;
 const SPARE_SEARCHES_MAX = 4;
 const spares: GraphSearch[] = [];
 
 export class GraphSearch {
   /** By negated cost, so the worst is on top. */
   readonly results = new NumberHeap();
+  /** The tags of the nodes below the beam's `costMax`, which are not among the `results`. */
+  readonly within: number[] = [];
   expansions = 0;
   readonly #candidates = new NumberHeap();
   readonly #best = new NumberHeap();
@@ -78,6 +101,7 @@ export class GraphSearch {
     this.#marginCost = -Infinity;
     this.expansions =
       results.count =
+      this.within.length =
       this.#candidates.count =
       this.#best.count =
         0;
@@ -110,9 +134,10 @@ export class GraphSearch {
   }
 
   #costLimit(): number {
-    const { results } = this, { width, margin, costMax = -Infinity } = this.#beam;
+    const { results } = this, { width, margin, costMax } = this.#beam;
     if (results.count < width) return Infinity;
-    const mayWiden = margin !== undefined && this.expansions < margin.expansionsMax;
+    const mayWiden = margin !== null &&
+      this.expansions < margin.expansionsMax + this.within.length * EXPANSIONS_PER_RESULT;
     return Math.max(-results.keys[0], costMax, mayWiden ? this.#marginCost : -Infinity);
   }
 
@@ -120,7 +145,7 @@ export class GraphSearch {
   #consider(query: number, count: number): void {
     const { results } = this, kernel = this.#kernel, { nodes, costs } = kernel, best = this.#best;
     const { field, heap: { words, memory: { doubles } } } = this.#store;
-    const { width, margin, accepts, costMax = -Infinity } = this.#beam;
+    const { width, margin, accepts, costMax } = this.#beam;
     kernel.compare(query, count, field, true);
     let limit = this.#costLimit();
     for (let i = 0; i < count; i++) {
@@ -129,14 +154,14 @@ export class GraphSearch {
       if (cost >= limit && limit < Infinity) continue;
       const tag = words[node + TAG], document = words[node + DOCUMENT];
       this.#candidates.push(cost, tag);
-      if (results.count >= width && cost >= -results.keys[0] && cost > costMax) continue;
-      if (accepts !== undefined && (document < 0 || !accepts(document))) continue;
-      const isAdded = cost <= costMax && -results.keys[0] <= costMax;
-      results.pushLimited(-cost, tag, isAdded ? Infinity : width);
-      if (margin !== undefined && (best.count < margin.k || cost < -best.keys[0])) {
+      if (results.count >= width && cost >= -results.keys[0] && cost >= costMax) continue;
+      if (accepts !== null && (document < 0 || !accepts(document))) continue;
+      if (cost < costMax) this.within.push(tag);
+      else results.pushLimited(-cost, tag, width);
+      if (margin !== null && (best.count < margin.k || cost < -best.keys[0])) {
         best.pushLimited(-cost, tag, margin.k);
         // Half of the squared Euclidean distance, whatever the metric.
-        const a = query >> 1, b = node >> 1, kthCost = -best.keys[0];
+        const a = query >> 1, b = node >> 1, kthCost = Math.max(costMax, -best.keys[0]);
         const distance = (doubles[a + NORM] ** 2 + doubles[b + NORM] ** 2) / 2 + kthCost +
           doubles[a + BIAS] + doubles[b + BIAS];
         this.#marginCost = kthCost + (margin.share * Math.max(0, distance) || 0);

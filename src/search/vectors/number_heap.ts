@@ -31,6 +31,17 @@ export class NumberHeap {
     else if (key > this.keys[0]) this.#replaceTop(key, value);
   }
 
+  /** Orders the items by descending key. It is no heap afterwards. */
+  sort(): void {
+    const { keys, values, count } = this;
+    while (this.count > 1) {
+      const key = keys[0], value = this.pop();
+      keys[this.count] = key;
+      values[this.count] = value;
+    }
+    this.count = count;
+  }
+
   #replaceTop(key: number, value: number): void {
     const { keys, values, count } = this;
     let at = 0;

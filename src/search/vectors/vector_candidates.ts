@@ -5,7 +5,13 @@ import { isStepOver, type Work } from "../pacing.ts";
 import type { IndexSnapshot } from "../query/index_snapshot.ts";
 import type { Matcher } from "../query/matchers.ts";
 import { GraphLinks } from "./graph_links.ts";
-import { type Beam, GraphSearch, UPPER_BEAM } from "./graph_search.ts";
+import {
+  type Beam,
+  beamOf,
+  EXPANSIONS_PER_RESULT,
+  GraphSearch,
+  UPPER_BEAM,
+} from "./graph_search.ts";
 import { NumberHeap } from "./number_heap.ts";
 import { BATCH_MAX } from "./vector_kernel.ts";
 import * as N from "./vector_node.ts";
@@ -28,6 +34,8 @@ const FILTER_FIRST_SHARE = 0.25;
 /** The number of code bytes in one call of the kernel. */
 const BATCH_BYTES = 262_144;
 
+const acceptAll = () => true;
+
 export class VectorCandidates {
   /** Document ids by the lower bound of their distance. An id may appear more than once. */
   readonly queue = new NumberHeap();
@@ -36,7 +44,6 @@ export class VectorCandidates {
   limit: number;
   /** The `count` smallest upper bounds, negated. */
   readonly #upperBounds = new NumberHeap();
-  readonly #accepts: (id: number) => boolean;
 
   /** It looks for the `count` nearest, which may be Infinity, within `radius`. A null filter passes everything. */
   constructor(
@@ -47,8 +54,11 @@ export class VectorCandidates {
     radius: number,
   ) {
     this.limit = radius;
-    this.#accepts = (id) =>
-      filter === null ? snapshot.open(id) !== null : snapshot.mayMatch(id, filter);
+  }
+
+  #accepts(id: number): boolean {
+    const { snapshot, filter } = this;
+    return filter === null ? snapshot.open(id) !== null : snapshot.mayMatch(id, filter);
   }
 
   *find(mayUseGraph: boolean): Work<this> {
@@ -57,17 +67,19 @@ export class VectorCandidates {
       const share = this.#matchingShare();
       return { share, beam: mayUseGraph ? this.#beam(share) : null };
     });
-    this.isApproximate = beam !== null;
     if (beam !== null) {
       // First, because a node that is linked during the search might be missed by it.
+      const { words } = index.memory;
       const pending = index.read(() =>
-        list.viewOf(index.memory.words, store.pending).map((node) =>
-          index.memory.words[node + TAG] >> GENERATION_BITS
-        )
+        list.viewOf(words, store.pending).map((node) => words[node + TAG] >> GENERATION_BITS)
       );
-      yield* this.#searchGraph(beam);
-      yield* this.#scanNodes(pending.length, (at) => pending[at]);
-    } else if (share < FILTER_FIRST_SHARE) yield* this.#scanMatches(this.filter!);
+      this.isApproximate = yield* this.#searchGraph(beam);
+      if (this.isApproximate) {
+        yield* this.#scanNodes(pending.length, (at) => pending[at]);
+        return this;
+      }
+    }
+    if (share < FILTER_FIRST_SHARE) yield* this.#scanMatches(this.filter!);
     else yield* this.#scanNodes(index.read(() => store.nodes.size), (at) => at);
     return this;
   }
@@ -98,8 +110,10 @@ export class VectorCandidates {
       return null;
     }
     if (store.entry === 0 || store.pendingCount * 2 > store.count) return null;
-    const asked = query.width ?? attributes.EF_RUNTIME ?? attributes.SEARCH_WINDOW_SIZE;
-    const k = count === Infinity ? 1 : count;
+    // As in Redis, the field's EF_RUNTIME applies only to KNN.
+    const isRange = count === Infinity, k = isRange ? 1 : count;
+    const asked = query.width ??
+      (isRange ? undefined : attributes.EF_RUNTIME ?? attributes.SEARCH_WINDOW_SIZE);
     const width = Math.max(asked === undefined ? WIDTH_MIN : Number(asked), k + WIDTH_SPARE);
     const expansions = (asked === undefined ? Math.max(width, EXPANSIONS_MAX / 2) : width) / share;
     const isTooWide = this.filter === null
@@ -109,17 +123,15 @@ export class VectorCandidates {
     const margin = {
       k,
       share: MARGIN_SHARE,
-      expansionsMax: Math.max(EXPANSIONS_MAX, k * 4) / share,
+      expansionsMax: Math.max(EXPANSIONS_MAX, k * EXPANSIONS_PER_RESULT) / share,
     };
     // Without a filter nearly all documents pass, so only the results are checked.
-    return {
-      width,
-      accepts: this.filter === null ? () => true : this.#accepts,
-      ...asked === undefined ? { margin } : {},
-    };
+    const accepts = this.filter === null ? acceptAll : (id: number) => this.#accepts(id);
+    return beamOf(width, asked === undefined ? margin : null, accepts);
   }
 
-  *#searchGraph(beam: Beam): Work {
+  /** Returns false if it has given up, because a scan is cheaper. */
+  *#searchGraph(beam: Beam): Work<boolean> {
     const { snapshot: { index }, probe } = this, { store, query } = probe;
     const errorShare = Math.min(1, DEVIATIONS / Math.sqrt(store.field.dimensions));
     const search = index.read(() => {
@@ -134,13 +146,17 @@ export class VectorCandidates {
       if (this.count === Infinity && store.entry !== 0) {
         const epsilon = Number(query.epsilon ?? store.field.attributes.EPSILON ?? DEFAULT_EPSILON);
         const reach = this.limit * (1 + epsilon) + probe.errorOf(store.entry) * errorShare;
-        beam = { ...beam, costMax: probe.costAt(reach) };
+        beam = beamOf(beam.width, beam.margin, beam.accepts, probe.costAt(reach));
       }
       started.enter(node, 0, beam);
       return started;
     });
+    const isTooWide = () => search.within.length * EXPANSION_COST > store.count;
     const step = () => {
-      while (!search.expand(probe.node, EXPANSIONS_PER_CHECK)) if (isStepOver()) return false;
+      while (!search.expand(probe.node, EXPANSIONS_PER_CHECK) && !isTooWide()) {
+        if (isStepOver()) return null;
+      }
+      if (isTooWide()) return false;
       const { results } = search, ranked: [number, number][] = [];
       while (results.count > 0) ranked.push([-results.keys[0], store.nodeOf(results.pop())]);
       // The nearest come first, so that the limit excludes most others before their documents are read.
@@ -149,8 +165,12 @@ export class VectorCandidates {
       }
       return true;
     };
-    while (!index.read(step)) yield null;
+    let isComplete;
+    while ((isComplete = index.read(step)) === null) yield null;
+    const ids = search.within.map((tag) => tag >> GENERATION_BITS);
     search.release();
+    if (isComplete) yield* this.#scanNodes(ids.length, (at) => ids[at]);
+    return isComplete;
   }
 
   *#scanNodes(end: number, idAt: (at: number) => number): Work {

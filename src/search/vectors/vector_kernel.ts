@@ -15,7 +15,8 @@ interface Exports {
     out: number,
     codeBytes: number,
     dimensions: number,
-  ): void;
+    stopCost: number,
+  ): number;
 }
 
 const kernels = new WeakMap<IndexMemory, VectorKernel>();
@@ -52,8 +53,25 @@ export class VectorKernel {
 
   /** Compares a node with the first `count` of `nodes`. `areCold` says that they are scattered and not in the cache. */
   compare(node: number, count: number, field: VectorField, areCold = false): void {
-    const codeBytes = codeWordsOf(field) * 4;
-    if (areCold) this.#exports.prefetch(this.#nodesAt, count, codeBytes);
-    this.#exports.costs(node, this.#nodesAt, count, this.#costsAt, codeBytes, field.dimensions);
+    if (areCold) this.#exports.prefetch(this.#nodesAt, count, codeWordsOf(field) * 4);
+    this.#costsUntil(node, count, field, NaN);
+  }
+
+  /** Whether any of the first `count` of `nodes` has at most this cost. */
+  hasWithin(node: number, count: number, field: VectorField, costMax: number): boolean {
+    return this.#costsUntil(node, count, field, costMax) === 1;
+  }
+
+  #costsUntil(node: number, count: number, field: VectorField, stopCost: number): number {
+    const { dimensions } = field, codeBytes = codeWordsOf(field) * 4;
+    return this.#exports.costs(
+      node,
+      this.#nodesAt,
+      count,
+      this.#costsAt,
+      codeBytes,
+      dimensions,
+      stopCost,
+    );
   }
 }

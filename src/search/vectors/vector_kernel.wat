@@ -26,11 +26,12 @@
     (local.get $sum))
 
   ;; Writes a float64 for each node of the list: −(dot product + both biases). Addresses are in words.
+  ;; Stops and returns 1 at the first cost up to `stopCost`.
   (func (export "costs")
     (param $query i32) (param $list i32) (param $count i32) (param $out i32)
-    (param $codeBytes i32) (param $dimensions f64)
+    (param $codeBytes i32) (param $dimensions f64) (param $stopCost f64) (result i32)
     (local $node i32) (local $at i32) (local $from i32) (local $end i32) (local $quadsEnd i32)
-    (local $a v128) (local $b v128)
+    (local $a v128) (local $b v128) (local $c v128) (local $d v128)
     (local.set $query (i32.shl (local.get $query) (i32.const 2)))
     (local.set $list (i32.shl (local.get $list) (i32.const 2)))
     (local.set $out (i32.shl (local.get $out) (i32.const 2)))
@@ -44,7 +45,9 @@
         (local.set $from (local.get $query))
         (local.set $a (v128.const i32x4 0 0 0 0))
         (local.set $b (v128.const i32x4 0 0 0 0))
-        ;; Four groups at a time, into two independent sums.
+        (local.set $c (v128.const i32x4 0 0 0 0))
+        (local.set $d (v128.const i32x4 0 0 0 0))
+        ;; Four groups at a time, into independent sums.
         (block $quadsDone
           (loop $quads
             (br_if $quadsDone (i32.ge_u (local.get $from) (local.get $quadsEnd)))
@@ -52,10 +55,10 @@
               (v128.load offset=64 (local.get $at)) (v128.load offset=64 (local.get $from)) (local.get $a)))
             (local.set $b (i32x4.relaxed_dot_i8x16_i7x16_add_s
               (v128.load offset=80 (local.get $at)) (v128.load offset=80 (local.get $from)) (local.get $b)))
-            (local.set $a (i32x4.relaxed_dot_i8x16_i7x16_add_s
-              (v128.load offset=96 (local.get $at)) (v128.load offset=96 (local.get $from)) (local.get $a)))
-            (local.set $b (i32x4.relaxed_dot_i8x16_i7x16_add_s
-              (v128.load offset=112 (local.get $at)) (v128.load offset=112 (local.get $from)) (local.get $b)))
+            (local.set $c (i32x4.relaxed_dot_i8x16_i7x16_add_s
+              (v128.load offset=96 (local.get $at)) (v128.load offset=96 (local.get $from)) (local.get $c)))
+            (local.set $d (i32x4.relaxed_dot_i8x16_i7x16_add_s
+              (v128.load offset=112 (local.get $at)) (v128.load offset=112 (local.get $from)) (local.get $d)))
             (local.set $at (i32.add (local.get $at) (i32.const 64)))
             (local.set $from (i32.add (local.get $from) (i32.const 64)))
             (br $quads)))
@@ -67,7 +70,8 @@
             (local.set $at (i32.add (local.get $at) (i32.const 16)))
             (local.set $from (i32.add (local.get $from) (i32.const 16)))
             (br $groups)))
-        (local.set $a (i32x4.add (local.get $a) (local.get $b)))
+        (local.set $a
+          (i32x4.add (i32x4.add (local.get $a) (local.get $b)) (i32x4.add (local.get $c) (local.get $d))))
         (f64.store (local.get $out)
           (f64.neg
             (f64.add
@@ -88,7 +92,9 @@
                       (f64.mul (local.get $dimensions) (f64.load (local.get $node)))))
                   (f64.mul (f64.load (local.get $node)) (f64.load offset=24 (local.get $query)))))
               (f64.add (f64.load offset=16 (local.get $query)) (f64.load offset=16 (local.get $node))))))
+        (if (f64.le (f64.load (local.get $out)) (local.get $stopCost)) (then (return (i32.const 1))))
         (local.set $out (i32.add (local.get $out) (i32.const 8)))
         (local.set $list (i32.add (local.get $list) (i32.const 4)))
         (local.set $count (i32.sub (local.get $count) (i32.const 1)))
-        (br $nodes)))))
+        (br $nodes)))
+    (i32.const 0)))

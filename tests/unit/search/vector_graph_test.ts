@@ -35,18 +35,37 @@ class Graph {
   }
 
   recall(filter = "*", attributes = ""): number {
+    return this.#recallOf((query) => [
+      this.indexed.find(`${filter}=>[KNN 10 @v $v HYBRID_POLICY ADHOC_BF]`, query),
+      `${filter}=>[KNN 10 @v $v ${attributes}]`,
+    ]);
+  }
+
+  /** Of ranges that reach to the `count`-th nearest vector. */
+  rangeRecall(count: number, attributes = ""): number {
+    return this.#recallOf((query) => {
+      const { hits } = this.indexed.search(
+        `*=>[KNN ${count} @v $v HYBRID_POLICY ADHOC_BF]`,
+        query,
+        `LIMIT 0 ${count}`,
+      );
+      return [
+        hits.map(({ key }) => new TextDecoder().decode(key)),
+        `@v:[VECTOR_RANGE ${hits.at(-1)!.distances[0] * 1.00001} $v]${attributes}`,
+      ];
+    });
+  }
+
+  #recallOf(caseOf: (vector: Float32Array) => [exact: string[], query: string]): number {
     const { indexed } = this, kernel = VectorKernel.of(indexed.index.memory);
     let right = 0, all = 0, compared = 0;
     for (let i = 1; i <= QUERIES; i++) {
-      const query = this.vectorOf(-i),
-        exact = indexed.find(`${filter}=>[KNN 10 @v $v HYBRID_POLICY ADHOC_BF]`, query);
+      const vector = this.vectorOf(-i), [exact, query] = caseOf(vector);
       kernel.compare = (node, count, ...rest) => {
         compared += count;
         VectorKernel.prototype.compare.call(kernel, node, count, ...rest);
       };
-      right += indexed.find(`${filter}=>[KNN 10 @v $v ${attributes}]`, query).filter((key) =>
-        exact.includes(key)
-      ).length;
+      right += new Set(indexed.find(query, vector)).intersection(new Set(exact)).size;
       kernel.compare = VectorKernel.prototype.compare;
       all += exact.length;
     }
@@ -85,7 +104,7 @@ for (
   });
 }
 
-Deno.test("a write is searchable before it is linked, and a range query uses the graph", () => {
+Deno.test("a write is searchable before it is linked", () => {
   const graph = new Graph("clustered"), { indexed } = graph, v = graph.vectorOf(-1);
   const nearest = () => indexed.find("*=>[KNN 1 @v $v]", v);
   indexed.put("k-new", { v });
@@ -93,12 +112,61 @@ Deno.test("a write is searchable before it is linked, and a range query uses the
   indexed.remove("k-new");
   indexed.put("k5", { v });
   assert.deepEqual([nearest(), indexed.find("@v:[VECTOR_RANGE 0 $v]", v)], [["k5"], ["k5"]]);
-  indexed.maintain();
-  const within = indexed.search("@v:[VECTOR_RANGE 0.7 $v]", v).total;
   indexed.graphVectorsMin = 0;
-  const exact = indexed.search("@v:[VECTOR_RANGE 0.7 $v]", v).total;
-  assert.ok(exact > 30 && within >= exact * 0.85, `${within} of ${exact}`);
   assert.deepEqual([graph.recall(), graph.compared], [1, COUNT]);
+});
+
+for (const [shape, metric] of [["clustered", "COSINE"], ["diffuse", "L2"]] as const) {
+  Deno.test(`a range query on ${shape} vectors has the recall of KNN, and scans if the range is wide`, () => {
+    const graph = new Graph(shape, metric);
+    for (const count of [10, 50, 100]) {
+      const recall = graph.rangeRecall(count);
+      assert.ok(
+        recall >= 0.98 && graph.compared < COUNT,
+        `recall ${recall} of ${count} from ${graph.compared} vectors`,
+      );
+    }
+    const comparedWith = (epsilon: number) => {
+      graph.rangeRecall(10, `=>{$EPSILON: ${epsilon}}`);
+      return graph.compared;
+    };
+    assert.ok(comparedWith(1) > comparedWith(0) * 1.5);
+    assert.deepEqual([graph.rangeRecall(400), graph.compared >= COUNT], [1, true]);
+  });
+}
+
+Deno.test("the attributes of a vector field set the size of the graph and the effort spent on it", () => {
+  const vectorOf = syntheticVectors("diffuse", 16);
+  const measure = (algorithm: string, attribute: string) => {
+    const indexed = new IndexedStore(
+      `v VECTOR ${algorithm} 8 TYPE FLOAT32 DIM 16 DISTANCE_METRIC L2 ${attribute}`,
+    );
+    const kernel = VectorKernel.of(indexed.index.memory);
+    let compared = 0;
+    kernel.compare = (node, count, ...rest) => {
+      compared += count;
+      VectorKernel.prototype.compare.call(kernel, node, count, ...rest);
+    };
+    indexed.graphVectorsMin = 1;
+    for (let i = 0; i < 1000; i++) indexed.put(`k${i}`, { v: vectorOf(i) });
+    indexed.maintain();
+    const linking = compared;
+    indexed.find("*=>[KNN 1 @v $v]", vectorOf(-1));
+    return { bytes: indexed.index.numbers.bytes, linking, query: compared - linking };
+  };
+  for (
+    const [algorithm, name, figure, low, high] of [
+      ["HNSW", "M", "bytes", 4, 32],
+      ["HNSW", "EF_CONSTRUCTION", "linking", 32, 400],
+      ["HNSW", "EF_RUNTIME", "query", 10, 400],
+      ["SVS-VAMANA", "GRAPH_MAX_DEGREE", "bytes", 8, 64],
+      ["SVS-VAMANA", "CONSTRUCTION_WINDOW_SIZE", "linking", 32, 400],
+      ["SVS-VAMANA", "SEARCH_WINDOW_SIZE", "query", 10, 400],
+    ] as const
+  ) {
+    const [less, more] = [low, high].map((value) => measure(algorithm, `${name} ${value}`)[figure]);
+    assert.ok(more > less * 1.3, `${name}: ${less} and ${more}`);
+  }
 });
 
 Deno.test("an HNSW index of the first release stays exact", () => {
