@@ -457,7 +457,8 @@ function startChores(
     onTurn: (ms) => latencyEvents.note("eviction-cycle", ms, clock.nowMs()),
   }));
   if (workerIndex === 0 && libc !== null) {
-    const release = new PageRelease(store.shards, new MemoryAdvice(libc));
+    const advice = new MemoryAdvice(libc), release = new PageRelease(store.shards, advice);
+    if (searches.memory !== null) advice.useHugePages(searches.memory.denseBytes, true);
     ticker.repeat(() => release.run());
   }
   const endSampling = workerIndex === 0

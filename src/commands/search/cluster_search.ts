@@ -151,7 +151,7 @@ export class ClusterSearch {
       plan.finish({ hits, summaries, index, searches, isResp3: this.#isResp3 }),
       plan.timeoutMs,
     );
-    await withTurns(this.#services, this.#session, timed.step, QUERY_TURN_MS);
+    await withTurns(this.#services, this.#session, () => timed.step(), QUERY_TURN_MS);
     return timed.result;
   }
 }

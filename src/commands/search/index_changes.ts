@@ -129,7 +129,9 @@ export function applyChange(c: CommandContext, change: IndexChange): Outcome {
   const { store, services: { searches }, session: { database }, isInTransaction } = c;
   const effects = c.effects as EffectLog | null;
   if (searches.memory === null) {
-    fail("ERR the system granted no address space for search indexes at startup");
+    fail(
+      "ERR search is unavailable: address space for its indexes could not be reserved at startup",
+    );
   }
   const logBytes = () =>
     encode(change.definitions()).reduce(

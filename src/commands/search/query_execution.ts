@@ -4,8 +4,10 @@ import type { Work } from "../../search/pacing.ts";
 import { IndexSnapshot } from "../../search/query/index_snapshot.ts";
 import { SearchRun } from "../../search/query/search_run.ts";
 import type { SearchIndex } from "../../search/search_index.ts";
+import type { Searches } from "../../search/searches.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { inTurns, withTurns } from "../context/turns.ts";
+import type { Services } from "../services.ts";
 import { planAggregate } from "./aggregate_plan.ts";
 import { planHybrid } from "./hybrid_plan.ts";
 import { errorReply, isResp3 } from "./index_access.ts";
@@ -32,49 +34,46 @@ export const PLANNERS: Readonly<Record<string, Planner>> = {
 };
 
 export function runLocally(c: CommandContext, index: SearchIndex, plan: QueryPlan): void {
-  const { searches } = c.services, wantsResp3 = isResp3(c);
+  runWork(c, index, plan, wholeQuery(c.services.searches, index, plan, isResp3(c)));
+}
+
+function* wholeQuery(
+  searches: Searches,
+  index: SearchIndex,
+  plan: QueryPlan,
+  isResp3: boolean,
+): Work<Finish> {
   const snapshot = () => new IndexSnapshot(searches, index);
-  runWork(
-    c,
-    index,
-    plan,
-    function* () {
-      const summaries = plan.summarize === undefined
-        ? []
-        : [yield* plan.summarize(index, snapshot)];
-      const hits = plan.requests.map((request) =>
-        new MergedHits(request, [new SearchRun(snapshot(), request)])
-      );
-      return yield* plan.finish({ hits, summaries, index, searches, isResp3: wantsResp3 });
-    }(),
+  const summaries = plan.summarize === undefined ? [] : [yield* plan.summarize(index, snapshot)];
+  const hits = plan.requests.map((request) =>
+    new MergedHits(request, [new SearchRun(snapshot(), request)])
   );
+  return yield* plan.finish({ hits, summaries, index, searches, isResp3 });
 }
 
 /** Replies with a ShardResult for the keys of the slots that this group owns. */
 export function runShare(c: CommandContext, index: SearchIndex, plan: QueryPlan): void {
-  const { searches } = c.services, { slots } = c.services.cluster!;
-  runWork(
-    c,
-    index,
-    plan,
-    function* (): Work<Finish> {
-      const { version, ownGroup } = slots, owned = new Uint8Array(SLOTS);
-      for (let slot = 0; slot < SLOTS; slot++) {
-        owned[slot] = slots.ownerOf(slot) === ownGroup ? 1 : 0;
-      }
-      const snapshot = () => new IndexSnapshot(searches, index, owned), hits = [];
-      const summary = plan.summarize === undefined ? null : yield* plan.summarize(index, snapshot);
-      for (const request of plan.requests) {
-        const run = new SearchRun(snapshot(), { ...request, offset: 0 });
-        const encoded = yield* collect(run.flow.map((hit) => hit === null ? null : encodeHit(hit)));
-        hits.push({ total: run.total, hits: encoded });
-      }
-      // The keys of a slot that has moved meanwhile may have been deleted. The coordinator then asks again.
-      const covered = slots.version === version ? rangesOf((slot) => owned[slot] === 1) : [];
-      const text = JSON.stringify({ slots: covered, hits, summary } satisfies ShardResult);
-      return (reply) => reply.bulkText(text);
-    }(),
-  );
+  runWork(c, index, plan, shareOfQuery(c.services, index, plan));
+}
+
+function* shareOfQuery(
+  { searches, cluster }: Services,
+  index: SearchIndex,
+  plan: QueryPlan,
+): Work<Finish> {
+  const { slots } = cluster!, { version, ownGroup } = slots, owned = new Uint8Array(SLOTS);
+  for (let slot = 0; slot < SLOTS; slot++) owned[slot] = slots.ownerOf(slot) === ownGroup ? 1 : 0;
+  const snapshot = () => new IndexSnapshot(searches, index, owned), hits = [];
+  const summary = plan.summarize === undefined ? null : yield* plan.summarize(index, snapshot);
+  for (const request of plan.requests) {
+    const run = new SearchRun(snapshot(), { ...request, offset: 0 });
+    const encoded = yield* collect(run.flow.map((hit) => hit === null ? null : encodeHit(hit)));
+    hits.push({ total: run.total, hits: encoded });
+  }
+  // The keys of a slot that has moved meanwhile may have been deleted. The coordinator then asks again.
+  const covered = slots.version === version ? rangesOf((slot) => owned[slot] === 1) : [];
+  const text = JSON.stringify({ slots: covered, hits, summary } satisfies ShardResult);
+  return (reply) => reply.bulkText(text);
 }
 
 /** Runs work as the command's last act, between other clients' commands. */
@@ -85,6 +84,7 @@ export function runWork(
   work: Work<Finish>,
 ): void {
   const { services, session } = c, { searches } = services, timed = new TimedWork(work, timeoutMs);
+  const step = () => timed.step();
   const finish: Finish = (reply) => {
     if (!isInfo && index.exists) index.countQuery(timed.busyMs);
     let write;
@@ -97,11 +97,11 @@ export function runWork(
   };
   if (!isInfo && c.isInTransaction) searches.fillNow(index, services.signOfLife);
   if (isInfo || index.isFilled || c.isInTransaction) {
-    return inTurns(c, timed.step, finish, undefined, QUERY_TURN_MS);
+    return inTurns(c, step, finish, undefined, QUERY_TURN_MS);
   }
   // A result from a partly scanned index would look complete.
   c.park(
-    searches.fill(index).then(() => withTurns(services, session, timed.step, QUERY_TURN_MS)).then(
+    searches.fill(index).then(() => withTurns(services, session, step, QUERY_TURN_MS)).then(
       () => finish,
     ),
   );

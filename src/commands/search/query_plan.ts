@@ -53,7 +53,7 @@ export class TimedWork<Result> {
   constructor(readonly work: Work<Result>, readonly timeoutMs: number) {}
 
   /** Returns true once it has ended. */
-  readonly step = (): boolean => {
+  step(): boolean {
     const startMs = performance.now();
     startStep(startMs);
     try {
@@ -69,7 +69,7 @@ export class TimedWork<Result> {
       this.#outcome ??= { error: new SearchError("Timeout limit was reached") };
     }
     return this.#outcome !== null;
-  };
+  }
 
   /** Throws what the work has thrown. */
   get result(): Result {
@@ -88,9 +88,7 @@ export class MergedHits implements Hits {
 
   *#merge(): Generator<Hit | null, void> {
     const { parts, request: { query: { nearest }, order, count } } = this;
-    const flow = (function* () {
-      for (const part of parts) yield* part.flow;
-    })();
+    const flow = flowOf(parts);
     if (nearest === null && (order === null || parts.length === 1)) {
       yield* flow;
       this.total = parts.reduce((sum, { total }) => sum + total, 0);
@@ -105,6 +103,10 @@ export class MergedHits implements Hits {
     if (nearest !== null && order !== null) hits = yield* firstOf(hits, count, comparing(order));
     yield* hits;
   }
+}
+
+function* flowOf(parts: readonly Hits[]): Generator<Hit | null, void> {
+  for (const part of parts) yield* part.flow;
 }
 
 function* firstOf(

@@ -2,12 +2,14 @@
 import { attributeCalled } from "../../search/aggregate/columns.ts";
 import { numberText } from "../../search/aggregate/value.ts";
 import { fieldCalled, type IndexDefinition } from "../../search/definition.ts";
-import type { Hit, Order, SearchRequest } from "../../search/query/hit.ts";
+import type { Work } from "../../search/pacing.ts";
+import type { Hit, Hits, Order, SearchRequest } from "../../search/query/hit.ts";
 import type { Query } from "../../search/query/query.ts";
 import { parseQuery } from "../../search/query/query_parser.ts";
 import { fieldNumber, geoFilter, numberFilter } from "../../search/query/value_filters.ts";
 import { numberOf } from "../../search/text/tokenizer.ts";
 import { reportedDistance } from "../../search/vectors/vector_math.ts";
+import type { Finish } from "../context/context.ts";
 import { ArgumentReader, fail, textOf } from "./argument_reader.ts";
 import { QueryArguments, readLimit } from "./query_arguments.ts";
 import { collect, type QueryPlan } from "./query_plan.ts";
@@ -145,13 +147,20 @@ export function planSearch(args: readonly Uint8Array[], definition: IndexDefinit
   return {
     requests: [request],
     timeoutMs: options.timeoutMs,
-    *finish({ hits: [found], isResp3 }) {
-      const hits = (yield* collect(found.flow)).slice(offset, offset + count);
-      const results = yield* collect(hits.values().map((hit) => partsOf(hit, isResp3)));
-      const tree = isResp3
-        ? resultMap(results, found.total)
-        : [found.total, ...results.flatMap((parts) => [...parts.values()])];
-      return (reply) => writeTree(reply, tree, isResp3);
-    },
+    finish: ({ hits: [found], isResp3 }) => replyHits(found, options.limit, partsOf, isResp3),
   };
+}
+
+function* replyHits(
+  found: Hits,
+  { offset, count }: SearchArguments["limit"],
+  partsOf: (hit: Hit, isResp3: boolean) => Map<Tree, Tree>,
+  isResp3: boolean,
+): Work<Finish> {
+  const hits = (yield* collect(found.flow)).slice(offset, offset + count);
+  const results = yield* collect(hits.values().map((hit) => partsOf(hit, isResp3)));
+  const tree: Tree[] = [found.total];
+  if (isResp3) return (reply) => writeTree(reply, resultMap(results, found.total), true);
+  for (const parts of results) for (const part of parts.values()) tree.push(part);
+  return (reply) => writeTree(reply, tree, false);
 }

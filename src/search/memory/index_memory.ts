@@ -11,6 +11,9 @@ const BYTES_MAX = 2 ** 32 - PAGE_BYTES;
 /** Each index has a partly used page for each size class. Only the used part counts as memory. */
 const BYTES_MIN = 2 ** 28;
 
+/** A huge page wastes up to 2 MiB, so the start, which is all that small indexes use, has none. */
+const SMALL_PAGES_BYTES = 2 ** 24;
+
 // Words of the header.
 const LOCK = 0;
 /** No page below it is free. */
@@ -103,6 +106,11 @@ export class IndexMemory {
     this.counters = new BigInt64Array(buffer);
     this.#pageCount = buffer.byteLength / PAGE_BYTES;
     this.#firstPage = Math.ceil(this.entryOf(this.#pageCount) / PAGE_WORDS);
+  }
+
+  /** The part that should have huge pages. Without them, nearly every vector of a graph search misses the TLB. */
+  get denseBytes(): Uint8Array {
+    return new Uint8Array(this.buffer, this.#firstPage * PAGE_BYTES + SMALL_PAGES_BYTES);
   }
 
   /** A view of bytes at an address. */

@@ -3,7 +3,7 @@
 // Filtering and ranking use the index alone. Each hit is then loaded with its shard locked, and tested again if it has
 // changed, so a reply never mixes two versions of a document.
 import type { DocumentSource } from "../documents/document_source.ts";
-import { isStepOver, type Work } from "../pacing.ts";
+import { eachInSteps, isStepOver, type Work } from "../pacing.ts";
 import { completeTerms } from "../text/word_forms.ts";
 import { VectorCandidates } from "../vectors/vector_candidates.ts";
 import { reportedDistance } from "../vectors/vector_math.ts";
@@ -120,14 +120,15 @@ export class SearchRun implements Hits {
     const visit = (document: Candidate) => {
       if (snapshot.isStale(document) || matcher.test(document)) ids.push(document.id);
     };
-    const load = (id: number) => this.#load(id, true), count = () => this.total++;
-    yield* snapshot.scan<Hit>(matcher, visit, function* () {
-      for (const id of ids.splice(0)) {
-        const hit = load(id);
-        if (hit !== null) yield (count(), hit);
-        if (isStepOver()) yield null;
-      }
-    });
+    yield* snapshot.scan(matcher, visit, () => this.#loadEach(ids.splice(0)));
+  }
+
+  *#loadEach(ids: readonly number[]): Generator<Hit | null, void> {
+    for (const id of ids) {
+      const hit = this.#load(id, true);
+      if (hit !== null) yield (this.total++, hit);
+      if (isStepOver()) yield null;
+    }
   }
 
   /** Counts all matches, and loads the first in that order. */
@@ -157,12 +158,7 @@ export class SearchRun implements Hits {
       if (snapshot.isStale(document) || needsSource && matcher.test(document)) {
         deferred.push(document.id);
       } else if (!needsSource) add(document, null);
-    }, function* () {
-      for (const id of deferred.splice(0)) {
-        snapshot.load(id, add);
-        if (isStepOver()) yield null;
-      }
-    });
+    }, () => eachInSteps(deferred.splice(0), (id) => snapshot.load(id, add)));
     const hits: Hit[] = [];
     let isReordered = false;
     for (const match of yield* first.drain()) {

@@ -5,7 +5,7 @@ export abstract class SyntaxCursor {
 
   constructor(readonly text: string) {}
 
-  /** Throws what is wrong with the text. */
+  /** Throws a syntax error. */
   protected abstract fail(what: string): never;
 
   protected failHere(): never {
@@ -17,7 +17,7 @@ export abstract class SyntaxCursor {
     while (/\s/.test(this.text[this.at] ?? "")) this.at++;
   }
 
-  /** The next character; none at the end. */
+  /** The next character. Empty at the end. */
   protected next(): string {
     this.space();
     return this.text[this.at] ?? "";
@@ -30,12 +30,12 @@ export abstract class SyntaxCursor {
     return true;
   }
 
-  /** The first of these signs that comes next; null: none does. */
+  /** Consumes the first of these signs that comes next. Null if none does. */
   protected takesOneOf(signs: readonly string[]): string | null {
     return signs.find((sign) => this.takes(sign)) ?? null;
   }
 
-  /** In any case, and not as the beginning of a longer word. */
+  /** Ignores case, and does not match the start of a longer word. */
   protected takesWord(word: string): boolean {
     this.space();
     const end = this.at + word.length;
@@ -50,7 +50,7 @@ export abstract class SyntaxCursor {
     if (!this.takes(sign)) this.failHere();
   }
 
-  /** What matches a sticky pattern next; null: nothing does. */
+  /** Consumes the match of a sticky pattern. Null if there is none. */
   protected match(pattern: RegExp): string | null {
     this.space();
     pattern.lastIndex = this.at;
@@ -59,7 +59,7 @@ export abstract class SyntaxCursor {
     return found;
   }
 
-  /** A word up to such a character; a backslash takes the next character as it is. */
+  /** Consumes a word up to a character that matches `end`. A backslash escapes the next character. */
   protected until(end: RegExp): string {
     let word = "";
     for (; this.at < this.text.length && !end.test(this.text[this.at]); this.at++) {
@@ -70,7 +70,7 @@ export abstract class SyntaxCursor {
   }
 }
 
-/** A backslash takes the next character as it is. */
+/** Removes the backslashes that escape characters. */
 export function unescaped(text: string): string {
   return text.replace(/\\(.)/gs, "$1");
 }

@@ -62,7 +62,7 @@ export class TermMatcher implements Matcher {
     else if (this.#terms.length > LOOKUPS_MAX) this.#termSet = new Set(this.#terms);
     if (fields[filter.fields[0]]?.type !== "TEXT") return this;
     const idf = scorer.idf(Math.min(this.estimate, corpus.documentCount), corpus);
-    this.score = (document) => {
+    const score = (document: Candidate) => {
       let frequency = 0;
       for (const entry of this.#entries(document)) {
         const field = fields[dictionary.fieldOf(words[entry])];
@@ -70,8 +70,11 @@ export class TermMatcher implements Matcher {
       }
       return frequency === 0 ? 0 : scorer.term(frequency, idf, document, corpus);
     };
-    this.positions = (document) =>
+    const positions = (document: Candidate) =>
       document.positionsOf(this.#entries(document).map((entry) => words[entry]));
+    // Not assigned directly: see `pacing.ts`.
+    this.score = score;
+    this.positions = positions;
     return this;
   }
 
