@@ -1,7 +1,7 @@
 // `deno task bench:search`: vector search, text search and JSON on a real server with one worker.
 //
-// Costs are the server's CPU time, so other load on the machine matters little. With `--peer`, the same vectors go
-// into a vector set of the `redis-server` on PATH, which must be version 8 or later.
+// Costs are the server's CPU time over all threads. With `--peer`, the same vectors go into
+// a vector set of the `redis-server` on PATH, which must be version 8 or later.
 import { Command, Option } from "commander";
 import { wholeNumber } from "../../src/cli/client/client_options.ts";
 import { describeMachine } from "../peers/machine.ts";
@@ -30,3 +30,4 @@ const runs = (part: string) => (options.only ?? part) === part;
 if (runs("vectors")) await measureVectors(options);
 if (runs("text")) await measureText(options.rows);
 if (runs("json")) await measureJson();
+console.log(`load average: ${Deno.loadavg().map((load) => load.toFixed(1)).join(", ")}`);

@@ -10,7 +10,8 @@ import { processCpuUs } from "../peers/process_cpu.ts";
 
 const COMMANDS_PER_PIPELINE = 100;
 /** The kernel counts CPU time in steps of 10 ms. */
-const MEASURED_US_MIN = 500_000;
+const ROUND_US = 400_000;
+const WARM_UP_US = 8_000_000;
 const TIMEOUT_MS = 600_000;
 
 export class MeasuredServer implements Disposable {
@@ -48,18 +49,25 @@ export class MeasuredServer implements Disposable {
     }
   }
 
-  /** The CPU time of one of the commands, sent one at a time after as long a warm-up. */
+  /** Repeats the commands until V8 has optimized their code, which takes several thousand calls. */
+  async warmUp(commands: readonly Argument[][]): Promise<void> {
+    await this.#repeat(commands, WARM_UP_US);
+  }
+
+  /** The CPU time of one of the commands, sent one at a time: the median of three rounds. */
   async costMs(commands: readonly Argument[][]): Promise<number> {
-    let costMs = 0;
-    for (let pass = 0; pass < 2; pass++) {
-      const startUs = this.cpuUs;
-      let count = 0;
-      for (; this.cpuUs - startUs < MEASURED_US_MIN; count += commands.length) {
-        for (const command of commands) await this.ask(...command);
-      }
-      costMs = (this.cpuUs - startUs) / count / 1000;
+    const costsMs = [];
+    for (let round = 0; round < 3; round++) costsMs.push(await this.#repeat(commands, ROUND_US));
+    return costsMs.sort((a, b) => a - b)[1];
+  }
+
+  async #repeat(commands: readonly Argument[][], cpuUsMin: number): Promise<number> {
+    const startUs = this.cpuUs;
+    let count = 0;
+    for (; this.cpuUs - startUs < cpuUsMin; count += commands.length) {
+      for (const command of commands) await this.ask(...command);
     }
-    return costMs;
+    return (this.cpuUs - startUs) / count / 1000;
   }
 
   /** A figure of FT.INFO. */

@@ -22,7 +22,7 @@ export interface VectorOptions {
 }
 
 const K = 10;
-const WIDTHS = [10, 25, 50, 100, 200, 400];
+const WIDTHS = [10, 25, 50, 100, 200, 400, 800];
 const EXACT = "HYBRID_POLICY ADHOC_BF";
 /** The field `n` is uniform from 0 to 999. */
 const FILTERS = { "0.1 %": "@t:{0}", "1 %": "@n:[0 9]", "10 %": "@n:[0 99]", "50 %": "@n:[0 499]" };
@@ -59,7 +59,6 @@ export async function measureVectors(options: VectorOptions): Promise<void> {
     ...["--maxmemory", "12gb", "--search-graph-min-vectors", String(Math.min(rows, 10_000))],
   ];
   console.log(`${rows} ${shape} vectors of ${dimensions} dimensions, KNN ${K}`);
-  let truth: string[][];
   {
     await using process = await startServer({ workers: 1, flags });
     using server = await MeasuredServer.connect(process.port);
@@ -80,17 +79,32 @@ export async function measureVectors(options: VectorOptions): Promise<void> {
         (await server.info("i", "total_index_memory_sz_mb") * 2 ** 20 / rows).toFixed(0)
       } bytes a vector`,
     );
-    truth = await keysOf(server, searches(EXACT));
-    await measure(server, "FT.SEARCH, exact", searches(EXACT).slice(0, 10), truth);
-    await measure(server, "FT.SEARCH", searches(), truth);
-    for (const width of WIDTHS) {
-      await measure(
-        server,
-        `FT.SEARCH, EF_RUNTIME ${width}`,
-        searches(`EF_RUNTIME ${width}`),
-        truth,
+    await using redis = options.peer ? await startRedis() : null;
+    using peer = redis === null ? null : await MeasuredServer.connect(redis.port);
+    const similars = (...effort: string[]) =>
+      queries.map((query) => ["VSIM", "set", "FP32", query, "COUNT", String(K), ...effort]);
+    if (peer !== null) {
+      const startUs = peer.cpuUs;
+      await peer.load(
+        0,
+        rows,
+        (row) => [["VADD", "set", "FP32", bytesOf(vectorOf(row)), `k${row}`]],
       );
+      report("Redis VADD", `${((peer.cpuUs - startUs) / rows / 1000).toFixed(3)} ms of CPU`);
     }
+    const truth = await keysOf(server, searches(EXACT));
+    await measure(server, "FT.SEARCH, exact", searches(EXACT).slice(0, 10), truth);
+    await server.warmUp([...searches(), ...searches("EF_RUNTIME 10")]);
+    // The two servers take turns, so that both see the same load on the machine.
+    for (const width of [null, ...WIDTHS]) {
+      const attribute = width === null ? "" : `EF_RUNTIME ${width}`;
+      await measure(server, `FT.SEARCH ${attribute}`, searches(attribute), truth);
+      const effort = width === null ? [] : ["EF", String(width)];
+      if (peer !== null) {
+        await measure(peer, `Redis VSIM ${effort.join(" ")}`, similars(...effort), truth);
+      }
+    }
+    await measure(server, "FT.SEARCH, range to the 10th", await rangesOf(server, queries), truth);
     for (const [share, filter] of options.filters ? Object.entries(FILTERS) : []) {
       await measure(
         server,
@@ -124,18 +138,21 @@ export async function measureVectors(options: VectorOptions): Promise<void> {
     await process.stop();
   }
   if (options.restart) await measureRestart(flags, searches()[0]);
-  if (!options.peer) return;
-  await using redis = await startRedis();
-  using peer = await MeasuredServer.connect(redis.port);
-  const startUs = peer.cpuUs;
-  await peer.load(0, rows, (row) => [["VADD", "set", "FP32", bytesOf(vectorOf(row)), `k${row}`]]);
-  report("Redis VADD", `${((peer.cpuUs - startUs) / rows / 1000).toFixed(3)} ms of CPU`);
-  for (const effort of [[], ...[...WIDTHS, 800].map((width) => ["EF", String(width)])]) {
-    const commands = queries.map((
-      query,
-    ) => ["VSIM", "set", "FP32", query, "COUNT", String(K), ...effort]);
-    await measure(peer, `Redis VSIM ${effort.join(" ")}`, commands, truth);
+}
+
+/** For each vector, a range query whose radius just includes its K nearest. */
+async function rangesOf(server: MeasuredServer, queries: Uint8Array[]): Promise<Argument[][]> {
+  const commands = [];
+  for (const query of queries) {
+    const search = (
+      text: string,
+      ...options: string[]
+    ) => ["FT.SEARCH", "i", text, ...options, "PARAMS", "2", "v", query];
+    const nearest = search(`*=>[KNN ${K} @v $v ${EXACT} AS d]`, "RETURN", "1", "d");
+    const [, distance] = (await server.ask<string[][]>(...nearest)).at(-1)!;
+    commands.push(search(`@v:[VECTOR_RANGE ${distance} $v]`, "NOCONTENT"));
   }
+  return commands;
 }
 
 async function measureRestart(flags: readonly string[], search: Argument[]): Promise<void> {

@@ -213,3 +213,51 @@ Deno.test("[long] an index under eviction stays within maxmemory, and finds each
   assert.equal(await ask("FT.AGGREGATE i * SORTBY 1 @x TIMEOUT 1"), "-Timeout limit was reached");
   for (const session of sessions) session.client.close();
 });
+
+Deno.test("options for scores, sort keys, fusion and BFLOAT16 take effect, and unsupported ones are rejected", async () => {
+  await using server = await startServer({ workers: 1 });
+  using session = await open(server.port);
+  const { ask } = session;
+  await ask(
+    "FT.CREATE i SCORE 0.5 SCHEMA x TEXT name TEXT SORTABLE name AS cased TEXT SORTABLE UNF " +
+      "v VECTOR FLAT 6 TYPE BFLOAT16 DIM 1 DISTANCE_METRIC L2",
+  );
+  // 1 and 3 as BFLOAT16.
+  const [one, three] = [0x3f80, 0x4040].map((bits) => bytesOf(Uint16Array.of(bits)));
+  await ask("HSET k1 name a x", "fox fox dog", "v", one);
+  await ask("HSET k2 name B x dog v", three);
+  assert.deepEqual(
+    await ask("FT.SEARCH i", "*=>[KNN 2 @v $v AS d]", ..."RETURN 1 d PARAMS 2 v".split(" "), three),
+    [2, "k2", ["d", "0"], "k1", ["d", "4"]],
+  );
+
+  const sorted = (field: string) => ask(`FT.SEARCH i * NOCONTENT WITHSORTKEYS SORTBY ${field}`);
+  assert.deepEqual(await sorted("name"), [2, "k1", "$a", "k2", "$b"]);
+  assert.deepEqual(await sorted("cased"), [2, "k2", "$B", "k1", "$a"]);
+  assert.deepEqual(await ask("FT.SEARCH i fox NOCONTENT WITHPAYLOADS"), [1, "k1", null]);
+
+  const score = async (scorer: string) =>
+    Number((await ask(`FT.SEARCH i fox NOCONTENT WITHSCORES SCORER ${scorer}`) as string[])[2]);
+  const standard = await score("BM25STD");
+  assert.equal(await score("BM25STD.TANH"), Math.tanh(standard / 4));
+  assert.equal(await score("DOCSCORE"), 0.5);
+  // The word occurs twice, and no word more often. Without the stop word "a", the document has three.
+  assert.deepEqual([await score("TFIDF"), await score("TFIDF.DOCNORM")], [1, 2 / 3]);
+  assert.deepEqual(await ask("FT.AGGREGATE i fox ADDSCORES"), [1, ["__score", String(standard)]]);
+
+  const fusedCount = async (window: number) =>
+    (await ask(
+      `FT.HYBRID i SEARCH fox VSIM @v $v COMBINE RRF 2 WINDOW ${window} PARAMS 2 v`,
+      one,
+    ) as unknown[])[1];
+  assert.deepEqual([await fusedCount(1), await fusedCount(2)], [1, 2]);
+
+  await ask("FT.ALIASADD other i");
+  assert.deepEqual(await ask("FT.ALIASLIST i"), ["other"]);
+  for (const option of ["FILTER", "TEMPORARY", "LANGUAGE_FIELD", "SCORE_FIELD", "PAYLOAD_FIELD"]) {
+    assert.equal(
+      await ask(`FT.CREATE j ${option} 1 SCHEMA x TEXT`),
+      `-ERR FT.CREATE does not support ${option}`,
+    );
+  }
+});
