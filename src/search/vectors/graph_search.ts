@@ -123,9 +123,11 @@ export class GraphSearch {
       for (let at = list + 1, end = at + words[list]; at < end; at++) {
         // A stale link leads to an unrelated node. That is harmless, and checking the tag would cost a cache miss.
         const id = (words[at] ^ words[at] >> 31) >> GENERATION_BITS;
-        if (id >= idsEnd || visited[id] === round) continue;
+        if (id >= idsEnd) continue;
+        // Counts the node if it is unvisited and not free, without a branch that would be mispredicted half the time.
+        const next = nodes[count] = words[table + id];
+        count += (visited[id] ^ round) + 255 >> 8 & 0 - next >>> 31;
         visited[id] = round;
-        if ((nodes[count] = words[table + id]) > 0) count++;
       }
       this.expansions++;
       this.#consider(query, count);

@@ -112,6 +112,7 @@ Deno.test("a write is searchable before it is linked", () => {
   indexed.remove("k-new");
   indexed.put("k5", { v });
   assert.deepEqual([nearest(), indexed.find("@v:[VECTOR_RANGE 0 $v]", v)], [["k5"], ["k5"]]);
+  indexed.maintain();
   indexed.graphVectorsMin = 0;
   assert.deepEqual([graph.recall(), graph.compared], [1, COUNT]);
 });
