@@ -104,7 +104,7 @@ async function openNats(config: Config): Promise<Nats | null> {
     const info = (text: string) => say("info", text), readFile = Deno.readFileSync;
     const connection = await connectNats({ config, errors, readFile, info });
     void connection.closed().then((error) => {
-      if (error) fail(`the connection to NATS has failed for good: ${messageOf(error)}`, true);
+      if (error) fail(`the connection to NATS has failed permanently: ${messageOf(error)}`, true);
     });
     step = "cannot determine this node's address: set --cluster-announce";
     const addresses = await announcedAddresses(config, () => localHostTo(connection.getServer()));

@@ -217,8 +217,8 @@ async function serve(): Promise<void> {
   if (config.listensBeyondLoopback && config.requirepass === "" && rules === null) {
     logger.warning(
       config.protectedMode
-        ? "no password is set: clients from other machines are refused (protected mode)"
-        : "no password is set and protected mode is off: every machine that reaches the port is served",
+        ? "no password is set: remote clients are rejected (protected mode)"
+        : "no password is set and protected mode is off: any client that can reach the port has full access",
     );
   }
 }
@@ -272,9 +272,9 @@ function limitClients(
   const places = findClientPlaces(config, config.clientsMax);
   const warnOfFiles = (filesMax: number, wanted: number) =>
     logger.warning(
-      `--max-clients is ${settings.clientsMax} instead of ${wanted}: the system lets this process open only ` +
-        `${filesMax} more files, of which ${places.httpMax} are kept for HTTP, and others for log and ` +
-        `snapshots; raise the limit of open files (ulimit -n)`,
+      `--max-clients is ${settings.clientsMax} instead of ${wanted}: this process can open only ` +
+        `${filesMax} more files, of which ${places.httpMax} are reserved for HTTP, and others for the WAL and ` +
+        `snapshots; raise the open file limit (ulimit -n)`,
     );
   if (places.filesMax !== null) {
     settings.clientsMax = places.clientsMax;
@@ -325,7 +325,7 @@ async function applyFile(
     path = JSON.stringify(config.configPath);
   if ("error" in applied) refuse(`${path}, ${applied.error}`, EXIT_USAGE);
   if (applied.idle.length > 0) {
-    logger.info(`lines of ${path} without effect here: ${applied.idle.join(", ")}`);
+    logger.info(`ignored directives in ${path}: ${applied.idle.join(", ")}`);
   }
 }
 

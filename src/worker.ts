@@ -478,7 +478,7 @@ function notReadyReason(
 ): string | null {
   if (settings.state === ProcessState.READY) {
     if (cluster !== null) return cluster.logState < LOG_FULL ? null : cluster.facts!.problem;
-    return ring?.isFailed ? `writes are refused: ${ring.reason}` : null;
+    return ring?.isFailed ? `writes are rejected: ${ring.reason}` : null;
   }
   return settings.state === ProcessState.STARTING ? "loading" : "stopping";
 }

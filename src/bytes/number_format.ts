@@ -73,7 +73,7 @@ export function writeInteger(bytes: Uint8Array, position: number, value: number)
   }
   if (!Number.isSafeInteger(value)) {
     throw new RangeError(
-      `Cannot write an integer: it must be whole and within 2^53: received ${value}`,
+      `Cannot write an integer: it must be an integer within 2^53: received ${value}`,
     );
   }
   let magnitude = value;

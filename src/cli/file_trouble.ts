@@ -5,7 +5,9 @@ export function reasonOf(error: unknown): string {
   if (error instanceof Deno.errors.NotFound) return "no such file";
   if (error instanceof Deno.errors.PermissionDenied) return "permission denied";
   if (error instanceof Deno.errors.IsADirectory) return "it is a directory";
-  if (error instanceof Deno.errors.NotCapable) return "started without the permission for it";
+  if (error instanceof Deno.errors.NotCapable) {
+    return "started without the required Deno permission";
+  }
   return error instanceof Error ? error.message.split("\n")[0] : String(error);
 }
 

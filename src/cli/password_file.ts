@@ -27,7 +27,8 @@ export function readPasswordFile(
   const password = text.ok.replace(/[\r\n]+$/, "");
   if (!isPassword(password)) {
     return {
-      error: `--requirepass-file ${name} must hold one line of 1 to 512 characters, the password`,
+      error:
+        `--requirepass-file ${name} must contain one line of 1 to 512 characters, the password`,
     };
   }
   const hidden = hiddenTrouble(password);

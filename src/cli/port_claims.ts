@@ -49,7 +49,7 @@ export class PortClaims {
         if (port !== 0) return probed;
       }
       if (performance.now() > endMs) {
-        return { error: `another server has been starting on port ${wanted} for too long` };
+        return { error: `timed out waiting for another server that is starting on port ${wanted}` };
       }
       if (port !== 0) await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
     }

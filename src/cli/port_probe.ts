@@ -62,7 +62,7 @@ function probeOnce(
   if (usable.length === 0) {
     return {
       error: `cannot listen on ${hosts.map((host) => hostAndPort(host, port)).join(", ")}: ` +
-        "the machine has none of these address families; choose another --host",
+        "none of these address families is available; choose another --host",
     };
   }
   return { ok: { hosts: usable, port, skipped } };
@@ -78,15 +78,15 @@ function lacksFamily(host: string, error: unknown): boolean {
 
 function reasonOf(error: unknown, flag: string): string {
   if (error instanceof Deno.errors.AddrInUse) {
-    return `address in use; stop what listens there or choose another ${flag}`;
+    return `address in use; stop the other process or choose another ${flag}`;
   }
   if (error instanceof Deno.errors.AddrNotAvailable) {
-    return "the machine has no such address; choose another --host";
+    return "address not available; choose another --host";
   }
   if (error instanceof Deno.errors.PermissionDenied) {
     return `permission denied; ports below 1024 may need privileges, choose another ${flag}`;
   }
-  if (error instanceof Deno.errors.NotCapable) return "started without --allow-net for it";
+  if (error instanceof Deno.errors.NotCapable) return "not permitted by --allow-net";
   return error instanceof Error ? error.message.split("\n")[0]! : String(error);
 }
 

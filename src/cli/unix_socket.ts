@@ -12,7 +12,7 @@ export async function freeUnixSocket(path: string): Promise<string | null> {
   }
   try {
     (await Deno.connect({ transport: "unix", path })).close();
-    return `${named} is in use: a server answers there`;
+    return `${named} is in use by another server`;
   } catch (error) {
     if (!(error instanceof Deno.errors.ConnectionRefused)) return `${named}: ${reasonOf(error)}`;
   }
@@ -20,8 +20,6 @@ export async function freeUnixSocket(path: string): Promise<string | null> {
     await Deno.remove(path);
     return null;
   } catch (error) {
-    return `${named} is left from a server that was killed, and cannot be removed: ${
-      reasonOf(error)
-    }`;
+    return `${named} is a stale socket and cannot be removed: ${reasonOf(error)}`;
   }
 }

@@ -70,7 +70,7 @@ export class CommandLookup {
     let place = placeOf(first, second, this.#shift);
     for (let at = place * PLACE_WORDS; this.#table[at + 3] !== 0; at = place * PLACE_WORDS) {
       if (this.#names[this.#table[at + 3] - 1] === name) {
-        throw new Error(`Cannot build the command table: ${name} is there twice`);
+        throw new Error(`Cannot build the command table: ${name} is defined twice`);
       }
       place = (place + 1) & this.#mask;
     }

@@ -88,7 +88,7 @@ function parseLimits(text: string): Map<number, Limit> | string {
     }
     // Replies are looked at when this much was gathered, so that a smaller limit would not be kept.
     if (number === NORMAL && hard > 0n && hard < CLIENT_OUTPUT_BYTES_MIN) {
-      return `the hard limit of normal clients is 0 for none, or at least ${CLIENT_OUTPUT_BYTES_MIN}`;
+      return `the hard limit of normal clients must be 0 (unlimited) or at least ${CLIENT_OUTPUT_BYTES_MIN}`;
     }
     limits.set(number, [hard, soft, softS]);
   }

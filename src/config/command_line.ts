@@ -111,13 +111,13 @@ function errorLine(error: CommanderError, words: readonly string[]): string {
   }
   const unknown = /^error: unknown option '-*([^']*)/.exec(error.message);
   const other = unknown === null ? null : otherName(unknown[1]);
-  if (other !== null) return `unknown option '--${unknown![1]}': it is called --${other} here`;
+  if (other !== null) return `unknown option '--${unknown![1]}': use --${other}`;
   const meaning = unknown === null ? null : meaningOf(unknown[1]);
   if (meaning !== null) {
     const name = unknown![1];
     return "refusal" in meaning
       ? `'--${name}' is not a flag: ${meaning.refusal}`
-      : `'--${name}' is not a flag, but a line ${name} may be in the file that --config names`;
+      : `'--${name}' is not a flag: set ${name} in the config file (--config)`;
   }
   const isOfWords = error.code === "commander.excessArguments" ||
     (error.code === "commander.invalidArgument" && error.message.includes("command-argument"));
@@ -134,7 +134,7 @@ function errorLine(error: CommanderError, words: readonly string[]): string {
 function stepForWords(words: readonly string[]): string | null {
   for (const word of words) {
     const name = flagNamed(word.split("=", 1)[0]);
-    if (name !== null) return `flags begin with two dashes: --${name}`;
+    if (name !== null) return `flags start with two dashes: --${name}`;
     if (TOOLS.includes(word)) return `${word} comes before its flags: mayfly ${word} --help`;
     if (/[/\\]|\.conf$/.test(word)) return "pass a config file with --config";
   }
@@ -143,5 +143,5 @@ function stepForWords(words: readonly string[]): string | null {
   return `${
     quoted(extra)
   } is neither a command nor the value of a flag: mayfly --help lists both, and ` +
-    'a value with a blank needs quotes, as in --maxmemory "4 GB"';
+    'a value with a space needs quotes, as in --maxmemory "4 GB"';
 }

@@ -37,7 +37,7 @@ export interface HostFacts {
 }
 
 const CLUSTER_LOGIN =
-  "names a user or a token on the command line, which every user sees in ps: use MAYFLY_CLUSTER or --cluster-credentials";
+  "has credentials on the command line, where ps shows them to all users: use MAYFLY_CLUSTER or --cluster-credentials";
 
 const ALL_PORTS_OFF = "all ports are off: no client could connect";
 
@@ -232,7 +232,7 @@ function tlsTrouble(
   if (tlsCaFile === null) return `--tls-auth-clients ${tlsAuthClients} needs --tls-ca-cert-file`;
   return httpsPort === null
     ? null
-    : "--tls-auth-clients applies only to --tls-port: turn --https-port off, or leave it to a proxy";
+    : "--tls-auth-clients applies only to --tls-port: turn --https-port off, or verify HTTPS clients in a proxy";
 }
 
 /** The value that a person meant, or why there is none; the error goes on from the setting's name. */
@@ -274,8 +274,8 @@ function sizesFor(
     notices.push(
       `with a maxmemory of ${
         formatMemorySize(maxmemoryBytes)
-      } and ${workers} the process may take ` +
-        `${need}, and the machine or its container grants ${grant}: the system kills a process that uses more`,
+      } and ${workers} the process may use ` +
+        `${need}, but the machine or container has only ${grant}: it may be killed when memory runs out`,
     );
   }
   if (isDefault && limitBytes === null && facts.isLimitUnknown === true) {

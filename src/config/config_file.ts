@@ -172,10 +172,12 @@ function readLine(
   | null {
   const trimmed = line.replace(/[\s\x85]+$/, ""), doubtful = MAYBE_LINE_END.exec(trimmed);
   if (doubtful !== null) {
-    return { error: `it holds ${hiddenCharacter(doubtful[0])}, a line end to some programs only` };
+    return { error: `it contains ${hiddenCharacter(doubtful[0])}, an ambiguous line ending` };
   }
   const match = /^\s*([^\s#=:][^\s=:]*)([=:]\s*|\s+(?:[=:]\s+)?|$)/.exec(trimmed);
-  if (match === null) return /^\s*(#|$)/.test(trimmed) ? null : { error: "it names no setting" };
+  if (match === null) {
+    return /^\s*(#|$)/.test(trimmed) ? null : { error: "expected a setting name" };
+  }
   const [head, typed, parting] = match, own = flagNamed(typed);
   // A mark at the line's beginning is left from files that were joined.
   const hidden = hiddenTrouble(trimmed.trimStart());
@@ -202,12 +204,12 @@ function readLine(
   const isRenamed = own === null;
   const isFree = (FLAGS[name] as Flag<unknown>).isFree === true, rest = trimmed.slice(head.length);
   if (isFree && (/^\s+[=:]/.test(parting) || /^\s/.test(parting) && rest.startsWith("="))) {
-    return { error: `${name}: leave out the sign before its value, or put the value in quotes` };
+    return { error: `${name}: remove the character before its value, or put the value in quotes` };
   }
   const found = valueOf(rest, isFree);
   if (found === null) {
     return {
-      error: `${name}: put the value in quotes, " or ', and nothing but a comment after it`,
+      error: `${name}: put the value in single or double quotes, followed only by a comment`,
     };
   }
   const start = head.length + found.start, end = head.length + found.end;

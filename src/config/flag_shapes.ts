@@ -105,7 +105,7 @@ const ALL_ADDRESSES: ReadonlyMap<string, string> = new Map([["*", "0.0.0.0"], ["
 /** Addresses parted by commas, as here, or by blanks, as in Redis's `bind`, where a dash marks one that may be missing. */
 export const hostList: Shape<readonly string[]> = {
   placeholder: "<addresses>",
-  accepts: `one to ${HOSTS_MAX} addresses or names without a port, parted by commas`,
+  accepts: `one to ${HOSTS_MAX} addresses or names without a port, separated by commas`,
   parse: (text) => {
     const hosts = partsOf(text).map((host) => host.replace(/^-/, "").replace(/^\[(.*)\]$/, "$1"))
       .map((host) => ALL_ADDRESSES.get(host) ?? host);
@@ -120,7 +120,8 @@ export const hostList: Shape<readonly string[]> = {
 /** As browsers send them: scheme, host, and the port unless it is the scheme's own; in small letters. */
 export const originList: Shape<readonly string[]> = {
   placeholder: "<origins>",
-  accepts: `one to ${ORIGINS_MAX} origins such as https://app.example.org, parted by commas, or *`,
+  accepts:
+    `one to ${ORIGINS_MAX} origins such as https://app.example.org, separated by commas, or *`,
   parse: (text) => {
     const origins = partsOf(text).map((each) => each === "*" ? each : originOf(each));
     const wellFormed = origins.every((origin) => origin !== null);
@@ -130,7 +131,7 @@ export const originList: Shape<readonly string[]> = {
     const pattern = origins.find((origin) => origin !== "*" && origin.includes("*"));
     return pattern === undefined
       ? null
-      : `takes whole origins and no patterns such as ${pattern}: list each, or give * for any`;
+      : `does not accept patterns such as ${pattern}: list each origin, or use * for any`;
   },
   isList: true,
 };
@@ -138,7 +139,7 @@ export const originList: Shape<readonly string[]> = {
 /** Servers of NATS; a user or a token may be in front of the first one's name, and counts for all. */
 export const natsServers: Shape<readonly string[]> = {
   placeholder: "<urls>",
-  accepts: `one to ${HOSTS_MAX} addresses such as nats://10.0.0.1:4222, parted by commas`,
+  accepts: `one to ${HOSTS_MAX} addresses such as nats://10.0.0.1:4222, separated by commas`,
   parse: (text) => {
     const urls = partsOf(text).map((each) => each.includes("://") ? each : `nats://${each}`);
     const wellFormed = urls.every((url) =>
@@ -181,12 +182,12 @@ export const socketPath: Shape<string> = {
 
 /** Where a shell would have changed the path, or a person did not mean it so, a folder of that name would be made. */
 function pathRefusal(text: string): string | null {
-  if (/^~/.test(text)) return "begins with ~, which only a shell expands: use the full path";
+  if (/^~/.test(text)) return "starts with ~, which only a shell expands: use the full path";
   if (/^\$[\w({]/.test(text)) {
-    return "begins with a variable, which only a shell expands: use the full path";
+    return "starts with a variable, which only a shell expands: use the full path";
   }
   if (/^["'“”‘’].*["'“”‘’]$/.test(text)) {
-    return "is in quotes, which would be part of the name: leave them out";
+    return "is in quotes, which would be part of the name: remove them";
   }
   return text.trim() === text ? null : "starts or ends with a space: remove it";
 }

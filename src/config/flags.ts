@@ -239,7 +239,7 @@ export const FLAGS = {
     help: "memory limit for data; 0 uses up to half of the available memory",
   },
   "memory-limit": {
-    ...memorySize(1, Number.MAX_SAFE_INTEGER, "from 1 on"),
+    ...memorySize(1, Number.MAX_SAFE_INTEGER, "of at least 1"),
     field: "memoryLimitBytes",
     group: "Memory",
     fallback: null,
@@ -498,7 +498,7 @@ export const FLAGS = {
     help: "JetStream domain that stores the streams",
   },
   "cluster-max-bytes": {
-    ...memorySize(2 ** 24, Number.MAX_SAFE_INTEGER, "from 16mb on"),
+    ...memorySize(2 ** 24, Number.MAX_SAFE_INTEGER, "of at least 16mb"),
     field: "clusterMaxBytes",
     group: "Cluster",
     fallback: null,
@@ -526,10 +526,10 @@ export const FLAGS = {
     absent: "",
     help: "password of the default user; not a flag, because ps would show it",
     commandLineRefusal:
-      "is refused on the command line, which every user sees in ps: use MAYFLY_REQUIREPASS or --requirepass-file",
+      "is not allowed on the command line, where ps shows it to all users: use MAYFLY_REQUIREPASS or --requirepass-file",
   },
   "requirepass-file": {
-    ...path("the path of a file that holds the password"),
+    ...path("the path of a password file"),
     field: "requirepassFile",
     group: "Security",
     fallback: null,

@@ -101,7 +101,7 @@ export function listParameters(
     only("save", "", "snapshots are triggered by WAL size: use BGSAVE to take one now"),
     log === null
       ? only("appendonly", "no", WITHOUT_LOG)
-      : only("appendonly", "yes", "persistence is chosen at start: --persistence off"),
+      : only("appendonly", "yes", "persistence can only be set at startup: use --persistence off"),
     ...logParameters(config, log),
     fixed("dir", config.absoluteDataDir ?? config.dataDir),
     fixed("dbfilename", "snapshot"),

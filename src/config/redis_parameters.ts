@@ -166,13 +166,13 @@ export const REMEMBERED_START: readonly bigint[] = [
   ...REPLICA_LIMITS,
 ];
 
-const NO_REPLICATION = "there is no replication";
-const NO_CLUSTER = "there is no cluster";
+const NO_REPLICATION = "Redis replication is not supported";
+const NO_CLUSTER = "the Redis Cluster bus is not supported";
 const NO_TLS = "these TLS settings are not supported";
-const NO_ARRAYS = "there are no arrays";
-const FIXED_SLOW_LOG = "there is no way to change the size of slow log entries";
-const NO_DEFRAG = "the store compacts itself: there is nothing to switch on";
-const BY_SYSTEM = "the system decides it: only the value at the start is accepted";
+const NO_ARRAYS = "arrays are not supported";
+const FIXED_SLOW_LOG = "the size of slow log entries is fixed";
+const NO_DEFRAG = "memory is always defragmented automatically";
+const BY_SYSTEM = "it is determined by the system and cannot be changed";
 
 /** Names of settings whose only value is the empty one, by the reason. */
 const EMPTY: readonly (readonly [refusal: string, names: string])[] = [
@@ -184,14 +184,14 @@ const EMPTY: readonly (readonly [refusal: string, names: string])[] = [
     "tls-client-key-file tls-client-key-file-pass tls-dh-params-file tls-key-file-pass tls-protocols",
   ],
   [BY_SYSTEM, "bind-source-addr ignore-warnings"],
-  ["there is no locale: SORT compares bytes", "locale-collate"],
+  ["locales are not supported: SORT compares bytes", "locale-collate"],
 ];
 
 const ONLY: readonly (readonly [name: string, value: string, refusal: string])[] = [
   ["min-replicas-to-write", "0", NO_REPLICATION],
   ["min-slaves-to-write", "0", NO_REPLICATION],
-  ["cluster-slot-stats-enabled", "no", "there are no statistics per slot"],
-  ["key-memory-histograms", "no", "there are no histograms of key sizes"],
+  ["cluster-slot-stats-enabled", "no", "per-slot statistics are not supported"],
+  ["key-memory-histograms", "no", "key size histograms are not supported"],
   ["tls-auth-clients-user", "off", NO_TLS],
   ["array-slice-size", "4096", NO_ARRAYS],
   ["array-sparse-kmax", "10", NO_ARRAYS],
@@ -204,10 +204,10 @@ const ONLY: readonly (readonly [name: string, value: string, refusal: string])[]
   [
     "maxmemory-clients",
     "0",
-    "buffers of all clients have a limit of their own: a quarter of maxmemory",
+    "client buffers are always limited to a quarter of maxmemory",
   ],
-  ["aof-timestamp-enabled", "no", "the WAL holds no timestamps"],
-  ["aof-disable-auto-gc", "no", "files that a snapshot replaced are always removed"],
+  ["aof-timestamp-enabled", "no", "the WAL has no timestamps"],
+  ["aof-disable-auto-gc", "no", "obsolete files are always removed after a snapshot"],
   ["oom-score-adj", "no", BY_SYSTEM],
   ["oom-score-adj-values", "0 200 800", BY_SYSTEM],
   ["proc-title-template", "{title} {listen-addr} {server-mode}", BY_SYSTEM],

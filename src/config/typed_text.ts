@@ -35,7 +35,7 @@ export function hiddenTrouble(text: string): string | null {
   if (hidden === null) return null;
   return text.includes("\ufffd")
     ? "is not UTF-8 text, or was corrupted: type it again"
-    : `holds ${hidden}, which is invisible: type it again`;
+    : `contains ${hidden}, which is invisible: type it again`;
 }
 
 function codeOf(character: string): string {
@@ -80,7 +80,10 @@ export function decodeText(
     return { error: `not ${label} text in line ${line}; save it as UTF-8` };
   }
   if (!text.includes("\0")) return { ok: text };
-  return { error: "no text: it holds NUL, as UTF-16 without its mark does; save it as UTF-8" };
+  return {
+    error:
+      "not a text file: it contains NUL, like UTF-16 without a byte order mark; save it as UTF-8",
+  };
 }
 
 /** `text` in the encoding, and with the mark, of the file that holds `before`. */

@@ -270,7 +270,7 @@ export class EntryLoader implements GroupTarget {
     const old = isCompressed ? expandValue(compressed.storedCopy(shard, ref)) : null;
     if (isCompressed && old === null) {
       store.unlockChange(shard);
-      return "a compressed value is damaged";
+      return "a compressed value is corrupt";
     }
     const oldBytes = old?.length ?? record.valueBytesOf(shard, ref);
     const growth = Math.max(0, end - oldBytes), newBytes = oldBytes + growth;

@@ -71,8 +71,8 @@ export function load(options: LoadingOptions): RecoveryResult {
   board.setNumber("cutBytes", ok.cut?.bytes ?? 0);
   options.log(
     "info",
-    `loaded: ${countEntries(store)} entries in ${(tookMs / 1000).toFixed(2)} s, from ` +
-      `${ok.snapshotName ?? "no snapshot"} and ${counted(ok.groups, "group")} of the log, ` +
+    `loaded: ${counted(countEntries(store), "key")} in ${(tookMs / 1000).toFixed(2)} s, from ` +
+      `${ok.snapshotName ?? "no snapshot"} and ${counted(ok.groups, "WAL record")}, ` +
       `${expired} had expired` +
       (loader.ignored > 0 ? `, ${loader.ignored} effects on missing keys were skipped` : ""),
   );

@@ -139,7 +139,7 @@ export class LogKeeper {
       if (ring.number("snapshots") === count) return this.#failed(why);
       // It stands, and writes may go on by it.
       this.#pause();
-      this.#options.log("error", `what the snapshot replaces cannot be removed: ${why}`);
+      this.#options.log("error", `cannot remove obsolete files after a snapshot: ${why}`);
       return null;
     } finally {
       ring.setNumber("snapshotRunningSinceMs", 0);
@@ -163,14 +163,14 @@ export class LogKeeper {
     ring.setNumber("snapshotEntries", made.entries);
     ring.setNumber("snapshotOk", 1);
     ring.addNumber("snapshots", 1);
-    log("info", `snapshot: ${made.entries} entries, ${made.bytes} bytes, ${tookMs.toFixed(0)} ms`);
+    log("info", `snapshot: ${made.entries} keys, ${made.bytes} bytes, ${tookMs.toFixed(0)} ms`);
   }
 
   #failed(reason: string): string {
     const { ring, log } = this.#options;
     ring.setNumber("snapshotOk", -1);
     ring.addNumber("snapshotFailures", 1);
-    log("error", `no snapshot: ${reason}`);
+    log("error", `snapshot failed: ${reason}`);
     this.#tidy();
     return reason;
   }

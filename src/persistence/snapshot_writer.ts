@@ -348,7 +348,7 @@ class SnapshotWriter {
     for (const { stored, head, tail } of this.#compressed.splice(0)) {
       const plain = expandValue(stored);
       if (plain === null) {
-        throw new Error("a compressed value is damaged: the snapshot was abandoned");
+        throw new Error("a compressed value is corrupt: the snapshot was abandoned");
       }
       writer.reserve(head.length + plain.length);
       writer.raw(head);

@@ -19,7 +19,7 @@ import type { ElementReader } from "../wal/encoding/element_reader.ts";
 import { ElementLoader } from "./element_loader.ts";
 import type { LongNames } from "./long_names.ts";
 
-const WRONG_ROW = "a row of a stream is not well formed";
+const WRONG_ROW = "a stream row is malformed";
 const [LETTER_C, LETTER_G, LETTER_I, LETTER_P, LETTER_S] = [..."cgips"].map((each) =>
   each.charCodeAt(0)
 );

@@ -115,7 +115,7 @@ export class Bus {
   ): Promise<Value[]> {
     if (this.#waiting.size >= BUS_QUESTIONS_MAX) {
       return Promise.reject(
-        new Error(`Cannot ask for ${kind}: ${BUS_QUESTIONS_MAX} questions wait for answers`),
+        new Error(`Cannot request ${kind}: ${BUS_QUESTIONS_MAX} requests are pending`),
       );
     }
     const askId = ++this.#lastAskId;
@@ -123,7 +123,7 @@ export class Bus {
       const isForMain = isMainQuestion(kind);
       const timer = setTimeout(() => {
         if (!isForMain) this.#finish(askId);
-        else this.#fail(askId, `Cannot ask for ${kind}: no answer within ${timeoutMs} ms`);
+        else this.#fail(askId, `Cannot request ${kind}: no answer within ${timeoutMs} ms`);
       }, timeoutMs);
       const left = isForMain ? 1 : this.outbox.others.length + 1;
       this.#waiting.set(askId, { kind, answers: [], left, resolve, reject, timer });
@@ -153,7 +153,7 @@ export class Bus {
   /** Rejects every waiting question and takes no more messages; for a worker that stops. */
   close(): void {
     for (const [askId, { kind }] of [...this.#waiting]) {
-      this.#fail(askId, `Cannot ask for ${kind}: the worker stops`);
+      this.#fail(askId, `Cannot request ${kind}: the worker is stopping`);
     }
     this.reader.close();
   }

@@ -41,7 +41,7 @@ const COPY_BYTES_MIN = 48;
 export function createInboxMemory(inboxBytes = INBOX_BYTES, cursorStart = 0): SharedArrayBuffer {
   if (!Number.isInteger(Math.log2(inboxBytes)) || inboxBytes < 256 || inboxBytes > 2 ** 30) {
     throw new RangeError(
-      `Cannot make an inbox: not a power of two in range: received ${inboxBytes}`,
+      `Cannot create an inbox: not a power of two in range: received ${inboxBytes}`,
     );
   }
   const memory = new SharedArrayBuffer(CONTROL_BYTES + inboxBytes);

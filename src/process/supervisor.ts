@@ -144,7 +144,7 @@ export class Supervisor {
     this.#stopTimer = setTimeout(() => {
       const late = this.#workerCount - this.#stopped.size;
       logger.warning(
-        `stopped without waiting longer for ${late} of ${counted(this.#workerCount, "worker")}`,
+        `shutdown timed out waiting for ${late} of ${counted(this.#workerCount, "worker")}`,
       );
       void this.#finish();
     }, STOP_MS_MAX);
@@ -242,9 +242,9 @@ export class Supervisor {
         silentChecks[i] = isSilent ? silentChecks[i]! + 1 : 0;
         last[i] = beat;
         if (silentChecks[i]! <= (isStarting ? START_CHECKS_MAX : SILENT_CHECKS_MAX)) continue;
-        const what = isStarting ? "did not finish starting" : "gave no sign of life";
+        const what = isStarting ? "did not finish starting" : "sent no heartbeat";
         this.fail(
-          `worker-${i} ${what} in ${silentChecks[i]} checks, one each ` +
+          `worker-${i} ${what} in ${silentChecks[i]} checks, one every ` +
             `${checkIntervalMs} ms: heartbeat ${beat}`,
           EXIT_BROKEN_INVARIANT,
         );

@@ -206,7 +206,7 @@ export class LogThreads {
     const mbPerSecond = (doneBytes / 1e6 / (tookMs / 1000)).toFixed(0);
     const leftS = ((tookMs / Math.max(1, doneBytes)) * (allBytes - doneBytes) / 1000).toFixed(1);
     const line = `loading: ${percent} %, ${
-      counted(entries, "entry", "entries")
+      counted(entries, "key")
     }, ${mbPerSecond} MB/s, about ${leftS} s left`;
     if (showProgress !== null) {
       this.#isShowing = true;

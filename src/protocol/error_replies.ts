@@ -7,7 +7,7 @@ export const CORRUPTED_SKETCH = "INVALIDOBJ Corrupted HLL object detected";
 export const NOT_AN_INTEGER = "ERR value is not an integer or out of range";
 export const NO_OVERFLOW = "ERR increment or decrement would overflow";
 export const SYNTAX = "ERR syntax error";
-export const VALUE_DAMAGED = "ERR the compressed value of this key is damaged";
+export const VALUE_DAMAGED = "ERR the compressed value of this key is corrupt";
 export const OUT_OF_MEMORY = "OOM command not allowed when used memory > 'maxmemory'.";
 /** The log cannot be written: Redis's words for its own. */
 export function logFailed(reason: string): string {
@@ -81,11 +81,12 @@ export const SOFT_END_TOO_LATE =
 export const LEASE_TIME =
   "ERR LEASE must be a positive and WAIT a non-negative number of milliseconds";
 export const LEASE_TOKEN = "ERR LEASE requires a token from GETLEASE";
-export const EMPTY_PREFIX = "ERR an empty prefix would delete all keys: FLUSHDB does that";
-export const VECTOR_DIMENSIONS = "ERR a vector has from 1 dimension up to what a value can hold";
+export const EMPTY_PREFIX = "ERR an empty prefix would delete all keys: use FLUSHDB";
+export const VECTOR_DIMENSIONS =
+  "ERR the number of dimensions must be positive and fit the maximum value size";
 export const VECTOR_IDS = "ERR IDS must be an array of little-endian 64-bit integers";
 export const TOO_MANY_LEASES = "ERR too many active leases";
-export const TOO_MANY_WAIT = "ERR too many clients wait for keys";
+export const TOO_MANY_WAIT = "ERR too many blocked clients";
 export const BAD_CLIENT_NAME =
   "ERR Client names cannot contain spaces, newlines or special characters.";
 export const FIELD_NOT_AN_INTEGER = "ERR hash value is not an integer";
@@ -141,7 +142,7 @@ export const BAD_SCORE_RANGE = "ERR min or max is not a float";
 export const BAD_LEX_RANGE = "ERR min or max not valid string range item";
 export const NOT_SORTABLE = "ERR One or more scores can't be converted into double";
 export const SORTED_MEANWHILE =
-  "TRYAGAIN the key was changed again and again while its elements were sorted by other keys: nothing was stored";
+  "TRYAGAIN the key was modified repeatedly during SORT with BY or GET: nothing was stored";
 export const BAD_WEIGHT = "ERR weight value is not a float";
 export const BAD_UNIT = "ERR unsupported unit provided. please use M, KM, FT, MI";
 export const NO_POSITION = "ERR could not decode requested zset member";
@@ -166,12 +167,12 @@ export const DEBUG_REFUSED =
   'ERR DEBUG command not allowed. If the enable-debug-command option is set to "local", you can run it from a local connection, otherwise you need to set this option in the configuration file, and then restart the server.';
 export const CACHING_WITHOUT_TRACKING =
   "ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled";
-export const TRACKING_FULL = "OOM no memory is left for another prefix";
+export const TRACKING_FULL = "OOM not enough memory for another prefix";
 export const MAXMEMORY_WHILE_LOADING =
   "ERR CONFIG SET failed (possibly related to argument 'maxmemory') - the server is still loading";
 export const NO_CONFIG_FILE = "ERR The server is running without a config file";
 export const TEXT_TOO_LONG =
-  "ERR key or value is longer than 256 bytes, the most under --text-dialect hld";
+  "ERR key or value is longer than 256 bytes, the limit of --text-dialect hld";
 export const NESTED_MULTI = "ERR MULTI calls can not be nested";
 export const WATCH_INSIDE_MULTI = "ERR WATCH inside MULTI is not allowed";
 export const EXEC_WITHOUT_MULTI = "ERR EXEC without MULTI";
@@ -211,8 +212,8 @@ export const ONLY_PRIMARY =
 
 export const NO_MODULES =
   'ERR MODULE command not allowed. If the enable-module-command option is set to "local", you can run it from a local connection, otherwise you need to set this option in the configuration file, and then restart the server.';
-export const CHANNELS_FULL = "OOM no memory is left for another channel";
-export const MESSAGES_FULL = "OOM too many messages wait for other workers";
+export const CHANNELS_FULL = "OOM not enough memory for another channel";
+export const MESSAGES_FULL = "OOM too many messages are queued for other workers";
 
 export function channelTooLong(bytes: number, bytesMax: number): string {
   return `ERR channel is too long: ${bytes} bytes, at most ${bytesMax} (--max-key-bytes)`;
@@ -229,7 +230,7 @@ export const SCRIPT_HAS_WRITTEN =
   "UNKILLABLE Sorry the script already executed write commands against the dataset. You can either wait the script termination or kill the server in a hard way using the SHUTDOWN NOSAVE command.";
 export const KEYS_TOO_MANY = "ERR Number of keys can't be greater than number of args";
 export const KEYS_NEGATIVE = "ERR Number of keys can't be negative";
-export const SCRIPTS_FULL = "OOM no memory is left for another script";
+export const SCRIPTS_FULL = "OOM not enough memory for another script";
 
 /** For a command that ends the other kind of script. */
 export function busyWith(kind: "SCRIPT" | "FUNCTION"): string {
@@ -267,7 +268,7 @@ export function keysTooLarge(bytesMax: number): string {
 
 /** SORT has to hold more at once than it may. */
 export function sortTooLarge(bytesMax: number): string {
-  return `TOOLARGE the elements to sort, or what they are sorted by, take more than ${bytesMax} bytes`;
+  return `TOOLARGE the elements to sort, or their weights, exceed ${bytesMax} bytes`;
 }
 
 export const INDEX_DENIED = "NOPERM User does not have the required permissions to query the index";

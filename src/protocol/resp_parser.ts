@@ -137,7 +137,7 @@ function readCount(batch: RequestBatch, from: number, to: number, limits: ParseL
   else if (count > limits.argumentsMax) {
     failLength(
       batch,
-      `${count} arguments are too many: at most ${limits.argumentsMax} in a request`,
+      `too many arguments: ${count}, at most ${limits.argumentsMax} in a request`,
     );
   } else if (count > UNAUTHENTICATED_ARGUMENTS_MAX && !limits.authenticated) {
     const argumentsMax = UNAUTHENTICATED_ARGUMENTS_MAX;

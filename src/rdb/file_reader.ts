@@ -319,7 +319,7 @@ export class RdbFileReader {
   #decoded(bytes: Uint8Array): Uint8Array {
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     const text = new RdbReader(view, 0, bytes.length, STRING_BYTES_MAX).string();
-    if (text === null) throw new Error("a string is damaged");
+    if (text === null) throw new Error("a string is corrupt");
     return text;
   }
 
@@ -335,7 +335,7 @@ export class RdbFileReader {
       this.#length();
       return this.#skip(packedBytes);
     }
-    if (first > 0xc3) throw new Error("a string is damaged");
+    if (first > 0xc3) throw new Error("a string is corrupt");
     this.#skip(1 << (first & 3));
   }
 
@@ -344,7 +344,7 @@ export class RdbFileReader {
     if (kind === 0) return first;
     if (kind === 1) return (first & 0x3f) << 8 | this.#byte();
     const bytes = first === 0x80 ? 4 : first === 0x81 ? 8 : 0;
-    if (bytes === 0) throw new Error("a length is damaged");
+    if (bytes === 0) throw new Error("a length is corrupt");
     this.#need(bytes);
     const at = this.#at;
     this.#at += bytes;
@@ -371,7 +371,7 @@ export class RdbFileReader {
       // A server may be told to write none.
       const isThere = this.#isSummed && bytes.subarray(this.#at, end).some((byte) => byte !== 0);
       if (isThere && !this.#sum.isAt(bytes, this.#at)) {
-        throw new Error("it is damaged: its checksum is wrong");
+        throw new Error("it is corrupt: checksum mismatch");
       }
       this.#at = end;
     }
@@ -391,7 +391,7 @@ export class RdbFileReader {
   /** Makes sure that so many bytes lie ahead; what lies behind the mark stays. Throws where the file ends before. */
   #need(count: number): void {
     if (this.#at + count <= this.#end) return;
-    if (count > STRING_BYTES_MAX) throw new Error("a length is damaged");
+    if (count > STRING_BYTES_MAX) throw new Error("a length is corrupt");
     this.#addToSum();
     const kept = this.#end - this.#mark, needed = this.#at - this.#mark + count;
     let target = this.bytes;
@@ -404,7 +404,7 @@ export class RdbFileReader {
     this.#end = kept;
     while (this.#at + count > this.#end) {
       const read = this.#read(target.subarray(this.#end));
-      if (read === null || read === 0) throw new Error("it ends in the middle of an entry");
+      if (read === null || read === 0) throw new Error("it is truncated");
       this.#end += read;
       this.readBytes += read;
     }

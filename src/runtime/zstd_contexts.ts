@@ -53,9 +53,11 @@ class Context {
       _writeState?: unknown;
     };
     if (typeof handle?.writeSync !== "function" || typeof handle.reset !== "function") {
-      throw new TypeError("the runtime's streams of zstd have no such handle");
+      throw new TypeError("the runtime's zstd streams lack the expected handle");
     }
-    if (!(state instanceof Uint32Array)) throw new TypeError("nor such a state");
+    if (!(state instanceof Uint32Array)) {
+      throw new TypeError("the runtime's zstd streams lack the expected state");
+    }
     this.#handle = handle as Handle;
     this.#state = state;
   }

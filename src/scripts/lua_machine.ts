@@ -113,7 +113,7 @@ export class LuaMachine {
         return 0;
       },
       exit: (): never => {
-        throw new BrokenMachine("Lua met an error outside of a protected call");
+        throw new BrokenMachine("unprotected error in a call to Lua");
       },
     });
     this.api = new WebAssembly.Instance(module, imports).exports as unknown as LuaApi;

@@ -59,18 +59,20 @@ function graphLines(
 const ADVICE: Readonly<Record<string, readonly string[]>> = {
   command: [
     "Check SLOWLOG GET, and split commands on many keys or large values.",
-    "CONFIG SET slowlog-log-slower-than to the threshold in microseconds shows which they are.",
+    "Set slowlog-log-slower-than to the threshold in microseconds to log these commands.",
   ],
   "fast-command": [
-    "Commands of constant time were held up: by locks (lock waits and read retries in INFO stats),",
-    "by another process on the same cores, or by swapping. Give the server cores and memory of its own.",
+    "O(1) commands were delayed by lock contention (lock waits and read retries in INFO stats), " +
+    "by another process on the same cores, or by swapping. Give the server dedicated cores and memory.",
   ],
-  "expire-cycle": ["Many keys expire at the same moment: spread their expiry times."],
+  "expire-cycle": [
+    "Many keys expire at the same time: spread their expiry times, for example with --ttl-jitter.",
+  ],
   "eviction-cycle": [
-    "Memory was short for values of another size or a very large one: raise maxmemory.",
+    "Many keys were evicted for a very large value or a change in value sizes: raise maxmemory.",
   ],
   "event-loop": [
-    "A worker did not get to its clients in time: more workers (--workers) or fewer processes on its cores help.",
+    "A worker's event loop was delayed: add workers (--workers), or run fewer processes on its cores.",
   ],
 };
 
@@ -84,21 +86,19 @@ export function latencyAdvice(
     return "Latency monitoring is off: CONFIG SET latency-monitor-threshold <milliseconds> turns it on.\n";
   }
   if (events.length === 0) {
-    return `Nothing took ${thresholdMs} ms or longer since monitoring began or was reset.\n`;
+    return `No latency spike of ${thresholdMs} ms or more since monitoring was enabled or reset.\n`;
   }
-  const lines = ["Moments that took long, by event:", ""];
+  const lines = ["Latency spikes by event:", ""];
   const advice: string[] = [];
   events.forEach(({ event, maxMs, moments }, i) => {
     const times = moments.map(({ ms }) => ms);
     const mean = times.reduce((sum, ms) => sum + ms, 0) / times.length;
     const last = moments.at(-1)!;
     lines.push(
-      `${i + 1}. ${event}: ${times.length} seconds with such moments (mean ${
-        mean.toFixed(1)
-      } ms, worst ` +
+      `${i + 1}. ${event}: ${times.length} latency spikes (mean ${mean.toFixed(1)} ms, worst ` +
         `${maxMs} ms, the last ${ageText(Math.max(0, nowS - last.atS))} ago).`,
     );
     for (const line of ADVICE[event] ?? []) advice.push(`- ${line}`);
   });
-  return `${[...lines, "", "What may help:", "", ...advice].join("\n")}\n`;
+  return `${[...lines, "", "Advice:", "", ...advice].join("\n")}\n`;
 }

@@ -200,7 +200,7 @@ export function families(s: MetricsSnapshot): Family[] {
     ),
     gauge(
       "mayfly_memory_log_waiting_limit_bytes",
-      "The amount of such values at which writers wait for the WAL.",
+      "Limit for large values that wait for the WAL; writers block above it.",
       [ALONE, memory.logWaitingBytesMax],
     ),
     gauge(
@@ -230,7 +230,7 @@ export function families(s: MetricsSnapshot): Family[] {
     gauge("mayfly_connections_limit", "The connection limit.", [ALONE, connections.limit]),
     gauge("mayfly_monitors", "Connections in MONITOR mode.", [ALONE, connections.monitors]),
     counter("mayfly_connections_accepted", "Connections accepted.", [ALONE, connections.accepted]),
-    counter("mayfly_connections_rejected", "Connections refused.", [ALONE, connections.rejected]),
+    counter("mayfly_connections_rejected", "Connections rejected.", [ALONE, connections.rejected]),
     counter(
       "mayfly_connections_dropped",
       "Connections that the server closed.",
@@ -279,7 +279,10 @@ export function families(s: MetricsSnapshot): Family[] {
       ALONE,
       s.writeGroups,
     ]),
-    counter("mayfly_grouped_writes", "Writes in such groups.", [ALONE, s.writesGrouped]),
+    counter("mayfly_grouped_writes", "Writes that shared a lock acquisition.", [
+      ALONE,
+      s.writesGrouped,
+    ]),
     {
       name: "mayfly_event_loop_lag_seconds",
       type: "summary",
@@ -343,7 +346,7 @@ export function families(s: MetricsSnapshot): Family[] {
     ),
     gauge(
       "mayfly_namespace_leases",
-      "Running leases, explicit and implicit, by namespace.",
+      "Active leases, explicit and implicit, by namespace.",
       ...namespaces.map(({ name, leases }): Value => [{ namespace: name }, leases]),
     ),
     gauge(
@@ -469,7 +472,7 @@ function groupFamilies({ epoch, members, loads, skipped, problem }: GroupFacts):
     ),
     gauge(
       "mayfly_cluster_nodes",
-      "Nodes of the group by their state, as this one sees them.",
+      "Nodes of the shard group by state, as seen by this node.",
       ...["alive", "suspect", "dead"].map((state): Value => [
         { state },
         members.filter(({ health }) => health === state).length,

@@ -10,7 +10,7 @@ const TEXT_START = 64;
 export function createUsersMemory(text: string): SharedArrayBuffer {
   const memory = new SharedArrayBuffer(BOARD_BYTES);
   if (!new UserBoard(memory).change(() => text)) {
-    throw new RangeError(`Cannot keep users: their rules take more than ${BOARD_BYTES} bytes`);
+    throw new RangeError(`Cannot store users: their rules exceed ${BOARD_BYTES} bytes`);
   }
   return memory;
 }

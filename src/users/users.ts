@@ -216,7 +216,7 @@ export class Users {
       lines = new Map(Array.from(users.values(), (user) => [user.line, user]));
       return [...lines.keys()].join("\n");
     });
-    if (!fits) return "OOM no memory is left for more users";
+    if (!fits) return "OOM not enough memory for more users";
     // What was made here need not be read.
     this.#lines = lines;
     this.renew();

@@ -61,7 +61,9 @@ export interface RingPart {
 /** `ringBytes`: a power of two. `cursorStart`: for tests, where cursors begin. */
 export function createRingMemory(ringBytes: number, cursorStart = 0): SharedArrayBuffer {
   if (!Number.isInteger(Math.log2(ringBytes)) || ringBytes < 4096 || ringBytes > 2 ** 30) {
-    throw new RangeError(`Cannot make a ring: not a power of two in range: received ${ringBytes}`);
+    throw new RangeError(
+      `Cannot create a ring: not a power of two in range: received ${ringBytes}`,
+    );
   }
   const memory = new SharedArrayBuffer(CONTROL_BYTES + ringBytes);
   const words = new Int32Array(memory, 0, CONTROL_BYTES / 4);

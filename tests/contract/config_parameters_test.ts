@@ -26,9 +26,8 @@ const OWN = new Set([
   ..."auto-aof-rewrite-percentage notify-keyspace-events".split(" "),
 ]);
 
-/** What this server has not, in the words by which it says so. */
-const REFUSAL =
-  / - (?:there (?:is|are) no |these TLS settings |.*: only the |.*(?: always | of their own|no timestamps|itself))/;
+/** The reasons with which this server rejects settings for features that it lacks. */
+const REFUSAL = / - .*(?: not supported| is fixed| cannot be changed| always |no timestamps)/;
 
 /** Sets each of the names to each of VALUES, all at once: the replies, and what CONFIG GET tells after each. */
 async function trySettings(port: number, names: readonly string[]): Promise<unknown[][]> {

@@ -89,7 +89,7 @@ function fullDiskTest(fsync: "always" | "interval"): void {
         assert.equal(unready.status, 503);
         assert.match(
           (await unready.json()).reason,
-          /^writes are refused: .*(?:No space left|ENOSPC)/,
+          /^writes are rejected: .*(?:No space left|ENOSPC)/,
         );
         const put = await fetch(`${base}/v1/keys/key:0`, { method: "PUT", body: "x" });
         assert.equal(put.status, 503);

@@ -54,7 +54,7 @@ Deno.test("workers load a large snapshot together, whole, whatever their number"
   for (const workers of [1, 3]) {
     await using server = await startServer({ workers, flags: data.flags("never") });
     await assertFilled(server.port);
-    assert.match(server.output().stderr, /loaded: 60502 entries in /);
+    assert.match(server.output().stderr, /loaded: 60502 keys in /);
   }
 });
 
@@ -71,11 +71,11 @@ Deno.test("a start tells of damage in a snapshot that several load, with file an
     const refused = await runMayfly([...args, ...data.flags("never")]);
     assert.equal(refused.code, 1);
     const expected =
-      /snapshot-\w+\.mfs is damaged at offset (\d+): a frame is incomplete or corrupt; run mayfly/;
+      /snapshot-\w+\.mfs is corrupt at offset (\d+): a frame is incomplete or corrupt; run mayfly/;
     const offset = Number(refused.stderr.match(expected)?.[1]);
     const at = whole.length * part;
     assert.ok(offset <= at && at - offset < 300_000, `${offset} for ${at}: ${refused.stderr}`);
-    assert.equal(refused.stderr.match(/damaged/g)?.length, 1, "told once");
+    assert.equal(refused.stderr.match(/is corrupt at/g)?.length, 1, "told once");
   }
   Deno.writeFileSync(path, whole);
   await using server = await startServer({ workers: 3, flags: data.flags("never") });

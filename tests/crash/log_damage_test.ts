@@ -76,7 +76,7 @@ function checkLastFile(
 ): "refused" | "cut" {
   const label = `byte ${at}`;
   if (at < FILE_HEADER_BYTES) {
-    assert.match(outcome.error, /is damaged at offset/, label);
+    assert.match(outcome.error, /is corrupt at offset/, label);
     return "refused";
   }
   const i = frames.findIndex((frame) => at < frame.end);
@@ -114,7 +114,7 @@ for (const isClosed of [false, true]) {
           bytes[at] ^= flip;
           const outcome = recovered(disk.with(name, bytes));
           if (name === last) happened[checkLastFile(outcome, at, frames, log.states)]++;
-          else assert.match(outcome.error, /is damaged at offset \d+: .*wal repair/, `byte ${at}`);
+          else assert.match(outcome.error, /is corrupt at offset \d+: .*wal repair/, `byte ${at}`);
         }
       }
     }
@@ -130,7 +130,7 @@ for (const isClosed of [false, true]) {
     for (let length = 0; length <= whole.length; length++) {
       const outcome = recovered(disk.with(last, whole.slice(0, length)));
       if (length < FILE_HEADER_BYTES) {
-        assert.match(outcome.error, /damaged at offset 0: only \d+ bytes long/, `length ${length}`);
+        assert.match(outcome.error, /corrupt at offset 0: only \d+ bytes long/, `length ${length}`);
         continue;
       }
       const cut = frames.find((frame) => length < frame.end);
@@ -189,10 +189,10 @@ Deno.test("recover() refuses a snapshot whatever byte of it is flipped, whatever
       const bytes = whole.slice();
       bytes[at] ^= flip;
       const outcome = recovered(disk.with(name, bytes));
-      assert.match(outcome.error, /is damaged at offset \d+: .*wal repair/, `byte ${at}`);
+      assert.match(outcome.error, /is corrupt at offset \d+: .*wal repair/, `byte ${at}`);
     }
     const cut = recovered(disk.with(name, whole.slice(0, at)));
-    assert.match(cut.error, /is damaged at offset \d+/, `length ${at}`);
+    assert.match(cut.error, /is corrupt at offset \d+/, `length ${at}`);
   }
 });
 
@@ -212,7 +212,7 @@ Deno.test("recover() gives a prefix or refuses where pieces of a log are zero, m
     const outcome = recovered(disk.with(last, bytes));
     if (outcome.state === null) {
       refused++;
-      assert.match(outcome.error, /is damaged at offset \d+/, label);
+      assert.match(outcome.error, /is corrupt at offset \d+/, label);
       continue;
     }
     const groups = log.states.indexOf(outcome.state);

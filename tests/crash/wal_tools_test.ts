@@ -61,7 +61,7 @@ Deno.test("mayfly wal verify ends with 3 where the log is torn, and repair leave
   assert.match(verify.error, new RegExp(`${SECOND} is torn at offset ${whole}.* 5 bytes,`));
   const repair = await runHere("wal", "repair", data, `${folder}/new`);
   assert.equal(repair.code, 0, repair.error);
-  assert.match(repair.stdout, /left out: wal-0{15}4\.log: 5 bytes from offset/);
+  assert.match(repair.stdout, /skipped: wal-0{15}4\.log: 5 bytes from offset/);
   assert.equal((await runHere("wal", "verify", `${folder}/new`)).code, 0);
   assert.equal(stateOf(`${folder}/new`), states[6]);
   Deno.removeSync(folder, { recursive: true });
@@ -80,14 +80,14 @@ Deno.test("mayfly wal repair saves what lies before the damage, wherever that is
       assert.ok(verify.code === 4 || verify.code === 3 && name === SECOND, label);
       if (verify.code === 4) {
         damaged++;
-        assert.match(verify.error, new RegExp(`${name} is damaged at offset \\d+: `), label);
+        assert.match(verify.error, new RegExp(`${name} is corrupt at offset \\d+: `), label);
       }
       const into = `${folder}/new`, repair = await runHere("wal", "repair", data, into);
       assert.equal(repair.code, 0, `${label}: ${repair.error}`);
-      assert.match(repair.stdout, new RegExp(`^left out: ${name}: `), label);
+      assert.match(repair.stdout, new RegExp(`^skipped: ${name}: `), label);
       assert.equal((await runHere("wal", "verify", into, "--no-load")).code, 0, label);
       const groups = (name === SECOND ? 3 : 0) + framesBefore(files[i], at);
-      assert.match(repair.stdout, new RegExp(`, ${groups} of the log, `), label);
+      assert.match(repair.stdout, new RegExp(`, ${groups} WAL records?, `), label);
       assert.equal(stateOf(into), states[groups], label);
       assert.deepEqual(Deno.readFileSync(`${data}/${name}`), broken, label);
       Deno.removeSync(into, { recursive: true });
@@ -114,7 +114,7 @@ Deno.test("mayfly wal repair keeps the log behind a snapshot that is damaged: en
     change(`${data}/${name}`, (bytes) => bytes.fill(7, offset, offset + 1));
     assert.equal((await runHere("wal", "verify", data)).code, 4);
     const into = `${folder}/new${offset}`, repair = await runHere("wal", "repair", data, into);
-    assert.match(repair.stdout, /^left out: snapshot-0{15}9\.mfs: \d+ bytes from offset \d+ on: /);
+    assert.match(repair.stdout, /^skipped: snapshot-0{15}9\.mfs: \d+ bytes from offset \d+: /);
     const model = new StateModel(), result = recover(new DirectoryDisk(into), model);
     assert.ok("ok" in result && result.ok.nextSequence === 10);
     const keys = [...model.entries.keys()].map((key) => key.slice(2)).sort();
@@ -134,7 +134,7 @@ Deno.test("mayfly wal repair ends before a file that is missing, and takes a log
   Deno.removeSync(`${data}/${SECOND}`);
   assert.match((await runHere("wal", "verify", data)).error, /a WAL segment is missing/);
   const repair = await runHere("wal", "repair", data, `${folder}/new`);
-  assert.match(repair.stdout, new RegExp(`^left out: ${last}: it begins with sequence 7, but 4`));
+  assert.match(repair.stdout, new RegExp(`^skipped: ${last}: starts at sequence 7, expected 4`));
   assert.equal(stateOf(`${folder}/new`), states[3]);
   Deno.writeFileSync(`${data}/${SECOND}`, second);
   Deno.removeSync(`${data}/${FIRST}`);
@@ -167,7 +167,7 @@ Deno.test("mayfly wal load names the line that is wrong, and leaves nothing that
   Deno.writeTextFileSync(lines, good(1));
   assert.equal((await runHere("wal", "load", lines, into)).code, 0);
   const again = await runHere("wal", "load", lines, into);
-  assert.deepEqual([again.code, /is not empty: it holds/.test(again.error)], [1, true]);
+  assert.deepEqual([again.code, /is not empty: it contains/.test(again.error)], [1, true]);
   Deno.removeSync(folder, { recursive: true });
 });
 
@@ -181,7 +181,7 @@ Deno.test("mayfly wal load makes one group of the lines of a sequence, closes ga
     [line(3, "a"), line(3, "b"), line(7, "c", long), line(8, "d"), ""].join("\r\n"),
   );
   const load = await runHere("wal", "load", lines, into);
-  assert.match(load.stdout, /3 groups of the log, next sequence 6\n$/, load.error);
+  assert.match(load.stdout, /3 WAL records, next sequence 6\n$/, load.error);
   const model = new StateModel(), result = recover(new DirectoryDisk(into), model);
   assert.ok("ok" in result && result.ok.isClosed && result.ok.groups === 3);
   assert.deepEqual([...model.entries.keys()], ["0:a", "0:b", "0:c", "0:d"]);
@@ -203,7 +203,11 @@ Deno.test("mayfly wal leaves alone what a newer mayfly wrote, and says so", asyn
   for (const args of [["verify", data], ["dump", data], ["repair", data, `${folder}/new`]]) {
     const end = await runHere("wal", ...args);
     assert.equal(end.code, 1, args[0]);
-    assert.match(end.error, /newer mayfly|format version 2, this mayfly reads up to 1/, args[0]);
+    assert.match(
+      end.error,
+      /newer version of mayfly|format version 2, this mayfly reads up to 1/,
+      args[0],
+    );
   }
   Deno.writeFileSync(`${data}/${FIRST}`, whole);
   // A whole frame with an effect of another kind, behind what is known.
@@ -213,7 +217,7 @@ Deno.test("mayfly wal leaves alone what a newer mayfly wrote, and says so", asyn
   for (const args of [["verify", data], ["repair", data, `${folder}/new`]]) {
     const end = await runHere("wal", ...args);
     assert.equal(end.code, 1, args[0]);
-    assert.match(end.error, /newer mayfly/, args[0]);
+    assert.match(end.error, /newer version of mayfly/, args[0]);
   }
   assert.deepEqual([...Deno.readDirSync(`${folder}/new`)].map(({ name }) => name), ["LOCK"]);
   Deno.removeSync(folder, { recursive: true });

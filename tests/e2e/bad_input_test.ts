@@ -43,7 +43,7 @@ const PROTOCOL_ERRORS: readonly [what: string, input: string, reply: string][] =
   [
     "an announcement of 1,000,000,000 arguments",
     "*1000000000\r\n",
-    "1000000000 arguments are too many: at most 1048576 in a request",
+    "too many arguments: 1000000000, at most 1048576 in a request",
   ],
   ["a count of arguments that is not a number", "*x\r\n", "invalid multibulk length"],
   ["a negative bulk length", "*2\r\n$3\r\nGET\r\n$-5\r\nhello\r\n", "invalid bulk length"],

@@ -83,7 +83,7 @@ Deno.test("mayfly bench ends with 1 and the first error where replies are errors
   await using server = await startServer({ env: { MAYFLY_REQUIREPASS: "secret" } });
   const end = await runMayfly(["bench", "--port", String(server.port), "--requests", "10"]);
   assert.equal(end.code, 1);
-  assert.match(end.stderr, /10 replies were errors, the first: .*NOAUTH|20 replies were errors/);
+  assert.match(end.stderr, /10 replies were errors; first error: .*NOAUTH|20 replies were errors/);
 });
 
 Deno.test("mayfly bench --seconds tells a steady load by interval, and writes a page of it", async () => {

@@ -61,7 +61,7 @@ Deno.test("the tools cover a whole cluster", needs("nats-server", "redis-server"
   const flush = () => Promise.all(nodes.map((node) => ask(node, "FLUSHALL")));
 
   await test.step("export and import, from and to a cluster of mayfly or of Redis", async () => {
-    assert.match(await tool(second, "export", file), /1000 entries\n {2}1 library/);
+    assert.match(await tool(second, "export", file), /1000 keys\n {2}1 function library/);
     await flush();
     await tool(second, "import", file);
     assert.equal(await total(nodes), KEYS);

@@ -71,9 +71,9 @@ Deno.test("stray keys are reported, can be exported, and stop add-group until dr
   const folder = await Deno.makeTempDir(), file = `${folder}/keys.rdb`;
   assert.match(
     (await tool("export", file, "--node-only")).stdout,
-    /0 entries\n {2}20 left out: .*--stray-keys/,
+    /0 keys\n {2}20 skipped: .*--stray-keys/,
   );
-  assert.equal((await tool("export", file, "--stray-keys")).stdout, `${file}: 20 entries\n`);
+  assert.equal((await tool("export", file, "--stray-keys")).stdout, `${file}: 20 keys\n`);
   await using target = await startServer();
   assert.equal((await runHere("import", file, "--port", String(target.port))).code, 0);
   assert.deepEqual(await ask(target, "MGET", ...KEYS), KEYS.map(() => "stray"));

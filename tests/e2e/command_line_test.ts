@@ -55,7 +55,7 @@ const WRONG: readonly [args: readonly string[], line: RegExp][] = [
   [["--maxmemory", "1025gb"], /--maxmemory must be a size from 1 to 1024gb/],
   [["--host", ""], /--host must be one to 16 addresses/],
   [["--log-level", "loud"], /--log-level must be one of debug, info, warning, error/],
-  [["--log-level", "\x1b[31m\n\tat x.ts"], /--log-level holds U\+001B/],
+  [["--log-level", "\x1b[31m\n\tat x.ts"], /--log-level contains U\+001B/],
   [["--persistence", "maybe"], /--persistence must be on or off/],
   [["--fsync", "sometimes"], /--fsync must be one of always, interval, never/],
   [["--requirepass", PASSWORD], /--requirepass .*MAYFLY_REQUIREPASS or --requirepass-file/],
@@ -99,7 +99,7 @@ Deno.test("mayfly ends with 1 on a host that the machine does not have", async (
   const output = await runMayfly(["--port", "0", "--host", "127.0.0.1,192.0.2.1"]);
   assert.equal(output.code, 1);
   assertOneLine(output);
-  assert.match(output.stderr, /cannot listen on 192\.0\.2\.1:\d+: .*no such address/);
+  assert.match(output.stderr, /cannot listen on 192\.0\.2\.1:\d+: .*address not available/);
 });
 
 Deno.test("mayfly ends with 1 when the password's file is missing or empty", async () => {
@@ -108,7 +108,7 @@ Deno.test("mayfly ends with 1 when the password's file is missing or empty", asy
     const empty = await runMayfly(["--port", "0", "--requirepass-file", path]);
     assert.equal(empty.code, 1);
     assertOneLine(empty);
-    assert.match(empty.stderr, /must hold one line/);
+    assert.match(empty.stderr, /must contain one line/);
   } finally {
     await Deno.remove(path);
   }
@@ -226,7 +226,7 @@ for (const signal of ["SIGTERM", "SIGINT"] as const) {
           JSON.parse(line).message as string
         );
         assert.match(lines.splice(0, 3).join(), /^mayfly .*,data directory .*,eviction policy /);
-        assert.match(lines[0]!, /^loaded: 0 entries in /);
+        assert.match(lines[0]!, /^loaded: 0 keys in /);
         assert.ok(lines.some((line) => READY.test(line)));
         assert.equal(lines.at(-1), "stopped");
         assert.deepEqual(

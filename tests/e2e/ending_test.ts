@@ -112,7 +112,7 @@ Deno.test("[long] server does not wait for ever for a client that never reads", 
   using witness = await connect(server.port);
   await until("all have run", () => infoNumber(witness, "keyspace_hits"), (hits) => hits === 40);
   assert.equal(await server.stop(), 0);
-  assert.match(server.output().stderr, /stopped without waiting longer for 1 of 1 worker\b/);
+  assert.match(server.output().stderr, /shutdown timed out waiting for 1 of 1 worker\b/);
 });
 
 Deno.test("SHUTDOWN ends the server with 0 and without a reply", async () => {

@@ -136,7 +136,7 @@ Deno.test({
       const socket = await Deno.connect({ hostname: HOSTNAME, port: server.httpPort })
         .catch(() => null);
       if (socket !== null) crowd.push(socket);
-      return /HTTP does not listen: /.test(server.output().stderr);
+      return /HTTP listener closed: /.test(server.output().stderr);
     });
     assert.equal(plain(await client.command("PING")), "+PONG");
     assert.ok(await isAnswered(), "who was connected still is");
@@ -152,7 +152,7 @@ Deno.test({
       }
       return true;
     });
-    assert.match(server.output().stderr, /HTTP listens again/);
+    assert.match(server.output().stderr, /HTTP listener reopened/);
     assert.equal(plain(await client.command("PING")), "+PONG");
     for (const socket of crowd) socket.close();
   },

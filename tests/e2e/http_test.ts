@@ -307,7 +307,7 @@ Deno.test("/ws drops a client that asks and does not read, and serves the others
   assert.match(stats, /client_output_buffer_limit_disconnections:1\r\n/);
   assert.match(
     server.output().stderr,
-    /client of \/ws at 127\.0\.0\.1:\d+ dropped: replies of \d+/,
+    /WebSocket client 127\.0\.0\.1:\d+ dropped: replies of \d+/,
   );
 });
 

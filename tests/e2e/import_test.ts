@@ -73,11 +73,11 @@ Deno.test({
     await target.command("SET", "text", "mine");
     const told = await run(file);
     // One of them is kept, and there is one in another database.
-    const stored = new RegExp(`${KEYS.size} entries stored`);
+    const stored = new RegExp(`${KEYS.size} keys stored`);
     assert.match(told, stored);
-    assert.match(told, /\n.*1 library of functions\n.*1 left as they are/);
+    assert.match(told, /\n.*1 function library\n.*1 skipped: they already exist/);
     assert.equal(plain(await target.command("GET", "text")), "mine");
-    assert.match(await run(file, "--replace", "--match", "te*"), /1 entry stored/);
+    assert.match(await run(file, "--replace", "--match", "te*"), /1 key stored/);
     assert.deepEqual(await entries(target), expected);
     const ttl = Number(plain(await target.command("TTL", "leaves")));
     assert.ok(ttl > 4900 && ttl <= 5000, `${ttl}`);
@@ -93,7 +93,7 @@ Deno.test({
     const bytes = await Deno.readFile(file);
     await Deno.writeFile(`${folder}/half.rdb`, bytes.subarray(0, bytes.length / 2));
     await Deno.writeTextFile(`${folder}/text`, "nothing of that kind");
-    for (const [name, text] of [["half.rdb", /ends in the middle/], ["text", /not an RDB file/]]) {
+    for (const [name, text] of [["half.rdb", /is truncated/], ["text", /not an RDB file/]]) {
       const end = await runMayfly(["import", "--port", `${server.port}`, `${folder}/${name}`]);
       assert.equal(end.code, 1);
       assert.match(end.stderr, text as RegExp);
@@ -124,8 +124,8 @@ Deno.test({
       await source.command("SELECT", "0");
       const { code, stdout } = await runMayfly(["export", file, "--port", `${server.port}`]);
       assert.equal(code, 0);
-      assert.ok(stdout.includes(`${KEYS.size + 2} entries\n  1 library of functions\n`), stdout);
-      assert.match(stdout, /\n {2}1 left out: .*: "future"/);
+      assert.ok(stdout.includes(`${KEYS.size + 2} keys\n  1 function library\n`), stdout);
+      assert.match(stdout, /\n {2}1 skipped: .*: "future"/);
 
       await using redis = await startRedis({ file });
       using target = await connect(redis.port);

@@ -40,7 +40,7 @@ Deno.test(
         assert.equal((await runMayfly(["ping", "--unix-socket", path])).code, 0);
         const second = await runMayfly(["serve", "--port", "0", "--unix-socket", path]);
         assert.equal(second.code, 1);
-        assert.match(second.stderr, /is in use: a server answers there/);
+        assert.match(second.stderr, /is in use by another server/);
         client.close();
         assert.equal(await server.stop(), 0);
       }

@@ -149,7 +149,7 @@ Deno.test({
       assert.equal(await infoNumber(near, "rejected_connections"), round);
     }
     assert.equal(await infoNumber(near, "connected_clients"), 1);
-    assert.match(server.output().stderr, /no password is set: clients from other machines are/);
+    assert.match(server.output().stderr, /no password is set: remote clients are rejected/);
   },
 });
 
@@ -166,7 +166,7 @@ Deno.test({
       await until(
         "a warning in the log",
         () => server.output().stderr,
-        (text) => text.includes("every machine that reaches the port is served"),
+        (text) => text.includes("any client that can reach the port has full access"),
       );
     }
     const env = { MAYFLY_REQUIREPASS: PASSWORD };

@@ -112,11 +112,11 @@ for (const authClients of ["no", "optional"]) {
 
         if (authClients === "no") {
           await Deno.copyFile(`${folder}/ca.pem`, `${folder}/cert.pem`);
-          await logged("the new certificate is not served, the old one is");
+          await logged("cannot load the new certificate, keeping the old one");
           assert.deepEqual(await serials(), before);
         }
         await renewCertificate(folder);
-        await logged("the new certificate is served");
+        await logged("reloaded the TLS certificate");
         assert.ok((await serials()).every((serial) => !before.includes(serial)));
       }),
   });

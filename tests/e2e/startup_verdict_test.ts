@@ -115,7 +115,7 @@ Deno.test("a key above a lowered --max-key-bytes is kept with a warning, also ac
 
 const SMALL = ["--maxmemory", "8mb", "--max-value-bytes", "1mb"];
 const UNLOADABLE: readonly (readonly [RegExp, object[], string[]])[] = [
-  [/a row of a stream is not well formed/, [
+  [/a stream row is malformed/, [
     put("x", { type: "stream", rows: rows(["stream", "nonsense"]) }),
   ], []],
   [

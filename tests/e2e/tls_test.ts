@@ -62,8 +62,8 @@ Deno.test({
       const env = { MAYFLY_SOURCE_TLS_CA_CERT_FILE: `${folder}/ca.pem` };
       const source = `rediss://localhost:${port}`,
         words = ["import", source, "--port", `${server.port}`];
-      assert.match((await runMayfly(words, { env })).stdout, /0 entries stored/);
-      assert.match((await runMayfly(words)).stderr, /unknown authority/);
+      assert.match((await runMayfly(words, { env })).stdout, /0 keys stored/);
+      assert.match((await runMayfly(words)).stderr, /unknown CA/);
     });
   },
 });
@@ -113,9 +113,9 @@ Deno.test({
         flags: [...authoritys, "--tls-port", `${authoritysPort}`],
       });
       const cases: [number, RegExp][] = [
-        [port, /unknown authority: .*--tls-ca-cert-file/],
+        [port, /unknown CA: .*--tls-ca-cert-file/],
         [authoritysPort, /basicConstraints=critical,CA:FALSE/],
-        [server.port, /does not speak TLS/],
+        [server.port, /does not use TLS/],
       ];
       for (const [asked, text] of cases) {
         const { code, stderr } = await runMayfly([

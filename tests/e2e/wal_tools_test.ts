@@ -60,8 +60,8 @@ Deno.test("mayfly wal dumps a stopped server's directory, and loads one that a s
   }
   const verified = await runMayfly(["wal", "verify", dataDir]);
   assert.equal(verified.code, 0, verified.stderr);
-  assert.match(verified.stdout, /^snapshot-0{15}4\.mfs: 2 frames, 1 group, 4 effects.*; intact$/m);
-  assert.match(verified.stdout, /^wal-0{15}4\.log: .*, 8 groups, 9 effects, .*closed cleanly$/m);
+  assert.match(verified.stdout, /^snapshot-0{15}4\.mfs: 2 frames, 1 record, 4 effects.*; intact$/m);
+  assert.match(verified.stdout, /^wal-0{15}4\.log: .*, 8 records, 9 effects, .*closed cleanly$/m);
   assert.match(verified.stdout, /^startup loads snapshot-.* continues with sequence 12$/m);
 
   const dump = await runMayfly(["wal", "dump", dataDir]);
@@ -96,7 +96,7 @@ Deno.test("mayfly wal dumps a stopped server's directory, and loads one that a s
   await Deno.writeTextFile(`${folder}/lines`, dump.stdout);
   const load = await runMayfly(["wal", "load", `${folder}/lines`, loaded]);
   assert.deepEqual([load.code, load.stderr], [0, ""]);
-  assert.match(load.stdout, /8 groups of the log behind a snapshot, next sequence 12\n$/);
+  assert.match(load.stdout, /8 WAL records after a snapshot, next sequence 12\n$/);
   assert.equal((await runMayfly(["wal", "dump", loaded])).stdout, dump.stdout);
   {
     await using server = await startServer(persistent(loaded));
@@ -111,8 +111,8 @@ Deno.test("mayfly wal ends with 2 for a wrong command line, with 1 for what is n
     [[], 2, /needs one of: verify, dump, load, repair/],
     [["mend"], 2, /needs one of: verify, dump, load, repair/],
     [["verify"], 2, /missing required argument 'directory'/],
-    [["verify", folder], 1, /holds no log and no snapshot/],
-    [["verify", `${folder}/absent`], 1, /absent is no directory/],
+    [["verify", folder], 1, /contains no WAL or snapshot files/],
+    [["verify", `${folder}/absent`], 1, /absent is not a directory/],
     [["load", `${folder}/absent`, `${folder}/new`], 1, /absent cannot be read/],
     [["load", folder, `${folder}/new`], 1, /cannot be read: it is a directory/],
   ];

@@ -25,7 +25,7 @@ export type Outcome =
 export const ERROR_PATTERNS: Readonly<Record<Exclude<Outcome, "runs">, RegExp>> = {
   "no key permission": /to access a key|specified keys/,
   "no command permission": /to run the '.*' command|run this command|execute the command/,
-  "wrong node": /^MOVED |non local key|READONLY You can't write|has the key, and cannot be reached/,
+  "wrong node": /^MOVED |non local key|READONLY You can't write|owns the key but is unreachable/,
   "cross-slot": /^CROSSSLOT |^TRYAGAIN |don't hash to the same slot/,
   "too long": /is too long/,
   "out of memory": /OOM command not allowed/,

@@ -218,7 +218,7 @@ Deno.test("a compressed value that is damaged in memory gives errors, and can be
   const ref = entries.findKey(shard, key);
   assert.ok(record.isCompressed(shard, ref));
   shard.u8.fill(0xff, record.valueStartOf(shard, ref) + 4, record.valueStartOf(shard, ref) + 20);
-  const damaged = "-ERR the compressed value of this key is damaged\r\n";
+  const damaged = "-ERR the compressed value of this key is corrupt\r\n";
   for (
     const words of [
       ["GET", "k"],

@@ -57,7 +57,7 @@ export function benchCommand(output: ToolOutput): Command {
   return addClientOptions(new Command("bench"))
     .description(SUBCOMMANDS.bench)
     .option("--clients <count>", "concurrent connections", wholeNumber(1, 10_000), 50)
-    .option("--requests <count>", "requests of each command", wholeNumber(1, 1e9), 100_000)
+    .option("--requests <count>", "requests per command", wholeNumber(1, 1e9), 100_000)
     .option(
       "--pipeline <count>",
       "pipeline depth",
@@ -73,7 +73,7 @@ export function benchCommand(output: ToolOutput): Command {
     .option("--value-bytes <count>", "length of values", wholeNumber(1, 512 * 1024 ** 2), 64)
     .option(
       "--command <names>",
-      `what to measure, parted by commas: ${KINDS.join(", ")}`,
+      `comma-separated commands to measure: ${KINDS.join(", ")}`,
       parseKinds,
       ["set", "get"],
     )
@@ -82,9 +82,9 @@ export function benchCommand(output: ToolOutput): Command {
         .argParser(wholeNumber(1, 86_400)),
     )
     .option("--arrivals <count>", "new clients per second", wholeNumber(1, 10_000), 500)
-    .option("--rate <count>", "requests per client and second", wholeNumber(1, 1000), 1)
-    .option("--ttl <seconds>", "TTL of the keys that it writes", wholeNumber(1, 1e9), 60)
-    .option("--html <file>", "write the load's report as a page with charts")
+    .option("--rate <count>", "requests per second per client", wholeNumber(1, 1000), 1)
+    .option("--ttl <seconds>", "TTL of written keys", wholeNumber(1, 1e9), 60)
+    .option("--html <file>", "write an HTML report with charts")
     .option("--json", "print a line of JSON for each command", false)
     .action(async (options: BenchOptions) => {
       const endpoint = endpointOf(options);
@@ -100,7 +100,7 @@ export function benchCommand(output: ToolOutput): Command {
       }
       if (errors > 0) {
         const replies = errors === 1 ? "1 reply was an error" : `${errors} replies were errors`;
-        throw new Error(`${replies}, the first: ${firstError}`);
+        throw new Error(`${replies}; first error: ${firstError}`);
       }
     });
 }
@@ -138,7 +138,7 @@ function parseKinds(text: string): Kind[] {
   return text.split(",").map((name) => {
     const kind = KINDS.find((each) => each === name.trim().toLowerCase());
     if (kind === undefined) {
-      throw new InvalidArgumentError(`It knows ${KINDS.join(", ")}.`);
+      throw new InvalidArgumentError(`Valid commands: ${KINDS.join(", ")}.`);
     }
     return kind;
   });

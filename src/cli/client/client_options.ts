@@ -35,7 +35,7 @@ export function addClientOptions(command: Command): Command {
     .option("--user <name>", "user to authenticate as (default: default)")
     .option(
       "--password-file <path>",
-      "file that holds the password; - is standard input (default: MAYFLY_REQUIREPASS_FILE, else MAYFLY_REQUIREPASS)",
+      "password file; - is standard input (default: MAYFLY_REQUIREPASS_FILE, else MAYFLY_REQUIREPASS)",
     )
     .option("--tls", "use TLS; the default port is then MAYFLY_TLS_PORT")
     .option("--tls-ca-cert-file <path>", "trusted CA certificates, in PEM")
@@ -131,7 +131,7 @@ function tlsTrouble(options: ClientOptions): string | null {
     return "--tls-cert-file and --tls-key-file must be used together";
   }
   if (tlsCertFile === undefined || tlsServerName === undefined) return null;
-  return "--tls-server-name does not go with --tls-cert-file: give the name in the server's certificate as --host";
+  return "--tls-server-name cannot be combined with --tls-cert-file: pass the name in the server's certificate as --host";
 }
 
 /** The server's address, for messages. */

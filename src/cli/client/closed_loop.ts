@@ -41,7 +41,7 @@ export async function readReplies(connection: LoadConnection, count: number): Pr
   const { socket, scanner, readBuffer } = connection;
   for (let left = count; left > 0;) {
     const bytes = await socket.read(readBuffer);
-    if (!bytes) throw new Error(`the server closed a connection that awaited ${left} replies`);
+    if (!bytes) throw new Error(`the server closed a connection with ${left} replies pending`);
     left -= scanner.feed(readBuffer.subarray(0, bytes));
   }
 }

@@ -26,7 +26,7 @@ export class ConnectionError extends Error {
 /** An error reply; `reason` is its text. */
 export class ErrorReply extends Error {
   constructor(server: string, command: string, readonly reason: string) {
-    super(`${server} refused ${command}: ${reason}`);
+    super(`${server} rejected ${command}: ${reason}`);
   }
 }
 

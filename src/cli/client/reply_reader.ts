@@ -97,6 +97,6 @@ export class ReplyReader {
   }
 
   #fail(): never {
-    throw new Error(`${this.name} answers in no protocol of Redis`);
+    throw new Error(`${this.name} did not reply in the Redis protocol`);
   }
 }

@@ -99,7 +99,7 @@ export class ReplyScanner {
       case 42: { // *
         const elements = this.#line[1] === 45 ? 0 : this.#number(1);
         if (this.#elementsLeft > 0) {
-          throw new Error("Cannot read a reply: an array within an array");
+          throw new Error("Cannot read a reply: nested arrays are not supported");
         }
         this.#elementsLeft = elements;
         return elements === 0 ? 1 : 0;

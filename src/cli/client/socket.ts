@@ -72,13 +72,13 @@ export async function openSecure(
 const TLS_ADVICE: readonly (readonly [reason: string, advice: string])[] = [
   [
     "CaUsedAsEndEntity",
-    "its certificate is that of an authority, which may not be a server's: " +
-    "make it with openssl's -addext basicConstraints=critical,CA:FALSE",
+    "it uses a CA certificate as its server certificate: " +
+    "create one with openssl's -addext basicConstraints=critical,CA:FALSE",
   ],
   [
     "UnknownIssuer",
-    "its certificate comes from an unknown authority: name the authority's with --tls-ca-cert-file, " +
+    "its certificate is signed by an unknown CA: pass the CA certificate with --tls-ca-cert-file, " +
     "or for the source of an import with MAYFLY_SOURCE_TLS_CA_CERT_FILE",
   ],
-  ["InvalidContentType", "this port does not speak TLS"],
+  ["InvalidContentType", "this port does not use TLS"],
 ];

@@ -26,8 +26,8 @@ export function findAofFiles(path: string): string[] | null {
   if (!isDirectory) return name.endsWith(".aof") ? [path] : null;
   throw new Error(
     chosen.length === 0
-      ? "it is a directory without an AOF manifest; give the appendonlydir itself, or an RDB file"
-      : "it has several manifests; give one of them",
+      ? "it is a directory without an AOF manifest; pass the appendonlydir itself, or an RDB file"
+      : "it has several manifests; pass one of them",
   );
 }
 

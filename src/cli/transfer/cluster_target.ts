@@ -35,7 +35,7 @@ export class ClusterTarget {
         for (const entry of own) part.copyEntry(batch, entry);
         await this.#targetOf(node).store(part, database, (entry, error) => {
           if (!IS_REDIRECTED.test(error)) return false;
-          if (retries === RETRIES_MAX) throw new Error(`${node.name} keeps answering: ${error}`);
+          if (retries === RETRIES_MAX) throw new Error(`${node.name} keeps replying: ${error}`);
           redirected.push(own[entry]);
           return true;
         });

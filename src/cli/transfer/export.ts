@@ -27,7 +27,7 @@ interface ExportOptions extends ClientOptions {
 
 /** While the tool writes what one has brought, the server's workers answer the others. */
 const CONNECTIONS = 8;
-const NO_FORM = "Redis 7.0 has no form for it";
+const NO_FORM = "not representable in Redis 7.0's RDB format";
 const FOREIGN_SLOT = "another shard group owns the slot (see --stray-keys)";
 const decoder = new TextDecoder();
 
@@ -36,7 +36,7 @@ export function exportCommand(output: ToolOutput): Command {
   return addClientOptions(new Command("export"))
     .description(SUBCOMMANDS.export)
     .argument("<file>", "the file to write, such as dump.rdb")
-    .option("--match <pattern>", "only keys that match, as SCAN does")
+    .option("--match <pattern>", "only keys that match this glob pattern")
     .addOption(
       new Option("--db <number>", "only this database")
         .argParser(wholeNumber(0, DATABASE_MAX)),
@@ -101,9 +101,9 @@ async function write(
   for (const code of codes) writer.library(code);
   writer.finish();
   file.keep();
-  const lines = [`${path}: ${counted(count, "entry", "entries")}`];
+  const lines = [`${path}: ${counted(count, "key")}`];
   if (codes.length > 0) {
-    lines.push(`  ${counted(codes.length, "library", "libraries")} of functions`);
+    lines.push(`  ${counted(codes.length, "function library", "function libraries")}`);
   }
   if (refusal !== null) lines.push(`  function libraries skipped: ${refusal}`);
   return `${[...lines, ...leftOut.lines()].join("\n")}\n`;

@@ -36,7 +36,7 @@ export function importCommand(output: ToolOutput): Command {
   return addClientOptions(new Command("import"))
     .description(SUBCOMMANDS.import)
     .argument("<source>", "an RDB file, an appendonlydir, or redis://host:port")
-    .option("--match <pattern>", "only keys that match, as SCAN does")
+    .option("--match <pattern>", "only keys that match this glob pattern")
     .addOption(
       new Option("--db <number>", "only this database")
         .argParser(wholeNumber(0, DATABASE_MAX)),
@@ -68,7 +68,7 @@ export function importCommand(output: ToolOutput): Command {
       if (count === 0) return;
       throw new ToolFailure(
         EXIT_FAILED,
-        `${counted(count, "entry", "entries")} could not be stored`,
+        `${counted(count, "key")} could not be stored`,
       );
     });
 }
@@ -123,10 +123,12 @@ function describe(
   seconds: number,
 ): string {
   const lines = [
-    `${name}: ${counted(stored, "entry", "entries")} stored in ${seconds.toFixed(2)} s`,
+    `${name}: ${counted(stored, "key")} stored in ${seconds.toFixed(2)} s`,
   ];
-  if (libraries > 0) lines.push(`  ${counted(libraries, "library", "libraries")} of functions`);
-  if (kept > 0) lines.push(`  ${kept} left as they are: the keys exist (--replace replaces them)`);
+  if (libraries > 0) {
+    lines.push(`  ${counted(libraries, "function library", "function libraries")}`);
+  }
+  if (kept > 0) lines.push(`  ${kept} skipped: they already exist (use --replace to overwrite)`);
   if (expired > 0) lines.push(`  ${expired} skipped: they have expired`);
   if (functionsRefusal !== null) {
     lines.push(`  function libraries skipped: ${functionsRefusal}`);

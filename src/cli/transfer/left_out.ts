@@ -19,7 +19,7 @@ export class LeftOut {
   lines(): string[] {
     return Array.from(this.#reasons, ([reason, { count, keys }]) => {
       const more = count > keys.length ? ", ..." : "";
-      return `  ${count} left out: ${reason}: ${keys.join(", ")}${more}`;
+      return `  ${count} skipped: ${reason}: ${keys.join(", ")}${more}`;
     });
   }
 }

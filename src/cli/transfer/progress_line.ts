@@ -27,14 +27,14 @@ export class ProgressLine {
   tell(entries: number, part = NaN): void {
     if (!this.#isDue()) return;
     const perSecond = Math.round(entries / (this.#toldMs - this.#workBeganMs) * 1000);
-    this.#show!(`${percent(part)}${entries} entries, ${perSecond} per second`);
+    this.#show!(`${percent(part)}${entries} keys, ${perSecond} per second`);
   }
 
   /** The same of a file that is only read, up to `part`. */
   check(entries: number, part: number): void {
     if (entries % 1024 !== 0 || !this.#isDue()) return;
     this.#workBeganMs = this.#toldMs;
-    this.#show!(`checking the file: ${percent(part)}${entries} entries`);
+    this.#show!(`checking the file: ${percent(part)}${entries} keys`);
   }
 
   clear(): void {

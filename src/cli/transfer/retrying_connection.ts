@@ -93,6 +93,6 @@ export class RetryingConnection extends Connection {
   /** Throws for errors that apply to every command. A server that is loading is retried. */
   #checkServerState(reason: string): void {
     if (reason.startsWith("LOADING")) throw new ConnectionError(this, `${this.name}: ${reason}`);
-    if (reason.startsWith("NOAUTH")) throw new ErrorReply(this.name, "what it was asked", reason);
+    if (reason.startsWith("NOAUTH")) throw new ErrorReply(this.name, "the request", reason);
   }
 }

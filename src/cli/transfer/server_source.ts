@@ -44,7 +44,7 @@ export type TakeEntry = (
 export function parseAddress(address: string): { link: RetryingEndpoint; database: number | null } {
   const url = new URL(address), host = url.hostname.replace(/^\[(.*)\]$/, "$1");
   if (url.password !== "") {
-    throw new Error(`a password in the address is seen by others: use ${PASSWORD_VARIABLE}`);
+    throw new Error(`a password in the URL is visible to other users: use ${PASSWORD_VARIABLE}`);
   }
   const target = { host, port: Number(url.port || 6379) };
   const tlsCaCertFile = readVariable(AUTHORITIES_VARIABLE) || undefined;

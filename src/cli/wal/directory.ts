@@ -18,21 +18,21 @@ export interface LockedDirectory extends Disposable {
 /** The directory of a server that does not run. Throws in one line if there is no log in it, or it is in use. */
 export function openStopped(path: string): LockedDirectory {
   if (statOf(path)?.isDirectory !== true) {
-    throw new ToolFailure(EXIT_FAILED, `${path} is no directory`);
+    throw new ToolFailure(EXIT_FAILED, `${path} is not a directory`);
   }
   const directory = lockedForReading(path), names = directory.disk.list().sort();
   const snapshots = names.filter((name) => sequenceOfName(name, "snapshot") !== null);
   const segments = names.filter((name) => sequenceOfName(name, "wal") !== null);
   if (snapshots.length + segments.length > 0) return { ...directory, snapshots, segments };
   directory[Symbol.dispose]();
-  throw new ToolFailure(EXIT_FAILED, `${path} holds no log and no snapshot`);
+  throw new ToolFailure(EXIT_FAILED, `${path} contains no WAL or snapshot files`);
 }
 
 /** A directory that is empty or does not exist yet. Throws in one line. */
 export function openEmpty(path: string): LockedDirectory {
   const stat = statOf(path);
   if (stat !== null && !stat.isDirectory) {
-    throw new ToolFailure(EXIT_FAILED, `${path} is no directory`);
+    throw new ToolFailure(EXIT_FAILED, `${path} is not a directory`);
   }
   // Before the lock, which would put a file into what is somebody else's.
   if (stat !== null) refuseContents(path);
@@ -43,7 +43,7 @@ export function openEmpty(path: string): LockedDirectory {
 function refuseContents(path: string): void {
   for (const { name } of Deno.readDirSync(path)) {
     if (name !== "LOCK") {
-      throw new ToolFailure(EXIT_FAILED, `${path} is not empty: it holds ${name}`);
+      throw new ToolFailure(EXIT_FAILED, `${path} is not empty: it contains ${name}`);
     }
   }
 }

@@ -42,8 +42,8 @@ export function walLoad(source: string, path: string, output: ToolOutput): void 
       progress(allBytes);
     }
     const { files, groups, snapshotGroups, nextSequence } = written;
-    const log = `${counted(groups, "group")} of the log` +
-      (snapshotGroups > 0 ? " behind a snapshot" : "");
+    const log = `${counted(groups, "WAL record")}` +
+      (snapshotGroups > 0 ? " after a snapshot" : "");
     output.print(
       `${path}: ${counted(files.length, "file")}, ${log}, next sequence ${nextSequence}\n`,
     );
@@ -101,7 +101,7 @@ class LineLoader {
     // Nothing holds a snapshot's effects together but the file.
     if (sequence === 0 && effects.length >= SNAPSHOT_FRAME_BYTES) this.#flush();
     if (effects.length > TEXT_GROUP_BYTES_MAX) {
-      throw new LineError(number, `its group is longer than ${TEXT_GROUP_BYTES_MAX} bytes`);
+      throw new LineError(number, `its record is longer than ${TEXT_GROUP_BYTES_MAX} bytes`);
     }
   }
 

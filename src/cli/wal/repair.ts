@@ -36,9 +36,9 @@ export function walRepair(path: string, into: string, output: ToolOutput): void 
     repair.run();
     const { files, groups, snapshotGroups, nextSequence } = writer.finish();
     progress(allBytes);
-    for (const line of repair.left) output.print(`left out: ${line}\n`);
+    for (const line of repair.left) output.print(`skipped: ${line}\n`);
     if (repair.left.length === 0) output.print("nothing was skipped: the directory is intact\n");
-    const held = `${counted(snapshotGroups, "group")} of the snapshot, ${groups} of the log`;
+    const held = `${counted(snapshotGroups, "snapshot record")}, ${counted(groups, "WAL record")}`;
     output.print(
       `${into}: ${counted(files.length, "file")}, ${held}, next sequence ${nextSequence}\n`,
     );
@@ -93,7 +93,7 @@ class Repair {
       const first = sequenceOfName(name, "wal")!;
       const isMissing = i === 0 ? next > 0 && first > next : first !== next;
       if (isMissing) {
-        this.left.push(`${name}: it begins with sequence ${first}, but ${next} comes next`);
+        this.left.push(`${name}: starts at sequence ${first}, expected ${next}`);
         return this.#leaveAll(segments.slice(i + 1));
       }
       const scan = this.#copySegment(name, i === 0 ? Math.max(1, next) : 0, snapshotSequence);
@@ -137,7 +137,7 @@ class Repair {
   }
 
   #leaveMisnamed(name: string): null {
-    this.left.push(`${name}: its sequence is not that of its name`);
+    this.left.push(`${name}: its sequence number does not match its name`);
     return null;
   }
 
@@ -151,18 +151,18 @@ class Repair {
     }
     throw new ToolFailure(
       EXIT_FAILED,
-      `${this.#source.disk.path}/${name} holds data that this version cannot read: a newer mayfly wrote it`,
+      `${this.#source.disk.path}/${name} contains data that this version cannot read: written by a newer version of mayfly`,
     );
   }
 
   #leave(name: string, { problem, endOffset, sizeBytes }: FileScan): void {
     this.left.push(
-      `${name}: ${counted(sizeBytes - endOffset, "byte")} from offset ${endOffset} on: ${problem}`,
+      `${name}: ${counted(sizeBytes - endOffset, "byte")} from offset ${endOffset}: ${problem}`,
     );
   }
 
   #leaveAll(names: readonly string[]): void {
-    for (const name of names) this.left.push(`${name}: it comes after that`);
+    for (const name of names) this.left.push(`${name}: follows corrupt or missing data`);
   }
 }
 

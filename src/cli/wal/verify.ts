@@ -55,7 +55,9 @@ export async function walVerify(
   progress(2 * fileBytes);
   for (const line of lines) output.print(`${line}\n`);
   if ("error" in result) {
-    if (newer !== null) throw new ToolFailure(EXIT_FAILED, `${newer}: a newer mayfly wrote it`);
+    if (newer !== null) {
+      throw new ToolFailure(EXIT_FAILED, `${newer}: written by a newer version of mayfly`);
+    }
     throw new ToolFailure(
       EXIT_DAMAGED,
       result.error.replace("run mayfly wal verify for details, or ", ""),
@@ -162,7 +164,7 @@ function describe(scan: FileScan): string {
     ? groups === 1 ? `, sequence ${first}` : `, sequences ${first} to ${first + groups - 1}`
     : `, from sequence ${first}`;
   const flag = (header.flags & AFTER_FAILURE) !== 0 ? ", started after a failure" : "";
-  const held = [counted(frames, "frame"), counted(groups, "group"), counted(effects, "effect")];
+  const held = [counted(frames, "frame"), counted(groups, "record"), counted(effects, "effect")];
   const counts = `${held.join(", ")}${range}${flag}`;
   switch (scan.end) {
     case "marked":
@@ -178,6 +180,6 @@ function describe(scan: FileScan): string {
 }
 
 function summary({ snapshotName, groups, nextSequence, segments }: Recovered["ok"]): string {
-  const log = `${counted(groups, "group")} of ${counted(segments.length, "file")} of the log`;
+  const log = `${counted(groups, "record")} from ${counted(segments.length, "WAL segment")}`;
   return `${snapshotName ?? "no snapshot"} and ${log}, and continues with sequence ${nextSequence}`;
 }

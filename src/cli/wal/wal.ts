@@ -17,10 +17,10 @@ The server must be stopped.
 Exit codes:
   0  success; the directory is intact
   1  failure
-  2  wrong command line
-  3  verify, dump: the log ends in a torn write, as after a crash;
+  2  invalid command line
+  3  verify, dump: the WAL ends in a torn write, as after a crash;
      startup truncates it
-  4  verify, dump: damage that prevents startup`;
+  4  verify, dump: corruption that prevents startup`;
 
 /** The server's flags that affect loading, with their placeholders. */
 const LOAD_FLAGS: readonly (readonly [FlagName, string])[] = [
@@ -59,7 +59,7 @@ export function walCommand(output: ToolOutput): Command {
   wal.addCommand(verifyCommand(output));
   wal.addCommand(
     new Command("dump").argument("<directory>")
-      .description("Print all effects as lines of JSON: the snapshot's first, then the log's")
+      .description("Print all effects as lines of JSON: the snapshot's first, then the WAL's")
       .action((directory: string) => walDump(directory, output)),
   );
   wal.addCommand(
@@ -69,7 +69,7 @@ export function walCommand(output: ToolOutput): Command {
   );
   wal.addCommand(
     new Command("repair").argument("<directory>").argument("<new-directory>")
-      .description("Copy the intact data, up to the first damage, into a new directory")
+      .description("Copy the intact data, up to the first corruption, into a new directory")
       .action((directory: string, into: string) => walRepair(directory, into, output)),
   );
   const names = wal.commands.map((each) => each.name()).join(", ");

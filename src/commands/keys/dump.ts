@@ -58,12 +58,12 @@ function restore(c: CommandContext): void {
   if (value === WRONG_FORMAT) return c.reply.error(BAD_FORMAT);
   if (value === TOO_LONG) {
     return c.reply.error(
-      `ERR DUMP payload unpacks to more than ${valueBytesMax} bytes (--max-value-bytes, --maxmemory)`,
+      `ERR DUMP payload decompresses to more than ${valueBytesMax} bytes (--max-value-bytes, --maxmemory)`,
     );
   }
   if (value instanceof UnknownType) {
     return c.reply.error(
-      `ERR DUMP payload holds ${value.name} (type ${value.type}), which cannot be restored here`,
+      `ERR DUMP payload contains ${value.name} (type ${value.type}), which is not supported`,
     );
   }
   const kind = Object.values(VALUE_KINDS).find((each) => each!.restores(value))!;

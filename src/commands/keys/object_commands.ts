@@ -52,25 +52,25 @@ function doctor(c: CommandContext): void {
   const found: string[] = [];
   if (usedBytes > limitBytes * 0.95 && c.services.settings.evictionPolicy === NO_EVICTION) {
     found.push(
-      `${percent(usedBytes, limitBytes)} of maxmemory are in use: writes will soon be refused.`,
+      `${percent(usedBytes, limitBytes)} of maxmemory is in use: writes will soon be rejected.`,
     );
   }
   if (usedBytes > limitBytes) {
-    found.push(`${usedBytes - limitBytes} bytes are in use beyond maxmemory.`);
+    found.push(`${usedBytes - limitBytes} bytes are in use above maxmemory.`);
   }
   if (freePageBytes > Math.max(usedBytes, 2 ** 26)) {
     found.push(
-      `${freePageBytes} bytes were used and are free now. They are reused for new keys. On Linux ` +
+      `${freePageBytes} bytes have been freed. They are reused for new keys. On Linux ` +
         "they are returned to the operating system after some seconds.",
     );
   }
   if (freeSlotBytes > usedBytes / 2 && freeSlotBytes > 2 ** 24) {
     found.push(
-      `${percent(freeSlotBytes, usedBytes)} of used memory are holes between entries. They are ` +
-        "closed in the background, and at once by MEMORY PURGE, but for sizes that few entries have.",
+      `${percent(freeSlotBytes, usedBytes)} of used memory is fragmentation. It is ` +
+        "compacted in the background, or immediately by MEMORY PURGE, except in sparsely used size classes.",
     );
   }
-  c.reply.verbatim(found.length === 0 ? "No trouble with memory was found.\n" : found.join("\n"));
+  c.reply.verbatim(found.length === 0 ? "No memory problems were detected.\n" : found.join("\n"));
 }
 
 function percent(part: number, whole: number): string {

@@ -208,7 +208,7 @@ export const LEASE_COMMANDS: readonly Command[] = [
     group: "string",
     since: OWN_SINCE,
     complexity: "O(1)",
-    summary: "Get the value of a key, or the lease to compute it, or wait until another client has",
+    summary: "Return the value of a key, or a lease to compute it, optionally blocking",
     run: getlease,
     hasReply,
   }),
@@ -222,7 +222,7 @@ export const LEASE_COMMANDS: readonly Command[] = [
     group: "string",
     since: OWN_SINCE,
     complexity: "O(1)",
-    summary: "Renew the lease that GETLEASE gave, or give it up",
+    summary: "Renew or release a lease from GETLEASE",
     run: lease,
   }),
 ];

@@ -50,8 +50,8 @@ export const PREFIX_COMMANDS: readonly Command[] = [defineCommand({
   categories: ["keyspace", "dangerous"],
   group: "generic",
   since: OWN_SINCE,
-  complexity: "O(N), N the number of keys in the database",
+  complexity: "O(N) where N is the number of keys in the database",
   example: "<prefix> <prefix>",
-  summary: "Delete all keys that begin with one of the prefixes, while others are served",
+  summary: "Delete all keys with the given prefixes, without blocking other clients",
   run: delprefix,
 })];

@@ -28,7 +28,7 @@ function textsFrom(c: CommandContext, from: number): string[] | null {
     try {
       texts.push(strict.decode(c.argBytes(i)));
     } catch {
-      c.reply.error("ERR names and rules of users are text in UTF-8");
+      c.reply.error("ERR user names and ACL rules must be valid UTF-8");
       return null;
     }
   }

@@ -8,8 +8,8 @@ import { DEFAULT_USER } from "../../users/users.ts";
 export const PASSWORD_PARAMETER = "requirepass";
 
 const UNKEPT =
-  "the password was changed by CONFIG SET, which holds until the server ends: put it into " +
-  "--requirepass-file or MAYFLY_REQUIREPASS, or have ACL SAVE write it";
+  "the password was changed by CONFIG SET, which lasts until the next restart: put it in " +
+  "--requirepass-file or MAYFLY_REQUIREPASS, or run ACL SAVE";
 
 /** An empty text lets everybody in, as in Redis. It is never shown. */
 export function passwordParameter({ services }: CommandContext): Parameter {
@@ -19,7 +19,7 @@ export function passwordParameter({ services }: CommandContext): Parameter {
     get: () => "",
     set: (text) => {
       if (text !== "" && (!isPassword(text) || text.includes("\ufffd"))) {
-        return "the password has to be 1 to 512 characters of UTF-8 on one line";
+        return "the password must be 1 to 512 characters of UTF-8 on one line";
       }
       const hash = sha256Hex(new TextEncoder().encode(text));
       const problem = services.users.set(

@@ -5,7 +5,7 @@ import type { CommandContext, Finish } from "../context/context.ts";
 
 /** A snapshot of a large store takes seconds; who waits for one waits as long as main lets him. */
 const SNAPSHOT_MS_MAX = 3_600_000;
-const OFF = "ERR this server keeps nothing on disk: it was started with --persistence off";
+const OFF = "ERR persistence is disabled: the server was started with --persistence off";
 /** Redis's words. */
 const RUNNING = "ERR Background save already in progress";
 

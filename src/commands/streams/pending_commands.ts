@@ -149,7 +149,7 @@ export const PENDING_COMMANDS: readonly Command[] = [
     flags: ["slow"],
     group: "stream",
     since: "5.0.0",
-    complexity: "O(N) for N entries that are returned, or looked at with IDLE",
+    complexity: "O(N) for N entries that are returned, or scanned with IDLE",
     tips: "nondeterministic_output",
     summary: "Return a group's pending entries",
     run: xpending,

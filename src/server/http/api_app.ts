@@ -61,14 +61,17 @@ const TAG_HEADERS = {
 };
 const VALUE_HEADERS = {
   ...TAG_HEADERS,
-  "Mayfly-TTL": { description: "seconds left", schema: { type: "integer" as const } },
-  "Mayfly-PTTL": { description: "milliseconds left", schema: { type: "integer" as const } },
+  "Mayfly-TTL": { description: "remaining TTL in seconds", schema: { type: "integer" as const } },
+  "Mayfly-PTTL": {
+    description: "remaining TTL in milliseconds",
+    schema: { type: "integer" as const },
+  },
 };
 
 /** Where a lease was asked for, also of a 404. */
 const LEASE_HEADERS = {
   "Mayfly-State": { description: "hit, stale, lease or busy", schema: { type: "string" as const } },
-  "Mayfly-Lease": { description: "the token", schema: { type: "integer" as const } },
+  "Mayfly-Lease": { description: "the lease token", schema: { type: "integer" as const } },
 };
 
 /** The document's part of the resource of a key. */
@@ -113,7 +116,9 @@ const KEY_CONFIGS: readonly RouteConfig[] = [
         ttl: z.int().positive().optional().describe("TTL in seconds"),
         pttl: z.int().positive().optional().describe("TTL in milliseconds"),
         softex: z.int().positive().optional().describe("seconds after which the value is stale"),
-        softpx: z.int().positive().optional().describe("the same in milliseconds"),
+        softpx: z.int().positive().optional().describe(
+          "milliseconds after which the value is stale",
+        ),
         lease: z.int().positive().optional().describe("only if this lease token is valid"),
         keepttl: z.string().optional().describe("keep the TTL"),
         nx: z.string().optional().describe("only if the key does not exist; like If-None-Match: *"),
@@ -160,7 +165,7 @@ function rows(tools: HttpTools, followed: FollowedRoutes, mget: MgetRoute): Row[
     request: body(S.FollowedPut),
     responses: {
       200: json(S.FollowedResult, "stored"),
-      400: plain("`Bad request`: no such JSON, or too long"),
+      400: plain("`Bad request`: invalid JSON, or too long"),
     },
   };
   return [
@@ -185,7 +190,7 @@ function rows(tools: HttpTools, followed: FollowedRoutes, mget: MgetRoute): Row[
       request: {
         query: DATABASE.extend({
           match: z.string().optional().describe("a glob pattern, as for KEYS"),
-          cursor: z.string().optional().describe("0 at first"),
+          cursor: z.string().optional().describe("0 to start a scan"),
           count: z.string().optional().describe("approximate page size; 100 by default"),
           type: z.string().optional(),
         }),
@@ -201,7 +206,7 @@ function rows(tools: HttpTools, followed: FollowedRoutes, mget: MgetRoute): Row[
       tags: ["bulk"],
       summary: "Get the values of many keys; null for missing ones",
       request: body(S.KeysBody),
-      responses: { 200: json(S.ValuesResult, "in the order of the keys") },
+      responses: { 200: json(S.ValuesResult, "the values, in the order of the keys") },
     }, (request) => mget.answer(request)],
     [{
       method: "post",
@@ -210,8 +215,8 @@ function rows(tools: HttpTools, followed: FollowedRoutes, mget: MgetRoute): Row[
       summary: "Store many keys atomically",
       request: body(S.EntriesBody),
       responses: {
-        200: json(S.StoredResult, "how many"),
-        507: failure("out of memory; if any entry has a TTL, some entries may have been stored"),
+        200: json(S.StoredResult, "the number of stored keys"),
+        507: failure("out of memory; if any key has a TTL, some keys may have been stored"),
       },
     }, (request) => bulk.mset(request)],
     [{
@@ -255,7 +260,7 @@ function rows(tools: HttpTools, followed: FollowedRoutes, mget: MgetRoute): Row[
       path: "/healthz",
       tags: ["server"],
       summary: "Liveness probe; needs no password",
-      responses: { 200: json(S.Health, "it is") },
+      responses: { 200: json(S.Health, "the server is running") },
     }, () => server.health()],
     [{
       method: "get",
@@ -263,7 +268,7 @@ function rows(tools: HttpTools, followed: FollowedRoutes, mget: MgetRoute): Row[
       tags: ["server"],
       summary: "Readiness probe; needs no password",
       responses: {
-        200: json(S.Health, "it should"),
+        200: json(S.Health, "the server is ready"),
         503: json(S.Health, "not ready, with the reason"),
       },
     }, () => server.ready()],
@@ -274,9 +279,9 @@ function rows(tools: HttpTools, followed: FollowedRoutes, mget: MgetRoute): Row[
         tags: ["commands"],
         summary: "WebSocket: JSON messages, which may be pipelined and are answered in order",
         description:
-          'A message is {"id": 1, "command": ["GET", "a"]}, and its answer {"id": 1, "result": ...} or {"id": 1, ' +
-          '"error": ...}; {"subscribe": "stats"} has {"stats": ...} sent each second, {"subscribe": "dashboard"} what ' +
-          "the page at / shows, the last 15 minutes first.",
+          'A message is {"id": 1, "command": ["GET", "a"]}, and its reply {"id": 1, "result": ...} or {"id": 1, ' +
+          '"error": ...}. {"subscribe": "stats"} sends {"stats": ...} every second, and {"subscribe": "dashboard"} ' +
+          "the dashboard's data, starting with the last 15 minutes.",
         request: body(S.SocketRequest),
         responses: { 101: { description: "switching protocols" }, 426: failure("no WebSocket") },
       },
@@ -324,7 +329,7 @@ export function createApiApp(
       }
       // The followed system knows no 405: what it has no answer to is not supported.
       if (path === "/put" || path === "/get" || path === "/") return unsupported();
-      return problem("method-not-allowed", `allowed here: ${allow}`, { allow });
+      return problem("method-not-allowed", `allowed methods: ${allow}`, { allow });
     });
   }
   app.notFound((c) =>

@@ -75,7 +75,7 @@ export class BulkRoutes {
       if (text === null || text === "") continue;
       const bytes = queryDecode(text);
       if (bytes === null) {
-        return problem("bad-request", `${name}: a percent sign lacks its two digits`);
+        return problem("bad-request", `${name}: invalid percent-encoding`);
       }
       command.push(name.toUpperCase(), bytes);
     }

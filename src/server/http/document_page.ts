@@ -84,7 +84,7 @@ export function documentPage(given: object): string {
 </head>
 <body>
 <h1>${escaped(title)} ${escaped(version)}</h1>
-<p>${escaped(description)} The same as <a href="/openapi.json">OpenAPI</a>.</p>
+<p>${escaped(description)} Also available as <a href="/openapi.json">OpenAPI</a>.</p>
 <main>
 ${sections.join("\n")}
 <section><h2>schemas</h2>${schemas.join("")}</section>

@@ -121,7 +121,7 @@ export class HttpHandler {
   ): Response | Promise<Response> {
     const { method } = request;
     if (this.#requests >= HTTP_REQUESTS_MAX) {
-      return problem("unavailable", `${HTTP_REQUESTS_MAX} requests wait already`, {
+      return problem("unavailable", `${HTTP_REQUESTS_MAX} requests are already pending`, {
         "retry-after": "1",
       });
     }

@@ -122,7 +122,7 @@ export class HttpServer {
 
   #logError(error: unknown): void {
     const text = error instanceof Error ? error.stack ?? error.message : String(error);
-    this.#log("warning", `a request of HTTP failed: ${text}`);
+    this.#log("warning", `HTTP request failed: ${text}`);
   }
 
   #log(level: "info" | "warning", text: string): void {

@@ -37,7 +37,7 @@ export const KEYS_PATH = "/v1/keys/";
 const ALLOW = { allow: "GET, HEAD, PUT, DELETE, OPTIONS" };
 const NO_SUCH_KEY = "the key does not exist";
 /** Also of the walk over the keys. */
-export const WRONG_DATABASE = "db is a number from 0 to 15";
+export const WRONG_DATABASE = "db must be an integer from 0 to 15";
 /** A value above TAGGED_AT_ONCE_BYTES_MAX. */
 const LONG = "long";
 const STATE = new TextDecoder();
@@ -63,7 +63,7 @@ export class KeyRoutes {
     const end = queryStart < 0 ? url.length : queryStart;
     const text = url.slice(pathStart + KEYS_PATH.length, end);
     const key = text.includes("%") ? percentDecode(text) : text;
-    if (key === null) return problem("bad-request", "a percent sign lacks its two digits");
+    if (key === null) return problem("bad-request", "invalid percent-encoding");
     const database = queryStart < 0 ? 0 : databaseParameter(url);
     if (database === null) return problem("bad-request", WRONG_DATABASE);
     const session = this.#tools.sessionOf(database);
@@ -81,7 +81,11 @@ export class KeyRoutes {
       case "OPTIONS":
         return new Response(null, { status: 204, headers: ALLOW });
       default:
-        return problem("method-not-allowed", `a key has no ${method.slice(0, 20)}`, ALLOW);
+        return problem(
+          "method-not-allowed",
+          `${method.slice(0, 20)} is not supported for keys`,
+          ALLOW,
+        );
     }
   }
 
@@ -167,7 +171,7 @@ export class KeyRoutes {
     ]);
     request.signal.removeEventListener("abort", end);
     end();
-    if (head === undefined) return problem("bad-request", "the client has left");
+    if (head === undefined) return problem("bad-request", "the client has disconnected");
     if (head instanceof ErrorValue) return commandProblem(head.text);
     const response = await this.#valueOf(request, value, Number(leftMs));
     return leasedResponse(response, STATE.decode(state as Uint8Array), Number(token));
@@ -213,11 +217,14 @@ export class KeyRoutes {
     const { runner, uploads, services } = this.#tools;
     const { valueBytesMax } = services.settings, { keyBytesMax } = services.config;
     if (key.length > keyBytesMax) {
-      return problem("bad-request", `the key has ${key.length} bytes, at most ${keyBytesMax}`);
+      return problem(
+        "bad-request",
+        `the key is too long: ${key.length} bytes, at most ${keyBytesMax}`,
+      );
     }
     const lengthBytes = contentLength(request);
     const tooLarge = () =>
-      problem("body-too-large", `a value has at most ${valueBytesMax} bytes`, {
+      problem("body-too-large", `the maximum value size is ${valueBytesMax} bytes`, {
         connection: "close",
       });
     if (lengthBytes > valueBytesMax) return tooLarge();

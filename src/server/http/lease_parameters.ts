@@ -4,7 +4,7 @@
 export function readLease(query: string): readonly string[] | string | null {
   const given = new URLSearchParams(query), args: string[] = [];
   const lease = given.get("lease"), wait = given.get("wait");
-  if (lease === null) return wait === null ? null : "wait goes with lease";
+  if (lease === null) return wait === null ? null : "wait requires lease";
   // Without a number it is GETLEASE's own.
   if (lease !== "") {
     if (!/^[1-9]\d{0,14}$/.test(lease)) return "lease must be a positive number of milliseconds";

@@ -27,7 +27,7 @@ export class OwnerRedirects implements Handler {
     if (answer.status !== ELSEWHERE) return answer;
     const owner = answer.headers.get(OWNER_HEADER), http = this.#find(owner)?.http;
     if (http === undefined) {
-      return problem("unavailable", `${owner ?? "the primary"} has the key, and cannot be reached`);
+      return problem("unavailable", `${owner ?? "the primary"} owns the key but is unreachable`);
     }
     const start = url.indexOf("://") + 3, path = url.slice(url.indexOf("/", start));
     answer.headers.set("location", `${url.slice(0, start)}${http}${path}`);

@@ -39,8 +39,8 @@ export function readPutOptions(query: string, request: Request): PutOptions | st
     if (given.getAll(name).length > 1) return `${name} is given twice`;
   }
   const times = ["ttl", "pttl", "keepttl"].filter((name) => given.has(name));
-  if (times.length > 1) return `${times.join(" and ")} contradict each other`;
-  if (given.has("softex") && given.has("softpx")) return "softex and softpx contradict each other";
+  if (times.length > 1) return `${times.join(" and ")} are mutually exclusive`;
+  if (given.has("softex") && given.has("softpx")) return "softex and softpx are mutually exclusive";
   for (const name of ["ttl", "pttl", "softex", "softpx", "lease"] as const) {
     const text = given.get(name);
     if (text === null) continue;
@@ -56,7 +56,7 @@ export function readPutOptions(query: string, request: Request): PutOptions | st
   const isAbsent = given.has("nx") || ifNoneMatch !== null;
   const isPresent = given.has("xx") || ifMatch?.trim() === "*";
   const tags = ifMatch !== null && ifMatch.trim() !== "*" ? ifMatch : null;
-  if (isAbsent && (isPresent || tags !== null)) return "the conditions contradict each other";
+  if (isAbsent && (isPresent || tags !== null)) return "the conditions are mutually exclusive";
   if (isAbsent) args.push("NX");
   // A value that is the one meant is there.
   else if (isPresent && tags === null) args.push("XX");

@@ -95,12 +95,12 @@ export class RequestGuard {
         ? problem("protected-mode", "set a password, or start with --protected-mode no")
         : problem(
           "host-refused",
-          "without a password only addresses and localhost are answered to: a page could have led " +
-            "a browser here under its own name; set a password, or start with --protected-mode no",
+          "without a password, the Host header must be an IP address, localhost or a name from --host, " +
+            "to prevent DNS rebinding; set a password, or start with --protected-mode no",
         );
     }
     if (!url.startsWith(this.#soundStart) && !this.#isSound(url, pathStart)) {
-      return problem("bad-request", "the request names no host, or one with an impossible port");
+      return problem("bad-request", "the Host header is missing or invalid");
     }
     // Headers cost as much as a look-up: they are looked at where they can matter.
     const isSocket = url.startsWith(SOCKET_PATH, pathStart);
@@ -185,7 +185,7 @@ export class RequestGuard {
       const isOwn = /^https?:\/\//.test(origin) &&
         hostOf(`${origin}/`).toLowerCase() === hostOf(request.url).toLowerCase();
       if (isOwn || this.#isAllowed(origin)) return null;
-      return problem("origin-refused", "--http-cors names the origins that may");
+      return problem("origin-refused", "add the origin to --http-cors");
     }
     const site = headerOf(request, "sec-fetch-site");
     return site === null || site === "same-origin" || site === "none"
@@ -200,7 +200,7 @@ export class RequestGuard {
 
   #preflight(request: Request): Response {
     if (!this.#isAllowed(headerOf(request, "origin") ?? "")) {
-      return problem("origin-refused", "--http-cors names the origins that may");
+      return problem("origin-refused", "add the origin to --http-cors");
     }
     return new Response(null, {
       status: 204,

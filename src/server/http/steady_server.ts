@@ -94,11 +94,11 @@ export class SteadyServer {
     if (this.#isStopping) return;
     const pauseMs = this.#pauseMs;
     this.#pauseMs = Math.min(HTTP_LISTEN_PAUSE_MS_MAX, pauseMs * 2);
-    this.#log(`HTTP does not listen: ${why}; it tries again in ${pauseMs} ms`);
+    this.#log(`HTTP listener closed: ${why}; retrying in ${pauseMs} ms`);
     this.#timer = setTimeout(() => {
       try {
         this.#listen();
-        this.#log("HTTP listens again");
+        this.#log("HTTP listener reopened");
       } catch (error) {
         this.#listenLater((error as Error).message);
       }

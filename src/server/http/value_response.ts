@@ -13,7 +13,7 @@ import { type Header, quickResponse } from "../../runtime/response_parts.ts";
 import { FRESH } from "./caching.ts";
 
 const MS_PER_S = 1000;
-export const CONDITION_FAILED = "the key is not as the condition wants it";
+export const CONDITION_FAILED = "the key does not match the request's condition";
 
 /** The value `bytes[start..end)` as an answer, or that the client has it already; `leftMs` is PTTL's number. */
 export function valueResponse(

@@ -528,7 +528,9 @@ export class Connection extends ClientSession implements OutputListener {
     if (counters[COUNTER.outputBytesNow] <= bytesMax) return;
     if (this.#output.bytes * counters[COUNTER.connectionsNow] <= bytesMax) return;
     counters[COUNTER.connectionsDroppedSlow]++;
-    this.#drop(`replies of all clients reached ${bytesMax} bytes, ${this.#output.bytes} its own`);
+    this.#drop(
+      `replies of all clients reached ${bytesMax} bytes, ${this.#output.bytes} from this client`,
+    );
   }
 
   /** Answers what has come, then ends. */
@@ -563,7 +565,7 @@ export class Connection extends ClientSession implements OutputListener {
     waitingBytes += this.#output.bytes;
     if (!this.#isClosed && waitingBytes > waitingBytesMax) {
       this.#host.counters[COUNTER.connectionsDroppedSlow]++;
-      this.#drop(`what it watches reached ${waitingBytes} bytes that were not read`);
+      this.#drop(`messages of ${waitingBytes} bytes were not read`);
     }
   }
 

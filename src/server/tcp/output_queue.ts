@@ -130,7 +130,7 @@ export class OutputQueue implements Sender {
 
   /** The replies that are held must never be sent: ends the connection. */
   abandon(): void {
-    if (!this.#isClosed) this.#listener.onWriteFailed(new Error("the log failed"));
+    if (!this.#isClosed) this.#listener.onWriteFailed(new Error("the WAL failed"));
   }
 
   /**

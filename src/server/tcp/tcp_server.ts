@@ -193,7 +193,7 @@ export class TcpServer {
         if (this.#isStopping) return;
         if (CLIENT_ERRORS.has((error as { code?: string }).code ?? "")) continue;
         // The system is out of files or memory, and would say so again at once.
-        this.#log("warning", `cannot accept: ${(error as Error).message}`, "");
+        this.#log("warning", `cannot accept a connection: ${(error as Error).message}`, "");
         this.#options.onShort();
         await new Promise((resolve) => setTimeout(resolve, ACCEPT_PAUSE_MS));
         continue;
@@ -237,7 +237,7 @@ export class TcpServer {
     try {
       if (!this.#isStopping) socket = loop!.adopt(fd);
     } catch (error) {
-      this.#log("warning", `cannot accept: ${(error as Error).message}`, address);
+      this.#log("warning", `cannot accept a connection: ${(error as Error).message}`, address);
     }
     if (socket !== null) return this.#open(this.#nativeHost, socket, address, localAddress);
     loop!.libc.close(fd);

@@ -64,7 +64,7 @@ export class TlsFiles {
         const text = "ok" in decoded
           ? decoded.ok.replaceAll("\ufeff", "")
           : Deno.readTextFileSync(path);
-        if (!PEM.test(text)) return { error: `${name} holds nothing in PEM` };
+        if (!PEM.test(text)) return { error: `${name} contains no PEM data` };
         if (flag === "--tls-cert-file" && isVersion1(text)) {
           return { error: `${name} ${VERSION_1}` };
         }

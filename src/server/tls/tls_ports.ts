@@ -57,12 +57,12 @@ export class TlsPorts {
       if (!platform.hasReusePort) await this.#vacate(texts);
       await this.#listen(texts);
       this.#isVacant = false;
-      log("info", "the new certificate is served");
+      log("info", "reloaded the TLS certificate");
     } catch (error) {
       const reason = (error as Error).message.split("\n")[0];
       const state = this.#isVacant
         ? "cannot reopen the TLS ports, will retry"
-        : "the new certificate is not served, the old one is";
+        : "cannot load the new certificate, keeping the old one";
       log("warning", `${state}: ${reason}`);
     }
   }

@@ -57,7 +57,7 @@ export class EffectReader extends MessageCursor {
     if (kind === undefined) return this.#fail(`effect of unknown kind ${number}`);
     this.elements = kind.elements;
     if ((head & 15) === kind.items && this.#parts(kind.parts)) return this.at;
-    return this.#fail(`effect of kind ${number} is not well formed`);
+    return this.#fail(`effect of kind ${number} is malformed`);
   }
 
   #fail(error: string): number {

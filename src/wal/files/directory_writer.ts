@@ -145,7 +145,7 @@ export class DirectoryWriter {
 
   /** A snapshot is to be made, even if nothing goes into it. Throws what the disk throws, as all here. */
   beginSnapshot(): void {
-    if (this.#firstSequence !== 0) throw new Error("a snapshot behind the log it belongs to");
+    if (this.#firstSequence !== 0) throw new Error("a snapshot was started after its WAL");
     this.#snapshot ??= new FramedFile(this.#create(SNAPSHOT_TEMPORARY), this.#serverId, 0);
   }
 
@@ -157,7 +157,7 @@ export class DirectoryWriter {
 
   /** The log begins here: the number of its first group, from 1. */
   beginLog(sequence: number): void {
-    if (this.#firstSequence !== 0) throw new Error("a log that begins twice");
+    if (this.#firstSequence !== 0) throw new Error("the WAL was started twice");
     // A log that does not begin with 1 needs a snapshot to begin from. And one that has a snapshot must not begin
     // with 1: until the snapshot has its name, nothing may start.
     if (sequence > 1) this.beginSnapshot();

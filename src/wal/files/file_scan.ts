@@ -98,7 +98,7 @@ class Scan {
     const { offset, sizeBytes } = frames;
     if (offset >= sizeBytes) {
       if (!this.#header.isSnapshot) return this.#result(offset, "open", sizeBytes);
-      this.#problem = "it has no end";
+      this.#problem = "the end marker is missing";
     } else if (!this.#header.isSnapshot && this.#isEmptyFrom(offset, sizeBytes)) {
       return this.#result(offset, "filled", sizeBytes);
     } else this.#problem = "a frame is incomplete or corrupt";
@@ -113,9 +113,9 @@ class Scan {
       this.#problem = `a frame of unknown kind ${header.kind}`;
       this.#isNewer = header.kind > FRAME_SNAPSHOT_END;
     } else if (!isSnapshot && header.firstSequence !== firstSequence + this.#groups) {
-      this.#problem = `sequence ${header.firstSequence} where ${
+      this.#problem = `found sequence ${header.firstSequence}, expected ${
         firstSequence + this.#groups
-      } belongs`;
+      }`;
     } else if (isSnapshot && header.kind === endKind && header.firstSequence !== this.#groups) {
       this.#problem = `${this.#groups} records, but its end marker says ${header.firstSequence}`;
     }
@@ -132,7 +132,7 @@ class Scan {
       const end = at + 8 + length;
       this.#problemOffset = frames.offset + FRAME_HEADER_BYTES + at - payloadStart;
       if (length < 0 || end > payloadEnd) {
-        this.#problem = "no group of effects";
+        this.#problem = "invalid record header";
         return false;
       }
       for (let effectAt = at + 8; effectAt < end; effects++) {

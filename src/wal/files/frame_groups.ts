@@ -44,7 +44,7 @@ export function takeGroups(
   while (at < payloadEnd) {
     const length = groupBytes(view.getInt32(at, true), view.getInt32(at + 4, true));
     const end = at + 8 + length;
-    if (length < 0 || end > payloadEnd) return problem("no group of effects", true);
+    if (length < 0 || end > payloadEnd) return problem("invalid record header", true);
     const number = sequence === 0 ? 0 : sequence + groups;
     const refused = target.take(bytes, view, at + 8, end, number);
     if (refused !== null) return problem(refused, false);

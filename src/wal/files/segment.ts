@@ -71,7 +71,7 @@ export function decodeFileHeader(
   const magic = new TextDecoder().decode(bytes.subarray(0, 8));
   if (magic !== MAGIC_WAL && magic !== MAGIC_SNAPSHOT) return { error: "not a mayfly file header" };
   if (view.getUint32(60, true) !== crc32(bytes.subarray(0, 60))) {
-    return { error: "its header checksum is wrong" };
+    return { error: "header checksum mismatch" };
   }
   const version = view.getUint32(8, true);
   if (version !== FORMAT_VERSION) {

@@ -120,7 +120,7 @@ class Recovery {
         throw new Refused(
           `${
             this.#path(segment.name)
-          } begins with sequence ${first}, but ${wanted} comes next: a WAL segment is missing; ${REPAIR}`,
+          } starts at sequence ${first}, expected ${wanted}: a WAL segment is missing; ${REPAIR}`,
         );
       }
       const read = this.#readSegment(segment, i === segments.length - 1);
@@ -182,7 +182,7 @@ class Recovery {
       const decoded = decodeFileHeader(bytes.subarray(0, file.read(bytes, 0)));
       if ("error" in decoded) throw this.#damaged(name, 0, decoded.error);
       if (decoded.ok.firstSequence !== sequenceOfName(name, kind)) {
-        throw this.#damaged(name, 32, "its sequence is not that of its name");
+        throw this.#damaged(name, 32, "its sequence number does not match its name");
       }
       return { name, header: decoded.ok, sizeBytes: file.sizeBytes() };
     } finally {
@@ -255,7 +255,7 @@ class Recovery {
           throw this.#damaged(
             name,
             frames.offset,
-            `sequence ${firstSequence} where ${next} belongs`,
+            `found sequence ${firstSequence}, expected ${next}`,
           );
         }
         if (kind === FRAME_CLOSED) return { next, cut: null, isClosed: true };
@@ -294,7 +294,7 @@ class Recovery {
     if (problem !== null) {
       const { offset, what, isDamage } = problem;
       if (isDamage) throw this.#damaged(name, offset, what);
-      const where = `at offset ${offset}, group ${problem.sequence}`;
+      const where = `at offset ${offset}, record ${problem.sequence}`;
       throw new Refused(`${this.#path(name)} cannot be loaded ${where}: ${what}`);
     }
     this.#groups += frames.header.groups;
@@ -315,7 +315,7 @@ class Recovery {
   }
 
   #damaged(name: string, offset: number, what: string): Refused {
-    return new Refused(`${this.#path(name)} is damaged at offset ${offset}: ${what}; ${REPAIR}`);
+    return new Refused(`${this.#path(name)} is corrupt at offset ${offset}: ${what}; ${REPAIR}`);
   }
 
   #path(name: string): string {

@@ -5,7 +5,7 @@ import { MessageCursor } from "../encoding/message_cursor.ts";
 import { ARRAY_16, ARRAY_32, FIELD_OVERHEAD_BYTES } from "../record.ts";
 
 export const NO_ENTRY =
-  'the "fields" of an entry are no list of fields and values, each text or {"base64":"..."}';
+  'the "fields" of an entry are not a list of fields and values, each text or {"base64":"..."}';
 
 /** Whether a row's name is an ID: all others begin with a letter. */
 export function isEntry(name: Uint8Array): boolean {

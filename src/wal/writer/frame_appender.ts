@@ -34,7 +34,9 @@ export class FrameAppender {
   /** Two who write at once write over each other's frames, and what the log loses so is only missed after a crash. */
   protected demandRole(): void {
     if (this.ring.role !== this.role) {
-      throw new TypeError(`writer ${this.role} of the log has not the role: ${this.ring.role} has`);
+      throw new TypeError(
+        `WAL writer ${this.role} does not hold the writer role: ${this.ring.role} does`,
+      );
     }
   }
 

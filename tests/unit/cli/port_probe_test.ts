@@ -37,7 +37,7 @@ Deno.test("probePorts() refuses when no family is left, and an address that is n
   assert.match(none.error, /cannot listen on \[::1\]:7000, \[::\]:7000: .*--host/);
   const wrong = probePorts(["10.1.2.3"], 7000, machine({ "10.1.2.3": notAvailable }).listen);
   assert.ok("error" in wrong);
-  assert.match(wrong.error, /cannot listen on 10\.1\.2\.3:7000: .*no such address/);
+  assert.match(wrong.error, /cannot listen on 10\.1\.2\.3:7000: .*address not available/);
 });
 
 Deno.test("probePorts() takes for 0 one port that is free on every host, within its tries", () => {

@@ -16,7 +16,7 @@ Deno.test("readUserFile() refuses names and passwords that nobody could type, an
       assert.ok("error" in found, line);
       assert.match(
         found.error,
-        /^cannot read --aclfile ".*": line 2 holds U\+200B, which is invisible/,
+        /^cannot read --aclfile ".*": line 2 contains U\+200B, which is invisible/,
       );
       assert.doesNotMatch(found.error, /pass/);
     }

@@ -83,5 +83,5 @@ Deno.test("find() compares names with other bytes than letters in full", () => {
 });
 
 Deno.test("CommandLookup() refuses a name given twice", () => {
-  assert.throws(() => new CommandLookup(["get", "set", "GET"]), /GET is there twice/);
+  assert.throws(() => new CommandLookup(["get", "set", "GET"]), /GET is defined twice/);
 });

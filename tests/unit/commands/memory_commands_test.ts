@@ -34,7 +34,7 @@ function checkLeft(path: EnginePath): void {
 
 Deno.test("MEMORY PURGE closes the holes that MEMORY DOCTOR and MALLOC-STATS tell of", () => {
   const path = sparsePath();
-  assert.match(path.replies("MEMORY DOCTOR\r\n"), /\d+ % of used memory are holes between entries/);
+  assert.match(path.replies("MEMORY DOCTOR\r\n"), /\d+ % of used memory is fragmentation/);
   const used = allocatorNumber(path, "usedBytes"), holes = allocatorNumber(path, "freeSlotBytes");
   assert.ok(holes > used / 2, `${holes} of ${used}`);
   assert.equal(path.replies("MEMORY PURGE\r\n"), "+OK\r\n");
@@ -42,7 +42,7 @@ Deno.test("MEMORY PURGE closes the holes that MEMORY DOCTOR and MALLOC-STATS tel
   assert.ok(left < used * 0.4, `${left} of ${used}`);
   assert.ok(allocatorNumber(path, "freeSlotBytes") < left / 4);
   assert.equal(allocatorNumber(path, "freePageBytes") >= used - left - 2 ** 20, true);
-  assert.doesNotMatch(path.replies("MEMORY DOCTOR\r\n"), /holes/);
+  assert.doesNotMatch(path.replies("MEMORY DOCTOR\r\n"), /fragmentation/);
   checkLeft(path);
 });
 

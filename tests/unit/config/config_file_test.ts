@@ -30,9 +30,9 @@ Deno.test("parseConfigFile() refuses a line that some programs read as two, with
   for (const mark of ["\u2028", "\u2029", "\x85", "\v", "\f"]) {
     assert.match(
       errorOf(`port 1\nrequirepass secret${mark}max-clients 50`),
-      /^line 2: it holds U\+/,
+      /^line 2: it contains U\+/,
     );
-    assert.match(errorOf(`# cache${mark}requirepass secret`), /^line 1: it holds U\+/);
+    assert.match(errorOf(`# cache${mark}requirepass secret`), /^line 1: it contains U\+/);
     assert.deepEqual(settingsOf(`# cache${mark}\nrequirepass secret${mark}\n`), {
       requirepass: "secret",
     });

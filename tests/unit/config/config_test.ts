@@ -46,7 +46,7 @@ Deno.test("--cluster takes NATS servers, and a password for them only where nobo
   assert.deepEqual(cluster, ["nats://10.0.0.1:4222", "tls://nats.example:4222"]);
   assert.equal(isPersistent, false, "the group's log takes the place of one on disk");
   const url = "nats://user:secret@10.0.0.1:4222";
-  assert.match(refused(["--cluster", url]), /^--cluster names a user .* use MAYFLY_CLUSTER/);
+  assert.match(refused(["--cluster", url]), /^--cluster has credentials .* use MAYFLY_CLUSTER/);
   assert.deepEqual(accepted([], { MAYFLY_CLUSTER: url }).cluster, [url]);
   for (const wrong of ["http://10.0.0.1", "nats://", "nats://host/path", ","]) {
     assert.match(refused(["--cluster", wrong]), /^--cluster must be one to 16 addresses/, wrong);
@@ -176,9 +176,9 @@ Deno.test("parseConfig() warns where the process may take more than the machine 
   const facts = { coreCount: 1, memoryBytes: 128 * MIB };
   const { maxmemoryBytes, notices } = accepted([], {}, facts);
   assert.equal(maxmemoryBytes, 16 * MIB);
-  assert.match(notices[0], /maxmemory of 16 MiB .* may take 181\.8 MiB, .* grants 128 MiB/);
+  assert.match(notices[0], /maxmemory of 16 MiB .* may use 181\.8 MiB, .* has only 128 MiB/);
   const [notice] = accepted(["--maxmemory", "64mb"], {}, facts).notices;
-  assert.match(notice, /may take 291\.8 MiB, .* grants 128 MiB/);
+  assert.match(notice, /may use 291\.8 MiB, .* has only 128 MiB/);
 });
 
 Deno.test("parseConfig() takes --memory-limit for a container that does not tell its own", () => {
@@ -250,7 +250,7 @@ Deno.test("parseConfig() names the flag and what is accepted for every wrong val
     ["http-port", "65536", /from 0 to 65535, or off/],
     ["http-cors", "example.org", /origins such as/],
     ["http-cors", "https://example.org/page", /origins such as/],
-    ["http-cors", "https://*.example.org", /no patterns/],
+    ["http-cors", "https://*.example.org", /does not accept patterns/],
     ["persistence", "maybe", /on or off/],
     ["fsync-interval-ms", "0", /from 1 to 10000/],
     ["fsync", "sometimes", /always, interval, never/],
@@ -321,7 +321,10 @@ Deno.test("parseConfig() leaves TLS alone where the plain ports are off, and tel
   assert.deepEqual([port, httpPort, tlsPort, httpsPort], [null, null, 6380, 7443]);
   const asks = ["--tls-auth-clients", "yes", "--tls-ca-cert-file", "c.pem"];
   assert.equal(accepted([...plain, "--tls-port", "1", ...files, ...asks]).tlsAuthClients, "yes");
-  assert.match(refused(["--https-port", "7443", ...files, ...asks]), /leave it to a proxy/);
+  assert.match(
+    refused(["--https-port", "7443", ...files, ...asks]),
+    /verify HTTPS clients in a proxy/,
+  );
   assert.match(refused(["--tls-port", "6379", ...files]), /--port and --tls-port are both 6379/);
 });
 
@@ -387,8 +390,8 @@ Deno.test("parseConfig() refuses paths and passwords that cannot be meant so, wi
     ["MAYFLY_DATA_DIR", "$HOME/data", /only a shell expands/],
     ["MAYFLY_DATA_DIR", '"/data"', /is in quotes/],
     ["MAYFLY_DATA_DIR", "/data ", /ends with a space/],
-    ["MAYFLY_DATA_DIR", "/data\r", /holds U\+000D/],
-    ["MAYFLY_REQUIREPASS", "hunter2\u2028", /holds U\+2028/],
+    ["MAYFLY_DATA_DIR", "/data\r", /contains U\+000D/],
+    ["MAYFLY_REQUIREPASS", "hunter2\u2028", /contains U\+2028/],
   ];
   for (const [name, value, expected] of cases) {
     const error = refused([], { [name]: value });
@@ -421,11 +424,11 @@ Deno.test("parseConfig() refuses other command lines with the next step, and sho
     [["port", "6380"], /two dashes: --port$/],
     [["requirepass=hunter2"], /two dashes: --requirepass$/],
     [["/etc/mayfly.conf"], /pass a config file with --config/],
-    [["--bind", "::1"], /called --host here/],
+    [["--bind", "::1"], /: use --host$/],
     [["--data-dir", "--persistence", "off"], /--data-dir needs a value/],
     [["--no-host"], /unknown option '--no-host'/],
     [["--maxmemory", "4", "GB"], /"GB" is neither .*quotes/],
-    [["--save", ""], /'--save' is not a flag, but a line save may be in the file/],
+    [["--save", ""], /'--save' is not a flag: set save in the config file/],
     [["--replicaof", "10.0.0.1", "6379"], /'--replicaof' is not a flag: .*mayfly import/],
     [["--port", "1", "ping"], /ping comes before its flags/],
   ];

@@ -250,7 +250,7 @@ Deno.test("setParameters() answers Redis's error texts and changes nothing", () 
       [["client-output-buffer-limit", "normal 1 0 0"]],
       about(
         "client-output-buffer-limit",
-        "the hard limit of normal clients is 0 for none, or at least 1048576",
+        "the hard limit of normal clients must be 0 (unlimited) or at least 1048576",
       ),
     ],
     [[["maxclients", "abc"]], about("maxclients", integer)],

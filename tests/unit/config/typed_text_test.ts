@@ -28,7 +28,7 @@ Deno.test("decodeText() reads what a mark names, and encodeLike() writes it so a
 Deno.test("decodeText() refuses code pages and UTF-16 without a mark, with the next step", () => {
   const error = (bytes: Uint8Array) => (decodeText(bytes) as { error: string }).error;
   assert.match(error(Uint8Array.of(97, 13, 10, 98, 0xfc, 10)), /line 2; save it as UTF-8/);
-  assert.match(error(utf16("port 1", true)), /UTF-16 without its mark.*save it as UTF-8/);
+  assert.match(error(utf16("port 1", true)), /UTF-16 without a byte order mark.*save it as UTF-8/);
 });
 
 Deno.test("plainWord() takes off what a word processor adds, hiddenCharacter() names what stays", () => {

@@ -89,7 +89,7 @@ Deno.test("a snapshot counts where a file that it covers cannot be removed, and 
   assert.equal(log.keeper.snapshot(), null);
   assert.deepEqual([log.ring.number("snapshots"), log.ring.number("snapshotOk")], [1, 1]);
   assert.deepEqual([log.files("snapshot").length, log.files("wal").length], [1, 2]);
-  assert.match(log.lines.at(-1)!, /^what the snapshot replaces cannot be removed: Operation not/);
+  assert.match(log.lines.at(-1)!, /^cannot remove obsolete files after a snapshot: Operation not/);
   assert.ok(log.ring.number("sizeBytes") > 0, "the file that is left counts");
   disk.fault = () => null;
   log.set("b");

@@ -83,7 +83,7 @@ Deno.test("Bus.ask() rejects past its bound and serves again when answers have c
   const held = new Promise<void>((resolve) => release = resolve);
   bus.answer("client-list", () => held.then(() => "late"));
   const asked = Array.from({ length: BUS_QUESTIONS_MAX }, () => bus.ask("client-list", null));
-  await assert.rejects(bus.ask("client-list", null), /64 questions wait/);
+  await assert.rejects(bus.ask("client-list", null), /64 requests are pending/);
   release();
   assert.equal((await Promise.all(asked)).flat().length, BUS_QUESTIONS_MAX);
   assert.deepEqual(await bus.ask("client-list", null), ["late"]);
@@ -110,5 +110,5 @@ Deno.test("Bus.close() rejects what waits", async () => {
   const bus = new Bus(() => {});
   const asked = bus.ask("shutdown", null);
   bus.close();
-  await assert.rejects(asked, /the worker stops/);
+  await assert.rejects(asked, /the worker is stopping/);
 });

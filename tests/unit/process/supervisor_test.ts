@@ -151,7 +151,7 @@ Deno.test("Supervisor ends with 70 when one heartbeat stands still, and not befo
     for (const worker of workers) worker.say({ type: "listening" });
     const exitCode = await end;
     assert.equal(exitCode, 70);
-    assert.match(lines[0]!, /^error worker-1 gave no sign of life/);
+    assert.match(lines[0]!, /^error worker-1 sent no heartbeat/);
     assert.match(lines[0]!, new RegExp(` ${SILENT_CHECKS_MAX + 1} checks`));
   } finally {
     clearInterval(beating);
@@ -168,7 +168,7 @@ Deno.test("Supervisor bears with a worker that waits for the disk, as long as it
     supervisor.start();
     for (const worker of workers) worker.say({ type: "listening" });
     assert.equal(await end, 70);
-    assert.match(lines[0]!, /^error worker-1 gave no sign of life/);
+    assert.match(lines[0]!, /^error worker-1 sent no heartbeat/);
     assert.ok(looks > SILENT_CHECKS_MAX * 3, `ended after ${looks} looks`);
   } finally {
     clearInterval(beating);

@@ -83,8 +83,8 @@ Deno.test("parseRequests() gives the same for whole and cut input of any kind", 
 Deno.test("parseRequests() names what is wrong with a RESP request, and keeps those before it", () => {
   const junk = "x".repeat(70_000);
   const cases: [string, string][] = [
-    ["*1000000000\r\n", "1000000000 arguments are too many: at most 1048576 in a request"],
-    ["*1048577\r\n", "1048577 arguments are too many: at most 1048576 in a request"],
+    ["*1000000000\r\n", "too many arguments: 1000000000, at most 1048576 in a request"],
+    ["*1048577\r\n", "too many arguments: 1048577, at most 1048576 in a request"],
     ["*99999999999999999999\r\n", "invalid multibulk length"],
     ["*-99999999999999999999\r\n", "invalid multibulk length"],
     ["*\r\n", "invalid multibulk length"],
@@ -139,7 +139,7 @@ Deno.test("parseRequests() takes a bulk string of exactly the limit and refuses 
   assert.deepEqual(argsOf(resp("x".repeat(50)), limits), [["x".repeat(50)]]);
   assert.equal(parseEveryWay(resp("x".repeat(51)), limits).error, tooLong(51, 50));
   assert.deepEqual(argsOf(resp("a", "b", "c"), limits), [["a", "b", "c"]]);
-  const tooMany = "4 arguments are too many: at most 3 in a request";
+  const tooMany = "too many arguments: 4, at most 3 in a request";
   assert.equal(parseEveryWay(resp("a", "b", "c", "d"), limits).error, tooMany);
 });
 

@@ -139,6 +139,9 @@ Deno.test("ageText() takes the largest unit, and latencyAdvice() says what was s
   assert.match(latencyAdvice([], 25, 1), /25 ms/);
   const moments = [{ atS: 1, ms: 30 }, { atS: 4, ms: 50 }];
   const text = latencyAdvice([{ event: "fast-command", maxMs: 50, moments }], 25, 10);
-  assert.match(text, /fast-command: 2 seconds .*mean 40\.0 ms, worst 50 ms, the last 6s ago/s);
-  assert.match(text, /held up/);
+  assert.match(
+    text,
+    /fast-command: 2 latency spikes .*mean 40\.0 ms, worst 50 ms, the last 6s ago/s,
+  );
+  assert.match(text, /delayed by lock contention/);
 });

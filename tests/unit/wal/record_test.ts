@@ -197,7 +197,7 @@ Deno.test("EffectReader refuses fields that are none, too many or too few", () =
     bytes[list] = 0x90 + items;
     const reader = new EffectReader(bytes);
     assert.equal(reader.next(0, bytes.length), -1, `${items} items`);
-    assert.equal(reader.error, "effect of kind 16 is not well formed");
+    assert.equal(reader.error, "effect of kind 16 is malformed");
   }
   const hash = written([{
     kind: "putHash",

@@ -15,7 +15,7 @@ export function jsonText(
   const type = headerOf(request, "content-type");
   // A page of another origin can send other types without being asked whether it may.
   if (type !== "application/json" && !JSON_TYPE.test(type ?? "")) {
-    return problem("media-type", "content-type has to be application/json");
+    return problem("media-type", "content-type must be application/json");
   }
   const text = uploads.takeText(request);
   // An empty text also stands for a body that is not UTF-8.

@@ -1,13 +1,13 @@
 // The shapes of JSON that /v1 and /ws take and give, each with the sentence that the document shows.
 import { z } from "@hono/zod-openapi";
 
-const text = z.string().refine((value) => value.isWellFormed(), "is not text that UTF-8 can carry");
+const text = z.string().refine((value) => value.isWellFormed(), "is not valid Unicode");
 
 /** Bytes: a string as UTF-8, or any bytes as base64. */
 export const Bytes = z.union([
   text,
   z.object({ base64: z.base64() }).strict(),
-], "has to be a string that UTF-8 can carry, or an object with base64").openapi("Bytes", {
+], "must be a valid Unicode string, or an object with base64").openapi("Bytes", {
   description: "A string is encoded as UTF-8. Use an object with base64 for binary data.",
   example: "model:7",
 });
@@ -16,7 +16,7 @@ export type Bytes = z.infer<typeof Bytes>;
 /** What a command takes besides. */
 export const CommandArgument = z.union(
   [Bytes, z.number()],
-  "has to be a string that UTF-8 can carry, a number, or an object with base64",
+  "must be a valid Unicode string, a number, or an object with base64",
 ).openapi({
   description: "A number is passed as it is written, and an integer as its digits.",
 });
@@ -28,7 +28,7 @@ export const CommandWords = z.array(CommandArgument).min(1).openapi("Command", {
 
 export const CommandBody = z.union([CommandWords, z.array(CommandWords).min(1)]).openapi(
   "Commands",
-  { description: "One command, or a list of commands that run in their order." },
+  { description: "One command, or a list of commands that run in order." },
 );
 
 export const KeysBody = z.object({ keys: z.array(Bytes).min(1) }).strict().openapi("Keys");
@@ -40,7 +40,7 @@ export const Entry = z.object({
   pttl: z.int().positive().optional().describe("TTL in milliseconds"),
 }).strict().refine(
   (entry) => entry.ttl === undefined || entry.pttl === undefined,
-  "ttl and pttl contradict each other",
+  "ttl and pttl are mutually exclusive",
 ).openapi("Entry");
 
 export const EntriesBody = z.object({ entries: z.array(Entry).min(1) }).strict().openapi("Entries");
@@ -77,7 +77,7 @@ export const Problem = z.object({
   description: "RFC 9457",
   example: {
     type: "urn:mayfly:problem:key-not-found",
-    title: "There is no such key",
+    title: "Key not found",
     status: 404,
     detail: "the key does not exist",
   },

@@ -31,7 +31,7 @@ export function* listPieces(text: string, chars: number): Generator<string> {
       start = at + 1;
     }
   }
-  throw new SyntaxError("the list does not end as it should");
+  throw new SyntaxError("unterminated list");
 }
 
 function piece(text: string, start: number, end: number, mayBeEmpty: boolean): string {
@@ -44,7 +44,7 @@ function piece(text: string, start: number, end: number, mayBeEmpty: boolean): s
 function endOfString(text: string, start: number): number {
   for (let end = start;;) {
     end = text.indexOf('"', end + 1);
-    if (end < 0) throw new SyntaxError("a string does not end");
+    if (end < 0) throw new SyntaxError("unterminated string");
     let escapes = 0;
     while (text.charCodeAt(end - 1 - escapes) === BACKSLASH) escapes++;
     if (escapes % 2 === 0) return end;

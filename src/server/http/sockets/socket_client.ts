@@ -156,7 +156,9 @@ export class SocketClient {
 
   #received(data: unknown): void {
     if (this.session.isClosing) return;
-    if (typeof data !== "string") return this.close(CLOSE_UNSUPPORTED, "messages are JSON text");
+    if (typeof data !== "string") {
+      return this.close(CLOSE_UNSUPPORTED, "messages must be JSON text");
+    }
     const isKnown = this.session.isAuthenticated;
     if (data.length > (isKnown ? HTTP_JSON_BYTES_MAX : HTTP_SOCKET_BYTES_UNAUTHENTICATED)) {
       return this.close(CLOSE_TOO_LARGE, "the message is too large");
@@ -166,7 +168,7 @@ export class SocketClient {
     if (
       this.#pending.length >= HTTP_SOCKET_PENDING_MAX || this.#pendingBytes > HTTP_JSON_BYTES_MAX
     ) {
-      return this.close(CLOSE_TRY_LATER, "too many messages wait for a command");
+      return this.close(CLOSE_TRY_LATER, "too many messages are queued");
     }
     this.#pending.push(data);
   }
@@ -297,7 +299,7 @@ export class SocketClient {
       this.#tell(text());
       this.#goOn();
       // The log failed, and nothing may be told of what ran; or the process is about to end.
-    }).catch(() => this.close(CLOSE_INTERNAL, "whether the changes are kept is unknown"));
+    }).catch(() => this.close(CLOSE_INTERNAL, "the WAL failed: changes may not be durable"));
     const { clientOutputBytesMax } = this.#tools.services.settings;
     if (this.#unsent > HTTP_SOCKET_PENDING_MAX || this.#unsentBytes > clientOutputBytesMax) {
       this.close(CLOSE_TRY_LATER, "too many replies are waiting for the WAL");

@@ -46,7 +46,7 @@ export class SocketClients {
   upgrade(request: Request, userName: string | null, address: string): Response {
     const { tools, sessions, counters } = this.#options, { settings } = tools.services;
     if (headerOf(request, "sec-websocket-version") !== SOCKET_VERSION) {
-      return problem("upgrade-required", `WebSocket is spoken here in version ${SOCKET_VERSION}`, {
+      return problem("upgrade-required", `only WebSocket version ${SOCKET_VERSION} is supported`, {
         upgrade: "websocket",
         "sec-websocket-version": SOCKET_VERSION,
       });
@@ -71,7 +71,7 @@ export class SocketClients {
     session.rights = tools.services.users.rightsOf(session.user);
     const client = new SocketClient(tools, upgraded.socket, session, {
       onSubscribed: (feed, isOn, after) => this.#subscribe(client, feed, isOn, after),
-      onDropped: (reason) => this.#options.log(`client of /ws at ${address} dropped: ${reason}`),
+      onDropped: (reason) => this.#options.log(`WebSocket client ${address} dropped: ${reason}`),
       onClosed: () => {
         if (!this.#clients.delete(client)) return;
         this.#subscribe(client, "stats", false, 0);
@@ -114,7 +114,9 @@ export class SocketClients {
 
   stop(): void {
     clearInterval(this.#statsTimer);
-    for (const client of this.#clients) client.close(CLOSE_GOING_AWAY, "the server stops");
+    for (const client of this.#clients) {
+      client.close(CLOSE_GOING_AWAY, "the server is shutting down");
+    }
   }
 
   #subscribe(client: SocketClient, feed: Feed, isOn: boolean, after: number): void {

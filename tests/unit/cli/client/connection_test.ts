@@ -37,7 +37,7 @@ Deno.test("Connection.pipeline() throws the first error and stays in step", asyn
   const { connection } = scripted("+OK\r\n*2\r\n-ERR one\r\n:1\r\n-ERR two\r\n:7\r\n");
   await connection.open();
   await assert.rejects(connection.pipeline([["A"], ["B"], ["C"]]), {
-    message: "db refused B: ERR one",
+    message: "db rejected B: ERR one",
     reason: "ERR one",
   });
   assert.equal(await connection.ask(["D"]), 7);
@@ -46,7 +46,7 @@ Deno.test("Connection.pipeline() throws the first error and stays in step", asyn
 
 Deno.test("Connection closes its socket after a failed login or a timeout", async () => {
   const refused = scripted("-WRONGPASS no\r\n", { login: ["AUTH", "p"] });
-  await assert.rejects(refused.connection.open(), /db refused AUTH: WRONGPASS no/);
+  await assert.rejects(refused.connection.open(), /db rejected AUTH: WRONGPASS no/);
   assert.ok(refused.seen.isClosed);
   const { connection, seen } = scripted("$5\r\nab", { hangs: true });
   await connection.open();

@@ -195,9 +195,9 @@ Deno.test("an import goes on with the next entry where a connection breaks, or a
 
 Deno.test("a server that wants a password is told of at once, and one that speaks something else too", async () => {
   for (
-    const [reply, expected] of [["-NOAUTH no\r\n", /refused .*NOAUTH/], [
+    const [reply, expected] of [["-NOAUTH no\r\n", /rejected .*NOAUTH/], [
       "HTTP/1.1\r\n",
-      /no protocol/,
+      /did not reply in the Redis protocol/,
     ]]
   ) {
     const socket = {
@@ -248,8 +248,8 @@ Deno.test("a damaged file is told from a whole one", async () => {
   await read(file);
   // As with `rdbchecksum no`.
   await read(file.map((each, i) => i < end - 8 ? each : 0));
-  await assert.rejects(read(changed(file.lastIndexOf(97), 98)), /checksum is wrong/);
-  await assert.rejects(read(file.subarray(0, end - 3)), /ends in the middle/);
+  await assert.rejects(read(changed(file.lastIndexOf(97), 98)), /checksum mismatch/);
+  await assert.rejects(read(file.subarray(0, end - 3)), /is truncated/);
   await assert.rejects(read(new Uint8Array([...file, ...encode("*1\r\n")])), /append-only file/);
 });
 
@@ -267,7 +267,7 @@ Deno.test("parseAddress() takes the password from a variable or a file, and neve
     assert.deepEqual(of("redis://host"), ["AUTH", "other"]);
     await Deno.remove(path);
     assert.throws(() => of("redis://host"), /cannot read MAYFLY_SOURCE_PASSWORD_FILE/);
-    assert.throws(() => of("redis://app:secret@host"), /seen by others/);
+    assert.throws(() => of("redis://app:secret@host"), /visible to other users/);
   } finally {
     Deno.env.delete(variable);
     Deno.env.delete(`${variable}_FILE`);

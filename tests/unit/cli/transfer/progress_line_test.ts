@@ -16,9 +16,9 @@ Deno.test("ProgressLine tells how far a tool is and how quick, a few times a sec
   line.tell(300);
   line.clear();
   assert.deepEqual(lines, [
-    "checking the file: 50 %, 2048 entries",
-    "25 %, 100 entries, 200 per second",
-    "300 entries, 300 per second",
+    "checking the file: 50 %, 2048 keys",
+    "25 %, 100 keys, 200 per second",
+    "300 keys, 300 per second",
     "",
   ]);
   assert.equal(line.seconds, 2);

@@ -88,7 +88,7 @@ Deno.test("VECGET refuses what is no vector and no list of numbers", () => {
     send(path, "VECGET", kind, dimensions, "PREFIX", "", "IDS", list);
   assert.equal(ask("FP16", "4", ids), "-ERR syntax error\r\n");
   assert.match(ask("FP32", "x", ids), /^-ERR value is not an integer/);
-  assert.match(ask("FP32", "0", ids), /^-ERR a vector has from 1 dimension/);
+  assert.match(ask("FP32", "0", ids), /^-ERR the number of dimensions must be positive/);
   assert.match(ask("FP32", "4", ids.subarray(1)), /^-ERR IDS must be an array/);
   assert.equal(ask("FP32", "4", new Uint8Array(0)), "*2\r\n$0\r\n\r\n$0\r\n\r\n");
   const many = new Uint8Array(8 * 100_000);

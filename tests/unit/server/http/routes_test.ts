@@ -374,7 +374,7 @@ Deno.test("/v1/mget, mset and delete take texts and base64", async () => {
   const names: unknown[] = many.map(({ key }) => key);
   names[2500] = 1;
   const { detail } = await (await http.post("/v1/delete", { keys: names })).json();
-  assert.match(detail, /^keys\.2500: has to be a string/);
+  assert.match(detail, /^keys\.2500: must be a valid Unicode string/);
   names[2500] = "m2500";
   assert.deepEqual(await (await http.post("/v1/delete", { keys: names })).json(), {
     deleted: 3000,
@@ -563,7 +563,7 @@ Deno.test("numbers in JSON are stored as they are written, or refused", async ()
   ) {
     const { status, detail } = await (await post(path, body)).json();
     assert.equal(status, 400, body);
-    assert.match(detail, /has to be a string|Too big/i, body);
+    assert.match(detail, /must be a valid Unicode string|Too big/i, body);
   }
   for (const body of [`{"key":${id},"value":"1"}`, `{"key":"a","value":${id}}`]) {
     assert.equal((await post("/put", body)).status, 400, body);

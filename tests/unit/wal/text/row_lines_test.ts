@@ -73,5 +73,5 @@ Deno.test("readEffectLine() gives the bytes of streams that writeEffectLine() wa
   assert.deepEqual(lines[1].rows[1], { name: "1-1", fields: ["f", { base64: "/wA=" }] });
   assert.deepEqual(lines[3].ranges, [{ name: "0-0", value: "7-1" }]);
   const wrong = JSON.stringify({ ...lines[1], rows: [{ name: "1-1", fields: ["f"] }] });
-  assert.match(String(readEffectLine(wrong, new EffectWriter(64), LIMITS)), /no list of fields/);
+  assert.match(String(readEffectLine(wrong, new EffectWriter(64), LIMITS)), /not a list of fields/);
 });

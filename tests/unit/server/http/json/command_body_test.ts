@@ -81,7 +81,7 @@ Deno.test("commandsOf() takes what the schema takes", async () => {
     assert.equal(typeof taken !== "string", CommandBody.safeParse(body).success, text);
   }
   const failure = await commandsOf('[["GET","a"],["GET",1,null]]', () => Promise.resolve());
-  assert.match(`${failure}`, /^1\.2: has to be a string that UTF-8 can carry, a number/);
+  assert.match(`${failure}`, /^1\.2: must be a valid Unicode string, a number/);
 });
 
 Deno.test("commandsOf() lets others have their turn while it looks at a long list", async () => {
