@@ -11,7 +11,9 @@ PAGE = pathlib.Path(__file__).parents[3] / "docs" / "inference.md"
 
 
 def load():
-    recipes = {"np": numpy}
+    recipes = {}
     for block in re.findall(r"^```python\n(.*?)^```$", PAGE.read_text("utf-8"), re.M | re.S):
+        if numpy is None and "numpy" in block:
+            continue
         exec(compile(block, str(PAGE), "exec"), recipes)
     return recipes
