@@ -40,12 +40,14 @@ export async function moveHashUnderLoad(ports: readonly number[], fields: number
     const pairOf = (_: unknown, i: number) => [`field:${request * FIELDS_PER_REQUEST + i}`, "1"];
     return ["HSET", HASH, ...Array.from({ length: FIELDS_PER_REQUEST }, pairOf).flat()];
   });
-  await untilReply(target!, /^master/, "ROLE");
+  const give = async (slot: number, kept: string) => {
+    await untilReply(source!, /^\+OK$/, "CLUSTER", "GIVE", "2", `${slot}`);
+    await untilReply(source!, new RegExp(`^owned,${kept},\\d+,\\d+$`), "CLUSTER", "SLOTSTATES");
+  };
+  // Clients know only the groups that have a slot.
+  await give(16_383, "0-16382");
   const write: Write = (client, i) => client.hset(HASH, `field:${i % count}`, i);
-  const row = await underLoad(source!.port, write, async () => {
-    await untilReply(source!, /^\+OK$/, "CLUSTER", "GIVE", "2", "0");
-    await untilReply(source!, /^owned,1-16383,\d+,\d+$/, "CLUSTER", "SLOTSTATES");
-  });
+  const row = await underLoad(source!.port, write, () => give(0, "1-16382"));
   const moved = await ask(target!, "HLEN", HASH);
   if (moved !== count) throw new Error(`the hash has ${moved} of ${count} fields`);
   printHead();
@@ -61,7 +63,6 @@ function printHead(): void {
 
 /** Loads at ONE: a single connection would otherwise spend most of its time waiting for commits. */
 async function load(port: number, count: number, wordsOf: (index: number) => string[]) {
-  await untilReply({ port }, /^master/, "ROLE");
   const opening = ["CLIENT", "CONSISTENCY", "ONE"];
   await sendRequests(port, count + 1, (i) => i === 0 ? opening : wordsOf(i - 1));
   // Commits the data, and keeps the snapshot that is now due out of the measurement.
@@ -86,6 +87,8 @@ async function underLoad(
     }
   });
   await new Promise((resolve) => setTimeout(resolve, WARM_MS));
+  // Otherwise the first redirected write would include the client's handshake.
+  await Promise.all(client.nodes("master").map((node) => node.ping()));
   times.length = 0;
   const startMs = performance.now();
   await migrate().finally(() => isOver = true);

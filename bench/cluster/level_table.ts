@@ -26,14 +26,20 @@ export interface Way {
   readonly isOfWritesOnly?: boolean;
 }
 
-export const GROUP_WAYS: readonly Way[] = ["ONE", "QUORUM", "ALL", "STRONG"].map((level) => ({
+const WITH_WAIT = { closing: request(["WAIT", "1", "0"]), isOfWritesOnly: true };
+const atLevel = (level: string): Way => ({
   name: `group, ${level}`,
   opening: request(["CLIENT", "CONSISTENCY", level]),
-}));
+});
+
+export const GROUP_WAYS: readonly Way[] = [
+  ...["ONE", "QUORUM", "ALL", "STRONG"].map(atLevel),
+  { ...atLevel("ONE"), ...WITH_WAIT, name: "group, ONE, WAIT 1" },
+];
 
 export const REDIS_WAYS: readonly Way[] = [
   { name: "Redis Cluster" },
-  { name: "Redis Cluster, WAIT 1", closing: request(["WAIT", "1", "0"]), isOfWritesOnly: true },
+  { name: "Redis Cluster, WAIT 1", ...WITH_WAIT },
 ];
 
 export function printHead(): void {

@@ -2,6 +2,7 @@
 // nodes and clients share this machine, so compare figures only within a run.
 import { fileURLToPath } from "node:url";
 import { Command } from "commander";
+import { untilReply } from "../../tests/support/node_group.ts";
 import {
   ClusterProcesses,
   findNats,
@@ -51,7 +52,7 @@ async function withNodes(
     for (const [i, port] of ports.entries()) {
       processes.startNode(port, groups[i]!, []);
       // So that the first node becomes the primary.
-      if (i === 0) await processes.nodeIsReady(port);
+      if (i === 0) await untilReply({ port }, /^master/, "ROLE");
     }
     for (const port of ports) await processes.nodeIsReady(port);
     await run(processes, ports);
