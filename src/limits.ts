@@ -447,8 +447,10 @@ export const SLOT_ANSWER_MS = 5000;
 export const SLOT_ASKS_MAX = 60;
 /** Commands for slots that move wait no longer: then the move begins anew. */
 export const SLOT_HOLD_MS_MAX = 2000;
-/** At most so many move at once: what an interruption costs is bounded, and each walk over memory finds many. */
-export const SLOTS_PER_MOVE = 1024;
+/** A migration step takes this much data, within these numbers of slots. Each step scans the whole store. */
+export const STEP_BYTES = 33_554_432;
+export const STEP_SLOTS_MIN = 1024;
+export const STEP_SLOTS_MAX = 4096;
 /** An import whose source has sent nothing for this long is discarded. */
 export const IMPORT_IDLE_MS_MAX = 15_000;
 /** The changes that a migration or backup may buffer while it copies the keys. */

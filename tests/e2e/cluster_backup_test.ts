@@ -87,6 +87,13 @@ Deno.test("the tools cover a whole cluster", needs("nats-server", "redis-server"
     );
   });
 
+  await test.step("cancel withdraws a migration that cannot finish", async () => {
+    const [, owned] = (await ask(first, "CLUSTER", "SLOTSTATES") as string[][])[0];
+    assert.equal(await ask(first, "CLUSTER", "GIVE", "9", owned.split(" ")[0]), "+OK");
+    assert.match(await tool(second, "cluster", "status"), /migrating \d+ slots? to group 9/);
+    assert.doesNotMatch(await tool(second, "cluster", "cancel"), /to group 9/);
+  });
+
   await test.step("remove-group leaves a group that takes no slots until it is added again", async () => {
     await tool(first, "cluster", "remove-group", "2");
     assert.equal(await ask(first, "CLUSTER", "GIVE", "2", "0-99"), "+OK");

@@ -9,15 +9,16 @@ import {
   type ReplicationLog,
 } from "../../src/cluster/replication/replication_log.ts";
 import type { MigrationRequest } from "../../src/cluster/migration/migration_messages.ts";
+import { slotOfRecord } from "../../src/cluster/migration/stray_keys.ts";
 import { Node } from "../../src/cluster/node.ts";
 import { BlockedKeyNotifier } from "../../src/cluster/replication/blocked_key_notifier.ts";
 import { EffectRecorder } from "../../src/persistence/effect_recorder.ts";
 import { FollowedLoader } from "../../src/persistence/followed_loader.ts";
 import { writeSnapshot } from "../../src/persistence/snapshot_writer.ts";
-import { slotMask, slotOf } from "../../src/bytes/slots.ts";
+import { slotMask } from "../../src/bytes/slots.ts";
 import { ProcessState } from "../../src/config/settings.ts";
 import { ClusterBoard, createClusterMemory } from "../../src/process/cluster_board.ts";
-import { record, type Store } from "../../src/store/store.ts";
+import type { Store } from "../../src/store/store.ts";
 import { createRingMemory, Ring } from "../../src/wal/ring.ts";
 import { EnginePath } from "./engine_path.ts";
 import { SimulatedDisk } from "./simulated_disk.ts";
@@ -222,9 +223,4 @@ export class LocalNode {
   run(...lines: string[]): string {
     return this.path.replies(lines.map((line) => `${line}\r\n`).join(""));
   }
-}
-
-function slotOfRecord(shard: Parameters<typeof record.keyStartOf>[0], ref: number): number {
-  const start = record.keyStartOf(shard, ref);
-  return slotOf(shard.u8, start, start + record.keyBytesOf(shard, ref));
 }

@@ -174,6 +174,7 @@ export class SlotNode {
       ask: (to, request) => this.#ask(to, request),
       oldestMs: () => 0,
       clockMs: () => 0,
+      bytesPerSlot: () => Infinity,
       copy: (slots) => this.#copy(new Set(slotsOf(slots))),
       hold: (slots) => {
         this.#held = new Set(slotsOf(slots));

@@ -3,8 +3,14 @@
 //
 // All durable state is in the replication log, so a new primary can continue. It restarts the copy
 // of offered slots, and asks the destination whether it took the given ones.
-import { SLOT_ASKS_MAX, SLOT_RETRY_MS, SLOTS_PER_MOVE } from "../../limits.ts";
-import { rangesOf, type SlotRange, slotsOf } from "../../bytes/slots.ts";
+import {
+  SLOT_ASKS_MAX,
+  SLOT_RETRY_MS,
+  STEP_BYTES,
+  STEP_SLOTS_MAX,
+  STEP_SLOTS_MIN,
+} from "../../limits.ts";
+import { rangesOf, slotCount, type SlotRange, SLOTS, slotsOf } from "../../bytes/slots.ts";
 import {
   SLOT_GIVEN,
   SLOT_OFFERED,
@@ -39,6 +45,8 @@ export interface OutgoingOptions {
   oldestMs(): number;
   /** The clock by which keys expire. */
   clockMs(): number;
+  /** The mean size of this group's slots. */
+  bytesPerSlot(): number;
   copy(slots: readonly SlotRange[]): SlotCopy;
   /**
    * Pauses commands for these slots. Resolves once running ones have ended and the copy has their
@@ -51,6 +59,12 @@ export interface OutgoingOptions {
   remove(slots: readonly SlotRange[]): Promise<void>;
   randomId(): string;
   pause(ms: number): Promise<void>;
+}
+
+/** The number of slots for the next step. Steps are equal, since a small one costs the same scans. */
+export function stepSlots(slotsLeft: number, bytesPerSlot: number): number {
+  const usual = Math.min(STEP_SLOTS_MAX, Math.max(STEP_SLOTS_MIN, STEP_BYTES / bytesPerSlot));
+  return Math.ceil(slotsLeft / Math.max(1, Math.round(slotsLeft / usual)));
 }
 
 export class OutgoingMigration {
@@ -71,8 +85,7 @@ export class OutgoingMigration {
         if (!await this.#settle(given, "", 0)) await pause(SLOT_RETRY_MS);
         continue;
       }
-      const offered = slotTable.find(SLOT_OFFERED, SLOTS_PER_MOVE, this.#lastPeer + 1) ??
-        slotTable.find(SLOT_OFFERED, SLOTS_PER_MOVE);
+      const offered = this.#nextStep(this.#lastPeer + 1) ?? this.#nextStep(0);
       this.#lastPeer = offered?.peer ?? 0;
       if (offered === null || !await this.#move(offered)) await pause(SLOT_RETRY_MS);
     }
@@ -95,6 +108,13 @@ export class OutgoingMigration {
       else await pause(SLOT_RETRY_MS / 10);
     }
     return false;
+  }
+
+  #nextStep(peerMin: number): SlotMove | null {
+    const { slotTable, bytesPerSlot } = this.#options;
+    const left = slotTable.find(SLOT_OFFERED, SLOTS, peerMin);
+    if (left === null) return null;
+    return slotTable.find(SLOT_OFFERED, stepSlots(slotCount(left.slots), bytesPerSlot()), peerMin);
   }
 
   #areAll(state: number, { slots, peer }: SlotMove): boolean {

@@ -76,8 +76,10 @@ export class SlotImport {
     });
   }
 
-  /** Applies the next piece of the copy, or sets `error`. */
+  /** Applies the next piece of the copy, or sets `error`. An empty one waits until the others are sent. */
   async put(piece: Uint8Array): Promise<void> {
+    const { batcher, isPrimary } = this.#options, { queuedTotal } = batcher;
+    while (piece.length === 0 && isPrimary() && batcher.takenTotal < queuedTotal) await sleep(1);
     for (const { type, payload } of this.#decoder.add(piece)) {
       if (this.error !== null) return;
       if (type === COPY_HEADER) await this.#define(JSON.parse(new TextDecoder().decode(payload)));

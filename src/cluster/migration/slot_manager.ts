@@ -1,8 +1,8 @@
 // Maintains a node's slot table and, on the primary, runs slot migrations against its store.
-import { rangesOf, slotCount, slotMask, slotOf, type SlotRange } from "../../bytes/slots.ts";
+import { rangesOf, slotCount, slotMask, type SlotRange } from "../../bytes/slots.ts";
 import { type Clock, fromWallMs, toWallMs } from "../../clock.ts";
 import { counted } from "../../config/counted.ts";
-import { BulkDelete, keyOf } from "../../keyspace/bulk_delete.ts";
+import { BulkDelete } from "../../keyspace/bulk_delete.ts";
 import { SLOT_HOLD_MS_MAX } from "../../limits.ts";
 import type { EffectRecorder } from "../../persistence/effect_recorder.ts";
 import type { SlotBoard } from "../../process/slot_board.ts";
@@ -20,7 +20,7 @@ import { OutgoingMigration, type SlotCopy } from "./outgoing_migration.ts";
 import { type ImportOptions, SlotImport } from "./slot_import.ts";
 import { SlotOwners } from "./slot_owners.ts";
 import { noteRecord, type SlotRecord, SlotTable, type SlotTableEntry } from "./slot_table.ts";
-import { StrayKeys } from "./stray_keys.ts";
+import { slotOfRecord, StrayKeys } from "./stray_keys.ts";
 
 /** Commands are paused for the handover once no more than this remains to be copied, */
 const HELD_BYTES_MAX = 65_536;
@@ -116,7 +116,7 @@ export class SlotManager {
 
   becomePrimary(): void {
     this.#term++;
-    const { group, board, clock, log, ask } = this.#options, owners = this.#owners;
+    const { group, board, clock, store, log, ask } = this.#options, owners = this.#owners;
     const isPrimary = this.inTerm();
     const shared = {
       slotTable: owners.table,
@@ -140,6 +140,7 @@ export class SlotManager {
       ask,
       oldestMs: () => toWallMs(board.oldestClockMs),
       clockMs: () => toWallMs(clock.nowMs()),
+      bytesPerSlot: () => store.account.usedBytes / owners.table.heldCount,
       copy: (slots) => this.#copy(slots),
       hold: (slots) => this.#hold(slots, isPrimary),
       release: (taken) => {
@@ -235,6 +236,7 @@ export class SlotManager {
     mayContinue: () => boolean,
     isGone: (slot: number) => boolean,
   ): Promise<number> {
+    // A shorter pause would delay the commits of clients' writes.
     const yieldTurn = () => sleep(0);
     const deletion = new BulkDelete({
       ...this.#options,
@@ -243,14 +245,14 @@ export class SlotManager {
       yieldTurn,
       mayContinue,
     });
-    await deletion.deleteAll((shard, ref) => isGone(slotOf(keyOf(shard, ref))));
+    await deletion.deleteAll((shard, ref) => isGone(slotOfRecord(shard, ref)));
     return deletion.count;
   }
 
   #copy(slots: readonly SlotRange[]): SlotCopy {
     const { store, settings, catalog, catalogVersion, say } = this.#options;
     const { copy, stopWatching } = this.startCopy(slots);
-    let definedVersion = "", catchUpEndsAtMs = Infinity;
+    let definedVersion = "", catchUpEndsAtMs = Infinity, isDrained = false;
     const next = async (isHeld: boolean) => {
       copy.check();
       const version = `${store.functions.changes} ${store.searches.changes} ${catalogVersion()}`;
@@ -261,7 +263,12 @@ export class SlotManager {
       if (!copy.isScanSent) return await copy.next();
       catchUpEndsAtMs = Math.min(catchUpEndsAtMs, performance.now() + CATCH_UP_MS_MAX);
       const isClose = copy.backlogBytes <= HELD_BYTES_MAX || performance.now() > catchUpEndsAtMs;
-      return (isHeld ? copy.backlogBytes === 0 : isClose) ? null : await copy.next();
+      if (isHeld ? copy.backlogBytes > 0 : !isClose) return await copy.next();
+      if (isDrained) return null;
+      // The destination answers an empty piece once it has logged the others, so that held commands
+      // do not wait for that.
+      isDrained = true;
+      return new Uint8Array(0);
     };
     return {
       next: (isHeld) =>

@@ -132,6 +132,11 @@ export class SlotTable {
     return this.#states.every((state) => state === SLOT_OWNED);
   }
 
+  /** The number of slots whose keys the group holds. */
+  get heldCount(): number {
+    return this.#states.reduce((count, state) => count + (state === SLOT_ABSENT ? 0 : 1), 0);
+  }
+
   get ownsNone(): boolean {
     return this.#states.every((state) => state === SLOT_ABSENT);
   }

@@ -6,7 +6,7 @@ import type { Clock } from "../../clock.ts";
 import { counted } from "../../config/counted.ts";
 import { SNAPSHOT_CHAINS_PER_HOLD } from "../../limits.ts";
 import type { SlotBoard } from "../../process/slot_board.ts";
-import { record, type Store } from "../../store/store.ts";
+import { record, type Shard, type Store } from "../../store/store.ts";
 import { sleep } from "../replication/sleep.ts";
 import type { SlotTable } from "./slot_table.ts";
 
@@ -23,6 +23,12 @@ export interface StrayKeyOptions {
   readonly clock: Clock;
   readonly board: SlotBoard;
   say(level: "info" | "warning", text: string): void;
+}
+
+/** Call it while the shard is locked. */
+export function slotOfRecord(shard: Shard, ref: number): number {
+  const start = record.keyStartOf(shard, ref);
+  return slotOf(shard.u8, start, start + record.keyBytesOf(shard, ref));
 }
 
 export class StrayKeys {
@@ -100,8 +106,7 @@ export class StrayKeys {
         if (slotTable !== this.#slotTable) return count;
         const nowMs = clock.nowMs();
         cursor = store.walk(shard, cursor, SNAPSHOT_CHAINS_PER_HOLD, (_, ref) => {
-          const start = record.keyStartOf(shard, ref);
-          const slot = slotOf(shard.u8, start, start + record.keyBytesOf(shard, ref));
+          const slot = slotOfRecord(shard, ref);
           if (!slotTable.isForeign(slot) || record.isExpired(shard, ref, nowMs)) return;
           slots[slot] = 1;
           count++;

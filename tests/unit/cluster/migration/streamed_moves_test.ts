@@ -84,6 +84,8 @@ Deno.test("slot migration", OPTIONS, async (test) => {
       0,
     );
     assert.ok(bytes < 700_000, `${bytes} bytes were sent`);
+    const drains = requests.filter((each) => "bytes" in each && each.bytes.length === 0);
+    assert.ok(drains.length > 0, "the destination catches up before commands are held");
   });
 
   await step("the destination holds back expiry while a TTL may still be extended", async () => {
