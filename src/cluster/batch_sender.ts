@@ -32,6 +32,8 @@ export interface SenderOptions {
   takeUrgent(): readonly ControlRecord[];
   /** Replicas must keep keys that expire after this time, whatever the workers' clocks say. */
   expiryHoldMs(): number;
+  /** Asks the replicas for their progress if a reply waits for them. */
+  pollReplicas(): void;
 }
 
 export class BatchSender {
@@ -55,6 +57,8 @@ export class BatchSender {
   /** How many waiting replies the next batch should cover, and until when it waits for them. */
   #repliesExpected = 0;
   #gatherUntilMs = -Infinity;
+  /** Replies wait for the ring up to here, and it has not all been sent. */
+  #awaitedTail: number | null = null;
   #wake: () => void = () => {};
   #isStopped = false;
 
@@ -79,7 +83,7 @@ export class BatchSender {
 
   /** Sends whatever arrives in the ring, until `stop()`. */
   async run(): Promise<void> {
-    const { ring, member } = this.#options;
+    const { ring, member, board, pollReplicas } = this.#options;
     while (!this.#isStopped) {
       if (!member.canSend) {
         // Woken by the commit. A timer per batch would cost a tenth of this thread's CPU.
@@ -87,8 +91,10 @@ export class BatchSender {
         continue;
       }
       if (!this.#hasChanges && this.#queued.length === 0) {
-        await ring.slept(NODE_TICK_MS, () => !ring.isEmpty);
+        await ring.slept(NODE_TICK_MS, () => !ring.isEmpty || board.isEverywhereWanted);
       }
+      // Otherwise they are polled after the next commit.
+      if (!this.#hasChanges) pollReplicas();
       await this.#gather();
       this.send();
       // A worker is still writing the ring's first record.
@@ -100,7 +106,7 @@ export class BatchSender {
   async #gather(): Promise<void> {
     const { ring, batcher, board } = this.#options;
     const isDue = () => this.#queued.length > 0 || this.#batch !== null || batcher.hasFullBatch;
-    if (ring.isEmpty || isDue()) return;
+    if (ring.isEmpty || isDue() || this.#awaitedTail !== null) return;
     // No reply waits, so only the loss window of consistency level ONE limits the delay.
     await board.repliesWaited(1, this.#sentAtMs + BATCH_DELAY_MS - performance.now());
     if (isDue()) return;
@@ -151,7 +157,7 @@ export class BatchSender {
     for (const { resolve } of this.#queued.splice(0)) resolve(false);
     if (record !== null && "resolve" in record) record.resolve(false);
     this.#urgent.length = this.#oldestMs = 0;
-    this.#nextOldest = null;
+    this.#nextOldest = this.#awaitedTail = null;
     return record !== null && record.text !== "" || this.#hasChanges;
   }
 
@@ -194,14 +200,16 @@ export class BatchSender {
   #chooseNext(): void {
     if (this.#batch !== null || this.#record !== null) return;
     const { ring, batcher, board, takeUrgent } = this.#options;
-    // In this order: a worker announces its clock, and notes a catalog change, before it appends.
-    const oldestMs = board.slots.oldestClockMs, end = ring.tail;
+    // In this order: a worker announces its clock and notes a catalog change before it appends, and
+    // notes a waiting reply afterwards.
+    const replies = board.takeWaitingReplies(), oldestMs = board.slots.oldestClockMs;
+    const end = ring.tail, awaited = replies > 0 ? end : this.#awaitedTail;
     this.#nextOldest ??= { ms: oldestMs, tail: end };
     this.#urgent.push(...takeUrgent());
     this.#record = batcher.isMidRecord ? null : this.#urgent.shift() ?? this.#takeQueued();
-    this.#repliesInFlight = 0;
     if (this.#record === null) this.#batch = batcher.next(end);
-    if (this.#batch !== null) this.#repliesInFlight = board.takeWaitingReplies();
+    this.#repliesInFlight = this.#batch === null ? 0 : replies;
+    this.#awaitedTail = awaited !== null && ((awaited - ring.head) | 0) > 0 ? awaited : null;
     const cursor = this.#batch?.cursor ?? ring.synced;
     if (((cursor - this.#nextOldest.tail) | 0) < 0) return;
     this.#oldestMs = this.#nextOldest.ms;

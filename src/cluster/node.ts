@@ -93,6 +93,7 @@ export class Node implements StateActions {
       batcher,
       takeUrgent: () => this.#takeCatalogChanges(),
       expiryHoldMs: () => this.slots.expiryHoldMs,
+      pollReplicas: () => board.isEverywhereWanted && heartbeats.pollIfWanted(nowMs()),
     });
     const slots = this.slots = new SlotManager({
       ...options,

@@ -86,11 +86,25 @@ export interface GroupFacts {
   readonly problem: string | null;
 }
 
+/** For a node that has not connected to NATS yet, and so has no facts. */
+export const STARTING_FACTS: GroupFacts = {
+  name: "",
+  groups: [],
+  epoch: 0,
+  members: [{ node: "", address: "", role: "loading", health: "alive", sequence: 0, epoch: 0 }],
+  skipped: 0,
+  loads: 0,
+  problem: "not connected to JetStream yet",
+};
+
 /** What a worker's board needs of the WAL's ring. */
 export interface RingEnd {
   readonly tail: number;
   /** Appends an empty record, so that a reply which follows waits for a new commit. */
   mark(): void;
+  /** Wakes the cluster thread. */
+  wake(): void;
+  isSynced(cursor: number): boolean;
 }
 
 /** Who leads, by its own word. */
@@ -254,6 +268,10 @@ export class ClusterBoard {
       if (((Atomics.load(this.#words, REPLICA_CURSORS + i) - cursor) | 0) >= 0) count++;
     }
     return count;
+  }
+
+  get isEverywhereWanted(): boolean {
+    return Atomics.load(this.#words, IS_EVERYWHERE_WANTED) !== 0;
   }
 
   /** Whether a reply has waited for the replicas since the last call. */

@@ -20,10 +20,9 @@ export function waitForReplicas(
   if (board.replicasAt(tail) >= wanted || c.isInTransaction) {
     return c.reply.integer(board.replicasAt(tail));
   }
-  // The replicas are polled after the next commit.
   board.wantEverywhere();
-  ring.mark();
-  board.noteWaitingReply();
+  if (!ring.isSynced(tail)) board.noteWaitingReply();
+  ring.wake();
   c.park((async (): Promise<Finish> => {
     for (;;) {
       const { progress } = board,
