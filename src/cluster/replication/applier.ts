@@ -39,7 +39,7 @@ export class Applier {
     for (let at = 0; at < length;) {
       const groupLength = groupBytes(view.getInt32(at, true), view.getInt32(at + 4, true));
       const groupEnd = at + GROUP_HEAD_BYTES + groupLength;
-      if (groupLength < 0 || groupEnd > length) return "a batch holds no group of effects";
+      if (groupLength < 0 || groupEnd > length) return "a batch contains an invalid WAL record";
       const refused = this.#applyGroup(at + GROUP_HEAD_BYTES, groupEnd);
       if (refused !== null) return refused;
       at = (groupEnd + 7) & ~7;

@@ -222,13 +222,13 @@ export class GroupMember {
 
   /** Sends the batch that `next` describes. Requires `canSend`. */
   send(bytes: Uint8Array, nowMs: number): void {
-    if (!this.canSend) throw new Error("a batch was sent while another is under way");
+    if (!this.canSend) throw new Error("a batch was sent while another is in flight");
     this.#sendOwn(bytes, nowMs);
   }
 
   /** Hands over at shutdown, so that another node may claim immediately. Requires `canSend`. */
   resign(nowMs: number, clockMs: number): void {
-    if (!this.canSend) throw new Error("a primary resigned with a batch under way");
+    if (!this.canSend) throw new Error("a primary resigned with a batch in flight");
     this.#isLeaving = true;
     const times = { oldestMs: this.#oldestMs, clockMs };
     this.#sendOwn(encodeEmpty({ ...this.next, ...times, kind: BATCH_RESIGN }), nowMs);

@@ -33,7 +33,7 @@ interface Question {
 }
 
 const NO_ANSWER = errorReply(
-  "ERR the primary of the group that has the key did not answer in time: whether the command ran is unknown",
+  "ERR the proxied command timed out, so its outcome is unknown",
 );
 
 const pause = () => new Promise<void>((resolve) => setTimeout(resolve, FORWARD_RETRY_MS));

@@ -9,7 +9,7 @@ import {
   defineContainer,
   OWN_SINCE,
 } from "../define_command.ts";
-import { CLUSTER_DISABLED, NOT_IN_MULTI } from "../../protocol/error_replies.ts";
+import { CLUSTER_DISABLED, LOADING, NOT_IN_MULTI } from "../../protocol/error_replies.ts";
 import { backup, cancelGive, give, recover, retire, slotStates } from "./operator_commands.ts";
 import { countKeysInSlot, getKeysInSlot } from "./slot_keys.ts";
 import { strayKeys } from "./stray_keys.ts";
@@ -33,7 +33,7 @@ type NodeHandler = (c: CommandContext, facts: GroupFacts) => void;
 function inCluster(run: NodeHandler): Handler {
   return (c) => {
     const facts = c.services.cluster?.facts ?? null;
-    if (facts === null) c.reply.error(CLUSTER_DISABLED);
+    if (facts === null) c.reply.error(c.services.cluster === null ? CLUSTER_DISABLED : LOADING);
     else run(c, facts);
   };
 }

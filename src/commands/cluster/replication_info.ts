@@ -4,12 +4,14 @@ import {
   type GroupFacts,
   hostAndPort,
   isLeading,
+  STARTING_FACTS,
 } from "../../process/cluster_board.ts";
 import { shardIdOf } from "./topology_replies.ts";
 
 type InfoLine = readonly [name: string, value: string | number];
 
-export function nodeReplicationLines({ slots }: ClusterBoard, facts: GroupFacts): InfoLine[] {
+export function nodeReplicationLines(board: ClusterBoard): InfoLine[] {
+  const { slots } = board, facts = board.facts ?? STARTING_FACTS;
   const { name, epoch, members: [own, ...others], skipped, loads, problem } = facts;
   return [
     ...own!.role === "primary" ? primaryLines(facts) : replicaLines(facts),

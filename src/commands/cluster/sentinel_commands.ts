@@ -7,7 +7,7 @@ import {
   type MemberFacts,
 } from "../../process/cluster_board.ts";
 import { CLAIM_MS } from "../../limits.ts";
-import { CLUSTER_DISABLED } from "../../protocol/error_replies.ts";
+import { CLUSTER_DISABLED, LOADING } from "../../protocol/error_replies.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { CommandContext } from "../context/context.ts";
 import { type Command, defineCommand, defineContainer } from "../define_command.ts";
@@ -147,7 +147,7 @@ function subcommand(name: string, isNamed: boolean, since: string, summary: stri
     summary,
     run: (c) => {
       const facts = c.services.cluster?.facts ?? null;
-      if (facts === null) c.reply.error(CLUSTER_DISABLED);
+      if (facts === null) c.reply.error(c.services.cluster === null ? CLUSTER_DISABLED : LOADING);
       else run(c, facts);
     },
   });

@@ -401,8 +401,7 @@ function persistenceLines({ services, nowMs }: Source): InfoLine[] {
 }
 
 function replicationLines({ services }: Source): InfoLine[] {
-  const group = services.cluster?.facts ?? null;
-  if (group !== null) return nodeReplicationLines(services.cluster!, group);
+  if (services.cluster !== null) return nodeReplicationLines(services.cluster);
   return [
     ["role", "master"],
     ["connected_slaves", 0],

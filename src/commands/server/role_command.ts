@@ -1,12 +1,17 @@
 // ROLE, by which clients find the primary.
-import { type GroupFacts, hostAndPort, isLeading } from "../../process/cluster_board.ts";
+import {
+  type GroupFacts,
+  hostAndPort,
+  isLeading,
+  STARTING_FACTS,
+} from "../../process/cluster_board.ts";
 import type { CommandContext } from "../context/context.ts";
 import { type Command, defineCommand } from "../define_command.ts";
 
 /** ROLE */
 function role(c: CommandContext): void {
-  const group = c.services.cluster?.facts ?? null;
-  if (group !== null) return groupRole(c, group);
+  const { cluster } = c.services;
+  if (cluster !== null) return groupRole(c, cluster.facts ?? STARTING_FACTS);
   c.reply.array(3);
   c.reply.bulkText("master");
   c.reply.integer(0);
