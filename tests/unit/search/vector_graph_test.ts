@@ -104,7 +104,7 @@ for (
   });
 }
 
-Deno.test("a write is searchable before it is linked", () => {
+Deno.test("a write is searchable before it is linked, and a range around it is complete", () => {
   const graph = new Graph("clustered"), { indexed } = graph, v = graph.vectorOf(-1);
   const nearest = () => indexed.find("*=>[KNN 1 @v $v]", v);
   indexed.put("k-new", { v });
@@ -113,17 +113,23 @@ Deno.test("a write is searchable before it is linked", () => {
   indexed.put("k5", { v });
   assert.deepEqual([nearest(), indexed.find("@v:[VECTOR_RANGE 0 $v]", v)], [["k5"], ["k5"]]);
   indexed.maintain();
+  const within = indexed.search("@v:[VECTOR_RANGE 0.7 $v]", v).total;
   indexed.graphVectorsMin = 0;
+  const exact = indexed.search("@v:[VECTOR_RANGE 0.7 $v]", v).total;
+  assert.ok(exact > 30 && within >= exact * 0.98, `${within} of ${exact}`);
   assert.deepEqual([graph.recall(), graph.compared], [1, COUNT]);
 });
 
 for (const [shape, metric] of [["clustered", "COSINE"], ["diffuse", "L2"]] as const) {
   Deno.test(`a range query on ${shape} vectors has the recall of KNN, and scans if the range is wide`, () => {
     const graph = new Graph(shape, metric);
+    // A vector at distance 0 must not end the search early.
+    for (let i = 1; i <= QUERIES; i++) graph.put(-i);
+    graph.indexed.maintain();
     for (const count of [10, 50, 100]) {
       const recall = graph.rangeRecall(count);
       assert.ok(
-        recall >= 0.98 && graph.compared < COUNT,
+        recall >= (count === 10 ? 0.98 : 0.995) && graph.compared < COUNT,
         `recall ${recall} of ${count} from ${graph.compared} vectors`,
       );
     }
