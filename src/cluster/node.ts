@@ -4,7 +4,7 @@
 // The cluster thread must never block for long, or the lease expires, so another thread scans the
 // store for snapshots. A loading node serves nobody and may block.
 import { fromWallMs, toWallMs } from "../clock.ts";
-import { DOWN_MS, HEARTBEAT_MS, LEASE_MS, NODE_TICK_MS, RELOAD_MS } from "../limits.ts";
+import { DOWN_MS, HEARTBEAT_MS, LEASE_MS, NODE_TICK_MS, RELOAD_MS, SUSPECT_MS } from "../limits.ts";
 import * as states from "../process/cluster_board.ts";
 import { BackupSource } from "./backup_source.ts";
 import { BatchSender, type ControlRecord } from "./batch_sender.ts";
@@ -54,6 +54,7 @@ export class Node implements StateActions {
   readonly #timers: ReturnType<typeof setInterval>[] = [];
   /** The node is a replica, and its store holds only committed changes. */
   #isClean = false;
+  #startedAtMs = Infinity;
   #hasEnded = false;
   #loadCount = 0;
   /** The position of the last load, until the node has caught up from there. */
@@ -123,6 +124,7 @@ export class Node implements StateActions {
 
   /** Runs until `leave()`. */
   start(): void {
+    this.#startedAtMs = nowMs();
     this.#clients.rejectWrites();
     this.member.start(null, nowMs());
     this.#timers.push(
@@ -394,7 +396,9 @@ export class Node implements StateActions {
 
   /** An empty replica must not serve while another node is about to rebuild the log. */
   #mayHoldAll(): boolean {
-    return this.member.last.sequence > 0 ||
+    if (this.member.last.sequence > 0) return true;
+    // The other nodes' heartbeats need time to arrive.
+    return nowMs() - this.#startedAtMs >= SUSPECT_MS &&
       this.#heartbeats.members.current.every(({ last }) => last.sequence === 0);
   }
 

@@ -1,6 +1,7 @@
 // suite: test
 // What a node answers before it has started, and when it sends the batches that replies wait for.
 import assert from "node:assert/strict";
+import { SUSPECT_MS } from "../../../src/limits.ts";
 import { ClusterBoard, createClusterMemory } from "../../../src/process/cluster_board.ts";
 import { EnginePath } from "../../support/engine_path.ts";
 import { LocalCluster, until } from "../../support/local_node.ts";
@@ -18,7 +19,10 @@ Deno.test("a node that has not reached NATS yet does not pass for a standalone p
 
 Deno.test("a primary's batches", OPTIONS, async (test) => {
   await using cluster = new LocalCluster();
-  const nodes = [cluster.add(1), cluster.add(1)];
+  const startMs = performance.now(), nodes = [cluster.add(1), cluster.add(1)];
+  await until("one is ready", () => nodes.some(({ isReady }) => isReady));
+  const waitedMs = performance.now() - startMs;
+  assert.ok(waitedMs >= SUSPECT_MS, "an empty node serves before it can hear of others' data");
   const findPrimary = () => nodes.find(({ node }) => node.member.role === "primary");
   await until("one is primary", () => findPrimary() !== undefined);
   const primary = findPrimary()!, { board } = primary;
