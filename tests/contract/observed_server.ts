@@ -1,4 +1,5 @@
 // Runs calls on a server and records what clients observe: replies, keyspace events and tracking invalidations.
+import { createHash } from "node:crypto";
 import { MapReply, SetReply } from "../support/reply_parser.ts";
 import {
   connect,
@@ -26,14 +27,19 @@ export interface Observation {
 
 const MARK = "end-of-call";
 const SCRIPT = "return redis.pcall(unpack(ARGV))";
+/** SETBIT and SETRANGE can make values that are too long for JSON text. */
+const TEXT_BYTES_MAX = 65_536;
 const latin1 = new TextDecoder("latin1");
 
-/** A reply as JSON, with its RESP types. Sets are sorted. */
+/** A reply as JSON, with its RESP types. Sets are sorted, and long strings are replaced by a digest. */
 function treeOf(reply: Reply): unknown {
   if (Array.isArray(reply)) return reply.map(treeOf);
   if (reply instanceof MapReply) return { map: reply.items.map(treeOf) };
   if (reply instanceof SetReply) return { set: reply.items.map(treeOf).sort() };
-  if (reply instanceof Uint8Array) return latin1.decode(reply);
+  if (reply instanceof Uint8Array) {
+    if (reply.length <= TEXT_BYTES_MAX) return latin1.decode(reply);
+    return `${reply.length} bytes, SHA-1 ${createHash("sha1").update(reply).digest("hex")}`;
+  }
   if (typeof reply === "bigint") return { integer: String(reply) };
   return reply === null || typeof reply !== "object"
     ? reply

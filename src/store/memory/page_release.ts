@@ -20,7 +20,7 @@ const CHECK_MS = 1000;
 const CHECKS_BEFORE_RELEASE = 5;
 /** Work is done in slices of about this length, with a pause after each. */
 const SLICE_MS = 0.5, PAUSE_MS = 2;
-/** What a bank or the indexes keep for reuse: this much, or this part of what they use. */
+/** What all banks together, or the indexes, keep for reuse: this much, or this part of what they use. */
 const SPARE_BYTES_MIN = 4 * 2 ** 20, SPARE_PART = 1 / 8;
 /** Pages that are claimed at once, and bytes of an index that are released under one hold of its lock. */
 const STEP_PAGES = 32, STEP_BYTES = 2 * 2 ** 20;
@@ -87,7 +87,7 @@ export class PageRelease {
   #sparePages(bank: number): number {
     const used = this.#banks.usedOf(bank);
     return this.#banks.residentOf(bank) - used -
-      Math.max(SPARE_BYTES_MIN / L.PAGE_BYTES, used * SPARE_PART);
+      Math.max(SPARE_BYTES_MIN / L.PAGE_BYTES / this.#banks.homeCount, used * SPARE_PART);
   }
 
   /** From the top down, since the lowest free pages are reused first. */

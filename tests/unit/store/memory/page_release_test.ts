@@ -9,8 +9,8 @@ import { checkInvariants } from "../../../support/store_invariants.ts";
 const MIB = 2 ** 20;
 
 /** Zeroes what is released, as the kernel does. `onRelease` runs while the pages are claimed. */
-function start(onRelease: (access: StoreAccess) => void = () => {}) {
-  const access = openStore({ shardCount: 2, maxmemoryBytes: 64 * MIB, maxValueBytes: 8 * MIB });
+function start(onRelease: (access: StoreAccess) => void = () => {}, maxmemoryBytes = 64 * MIB) {
+  const access = openStore({ shardCount: 2, maxmemoryBytes, maxValueBytes: 8 * MIB });
   const bank = access.store.shards[0].u8;
   const release = new PageRelease(access.store.shards, {
     release(bytes) {
@@ -54,6 +54,15 @@ Deno.test("PageRelease returns free pages after some seconds, and keeps live and
   fill(access, 500);
   assert.ok(freeBytes() >= 0 && freeBytes() < 4 * MIB);
   checkInvariants(store);
+});
+
+Deno.test("PageRelease keeps no more free pages with several banks than with one", () => {
+  const { access, passSeconds, freeBytes } = start(undefined, 1024 * MIB);
+  assert.equal(access.store.shards[0].banks.homeCount, 2);
+  fill(access, 500);
+  access.store.flush(-1);
+  passSeconds(7);
+  assert.ok(freeBytes() <= 4 * MIB, `${freeBytes()} bytes are still resident`);
 });
 
 Deno.test("PageRelease does not release a page that a shard takes meanwhile", () => {
