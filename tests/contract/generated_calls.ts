@@ -50,6 +50,7 @@ const BY_NAME: readonly (readonly [name: RegExp, values: readonly string[]])[] =
   [/^(?:min|max)$/, BOUNDS],
   [/^(?:last-id|lastid|max-deleted-id|threshold)$/, [...IDS, "1", "2", "4"]],
   [/^stream-id$/, words("4102444800000-1 4102444800000-2 4")],
+  [/^(?:lower|upper)bound$/, [...INTEGERS, ...DOUBLES]],
   [/^encoding$/, words("u8 i8 u4 i64 u63 i5")],
   [/digest$/, words("65cd25028f98f158 65CD25028F98F158 0123456789abcdef")],
   [/pattern$/, words("* a* [a-b] # hash*->a string* nosort")],

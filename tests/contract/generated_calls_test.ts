@@ -31,6 +31,10 @@ function stepsOf(generator: CallGenerator): Step[] {
     const isLexical = source !== undefined && (/lex/.test(name) || call.includes("BYLEX"));
     const before = isLexical ? [["zunionstore", source, "1", source, "WEIGHTS", "0"]] : [];
     const after = name === "spop" && key !== undefined ? [["set", key, "1"], ["del", key]] : [];
+    // The order of a set that is not sorted is undefined.
+    if (name.startsWith("sort") && key?.startsWith("set")) {
+      call = call.map((word, i) => call[i - 1] === "BY" && !word.includes("*") ? "none*" : word);
+    }
     return [...before, call, ...after].map((each) => ({ call: each, path }));
   });
 }
@@ -64,15 +68,18 @@ Deno.test({
         if (i < generated.length) compared++;
         if (isEquivalent(step.call, expected[i], actual[i])) continue;
         const difference = KNOWN_DIFFERENCES.find(({ explains }) =>
-          explains(step.call, expected[i], actual[i])
+          explains(step.call, expected[i], actual[i], steps.slice(0, i).map(({ call }) => call[0]))
         );
         if (difference !== undefined) {
           known.set(difference.calls, (known.get(difference.calls) ?? 0) + 1);
+          // Other entries may be pending now.
+          if (step.call[0] === "xreadgroup" && step.call.includes("CLAIM")) break;
           continue;
         }
         const key = step.call.find((word) => /^[a-z]+[01]$/.test(word))!;
         const earlier = steps.slice(0, i).filter(({ call }, at) =>
-          call.includes(key) && !JSON.stringify(expected[at].reply).includes("ErrorReply")
+          (call.includes(key) || step.call.includes("BY")) &&
+          !JSON.stringify(expected[at].reply).includes("ErrorReply")
         );
         const [wanted, found] = [expected[i], actual[i]].map((each) => JSON.stringify(each));
         unknown.set(

@@ -11,6 +11,7 @@ import { ValueTexts } from "./value_texts.ts";
 
 /** Elements that are looked at in one step: each takes a look-up at most, of about a microsecond. */
 const LOOKED_AT_PER_STEP = 256;
+const SMALLEST_NORMAL = 2 ** -1022;
 
 export class Sorter {
   /** Why there is no result; null: there is one, once `step()` gives true. */
@@ -147,8 +148,11 @@ export class Sorter {
 
 /** Parses the text up to its first NUL. Returns NaN if that is not a number. */
 function weightOf(bytes: Uint8Array, start: number, end: number): number {
-  const weight = parseDouble(bytes, start, end);
-  if (weight === weight) return weight;
-  const nul = bytes.subarray(start, end).indexOf(0), to = nul < 0 ? end : start + nul;
-  return parseDouble(bytes, start, to);
+  let weight = parseDouble(bytes, start, end);
+  if (weight !== weight) {
+    const nul = bytes.subarray(start, end).indexOf(0);
+    if (nul >= 0) weight = parseDouble(bytes, start, start + nul);
+  }
+  // strtod() reports a subnormal number as out of range.
+  return weight !== 0 && Math.abs(weight) < SMALLEST_NORMAL ? NaN : weight;
 }

@@ -20,6 +20,8 @@ const KEY = 2;
 const GROUP = 3;
 const CONSUMER = 4;
 const ID = 4;
+/** With each option once. */
+const CREATE_ARGUMENTS_MAX = 8, SETID_ARGUMENTS_MAX = 7;
 
 interface GroupOptions {
   readonly makesStream: boolean;
@@ -64,6 +66,9 @@ function create(c: CommandContext): void {
   const found = options === null ? -1 : access.findForChange(KEY), lastId = new StreamId();
   if (options === null || found < 0) return;
   if (found === 0 && !options.makesStream) return reply.error(errors.NO_KEY_FOR_GROUP);
+  if (c.argCount > CREATE_ARGUMENTS_MAX) {
+    return reply.error(wrongSubcommand("XGROUP", c.argText(1)));
+  }
   if (isSign(c, ID, "$")) {
     if (found !== 0) stream.readLastId(lastId);
   } else if (!readId(c, ID, lastId)) return;
@@ -84,6 +89,7 @@ function setId(c: CommandContext): void {
   const options = readOptions(c, "SETID"), { stream: access, reply } = c, { stream } = access;
   const group = options === null ? null : findGroup(c), lastId = new StreamId();
   if (options === null || group === null) return;
+  if (c.argCount > SETID_ARGUMENTS_MAX) return reply.error(wrongSubcommand("XGROUP", c.argText(1)));
   if (isSign(c, ID, "$")) stream.readLastId(lastId);
   else if (!readRangeEnd(c, ID, lastId, false)) return;
   const changed = {

@@ -28,6 +28,8 @@ const BOUNDS_CROSSED = "ERR LBOUND can't be greater than UBOUND";
 const ENX_ALONE = "ERR ENX flag requires an expiration flag";
 const INCREMENT_INFINITE = "ERR BYFLOAT increment cannot be Infinity";
 const VALUE_INFINITE = "ERR value cannot be Infinity";
+const APPLIED_INFINITE = "ERR applied increment would be Infinity";
+const MINUS = 0x2d;
 const APPLIED_OVERFLOW = "ERR applied increment would overflow";
 
 /** What the running command asks for, as indexes of arguments, 0 for what is not given; one per worker. */
@@ -53,6 +55,7 @@ function increx(c: CommandContext): void {
   if (!isValidNumber(c, options.lower, "LBOUND") || !isValidNumber(c, options.upper, "UBOUND")) {
     return;
   }
+  if (areBoundsCrossed(c)) return c.reply.error(BOUNDS_CROSSED);
   if (options.onlyNew && options.form === null) return c.reply.error(ENX_ALONE);
   let expiresAtMs = 0;
   if (options.form !== null) {
@@ -105,6 +108,19 @@ function isValidNumber(c: CommandContext, index: number, name: string): boolean 
   return given !== null || failed(c, `ERR ${name} is not a valid float`);
 }
 
+/** The bounds are valid numbers. One that is not given is the largest finite number of its sign. */
+function areBoundsCrossed(c: CommandContext): boolean {
+  const { lower, upper } = options;
+  if (options.isFraction) {
+    const least = fractionBound(c, lower), most = fractionBound(c, upper);
+    if (least !== null && most !== null) return isLess(most, least);
+    const lowerSign = infinitySign(c, lower), upperSign = infinitySign(c, upper);
+    return lowerSign > upperSign;
+  }
+  if (lower === 0 || upper === 0 || c.argInteger(lower) <= c.argInteger(upper)) return false;
+  return bigArgument(c, lower, "LBOUND")! > bigArgument(c, upper, "UBOUND")!;
+}
+
 // ---- whole numbers ----------------------------------------------------------------------------------
 
 /** Within 2^53 it takes no allocation. */
@@ -133,13 +149,9 @@ function addWhole(c: CommandContext, expiresAtMs: number): void {
 
 function addBig(c: CommandContext, isThere: boolean, expiresAtMs: number): void {
   const { by, lower, upper } = options;
-  const increment = by === 0 ? 1n : bigArgument(c, by, "Increment");
-  if (increment === null) return;
-  const least = lower === 0 ? INT64_MIN : bigArgument(c, lower, "LBOUND");
-  if (least === null) return;
-  const most = upper === 0 ? INT64_MAX : bigArgument(c, upper, "UBOUND");
-  if (most === null) return;
-  if (least > most) return c.reply.error(BOUNDS_CROSSED);
+  const increment = by === 0 ? 1n : bigArgument(c, by, "Increment")!;
+  const least = lower === 0 ? INT64_MIN : bigArgument(c, lower, "LBOUND")!;
+  const most = upper === 0 ? INT64_MAX : bigArgument(c, upper, "UBOUND")!;
   const old = isThere ? valueBigInteger(c) : 0n;
   if (old === null) return c.failNotInteger();
   let sum = old + increment;
@@ -189,21 +201,18 @@ function replyBig(c: CommandContext, value: bigint, applied: bigint): void {
 
 function addFraction(c: CommandContext, expiresAtMs: number): void {
   const { by, lower, upper } = options;
-  const increment = parseLongDoubleBytes(c.argBytes(by));
-  if (increment === null) return c.reply.error("ERR Increment is not a valid float");
-  if (increment === INFINITE) return c.reply.error(INCREMENT_INFINITE);
-  const least = lower === 0 ? null : fractionArgument(c, lower, "LBOUND");
-  if (least === undefined) return;
-  const most = upper === 0 ? null : fractionArgument(c, upper, "UBOUND");
-  if (most === undefined) return;
-  if (least !== null && most !== null && isLess(most, least)) {
-    return c.reply.error(BOUNDS_CROSSED);
-  }
+  const increment = parseLongDoubleBytes(c.argBytes(by)) as LongDouble;
+  const least = fractionBound(c, lower), most = fractionBound(c, upper);
   const isThere = c.findForChange(1) !== 0;
   if (isThere && (!c.requireString() || c.openRead() < 0)) return;
   const old = isThere ? parseLongDoubleBytes(c.valueCopy()) : LONG_DOUBLE_ZERO;
   if (old === null) return c.reply.error(NOT_A_FLOAT);
   if (old === INFINITE) return c.reply.error(VALUE_INFINITE);
+  // Both bounds are the same infinity.
+  if (infinitySign(c, lower) > 0 || infinitySign(c, upper) < 0) {
+    if (options.saturates) return c.reply.error(APPLIED_INFINITE);
+    return replyFractions(c, old, LONG_DOUBLE_ZERO);
+  }
   let sum = addLongDoubles(old, increment);
   const bound = boundFor(sum, increment, least, most);
   if (bound !== undefined) {
@@ -212,7 +221,7 @@ function addFraction(c: CommandContext, expiresAtMs: number): void {
   }
   if (sum === INFINITE) return;
   const applied = addLongDoubles(sum, negated(old));
-  if (applied === INFINITE) return c.reply.error(APPLIED_OVERFLOW);
+  if (applied === INFINITE) return c.reply.error(APPLIED_INFINITE);
   const nextMs = expiryFor(c, isThere, expiresAtMs);
   if (isPast(c, nextMs)) dropExpired(c, isThere);
   else {
@@ -223,12 +232,16 @@ function addFraction(c: CommandContext, expiresAtMs: number): void {
   replyFractions(c, sum, applied);
 }
 
-/** Undefined: it is none, and the error is the reply. */
-function fractionArgument(c: CommandContext, index: number, name: string): LongDouble | undefined {
-  const given = parseLongDoubleBytes(c.argBytes(index));
-  if (given !== null && given !== INFINITE) return given;
-  c.reply.error(`ERR ${name} is not a valid float`);
-  return undefined;
+/** Null if the bound is infinite or not given. */
+function fractionBound(c: CommandContext, index: number): LongDouble | null {
+  const given = index === 0 ? null : parseLongDoubleBytes(c.argBytes(index));
+  return given === INFINITE ? null : given;
+}
+
+/** 1 or −1 for an infinite bound, otherwise 0. */
+function infinitySign(c: CommandContext, index: number): number {
+  if (index === 0 || fractionBound(c, index) !== null) return 0;
+  return c.bytes[c.argStart(index)] === MINUS ? -1 : 1;
 }
 
 /** The bound that a sum lies beyond; undefined: it lies within them, null: beyond all numbers, and there is no bound. */

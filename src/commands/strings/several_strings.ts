@@ -55,11 +55,12 @@ function readOptions(c: CommandContext, from: number): boolean {
   form = null;
   let timeIndex = 0;
   for (let i = from; i < c.argCount; i++) {
-    const asked = timeForm(c, i), isTimed = form !== null || options.keepsExpiry;
-    if (asked !== null && !isTimed && i + 1 < c.argCount) {
+    const asked = timeForm(c, i);
+    // An option may be repeated; the last one counts.
+    if (asked !== null && asked === (form ?? asked) && !options.keepsExpiry && i + 1 < c.argCount) {
       form = asked;
       timeIndex = ++i;
-    } else if (c.argIs(i, "KEEPTTL") && !isTimed) options.keepsExpiry = true;
+    } else if (c.argIs(i, "KEEPTTL") && form === null) options.keepsExpiry = true;
     else if (c.argIs(i, "NX") && !options.onlyPresent) options.onlyAbsent = true;
     else if (c.argIs(i, "XX") && !options.onlyAbsent) options.onlyPresent = true;
     else {
