@@ -6,15 +6,31 @@
 import { type RuntimeCore, runtimeCore } from "./core.ts";
 import { noteRuntimeWork } from "./runtime_work.ts";
 
+/** Takes input directly from the native event loop, which saves a promise for each request. */
+export interface InputHandler {
+  /** `count` bytes have arrived. Called for all sockets that are ready together, before `handle()` is for any. */
+  announce(count: number): void;
+  /** Uses the bytes. Returns the buffer for the next read, or null to settle the promise. */
+  handle(count: number): Uint8Array | null;
+}
+
 /** The socket, as far as a connection needs it. */
 export interface Socket {
-  /** How many bytes came; 0 at the end. Rejects where the client went away, or `close()` was called. */
-  read(into: Uint8Array): Promise<number>;
+  /**
+   * How many bytes came; 0 at the end. Rejects where the client went away, or `close()` was called. The runtime's sockets
+   * ignore `handler`.
+   */
+  read(into: Uint8Array, handler?: InputHandler): Promise<number>;
   /** How many bytes were taken, at least one. */
   write(bytes: Uint8Array): Promise<number>;
-  /** The same for several buffers in one system call. The runtime's sockets lack them. */
+  /** `read()` into several buffers with one system call. The runtime's sockets lack it. */
   readv?(into: readonly Uint8Array[]): Promise<number>;
-  writev?(pieces: readonly Uint8Array[]): Promise<number>;
+  /** `write()` of one or several buffers, with callbacks that never run during the call. The runtime's sockets lack it. */
+  send?(
+    bytes: Uint8Array | readonly Uint8Array[],
+    onWritten: (count: number) => void,
+    onFailed: (error: unknown) => void,
+  ): void;
   /** Tells the client that no more comes; it may still send. Rejects where the client went away. */
   closeWrite(): Promise<void>;
   close(): void;

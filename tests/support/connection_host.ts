@@ -15,6 +15,7 @@ import { UnreadLimits } from "../../src/server/tcp/unread_limits.ts";
 import { CountedTurns } from "./counted_turns.ts";
 import { EnginePath } from "./engine_path.ts";
 import { LIMITS } from "./parsing_connection.ts";
+import { KeyPrefetch } from "../../src/server/tcp/key_prefetch.ts";
 
 export function createConnectionHost(turns = new CountedTurns()): ConnectionHost {
   const { engine } = new EnginePath();
@@ -27,6 +28,7 @@ export function createConnectionHost(turns = new CountedTurns()): ConnectionHost
     text: new TextWriter(out),
     pool,
     largeBuffers: new LargeBuffers(),
+    prefetch: new KeyPrefetch(engine.store),
     counters: engine.metrics.counters,
     gate: null,
     chore: { isWaiting: false, runBetween() {} },

@@ -95,7 +95,7 @@ export const SCENARIOS: Readonly<Record<string, (loop: EventLoop) => Promise<voi
     await client.write(Uint8Array.of(1, 2, 3, 4, 5));
     assert.equal(await socket.readv(pieces), 5);
     assert.equal(memory.reduce((sum, byte) => sum + byte), 15);
-    assert.equal(await socket.writev([Uint8Array.of(7), ...pieces.reverse()]), 6);
+    assert.equal(await socket.write([Uint8Array.of(7), ...pieces.reverse()]), 6);
     assert.deepEqual([...await fromClient(each, 6)], [7, 3, 4, 5, 1, 2]);
     socket.close();
     client.close();
@@ -153,7 +153,7 @@ export const SCENARIOS: Readonly<Record<string, (loop: EventLoop) => Promise<voi
     for (let i = 0; i < 300; i++) pairs.push(await pair(loop));
     const echoes = pairs.map(async ({ socket }) => {
       const bytes = await readAll((into) => socket.read(into), 2);
-      await socket.writev([bytes.subarray(1), bytes.subarray(0, 1)]);
+      await socket.write([bytes.subarray(1), bytes.subarray(0, 1)]);
     });
     await pause(10);
     // Written in one turn, so that the completions pile up.

@@ -12,6 +12,7 @@ import { SLICE_MS_MAX, TURN_MS_MAX } from "../../limits.ts";
 import { type Libc, signalEventFd } from "../libc.ts";
 import { redirectWakeUps, runtimeWork } from "../runtime_work.ts";
 import type { Socket } from "../socket.ts";
+import { Completions } from "./completions.ts";
 import { NativeSocket, type SocketLoop } from "./native_socket.ts";
 import type { Poller } from "./poller.ts";
 import type { RuntimeLink } from "./runtime_link.ts";
@@ -29,6 +30,7 @@ const RUNTIME_LINGER_MS = 2;
 const DRAIN_TURNS = 3;
 
 export class EventLoop implements SocketLoop {
+  readonly completions = new Completions();
   readonly #link: RuntimeLink;
   readonly #timers = new TimerDeadlines();
   #state = RUNTIME;
@@ -100,16 +102,22 @@ export class EventLoop implements SocketLoop {
   /** Submits, finishes operations and runs their continuations. Returns the number of operations. */
   #round(mayWait: boolean): number {
     const turn = this.#dueTurn, { core } = this.#link;
-    const count = this.poller.poll(mayWait && turn === null);
+    const count = this.#poll(mayWait && turn === null);
     core.runNextTicks();
     if (turn !== null) {
       this.#dueTurn = null;
       // The replies go out before the long-running work continues.
-      if (this.poller.hasQueued) this.poller.poll(false);
+      if (this.poller.hasQueued) this.#poll(false);
       this.#turnEndedAtMs = performance.now();
       turn.resolve();
       core.runNextTicks();
     }
+    return count;
+  }
+
+  #poll(mayWait: boolean): number {
+    const count = this.poller.poll(mayWait);
+    this.completions.run();
     return count;
   }
 

@@ -3,7 +3,8 @@
 // An operation settles only after the kernel has finished with its buffers, and the descriptor is closed only when no
 // operation is in flight. So neither a buffer nor a descriptor number can be reused while the kernel refers to it.
 import { ECANCELED, type Libc, systemError } from "../libc.ts";
-import type { Socket } from "../socket.ts";
+import type { InputHandler, Socket } from "../socket.ts";
+import type { CompletedSocket, Completions } from "./completions.ts";
 import type { Buffers, PolledSocket, Poller } from "./poller.ts";
 
 const SHUT_WR = 1, SHUT_RDWR = 2;
@@ -12,26 +13,25 @@ const SHUT_WR = 1, SHUT_RDWR = 2;
 export interface SocketLoop {
   readonly libc: Libc;
   readonly poller: Poller;
+  readonly completions: Completions;
   /** Makes sure that the poller runs soon. */
   schedule(): void;
 }
 
 type Resolve = (result: number | Promise<number>) => void;
 
-/** The resolver of the promise made last. One executor serves all promises, so that no closure is made for each. */
-let lastResolve: Resolve;
-function keepResolve(resolve: Resolve): void {
-  lastResolve = resolve;
-}
-
-export class NativeSocket implements Socket, PolledSocket {
+export class NativeSocket implements Socket, PolledSocket, CompletedSocket {
   reading: Buffers | null = null;
   writing: Buffers | null = null;
   mayHaveInput = true;
 
   readonly #loop: SocketLoop;
   #resolveRead: Resolve | null = null;
-  #resolveWrite: Resolve | null = null;
+  #handler: InputHandler | null = null;
+  #onWritten: ((count: number) => void) | null = null;
+  #onFailed: ((error: unknown) => void) | null = null;
+  #readResult = 0;
+  #writeResult = 0;
   /** Reads that were started while one was in flight. Only a lingering close does that. */
   #nextReads: (() => void)[] | null = null;
   #isClosed = false;
@@ -42,15 +42,18 @@ export class NativeSocket implements Socket, PolledSocket {
     loop.poller.add(this);
   }
 
-  read(into: Buffers): Promise<number> {
+  read(into: Buffers, handler: InputHandler | null = null): Promise<number> {
     if (this.#isClosed) return failure("recv", ECANCELED);
     if (this.reading !== null) return this.#readLater(into);
-    const promise = new Promise<number>(keepResolve);
-    this.#resolveRead = lastResolve;
+    this.#handler = handler;
+    this.#startRead(into);
+    return new Promise((resolve) => this.#resolveRead = resolve);
+  }
+
+  #startRead(into: Buffers): void {
     this.reading = into;
     this.#loop.poller.startRead(this);
     this.#loop.schedule();
-    return promise;
   }
 
   async #readLater(into: Buffers): Promise<number> {
@@ -58,43 +61,60 @@ export class NativeSocket implements Socket, PolledSocket {
     return this.read(into);
   }
 
-  write(bytes: Buffers): Promise<number> {
-    if (this.#isClosed) return failure("send", ECANCELED);
-    if (this.writing !== null) throw new Error("Cannot write: a write is in flight");
-    const promise = new Promise<number>(keepResolve);
-    this.#resolveWrite = lastResolve;
-    this.writing = bytes;
-    this.#loop.poller.startWrite(this);
-    this.#loop.schedule();
-    return promise;
-  }
-
   readv(into: readonly Uint8Array[]): Promise<number> {
     return this.read(into);
   }
 
-  writev(pieces: readonly Uint8Array[]): Promise<number> {
-    return this.write(pieces);
+  write(bytes: Buffers): Promise<number> {
+    return new Promise((resolve, reject) => this.send(bytes, resolve, reject));
+  }
+
+  send(
+    bytes: Buffers,
+    onWritten: (count: number) => void,
+    onFailed: (error: unknown) => void,
+  ): void {
+    if (this.#isClosed) return void failure("send", ECANCELED).catch(onFailed);
+    if (this.writing !== null) throw new Error("Cannot write: a write is in flight");
+    this.#onWritten = onWritten;
+    this.#onFailed = onFailed;
+    this.writing = bytes;
+    this.#loop.poller.startWrite(this);
+    this.#loop.schedule();
   }
 
   finishRead(result: number): void {
+    this.#readResult = result;
+    this.#loop.completions.addRead(this);
+  }
+
+  finishWrite(result: number): void {
+    this.#writeResult = result;
+    this.#loop.completions.addWrite(this);
+  }
+
+  announceRead(): void {
+    if (this.#readResult > 0 && !this.#isClosed) this.#handler?.announce(this.#readResult);
+  }
+
+  completeRead(): void {
+    const resolve = this.#resolveRead!, result = this.#isClosed ? -ECANCELED : this.#readResult;
     this.reading = null;
-    this.#settle(this.#resolveRead!, "recv", result);
+    if (this.#isClosed) this.#closeIfIdle();
+    const next = result > 0 ? this.#handler?.handle(result) ?? null : null;
+    if (next !== null) return this.#startRead(next);
+    resolve(result >= 0 ? result : failure("recv", -result));
     if (this.#nextReads === null) return;
     for (const start of this.#nextReads) start();
     this.#nextReads = null;
   }
 
-  finishWrite(result: number): void {
+  completeWrite(): void {
+    const result = this.#isClosed ? -ECANCELED : this.#writeResult;
     this.writing = null;
-    this.#settle(this.#resolveWrite!, "send", result);
-  }
-
-  #settle(resolve: Resolve, call: string, result: number): void {
-    if (this.#isClosed) {
-      resolve(failure(call, ECANCELED));
-      this.#closeIfIdle();
-    } else resolve(result >= 0 ? result : failure(call, -result));
+    if (this.#isClosed) this.#closeIfIdle();
+    if (result >= 0) this.#onWritten!(result);
+    else this.#onFailed!(systemError("send", -result));
   }
 
   closeWrite(): Promise<void> {

@@ -22,7 +22,7 @@ import { fillPieces, gatherPieces } from "../../bytes/piecewise_bytes.ts";
 import { type RequestBatch, STYLE_TEXT } from "../../protocol/request_batch.ts";
 import { parseRequests } from "../../protocol/request_parser.ts";
 import { awaitInRuntime } from "../../runtime/runtime_work.ts";
-import type { Socket } from "../../runtime/socket.ts";
+import type { InputHandler, Socket } from "../../runtime/socket.ts";
 import { LONG_VALUE_BYTES_MAX, type StagedBlock } from "../../store/store.ts";
 import { ClientSession, type SessionStart } from "../client_session.ts";
 import type { ConnectionHost } from "./connection_host.ts";
@@ -38,7 +38,7 @@ const CHUNKS_GATHERED_MAX = 16;
 const SETTLED_AFTER = 16;
 const PARKED_INPUT_BYTES_MAX = 65_536;
 
-export class Connection extends ClientSession implements OutputListener {
+export class Connection extends ClientSession implements InputHandler, OutputListener {
   readonly id: number;
 
   readonly #host: ConnectionHost;
@@ -58,6 +58,11 @@ export class Connection extends ClientSession implements OutputListener {
   /** The plain read that waits under a cache rule. */
   #readWait: ReadWait | null = null;
   #neededBytes = 0;
+  /** The last read filled the buffer. */
+  #wasFull = false;
+  /** `handle()` has run the last read's requests, and this is what one of them waits for. */
+  #isHandled = false;
+  #parked: Promise<void> | null = null;
   #staged: StagedBlock | null = null;
   #stagedAt = -1;
   /** Of a large value that is on its way into `#staged`: what has come, and where it stands in its request. */
@@ -89,13 +94,12 @@ export class Connection extends ClientSession implements OutputListener {
 
   /** Serves the client until either side ends it; rejects only if an invariant is broken. */
   async serve(): Promise<void> {
-    const input = this.#input, { counters, turns, round } = this.#host;
-    let wasFull = false;
+    const input = this.#input, { turns, round } = this.#host;
     while (!this.#isClosed && !this.isClosing) {
       if (this.#isLast && !this.#ahead?.filled) break;
-      if (wasFull && round !== null && turns.isDue) {
+      if (this.#wasFull && round !== null && turns.isDue) {
         // There is more to read, and it would be had at once.
-        wasFull = false;
+        this.#wasFull = false;
         await turns.wait();
         continue;
       }
@@ -106,7 +110,7 @@ export class Connection extends ClientSession implements OutputListener {
       }
       let count: number;
       try {
-        count = await this.#read(input.space);
+        count = await this.#read(input.space, this);
       } catch {
         break; // reset by the client, or closed by us
       }
@@ -114,33 +118,65 @@ export class Connection extends ClientSession implements OutputListener {
         this.#isReadOut = true;
         break;
       }
-      counters[COUNTER.bytesIn] += count;
-      counters[COUNTER.socketReads]++;
-      wasFull = input.filled + count === input.capacity;
-      input.add(count);
-      if (input.filled < this.#neededBytes) {
-        this.#isReceiving = true;
-        continue;
-      }
-      for (let parked = this.#process(); parked !== null; parked = this.#process()) {
+      if (!this.#isHandled && !this.#receiveRequests(count)) continue;
+      let parked = this.#isHandled ? this.#parked : this.#process();
+      this.#isHandled = false;
+      this.#parked = null;
+      for (; parked !== null; parked = this.#process()) {
         await parked;
         if (this.#isClosed || this.isClosing) break;
         if (this.#readWait !== null && this.#takesMoreInput()) break;
       }
-      if (this.#staged !== null && this.#stagedAt < 0 && !(await this.#receive(this.#staged))) {
-        break;
-      }
-      input.prepare(this.#neededBytes, wasFull);
-      this.#countBuffers();
+      if (this.#isValueOpen && !(await this.#receive(this.#staged!))) break;
+      this.#prepareRead();
     }
     this.#finish();
   }
 
-  #read(into: Uint8Array): Promise<number> {
-    if (this.#ahead === null) return this.#socket.read(into);
-    if (!this.#ahead.isIdle) return this.#ahead.read(into);
+  announce(count: number): void {
+    if (this.#input.filled === 0) this.#host.prefetch.add(this.#input, count, this.database);
+  }
+
+  /** One iteration of `serve()`, which continues only if there is something to wait for or the connection ends. */
+  handle(count: number): Uint8Array | null {
+    this.#host.prefetch.load();
+    const isComplete = this.#receiveRequests(count);
+    if (isComplete) this.#parked = this.#process();
+    this.#isHandled = this.#parked !== null || this.#isValueOpen || this.#ahead !== null ||
+      this.isClosing || this.#isLast;
+    if (this.#isHandled) return null;
+    if (isComplete) this.#prepareRead();
+    // Preparing may have dropped the client.
+    this.#isHandled = this.#isClosed;
+    return this.#isClosed ? null : this.#input.space;
+  }
+
+  /** Takes the bytes of a read. Returns whether a request may be complete. */
+  #receiveRequests(count: number): boolean {
+    const input = this.#input, { counters } = this.#host;
+    counters[COUNTER.bytesIn] += count;
+    counters[COUNTER.socketReads]++;
+    this.#wasFull = input.filled + count === input.capacity;
+    input.add(count);
+    if (input.filled >= this.#neededBytes) return true;
+    this.#isReceiving = true;
+    return false;
+  }
+
+  #prepareRead(): void {
+    this.#input.prepare(this.#neededBytes, this.#wasFull);
+    this.#countBuffers();
+  }
+
+  /** A large value is being received straight into the store. */
+  get #isValueOpen(): boolean {
+    return this.#staged !== null && this.#stagedAt < 0;
+  }
+
+  #read(into: Uint8Array, handler?: InputHandler): Promise<number> {
+    if (this.#ahead?.isIdle === false) return this.#ahead.read(into);
     this.#ahead = null;
-    return this.#socket.read(into);
+    return this.#socket.read(into, handler);
   }
 
   /** Runs all requests that lie whole in the buffer; gives what to wait for if one of them has to. */
@@ -499,8 +535,7 @@ export class Connection extends ClientSession implements OutputListener {
 
   /** Whether a part of a large value has come, which takes memory for as long as the rest is awaited. */
   get #isLargeAwaited(): boolean {
-    const isInStore = this.#staged !== null && this.#stagedAt < 0;
-    return isInStore || this.#neededBytes > REQUEST_OVERHEAD_BYTES_MAX;
+    return this.#isValueOpen || this.#neededBytes > REQUEST_OVERHEAD_BYTES_MAX;
   }
 
   /** Whether it had more unread than the soft limit for as long as that may be, and was dropped for it. */

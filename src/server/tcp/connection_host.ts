@@ -11,6 +11,7 @@ import type { LargeBuffers } from "./read_buffer.ts";
 import type { ReplyGate } from "../reply_gate.ts";
 import type { SendRound } from "./send_round.ts";
 import type { UnreadLimits } from "./unread_limits.ts";
+import type { KeyPrefetch } from "./key_prefetch.ts";
 
 /** Work that may be done in pieces between two batches. */
 export interface Chore {
@@ -28,6 +29,7 @@ export interface ConnectionHost {
   readonly text: ReplyWriter;
   readonly pool: QueuePool;
   readonly largeBuffers: LargeBuffers;
+  readonly prefetch: KeyPrefetch;
   readonly counters: Float64Array;
   /** Holds replies back until the log has what they tell of; null without a log. */
   readonly gate: ReplyGate | null;

@@ -25,7 +25,7 @@ import type { Turns } from "../loop_turns.ts";
 import type { Sender, SendRound } from "./send_round.ts";
 
 /** The socket, as far as this file needs it. */
-type ByteSink = Pick<Socket, "write" | "writev">;
+type ByteSink = Pick<Socket, "write" | "send">;
 
 /** Gives chunks for short replies that wait too: QUEUED_CHUNK_BYTES_MIN long. */
 export interface QueuePool extends ChunkPool {
@@ -270,10 +270,8 @@ export class OutputQueue implements Sender {
   #write(): void {
     this.isWriting = true;
     const sink = this.#sink, isSingle = this.#source === null && this.#queue === null;
-    (isSingle || sink.writev === undefined
-      ? sink.write(this.#piece())
-      : sink.writev(this.#vector()))
-      .then(this.#onWritten, this.#onFailed);
+    if (sink.send === undefined) sink.write(this.#piece()).then(this.#onWritten, this.#onFailed);
+    else sink.send(isSingle ? this.#piece() : this.#vector(), this.#onWritten, this.#onFailed);
   }
 
   /** The rest of what is being sent, and what follows it and may go out. */

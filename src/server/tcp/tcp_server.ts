@@ -42,6 +42,7 @@ import { setTcpOptions } from "../../runtime/io/socket_options.ts";
 import { noteRuntimeWork } from "../../runtime/runtime_work.ts";
 import type { AcceptedClient, ClientBalancer } from "./client_balancer.ts";
 import type { Chore, ConnectionHost } from "./connection_host.ts";
+import { KeyPrefetch } from "./key_prefetch.ts";
 
 const INLINE_REPLIES = {
   auto: INLINE_REPLY_AUTO,
@@ -128,6 +129,7 @@ export class TcpServer {
       text: new TextWriter(out, TEXT_DIALECTS[config.textDialect]),
       pool,
       largeBuffers: new LargeBuffers(),
+      prefetch: new KeyPrefetch(options.engine.store),
       counters: options.counters,
       gate: options.gate,
       chore: options.chore,

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { ReplyBuffer } from "../../../../src/protocol/reply_buffer.ts";
 import { ReplyChunkPool } from "../../../../src/server/chunk_pool.ts";
 import { OutputQueue } from "../../../../src/server/tcp/output_queue.ts";
+import type { Socket } from "../../../../src/runtime/socket.ts";
 
 /** A socket that takes everything, a log whose end the test tells, and what waits for it. */
 function start() {
@@ -108,7 +109,10 @@ function startVectored(stepBytes: number) {
       };
     });
   const listener = { onDrained() {}, onRoom() {}, onWriteFailed: () => assert.fail() };
-  const sink = { write: (bytes: Uint8Array) => writev([bytes]), writev };
+  const sink: Pick<Socket, "write" | "send"> = {
+    write: (bytes) => writev([bytes]),
+    send: (bytes, onWritten, onFailed) => void writev([bytes].flat()).then(onWritten, onFailed),
+  };
   const queue = new OutputQueue(sink, listener, { pool, gate: null, turns: null, round: null });
   const write = (text: string) => out.write(new TextEncoder().encode(text), 0, text.length);
   for (const value of ["first value", "second value"]) {
