@@ -11,7 +11,6 @@ import { ValueTexts } from "./value_texts.ts";
 
 /** Elements that are looked at in one step: each takes a look-up at most, of about a microsecond. */
 const LOOKED_AT_PER_STEP = 256;
-const SMALLEST_NORMAL = 2 ** -1022;
 
 export class Sorter {
   /** Why there is no result; null: there is one, once `step()` gives true. */
@@ -97,7 +96,7 @@ export class Sorter {
       if (texts !== null) continue;
       const from = by === null ? elements : values, index = by === null ? i : values.count - 1;
       if (from.isAbsent(index)) continue;
-      const weight = weightOf(from.bytes, from.startOf(index), from.endOf(index));
+      const weight = parseDouble(from.bytes, from.startOf(index), from.endOf(index));
       if (weight !== weight) this.problem = NOT_SORTABLE;
       this.#weights[i] = weight;
     }
@@ -144,15 +143,4 @@ export class Sorter {
       else reply.bulk(texts.bytes, texts.startOf(index), texts.endOf(index));
     }
   }
-}
-
-/** Parses the text up to its first NUL. Returns NaN if that is not a number. */
-function weightOf(bytes: Uint8Array, start: number, end: number): number {
-  let weight = parseDouble(bytes, start, end);
-  if (weight !== weight) {
-    const nul = bytes.subarray(start, end).indexOf(0);
-    if (nul >= 0) weight = parseDouble(bytes, start, start + nul);
-  }
-  // strtod() reports a subnormal number as out of range.
-  return weight !== 0 && Math.abs(weight) < SMALLEST_NORMAL ? NaN : weight;
 }
