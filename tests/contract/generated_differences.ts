@@ -115,12 +115,13 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
       /^pfcount$/i.test(call[0]) && differsOnlyIn("invalidated", call, expected, actual),
   },
   {
-    calls: "GET, DIGEST and other string reads of a HyperLogLog",
-    reason: "After PFCOUNT, the value's cache field differs for the same reason.",
+    calls: "String commands on a HyperLogLog, after PFCOUNT",
+    reason:
+      "The value's cache field differs for the same reason. A value that APPEND has corrupted is detected where Redis answers from its cache.",
     explains: (call, expected, actual, earlier) =>
-      /^(?:get|digest|substr|bit|lcs|mget|set)/.test(call[0]) &&
-      call.some((word) => /^hll[01]$/.test(word)) && earlier.includes("pfcount") &&
-      differsOnlyIn("reply", call, expected, actual),
+      earlier.includes("pfcount") && differsOnlyIn("reply", call, expected, actual) &&
+      (/HYLL|INVALIDOBJ/.test(JSON.stringify(actual.reply)) ||
+        /^(?:digest|getrange|substr|getbit|bit|lcs)/.test(call[0]) && /\bhll/.test(call.join(" "))),
   },
   {
     calls: "BITCOUNT with a start and no end",

@@ -258,8 +258,8 @@ function boundFor(
 
 function replyFractions(c: CommandContext, value: LongDouble, applied: LongDouble): void {
   c.reply.array(2);
-  c.reply.double(Number(formatLongDouble(value)));
-  c.reply.double(Number(formatLongDouble(applied)));
+  c.reply.decimal(formatLongDouble(value));
+  c.reply.decimal(formatLongDouble(applied));
 }
 
 // ---- expiry -----------------------------------------------------------------------------------------
