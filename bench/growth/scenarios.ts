@@ -281,6 +281,36 @@ export const SCENARIOS: readonly Scenario[] = [{
     "N": ["* & XREADGROUP GROUP g# c BLOCK 0 NOACK STREAMS x >; XADD x MAXLEN 1 * f v"],
   },
 }, {
+  name: "leases",
+  size: 300,
+  setup: "* GETLEASE k# LEASE 600000",
+  scripts: {
+    "1": [
+      "GETLEASE x LEASE 600000; SET x v; GETLEASE x LEASE 600000; DEL x",
+      "SET y v; DEL y",
+      "INFO",
+    ],
+  },
+}, {
+  name: "users",
+  size: 20,
+  setup: "* ACL SETUSER u# on nopass +@all ~k#:*",
+  scripts: {
+    "1": [
+      "SET x v; GET x",
+      "ACL GETUSER u1",
+      "ACL DRYRUN u1 GET k1:x",
+      "AUTH u1 x; AUTH default x",
+    ],
+    "N": ["ACL SETUSER x on; ACL DELUSER x"],
+    "N log N": ["ACL LIST"],
+  },
+}, {
+  name: "key patterns of a user",
+  size: 100,
+  setup: "ACL SETUSER u on nopass +@all [~k#:*]; AUTH u x",
+  scripts: { "N": ["SET k{n}:x v; GET k{n}:x", "ACL GETUSER u", "ACL SETUSER u on"] },
+}, {
   name: "JSON array elements",
   size: 2000,
   setup: `JSON.SET j $ {"n":1,"list":[]}; JSON.ARRAPPEND j $.list [{"id":#}]`,

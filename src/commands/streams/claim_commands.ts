@@ -231,7 +231,9 @@ function xnack(c: CommandContext): void {
     if (c.argIs(i, "IDS") && i + 1 < argCount) {
       count = argPosition(c, i + 1);
       first = i + 2;
-      if (!(count > 0 && count < 2 ** 31)) return reply.error("ERR numids must be a positive integer");
+      if (!(count > 0 && count < 2 ** 31)) {
+        return reply.error("ERR numids must be a positive integer");
+      }
       if (count > argCount - first) return reply.error("ERR number of IDs doesn't match numids");
       i = first + count - 1;
     } else if (c.argIs(i, "RETRYCOUNT") && i + 1 < argCount) {
