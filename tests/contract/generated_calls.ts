@@ -58,6 +58,7 @@ const BY_NAME: readonly (readonly [name: RegExp, values: readonly string[]])[] =
   [/^cursor$/, ["0"]],
 ];
 const TIMED = /^(?:h?p?expire|p?setex|restore|xclaim|xautoclaim)$/;
+const TTL_STEP = 4999;
 const TIME_OPTION = /^(?:ex|px|claim|idle|idmp-duration)$/i;
 
 export class CallGenerator implements Chooser {
@@ -79,11 +80,11 @@ export class CallGenerator implements Chooser {
       own = this.commands.filter((each) => each.group === group);
     return Array.from(
       { length: count },
-      () => this.#call(this.pick(this.#oneIn(5) ? this.commands : own)),
+      (_, place) => this.#call(this.pick(this.#oneIn(5) ? this.commands : own), place),
     );
   }
 
-  #call(command: DocumentedCommand): string[] {
+  #call(command: DocumentedCommand, place: number): string[] {
     const { name, group, syntax } = this.#command = command;
     const call = generateWords(name, group, syntax, this)
       .map((word) => typeof word === "string" ? word : this.#key(word.key));
@@ -101,11 +102,12 @@ export class CallGenerator implements Chooser {
     if (call.includes("BY")) call.forEach((word, i) => call[i] = word === "ALPHA" ? "ASC" : word);
     // A short TTL or idle time would end at another call on each server.
     const timeAt = TIMED.test(name) ? name[0] === "x" ? 4 : 2 : -1;
-    return call.map((word, i) =>
-      (i === timeAt || TIME_OPTION.test(call[i - 1] ?? "")) && /^[1-9]\d{0,3}$/.test(word)
-        ? "50000"
-        : word
-    );
+    return call.map((word, i) => {
+      const isTime = i === timeAt || TIME_OPTION.test(call[i - 1] ?? "");
+      if (!isTime || !/^[1-9]\d{0,8}$/.test(word)) return word;
+      // Between equal TTLs, GT and LT would depend on whether a millisecond has passed.
+      return String((word.length < 5 ? 50_000 : Number(word)) + place * TTL_STEP);
+    });
   }
 
   #key(type: KeyType): string {
