@@ -6,7 +6,8 @@ import { request } from "../peers/request_loader.ts";
 
 const KEYS = 10_000;
 const PIPELINES = [1, 16];
-const WARM_SECONDS = 0.5;
+const WARM_SECONDS = 0.2;
+const RUNS = 3;
 
 /** A server under test. */
 export interface Measured {
@@ -50,7 +51,7 @@ export function printHead(): void {
 }
 
 /** The server and the load generator use several times the CPU until their code is optimized. */
-export async function warmUp({ port }: Measured, seconds: number): Promise<void> {
+export async function warmUp({ port }: Measured, seconds: number, way?: Way): Promise<void> {
   for (const pipeline of PIPELINES) {
     await generateLoad({
       ...LOAD_DEFAULTS,
@@ -61,11 +62,12 @@ export async function warmUp({ port }: Measured, seconds: number): Promise<void>
       setPercent: 50,
       pipeline,
       seconds,
+      ...way?.opening === undefined ? {} : { opening: way.opening },
     });
   }
 }
 
-/** Prints a line for each command and pipeline. */
+/** Prints a line for each command and pipeline: the run with the median throughput. */
 export async function measure(server: Measured, way: Way, seconds: number): Promise<void> {
   for (const setPercent of way.isOfWritesOnly ? [100] : [100, 0]) {
     for (const pipeline of PIPELINES) {
@@ -86,8 +88,14 @@ export async function measure(server: Measured, way: Way, seconds: number): Prom
         processCpuUs(server.pid),
         server.helperPids.reduce((sum, pid) => sum + processCpuUs(pid), 0),
       ];
-      const before = cpuUs(), result = await generateLoad(spec), after = cpuUs();
-      if (result.errors > 0) throw new Error(`${way.name}: ${result.firstError}`);
+      const runs = [];
+      for (let run = 0; run < RUNS; run++) {
+        const before = cpuUs(), result = await generateLoad(spec), after = cpuUs();
+        if (result.errors > 0) throw new Error(`${way.name}: ${result.firstError}`);
+        runs.push({ before, result, after });
+      }
+      runs.sort((a, b) => a.result.operations - b.result.operations);
+      const { before, result, after } = runs[RUNS >> 1]!;
       const [own, others] = after.map((us, i) =>
         ((us - before[i]!) / result.operationsTotal).toFixed(2)
       );

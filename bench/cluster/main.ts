@@ -78,6 +78,8 @@ async function compareLevels(): Promise<void> {
     const logs = Array.from({ length: LOGS }, (_, i) => pidOf(`nats-server ${i}`));
     const helperPids = [pidOf(`node ${other}`), ...logs];
     const group = { port: port!, pid: pidOf(`node ${port}`), helperPids };
+    // At the default level too few writes pass for the code to be optimized.
+    await warmUp(group, warmSeconds * 3, GROUP_WAYS[0]);
     await warmUp(group, warmSeconds);
     for (const way of GROUP_WAYS) await measure(group, way, seconds);
   });
