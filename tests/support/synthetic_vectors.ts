@@ -26,6 +26,7 @@ export function seededRandom(seed: number): () => number {
 export function syntheticVectors(
   shape: VectorShape,
   dimensions: number,
+  topicCount = TOPICS,
 ): (number: number) => Float32Array {
   const decay = shape === "diffuse" ? DIFFUSE_DECAY : CLUSTER_DECAY;
   const sizes = Float32Array.from({ length: dimensions }, (_, i) => (i + 1) ** -decay);
@@ -36,11 +37,12 @@ export function syntheticVectors(
   };
   const topics = shape === "diffuse"
     ? []
-    : Array.from({ length: TOPICS }, (_, i) => cloud(2 ** 30 + i));
+    : Array.from({ length: topicCount }, (_, i) => cloud(2 ** 30 + i));
   return (number) => {
     const vector = cloud(number);
     if (shape === "clustered") {
-      const topic = Math.floor(seededRandom(~number + 2 ** 29)() * TOPICS), centre = topics[topic];
+      const topic = Math.floor(seededRandom(~number + 2 ** 29)() * topicCount),
+        centre = topics[topic];
       // Each topic varies along its own axes.
       const own = vector.slice();
       for (let i = 0; i < dimensions; i++) {

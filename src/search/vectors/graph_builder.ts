@@ -3,7 +3,7 @@
 import * as list from "../memory/shared_list.ts";
 import type { SearchIndex } from "../search_index.ts";
 import { GraphLinks, IN_DEGREE, tagOf, TOP_LEVEL } from "./graph_links.ts";
-import { type Beam, beamOf, GraphSearch, UPPER_BEAM } from "./graph_search.ts";
+import { type Beam, beamOf, GraphSearch } from "./graph_search.ts";
 import { VectorKernel } from "./vector_kernel.ts";
 import * as N from "./vector_node.ts";
 import type { VectorStore } from "./vector_store.ts";
@@ -11,12 +11,17 @@ import type { VectorStore } from "./vector_store.ts";
 const { DOCUMENT, LINKS, TAG } = N;
 const DEFAULT_WIDTH = 80, WIDTH_MAX = 1000;
 const LEVEL_MAX = 8;
+/** Twice as wide as a query's: a vector that is linked into the wrong cluster stays hard to find. */
+const DESCENT_BEAM = beamOf(16);
 /** A node with fewer incoming links is hard to find. It keeps them, and is linked again if deletions take them. */
 const IN_DEGREE_MIN = 4;
 
-interface Neighbour {
+interface Candidate {
   readonly tag: number;
   readonly cost: number;
+}
+
+interface Neighbour extends Candidate {
   readonly isRedundant: boolean;
 }
 
@@ -77,23 +82,24 @@ export class GraphBuilder {
     const levels: Neighbour[][] = Array.from({ length: top + 1 }, () => []);
     if (store.entry === 0) return levels;
     const search = GraphSearch.start(store);
+    let candidates: Candidate[] = [];
     for (let level = links.topLevelOf(store.entry); level >= 0; level--) {
-      search.enter(node, level, level > top ? UPPER_BEAM : this.#beam);
+      search.enter(node, level, level > top ? DESCENT_BEAM : this.#beam);
       search.expand(node, this.#beam.width * 4);
-      if (level <= top) levels[level] = this.#select(node, search, level);
+      candidates = withResults(candidates, search);
+      if (level <= top) levels[level] = this.#select(node, candidates, level);
     }
     search.release();
     return levels;
   }
 
   /** Prefers neighbours in different directions, and fills up with the nearest of the others. */
-  #select(node: number, { results }: GraphSearch, level: number): Neighbour[] {
+  #select(node: number, candidates: readonly Candidate[], level: number): Neighbour[] {
     const { store } = this, kernel = this.#kernel, { nodes } = kernel;
     const countMax = this.#links.capacityOf(level) * 3 >> 2;
-    results.sort();
     const diverse: Neighbour[] = [], others: Neighbour[] = [];
-    for (let i = 0; i < results.count; i++) {
-      const tag = results.values[i], cost = -results.keys[i], other = store.nodeOf(tag);
+    for (const { tag, cost } of candidates) {
+      const other = store.nodeOf(tag);
       if (other === node || this.#words[other + DOCUMENT] < 0) continue;
       const isRedundant = kernel.hasWithin(other, diverse.length, store.field, cost);
       if (!isRedundant) nodes[diverse.length] = other;
@@ -247,4 +253,18 @@ export class GraphBuilder {
     }
     return found;
   }
+}
+
+/**
+ * A level's results, followed by the farther ones of the levels above, nearest first. The latter give links between
+ * clusters. Otherwise only the first vectors of a graph would have such links, and they would vanish with those vectors.
+ */
+function withResults(above: readonly Candidate[], { results }: GraphSearch): Candidate[] {
+  const candidates: Candidate[] = [];
+  results.sort();
+  for (let i = 0; i < results.count; i++) {
+    candidates.push({ tag: results.values[i], cost: -results.keys[i] });
+  }
+  const reach = candidates.at(-1)?.cost ?? -Infinity;
+  return candidates.concat(above.filter(({ cost }) => cost > reach));
 }

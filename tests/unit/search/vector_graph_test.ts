@@ -104,6 +104,24 @@ for (
   });
 }
 
+Deno.test("clusters that are larger than the search's beam stay connected when all vectors are replaced", () => {
+  const count = 12_000, vectorOf = syntheticVectors("clustered", 128, count / 40);
+  const indexed = new IndexedStore(
+    "v VECTOR HNSW 10 TYPE FLOAT32 DIM 128 DISTANCE_METRIC COSINE M 12 EF_CONSTRUCTION 24",
+  );
+  indexed.graphVectorsMin = 1000;
+  for (let i = 0; i < count * 3; i++) {
+    indexed.remove(`k${i - count}`);
+    indexed.put(`k${i}`, { v: vectorOf(i) });
+    if (i % 500 === 499) indexed.maintain();
+  }
+  let found = 0;
+  for (let i = count * 2; i < count * 3; i += 6) {
+    if (indexed.find("*=>[KNN 1 @v $v]", vectorOf(i))[0] === `k${i}`) found++;
+  }
+  assert.ok(found >= count / 6 * 0.99, `${found} of ${count / 6} vectors find themselves`);
+});
+
 Deno.test("a write is searchable before it is linked, and a range around it is complete", () => {
   const graph = new Graph("clustered"), { indexed } = graph, v = graph.vectorOf(-1);
   const nearest = () => indexed.find("*=>[KNN 1 @v $v]", v);
