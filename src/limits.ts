@@ -460,7 +460,7 @@ export const BACKUP_IDLE_MS_MAX = 60_000;
 /** A node with seed data claims before the others, but first hears from any that hold newer data. */
 export const SEED_CLAIM_MS = 1000;
 /** How long a primary collects writes for which no reply waits. It adds to the loss window of ONE. */
-export const BATCH_DELAY_MS = 20;
+export const BATCH_DELAY_MS = 40;
 /** The longest wait for the clients that the last commit has answered. */
 export const REGROUP_MS_MAX = 4;
 /** The log is compacted at this size, or at that of the last snapshot if it is larger. */
