@@ -7,7 +7,6 @@ import { request } from "../peers/request_loader.ts";
 const KEYS = 10_000;
 const PIPELINES = [1, 16];
 const WARM_SECONDS = 0.2;
-const RUNS = 3;
 
 /** A server under test. */
 export interface Measured {
@@ -16,6 +15,13 @@ export interface Measured {
   readonly pid: number;
   /** Its replicas and NATS servers. */
   readonly helperPids: readonly number[];
+}
+
+export interface Plan {
+  readonly seconds: number;
+  readonly runs: number;
+  /** Each run of writes follows one on this server, because the machine's speed drifts between rows. */
+  readonly standalone: Measured;
 }
 
 /** What clients send besides the measured commands. */
@@ -33,6 +39,8 @@ const atLevel = (level: string): Way => ({
   opening: request(["CLIENT", "CONSISTENCY", level]),
 });
 
+export const STANDALONE: Way = { name: "standalone, no persistence" };
+
 export const GROUP_WAYS: readonly Way[] = [
   ...["ONE", "QUORUM", "ALL", "STRONG"].map(atLevel),
   { ...atLevel("ONE"), ...WITH_WAIT, name: "group, ONE, WAIT 1" },
@@ -45,9 +53,9 @@ export const REDIS_WAYS: readonly Way[] = [
 
 export function printHead(): void {
   console.log(
-    "| | command | pipeline | per second | p50, ms | p99, ms | server's CPU, µs | others' CPU, µs |",
+    "| | command | pipeline | per second | share of standalone | p50, ms | p99, ms | server's CPU, µs | others' CPU, µs |",
   );
-  console.log("|---|---|---|---|---|---|---|---|");
+  console.log("|---|---|---|---|---|---|---|---|---|");
 }
 
 /** The server and the load generator use several times the CPU until their code is optimized. */
@@ -67,46 +75,68 @@ export async function warmUp({ port }: Measured, seconds: number, way?: Way): Pr
   }
 }
 
-/** Prints a line for each command and pipeline: the run with the median throughput. */
-export async function measure(server: Measured, way: Way, seconds: number): Promise<void> {
+/** Prints a line for each command and pipeline: the run with the median throughput, and the median share. */
+export async function measure(server: Measured, way: Way, plan: Plan): Promise<void> {
+  const { seconds, standalone } = plan;
   for (const setPercent of way.isOfWritesOnly ? [100] : [100, 0]) {
     for (const pipeline of PIPELINES) {
-      const spec: LoadSpec = {
-        ...LOAD_DEFAULTS,
-        mode: "closed",
-        protocol: "resp",
-        port: server.port,
-        keyCount: KEYS,
-        setPercent,
-        pipeline,
-        warmSeconds: WARM_SECONDS,
-        seconds,
-        ...way.opening === undefined ? {} : { opening: way.opening },
-        ...way.closing === undefined ? {} : { closing: way.closing },
-      };
-      const cpuUs = () => [
-        processCpuUs(server.pid),
-        server.helperPids.reduce((sum, pid) => sum + processCpuUs(pid), 0),
-      ];
-      const runs = [];
-      for (let run = 0; run < RUNS; run++) {
-        const before = cpuUs(), result = await generateLoad(spec), after = cpuUs();
-        if (result.errors > 0) throw new Error(`${way.name}: ${result.firstError}`);
-        runs.push({ before, result, after });
+      const load = { setPercent, pipeline, seconds }, runs: Run[] = [], shares: number[] = [];
+      const isCompared = setPercent === 100 && server !== standalone;
+      for (let i = 0; i < plan.runs; i++) {
+        const alone = isCompared ? await run(standalone, STANDALONE, load) : null;
+        runs.push(await run(server, way, load));
+        if (alone !== null) shares.push(runs[i]!.perSecond / alone.perSecond);
       }
-      runs.sort((a, b) => a.result.operations - b.result.operations);
-      const { before, result, after } = runs[RUNS >> 1]!;
-      const [own, others] = after.map((us, i) =>
-        ((us - before[i]!) / result.operationsTotal).toFixed(2)
-      );
-      const perSecond = Math.round(result.operations / result.seconds).toLocaleString("en");
-      const [p50, p99] = [result.latencyUsP50, result.latencyUsP99].map((us) =>
-        (us / 1000).toFixed(2)
-      );
-      const command = setPercent === 100 ? "SET" : "GET";
-      console.log(
-        `| ${way.name} | ${command} | ${pipeline} | ${perSecond} | ${p50} | ${p99} | ${own} | ${others} |`,
-      );
+      const { perSecond, figures } = runs.sort((a, b) =>
+        a.perSecond - b.perSecond
+      )[plan.runs >> 1]!;
+      const cells = [
+        way.name,
+        setPercent === 100 ? "SET" : "GET",
+        pipeline,
+        Math.round(perSecond).toLocaleString("en"),
+        shares.sort((a, b) => a - b)[plan.runs >> 1]?.toFixed(2) ?? "",
+        ...figures.map((figure) => figure.toFixed(2)),
+      ];
+      console.log(`| ${cells.join(" | ")} |`);
     }
   }
+}
+
+interface Run {
+  readonly perSecond: number;
+  /** The table's last four columns. */
+  readonly figures: readonly number[];
+}
+
+async function run(
+  server: Measured,
+  { name, opening, closing }: Way,
+  load: Pick<LoadSpec, "setPercent" | "pipeline" | "seconds">,
+): Promise<Run> {
+  const cpuUs = () => [
+    processCpuUs(server.pid),
+    server.helperPids.reduce((sum, pid) => sum + processCpuUs(pid), 0),
+  ];
+  const before = cpuUs();
+  const result = await generateLoad({
+    ...LOAD_DEFAULTS,
+    mode: "closed",
+    protocol: "resp",
+    port: server.port,
+    keyCount: KEYS,
+    warmSeconds: WARM_SECONDS,
+    ...load,
+    ...opening === undefined ? {} : { opening },
+    ...closing === undefined ? {} : { closing },
+  });
+  if (result.errors > 0) throw new Error(`${name}: ${result.firstError}`);
+  return {
+    perSecond: result.operations / result.seconds,
+    figures: [
+      result.latencyUsP50 / 1000,
+      result.latencyUsP99 / 1000,
+      ...cpuUs().map((us, i) => (us - before[i]!) / result.operationsTotal),
+    ],
+  };
 }

@@ -13,13 +13,14 @@ import { killChildren } from "../peers/children.ts";
 import { describeMachine } from "../peers/machine.ts";
 import { findPeers } from "../peers/peers.ts";
 import { growUnderLoad, moveHashUnderLoad } from "./growth.ts";
-import { GROUP_WAYS, measure, printHead, REDIS_WAYS, warmUp } from "./level_table.ts";
+import { GROUP_WAYS, measure, printHead, REDIS_WAYS, STANDALONE, warmUp } from "./level_table.ts";
 import { startRedisPair } from "./redis_pair.ts";
 
 const isToy = Deno.env.get("MAYFLY_BENCH_TOY") !== undefined;
 const PARTS = ["levels", "growth", "hash"];
-const { seconds, keys, only, portBase } = new Command("deno task bench:cluster")
+const { seconds, runs, keys, only, portBase } = new Command("deno task bench:cluster")
   .option("--seconds <n>", "the duration of each measurement", Number, isToy ? 0.2 : 1)
+  .option("--runs <n>", "the number of measurements for each row", Number, isToy ? 1 : 5)
   .option(
     "--keys <n>",
     "the number of keys when groups are added, and of fields in the hash that moves",
@@ -34,7 +35,7 @@ const { seconds, keys, only, portBase } = new Command("deno task bench:cluster")
     7601,
   )
   .parse(Deno.args, { from: "user" })
-  .opts<{ seconds: number; keys: number; only?: string; portBase: number }>();
+  .opts<{ seconds: number; runs: number; keys: number; only?: string; portBase: number }>();
 const warmSeconds = isToy ? 0.2 : 3;
 const program = findNats(), scratchDir = Deno.makeTempDirSync({ prefix: "mayfly-bench-" });
 
@@ -63,31 +64,27 @@ async function withNodes(
 
 async function compareLevels(): Promise<void> {
   printHead();
-  for (
-    const peer of await findPeers([fileURLToPath(new URL("../..", import.meta.url))], scratchDir)
-  ) {
-    if (peer.name !== "mayfly") continue;
-    const server = await peer.start({ workers: 1 });
-    const alone = { ...server, helperPids: [] };
-    await warmUp(alone, warmSeconds);
-    await measure(alone, { name: "standalone, no persistence" }, seconds);
-    await server.stop();
-  }
+  const peers = await findPeers([fileURLToPath(new URL("../..", import.meta.url))], scratchDir);
+  const server = await peers.find(({ name }) => name === "mayfly")!.start({ workers: 1 });
+  const standalone = { ...server, helperPids: [] }, plan = { seconds, runs, standalone };
+  await warmUp(standalone, warmSeconds);
+  await measure(standalone, STANDALONE, plan);
   await withNodes([1, 1], async (processes, [port, other]) => {
     const pidOf = (name: string) => processes.all.get(name)!.pid;
     const logs = Array.from({ length: LOGS }, (_, i) => pidOf(`nats-server ${i}`));
     const helperPids = [pidOf(`node ${other}`), ...logs];
     const group = { port: port!, pid: pidOf(`node ${port}`), helperPids };
-    // At the default level too few writes pass for the code to be optimized.
-    await warmUp(group, warmSeconds * 3, GROUP_WAYS[0]);
-    await warmUp(group, warmSeconds);
-    for (const way of GROUP_WAYS) await measure(group, way, seconds);
+    // The code for each command is optimized at ONE, and that for each batch at the default level.
+    await warmUp(group, warmSeconds, GROUP_WAYS[0]);
+    await warmUp(group, warmSeconds * 3);
+    for (const way of GROUP_WAYS) await measure(group, way, plan);
   });
   const { port, primary, replica, stop } = await startRedisPair(scratchDir);
   const pair = { port, pid: primary.pid, helperPids: [replica.pid] };
   await warmUp(pair, warmSeconds);
-  for (const way of REDIS_WAYS) await measure(pair, way, seconds);
+  for (const way of REDIS_WAYS) await measure(pair, way, plan);
   await stop();
+  await server.stop();
 }
 
 let end: () => Promise<void> = () => Promise.resolve();
@@ -104,12 +101,14 @@ try {
   if (program === null) throw new Error(HOW_TO_GET_NATS);
   if (only !== undefined && !PARTS.includes(only)) throw new Error(`--only: unknown part ${only}`);
   console.log(describeMachine());
-  const runs = (part: string) => (only ?? part) === part;
-  if (runs("levels")) await compareLevels();
-  if (runs("growth")) {
+  const version = new Deno.Command(program, { args: ["--version"] }).outputSync().stdout;
+  console.log(new TextDecoder().decode(version).trim());
+  const includes = (part: string) => (only ?? part) === part;
+  if (includes("levels")) await compareLevels();
+  if (includes("growth")) {
     await withNodes([1, 2, 3], (processes, ports) => growUnderLoad(processes, ports, keys));
   }
-  if (runs("hash")) await withNodes([1, 2], (_, ports) => moveHashUnderLoad(ports, keys));
+  if (includes("hash")) await withNodes([1, 2], (_, ports) => moveHashUnderLoad(ports, keys));
   await leave(0);
 } catch (error) {
   console.error((error as Error).message);

@@ -8,6 +8,8 @@ const WORDS_PER_TEXT = 12, VOCABULARY = 50_000;
 /** Each rare word and each tag is in this many documents. */
 const RARE_DOCUMENTS = 10;
 const DOCUMENT_BYTES = 2 ** 20;
+/** Each write logs the whole document, and the kernel's cost for that varies fourfold from second to second. */
+const JSON_ROUNDS = 15;
 
 export async function measureText(rows: number): Promise<void> {
   await using process = await startServer({ workers: 1, flags: ["--maxmemory", "8gb"] });
@@ -80,7 +82,7 @@ export async function measureJson(): Promise<void> {
     for (const command of [["JSON.GET", "j", path], ["JSON.SET", "j", path, "22"]]) {
       report(
         `${command[0]} ${path}`,
-        `${(await server.costMs(Array(20).fill(command))).toFixed(3)} ms of CPU`,
+        `${(await server.costMs(Array(20).fill(command), JSON_ROUNDS)).toFixed(3)} ms of CPU`,
       );
     }
   }

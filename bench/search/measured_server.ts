@@ -54,11 +54,13 @@ export class MeasuredServer implements Disposable {
     await this.#repeat(commands, WARM_UP_US);
   }
 
-  /** The CPU time of one of the commands, sent one at a time: the median of three rounds. */
-  async costMs(commands: readonly Argument[][]): Promise<number> {
+  /** The CPU time of one of the commands, sent one at a time: the median of several rounds. */
+  async costMs(commands: readonly Argument[][], rounds = 3): Promise<number> {
     const costsMs = [];
-    for (let round = 0; round < 3; round++) costsMs.push(await this.#repeat(commands, ROUND_US));
-    return costsMs.sort((a, b) => a - b)[1];
+    for (let round = 0; round < rounds; round++) {
+      costsMs.push(await this.#repeat(commands, ROUND_US));
+    }
+    return costsMs.sort((a, b) => a - b)[rounds >> 1];
   }
 
   async #repeat(commands: readonly Argument[][], cpuUsMin: number): Promise<number> {
