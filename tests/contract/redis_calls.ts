@@ -510,7 +510,6 @@ export const DIFFERENCES: Readonly<Record<Call, string>> = {
   ...STRING_DIFFERENCES,
   ...KEY_DIFFERENCES,
   ...HASH_DIFFERENCES,
-  "BITCOUNT k 0": "Valkey allows a start without an end.",
   "nosuchcommand with\\x00binary \\xff":
     "Error texts are valid UTF-8, and are not cut at a zero byte.",
   "EVAL error('a\\x5cnb') 0": "Line breaks in a script's error become spaces.",
