@@ -1,7 +1,6 @@
 // The keeper's thread: makes snapshots, drops what they cover, and fills segments ahead of need.
 //
 // It holds a shard's lock for some tens of microseconds at a time and never waits with one.
-import { statfsSync } from "node:fs";
 import { Clock } from "./clock.ts";
 import { Settings } from "./config/settings.ts";
 import { SPARE_FILES } from "./limits.ts";
@@ -10,7 +9,7 @@ import { tellFailures } from "./process/thread_failure.ts";
 import type { LogThreadStart, MessageFromLog, MessageToKeeper } from "./process/wal_messages.ts";
 import { Store, type StoreMemory } from "./store/store.ts";
 import { DirectoryDisk } from "./wal/disk/disk.ts";
-import type { DiskRoom } from "./wal/disk/room_plan.ts";
+import { diskRoomOf } from "./wal/disk/disk_room.ts";
 import { Ring } from "./wal/ring.ts";
 
 const LOOK_MS = 100;
@@ -76,15 +75,4 @@ function pauses(): () => void {
     Atomics.wait(sleeper, 0, 0, REST_MS);
     restedAtMs = performance.now();
   };
-}
-
-/** What the file system of a directory tells of its room. */
-function diskRoomOf(path: string): DiskRoom {
-  try {
-    const { bavail, blocks, bsize } = statfsSync(path);
-    if (blocks > 0) return { freeBytes: bavail * bsize, totalBytes: blocks * bsize };
-  } catch {
-    // Some shared folders cannot tell, and not every server is allowed to ask.
-  }
-  return { freeBytes: Infinity, totalBytes: Infinity };
 }

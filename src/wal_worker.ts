@@ -15,6 +15,8 @@ import { Evictor, Store, type StoreMemory } from "./store/store.ts";
 import { cleanUp } from "./wal/recovery/clean_up.ts";
 import { DirectoryDisk } from "./wal/disk/disk.ts";
 import { isMistake } from "./wal/disk/disk_errors.ts";
+import { diskRoomOf } from "./wal/disk/disk_room.ts";
+import { startupBound } from "./wal/disk/room_plan.ts";
 import { FSYNC_ALWAYS, ROLE_OF_LOG } from "./wal/log_board.ts";
 import { LogWriter } from "./wal/writer/log_writer.ts";
 import type { RecoveryResult } from "./wal/recovery/recovery.ts";
@@ -68,6 +70,9 @@ function run({ config, ringMemory, storeMemory, settingsMemory }: LogThreadStart
     // Main ends the process, and the log brings the data back.
     return refuse(`--data-dir ${config.dataDir} cannot be written`, error);
   }
+  // The snapshot thread starts later, and a small disk can fill before that.
+  const boundBytes = startupBound(diskRoomOf(disk.path), store.uncompressedBytes());
+  ring.setSpace(ring.number("bytes") + boundBytes);
   ring.giveRole();
   const isNew = firstSequence === 1 && ok.snapshotName === null;
   // Under `always` the snapshot thread also fills segments ahead of the first write.

@@ -199,6 +199,7 @@ const HOST_FILES: readonly string[] = [
   "src/process/open_files.ts",
   "src/process/stop_signals.ts",
   "src/wal/disk/disk.ts",
+  "src/wal/disk/disk_room.ts",
 ];
 const HOST_FOLDERS: readonly string[] = ["src/cli/", "src/server/", "src/runtime/"];
 const HOST_MODULES =

@@ -61,11 +61,6 @@ export class LogKeeper {
     const disk = new ReservingDisk(options.disk),
       isDone = (what: number) => waitDone(what, ring.ask(what));
     ring.setNumber("snapshotBytes", snapshotBytesOf(disk));
-    const usedBytes = () => {
-      const { pageBytes, freeSlotBytes, compressedSavedBytes } = store.totals();
-      return pageBytes - freeSlotBytes + compressedSavedBytes;
-    };
-    this.#room = new RoomKeeper({ disk, ring, room, usedBytes, nowMs });
     this.#snapshots = new SnapshotKeeper({
       ...options,
       disk,
@@ -88,6 +83,9 @@ export class LogKeeper {
     ring.setNumber("snapshotOk", 1);
     this.#tidy();
     this.#measure();
+    // It sets the WAL's bound at once, from the sizes that were just measured.
+    const usedBytes = () => store.uncompressedBytes();
+    this.#room = new RoomKeeper({ disk, ring, room, usedBytes, nowMs });
   }
 
   /** Makes a snapshot and drops what it covers; gives why not, or null. Blocks until it is done. */

@@ -771,6 +771,12 @@ export class Store {
     return numbers.totals(this.shards, this.account, this.eviction);
   }
 
+  /** What all entries would take in memory without compression. No snapshot is larger. */
+  uncompressedBytes(): number {
+    const { pageBytes, freeSlotBytes, compressedSavedBytes } = this.totals();
+    return pageBytes - freeSlotBytes + compressedSavedBytes;
+  }
+
   #flushShard(shard: Shard, database: number): void {
     const words = shard.words;
     let others = 0;

@@ -1,11 +1,11 @@
 // A real disk that fills under a real server: writes are refused, reads go on, service resumes, nothing is lost.
 
 import assert from "node:assert/strict";
-import { needsTmpfs } from "../support/needs.ts";
+import { needs, needsAll, needsTmpfs } from "../support/needs.ts";
 import { assertSameBytes, payload } from "../support/payload.ts";
 import { connect, plain, type RespClient } from "../support/resp_client.ts";
 import { freePort, runMayfly, startServer } from "../support/server.ts";
-import { readInfo, until } from "../support/server_numbers.ts";
+import { infoNumber, readInfo, until } from "../support/server_numbers.ts";
 
 const TMPFS = needsTmpfs();
 const DISK_MIB = 48;
@@ -156,6 +156,37 @@ Deno.test(
       assert.equal(info.number("log_failures"), 0);
       assert.ok(info.number("rdb_saves") > 0);
       assert.ok(info.number("log_bytes") > 3 * 24 * 2 ** 20);
+    }),
+);
+
+Deno.test(
+  "writes wait instead of filling a small disk while the snapshot thread has not started",
+  needsAll(TMPFS, needs("prlimit")),
+  () =>
+    tellingAll(async () => {
+      using disk = new SmallDisk(24);
+      const flags = ["--persistence", "on", "--data-dir", disk.path];
+      await using server = await startServer({ workers: 1, flags });
+      using client = await connect(server.port, { timeoutMs: 60_000 });
+      using observer = await connect(server.port);
+      const limitOpenFiles = (count: number) => {
+        const args = ["--pid", String(server.pid), `--nofile=${count}:`];
+        assert.ok(new Deno.Command("prlimit", { args }).outputSync().success);
+      };
+      await readInfo(observer);
+      // The first write starts the snapshot thread, but only once there are free descriptors.
+      limitOpenFiles(3);
+      const value = payload(VALUE_BYTES, 1), count = 400;
+      const written = client.pipeline(Array.from({ length: count }, () => ["SET", "k", value]));
+      let before = 0;
+      await until("the WAL stops growing", async () => {
+        before = await infoNumber(observer, "log_bytes");
+        await new Promise((resolve) => setTimeout(resolve, 300));
+        return infoNumber(observer, "log_bytes");
+      }, (bytes) => bytes > 8 * 2 ** 20 && bytes === before);
+      limitOpenFiles(1024);
+      assert.deepEqual(new Set((await written).map(plain)), new Set(["+OK"]));
+      assert.equal(await infoNumber(observer, "log_failures"), 0);
     }),
 );
 

@@ -94,6 +94,19 @@ export function logBound(use: DiskUse, wantedBytes = 0): number {
   return wantedBytes <= beside ? wantedBytes : Infinity;
 }
 
+/** The same at startup, until the snapshot thread has measured the files: it leaves room for a snapshot of all entries. */
+export function startupBound(room: DiskRoom, entryBytesMax: number): number {
+  return bytesForLog({
+    ...room,
+    logBytes: entryBytesMax,
+    snapshotBytes: 0,
+    entryBytesMax,
+    entryBytes: entryBytesMax,
+    reservedForLogBytes: 0,
+    reservedForSnapshotBytes: 0,
+  });
+}
+
 /** The same while the snapshot is being made. */
 export function boundBesideSnapshot(use: DiskUse): number {
   return bytesForLog(use);
