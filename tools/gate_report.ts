@@ -1,6 +1,6 @@
 // Collects the results of the test runner's steps and formats its closing report.
 
-import { failureReport } from "./failure_report.ts";
+import { failureReport, failureSummary } from "./failure_report.ts";
 import type { Step } from "./gate_steps.ts";
 import { junitTotals } from "./junit_totals.ts";
 import type { StepOutcome } from "./step_process.ts";
@@ -65,7 +65,9 @@ export class GateReport {
       ...slowest.length === 0 ? [] : [`slowest: ${slowest.join(", ")}`],
       ...[...this.#skipsByReason].map(([reason, count]) => `skipped ${count}: ${reason}`),
       ...installAdvice([...this.#missingPrograms], this.#options.os),
-      ...this.#failures.map(({ name }) => `FAILED ${name}`),
+      ...this.#failures.flatMap((
+        { name, details },
+      ) => [`FAILED ${name}`, ...failureSummary(details)]),
       this.totals,
     ];
   }
