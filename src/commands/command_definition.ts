@@ -61,6 +61,8 @@ export type RedisFlag = typeof REDIS_FLAGS[number];
 export type EngineFlag =
   /** Its run time grows with the input, so it is timed on its own. */
   | "slow"
+  /** The same, but only with its optional argument, a count. */
+  | "slow_with_count"
   /** It queries other threads and replies later. EXEC sends the query before it locks. */
   | "asks_workers"
   /** It needs the Lua interpreter. */

@@ -9,6 +9,7 @@ export const COMMAND_NAMES: readonly string[] = COMMANDS.all.map(({ name }) => n
 
 /** The number of arguments from which a command is timed on its own, and so runs outside a group. */
 export const ALONE_FROM: Int32Array = Int32Array.from(COMMANDS.all, (command) => {
+  if (command.has("slow_with_count")) return 1 - command.arity;
   if (!command.isSlow) return ARGUMENTS_TIMED_ALONE;
   const { kind, valueArgument } = command;
   const growsWithKeys = kind === READ_EACH || kind === CHANGE_EACH || valueArgument < 0;

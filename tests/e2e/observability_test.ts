@@ -84,7 +84,11 @@ Deno.test("SLOWLOG and LATENCY catch one slow command in the middle of a pipelin
   // The first command of a server, which the test waited for, may have been slow by the default.
   await client.command("SLOWLOG", "RESET");
   const quick = Array.from({ length: 50 }, (_, i) => ["SET", `k${i}`, "v"]);
-  const replies = await client.pipeline([...quick, ["DEBUG", "SLEEP", "0.5"], ...quick]);
+  const pipeline = (sleep: string) =>
+    client.pipeline([...quick, ["DEBUG", "SLEEP", sleep], ...quick]);
+  // The first batches are slow, and after a slow batch every command is timed anyway.
+  for (let i = 0; i < 100; i++) await pipeline("0");
+  const replies = await pipeline("0.5");
   assert.equal(plain(replies[quick.length]), "+OK");
   const entries = plain(await client.command("SLOWLOG", "GET")) as unknown[][];
   assert.deepEqual(entries.map((entry) => entry[3]), [["DEBUG", "SLEEP", "0.5"]]);

@@ -55,7 +55,7 @@ const DEBUG_SUBCOMMANDS: readonly Command[] = [
   defineCommand({
     name: "debug|sleep",
     arity: 3,
-    flags: ["protected"],
+    flags: ["protected", "slow"],
     unlistedFlags: ["loading", "no_multi"],
     group: "server",
     since: "1.0.0",

@@ -273,7 +273,7 @@ export const CLAIM_COMMANDS: readonly Command[] = [
     keys: [keyAt(1, "RW delete")],
     names: [consumerName(nameRange(3))],
     kind: CHANGE,
-    flags: ["fast"],
+    flags: ["fast", "slow"],
     group: "stream",
     since: "6.2.0",
     complexity: "O(1) if COUNT is small",

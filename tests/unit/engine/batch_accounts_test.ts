@@ -54,3 +54,33 @@ Deno.test("short scripts of a pipeline are timed together, and a long one among 
   assert.equal(ofLong.length, 1);
   assert.ok(ofLong[0].durationUs > elapsedUs / 2, `${ofLong[0].durationUs} of ${elapsedUs} µs`);
 });
+
+Deno.test("the slow log names a command on a large value among the fast commands of a pipeline", () => {
+  const path = new EnginePath(), { settings, slowLog } = path.engine.services;
+  const fast = "SET k v\r\n".repeat(COMMANDS);
+  const commands = [
+    ["BITCOUNT k", "BITPOS k 1", "COPY k a", "RENAME a b", "RENAMENX b c", "MOVE c 1"],
+    ["LPOP l 9", "RPOP l 9", "ZPOPMIN z 9", "ZPOPMAX z 9"],
+    ["XAUTOCLAIM s g c 0 0", "XGROUP DELCONSUMER s g c", "XGROUP DESTROY s g"],
+  ].flat();
+  settings.slowLogSlowerThanUs = 1000;
+  const { now } = performance;
+  let nowMs = 0, stepMs = 0;
+  performance.now = () => nowMs += stepMs;
+  try {
+    for (const command of commands) {
+      // After a slow batch every command is timed. In a batch of fast commands the clock stands still.
+      stepMs = 0;
+      path.replies(fast);
+      slowLog.answer({ before: Infinity, newest: 0, resets: true });
+      stepMs = 2;
+      path.replies(`${fast}${command}\r\n`);
+      const { entries } = slowLog.answer({ before: Infinity, newest: COMMANDS, resets: false });
+      assert.deepEqual(entries.map(({ args }) => args.map((arg) => latin1(arg)).join(" ")), [
+        command,
+      ]);
+    }
+  } finally {
+    performance.now = now;
+  }
+});
