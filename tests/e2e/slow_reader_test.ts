@@ -163,10 +163,10 @@ Deno.test("server closes idle clients after --idle-timeout and no others", async
   // Before anybody is connected: it takes its time where the machine is busy.
   const value = payload(200_000, 2), large = payload(24 * MIB, 5);
   using busy = await connect(server.port);
+  assert.equal(plain(await busy.command("SET", "large", large)), "+OK");
   using idle = await connect(server.port);
   using sender = await connect(server.port);
   using reader = await connect(server.port, { timeoutMs: 20_000 });
-  assert.equal(plain(await busy.command("SET", "large", large)), "+OK");
   await reader.send("GET large\r\n");
   await sender.send("*3\r\n$3\r\nSET\r\n$4\r\nslow\r\n$200000\r\n");
   assert.equal(plain(await idle.command("PING")), "+PONG");
@@ -366,6 +366,8 @@ Deno.test("server gives others their turn between the slow commands of a pipelin
   using slow = await connect(server.port, { timeoutMs: 30_000 });
   using other = await connect(server.port);
   const sleeps = 40;
+  // The first batches are slow, and after a slow batch every command is timed anyway.
+  for (let i = 0; i < 100; i++) await slow.command("DEBUG", "SLEEP", "0");
   await slow.send("DEBUG SLEEP 0.05\r\n".repeat(sleeps) + "SET done 1\r\n");
   await slow.readRaw("+OK\r\n");
   assert.equal(plain(await other.command("GET", "done")), null, "before the pipeline's end");
