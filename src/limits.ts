@@ -218,6 +218,8 @@ export const HTTP_LISTEN_PAUSE_MS_MAX = 2_000;
 export const HTTP_RETIRED_SWEEPS_MAX = 10;
 /** How long requests in flight may take once the server stops. */
 export const HTTP_STOP_MS_MAX = 2_000;
+/** How long a TCP client's command may still wait, for example during CLIENT PAUSE, once the server stops. */
+export const TCP_STOP_WAIT_MS = 2_000;
 
 /** Keys and values of text in the dialect `hld`: the bound of the system that it follows. */
 export const HLD_TEXT_BYTES_MAX = 256;

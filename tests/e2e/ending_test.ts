@@ -7,7 +7,7 @@ import { needsUnix } from "../support/needs.ts";
 import { assertSameBytes, payload } from "../support/payload.ts";
 import { connect, plain } from "../support/resp_client.ts";
 import { startServer } from "../support/server.ts";
-import { infoNumber, until } from "../support/server_numbers.ts";
+import { infoNumber, until, untilInfo } from "../support/server_numbers.ts";
 import { ROOT } from "../support/serve_task.ts";
 
 const EXIT_MS_MAX = 10_000;
@@ -113,6 +113,32 @@ Deno.test("[long] server does not wait for ever for a client that never reads", 
   await until("all have run", () => infoNumber(witness, "keyspace_hits"), (hits) => hits === 40);
   assert.equal(await server.stop(), 0);
   assert.match(server.output().stderr, /shutdown timed out waiting for 1 of 1 worker\b/);
+});
+
+Deno.test("server finishes a pipeline that is running when it is told to stop", async () => {
+  await using server = await startServer({ workers: 1, flags: ["--enable-debug-command", "yes"] });
+  using client = await connect(server.port);
+  const count = 20;
+  await client.send("DEBUG SLEEP 0.01\r\n".repeat(count));
+  await client.readRaw("+OK\r\n");
+  assert.equal(await server.stop(), 0);
+  assert.equal(new TextDecoder().decode(await client.readToEnd()), "+OK\r\n".repeat(count - 1));
+});
+
+Deno.test("server does not wait for blocked or paused commands when it stops", async () => {
+  await using server = await startServer({ workers: 1 });
+  using witness = await connect(server.port);
+  using blocked = await connect(server.port);
+  using paused = await connect(server.port);
+  await blocked.send("BLPOP queue 0\r\n");
+  await untilInfo(witness, "blocked_clients", 1);
+  await blocked.send("PING\r\n");
+  assert.equal(plain(await witness.command("CLIENT", "PAUSE", "60000", "WRITE")), "+OK");
+  await paused.send("PING\r\nSET k v\r\n");
+  await paused.readRaw("+PONG\r\n");
+  assert.equal(await server.stop(), 0);
+  assert.doesNotMatch(server.output().stderr, /shutdown timed out/);
+  for (const client of [blocked, paused]) assert.equal((await client.readToEnd()).length, 0);
 });
 
 Deno.test("SHUTDOWN ends the server with 0 and without a reply", async () => {

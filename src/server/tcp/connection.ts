@@ -51,7 +51,7 @@ export class Connection extends ClientSession implements InputHandler, OutputLis
   #remainingKeys: RemainingKeys | null = null;
   /** Ends the wait for the client to read; null: there is none. */
   #onRead: (() => void) | null = null;
-  /** It is to end once all has run that came while replies waited. */
+  /** The server is stopping: the connection ends once the requests that have arrived are answered. */
   #isLast = false;
   /** What is no reply, and came while one was under way. */
   #pushed: Uint8Array[] = [];
@@ -60,8 +60,9 @@ export class Connection extends ClientSession implements InputHandler, OutputLis
   #neededBytes = 0;
   /** The last read filled the buffer. */
   #wasFull = false;
-  /** `handle()` has run the last read's requests, and this is what one of them waits for. */
+  /** `handle()` has run the last read's requests. */
   #isHandled = false;
+  /** What a request, or the rest of its reply, waits for. */
   #parked: Promise<void> | null = null;
   #staged: StagedBlock | null = null;
   #stagedAt = -1;
@@ -119,14 +120,14 @@ export class Connection extends ClientSession implements InputHandler, OutputLis
         break;
       }
       if (!this.#isHandled && !this.#receiveRequests(count)) continue;
-      let parked = this.#isHandled ? this.#parked : this.#process();
+      if (!this.#isHandled) this.#parked = this.#process();
       this.#isHandled = false;
-      this.#parked = null;
-      for (; parked !== null; parked = this.#process()) {
-        await parked;
+      for (; this.#parked !== null; this.#parked = this.#process()) {
+        await this.#parked;
         if (this.#isClosed || this.isClosing) break;
         if (this.#readWait !== null && this.#takesMoreInput()) break;
       }
+      this.#parked = null;
       if (this.#isValueOpen && !(await this.#receive(this.#staged!))) break;
       this.#prepareRead();
     }
@@ -572,11 +573,18 @@ export class Connection extends ClientSession implements InputHandler, OutputLis
   stop(): void {
     if (this.#readWait !== null) this.readWait = READ_NO_WAIT;
     this.#readWait?.cancel();
-    if (this.#onRead !== null || this.#readWait !== null || this.#ahead?.filled) {
+    if (!this.isWaiting && (this.#parked !== null || this.#ahead?.filled)) {
       this.#isLast = true;
-      this.#ahead!.stop();
-      return;
-    }
+      this.#ahead?.stop();
+    } else this.#closeAfterReplies();
+  }
+
+  /** After `stop()`: gives up a command that still waits. A reply that has begun is completed. */
+  abandonCommand(): void {
+    if (this.#onRead === null && this.#remainingKeys === null) this.#closeAfterReplies();
+  }
+
+  #closeAfterReplies(): void {
     this.isClosing = true;
     if (this.#output.isIdle) this.#close();
   }

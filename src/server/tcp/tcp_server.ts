@@ -10,6 +10,7 @@ import {
   LINGER_MS_MAX,
   LOG_LINES_PER_SWEEP_MAX,
   OUT_OF_LINE_BYTES_MIN,
+  TCP_STOP_WAIT_MS,
 } from "../../limits.ts";
 import { isLoopback } from "../../config/loopback.ts";
 import { COUNTER } from "../../telemetry/metrics.ts";
@@ -180,10 +181,16 @@ export class TcpServer {
     for (const listener of this.#listeners) listener.close();
     if (this.#unixPath !== null) removeFile(this.#unixPath);
     for (const connection of [...this.#connections]) connection.stop();
+    const timer = setInterval(() => {
+      for (const connection of [...this.#connections]) connection.abandonCommand();
+    }, TCP_STOP_WAIT_MS);
     return new Promise<void>((resolve) => {
       if (this.#connections.size === 0) resolve();
       else this.#onIdle = resolve;
-    }).then(() => clearInterval(this.#sweepTimer));
+    }).then(() => {
+      clearInterval(timer);
+      clearInterval(this.#sweepTimer);
+    });
   }
 
   async #accept(listener: Acceptor, loop: EventLoop | null): Promise<void> {

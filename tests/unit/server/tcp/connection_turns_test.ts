@@ -1,12 +1,13 @@
 // A connection whose socket has everything at once, from which nothing else would be served: where it gives others their turn.
 import assert from "node:assert/strict";
 import { joinBytes } from "../../../../src/bytes/piecewise_bytes.ts";
+import { UNREAD_BYTES_MAX } from "../../../../src/limits.ts";
 import { connect, createConnectionHost } from "../../../support/connection_host.ts";
 import { CountedTurns } from "../../../support/counted_turns.ts";
 import { encodeCommand } from "../../../support/resp_client.ts";
 
 /** Has a client send `input` and then end; gives its replies, the number of reads, and of turns that others had. */
-async function serve(input: Uint8Array, turns = new CountedTurns()) {
+async function serve(input: Uint8Array, turns = new CountedTurns(), stopsInTurn = -1) {
   let at = 0, reads = 0, replies = "";
   const buffers = new Set<ArrayBufferLike>();
   const socket = {
@@ -25,7 +26,16 @@ async function serve(input: Uint8Array, turns = new CountedTurns()) {
     close() {},
   };
   const closed = new Promise<void>((resolve) => socket.close = resolve);
-  await connect(createConnectionHost(turns), socket).serve();
+  const host = createConnectionHost(turns);
+  // As on a server with the default limits, where a client that reads is not made to wait.
+  host.unread.unreadBytesMax = UNREAD_BYTES_MAX;
+  const connection = connect(host, socket), wait = turns.wait.bind(turns);
+  turns.wait = async () => {
+    const stops = turns.count + 1 === stopsInTurn;
+    await wait();
+    if (stops) connection.stop();
+  };
+  await connection.serve();
   await closed;
   return { replies, reads, turns: turns.count, buffers: buffers.size };
 }
@@ -67,4 +77,19 @@ Deno.test("long replies of a pipeline are sent as they are made, out of the same
   const { replies, buffers } = await serve(input, quick);
   assert.equal(replies, "+OK\r\n" + `$100000\r\n${value}\r\n`.repeat(count));
   assert.ok(buffers < 8, `${buffers} buffers`);
+});
+
+Deno.test("a long reply is completed when the server stops during another client's turn", async () => {
+  const value = "x".repeat(1000), count = 6000;
+  const input = joinBytes([
+    encodeCommand(["SET", "k", value]),
+    encodeCommand(["MGET", ...Array.from({ length: count }, () => "k")]),
+  ]);
+  const whole = await serve(input);
+  assert.ok(whole.turns > 10, `${whole.turns} turns`);
+  for (let turn = 1; turn <= whole.turns; turn++) {
+    const { length } = (await serve(input, new CountedTurns(), turn)).replies;
+    // In the first turns the request has not arrived yet.
+    assert.ok(length <= "+OK\r\n".length || length === whole.replies.length, `${length} bytes`);
+  }
 });
