@@ -5,7 +5,8 @@ import { parseSeed, SEED_VARIABLE } from "../tests/support/seed_variable.ts";
 import { type GateArguments, readGateArguments } from "./gate_arguments.ts";
 import { GateReport } from "./gate_report.ts";
 import { gateSteps, INSTALL_ARGS, type Step } from "./gate_steps.ts";
-import { ROOT } from "./serve_task.ts";
+import { ROOT, SOURCE_ENTRY, TEST_ENTRY_VARIABLE } from "./serve_task.ts";
+import { serverEntry } from "./server_entry.ts";
 import { killRunningSteps, runStep } from "./step_process.ts";
 import { findTestFiles } from "./test_suites.ts";
 
@@ -39,6 +40,11 @@ async function runSteps(
   folder: string,
 ): Promise<void> {
   const seed = String(parseSeed(Deno.env.get(SEED_VARIABLE)));
+  // Tests start what `deno task serve` runs. The quick ones start hardly any server.
+  const entry = options.mode === "quick"
+    ? SOURCE_ENTRY
+    : await serverEntry(ROOT, (reason) => print(`testing the source, not a bundle: ${reason}`));
+  const env = { [SEED_VARIABLE]: seed, [TEST_ENTRY_VARIABLE]: entry };
   const jobs = options.jobs ?? DEFAULT_JOBS, running = new Set<string>();
   print(`${options.mode}: ${steps.length} steps, ${jobs} at a time, ${SEED_VARIABLE}=${seed}`);
   const startedAtMs = performance.now();
@@ -56,7 +62,7 @@ async function runSteps(
       const junitPath = `${folder}/${index}.xml`, stepStartedAtMs = performance.now();
       const args = step.tests ? [...step.args, `--junit-path=${junitPath}`] : step.args;
       running.add(step.name);
-      const outcome = await runStep(args, { ...step.env, [SEED_VARIABLE]: seed }, step.timeoutMs);
+      const outcome = await runStep(args, { ...step.env, ...env }, step.timeoutMs);
       running.delete(step.name);
       done++;
       const junit = await Deno.readTextFile(junitPath).catch(() => null);

@@ -8,6 +8,8 @@ export const ROOT = fileURLToPath(new URL("../", import.meta.url));
 
 /** The server's main module. The task itself runs a bundle of it, whose path a command prints. */
 export const SOURCE_ENTRY = "src/main.ts";
+/** The test runner passes the bundle's path to the tests in this variable. */
+export const TEST_ENTRY_VARIABLE = "MAYFLY_TEST_ENTRY";
 /** The fallback matters: with no entry, `deno run serve` would start the task again, without end. */
 const ENTRY_COMMAND = "$(deno run -A tools/server_entry.ts || echo src/main.ts)";
 

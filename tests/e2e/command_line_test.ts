@@ -150,7 +150,7 @@ Deno.test("one of several mayflies that start at the same moment gets the port, 
 
 async function assertHidesPassword(server: RunningServer): Promise<void> {
   const commandLine = await Deno.readTextFile(`/proc/${server.pid}/cmdline`);
-  assert.match(commandLine, /main\.ts/);
+  assert.match(commandLine, /main\.[jt]s/);
   assert.ok(!commandLine.includes(PASSWORD));
   const connection = await Deno.connect({ hostname: "127.0.0.1", port: server.port });
   try {
