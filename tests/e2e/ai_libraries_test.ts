@@ -18,11 +18,12 @@ function needsCondaModule(name: string) {
 for (const library of ["redisvl", "litellm", "feast"]) {
   Deno.test(`${library} runs unchanged`, { ...needsCondaModule(library) }, async () => {
     await using server = await startServer({ workers: 2 });
-    const { success, stdout, stderr } = await new Deno.Command(pythonWith(library)!, {
+    const { code, stdout, stderr } = await new Deno.Command(pythonWith(library)!, {
       args: ["-B", SCRIPT, library, String(server.port)],
     }).output();
-    const decoder = new TextDecoder();
-    assert.ok(success && decoder.decode(stdout).endsWith("ok\n"), decoder.decode(stderr));
+    const decoder = new TextDecoder(), output = decoder.decode(stdout) + decoder.decode(stderr);
+    // LiteLLM's logging threads may still print after the last line of the script.
+    assert.ok(code === 0 && output.includes("all passed\n"), `exit code ${code}\n${output}`);
   });
 }
 

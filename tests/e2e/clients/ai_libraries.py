@@ -1,4 +1,4 @@
-# Runs one library against the server, with its recipe from docs/ai-libraries.md. Prints "ok" if all went well.
+# Runs one library against the server, with its recipe from docs/ai-libraries.md. Prints "all passed" if all went well.
 import datetime
 import os
 import pathlib
@@ -128,4 +128,4 @@ def feast():
 
 
 globals()[LIBRARY]()
-print("ok")
+sys.stdout.write("all passed\n")
