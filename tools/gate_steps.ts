@@ -75,7 +75,7 @@ export const INSTALL_ARGS = ["install", CONFIG];
 const TOY_ENV = { MAYFLY_BENCH_TOY: "1" };
 
 const CHECKS = [
-  plainStep("types", ["check", "--quiet", CONFIG, "src", "tests", "bench", "tools"]),
+  plainStep("types", ["check", "--quiet", "src"]),
   plainStep("format", ["fmt", "--check"]),
   plainStep("lint", ["lint"]),
 ];

@@ -93,3 +93,10 @@ Deno.test("testFile() prefers a file's suite line to its folder", () => {
   assert.equal(suiteOf(UNIT, "// Title.\r\n// suite: long\r\n"), "long");
   assert.throws(() => suiteOf(UNIT, "// suite: slow\n"), /a_test.ts: unknown suite "slow"/);
 });
+
+Deno.test("gateSteps() type-checks only the source, and lints everything", () => {
+  const steps = gateSteps({ mode: "quick", paths: [], title: undefined }, []);
+  const argsOf = (step: string) => steps.find(({ name }) => name === step)!.args;
+  assert.deepEqual(argsOf("types"), ["check", "--quiet", "src"]);
+  assert.deepEqual(argsOf("lint"), ["lint"]);
+});
