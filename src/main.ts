@@ -149,7 +149,7 @@ async function serve(): Promise<void> {
   }
   let log: LogThreads | null = null;
   const supervisor: Supervisor = new Supervisor({
-    spawn: (name) => spawnThread("worker", name),
+    spawn: (name) => spawnThread("worker_thread", name),
     start: {
       config,
       settingsMemory,
@@ -198,8 +198,8 @@ async function serve(): Promise<void> {
       // In a cluster the group's log takes the place of one on disk. Only then is any package of NATS loaded.
       spawn: (name) =>
         clusterMemory !== null
-          ? spawnThread("cluster_worker", "cluster")
-          : spawnThread(name === "log" ? "wal_worker" : "keeper", name),
+          ? spawnThread("cluster_thread", "cluster")
+          : spawnThread(name === "log" ? "wal_thread" : "snapshot_thread", name),
       canSpawn: hasFilesForThread,
       logger,
       onLoaded: () =>
@@ -352,7 +352,7 @@ function openRing(
 }
 
 function spawnThread(
-  entry: "worker" | "wal_worker" | "keeper" | "cluster_worker",
+  entry: "worker_thread" | "wal_thread" | "snapshot_thread" | "cluster_thread",
   name: string,
 ): Worker {
   return new Worker(new URL(`./${entry}${ENDING}`, import.meta.url), { type: "module", name });

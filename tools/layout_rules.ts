@@ -162,11 +162,11 @@ const WIRE_FORMATS: Readonly<Record<string, readonly string[]>> = {
 /** Entries of threads, those too that this version does not have. */
 export const THREAD_ENTRIES: readonly string[] = [
   "main.ts",
-  "worker.ts",
-  "keeper.ts",
-  "wal_worker.ts",
-  "cluster_worker.ts",
-  "cluster_keeper.ts",
+  "worker_thread.ts",
+  "snapshot_thread.ts",
+  "wal_thread.ts",
+  "cluster_thread.ts",
+  "cluster_snapshot_thread.ts",
 ]
   .map((name) => `src/${name}`);
 /**

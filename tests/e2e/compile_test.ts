@@ -67,18 +67,18 @@ Deno.test("every thread that main.ts starts is one of the layout's entries", () 
   const text = Deno.readTextFileSync(`${ROOT}src/main.ts`);
   const started = [.../spawnThread\(\s*entry: ([^,]+),/.exec(text)![1].matchAll(/"([a-z_]+)"/g)]
     .map((match) => `src/${match[1]}.ts`);
-  assert.ok(started.includes("src/worker.ts"), started.join(" "));
+  assert.ok(started.includes("src/worker_thread.ts"), started.join(" "));
   for (const path of started) assert.ok(THREAD_ENTRIES.includes(path), path);
 });
 
 Deno.test("compileArguments() grants what serve is granted and includes each entry that is there", () => {
   const task = readServeTask();
-  const args = compileArguments(task, (path) => path !== "src/keeper.ts", "out");
+  const args = compileArguments(task, (path) => path !== "src/snapshot_thread.ts", "out");
   for (const flag of permissionFlags(task)) assert.ok(args.includes(flag), flag);
   assert.ok(!args.includes("-A") && !args.includes("--allow-all"));
   const included = args.filter((_, i) => args[i - 1] === "--include");
-  const others = THREAD_ENTRIES.filter((path) => !/(main|keeper)\.ts$/.test(path));
-  assert.deepEqual(included, [...others, "src/cluster_keeper.ts", ...LATE_PARTS]);
+  const others = THREAD_ENTRIES.filter((path) => !/(main|snapshot_thread)\.ts$/.test(path));
+  assert.deepEqual(included, [...others, "src/cluster_snapshot_thread.ts", ...LATE_PARTS]);
   assert.throws(
     () => compileArguments("deno run -A x.ts", () => true, "out"),
     /Cannot parse the serve task/,

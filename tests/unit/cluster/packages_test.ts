@@ -4,7 +4,10 @@ import { ROOT } from "../../support/serve_task.ts";
 
 Deno.test("only the cluster's thread imports packages of NATS", async () => {
   for (
-    const [entry, isImporting] of [["main", false], ["worker", false], ["cluster_worker", true]]
+    const [entry, isImporting] of [["main", false], ["worker_thread", false], [
+      "cluster_thread",
+      true,
+    ]]
   ) {
     const args = ["info", "--json", `src/${entry}.ts`];
     const { stdout } = await new Deno.Command(Deno.execPath(), { args, cwd: ROOT }).output();

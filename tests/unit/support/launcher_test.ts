@@ -66,7 +66,7 @@ Deno.test("permissionFlags() takes the flags of a serve task and refuses another
     "--allow-env=A_*",
   ]);
   assert.throws(() => permissionFlags("deno run -A src/main.ts serve"), /Cannot parse/);
-  assert.throws(() => permissionFlags("deno run --allow-net src/worker.ts"), /Cannot parse/);
+  assert.throws(() => permissionFlags("deno run --allow-net src/worker_thread.ts"), /Cannot parse/);
 });
 
 Deno.test("readServeTask() grants the server no run and not everything", () => {

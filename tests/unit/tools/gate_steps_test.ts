@@ -68,7 +68,7 @@ Deno.test("gateSteps() runs benchmarks at toy size, and every step with locked p
   for (const step of gateSteps({ mode: "ok", paths: [], title: undefined }, FILES)) {
     assert.ok(step.timeoutMs > 0 && step.timeoutMs <= 1_200_000, step.name);
     if (step.name.startsWith("bench")) assert.equal(step.env.MAYFLY_BENCH_TOY, "1");
-    if (["format", "lint"].includes(step.name)) continue;
+    if (CHECKS.includes(step.name)) continue;
     assert.ok(step.args.includes("--config=tests/deno.json"), step.name);
   }
 });

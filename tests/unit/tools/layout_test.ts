@@ -58,7 +58,7 @@ Deno.test("layoutOffences() lets imports point down", () => {
   const allowed: [string, string][] = [
     ["src/main.ts", "./cli/wal.ts"],
     ["src/main.ts", "./store/arena.ts"],
-    ["src/worker.ts", "./server/tcp/tcp_server.ts"],
+    ["src/worker_thread.ts", "./server/tcp/tcp_server.ts"],
     ["src/cli/wal.ts", "../wal/files/frame.ts"],
     ["src/server/tcp/tcp_server.ts", "../../engine/engine.ts"],
     ["src/server/tcp/tcp_server.ts", "../../protocol/resp_parser.ts"],
@@ -89,7 +89,7 @@ Deno.test("layoutOffences() reports an import that points up or aside", () => {
   const refused: [string, string][] = [
     ["src/cli/wal.ts", "../main.ts"],
     ["src/cli/wal.ts", "../engine/engine.ts"],
-    ["src/server/tcp/tcp_server.ts", "../../worker.ts"],
+    ["src/server/tcp/tcp_server.ts", "../../worker_thread.ts"],
     ["src/server/tcp/tcp_server.ts", "../../cluster/slots.ts"],
     ["src/cluster/slots.ts", "../server/tcp/tcp_server.ts"],
     ["src/cluster/replication/batch.ts", "../migration/slot_table.ts"],
@@ -147,12 +147,20 @@ Deno.test("layoutOffences() keeps the store behind its door outside the thread e
   ]);
   assert.equal(offences("src/cli/memory.ts", "// A file.", deep).length, 1);
   assert.equal(offences("src/engine/engine.ts", "// A.", deep).length, 1);
-  assert.deepEqual(offences("src/keeper.ts", "// A.", deep.replace("../", "./")), []);
+  assert.deepEqual(offences("src/snapshot_thread.ts", "// A.", deep.replace("../", "./")), []);
 });
 
 Deno.test("layoutOffences() keeps Deno and the machine's modules at the edges", () => {
   const lines = ["// Deno in a comment", 'const a = "Deno.exit";', "Deno.exit(1);"];
-  for (const path of ["main.ts", "worker.ts", "keeper.ts", "wal_worker.ts", "process/host.ts"]) {
+  for (
+    const path of [
+      "main.ts",
+      "worker_thread.ts",
+      "snapshot_thread.ts",
+      "wal_thread.ts",
+      "process/host.ts",
+    ]
+  ) {
     assert.deepEqual(offences(`src/${path}`, ...lines), []);
   }
   for (const path of ["cli/wal.ts", "server/http/app.ts", "runtime/core.ts", "wal/disk/disk.ts"]) {

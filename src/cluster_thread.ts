@@ -19,7 +19,7 @@ import { BlockedKeyNotifier } from "./cluster/replication/blocked_key_notifier.t
 import { ReplicaStore } from "./cluster/replication/replica_store.ts";
 import { sleep } from "./cluster/replication/sleep.ts";
 import { TrackingInvalidator } from "./cluster/replication/tracking_invalidator.ts";
-import type { WalkAnswer, WalkMessage } from "./cluster_keeper.ts";
+import type { WalkAnswer, WalkMessage } from "./cluster_snapshot_thread.ts";
 import type { Config } from "./config/config.ts";
 import { clockKindOf } from "./config/eviction_policies.ts";
 import { Settings } from "./config/settings.ts";
@@ -323,7 +323,7 @@ function createWalker(
   let sequence = 0, thread: Worker | null = null, last: Promise<unknown> = Promise.resolve();
   const walk = (slots: readonly SlotRange[] | null) =>
     new Promise<string>((resolve, reject) => {
-      thread ??= new Worker(new URL(`./cluster_keeper${EXTENSION}`, import.meta.url), {
+      thread ??= new Worker(new URL(`./cluster_snapshot_thread${EXTENSION}`, import.meta.url), {
         type: "module",
         name: "keeper",
       });
