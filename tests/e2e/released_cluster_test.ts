@@ -1,42 +1,53 @@
 // suite: long
 // The JetStream data that a released version has written opens intact.
 import assert from "node:assert/strict";
-import { fileURLToPath } from "node:url";
 import { needs } from "../support/needs.ts";
 import { ask, groupsOf, NodeGroup, until, untilReply } from "../support/node_group.ts";
-import { checkDataset } from "../support/release_dataset.ts";
+import { checkClusterDataset, RELEASES } from "../support/release_dataset.ts";
 import { connect } from "../support/resp_client.ts";
+import { ROOT } from "../support/serve_task.ts";
 import { restoreStreams } from "../support/stream_archive.ts";
 
-const FIXTURE = fileURLToPath(
-  new URL("../fixtures/release-0.1.0-jetstream.json.gz", import.meta.url),
-);
+for (const release of RELEASES) {
+  Deno.test(
+    `the JetStream data of release ${release} loads intact, and again after a new snapshot`,
+    {
+      ...needs("nats-server"),
+    },
+    async () => {
+      await using group = await NodeGroup.start();
+      await restoreStreams(
+        group.urls,
+        `${ROOT}tests/fixtures/release-${release}-jetstream.json.gz`,
+      );
+      const [node, ...sharded] = await Promise.all([
+        group.add(),
+        ...["1", "2"].map((number) =>
+          group.add("--cluster-name", "sharded", "--cluster-group", number)
+        ),
+      ]);
+      await group.primary([node]);
+      using client = await connect(node.port);
+      await checkClusterDataset(client, release);
+      assert.equal(await ask(node, "SAVE"), "+OK");
+      const replica = await group.add();
+      await untilReply(
+        replica,
+        release === RELEASES[0] ? /^-READONLY / : /^-MOVED /,
+        "SET",
+        "a",
+        "1",
+      );
+      await group.stop(node);
+      using next = await connect((await group.primary([replica])).port);
+      await checkClusterDataset(next, release);
 
-Deno.test("the JetStream data of release 0.1.0 loads intact, and again after a new snapshot", {
-  ...needs("nats-server"),
-}, async () => {
-  await using group = await NodeGroup.start();
-  await restoreStreams(group.urls, FIXTURE);
-  const [node, ...sharded] = await Promise.all([
-    group.add(),
-    ...["1", "2"].map((number) =>
-      group.add("--cluster-name", "sharded", "--cluster-group", number)
-    ),
-  ]);
-  await group.primary([node]);
-  using client = await connect(node.port);
-  await checkDataset(client);
-  assert.equal(await ask(node, "SAVE"), "+OK");
-  const replica = await group.add();
-  await untilReply(replica, /^-READONLY /, "SET", "a", "1");
-  await group.stop(node);
-  using next = await connect((await group.primary([replica])).port);
-  await checkDataset(next);
-
-  await until(
-    "the groups have their slots",
-    async () => `${await groupsOf(sharded[0])}` === "1: 2000-16383,2: 0-1999" || undefined,
+      await until(
+        "the groups have their slots",
+        async () => `${await groupsOf(sharded[0])}` === "1: 2000-16383,2: 0-1999" || undefined,
+      );
+      const sizes = await Promise.all(sharded.map((each) => ask(each, "DBSIZE"))) as number[];
+      assert.ok(sizes[1] > 0 && sizes[0] + sizes[1] === 200, `${sizes}`);
+    },
   );
-  const sizes = await Promise.all(sharded.map((each) => ask(each, "DBSIZE"))) as number[];
-  assert.ok(sizes[1] > 0 && sizes[0] + sizes[1] === 200, `${sizes}`);
-});
+}

@@ -2,13 +2,12 @@
 // search indexes and soft TTLs in both the snapshot and the WAL. tools/release_fixture.ts adds one.
 
 import assert from "node:assert/strict";
+import { EFFECT_KINDS } from "../../src/wal/effect_kinds.ts";
 import { DataDirectory } from "../support/data_directory.ts";
-import { checkDataset } from "../support/release_dataset.ts";
+import { checkDataset, RELEASES } from "../support/release_dataset.ts";
 import { connect, plain } from "../support/resp_client.ts";
 import { ROOT } from "../support/serve_task.ts";
 import { runMayfly, startServer } from "../support/server.ts";
-
-const RELEASES = ["0.1.0"];
 
 function copyOf(release: string): DataDirectory {
   const fixture = `${ROOT}tests/fixtures/release-${release}`, directory = new DataDirectory();
@@ -24,7 +23,7 @@ for (const release of RELEASES) {
     for (const workers of [2, 1]) {
       await using server = await startServer({ workers, flags: directory.flags("interval") });
       using client = await connect(server.port);
-      await checkDataset(client);
+      await checkDataset(client, release);
       assert.equal(plain(await client.command("SAVE")), "+OK");
     }
   });
@@ -36,3 +35,18 @@ for (const release of RELEASES) {
     assert.match(stdout, /snapshot-\w+\.mfs[^]*wal-\w+\.log/);
   });
 }
+
+Deno.test("the latest release's data has every effect, and deadlines in both of its files", async () => {
+  using directory = copyOf(RELEASES.at(-1)!);
+  const { stdout } = await runMayfly(["wal", "dump", directory.path], { outputCharsMax: 1 << 24 });
+  const lines = stdout.trimEnd().split("\n").map((line) => JSON.parse(line));
+  const missing = Object.values(EFFECT_KINDS).map((kind) => kind!.name)
+    .filter((name) => !lines.some(({ effect }) => effect === name));
+  assert.deepEqual(missing, []);
+  const deadlines = lines.filter(({ effect }) => effect === "deadlines");
+  // Effects of the snapshot have sequence 0.
+  assert.deepEqual(
+    new Set(deadlines.map(({ sequence }) => sequence === 0)),
+    new Set([true, false]),
+  );
+});

@@ -1,10 +1,19 @@
 // The data in tests/fixtures/release-*: the commands that wrote it, and the replies that prove it
 // intact. The stored directories never change, so neither may the commands of an existing case.
 //
-// Each case is stored three times, in a database and under a key prefix for each placement.
+// Each case is stored three times, in a database and under a key prefix for each placement. The file is
+// long because it is one table.
 
 import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
 import { type Argument, plain, type RespClient } from "./resp_client.ts";
+
+/**
+ * The fixtures, oldest first. Each also holds the cases of those before it. The first two releases both report version 0.1.0,
+ * so the second is named after its commit.
+ */
+export const RELEASES = ["0.1.0", "0.1.0-6f1db59"] as const;
+export type Release = (typeof RELEASES)[number];
 
 /** `split` is created before the snapshot and changed after it. */
 export const PLACEMENTS = ["snapshot", "wal", "split"] as const;
@@ -36,7 +45,7 @@ const pairs = (flat: unknown[]) =>
 const vector = (...numbers: number[]) => new Uint8Array(new Float32Array(numbers).buffer);
 
 /** The cases for keys that start with `prefix` and a colon. */
-export function storedCases(prefix: Placement): Record<string, StoredCase> {
+export function storedCases(prefix: Placement, release: Release): Record<string, StoredCase> {
   const key = (name: string) => `${prefix}:${name}`;
   return {
     ...stringCases(key),
@@ -45,6 +54,13 @@ export function storedCases(prefix: Placement): Record<string, StoredCase> {
     stream: streamCase(key("stream")),
     functions: functionCase(prefix),
     search: searchCase(key),
+    ...release === RELEASES[0] ? {} : {
+      "cache rules": cacheRuleCase(key),
+      "long names": longNameCase(key),
+      "idempotent and released stream entries": streamStateCase(key("jobs")),
+      "JSON search": jsonSearchCase(key),
+      databases: databaseCase(prefix),
+    },
   };
 }
 
@@ -253,11 +269,190 @@ function searchCase(key: (name: string) => string): StoredCase {
       ["FT.DROPINDEX", dropped],
     ],
     checks: [
-      [["FT._LIST"], [index], (names) => names.map((name: string) => name.replace(/^\+/, ""))],
+      [["FT._LIST"], [true, false], (names) => [index, dropped].map((n) => `${names}`.includes(n))],
       [find(index, "@text:apple"), [1, `${doc}1`]],
       [find(alias, "@team:{b}"), [1, `${doc}2`]],
       [find(index, "@year:[2019 2021]"), [1, `${doc}1`]],
       [find(index, "*=>[KNN 1 @v $v]", "PARAMS", "2", "v", vector(0.1, 0.9)), [1, `${doc}2`]],
+    ],
+  };
+}
+
+/** The rules under which the cases are written. They are read without any: deadlines are stored with the keys. */
+export const WRITER_FLAGS = PLACEMENTS.flatMap((prefix) => [
+  `${prefix}:aged:* max-age=${CENTURY_S}s soft-ttl=${CENTURY_S / 2}s`,
+  `${prefix}:soft:* soft-ttl=1ms`,
+  `${prefix}:fields:* field-ttl=${CENTURY_S}s`,
+  `${prefix}:volatile:* persist=no`,
+]).flatMap((rule) => ["--cache-rule", rule]);
+
+function cacheRuleCase(key: (name: string) => string): StoredCase {
+  const aged = ["text", "hash", "json", "list"].map((name) => key(`aged:${name}`));
+  const [text, hash, json, list] = aged;
+  const [stale, fields, volatile] = ["soft:text", "fields:hash", "volatile:text"].map(key);
+  const isInACentury = (atMs: number) => atMs > Date.UTC(2120, 0) && atMs < Date.UTC(2200, 0);
+  return {
+    create: [
+      ["SET", text, "a"],
+      ["HSET", hash, "a", "1"],
+      ["JSON.SET", json, "$", '{"n":[1]}'],
+      ["RPUSH", list, ...ITEMS],
+      ["SET", stale, "old"],
+      ["HSET", fields, "a", "1"],
+      ["SET", key("moved"), "v"],
+    ],
+    change: [
+      ["APPEND", text, "b"],
+      ["HSET", hash, "b", "2"],
+      ["JSON.ARRAPPEND", json, "$.n", "2"],
+      ["LPOP", list],
+      ["SET", stale, "older"],
+      ["HSET", fields, "b", "2"],
+      ["RENAME", key("moved"), volatile],
+      ["DEL", volatile],
+    ],
+    checks: [
+      [["GETLEASE", text], "hit,ab", (reply) => `${reply.slice(0, 2)}`],
+      [["HGETALL", hash], { a: "1", b: "2" }, pairs],
+      [["JSON.GET", json], '{"n":[1,2]}'],
+      [["LRANGE", list, "0", "-1"], ITEMS.slice(1)],
+      // The maximum age caps a later expiry time, which a plain TTL would not.
+      ...aged.flatMap((name): Check[] => [
+        [["PEXPIREAT", name, `${2 * FAR_MS}`], 1],
+        [["PEXPIRETIME", name], true, isInACentury],
+      ]),
+      [["GETLEASE", stale], "lease,older", (reply) => `${reply.slice(0, 2)}`],
+      [["HPEXPIRETIME", fields, "FIELDS", "2", "a", "b"], true, (all) => all.every(isInACentury)],
+      [["EXISTS", key("moved"), volatile], 0],
+    ],
+  };
+}
+
+/** Names above 15,360 bytes are stored outside their segment. */
+function longNameCase(key: (name: string) => string): StoredCase {
+  const [hash, set, zset] = ["hash", "set", "zset"].map((name) => key(`long-${name}`));
+  const name = "n".repeat(15_400);
+  return {
+    create: [["HSET", hash, name, "1"], ["SADD", set, "a"], ["ZADD", zset, "1", "a"]],
+    change: [["HSET", hash, "a", "2"], ["SADD", set, name], ["ZADD", zset, "2", name]],
+    checks: [
+      [["HMGET", hash, name, "a"], ["1", "2"]],
+      [["SMEMBERS", set], ["a", name], sorted],
+      [["ZRANGE", zset, "0", "-1"], ["a", name]],
+    ],
+  };
+}
+
+function streamStateCase(stream: string): StoredCase {
+  const info = (name: string) => (flat: unknown[]) => pairs(flat)[name];
+  return {
+    create: [
+      ...["1-1", "2-1"].map((id) => ["XADD", stream, id, "f", id]),
+      ["XCFGSET", stream, "IDMP-DURATION", "86400", "IDMP-MAXSIZE", "77"],
+      ["XADD", stream, "IDMP", "producer", "first", "*", "f", "v"],
+      ["XGROUP", "CREATE", stream, "workers", "0"],
+      ["XREADGROUP", "GROUP", "workers", "active", "COUNT", "2", "STREAMS", stream, ">"],
+    ],
+    change: [
+      ["XADD", stream, "IDMP", "producer", "first", "*", "f", "v"],
+      ["XADD", stream, "IDMP", "producer", "second", "*", "f", "v"],
+      ["XNACK", stream, "workers", "FAIL", "IDS", "1", "1-1"],
+      ["XGROUP", "CREATECONSUMER", stream, "workers", "idle"],
+    ],
+    // The message IDs themselves are forgotten after a day, so only their counts are checked.
+    checks: [
+      [["XLEN", stream], 4],
+      [["XINFO", "STREAM", stream], 86_400, info("idmp-duration")],
+      [["XINFO", "STREAM", stream], 77, info("idmp-maxsize")],
+      [["XINFO", "STREAM", stream], 2, info("iids-added")],
+      [
+        ["XPENDING", stream, "workers", "-", "+", "9"],
+        [["1-1", ""], ["2-1", "active"]],
+        (rows) => rows.map((row: unknown[]) => row.slice(0, 2)),
+      ],
+      [
+        ["XINFO", "CONSUMERS", stream, "workers"],
+        [false, true],
+        (all) => all.map((each: unknown[]) => info("inactive")(each) === -1),
+      ],
+    ],
+  };
+}
+
+function jsonSearchCase(key: (name: string) => string): StoredCase {
+  const [index, doc] = ["json-index", "note:"].map(key);
+  const definition = [
+    `ON JSON PREFIX 1 ${doc} LANGUAGE german STOPWORDS 1 und SCHEMA`,
+    "$.text AS text TEXT WEIGHT 2 $.name AS name TEXT NOSTEM PHONETIC dm:en",
+    "$.tags[*] AS tags TAG CASESENSITIVE $.at AS at GEO",
+    "$.v AS v VECTOR HNSW 8 TYPE FLOAT32 DIM 2 DISTANCE_METRIC COSINE M 8",
+  ].join(" ");
+  const one = { text: "Katzen und Hunde", name: "Jon", tags: ["A"], at: "10.75,59.91", v: [1, 0] };
+  const two = { text: "Vögel", name: "Mary", tags: ["a"], at: "18.07,59.33", v: [0, 1], year: 1 };
+  const finds = (id: number, query: string, ...rest: Argument[]): Check => [
+    ["FT.SEARCH", index, query, "NOCONTENT", ...rest, "DIALECT", "2"],
+    [1, `${doc}${id}`],
+  ];
+  return {
+    create: [
+      ["FT.CREATE", index, ...definition.split(" ")],
+      ["JSON.SET", `${doc}1`, "$", JSON.stringify(one)],
+    ],
+    change: [
+      ["JSON.SET", `${doc}2`, "$", JSON.stringify(two)],
+      ["JSON.NUMINCRBY", `${doc}2`, "$.year", "2023"],
+      ["FT.ALTER", index, "SCHEMA", "ADD", "$.year", "AS", "year", "NUMERIC"],
+    ],
+    checks: [
+      finds(1, "@text:katze", "LANGUAGE", "german"),
+      finds(1, "@name:john"),
+      finds(2, "@tags:{a}"),
+      finds(1, "@at:[10.7 59.9 20 km]"),
+      finds(2, "@year:[2024 2024]"),
+      finds(2, "*=>[KNN 1 @v $v]", "PARAMS", "2", "v", vector(0.1, 0.9)),
+    ],
+  };
+}
+
+/** Swaps and flushes two databases that no other case uses. */
+function databaseCase(placement: Placement): StoredCase {
+  const home = PLACEMENTS.indexOf(placement);
+  const [first, second] = [`${10 + 2 * home}`, `${11 + 2 * home}`];
+  const select = (database: string): Check => [["SELECT", database], "+OK"];
+  return {
+    create: [
+      ["SELECT", first],
+      ["SET", "kept", "v"],
+      ["SELECT", second],
+      ["SET", "flushed", "v"],
+      ["SELECT", `${home}`],
+    ],
+    change: [["SWAPDB", first, second], ["SELECT", first], ["FLUSHDB"], ["SELECT", `${home}`]],
+    checks: [
+      select(first),
+      [["DBSIZE"], 0],
+      select(second),
+      [["KEYS", "*"], ["kept"]],
+      select(`${home}`),
+    ],
+  };
+}
+
+/** What only a cluster stores, before and after its snapshot: users, scripts, and a WAL record that is sent in parts. */
+export function clusterCase(placement: "snapshot" | "wal"): StoredCase {
+  const script = `return '${placement}'`, value = placement.repeat(200_000);
+  return {
+    create: [
+      ["ACL", "SETUSER", placement, "on", ">secret", "~app:*", "+get"],
+      ["SCRIPT", "LOAD", script],
+      ["SET", `${placement}:parts`, value],
+    ],
+    change: [],
+    checks: [
+      [["ACL", "DRYRUN", placement, "GET", "app:1"], "+OK"],
+      [["ACL", "GETUSER", placement], "~app:*", (user) => pairs(user).keys],
+      [["EVALSHA", createHash("sha1").update(script).digest("hex"), "0"], placement],
+      [["GET", `${placement}:parts`], true, (reply) => reply === value],
     ],
   };
 }
@@ -267,17 +462,31 @@ export async function selectPlacement(client: RespClient, placement: Placement):
 }
 
 /** Checks every case in every placement. Takes the leases of stale keys, so once per start. */
-export async function checkDataset(client: RespClient): Promise<void> {
+export async function checkDataset(client: RespClient, release: Release): Promise<void> {
   for (const placement of PLACEMENTS) {
     await selectPlacement(client, placement);
-    for (const [name, { checks }] of Object.entries(storedCases(placement))) {
-      for (const [command, expected, pick = (reply: unknown) => reply] of checks) {
-        const reply = plain(await client.command(...command));
-        const label = `${name} in ${placement}: ${command.slice(0, 3).join(" ")} replied ` +
-          JSON.stringify(reply).slice(0, 300);
-        assert.ok(!/^-[A-Z]/.test(`${reply}`), label);
-        assert.deepEqual(pick(reply), expected, label);
-      }
+    for (const [name, stored] of Object.entries(storedCases(placement, release))) {
+      await checkCase(client, `${name} in ${placement}`, stored);
     }
+  }
+}
+
+/** Checks the dataset and what only a cluster stores. */
+export async function checkClusterDataset(client: RespClient, release: Release): Promise<void> {
+  await checkDataset(client, release);
+  if (release === RELEASES[0]) return;
+  await client.command("SELECT", "0");
+  for (const placement of ["snapshot", "wal"] as const) {
+    await checkCase(client, `cluster state in ${placement}`, clusterCase(placement));
+  }
+}
+
+async function checkCase(client: RespClient, name: string, { checks }: StoredCase): Promise<void> {
+  for (const [command, expected, pick = (reply: unknown) => reply] of checks) {
+    const reply = plain(await client.command(...command));
+    const label = `${name}: ${command.slice(0, 3).join(" ").slice(0, 200)} replied ` +
+      JSON.stringify(reply).slice(0, 300);
+    assert.ok(!/^-[A-Z]/.test(`${reply}`), label);
+    assert.deepEqual(pick(reply), expected, label);
   }
 }

@@ -40,6 +40,8 @@ export interface ServerOptions {
   readonly openFilesMax?: number;
   /** The limit of writable mappings that the server gets (`ulimit -d`). */
   readonly dataBytesMax?: number;
+  /** How much of each output stream is kept, instead of the last 1 MiB. */
+  readonly outputCharsMax?: number;
   /** The test makes a command handler throw. Otherwise such an exception fails the test. */
   readonly expectsExceptions?: boolean;
 }
@@ -80,7 +82,7 @@ export async function startServer(options: ServerOptions = {}): Promise<RunningS
  */
 export async function runMayfly(
   args: readonly string[],
-  options: Pick<ServerOptions, "env" | "mainPath" | "dataBytesMax"> & {
+  options: Pick<ServerOptions, "env" | "mainPath" | "dataBytesMax" | "outputCharsMax"> & {
     readonly timeoutMs?: number;
   } = {},
 ): Promise<Output & { readonly code: number }> {
@@ -187,6 +189,7 @@ class MayflyProcess {
   readonly password: string | undefined;
   readonly #child: Deno.ChildProcess;
   readonly #output = { stdout: "", stderr: "" };
+  readonly #outputCharsMax: number;
   #ended = false;
 
   constructor(
@@ -222,6 +225,7 @@ class MayflyProcess {
       stdout: "piped",
       stderr: "piped",
     }).spawn();
+    this.#outputCharsMax = options.outputCharsMax ?? OUTPUT_CHARS_MAX;
     this.pid = this.#child.pid;
     this.password = options.env?.MAYFLY_REQUIREPASS;
     const drained = Promise.all([
@@ -269,7 +273,7 @@ class MayflyProcess {
     const decoder = new TextDecoder();
     for await (const chunk of stream) {
       const text = this.#output[into] + decoder.decode(chunk, { stream: true });
-      this.#output[into] = text.slice(-OUTPUT_CHARS_MAX);
+      this.#output[into] = text.slice(-this.#outputCharsMax);
     }
   }
 }
