@@ -1,11 +1,15 @@
-// The arguments of the running command, read in place from its batch. Argument 0 is the command name.
+// The arguments of the running command, read in place from its batch. Argument 0 is the command
+// name.
 import { parseInteger } from "../bytes/number_format.ts";
 import type { RequestBatch } from "../protocol/request_batch.ts";
 import { isWord } from "../protocol/key_spec.ts";
 
 export class CommandArguments {
   batch!: RequestBatch;
-  /** The index of the command name among the batch's arguments, and the number of arguments including it. */
+  /**
+   * The index of the command name among the batch's arguments, and the number of arguments
+   * including it.
+   */
   first = 0;
   argCount = 0;
   /** True for the text protocol, in which a few replies differ. */

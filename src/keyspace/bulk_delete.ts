@@ -1,15 +1,16 @@
-// Deletes many keys outside any command: reserves WAL space, locks a shard briefly, deletes, logs, notifies, and yields.
+// Bulk deletion of keys outside a command. Each step reserves WAL space, locks one shard briefly,
+// deletes and logs a batch of keys, and raises their events. It yields between steps.
 import type { Clock } from "../clock.ts";
 import { entries, type KeyRange, record, type Shard, type Store } from "../store/store.ts";
 import type { EffectLog } from "../wal/effects.ts";
 
-/** The index chains that are scanned under one lock: a few hundred keys. */
+/** The number of index chains scanned per lock acquisition: a few hundred keys. */
 const CHAINS_PER_STEP = 64;
-/** The time between two yields. */
+/** The time between yields. */
 const SLICE_MS = 2;
 /** The size of a deletion in the WAL, without its key. */
 const EFFECT_BYTES = 64;
-/** Keys are read in whole words, past their end. */
+/** Padding, because keys are read in whole words. */
 const SLACK_BYTES = 8;
 
 export interface BulkDeleteOptions {
@@ -20,17 +21,19 @@ export interface BulkDeleteOptions {
   readonly notifies: boolean;
   /** Called for each key that may have been deleted, after its shard is unlocked. */
   onDeleted?(key: KeyRange): void;
-  /** Lets the thread's other work run. */
+  /** Yields to the thread's event loop. */
   yieldTurn(): Promise<void>;
   /** The deletion stops when this returns false. */
   mayContinue(): boolean;
 }
 
-/** Selects a record. It is asked again under the write lock, because the answer may have changed. */
+/**
+ * Selects records. It is called again under the write lock, because the record may have changed.
+ */
 export type RecordFilter = (shard: Shard, ref: number) => boolean;
 
 export class BulkDelete {
-  /** The number of keys deleted so far, without those that had expired. */
+  /** The number of keys deleted so far, not counting expired keys. */
   count = 0;
   readonly #options: BulkDeleteOptions;
   #sliceEndsAtMs = 0;
@@ -59,7 +62,7 @@ export class BulkDelete {
     return true;
   }
 
-  /** Deletes those of the shard's keys that are still selected. Returns false if it stopped early. */
+  /** Deletes the given keys if the filter still selects them. Returns false if it stopped early. */
   async deleteKeys(
     shard: Shard,
     keys: readonly KeyRange[],
@@ -94,13 +97,13 @@ export class BulkDelete {
   }
 }
 
-/** Hands the changes that were made outside a batch to the WAL thread and to the listeners. */
+/** Wakes the WAL thread and runs deferred listeners after changes made outside a batch. */
 export function settleChanges(store: Store, effects: EffectLog | null): void {
   effects?.settle();
   if (store.listeners.isWaiting) store.listeners.unlocked();
 }
 
-/** The key of a record, valid after the shard is unlocked. */
+/** Returns a copy of a record's key, which stays valid after the shard is unlocked. */
 export function copyKey(store: Store, shard: Shard, ref: number): KeyRange {
   const key = keyOf(shard, ref), bytes = new Uint8Array(key.length + SLACK_BYTES);
   bytes.set(key);
@@ -113,7 +116,7 @@ export function copyKey(store: Store, shard: Shard, ref: number): KeyRange {
   };
 }
 
-/** The key of a record, valid while the shard is locked. */
+/** Returns a view of a record's key, which is valid only while the shard is locked. */
 export function keyOf(shard: Shard, ref: number): Uint8Array {
   const start = record.keyStartOf(shard, ref);
   return shard.u8.subarray(start, start + record.keyBytesOf(shard, ref));

@@ -1,7 +1,9 @@
-// Compresses stored values after a batch has released its locks, and decompresses them before they are modified.
+// Compression of stored values. A value is compressed after its batch has released its locks, and
+// decompressed again before it is modified.
 //
-// A value is stored and logged uncompressed. It is then compressed with no lock held, and replaces the original if that
-// is unchanged. Only the representation changes, so nothing is logged and no event is raised.
+// A value is stored and logged uncompressed. It is then compressed with no lock held, and replaces
+// the original if that is unchanged. Only the representation changes, so nothing is logged and no
+// event is raised.
 import {
   COMPRESS_BYTES_MAX,
   COMPRESS_BYTES_MIN,
@@ -23,9 +25,9 @@ import {
 import { compressValue, expandValue } from "../bytes/value_codec.ts";
 import type { Staging } from "./staging.ts";
 
-/** Keys are read in whole words, past their end. */
+/** Padding, because keys are read in whole words. */
 const KEY_SLACK_BYTES = 8;
-/** Other threads may take the memory that was freed for a retry. */
+/** Several attempts are needed, because other threads may take the memory freed for a retry. */
 const EXPAND_TRIES_MAX = 8;
 
 export class Compressor {
@@ -89,8 +91,8 @@ export class Compressor {
   }
 
   /**
-   * Decompresses the key's value in the store. No lock may be held except a transaction's. Returns false if out of
-   * memory.
+   * Decompresses the key's value in the store. No lock may be held except a transaction's. Returns
+   * false if out of memory.
    */
   expand(key: KeyRange, staging: Staging, nowMs: number): boolean {
     const isPlain = this.#expand(key, staging, nowMs);
@@ -112,7 +114,7 @@ export class Compressor {
       this.isDamaged = plain === null;
       if (plain === null) return true;
       if (this.#putPlain(shard, key, stored, plain)) return true;
-      // Reserved, so that the next attempt gets it.
+      // The freed memory is reserved for this thread, so that the next attempt can use it.
       if (!staging.reclaim(nowMs, plain.length, true)) return false;
     }
     return false;
@@ -131,7 +133,10 @@ export class Compressor {
   }
 }
 
-/** The key's record if it holds uncompressed text of a compressible length, otherwise 0. Needs a lock. */
+/**
+ * Returns the key's record if it holds an uncompressed string or JSON value of a compressible
+ * length, otherwise 0. The shard must be locked.
+ */
 function findPlain(shard: Shard, key: KeyRange): number {
   const ref = entries.findKey(shard, key);
   if (ref === 0 || !record.isText(shard, ref)) return 0;

@@ -1,4 +1,4 @@
-// Stores JSON documents that a command has computed: all of them, or none.
+// Atomic storage of the JSON documents that a command has computed.
 import { fillPieces } from "../bytes/piecewise_bytes.ts";
 import { COMPRESS_BYTES_MIN } from "../limits.ts";
 import {
@@ -12,20 +12,20 @@ import type { KeyAccess } from "./key_access.ts";
 
 /** A chained value may need a new page for its last part, and one for its record. */
 const CLASSES_BYTES = 131_072;
-/** The store copies whole words. */
+/** Padding, because the store copies whole words. */
 const SLACK_BYTES = 8;
-/** WAL space for the effect around a value. */
+/** The WAL size of an effect, not counting its key and value. */
 const EFFECT_BYTES = 64;
 
 export interface NewDocument {
   readonly keyIndex: number;
-  /** The text is their concatenation. */
+  /** The document's text is the concatenation of these pieces. */
   readonly pieces: readonly Uint8Array[];
   readonly lengthBytes: number;
   readonly expiresAtMs: number;
 }
 
-/** For CHANGE_ALL commands. Each key may appear once. */
+/** Stores all the documents or none. For CHANGE_ALL commands; each key may appear only once. */
 export function putDocuments(
   c: KeyAccess,
   documents: readonly NewDocument[],
@@ -72,7 +72,7 @@ export function putDocuments(
   return true;
 }
 
-/** A record that is not linked yet, or 0 if out of memory. */
+/** Allocates a record without linking it to its key. Returns 0 if out of memory. */
 function allocate(c: KeyAccess, document: NewDocument): number {
   const { keyIndex, pieces, lengthBytes, expiresAtMs } = document;
   const key = c.key(keyIndex), shard = c.store.shardOf(key.hash);

@@ -1,6 +1,7 @@
-// Encodes and decodes the fields of a stream entry.
+// Encoding of the fields of a stream entry.
 //
-// They are stored as in the WAL and snapshots: a MessagePack array of alternating fields and values, each a `bin`.
+// They are stored as in the WAL and snapshots: a MessagePack array of alternating fields and
+// values, each a `bin`.
 import { ID_BYTES_MAX, type StreamId, writeStreamId } from "../bytes/stream_id.ts";
 import type { ReplyWriter } from "../protocol/reply_writer.ts";
 import type { Stream } from "../store/store.ts";
@@ -26,7 +27,7 @@ export class ContentWriter {
   words = new Int32Array(this.bytes.buffer);
   end = 0;
 
-  /** Starts an array of `strings` strings with this total length. */
+  /** Starts an array of `strings` strings whose lengths add up to `stringBytes`. */
   begin(strings: number, stringBytes: number): void {
     const most = stringBytes + (strings + 1) * HEAD_BYTES_MAX;
     const isTooLong = this.bytes.length > BYTES_KEPT_MAX && most < BYTES_KEPT_MAX;
@@ -51,7 +52,7 @@ export class ContentWriter {
     this.end += length;
   }
 
-  /** Encodes the arguments from `from` on. */
+  /** Encodes the command's arguments, starting at index `from`. */
   takeArguments(c: CommandArguments, from: number): void {
     const { argCount } = c;
     let stringBytes = 0;
@@ -60,7 +61,7 @@ export class ContentWriter {
     for (let i = from; i < argCount; i++) this.add(c.bytes, c.argStart(i), c.argEnd(i));
   }
 
-  /** A type byte, followed by a number of `size` bytes. */
+  /** Writes a type byte, followed by a big-endian number of `size` bytes. */
   #head(head: number, number: number, size: number): void {
     this.bytes[this.end++] = head;
     for (let shift = size * 8 - 8; shift >= 0; shift -= 8) {
@@ -69,7 +70,7 @@ export class ContentWriter {
   }
 }
 
-/** Iterates over the strings. It stays within bounds even if the bytes are torn. */
+/** Iterates over an entry's fields and values. It stays in bounds even during a torn read. */
 export class ContentReader {
   /** Twice the number of fields. */
   strings = 0;
@@ -117,7 +118,7 @@ export function replyEntry(reply: ReplyWriter, stream: Stream): void {
   replyFields(reply, stream);
 }
 
-/** The fields and values of the stream's current entry. */
+/** Replies with the fields and values of the stream's current entry. */
 export function replyFields(reply: ReplyWriter, stream: Stream): void {
   stream.readEntry();
   reader.begin(stream.bytes, stream.start, stream.end);

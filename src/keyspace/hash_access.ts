@@ -1,4 +1,4 @@
-// Writes to hashes: `c.hash`. `commit()` logs all changes of one command together.
+// Write access to hashes (`c.hash`). `commit()` logs all changes of one command together.
 import { BAD_FORMAT } from "../protocol/error_replies.ts";
 import {
   type ChangeEvent,
@@ -20,7 +20,7 @@ import { PaddedBytes } from "./padded_bytes.ts";
 
 export { KEEP_EXPIRY };
 
-/** The distance between the value arguments of a command. */
+/** Values are every second argument of a command. */
 const PAIR_STEP = 2;
 
 /** The shard must be locked for writing. */
@@ -30,7 +30,7 @@ export class HashAccess extends HashReading {
   #hasRoom = false;
   /** A value that a handler computed. */
   readonly #value = new PaddedBytes();
-  /** Long values that `admitPairs()` has allocated ahead: argument, length and reference of each. */
+  /** Preallocated long values, as triples of argument index, length and reference. */
   readonly #ahead: number[] = [];
   readonly #names = new NameReservation();
 
@@ -40,8 +40,8 @@ export class HashAccess extends HashReading {
   }
 
   /**
-   * Like `find()`, but deletes expired keys and fields, and counts nothing. The first `set()` creates a missing hash.
-   * `hasValues`: the arguments end in field-value pairs.
+   * Like `find()`, but deletes expired keys and fields, and counts no hit or miss. A missing hash
+   * is created by the first `set()`. Pass `hasValues` if the arguments end in field-value pairs.
    */
   findForChange(keyIndex: number, hasValues = false): number {
     const c = this.c, hash = this.hash;
@@ -59,7 +59,7 @@ export class HashAccess extends HashReading {
       c.ref = hash.ref;
       c.notify("hexpired", keyIndex);
       if (hash.fieldCount === 0) {
-        // It had already expired for every reader, so this is not logged.
+        // Readers already saw the key as expired, so the deletion is not logged.
         mutating(() => entries.removeAt(c.shard, hash.slot, hash.ref));
         c.notify("del", keyIndex);
         return c.ref = 0;
@@ -70,11 +70,12 @@ export class HashAccess extends HashReading {
   }
 
   /**
-   * Reserves memory for `count` field-value pairs from argument `from` on, so that the command cannot stop midway. Call
-   * it after `findForChange()`.
+   * Reserves memory for `count` field-value pairs, starting at argument `from`, so that the command
+   * cannot fail midway. Call it after `findForChange()`.
    *
-   * For a large hash the memory is allocated ahead, and `commit()` frees the rest. If only free slots of mixed sizes
-   * remain, the check is an estimate. A command that then stops midway keeps and logs what it has stored.
+   * For a large hash the memory is preallocated, and `commit()` frees what is unused. If only free
+   * slots of mixed sizes remain, the check is an estimate. A command that then fails midway keeps
+   * and logs the fields that it has already stored.
    */
   admitPairs(keyIndex: number, from: number, count: number, expires = false): boolean {
     this.c.store.beginUnloggedChange();
@@ -115,7 +116,7 @@ export class HashAccess extends HashReading {
     return this.#admit(words, wordsEach, count);
   }
 
-  /** The same for the expiry times of `count` fields. */
+  /** Like `admitPairs()`, but reserves memory for the expiry times of `count` fields. */
   admitFields(_keyIndex: number, from: number, count: number): boolean {
     this.c.store.beginUnloggedChange();
     if (!this.exists) return true;
@@ -147,7 +148,10 @@ export class HashAccess extends HashReading {
     return true;
   }
 
-  /** Allocates the long value that follows the field name at `at`. Returns false if out of memory. */
+  /**
+   * Preallocates the value after the field name at `at`, if it is long. Returns false if out of
+   * memory.
+   */
   #makeAhead(at: number, valueBytes: number): boolean {
     const { batch: { view, argStart, argEnd }, first } = this.c, index = at + 1 - first;
     if (!this.hash.isLong(argEnd[at] - argStart[at], valueBytes)) return true;
@@ -157,7 +161,10 @@ export class HashAccess extends HashReading {
     return made >= 0 || this.c.wantMemory(valueBytes);
   }
 
-  /** Transfers the allocation for argument `valueIndex` to the caller. 0 if there is none. */
+  /**
+   * Hands the memory preallocated for argument `valueIndex` to the caller. Returns 0 if there is
+   * none.
+   */
   #takeAhead(valueIndex: number): number {
     const ahead = this.#ahead;
     for (let i = 0; i < ahead.length; i += 3) {
@@ -173,8 +180,9 @@ export class HashAccess extends HashReading {
   }
 
   /**
-   * Fast path, three times faster than admitting and setting: overwrites the pairs in place if the hash has these
-   * fields in this order and no value changes its size in words. Otherwise does nothing and returns false.
+   * Fast path, three times faster than `admitPairs()` and `set()`. Overwrites the values in place
+   * if the hash has these fields in this order and no value changes its size in words. Otherwise
+   * does nothing and returns false.
    */
   overwritePairs(from: number, count: number): boolean {
     this.c.store.beginUnloggedChange();
@@ -201,8 +209,9 @@ export class HashAccess extends HashReading {
   }
 
   /**
-   * Sets a field, with an expiry time (0 for never, or KEEP_EXPIRY). Returns 1 if it is new, 0 if it existed, and −1 on
-   * failure, after which the handler must still call `commit()`.
+   * Sets a field and its expiry time, which may be 0 for none or KEEP_EXPIRY. Returns 1 if the
+   * field is new, 0 if it existed, and −1 on failure. The handler must call `commit()` even after a
+   * failure.
    */
   set(keyIndex: number, fieldIndex: number, valueIndex: number, expiresAtMs: number): number {
     const c = this.c, { bytes, view, argStart } = c.batch, at = c.first + valueIndex;
@@ -219,7 +228,7 @@ export class HashAccess extends HashReading {
     );
   }
 
-  /** The same with a computed value. */
+  /** Like `set()`, for a value that the handler computed. */
   setBytes(
     keyIndex: number,
     fieldIndex: number,
@@ -286,7 +295,8 @@ export class HashAccess extends HashReading {
   }
 
   /**
-   * Sets the expiry time of an existing field; 0 means never. After a failure the handler must still call `commit()`.
+   * Sets the expiry time of an existing field; 0 means none. The handler must call `commit()` even
+   * after a failure.
    */
   setFieldExpiry(fieldIndex: number, expiresAtMs: number): boolean {
     this.c.store.beginUnloggedChange();
@@ -303,7 +313,8 @@ export class HashAccess extends HashReading {
   }
 
   /**
-   * Replaces the key's value with a hash of the unexpired fields, logged as one effect. The handler raises the event.
+   * Replaces the key's value with a hash of the unexpired fields, logged as one effect. The handler
+   * raises the event.
    */
   putWhole(keyIndex: number, fields: HashFields, expiresAtMs: number): boolean {
     this.c.store.beginUnloggedChange();
@@ -355,8 +366,8 @@ export class HashAccess extends HashReading {
   }
 
   /**
-   * Logs the command's changes, raises `event`, and deletes the hash if it is empty. Call it once. Returns whether
-   * anything changed.
+   * Logs the command's changes, raises `event`, and deletes the hash if it is empty. Call it once.
+   * Returns whether anything changed.
    */
   commit(event: ChangeEvent, keyIndex: number): boolean {
     const c = this.c, hash = this.hash;
@@ -389,7 +400,7 @@ export class HashAccess extends HashReading {
     return true;
   }
 
-  /** The cursor is at the field unless it was deleted. A new hash is logged in full instead. */
+  /** Records a change for the WAL. A new hash is logged in full instead. */
   #noteDone(what: number, fieldIndex: number, valueIndex: number, expiresAtMs: number): void {
     if (!this.isNew) this.#changes.note(what, fieldIndex, valueIndex, expiresAtMs);
   }

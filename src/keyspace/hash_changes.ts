@@ -1,4 +1,4 @@
-// Records the changes that one command makes to the fields of an existing hash, and logs them.
+// The changes that one command makes to the fields of an existing hash, collected for the WAL.
 import { type Hash, LONG_VALUE_BYTES_MAX } from "../store/store.ts";
 import { joinPieces } from "../bytes/piecewise_bytes.ts";
 import { EXPIRE_FIELDS, REMOVE_FIELDS, SET_FIELDS } from "../wal/effect_kinds.ts";
@@ -9,14 +9,16 @@ import { PaddedBytes } from "./padded_bytes.ts";
 export const SET = 0;
 export const GONE = 1;
 export const EXPIRES = 2;
-/** Stands for the value argument if the handler computed the value. */
+/** Used in place of a value's argument index if the handler computed the value. */
 export const MADE = -1;
 
 /** The effect for each kind of change. */
 const KINDS = [SET_FIELDS, REMOVE_FIELDS, EXPIRE_FIELDS];
 
 export class HashChanges {
-  /** Two numbers per change: field argument * 4 + kind, and the value argument. */
+  /**
+   * Two numbers per change: the field's argument index * 4 + kind, and the value's argument index.
+   */
   #done = new Int32Array(64);
   /** The field's expiry time after each change. */
   #expiry = new Float64Array(32);
@@ -51,8 +53,8 @@ export class HashChanges {
   }
 
   /**
-   * Logs the changes in order, in as few effects as possible. Values come from the arguments, so the effects never
-   * exceed the reserved space.
+   * Logs the changes in order, in as few effects as possible. Values come from the arguments, so
+   * the effects never exceed the reserved space.
    */
   log(keyIndex: number, hash: Hash): void {
     const count = this.#count, done = this.#done;
@@ -90,7 +92,8 @@ export class HashChanges {
       const { shard: { number }, lengthBytes } = hash;
       effects!.fieldInBlock(view, start, end, expiresAtMs, number, hash.pinForLog(), lengthBytes);
     } else {
-      // The field has been set again, and a later effect logs that. Any value will do here.
+      // The command has since overwritten the field, and a later effect logs the final value. An
+      // empty value will do here.
       effects!.field(view, start, end, expiresAtMs, view, end, end);
     }
   }
@@ -99,7 +102,7 @@ export class HashChanges {
     const { view } = this.c.batch;
     hash.find(view, start, end);
     if (hash.place.isOutside) {
-      // A number that was stored outside, because its field name is so long.
+      // A computed number is stored outside the segment if its field name is very long.
       const value = joinPieces(hash.outsideValue(), 0, hash.lengthBytes);
       const padded = new PaddedBytes().set(value);
       this.c.effects!.field(view, start, end, expiresAtMs, padded.view, 0, value.length);

@@ -1,4 +1,5 @@
-// Reads a hash through a cursor, which is positioned by name, in order or at random. Works with or without a lock.
+// Read access to hashes, with or without a lock. A cursor moves to a field by name, in order or at
+// random.
 import { WRONG_TYPE } from "../protocol/error_replies.ts";
 import { INLINE_NAME_BYTES_MAX, LONG_READ_BYTES, LONG_READ_ELEMENTS } from "../limits.ts";
 import { INTEGER_BYTES_MAX, parseInteger } from "../bytes/number_format.ts";
@@ -12,10 +13,10 @@ import { replyName } from "./long_names.ts";
 export const NAMES = 1;
 export const VALUES = 2;
 
-/** The most that a field takes in the WAL beyond its size in memory. */
+/** The maximum WAL overhead of a field, in addition to its size in memory. */
 export const LOG_BYTES_PER_FIELD = 8;
 
-/** A local copy is compiled as a constant; an import is loaded at each use. */
+/** A local copy, which V8 treats as a constant. An imported binding is looked up on each use. */
 const INLINE_BYTES_MAX = INLINE_NAME_BYTES_MAX;
 
 export class HashReading {
@@ -28,8 +29,8 @@ export class HashReading {
   /** Whether the first `set()` has created the hash, which `commit()` then links. */
   protected isNew = false;
   /**
-   * Five numbers per scanned field: offset and length of its name, the same for its value, and whether that is stored
-   * outside.
+   * Five numbers per scanned field: the word offset and length of its name, the same for its value,
+   * and 1 if the value is stored outside the segment.
    */
   #scanned = new Int32Array(5 * 16);
   readonly #scannedExpiry: number[] = [];
@@ -42,8 +43,8 @@ export class HashReading {
   }
 
   /**
-   * Looks the key up and counts a hit or a miss. Returns 0 if it is missing or all its fields have expired, and −1
-   * after WRONGTYPE.
+   * Looks up the key and counts a hit or a miss. Returns 0 if the key is missing or all its fields
+   * have expired, and −1 after replying WRONGTYPE.
    */
   find(keyIndex: number): number {
     const c = this.c, ref = c.find(keyIndex);
@@ -73,7 +74,7 @@ export class HashReading {
     this.hash.open(c.shard, c.ref, c.nowMs);
   }
 
-  /** Offsets of the current field in `bytes`, valid until the next lookup or change. */
+  /** The offset of the current field's name in `bytes`, valid until the next lookup or change. */
   get nameStart(): number {
     return this.hash.place.nameWord * 4;
   }
@@ -82,19 +83,22 @@ export class HashReading {
     return this.hash.place.nameBytes;
   }
 
-  /** The name if it is stored outside its segment, and so not in `bytes`; else null. */
+  /** The name if it is stored outside its segment, and therefore not in `bytes`. Otherwise null. */
   get outsideName(): LongBytes | null {
     const { shard, place } = this.hash;
     return isOutsideName(place.nameBytes) ? outsideName(shard, place.nameWord) : null;
   }
 
-  /** Returns bytes that contain the name, from `names.start` to `names.end`. They are valid until the next call. */
+  /**
+   * Returns a buffer that holds the current name at `[names.start, names.end)`. It is valid until
+   * the next call.
+   */
   readName(): Uint8Array {
     const { shard, place } = this.hash;
     return this.names.read(shard, place.nameWord, place.nameBytes).u8;
   }
 
-  /** Only for a value that is stored inline. */
+  /** Valid only for a value that is stored inline. */
   get valueStart(): number {
     return this.hash.place.valueWord * 4;
   }
@@ -103,7 +107,10 @@ export class HashReading {
     return this.hash.lengthBytes;
   }
 
-  /** The value if it is stored outside the segment, otherwise null. Empty without the lock. */
+  /**
+   * The value if it is stored outside the segment, otherwise null. If the lock is not held, this
+   * sets `needsLock` and returns an empty value.
+   */
   get outsideValue(): LongBytes | null {
     if (!this.hash.place.isOutside) return null;
     if (this.c.isLocked) return this.hash.outsideValue();
@@ -126,7 +133,9 @@ export class HashReading {
     return this.exists || this.isNew;
   }
 
-  /** The number of unexpired fields. Needs the lock for a large hash with expired fields. */
+  /**
+   * Returns the number of unexpired fields. Needs the lock for a large hash with expired fields.
+   */
   count(): number {
     if (!this.isOpen) return 0;
     const hash = this.hash;
@@ -144,7 +153,9 @@ export class HashReading {
     return !this.hash.isLarge;
   }
 
-  /** Moves to the field that argument `argIndex` names. Returns false if it is missing or expired. */
+  /**
+   * Moves to the field that argument `argIndex` names. Returns false if it is missing or expired.
+   */
   findField(argIndex: number): boolean {
     if (!this.isOpen) return false;
     const { batch, first } = this.c, at = first + argIndex;
@@ -152,16 +163,16 @@ export class HashReading {
   }
 
   /**
-   * Moves before the first field, or before the pieces `[from, end)`. Sets `needsLock` for a large hash without the
-   * lock.
+   * Moves the cursor before the first field, or restricts it to segments `[from, end)`. Sets
+   * `needsLock` if the hash is large and the lock is not held.
    */
   rewind(from?: number, end?: number): void {
     if (this.isOpen && this.#mayWalk()) this.hash.rewind(from, end);
   }
 
   /**
-   * The number of pieces for a long read. 0 if the hash is short or has expired fields, and is read in one go. Needs
-   * the lock.
+   * The number of segments for a long read to iterate over. It is 0 if the hash must be read in one
+   * step, because it is short or has expired fields. Needs the lock.
    */
   get pieces(): number {
     const { c, hash } = this;
@@ -171,8 +182,8 @@ export class HashReading {
   }
 
   /**
-   * Reopens the hash for the next piece, after `c.peek()`. Returns false if fields have expired since and the read must
-   * restart.
+   * Reopens the hash for the next slice of a long read, after `c.peek()`. Returns false if fields
+   * have expired in the meantime, in which case the read must restart.
    */
   resume(): boolean {
     this.openPeeked();
@@ -184,7 +195,7 @@ export class HashReading {
     return this.isOpen && !this.c.needsLock && this.hash.next();
   }
 
-  /** Only a small hash may be iterated without the lock, because its size is bounded even if it is torn. */
+  /** Only a small hash may be iterated without the lock: even a torn read of it is bounded. */
   #mayWalk(): boolean {
     const c = this.c;
     if (c.isLocked || !this.hash.isLarge) return true;
@@ -193,8 +204,8 @@ export class HashReading {
   }
 
   /**
-   * One step of HSCAN: collects at least `countMin` fields, if that many remain, and returns the next cursor (0 at the
-   * end). A field that exists throughout the scan is returned at least once.
+   * One step of HSCAN: collects at least `countMin` fields, if that many remain, and returns the
+   * next cursor (0 at the end). A field that exists throughout the scan is returned at least once.
    */
   scan(cursor: number, countMin: number): number {
     this.scannedCount = 0;
@@ -228,7 +239,10 @@ export class HashReading {
     place.expiresAtMs = this.#scannedExpiry[i];
   }
 
-  /** Moves to a uniformly random field, or returns false if there is none. Needs the lock for a large hash. */
+  /**
+   * Moves to a uniformly random field, or returns false if there is none. Needs the lock for a
+   * large hash.
+   */
   openRandom(): boolean {
     return this.isOpen && this.#mayWalk() && this.hash.random();
   }
@@ -244,7 +258,7 @@ export class HashReading {
     this.c.reply.bulkWords(shard.i32, shard.u8, place.valueWord * 4, place.valueBytes);
   }
 
-  /** Only a block is sent in place, which needs the lock. */
+  /** A value in a block is sent without copying, which needs the lock. Other values are copied. */
   #replyOutside(): void {
     const { c, hash } = this, value = hash.longValue();
     if (value !== null) c.reply.bulkPieces(value, 0, value.lengthBytes);
@@ -252,7 +266,9 @@ export class HashReading {
     else c.needsLock = true;
   }
 
-  /** Replies with a field's value without moving the cursor. Returns false if the field is missing. */
+  /**
+   * Replies with a field's value without moving the cursor. Returns false if the field is missing.
+   */
   replyField(argIndex: number): boolean {
     const { batch: { view, argStart, argEnd }, first, reply } = this.c, hash = this.hash;
     const at = first + argIndex;
@@ -267,7 +283,10 @@ export class HashReading {
     return true;
   }
 
-  /** Replies with the NAMES, VALUES or both of all fields, after `count()`, or of the pieces `[from, end)`. */
+  /**
+   * Replies with the NAMES, VALUES or both of all fields, or of those in segments `[from, end)`.
+   * Call `count()` first.
+   */
   replyAll(what: number, from?: number, end?: number): void {
     this.rewind(from, end);
     const hash = this.hash, plain = hash.plainCount, { place, shard: { i32, u8 } } = hash;
@@ -298,7 +317,10 @@ export class HashReading {
     return parseInteger(shard.u8, valueWord * 4, valueWord * 4 + valueBytes);
   }
 
-  /** A value in a block needs the lock, and is empty without it. */
+  /**
+   * Returns a copy of the current value. For a block without the lock, it sets `needsLock` and
+   * returns an empty array.
+   */
   valueCopy(): Uint8Array<ArrayBuffer> {
     const { shard, place } = this.hash;
     if (!place.isOutside) return copyOf(shard.u8, place.valueWord * 4, place.valueBytes);
@@ -311,12 +333,15 @@ export class HashReading {
     return copyOf(bytes, start, end - start);
   }
 
-  /** An upper bound on the size of all names, values and expiry times, plus `overhead` per field. */
+  /**
+   * Returns an upper bound on the size of all names, values and expiry times, plus `overhead` bytes
+   * per field.
+   */
   bytesBound(overhead: number): number {
     return this.isOpen ? this.hash.bytesBound(overhead) : 0;
   }
 
-  /** An upper bound on the WAL size of the hash that the context found. Needs the lock. */
+  /** Returns an upper bound on the WAL size of the hash at `c.ref`. Needs the lock. */
   logBytes(): number {
     const { shard, ref, nowMs } = this.c;
     this.hash.open(shard, ref, nowMs);

@@ -1,7 +1,8 @@
-// Changes that apply to keys of any type, and the steps that all collection types share. The shard must be locked.
+// Write operations on keys of any type, and the steps that all collection types share. The shard
+// must be locked.
 //
-// Throughout this folder, a method that cannot finish returns false (or −1, or null). It has then either written an
-// error reply or requested a retry, and the handler must return without replying.
+// Throughout this folder, a method that cannot finish returns false (or −1, or null). It has then
+// either written an error reply or requested a retry, and the handler must return without replying.
 import type { Settings } from "../config/settings.ts";
 import { OUT_OF_MEMORY, WRONG_TYPE } from "../protocol/error_replies.ts";
 import type { EffectSink } from "../wal/effects.ts";
@@ -21,19 +22,22 @@ import type { TtlPolicy } from "./ttl_policy.ts";
 
 /** WAL space for the effects around a value, such as the deletion of a renamed key. */
 const LOG_BYTES_BESIDE = 64;
-/** The most elements that are iterated without a lock, where the element count may be torn. */
+/** The maximum number of elements iterated without a lock, where the element count may be torn. */
 export const UNLOCKED_WALK_MAX = 256;
 /** A growing collection has parts of many sizes, and each size class needs its own pages. */
 const PART_CLASSES_BYTES = 1_048_576;
 
 export class KeyAccess extends KeyReader {
-  /** The access stamp that writes leave on keys. */
+  /** The access stamp that writes store in the index. */
   accessClock = 0;
-  /** The next three are set while a cache rule applies to the running write. This one hears each of its events. */
+  /**
+   * Called for each event of the running write. This field and the next two are set only while a
+   * cache rule applies to that write.
+   */
   onChange: ((event: ChangeEvent, keyIndex: number) => void) | null = null;
   /** The expiry time of hash fields that are stored without one. */
   fieldExpiresAtMs = 0;
-  /** WAL space for the effects that the rule adds. */
+  /** WAL space for the effects that the cache rule adds. */
   extraLogBytes = 0;
   /** The command's large values, already copied into blocks. */
   readonly staging: Staging;
@@ -43,7 +47,7 @@ export class KeyAccess extends KeyReader {
 
   constructor(
     store: Store,
-    /** Null without a WAL, and while a command writes only transient keys. */
+    /** Null if persistence is off, and while a command writes only keys with `persist=no`. */
     public effects: EffectSink | null,
     ttl: TtlPolicy,
     settings: Settings,
@@ -54,7 +58,7 @@ export class KeyAccess extends KeyReader {
     this.#ttl = ttl;
   }
 
-  // ---- changes; the shard is locked -----------------------------------------------------------------
+  // ---- changes; the shard is locked -------------------------------------------------------------
 
   /** Like `find()`, but deletes an expired key and counts no hit or miss. */
   findForChange(index: number): number {
@@ -72,7 +76,10 @@ export class KeyAccess extends KeyReader {
     return this.ref;
   }
 
-  /** The expiry time that `--default-ttl` and `--ttl-rule` give a key that is stored without a TTL. 0 means never. */
+  /**
+   * Returns the expiry time that `--default-ttl` and `--ttl-rule` assign to a key stored without a
+   * TTL. 0 means never.
+   */
   defaultExpiry(keyIndex: number): number {
     if (!this.#ttl.hasDefaults) return 0;
     const at = this.first + keyIndex, { bytes, argStart, argEnd } = this.batch;
@@ -85,8 +92,8 @@ export class KeyAccess extends KeyReader {
   }
 
   /**
-   * Raises a keyspace event and invalidates watchers. Methods that change a key call it, unless they leave that to the
-   * handler.
+   * Raises a keyspace event and invalidates watchers. Methods that change a key call this
+   * themselves, unless their comment says that the handler raises the event.
    */
   notify(event: ChangeEvent, keyIndex: number): void {
     if (this.onChange !== null) this.onChange(event, keyIndex);
@@ -96,15 +103,18 @@ export class KeyAccess extends KeyReader {
     if (this.store.isObserved(shard)) this.store.tellChange(shard, event, this.key(keyIndex));
   }
 
-  /** Checks for WAL space for a value that is not among the arguments. Call it before changing anything. */
+  /**
+   * Checks that there is WAL space for a value that is not among the arguments. Call it before
+   * changing anything.
+   */
   hasLogSpace(bytes: number): boolean {
     if (this.effects === null) return true;
     bytes += this.extraLogBytes;
-    // Argument 2 may be a second key. If it is a long member instead, `bytes` includes it.
+    // Argument 2 may be a second key. If it is a long member instead, `bytes` already includes it.
     const second = this.argLength(2) > LONG_VALUE_BYTES_MAX ? 0 : this.argLength(2);
     const keyBytes = this.argLength(1) + second + LOG_BYTES_BESIDE;
     if (this.effects.hasRoomFor(bytes + keyBytes)) return true;
-    // EXEC cannot wait. It has reserved space beforehand.
+    // EXEC has reserved its space beforehand, and cannot wait for more.
     if (this.isInTransaction) this.reply.error(OUT_OF_MEMORY);
     else this.retry.forLogSpace(bytes);
     return false;
@@ -119,7 +129,7 @@ export class KeyAccess extends KeyReader {
     this.store.endUnloggedChange();
   }
 
-  /** Sets the expiry time of the key that was found. 0 means never. */
+  /** Sets the expiry time of the key that `findForChange()` found. 0 means never. */
   setExpiry(keyIndex: number, expiresAtMs: number): boolean {
     this.store.beginUnloggedChange();
     const ref = entries.setExpiry(this.shard, this.ref, expiresAtMs);
@@ -133,7 +143,7 @@ export class KeyAccess extends KeyReader {
     return true;
   }
 
-  // ---- collections ----------------------------------------------------------------------------------
+  // ---- collections ------------------------------------------------------------------------------
 
   /** Like `find()`, but replies WRONGTYPE and returns −1 if the key has another type. */
   findOfType(index: number, type: number): number {
@@ -141,7 +151,7 @@ export class KeyAccess extends KeyReader {
     return ref === 0 || this.type === type ? ref : this.#failWrongType();
   }
 
-  /** The same for `findForChange()`. */
+  /** Like `findOfType()`, but based on `findForChange()`. */
   findOfTypeForChange(index: number, type: number): number {
     const ref = this.findForChange(index);
     return ref === 0 || this.type === type ? ref : this.#failWrongType();
@@ -152,14 +162,17 @@ export class KeyAccess extends KeyReader {
     return -1;
   }
 
-  /** Whether this many elements may be iterated now. If not, the handler runs again under the lock. */
+  /**
+   * Returns whether this many elements may be iterated now. If not, the handler is run again under
+   * the lock.
+   */
   mayWalk(elements: number): boolean {
     if (this.isLocked || elements <= UNLOCKED_WALK_MAX) return true;
     this.needsLock = true;
     return false;
   }
 
-  /** Requests a retry with about this much memory for a collection. */
+  /** Requests a retry once about `bytes` of memory have been freed for a collection. */
   wantMemory(bytes: number): false {
     return this.retry.forMemory(
       bytes > INLINE_VALUE_BYTES_MAX ? bytes + PART_CLASSES_BYTES : bytes,
@@ -182,7 +195,10 @@ export class KeyAccess extends KeyReader {
     this.store.endUnloggedChange();
   }
 
-  /** Deletes a collection that `event` has emptied. With null, the handler raises the events. */
+  /**
+   * Deletes a collection that has become empty, and raises `event` and "del". If `event` is null,
+   * the handler raises the events.
+   */
   removeEmpty(
     keyIndex: number,
     shard: Shard,

@@ -1,6 +1,7 @@
-// Looks up keys and reads string values.
+// Key lookup, and read access to string values.
 //
-// A read without a lock may see torn data. The engine then discards the reply and runs the handler again.
+// A read without a lock may see torn data. The engine then discards the reply and runs the handler
+// again.
 import { OUT_OF_MEMORY, VALUE_DAMAGED, WRONG_TYPE } from "../protocol/error_replies.ts";
 import { INTEGER_BYTES_MAX, parseInteger } from "../bytes/number_format.ts";
 import { joinPieces, startsWith } from "../bytes/piecewise_bytes.ts";
@@ -36,7 +37,7 @@ export const EMPTY_VIEW = new DataView(new ArrayBuffer(8));
 export class KeyReader extends CommandArguments {
   session!: Session;
   reply!: ReplyWriter;
-  /** The command's time, and the access stamp that reads leave on keys (−1 for none). */
+  /** The command's time, and the access stamp that reads store in the index (−1 for none). */
   nowMs = 0;
   readClock = 0;
 
@@ -54,17 +55,17 @@ export class KeyReader extends CommandArguments {
   /** The decompressed values that the command reads. */
   readonly plainValues = new PlainValues();
   /**
-   * A key in another database, set by a command's `prepare()`. Argument `targetIndex` (0 for none) then stands for the
-   * name at `targetFrom` with this database and hash.
+   * A key in another database, set by a command's `prepare()`. While `targetIndex` is not 0, that
+   * argument index refers to the key named by argument `targetFrom`, in `targetDatabase`.
    */
   targetIndex = 0;
   targetFrom = 0;
   targetDatabase = 0;
   targetHash = 0;
-  /** True in EXEC and scripts: all their shards are held, and their effects form one WAL record. */
+  /** True in EXEC and scripts, which hold all their shard locks and write one WAL record. */
   isInTransaction = false;
 
-  /** Pins that handlers hold, each with the start of its command in the batch. */
+  /** Pins held by handlers, each with the index of its command's first argument in the batch. */
   readonly #pins: { readonly block: PinnedBlock; readonly first: number }[] = [];
   readonly #key: KeyRange = {
     hash: 0,
@@ -79,9 +80,12 @@ export class KeyReader extends CommandArguments {
     super();
   }
 
-  /** Looks up the key at argument `index` and counts a hit or a miss. Returns 0 if it is missing or expired. */
+  /**
+   * Looks up the key at argument `index` and counts a hit or a miss. Returns 0 if it is missing or
+   * expired.
+   */
   find(index: number): number {
-    // Without a KeyRange: this is the hottest path, and filling one costs as much as the rest.
+    // This is the hottest path, and filling a KeyRange would cost as much as the lookup.
     const batch = this.batch, at = this.first + index, hash = batch.argHash[at];
     const shard = this.store.shardOf(hash);
     const found = this.findHinted(shard, at);
@@ -93,7 +97,10 @@ export class KeyReader extends CommandArguments {
     return ref;
   }
 
-  /** The record of the key at `at` in the batch, even if expired, or 0. Sets `shard.slot`. */
+  /**
+   * Returns the record of the key at batch index `at`, even if it has expired, or 0. Tries the
+   * prefetched slot first, and sets `shard.slot`.
+   */
   protected findHinted(shard: Shard, at: number): number {
     const { argHash, argStart, argEnd, argSlot, view } = this.batch;
     const hash = argHash[at], start = argStart[at], end = argEnd[at], slot = argSlot[at];
@@ -113,7 +120,10 @@ export class KeyReader extends CommandArguments {
     return this.ref;
   }
 
-  /** For commands that the engine does not lock: `peek()` under a read lock. */
+  /**
+   * Calls `peek()` and then `whileLocked()` under a read lock. For commands that the engine does
+   * not lock.
+   */
   peekLocked(index: number, whileLocked: () => void): void {
     this.setTarget(index, index, this.session.database);
     const shard = this.store.shardOf(this.targetHash);
@@ -124,7 +134,10 @@ export class KeyReader extends CommandArguments {
     this.targetIndex = 0;
   }
 
-  /** For the rest of the command, argument `index` stands for the key at `from` in another database. */
+  /**
+   * Makes argument `index` refer to the key named by argument `from` in `database`, for the rest of
+   * the command.
+   */
   setTarget(index: number, from: number, database: number): void {
     const batch = this.batch, at = this.first + from;
     this.targetIndex = index;
@@ -152,7 +165,10 @@ export class KeyReader extends CommandArguments {
     return record.valueBytesOf(this.shard, this.ref);
   }
 
-  /** The decompressed value. Null means that the handler must return: it will run again, or an error was sent. */
+  /**
+   * Returns the decompressed value. On null the handler must return, because a retry was requested
+   * or an error was sent.
+   */
   #plain(): Uint8Array | null {
     const values = this.plainValues;
     if (this.isInTransaction) values.isAtOnce = true;
@@ -181,8 +197,8 @@ export class KeyReader extends CommandArguments {
   }
 
   /**
-   * Fast path: replies with the string if it is where the prefetch found it. Otherwise returns false, and the key must
-   * be looked up.
+   * Fast path: replies with the string if it is still in the slot where the prefetch found it.
+   * Otherwise returns false, and the key must be looked up.
    */
   replyHinted(index: number): boolean {
     const batch = this.batch, at = this.first + index, hash = batch.argHash[at];
@@ -207,8 +223,8 @@ export class KeyReader extends CommandArguments {
   }
 
   /**
-   * Like `replyHinted()`, for commands that write something before the value, which `replySeen()` then sends. Also
-   * returns false for a string with a soft TTL.
+   * Like `replyHinted()`, but only finds the string, so that the command can write something before
+   * it calls `replySeen()`. Also returns false for a string with a soft TTL.
    */
   seeHinted(index: number): boolean {
     const { argHash, argStart, argEnd, argSlot, view } = this.batch, at = this.first + index;
@@ -245,14 +261,14 @@ export class KeyReader extends CommandArguments {
         return this.reply.bulkPieces(value, 0, value.lengthBytes);
       }
     }
-    // A torn length is clamped to the view. That reply will be discarded.
+    // A torn length is clamped to stay within the view. The engine then discards the reply.
     const bytes = Math.min(record.valueBytesOf(shard, ref), INLINE_VALUE_BYTES_MAX);
     this.reply.bulkWords(shard.i32, shard.u8, record.valueStartOf(shard, ref), bytes, shard.view);
   }
 
   /**
-   * Replies with bytes `[from, to)` of a block. Short ranges are copied, because a separate write costs more. Long ones
-   * are pinned and sent in place, which needs the lock.
+   * Replies with bytes `[from, to)` of a block. Short ranges are copied, because a separate write
+   * costs more. Long ones are pinned and sent in place, which needs the lock.
    */
   #replyBlock(from: number, to: number): void {
     const { store, shard, ref, reply } = this, { out } = reply;
@@ -262,12 +278,15 @@ export class KeyReader extends CommandArguments {
     else this.needsLock = true;
   }
 
-  /** The uncompressed value found. Without the lock a block is never followed, because its reference may be torn. */
+  /**
+   * The value found, which must not be compressed. A lock-free read never follows a block
+   * reference, because it may be torn.
+   */
   get value(): StringValue {
     return this.isLocked ? stringValue(this.shard, this.ref) : slotValue(this.shard, this.ref);
   }
 
-  /** A copy of the value found. Needs the lock if it may be a block. */
+  /** Returns a copy of the value found. Needs the lock if it may be a block. */
   valueCopy(): Uint8Array<ArrayBuffer> {
     if (record.isCompressed(this.shard, this.ref)) return new Uint8Array(this.#plain() ?? EMPTY);
     const { value } = this;
@@ -275,8 +294,8 @@ export class KeyReader extends CommandArguments {
   }
 
   /**
-   * The length of the string found, for reading with `piece()`. Returns −1 if the handler must return and run again,
-   * under the lock or after decompression.
+   * Prepares the string found for `piece()`, and returns its length. Returns −1 if the handler must
+   * return and be run again, under the lock or after decompression.
    */
   openRead(): number {
     const { shard, ref } = this;
@@ -286,13 +305,16 @@ export class KeyReader extends CommandArguments {
     return -1;
   }
 
-  /** Like `openRead()`, for `byteAt()` and `replyRange()` only, which read blocks without the lock. */
+  /**
+   * Like `openRead()`, but only for `byteAt()` and `replyRange()`, which can read a block without
+   * the lock.
+   */
   openPart(): number {
     const { shard, ref } = this;
     return record.isBlock(shard, ref) ? record.valueBytesOf(shard, ref) : this.openRead();
   }
 
-  /** The longest contiguous piece of the value at `offset`, up to `bytesMax`. */
+  /** Returns the longest contiguous piece of the value at `offset`, up to `bytesMax`. */
   piece(offset: number, bytesMax: number): Uint8Array {
     if (record.isCompressed(this.shard, this.ref)) {
       return (this.#plain() ?? EMPTY).subarray(offset, offset + bytesMax);
@@ -326,12 +348,14 @@ export class KeyReader extends CommandArguments {
     return block;
   }
 
-  /** After an exception: releases the pins that the running command took with `pinFound()`. */
+  /**
+   * Releases the pins that the running command took with `pinFound()`. Called after an exception.
+   */
   releasePins(): void {
     for (const { block, first } of this.#pins.splice(0)) if (first === this.first) block.release();
   }
 
-  /** The commands that ran have released their pins, or passed them on. */
+  /** Clears the list of pins, once the commands have released them or passed them on. */
   forgetPins(): void {
     if (this.#pins.length > 0) this.#pins.length = 0;
   }
@@ -361,7 +385,7 @@ export class KeyReader extends CommandArguments {
       else this.needsLock = true;
       return;
     }
-    // A value that is shorter than expected is torn.
+    // A value that is shorter than expected indicates a torn read.
     if (record.isLong(shard, this.ref)) {
       const { value } = this;
       if (to <= value.lengthBytes) this.reply.bulkPieces(value, from, to);
@@ -380,7 +404,7 @@ export class KeyReader extends CommandArguments {
     return parseInteger(this.shard.u8, start, start + count);
   }
 
-  /** The key at argument `index`. The object is reused by the next call. */
+  /** Returns the key at argument `index`. The object is reused by the next call. */
   key(index: number): KeyRange {
     const key = this.#key, batch = this.batch;
     let at = this.first + index;

@@ -1,18 +1,22 @@
-// Elements and field values that are stored in blocks. The blocks are filled before any lock is taken.
+// Staging of list elements and field values that need a block. The blocks are filled before any
+// lock is taken.
 import { LONG_VALUE_BYTES_MAX } from "../store/store.ts";
 import type { KeyAccess } from "./key_access.ts";
 import type { Staging } from "./staging.ts";
 
 /**
- * Whether argument `index` can be stored now. If not, requests a retry after all large arguments are staged in the
- * shard of argument 1. `step`: as in `stageLargeArguments()`.
+ * Returns whether argument `index` is ready to be stored. If not, requests a retry after all large
+ * arguments have been staged in the shard of argument 1. See `stageLargeArguments()` for `step`.
  */
 export function isStaged(c: KeyAccess, staging: Staging, index: number, step = 1): boolean {
   if (c.argLength(index) <= LONG_VALUE_BYTES_MAX || staging.of(index) !== null) return true;
   return c.retry.after(() => stageLargeArguments(c, staging, step));
 }
 
-/** Stages the last argument and every `step`th before it; 2 skips field names. Returns false if out of memory. */
+/**
+ * Stages the last argument and every `step`th one before it. A step of 2 skips field names. Returns
+ * false if out of memory.
+ */
 export function stageLargeArguments(c: KeyAccess, staging: Staging, step: number): boolean {
   const { batch, first } = c, shard = c.store.shardOf(batch.argHash[first + 1]);
   for (let i = c.argCount - 1; i >= 2; i -= step) {

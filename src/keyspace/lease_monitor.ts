@@ -1,22 +1,23 @@
-// Passes a lease on to a blocked client when it expires or its holder disconnects. One per worker.
+// Lease handover: passes a lease to a blocked client when it expires or its holder disconnects.
+// Each worker has one monitor.
 import type { Session } from "../session.ts";
 import type { LeasedKey, Store } from "../store/store.ts";
 
-/** The longest delay of a timer. A longer lease uses several. */
+/** The longest delay that a timer supports. A longer lease uses several timers in a row. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
 /** A lease that ends with its client's connection. */
 interface TiedLease {
   readonly key: LeasedKey;
   readonly token: number;
-  /** An expired lease is dropped when the client takes its next one. */
+  /** An expired lease is removed from the list when the client takes another lease. */
   endsAtMs: number;
 }
 
 /** A key with blocked clients, and a timer for the end of its lease. */
 interface Watched {
   readonly key: LeasedKey;
-  /** The number of this worker's blocked clients. */
+  /** The number of clients that are blocked on the key in this worker. */
   waiting: number;
   endsAtMs: number;
   timer: ReturnType<typeof setTimeout> | undefined;
@@ -36,15 +37,18 @@ export class LeaseMonitor {
     this.#wake = wake;
   }
 
-  /** Set by the engine. They report how long a value took to compute, and what a blocked client received. */
+  /**
+   * Metrics callbacks, set by the engine. They report how long a value took to compute, and what a
+   * blocked client received.
+   */
   noteComputed: (key: Uint8Array, ms: number) => void = () => {};
   noteAnswer: (key: Uint8Array, hits: number, misses: number) => void = () => {};
   noteStaleHit: (key: Uint8Array) => void = () => {};
   noteWaiters: (key: Uint8Array, change: 1 | -1) => void = () => {};
 
   /**
-   * Starts a timer for a lease that expires at `endsAtMs`. `count` clients start to wait, and each later calls
-   * `unwatch()`.
+   * Starts a timer for a lease that expires at `endsAtMs`. `count` is the number of newly blocked
+   * clients, each of which must later call `unwatch()`.
    */
   watch(key: LeasedKey, endsAtMs: number, count: 0 | 1): void {
     let watched = this.#watched.get(key.hash);
@@ -87,7 +91,10 @@ export class LeaseMonitor {
     return true;
   }
 
-  /** Ties a lease to its client's connection. `endsAtMs` is Infinity while the client is still waiting for it. */
+  /**
+   * Ties a lease to its client's connection. `endsAtMs` is Infinity while the client is still
+   * waiting for it.
+   */
   tie({ id }: Session, key: LeasedKey, token: number, endsAtMs: number): void {
     const nowMs = this.#store.leases.nowMs(), before = this.#tied.get(id) ?? [];
     this.#tied.set(id, [
@@ -96,7 +103,7 @@ export class LeaseMonitor {
     ]);
   }
 
-  /** Changes the expiry of a tied lease. 0 unties it. */
+  /** Changes the expiry time of a tied lease. 0 unties it. */
   retie({ id }: Session, token: number, endsAtMs: number): void {
     const tied = this.#tied.get(id);
     if (tied === undefined) return;
@@ -106,7 +113,7 @@ export class LeaseMonitor {
     else this.#tied.set(id, left);
   }
 
-  /** The client has stopped waiting, with or without the lease. */
+  /** Called when a client stops waiting. Keeps the lease tied only if the client was granted it. */
   settle(session: Session, key: LeasedKey, token: number): void {
     const store = this.#store, { leases } = store, shard = store.shardOf(key.hash);
     store.lockReading(shard);

@@ -1,4 +1,5 @@
-// Reads and writes lists through a cursor: `c.list`. Each change is logged and raises its event.
+// Read and write access to lists through a cursor (`c.list`). Each change is logged and raises its
+// event.
 import { joinPieces, startsWith } from "../bytes/piecewise_bytes.ts";
 import { type ChangeEvent, INLINE_VALUE_BYTES_MAX, type List, TYPE_LIST } from "../store/store.ts";
 import { REMOVE_ELEMENTS } from "../wal/effect_kinds.ts";
@@ -6,14 +7,14 @@ import type { KeyAccess } from "./key_access.ts";
 import { isStaged } from "./large_arguments.ts";
 import type { Staging } from "./staging.ts";
 
-/** The most that an element takes in the WAL beyond its size in memory. */
+/** The maximum WAL overhead of an element, in addition to its size in memory. */
 const LOG_BYTES_PER_ELEMENT = 16;
-/** The WAL size of a deleted range, and the number of ranges for which every command has reserved space. */
+/** The WAL size of one deleted range, and the number of ranges that every command has space for. */
 const LOG_BYTES_PER_RANGE = 18;
 const RANGES_ADMITTED = 500;
 const SLACK_BYTES = 8;
 
-/** An element that is not an argument. It is readable up to 3 bytes past its end. */
+/** A copy of an element, padded so that reads may go up to 3 bytes past its end. */
 export interface ElementCopy {
   readonly bytes: Uint8Array;
   readonly view: DataView;
@@ -21,7 +22,7 @@ export interface ElementCopy {
 }
 
 export class ListAccess {
-  /** The list that was found last. */
+  /** The list that the last lookup found. */
   readonly list: List;
   exists = false;
   /** Pairs of index and count, for `removeRanges()`. */
@@ -31,9 +32,12 @@ export class ListAccess {
     this.list = c.store.createList();
   }
 
-  // ---- reading --------------------------------------------------------------------------------------
+  // ---- reading ----------------------------------------------------------------------------------
 
-  /** Looks the key up and counts a hit or a miss. Returns 0 if it is missing, and −1 after WRONGTYPE. */
+  /**
+   * Looks up the key and counts a hit or a miss. Returns 0 if it is missing, and −1 after replying
+   * WRONGTYPE.
+   */
   find(keyIndex: number): number {
     const ref = this.c.findOfType(keyIndex, TYPE_LIST);
     if (ref > 0) this.openFound();
@@ -41,7 +45,7 @@ export class ListAccess {
     return ref;
   }
 
-  /** Opens the list that the context found. */
+  /** Opens the list at `c.ref`. */
   openFound(): void {
     this.exists = true;
     this.list.open(this.c.shard, this.c.ref);
@@ -85,15 +89,15 @@ export class ListAccess {
     return { bytes, view: new DataView(bytes.buffer), length };
   }
 
-  /** An upper bound on the WAL size of the list that the context found. Needs the lock. */
+  /** Returns an upper bound on the WAL size of the list at `c.ref`. Needs the lock. */
   logBytes(): number {
     this.list.open(this.c.shard, this.c.ref);
     return this.list.bytesBound(LOG_BYTES_PER_ELEMENT);
   }
 
-  // ---- changes; the shard is locked -----------------------------------------------------------------
+  // ---- changes; the shard is locked -------------------------------------------------------------
 
-  /** Like `find()`, but counts nothing. */
+  /** Like `find()`, but counts no hit or miss. */
   findForChange(keyIndex: number): number {
     const c = this.c, ref = c.findOfTypeForChange(keyIndex, TYPE_LIST);
     this.exists = ref > 0;
@@ -103,7 +107,10 @@ export class ListAccess {
     return ref;
   }
 
-  /** Pushes the arguments from `from` on to the head or the tail, all or none. Creates the list if necessary. */
+  /**
+   * Pushes all arguments from index `from` onto the head or the tail, or none of them on failure.
+   * Creates the list if necessary.
+   */
   push(keyIndex: number, from: number, isFirst: boolean): boolean {
     this.c.store.beginUnloggedChange();
     const { c, list } = this, count = c.argCount - from, event = isFirst ? "lpush" : "rpush";
@@ -130,7 +137,7 @@ export class ListAccess {
     return this.list.append(isFirst, bytes, view, argStart[at], argEnd[at]);
   }
 
-  /** The same for one element that is not an argument. */
+  /** Like `push()`, for a single copied element. */
   pushCopy(keyIndex: number, { bytes, view, length }: ElementCopy, isFirst: boolean): boolean {
     this.c.store.beginUnloggedChange();
     const { list } = this;
@@ -153,10 +160,14 @@ export class ListAccess {
     return this.c.wantMemory(room);
   }
 
-  /** Commits the push if all `count` elements were added, and otherwise undoes it. Returns whether it was committed. */
+  /**
+   * Commits the push if all `count` elements were added, and otherwise undoes it. Returns whether
+   * it was committed.
+   */
   #endPush(keyIndex: number, pushed: number, count: number, isFirst: boolean): boolean {
     const { c, list } = this, isWhole = pushed === count, event = isFirst ? "lpush" : "rpush";
-    // Blocks that were used have been freed with their elements. If none was used, they stay staged for the retry.
+    // Undoing the push frees the blocks of the elements that were pushed, so the retry has to stage
+    // again. If nothing was pushed, the blocks stay staged.
     if (!isWhole && pushed > 0 && !this.staging.isEmpty) {
       c.store.withinChange(c.store.shardOf(c.key(keyIndex).hash), () => this.staging.discard());
     }
@@ -192,7 +203,7 @@ export class ListAccess {
     c.logMade(keyIndex, list.shard, list.slot, list.ref);
   }
 
-  /** Sets the element at a position to argument `index`. */
+  /** Replaces the element at index `place` with argument `index`. */
   set(keyIndex: number, place: number, index: number): boolean {
     this.c.store.beginUnloggedChange();
     const { c, list } = this;
@@ -204,7 +215,7 @@ export class ListAccess {
     return true;
   }
 
-  /** Inserts argument `index` before or after the element at a position. */
+  /** Inserts argument `index` before or after the element at index `place`. */
   insert(keyIndex: number, place: number, isBehind: boolean, index: number): boolean {
     this.c.store.beginUnloggedChange();
     const { c, list } = this;
@@ -251,7 +262,7 @@ export class ListAccess {
     c.removeEmpty(keyIndex, shard, slot, ref, event);
   }
 
-  /** Removes `count` elements from a position on. */
+  /** Removes `count` elements, starting at index `from`. */
   remove(keyIndex: number, from: number, count: number, event: ChangeEvent): boolean {
     this.ranges.length = 0;
     this.ranges.push(from, count);
@@ -259,8 +270,8 @@ export class ListAccess {
   }
 
   /**
-   * Removes the elements in `ranges`, which are ascending, and deletes the list if it becomes empty. Removal from the
-   * middle needs memory, so some ranges may be gone when it fails.
+   * Removes the elements in `ranges`, which must be ascending, and deletes the list if it becomes
+   * empty. Removal from the middle needs memory, so a failure may leave some ranges removed.
    */
   removeRanges(keyIndex: number, event: ChangeEvent): boolean {
     this.c.store.beginUnloggedChange();
@@ -275,7 +286,7 @@ export class ListAccess {
     if (count > RANGES_ADMITTED && !c.hasLogSpace(count * LOG_BYTES_PER_RANGE)) return false;
     const numbers: number[] = [];
     let removed = 0;
-    // Backwards, so that the positions stay valid.
+    // Backwards, so that the remaining indexes stay valid.
     for (let i = ranges.length - 2; i >= 0; i -= 2, removed++) {
       this.#noteNumbers(ranges[i], ranges[i + 1], numbers);
       if (!list.removeRange(ranges[i], ranges[i + 1])) break;
@@ -298,7 +309,10 @@ export class ListAccess {
     numbers.push(list.number);
   }
 
-  /** Replaces the key's value with a list of these elements, logged as one effect. The handler raises the event. */
+  /**
+   * Replaces the key's value with a list of these elements, logged as one effect. The handler
+   * raises the event.
+   */
   putWhole(keyIndex: number, elements: readonly Uint8Array[], expiresAtMs: number): boolean {
     const bytes = elements.reduce((sum, { length }) => sum + length, 0);
     return this.putEach(keyIndex, elements.length, bytes, expiresAtMs, (i) => {
@@ -308,7 +322,10 @@ export class ListAccess {
     });
   }
 
-  /** The same for elements that `push()` adds one by one. It returns false if out of memory. */
+  /**
+   * Like `putWhole()`, but calls `push()` to add each element. `push()` returns false if out of
+   * memory.
+   */
   putEach(
     keyIndex: number,
     count: number,

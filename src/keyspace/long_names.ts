@@ -9,12 +9,12 @@ import {
 } from "../store/store.ts";
 import type { KeyAccess } from "./key_access.ts";
 
-/** The most that an argument takes in the WAL beyond its length. */
+/** The maximum WAL overhead of an argument, in addition to its length. */
 const LOG_BYTES_PER_ARGUMENT = 32;
 /** Covers the effect headers and a value that the command computes. */
 const LOG_BYTES_PER_COMMAND = 8192;
 
-/** Replies with a stored name. A name in a block is sent in place, which needs the lock. */
+/** Replies with a stored name. A name in a block is sent without copying, which needs the lock. */
 export function replyName(c: KeyAccess, shard: Shard, word: number, bytes: number): void {
   if (!isOutsideName(bytes)) c.reply.bulkWords(shard.i32, shard.u8, word * 4, bytes);
   else if (!isBlockLength(bytes)) {
@@ -25,9 +25,12 @@ export function replyName(c: KeyAccess, shard: Shard, word: number, bytes: numbe
 }
 
 /**
- * Checks for WAL space for the names among the arguments. The engine reserves none for an argument of block length, because
- * the WAL refers to such values, but names are copied. With `hasValues`, the last argument and every second one before it are
- * values. Call it before changing anything.
+ * Checks that there is WAL space for the names among the arguments. Call it before changing
+ * anything.
+ *
+ * The engine reserves no space for an argument that is long enough for a block, because the WAL
+ * stores such values by reference. Names, however, are copied. With `hasValues`, the last argument
+ * and every second one before it are values.
  */
 export function hasLogSpaceForNames(c: KeyAccess, hasValues = false): boolean {
   if (c.effects === null) return true;
@@ -43,7 +46,10 @@ export function hasLogSpaceForNames(c: KeyAccess, hasValues = false): boolean {
   return !hasLongName || c.hasLogSpace(bytes + LOG_BYTES_PER_COMMAND);
 }
 
-/** Checks for WAL space for argument `index` in two effects; the engine has reserved space for one at most. */
+/**
+ * Checks that there is WAL space to log argument `index` twice. The engine has reserved space for
+ * one copy at most.
+ */
 export function hasLogSpaceForMove(c: KeyAccess, index: number): boolean {
   return c.hasLogSpace(2 * (c.argLength(index) + LOG_BYTES_PER_ARGUMENT));
 }

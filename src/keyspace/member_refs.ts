@@ -1,7 +1,8 @@
 // The result of a set or sorted-set operation, as references to the members of its sources.
 //
-// A member takes 24 bytes here, whatever its length. The references are valid until a source changes or its lock is released.
-// Storing the result leaves the sources in place until the new value is complete.
+// A member takes 24 bytes here, whatever its length. The references are valid until a source
+// changes or its lock is released. Storing the result leaves the sources in place until the new
+// value is complete.
 import { comparePieces, type PiecewiseBytes } from "../bytes/piecewise_bytes.ts";
 import { createWordMemory, type WordMemory } from "../bytes/word_memory.ts";
 import {
@@ -17,12 +18,18 @@ import {
 import type { KeyAccess } from "./key_access.ts";
 import { replyName } from "./long_names.ts";
 
-/** The words of a reference. MEMORY is an index into the list of memories, and HASH is set by `dropDuplicate()`. */
+/**
+ * The words of a reference. MEMORY is an index into `#memories`, and HASH is set by
+ * `dropDuplicate()`.
+ */
 const MEMORY = 0, WORD = 1, BYTES = 2, HASH = 3, REF_WORDS = 4;
 const CAPACITY_MIN = 4;
 /** Integer sets store no text, so their members are copied into chunks of this size. */
 const TEXT_CHUNK_WORDS = 256;
-/** Fibonacci hashing. Large sets are iterated in the order of their hashes' low bits, which would cluster in the table. */
+/**
+ * Fibonacci hashing. Large sets are iterated in the order of their hashes' low bits, which would
+ * cluster in the table.
+ */
 const SCATTER = 0x9e3779b1;
 const NOTHING = createWordMemory(0);
 const NO_TABLE = new Int32Array(0);
@@ -42,22 +49,25 @@ export class MemberRefs {
   readonly #names = new NameReader();
   #refs: Int32Array;
   #scores: Float64Array;
-  /** Open addressing by hash: a member's number + 1. */
+  /** An open-addressing hash table of member numbers + 1. 0 marks an empty slot. */
   #table = NO_TABLE;
-  /** Member numbers by rank; null while they are in the order of insertion. */
+  /** Member numbers by rank. Null while the order is that of insertion. */
   #order: Int32Array | null = null;
   #text = NOTHING;
   #textWords = 0;
   #cursor = 0;
 
-  /** `expected`: the likely number of members. Unused capacity is never touched, and takes no physical memory. */
+  /**
+   * `expected` is the likely number of members. Unused capacity is never touched, so it takes no
+   * physical memory.
+   */
   constructor(store: Store, expected: number) {
     this.#store = store;
     this.#scores = new Float64Array(Math.max(CAPACITY_MIN, expected + 1));
     this.#refs = new Int32Array(this.#scores.length * REF_WORDS);
   }
 
-  // ---- building -------------------------------------------------------------------------------------
+  // ---- building ---------------------------------------------------------------------------------
 
   /** Appends the current member of a sorted set. */
   addFound({ shard, place }: SortedSet, score: number): void {
@@ -100,8 +110,8 @@ export class MemberRefs {
   }
 
   /**
-   * If the member appended last equals an earlier one, removes it and returns the earlier one's index; otherwise returns −1.
-   * Call it after every append or never, and before `sort()`.
+   * Removes the last member if it equals an earlier one, and returns the earlier one's index.
+   * Otherwise returns −1. Call it after every append or not at all, and only before `sort()`.
    */
   dropDuplicate(): number {
     const refs = this.#refs, last = this.count - 1, at = last * REF_WORDS;
@@ -125,7 +135,7 @@ export class MemberRefs {
     return -1;
   }
 
-  /** Indexes the first `count` members, in a table that is at most two thirds full at capacity. */
+  /** Indexes the first `count` members. The table is sized to be at most two thirds full. */
   #buildTable(count: number): void {
     const table = new Int32Array(2 ** Math.ceil(Math.log2(this.#scores.length * 1.5)));
     const mask = table.length - 1;
@@ -141,7 +151,7 @@ export class MemberRefs {
     this.#scores[this.#numberAt(index)] = score;
   }
 
-  // ---- ordering -------------------------------------------------------------------------------------
+  // ---- ordering ---------------------------------------------------------------------------------
 
   /** Orders the members by score, then by their bytes. */
   sort(): this {
@@ -189,9 +199,9 @@ export class MemberRefs {
     return { lengthBytes, piece: (offset, count) => bytes.subarray(offset, offset + count) };
   }
 
-  // ---- reading --------------------------------------------------------------------------------------
+  // ---- reading ----------------------------------------------------------------------------------
 
-  /** The view that `startOf()` and `endOf()` refer to, valid until the next call. */
+  /** Returns the view that `startOf()` and `endOf()` refer to. It is valid until the next call. */
   viewOf(index: number): DataView {
     return this.#read(index).view;
   }
@@ -242,7 +252,7 @@ export class MemberRefs {
     return this.#order === null ? index : this.#order[index];
   }
 
-  /** The memory of an outside member is always its shard. */
+  /** For a member that is stored outside its segment, the result is always its shard. */
   #memoryOf(number: number): WordMemory {
     return this.#memories[this.#refs[number * REF_WORDS + MEMORY]];
   }

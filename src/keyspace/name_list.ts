@@ -1,20 +1,21 @@
 // A compact list of names copied from the store, such as scanned keys or set members.
 //
-// A position is a chunk number and a word offset. It holds the length in bytes, followed by the name in whole words.
+// Names are packed into chunks. Each is stored as one word with its length in bytes, followed by
+// the name padded to whole words. A position combines a chunk number and a word offset.
 import { createWordMemory, type WordMemory } from "../bytes/word_memory.ts";
 import type { Store } from "../store/store.ts";
 
 const CHUNK_BITS = 16;
 const CHUNK_WORDS = 1 << CHUNK_BITS;
-/** Most lists are short. */
+/** The first chunk is small, because most lists are short. */
 const FIRST_CHUNK_WORDS = 1024;
 /** Names are read up to 3 bytes past their end. */
 const SLACK_WORDS = 1;
 /** The initial size of the hash table, a power of two. Each entry has two words. */
 const TABLE_AT_START = 256;
 /**
- * 2^32 divided by the golden ratio. Large sets are iterated in the order of their hashes' low bits. Without scattering,
- * those would fill the table from one end and make probe sequences very long.
+ * 2^32 divided by the golden ratio. Large sets are iterated in the order of their hashes' low bits.
+ * Without scattering, those would fill the table from one end and make probe sequences very long.
  */
 const SCATTER = 0x9e3779b1;
 
@@ -35,7 +36,7 @@ export class NameList {
 
   readonly #store: Store;
   readonly #chunks: Chunk[] = [];
-  /** Hash and position + 1 of each name added since `forget()`. */
+  /** A hash table of the names added since `forget()`. Each entry is a hash and a position + 1. */
   #table = new Int32Array(TABLE_AT_START * 2);
   #known = 0;
   /** The position of the iterator. */
@@ -46,13 +47,16 @@ export class NameList {
     this.#store = store;
   }
 
-  /** Stops comparing new names with the earlier ones, which are from another shard. */
+  /** Resets duplicate detection. Names from different shards cannot be equal. */
   forget(): void {
     this.#table.fill(0);
     this.#known = 0;
   }
 
-  /** Adds a name unless it is a duplicate, and returns whether it was added. `start` is a multiple of 4. */
+  /**
+   * Adds a name unless it is a duplicate, and returns whether it was added. `start` is a multiple
+   * of 4.
+   */
   add(memory: WordMemory, start: number, nameBytes: number): boolean {
     const hash = this.#store.hash(memory.view, start, start + nameBytes, 0), table = this.#table;
     const mask = table.length / 2 - 1;

@@ -1,8 +1,8 @@
 // The decompressed values that the running command reads.
 //
-// A handler that meets a compressed value requests it and returns without a reply. The stored bytes are copied, and
-// decompressed once the read is validated and no lock is held. The command then runs again and finds them here,
-// provided the keys still hold the same bytes.
+// A handler that finds a compressed value requests it and returns without a reply. The stored bytes
+// are copied, and decompressed once the read is validated and no lock is held. The command then
+// runs again and finds the values here, provided that the keys still hold the same bytes.
 import { COMPRESS_BYTES_MAX, PLAIN_BYTES_PER_COMMAND } from "../limits.ts";
 import { compressed, type Shard } from "../store/store.ts";
 import { expandValue } from "../bytes/value_codec.ts";
@@ -15,7 +15,7 @@ interface PlainValue {
   isDamaged: boolean;
 }
 
-/** Shard and record. A value that has moved is requested again. */
+/** Identifies a record by shard and reference. A value that has moved is requested again. */
 type Place = number;
 const SHARD_STEP = 2 ** 31;
 /** Enough for most commands, so that they allocate nothing. */
@@ -24,7 +24,7 @@ const SCRATCH_BYTES = 131_072;
 export class PlainValues {
   /** Whether the command has requested values and must run again. */
   isAsked = false;
-  /** Decompress immediately. Set for a command's last attempt, and in EXEC. */
+  /** Whether to decompress without a retry. Set for a command's last attempt, and in EXEC. */
   isAtOnce = false;
 
   readonly #values = new Map<Place, PlainValue>();
@@ -37,7 +37,7 @@ export class PlainValues {
     return this.#values.size === 0 && !this.isAtOnce;
   }
 
-  /** The decompressed bytes of a record. Null if they have only now been requested. */
+  /** Returns the decompressed value of a record, or null after requesting its decompression. */
   of(shard: Shard, ref: number): Uint8Array | null | "damaged" | "too-much" {
     const place = shard.number * SHARD_STEP + ref, found = this.#values.get(place);
     if (found !== undefined && compressed.holdsBytes(shard, ref, found.stored)) {
@@ -72,7 +72,7 @@ export class PlainValues {
     this.isAsked = false;
   }
 
-  /** Call it when the command is done, or when its reads may have been torn. */
+  /** Drops all values. Call it when the command is done, or when its reads may have been torn. */
   forget(): void {
     this.isAsked = this.isAtOnce = false;
     this.#plainBytes = this.#scratchUsed = 0;

@@ -1,11 +1,18 @@
-// Why a command could not finish. Its handler returns without a reply, and the engine runs it again once it has
-// provided what was missing. A handler must ask before it changes anything.
+// Retry requests. A handler that lacks memory, WAL space or some preparation requests a retry and
+// returns without a reply. The engine provides what was missing and runs the handler again. The
+// request must come before the handler changes anything.
 
 const NONE = 0, MEMORY = 1, LOG_SPACE = 2, PREPARATION = 3;
 
-/** One per worker, reused for every command. The requests return false, so that a handler can return their result. */
+/**
+ * One per worker, reused for every command. The request methods return false, so that a handler can
+ * return their result.
+ */
 export class Retry {
-  /** For memory: the estimated amount, or 0 if it is small. For WAL space: the amount beyond the arguments. */
+  /**
+   * For memory, the estimated amount, or 0 if it is small. For WAL space, the amount needed in
+   * addition to the arguments.
+   */
   bytes = 0;
   #reason = NONE;
   #preparation: (() => boolean) | null = null;
@@ -30,7 +37,10 @@ export class Retry {
     return this.#request(LOG_SPACE, bytes, null);
   }
 
-  /** `prepare` runs with no lock held except a transaction's. It returns false if it runs out of memory. */
+  /**
+   * Requests a retry after `prepare` has run. It runs with no lock held except a transaction's, and
+   * returns false if out of memory.
+   */
   after(prepare: () => boolean): false {
     return this.#request(PREPARATION, 0, prepare);
   }
@@ -45,7 +55,10 @@ export class Retry {
     this.#preparation = null;
   }
 
-  /** Memory is asked for last, because a preparation may change how much is needed. */
+  /**
+   * A pending request for WAL space or a preparation is never replaced. Memory has the lowest
+   * priority, because a preparation may change how much is needed.
+   */
   #request(reason: number, bytes: number, preparation: (() => boolean) | null): false {
     if (this.#reason > MEMORY) return false;
     this.#reason = reason;

@@ -3,11 +3,11 @@ import { NameReader, type SortedSet } from "../store/store.ts";
 
 const MEMBERS_START = 16;
 const BYTES_START = 256;
-/** Members are read in whole words, past their end. */
+/** Padding, because members are read in whole words. */
 const SLACK_BYTES = 8;
 /** Longer members are copied faster by `set()` than by a loop. */
 const LOOP_BYTES_MAX = 48;
-/** `clear()` releases a larger buffer. */
+/** `clear()` frees the buffer if it has grown beyond this size. */
 const KEPT_BYTES_MAX = 1_048_576;
 
 const names = new NameReader();

@@ -1,5 +1,5 @@
-// Reads and writes sets: `c.members`. `commit()` logs all changes of one command together. Commands that read several
-// sets use `sources()`.
+// Read and write access to sets (`c.members`). `commit()` logs all changes of one command together.
+// Commands that read several sets use `sources()`.
 import { LONG_READ_ELEMENTS } from "../limits.ts";
 import { INTEGER_BYTES_MAX, parseBigInteger } from "../bytes/number_format.ts";
 import type { RestoredMembers } from "../rdb/set.ts";
@@ -18,20 +18,20 @@ import { replyName } from "./long_names.ts";
 import type { NameList } from "./name_list.ts";
 import { BAD_FORMAT } from "../protocol/error_replies.ts";
 
-/** The most that a member takes in the WAL beyond its size in memory. */
+/** The maximum WAL overhead of a member, in addition to its size in memory. */
 const LOG_BYTES_PER_MEMBER = 8;
 /** A union reserves an eighth more WAL space than its largest set takes. */
 const LOG_SLACK_SHIFT = 3;
 
 export class SetAccess {
-  /** The set that was found last. It is valid if `exists` or `isNew`. */
+  /** The set that the last lookup found. It is valid if `exists` or `isNew`. */
   readonly set: MemberSet;
   exists = false;
   /** Whether this command has created the set, which `commit()` then links. */
   isNew = false;
   /** Whether `commit()` has to release a memory reservation. */
   #hasRoom = false;
-  /** The arguments that were added or removed, for the WAL. */
+  /** The argument indexes of the members that were added or removed, for the WAL. */
   #done = new Int32Array(64);
   #doneCount = 0;
   #kind = ADD_MEMBERS;
@@ -42,9 +42,12 @@ export class SetAccess {
     this.set = c.store.createSet();
   }
 
-  // ---- reading --------------------------------------------------------------------------------------
+  // ---- reading ----------------------------------------------------------------------------------
 
-  /** Looks the key up and counts a hit or a miss. Returns 0 if it is missing, and −1 after WRONGTYPE. */
+  /**
+   * Looks up the key and counts a hit or a miss. Returns 0 if it is missing, and −1 after replying
+   * WRONGTYPE.
+   */
   find(keyIndex: number): number {
     const ref = this.c.findOfType(keyIndex, TYPE_SET);
     this.isNew = false;
@@ -70,7 +73,7 @@ export class SetAccess {
     this.set.open(shard, ref, nowMs);
   }
 
-  /** Like `find()`, but counts nothing. The first member that is added creates a missing set. */
+  /** Like `find()`, but counts no hit or miss. A missing set is created by the first `add()`. */
   findForChange(keyIndex: number): number {
     const c = this.c, { set } = this;
     this.exists = false;
@@ -83,7 +86,7 @@ export class SetAccess {
       mutating(() => set.reap());
       c.ref = set.ref;
       if (set.count === 0) {
-        // It had already expired for every reader.
+        // Readers already saw the key as expired, so the deletion is not logged.
         mutating(() => entries.removeAt(c.shard, set.slot, set.ref));
         return c.ref = 0;
       }
@@ -93,8 +96,8 @@ export class SetAccess {
   }
 
   /**
-   * The sets at arguments `from` to `to`, with null for a missing key, valid until the next call. Returns null after
-   * WRONGTYPE.
+   * Returns the sets at arguments `from` to `to` inclusive, with null for a missing key. They are
+   * valid until the next call. Returns null after replying WRONGTYPE.
    */
   sources(from: number, to: number): (MemberSet | null)[] | null {
     const c = this.c, found: (MemberSet | null)[] = [];
@@ -113,15 +116,18 @@ export class SetAccess {
   }
 
   /**
-   * The number of pieces for a long read. 0 if the set is short or has expired members, and is read in one go. Needs
-   * the lock.
+   * The number of segments for a long read to iterate over. It is 0 if the set must be read in one
+   * step, because it is short or has expired members. Needs the lock.
    */
   get pieces(): number {
     const { set } = this;
     return set.count > LONG_READ_ELEMENTS && set.isLarge && !set.isDue ? set.segmentCount : 0;
   }
 
-  /** Reopens the set for the pieces `[from, end)`, after `c.peek()`. Returns false if members have expired since. */
+  /**
+   * Reopens the set to read segments `[from, end)`, after `c.peek()`. Returns false if members have
+   * expired in the meantime.
+   */
   resume(from: number, end: number): boolean {
     this.openPeeked();
     if (this.set.isDue) return false;
@@ -135,10 +141,11 @@ export class SetAccess {
     return set.has(bytes, view, argStart[at], argEnd[at]);
   }
 
-  // ---- changes; the shard is locked -----------------------------------------------------------------
+  // ---- changes; the shard is locked -------------------------------------------------------------
 
   /**
-   * Adds arguments `[from, end)` and returns how many were new. After a failure the handler must still call `commit()`.
+   * Adds arguments `[from, end)`. Returns the number of new members, or −1 on failure. The handler
+   * must call `commit()` even after a failure.
    */
   add(keyIndex: number, from: number, end: number): number {
     this.c.store.beginUnloggedChange();
@@ -162,7 +169,7 @@ export class SetAccess {
     return added;
   }
 
-  /** Reserves memory for all these arguments, so that the command cannot stop midway. */
+  /** Reserves memory for arguments `[from, end)`, so that the command cannot fail midway. */
   #admit(keyIndex: number, from: number, end: number): boolean {
     const c = this.c, { bytes, view, argStart, argEnd } = c.batch, { first } = c, { set } = this;
     let members = 0, words = 0, wordsEach = 0, areNumbers = true;
@@ -228,8 +235,8 @@ export class SetAccess {
   }
 
   /**
-   * Logs the command's changes, raises `event` unless it is null, and deletes the set if it is empty. Call it once.
-   * Returns whether anything changed.
+   * Logs the command's changes, raises `event` unless it is null, and deletes the set if it is
+   * empty. Call it once. Returns whether anything changed.
    */
   commit(event: ChangeEvent | null, keyIndex: number): boolean {
     const c = this.c, { set, isNew } = this;
@@ -276,8 +283,8 @@ export class SetAccess {
   }
 
   /**
-   * Replaces the key's value with these members, logged as one effect. The handler raises the event. A duplicate member
-   * is an error.
+   * Replaces the key's value with these members, logged as one effect. The handler raises the
+   * event. A duplicate member is an error.
    */
   putWhole(keyIndex: number, members: RestoredMembers, expiresAtMs: number): boolean {
     this.c.store.beginUnloggedChange();
@@ -322,13 +329,13 @@ export class SetAccess {
   }
 
   /**
-   * Replaces the key's value with the union of these sets, by adding the others to a copy of the largest. It is logged
-   * as one effect, and the handler raises the event.
+   * Replaces the key's value with the union of these sets, by adding the others to a copy of the
+   * largest. It is logged as one effect, and the handler raises the event.
    */
   putUnion(keyIndex: number, [largest, ...others]: readonly MemberSet[]): boolean {
     this.c.store.beginUnloggedChange();
     const c = this.c, { set } = this, key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
-    // Checked first, because a retry would repeat all the work.
+    // Check the WAL space first, because a later retry would repeat all the work.
     const bytes = largest.bytesBound(LOG_BYTES_PER_MEMBER);
     if (!c.hasLogSpace(bytes + (bytes >>> LOG_SLACK_SHIFT))) return false;
     const { shard: from, ref } = largest, expiresAtMs = c.defaultExpiry(keyIndex);
@@ -348,7 +355,7 @@ export class SetAccess {
     return true;
   }
 
-  /** An upper bound on the WAL size of the set that the context found. Needs the lock. */
+  /** Returns an upper bound on the WAL size of the set at `c.ref`. Needs the lock. */
   logBytes(): number {
     const { shard, ref, nowMs } = this.c;
     this.set.open(shard, ref, nowMs);

@@ -1,4 +1,5 @@
-// Reads and writes sorted sets through a cursor: `c.sortedSet`. `commit()` logs all changes of one command together.
+// Read and write access to sorted sets through a cursor (`c.sortedSet`). `commit()` logs all
+// changes of one command together.
 import {
   type ChangeEvent,
   isOutsideName,
@@ -14,24 +15,26 @@ import { hasLogSpaceForNames, replyName } from "./long_names.ts";
 import { MemberRefs } from "./member_refs.ts";
 import { ScoredMembers } from "./scored_members.ts";
 
-/** The most that a member takes in the WAL beyond its size in memory. */
+/** The maximum WAL overhead of a member, in addition to its size in memory. */
 export const LOG_BYTES_PER_MEMBER = 24;
-/** Above this, bulk operations pay off: a million members take a second one by one. */
+/** The size from which bulk operations pay off. One by one, a million members take a second. */
 const MANY_MEMBERS = 1_000;
 /** Adding a member costs at most as much as removing this many. */
 const REMOVED_PER_ADDED = 4;
-/** A local copy is compiled as a constant; an import is loaded at each use. */
+/** A local copy, which V8 treats as a constant. An imported binding is looked up on each use. */
 const INLINE_BYTES_MAX = INLINE_NAME_BYTES_MAX;
 
 export class SortedSetAccess {
-  /** The sorted set that was found last. */
+  /** The sorted set that the last lookup found. */
   readonly set: SortedSet;
   exists = false;
   /** Whether the first `add()` has created the sorted set, which `commit()` then links. */
   #isNew = false;
   #hasRoom = false;
   #hasChanged = false;
-  /** The members of an existing sorted set that were scored, and those that were removed. */
+  /**
+   * Changes to an existing sorted set, for the WAL: members with a new score, and removed members.
+   */
   readonly #scored = new ScoredMembers();
   readonly #gone = new ScoredMembers();
   readonly #names = new NameReservation();
@@ -41,9 +44,12 @@ export class SortedSetAccess {
     this.set = c.store.createSortedSet();
   }
 
-  // ---- reading --------------------------------------------------------------------------------------
+  // ---- reading ----------------------------------------------------------------------------------
 
-  /** Looks the key up and counts a hit or a miss. Returns 0 if it is missing, and −1 after WRONGTYPE. */
+  /**
+   * Looks up the key and counts a hit or a miss. Returns 0 if it is missing, and −1 after replying
+   * WRONGTYPE.
+   */
   find(keyIndex: number): number {
     const ref = this.c.findOfType(keyIndex, TYPE_SORTED_SET);
     if (ref > 0) this.openFound();
@@ -51,14 +57,14 @@ export class SortedSetAccess {
     return ref;
   }
 
-  /** Opens the sorted set that the context found. */
+  /** Opens the sorted set at `c.ref`. */
   openFound(): void {
     this.exists = true;
     this.#isNew = false;
     this.set.open(this.c.shard, this.c.ref);
   }
 
-  /** A separate cursor for each of several sorted sets that a command reads together. */
+  /** Returns a separate cursor for each source of a command that reads several sorted sets. */
   source(number: number): SortedSet {
     return this.#sources[number] ??= this.c.store.createSortedSet();
   }
@@ -70,7 +76,7 @@ export class SortedSetAccess {
     return this.set.find(batch.view, batch.argStart[at], batch.argEnd[at]);
   }
 
-  /** Appends `count` members, from rank `from` on. */
+  /** Appends `count` members to `members`, starting at rank `from`. */
   collect(from: number, count: number, members: MemberRefs): void {
     const { set } = this;
     set.seekRank(from);
@@ -80,7 +86,10 @@ export class SortedSetAccess {
     }
   }
 
-  /** One step of ZSCAN: calls `visit()` with the cursor at each member. Returns the next cursor, or 0 at the end. */
+  /**
+   * One step of ZSCAN: calls `visit()` with the cursor at each member. Returns the next cursor, or
+   * 0 at the end.
+   */
   scan(cursor: number, countMin: number, visit: () => void): number {
     return this.exists ? this.set.scan(cursor, countMin, visit) : 0;
   }
@@ -92,15 +101,17 @@ export class SortedSetAccess {
     else this.c.reply.bulkWords(shard.i32, shard.u8, place.word * 4, place.bytes);
   }
 
-  /** An upper bound on the WAL size of the sorted set that the context found. Needs the lock. */
+  /** Returns an upper bound on the WAL size of the sorted set at `c.ref`. Needs the lock. */
   logBytes(): number {
     this.set.open(this.c.shard, this.c.ref);
     return this.set.bytesBound(LOG_BYTES_PER_MEMBER);
   }
 
-  // ---- changes; the shard is locked -----------------------------------------------------------------
+  // ---- changes; the shard is locked -------------------------------------------------------------
 
-  /** Like `find()`, but counts nothing. The first `add()` creates a missing sorted set. */
+  /**
+   * Like `find()`, but counts no hit or miss. A missing sorted set is created by the first `add()`.
+   */
   findForChange(keyIndex: number): number {
     const c = this.c, ref = c.findOfTypeForChange(keyIndex, TYPE_SORTED_SET);
     this.exists = ref > 0;
@@ -115,7 +126,8 @@ export class SortedSetAccess {
   }
 
   /**
-   * Reserves memory for the members at every `step`th argument from `from` on, so that the command cannot stop midway.
+   * Reserves memory for the members at arguments `from`, `from + step` and so on, so that the
+   * command cannot fail midway.
    */
   admit(keyIndex: number, from: number, step: number, scores: readonly number[]): boolean {
     this.c.store.beginUnloggedChange();
@@ -144,7 +156,10 @@ export class SortedSetAccess {
     return true;
   }
 
-  /** Adds a member that `findMember()` did not find. After a failure the handler must still call `commit()`. */
+  /**
+   * Adds a member that `findMember()` did not find. The handler must call `commit()` even after a
+   * failure.
+   */
   add(keyIndex: number, index: number, score: number): boolean {
     this.c.store.beginUnloggedChange();
     const { set } = this, bytes = this.c.argLength(index);
@@ -153,7 +168,7 @@ export class SortedSetAccess {
       this.findMember(index);
     }
     if (!set.add(score)) {
-      // The key stays missing, instead of getting only the members so far.
+      // Discard a new sorted set, rather than create the key with only some of its members.
       if (this.#isNew) {
         set.discard();
         this.#isNew = this.#hasChanged = false;
@@ -191,8 +206,8 @@ export class SortedSetAccess {
   }
 
   /**
-   * Removes `count` members from a rank on, calling `taken()` at each first. Fails without any change if WAL space is
-   * short.
+   * Removes `count` members starting at rank `from`, and calls `taken()` for each beforehand. Fails
+   * without any change if there is not enough WAL space.
    */
   removeRange(from: number, count: number, taken: (set: SortedSet) => void = () => {}): boolean {
     this.c.store.beginUnloggedChange();
@@ -211,8 +226,8 @@ export class SortedSetAccess {
   }
 
   /**
-   * The same, followed by `commit()`. If few of many members remain, they are copied to a new sorted set: the old one
-   * is freed lazily, and little is logged.
+   * Like `removeRange()` followed by `commit()`. If only a few of many members remain, they are
+   * copied to a new sorted set instead. The old one is then freed lazily, and little is logged.
    */
   cutRange(keyIndex: number, from: number, count: number, event: ChangeEvent): boolean {
     const { set, c } = this, left = set.count - count;
@@ -247,8 +262,8 @@ export class SortedSetAccess {
   }
 
   /**
-   * Logs the command's changes, raises `event`, and deletes the sorted set if it is empty. Call it once. Returns
-   * whether anything changed.
+   * Logs the command's changes, raises `event`, and deletes the sorted set if it is empty. Call it
+   * once. Returns whether anything changed.
    */
   commit(event: ChangeEvent, keyIndex: number): boolean {
     const c = this.c, { set } = this, hasChanged = this.#hasChanged;
@@ -303,8 +318,8 @@ export class SortedSetAccess {
   }
 
   /**
-   * Replaces the key's value with these members, logged as one effect. The handler raises the event. `areDifferent`
-   * promises that there are no duplicates.
+   * Replaces the key's value with these members, logged as one effect. The handler raises the
+   * event. Pass false for `areDifferent` if there may be duplicates.
    */
   putWhole(
     keyIndex: number,
@@ -339,7 +354,9 @@ export class SortedSetAccess {
     return isMade || this.c.wantMemory(bytes);
   }
 
-  /** Stores a command's result in its destination key, or deletes that key if the result is empty. */
+  /**
+   * Stores a command's result in its destination key, or deletes that key if the result is empty.
+   */
   storeResult(keyIndex: number, members: ScoredMembers | MemberRefs, event: ChangeEvent): boolean {
     const c = this.c;
     if (members.count === 0) {

@@ -1,4 +1,5 @@
-// Large values on their way into the store. Their blocks are filled without a lock and linked under it.
+// Staging of large values. A block is allocated and filled without a lock, and only linked to its
+// key under the lock.
 //
 // Methods that allocate return false or null if out of memory.
 import { APPEND_LOCKED_BYTES_MAX, RECLAIM_PAUSE_MS, RECLAIM_TRIES_MAX } from "../limits.ts";
@@ -16,7 +17,7 @@ import {
   stringValue,
 } from "../store/store.ts";
 
-/** Where a command's keys and values are; see `Command`. */
+/** The argument positions of a command's keys and values; see `Command`. */
 interface ValuePositions {
   readonly firstKey: number;
   readonly valueArgument: number;
@@ -29,9 +30,9 @@ export interface Staged {
   /** For an append: the length of the old value, and its first page (−1 if it was not a block). */
   readonly oldBytes: number;
   readonly oldPage: number;
-  /** Keeps the old block from being modified in place until the new one is linked. */
+  /** A pin that keeps the old block from being modified in place until the new one is linked. */
   readonly old?: PinnedBlock | null;
-  /** The same for a block that is computed from several. */
+  /** Like `old`, for a block that is computed from several source blocks. */
   readonly pins?: readonly PinnedBlock[];
 }
 
@@ -65,7 +66,9 @@ export class Staging {
     return this.#staged.find((each) => each.argument === argument) ?? null;
   }
 
-  /** Whether argument `at` of the batch needs a block or was received into one. */
+  /**
+   * Whether argument `at` of the batch is long enough to need a block, or was received into one.
+   */
   isStaged(batch: RequestBatch, at: number): boolean {
     return batch.argEnd[at] - batch.argStart[at] > LONG_VALUE_BYTES_MAX || batch.stagedArg === at;
   }
@@ -89,7 +92,7 @@ export class Staging {
     return true;
   }
 
-  /** Copies each block that is in another shard than its key into the key's shard. */
+  /** Moves each staged block to its key's shard, if it was allocated in another one. */
   bringHome(batch: RequestBatch, command: ValuePositions, nowMs: number): boolean {
     for (let i = 0; i < this.#staged.length; i++) {
       const { argument, block } = this.#staged[i];
@@ -103,7 +106,10 @@ export class Staging {
     return true;
   }
 
-  /** Stages one argument, which is at `at` in the batch, for a key of `shard`. */
+  /**
+   * Stages one argument for a key in `shard`. `argument` is its index in the command, and `at` its
+   * index in the batch.
+   */
   stageArgument(
     batch: RequestBatch,
     argument: number,
@@ -115,7 +121,8 @@ export class Staging {
     if (batch.stagedArg === at) {
       block = batch.stagedValue as StagedBlock;
       if (block.lengthBytes <= LONG_VALUE_BYTES_MAX) {
-        // The key will get a copy. Until then the block still belongs to the client.
+        // The value is too short to stay in a block, so it will be copied into the key's record.
+        // Until then the block counts as client memory.
       } else if (block.shard !== shard) {
         // A SELECT has changed the key's shard.
         block = this.#copied(block, shard, nowMs);
@@ -131,8 +138,8 @@ export class Staging {
   }
 
   /**
-   * Builds the current value followed by `added`. A value that is not a block is copied by `finishAppend()`, under the
-   * lock.
+   * Stages the current value followed by `added`. If the current value is not a block,
+   * `finishAppend()` copies it later, under the lock.
    */
   stageAppend(
     shard: Shard,
@@ -152,7 +159,10 @@ export class Staging {
     return block !== null;
   }
 
-  /** Copies the current value into a block of at least `bytesMin`, padded with zeros. Needs `finishAppend()`. */
+  /**
+   * Stages a copy of the current value, padded with zeros to at least `bytesMin`. `finishAppend()`
+   * must complete it.
+   */
   stageOpen(
     shard: Shard,
     key: KeyRange,
@@ -174,10 +184,10 @@ export class Staging {
     return true;
   }
 
-  /** Copies the block of the key `from`, which is in shard `of`, into `shard`. */
+  /** Stages a copy in `shard` of the block that the key `from` holds in shard `of`. */
   stageCopy(of: Shard, from: KeyRange, shard: Shard, argument: number, nowMs: number): boolean {
     const { old } = this.#pinned(of, from, nowMs);
-    if (old === null) return true; // it is in none any more: the command finds out
+    if (old === null) return true; // no longer a block; the command notices when it retries
     const block = this.stage(shard, old.lengthBytes, nowMs, old.lengthBytes);
     if (block === null) {
       old.release();
@@ -195,7 +205,10 @@ export class Staging {
       staged.oldPage === record.blockPageOf(shard, ref);
   }
 
-  /** A block to be computed from pinned ones, which stay pinned while it is staged. */
+  /**
+   * Stages a block whose contents are computed from pinned blocks. These stay pinned while it is
+   * staged.
+   */
   stageMade(
     shard: Shard,
     argument: number,
@@ -218,7 +231,9 @@ export class Staging {
     return true;
   }
 
-  /** Completes the staged block, or returns false if the value has changed since. Needs the lock. */
+  /**
+   * Completes the staged block, or returns false if the value has changed since. Needs the lock.
+   */
   finishAppend(staged: Staged, shard: Shard, ref: number): boolean {
     const page = record.isBlock(shard, ref) ? record.blockPageOf(shard, ref) : -1;
     if (staged.oldBytes !== record.valueBytesOf(shard, ref) || staged.oldPage !== page) {
@@ -228,16 +243,16 @@ export class Staging {
     return true;
   }
 
-  /** Whether an append to this value is done in place. */
+  /** Whether this append is small enough to be done in place, under the lock. */
   isAppendSmall(shard: Shard, ref: number, addedBytes: number): boolean {
     if (record.isBlock(shard, ref)) return addedBytes <= APPEND_LOCKED_BYTES_MAX;
     return record.valueBytesOf(shard, ref) + addedBytes <= LONG_VALUE_BYTES_MAX;
   }
 
   /**
-   * Allocates pages for a value that a client starts to send. The client may be slow or disconnect, so keys are evicted
-   * only for what exceeds the clients' share of memory, and only if `canEvict()`. Null means that the value must be
-   * buffered elsewhere.
+   * Allocates pages for a value that a client has started to send. The client may be slow or
+   * disconnect, so keys are evicted only for the part that exceeds the clients' share of memory,
+   * and only if `canEvict()`. Returns null if the value must be buffered elsewhere.
    */
   receive(shard: Shard, lengthBytes: number, canEvict: () => boolean): StagedBlock | null {
     return this.#store.stageReceived(shard, lengthBytes, (pages) => {
@@ -245,7 +260,9 @@ export class Staging {
     });
   }
 
-  /** Moves a received block from the clients' memory to the cache's, evicting if necessary. */
+  /**
+   * Moves a received block from the clients' memory account to the cache's, evicting if necessary.
+   */
   #charge(block: StagedBlock, nowMs: number): boolean {
     let tries = 0;
     const isCharged = this.#store.charge(
@@ -256,7 +273,10 @@ export class Staging {
     return isCharged;
   }
 
-  /** Allocates pages for a value, evicting if necessary. Nothing is evicted if it cannot fit next to its source. */
+  /**
+   * Allocates pages for a value, evicting if necessary. Nothing is evicted if the value and its
+   * source cannot both fit in memory.
+   */
   stage(shard: Shard, lengthBytes: number, nowMs: number, sourceBytes = 0): StagedBlock | null {
     let block = this.#store.stage(shard, lengthBytes);
     if (sourceBytes > 0 && sourceBytes + lengthBytes > this.#store.account.limitBytes) return block;
@@ -280,12 +300,13 @@ export class Staging {
   }
 
   /**
-   * Frees about this many bytes, or returns false. Without eviction a failed attempt is expensive, so it is not
-   * repeated for a while. With `isReserved`, evicted memory belongs to this thread until the account's `endReserve()`.
+   * Frees about `bytes` of memory, or returns false. If eviction is off, a failed attempt is
+   * expensive, so it is not repeated for a while. With `isReserved`, the evicted memory is reserved
+   * for this thread until the account's `endReserve()`.
    */
   reclaim(nowMs: number, bytes: number, isReserved = false): boolean {
     if (this.evictor !== null && this.evictor.isOn) return this.evictor.reclaim(bytes, isReserved);
-    // It locks every shard in turn, and would deadlock in EXEC.
+    // `store.reclaim()` locks every shard in turn, which would deadlock in EXEC.
     if (this.#store.isHolding) return false;
     if (nowMs < this.#reclaimAfterMs) return false;
     if (this.#store.reclaim(nowMs)) return true;
@@ -293,7 +314,7 @@ export class Staging {
     return false;
   }
 
-  /** The length of the key's value (0 if missing), and its pinned block if it has one. */
+  /** Returns the length of the key's value (0 if missing), and pins its block if it has one. */
   #pinned(
     shard: Shard,
     key: KeyRange,

@@ -1,6 +1,7 @@
-// Reads and writes streams: `c.stream`.
+// Read and write access to streams (`c.stream`).
 //
-// A handler changes the stream directly, notes which rows it has changed, and calls `end()` to log them.
+// A handler changes the stream directly, notes which rows it has changed, and calls `end()` to log
+// them.
 import { ID_BYTES_MAX, type StreamId, writeStreamId } from "../bytes/stream_id.ts";
 import {
   type Consumer,
@@ -15,20 +16,23 @@ import { REMOVE_ROWS, SET_ROWS } from "../wal/effect_kinds.ts";
 import { type KeyAccess, UNLOCKED_WALK_MAX } from "./key_access.ts";
 import { ContentWriter } from "./entry_content.ts";
 
-/** The most that a text row takes in the WAL, not counting group and consumer names. */
+/** The maximum WAL size of a text row, not counting group and consumer names. */
 export const ROW_LOG_BYTES = 160;
 const encoder = new TextEncoder();
 const NO_BYTES = new Uint8Array(0);
 
 export class StreamAccess {
-  /** The stream that was found last. */
+  /** The stream that the last lookup found. */
   readonly stream: Stream;
   exists = false;
   /** The fields that XADD stores. */
   readonly content: ContentWriter = new ContentWriter();
   /** Whether this command has created the stream, which `end()` then links. */
   #isNew = false;
-  /** The rows to log: the new entry in `content` (if its name is not empty), other changed rows, and deleted ones. */
+  /**
+   * The rows to log: the ID of the new entry in `content` (empty if there is none), the other
+   * changed rows, and the deleted rows.
+   */
   readonly #entryName = new Uint8Array(ID_BYTES_MAX);
   #entryNameBytes = 0;
   #changed: StreamRow[] = [];
@@ -38,9 +42,12 @@ export class StreamAccess {
     this.stream = c.store.createStream();
   }
 
-  // ---- reading --------------------------------------------------------------------------------------
+  // ---- reading ----------------------------------------------------------------------------------
 
-  /** Looks the key up and counts a hit or a miss. Returns 0 if it is missing, and −1 after WRONGTYPE. */
+  /**
+   * Looks up the key and counts a hit or a miss. Returns 0 if it is missing, and −1 after replying
+   * WRONGTYPE.
+   */
   find(keyIndex: number): number {
     const ref = this.c.findOfType(keyIndex, TYPE_STREAM);
     if (ref > 0) this.openFound();
@@ -48,27 +55,30 @@ export class StreamAccess {
     return ref;
   }
 
-  /** Opens the stream that the context found. */
+  /** Opens the stream at `c.ref`. */
   openFound(): void {
     this.exists = true;
     this.stream.open(this.c.shard, this.c.ref);
   }
 
-  /** Counts the entries in an inclusive range of IDs. Without the lock a large count is only a lower bound. */
+  /**
+   * Counts the entries in an inclusive range of IDs. Without the lock a large count is only a lower
+   * bound.
+   */
   countRange(first: StreamId, last: StreamId, countMax = Infinity): number {
     const walkMax = this.c.isLocked ? countMax : Math.min(countMax, UNLOCKED_WALK_MAX + 1);
     return this.stream.countRange(first, last, walkMax);
   }
 
-  /** The consumer group that argument `index` names, or null. */
+  /** Returns the consumer group that argument `index` names, or null. */
   group(index: number): Group | null {
     const { c, stream } = this;
     return this.exists ? stream.groups.find(c.bytes, c.argStart(index), c.argEnd(index)) : null;
   }
 
-  // ---- changes; the shard is locked -----------------------------------------------------------------
+  // ---- changes; the shard is locked -------------------------------------------------------------
 
-  /** Like `find()`, but counts nothing. */
+  /** Like `find()`, but counts no hit or miss. */
   findForChange(keyIndex: number): number {
     const c = this.c, ref = c.findOfTypeForChange(keyIndex, TYPE_STREAM);
     this.exists = ref > 0;
@@ -93,50 +103,50 @@ export class StreamAccess {
     return true;
   }
 
-  /** Requests a retry with about this much memory. */
+  /** Discards a new stream, and requests a retry once about `bytes` of memory have been freed. */
   wantMemory(bytes: number): false {
     if (this.#isNew) this.stream.discard();
     return this.c.wantMemory(bytes);
   }
 
-  /** An entry with the fields in `content` was added. */
+  /** Records that an entry with the fields in `content` was added. */
   noteEntry(id: StreamId): void {
     if (this.c.effects !== null) this.#entryNameBytes = writeStreamId(id, this.#entryName, 0);
   }
 
-  /** The stream's metadata has changed. */
+  /** Records that the stream's metadata has changed. */
   noteHead(): void {
     if (this.c.effects !== null) this.#changed.push(streamRows.streamRow(this.stream));
   }
 
-  /** A group was created or has advanced. */
+  /** Records that a group was created or has advanced. */
   noteGroup(group: Group): void {
     if (this.c.effects !== null) this.#changed.push(streamRows.groupRow(group));
   }
 
-  /** A consumer was created or seen. */
+  /** Records that a consumer was created or seen. */
   noteConsumer(group: Group, consumer: Consumer): void {
     if (this.c.effects === null) return;
     this.#changed.push(streamRows.consumerRow(group.number, consumer));
   }
 
-  /** An entry was delivered to a consumer. */
+  /** Records that an entry was delivered to a consumer. */
   notePending(group: Group, pending: Pending): void {
     if (this.c.effects === null) return;
     this.#changed.push(streamRows.pendingRow(group.number, pending));
   }
 
-  /** Any other row has changed. */
+  /** Records a change to any other row. */
   noteRow(row: StreamRow): void {
     if (this.c.effects !== null) this.#changed.push(row);
   }
 
-  /** An entry is no longer pending. */
+  /** Records that an entry is no longer pending. */
   noteSettled(group: Group, id: StreamId): void {
     if (this.c.effects !== null) this.noteRemoved(streamRows.pendingName(group.number, id));
   }
 
-  /** One row, or an inclusive range of rows, was deleted. */
+  /** Records the deletion of one row, or of an inclusive range of rows. */
   noteRemoved(first: string, last = ""): void {
     if (this.c.effects === null) return;
     const bytes = last === "" ? NO_BYTES : encoder.encode(last);
@@ -168,7 +178,7 @@ export class StreamAccess {
     for (const { name, bytes, end } of rows) effects.streamRow(name, bytes, end);
   }
 
-  /** An upper bound on the WAL size of the stream that the context found. Needs the lock. */
+  /** Returns an upper bound on the WAL size of the stream at `c.ref`. Needs the lock. */
   logBytes(): number {
     const { c, stream } = this;
     stream.open(c.shard, c.ref);

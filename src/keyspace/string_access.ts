@@ -1,5 +1,5 @@
-// Writes to string keys: `c.string`. The file is long because all writes share one reused value buffer and the same
-// retries.
+// Write access to strings (`c.string`). The file is long because all writes share one reused value
+// buffer and the same retry logic.
 import { INTEGER_BYTES_MAX, writeInteger } from "../bytes/number_format.ts";
 import { APPEND_LOCKED_BYTES_MAX, COMPRESS_BYTES_MIN } from "../limits.ts";
 import {
@@ -24,7 +24,7 @@ import { EMPTY_VIEW } from "./key_reader.ts";
 // Local copies, which V8 treats as constants. Imported bindings are looked up on each use.
 const { overwriteString } = entries;
 
-/** A partial change to a shorter value is logged as the whole value. */
+/** A partial change to a value below this size is logged as the whole value. */
 const RANGE_VALUE_BYTES_MIN = 512;
 /** A chained value may need a new page for its last part, and one for its record. */
 const CLASSES_BYTES = 131_072;
@@ -45,7 +45,10 @@ export class StringAccess {
     else shard.u8[record.valueStartOf(shard, ref) + offset] = byte;
   }
 
-  /** For `prepare()`: stages a block for the key at argument `index`. The pins are released with it. */
+  /**
+   * Stages a block for the key at argument `index`, from a command's `prepare()`. The pins are
+   * released with the block.
+   */
   stageBlock(index: number, lengthBytes: number, pins: readonly PinnedBlock[]): Block | null {
     const { c } = this;
     const shard = c.store.shardOf(c.key(index).hash);
@@ -120,7 +123,8 @@ export class StringAccess {
   ): void {
     const { c } = this;
     const { argStart, argEnd, argHash, view } = c.batch, keyAt = c.first + keyIndex;
-    // `putString()` may publish at once, but these add more effects to the same record.
+    // `putString()` may publish the record immediately, but a transaction or cache rule still has
+    // effects to add to it.
     if (c.isInTransaction || c.onChange !== null) {
       const { number } = c.store.shardOf(argHash[keyAt]);
       c.effects!.put(number, c.key(keyIndex));
@@ -184,7 +188,8 @@ export class StringAccess {
   }
 
   /**
-   * If the value that `findForChange()` found is compressed, requests a retry after decompressing it and returns false.
+   * Returns true unless the value that `findForChange()` found is compressed. In that case it
+   * requests decompression and a retry.
    */
   isPlain(keyIndex: number): boolean {
     const { c } = this;
@@ -203,7 +208,7 @@ export class StringAccess {
     return this.#putDigits(keyIndex, writeInteger(this.#digits, 0, number), expiresAtMs);
   }
 
-  /** The same for the digits of a 64-bit integer. */
+  /** Like `putInteger()`, for a 64-bit integer that is already formatted as digits. */
   putShort(keyIndex: number, bytes: Uint8Array, expiresAtMs: number): boolean {
     this.#digits.set(bytes);
     return this.#putDigits(keyIndex, bytes.length, expiresAtMs);
@@ -238,8 +243,9 @@ export class StringAccess {
   }
 
   /**
-   * Opens the string that `findForChange()` found for modification in place through `piece()`. It is created or padded
-   * with zeros to at least `bytesMin`, which is positive. Call `changed()` afterwards.
+   * Opens the string that `findForChange()` found for modification in place through `piece()`. It
+   * is created or padded with zeros to at least `bytesMin`, which is positive. Call `changed()`
+   * afterwards.
    */
   openString(keyIndex: number, bytesMin: number): boolean {
     const { c } = this;
@@ -272,8 +278,9 @@ export class StringAccess {
   }
 
   /**
-   * A block for the key's new value, to be filled and passed on by `putFresh()`. The first call requests a retry,
-   * because it is allocated without the lock.
+   * Returns a block for the key's new value, which the handler fills and stores with `putFresh()`.
+   * The first call returns null and requests a retry, because blocks are allocated without the
+   * lock.
    */
   freshBlock(keyIndex: number, lengthBytes: number): Block | null {
     const { c } = this;
@@ -306,7 +313,10 @@ export class StringAccess {
     return true;
   }
 
-  /** Logs a change to bytes `[from, to)` of the value that `openString()` opened. The handler raises the event. */
+  /**
+   * Logs a change to bytes `[from, to)` of the value that `openString()` opened. The handler raises
+   * the event.
+   */
   changed(keyIndex: number, from: number, to: number): void {
     const { c } = this;
     if (c.effects !== null) {
@@ -321,14 +331,14 @@ export class StringAccess {
   #logRange(keyIndex: number, valueBytes: number, from: number, to: number): void {
     const { c } = this;
     const effects = c.effects!, key = c.key(keyIndex);
-    // For a short value, or most of one, the whole value costs no more. No space was reserved for the whole of a long
-    // one.
+    // If the value is short or mostly changed, logging all of it costs no more than logging the
+    // range. A long value is logged as a range, because no WAL space was reserved for all of it.
     const isPart = valueBytes >= RANGE_VALUE_BYTES_MIN && (to - from) * 2 < valueBytes;
     if (isPart || isCopiedToLog(valueBytes)) effects.range(c.shard.number, key, from, to);
     else effects.put(c.shard.number, key);
   }
 
-  /** Stores computed bytes, at most LONG_VALUE_BYTES_MAX. The handler raises the event. */
+  /** Stores a computed value of at most LONG_VALUE_BYTES_MAX. The handler raises the event. */
   putBytes(
     keyIndex: number,
     bytes: Uint8Array,
@@ -355,8 +365,8 @@ export class StringAccess {
   }
 
   /**
-   * Stores all key-value pairs in arguments `[from, end)`, or none: the records are linked after all are allocated. If
-   * `expiries` is null, the default TTLs apply.
+   * Stores all key-value pairs in arguments `[from, end)`, or none: no record is linked until all
+   * are allocated. If `expiries` is null, the default TTLs apply.
    */
   putPairs(
     from: number,
@@ -390,8 +400,8 @@ export class StringAccess {
   }
 
   /**
-   * Copies the value that `findForChange()` found for argument `fromIndex` to the key at `toIndex`. The handler raises the
-   * event. A value in a block is first copied without the lock.
+   * Copies the value that `findForChange()` found for argument `fromIndex` to the key at `toIndex`.
+   * The handler raises the event. A value in a block is first copied without the lock.
    */
   putCopy(fromIndex: number, toIndex: number, expiresAtMs: number): boolean {
     const { c } = this;
@@ -494,7 +504,10 @@ export class StringAccess {
     return c.retry.forMemory(bytes + Math.min(long, c.store.shards.length) * CLASSES_BYTES);
   }
 
-  /** Asks for a retry after `stage` has built a block in the shard of the key at argument `keyIndex`. */
+  /**
+   * Requests a retry after `stage` has built a block in the shard of the key at argument
+   * `keyIndex`.
+   */
   #retryStaged(keyIndex: number, stage: (shard: Shard, key: KeyRange) => boolean): false {
     const { c } = this;
     return c.retry.after(() => {
@@ -566,7 +579,10 @@ export class StringAccess {
   }
 }
 
-/** Whether such a value is copied into the WAL and exceeds the space that every command reserves. */
+/**
+ * Whether a value of this size is copied into the WAL and exceeds the space that every command
+ * reserves.
+ */
 function isCopiedToLog(valueBytes: number): boolean {
   return valueBytes > INLINE_VALUE_BYTES_MAX && valueBytes <= LONG_VALUE_BYTES_MAX;
 }

@@ -26,15 +26,18 @@ export class TtlPolicy {
     return !this.#rules.isEmpty || this.#settings.defaultTtlS !== 0;
   }
 
-  /** The expiry time for the key `bytes[start, end)` if it is stored now without a TTL. 0 means never. */
+  /**
+   * The expiry time for the key `bytes[start, end)` if it is stored now without a TTL. 0 means
+   * never.
+   */
   expiresAtMs(bytes: Uint8Array, start: number, end: number, nowMs: number): number {
     const seconds = this.#rules.find(bytes, start, end)?.seconds ?? this.#settings.defaultTtlS;
     return seconds === 0 ? 0 : this.spread(nowMs + seconds * 1000, nowMs);
   }
 
   /**
-   * Shortens the remaining time by a random fraction, up to the jitter. The result is never later, because clients may
-   * rely on the TTL, and never in the past.
+   * Shortens the remaining time by a random fraction, up to the jitter. The result is never later,
+   * because clients may rely on the TTL, and never in the past.
    */
   spread(expiresAtMs: number, nowMs: number): number {
     const percent = this.#settings.ttlJitterPercent;

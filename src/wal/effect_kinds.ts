@@ -1,47 +1,43 @@
-// What the log says: each kind of effect with its number, its parts, and how a line of text calls them.
+// The kinds of WAL effect: their numbers, their layouts, and their names in `wal dump`.
 //
-//   effect   [1, database, key, type, expiresAtMs, value]   the whole entry; never expires: 0
-//            [2, database, key]                             removed
-//            [3, database, key, expiresAtMs]                expires then; 0: never
-//            [4, database]                                  emptied; −1: all databases
-//            [5, table]                                     16 bytes: which database each number means
-//            [6, database, key, offset, bytes]              written into the value there, zeros before if it was shorter
-//            [16, database, key, [name, expiresAtMs, value, ...]]   fields set in a hash that was there
-//            [17, database, key, [name, ...]]               fields removed, not all of them
-//            [18, database, key, [name, expiresAtMs, ...]]  fields expire then
-//            [19, database, key, expiresAtMs, [name, expiresAtMs, value, ...]]
-//                                                           in snapshots: some fields of a hash, which begins with them
-//            [20, database, key, [member, ...]]             added to a set that was there; 17 removes them
-//            [21, database, key, [member, score, ...]]      scores in a sorted set that was there; members may be new
-//            [22, database, key, [number, element, ...]]    elements of a list that was there; others may have had the numbers
-//            [23, database, key, [first, last, ...]]        a list has no element with a number from the first to the last
-//            [24, database, key, [row, bytes, ...]]         rows of a stream that was there; others may have had their names
-//            [25, database, key, [first, last, ...]]        a stream has no row from the first to the last
-//            [26, database, key, expiresAtMs, [row, bytes, ...]]
-//                                                           in snapshots: some rows of a stream, which begins with them
-//            [28, name, code]                               a library of functions; without code: removed
-//            [29, database, key, type, expiresAtMs, softEndsAtMs, value]
-//                                                           as 1, of a text that is stale from then on
-//            [30, database, name, definition]               a search index; without definition: removed
-//            [31, database, key, expiresAtMs, [member, ...]]
-//                                                           in snapshots: some members of a set, which begins with them
-//            [32, database, key, expiresAtMs, [member, score, ...]]
-//                                                           in snapshots: some members of a sorted set, likewise
-//            [33, database, key, expiresAtMs, [number, element, ...]]
-//                                                           in snapshots: some elements of a list, likewise
-//            [34, database, key, expiresAtMs, softEndsAtMs, ageEndsAtMs]
-//                                                           the deadlines that a cache rule has set; 0: none
+//   [1, database, key, type, expiresAtMs, value]         store a key
+//   [2, database, key]                                   delete a key
+//   [3, database, key, expiresAtMs]                      set a key's expiry time
+//   [4, database]                                        flush a database; −1 for all
+//   [5, table]                                           the 16-byte database map, after SWAPDB
+//   [6, database, key, offset, bytes]                    overwrite part of a string, zero-padded
+//   [28, name, code]                                     store a function library; empty deletes
+//   [29, database, key, type, expiresAtMs, softEndsAtMs, value]     like 1, with a soft TTL
+//   [30, database, name, definition]                     store a search index; empty drops
+//   [34, database, key, expiresAtMs, softEndsAtMs, ageEndsAtMs]     set a cache rule's deadlines
 //
-// Keys, values, names of fields, members and the table are `bin`; a value that is made of elements is one that holds
-// MessagePack itself. A hash (type 2) has name, expiresAtMs, value, name, and so on, a set (type 4) its members, and a sorted
-// set (type 5) each with its score. An expiry time is a uint64 that a float64 holds exactly, as the store does: it may lie
-// beyond 2^53. A score is a float64.
+// Changes to an existing collection. Deleting its last element is logged as 2 instead.
 //
-// Numbers once given keep their meaning. Reserved are:
+//   [16, database, key, [name, expiresAtMs, value, ...]]   set hash fields
+//   [17, database, key, [name, ...]]                       delete fields or members
+//   [18, database, key, [name, expiresAtMs, ...]]          set the expiry times of hash fields
+//   [20, database, key, [member, ...]]                     add set members
+//   [21, database, key, [member, score, ...]]              add or update sorted set members
+//   [22, database, key, [number, element, ...]]            add or replace list elements
+//   [23, database, key, [first, last, ...]]                delete inclusive ranges of list elements
+//   [24, database, key, [row, bytes, ...]]                 add or replace stream rows
+//   [25, database, key, [first, last, ...]]                delete inclusive ranges of stream rows
 //
-//   types      3 marks parts of values in the store
-//   effects    27, and 35 to 63, for further collections
-//              17 also removes members of sets and the like
+// Only in snapshots: part of a large collection. The first part that is loaded creates the key.
+//
+//   [19, database, key, expiresAtMs, [name, expiresAtMs, value, ...]]   hash
+//   [26, database, key, expiresAtMs, [row, bytes, ...]]                 stream
+//   [31, database, key, expiresAtMs, [member, ...]]                     set
+//   [32, database, key, expiresAtMs, [member, score, ...]]              sorted set
+//   [33, database, key, expiresAtMs, [number, element, ...]]            list
+//
+// Keys, values, field names, members and the table are `bin`. The value of a collection is a `bin`
+// that itself contains MessagePack: the same elements as in the lists above. A time is a uint64, or
+// 0 for none. It may exceed 2^53, but a float64 always represents it exactly, as in the store. A
+// score is a float64.
+//
+// Assigned numbers never change their meaning. Type 3 is reserved, because the store uses it for
+// the parts of values. Effects 27 and 35 to 63 are reserved for further collections.
 
 export const PUT = 1;
 export const REMOVE = 2;
@@ -68,7 +64,7 @@ export const MERGE_SCORES = 32;
 export const MERGE_ELEMENTS = 33;
 export const DEADLINES = 34;
 
-/** Type of a put's value, as the store numbers them. */
+/** The value types of a put. The numbers are the same as in the store. */
 export const VALUE_STRING = 1;
 export const VALUE_HASH = 2;
 export const VALUE_SET = 4;
@@ -77,7 +73,7 @@ export const VALUE_LIST = 6;
 export const VALUE_STREAM = 7;
 export const VALUE_JSON = 8;
 
-/** Parts of an effect, which follow its number in this order. */
+/** Flags for the parts of an effect, which follow its kind in this order. */
 export const DATABASE = 1;
 /** A database, or −1 for all. */
 export const DATABASE_OR_ALL = 2;
@@ -87,48 +83,51 @@ export const EXPIRY = 16;
 export const SOFT_END = 32;
 export const OFFSET = 64;
 export const VALUE = 128;
-/** Which database each number means. */
+/** The map from database numbers to databases. */
 export const TABLE = 256;
 /** An array of elements. */
 export const LIST = 512;
-/** The same, written before it is known how many there are: its length takes 4 bytes. */
+/** An array of elements whose length is filled in afterwards, and so always takes 4 bytes. */
 export const OPEN_LIST = 1024;
 /** The end of the maximum age. It directly follows SOFT_END, which may then be 0. */
 export const AGE_END = 2048;
 
-/** What each element of a list, or of a value that is made of elements, consists of. */
+/** The layout of each element in an effect's list, or in the value of a collection. */
 export interface ElementForm {
-  /** What lines of text call them, and one of them. */
+  /** The names for the elements and for one of them, in JSON lines and their error messages. */
   readonly plural: string;
   readonly singular: string;
-  /** Behind the name, in this order. */
+  /** The items that follow the name, in this order. */
   readonly hasExpiry: boolean;
   readonly hasValue: boolean;
   readonly hasScore?: boolean;
-  /** 1: each has a number before its name, and the name is all of it. 2: it is the first and the last number of a range. */
+  /**
+   * 1 for a list element: a number, then the element in place of the name. 2 for a range: its first
+   * and last number.
+   */
   readonly numbers?: 1 | 2;
-  /** What is named like the entry of a stream has an array of strings as its value. */
+  /** Whether a row that is named by a stream ID has an array of strings as its value. */
   readonly hasEntries?: boolean;
-  /** Items that each takes in a list. */
+  /** The number of array items per element. */
   readonly items: number;
 }
 
 export interface EffectKind {
-  /** In lines of text. */
+  /** The name in JSON lines. */
   readonly name: string;
   readonly parts: number;
-  /** Of the array that it is: its number and its parts. */
+  /** The length of the effect's array: its kind plus its parts. */
   readonly items: number;
-  /** Of its list; null: it has none. */
+  /** The layout of the elements in its list, or null if it has no list. */
   readonly elements: ElementForm | null;
-  /** Types of value that its list applies to. */
+  /** The value types that its list applies to. */
   readonly types: readonly number[];
 }
 
 export interface ValueForm {
-  /** In lines of text. */
+  /** The name in JSON lines. */
   readonly name: string;
-  /** Null: the value is bytes. */
+  /** Null if the value is a plain byte string. */
   readonly elements: ElementForm | null;
 }
 
@@ -153,7 +152,7 @@ const ELEMENTS: ElementForm = {
 };
 const RANGES: ElementForm = { ...ELEMENTS, plural: "ranges", singular: "a range", numbers: 2 };
 
-/** Of streams: what their names and values say, `store/stream/row_text.ts` describes. */
+/** Stream rows. `store/stream/row_text.ts` describes their names and values. */
 const ROWS: ElementForm = {
   plural: "rows",
   singular: "row",
@@ -162,14 +161,14 @@ const ROWS: ElementForm = {
   hasEntries: true,
   items: 2,
 };
-/** From the row that is the name to the one that is the value. */
+/** The name is the first row of the range, and the value is the last. */
 const ROW_RANGES: ElementForm = { ...ROWS, hasEntries: false, plural: "ranges", singular: "range" };
 
 const MEMBERS = { ...FIELD_NAMES, plural: "members", singular: "member" };
 
 const OF_KEY = DATABASE | KEY;
 
-/** By number. */
+/** Indexed by effect number. */
 export const EFFECT_KINDS: Readonly<Record<number, EffectKind | undefined>> = {
   [PUT]: plain("put", OF_KEY | TYPE | EXPIRY | VALUE),
   [REMOVE]: plain("remove", OF_KEY),
@@ -201,7 +200,7 @@ export const EFFECT_KINDS: Readonly<Record<number, EffectKind | undefined>> = {
   [DEADLINES]: plain("deadlines", OF_KEY | EXPIRY | SOFT_END | AGE_END),
 };
 
-/** What a put's value is, by its type. */
+/** The layout of a put's value, indexed by type. */
 export const VALUE_FORMS: Readonly<Record<number, ValueForm | undefined>> = {
   [VALUE_STRING]: { name: "string", elements: null },
   [VALUE_HASH]: { name: "hash", elements: FIELDS },

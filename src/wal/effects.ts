@@ -1,6 +1,9 @@
-// What commands did to the entries: the seam between the running of commands and whoever records changes.
+// The interfaces through which commands report their changes to the WAL or the replication log.
 
-/** A key in memory that is readable to 3 bytes past its end, and the database it lies in, whatever number that has. */
+/**
+ * A key in memory, which must be readable up to 3 bytes past its end. `database` is the physical
+ * database, which SWAPDB does not change.
+ */
 export interface KeyBytes {
   readonly database: number;
   readonly view: DataView;
@@ -8,7 +11,7 @@ export interface KeyBytes {
   readonly end: number;
 }
 
-/** The same as it lies in a request, with its hash. */
+/** A key in a request, with its hash. */
 export interface EffectKey extends KeyBytes {
   readonly hash: number;
 }
@@ -21,17 +24,17 @@ export interface EffectDeadlines {
 }
 
 /**
- * Told of each change while the shard is still locked, in the order of memory; all calls between two of `publish()`
- * are one group. A key is valid only during the call. `put` finds in memory what is to be
- * recorded, so that effects are absolute.
+ * Receives each change while its shard is still locked, and therefore in the same order as memory.
+ * All effects between two calls of `publish()` form one WAL record. A key is valid only during the
+ * call. `put()` reads the value from the store, so that effects are absolute.
  */
 export interface EffectSink {
-  /** The key has a new value, or a new length of it. */
+  /** Logs the key's current value in full. */
   put(shardNumber: number, key: EffectKey): void;
   /**
-   * `put()` of a string that is what the command brought, as the only change that it makes, outside of transactions: it
-   * may become a group of its own, so that nothing has to be looked up or gathered. Views are readable to 3 bytes past
-   * an end.
+   * Fast path of `put()`, for a string from the arguments that is the command's only change,
+   * outside a transaction. It may be published at once as its own record, with no lookup or
+   * buffering. The views must be readable up to 3 bytes past their ends.
    */
   putString(
     database: number,
@@ -43,20 +46,25 @@ export interface EffectSink {
     valueStart: number,
     valueEnd: number,
   ): void;
-  /** The same of a string that has zeros before its bytes `[from, to)`, which are its last. */
+  /** Like `put()`, for a string that consists of zeros followed by bytes `[from, to)`. */
   putEnd(shardNumber: number, key: EffectKey, from: number, to: number): void;
-  /** Bytes `[from, to)` of a value that was there before have changed; what it grew by ends at `to`. */
+  /**
+   * Logs a change to bytes `[from, to)` of an existing string. If the string grew, it ends at `to`.
+   */
   range(shardNumber: number, key: EffectKey, from: number, to: number): void;
   remove(shardNumber: number, key: EffectKey): void;
   expire(shardNumber: number, key: EffectKey, expiresAtMs: number): void;
   deadlines(shardNumber: number, key: EffectKey, deadlines: EffectDeadlines): void;
   /**
-   * An effect of this kind on `count` elements of a value that was there before, above 0; as many calls of `field()`,
-   * `fieldName()`, `memberScore()` or `fieldExpiry()` follow, as the kind's elements are made. What creates the value is a `put` instead,
-   * and what takes its last element a `remove`.
+   * Starts an effect on `count` elements of an existing collection; `count` must be positive. It is
+   * followed by one call per element, of the method below that matches `kind`. Creating a
+   * collection is logged with `put()` instead, and deleting its last element with `remove()`.
    */
   elements(kind: number, key: EffectKey, count: number): void;
-  /** One of them, with the moment at which it expires now, in ms since 1970, 0 for never. */
+  /**
+   * Adds a hash field. `expiresAtMs` is its resulting expiry time in Unix milliseconds, or 0 for
+   * never.
+   */
   field(
     nameView: DataView,
     nameStart: number,
@@ -66,7 +74,10 @@ export interface EffectSink {
     valueStart: number,
     valueEnd: number,
   ): void;
-  /** `field()` whose value is in a block of the store, which is pinned for the log and so stays as it is. */
+  /**
+   * Like `field()`, for a value in a block. The block must be pinned for the WAL, so that it cannot
+   * change.
+   */
   fieldInBlock(
     nameView: DataView,
     nameStart: number,
@@ -77,63 +88,79 @@ export interface EffectSink {
     lengthBytes: number,
   ): void;
   fieldName(view: DataView, start: number, end: number): void;
-  /** One of them, where the kind has ranges: from one number to another. */
+  /** Adds an inclusive range of list element numbers. */
   numberRange(first: number, last: number): void;
-  /** So many elements of a list that was there before, from place `from` on, are new or have other bytes. */
+  /** Logs `count` new or changed elements of an existing list, starting at index `from`. */
   listElements(shardNumber: number, key: EffectKey, from: number, count: number): void;
-  /** One of them, with its score. */
+  /** Adds a sorted set member with its score. */
   memberScore(view: DataView, start: number, end: number, score: number): void;
-  /** One of them, of a stream: a row's name, which is ASCII, and `bytes[0..end)`; or the names of the first and the last one. */
+  /**
+   * Adds a stream row with an ASCII name and the contents `bytes[0..end)`. For a range, these are
+   * the names of its first and last row.
+   */
   streamRow(name: string, bytes: Uint8Array, end: number): void;
-  /** The same with a name that is bytes, `name[0..nameEnd)`. */
+  /** Like `streamRow()`, with the name in `name[0..nameEnd)`. */
   namedRow(name: Uint8Array, nameEnd: number, bytes: Uint8Array, end: number): void;
-  /** One of them; 0: it never expires. */
+  /** Adds the expiry time of a hash field. 0 means never. */
   fieldExpiry(view: DataView, start: number, end: number, expiresAtMs: number): void;
-  /** All entries of a database are gone, or of all databases (−1). */
+  /** Logs the flush of a database, or of all databases (−1). */
   flush(database: number): void;
-  /** By number, which database a client means by it: the whole table, after SWAPDB. */
+  /** Logs the whole map from database numbers to databases, after SWAPDB. */
   databases(table: Uint8Array): void;
-  /** A library of functions is there now, or without code: is not. */
+  /** Logs a function library. Empty code deletes it. */
   library(name: Uint8Array, code: Uint8Array): void;
-  /** A search index is there now, or without definition: is not. */
+  /** Logs a search index. An empty definition drops it. */
   searchIndex(database: number, name: Uint8Array, definition: Uint8Array): void;
   /**
-   * Whether a put of at most so many bytes finds room now, with the shard locked. False: it needs more than was taken
-   * for its command, and is to be tried again once that was asked for with nothing locked.
+   * Returns whether there is WAL space now for a put of up to `boundBytes`, with the shard locked.
+   * If not, the command must release its locks, reserve more space and retry.
    */
   hasRoomFor(boundBytes: number): boolean;
-  /** Called before the locks are released: what was told since the last call is one group, all or none of it. */
+  /**
+   * Publishes the effects since the last call as one atomic record. Call it before releasing the
+   * locks.
+   */
   publish(): void;
 }
 
-/** A sink that keeps what it is told, and so has to have room for it beforehand. */
+/** A sink that stores effects, and therefore needs space to be reserved beforehand. */
 export interface EffectLog extends EffectSink {
   /**
-   * Makes sure of room for effects of at most so many bytes; false: wait for `whenRoom()`, holding nothing.
-   * `referredBytes`: large values that take no room in memory, and space on the disk.
+   * Reserves space for up to `boundBytes` of effects. If it returns false, wait for `whenRoom()`
+   * with no lock held. `referredBytes` is the size of large values, which take disk space but are
+   * not copied into the ring.
    */
   admit(boundBytes: number, nowMs: number, referredBytes?: number): boolean;
   /**
-   * Whether there is room for `boundBytes` at once, beside what is told already, and `keptBytes` for a group that comes
-   * after it.
+   * Returns whether `boundBytes` can be logged now, in addition to the pending effects and to
+   * `keptBytes` for a later record.
    */
   admitBeside(keptBytes: number, boundBytes: number, nowMs: number): boolean;
-  /** The same with shards held, where nothing can be awaited. It fails only if the reserved memory is exhausted. */
+  /**
+   * Like `admit()`, for callers that hold shard locks and cannot wait. It fails only if the
+   * reserved memory is exhausted.
+   */
   admitHeld(boundBytes: number): boolean;
   /**
-   * All that is told until `publish()` is one group, for a transaction or a script; called before each of its commands, which
-   * with those behind it will add at most `keptBytes`, beside what `admitHeld()` and `hasRoomFor()` are asked for.
+   * Collects all effects until `publish()` in one record, for a transaction or script. Call it
+   * before each command. That command and the remaining ones add at most `keptBytes`, not counting
+   * what they request from `admitHeld()` and `hasRoomFor()`.
    */
   gather(keptBytes: number): void;
   /** Whether an eviction can be logged in addition to `keptBytes` for the running command. */
   admitEviction(keptBytes: number, boundBytes: number, nowMs: number): boolean;
   whenRoom(): Promise<void>;
-  /** The same, for the middle of a long command: blocks the thread. */
+  /**
+   * Like `admit()`, but blocks the thread until there is space. For the middle of a long command.
+   */
   admitBlocking(boundBytes: number, nowMs: number): void;
-  /** After `admit()`: effects of so many bytes need memory of the store that it does not have. */
+  /**
+   * Called after `admit()`. Returns true if a record of this size would spill into store memory
+   * that is not available.
+   */
   isTooLong(boundBytes: number): boolean;
-  /** Nothing can be kept at the moment: commands that write are refused with this reason; null: all is well. */
+  /** Returns the reason why writes must be rejected at the moment, or null if they are accepted. */
   refusal(): string | null;
-  /** A batch is over. */
+  /** Called at the end of each batch. */
   settle(): void;
 }

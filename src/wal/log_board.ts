@@ -1,17 +1,21 @@
-// What the log's threads and the others share beside the ring: settings, numbers, requests.
+// The WAL's shared state apart from the ring itself: settings, statistics, the writer role, and
+// requests to the WAL thread.
 //
-// It is stored in front of the ring's data. The segment's words are written by the holder of the writer's role, each other
-// number by one thread. A request counts up one word and its answer another, so that nothing is lost between threads that
-// block.
+// It is stored in front of the ring's data. The segment fields are written by the holder of the
+// writer role, and every other number by a single thread. Each kind of request has one counter for
+// requests and one for completions, so threads that block cannot miss either.
 import { loadFloat, storeFloat } from "../runtime/seqlock.ts";
 import { LOAD_TURNS_WORDS } from "./recovery/load_turns.ts";
 
-/** In front of the ring's data. */
+/** The size of the shared state in front of the ring's data. */
 export const CONTROL_BYTES = 2048;
 
-/** Counts up whenever the log's writer is to look: it waits on this word. */
+/** The word that the WAL thread sleeps on. It is incremented for each wake-up. */
 export const WAKE = 48;
-/** Who writes to the log's segment at the moment; the segment's number among those begun, whether it is open, its id. */
+/**
+ * The holder of the writer role, then the current segment: its serial number, whether it is open,
+ * and its file ID.
+ */
 const ROLE = 52;
 const SEGMENT_SERIAL = 53;
 const SEGMENT_OPEN = 54;
@@ -20,20 +24,25 @@ const FSYNC = 64;
 const INTERVAL_MS = 65;
 const REQUESTS = 66;
 const DONE = 72;
-/** For those who load a snapshot together. */
+/** The words that coordinate the parallel loading of a snapshot. */
 const LOAD_TURNS = 80;
-// Numbers for INFO, float64, from word 96 on.
+// The LOG_NUMBER values, as float64, starting at word 96.
 const NUMBERS = 96 / 2;
-/** Counts of syncs by time, float64: up to 2^10 ns, 2^11, ...; the last for all that took longer. */
+/**
+ * A float64 histogram of sync times, with buckets up to 2^10 ns, 2^11 ns and so on. The last bucket
+ * is unbounded.
+ */
 const SYNC_TIMES = 1024 / 8;
 export const SYNC_TIME_EXPONENT_MIN = 10;
 const SYNC_TIMES_COUNT = 23;
 
-/** Who has the writer's role: nobody, the log's thread, or a worker, by `ROLE_OF_WORKERS` and its number. */
+/**
+ * The holder of the writer role: nobody, the WAL thread, or ROLE_OF_WORKERS plus a worker's number.
+ */
 export const ROLE_FREE = 0;
 export const ROLE_OF_LOG = 1;
 export const ROLE_OF_WORKERS = 2;
-/** Who waits for it looks again after so long. */
+/** The timeout of each wait for the role. */
 const ROLE_LOOK_MS = 1000;
 
 export const FSYNC_ALWAYS = 0;
@@ -41,19 +50,19 @@ export const FSYNC_INTERVAL = 1;
 export const FSYNC_NEVER = 2;
 export const FSYNC_NAMES = ["always", "interval", "never"] as const;
 
-/** How much the latest sync counts in the mean. */
+/** The weight of the latest sync in the moving average. */
 export const SYNC_MEAN_PART = 1 / 8;
 
-/** What others ask of the log's writer, each a counter of askings and one of doings. */
+/** The kinds of request to the WAL thread. */
 export const ASK_SYNC = 0;
 export const ASK_ROTATE = 1;
 export const ASK_STOP = 2;
 export const ASK_HEALED = 3;
-/** A spare file is there for the next segment. */
+/** A prefilled file is ready to become the next segment. */
 export const ASK_SPARE = 4;
 const ASKS = 5;
 
-/** Numbers of the log, for INFO. Moments in ms since 1970. */
+/** The WAL's statistics and positions, most of them for INFO. Times are Unix milliseconds. */
 const LOG_NUMBER = {
   sequence: 0,
   syncedSequence: 1,
@@ -63,7 +72,7 @@ const LOG_NUMBER = {
   syncs: 5,
   syncMsTotal: 6,
   syncMsLast: 7,
-  /** When the oldest write that is not synced was met; 0: all are. */
+  /** The time of the oldest unsynced write, or 0 if everything is synced. */
   unsyncedSinceMs: 8,
   sizeBytes: 9,
   snapshotSequence: 10,
@@ -71,7 +80,10 @@ const LOG_NUMBER = {
   snapshotMs: 12,
   snapshotBytes: 13,
   snapshotEntries: 14,
-  /** −1 after a snapshot that failed or could not begin, else 1; 0 until snapshots can be made. */
+  /**
+   * −1 if the last snapshot failed or could not start, otherwise 1. It is 0 until snapshots are
+   * possible.
+   */
   snapshotOk: 15,
   snapshotRunningSinceMs: 16,
   snapshots: 17,
@@ -80,33 +92,39 @@ const LOG_NUMBER = {
   cutBytes: 20,
   loadPercent: 21,
   failures: 23,
-  /** 1 while a file that was filled ahead waits for its use; of the log's thread. */
+  /** 1 while a prefilled file is waiting to be used. Written by the WAL thread. */
   hasSpare: 25,
-  /** 1 while the log writes again after a failure, and a snapshot is all that is missing. */
+  /** 1 once a new segment is open after a failure, so that only a snapshot is missing. */
   isReopened: 26,
-  /** Length of the segment that is written; `sizeBytes` is that of all others. */
+  /** The size of the current segment. `sizeBytes` is that of all the others. */
   segmentBytes: 27,
-  /** Groups written since the start, and bytes of frames that are not synced. */
+  /** The records written since startup, and the bytes written but not yet synced. */
   groups: 28,
   unsyncedBytes: 29,
-  /** A snapshot is made when the log has so many bytes, and so many percent more than the last one; 0: never. */
+  /**
+   * A snapshot starts when the WAL has reached this size and is this many percent larger than the
+   * last snapshot. 0 percent disables that.
+   */
   compactBytesMin: 30,
   compactPercent: 31,
-  /** What a sync takes, as a moving mean. */
+  /** The moving average of the sync time. */
   syncMsMean: 32,
-  /** Of `syncs`, those of workers that wrote in place. */
+  /** The number of `syncs` that workers did themselves. */
   syncsInPlace: 33,
-  /** Snapshots that failed or could not begin. */
+  /** The number of snapshots that failed or could not start. */
   snapshotFailures: 34,
-  /** How far `bytes` may come: what is left of the disk then is for a snapshot; 0: no bound. Of the keeper's thread. */
+  /**
+   * The limit for `bytes`, which leaves enough disk space for a snapshot. 0 means no limit. Written
+   * by the snapshot thread.
+   */
   bytesMax: 35,
 } as const;
 export type LogNumber = keyof typeof LOG_NUMBER;
 
-/** One thread's view of the board. */
+/** One thread's view of the WAL's shared state. */
 export class LogBoard {
   readonly words: Int32Array;
-  /** LOAD_TURNS_WORDS for the threads that load. */
+  /** The shared words for `LoadTurns`. */
   readonly loadTurns: Int32Array;
   readonly #numbers: Float64Array;
 
@@ -121,7 +139,7 @@ export class LogBoard {
   }
   set fsync(policy: number) {
     Atomics.store(this.words, FSYNC, policy);
-    // Who was promised more by the policy before may wait for a last sync.
+    // Replies that were held under the previous policy may be waiting for one last sync.
     this.rouse();
   }
 
@@ -132,7 +150,7 @@ export class LogBoard {
     Atomics.store(this.words, INTERVAL_MS, ms);
   }
 
-  /** See `compactBytesMin` of the numbers. */
+  /** See `compactBytesMin` in LOG_NUMBER. */
   get compactBytesMin(): number {
     return this.number("compactBytesMin");
   }
@@ -159,36 +177,42 @@ export class LogBoard {
     this.setNumber(name, this.number(name) + value);
   }
 
-  /** Counts a sync by the time that it took. */
+  /** Adds a sync to the histogram. */
   noteSyncTime(ms: number): void {
     const exponent = Math.ceil(Math.log2(Math.max(1, ms * 1e6)));
     const bucket = Math.min(SYNC_TIMES_COUNT - 1, Math.max(0, exponent - SYNC_TIME_EXPONENT_MIN));
     this.#numbers[SYNC_TIMES + bucket]++;
   }
 
-  /** Syncs that took up to 2^(SYNC_TIME_EXPONENT_MIN + i) ns but longer than the one before. */
+  /**
+   * Returns a copy of the histogram. Bucket `i` has the upper bound 2^(SYNC_TIME_EXPONENT_MIN + i)
+   * ns.
+   */
   syncTimes(): Float64Array {
     return this.#numbers.slice(SYNC_TIMES, SYNC_TIMES + SYNC_TIMES_COUNT);
   }
 
-  // ---- the writer's role ----------------------------------------------------------------------------
-  // Only who has it consumes groups, writes to the segment, syncs, begins and ends segments.
+  // ---- the writer role --------------------------------------------------------------------------
+  // Only its holder may consume records, write and sync the segment, and open or close segments.
 
   get role(): number {
     return Atomics.load(this.words, ROLE);
   }
 
-  /** False if somebody else has it. */
+  /** Returns false if another thread holds the role. */
   takeRole(role: number): boolean {
     return Atomics.compareExchange(this.words, ROLE, ROLE_FREE, role) === ROLE_FREE;
   }
 
-  /** Waits for it; what a holder does with it ends with the disk's answer. */
+  /**
+   * Blocks until this thread has the role. A holder keeps it only for the duration of its disk I/O.
+   */
   waitForRole(role: number): void {
     for (;;) {
       const holder = Atomics.compareExchange(this.words, ROLE, ROLE_FREE, role);
       if (holder === ROLE_FREE) return;
-      // Not for the word as it is by now: given back since, nobody would end the wait.
+      // Wait on the value just seen. If we reloaded the word and the role had been released
+      // meanwhile, nobody would wake us.
       Atomics.wait(this.words, ROLE, holder, ROLE_LOOK_MS);
     }
   }
@@ -198,7 +222,7 @@ export class LogBoard {
     Atomics.notify(this.words, ROLE);
   }
 
-  /** A segment takes frames from now on, of whoever has the role. */
+  /** Announces a new segment, to which any holder of the role may append. */
   beginSegment(id: bigint): void {
     const { words } = this;
     words[SEGMENT_ID] = Number(BigInt.asIntN(32, id));
@@ -211,7 +235,7 @@ export class LogBoard {
     Atomics.store(this.words, SEGMENT_OPEN, 0);
   }
 
-  /** Tells segments apart; 0 while none is open. */
+  /** A number that identifies the current segment, or 0 if none is open. */
   get segmentSerial(): number {
     return Atomics.load(this.words, SEGMENT_OPEN) === 0
       ? 0
@@ -223,9 +247,9 @@ export class LogBoard {
     return BigInt.asUintN(64, (BigInt(high) << 32n) | BigInt(low >>> 0));
   }
 
-  // ---- requests to the log's writer -----------------------------------------------------------------
+  // ---- requests to the WAL thread ---------------------------------------------------------------
 
-  /** Asks for something; gives the number to wait for with `isDone()`. */
+  /** Posts a request. Returns a ticket for `isDone()` or `waitDone()`. */
   ask(what: number): number {
     const number = Atomics.add(this.words, REQUESTS + what, 1) + 1;
     this.rouse();
@@ -236,7 +260,7 @@ export class LogBoard {
     return ((Atomics.load(this.words, DONE + what) - number) | 0) >= 0;
   }
 
-  /** For threads that may block: waits until it is done; false if not within the time. */
+  /** Blocks until the request is done. Returns false on timeout. */
   waitDone(what: number, number: number, timeoutMs: number): boolean {
     const endMs = performance.now() + timeoutMs;
     for (;;) {
@@ -248,7 +272,7 @@ export class LogBoard {
     }
   }
 
-  /** The number asked for last, if it is not done yet; else −1. */
+  /** Returns the latest ticket if it is still pending, otherwise −1. */
   asked(what: number): number {
     const number = Atomics.load(this.words, REQUESTS + what);
     return number === Atomics.load(this.words, DONE + what) ? -1 : number;
@@ -264,7 +288,7 @@ export class LogBoard {
     return false;
   }
 
-  /** Wakes the log's writer also from a short rest. */
+  /** Wakes the WAL thread unconditionally, even from a polling pause. */
   protected rouse(): void {
     Atomics.add(this.words, WAKE, 1);
     Atomics.notify(this.words, WAKE);

@@ -1,29 +1,29 @@
-// How groups of effects lie in ring, log and snapshot, and the bytes that effects are made of; knows no kind and no file.
+// The record layout in the ring, the WAL and snapshots, and the MessagePack constants of effects.
 //
-//   group    d6 47 l0 l1  l2 l3 c0 c0   effects   c0 ... to the next 8 bytes
+//   record   d6 47 l0 l1  l2 l3 c0 c0   effects   c0 ... up to a multiple of 8 bytes
 //
-// A group's head is MessagePack, a fixext of 4 bytes with the length of its effects (little endian) and two nils, so that
-// any library reads a log; it is 8 bytes long and never zero in its first word, so that the ring publishes a group by
-// storing it. `effect_kinds.ts` says what effects there are.
+// The 8-byte header is valid MessagePack, so that any library can read a WAL: a 4-byte fixext with
+// the little-endian length of the effects, and two nils. Its first word is never zero, so the ring
+// can publish a record by storing that word. `effect_kinds.ts` lists the effects.
 
 export const GROUP_HEAD_BYTES = 8;
-/** First word of a group's head, less the low half of its length. */
+/** The low half of a header's first word. The high half is the low 16 bits of the length. */
 const GROUP_WORD = 0x47d6;
-/** The same for a group with parts elsewhere, which is met in the ring only. */
+/** Like GROUP_WORD, for a record that refers to blocks in the store. It occurs only in the ring. */
 const PARTS_WORD = 0x52d6;
 const NILS = 0xc0c0;
 export const NIL = 0xc0;
-/** What an effect takes at most beside its key and value. */
+/** The maximum size of an effect, not counting its key and value. */
 export const EFFECT_OVERHEAD_BYTES = 32;
-/** What a field of a hash takes at most beside its name and value. */
+/** The maximum size of a hash field, not counting its name and value. */
 export const FIELD_OVERHEAD_BYTES = 19;
 
-/** First bytes of what effects are made of. */
+/** MessagePack type bytes. */
 export const ARRAY_0 = 0x90, ARRAY_6 = 0x96, ARRAY_7 = 0x97, ARRAY_16 = 0xdc, ARRAY_32 = 0xdd;
 export const BIN_8 = 0xc4, BIN_16 = 0xc5, BIN_32 = 0xc6;
 export const UINT_32 = 0xce, UINT_64 = 0xcf, FLOAT_64 = 0xcb;
 export const MINUS_ONE = 0xff;
-/** Between the halves of a moment. */
+/** The weight of the upper word of a 64-bit time. */
 export const HIGH = 2 ** 32;
 
 export function groupFirstWord(lengthBytes: number, hasParts: boolean): number {
@@ -34,7 +34,9 @@ export function groupSecondWord(lengthBytes: number): number {
   return (lengthBytes >>> 16) | (NILS << 16);
 }
 
-/** Length of a group's effects from its two words, −1 if they are no group's. */
+/**
+ * Returns the length of a record's effects from its two header words, or −1 if they are invalid.
+ */
 export function groupBytes(first: number, second: number): number {
   const kind = first & 0xffff;
   if (kind !== GROUP_WORD && kind !== PARTS_WORD || second >>> 16 !== NILS) return -1;

@@ -1,22 +1,38 @@
-// The ring between those who change entries and the log's writer: groups of effects in the order of memory.
+// The WAL ring: a buffer in shared memory that carries records from the threads that change keys to
+// the thread that writes them to disk.
 //
-// Invariant: whoever appends has taken credit before, so a place always exists; places are taken while the
-// changed shards are locked, so per key the ring's order is memory's. A group is published by storing its first
-// word; consumed bytes are zeroed before the head moves, so old bytes never look like a published group.
-// Cursors are int32 in units of 8 bytes and wrap: compared as (a - b) | 0, used as index through the mask.
-// Longer than most files, because both sides of each word are read, and judged, beside each other.
+// A producer takes credit, which is space in the ring, before it locks any shard, and waits for it
+// only while it holds no lock. With the changed shards still locked, it reserves a position by one
+// atomic addition. That cannot fail, because of the credit, and for each key it puts the records in
+// the same order as the changes in memory. It then copies the record in, and publishes it by
+// storing its first word.
+//
+// The consumer must hold the writer role (see `LogBoard`). It zeroes what it has consumed before it
+// advances the head, so that old bytes never look like a published record, and returns the credit.
+//
+// The cursors are synced ≤ head ≤ tail. They are int32 values in units of 8 bytes, and wrap around:
+// compare them as `(a - b) | 0`, and mask them to get an index.
+//
+// The file is long because the producer's and the consumer's side of each word are best read
+// together.
 import { CONTROL_BYTES, LogBoard, WAKE } from "./log_board.ts";
 import { groupBytes, groupFirstWord, groupSecondWord, hasParts } from "./record.ts";
 
 const UNIT_BYTES = 8;
 const REASON_BYTES_MAX = 200;
 
-// Words of control, in cache lines of 16; each line has one kind of writer. From 64 on they are the board's.
+// Control words, in cache lines of 16 words, grouped by who writes them. `LogBoard` owns words 48,
+// 52 to 54, 56 and 57, and those from 64 on.
 const TAIL = 0;
 const CREDIT = 16;
-/** KiB that are not in the ring and will come to the log: what groups refer to, and what is reserved for a command. */
+/**
+ * KiB that are not in the ring but will reach the WAL: blocks that records refer to, and
+ * reservations for them.
+ */
 const REFERRED = 17;
-/** The most KiB that a command found no space on the disk for, since the keeper has looked. */
+/**
+ * The largest request, in KiB, that has found no disk space since the snapshot thread last checked.
+ */
 const MISSING = 18;
 const HEAD = 32;
 const SYNCED = 33;
@@ -26,39 +42,44 @@ const CREDIT_EPOCH = 36;
 const REASON_LENGTH = 37;
 const SLEEPING = 49;
 const CREDIT_WAITERS = 50;
-/** While the log's writer gathers: where the ring's end shall be when it is woken. */
+/** The tail position at which the WAL thread wants to be woken from `gather()`. */
 const WAKE_AT = 51;
 const REASON_AT = 1536;
-/** Set while the log's thread does not know yet that a write of another thread failed. */
+/** Set when a worker's write has failed, until the WAL thread has noticed. */
 const FAILED_IN_PLACE = 55;
 
 const NO_BYTES = new Uint8Array(0);
 const NO_VIEW = new DataView(NO_BYTES.buffer);
 
-/** What SLEEPING holds. */
+/** The values of SLEEPING. */
 const AWAKE = 0;
 const ASLEEP = 1;
 const GATHERING = 2;
 
-/** What the log is at. */
+/** The values of STATE. */
 export const LOG_WORKING = 0;
-/** A write or a sync failed: nothing is written, writes are refused, until a new snapshot stands. */
+/**
+ * A write or sync has failed. Records are discarded and writes rejected until a new snapshot is
+ * durable.
+ */
 export const LOG_FAILED = 1;
 /** New writes are rejected, but those in the ring are still written. */
 export const LOG_REJECTING = 2;
 
-/** A large value that a group refers to: it lies in the store, pinned until the log has it. */
+/**
+ * A large value that a record refers to. It stays pinned in the store until it has been written.
+ */
 export interface RingPart {
-  /** Where among the group's bytes it belongs. */
+  /** The offset in the record at which it is inserted. */
   readonly at: number;
   readonly shardNumber: number;
   readonly firstPage: number;
-  /** Where in the value it begins. */
+  /** The offset in the value at which the part starts. */
   readonly offsetBytes: number;
   readonly lengthBytes: number;
 }
 
-/** `ringBytes`: a power of two. `cursorStart`: for tests, where cursors begin. */
+/** `ringBytes` must be a power of two. Tests set `cursorStart` to make the cursors wrap early. */
 export function createRingMemory(ringBytes: number, cursorStart = 0): SharedArrayBuffer {
   if (!Number.isInteger(Math.log2(ringBytes)) || ringBytes < 4096 || ringBytes > 2 ** 30) {
     throw new RangeError(
@@ -93,43 +114,53 @@ export class Ring extends LogBoard {
     return this.capacityUnits * UNIT_BYTES;
   }
 
-  // ---- who appends ----------------------------------------------------------------------------------
+  // ---- producers --------------------------------------------------------------------------------
 
-  /** Takes room for `units`; false, and nothing taken, if there is not so much. */
+  /**
+   * Takes credit for `units` of space. Returns false, and takes nothing, if there is not enough.
+   */
   takeCredit(units: number): boolean {
     if (Atomics.sub(this.words, CREDIT, units) >= units) return true;
     Atomics.add(this.words, CREDIT, units);
     return false;
   }
 
-  /** Gives back room that was not used. */
+  /** Returns credit to the ring. */
   giveCredit(units: number): void {
     if (units === 0) return;
     Atomics.add(this.words, CREDIT, units);
     if (Atomics.load(this.words, CREDIT_WAITERS) !== 0) this.#wakeCreditWaiters();
   }
 
-  // ---- space on the disk ----------------------------------------------------------------------------
+  // ---- disk space -------------------------------------------------------------------------------
 
-  /** So many bytes more will come to the log, or less (below 0), though they are not in the ring. */
+  /**
+   * Adjusts the count of bytes that will reach the WAL without being in the ring. `bytes` may be
+   * negative.
+   */
   addReferred(bytes: number): void {
     Atomics.add(this.words, REFERRED, Math.sign(bytes) * Math.ceil(Math.abs(bytes) / 1024));
   }
 
-  /** What the log has yet to write, and what those who took credit may still bring. */
+  /**
+   * The bytes that have yet to be written, including those that holders of credit may still add.
+   */
   get waitingBytes(): number {
     const units = this.capacityUnits - Atomics.load(this.words, CREDIT);
     return units * UNIT_BYTES + Atomics.load(this.words, REFERRED) * 1024;
   }
 
-  /** Whether the disk has space for all that waits. Who took credit looks here, and gives it back if there is none. */
+  /**
+   * Whether the disk has space for all waiting bytes. A producer checks this after taking credit,
+   * and returns the credit if not.
+   */
   get hasSpace(): boolean {
-    // In this order: what is written meanwhile counts twice, and never not at all.
+    // Read in this order, so that bytes written meanwhile are counted twice rather than missed.
     const waitingBytes = this.waitingBytes, bytesMax = this.number("bytesMax");
     return bytesMax === 0 || this.number("bytes") + waitingBytes <= bytesMax;
   }
 
-  /** Tells the keeper that a command waits for space for so many bytes. */
+  /** Reports to the snapshot thread that a command is waiting for `bytes` of disk space. */
   missSpace(bytes: number): void {
     const words = this.words, kib = Math.ceil(bytes / 1024);
     for (let seen = Atomics.load(words, MISSING); seen < kib;) {
@@ -139,21 +170,27 @@ export class Ring extends LogBoard {
     }
   }
 
-  /** For the keeper: the most bytes that a command waited for since the last call. */
+  /**
+   * Returns and resets the largest amount that a command has waited for. For the snapshot thread.
+   */
   takeMissingSpace(): number {
     return Atomics.exchange(this.words, MISSING, 0) * 1024;
   }
 
-  /** For the keeper: the log may come to so many bytes since the start; who waits for space looks again. */
+  /**
+   * Sets the limit on the total bytes written since startup, and wakes waiting producers if it has
+   * risen. For the snapshot thread.
+   */
   setSpace(bytesMax: number): void {
     const isMore = bytesMax > this.number("bytesMax");
     this.setNumber("bytesMax", Math.max(1, bytesMax));
-    // Who has not seen it yet has taken credit, or has reserved space, and is seen by `hasSpace` from now on.
+    // A memory barrier. A producer that has not seen the new limit has already taken its credit or
+    // reservation, so `hasSpace` counts it from here on.
     Atomics.add(this.words, REFERRED, 0);
     if (isMore && Atomics.load(this.words, CREDIT_WAITERS) !== 0) this.#wakeCreditWaiters();
   }
 
-  /** Resolves when there may be more room; the caller tries again, and gives up waiting in the end. */
+  /** Resolves when credit may be available, or on timeout. The caller must then try again. */
   async creditChanged(timeoutMs: number): Promise<void> {
     Atomics.add(this.words, CREDIT_WAITERS, 1);
     const epoch = Atomics.load(this.words, CREDIT_EPOCH);
@@ -163,7 +200,7 @@ export class Ring extends LogBoard {
     Atomics.sub(this.words, CREDIT_WAITERS, 1);
   }
 
-  /** The same, blocking the thread. */
+  /** Like `creditChanged()`, but blocks the thread. */
   waitForCredit(timeoutMs: number): void {
     Atomics.add(this.words, CREDIT_WAITERS, 1);
     const epoch = Atomics.load(this.words, CREDIT_EPOCH);
@@ -173,8 +210,9 @@ export class Ring extends LogBoard {
   }
 
   /**
-   * Appends a group: `lengthBytes` of `from` (readable in whole words), with `parts` in front if there are any.
-   * The caller has taken credit for `unitsOf()` it. Gives the units used.
+   * Appends a record of `lengthBytes` from `from`, which must be readable in whole words. With
+   * `isWithParts`, those bytes start with a list of parts. The caller must hold credit for
+   * `unitsOf(lengthBytes)`. Returns the units used.
    */
   append(from: Uint8Array, view: DataView, lengthBytes: number, isWithParts: boolean): number {
     const units = unitsOf(lengthBytes);
@@ -182,25 +220,31 @@ export class Ring extends LogBoard {
     return units;
   }
 
-  /** Takes the place of a group of so many units, which is published by `fill()` or `publish()`; the caller has credit. */
+  /**
+   * Reserves the position for a record, which `fill()` or `publish()` must then complete. The
+   * caller must hold credit for `units`.
+   */
   reserve(units: number): number {
     return Atomics.add(this.words, TAIL, units);
   }
 
-  /** Where the effects of the group reserved at `start` begin in `view`; −1 if they do not lie there in one piece. */
+  /**
+   * Returns the offset in `view` for the effects of the record reserved at `start`, or −1 if the
+   * record wraps around the end of the ring.
+   */
   placeOf(start: number, units: number): number {
     const first = (start & this.#mask) * UNIT_BYTES;
     return first + units * UNIT_BYTES <= this.bytes.length ? first + UNIT_BYTES : -1;
   }
 
-  /** Publishes the group whose effects, and the nils behind them, were written at its place. */
+  /** Publishes a record whose effects and padding the caller has written at `placeOf()`. */
   publish(start: number, lengthBytes: number): void {
     const first = (start & this.#mask) << 1;
     this.data[first + 1] = groupSecondWord(lengthBytes);
     Atomics.store(this.data, first, groupFirstWord(lengthBytes, false));
   }
 
-  /** Publishes the group reserved at `start`, out of `from`. */
+  /** Copies `from` into the record reserved at `start`, and publishes it. */
   fill(
     start: number,
     from: Uint8Array,
@@ -221,7 +265,7 @@ export class Ring extends LogBoard {
     } else {
       for (; at < whole; at += 4) data[word++ & mask] = view.getInt32(at, true);
     }
-    // The last word and what pads the group: nils.
+    // The last partial word, and the padding of nils.
     let rest = 0xc0c0c0c0 | 0;
     for (let i = lengthBytes - 1; i >= whole; i--) rest = (rest << 8) | from[i];
     const end = first + units * 2;
@@ -233,7 +277,9 @@ export class Ring extends LogBoard {
     Atomics.store(data, first & mask, groupFirstWord(lengthBytes, isWithParts));
   }
 
-  /** Wakes the log's writer if it sleeps, or gathers and has enough. */
+  /**
+   * Wakes the WAL thread if it is asleep, or if it is gathering records and enough have arrived.
+   */
   wake(): void {
     const words = this.words, state = Atomics.load(words, SLEEPING);
     if (state === AWAKE) return;
@@ -241,20 +287,23 @@ export class Ring extends LogBoard {
       const missing = Atomics.load(words, WAKE_AT) - Atomics.load(words, TAIL);
       if ((missing | 0) > 0) return;
     }
-    // One of those who come is enough.
+    // Only one of several concurrent callers needs to wake it.
     if (Atomics.compareExchange(words, SLEEPING, state, AWAKE) === state) this.rouse();
   }
 
   /**
-   * Puts an empty group into the ring: once it is synced, the log's writer has synced after this call. Where the ring is
-   * full, what is in it says the same.
+   * Appends an empty record. Once that is synced, a sync has completed after this call. If the ring
+   * is full, the records in it serve the same purpose.
    */
   mark(): void {
     if (this.takeCredit(1)) this.append(NO_BYTES, NO_VIEW, 0, false);
     this.wake();
   }
 
-  /** Where the next group will lie: what a reply must wait for, once `isSynced()` says so. */
+  /**
+   * The position of the next record. A reply waits until `isSynced()` is true for the tail at the
+   * end of its batch.
+   */
   get tail(): number {
     return Atomics.load(this.words, TAIL);
   }
@@ -264,7 +313,7 @@ export class Ring extends LogBoard {
     return ((Atomics.load(this.words, SYNCED) - cursor) | 0) >= 0;
   }
 
-  /** Resolves when more was synced, or the log failed. */
+  /** Resolves when the synced cursor has moved past `seen`, when the WAL fails, or on timeout. */
   async syncedChanged(seen: number, timeoutMs: number): Promise<void> {
     const { value } = Atomics.waitAsync(this.words, SYNCED, seen, timeoutMs);
     await value;
@@ -278,12 +327,12 @@ export class Ring extends LogBoard {
     return Atomics.load(this.words, STATE);
   }
 
-  /** A plain load, for a look per batch. */
+  /** A non-atomic load, cheap enough to check for every batch. */
   get isFailed(): boolean {
     return this.words[STATE] === LOG_FAILED;
   }
 
-  /** A plain load too. `reason` says why. */
+  /** Also a non-atomic load. `reason` has the cause. */
   get rejectsWrites(): boolean {
     return this.words[STATE] !== LOG_WORKING;
   }
@@ -292,9 +341,11 @@ export class Ring extends LogBoard {
     return Atomics.load(this.words, FAILURES);
   }
 
-  // ---- a failure in place ---------------------------------------------------------------------------
+  // ---- failures of a worker's write -------------------------------------------------------------
 
-  /** A write or sync failed that was not the log's thread's: it has to begin anew. */
+  /**
+   * Reports that a worker's write or sync has failed, so that the WAL thread starts a new segment.
+   */
   failInPlace(reason: string): void {
     Atomics.store(this.words, FAILED_IN_PLACE, 1);
     this.setFailed(reason);
@@ -305,12 +356,12 @@ export class Ring extends LogBoard {
     return Atomics.load(this.words, FAILED_IN_PLACE) !== 0;
   }
 
-  /** The log's thread has seen it. */
+  /** Called by the WAL thread once it has handled the failure. */
   clearFailedInPlace(): void {
     Atomics.store(this.words, FAILED_IN_PLACE, 0);
   }
 
-  // ---- the log's writer -----------------------------------------------------------------------------
+  // ---- the consumer -----------------------------------------------------------------------------
 
   get head(): number {
     return this.words[HEAD];
@@ -320,7 +371,7 @@ export class Ring extends LogBoard {
     return Atomics.load(this.words, TAIL) === this.words[HEAD];
   }
 
-  /** Length in bytes of the group at `cursor`, −1 if none is published there. */
+  /** Returns the length in bytes of the record at `cursor`, or −1 if none is published there. */
   groupAt(cursor: number): number {
     const word = (cursor & this.#mask) << 1;
     const first = Atomics.load(this.data, word);
@@ -334,7 +385,7 @@ export class Ring extends LogBoard {
     return hasParts(this.data[(cursor & this.#mask) << 1]);
   }
 
-  /** Copies what lies between two cursors to `into[at..]`. */
+  /** Copies the bytes between two cursors into `into`, at offset `at`. */
   copy(from: number, to: number, into: Uint8Array, at: number): void {
     const start = (from & this.#mask) * UNIT_BYTES, count = ((to - from) | 0) * UNIT_BYTES;
     const straight = Math.min(count, this.bytes.length - start);
@@ -342,7 +393,7 @@ export class Ring extends LogBoard {
     if (straight < count) into.set(this.bytes.subarray(0, count - straight), at + straight);
   }
 
-  /** Everything before `cursor` was taken: zeroes it, moves the head, gives the room back. */
+  /** Frees everything before `cursor`: zeroes it, advances the head, and returns the credit. */
   consume(cursor: number): void {
     const from = this.words[HEAD], units = (cursor - from) | 0;
     const start = (from & this.#mask) << 1, count = units * 2;
@@ -353,13 +404,13 @@ export class Ring extends LogBoard {
     this.giveCredit(units);
   }
 
-  /** Everything before the cursor is on disk: wakes who waits for it. */
+  /** Marks everything before `cursor` as durable, and wakes the threads that wait for that. */
   setSynced(cursor: number): void {
     Atomics.store(this.words, SYNCED, cursor);
     Atomics.notify(this.words, SYNCED);
   }
 
-  /** Nothing is written any more; whoever waits for a sync is told. */
+  /** Marks the WAL as failed, and wakes the threads that wait for a sync. */
   setFailed(reason: string): void {
     this.#setReason(reason);
     Atomics.store(this.words, STATE, LOG_FAILED);
@@ -387,18 +438,20 @@ export class Ring extends LogBoard {
     Atomics.store(this.words, STATE, LOG_WORKING);
   }
 
-  /** Why the log failed last. */
+  /** The reason for the last failure or rejection. */
   get reason(): string {
     const length = Atomics.load(this.words, REASON_LENGTH);
     return new TextDecoder().decode(new Uint8Array(this.memory, REASON_AT, length).slice());
   }
 
-  /** Rests so long, or until somebody lacks room. */
+  /**
+   * Pauses until the timeout, a request or a shortage of credit. `wake()` does not end the pause.
+   */
   rest(timeoutMs: number): void {
     Atomics.wait(this.words, WAKE, Atomics.load(this.words, WAKE), timeoutMs);
   }
 
-  /** Waits until `units` lie in the ring, or so long at most. */
+  /** Waits until the ring holds `units`, or until the timeout. */
   gather(units: number, timeoutMs: number): void {
     const words = this.words, wanted = (words[HEAD] + units) | 0;
     const isThere = () => ((Atomics.load(words, TAIL) - wanted) | 0) >= 0;
@@ -410,12 +463,15 @@ export class Ring extends LogBoard {
     Atomics.store(words, SLEEPING, AWAKE);
   }
 
-  /** Everything that is in the ring, or was taken from it and is not on disk yet, in units. */
+  /** The units that are in the ring, or consumed but not yet synced. */
   get inFlightUnits(): number {
     return (Atomics.load(this.words, TAIL) - Atomics.load(this.words, SYNCED)) | 0;
   }
 
-  /** Sleeps until `wake()`, at most so long; returns at once if `isNeeded()` once the sleep is announced. */
+  /**
+   * Sleeps until `wake()` or the timeout. It checks `isNeeded()` after announcing the sleep, so
+   * that no wake-up is lost.
+   */
   sleep(timeoutMs: number, isNeeded: () => boolean): void {
     const wake = Atomics.load(this.words, WAKE);
     Atomics.store(this.words, SLEEPING, ASLEEP);
@@ -423,7 +479,7 @@ export class Ring extends LogBoard {
     Atomics.store(this.words, SLEEPING, AWAKE);
   }
 
-  /** `sleep()` for a thread that has an event loop. */
+  /** Like `sleep()`, for a thread with an event loop. */
   async slept(timeoutMs: number, isNeeded: () => boolean): Promise<void> {
     const wake = Atomics.load(this.words, WAKE);
     Atomics.store(this.words, SLEEPING, ASLEEP);
@@ -437,7 +493,10 @@ export class Ring extends LogBoard {
   }
 }
 
-/** Units that a group of so many bytes takes. */
+/**
+ * Returns the units that a record with `lengthBytes` of effects takes, including its header and
+ * padding.
+ */
 export function unitsOf(lengthBytes: number): number {
   return (lengthBytes + 8 + 7) >>> 3;
 }

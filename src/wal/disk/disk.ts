@@ -1,4 +1,4 @@
-// The real directory of log and snapshots: the only file of the log that may use Deno's file functions.
+// The data directory on a real file system. No other WAL module may use Deno's file functions.
 import { platform } from "../../runtime/platform.ts";
 import { isDirectoryUnwritable, isSyncUnsupported } from "./disk_errors.ts";
 import type { Disk, DiskFile } from "./disk_seam.ts";
@@ -7,7 +7,7 @@ import { SpareFiles } from "./spare_files.ts";
 export class DirectoryDisk implements Disk {
   readonly #spares: SpareFiles;
 
-  /** `spareFiles`: descriptors that this thread holds for the files that it opens later. */
+  /** `spareFiles` is the number of file descriptors to hold in reserve for this thread. */
   constructor(readonly path: string, spareFiles = 0) {
     this.#spares = new SpareFiles(() => Deno.openSync(path, { read: true }), spareFiles);
   }
@@ -70,7 +70,7 @@ export class DirectoryDisk implements Disk {
 class RealFile implements DiskFile {
   readonly #file: Deno.FsFile;
   readonly #spares: SpareFiles;
-  /** Where the next write or read goes without a seek. */
+  /** The current file offset, tracked to avoid needless seeks. */
   #at = 0;
 
   constructor(file: Deno.FsFile, spares: SpareFiles) {
@@ -123,7 +123,10 @@ class RealFile implements DiskFile {
   }
 }
 
-/** Bytes of the log and the snapshots in a directory, 0 if it cannot be read: what a start will load is no more. */
+/**
+ * Returns the total size of the WAL segments and snapshots in a directory, or 0 if it cannot be
+ * read. This is an upper bound on what startup will load.
+ */
 export function logBytesOf(path: string): number {
   let bytes = 0;
   try {
@@ -131,24 +134,27 @@ export function logBytesOf(path: string): number {
       if (/^(wal|snapshot)-/.test(name)) bytes += Deno.statSync(`${path}/${name}`).size;
     }
   } catch {
-    // Loading reports what is wrong.
+    // Recovery reports the error.
   }
   return bytes;
 }
 
-/** A lock on the directory, held until the process ends, however it does. */
+/** A lock on the data directory. It is released when the process ends, even by a crash. */
 export interface DirectoryLock {
   release(): void;
 }
 
-/** Makes the directory if need be and takes its lock; gives why not if another process has it, or it cannot be. */
+/**
+ * Creates the directory if necessary and locks it. Returns an error if that fails, or if another
+ * process holds the lock.
+ */
 export function lockDirectory(
   path: string,
 ): { readonly ok: DirectoryLock } | { readonly error: string } {
   try {
     Deno.mkdirSync(path, { recursive: true, mode: 0o700 });
     const file = Deno.openSync(`${path}/LOCK`, { read: true, write: true, create: true });
-    // flock, which ends with the process: a killed server leaves no obstacle.
+    // The kernel releases an flock when the process ends, so a killed server leaves no stale lock.
     if (!file.tryLockSync(true)) {
       const holder = holderOf(file);
       file.close();
@@ -161,11 +167,13 @@ export function lockDirectory(
     file.truncateSync(0);
     file.writeSync(new TextEncoder().encode(`${Deno.pid}\n`));
     const release = () => {
-      // A process that is just being started has a copy of the descriptor: closing ours alone would leave it the lock.
+      // Unlock explicitly: a child process that is being spawned has a copy of the descriptor, and
+      // would keep the lock if we only closed ours.
       try {
         file.unlockSync();
       } catch {
-        // On Windows, Deno can fail to undo tryLockSync(). Closing the file releases the lock there.
+        // On Windows, Deno can fail to undo tryLockSync(). Closing the file releases the lock
+        // there.
       }
       file.close();
     };
@@ -175,7 +183,10 @@ export function lockDirectory(
   }
 }
 
-/** The process id in a lock file; empty on Windows, where a locked file cannot be read. */
+/**
+ * Returns the process ID in a lock file. It is empty on Windows, where a locked file cannot be
+ * read.
+ */
 function holderOf(file: Deno.FsFile): string {
   const bytes = new Uint8Array(32);
   try {

@@ -1,35 +1,39 @@
-// What an error of the disk means for the log; knows no file and no thread.
+// Classification of disk errors.
 
-/** The system's name of the error, as ENOSPC; empty for an error that the system did not give. */
+/** Returns the system error code, such as ENOSPC, or "" if the error is not a system error. */
 function codeOf(error: unknown): string {
   const code = (error as { readonly code?: unknown } | null)?.code;
   return typeof code === "string" ? code : "";
 }
 
-/** The disk, or the user's share of it, is full. */
+/** Whether the disk is full or the user's quota is exhausted. */
 export function isDiskFull(error: unknown): boolean {
   return ["ENOSPC", "EDQUOT"].includes(codeOf(error));
 }
 
-/** The process, or the system, has no descriptor left for another open file. */
+/** Whether the process or the system has run out of file descriptors. */
 export function isOutOfDescriptors(error: unknown): boolean {
   return ["EMFILE", "ENFILE"].includes(codeOf(error));
 }
 
 /**
- * The file system cannot sync a directory at all, as some shared folders: their names are as safe as they get.
- * Redis goes by EINVAL and EBADF; file systems of user space answer with the others.
+ * Whether the file system cannot sync a directory at all, like some shared folders. Nothing more
+ * can then be done to make file names durable. Redis checks for EINVAL and EBADF; user-space file
+ * systems return the other codes.
  */
 export function isSyncUnsupported(error: unknown): boolean {
   return ["EINVAL", "EBADF", "ENOSYS", "ENOTSUP", "EOPNOTSUPP"].includes(codeOf(error));
 }
 
-/** The file system does not open a directory for writing, so on Windows it cannot be synced. */
+/** Whether the directory cannot be opened for writing, which Windows requires for a sync. */
 export function isDirectoryUnwritable(error: unknown): boolean {
   return ["EISDIR", "EACCES", "EPERM"].includes(codeOf(error));
 }
 
-/** A mistake of this program, no trouble of the disk. The runtime gives a TypeError for the system's EINVAL, too. */
+/**
+ * Whether the error is a bug in this program rather than a disk error. The runtime also throws a
+ * TypeError for EINVAL, hence the check of the code.
+ */
 export function isMistake(error: unknown): boolean {
   return (error instanceof TypeError || error instanceof RangeError) && codeOf(error) === "";
 }

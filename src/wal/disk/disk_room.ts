@@ -1,14 +1,14 @@
-// Asks the file system for its free and total space.
+// The free and total space of a file system.
 import { statfsSync } from "node:fs";
 import type { DiskRoom } from "./room_plan.ts";
 
-/** The space of the file system that holds `path`; Infinity if it is unknown. */
+/** Returns the space of the file system that holds `path`, or Infinity if it is unknown. */
 export function diskRoomOf(path: string): DiskRoom {
   try {
     const { bavail, blocks, bsize } = statfsSync(path);
     if (blocks > 0) return { freeBytes: bavail * bsize, totalBytes: blocks * bsize };
   } catch {
-    // Some shared folders do not report it, and the server may lack the permission.
+    // Some shared folders do not support statfs, and the server may lack the permission.
   }
   return { freeBytes: Infinity, totalBytes: Infinity };
 }

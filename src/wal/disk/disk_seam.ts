@@ -1,29 +1,30 @@
-// What the log needs of a directory, so that tests can put a disk that fails, stops or forgets in its place.
+// The WAL's interface to the data directory. Tests implement it with disks that fail, stall or lose
+// unsynced data.
 
-/** An open file; every call is done when it returns. Errors are thrown as the system gives them. */
+/** An open file. All methods are synchronous, and throw system errors unchanged. */
 export interface DiskFile {
-  /** Writes all of it at `at`, or throws. */
+  /** Writes all of `bytes` at offset `at`, or throws. */
   write(bytes: Uint8Array, at: number): void;
-  /** Reads as much as is there, up to the length of `into`; gives the number of bytes. */
+  /** Reads until `into` is full or the file ends. Returns the number of bytes read. */
   read(into: Uint8Array, at: number): number;
   truncate(sizeBytes: number): void;
   sizeBytes(): number;
-  /** What was written is on disk when this returns. */
+  /** Makes all previous writes durable. */
   sync(): void;
   close(): void;
 }
 
-/** One directory of files, by their plain names. */
+/** A directory. File names are relative to it. */
 export interface Disk {
-  /** Where it is, for messages. */
+  /** The directory's path, for messages. */
   readonly path: string;
   list(): string[];
-  /** Opens for reading and writing; a new file is empty. */
+  /** Creates or truncates a file, and opens it for reading and writing. */
   create(name: string): DiskFile;
   open(name: string): DiskFile;
   openToRead(name: string): DiskFile;
   rename(from: string, to: string): void;
   remove(name: string): void;
-  /** New, renamed and removed names are on disk when this returns. */
+  /** Makes file creations, renames and removals durable. */
   syncDirectory(): void;
 }

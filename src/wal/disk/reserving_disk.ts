@@ -1,25 +1,26 @@
-// A directory with room in reserve: where a write finds the disk full, files that held room are cut, and it goes on.
+// A data directory with reserved disk space. When a write finds the disk full, a reserve file is
+// shrunk and the write is retried.
 //
-// There are two of them, so that the log cannot take what the snapshot needs that shortens it. Their names say to a
-// start that they count for nothing.
+// The WAL and snapshots have separate reserve files, so that the WAL cannot take the space of the
+// snapshot that would compact it. Startup ignores both, because their names end in `.tmp`.
 import { isDiskFull } from "./disk_errors.ts";
 import type { Disk, DiskFile } from "./disk_seam.ts";
 import { writeZeros } from "./zeros.ts";
 
-/** Room for the log while a snapshot is made, and for that snapshot. */
+/** Space for the WAL that is written during a snapshot, and for the snapshot itself. */
 export const LOG_RESERVE = "reserve-log.tmp";
 export const SNAPSHOT_RESERVE = "reserve-snapshot.tmp";
 export type Reserve = typeof LOG_RESERVE | typeof SNAPSHOT_RESERVE;
 
-/** What is given back at once, at least, and for a file's head. */
+/** The least that is released from a reserve at a time: for data, and for a file header. */
 const PIECE_BYTES = 1024 * 1024;
 const HEAD_BYTES = 65_536;
 
 export class ReservingDisk implements Disk {
   readonly path: string;
   /**
-   * Whether the next snapshots take the place of their reserve as they grow. Else they use free space first, and would
-   * have the log find none that was reckoned as its own.
+   * Whether new snapshots consume their reserve as they grow. Otherwise they use the free space
+   * first, which may include space that was granted to the WAL.
    */
   isReserveSpentFirst = false;
   readonly #disk: Disk;
@@ -43,7 +44,8 @@ export class ReservingDisk implements Disk {
         isSpending = this.#cut(SNAPSHOT_RESERVE, piece);
         spentBytes += piece;
       }
-      // Only a head is written at 0. The log needs one to begin anew, and so little is there for it in any case.
+      // Only a file header is written at offset 0. The WAL needs one to start a new segment after a
+      // failure, so a header may draw on either reserve.
       this.#withRoom(name, at === 0 ? 0 : bytes, write);
     });
   }
@@ -69,7 +71,7 @@ export class ReservingDisk implements Disk {
     this.#disk.syncDirectory();
   }
 
-  /** Bytes that are in reserve. */
+  /** Returns the current size of a reserve. */
   reservedBytes(reserve: Reserve): number {
     try {
       const file = this.#disk.openToRead(reserve);
@@ -83,30 +85,33 @@ export class ReservingDisk implements Disk {
     }
   }
 
-  /** Puts so many bytes more in reserve. Throws what the disk throws; what is there by then stays. */
+  /** Grows a reserve by `bytes`. Throws on a disk error, and keeps what was reserved until then. */
   reserve(reserve: Reserve, bytes: number): void {
     const from = this.reservedBytes(reserve);
     const file = from === 0 ? this.#disk.create(reserve) : this.#disk.open(reserve);
     try {
-      // Zeros are written, since a file with holes holds no room.
+      // Write real zeros, because a sparse file reserves no space.
       writeZeros(file, from, bytes);
     } finally {
       file.close();
     }
   }
 
-  /** What was in reserve is free for others. */
+  /** Deletes both reserve files. */
   releaseAll(): void {
     for (const reserve of [LOG_RESERVE, SNAPSHOT_RESERVE]) {
       try {
         this.#disk.remove(reserve);
       } catch {
-        // There is none, or a start takes it away.
+        // The file does not exist, or the next startup will remove it.
       }
     }
   }
 
-  /** Runs a write of so many bytes, 0 for a name or a head, and again while the disk is full and there is a reserve. */
+  /**
+   * Runs `write`, and while the disk is full, releases reserved space and retries. `bytes` is the
+   * size of the write, or 0 for a directory entry or a file header.
+   */
   #withRoom<T>(name: string, bytes: number, write: () => T): T {
     for (;;) {
       try {

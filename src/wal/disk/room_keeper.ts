@@ -1,8 +1,8 @@
-// Keeps the log from filling the disk: bounds what the log may write, tells when it has to be compacted, and holds some
-// space in reserve, since other programs write to the same disk.
+// Disk space management for the WAL. It limits how much the WAL may grow, decides when it must be
+// compacted, and reserves some space, because other programs write to the same disk.
 //
-// Invariant: all that is written, or promised to commands, is within a bound that leaves the next snapshot its space. So
-// `look()` may come late: commands that write wait for it then.
+// Invariant: everything that is written or promised to commands stays within a limit that leaves
+// space for the next snapshot. It is therefore safe for `look()` to run late: writers wait for it.
 import {
   LOG_RESERVE,
   type Reserve,
@@ -20,37 +20,47 @@ import {
   missingReserve,
 } from "./room_plan.ts";
 
-/** What is put in reserve in one go. */
+/** The most that a reserve grows in one step. */
 const PIECE_BYTES = 8 * 1024 * 1024;
-/** Bytes of a snapshot for each byte of memory while none was made: rather too few, so that one is tried. */
+/**
+ * The assumed snapshot size per byte of memory, until one has been measured. It errs on the low
+ * side, so that a snapshot is attempted.
+ */
 const SNAPSHOT_PART = 1 / 2;
-/** After so many snapshots that failed the log waits for none, though there seems to be space. */
+/**
+ * After this many failed snapshots in a row, the WAL is no longer limited to leave space for one.
+ */
 const FAILURES_MAX = 3;
-/** For how long the log keeps to the room that it had when the disk was full, where the file system tells of more. */
+/**
+ * After the disk was found full, its size is capped at the bytes then in use for this long, even if
+ * the file system reports more.
+ */
 const FULL_MS = 3_600_000;
 
 interface RoomKeeperOptions {
   readonly disk: ReservingDisk;
   readonly ring: Ring;
-  /** What the file system tells of its room: more than there is where the user has a quota. */
+  /** The space that the file system reports. This is too much if the user has a quota. */
   readonly room: () => DiskRoom;
-  /** What all entries take in memory, and would if none was compressed: no snapshot is longer. */
+  /**
+   * The memory that all keys would use without compression: an upper bound on the snapshot size.
+   */
   readonly usedBytes: () => number;
-  /** Any clock that is never put back. */
+  /** A monotonic clock. */
   readonly nowMs: () => number;
 }
 
 export class RoomKeeper {
   readonly #options: RoomKeeperOptions;
-  /** Bytes of the last snapshot for each byte of memory, and what was used when it began. */
+  /** The last snapshot's size per byte of used memory, and the used memory when it began. */
   #snapshotPart = SNAPSHOT_PART;
   #usedBytes = 0;
-  /** Snapshots that failed since one was made. */
+  /** The number of snapshots that have failed since the last successful one. */
   #failures = 0;
-  /** What the log had in reserve, and how much it had written, when all was well last. */
+  /** The size of the WAL's reserve, and the bytes written, when the reserves were last in order. */
   #reservedForLogBytes = 0;
   #writtenBytes = -1;
-  /** What all files took when the disk was full last, and when that was. */
+  /** The total size of our files when the disk was last found full, and the time of that. */
   #fullBytes = Infinity;
   #fullAtMs = 0;
 
@@ -59,31 +69,38 @@ export class RoomKeeper {
     this.#boundBetween(options.ring.number("bytes"), this.#use());
   }
 
-  /** Call it now and then: whether a snapshot has to be made before the log fills the disk. */
+  /**
+   * Updates the WAL's limit and the reserves. Returns true if a snapshot is needed before the WAL
+   * fills the disk. Call it periodically.
+   */
   look(): boolean {
     const { ring } = this.#options, writtenBytes = ring.number("bytes");
     const missingBytes = ring.takeMissingSpace();
     if (writtenBytes === this.#writtenBytes && missingBytes === 0) return false;
-    // While the log has something to write, that may be what is waited for; afterwards, it is credit that others keep.
+    // While the ring is not empty, writing it may unblock the waiting command. Once it is empty,
+    // the remaining demand is credit that other threads hold.
     const isStuck = missingBytes > 0 && ring.isEmpty;
     const wantedBytes = isStuck ? missingBytes + ring.waitingBytes : 0;
     const use = this.#use(), missing = missingReserve(use);
     const left = { ...use, freeBytes: use.freeBytes - missing.log };
     if (isCompactionDue(left, this.#isFull(use), wantedBytes)) return true;
     this.#boundBetween(writtenBytes, left, wantedBytes);
-    // What goes into the log's reserve is missing for the snapshot: not what commands were promised before.
+    // Growing the WAL's reserve takes free space, so it must not use what was promised to commands.
     if (missing.log > 0 && ring.hasSpace) this.#reserve(missing.log);
     else if (missing.snapshot > 0) this.#reserve(missing.snapshot, SNAPSHOT_RESERVE);
     else if (missing.log === 0) this.#writtenBytes = writtenBytes;
     return false;
   }
 
-  /** Has something in reserve for the log before others fill the disk. */
+  /** Creates an initial reserve for the WAL, before other programs can fill the disk. */
   prepare(): void {
     if (this.#options.disk.reservedBytes(LOG_RESERVE) === 0) this.#reserve(PIECE_BYTES);
   }
 
-  /** A snapshot begins: the log leaves it the space that it needs. Call it before any file of the log is removed. */
+  /**
+   * Limits the WAL to leave space for the snapshot that is starting. Call it before any segment is
+   * removed.
+   */
   begin(): void {
     const { disk, ring, usedBytes } = this.#options, writtenBytes = ring.number("bytes");
     this.#usedBytes = usedBytes();
@@ -92,10 +109,10 @@ export class RoomKeeper {
     this.#bound(writtenBytes, boundBesideSnapshot(use));
   }
 
-  /** It has ended, well or not: reserves are filled anew. */
+  /** Called when a snapshot has finished or failed. The next `look()` refills the reserves. */
   end(isMade: boolean): void {
     const { ring, usedBytes } = this.#options, bytes = ring.number("snapshotBytes");
-    // Entries came and went meanwhile: the part is rather too large than too small.
+    // Keys came and went during the snapshot. Dividing by the smaller size errs on the high side.
     if (isMade) this.#snapshotPart = bytes / Math.max(1, Math.min(this.#usedBytes, usedBytes()));
     this.#failures = isMade ? 0 : this.#failures + 1;
     this.#reservedForLogBytes = 0;
@@ -109,7 +126,7 @@ export class RoomKeeper {
     this.#bound(writtenBytes, isHopeless ? Infinity : logBound(use, wantedBytes));
   }
 
-  /** The log may write so many bytes more than it had written. */
+  /** Allows the WAL to write `bytes` beyond `writtenBytes`. */
   #bound(writtenBytes: number, bytes: number): void {
     this.#options.ring.setSpace(writtenBytes + bytes);
   }
@@ -119,12 +136,16 @@ export class RoomKeeper {
     try {
       disk.reserve(reserve, Math.min(bytes, PIECE_BYTES));
     } catch {
-      // The disk is full: what this took of it is given back to the log or the snapshot.
+      // The disk is full. Whatever was reserved is released again when the WAL or a snapshot needs
+      // it.
     }
     this.#reservedForLogBytes = disk.reservedBytes(LOG_RESERVE);
   }
 
-  /** The log took of its reserve: the disk, or the user's share of it, is full, whatever the file system tells. */
+  /**
+   * Whether the WAL has drawn on its reserve. That proves that the disk or quota is full, whatever
+   * the file system reports.
+   */
   #isFull({ reservedForLogBytes }: DiskUse): boolean {
     return reservedForLogBytes < this.#reservedForLogBytes;
   }

@@ -1,7 +1,9 @@
-// How much space on the disk log and snapshots need, and when the log is to be compacted for want of it; pure functions.
+// The disk space policy, as pure functions: how much space the WAL and snapshots need, and when a
+// shortage makes compaction due.
 //
-// The log is allowed so much at a time that the next snapshot fits in any case: what the log takes may all be new data,
-// which makes that snapshot longer by as much. So each byte that is allowed needs space twice.
+// The WAL is granted space in steps that always leave enough for the next snapshot. Everything it
+// writes may be new data, which enlarges that snapshot by the same amount. Each granted byte
+// therefore counts twice.
 import {
   LOG_RESERVE_BYTES_MAX,
   ROOM_MARGIN_BYTES_MAX,
@@ -9,65 +11,80 @@ import {
   SNAPSHOT_RESERVE_BYTES_MAX,
 } from "../../limits.ts";
 
-/** What a snapshot has to free, as a part of its own length: where there is space, and where there is hardly any. */
+/**
+ * What a snapshot must free, as a fraction of its own size: normally, and on a nearly full disk.
+ */
 const GAIN_PART = 1 / 4;
 const GAIN_PART_MIN = 1 / 16;
-/** What is held for a snapshot, as a part of its expected length. */
+/** The space kept for a snapshot, as a multiple of its expected size. */
 const NEEDED_PART = 1 + 1 / 32;
-/** For heads of frames and files, and the ends of blocks: so much, or less on a small disk. */
+/**
+ * The allowance for frame and file headers and partly filled disk blocks: 1 MiB, or a fraction of a
+ * small disk.
+ */
 const HEADS_BYTES_MAX = 1_048_576;
 const HEADS_PART = 1 / 64;
 
-/** What a file system tells of its room, in bytes; Infinity where it tells nothing. */
+/** The space that a file system reports, in bytes. Infinity if it is unknown. */
 export interface DiskRoom {
   readonly freeBytes: number;
   readonly totalBytes: number;
 }
 
-/** What is known of the disk and of the files on it, in bytes. */
+/** The disk space and the sizes of our files, in bytes. */
 export interface DiskUse extends DiskRoom {
-  /** All segments, and the last snapshot; 0 without one. */
+  /** The size of all segments, and of the last snapshot (0 if there is none). */
   readonly logBytes: number;
   readonly snapshotBytes: number;
-  /** What all entries take in a snapshot: at most, and by the last one. */
+  /**
+   * The size of all keys in a snapshot: an upper bound, and an estimate based on the last snapshot.
+   */
   readonly entryBytesMax: number;
   readonly entryBytes: number;
   readonly reservedForLogBytes: number;
   readonly reservedForSnapshotBytes: number;
 }
 
-/** How long the next snapshot will be, at most: nothing is in it that is in neither the last one nor the log. */
+/**
+ * Returns an upper bound on the next snapshot's size. All its data is in the last snapshot or in
+ * the WAL.
+ */
 function nextSnapshotBytes({ snapshotBytes, logBytes, entryBytesMax }: DiskUse): number {
   return Math.min(snapshotBytes + logBytes, entryBytesMax);
 }
 
-/** What a snapshot would free of the disk, about. */
+/** Estimates the disk space that a snapshot would free. */
 function gainedBytes({ snapshotBytes, logBytes, entryBytes }: DiskUse): number {
   return Math.max(0, snapshotBytes + logBytes - entryBytes);
 }
 
-/** What the disk has beside the next snapshot, below 0 where that does not fit. */
+/**
+ * Returns the free space that would remain after the next snapshot. Negative if it does not fit.
+ */
 function bytesBeside(use: DiskUse): number {
   const heads = Math.min(HEADS_BYTES_MAX, use.totalBytes * HEADS_PART);
   const free = use.freeBytes + use.reservedForSnapshotBytes - heads;
-  // What is in reserve for the snapshot is given to no log.
+  // The snapshot's reserve is never available to the WAL.
   return Math.min(use.freeBytes, free - nextSnapshotBytes(use) * NEEDED_PART);
 }
 
-/** What the log may take before the next look, whatever it is. */
+/** Returns how much the WAL may write before the next check, even if all of it is new data. */
 function bytesForLog(use: DiskUse): number {
   return Math.max(0, bytesBeside(use)) / (1 + NEEDED_PART);
 }
 
-/** What a snapshot has to free to be worth its writing where the disk is short. */
+/** Returns how much a snapshot must free to be worth writing on a nearly full disk. */
 function worthBytes(use: DiskUse): number {
   return Math.max(SHORT_LOG_BYTES_MIN, nextSnapshotBytes(use) * GAIN_PART_MIN);
 }
 
 /**
- * Whether the log is to be compacted before it fills the disk. Where there is space that is done early, and for a gain
- * that is worth the writing; where the data hardly fits twice, as late as possible, and for little. `wantedBytes`: what a
- * command waits for space for, with all that others may still bring; 0 if none does.
+ * Returns whether the WAL must be compacted now, before it fills the disk. With ample space this
+ * happens early, but only for a large gain. If the data barely fits twice, it happens as late as
+ * possible, even for a small gain.
+ *
+ * `wantedBytes` is the space that a blocked command needs, plus what other commands may still
+ * write. It is 0 if no command is waiting.
  */
 export function isCompactionDue(use: DiskUse, isFull: boolean, wantedBytes = 0): boolean {
   const gain = gainedBytes(use), beside = bytesBeside(use);
@@ -76,25 +93,30 @@ export function isCompactionDue(use: DiskUse, isFull: boolean, wantedBytes = 0):
   if ((isFull || isShort) && gain >= nextSnapshotBytes(use) * GAIN_PART) return true;
   if (beside < 0) return false;
   if (wantedBytes > bytesForLog(use) && gain >= beside / 4) return true;
-  // Most of what there is beside a snapshot was used: each snapshot costs as much as the data.
+  // Wait until most of the spare space is used, because each snapshot rewrites all the data.
   const isTight = beside < Math.min(ROOM_MARGIN_BYTES_MAX, use.totalBytes / 16, gain / 4);
   return isTight && gain >= worthBytes(use);
 }
 
 /**
- * How many bytes the log may take until the next look; Infinity: no bound, since no snapshot will fit, or free much.
- * `wantedBytes`: as for `isCompactionDue()`, which said no.
+ * Returns how many bytes the WAL may write before the next check. Returns Infinity if no snapshot
+ * would fit or free much. Call it with the same `wantedBytes` after `isCompactionDue()` has
+ * returned false.
  */
 export function logBound(use: DiskUse, wantedBytes = 0): number {
   const beside = bytesBeside(use);
   if (gainedBytes(use) + Math.max(0, beside) < worthBytes(use)) return Infinity;
   const bytes = bytesForLog(use);
   if (wantedBytes <= bytes) return bytes;
-  // There is nothing to compact. Space for it may be missing later on, if all of it is new data: then that is too much.
+  // There is nothing to compact, so let the waiting command through. If all of it is new data, the
+  // next snapshot may not fit, but then the data is too large for the disk anyway.
   return wantedBytes <= beside ? wantedBytes : Infinity;
 }
 
-/** The same at startup, until the snapshot thread has measured the files: it leaves room for a snapshot of all entries. */
+/**
+ * Like `logBound()`, for startup, until the snapshot thread has measured the files. It leaves space
+ * for a snapshot of all keys.
+ */
 export function startupBound(room: DiskRoom, entryBytesMax: number): number {
   return bytesForLog({
     ...room,
@@ -107,17 +129,23 @@ export function startupBound(room: DiskRoom, entryBytesMax: number): number {
   });
 }
 
-/** The same while the snapshot is being made. */
+/** Like `logBound()`, while a snapshot is being written. */
 export function boundBesideSnapshot(use: DiskUse): number {
   return bytesForLog(use);
 }
 
-/** Whether that bound and the snapshot together are more than what is free: then the snapshot has to use its reserve. */
+/**
+ * Whether the WAL's allowance and the snapshot together exceed the free space, so that the snapshot
+ * must use its reserve.
+ */
 export function isReserveNeeded(use: DiskUse): boolean {
   return use.freeBytes < bytesForLog(use) + nextSnapshotBytes(use) * NEEDED_PART;
 }
 
-/** Bytes that the reserves are to grow by: to a part of what is free at most, and not while there is nothing to compact. */
+/**
+ * Returns the bytes by which each reserve should grow. Together they take at most a quarter of the
+ * free space, and nothing while the WAL is too short to compact.
+ */
 export function missingReserve(use: DiskUse): { readonly log: number; readonly snapshot: number } {
   const { freeBytes, totalBytes, reservedForLogBytes, reservedForSnapshotBytes } = use;
   if (use.logBytes < SHORT_LOG_BYTES_MIN) return { log: 0, snapshot: 0 };

@@ -1,4 +1,5 @@
-// Descriptors that a thread holds in reserve, so that it can open files when clients have taken all others.
+// Spare file descriptors, so that a thread can still open files when clients have taken all the
+// others.
 import { isOutOfDescriptors } from "./disk_errors.ts";
 
 interface OpenFile {
@@ -9,23 +10,26 @@ export class SpareFiles {
   readonly #openAny: () => OpenFile;
   readonly #count: number;
   readonly #spares: OpenFile[] = [];
-  /** Files of which nobody needs more than the descriptor; one that was removed keeps its bytes on the disk. */
+  /**
+   * Finished files that are kept open only for their descriptors. A deleted one still occupies its
+   * disk space.
+   */
   readonly #done: OpenFile[] = [];
 
-  /** `openAny` opens any file that is always there; `count` of them are held. */
+  /** Holds `count` descriptors. `openAny` opens any file that always exists. */
   constructor(openAny: () => OpenFile, count: number) {
     this.#openAny = openAny;
     this.#count = count;
     this.refill();
   }
 
-  /** Runs `open`, with the descriptors of spares where there are no others. */
+  /** Runs `open`. If there are no descriptors left, closes a spare and retries. */
   use<T>(open: () => T): T {
     for (;;) {
       try {
         return open();
       } catch (error) {
-        // Another thread may be quicker to take what is given back: then the next spare is tried.
+        // Another thread may take the freed descriptor first. Then the next spare is tried.
         const spare = isOutOfDescriptors(error)
           ? this.#done.pop() ?? this.#spares.pop()
           : undefined;
@@ -39,14 +43,17 @@ export class SpareFiles {
     }
   }
 
-  /** Closes a file. Where there are no descriptors it becomes a spare: clients that wait would take its own at once. */
+  /**
+   * Closes a file. If descriptors have run out, it is kept as a spare instead, because a waiting
+   * client would take its descriptor at once.
+   */
   close(file: OpenFile): void {
     this.#done.push(file);
     this.refill();
     while (this.#done.length + this.#spares.length > this.#count) this.#done.pop()!.close();
   }
 
-  /** Call it when descriptors may be had again. */
+  /** Reopens missing spares. Call it when descriptors may be available again. */
   refill(): void {
     try {
       while (this.#spares.length < this.#count) {
@@ -54,7 +61,7 @@ export class SpareFiles {
         this.#done.pop()?.close();
       }
     } catch {
-      // Clients have them all, or the directory is gone: the next call tries again.
+      // No descriptor is free, or the directory is gone. The next call tries again.
     }
   }
 }

@@ -1,10 +1,14 @@
-// Files that are filled with zeros: to hold room, and to be written over without a change of their length.
+// Zero-filling of files, to reserve disk space and to let later writes leave the file size
+// unchanged.
 import type { DiskFile } from "./disk_seam.ts";
 
-/** Kept by the thread that fills files, since one made for each call waits for the collector. */
+/** Reused, because a buffer per call would stay in memory until the next garbage collection. */
 const zeros = new Uint8Array(65_536);
 
-/** Writes so many zeros from `from` on. Throws what the disk throws; what was written by then stays. */
+/**
+ * Writes `count` zeros at offset `from`. Throws on a disk error, and keeps what was written until
+ * then.
+ */
 export function writeZeros(file: DiskFile, from: number, count: number): void {
   for (let done = 0; done < count; done += zeros.length) {
     file.write(zeros.subarray(0, count - done), from + done);

@@ -1,4 +1,4 @@
-// One effect after the other out of a buffer, each checked whole before anything of it is believed.
+// The decoder for effects. Each effect is validated completely before any of it is used.
 import { DATABASE_COUNT } from "../../limits.ts";
 import { ElementReader } from "./element_reader.ts";
 import { MessageCursor } from "./message_cursor.ts";
@@ -19,25 +19,30 @@ import {
 } from "../effect_kinds.ts";
 import { ARRAY_0, ARRAY_16, ARRAY_32, MINUS_ONE, UINT_32 } from "../record.ts";
 
-/** The fields are those of the effect read last; offsets lie in the buffer. */
+/** The fields describe the last effect read. Offsets refer to the buffer. */
 export class EffectReader extends MessageCursor {
   kind = 0;
   database = 0;
   keyStart = 0;
   keyEnd = 0;
   type = 0;
-  /** From when on a put's value is stale; 0: never. */
+  /** The end of the soft TTL. 0 means none. */
   softEndsAtMs = 0;
   ageEndsAtMs = 0;
-  /** Of a range, in the value that it changes. */
+  /** For a range effect, its offset in the string. */
   offset = 0;
-  /** The value, the bytes of a range, the table of databases; or elements, for an `ElementReader`. */
+  /**
+   * The bounds of the value, range or database table, or of the elements for an `ElementReader`.
+   */
   valueStart = 0;
   valueEnd = 0;
-  /** What the elements consist of that the effect tells of, and how many there are, above 0; null: there are none. */
+  /**
+   * The layout and the number (at least 1) of the effect's elements. `elements` is null if it has
+   * none.
+   */
   elements: ElementForm | null = null;
   elementCount = 0;
-  /** Why `next()` gave −1. */
+  /** The reason why `next()` returned −1. */
   error = "";
 
   readonly #reader: ElementReader;
@@ -47,7 +52,10 @@ export class EffectReader extends MessageCursor {
     this.#reader = new ElementReader(bytes);
   }
 
-  /** Reads the effect at `start`; gives where the next one begins, −1 if there is none that this version knows. */
+  /**
+   * Reads the effect at `start` and returns the offset of the next one. Returns −1 if it is
+   * malformed or of an unknown kind.
+   */
   next(start: number, end: number): number {
     this.at = start;
     this.end = end;
@@ -96,7 +104,7 @@ export class EffectReader extends MessageCursor {
     return true;
   }
 
-  /** Of bytes alone, and never 0. */
+  /** Reads a soft TTL. It is valid only for a string or JSON value, and must not be 0. */
   #softEnd(): boolean {
     const { expiresAtMs } = this;
     if (this.elements !== null || !this.moment()) return false;
@@ -130,7 +138,7 @@ export class EffectReader extends MessageCursor {
     return true;
   }
 
-  /** Whether the value is whole elements, and at least one. */
+  /** Checks that the value consists of one or more complete elements. */
   #wholeElements(form: ElementForm): boolean {
     const reader = this.#reader;
     reader.begin(form, this.valueStart, this.valueEnd);
@@ -139,7 +147,7 @@ export class EffectReader extends MessageCursor {
     return this.elementCount > 0;
   }
 
-  /** An array of elements, and at least one. */
+  /** Reads a non-empty array of elements. */
   #list(form: ElementForm): boolean {
     const items = this.#arrayLength(), count = items / form.items, reader = this.#reader;
     if (items <= 0 || !Number.isInteger(count)) return false;

@@ -1,4 +1,5 @@
-// Writes effects as MessagePack into memory, without an object for each; knows no ring and no file.
+// The encoder for effects. It writes MessagePack directly into a buffer, without an object per
+// effect.
 import { toWallMs } from "../../clock.ts";
 import type { EffectDeadlines, KeyBytes } from "../effects.ts";
 import {
@@ -34,21 +35,24 @@ import {
   UINT_64,
 } from "../record.ts";
 
-/** Up to here a loop over bytes is quicker than a native copy. */
+/** Up to this length a byte loop is faster than a native copy. */
 const BYTE_LOOP_MAX = 48;
 const ARRAY_2 = 0x92, ARRAY_3 = 0x93, ARRAY_4 = 0x94, ARRAY_5 = 0x95;
 
-/** Writes effects one behind the other into a buffer that grows; `length` is what is written. */
+/**
+ * Appends effects to a growing buffer, of which `length` bytes are used. Unless a method says
+ * otherwise, the caller must first `reserve()` space for what it writes.
+ */
 export class EffectWriter {
   view: DataView<ArrayBuffer>;
   length = 0;
 
-  /** `bytes`: the buffer to begin with, if its owner has one. */
+  /** `bytes` is an optional initial buffer. */
   constructor(capacityBytes: number, public bytes = new Uint8Array(capacityBytes + 8)) {
     this.view = new DataView(bytes.buffer);
   }
 
-  /** Makes room for `count` more bytes and the last word's slack. */
+  /** Ensures capacity for `count` more bytes, plus padding for whole-word writes. */
   reserve(count: number): void {
     if (this.length + count + 8 <= this.bytes.length) return;
     const grown = new Uint8Array(Math.max(this.bytes.length * 2, this.length + count + 8));
@@ -58,8 +62,8 @@ export class EffectWriter {
   }
 
   /**
-   * A put up to its value, whose `valueBytes` follow; the key lies in words from `keyWord` on. `softEndsAtMs`: 0 if the value is
-   * never stale. Call `reserve()` for all of it before.
+   * Writes a put except for its value, whose `valueBytes` the caller appends. The key starts at
+   * `from[keyWord]`. `softEndsAtMs` is 0 if there is no soft TTL.
    */
   put(
     database: number,
@@ -79,7 +83,7 @@ export class EffectWriter {
     this.binHead(valueBytes);
   }
 
-  /** A put of a string. Call `reserve()` for all of it before. */
+  /** Writes a complete put of a string. */
   putString(
     database: number,
     keyView: DataView,
@@ -98,8 +102,8 @@ export class EffectWriter {
   }
 
   /**
-   * A put of a value that is made of elements, up to them. They follow, and `endPut()` ends it with the place that this
-   * gives. Call `reserve()` before each.
+   * Starts a put of a collection. The caller appends the elements, and then passes the returned
+   * offset to `endPut()`.
    */
   putElements(
     database: number,
@@ -115,12 +119,18 @@ export class EffectWriter {
     return this.#openLength(BIN_32);
   }
 
-  /** `referredBytes`: what comes from elsewhere into the midst of it. */
+  /**
+   * Fills in the length of the value. `referredBytes` is the size of the parts that are stored by
+   * reference instead of in the buffer.
+   */
   endPut(place: number, referredBytes = 0): void {
     this.view.setUint32(place, this.length - place - 4 + referredBytes);
   }
 
-  /** Some elements of a value, likewise, as an effect with an open list; `endList()` gets their number. */
+  /**
+   * Starts an effect with an OPEN_LIST. The caller appends the elements, and then passes the
+   * returned offset and their number to `endList()`.
+   */
   openList(
     kind: number,
     database: number,
@@ -138,7 +148,7 @@ export class EffectWriter {
     this.view.setUint32(place, count * EFFECT_KINDS[kind]!.elements!.items);
   }
 
-  /** An element with expiry time and value, whose bytes lie in words. */
+  /** Writes a hash field from word-aligned memory. */
   fieldWords(
     from: Int32Array,
     nameWord: number,
@@ -153,7 +163,7 @@ export class EffectWriter {
     this.binWords(values, valueWord, valueBytes);
   }
 
-  /** The same out of views. */
+  /** Like `fieldWords()`, but copies from views. */
   field(
     nameView: DataView,
     nameStart: number,
@@ -168,7 +178,7 @@ export class EffectWriter {
     this.bin(valueView, valueStart, valueEnd);
   }
 
-  /** A range up to its bytes, of which `count` follow. Call `reserve()` for all of it before. */
+  /** Writes a range effect except for its `count` bytes, which the caller appends. */
   range(key: KeyBytes, offset: number, count: number): void {
     this.#headOfKey(ARRAY_5, RANGE, key);
     this.bytes[this.length] = UINT_32;
@@ -195,16 +205,13 @@ export class EffectWriter {
     this.moment(ageEndsAtMs);
   }
 
-  /**
-   * An effect on `count` elements up to them: of each follow its name, and by the kind its expiry time and its value.
-   * Call `reserve()` before.
-   */
+  /** Starts an effect on `count` elements, which the caller appends. */
   elements(kind: number, key: KeyBytes, count: number): void {
     this.#headOfKey(ARRAY_4, kind, key);
     this.arrayHead(count * EFFECT_KINDS[kind]!.elements!.items);
   }
 
-  /** −1: all databases. */
+  /** A database of −1 means all. */
   flush(database: number): void {
     this.#head(ARRAY_2, FLUSH, database < 0 ? MINUS_ONE : database);
   }
@@ -217,7 +224,7 @@ export class EffectWriter {
     this.length += table.length;
   }
 
-  /** A library of functions; without code it is removed. Call `reserve()` before. */
+  /** Empty code deletes the library. */
   library(name: Uint8Array, code: Uint8Array): void {
     this.bytes[this.length++] = ARRAY_3;
     this.bytes[this.length++] = LIBRARY;
@@ -227,7 +234,7 @@ export class EffectWriter {
     this.raw(code);
   }
 
-  /** A search index; without definition it is removed. Call `reserve()` before. */
+  /** An empty definition drops the index. */
   searchIndex(database: number, name: Uint8Array, definition: Uint8Array): void {
     this.#head(ARRAY_4, SEARCH_INDEX, database);
     this.binHead(name.length);
@@ -236,7 +243,7 @@ export class EffectWriter {
     this.raw(definition);
   }
 
-  /** Bytes that follow a head, from words that lie aligned in shared memory. */
+  /** Copies `count` bytes from word-aligned shared memory, without a header. */
   words(from: Int32Array, word: number, count: number): void {
     const view = this.view;
     let at = this.length;
@@ -273,7 +280,9 @@ export class EffectWriter {
     this.length = at;
   }
 
-  /** A head whose length is known later; gives the place of that. */
+  /**
+   * Writes a header whose 4-byte length is filled in later, and returns the offset of that length.
+   */
   #openLength(head: number): number {
     const place = this.length + 1;
     this.bytes[place - 1] = head;
@@ -281,7 +290,6 @@ export class EffectWriter {
     return place;
   }
 
-  /** Of so many items. */
   arrayHead(count: number): void {
     if (count < 16) {
       this.bytes[this.length++] = ARRAY_0 | count;
@@ -307,7 +315,7 @@ export class EffectWriter {
     this.bin(view, start, end);
   }
 
-  /** The same of a key that lies in words. */
+  /** Like `#headOfKey()`, for a key in word-aligned memory. */
   #headOfWords(
     array: number,
     kind: number,
@@ -320,7 +328,7 @@ export class EffectWriter {
     this.binWords(from, keyWord, keyBytes);
   }
 
-  /** Bytes from a view that is readable to 3 bytes past `end`. */
+  /** Writes a `bin` from a view, which must be readable up to 3 bytes past `end`. */
   bin(from: DataView, start: number, end: number): void {
     this.binHead(end - start);
     const view = this.view;
@@ -331,7 +339,9 @@ export class EffectWriter {
     this.length += end - start;
   }
 
-  /** The number of a list's element; `usual`: what readers take it for where it is left out. */
+  /**
+   * Writes the number of a list element, or nil if it equals `usual`, which readers then assume.
+   */
   number(number: number, usual: number): void {
     if (number === usual) {
       this.bytes[this.length++] = NIL;
@@ -342,7 +352,10 @@ export class EffectWriter {
     this.length += 9;
   }
 
-  /** A row of a stream: its name, which is ASCII, and `bytes[0..end)`. Makes room for itself. */
+  /**
+   * Writes a stream row with an ASCII name and the contents `bytes[0..end)`. Reserves its own
+   * space.
+   */
   streamRow(name: string, bytes: Uint8Array, end: number): void {
     this.reserve(FIELD_OVERHEAD_BYTES + name.length + end);
     this.binHead(name.length);
@@ -350,7 +363,7 @@ export class EffectWriter {
     this.#content(bytes, end);
   }
 
-  /** The same with a name that is bytes. */
+  /** Like `streamRow()`, with the name in `name[0..nameEnd)`. */
   namedRow(name: Uint8Array, nameEnd: number, bytes: Uint8Array, end: number): void {
     this.reserve(FIELD_OVERHEAD_BYTES + nameEnd + end);
     this.#content(name, nameEnd);
@@ -371,7 +384,10 @@ export class EffectWriter {
     this.length += 9;
   }
 
-  /** In ms since 1970; 0: never. It is written as the machine's clock will show it. */
+  /**
+   * Writes a time in Unix milliseconds, converted from the server's clock to wall-clock time. 0
+   * means never.
+   */
   moment(expiresAtMs: number): void {
     if (expiresAtMs === 0) {
       this.bytes[this.length++] = 0;

@@ -1,15 +1,15 @@
-// One element after the other out of an effect's bytes: fields of a hash, members of a set.
+// The decoder for the elements of an effect, such as the fields of a hash or the members of a set.
 import type { ElementForm } from "../effect_kinds.ts";
 import { MessageCursor } from "./message_cursor.ts";
 
 export class ElementReader extends MessageCursor {
   nameStart = 0;
   nameEnd = 0;
-  /** Nothing where elements have no value. */
+  /** An empty range if the elements have no value. */
   valueStart = 0;
   valueEnd = 0;
 
-  /** Of an element of a list; or the first and the last number of a range. */
+  /** The number of a list element, or the first and last number of a range. */
   number = 0;
   last = -1;
 
@@ -18,7 +18,7 @@ export class ElementReader extends MessageCursor {
   #hasValue = false;
   #hasScore = false;
 
-  /** Elements of this form lie in `[start, end)`. */
+  /** Starts reading elements of this layout from `[start, end)`. */
   begin(form: ElementForm, start: number, end: number): void {
     this.at = start;
     this.end = end;
@@ -35,12 +35,12 @@ export class ElementReader extends MessageCursor {
     return this.at === this.end;
   }
 
-  /** Where the next one begins. */
+  /** The offset of the next element. */
   get place(): number {
     return this.at;
   }
 
-  /** False: there is no whole element. */
+  /** Reads the next element. Returns false if it is incomplete or malformed. */
   next(): boolean {
     if (this.#numbers !== 0 && !this.#readNumbers()) return false;
     if (this.#numbers === 2) return true;

@@ -1,14 +1,14 @@
-// Reads what effects are made of, one behind the other, and never past an end; knows no effect.
+// A bounds-checked reader for the MessagePack values that effects consist of.
 import { BIN_16, BIN_32, BIN_8, FLOAT_64, HIGH, NIL, UINT_64 } from "../record.ts";
 
 export class MessageCursor {
-  /** The moment read last, in ms since 1970; 0: never. */
+  /** The last time read, in Unix milliseconds. 0 means never. */
   expiresAtMs = 0;
-  /** The score read last. */
+  /** The last score read. */
   score = 0;
   protected readonly bytes: Uint8Array;
   protected readonly view: DataView;
-  /** Where it reads next, and how far. */
+  /** The read offset and its limit. */
   protected at = 0;
   protected end = 0;
 
@@ -17,12 +17,12 @@ export class MessageCursor {
     this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   }
 
-  /** 256 at the end. */
+  /** Returns 256 at the end. */
   protected byte(): number {
     return this.at < this.end ? this.bytes[this.at++] : 256;
   }
 
-  /** Reads a `bin` and stands behind it; gives its length, −1 if there is none or it is longer than what is there. */
+  /** Skips over a `bin` and returns its length, or −1 if it is missing or truncated. */
   protected bin(): number {
     const head = this.byte();
     let count: number;
@@ -40,7 +40,7 @@ export class MessageCursor {
     return count;
   }
 
-  /** The number of a list's element, `usual` where that is left out; NaN: there is none. */
+  /** Reads the number of a list element. Returns `usual` for nil, and NaN if it is malformed. */
   protected readNumber(usual: number): number {
     const head = this.byte();
     if (head === NIL) return usual;
@@ -49,7 +49,7 @@ export class MessageCursor {
     return this.view.getFloat64(this.at - 8);
   }
 
-  /** False: there is none, or it is no number. */
+  /** Returns false if the score is missing or NaN. */
   protected readScore(): boolean {
     if (this.byte() !== FLOAT_64 || this.at + 8 > this.end) return false;
     this.score = this.view.getFloat64(this.at);

@@ -1,16 +1,17 @@
-// The put of a short string, written straight to where a group lies: what most writes of a cache come to.
+// Fast path for the most common write of a cache: a put of a short string, encoded directly into
+// its record in the ring.
 //
-// The bytes are those of `EffectWriter.putString()`; a test holds them to it. What is not key or value is written in
-// whole words, and nothing is gathered elsewhere first.
+// The bytes are the same as from `EffectWriter.putString()`, which a test checks. The fixed parts
+// are written as whole words, and there is no intermediate buffer.
 import { toWallMs } from "../../clock.ts";
 import { PUT, VALUE_STRING } from "../effect_kinds.ts";
 import { ARRAY_6, BIN_8, HIGH, NIL, UINT_64 } from "../record.ts";
 
-/** A key or value is shorter than this: its length is one byte. */
+/** The key and the value must be shorter than this, so that each length fits in one byte. */
 export const SHORT_BYTES_END = 256;
 const HEAD_BYTES = 5;
 const MIDDLE_BYTES = 4;
-/** Of a moment, beside its first byte. */
+/** The size of a time, not counting its type byte. */
 const MOMENT_BYTES = 8;
 const HEAD = ARRAY_6 | (PUT << 8) | (BIN_8 << 24);
 const MIDDLE = VALUE_STRING | (BIN_8 << 16);
@@ -24,7 +25,10 @@ export function stringEffectBytes(
   return HEAD_BYTES + keyBytes + MIDDLE_BYTES + (expiresAtMs === 0 ? 0 : MOMENT_BYTES) + valueBytes;
 }
 
-/** Writes it at `at` of `into`, and nils from there on up to `end`. Views are readable to 3 bytes past an end. */
+/**
+ * Writes the effect at `at`, and pads it with nils up to `end`. The views must be readable up to 3
+ * bytes past their ends.
+ */
 export function writeStringEffect(
   into: DataView,
   at: number,
@@ -42,7 +46,7 @@ export function writeStringEffect(
   into.setUint8(at + 4, keyEnd - keyStart);
   at += HEAD_BYTES;
   const middle = at + keyEnd - keyStart;
-  // What the last word has too much is written over.
+  // The last word may overrun the key. The following writes overwrite the excess.
   for (; keyStart < keyEnd; keyStart += 4, at += 4) {
     into.setInt32(at, keyView.getInt32(keyStart, true), true);
   }
@@ -61,7 +65,7 @@ export function writeStringEffect(
   for (; valueStart < whole; valueStart += 4, at += 4) {
     into.setInt32(at, valueView.getInt32(valueStart, true), true);
   }
-  // Behind the end there may be another group.
+  // Copy the last bytes singly, because another record may start at `end`.
   for (; valueStart < valueEnd; valueStart++) into.setUint8(at++, valueView.getUint8(valueStart));
   for (; at < end; at++) into.setUint8(at, NIL);
 }

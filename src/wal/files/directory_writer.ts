@@ -1,7 +1,8 @@
-// Makes a whole data directory out of groups of effects: a snapshot, if there is any, and the log behind it.
+// Creation of a complete data directory from records: an optional snapshot, and the WAL after it.
 //
-// Everything is written under temporary names, which a start ignores, and synced; then the names are given, the
-// snapshot's last: whoever ends before leaves nothing that would start with half of it.
+// All files are written and synced under temporary names, which startup ignores. They are then
+// renamed, the snapshot last. An interrupted run therefore never leaves a directory on which a
+// server would start with partial data.
 import { FRAME_PAYLOAD_BYTES_MAX, SEGMENT_BYTES_MAX, SNAPSHOT_FRAME_BYTES } from "../../limits.ts";
 import type { Disk, DiskFile } from "../disk/disk_seam.ts";
 import {
@@ -24,7 +25,7 @@ export interface DirectoryWritten {
   readonly files: readonly string[];
   readonly snapshotGroups: number;
   readonly groups: number;
-  /** Number of the next group of the log. */
+  /** The sequence number of the next WAL record. */
   readonly nextSequence: number;
 }
 
@@ -34,7 +35,7 @@ interface DirectoryWriterOptions {
   readonly segmentBytesMax?: number;
 }
 
-/** A file that is being written: groups gathered into frames. */
+/** A file that is being written. It collects records into frames. */
 class FramedFile {
   readonly #file: DiskFile;
   readonly #segmentId = randomId();
@@ -49,7 +50,7 @@ class FramedFile {
   constructor(
     file: DiskFile,
     serverId: Uint8Array,
-    /** Of a log: the first group's. */
+    /** The sequence number of a segment's first record. 0 for a snapshot. */
     readonly firstSequence: number,
   ) {
     this.#file = file;
@@ -86,7 +87,7 @@ class FramedFile {
     this.#gathered = this.#length = 0;
   }
 
-  /** Writes the end, the head with its sequence, and syncs. */
+  /** Writes the end marker and the file header, then syncs and closes the file. */
   end(firstSequence: number, isLast: boolean): void {
     this.flush();
     if (this.isSnapshot) this.#frame(FRAME_SNAPSHOT_END, new Uint8Array(0));
@@ -108,7 +109,8 @@ class FramedFile {
     writeFrameHeader(header, {
       groups: this.#gathered,
       firstSequence: isEnd ? this.groups : this.isSnapshot ? 0 : firstSequence,
-      // The file has its name only once all of it is synced: what breaks in it later is damage, never a tear.
+      // The file gets its name only once it is fully synced, so any later error in it is corruption
+      // and never a torn write.
       syncedSequence: this.isSnapshot ? 0 : firstSequence - 1,
       segmentId: this.#segmentId,
       kind,
@@ -143,28 +145,30 @@ export class DirectoryWriter {
     return this.#snapshot !== null;
   }
 
-  /** A snapshot is to be made, even if nothing goes into it. Throws what the disk throws, as all here. */
+  /**
+   * Starts a snapshot, even if it stays empty. Like all methods here, it throws on a disk error.
+   */
   beginSnapshot(): void {
     if (this.#firstSequence !== 0) throw new Error("a snapshot was started after its WAL");
     this.#snapshot ??= new FramedFile(this.#create(SNAPSHOT_TEMPORARY), this.#serverId, 0);
   }
 
-  /** Effects of the snapshot, which stand together in one frame. */
+  /** Adds a record to the snapshot. Its effects stay together in one frame. */
   snapshotGroup(effects: Uint8Array): void {
     this.beginSnapshot();
     this.#snapshot!.add(effects);
   }
 
-  /** The log begins here: the number of its first group, from 1. */
+  /** Starts the WAL. `sequence` is the number of its first record, at least 1. */
   beginLog(sequence: number): void {
     if (this.#firstSequence !== 0) throw new Error("the WAL was started twice");
-    // A log that does not begin with 1 needs a snapshot to begin from. And one that has a snapshot must not begin
-    // with 1: until the snapshot has its name, nothing may start.
+    // A WAL that starts after 1 needs a snapshot. Conversely, a WAL with a snapshot must not start
+    // at 1, or a server could start on it before the snapshot has been renamed.
     if (sequence > 1) this.beginSnapshot();
     this.#firstSequence = this.#sequence = this.hasSnapshot ? Math.max(2, sequence) : sequence;
   }
 
-  /** The next group of the log. */
+  /** Appends a record to the WAL. */
   group(effects: Uint8Array): void {
     const segment = this.#segment;
     if (segment !== null && segment.bytes + effects.length + 8 > this.#segmentBytesMax) {
@@ -175,10 +179,10 @@ export class DirectoryWriter {
     this.#sequence++;
   }
 
-  /** Ends all files, and gives them their names. */
+  /** Finishes all files and gives them their final names. */
   finish(): DirectoryWritten {
     const disk = this.#disk, firstSequence = Math.max(1, this.#firstSequence);
-    // Without any file a directory could not be told from one that was never written.
+    // Write at least one file, to distinguish an empty data set from an unused directory.
     if (!this.hasSnapshot && this.#segments.length === 0) this.#beginSegment(firstSequence);
     const files = [...this.#segments];
     if (this.#segment !== null) this.#endSegment(true);
@@ -201,20 +205,20 @@ export class DirectoryWriter {
     };
   }
 
-  /** Something went wrong: takes away what was written. */
+  /** Deletes the files written so far, after an error. */
   abandon(): void {
     for (const file of [this.#snapshot, this.#segment]) {
       try {
         file?.close();
       } catch {
-        // It is closed already, or the disk has failed.
+        // It is already closed, or the disk has failed.
       }
     }
     for (const name of this.#temporaries) {
       try {
         this.#disk.remove(name);
       } catch {
-        // What stays has a temporary name: a start takes it away.
+        // Startup removes any temporary files that remain.
       }
     }
   }
@@ -237,7 +241,7 @@ export class DirectoryWriter {
     this.#segment = null;
   }
 
-  /** Gives its groups, −1 if there is none. */
+  /** Returns the number of records in the snapshot, or −1 if there is no snapshot. */
   #endSnapshot(sequence: number): number {
     const snapshot = this.#snapshot;
     if (snapshot === null) return -1;

@@ -1,7 +1,7 @@
-// Walks through one file of log or snapshot and counts what is whole; judges nothing, and knows no directory.
+// A scan of one segment or snapshot, which counts its intact records.
 //
-// A start asks what counts (recovery.ts); this asks what is there: so it also reads files that a start would
-// refuse or leave alone, up to the first thing in them that is not whole.
+// Recovery (recovery.ts) decides which data is valid. This only reports what a file contains, up to
+// its first error, so it also reads files that recovery would reject or ignore.
 import type { DiskFile } from "../disk/disk_seam.ts";
 import { FRAME_CLOSED, FRAME_GROUPS, FRAME_HEADER_BYTES, FRAME_SNAPSHOT_END } from "./frame.ts";
 import { FrameFile } from "./frame_file.ts";
@@ -9,31 +9,37 @@ import { EffectReader } from "../encoding/effect_reader.ts";
 import { groupBytes } from "../record.ts";
 import { decodeFileHeader, FILE_HEADER_BYTES, type FileHeader } from "./segment.ts";
 
-/** Told of each whole group: its effects are `bytes[start..end)`. */
+/** Called for each intact record, whose effects are `bytes[start..end)`. */
 export type GroupVisit = (bytes: Uint8Array, start: number, end: number) => void;
 
-/** How a file ends: with its mark, with a whole frame, with zeros filled ahead, or with something else. */
+/**
+ * How a file ends: with an end marker, with a complete frame, with prefilled zeros, or with an
+ * error.
+ */
 type FileEnd = "marked" | "open" | "filled" | "broken";
 
 export interface FileScan {
-  /** Null if it has no head that this version reads; `problem` says why. */
+  /** Null if the header is invalid or from another version. `problem` says why. */
   readonly header: FileHeader | null;
   readonly sizeBytes: number;
   readonly frames: number;
   readonly groups: number;
   readonly effects: number;
-  /** Where what is whole ends. */
+  /** The end of the intact data. */
   readonly endOffset: number;
   readonly end: FileEnd;
-  /** Why it is `broken`; else empty. */
+  /** The reason if `end` is "broken", otherwise empty. */
   readonly problem: string;
-  /** A whole frame holds what this version does not know: the file is not damaged, but newer. */
+  /**
+   * Whether the problem is a version, frame or effect that only a newer mayfly knows, rather than
+   * corruption.
+   */
   readonly isNewer: boolean;
 }
 
 const PIECE_BYTES = 1024 * 1024;
 
-/** Reads the file from its start. `progress` is told of the bytes of each frame. */
+/** Scans the file from its start. `progress` is called with the size of each frame. */
 export function scanFile(
   file: DiskFile,
   visit: GroupVisit,
@@ -105,7 +111,7 @@ class Scan {
     return this.#result(offset, "broken", sizeBytes);
   }
 
-  /** Whether the frame is one that belongs here. */
+  /** Checks the frame's kind and sequence number, and sets `#problem` if they are unexpected. */
   #isInOrder({ header }: FrameFile): boolean {
     const { isSnapshot, firstSequence } = this.#header;
     const endKind = isSnapshot ? FRAME_SNAPSHOT_END : FRAME_CLOSED;
@@ -122,7 +128,7 @@ class Scan {
     return this.#problem === "";
   }
 
-  /** Visits the frame's groups, once all of them are known to be readable. */
+  /** Validates all records of the frame, and only then visits them. */
   #takeFrame(frames: FrameFile): boolean {
     const { bytes, view, payloadStart, payloadEnd, header } = frames;
     const reader = new EffectReader(bytes), starts: number[] = [], ends: number[] = [];

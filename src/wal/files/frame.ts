@@ -1,15 +1,18 @@
-// Frames: what is written, checked and believed as one, in a log and in a snapshot; knows no file.
+// Frames: the unit in which segments and snapshots are written and checksummed.
 //
-//   0  u32 magic "MFFR"     4  u32 payload bytes    8  u32 CRC-32 of the header less this, and the payload
-//  12  u32 groups          16  u64 first sequence  24  u64 synced sequence as of writing
-//  32  u64 segment's id    40  u16 origin          42  u16 kind        44  u32 epoch        48  payload
+//    0  u32 magic "MFFR"     4  u32 payload bytes    8  u32 CRC-32 of the rest of the frame
+//   12  u32 record count    16  u64 first sequence  24  u64 synced sequence at time of writing
+//   32  u64 file ID         40  u16 origin          42  u16 kind     44  u32 epoch     48  payload
 //
-// Little endian; the payload is groups of effects, each padded to 8 bytes, so frames lie at multiples of 8.
+// All numbers are little-endian. The payload consists of records, each padded to 8 bytes, so frames
+// start at multiples of 8.
 import { crc32 } from "node:zlib";
 
 export const FRAME_HEADER_BYTES = 48;
 const FRAME_MAGIC = 0x5246464d;
-/** A frame of groups; the mark of a log that was closed in order; the end of a snapshot. */
+/**
+ * The kinds of frame: records, the marker of a clean shutdown, and the end marker of a snapshot.
+ */
 export const FRAME_GROUPS = 0;
 export const FRAME_CLOSED = 1;
 export const FRAME_SNAPSHOT_END = 2;
@@ -20,23 +23,25 @@ export interface FrameHeader {
   payloadBytes: number;
   crc: number;
   groups: number;
-  /** Number of the first group, from 1. */
+  /** The sequence number of the first record. Records are numbered from 1. */
   firstSequence: number;
-  /** Every group up to here was known to be on disk. */
+  /** All records up to this number were known to be synced when the frame was written. */
   syncedSequence: number;
   segmentId: bigint;
   kind: number;
-  /** 0 in files. In a cluster: the group that wrote the frame, and the epoch in which it did. */
+  /** Both are 0 in files. In a cluster, the shard group that wrote the frame, and its epoch. */
   origin: number;
   epoch: number;
 }
 
-/** What a writer tells of a frame; its length and checksum follow from the payload. */
+/**
+ * The header fields that a writer supplies. The length and checksum are computed from the payload.
+ */
 type FrameFacts =
   & Omit<FrameHeader, "payloadBytes" | "crc" | "origin" | "epoch">
   & Partial<Pick<FrameHeader, "origin" | "epoch">>;
 
-/** Writes a frame's header at `bytes[0..48)` over the payload pieces that follow it on disk. */
+/** Writes the header for a payload of these pieces into `bytes[0..48)`. */
 export function writeFrameHeader(
   bytes: Uint8Array,
   header: FrameFacts,
@@ -59,7 +64,9 @@ export function writeFrameHeader(
   view.setUint32(CRC_AT, crc, true);
 }
 
-/** The header at `at`, null if it cannot be one; nothing is said of the payload yet. */
+/**
+ * Parses the header at `at`, or returns null if it is implausible. It does not verify the checksum.
+ */
 export function readFrameHeader(view: DataView, at: number): FrameHeader | null {
   if (view.getUint32(at, true) !== FRAME_MAGIC) return null;
   const payloadBytes = view.getUint32(at + 4, true);
@@ -83,7 +90,7 @@ export function readFrameHeader(view: DataView, at: number): FrameHeader | null 
   };
 }
 
-/** Whether the frame that lies whole at `bytes[at..]` is what was written. */
+/** Verifies the checksum of the frame at `at`, which must be completely in `bytes`. */
 export function isFrameWhole(bytes: Uint8Array, at: number, header: FrameHeader): boolean {
   const end = at + FRAME_HEADER_BYTES + header.payloadBytes;
   let crc = headerCrc(bytes.subarray(at, at + FRAME_HEADER_BYTES));

@@ -1,22 +1,25 @@
-// Reads a file's frames one after the other, through a buffer of bounded size; believes nothing unchecked.
+// A sequential reader for the frames of a file. It uses a bounded buffer, and verifies each
+// checksum.
 import type { DiskFile } from "../disk/disk_seam.ts";
 import { FRAME_HEADER_BYTES, type FrameHeader, isFrameWhole, readFrameHeader } from "./frame.ts";
 import { FILE_HEADER_BYTES } from "./segment.ts";
 
 const WINDOW_BYTES = 4 * 1024 * 1024;
-/** Whole words are read past the end of a payload. */
+/** Padding, because payloads are read in whole words. */
 const SLACK_BYTES = 8;
 
 export class FrameFile {
-  /** The frame that `next()` read, whole in `bytes` from `payloadStart` to `payloadEnd`. */
+  /** The frame that `next()` read. Its payload is `bytes[payloadStart..payloadEnd)`. */
   header!: FrameHeader;
   payloadStart = 0;
   payloadEnd = 0;
   bytes: Uint8Array<ArrayBuffer>;
   view: DataView<ArrayBuffer>;
-  /** Where in the file the frame that was read last begins; after a failed `next()`, where it was looked for. */
+  /**
+   * The file offset of the last frame read. After `next()` fails, the offset of the missing frame.
+   */
   offset = FILE_HEADER_BYTES;
-  /** Where the next one is expected. */
+  /** The file offset of the next frame. */
   nextOffset = FILE_HEADER_BYTES;
   readonly sizeBytes: number;
 
@@ -27,7 +30,7 @@ export class FrameFile {
   #windowAt = 0;
   #windowBytes = 0;
 
-  /** `windowBytes`: what is read at once. */
+  /** `windowBytes` is the size of each read. */
   constructor(file: DiskFile, segmentId: bigint, windowBytes = WINDOW_BYTES) {
     this.#file = file;
     this.#segmentId = segmentId;
@@ -37,7 +40,9 @@ export class FrameFile {
     this.view = new DataView(this.bytes.buffer);
   }
 
-  /** Reads the next frame. False if there is no whole one of this segment: its end, a tear, or damage. */
+  /**
+   * Reads the next frame. Returns false at the end of the file, at a torn write, or at corruption.
+   */
   next(): boolean {
     const at = this.offset = this.nextOffset;
     if (!this.#load(at, FRAME_HEADER_BYTES)) return false;
@@ -54,7 +59,10 @@ export class FrameFile {
     return true;
   }
 
-  /** The next frame's header, unchecked; null if none of this segment can be there. Nothing else is read. */
+  /**
+   * Reads only the next frame's header, without verifying the checksum. Returns null if it cannot
+   * be a frame of this file.
+   */
   peek(): FrameHeader | null {
     const at = this.nextOffset;
     if (this.#file.read(this.#head, at) < FRAME_HEADER_BYTES) return null;
@@ -63,12 +71,14 @@ export class FrameFile {
     return at + FRAME_HEADER_BYTES + header.payloadBytes > this.sizeBytes ? null : header;
   }
 
-  /** Goes past the frame that `peek()` gave. */
+  /** Skips the frame that `peek()` returned. */
   skip(header: FrameHeader): void {
     this.nextOffset += FRAME_HEADER_BYTES + header.payloadBytes;
   }
 
-  /** The highest synced sequence that any whole frame beyond `offset` tells of; 0 if there is none. */
+  /**
+   * Returns the highest synced sequence in any valid frame after `offset`, or 0 if there is none.
+   */
   syncedSequenceBeyond(offset: number): number {
     let highest = 0;
     for (let at = offset + 8; at + FRAME_HEADER_BYTES <= this.sizeBytes;) {
@@ -88,7 +98,10 @@ export class FrameFile {
     return highest;
   }
 
-  /** The first multiple of 8 from `at` on, in the window, at which a frame may begin; −1 if none. */
+  /**
+   * Searches the window from `at` for a plausible frame header, in steps of 8 bytes. Returns its
+   * offset, or −1.
+   */
   #findMagic(at: number): number {
     const words = this.view;
     const end = this.#windowBytes - FRAME_HEADER_BYTES;
@@ -100,7 +113,10 @@ export class FrameFile {
     return -1;
   }
 
-  /** Has `count` bytes from `at` on in the window; false if the file ends before. */
+  /**
+   * Ensures that the window holds `count` bytes from offset `at`. Returns false if the file is too
+   * short.
+   */
   #load(at: number, count: number): boolean {
     if (at >= this.#windowAt && at + count <= this.#windowAt + this.#windowBytes) return true;
     if (at + count > this.sizeBytes) return false;

@@ -1,11 +1,14 @@
-// The groups of one whole frame, given to whoever takes effects; knows no file's name and no order of frames.
+// Iteration over the records of one valid frame.
 import { FRAME_HEADER_BYTES } from "./frame.ts";
 import type { FrameFile } from "./frame_file.ts";
 import { groupBytes } from "../record.ts";
 
-/** Takes the effects of one group, `bytes[start..end)`; gives why it cannot, or null. */
+/** A consumer of records. Its methods return an error message, or null on success. */
 export interface GroupTarget {
-  /** `sequence`: the group's number in the log, 0 in a snapshot. */
+  /**
+   * Applies the effects in `bytes[start..end)`. `sequence` is the record's number, or 0 in a
+   * snapshot.
+   */
   take(
     bytes: Uint8Array,
     view: DataView,
@@ -13,21 +16,27 @@ export interface GroupTarget {
     end: number,
     sequence: number,
   ): string | null;
-  /** The bytes of all groups since the last call are overwritten next; gives why those cannot be taken. */
+  /**
+   * Called before the buffer is overwritten. The target must finish with all records that it has
+   * received.
+   */
   endFrame?(): string | null;
 }
 
-/** Why the groups of a frame could not be taken. */
+/** The reason why a frame's records could not be applied. */
 interface FrameProblem {
-  /** In the file, and the group's number in the log. */
+  /** The record's file offset and sequence number. */
   readonly offset: number;
   readonly sequence: number;
   readonly what: string;
-  /** The bytes are no groups; else the target refused. */
+  /** True if the bytes are corrupt, false if the target rejected a valid record. */
   readonly isDamage: boolean;
 }
 
-/** Gives `target` all groups of the frame that was read last, the first being number `sequence` (0: none has one). */
+/**
+ * Passes all records of the current frame to `target`. `sequence` is the number of the first, or 0
+ * in a snapshot.
+ */
 export function takeGroups(
   frames: FrameFile,
   target: GroupTarget,

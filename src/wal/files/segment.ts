@@ -1,17 +1,20 @@
-// Names and heads of the files of a data directory; knows no disk.
+// The names and headers of the files in a data directory.
 //
-//   wal-<first sequence, 16 hexadecimal digits>.log     groups from that sequence on, in frames
-//   snapshot-<sequence, the same>.mfs                   all entries as of that sequence or later, in frames
-//   *.tmp                                               being written, of no meaning to a start
+//   wal-<first sequence, 16 hex digits>.log    the records from that sequence on
+//   snapshot-<sequence, 16 hex digits>.mfs     all keys, as of that sequence or later
+//   *.tmp                                      incomplete files, which recovery ignores
 //
-//   0  8 bytes "MAYFLYW1" or "MAYFLYS1"     8  u32 format version   12  u32 flags    16  16 bytes server's id
-//  32  u64 first sequence                  40  u64 segment's id     48  u64 reserved 56  u32 reserved
-//  60  u32 CRC-32 of the 60 bytes before
+//    0  8 bytes "MAYFLYW1" or "MAYFLYS1"    8  u32 format version   12  u32 flags
+//   16  16 bytes server ID                 32  u64 first sequence   40  u64 file ID
+//   48  12 bytes reserved                  60  u32 CRC-32 of the preceding 60 bytes
 import { crc32 } from "node:zlib";
 
 export const FILE_HEADER_BYTES = 64;
 export const FORMAT_VERSION = 1;
-/** The log had failed before: without a snapshot of this sequence or later, nothing in the segment counts. */
+/**
+ * Flag for a segment that was started after a WAL failure. It is valid only with a snapshot of this
+ * sequence or later.
+ */
 export const AFTER_FAILURE = 1;
 const MAGIC_WAL = "MAYFLYW1";
 const MAGIC_SNAPSHOT = "MAYFLYS1";
@@ -32,7 +35,7 @@ export function snapshotName(sequence: number): string {
   return `snapshot-${hex(sequence)}.mfs`;
 }
 
-/** The sequence in a file's name, null if it is not of that kind. */
+/** Returns the sequence number in a file name, or null if the file is not of this kind. */
 export function sequenceOfName(name: string, kind: "wal" | "snapshot"): number | null {
   const pattern = kind === "wal" ? /^wal-([0-9a-f]{16})\.log$/ : /^snapshot-([0-9a-f]{16})\.mfs$/;
   const match = pattern.exec(name);
@@ -41,7 +44,7 @@ export function sequenceOfName(name: string, kind: "wal" | "snapshot"): number |
   return Number.isSafeInteger(sequence) ? sequence : null;
 }
 
-/** The names of one kind among those of a directory, in the order of their sequences. */
+/** Selects the file names of one kind, sorted by sequence number. */
 export function filesOf(names: readonly string[], kind: "wal" | "snapshot"): string[] {
   return names.filter((name) => sequenceOfName(name, kind) !== null).sort();
 }
@@ -62,7 +65,7 @@ export function encodeFileHeader(header: FileHeader): Uint8Array<ArrayBuffer> {
   return bytes;
 }
 
-/** The head of a file, or why it is none. */
+/** Parses a file header, or returns the reason why it is invalid. */
 export function decodeFileHeader(
   bytes: Uint8Array,
 ): { readonly ok: FileHeader } | { readonly error: string } {
@@ -88,7 +91,7 @@ export function decodeFileHeader(
   };
 }
 
-/** An id that no other segment has. */
+/** Returns a random file ID. */
 export function randomId(): bigint {
   return crypto.getRandomValues(new BigUint64Array(1))[0];
 }

@@ -1,11 +1,13 @@
-// Between recovery and the first new segment: makes durable what was read, cuts tears off, removes what counts
-// for nothing. A crash at any point of it leaves a directory that starts with the same entries.
+// The cleanup between recovery and the first new segment. It syncs what was read, truncates a torn
+// write, and deletes obsolete files. After a crash at any step, the directory recovers to the same
+// data.
 import type { Disk } from "../disk/disk_seam.ts";
 import type { Recovered } from "./recovery.ts";
 
-/** Throws what the disk throws. */
+/** Throws on a disk error. */
 export function cleanUp(disk: Disk, { cut, dropped, segments }: Recovered["ok"]): void {
-  // After a kill the system still holds what was never synced: it has been read, and clients will be told of it.
+  // After a process crash, the page cache may hold unsynced records. They have been loaded and will
+  // be served to clients, so they must be made durable.
   const last = segments.at(-1);
   if (last !== undefined) {
     const file = disk.open(last);
@@ -16,10 +18,10 @@ export function cleanUp(disk: Disk, { cut, dropped, segments }: Recovered["ok"])
       file.close();
     }
   }
-  // The snapshot's name must be on disk before the files go that it replaces.
+  // The snapshot's name must be durable before the files that it replaces are deleted.
   disk.syncDirectory();
   for (const name of dropped) disk.remove(name);
-  // Unfinished files of an earlier run, a spare segment among them.
+  // Incomplete files from an earlier run, including the spare segment.
   for (const name of disk.list()) if (name.endsWith(".tmp")) disk.remove(name);
   disk.syncDirectory();
 }

@@ -1,14 +1,16 @@
-// Turns at the frames of one snapshot, in shared memory, for the threads that load it together; knows no frame.
+// Work distribution for the threads that load one snapshot in parallel. Each turn is a range of
+// frames.
 //
-// Whoever opens the turns closes them, and waits until all who joined have left. A thread that meets trouble says
-// only that: alone, the one who opened meets the same, and can tell what it is.
+// The coordinating thread opens and closes the load, and waits until all helpers have left. A
+// thread that hits an error only sets a flag. The coordinator then loads the snapshot alone, hits
+// the same error, and reports it in detail.
 const STATE = 0;
 const NEXT = 1;
 const JOINED = 2;
 const HAS_TROUBLE = 3;
 const GROUPS = 4;
 const EFFECTS = 5;
-/** Words that it takes. */
+/** The number of shared words needed. */
 export const LOAD_TURNS_WORDS = 8;
 
 const BEFORE = 0;
@@ -17,10 +19,10 @@ const CLOSED = 2;
 const LOOK_MS = 100;
 
 export class LoadTurns {
-  /** `words`: LOAD_TURNS_WORDS of shared memory, zero at the start of the process. */
+  /** `words` is LOAD_TURNS_WORDS of shared memory, initially zero. */
   constructor(readonly words: Int32Array) {}
 
-  /** What those who joined have loaded so far. */
+  /** The number of records that the helpers have loaded so far. */
   get groups(): number {
     return Atomics.load(this.words, GROUPS) >>> 0;
   }
@@ -33,13 +35,13 @@ export class LoadTurns {
     return Atomics.load(this.words, HAS_TROUBLE) !== 0;
   }
 
-  /** From now on there are turns to take. */
+  /** Lets helpers join. */
   open(): void {
     Atomics.store(this.words, STATE, OPEN);
     Atomics.notify(this.words, STATE);
   }
 
-  /** Nobody joins any more; blocks until all have left. */
+  /** Stops helpers from joining, and blocks until all have left. */
   close(): void {
     Atomics.store(this.words, STATE, CLOSED);
     Atomics.notify(this.words, STATE);
@@ -50,7 +52,7 @@ export class LoadTurns {
     }
   }
 
-  /** Resolves once there are turns: true, and the caller has joined; or once there will be none. */
+  /** Waits for the load to open and joins it. Resolves to false if it has already closed. */
   async join(): Promise<boolean> {
     while (Atomics.load(this.words, STATE) === BEFORE) {
       const { value } = Atomics.waitAsync(this.words, STATE, BEFORE);
@@ -62,19 +64,19 @@ export class LoadTurns {
     return false;
   }
 
-  /** Of one who joined. */
+  /** Called by a helper that has joined. */
   leave(): void {
     Atomics.sub(this.words, JOINED, 1);
     Atomics.notify(this.words, JOINED);
   }
 
-  /** Of one who joined: so much more was loaded. */
+  /** Adds to the totals that the helpers have loaded. */
   told(groups: number, effects: number): void {
     Atomics.add(this.words, GROUPS, groups);
     Atomics.add(this.words, EFFECTS, effects);
   }
 
-  /** The number of the next turn, from 0. */
+  /** Claims the next turn and returns its number, starting at 0. */
   take(): number {
     return Atomics.add(this.words, NEXT, 1);
   }

@@ -1,7 +1,8 @@
-// From the files of a directory to the state they hold: which are read, in what order, and what damage means.
+// Crash recovery: selects the files of a data directory, replays them in order, and detects
+// corruption.
 //
-// A frame that is not whole, at or below the highest synced sequence that a later whole frame tells of, is
-// damage: the start is refused. Beyond it, it is a tear, the end of what a crash left: the log is cut there.
+// An invalid frame is corruption if a later valid frame says that its records had been synced.
+// Startup then fails. Otherwise it is a torn write from a crash, and the WAL is truncated there.
 import type { Disk, DiskFile } from "../disk/disk_seam.ts";
 import {
   FRAME_CLOSED,
@@ -22,26 +23,30 @@ import {
   sequenceOfName,
 } from "../files/segment.ts";
 
-/** Told now and then, with the bytes of all files that are read. */
+/** Called periodically with the bytes read so far and the total size of the files to read. */
 type Progress = (doneBytes: number, allBytes: number) => void;
 
 export interface Recovered {
   readonly ok: {
-    /** Number of the next group. */
+    /** The sequence number of the next record. */
     readonly nextSequence: number;
     readonly serverId: Uint8Array | null;
-    /** The snapshot's sequence, 0 without one; what it holds counts up to the one before. */
+    /**
+     * The snapshot's sequence, or 0 if there is none. It includes all records before that number.
+     */
     readonly snapshotSequence: number;
     readonly snapshotName: string | null;
-    /** Names of the segments that were read. */
+    /** The names of the segments that were read. */
     readonly segments: readonly string[];
     readonly groups: number;
     readonly snapshotGroups: number;
     readonly readBytes: number;
-    /** Cut off at the end of the last segment, and files that count for nothing. */
+    /**
+     * The torn write at the end of the last segment, and the files that are obsolete or invalid.
+     */
     readonly cut: { readonly name: string; readonly offset: number; readonly bytes: number } | null;
     readonly dropped: readonly string[];
-    /** Whether the log ended in order. */
+    /** Whether the WAL ends with a clean shutdown. */
     readonly isClosed: boolean;
   };
 }
@@ -54,22 +59,25 @@ interface Segment {
   readonly sizeBytes: number;
 }
 
-/** A refusal, on its way to `recover()`. */
+/** Aborts recovery. `recover()` turns it into an error result. */
 class Refused extends Error {}
 
 const REPAIR = "run mayfly wal verify for details, or mayfly wal repair to copy the intact data";
 
-/** Opens turns at a snapshot for other threads. */
+/** The other threads that may help to load a snapshot. */
 interface Helpers {
   readonly turns: LoadTurns;
-  /** Told the snapshot's sequence before the turns are opened. */
+  /** Called with the snapshot's sequence before the helpers may join. */
   begin(sequence: number): void;
 }
 
-/** A shorter snapshot is read before others have opened it. */
+/** A smaller snapshot is loaded before the helpers could even open it. */
 const SHARED_BYTES_MIN = 4 * 1024 * 1024;
 
-/** Reads snapshot and log into `target`, the snapshot together with the `helpers` if any join. Changes no file. */
+/**
+ * Replays the snapshot and the WAL into `target`, without changing any file. The `helpers` that
+ * join share the snapshot's frames.
+ */
 export function recover(
   disk: Disk,
   target: GroupTarget,
@@ -109,7 +117,7 @@ class Recovery {
       (sum, each) => sum + each.sizeBytes,
       0,
     );
-    // Trouble in the shared reading comes up again in the other, with its place.
+    // If the parallel load fails, the sequential one hits the same error and reports its offset.
     if (snapshot !== null && !this.#readShared(snapshot)) this.#readSnapshot(snapshot);
     const snapshotGroups = this.#groups;
     let next = sequence, cut: Recovered["ok"]["cut"] = null, isClosed = segments.length === 0;
@@ -153,7 +161,7 @@ class Recovery {
     return snapshot;
   }
 
-  /** The segments to read, in order, and those that count for nothing. */
+  /** Returns the segments to replay, in order, and those to delete. */
   #segmentsFrom(names: readonly string[], sequence: number): {
     segments: Segment[];
     dropped: string[];
@@ -166,7 +174,8 @@ class Recovery {
       const segment = this.#head(name, "wal");
       const isAfterFailure = (segment.header.flags & AFTER_FAILURE) !== 0;
       if (isAfterFailure && segment.header.firstSequence > sequence) {
-        // Writes were refused until a snapshot stood, and none does: nothing in here was confirmed.
+        // After a failure, writes are rejected until a snapshot is durable. There is no such
+        // snapshot, so nothing from here on was acknowledged.
         dropped.push(...found.slice(found.indexOf(name)));
         break;
       }
@@ -190,7 +199,10 @@ class Recovery {
     }
   }
 
-  /** Together with the helpers; false if that is not worth it, or somebody met trouble. */
+  /**
+   * Loads the snapshot together with the helpers. Returns false if it is too small for that, or if
+   * any thread hit an error.
+   */
   #readShared({ name, header, sizeBytes }: Segment): boolean {
     if (this.#helpers === null || sizeBytes < SHARED_BYTES_MIN) return false;
     const { turns } = this.#helpers, file = this.#disk.openToRead(name);
@@ -267,7 +279,8 @@ class Recovery {
       }
       const end = frames.offset;
       if (!isLast) {
-        // Whoever began the next segment had synced this one. Whether it goes on there is seen there.
+        // This segment was synced before the next one was started, so it cannot be torn. The caller
+        // checks that the next one continues the sequence.
         if (end < frames.sizeBytes && !this.#isEmptyFrom(file, end, frames.sizeBytes)) {
           throw this.#damaged(name, end, "a frame is corrupt, and later segments follow");
         }
@@ -302,7 +315,7 @@ class Recovery {
     this.#progress(this.#doneBytes, this.#allBytes);
   }
 
-  /** Whether nothing but zeros follows: what was filled ahead and not written yet. */
+  /** Whether only zeros follow, as in the unwritten part of a prefilled segment. */
   #isEmptyFrom(file: DiskFile, offset: number, sizeBytes: number): boolean {
     const piece = new Uint8Array(Math.min(1024 * 1024, sizeBytes - offset));
     for (let at = offset; at < sizeBytes;) {
@@ -323,10 +336,13 @@ class Recovery {
   }
 }
 
-/** How many of the segments' names, in order, hold nothing newer than a snapshot of that sequence. */
+/**
+ * Returns how many of these segments, from the first, hold nothing newer than a snapshot of this
+ * sequence.
+ */
 export function coveredSegments(names: readonly string[], sequence: number): number {
   let covered = 0;
-  // The successor begins at or before it.
+  // A segment is covered if its successor starts at or before the snapshot's sequence.
   while (
     covered + 1 < names.length && sequenceOfName(names[covered + 1], "wal")! <= sequence
   ) covered++;

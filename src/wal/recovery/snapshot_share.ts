@@ -1,6 +1,8 @@
-// One thread's share of a snapshot that several load: the frames of the turns it gets; tells no damage, only trouble.
+// One thread's share of a parallel snapshot load: the frames of the turns that it claims. It flags
+// errors without describing them.
 //
-// Frames may be taken in any order: of a key that changed while the snapshot was made, the log has the last word.
+// Frames may be loaded in any order, because the WAL corrects every key that changed during the
+// snapshot.
 import type { DiskFile } from "../disk/disk_seam.ts";
 import { FRAME_GROUPS, FRAME_SNAPSHOT_END } from "../files/frame.ts";
 import { FrameFile } from "../files/frame_file.ts";
@@ -8,19 +10,19 @@ import { type GroupTarget, takeGroups } from "../files/frame_groups.ts";
 import type { LoadTurns } from "./load_turns.ts";
 import { SNAPSHOT_FRAME_BYTES } from "../../limits.ts";
 
-/** Frames of a turn: few, so that all end at about the same time. */
+/** The frames per turn: few, so that all threads finish at about the same time. */
 const TURN_FRAMES = 4;
-/** What a turn's frames take, with the slack by which one exceeds its bound. */
+/** Holds the frames of one turn, with a margin because a frame may exceed its target size. */
 const WINDOW_BYTES = TURN_FRAMES * SNAPSHOT_FRAME_BYTES * 1.25;
 
 export class SnapshotShare {
-  /** Groups that this share took. */
+  /** The number of records that this thread has loaded. */
   groups = 0;
 
   readonly #frames: FrameFile;
   readonly #target: GroupTarget;
   readonly #turns: LoadTurns;
-  /** Number of the next frame in the file, and of the first one that is not of this turn. */
+  /** The index of the next frame in the file, and of the first frame after the current turn. */
   #index = 0;
   #turnEnd = 0;
   #endGroups = -1;
@@ -31,12 +33,12 @@ export class SnapshotShare {
     this.#turns = turns;
   }
 
-  /** Where in the file it is. */
+  /** The current file offset. */
   get offset(): number {
     return this.#frames.offset;
   }
 
-  /** Takes one frame. False: none is left, or somebody met trouble. */
+  /** Loads one frame. Returns false if none is left, or if any thread has hit an error. */
   step(): boolean {
     const frames = this.#frames;
     if (this.#turns.hasTrouble) return false;
@@ -58,7 +60,7 @@ export class SnapshotShare {
     return true;
   }
 
-  /** The number of groups that the snapshot's end tells; −1 if there is no whole end. */
+  /** Returns the record count in the snapshot's end marker, or −1 if there is no valid marker. */
   groupsOfEnd(): number {
     const frames = this.#frames;
     if (this.#endGroups >= 0) return this.#endGroups;
@@ -67,7 +69,7 @@ export class SnapshotShare {
     return frames.header.kind === FRAME_SNAPSHOT_END ? frames.header.firstSequence : -1;
   }
 
-  /** Goes on to the next frame, unless this is the last. */
+  /** Skips one frame. Returns false at the end marker or on an error. */
   #skip(): boolean {
     const header = this.#frames.peek();
     if (header === null) return this.#trouble();

@@ -1,18 +1,20 @@
-// Effects as lines of JSON and back: the text mode of the log; knows no file and no frame.
+// Conversion between effects and JSON lines, for `wal dump` and `wal load`.
 //
-//   {"sequence":7,"effect":"put","database":0,"key":"k","expiresAtMs":0,"type":"string","value":"v"}
+//   {"sequence":7,"effect":"put","database":0,"key":"k","expiresAtMs":0,
+//     "type":"string","value":"v"}
 //   {"sequence":8,"effect":"remove","database":0,"key":{"base64":"/w=="}}
 //   {"sequence":8,"effect":"range","database":0,"key":"k","offset":5,"value":"v"}
 //   {"sequence":9,"effect":"expire","database":0,"key":"k","expiresAtMs":1790000000000}
 //   {"sequence":10,"effect":"flush","database":-1}
-//   {"sequence":10,"effect":"putSoft","database":0,"key":"k","expiresAtMs":0,"softEndsAtMs":1790000000000,"type":"string","value":"v"}
+//   {"sequence":10,"effect":"putSoft","database":0,"key":"k","expiresAtMs":0,
+//     "softEndsAtMs":1790000000000,"type":"string","value":"v"}
 //   {"sequence":11,"effect":"databases","table":[1,0,2,...]}
 //   {"sequence":12,"effect":"put","database":0,"key":"h","expiresAtMs":0,"type":"hash","fields":[
 //     {"name":"f","value":"v"},{"name":"g","expiresAtMs":1790000000000,"value":"w"}]}
 //
-// The other effects on fields of hashes are `setFields`, `removeFields` (its fields are names), `expireFields` and
-// `mergeFields`, which like a put tells when the key expires.
-// Effects of a snapshot have the sequence 0. Bytes that are not UTF-8 stand as {"base64":"..."}.
+// The other effects on hashes are `setFields`, `removeFields` (with a list of names),
+// `expireFields`, and `mergeFields`, which includes the key's expiry time. The effects of a
+// snapshot have sequence 0. Bytes that are not valid UTF-8 appear as {"base64":"..."}.
 import { DATABASE_COUNT } from "../../limits.ts";
 import type { EffectReader } from "../encoding/effect_reader.ts";
 import type { KeyBytes } from "../effects.ts";
@@ -45,10 +47,13 @@ import { readElements, writeElements } from "./element_lines.ts";
 import { bytesOf, type LineLimits, wholeNumber, writeBytes } from "./line_values.ts";
 import { EFFECT_OVERHEAD_BYTES } from "../record.ts";
 
-/** Numbers of kinds and of types by what lines call them. */
+/** The numbers of effect kinds and value types, by their names in JSON lines. */
 const KINDS = numbersByName(EFFECT_KINDS), TYPES = numbersByName(VALUE_FORMS);
 
-/** Writes the effect that `reader` has read out of `bytes` as a line, in as many pieces as it takes. */
+/**
+ * Writes the effect that `reader` has read from `bytes` as one line. `write` is called several
+ * times.
+ */
 export function writeEffectLine(
   reader: EffectReader,
   bytes: Uint8Array,
@@ -78,7 +83,10 @@ export function writeEffectLine(
   write("}\n");
 }
 
-/** Reads a line and appends its effect to `writer`; gives the line's sequence, or what is wrong with it. */
+/**
+ * Parses a line and appends its effect to `writer`. Returns the line's sequence number, or an error
+ * message.
+ */
 export function readEffectLine(
   line: string,
   writer: EffectWriter,
@@ -139,7 +147,7 @@ function readKeyed(
   const key = bytesOf(fields.key);
   if (key === null) return `"key" is neither text nor {"base64":"..."}`;
   if (key.length > keyBytesMax) return `"key" has ${key.length} bytes, at most ${keyBytesMax}`;
-  // The last word of a key is read whole.
+  // Padded, because keys are read in whole words.
   const padded = new Uint8Array((key.length + 7) & ~3);
   padded.set(key);
   const place = { database, view: new DataView(padded.buffer), start: 0, end: key.length };
@@ -244,7 +252,7 @@ function readRange(
   return excess(fields, ["database", "key", "offset", "value"]);
 }
 
-/** A field that means nothing may be a slip in one that does. */
+/** Returns an error for the first unknown field, which may be a misspelling of a known one. */
 function excess(fields: Record<string, unknown>, known: readonly string[]): string | null {
   for (const name of Object.keys(fields)) {
     if (name !== "sequence" && name !== "effect" && !known.includes(name)) {

@@ -1,4 +1,4 @@
-// The elements of an effect within a line of the log's text mode, and back: names, expiry times and values by their form.
+// Conversion between the elements of an effect and their JSON form.
 import type { EffectReader } from "../encoding/effect_reader.ts";
 import type { ElementForm } from "../effect_kinds.ts";
 import type { EffectWriter } from "../encoding/effect_writer.ts";
@@ -8,7 +8,10 @@ import { readNumbered, writeNumbered } from "./numbered_lines.ts";
 import { FIELD_OVERHEAD_BYTES } from "../record.ts";
 import { entryOf, isEntry, NO_ENTRY, writeEntry } from "./row_lines.ts";
 
-/** Writes `,"fields":[...]`, or what else they are called, of the effect that `reader` has read out of `bytes`. */
+/**
+ * Writes the elements of the effect that `reader` has read, as `,"fields":[...]` or under their own
+ * plural name.
+ */
 export function writeElements(
   form: ElementForm,
   reader: EffectReader,
@@ -48,8 +51,8 @@ export function writeElements(
 }
 
 /**
- * Appends the elements that a line tells, with `begin()` before them, which is given their number; or gives what is wrong
- * with them.
+ * Calls `begin()` with the number of elements in a JSON list, and appends them to `writer`. Returns
+ * an error message, or null.
  */
 export function readElements(
   told: unknown,
@@ -83,7 +86,7 @@ function readElement(
   }
   const name = bytesOf(parts.name);
   if (name === null) return `a ${singular}'s "name" is neither text nor {"base64":"..."}`;
-  // What never expires need not say so, unless the line says nothing else of it.
+  // `expiresAtMs` is optional, except where it is all that the effect sets.
   const moment = hasValue ? parts.expiresAtMs ?? 0 : parts.expiresAtMs;
   const expiresAtMs = hasExpiry ? wholeNumber(moment, 0, Number.MAX_SAFE_INTEGER) : 0;
   if (expiresAtMs === null) return `a ${singular}'s "expiresAtMs" is not a non-negative integer`;
@@ -116,7 +119,7 @@ function readElement(
   return null;
 }
 
-/** Where an element is a name alone, it stands as that. */
+/** An element that has only a name is written as a plain value instead of an object. */
 function hasMoreThanName({ hasExpiry, hasValue, hasScore }: ElementForm): boolean {
   return hasExpiry || hasValue || hasScore === true;
 }

@@ -1,20 +1,23 @@
-// Values within lines of the log's text mode: bytes as text or base64, whole numbers; knows no effect.
+// Conversion of byte strings and integers for JSON lines. Bytes are written as text or as base64.
 
-/** Long values are written in pieces: a string of twice their length could not be made. Divisible by 3. */
+/**
+ * Long values are written in pieces, because their text could exceed the maximum string length. The
+ * size is divisible by 3, for base64.
+ */
 const PIECE_BYTES = 3 * 262_144;
-// Made once: making one costs more than a short text does.
+// Reused, because creating one costs more than converting a short text.
 const strictDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 const encoder = new TextEncoder();
 
-/** What a line's effect may hold at most. */
+/** The size limits for the effect in one line. */
 export interface LineLimits {
   readonly keyBytesMax: number;
   readonly valueBytesMax: number;
-  /** Of the name of a field, or of another element. */
+  /** The limit for a field name, member or row name. */
   readonly elementNameBytesMax: number;
 }
 
-/** Writes bytes as a value of JSON, in as many pieces as it takes. */
+/** Writes bytes as a JSON value. `write` may be called several times. */
 export function writeBytes(bytes: Uint8Array, write: (text: string) => void): void {
   if (bytes.length > PIECE_BYTES) return writeLong(bytes, write);
   let text: string;
@@ -50,17 +53,19 @@ function isUtf8(bytes: Uint8Array): boolean {
   }
 }
 
-/** The number, null if the value is no whole number of that range. */
+/** Returns the value if it is an integer from `min` to `max`, otherwise null. */
 export function wholeNumber(value: unknown, min: number, max: number): number | null {
   return Number.isSafeInteger(value) && value as number >= min && value as number <= max
     ? value as number
     : null;
 }
 
-/** The bytes that a value of JSON stands for, null if it is neither text nor {"base64":"..."}. */
+/**
+ * Returns the bytes that a JSON value encodes, or null if it is neither text nor {"base64":"..."}.
+ */
 export function bytesOf(value: unknown): Uint8Array | null {
   if (typeof value === "string") {
-    // Half a pair of surrogates has no bytes: an encoder would put a question mark there.
+    // A lone surrogate has no UTF-8 form, and the encoder would silently replace it.
     return value.isWellFormed() ? encoder.encode(value) : null;
   }
   if (typeof value !== "object" || value === null) return null;

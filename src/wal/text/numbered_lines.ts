@@ -1,13 +1,14 @@
-// Elements of lists within a line of the log's text mode, and back: each with its number, or ranges of numbers.
+// The JSON form of numbered list elements, and of ranges of their numbers.
 //
-//   "elements":[{"number":0,"value":"a"},{"number":1,"value":"b"}]      "ranges":[{"first":0,"last":7}]
+//   "elements":[{"number":0,"value":"a"},{"number":1,"value":"b"}]
+//   "ranges":[{"first":0,"last":7}]
 import type { ElementForm } from "../effect_kinds.ts";
 import type { EffectWriter } from "../encoding/effect_writer.ts";
 import type { ElementReader } from "../encoding/element_reader.ts";
 import { bytesOf, type LineLimits, writeBytes } from "./line_values.ts";
 import { FIELD_OVERHEAD_BYTES } from "../record.ts";
 
-/** Writes what `elements` has just read out of `bytes`. */
+/** Writes the element that `elements` has just read from `bytes`. */
 export function writeNumbered(
   form: ElementForm,
   elements: ElementReader,
@@ -21,7 +22,7 @@ export function writeNumbered(
   write("}");
 }
 
-/** Appends the element that a line tells; or gives what is wrong with it. */
+/** Appends one element or range from its JSON form. Returns an error message, or null. */
 export function readNumbered(
   told: unknown,
   { singular, plural, numbers }: ElementForm,

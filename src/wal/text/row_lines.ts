@@ -1,4 +1,4 @@
-// Entries of streams within a line of the log's text mode, and back: `{"name":"1-1","fields":["field","value"]}`.
+// The JSON form of stream entries: `{"name":"1-1","fields":["field","value"]}`.
 import { EffectWriter } from "../encoding/effect_writer.ts";
 import { bytesOf, writeBytes } from "./line_values.ts";
 import { MessageCursor } from "../encoding/message_cursor.ts";
@@ -7,13 +7,13 @@ import { ARRAY_16, ARRAY_32, FIELD_OVERHEAD_BYTES } from "../record.ts";
 export const NO_ENTRY =
   'the "fields" of an entry are not a list of fields and values, each text or {"base64":"..."}';
 
-/** Whether a row's name is an ID: all others begin with a letter. */
+/** Whether a row's name is an entry ID. All other names begin with a letter. */
 export function isEntry(name: Uint8Array): boolean {
   return name[0] >= 48 && name[0] <= 57;
 }
 
 class StringCursor extends MessageCursor {
-  /** Strings of the array that the bytes are. */
+  /** The number of strings in the array. */
   readonly count: number;
 
   constructor(bytes: Uint8Array) {
@@ -44,7 +44,7 @@ export function writeEntry(value: Uint8Array, write: (text: string) => void): vo
   write("]");
 }
 
-/** The value of an entry; null: that is no list of fields with their values. */
+/** Encodes the value of an entry. Returns null unless the input is a list of field-value pairs. */
 export function entryOf(told: unknown): Uint8Array | null {
   if (!Array.isArray(told) || told.length === 0 || told.length % 2 === 1) return null;
   const writer = new EffectWriter(64);

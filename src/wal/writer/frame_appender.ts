@@ -1,7 +1,8 @@
-// Appends groups of the ring to the log's segment as frames, and syncs it: for whoever has the writer's role.
+// Appends records from the ring to the current segment as frames, and syncs them. The caller must
+// hold the writer role.
 //
-// Each batch is what is published at that moment: one frame, one write. Everything that the next holder of the role has
-// to know stands on the board; it knows no thread and no store, and opens no file.
+// The records that are published at a given time form one frame and one write. All state that the
+// next holder of the role needs is kept in shared memory. Subclasses open the files.
 import { FRAME_PAYLOAD_BYTES_MAX, SEGMENT_BYTES_MAX } from "../../limits.ts";
 import type { DiskFile } from "../disk/disk_seam.ts";
 import { FRAME_GROUPS, FRAME_HEADER_BYTES, writeFrameHeader } from "../files/frame.ts";
@@ -9,20 +10,20 @@ import { SYNC_MEAN_PART } from "../log_board.ts";
 import { type Ring, unitsOf } from "../ring.ts";
 
 export class FrameAppender {
-  /** The segment, while there is one. */
+  /** The current segment, or null if none is open. */
   protected file: DiskFile | null = null;
   protected segmentId = 0n;
-  /** Where it ends. */
+  /** The file offset of the next frame. */
   protected at = 0;
-  /** Number of the next group, and of the last one that is known to be on disk. */
+  /** The sequence number of the next record, and of the last one known to be synced. */
   protected nextSequence = 1;
   protected syncedSequence = 0;
   protected unsynced = false;
-  /** Head of the ring as of the last write: what a sync makes durable. */
+  /** The ring's head after the last write. The next sync makes everything before it durable. */
   protected written: number;
   protected buffer = new Uint8Array(FRAME_HEADER_BYTES + 65_536);
 
-  /** `role` is what the holder of the writer's role is called while it is this one. */
+  /** `role` is the value that identifies this writer as the holder of the writer role. */
   constructor(
     protected readonly ring: Ring,
     protected readonly role: number,
@@ -31,7 +32,10 @@ export class FrameAppender {
     this.written = ring.head;
   }
 
-  /** Two who write at once write over each other's frames, and what the log loses so is only missed after a crash. */
+  /**
+   * Throws unless this writer holds the role. Concurrent writers would overwrite each other's
+   * frames, and the loss would show only after a crash.
+   */
   protected demandRole(): void {
     if (this.ring.role !== this.role) {
       throw new TypeError(
@@ -40,7 +44,7 @@ export class FrameAppender {
     }
   }
 
-  /** Goes on where the last holder of the role ended; the segment is the same. */
+  /** Continues the segment where the previous holder of the role stopped. */
   protected resume(): void {
     const ring = this.ring;
     this.at = ring.number("segmentBytes");
@@ -50,10 +54,13 @@ export class FrameAppender {
     if (ring.isSynced(this.written)) this.unsynced = false;
   }
 
-  /** Writes everything that is published by now; true if there was anything. Throws what the disk throws. */
+  /**
+   * Writes all records published so far. Returns true if there were any. Throws on a disk error.
+   */
   drain(): boolean {
     this.demandRole();
-    // Not what comes meanwhile: small frames would follow each other while somebody waits for the sync.
+    // Stop at the current tail. Following later records would write a series of small frames while
+    // clients wait for the sync.
     const ring = this.ring, end = ring.tail;
     let wrote = false;
     while (((end - ring.head) | 0) > 0) {
@@ -69,7 +76,8 @@ export class FrameAppender {
         if (cursor === end) break;
       }
       if (groups === 0) {
-        // What is published since the look above is none of it: only a group that has parts is written here.
+        // An ordinary record may have been published since the loop above, so check again that this
+        // one has parts.
         if (ring.isEmpty || ring.groupAt(head) < 0 || !ring.hasParts(head)) break;
         if (!this.writeParts(head)) break;
       } else {
@@ -87,7 +95,10 @@ export class FrameAppender {
     return wrote;
   }
 
-  /** Makes what was written durable, and tells who waits. Throws what the disk throws. */
+  /**
+   * Makes the written frames durable, and wakes the threads that wait for them. Throws on a disk
+   * error.
+   */
   sync(): void {
     this.demandRole();
     const ring = this.ring, startMs = performance.now();
@@ -106,12 +117,15 @@ export class FrameAppender {
     ring.setSynced(this.written);
   }
 
-  /** Writes the group at `cursor`, whose large values lie elsewhere; false if it is left to another. */
+  /**
+   * Writes the record at `cursor`, which refers to blocks. Returns false if this writer leaves such
+   * records to the WAL thread.
+   */
   protected writeParts(_cursor: number): boolean {
     return false;
   }
 
-  /** Whether a frame of so many bytes finds room in the segment; may begin another. */
+  /** Returns whether a frame of `bytes` fits in the segment. A subclass may start a new segment. */
   protected makeRoom(bytes: number): boolean {
     return this.at + bytes <= this.segmentBytesMax;
   }
@@ -131,7 +145,7 @@ export class FrameAppender {
       pieces,
     );
     const file = this.file!;
-    // The usual frame lies behind its header already: one write.
+    // Usually the payload already follows the header in the buffer, so one write is enough.
     if (pieces.length === 1 && pieces[0].buffer === this.buffer.buffer) {
       file.write(this.buffer.subarray(0, bytes), this.at);
     } else {
@@ -154,7 +168,10 @@ export class FrameAppender {
     ring.setNumber("segmentBytes", this.at);
   }
 
-  /** From the second size on it holds any usual frame: only what is written to takes memory, and none is left to others. */
+  /**
+   * Grows the buffer in a single step to hold any ordinary frame. Untouched pages take no memory,
+   * and no intermediate buffers are left as garbage.
+   */
   protected reserve(bytes: number): void {
     if (this.buffer.length >= bytes) return;
     this.buffer = new Uint8Array(Math.max(bytes, FRAME_HEADER_BYTES + FRAME_PAYLOAD_BYTES_MAX * 2));

@@ -1,8 +1,10 @@
-// Writes and syncs the log in the thread of a worker whose replies wait for it, where the disk is fast.
+// In-place WAL writes: on a fast disk, a worker whose replies wait for a sync writes and syncs the
+// WAL itself.
 //
-// To wake the log's thread and to be woken by it takes about 0.1 ms; a sync of a fast disk takes hardly longer. So the
-// worker that finds nobody writing does it itself, for all that is published by then. Everything that is more than a
-// frame is left to the log's thread: large values, another segment, a disk that failed.
+// Waking the WAL thread and being woken by it takes about 0.1 ms, nearly as long as a sync on a
+// fast disk. So a worker that finds the writer role free takes it, and writes everything published
+// so far. Anything beyond an ordinary frame is left to the WAL thread: large values, segment
+// rotation, and disk failures.
 import { IN_PLACE_SYNC_MS_MAX } from "../../limits.ts";
 import { isDiskFull, isMistake, isOutOfDescriptors } from "../disk/disk_errors.ts";
 import type { Disk } from "../disk/disk_seam.ts";
@@ -13,7 +15,7 @@ import { segmentName } from "../files/segment.ts";
 
 export class InPlaceWriter extends FrameAppender {
   readonly #disk: Disk;
-  /** Which of the segments that were begun `file` is; 0 for none. */
+  /** The serial number of the segment that `file` refers to, or 0 for none. */
   #segment = 0;
 
   constructor(disk: Disk, ring: Ring, role: number, segmentBytesMax?: number) {
@@ -21,7 +23,7 @@ export class InPlaceWriter extends FrameAppender {
     this.#disk = disk;
   }
 
-  /** Whether a sync is so fast, on average, that this thread may wait for it. */
+  /** Whether the average sync is fast enough for a worker to wait for it. */
   get isFast(): boolean {
     const ring = this.ring;
     return ring.fsync === FSYNC_ALWAYS && !ring.isFailed &&
@@ -29,13 +31,13 @@ export class InPlaceWriter extends FrameAppender {
   }
 
   /**
-   * Writes and syncs what is published. False if it did not: then `Ring.syncedChanged()` tells when somebody else has,
-   * or that the log failed.
+   * Writes and syncs the published records. If it returns false, wait for `Ring.syncedChanged()`,
+   * which resolves when another thread has synced them or the WAL has failed.
    */
   write(): boolean {
     const ring = this.ring;
     if (!this.isFast || !ring.takeRole(this.role)) {
-      // Another worker syncs what it finds, and tells; the log's thread may be at something else.
+      // A worker that holds the role will sync and notify us. Otherwise wake the WAL thread.
       if (ring.role === ROLE_OF_LOG || ring.role === ROLE_FREE) ring.wake();
       return false;
     }
@@ -48,7 +50,7 @@ export class InPlaceWriter extends FrameAppender {
       }
     } catch (error) {
       if (isMistake(error)) throw error;
-      // The log's thread begins anew; what waits is told that this went nowhere.
+      // The WAL thread will start a new segment. Waiting clients learn that the write has failed.
       this.#leave();
       ring.failInPlace((error as Error).message);
     } finally {
@@ -58,25 +60,29 @@ export class InPlaceWriter extends FrameAppender {
     return isDone;
   }
 
-  /** Lets go of a segment that is no longer written: it may be removed, and its room is wanted back. */
+  /** Closes a segment that is no longer current, so that deleting it frees its disk space. */
   tidy(): void {
     if (this.#segment !== this.ring.segmentSerial) this.#leave();
   }
 
-  /** As `drain()`; what finds no room on the disk is left to the log's thread, which has some in reserve. */
+  /**
+   * Like `drain()`, but on a full disk leaves the rest to the WAL thread, which has reserved space.
+   */
   #drainWithRoom(): boolean {
     try {
       return this.drain();
     } catch (error) {
       if (!isDiskFull(error)) throw error;
-      // Half a frame behind the last whole one would be damage once another segment follows.
+      // A partial frame at the end would count as corruption once another segment follows.
       this.file!.truncate(this.at);
       this.ring.wake();
       return this.unsynced;
     }
   }
 
-  /** Opens the segment that is written now; false if there is none, or this thread cannot open it. */
+  /**
+   * Opens the current segment. Returns false if there is none, or if this thread cannot open it.
+   */
   #join(): boolean {
     const ring = this.ring, segment = ring.segmentSerial;
     if (segment !== this.#segment) {
@@ -85,7 +91,7 @@ export class InPlaceWriter extends FrameAppender {
       try {
         this.file = this.#disk.open(segmentName(ring.number("segmentFirst")));
       } catch (error) {
-        // The log's thread has the segment open, and a few descriptors in reserve.
+        // Leave it to the WAL thread, which has the segment open and holds spare descriptors.
         if (isOutOfDescriptors(error)) return false;
         throw error;
       }

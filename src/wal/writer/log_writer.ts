@@ -1,7 +1,7 @@
-// The consuming end of the ring: frames into segments, one after the other; knows no thread and no store.
+// The WAL thread's writer: consumes the ring, and creates, rotates and closes segments.
 //
-// A failed write or sync is never tried again as if nothing had happened: the log is failed until a new segment and a
-// new snapshot stand.
+// A failed write or sync is never retried, because the state of the disk is then unknown. The WAL
+// stays failed until a new segment and a new snapshot are durable.
 import type { Disk } from "../disk/disk_seam.ts";
 import { FRAME_CLOSED, FRAME_HEADER_BYTES } from "../files/frame.ts";
 import { FrameAppender } from "./frame_appender.ts";
@@ -17,11 +17,11 @@ import {
 } from "../files/segment.ts";
 import { writeZeros } from "../disk/zeros.ts";
 
-/** Where the bytes of groups with large values are. */
+/** Resolves the records that refer to large values in the store. */
 export interface PartSource {
-  /** All bytes of the group's effects, in order. */
+  /** Returns the complete bytes of the record's effects, in order. */
   pieces(group: Uint8Array): Uint8Array[];
-  /** The group is written, or never will be. */
+  /** Unpins the record's values, once it has been written or discarded. */
   release(group: Uint8Array): void;
 }
 
@@ -30,12 +30,15 @@ interface LogWriterOptions {
   readonly ring: Ring;
   readonly parts: PartSource;
   readonly serverId: Uint8Array;
-  /** Number of the first group that will be written. */
+  /** The sequence number of the first record to be written. */
   readonly firstSequence: number;
   readonly segmentBytesMax?: number;
 }
 
-/** The file that a keeper fills with zeros ahead of need: a sync over it has no metadata to write. */
+/**
+ * The next segment, which the snapshot thread fills with zeros in advance. Syncing a write to it
+ * then needs no metadata update.
+ */
 const SPARE_NAME = "spare.tmp";
 
 export class LogWriter extends FrameAppender {
@@ -56,12 +59,12 @@ export class LogWriter extends FrameAppender {
   }
 
   /**
-   * Has the writer's role again: others may have written to the segment meanwhile. False if one of them failed: then
-   * nothing is expected of the segment any more.
+   * Catches up after taking the writer role, since workers may have written to the segment
+   * meanwhile. If one of them failed, abandons the segment and returns false.
    */
   takeOver(): boolean {
     const ring = this.ring;
-    // Numbers go on behind those of groups that others wrote, also where the last of them failed.
+    // Continue after the sequence numbers that workers have used, even if their last write failed.
     this.resume();
     if (!ring.hasFailedInPlace) return true;
     this.abandon();
@@ -69,7 +72,7 @@ export class LogWriter extends FrameAppender {
     return false;
   }
 
-  /** Number of the next group. */
+  /** The sequence number of the next record. */
   get sequence(): number {
     return this.nextSequence;
   }
@@ -87,13 +90,13 @@ export class LogWriter extends FrameAppender {
     return this.file !== null;
   }
 
-  /** There is a spare file: the next segment is made of it. */
+  /** Notes that a prefilled file is ready to become the next segment. */
   spareIsReady(): void {
     this.#hasSpare = true;
     this.ring.setNumber("hasSpare", 1);
   }
 
-  /** Begins a segment at the next sequence. Throws what the disk throws. */
+  /** Starts a segment at the next sequence number. Throws on a disk error. */
   open(isAfterFailure = false): void {
     this.demandRole();
     const name = segmentName(this.nextSequence), temporary = `${name}.tmp`;
@@ -115,7 +118,7 @@ export class LogWriter extends FrameAppender {
       );
       const startMs = performance.now();
       file.sync();
-      // Before anybody syncs in place the disk has shown how fast it is.
+      // Seed the average, so that workers know the disk's speed before they first sync in place.
       if (this.ring.number("syncMsMean") === 0) {
         this.ring.setNumber("syncMsMean", performance.now() - startMs);
       }
@@ -137,16 +140,19 @@ export class LogWriter extends FrameAppender {
     this.ring.beginSegment(this.segmentId);
   }
 
-  /** Ends the segment and begins the next, unless it is empty. Throws what the disk throws. */
+  /** Closes the segment and starts the next, unless it is empty. Throws on a disk error. */
   rotate(): void {
     if (this.nextSequence === this.#segmentFirst) return;
     this.#endSegment();
     this.open();
   }
 
-  /** Goes on in the spare: in the place of the current segment if that is empty. Throws what the disk throws. */
+  /**
+   * Switches to the prefilled file. It replaces the current segment if that is empty. Throws on a
+   * disk error.
+   */
   adoptSpare(): void {
-    // The segment says that it counts with a snapshot only, and until that stands no other may lie in its place.
+    // A segment with the AFTER_FAILURE flag must not be replaced until its snapshot is durable.
     if (this.ring.state !== LOG_WORKING) return;
     if (this.nextSequence !== this.#segmentFirst) return this.rotate();
     this.ring.endSegment();
@@ -155,7 +161,10 @@ export class LogWriter extends FrameAppender {
     this.open();
   }
 
-  /** Everything is written and synced; the log ends in order. */
+  /**
+   * Writes the clean-shutdown marker and closes the segment. Call it once everything is written and
+   * synced.
+   */
   close(): void {
     if (this.file === null) return;
     if (this.#hasSpare && this.#disk.list().includes(SPARE_NAME)) this.#disk.remove(SPARE_NAME);
@@ -164,7 +173,7 @@ export class LogWriter extends FrameAppender {
     this.#endSegment();
   }
 
-  /** The disk failed: what is published goes nowhere. Call it as long as the log is failed. */
+  /** Discards the published records. Call it repeatedly while the WAL is failed. */
   discard(): void {
     this.demandRole();
     const ring = this.ring;
@@ -184,7 +193,7 @@ export class LogWriter extends FrameAppender {
     this.written = ring.head;
   }
 
-  /** A write or a sync failed: nothing is expected of the segment any more. */
+  /** Gives up the segment after a failed write or sync. */
   abandon(): void {
     const file = this.file;
     this.file = null;
@@ -200,25 +209,33 @@ export class LogWriter extends FrameAppender {
     this.discard();
   }
 
-  /** After a failure: begins a segment that counts only with a later snapshot. Throws what the disk throws. */
+  /**
+   * Starts a segment after a failure. It is valid only together with a later snapshot. Throws on a
+   * disk error.
+   */
   reopen(): void {
-    // A number of its own, even if nothing was lost: the old segment may hold groups that nobody confirmed.
+    // Skip a sequence number even if nothing was discarded, because the old segment may hold
+    // unacknowledged records.
     this.nextSequence++;
     this.open(true);
     this.ring.setNumber("isReopened", 1);
   }
 
-  /** A snapshot stands that holds what the failure took: writes are served again. Throws what the disk throws. */
+  /**
+   * Accepts writes again, once a durable snapshot covers the discarded records. Throws on a disk
+   * error.
+   */
   serveAgain(): void {
     this.drain();
-    // Also where nothing was written since: what went nowhere has a place that readers wait for.
+    // Sync even if nothing was written, because readers may be waiting for the positions of
+    // discarded records.
     this.sync();
     this.ring.setWorking();
   }
 
   /**
-   * Writes everything that has its place by now. False if a group is not published yet: then those behind it are not
-   * written, though memory has their changes.
+   * Writes all records that have a position in the ring. Returns false if one is not yet published.
+   * The records after it are then not written either, although their changes are in memory.
    */
   drainAll(): boolean {
     const { ring } = this, end = ring.tail;
@@ -226,12 +243,15 @@ export class LogWriter extends FrameAppender {
     return ((ring.head - end) | 0) >= 0;
   }
 
-  /** Each try to begin anew on a disk that fails has another name: what it leaves would add up. */
+  /**
+   * Removes a file if possible. Each attempt to reopen on a failing disk uses a new name, so
+   * leftover files would accumulate.
+   */
   #tryRemove(name: string): void {
     try {
       this.#disk.remove(name);
     } catch {
-      // There is none, or the disk refuses that, too: a start takes it away.
+      // It does not exist, or the disk fails here too. Startup will remove it.
     }
   }
 
@@ -250,7 +270,7 @@ export class LogWriter extends FrameAppender {
     file.close();
   }
 
-  /** A group with large values: a frame of its own, written piece by piece. */
+  /** Writes a record that refers to large values as its own frame, piece by piece. */
   protected override writeParts(cursor: number): boolean {
     const ring = this.ring, lengthBytes = ring.groupAt(cursor);
     const group = this.#groupAt(cursor, lengthBytes);
@@ -267,7 +287,7 @@ export class LogWriter extends FrameAppender {
     return true;
   }
 
-  /** The frame that finds no room in the segment begins the next one. */
+  /** Starts a new segment if the frame does not fit in the current one. */
   protected override makeRoom(bytes: number): boolean {
     if (!super.makeRoom(bytes) && this.at > FILE_HEADER_BYTES) this.rotate();
     return true;
@@ -284,14 +304,17 @@ function bytesOf(pieces: readonly Uint8Array[]): number {
   return pieces.reduce((bytes, piece) => bytes + piece.length, 0);
 }
 
-/** Fills a file with zeros that the next segment is made of. Throws what the disk throws, and leaves no file then. */
+/**
+ * Creates the zero-filled file for the next segment. On a disk error it removes the file and
+ * throws.
+ */
 export function makeSpare(disk: Disk, sizeBytes: number): void {
   const file = disk.create(SPARE_NAME);
   try {
     writeZeros(file, 0, sizeBytes);
     file.sync();
   } catch (error) {
-    // On a full disk the log needs its room.
+    // If the disk is full, the WAL needs the space.
     disk.remove(SPARE_NAME);
     throw error;
   } finally {

@@ -1,5 +1,6 @@
-// What the log's thread does until it is asked to stop: writes what the ring brings, syncs it by the policy, answers what
-// others ask of it, and begins anew after a failure. Disk, clock and waiting are handed in; it knows no thread.
+// The main loop of the WAL thread. It writes the records in the ring, syncs them according to the
+// fsync policy, serves requests from other threads, and recovers from disk failures. Disk, clock
+// and waiting are injected for tests.
 import type { Clock } from "../../clock.ts";
 import {
   GATHER_LEARN,
@@ -23,18 +24,20 @@ import {
 import type { LogWriter } from "./log_writer.ts";
 import { LOG_WORKING, type Ring } from "../ring.ts";
 
-/** While the disk fails, the ring is emptied this often, so that nobody waits for space in it. */
+/**
+ * While the disk is failing, the ring is emptied at this interval, so that nobody waits for space.
+ */
 const DISCARD_MS = 20;
 const SLEEP_MS_MAX = 1000;
 
 interface WriterLoopOptions {
   readonly ring: Ring;
   readonly writer: LogWriter;
-  /** How the loop waits: the ring itself, whose waits block the thread. */
+  /** The wait functions. In production they are the ring's own, which block the thread. */
   readonly waiting: Pick<Ring, "gather" | "rest" | "sleep">;
-  /** The time by which commands that write judge how late the log is. */
+  /** The server's clock, which writers use to see how far the WAL has fallen behind. */
   readonly clock: Clock;
-  /** For intervals: any clock that is never put back. */
+  /** A monotonic clock, for intervals. */
   readonly nowMs: () => number;
   readonly log: (level: "info" | "error", text: string) => void;
 }
@@ -44,7 +47,10 @@ export class WriterLoop {
   #idleRounds = 0;
   #syncedAtMs = -Infinity;
   #inFlightUnits = 0;
-  /** Replies wait for what was put into the ring under `always`, up to here, also when that policy has ended. */
+  /**
+   * When the policy changes from `always`, replies still wait for the records written under it. A
+   * sync is then owed up to the position `#owedTo`.
+   */
   #lastFsync: number;
   #isOwed = false;
   #owedTo = 0;
@@ -56,18 +62,23 @@ export class WriterLoop {
     this.#lastFsync = options.ring.fsync;
   }
 
-  /** Runs until `ASK_STOP`; gives whether the log was closed in order. Throws mistakes, and nothing of the disk's. */
+  /**
+   * Runs until ASK_STOP, and returns whether the WAL was closed cleanly. It throws only for bugs,
+   * never for disk errors.
+   */
   run(): boolean {
     while (!this.#hasEnded) this.turn();
     return this.#options.ring.state === LOG_WORKING;
   }
 
-  /** Whether it was told to stop, and has. */
+  /** Whether the loop has stopped after ASK_STOP. */
   get hasEnded(): boolean {
     return this.#hasEnded;
   }
 
-  /** Writes what there is, does what is due, and rests. */
+  /**
+   * Runs one iteration: writes the pending records, syncs and serves requests if due, and waits.
+   */
   turn(): void {
     const { ring, writer, waiting } = this.#options;
     if (ring.state !== LOG_WORKING && !writer.isOpen) return this.#heal();
@@ -119,7 +130,7 @@ export class WriterLoop {
     this.#idleRounds = wrote || isAsked ? 0 : this.#idleRounds + 1;
   }
 
-  /** Does what others have asked for; true if anything was. Throws what the disk throws. */
+  /** Serves pending requests, and returns true if there were any. Throws on a disk error. */
   #answer(): boolean {
     const { ring, writer, log } = this.#options;
     let isAsked = false;
@@ -128,7 +139,7 @@ export class WriterLoop {
       isAsked = true;
       writer.spareIsReady();
       ring.done(ASK_SPARE, spare);
-      // The first segment of a run is made before there is a spare.
+      // The first segment after startup is created before a prefilled file exists.
       if (!writer.isPrefilled) writer.adoptSpare();
     }
     const rotate = ring.asked(ASK_ROTATE);
@@ -141,7 +152,8 @@ export class WriterLoop {
     const sync = ring.asked(ASK_SYNC);
     if (sync >= 0) {
       isAsked = true;
-      // What the caller has seen in memory may be behind a group that is not published yet: then the next turn answers.
+      // A change that the caller has seen in memory may come after a record that is not yet
+      // published. The next iteration then answers.
       if (writer.drainAll()) {
         if (writer.hasUnsynced) writer.sync();
         ring.done(ASK_SYNC, sync);
@@ -150,7 +162,7 @@ export class WriterLoop {
     const healed = ring.asked(ASK_HEALED);
     if (healed >= 0) {
       isAsked = true;
-      // The newest snapshot may be of a segment before the last failure: then another one is needed.
+      // If the newest snapshot predates the last failure, another one is needed.
       const isCovered = ring.number("snapshotSequence") >= ring.number("segmentFirst");
       if (ring.state !== LOG_WORKING && isCovered) {
         writer.serveAgain();
@@ -168,20 +180,22 @@ export class WriterLoop {
     const { ring, writer, waiting } = this.#options, { fsync } = ring;
     const isNeeded = () => !ring.isEmpty || ring.hasRequests;
     if (fsync === FSYNC_ALWAYS) {
-      // Clients wait for each write: it wakes this thread at once.
+      // Clients wait for each write, so each write wakes this thread immediately.
       waiting.sleep(SLEEP_MS_MAX, isNeeded);
     } else if (
       this.#idleRounds < LOG_IDLE_ROUNDS || writer.hasUnsynced && fsync === FSYNC_INTERVAL
     ) {
-      // Nobody waits: a look now and then gathers more for less, and costs the writers no wake.
+      // No client is waiting. Polling collects larger frames, and saves the workers a wake-up call.
       if (!ring.hasRequests) waiting.rest(LOG_POLL_MS);
     } else waiting.sleep(SLEEP_MS_MAX, isNeeded);
   }
 
-  /** While the disk fails: what comes goes nowhere, and now and then a new segment is tried. */
+  /**
+   * Runs while the disk is failing: discards records, and periodically tries to open a new segment.
+   */
   #heal(): void {
     const { ring, writer, waiting, nowMs } = this.#options;
-    // There is no segment to write to, so nobody else wants the role for more than a look.
+    // With no open segment, other threads hold the role only briefly.
     ring.waitForRole(ROLE_OF_LOG);
     try {
       writer.discard();
@@ -194,7 +208,7 @@ export class WriterLoop {
       if (nowMs() >= this.#healAfterMs) return writer.reopen();
     } catch (error) {
       if (isMistake(error)) throw error;
-      // It still fails; the first failure has been logged.
+      // The disk is still failing. The first failure has already been logged.
       this.#healAfterMs = nowMs() + HEAL_TRY_MS;
     } finally {
       ring.giveRole();
