@@ -1,7 +1,7 @@
-// The one place that a change of a key goes through, to reach the watches of the key and the thread's listeners.
+// The hook that reports every change of a key to its watchers and to this thread's listeners.
 //
-// One word of the shard's header counts every interest in it: callers look at that word first, and call nothing here where
-// it is 0. The caller holds the shard's lock for changes in every function here.
+// One word in the shard's header counts all interests. Callers check it first, and skip the hook if
+// it is 0. The caller holds the shard's write lock.
 import type { ChangeEvent } from "./change_listeners.ts";
 import type { KeyRange } from "./entries.ts";
 import { isWanted } from "./interests.ts";
@@ -10,7 +10,7 @@ import { databaseOf, keyBytesOf, keyStartOf, typeOf } from "./record.ts";
 import type { Shard } from "./shard.ts";
 import { noteChange } from "./tables/watch_table.ts";
 
-/** The key was changed. */
+/** Reports that a command changed the key. */
 export function tellChange(shard: Shard, event: ChangeEvent, key: KeyRange): void {
   if (!isWanted(shard, key.hash)) return;
   noteChange(shard, key.hash);
@@ -21,9 +21,10 @@ export function tellChange(shard: Shard, event: ChangeEvent, key: KeyRange): voi
 }
 
 /**
- * The same for the key of a record, to those alone who listen to every key: of what expires or is evicted a watch sees that it
- * is gone, and one that began when the key had expired already must not break. A stream is always reported, because
- * clients may be blocked on its groups.
+ * Reports the expiry or eviction of a record's key, but only to listeners for all keys. Watches are
+ * not marked: they detect a missing key themselves, and a watch that began after the key had
+ * expired must not break. A stream is always reported, because clients may be blocked on its
+ * groups.
  */
 export function tellRecord(shard: Shard, event: ChangeEvent, ref: number): void {
   if (shard.words[L.LISTENERS] === 0 && typeOf(shard, ref) !== L.TYPE_STREAM) return;

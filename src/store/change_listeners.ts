@@ -1,8 +1,8 @@
-// What a thread's features hear of changes: the events of keys, by name, from wherever they are made.
+// Keyspace events, and one thread's listeners for them.
 //
-// It knows no shard. `change_hook.ts` calls it where a change is made, and only while the shard counts an interest.
+// `change_hook.ts` calls the listeners, but only while the shard counts an interest.
 
-/** What happened to a key, by the name that Redis's keyspace notifications have for it. */
+/** An event's name, as in Redis's keyspace notifications. */
 export type ChangeEvent =
   | "append"
   | "copy_to"
@@ -84,28 +84,29 @@ export type ChangeEvent =
 
 export interface ChangeListener {
   /**
-   * Whether a change of a key with this hash may matter to it: asked first, so that others cost little. Without it each one
-   * does. `shard`: the number of the key's shard, whose lock is held.
+   * A cheap filter that runs before `changed()`. Returns whether keys with this hash may matter to
+   * the listener; by default all do. `shard` is the number of the key's shard, which is locked.
    */
   mayWant?(shard: number, hash: number): boolean;
   /**
-   * A key was changed. The lock of its shard is held: the listener notes what arises and does not wait. `key` is valid
-   * during the call, `database` is numbered as the store has it. `hash`: null where the store has removed it by itself.
+   * Called when a key changes. Its shard is locked, so the listener must only queue work, and never
+   * wait. `key` is valid only during the call. `database` is the store's internal number. `hash` is
+   * null if the store itself expired or evicted the key.
    */
   changed(event: ChangeEvent, database: number, key: Uint8Array, hash: number | null): void;
-  /** A key is stored that was not there, `view[start..end)`; told before what has made it, and as `changed()` is. */
+  /** Called for a new key, `view[start..end)`, under the lock and before `changed()`. */
   added?(database: number, view: DataView, start: number, end: number): void;
-  /** All keys of a database (−1: of all) are gone at once, or it has another number now; all shards are locked. */
+  /** Called when a database (−1 for all) is flushed or swapped. All shards are locked. */
   replaced(database: number): void;
-  /** No lock is held any more: what `changed()` and `replaced()` noted is handed on. */
+  /** Called once no lock is held, to do the work that `changed()` and `replaced()` queued. */
   unlocked(): void;
 }
 
 export class ChangeListeners {
-  /** Whether something was heard since the last `unlocked()`, which is to be called then. */
+  /** Whether an event has occurred since the last `unlocked()`, which must then be called. */
   isWaiting = false;
   readonly #all = new Set<ChangeListener>();
-  /** The same, for the loop that each change runs. */
+  /** The same listeners as an array, which is faster to iterate on each change. */
   #list: readonly ChangeListener[] = [];
 
   get isEmpty(): boolean {
@@ -117,14 +118,14 @@ export class ChangeListeners {
     this.#list = [...this.#all];
   }
 
-  /** Gives whether it was there. */
+  /** Returns whether the listener was registered. */
   delete(listener: ChangeListener): boolean {
     const isThere = this.#all.delete(listener);
     this.#list = [...this.#all];
     return isThere;
   }
 
-  /** Whether `changed()` is to be called for such a key. */
+  /** Returns whether any listener may want changes of keys with this hash. */
   mayWant(shard: number, hash: number): boolean {
     const list = this.#list;
     for (let i = 0; i < list.length; i++) {

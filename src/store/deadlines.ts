@@ -1,5 +1,5 @@
-// The per-key state of cache rules: the soft TTL, the maximum age and the transient flag. The shard must be locked for
-// writing, and `ref` must be the record that the last lookup found.
+// The per-key state of cache rules: the soft TTL, the maximum age and the transient flag. The shard
+// must be locked for writing, and `ref` must be the record that the last lookup found.
 import { setExpiry } from "./entries.ts";
 import * as L from "./layout.ts";
 import { allocateSlot, freeSlot, slotUnits } from "./memory/arena.ts";
@@ -25,7 +25,7 @@ export function setTransient(shard: Shard, ref: number, isTransient: boolean): v
   else shard.i32[ref * 2] &= ~L.FLAG_TRANSIENT;
 }
 
-/** Makes space for the times that `flags` name. The expiry time is kept; the others are left to the caller. */
+/** Adds the time fields that `flags` name. Keeps the expiry time; the caller sets the others. */
 function addFields(shard: Shard, ref: number, flags: number): number {
   const { i32, u8 } = shard, before = i32[ref * 2], head = before | flags;
   const keyStart = keyStartOf(shard, ref), keyBytes = (keyBytesOf(shard, ref) + 3) & ~3;

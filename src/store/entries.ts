@@ -1,8 +1,16 @@
-// Changes of entries: index, record, block and counts together, so that they always agree.
+// All changes to keys: creating, overwriting, moving and deleting them.
 //
-// The caller holds the shard's lock for changes in every function here. Key bytes are given as a view with
-// offsets (readable to 3 bytes past the end); nothing of them is kept.
-// Longer than most files, because each way to change an entry ends in the same few steps, which stay private to it.
+// A key consists of an index entry, a record in the arena, and for a large value some parts or a
+// block. These functions update all of them together with the shard's counters and expiry index, so
+// that they always agree. A write first prepares a new record, which can fail for lack of memory
+// and changes nothing visible. It then links the record, which cannot fail, and frees the old one.
+// A value whose size class stays the same is overwritten in place.
+//
+// The caller holds the shard's write lock. Functions that act on the record "found last" use
+// `shard.slot`, so no other lookup in that shard may come in between. Keys are passed as ranges of
+// a view that is readable for 3 bytes past the end, and are not retained.
+//
+// The file is long because all changes end in the same few private steps.
 import { noteAccess } from "./policy/access.ts";
 import {
   allocateSlot,
@@ -60,28 +68,28 @@ import { dropOutside, freeRemnants } from "./memory/value_memory.ts";
 import { valueTypeOf } from "./value_types.ts";
 import { KEY_BYTES_BOUND } from "../config/flags.ts";
 
-// Copies, which the compiler takes as constants: those of other modules are looked up at each use.
+// Local copies are compiled as constants; an import is loaded at each use.
 const { FLAGS_ELSEWHERE, FLAGS_MARKED, TYPE_MASK, TYPE_STRING } = L;
 
-/** Below this, copying word by word is faster than a call of set() (measured: 3 times at 64 bytes). */
+/** Up to this length, copying by words is faster than `set()`: three times as fast at 64 bytes. */
 const WORD_COPY_BYTES_MAX = 320;
-/** Slots that are freed in the time of one move. */
+/** Freeing this many slots takes as long as moving one record. */
 const FREED_PER_MOVE = 4;
-/** A change that is no access. */
+/** The access stamp for a change that does not count as an access. */
 const NO_STAMP = -1;
 
-/** A key as it lies in a request, with its hash. */
+/** A key as a byte range in a request, with its hash. */
 export interface KeyRange {
   hash: number;
   database: number;
   view: DataView;
   start: number;
   end: number;
-  /** Where look-ahead saw an entry with this hash, 0 or absent if nowhere; it may have moved since. */
+  /** The index slot where the prefetch saw this hash, or 0. The entry may have moved since. */
   slotHint?: number;
 }
 
-/** Makes a value's bytes a record's; `bytes` and `view` see the same buffer, with 3 bytes of slack. */
+/** A value as a byte range. `bytes` and `view` cover the same buffer, with 3 bytes of slack. */
 export interface ValueRange {
   bytes: Uint8Array;
   view: DataView;
@@ -90,8 +98,9 @@ export interface ValueRange {
 }
 
 /**
- * Stores a string of at most LONG_VALUE_BYTES_MAX under the key, in place if the size class stays; `softEndsAtMs`: from when on
- * it is stale, 0 for never. False, and nothing changed, if there is no memory.
+ * Stores a string of at most LONG_VALUE_BYTES_MAX, in place if its size class stays the same.
+ * `softEndsAtMs` is when it becomes stale, or 0. Returns false and changes nothing if out of
+ * memory.
  */
 export function putString(
   shard: Shard,
@@ -118,16 +127,16 @@ export function putString(
   return true;
 }
 
-/** The string that the key has is of this type of text instead; all of them are stored in the same forms. */
+/** Sets the type of a key's value to string or JSON. Both are stored in the same way. */
 export function setTextType(shard: Shard, key: KeyRange, type: number): void {
   const ref = findKey(shard, key);
   shard.i32[ref * 2] = (shard.i32[ref * 2] & ~L.TYPE_MASK) | type;
 }
 
 /**
- * `putString()` over the string that look-ahead saw at `slotHint`, where the size class stays: most of all writes of
- * a cache that is warm. The value is `valueView[valueStart..valueEnd)`, readable to 3 bytes past its end. False, and
- * nothing changed, if it is not so.
+ * The fast path of `putString()`, which most writes to a warm cache take: overwrites the string at
+ * `slotHint` in place. `valueView` must be readable for 3 bytes past `valueEnd`. Returns false and
+ * changes nothing if the fast path does not apply.
  */
 export function overwriteString(
   shard: Shard,
@@ -150,7 +159,7 @@ export function overwriteString(
   return overwriteFound(shard, ref, valueView, valueStart, valueEnd, expiresAtMs, stamp);
 }
 
-/** The same over the record `ref` that the last look-up found; for short values. A soft end stays as it is. */
+/** Like `overwriteString()`, for a short value and the record found last. Keeps its soft TTL. */
 export function overwriteFound(
   shard: Shard,
   ref: number,
@@ -175,7 +184,7 @@ export function overwriteFound(
   return true;
 }
 
-/** Writes the record of `putString()` without making it visible; 0 if there is no memory. */
+/** Writes a string's record without linking it into the index. Returns 0 if out of memory. */
 export function prepareString(
   shard: Shard,
   key: KeyRange,
@@ -188,7 +197,10 @@ export function prepareString(
   return ref;
 }
 
-/** The record of a string of at most LONG_VALUE_BYTES_MAX, whose bytes are the caller's to fill; 0 if there is no memory. */
+/**
+ * Allocates the record for a string of at most LONG_VALUE_BYTES_MAX, whose bytes the caller fills
+ * in. Returns 0 if out of memory.
+ */
 function makeString(
   shard: Shard,
   key: KeyRange,
@@ -217,8 +229,9 @@ function makeString(
 }
 
 /**
- * `prepareString()` for a value in a staged block. The record refers to the block if that is longer than
- * LONG_VALUE_BYTES_MAX. Else it has a copy, and the block, which may be of any shard, stays with its owner.
+ * Like `prepareString()`, for a value in a staged block. If the value is longer than
+ * LONG_VALUE_BYTES_MAX, the record refers to the block. Otherwise the value is copied, and the
+ * caller keeps the block, which may then belong to any shard.
  */
 export function prepareStaged(
   shard: Shard,
@@ -243,8 +256,9 @@ export function prepareStaged(
 }
 
 /**
- * A record says nothing of its block's shard: with the pages of another one it would free what is not its. And a block
- * that is still its client's would be counted nowhere.
+ * Throws unless the block belongs to this shard and is charged to the account. A record does not
+ * store its block's shard, so it would free another shard's pages. An uncharged block would be
+ * counted nowhere.
  */
 function demandOwnBlock(shard: Shard, { shard: { number }, firstPage }: StagedBlock): void {
   if (number !== shard.number) {
@@ -255,8 +269,8 @@ function demandOwnBlock(shard: Shard, { shard: { number }, firstPage }: StagedBl
 }
 
 /**
- * Makes a record of another type, whose value takes the whole of its slot and at least `valueBytes`: that is the caller's
- * to fill, and to link. `kind`: type and flags. 0 if there is no memory.
+ * Allocates a collection's record, which the caller fills and links. Its value takes the whole
+ * slot, and at least `valueBytes`. `kind` is the type and flags. Returns 0 if out of memory.
  */
 export function prepareRecord(
   shard: Shard,
@@ -275,8 +289,8 @@ export function prepareRecord(
 }
 
 /**
- * The same as a copy of a record but for its value, which is the caller's to fill; flags are those of `flags`. 0 if there
- * is no memory.
+ * Allocates a record with the header and key of `ref`, new `flags`, and at least `valueBytes` for
+ * the caller to fill. Returns 0 if out of memory.
  */
 export function remakeRecord(shard: Shard, ref: number, flags: number, valueBytes: number): number {
   const i32 = shard.i32, headBytes = valueStartOf(shard, ref) - ref * 8;
@@ -288,7 +302,7 @@ export function remakeRecord(shard: Shard, ref: number, flags: number, valueByte
   return made;
 }
 
-/** A slot of at least so many units; where no page is to be had for it, one that is free and not twice as long. */
+/** Allocates a slot. If no page is available, reuses a free slot of up to twice the size. */
 function allocateRoomy(shard: Shard, units: number): number {
   const ref = allocateSlot(shard, units);
   if (ref !== 0) return ref;
@@ -301,19 +315,22 @@ function takeWholeSlot(shard: Shard, ref: number): void {
   shard.i32[ref * 2 + 1] = valueBytes;
 }
 
-/** Puts a record that `remakeRecord()` made in the place of `old`, to which `slot` refers (0: none); its parts go along. */
+/**
+ * Replaces `old` with the result of `remakeRecord()`, which takes over its parts. `slot` is the
+ * index slot of `old`, or 0 if it is not linked.
+ */
 export function replaceRecord(shard: Shard, slot: number, old: number, made: number): void {
   if (slot !== 0) shard.buckets[slot + L.BUCKET_REFS] = made;
   freeSlot(shard, old);
 }
 
-/** `findHinted()` for a key in one piece. */
+/** Calls `findHinted()` with the fields of a `KeyRange`. */
 export function findKey(shard: Shard, key: KeyRange): number {
   const { hash, database, view, start, end } = key;
   return findHinted(shard, hash, database, view, start, end, key.slotHint ?? 0);
 }
 
-/** Makes a prepared record the key's, replacing what was there; `block` is the one it was prepared with, if any. */
+/** Links a prepared record, replacing any old value. `block` is the one it was prepared with. */
 export function linkPrepared(
   shard: Shard,
   key: KeyRange,
@@ -326,15 +343,15 @@ export function linkPrepared(
   link(shard, key, ref, made, stamp);
 }
 
-/** Frees a prepared record that was not linked; its block, if any, stays with its owner. */
+/** Frees a prepared record that was not linked. The caller keeps its block, if any. */
 export function discardPrepared(shard: Shard, made: number): void {
   if (mayHaveParts(shard, made)) valueTypeOf(shard, made).dropParts(shard, made);
   freeSlot(shard, made);
 }
 
 /**
- * Appends bytes to the value of `ref`, which the last `findRecord()` found. What becomes a block by that has to be staged:
- * `block` then holds the whole result. False, and nothing changed, if there is no memory.
+ * Appends to the string found last. If that turns it into a block, the caller must stage the whole
+ * result in `block`. Returns false and changes nothing if out of memory.
  */
 export function appendString(
   shard: Shard,
@@ -381,14 +398,14 @@ export function appendString(
   return true;
 }
 
-/** Removes the entry that the last `findRecord()` found. */
+/** Deletes the key found last. */
 export function removeFound(shard: Shard, ref: number): void {
   removeAt(shard, shard.slot, ref);
 }
 
 /**
- * Sets when the record that the last look-up found expires, in ms since 1970, 0 for never. Gives the record, which
- * may lie elsewhere then; 0, and nothing changed, if the shard's region has no room for the moment.
+ * Sets the expiry time of the record found last, in Unix ms, or 0 for none. Returns the record,
+ * which may have moved. Returns 0 and changes nothing if the shard's address space is exhausted.
  */
 export function setExpiry(shard: Shard, ref: number, expiresAtMs: number): number {
   if (!hasExpiry(shard, ref)) {
@@ -400,14 +417,14 @@ export function setExpiry(shard: Shard, ref: number, expiresAtMs: number): numbe
   return ref;
 }
 
-/** Gives the record that the last look-up found room for a moment at which it expires; 0 if the region is full. */
+/** Adds an expiry field to the record found last. Returns 0 if the address space is exhausted. */
 function makeExpiring(shard: Shard, ref: number): number {
   const head = shard.i32[ref * 2], keyBytes = keyBytesOf(shard, ref);
   const inlineBytes = insideBytesOf(shard, ref),
     restBytes = deadlineBytesOf(shard, ref) + inlineBytes;
   const units = recordUnits(keyBytes, restBytes, true);
   const isSameClass = classOfUnits(units) === classOfUnits(recordUnits(keyBytes, restBytes, false));
-  // Whatever is full: with a moment to expire at, the entry gives more back than it takes now.
+  // Ignore `maxmemory`: when the key expires, it frees more than this takes.
   const made = isSameClass ? ref : allocateSlot(shard, units, true);
   if (made === 0) return 0;
   const from = keyStartOf(shard, ref), contentBytes = valueStartOf(shard, ref) - from + inlineBytes;
@@ -426,7 +443,7 @@ function makeExpiring(shard: Shard, ref: number): number {
   return made;
 }
 
-/** Sets the moment of a record that has room for it. */
+/** Sets the expiry time of a record that has an expiry field. */
 function setMoment(shard: Shard, ref: number, expiresAtMs: number): void {
   const before = shard.f64[ref + 1];
   if ((before !== 0) !== (expiresAtMs !== 0)) {
@@ -437,8 +454,8 @@ function setMoment(shard: Shard, ref: number, expiresAtMs: number): void {
 }
 
 /**
- * Something in the entry with this hash expires then: its bucket's bound is to be no later. Most of all it is early
- * enough already: then this is one load.
+ * Tells the expiry index that the key with this hash, or one of its fields, expires at the given
+ * time. Usually the bucket's bound is already early enough, and this costs one load.
  */
 export function noteExpiry(shard: Shard, hash: number, expiresAtMs: number): void {
   const bucket = bucketNumber(shard, hash >>> shard.addressShift), bound = shard.bounds[bucket];
@@ -451,7 +468,7 @@ function lowerBoundAndCharge(shard: Shard, bucket: number, expiresAtMs: number):
   if (isFirst) chargeIndex(shard);
 }
 
-/** Removes all entries of a database, which shares the shard with others: bucket by bucket, while the index shrinks. */
+/** Deletes a database's keys from a shard that also has other keys. The index shrinks meanwhile. */
 export function removeDatabase(shard: Shard, database: number): void {
   const { buckets, words, addressShift } = shard, found: number[] = [];
   for (let cursor = 0; words[L.DB_ENTRIES + database] > 0; cursor = nextCursor(shard, cursor)) {
@@ -470,8 +487,8 @@ export function removeDatabase(shard: Shard, database: number): void {
 }
 
 /**
- * Moves a few records out of a sparse page, if one is being emptied, or frees as many parts that removed values have left: as
- * long as there are any, nothing is moved. Gives the number of slots looked at.
+ * Does a step of lazy freeing if any is pending, and otherwise moves records out of the page that
+ * is being evacuated. Returns the number of slots examined.
  */
 export function moveRecords(shard: Shard, k0: number, k1: number, movesMax: number): number {
   if (shard.words[L.REMNANTS] !== 0) return freeRemnants(shard, movesMax * FREED_PER_MOVE);
@@ -492,7 +509,7 @@ export function moveRecords(shard: Shard, k0: number, k1: number, movesMax: numb
   });
 }
 
-/** Removes the entry at `slot`, which refers to `ref`. */
+/** Deletes the key at index `slot`, whose record is `ref`. */
 export function removeAt(shard: Shard, slot: number, ref: number): void {
   const words = shard.words, database = databaseOf(shard, ref);
   words[L.DB_ENTRIES + database]--;
@@ -501,7 +518,7 @@ export function removeAt(shard: Shard, slot: number, ref: number): void {
   freeRecord(shard, ref);
 }
 
-/** Puts `made` in the place of `old` (0: none), which the last `findRecord()` found. */
+/** Links `made` in place of `old`, the result of the last lookup (0 if the key is new). */
 function link(shard: Shard, key: KeyRange, old: number, made: number, stamp: number): void {
   const words = shard.words, expiresAtMs = expiresAtMsOf(shard, made);
   if (expiresAtMs !== 0) words[L.DB_EXPIRING + key.database]++;
@@ -528,8 +545,9 @@ function freeRecord(shard: Shard, ref: number): void {
 }
 
 /**
- * Gives the string that the last look-up found its value in another form, all else as it is, and nobody is told: `bytes`,
- * at most COMPRESS_BYTES_MAX, compressed or not. False, and nothing changed, if there is no memory.
+ * Re-encodes the string found last as `bytes`, compressed or plain, of at most COMPRESS_BYTES_MAX.
+ * The value stays logically the same, so no listener is notified. Returns false and changes nothing
+ * if out of memory.
  */
 export function reformString(
   shard: Shard,
@@ -601,7 +619,7 @@ function writeSoftEnd(shard: Shard, ref: number, softEndsAtMs: number): void {
   shard.view.setFloat64(valueStartOf(shard, ref) - L.SOFT_END_BYTES, softEndsAtMs, true);
 }
 
-/** Whether a string of that length, with those ends, takes the slots that the entry has, in the way it has them. */
+/** Returns whether a string with this length and these deadlines can overwrite `ref` in place. */
 function isInPlace(
   shard: Shard,
   ref: number,
@@ -625,7 +643,10 @@ function isInPlace(
       classOfUnits(recordUnits(keyBytes, softEndBytes + oldBytes, expires));
 }
 
-/** Copies the value of a new length into the record, or its parts; a short one's last word whole, into the slot's own padding. */
+/**
+ * Copies a value into its record or parts. A short value is copied in whole words, which may run
+ * into the slot's padding.
+ */
 function fill(shard: Shard, ref: number, value: ValueRange): void {
   const count = value.end - value.start, to = valueStartOf(shard, ref);
   if (count > WORD_COPY_BYTES_MAX) {

@@ -1,11 +1,13 @@
-// HalfSipHash-1-3, the keyed hash of keys; knows no shard and no index.
+// HalfSipHash-1-3, the keyed hash function for keys.
 //
-// After the reference by Aumasson and Bernstein (SipHash, 2012; HalfSipHash is its 32-bit variant). Seeded
-// murmur, FNV and xxhash have collisions that hold under every seed, so an attacker could fill one bucket.
+// It follows the reference by Aumasson and Bernstein (SipHash, 2012; HalfSipHash is the 32-bit
+// variant). Seeded MurmurHash, FNV and xxHash have collisions that hold under every seed, so an
+// attacker could fill one bucket.
 
 /**
- * Hashes `lengthBytes` bytes at `start` of `view` (readable to 3 bytes past the end) under the key (k0, k1);
- * `database` is mixed into the key, so equal names in different databases lie apart. Gives an int32.
+ * Returns the int32 hash of `lengthBytes` at `start`, under the hash key (k0, k1). `view` must be
+ * readable for 3 bytes past the end. `database` is mixed into the hash key, so that equal names in
+ * different databases hash differently.
  */
 export function hashKey(
   view: DataView,
@@ -33,7 +35,7 @@ export function hashKey(
   return finish(v0, v1, v2, v3, (lengthBytes << 24) | tail);
 }
 
-/** The same hash of a key that lies in a record: whole words at `word`, padded with zeros. */
+/** Like `hashKey()`, for a key stored at `word` and padded with zeros to whole words. */
 export function hashKeyWords(
   words: Int32Array,
   word: number,
@@ -58,7 +60,7 @@ export function hashKeyWords(
   return finish(v0, v1, v2, v3, (lengthBytes << 24) | tail);
 }
 
-/** The last word, then three rounds. */
+/** Mixes in the last word and runs the three finalization rounds. */
 function finish(v0: number, v1: number, v2: number, v3: number, last: number): number {
   v3 ^= last;
   v0 = (v0 + v1) | 0, v1 = ((v1 << 5) | (v1 >>> 27)) ^ v0, v0 = (v0 << 16) | (v0 >>> 16);

@@ -1,35 +1,35 @@
-// Starts loading what many keys lead to, so that the cache misses overlap: index lines, records, entries of fields.
+// Prefetching of the buckets, records and hash fields of many keys, so that cache misses overlap.
 //
-// What is to be loaded is worked out in one loop and loaded in another, of a few instructions: a processor has only some
-// hundred under way, and a load that misses holds up all that come behind it. With both in one loop GET and SET in
-// pipelines of 16 took a fifth more, HGET and HSET a third. Runs without lock; what it leaves are hints.
+// One loop computes the addresses, and a second loop of a few instructions loads them. A processor
+// has only a few hundred instructions in flight, and a cache miss stalls those after it. With a
+// single loop, GET and SET in pipelines of 16 took a fifth longer, and HGET and HSET a third.
+// Prefetching takes no lock, so its results are only hints.
 import { bucketWord, nextBucketWord, placeInBucket } from "./buckets/bucket_index.ts";
 import { seenField } from "./hash/hinted_field.ts";
 import * as L from "./layout.ts";
 import type { Shard } from "./shard.ts";
 
-// Copies, which the compiler takes as constants: those of other modules are looked up at each use.
+// Local copies are compiled as constants; an import is loaded at each use.
 const { BUCKET_REFS, FLAGS_ELSEWHERE } = L;
 
 /** A cache line, in words. */
 const LINE_WORDS = 16;
-/** Of values that are read as a whole so many lines: what lies behind, the processor fetches by itself. */
+/** Cache lines to prefetch of a value that is read whole. The hardware prefetches the rest. */
 const VALUE_LINES_MAX = 18;
-/** A name and a value of 8 bytes, which may lie in two lines. */
+/** The size of a field with an 8-byte name and value, which may span two cache lines. */
 const ENTRY_WORDS = 4;
 
 export class KeyLoader {
-  /** What the last loads came to: kept, so that they are. */
+  /** The result of the last loads, stored so that the compiler cannot eliminate them. */
   loaded = 0;
 
   readonly #shards: readonly Shard[];
   readonly #shardMask: number;
   readonly #indexes: readonly Int32Array[];
   readonly #arenas: readonly Int32Array[];
-  /** Words of the arenas that are to be loaded. */
+  /** The arena offsets to load, in words. */
   readonly #words: Int32Array;
 
-  /** Of at most `keysMax` keys at once. */
   constructor(shards: readonly Shard[], keysMax: number) {
     this.#shards = shards;
     this.#shardMask = shards.length - 1;
@@ -39,8 +39,9 @@ export class KeyLoader {
   }
 
   /**
-   * Loads the index lines and the first two lines of the records of `keys` keys, whose hashes are `hashes[at[i]]`. Leaves
-   * at the same places of `slots` the slot of the index that has the hash, as a hint for `KeyRange`; 0 for none.
+   * Prefetches the bucket and the record's first two cache lines for `keys` keys, whose hashes are
+   * `hashes[at[i]]`. Sets `slots[at[i]]` to the index slot with that hash, or 0, for use as
+   * `KeyRange.slotHint`.
    */
   loadRecords(hashes: Int32Array, slots: Int32Array, at: Int32Array, keys: number): void {
     const mask = this.#shardMask, shards = this.#shards, words = this.#words;
@@ -64,8 +65,9 @@ export class KeyLoader {
   }
 
   /**
-   * Loads the entry of one field of each of the hashes that `loadRecords()` has loaded: of the one that the argument behind
-   * the key's names, which `view` has from `starts` to `ends`. Leaves hints for `hintedField()` in `slots`, 0 for none.
+   * Prefetches one field of each hash that `loadRecords()` found. The field's name is the argument
+   * after the key, which `starts` and `ends` locate in `view`. Stores hints for `hintedField()` in
+   * `slots`, or 0.
    */
   loadFields(
     hashes: Int32Array,
@@ -91,7 +93,7 @@ export class KeyLoader {
     this.loaded = loaded;
   }
 
-  /** Loads what `loadRecords()` has not loaded of a value that is in its record and is read as a whole, of whatever type. */
+  /** Prefetches the rest of an inline value of any type, for a command that reads all of it. */
   loadHash(hash: number, slot: number): void {
     if (slot === 0) return;
     const shard = this.#shards[hash & this.#shardMask], i32 = shard.i32;
@@ -106,8 +108,8 @@ export class KeyLoader {
 }
 
 /**
- * Where one of the first two buckets from `base` on has this hash; 0 if they do not. Slots are not compared one by one:
- * which of them it is, is not to be predicted.
+ * Returns the slot with this hash in the first two buckets of the chain at `base`, or 0. Slots are
+ * compared without branches, because the matching one is unpredictable.
  */
 function slotOf(shard: Shard, hash: number, base: number): number {
   let place = placeInBucket(shard.buckets, base, hash);

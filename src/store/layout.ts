@@ -1,207 +1,238 @@
-// Where everything lies in a shard's memory: header words, buckets, pages, records; numbers only.
+// The memory layout of a shard: offsets and flags of its header, buckets, pages and records.
 //
-// Every region is a SharedArrayBuffer of its own, reserved once and touched only as it fills.
-// The allocator returns such memory 16 bytes past a page boundary, so everything that should keep to
-// cache lines starts 48 bytes in (with it a bucket is one line, without it two).
+// Shared memory is reserved once and becomes resident only as it fills. The allocator returns it 16
+// bytes past a page boundary, so data that must be aligned to cache lines starts 48 bytes in.
+// Without that offset, each bucket would span two cache lines.
 import { DATABASE_COUNT } from "../limits.ts";
 
 export const ALIGN_BYTES = 48;
 
-// ---- header: Int32Array; the first line is what a reader needs -------------------------------------
-/** Bit 0 changing, bit 1 held for reading, the rest counts changes. */
+// ---- shard header: indexes of int32 words; a lookup needs only the first cache line -------------
+/** The seqlock. Bit 0 is the write lock, bit 1 the read lock, and the other bits count changes. */
 export const LOCK = 0;
 export const WAITERS = 1;
-/** Buckets addressed by hash now; `HIGH_MASK` is the next power of two above it, less one. */
+/** Number of primary buckets. `HIGH_MASK` is the next higher power of two, minus one. */
 export const BUCKETS = 2;
 export const HIGH_MASK = 3;
 export const ENTRIES = 4;
-/** Overflow buckets lie at the far end of the bucket region and grow downwards. */
+/** The lowest overflow bucket. They are allocated downwards from the end of the bucket region. */
 export const OVERFLOW_LOW = 5;
 export const OVERFLOW_FREE = 6;
 export const OVERFLOW_USED = 7;
 /** Index memory charged to the account, in 4 KiB units. */
 export const INDEX_UNITS = 8;
-/** Interests in changes of this shard, see `interests.ts`: each change looks here, in the line that its lock has loaded. */
+/**
+ * Number of interests in this shard's changes (see `interests.ts`). Every write checks it, so it
+ * shares a cache line with the lock.
+ */
 export const WATCHES = 9;
-/** Which bits of ADDED have to be 0 for an added entry to be told of: of each one while uses are counted. */
+/**
+ * An insertion is reported when `ADDED & ADDED_MASK` is 0. The mask is 0 while the admission filter
+ * is on, because the filter must see every insertion.
+ */
 export const ADDED_MASK = 10;
-/** Those of WATCHES that are in every change, whatever its key. */
+/** How many of the interests in WATCHES apply to all keys. */
 export const LISTENERS = 11;
-/** Values that lie compressed, and what that saves, in 8-byte units. */
+/** Number of compressed values, and the memory that compression saves, in 8-byte units. */
 export const COMPRESSED = 12;
 export const COMPRESSED_UNITS = 13;
-/** Pages of blocks that no entry needs, held by the log or by clients: in use, but not part of PAGES_USED. */
+/** Pages of blocks that only the WAL or clients hold. They are not included in PAGES_USED. */
 export const PAGES_ASIDE = 14;
-/** The first part of removed values that is not free yet, 0 for none; see `remnants.ts`. */
+/** Head of the list of parts that await lazy freeing, or 0. See `remnants.ts`. */
 export const REMNANTS = 15;
-/** Head of the list of the shard's slab pages and blocks, page + 1. */
+/** Head of the list of the shard's slab pages and blocks, as page number + 1. */
 export const OWN_PAGES = 16;
-/** The peak of INDEX_UNITS since the unused part was last released: memory that is resident. */
+/** The resident index memory: the peak of INDEX_UNITS since unused memory was last released. */
 export const INDEX_UNITS_MOST = 17;
-/** Pages that entries need, those that are staged for them included. */
+/** Pages that hold keys and values, including staged blocks. */
 export const PAGES_USED = 18;
 export const SLAB_PAGES = 19;
-/** Freed slots inside slab pages, in 8-byte units: what moving records could win back. */
+/** Free slots in slab pages, in 8-byte units. This is what compaction could recover. */
 export const FREE_SLOT_UNITS = 20;
-/** The page whose records are being moved out, page + 1, and the unit the move has reached. */
+/** The page being evacuated, as page number + 1, and the offset reached in it, in units. */
 export const EVACUATING = 21;
 export const EVACUATE_AT = 22;
-/** The size class at which the search for a sparse page goes on. */
+/** The size class at which the search for a sparse page resumes. */
 export const EVACUATE_SEARCH = 23;
-/** One above the highest bucket that ever had a bound in the index of expiry. */
+/** One above the highest bucket that ever had a bound in the expiry index. */
 export const BOUNDS_USED = 24;
 export const PINNED = 25;
 export const EXPIRED_COUNT = 26;
 export const RECORDS_MOVED = 27;
 export const LONG_CHAINS = 28;
-/** How often somebody waited for the lock, and a reader without lock had to repeat; by Atomics, and they wrap. */
+/** Counts of lock waits and of retried lock-free reads. They are updated atomically, and wrap. */
 export const LOCK_WAITS = 29;
 export const READ_RETRIES = 30;
-/** Entries added so far, of which the access clock is told now and then; wraps. */
+/** Wrapping count of insertions, which advances the access clock in batches. */
 export const ADDED = 31;
 export const DB_ENTRIES = 32;
 export const DB_EXPIRING = DB_ENTRIES + DATABASE_COUNT;
-/** Per size class: head of the list of pages with room, page + 1. */
+/** For each size class, the head of its list of pages with free slots, as page number + 1. */
 export const CLASS_HEADS = 64;
 export const CLASSES_MAX = 96;
-/** Which databases have entries in which part of the index; see `database_groups.ts`. */
+/** Which databases have keys in each part of the index. See `database_groups.ts`. */
 export const DATABASE_GROUPS = CLASS_HEADS + CLASSES_MAX;
 export const GROUP_COUNT = 256;
 export const HEADER_WORDS = DATABASE_GROUPS + GROUP_COUNT;
 
-// ---- buckets: 16 words = one line: 6 hashes, overflow bucket, 6 references, 6 clocks of 16 bits -----
-// Clocks lie here and not in an array of their own, because that would be one more line for each read. They
-// are all that a reader without lock stores into, and these bytes are never anything else: index memory
-// never becomes arena memory, and a bucket that is freed and used again has its clocks in the same place.
+// ---- buckets -----------------------------------------------------------------------------------
+// A bucket is one cache line of 16 words: 6 hashes, the overflow bucket's number, 6 record
+// references and 6 access clocks of 16 bits. A separate array of clocks would cost each read
+// another cache line.
+//
+// The clocks are the only data that a lock-free reader writes. A late write is harmless, because
+// these bytes are never anything else: index memory never becomes arena memory, and a reused bucket
+// has its clocks at the same offset.
 export const BUCKET_WORDS = 16;
 export const BUCKET_SLOTS = 6;
 export const BUCKET_OVERFLOW = 6;
 export const BUCKET_REFS = 7;
-/** First clock of a bucket, in 16-bit units from the bucket. */
+/** Offset of the first clock in a bucket, in 16-bit units. */
 export const BUCKET_CLOCKS = 26;
-/** The header's words lie before them, its first line in the 48 bytes before a cache line's end. */
+/**
+ * Word index of the first bucket. The header precedes it, and starts 48 bytes before the end of a
+ * cache line.
+ */
 export const BUCKET_BASE = HEADER_WORDS + ALIGN_BYTES / 4;
 export const BUCKETS_AT_START = 16;
 
-// ---- pages: 64 KiB; a cache line of description each, because neighbours may be of different shards ----
+// ---- pages -------------------------------------------------------------------------------------
+// Each 64 KiB page has a descriptor with the words below. A descriptor fills a cache line, because
+// adjacent pages may belong to different shards.
 export const PAGE_BYTES = 65_536;
 export const PAGE_UNITS = PAGE_BYTES / 8;
 export const PAGE_WORDS = 16;
-/** Size class + 1; or one of the values below; 0 when free. */
+/** The size class + 1 of a slab page, one of the KIND_ values, or 0 for a free page. */
 export const PAGE_KIND = 0;
 export const KIND_BLOCK = -1;
 export const KIND_BLOCK_MORE = -2;
-/** Slab: live slots. Block's first page: pages in the chain. */
+/** In a slab page, the number of live slots. In a block's first page, the number of its pages. */
 export const PAGE_LIVE = 1;
-/** Slab: first free slot (a reference), 0 if none. Block's first page: its state. */
+/** In a slab page, the first free slot or 0. In a block's first page, its BLOCK_ state. */
 export const PAGE_SLOTS = 2;
-/** Slab: units handed out at the end of the page so far. */
+/** In a slab page, the offset in units from which no slot has been allocated yet. */
 export const PAGE_FILLED = 3;
-/** Block's first page: those of its pins that are the log's. */
+/** In a block's first page, how many of its pins belong to the WAL. */
 export const PAGE_LOG_PINS = 3;
-/** Next page of the class's list or the block's chain, page + 1; and the one before, which for the list's head is its last. */
+/**
+ * The next and previous page in the size class's list or the block's chain, as page number + 1. The
+ * head of a list has the last page as its previous one.
+ */
 export const PAGE_NEXT = 4;
 export const PAGE_PREVIOUS = 5;
-/** Block's first page: how often it is pinned, by readers and by the log; and the chain's last page, page + 1. */
+/**
+ * In a block's first page: the number of pins by readers and the WAL, and the chain's last page as
+ * page number + 1.
+ */
 export const PAGE_PINS = 6;
 export const PAGE_LAST = 7;
-/** The shard that has the page, its number + 1; 0 when free. */
+/** The owning shard's number + 1, or 0 for a free page. */
 export const PAGE_OWNER = 8;
-/** Slab, and block's first page: neighbours in the list of what the shard has, page + 1. */
+/** Links in the shard's list of slab pages and blocks (OWN_PAGES), as page number + 1. */
 export const PAGE_OWN_NEXT = 9;
 export const PAGE_OWN_PREVIOUS = 10;
-/** Free page: 1 if its memory was returned to the operating system. */
+/** In a free page, 1 if its memory was returned to the operating system. */
 export const PAGE_RELEASED = 11;
 export const BLOCK_STAGED = 1;
 export const BLOCK_LINKED = 2;
 export const BLOCK_DEAD = 3;
-/** Holds a group of effects for the log. */
+/** The block holds a WAL record. */
 export const BLOCK_OF_LOG = 4;
-/** Being received from a client, or received: its command has not run. */
+/** The block holds a value from a client whose command has not run yet. */
 export const BLOCK_RECEIVED = 5;
 
-// ---- arena: 8-byte units; a reference is a unit, 0 is none -----------------------------------------
+// ---- arena: a reference (`ref`) is an offset in 8-byte units, and 0 means none ------------------
 export const ARENA_BASE_UNITS = ALIGN_BYTES / 8;
 
-// ---- record ----------------------------------------------------------------------------------------
-//   word 0   key bytes (16) | flags (8) | database (4) | type (4); 0 marks a free slot, whose word 1 is
-//            the next free one
-//   word 1   value length in bytes
-//   with FLAG_EXPIRY, a float64: the moment it expires, in ms since 1970; 0 for never
-//   then the key, padded with zeros to whole words
-//   with FLAG_MAX_AGE, a float64: the time beyond which no TTL extends
-//   with FLAG_SOFT_END, a float64: the time from which on the value is stale
-//   then the value (or one word: the first page + 1 of a block, or the first part of a long string)
-// Most entries of many caches never expire, and then 8 bytes of 100 would say so.
+// ---- records -----------------------------------------------------------------------------------
+//   word 0              key length (16 bits) | flags (8) | database (4) | type (4)
+//   word 1              value length in bytes
+//   if FLAG_EXPIRY      float64: the expiry time in Unix ms, or 0 for none
+//   key                 padded with zeros to whole words
+//   if FLAG_MAX_AGE     float64: the time beyond which no TTL extends
+//   if FLAG_SOFT_END    float64: the time at which the value becomes stale
+//   value               or one word: a block's first page + 1, or a long string's first part
+//
+// In a free slot, word 0 is 0 and word 1 refers to the next free slot. The expiry time is optional
+// because many caches have few TTLs, and it would waste 8 bytes of a 100-byte record.
 export const RECORD_HEADER_BYTES = 8;
 export const RECORD_HEADER_WORDS = 2;
 export const EXPIRY_BYTES = 8;
-// Types of values, by the numbers that the log and snapshots use too. Each has a row in `value_types.ts`.
+// Value types. The WAL and snapshots use the same numbers. Each has a row in `value_types.ts`.
 export const TYPE_STRING = 1;
 export const TYPE_HASH = 2;
-/** A slot of a large value: no entry refers to it, its owner does (see `part.ts`). */
+/** A part of a large value. Its owner refers to it, and the index does not. See `part.ts`. */
 export const TYPE_PART = 3;
 export const TYPE_SET = 4;
 export const TYPE_SORTED_SET = 5;
 export const TYPE_LIST = 6;
 export const TYPE_STREAM = 7;
-/** Text of JSON, which is stored as strings are. */
+/** A JSON document, which is stored like a string. */
 export const TYPE_JSON = 8;
 export const TYPE_MASK = 15;
 export const DATABASE_SHIFT = 4;
 export const FLAG_BLOCK = 1 << 8;
 export const FLAG_EXPIRY = 1 << 15;
-/** The record holds the time from which its value is stale. */
+/** The record has a soft TTL: the time at which its value becomes stale. */
 export const FLAG_SOFT_END = 1 << 14;
 export const SOFT_END_BYTES = 8;
-/** Shifts FLAG_SOFT_END to the bytes by which the value lies further back. */
+/** `(header & FLAG_SOFT_END) >> SOFT_END_TO_BYTES` is the size of that field: 8 or 0. */
 export const SOFT_END_TO_BYTES = 11;
-/** The record holds the end of its maximum age. MAX_AGE_TO_BYTES shifts the flag to the size of that field. */
+/** The record has a maximum age. Shifting the flag by MAX_AGE_TO_BYTES gives that field's size. */
 export const FLAG_MAX_AGE = 1 << 13;
 export const MAX_AGE_TO_BYTES = 10;
 /** The key is in neither the WAL nor snapshots. */
 export const FLAG_TRANSIENT = 1 << 10;
-/** The state that only cache rules give a key. */
+/** The flags that only cache rules set. */
 export const FLAGS_MARKED = FLAG_MAX_AGE | FLAG_TRANSIENT;
-/** Shifts FLAG_EXPIRY to the bytes, and the words, by which the key lies further back. */
+/** Shifting FLAG_EXPIRY by these gives the size of the expiry field, in bytes or in words. */
 export const EXPIRY_TO_BYTES = 12;
 export const EXPIRY_TO_WORDS = 14;
-/** A value with parts outside its record, which says how to find them (of a hash: `hash/directory.ts`). */
+/**
+ * The value has parts outside its record, which refers to them. See `value_types.ts`.
+ */
 export const FLAG_PARTS = 1 << 12;
-/** A string of which the record holds its length, one word, and what its bytes were compressed to. */
+/** A compressed string. The record holds one word of plain length, then the compressed bytes. */
 export const FLAG_COMPRESSED = 1 << 9;
-/** Of a part: it is one of a long value (see `long_value.ts`), and not one that its type has for itself. */
+/**
+ * Set on a part that belongs to a long value (`long_value.ts`), not to a collection's structure.
+ */
 export const FLAG_OF_VALUE = 1 << 8;
-/** With any of these the value is not what the type alone says. */
+/** With any of these flags, the record does not hold its value as plain inline bytes. */
 export const FLAGS_ELSEWHERE = FLAG_BLOCK | FLAG_PARTS | FLAG_COMPRESSED;
 export const KEY_SHIFT = 16;
-/** The part of word 0 that names a key: its length and database. */
+/** The bits of word 0 that help identify a key: its length and database. */
 export const KEY_NAME_MASK = 0xffff00f0 | 0;
 
-/** What a record has of a value that is stored elsewhere. */
+/** Size of the reference that replaces a value stored outside its record. */
 export const REFERENCE_BYTES = 4;
-/** The most that a record, or a part, holds: hashes and compressed strings may be as long. */
+/** The longest value in a record or part. Hashes and compressed strings can reach this size. */
 export const INLINE_VALUE_BYTES_MAX = 16_384;
-/** Plain strings above this are long values, in parts, and those above the next are blocks: rounding up takes a seventh at most. */
+/**
+ * Longer uncompressed strings are stored in parts, and those above LONG_VALUE_BYTES_MAX in blocks.
+ * With these limits, rounding up wastes at most a seventh of a value's size.
+ */
 export const PLAIN_VALUE_BYTES_MAX = 8_000;
 export const LONG_VALUE_BYTES_MAX = 7 * PAGE_BYTES;
-/** Readable past the last page, so that a torn reference with torn lengths still lies in the view. */
+/** Readable bytes after the last page, so that a torn reference or length stays within the view. */
 export const ARENA_SLACK_BYTES = 196_608;
 
-// ---- watches: a table of buckets, 4 entries of 3 words: hash, sessions that watch it (0: free), changes (wraps)
+// ---- watch table -------------------------------------------------------------------------------
+// A bucket has 4 entries of 3 words: the key's hash, the number of watching sessions (0 if the
+// entry is free), and a wrapping count of changes.
 export const WATCH_ENTRY_WORDS = 3;
 export const WATCH_BUCKET_ENTRIES = 4;
 export const WATCH_BUCKETS = 256;
-/** Behind them a count for each bucket: interests in its keys, of whatever kind. */
+/** Offset of the interest counts that follow the table, one per bucket. See `interests.ts`. */
 export const KEY_INTERESTS = WATCH_BUCKETS * WATCH_BUCKET_ENTRIES * WATCH_ENTRY_WORDS;
 export const WATCH_TABLE_BYTES = (KEY_INTERESTS + WATCH_BUCKETS) * 4;
 
-// ---- bounds of expiry: a tree over the buckets ------------------------------------------------------
-/** Children of a cell: 8 cache lines, read in order. */
+// ---- expiry index: a tree of earliest expiry times over the buckets -----------------------------
+/** A node has 64 children, which fill 8 consecutive cache lines. */
 export const BOUND_FAN_OUT_BITS = 6;
 export const BOUND_FAN_OUT = 1 << BOUND_FAN_OUT_BITS;
 
-/** First cells of the levels above the leaves, for so many buckets, and the number of cells in all. */
+/** Returns the offsets of the three levels above the leaves, and the total number of nodes. */
 export function boundLevels(bucketCount: number): readonly [number, number, number, number] {
   const cells = (count: number) =>
     Math.ceil(Math.max(count, BOUND_FAN_OUT) / BOUND_FAN_OUT) * BOUND_FAN_OUT;
@@ -211,25 +242,28 @@ export function boundLevels(bucketCount: number): readonly [number, number, numb
   return [first, second, third, third + cells(bucketCount >>> (3 * BOUND_FAN_OUT_BITS))];
 }
 
-// ---- the account of memory, shared by all shards: units of 4 KiB -----------------------------------
+// ---- memory account: shared by all shards, in units of 4 KiB ------------------------------------
 export const ACCOUNT_BYTES = 192;
 export const ACCOUNT_USED = 0;
 export const ACCOUNT_LIMIT = 1;
-/** What RENAME and MOVE hold only until they free the original. It raises the limit meanwhile. */
+/** Memory that RENAME and MOVE need until they free the original. It raises the limit meanwhile. */
 export const ACCOUNT_LENT = 2;
 /** The limit for which memory was reserved, and how much that reservation can hold. */
 export const ACCOUNT_PLANNED = 3;
 export const ACCOUNT_CAPACITY = 4;
-/** Beside what is used, in a cache line of their own: what only the log needs, its bound, and what only clients need. */
+/**
+ * Memory not counted as used, in a separate cache line: what only the WAL holds, the limit for
+ * that, and what only clients hold.
+ */
 export const ACCOUNT_LOG = 16;
 export const ACCOUNT_LOG_MAX = 17;
 export const ACCOUNT_CLIENTS = 18;
-/** Index memory that was touched and is not in use. */
+/** Index memory that is resident but unused. */
 export const ACCOUNT_IDLE = 19;
-/** What may be beside entries until it counts as used; and the part of it that the log's ring takes. */
+/** How much memory without a key is allowed before it counts as used, and the WAL ring's share. */
 export const ACCOUNT_BESIDE_MAX = 20;
 export const ACCOUNT_RING = 21;
-/** Blocks that the log has yet to write, whoever else needs them; and their bound. */
+/** Blocks that the WAL has yet to write, whether or not a key still has them, and their limit. */
 export const ACCOUNT_UNWRITTEN = 22;
 export const ACCOUNT_UNWRITTEN_MAX = 23;
 export const ACCOUNT_UNIT_BYTES = 4096;

@@ -1,7 +1,8 @@
 // Tracks whether this thread is in the middle of changing the store.
 //
-// If an exception interrupts a mutation, shared memory may be inconsistent or may hold a change that the WAL lacks, so
-// the process must end. Any other exception can be survived. The marks are deliberately not cleared by `finally`.
+// If an exception interrupts a mutation, shared memory may be inconsistent or may hold a change
+// that the WAL lacks, so the process must end. Any other exception can be survived. The marks are
+// deliberately not cleared by `finally`.
 
 const state = { depth: 0, isUnlogged: false };
 
@@ -14,7 +15,7 @@ export function endMutation(): void {
   state.depth--;
 }
 
-/** Runs `mutate` as one such operation. For code outside the hot path. */
+/** Runs `mutate` as one mutation. For code outside the hot path. */
 export function mutating<Result>(mutate: () => Result): Result {
   state.depth++;
   const result = mutate();
@@ -22,12 +23,12 @@ export function mutating<Result>(mutate: () => Result): Result {
   return result;
 }
 
-/** A command starts to change a value. May be called repeatedly before the change ends. */
+/** Marks that a command has begun to change a value. May be called repeatedly for one change. */
 export function beginUnloggedChange(): void {
   state.isUnlogged = true;
 }
 
-/** The change has been logged or abandoned. */
+/** Marks that the change has been logged or abandoned. */
 export function endUnloggedChange(): void {
   state.isUnlogged = false;
 }

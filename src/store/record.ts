@@ -1,12 +1,12 @@
-// Records as they lie in the arena: finding one by its key, and reading what its header says.
+// Records in the arena: lookup by key, and accessors for their header fields.
 //
-// Everything here may run without the lock. What it reads may then be torn, so each length and reference is
-// copied once and masked into the view before it is used; the caller checks the sequence afterwards.
+// These functions may run without the lock, and then see torn data. Each length and reference is
+// therefore loaded once and masked into the view, and the caller validates the seqlock afterwards.
 import { bucketWord, CHAIN_READ_MAX, nextBucketWord } from "./buckets/bucket_index.ts";
 import * as L from "./layout.ts";
 import type { Shard } from "./shard.ts";
 
-// Copies, which the compiler takes as constants: those of other modules are looked up at each use.
+// Local copies are compiled as constants; an import is loaded at each use.
 const {
   BUCKET_REFS,
   BUCKET_SLOTS,
@@ -25,12 +25,12 @@ const {
   SOFT_END_TO_BYTES,
 } = L;
 
-/** Types whose values are stored as strings are, as bits. */
+/** Bit set of the types that are stored like strings. */
 const TEXT_TYPES = (1 << L.TYPE_STRING) | (1 << L.TYPE_JSON);
 
 /**
- * The reference of the record with this key, 0 if there is none, expired or not. Sets `shard.slot` (and, when
- * nothing was found, `shard.lastBucket`). `view` is readable to 3 bytes past `end`.
+ * Returns the key's record, even if it has expired, or 0. Sets `shard.slot`, and on a miss also
+ * `shard.lastBucket`. `view` must be readable for 3 bytes past `end`.
  */
 function findRecord(
   shard: Shard,
@@ -66,8 +66,9 @@ function findRecord(
 }
 
 /**
- * `findRecord()` that first looks where look-ahead saw an entry with this hash (0: nowhere); it may have moved
- * since. Slots that entries have left are zero, so an entry with the key's name found there is the key's.
+ * Like `findRecord()`, but first tries `slotHint`, where the prefetch saw this hash (0 for no
+ * hint). A stale hint is harmless: vacated slots are zeroed, so an entry there with this key is
+ * current.
  */
 export function findHinted(
   shard: Shard,
@@ -90,9 +91,9 @@ export function findHinted(
 }
 
 /**
- * The reference of the record with this key if look-ahead saw it at `slotHint` and it holds a value of that type which
- * lies in it, expired or not: nearly always. Sets `shard.valueStart` to the value's first byte. 0 if it has to be
- * searched. One loop and no call, because GET and SET are hardly more than this (80 and 60 of 400 ns).
+ * The fast path of a lookup. Returns the key's record, even if expired, if it is at `slotHint` and
+ * holds an inline value of `type`, and sets `shard.valueStart`. Returns 0 if a full lookup is
+ * needed. It has one loop and no calls, because GET and SET do little else (80 and 60 of 400 ns).
  */
 export function hintedRecord(
   shard: Shard,
@@ -108,7 +109,7 @@ export function hintedRecord(
   if (slotHint === 0 || buckets[slotHint] !== hash) return 0;
   const i32 = shard.i32, ref = buckets[slotHint + BUCKET_REFS] & shard.unitMask;
   let word = ref * 2;
-  // With another name, another type or a flag it is another head.
+  // One comparison checks the key's length, database, type and flags.
   const head = ((end - start) << KEY_SHIFT) | (database << DATABASE_SHIFT) | type;
   const found = i32[word];
   if (found !== head) {
@@ -117,7 +118,7 @@ export function hintedRecord(
   }
   word += RECORD_HEADER_WORDS;
   const whole = end - 3;
-  // With `| 0` sums are not checked for what does not fit.
+  // `| 0` removes the overflow checks from the additions.
   for (; start < whole; start = (start + 4) | 0, word = (word + 1) | 0) {
     if (i32[word] !== view.getInt32(start, true)) return 0;
   }
@@ -129,7 +130,7 @@ export function hintedRecord(
   return ref;
 }
 
-/** Whether the record has this name (length and database as in its first word) and these key bytes. */
+/** Returns whether the record has this key. `name` is its length and database, as in word 0. */
 function isNamed(
   shard: Shard,
   ref: number,
@@ -151,7 +152,7 @@ function isNamed(
   return i32[word] === (view.getInt32(start, true) & ((1 << ((end - start) << 3)) - 1));
 }
 
-/** The record whose key has this hash and which `isIt` accepts, since keys may share a hash; 0: none. Under the lock. */
+/** Returns the record with this hash that `isIt` accepts, or 0. Requires the lock. */
 export function recordOfHash(shard: Shard, hash: number, isIt: (ref: number) => boolean): number {
   const buckets = shard.buckets;
   let base = bucketWord(shard, hash >>> shard.addressShift);
@@ -165,7 +166,7 @@ export function recordOfHash(shard: Shard, hash: number, isIt: (ref: number) => 
   return 0;
 }
 
-/** Type of the record (0: it is a free slot, so what led here was torn). */
+/** Returns the record's type. 0 means a free slot, so the reference to it was torn. */
 export function typeOf(shard: Shard, ref: number): number {
   return shard.i32[ref * 2] & L.TYPE_MASK;
 }
@@ -174,46 +175,46 @@ export function isBlock(shard: Shard, ref: number): boolean {
   return (shard.i32[ref * 2] & L.FLAG_BLOCK) !== 0;
 }
 
-/** Whether its value lies compressed in it (see `compressed.ts`). */
+/** Returns whether the value is compressed. See `compressed.ts`. */
 export function isCompressed(shard: Shard, ref: number): boolean {
   return (shard.i32[ref * 2] & L.FLAG_COMPRESSED) !== 0;
 }
 
-/** Whether its value has parts outside the record, which its type knows (see `value_types.ts`). */
+/** Returns whether the value has parts outside its record. See `value_types.ts`. */
 export function hasParts(shard: Shard, ref: number): boolean {
   return (shard.i32[ref * 2] & L.FLAG_PARTS) !== 0;
 }
 
 /**
- * Whether to ask its type for parts: a small hash or set notes in its segment whether names or values are outside, so
- * that its record is found as quickly as one without.
+ * Returns whether the value's type must be asked about parts. A small hash or set marks outside
+ * names and values in its segment, not with FLAG_PARTS, so that its lookup stays on the fast path.
  */
 export function mayHaveParts(shard: Shard, ref: number): boolean {
   const head = shard.i32[ref * 2], type = head & L.TYPE_MASK;
   return (head & L.FLAG_PARTS) !== 0 || type === L.TYPE_HASH || type === L.TYPE_SET;
 }
 
-/** Whether it holds bytes as a whole, in one of the forms of strings. */
+/** Returns whether the value is a string or a JSON document. */
 export function isText(shard: Shard, ref: number): boolean {
   return (TEXT_TYPES >>> (shard.i32[ref * 2] & L.TYPE_MASK) & 1) !== 0;
 }
 
-/** Whether it holds such bytes that are stored in parts (see `long_value.ts`). */
+/** Returns whether the value is a string or document stored in parts. See `long_value.ts`. */
 export function isLong(shard: Shard, ref: number): boolean {
   return (shard.i32[ref * 2] & L.FLAG_PARTS) !== 0 && isText(shard, ref);
 }
 
-/** Whether the value is anything but bytes that lie in the record. */
+/** Returns whether the value is in a block, in parts or compressed. */
 export function isElsewhere(shard: Shard, ref: number): boolean {
   return (shard.i32[ref * 2] & L.FLAGS_ELSEWHERE) !== 0;
 }
 
-/** The moment it expires, in ms since 1970; 0 for never. */
+/** Returns the expiry time in Unix ms, or 0 for none. */
 export function expiresAtMsOf(shard: Shard, ref: number): number {
   return hasExpiry(shard, ref) ? shard.f64[ref + 1] : 0;
 }
 
-/** Whether it has room for a moment at which it expires; that may be 0. */
+/** Returns whether the record has an expiry field. The field may still be 0. */
 export function hasExpiry(shard: Shard, ref: number): boolean {
   return (shard.i32[ref * 2] & FLAG_EXPIRY) !== 0;
 }
@@ -224,22 +225,22 @@ export function isExpired(shard: Shard, ref: number, nowMs: number): boolean {
   return expiresAtMs <= nowMs && expiresAtMs !== 0;
 }
 
-/** Words by which a key lies further back, by the record's first word. */
+/** Returns the size of the expiry field in words, given the record's first word. */
 function expiryWords(head: number): number {
   return (head & FLAG_EXPIRY) >> EXPIRY_TO_WORDS;
 }
 
-/** Bytes before the key. */
+/** Returns the offset of the key in the record. */
 function headerBytesOf(shard: Shard, ref: number): number {
   return L.RECORD_HEADER_BYTES + ((shard.i32[ref * 2] & L.FLAG_EXPIRY) >> L.EXPIRY_TO_BYTES);
 }
 
-/** Length of the value in bytes, wherever they are; never negative. */
+/** Returns the value's length, wherever it is stored. Never negative, even if torn. */
 export function valueBytesOf(shard: Shard, ref: number): number {
   return shard.i32[ref * 2 + 1] & 0x7fffffff;
 }
 
-/** First byte of the value that lies in the record: a multiple of 4. */
+/** Returns the arena offset of the inline value, in bytes. It is a multiple of 4. */
 export function valueStartOf(shard: Shard, ref: number): number {
   const head = shard.i32[ref * 2], keyBytes = head >>> KEY_SHIFT;
   return ref * 8 + RECORD_HEADER_BYTES + ((head & FLAG_EXPIRY) >> EXPIRY_TO_BYTES) +
@@ -247,18 +248,18 @@ export function valueStartOf(shard: Shard, ref: number): number {
     ((head & FLAG_MAX_AGE) >> MAX_AGE_TO_BYTES);
 }
 
-/** The moment from which on the value is stale, in ms since 1970; 0 for never. */
+/** Returns the time at which the value becomes stale, in Unix ms, or 0 for none. */
 export function softEndsAtMsOf(shard: Shard, ref: number): number {
   if ((shard.i32[ref * 2] & L.FLAG_SOFT_END) === 0) return 0;
   return shard.view.getFloat64(valueStartOf(shard, ref) - L.SOFT_END_BYTES, true);
 }
 
-/** Bytes that a record has for that moment. */
+/** Returns the size of the record's soft TTL field: 8 or 0. */
 export function softEndBytesOf(shard: Shard, ref: number): number {
   return (shard.i32[ref * 2] & FLAG_SOFT_END) >> SOFT_END_TO_BYTES;
 }
 
-/** Bytes between the key and the value. */
+/** Returns the size of the fields between the key and the value. */
 export function deadlineBytesOf(shard: Shard, ref: number): number {
   return softEndBytesOf(shard, ref) + ((shard.i32[ref * 2] & FLAG_MAX_AGE) >> MAX_AGE_TO_BYTES);
 }
@@ -266,9 +267,9 @@ export function deadlineBytesOf(shard: Shard, ref: number): number {
 /** Absolute times. 0 means none. */
 export interface Deadlines {
   readonly expiresAtMs: number;
-  /** The value is stale from then on. */
+  /** When the value becomes stale. */
   readonly softEndsAtMs: number;
-  /** No TTL extends beyond it. */
+  /** The end of the maximum age. No TTL extends beyond it. */
   readonly ageEndsAtMs: number;
 }
 
@@ -282,7 +283,7 @@ export function deadlinesOf(shard: Shard, ref: number): Deadlines {
   };
 }
 
-/** Whether it has deadlines that a put effect cannot express. */
+/** Returns whether the record has deadlines that a put effect cannot express. */
 export function needsDeadlines(shard: Shard, ref: number): boolean {
   const head = shard.i32[ref * 2];
   return (head & FLAG_MAX_AGE) !== 0 || (head & FLAG_SOFT_END) !== 0 && !isText(shard, ref);
@@ -292,12 +293,12 @@ export function isTransient(shard: Shard, ref: number): boolean {
   return (shard.i32[ref * 2] & L.FLAG_TRANSIENT) !== 0;
 }
 
-/** Whether it is transient or has a maximum age. */
+/** Returns whether the key is transient or has a maximum age. */
 export function isMarked(shard: Shard, ref: number): boolean {
   return (shard.i32[ref * 2] & L.FLAGS_MARKED) !== 0;
 }
 
-/** First byte and length of the key. */
+/** Returns the arena offset of the key, in bytes. */
 export function keyStartOf(shard: Shard, ref: number): number {
   return ref * 8 + headerBytesOf(shard, ref);
 }
@@ -310,22 +311,22 @@ export function databaseOf(shard: Shard, ref: number): number {
   return (shard.i32[ref * 2] >>> L.DATABASE_SHIFT) & 15;
 }
 
-/** First page of a block's chain. */
+/** Returns the first page of the value's block. */
 export function blockPageOf(shard: Shard, ref: number): number {
   return (shard.i32[valueStartOf(shard, ref) >>> 2] - 1) & shard.pageMask;
 }
 
-/** First part of a long string. */
+/** Returns the first part of a long string. */
 export function longPartOf(shard: Shard, ref: number): number {
   return shard.i32[valueStartOf(shard, ref) >>> 2] & shard.unitMask;
 }
 
-/** Bytes that the record itself has of its value: of a string that is stored elsewhere, one word that refers to it. */
+/** Returns how many bytes the value takes in its record: one word if it is stored outside. */
 export function insideBytesOf(shard: Shard, ref: number): number {
   return isBlock(shard, ref) || isLong(shard, ref) ? L.REFERENCE_BYTES : valueBytesOf(shard, ref);
 }
 
-/** Units that a record takes whose value of `valueBytes` lies in it, with room for its expiry or without. */
+/** Returns the size in 8-byte units of a record with an inline value of `valueBytes`. */
 export function recordUnits(keyBytes: number, valueBytes: number, expires: boolean): number {
   const headerBytes = expires ? L.RECORD_HEADER_BYTES + L.EXPIRY_BYTES : L.RECORD_HEADER_BYTES;
   return (headerBytes + ((keyBytes + 3) & ~3) + valueBytes + 7) >>> 3;

@@ -1,4 +1,4 @@
-// One shard's memory as a worker sees it: the views, made once, and what the last look-up found.
+// One thread's view of a shard: typed arrays over its memory, and the results of the last lookup.
 import { MAPPED_BYTES_MIN } from "../bytes/mapped_bytes.ts";
 import { type AccessClock, ADDED_AT_ONCE } from "./policy/access_clock.ts";
 import type { Account } from "./memory/account.ts";
@@ -8,22 +8,28 @@ import type { ChangeListeners } from "./change_listeners.ts";
 import { sketchBlocksMax, sketchEnd } from "./policy/frequency_sketch.ts";
 import * as L from "./layout.ts";
 
-/** Of the arena: entries for six or more buckets would fit nowhere. */
+/** Arena bytes per bucket. The index can then hold as many keys as fit in the arena. */
 const BYTES_PER_BUCKET = 128;
 
-/** Regions start at a multiple of this within their buffer, which keeps the alignment that `layout.ts` counts on. */
+/** Regions start at a multiple of this, which preserves the alignment that `layout.ts` assumes. */
 const REGION_ALIGN_BYTES = 4096;
-/** Shards share a buffer up to this size. Linux refuses a single mapping that is larger than RAM and swap. */
+/**
+ * Shards share a buffer up to this size. Linux refuses a single mapping that is larger than RAM and
+ * swap.
+ */
 const BUFFER_BYTES_MAX = 2 ** 30;
 
-/** The part of a shared buffer that one shard has for itself; can be posted to another thread. */
+/** One shard's range of a shared buffer. It can be posted to another thread. */
 export interface ShardMemory {
   readonly bucketCount: number;
   readonly buffer: SharedArrayBuffer;
   readonly start: number;
 }
 
-/** Byte offsets in a shard's memory: header and buckets | expiry index | watches | admission sketch and window. */
+/**
+ * Returns the byte offsets of a shard's regions. They are, in order: header and buckets, expiry
+ * index, watch table, admission sketch and window.
+ */
 function regionsOf(bucketCount: number) {
   const align = (bytes: number) => Math.ceil(bytes / REGION_ALIGN_BYTES) * REGION_ALIGN_BYTES;
   const reachBytes = bucketCount * BYTES_PER_BUCKET;
@@ -34,21 +40,22 @@ function regionsOf(bucketCount: number) {
   return { bounds, watches, admission, end };
 }
 
-/** The address space of one shard. */
+/** Returns the address space that one shard reserves. */
 export function shardBytes(reachBytes: number): number {
   return regionsOf(reachBytes / BYTES_PER_BUCKET).end;
 }
 
 /**
- * Reserves `count` shards, each with an index for `reachBytes` of an arena (a power of two, at most 1 GiB). Throws
- * RangeError if the system refuses.
+ * Reserves `count` shards, each with an index for `reachBytes` of arena (a power of two, at most 1
+ * GiB). Throws RangeError if the system refuses.
  */
 export function createShardMemories(count: number, reachBytes: number): ShardMemory[] {
   const bucketCount = reachBytes / BYTES_PER_BUCKET, bytes = shardBytes(reachBytes);
   const shards: ShardMemory[] = [], perBuffer = Math.floor(BUFFER_BYTES_MAX / bytes);
   while (shards.length < count) {
     const countHere = Math.min(perBuffer, count - shards.length);
-    // The C library may serve a shorter buffer from used memory and zero it, which makes all of it resident.
+    // The C library may serve a shorter buffer from used memory and zero it, which makes all of it
+    // resident.
     const buffer = new SharedArrayBuffer(Math.max(countHere * bytes, MAPPED_BYTES_MIN));
     for (let start = 0; start < countHere * bytes; start += bytes) {
       const header = new Int32Array(buffer, start, L.HEADER_WORDS);
@@ -63,12 +70,12 @@ export function createShardMemories(count: number, reachBytes: number): ShardMem
 }
 
 export class Shard {
-  /** The header; the same view as `buckets`, so that a look-up touches one object less. */
+  /** The header. It is the same view as `buckets`, so that a lookup touches one object fewer. */
   readonly words: Int32Array<SharedArrayBuffer>;
   readonly buckets: Int32Array<SharedArrayBuffer>;
-  /** When each entry was last read, in its bucket; the only thing a reader without lock stores into. */
+  /** The access clocks in the buckets, which are the only data that a lock-free reader writes. */
   readonly clocks: Uint16Array<SharedArrayBuffer>;
-  /** Moments in ms by bucket, and above them; where the levels above begin. */
+  /** The expiry index, in Unix ms, and the offsets of its three levels above the leaves. */
   readonly bounds: Float64Array<SharedArrayBuffer>;
   readonly boundsFirst: number;
   readonly boundsSecond: number;
@@ -84,35 +91,38 @@ export class Shard {
   readonly sketch: Int32Array<SharedArrayBuffer>;
   readonly sketchBlocksMax: number;
   readonly window: Int32Array<SharedArrayBuffer>;
-  /** Turn a torn bucket number or reference into one that lies in the view. */
+  /** Masks that keep a torn bucket number or reference within its view. */
   readonly bucketMask: number;
   readonly unitMask: number;
-  /** The same for numbers of pages. */
+  /** The mask for a torn page number. */
   readonly pageMask: number;
-  /** The bank in which it has its slots, and that one's first page. */
+  /** The bank that holds this shard's slots, and that bank's first page. */
   readonly bank: number;
   readonly firstPage: number;
 
-  /** Set by `find()`: word of the entry found; or of the empty slot where it would go, 0 if none is left. */
+  /**
+   * Set by a lookup: the word index of the key's index slot. On a miss it is the empty slot where
+   * the key would go, or 0 if the chain is full.
+   */
   slot = 0;
-  /** Set by `find()` when it found nothing: the last bucket of the chain. */
+  /** Set by a lookup that misses: the last bucket of the chain. */
   lastBucket = 0;
-  /** Set by `sweepExpired()`: how late the first of the entries was that it removed, in ms. */
+  /** Set by `sweepExpired()`: how overdue the oldest deleted key was, in ms. */
   lateMs = 0;
-  /** Whether this thread has locked it for changes through the `Store`. */
+  /** Whether this thread has write-locked the shard through the `Store`. */
   isLockedHere = false;
-  /** Set by `hintedRecord()`: first byte of the value found. */
+  /** Set by `hintedRecord()`: the byte offset of the value. */
   valueStart = 0;
-  /** Set by `hintedField()`: word of the slot of the field found. */
+  /** Set by `hintedField()`: the word index of the field's slot. */
   fieldSlot = 0;
-  /** Set by `seenField()`: first word of the entry that is likely the field's, 0 for none. */
+  /** Set by `seenField()`: the word index of the field's probable entry, or 0. */
   entryWord = 0;
-  /** What this thread took from the account ahead of need, for the change that it is about, in the account's units. */
+  /** Account units that this thread has reserved for its next write. See `grantPages()`. */
   grantedUnits = 0;
-  /** Uses that this thread counted in the sketch and has not told of. */
+  /** Accesses that this thread has counted in the sketch but not yet added to the shared total. */
   usesUntold = 0;
 
-  /** `addressShift`: the bits of a hash that choose the shard; those above choose the bucket. */
+  /** The low `addressShift` bits of a hash select the shard, and the rest select the bucket. */
   constructor(
     readonly number: number,
     readonly addressShift: number,

@@ -1,13 +1,13 @@
-// The lock of a shard and the sequence that its readers check, in one word; knows nothing of what it guards.
+// A shard's seqlock: its lock and its sequence number in one word.
 //
-// Bit 0: changing. Bit 1: held for reading (other lock holders wait, readers without lock go on).
-// The other 30 bits count changes. Source of the idea: seqlocks (Lameter, 2005), with writer lock and
-// sequence merged. The barriers that arm64 needs come from `runtime/seqlock.ts`.
+// Bit 0 is the write lock. Bit 1 is the read lock, which excludes other lock holders but not
+// lock-free readers. The other 30 bits count changes. This is a seqlock (Lameter, 2005) with the
+// writers' lock merged into the sequence. The barriers for arm64 are in `runtime/seqlock.ts`.
 import * as seqlock from "../runtime/seqlock.ts";
 import * as L from "./layout.ts";
 import { beginMutation, endMutation } from "./mutation.ts";
 
-// Copies, which the compiler takes as constants: those of other modules are looked up at each use.
+// Local copies are compiled as constants; an import is loaded at each use.
 const { LOCK, LOCK_WAITS, WAITERS } = L;
 const { afterMark, loadAcquire, loadAfterReads } = seqlock;
 
@@ -16,16 +16,20 @@ const READING = 2;
 const COUNT_STEP = 4;
 const SPINS_MAX = 1000;
 const WAIT_MS = 1000;
-/** A section takes microseconds. Who waits this long has met a dead holder, and main ends the process. */
+/**
+ * Locks are held for microseconds, so after this many timeouts the holder must be dead. The waiter
+ * throws, and the main thread ends the process.
+ */
 const TIMEOUTS_MAX = 60;
 
 const pause: (count?: number) => void = (Atomics as { pause?: (count?: number) => void }).pause ??
   (() => {});
 
-// On x86-64 the first guess at the word and the last look at the waiters are plain loads: an Atomics call costs
-// 20 to 40 ns, a wrong guess fails the exchange, and the store before the look is a full barrier.
+// On x86-64, the first read of the lock word and the final read of WAITERS are plain loads, because
+// an Atomics call costs 20 to 40 ns. A stale lock word only fails the compare-and-swap, and the
+// store before the read of WAITERS is a full barrier.
 
-/** Begins a change: from here to `unlockChange()` readers without lock repeat what they read. */
+/** Takes the write lock. Lock-free reads fail validation until `unlockChange()`. */
 export function lockChange(words: Int32Array): void {
   const value = words[LOCK];
   if (
@@ -41,15 +45,15 @@ export function unlockChange(words: Int32Array): void {
   if (loadAcquire(words, WAITERS) !== 0) Atomics.notify(words, LOCK, 1);
 }
 
-/** The shards that this thread has locked for reading. */
+/** The shards that this thread has read-locked. */
 const readHere: Int32Array[] = [];
 
-/** After an exception: releases every lock that this thread holds for reading. */
+/** Releases all of this thread's read locks, after an exception. */
 export function unlockAllReading(): void {
   while (readHere.length > 0) unlockReading(readHere.at(-1)!);
 }
 
-/** Keeps others from changing, and lets readers without lock go on. */
+/** Takes the read lock, which excludes other lock holders but not lock-free readers. */
 export function lockReading(words: Int32Array): void {
   if (heldHere.length > 0 && heldHere.includes(words)) return;
   acquire(words, READING);
@@ -65,42 +69,45 @@ export function unlockReading(words: Int32Array): void {
 }
 
 /**
- * The sequence for a read without lock; odd while a change is under way. A plain load on x86-64: a stale value
- * only causes a retry.
+ * Returns the sequence number for a lock-free read. It is odd while a write is in progress. On
+ * x86-64 this is a plain load, since a stale value only causes a retry.
  */
 export function beginRead(words: Int32Array): number {
   return loadAcquire(words, LOCK);
 }
 
-/** How often the shard was changed, as a number that wraps; for whoever holds the lock. */
+/** Returns a wrapping count of the shard's changes. Requires the lock. */
 export function changesOf(words: Int32Array): number {
   return words[LOCK] & ~(CHANGING | READING);
 }
 
-/** Whether nothing changed since `begun` was read, and nothing was changing then. */
+/** Returns whether no write has been in progress since `begun` was read. */
 export function confirmRead(words: Int32Array, begun: number): boolean {
   return ((loadAfterReads(words, LOCK) ^ begun) & ~READING) === 0 && (begun & CHANGING) === 0;
 }
 
-/** The same by a plain load, for use after a `confirmRead()` that came after all that was read. */
+/**
+ * Like `confirmRead()`, without the barrier. A `confirmRead()` must have followed all the reads.
+ */
 export function confirmReadAfter(words: Int32Array, begun: number): boolean {
   return ((words[LOCK] ^ begun) & ~READING) === 0;
 }
 
 /**
- * What this thread holds over several commands, for a transaction: their own locks are then no more than this one.
- * Only functions off the hot path ask; commands on it are run by the transaction without their locks. A list, because a
- * script holds few shards for microseconds, and a set took as long as the lock.
+ * The shards that this thread holds across several commands. Attempts to lock them again do
+ * nothing. Only functions off the hot path check this list; a transaction runs hot commands without
+ * their own locking. It is an array because a script holds few shards, and a Set cost as much as
+ * the lock.
  */
 const heldHere: Int32Array[] = [];
 
-/** `lockChange()` until `release()`; within it, this thread's other functions but that one may be called. */
+/** Takes the write lock and makes it reentrant until `release()`, except for `lockChange()`. */
 export function hold(words: Int32Array): void {
   lockChange(words);
   heldHere.push(words);
 }
 
-/** `hold()` unless another thread has the lock: for a caller that holds others already, and so must not wait. */
+/** Like `hold()`, but returns false instead of waiting. For a caller that holds other shards. */
 export function tryHold(words: Int32Array): boolean {
   const value = Atomics.load(words, LOCK);
   if ((value & (CHANGING | READING)) !== 0) return false;
@@ -110,12 +117,12 @@ export function tryHold(words: Int32Array): boolean {
   return true;
 }
 
-/** Of a shard that this thread has locked for changes: as `hold()`, for what it calls that would take the lock itself. */
+/** Makes a write lock that this thread already has reentrant, as `hold()` does. */
 export function keep(words: Int32Array): void {
   heldHere.push(words);
 }
 
-/** `use()` with the shard kept, which this thread has locked for changes, perhaps for a transaction. */
+/** Calls `use()` with this thread's write lock on the shard made reentrant. */
 export function whileKept<T>(words: Int32Array, use: () => T): T {
   if (heldHere.includes(words)) return use();
   keep(words);
@@ -126,24 +133,24 @@ export function whileKept<T>(words: Int32Array, use: () => T): T {
   }
 }
 
-/** Ends `keep()`, and `hold()` but for its `unlockChange()`. */
+/** Ends `keep()` or `hold()`. After `hold()`, the caller must still call `unlockChange()`. */
 export function release(words: Int32Array): void {
-  // The last one as a rule.
+  // Usually it is the last one.
   const last = heldHere.pop();
   if (last !== words && last !== undefined) heldHere[heldHere.indexOf(words)] = last;
 }
 
-/** Whether this thread holds shards over several commands: it must wait for no others then. */
+/** Returns whether this thread holds any shard. If so, it must not wait for another. */
 export function isHolding(): boolean {
   return heldHere.length > 0;
 }
 
-/** Whether this thread holds this shard over several commands. */
+/** Returns whether this thread holds the shard through `hold()` or `keep()`. */
 export function isHeld(words: Int32Array): boolean {
   return heldHere.includes(words);
 }
 
-/** Begins a mutation with `lockChange()`, unless this thread holds the shard. */
+/** Takes the write lock, unless this thread already holds the shard, and begins a mutation. */
 export function enterChange(words: Int32Array): void {
   if (!heldHere.includes(words)) lockChange(words);
   beginMutation();
@@ -155,17 +162,18 @@ export function leaveChange(words: Int32Array): void {
   if (!heldHere.includes(words)) unlockChange(words);
 }
 
-/** What this thread does at least each second while it waits for a lock. */
 let onWait = () => {};
 
-/** Has this thread show that it lives, at least each second, while it waits for another one that holds a shard for long. */
+/**
+ * Sets this thread's heartbeat, which is called at least once a second while it waits for a lock.
+ */
 export function whileWaiting(sign: () => void): void {
   onWait = sign;
 }
 
 function acquire(words: Int32Array, bit: number): void {
   let isCounted = false;
-  // Being woken and then outrun is no sign of a dead holder, so only waits that nobody ended count.
+  // Only timeouts count. Being woken and losing the race does not indicate a dead holder.
   for (let timeouts = 0; timeouts < TIMEOUTS_MAX;) {
     for (let spins = 0; spins < SPINS_MAX; spins++) {
       const value = Atomics.load(words, LOCK);

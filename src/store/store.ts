@@ -1,8 +1,18 @@
-// The one door to the shared memory of all entries: what a worker makes of it, and every operation on it.
+// The store's public interface: one thread's view of the shared memory that holds all keys.
 //
-// Invariant: whoever changes a shard holds its lock for changes; whoever reads without it confirms the
-// sequence before anything of what was read is believed. Nothing here waits for anything but a lock.
-// The file is long because it is the door: each operation is a few lines over the files beside it.
+// A key's hash selects a shard. Each shard has a seqlock, an index from hashes to records, and an
+// arena that holds the records. A `ref` is a record's offset in the arena. Records move, so a `ref`
+// is valid only until the shard changes. A caller accesses a shard in one of three ways:
+//
+// - To write, it holds the write lock: `lockChange()` for one command, or `hold()` for a
+//   transaction or script. Several shards are locked in ascending order.
+// - To read without a lock, it calls `beginRead()`, reads, and calls `confirmRead()`. The data may
+//   be torn, and must not be trusted until that call returns true.
+// - To scan, or to pin a block, it holds the read lock. That excludes other lock holders, but not
+//   lock-free readers.
+//
+// Methods that take a lock themselves say so. No method waits for anything but a lock. The file is
+// long because other folders may import only this one; most methods delegate to another file.
 import { DATABASE_COUNT } from "../limits.ts";
 import {
   accessStamp,
@@ -89,11 +99,11 @@ export type { Block, KeyLoader, KeyRange, PinnedBlock, Shard, StagedBlock, Value
 export { slotValue, type StringValue, stringValue };
 export { accessStamp, countAt, Evictor, NONE_SPARED, NOT_NOTED, setCounting, stampWithCount };
 export { RUNNING_FUNCTION, RUNNING_SCRIPT, SCRIPT_CALL_BYTES_MAX, ShelfCursor, TextShelf };
-/** Hashes: `store.createHash()` gives a thread its own to open them with. */
+/** A reusable handle for hashes. Each thread creates its own with `store.createHash()`. */
 export { Hash, KEEP_EXPIRY };
-/** Sorted sets, likewise: `store.createSortedSet()`. */
+/** A reusable handle for sorted sets. See `store.createSortedSet()`. */
 export { SortedSet };
-/** Sets, likewise by `store.createSet()`, and lists by `store.createList()`. */
+/** Reusable handles for lists and sets. See `store.createList()` and `store.createSet()`. */
 export { List, MemberSet, NUMBERS_MAX };
 export {
   type DedupRecord,
@@ -103,7 +113,7 @@ export {
   NO_CONSUMER,
 } from "./stream/group_state.ts";
 export { DEDUP_NAME_BYTES_MAX } from "./stream/stream_dedup.ts";
-/** And streams by `store.createStream()`. */
+/** A reusable handle for streams, and its types. See `store.createStream()`. */
 export {
   type Consumer,
   type Group,
@@ -121,7 +131,7 @@ export { setDeadlines, setTransient } from "./deadlines.ts";
 export type { Deadlines } from "./record.ts";
 export type { LeaseTable, RuleState };
 export { whileWaiting } from "./shard_lock.ts";
-/** What a record, and a hash that is not opened, say, and changes of entries: for use within a section. */
+/** Record-level functions. The caller holds the shard's lock, or validates a lock-free read. */
 export { compressed, entries, hashes, record };
 export const INLINE_VALUE_BYTES_MAX = L.INLINE_VALUE_BYTES_MAX;
 export const PLAIN_VALUE_BYTES_MAX = L.PLAIN_VALUE_BYTES_MAX;
@@ -134,22 +144,25 @@ export const TYPE_JSON = L.TYPE_JSON;
 export const TYPE_LIST = L.TYPE_LIST;
 export const TYPE_STREAM = L.TYPE_STREAM;
 
-// Copies, which the compiler takes as constants: those of other modules are looked up at each use.
+// Local copies are compiled as constants; an import is loaded at each use.
 const { EVACUATING, REMNANTS, WATCHES } = L;
 const { beginMutation, beginUnloggedChange, endMutation, endUnloggedChange, mutating } = mutation;
 const { beginRead, confirmRead, confirmReadAfter, lockChange, unlockChange } = lock;
 
-/** Records moved at the end of a change while a page is being emptied: keeps a change short. */
+/** Records moved at the end of each write while a page is evacuated. Few, to keep writes short. */
 const MOVES_PER_CHANGE = 8;
-/** Entries that are looked at under one hold of a lock where everything waits for room anyway. */
+/** Keys examined per lock acquisition when memory is full, and writers are waiting anyway. */
 const SWEEP_ENTRIES = 4096;
 const MOVES_PER_RECLAIM = 4096;
-/** The same in the background, where others wait for the lock; and what looking at a slot costs beside a move. */
+/**
+ * Records moved per lock acquisition in the background, where the lock delays clients. Examining
+ * SLOTS_SEEN_PER_MOVE slots costs as much as one move.
+ */
 const MOVES_AHEAD = 64;
 const SLOTS_SEEN_PER_MOVE = 8;
-/** Parts of removed values that are freed in the background under one hold of the lock. */
+/** Parts that background lazy freeing frees per lock acquisition. */
 const FREED_AHEAD = 256;
-/** Who finds something that expired so long ago has come into a storm of expiry. */
+/** A key that is still present this long after its expiry time indicates mass expiry. */
 const SWEEP_WAIT_MS = 200;
 
 export class Store {
@@ -159,20 +172,20 @@ export class Store {
   readonly shardMask: number;
   readonly account: Account;
   readonly accessClock: AccessClock;
-  /** What eviction remembers, by shard. */
+  /** The eviction state of each shard. */
   readonly eviction: readonly EvictionState[];
-  /** What hears of the changes that this thread makes; see `listen()`. */
+  /** The listeners for this thread's changes. See `listen()`. */
   readonly listeners = new ChangeListeners();
-  /** Scripts by their SHA-1, and which of them run for long. */
+  /** Script sources by SHA-1. */
   readonly scripts: TextShelf;
-  /** Libraries of functions by their names. */
+  /** Function libraries by name. */
   readonly functions: TextShelf;
   readonly scriptBoard: ScriptBoard;
   /** Definitions of search indexes. */
   readonly searches: SearchShelf;
-  /** Clients that wait for keys. */
+  /** Clients that are blocked on keys. */
   readonly waits: WaitTable;
-  /** Clients that compute the value of a key. */
+  /** Leases of the clients that are computing a key's value. */
   readonly leases: LeaseTable;
   readonly ruleState: RuleState;
   readonly #k0: number;
@@ -183,7 +196,7 @@ export class Store {
     this.eviction = memory.shards.map((_, i) => new EvictionState(memory.eviction, i));
     this.shardMask = memory.shards.length - 1;
     this.shards = openShards(memory, this.listeners);
-    // The one that this thread's shards take memory from: it knows what the thread has reserved.
+    // Share the shards' instance, because it tracks this thread's reservations.
     this.account = this.shards[0].account;
     this.scripts = new TextShelf(memory.scripts);
     this.functions = new TextShelf(memory.functions);
@@ -193,14 +206,14 @@ export class Store {
     this.waits = new WaitTable(memory.waits, memory.shards.length);
     this.leases = new LeaseTable(memory.leases, this.shards);
     this.ruleState = new RuleState(memory.ruleState);
-    // Before all who ask what a change has left of a lease.
+    // Added first, so that other listeners see leases already updated for the change.
     this.listeners.add(this.leases);
     [this.#k0, this.#k1] = memory.hashKey;
   }
 
-  // ---- keys -----------------------------------------------------------------------------------------
+  // ---- keys -------------------------------------------------------------------------------------
 
-  /** The hash of a key; `view` is readable to 3 bytes past `end`. */
+  /** Returns the hash of a key. `view` must be readable for 3 bytes past `end`. */
   hash(view: DataView, start: number, end: number, database: number): number {
     return hashKey(view, start, end - start, this.#k0, this.#k1, database);
   }
@@ -209,12 +222,12 @@ export class Store {
     return this.shards[hash & this.shardMask];
   }
 
-  /** What starts loading what keys lead to, up to `keysMax` of them at once. */
+  /** Creates a prefetcher for the buckets and records of up to `keysMax` keys at once. */
   createLoader(keysMax: number): KeyLoader {
     return new KeyLoader(this.shards, keysMax);
   }
 
-  // ---- sections -------------------------------------------------------------------------------------
+  // ---- locking ----------------------------------------------------------------------------------
 
   beginRead(shard: Shard): number {
     return beginRead(shard.words);
@@ -224,7 +237,7 @@ export class Store {
     return confirmRead(shard.words, begun);
   }
 
-  /** `confirmRead()` for `count` reads at once: of the shards with these numbers, begun at these sequences. */
+  /** Validates `count` lock-free reads at once, given their shards and initial sequence numbers. */
   confirmReads(shardNumbers: Int32Array, begun: Int32Array, count: number): boolean {
     const shards = this.shards;
     let isWhole = confirmRead(shards[shardNumbers[0]].words, begun[0]);
@@ -239,7 +252,7 @@ export class Store {
     shard.isLockedHere = true;
   }
 
-  /** Ends a change; frees a few parts first that removed values have left, or moves records if a page is being emptied. */
+  /** Releases the write lock, after a small step of pending lazy freeing or compaction. */
   unlockChange(shard: Shard): void {
     if ((shard.words[EVACUATING] | shard.words[REMNANTS]) !== 0) {
       this.moveRecords(shard, MOVES_PER_CHANGE);
@@ -248,7 +261,7 @@ export class Store {
     unlockChange(shard.words);
   }
 
-  /** `lockChange()`, also while this thread holds the shard for a transaction. */
+  /** Takes the write lock, unless this thread already holds the shard, and begins a mutation. */
   enterChange(shard: Shard): void {
     lock.enterChange(shard.words);
   }
@@ -257,7 +270,7 @@ export class Store {
     lock.leaveChange(shard.words);
   }
 
-  /** With the shard's lock held: a number that every change of it changes. */
+  /** Returns a number that changes with every write to the shard. Requires the shard's lock. */
   changesOf(shard: Shard): number {
     return lock.changesOf(shard.words);
   }
@@ -270,19 +283,22 @@ export class Store {
     lock.unlockReading(shard.words);
   }
 
-  /** `lockChange()` for a transaction: until `release()` this thread's functions below may be called as well. */
+  /**
+   * Takes the write lock for a transaction. Until `release()`, this thread may also call methods
+   * that lock the shard themselves.
+   */
   hold(shard: Shard): void {
     lock.hold(shard.words);
     shard.isLockedHere = true;
   }
 
-  /** Ends what `hold()` began, as `unlockChange()` does. */
+  /** Ends `hold()` and releases the write lock. */
   release(shard: Shard): void {
     lock.release(shard.words);
     this.unlockChange(shard);
   }
 
-  /** For what is called with the shard locked for changes, and would take that lock itself: it goes through. */
+  /** Calls `use`, which may call methods that lock the shard. Requires the write lock. */
   withinChange(shard: Shard, use: () => void): void {
     this.keep(shard);
     try {
@@ -292,7 +308,7 @@ export class Store {
     }
   }
 
-  /** From here to `endKeep()` as within `withinChange()`. */
+  /** Makes the write lock reentrant, as in `withinChange()`, until `endKeep()`. */
   keep(shard: Shard): void {
     lock.keep(shard.words);
   }
@@ -301,28 +317,31 @@ export class Store {
     lock.release(shard.words);
   }
 
-  /** Whether this thread's functions that take the shard's lock go through. */
+  /** Returns whether this thread holds the shard through `hold()` or `keep()`. */
   isHeld(shard: Shard): boolean {
     return lock.isHeld(shard.words);
   }
 
-  /** `hold()` for a thread that holds other shards, and so must not wait; false: another thread has it. */
+  /**
+   * Like `hold()`, but returns false if another thread has the lock. A thread that already holds
+   * other shards must not wait, or it could deadlock.
+   */
   tryHold(shard: Shard): boolean {
     if (!lock.tryHold(shard.words)) return false;
     return shard.isLockedHere = true;
   }
 
-  /** Whether this thread holds shards for a transaction: nothing may be done then that takes others' locks. */
+  /** Whether this thread holds shards for a transaction. If so, it must not lock other shards. */
   get isHolding(): boolean {
     return lock.isHolding();
   }
 
-  /** Counts that a reader without lock has to repeat what it read of the shard. */
+  /** Counts a lock-free read that has to be retried. */
   noteRetry(shard: Shard): void {
     Atomics.add(shard.words, L.READ_RETRIES, 1);
   }
 
-  // ---- surviving exceptions; see `mutation.ts` ------------------------------------------------------
+  // ---- recovery from exceptions; see `mutation.ts` ----------------------------------------------
 
   beginUnloggedChange(): void {
     beginUnloggedChange();
@@ -345,7 +364,7 @@ export class Store {
     lock.unlockAllReading();
   }
 
-  /** The effects of the changes must have been published. */
+  /** Releases all of this thread's write locks. The changes' effects must have been published. */
   releaseChangeLocks(): void {
     for (const shard of this.shards) {
       while (lock.isHeld(shard.words)) lock.release(shard.words);
@@ -353,14 +372,14 @@ export class Store {
     }
   }
 
-  // ---- within a section -----------------------------------------------------------------------------
+  // ---- under a lock, or within a lock-free read -------------------------------------------------
 
-  /** The record of a key that has not expired, 0 if there is none; notes the access. */
+  /** Returns a key's record and notes the access. Returns 0 if the key is missing or expired. */
   find(shard: Shard, key: KeyRange, nowMs: number, stamp: number): number {
     return this.accessed(shard, entries.findKey(shard, key), nowMs, stamp);
   }
 
-  /** What `find()` makes of the record that was found last: 0 if it has expired; notes the access. */
+  /** Completes `find()` for the record found last: returns 0 if expired, or notes the access. */
   accessed(shard: Shard, ref: number, nowMs: number, stamp: number): number {
     if (ref === 0) return 0;
     if (record.isExpired(shard, ref, nowMs)) return 0;
@@ -368,17 +387,21 @@ export class Store {
     return ref;
   }
 
-  /** Notes that the entry at `slot` was read, by an `accessStamp()`; one below 0 notes nothing. */
+  /**
+   * Notes an access to the key at `slot`. `stamp` is an `accessStamp()`; a negative one is ignored.
+   */
   noteAccess(shard: Shard, slot: number, stamp: number): void {
     noteAccess(shard, slot, stamp);
   }
 
-  /** The access clock of the entry that the last look-up of this shard found. */
+  /** Returns the access clock of the key that the last lookup in this shard found. */
   accessClockOf(shard: Shard): number {
     return shard.clocks[clockOf(shard.slot)];
   }
 
-  /** The same under the lock for changes: what has expired is removed on the way. */
+  /**
+   * Returns a key's record or 0, and deletes the key if it has expired. Requires the write lock.
+   */
   findForChange(shard: Shard, key: KeyRange, nowMs: number): number {
     const ref = entries.findKey(shard, key);
     if (ref === 0) return 0;
@@ -391,64 +414,64 @@ export class Store {
     return 0;
   }
 
-  /** What a thread opens hashes with, one after the other. */
+  /** Creates a handle with which one thread opens hashes, one at a time. */
   createHash(): Hash {
     return new Hash(this.#k0, this.#k1);
   }
 
-  /** What a thread opens sorted sets with, one after the other. */
+  /** Creates a handle with which one thread opens sorted sets, one at a time. */
   createSortedSet(): SortedSet {
     return new SortedSet(this.#k0, this.#k1);
   }
 
-  /** The same for sets. */
+  /** Creates a handle with which one thread opens sets, one at a time. */
   createSet(): MemberSet {
     return new MemberSet(new Hash(this.#k0, this.#k1, L.TYPE_SET));
   }
 
-  /** The same for lists. */
+  /** Creates a handle with which one thread opens lists, one at a time. */
   createList(): List {
     return new List();
   }
 
-  /** The same for streams. */
+  /** Creates a handle with which one thread opens streams, one at a time. */
   createStream(): Stream {
     return new Stream();
   }
 
-  /** Whether somebody sends the block that `ref` refers to, so that it must stay as it is; under the lock. */
+  /** Returns whether the record's block is pinned, and so must not change. Requires the lock. */
   isPinned(shard: Shard, ref: number): boolean {
     return isBlockPinned(shard, record.blockPageOf(shard, ref));
   }
 
-  /** Pins the block that `ref` refers to; under a lock. */
+  /** Pins the record's block. Requires the read or write lock. */
   pin(shard: Shard, ref: number): PinnedBlock {
     return pinBlock(shard, record.blockPageOf(shard, ref), record.valueBytesOf(shard, ref));
   }
 
-  /** The same for the log, which ends it with `releaseForLog()`; gives the block's first page. */
+  /** Pins the record's block for the WAL until `releaseForLog()`. Returns its first page. */
   pinForLog(shard: Shard, ref: number): number {
     const firstPage = record.blockPageOf(shard, ref);
     pinForLog(shard, firstPage);
     return firstPage;
   }
 
-  /** The pinned block at a page: for who knows its place and length from the ring. */
+  /** Returns the pinned block that a WAL record refers to by first page and length. */
   blockAt(shard: Shard, firstPage: number, lengthBytes: number): Block {
     return new Block(shard, firstPage, lengthBytes);
   }
 
-  /** The log has written a block that was pinned for it. Takes the shard's lock. */
+  /** Unpins a block that the WAL has written. Takes the shard's lock. */
   releaseForLog(shard: Shard, firstPage: number): void {
     releaseForLog(shard, firstPage);
   }
 
-  /** Frees a staged block that another thread made. Takes the shard's lock. */
+  /** Frees a block that another thread staged. Takes the shard's lock. */
   freeStaged(shard: Shard, firstPage: number): void {
     new StagedBlock(shard, firstPage, 0).discard();
   }
 
-  /** Begins to watch a key for changes by anybody; with whether it is there. Takes the shard's lock for a moment. */
+  /** Starts watching a key for changes by any thread. Takes the shard's lock. */
   watch(shard: Shard, key: KeyRange, nowMs: number): KeyWatch {
     lock.lockReading(shard.words);
     const isThere = this.isThere(shard, key, nowMs);
@@ -457,86 +480,99 @@ export class Store {
     return { shard, mark, isThere };
   }
 
-  /** With the shard held: whether a watched key was changed, or has come, gone or expired since. */
+  /**
+   * Returns whether a watched key was changed, created, deleted or has expired. The caller holds
+   * the shard.
+   */
   isWatchBroken({ shard, mark, isThere }: KeyWatch, key: KeyRange, nowMs: number): boolean {
     return hasChanged(shard, mark) || this.isThere(shard, key, nowMs) !== isThere;
   }
 
-  /** Takes the shard's lock for a moment. */
+  /** Ends a watch. Takes the shard's lock. */
   unwatch({ shard, mark }: KeyWatch): void {
     lock.lockReading(shard.words);
     removeWatch(shard, mark);
     lock.unlockReading(shard.words);
   }
 
-  /** Whether a change in the shard is to be told by `tellChange()`: one look at a word. */
+  /** Returns whether changes in the shard must be passed to `tellChange()`. Costs one load. */
   isObserved(shard: Shard): boolean {
     return shard.words[WATCHES] !== 0;
   }
 
-  /** Of an observed shard: whether a change of a key with this hash may matter to anybody. */
+  /** Returns whether anything may be interested in keys with this hash, in an observed shard. */
   isWanted(shard: Shard, hash: number): boolean {
     return isWanted(shard, hash);
   }
 
-  /** The key was changed: its watches and this thread's listeners learn of it. Under the lock for changes. */
+  /**
+   * Notifies the key's watchers and this thread's listeners of a change. Requires the write lock.
+   */
   tellChange(shard: Shard, event: ChangeEvent, key: KeyRange): void {
     tellChange(shard, event, key);
   }
 
-  /** The listener hears of every change that this thread makes from now on. */
+  /** Registers a listener for all changes that this thread makes. */
   listen(listener: ChangeListener): void {
     this.listeners.add(listener);
     this.countInterest(1);
   }
 
-  /** Ends what `listen()` began. */
   unlisten(listener: ChangeListener): void {
     if (this.listeners.delete(listener)) this.countInterest(-1);
   }
 
-  /** One interest more or less in every key: all threads then tell their listeners of its changes. */
+  /**
+   * Adds or removes an interest in all keys. While one exists, all threads notify their listeners.
+   */
   countInterest(count: 1 | -1): void {
-    // A thread that changes a shard now may have looked already: nobody reads what is there before that change is done.
+    // A write in progress may miss the new count. That is safe, because no reader sees the shard
+    // until that write is complete.
     for (const shard of this.shards) countListener(shard, count);
   }
 
-  /** Watches and listeners of all shards and workers. */
+  /** Returns the number of watches and listeners, over all shards and workers. */
   watchCount(): number {
     return this.shards.reduce((sum, { words }) => sum + Atomics.load(words, L.WATCHES), 0);
   }
 
-  /** Whether the key has an entry that has not expired; under the lock. */
+  /** Returns whether the key exists and has not expired. Requires the lock. */
   isThere(shard: Shard, key: KeyRange, nowMs: number): boolean {
     const ref = entries.findKey(shard, key);
     return ref !== 0 && !record.isExpired(shard, ref, nowMs);
   }
 
-  /** Moves records out of the page that is being emptied; the caller holds the lock for changes. */
+  /** Moves records out of the page that is being evacuated. Requires the write lock. */
   moveRecords(shard: Shard, movesMax: number): void {
     beginMutation();
     entries.moveRecords(shard, this.#k0, this.#k1, movesMax);
     endMutation();
   }
 
-  /** The hash of a record's key; under the lock. */
+  /** Returns the hash of a record's key. Requires the lock. */
   hashOfRecord(shard: Shard, ref: number): number {
     const start = record.keyStartOf(shard, ref) >>> 2, bytes = record.keyBytesOf(shard, ref);
     const database = record.databaseOf(shard, ref);
     return hashKeyWords(shard.i32, start, bytes, this.#k0, this.#k1, database);
   }
 
-  // ---- takes locks itself ---------------------------------------------------------------------------
+  // ---- methods that take locks themselves -------------------------------------------------------
 
-  /** Pages for a large value of that shard, to be filled and then linked, or discarded; null if no room. */
+  /**
+   * Allocates a block for a large value, which the caller fills and then links or discards. Returns
+   * null if out of memory.
+   */
   stage(shard: Shard, lengthBytes: number): StagedBlock | null {
     return mutating(() => stageBlock(shard, lengthBytes));
   }
 
   /**
-   * The same for a value that a client begins to send; `charge()` makes it the cache's, before it is linked. Null also
-   * while clients hold much already, and for what could never be stored. `makeSure()` is asked for as many pages as
-   * entries may use less for it, before it touches any.
+   * Stages a block for a value that a client is starting to send. It must be passed to `charge()`
+   * before it is linked. Returns null if out of memory, if clients already hold too much, or if the
+   * value could never be stored.
+   *
+   * If the block reduces the memory available to keys, `makeSure()` is first called with that
+   * number of pages.
    */
   stageReceived(
     shard: Shard,
@@ -551,19 +587,22 @@ export class Store {
     return mutating(() => stageBlock(shard, lengthBytes, L.BLOCK_RECEIVED));
   }
 
-  /** The same for effects, which the log frees. */
+  /** Stages a block for a large WAL record. The WAL frees it. */
   stageForLog(shard: Shard, lengthBytes: number): StagedBlock | null {
     return mutating(() => stageBlock(shard, lengthBytes, L.BLOCK_OF_LOG));
   }
 
-  /** What was received is to be stored: `makeRoom()` is called until there is memory for it, or gives false as this does. */
+  /**
+   * Counts a received block against `maxmemory`, calling `makeRoom()` until it fits. Returns false
+   * if `makeRoom()` does.
+   */
   charge(block: StagedBlock, makeRoom: () => boolean): boolean {
     return mutating(() => chargeBlock(block, makeRoom));
   }
 
   /**
-   * Makes room when memory ran out: removes what has expired, closes holes. Bounded; holds one lock at a
-   * time, and so does nothing while this thread holds any. Gives whether there is more room than before.
+   * Frees memory when it has run out, by a bounded amount of expiry and compaction. Returns whether
+   * it freed any. Locks one shard at a time, so it does nothing if this thread holds a shard.
    */
   reclaim(nowMs: number): boolean {
     if (lock.isHolding()) return false;
@@ -579,9 +618,11 @@ export class Store {
   }
 
   /**
-   * A piece of the work ahead of need on one shard: moves records together where holes are many. Takes its lock for
-   * about 50 µs if so. Changes close holes on their way when they need pages; nobody does once they need none. Not while
-   * much has expired and waits to be removed: what would be moved may go next, and most holes come to be whole pages.
+   * Does a step of background lazy freeing, or of compaction if the shard is fragmented. Holds the
+   * lock for about 50 µs. Writes compact only when they need a page, so this finishes the job.
+   *
+   * Compaction is skipped during mass expiry: the moved records might expire next, and most sparse
+   * pages will become empty anyway.
    */
   compactAhead(shard: Shard, nowMs: number): void {
     if (hasRemnants(shard)) return this.#freeRemnants(shard);
@@ -591,10 +632,9 @@ export class Store {
     lock.unlockChange(shard.words);
   }
 
-  /** A slice of what removed values have left; takes the lock for about 50 µs. */
   /**
-   * Frees the shard's deleted values now instead of lazily, and compacts its pages while memory is overdrawn. The caller may
-   * hold the shard, but not have it locked.
+   * Frees the shard's deleted values now instead of lazily, and compacts its pages while memory is
+   * overdrawn. The caller may hold the shard, but not have it locked.
    */
   freeDeleted(shard: Shard): void {
     for (let isMore = true; isMore;) {
@@ -613,7 +653,7 @@ export class Store {
     lock.unlockChange(shard.words);
   }
 
-  /** Empties one sparse page after the other, for about so many moves; the caller holds the lock. */
+  /** Evacuates sparse pages, for about `movesMax` moves. Requires the write lock. */
   #compact(shard: Shard, movesMax: number): void {
     for (let left = movesMax; left > 0;) {
       if (!hasRemnants(shard) && shard.words[L.EVACUATING] === 0 && !beginEvacuation(shard)) return;
@@ -622,20 +662,20 @@ export class Store {
   }
 
   /**
-   * Removes what has expired from one shard, under one hold of its lock, until `entriesMax` entries were looked at.
-   * Gives the number removed; `shard.lateMs` is then how long ago the first of them had expired.
+   * Deletes a shard's expired keys, examining about `entriesMax` keys under one lock acquisition.
+   * Returns the number deleted, and sets `shard.lateMs` to how overdue the oldest was.
    */
   sweep(shard: Shard, entriesMax: number, nowMs: number): number {
     shard.lateMs = 0;
     if (!this.isDue(shard, nowMs)) return 0;
     lock.lockChange(shard.words);
     const removed = sweepExpired(shard, entriesMax, nowMs);
-    // Not `unlockChange()`: records of a page that is being emptied are not moved meanwhile, see `compactAhead()`.
+    // Bypass `this.unlockChange()`, which would compact. See `compactAhead()` for why not.
     lock.unlockChange(shard.words);
     return removed;
   }
 
-  /** Forgets leases of the shard that ran out long ago. */
+  /** Removes the shard's leases that expired long ago. */
   cleanLeases(shard: Shard): void {
     if (this.leases.countIn(shard) === 0) return;
     lock.lockReading(shard.words);
@@ -643,30 +683,35 @@ export class Store {
     lock.unlockReading(shard.words);
   }
 
-  /** Removes all that has expired from a shard, in bounded holds of its lock; gives the number removed. */
+  /**
+   * Deletes all of a shard's expired keys, releasing the lock between steps. Returns their number.
+   */
   sweepAll(shard: Shard, nowMs: number): number {
     let removed = 0;
     while (this.isDue(shard, nowMs)) removed += this.sweep(shard, SWEEP_ENTRIES, nowMs);
     return removed;
   }
 
-  /** Whether something in the shard may have expired; if not, nothing has. */
+  /** Returns whether the shard may have expired keys or fields. False is certain. */
   isDue(shard: Shard, nowMs: number): boolean {
     const earliestMs = earliestExpiryMs(shard);
     return earliestMs !== 0 && earliestMs <= nowMs;
   }
 
-  /** Nothing in the shard expires before this moment; 0: nothing does at all. */
+  /** Returns a lower bound of the shard's expiry times, or 0 if nothing in it expires. */
   earliestExpiryMs(shard: Shard): number {
     return earliestExpiryMs(shard);
   }
 
-  /** Which part of all buckets holds something that has expired, from 0 to 1; told from a sample. */
+  /** Estimates from a sample the fraction of buckets that hold an expired key. */
   duePart(nowMs: number): number {
     return this.shards.reduce((sum, shard) => sum + duePart(shard, nowMs), 0) / this.shards.length;
   }
 
-  /** Removes all entries of one database, or of all (−1), with every shard locked, `whileLocked()` as well. */
+  /**
+   * Deletes all keys of a database, or of all databases if it is −1. Calls `whileLocked()` before
+   * it unlocks the shards.
+   */
   flush(database: number, whileLocked: () => void = () => {}): void {
     for (const shard of this.shards) lock.enterChange(shard.words);
     for (const shard of this.shards) this.#flushShard(shard, database);
@@ -676,9 +721,10 @@ export class Store {
   }
 
   /**
-   * A step of a scan: calls `visit` with a copy of each key of `database` (−1: of any) that has not expired, until
-   * `countMin` entries were looked at. Gives the next cursor, 0 at the end. An entry that is there from
-   * start to end is visited at least once, whatever grows or shrinks meanwhile. Cursors lie below 2^53.
+   * Does one step of SCAN, examining about `countMin` keys. Calls `visit` with a copy of each
+   * unexpired key of `database` (−1 for all). Returns the next cursor, which is below 2^53, or 0 at
+   * the end. A key that exists throughout the scan is visited at least once, even if the index
+   * resizes.
    */
   scan(
     cursor: number,
@@ -691,8 +737,8 @@ export class Store {
   }
 
   /**
-   * A step of a walk over a whole shard, `chains` buckets under one hold of its lock for reading. Gives the next
-   * cursor, 0 at the end. What is there from start to end is visited, perhaps more than once.
+   * Visits the records of `chains` buckets under the read lock. Returns the next cursor, or 0 at
+   * the end of the shard. A key that exists throughout the scan is visited at least once.
    */
   walk(
     shard: Shard,
@@ -703,7 +749,10 @@ export class Store {
     return walks.walk(shard, cursor, chains, visit);
   }
 
-  /** `walk()` that passes over parts of the shard without an entry of the database; it visits those of others, too. */
+  /**
+   * Like `walk()`, but skips parts of the index that have no key of `database`. Keys of other
+   * databases may still be visited.
+   */
   walkDatabase(
     shard: Shard,
     cursor: number,
@@ -715,9 +764,9 @@ export class Store {
   }
 
   /**
-   * Calls `visit` with entries of the buckets `[from, end)` of the shard that expire by `untilMs`, until `entriesMax`
-   * were looked at: under one hold of the lock for reading. Gives the bucket to go on with, `end` when all are done.
-   * Growth between two steps may hide an entry or show it twice.
+   * Visits the keys in buckets `[from, end)` that expire by `untilMs`, examining about `entriesMax`
+   * keys under the read lock. Returns the bucket at which to resume, or `end`. If the index grows
+   * between steps, a key may be missed or visited twice.
    */
   walkExpiring(
     shard: Shard,
@@ -730,48 +779,52 @@ export class Store {
     return walks.walkExpiring(shard, from, end, untilMs, entriesMax, visit);
   }
 
-  /** A key of `database` that has not expired, each about as likely as the next; null if there is none. */
+  /** Returns an unexpired key of `database`, chosen about uniformly, or null if there is none. */
   randomKey(database: number, nowMs: number): Uint8Array<ArrayBuffer> | null {
     return walks.randomKey(this.shards, database, nowMs);
   }
 
-  /** The buckets of a shard: what `walkExpiring()` counts in. */
+  /** Returns the shard's number of buckets, which is the range for `walkExpiring()`. */
   bucketCount(shard: Shard): number {
     return Atomics.load(shard.words, L.BUCKETS);
   }
 
-  /** Calls `whileLocked` with every shard locked for changes. */
+  /** Calls `whileLocked` with every shard write-locked. */
   withAllLocked(whileLocked: () => void): void {
     for (const shard of this.shards) lock.enterChange(shard.words);
     whileLocked();
     for (const shard of this.shards) lock.leaveChange(shard.words);
   }
 
-  /** Bytes that an entry takes: its slot, its pages or parts if it is large, its share of the index. */
+  /**
+   * Returns the memory that a key uses: its slot, its parts or pages, and its share of the index.
+   */
   bytesOf(shard: Shard, ref: number): number {
     const index = shard.words[L.INDEX_UNITS] * L.ACCOUNT_UNIT_BYTES /
       Math.max(1, shard.words[L.ENTRIES]);
     return entryBytes(shard, ref) + Math.round(Math.min(index, L.BUCKET_WORDS * 4));
   }
 
-  // ---- numbers --------------------------------------------------------------------------------------
+  // ---- statistics -------------------------------------------------------------------------------
 
-  /** Entries of a database, and how many of them have a moment at which they expire. */
+  /** Returns the number of keys in a database, and how many of them have a TTL. */
   entryCounts(database: number): { entries: number; expiring: number } {
     return numbers.entryCounts(this.shards, database);
   }
 
-  /** Each shard's entries, memory and contention; counts of the latter wrap at 2^32. */
+  /**
+   * Returns each shard's keys, memory and lock contention. The contention counters wrap at 2^32.
+   */
   shardNumbers(): ShardNumbers[] {
     return numbers.shardNumbers(this.shards);
   }
 
-  /** Sums over the shards. Units: bytes, counts. */
+  /** Returns the statistics summed over all shards. */
   totals(): StoreTotals {
     return numbers.totals(this.shards, this.account, this.eviction);
   }
 
-  /** What all entries would take in memory without compression. No snapshot is larger. */
+  /** Returns the memory that all keys would use without compression. No snapshot is larger. */
   uncompressedBytes(): number {
     const { pageBytes, freeSlotBytes, compressedSavedBytes } = this.totals();
     return pageBytes - freeSlotBytes + compressedSavedBytes;
@@ -795,7 +848,7 @@ export class Store {
   }
 }
 
-/** A watch of one key; what it was like when the watch began. */
+/** A watch on one key, with the key's state when the watch began. */
 export interface KeyWatch {
   readonly shard: Shard;
   readonly mark: WatchMark;

@@ -1,4 +1,4 @@
-// The shared memory of a store: reserved once by the process, opened by each of its threads.
+// A store's shared memory, which the process reserves once and each thread opens.
 import { createClockMemory } from "../clock.ts";
 import { AccessClock, createAccessClockMemory } from "./policy/access_clock.ts";
 import { Account } from "./memory/account.ts";
@@ -15,12 +15,12 @@ import { createShelfMemory, SHELF_BYTES } from "./tables/text_shelf.ts";
 import { createWaitMemory, waitTableBytes } from "./tables/wait_table.ts";
 import { createRuleStateMemory } from "./tables/rule_state.ts";
 
-/** What is posted to each thread that serves the store. */
+/** The buffers that are posted to each thread that uses the store. */
 export interface StoreMemory {
   readonly shards: readonly ShardMemory[];
   readonly banks: BankMemory;
   readonly account: SharedArrayBuffer;
-  /** The latest moment that any thread has gone by. */
+  /** The shared monotonic clock: the latest time that any thread has used. */
   readonly clock: SharedArrayBuffer;
   readonly accessClock: SharedArrayBuffer;
   readonly eviction: SharedArrayBuffer;
@@ -28,23 +28,26 @@ export interface StoreMemory {
   readonly functions: SharedArrayBuffer;
   readonly scriptBoard: SharedArrayBuffer;
   readonly searches: SharedArrayBuffer;
-  /** Clients that wait for keys. */
+  /** Clients that are blocked on keys. */
   readonly waits: SharedArrayBuffer;
   readonly leases: SharedArrayBuffer;
   readonly ruleState: SharedArrayBuffer;
-  /** The hash key: two int32, drawn at random. */
+  /** The random 64-bit key of the hash function. */
   readonly hashKey: readonly [number, number];
 }
 
 export interface StoreOptions extends StoreSizing {
-  /** What the WAL's ring takes in addition to the keys. */
+  /** The size of the WAL ring, which takes memory in addition to the keys. */
   readonly ringBytes?: number;
-  /** The store is long-lived: startup may take some milliseconds per GiB so that large values are copied faster. */
+  /**
+   * The store is long-lived: startup may take some milliseconds per GiB so that large values are
+   * copied faster.
+   */
   readonly isServing?: boolean;
-  /** For tests: the key of the hash, and where lock words start. */
+  /** For tests: the hash function's key, and the initial value of the lock words. */
   readonly hashKey?: readonly [number, number];
   readonly lockStart?: number;
-  /** The tick at which the clock of accesses begins. */
+  /** The initial tick of the access clock. */
   readonly tickStart?: number;
 }
 
@@ -54,7 +57,7 @@ const SHELF_COUNT = 3;
 const EMPTY_SHELF_BYTES = 64;
 const EMPTY_PART_BYTES = 16_384;
 
-/** The address space that `createStoreMemory()` reserves, without tables of a few kilobytes. */
+/** Returns the address space that `createStoreMemory()` reserves, except for a few small tables. */
 export function storeReservationBytes(options: StoreOptions): number {
   const { shardCount, bankBytes, bankCount, reachBytes } = planStore(options);
   const tableBytes = options.isKeysOnly === true
@@ -63,7 +66,10 @@ export function storeReservationBytes(options: StoreOptions): number {
   return bankCount * bankBytes + shardCount * shardBytes(reachBytes) + tableBytes;
 }
 
-/** Reserves the memory of a store. Pages become resident only when they are used. Throws RangeError if the system refuses. */
+/**
+ * Reserves the memory of a store. Pages become resident only when they are used. Throws RangeError
+ * if the system refuses.
+ */
 export function createStoreMemory(options: StoreOptions): StoreMemory {
   const { shardCount, bankBytes, bankCount, homeCount, reachBytes } = planStore(options);
   const { isKeysOnly = false } = options, shelfBytes = isKeysOnly ? EMPTY_SHELF_BYTES : SHELF_BYTES;
@@ -98,7 +104,7 @@ export function createStoreMemory(options: StoreOptions): StoreMemory {
   return memory;
 }
 
-/** The shards as a thread sees them, whose changes `listeners` hear of. */
+/** Creates one thread's views of the shards, which report their changes to `listeners`. */
 export function openShards(memory: StoreMemory, listeners: ChangeListeners): Shard[] {
   const account = new Account(memory.account), accessClock = new AccessClock(memory.accessClock);
   const banks = new Banks(memory.banks), addressShift = Math.log2(memory.shards.length);

@@ -1,4 +1,4 @@
-// Sizes a store: how many shards and banks it has, and how much address space each reserves. Pure arithmetic.
+// Store sizing: the number of shards and banks, and the address space that each reserves.
 import { GATHERED_VALUE_BYTES_MIN } from "../limits.ts";
 
 export interface StoreSizing {
@@ -6,13 +6,16 @@ export interface StoreSizing {
   readonly maxValueBytes: number;
   /** Size of the files to be loaded. All of their data has to fit, whatever the limit is. */
   readonly loadBytes?: number;
-  /** Threads that serve clients; a few if absent. */
+  /** Threads that serve clients. The default is 4. */
   readonly workerCount?: number;
   /** Reserves for `maxmemoryBytes` and its headroom only, not for raising the limit later. */
   readonly isCompact?: boolean;
-  /** An internal table of names. It needs no headroom, and has no scripts, search indexes, blocked clients or leases. */
+  /**
+   * An internal table of names. It needs no headroom, and has no scripts, search indexes, blocked
+   * clients or leases.
+   */
   readonly isKeysOnly?: boolean;
-  /** A power of two, in place of the computed number. */
+  /** Overrides the computed number of shards. A power of two. */
   readonly shardCount?: number;
 }
 
@@ -28,17 +31,18 @@ export interface StorePlan {
   readonly reachBytes: number;
 }
 
-/** Enough shards to keep lock contention low for a few workers; more workers get so many each. */
+/** Enough shards to keep lock contention low for a few workers. With more, each adds 4. */
 const SHARDS_FOR_FEW = 16;
 const SHARDS_PER_WORKER = 4;
-/** Below that, each worker after the first adds so many. */
+/** Up to SHARDS_FOR_FEW, each worker after the first adds this many shards. */
 const SHARDS_PER_FURTHER_WORKER = 8;
 /**
- * Each shard has a half-empty page for each of the 23 size classes from 1 to 8 KiB. With 16 shards a cache of 64 MiB took
- * 1.31 times the size of such values, with 2 it takes 1.10 times. So a shard gets at least this much of the limit.
+ * Each shard has a half-empty page for each of the 23 size classes from 1 to 8 KiB. With 16 shards
+ * a cache of 64 MiB took 1.31 times the size of such values, with 2 it takes 1.10 times. So a shard
+ * gets at least this much of the limit.
  */
 const LIMIT_PER_SHARD = 2 ** 25;
-/** The same with several workers, which contend when shards are few. */
+/** The minimum share of the limit with several workers, which would contend for too few shards. */
 const LIMIT_PER_SHARD_SHARED = 2 ** 23;
 const BANK_BYTES_MAX = 2 ** 30;
 const BANK_BYTES_MIN = 2 ** 22;
@@ -50,17 +54,31 @@ const LOADED_TIMES = 2;
 const RESERVED_TIMES = 3;
 /** The index of a shard covers twice the shard's share of the home banks. */
 const SHARE_TIMES = 2;
-/** With the smallest records, of 16 bytes, the buckets take 55 % of the limit. A bucket is half of its reach. */
+/**
+ * With the smallest records, of 16 bytes, the buckets take 55 % of the limit. A bucket is half of
+ * its reach.
+ */
 const REACH_PER_LIMIT = 1.15;
-/** A compact plan spreads shards over any number of banks; with so many per bank, at most a fifth is wasted. */
+/**
+ * A compact plan spreads shards over any number of banks. With this many per bank, at most a fifth
+ * is wasted.
+ */
 const SHARDS_PER_COMPACT_BANK = 4;
-/** Of the limit: what scripts and transactions may use beyond it, since they cannot stop halfway. */
+/**
+ * The fraction by which scripts and transactions may exceed the limit, since they cannot stop
+ * halfway.
+ */
 const OVERDRAFT_PART = 1 / 4;
 const OVERDRAFT_BYTES_MAX = 2 ** 30;
-/** Of the limit: values that only clients or the WAL still hold, and the uneven filling of banks. */
+/**
+ * The fraction of the limit added for values that only clients or the WAL hold, and for unevenly
+ * filled banks.
+ */
 const SLACK_PART = 1 / 8;
 
-/** How far the keys of any plan can exceed `maxmemoryBytes` before the reserved memory runs out. */
+/**
+ * Returns how far keys can exceed `maxmemoryBytes`, in any plan, before the reservation is full.
+ */
 export function overdraftBytes(maxmemoryBytes: number): number {
   return Math.min(OVERDRAFT_BYTES_MAX, maxmemoryBytes * OVERDRAFT_PART);
 }
@@ -76,7 +94,7 @@ export function planStore(sizing: StoreSizing): StorePlan {
   );
 }
 
-/** How many bytes of keys the plan is made for, and how many it can hold at most. */
+/** Returns how many bytes of keys the plan is sized for, and how many it can hold at most. */
 export function keyCapacity(sizing: StoreSizing): { plannedBytes: number; capacityBytes: number } {
   const { maxmemoryBytes, loadBytes = 0, isCompact } = sizing,
     { homeCount, bankBytes } = planStore(sizing);
@@ -89,7 +107,7 @@ export function keyCapacity(sizing: StoreSizing): { plannedBytes: number; capaci
   };
 }
 
-/** Room for twice the limit. */
+/** Plans enough address space for the limit to be doubled. */
 function growablePlan(sizing: StoreSizing): StorePlan {
   const { maxmemoryBytes, loadBytes = 0 } = sizing, loadedBytes = loadBytes * LOADED_TIMES;
   const shardCount = sizing.shardCount ?? shardCountFor(sizing);
@@ -133,7 +151,7 @@ function shardCountFor({ maxmemoryBytes, loadBytes = 0, workerCount = 4 }: Store
   return powerOfTwo(Math.max(forWorkers, Math.min(SHARDS_FOR_FEW, forData), forBanks));
 }
 
-/** A longer value could not be stored. */
+/** Returns the size of the largest value that could be stored. */
 function largestValueBytes({ maxValueBytes, maxmemoryBytes }: StoreSizing): number {
   return Math.min(maxValueBytes, Math.max(maxmemoryBytes, GATHERED_VALUE_BYTES_MIN));
 }

@@ -1,6 +1,7 @@
-// What a store holds and what it did, in numbers: read without lock, so that those of one answer may differ by a change.
+// Store statistics. They are read without locks, so the figures in one result may not be from the
+// same instant.
 //
-// What each of them gives is said in `store.ts`, through which they are called.
+// The functions are documented in `store.ts`, through which they are called.
 import type { Account } from "./memory/account.ts";
 import { sketchBytes } from "./policy/frequency_sketch.ts";
 import * as L from "./layout.ts";
@@ -20,23 +21,28 @@ export interface StoreTotals {
   indexBytes: number;
   pageBytes: number;
   freePageBytes: number;
-  /** Beside `usedBytes`: what only the log holds until it has written it, and from where on writers wait for that. */
+  /** Memory that only the WAL holds, not in `usedBytes`, and the level at which writers wait. */
   logWaitingBytes: number;
   logWaitingBytesMax: number;
-  /** Beside `usedBytes`: large values that clients are sending, or receive though they were replaced or evicted. */
+  /**
+   * Large values that clients are still sending, or are still reading after their replacement or
+   * eviction. Not included in `usedBytes`.
+   */
   clientValueBytes: number;
   freeSlotBytes: number;
   pinnedBlocks: number;
   expired: number;
   evicted: number;
-  /** Of the evicted, those that were not admitted; and entries that were, in the place of another. */
+  /**
+   * Evicted keys that the admission filter rejected, and keys that it admitted in place of another.
+   */
   rejected: number;
   admitted: number;
-  /** What the counts of uses take, beside `usedBytes`. */
+  /** Memory of the frequency sketch. Not included in `usedBytes`. */
   admissionBytes: number;
   recordsMoved: number;
   longChains: number;
-  /** Values that lie compressed, and the bytes by which they are shorter so. */
+  /** The number of compressed values, and the bytes that compression saves. */
   compressedValues: number;
   compressedSavedBytes: number;
 }

@@ -1,8 +1,8 @@
-// The table of value types: all that the store has to know of a value beyond the bytes of its record.
+// The table of value types: how to free, measure, move and expire each type's data.
 //
-// Code that frees, counts, moves, evicts or expires entries asks this table, so that a type brings its own files, one row
-// here, and no change elsewhere in the store. Reading and writing a string, and a field whose place is known, do without.
-// A row's functions must not import `entries.ts`, which frees values through them.
+// Code that frees, counts, moves, evicts or expires keys dispatches through this table. A new type
+// therefore needs only its own files and one row here. The fast paths for strings and hash fields
+// bypass it. A row's functions must not import `entries.ts`, which calls them to free values.
 import * as fields from "./hash/field_expiry.ts";
 import * as hashParts from "./hash/hash_parts.ts";
 import * as L from "./layout.ts";
@@ -13,35 +13,40 @@ import * as sortedSets from "./sorted_set/sorted_set_parts.ts";
 import * as streams from "./stream/stream_parts.ts";
 
 /**
- * A type's answers about the value of the record `ref`. Those about parts are asked only where `mayHaveParts()`. Unless
- * said otherwise, the caller holds the shard's lock for changes.
+ * One type's operations on the value of record `ref`. Those on parts are called only if
+ * `mayHaveParts()`. They require the shard's write lock unless stated otherwise.
  */
 export interface ValueType {
-  /** Frees all parts, or leaves them to be freed later where they are many; the record is freed next. */
+  /**
+   * Frees all parts, or queues them for lazy freeing if they are many. The record is freed next.
+   */
   dropParts(shard: Shard, ref: number): void;
   /**
-   * Frees about `partsMax` of the parts below one that `dropParts()` has left (see `remnants.ts`); gives how many. If that are
-   * fewer, none is left, and the caller frees the part itself, unless another one was left by that.
+   * Frees about `partsMax` descendants of a part queued for lazy freeing (see `remnants.ts`), and
+   * returns how many. A lower result means that none is left. The caller then frees `part` itself,
+   * unless this call has queued another part ahead of it.
    */
   dropBelow(shard: Shard, part: number, partsMax: number): number;
-  /** Bytes that the parts take; without lock too. */
+  /** Returns the size of the parts. Safe without a lock. */
   partBytes(shard: Shard, ref: number): number;
-  /** Whether the value refers to `part`, whose words are read at `at`: it may have been moved there. */
+  /**
+   * Returns whether the value refers to `part`. Its contents are read at `at`, in case it moved.
+   */
   ownsPart(shard: Shard, ref: number, part: number, at: number): boolean;
-  /** The value refers to a part at `from`, which has been moved: makes it refer to `to`. */
+  /** Updates the value's reference to a part that has moved from `from` to `to`. */
   relinkPart(shard: Shard, ref: number, from: number, to: number): void;
-  /** No element expires before this time, in ms since 1970; 0: none expires at all. Without lock too. */
+  /** Returns a lower bound of the elements' expiry times in Unix ms, or 0. Safe without a lock. */
   earliestElementMs(shard: Shard, ref: number): number;
   /**
-   * Removes expired elements, as many as may go in about 100 µs; gives how many. `hash` is that of the key. While there are
-   * more, `earliestElementMs()` still gives a time that has passed.
+   * Deletes expired elements for about 100 µs, and returns how many. `hash` is the key's hash. If
+   * more remain, `earliestElementMs()` still returns a time in the past.
    */
   sweepElements(shard: Shard, ref: number, hash: number, nowMs: number): number;
-  /** Whether no element is left, so that the entry is to be removed. */
+  /** Returns whether no element is left, so that the key must be deleted. */
   isEmpty(shard: Shard, ref: number): boolean;
 }
 
-/** A value without parts, of which nothing expires by itself. */
+/** A value without parts or expiring elements. */
 const PLAIN: ValueType = {
   dropParts: () => {},
   dropBelow: () => 0,
@@ -72,7 +77,7 @@ const HASH: ValueType = {
   isEmpty: fields.isEmpty,
 };
 
-/** Of a value that replaying the log has left without elements: it goes with all that has expired. */
+/** The expiry time reported for a collection that WAL replay left empty, so that it is swept. */
 const LONG_AGO_MS = 1;
 
 const SORTED_SET: ValueType = {
@@ -97,7 +102,7 @@ const LIST: ValueType = {
   isEmpty: lists.isEmpty,
 };
 
-/** A stream without entries stays: its last ID still counts. */
+/** An empty stream is kept, because its last ID still matters. */
 const STREAM: ValueType = {
   ...PLAIN,
   dropParts: streams.dropParts,
@@ -108,8 +113,7 @@ const STREAM: ValueType = {
 };
 
 /**
- * One row for each number that a record's four bits can hold, because a reader without lock may come upon any. Types that
- * are not built yet have their numbers here already, so that two of them never take the same.
+ * One row for each value of the 4-bit type field, because a lock-free reader may see any of them.
  */
 export const VALUE_TYPES: ValueType[] = Array.from({ length: L.TYPE_MASK + 1 }, () => PLAIN);
 VALUE_TYPES[L.TYPE_STRING] = STRING;
@@ -121,7 +125,6 @@ VALUE_TYPES[L.TYPE_SET] = HASH;
 VALUE_TYPES[L.TYPE_LIST] = LIST;
 VALUE_TYPES[L.TYPE_STREAM] = STREAM;
 
-/** What the type of a record says of its value. */
 export function valueTypeOf(shard: Shard, ref: number): ValueType {
   return VALUE_TYPES[shard.i32[ref * 2] & L.TYPE_MASK];
 }

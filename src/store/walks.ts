@@ -1,6 +1,7 @@
-// Walks over entries: for SCAN, snapshots and reports, each in steps that hold one shard's lock for reading; and a random key.
+// Incremental scans for SCAN, snapshots and reports, and the choice of a random key. Each step
+// holds one shard's read lock.
 //
-// What each of them promises is said in `store.ts`, through which they are called.
+// The functions are documented in `store.ts`, through which they are called.
 import { nextCursor, visitChain, visitCursor } from "./buckets/bucket_index.ts";
 import {
   cursorWith,
@@ -16,9 +17,9 @@ import type { Shard } from "./shard.ts";
 import * as lock from "./shard_lock.ts";
 import { entryCounts } from "./totals.ts";
 
-/** Buckets that are tried for a random key before a walk finds one. */
+/** Random buckets to try before falling back to a scan. */
 const RANDOM_TRIES_MAX = 10;
-/** Chains that this walk looks at under one hold of the lock: about 300 entries. */
+/** Chains that the fallback scan examines per lock acquisition: about 300 keys. */
 const RANDOM_CHAINS_PER_HOLD = 64;
 
 export function scan(
@@ -31,7 +32,7 @@ export function scan(
 ): number {
   const shardCount = shards.length;
   let shardNumber = cursor % shardCount, bucket = Math.floor(cursor / shardCount) | 0, seen = 0;
-  // Empty buckets count too, so that a sparse table cannot hold the step up for long.
+  // Empty buckets count too, so that a step over a sparse table stays short.
   for (let buckets = 0; seen < countMin && buckets < countMin * 10; buckets++) {
     if (shardNumber >= shardCount) return 0;
     const shard = shards[shardNumber];
@@ -76,7 +77,7 @@ export function walkDatabase(
   database: number,
   visit: (shard: Shard, ref: number) => void,
 ): number {
-  // Whether a group was looked at from its first bucket on, and had nothing so far.
+  // True if the current group was scanned from its start and has had no key of the database.
   let isEmpty = false;
   const visitSlot = (slot: number) => {
     const ref = shard.buckets[slot + L.BUCKET_REFS];
@@ -137,7 +138,8 @@ export function randomKey(
     walk(shard, bucket, 1, choice.visit);
     if (choice.key !== null) return choice.key;
   }
-  // A few keys among many of other databases: one from a random part on that may have any, then from the first part on.
+  // The database has few keys among many others. Scan each shard from a random group that may have
+  // one, and then from the start.
   const first = shards.indexOf(randomShard(shards, database, count));
   for (let i = 0; i < shards.length; i++) {
     const shard = shards[(first + i) % shards.length], groups = groupsWith(shard, database);
@@ -152,7 +154,7 @@ export function randomKey(
   return null;
 }
 
-/** One of the keys of a database that a walk visits, each as likely as the next. */
+/** Picks one of the visited keys of a database uniformly, by reservoir sampling. */
 class KeyChoice {
   key: Uint8Array<ArrayBuffer> | null = null;
   #seen = 0;
@@ -167,7 +169,7 @@ class KeyChoice {
   };
 }
 
-/** A shard by its share of the `count` entries of a database. */
+/** Picks a shard, weighted by its share of the database's `count` keys. */
 function randomShard(shards: readonly Shard[], database: number, count: number): Shard {
   let left = Math.random() * count, number = 0;
   for (; number < shards.length - 1; number++) {

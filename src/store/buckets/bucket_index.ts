@@ -1,30 +1,32 @@
-// The index of a shard: linear hashing over buckets of one cache line; knows hashes and references only.
+// A shard's index: a hash table from key hashes to record references, with buckets of one cache
+// line.
 //
-// Linear hashing (Litwin, 1980): one bucket is split for every few entries added and merged for every few
-// removed, so there is no second table and no pause. Entries of a chain are packed: the first empty slot
-// ends it. Primary buckets grow from the front of the region, overflow buckets from its end.
+// It uses linear hashing (Litwin, 1980). One bucket is split for every few insertions, and merged
+// for every few deletions, so there is no second table and no pause. The entries of a chain are
+// packed, so the first empty slot ends it. Primary buckets grow from the start of the region, and
+// overflow buckets from its end. An address is a hash without the bits that select the shard.
 import { ADDED_AT_ONCE } from "../policy/access_clock.ts";
 import { enterWindow } from "../policy/admission_window.ts";
 import { clearBounds, mergeBound, splitBound } from "./expiry_index.ts";
 import * as L from "../layout.ts";
 import type { Shard } from "../shard.ts";
 
-// Copies, which the compiler takes as constants: those of other modules are looked up at each use.
+// Local copies are compiled as constants; an import is loaded at each use.
 const { BUCKETS, BUCKET_BASE, BUCKET_CLOCKS, BUCKET_OVERFLOW, BUCKET_WORDS, HIGH_MASK } = L;
 
-/** Entries per bucket (times 8) above which the table grows and below which it shrinks. */
+/** The load factors at which the table grows and shrinks, in eighths of an entry per bucket. */
 const GROW_EIGHTHS = 36;
 const SHRINK_EIGHTHS = 16;
-/** A reader without lock gives up on a chain after this many buckets; it may be torn, and a ring. */
+/** A lock-free reader gives up after this many buckets, because a torn chain may be a cycle. */
 export const CHAIN_READ_MAX = 256;
-/** Longer chains are counted: with a keyed hash they do not come about by chance. */
+/** Longer chains are counted in the statistics. With a keyed hash they do not occur by chance. */
 const CHAIN_LONG = 64;
 const UNITS_PER_STEP = 4;
 const BUCKETS_PER_STEP = 256;
-/** Of the index of expiry: 8 bytes per bucket, and 1/63 of that for the levels above. */
+/** The expiry index takes 8 bytes per bucket, plus 1/63 of that for its upper levels. */
 const BOUND_UNITS_PER_STEP = 0.508;
 
-/** Word of the first bucket of a hash's chain, of which `address` is the part that chooses buckets. */
+/** Returns the word index of the primary bucket for an address. */
 export function bucketWord(shard: Shard, address: number): number {
   const words = shard.words;
   const mask = words[HIGH_MASK];
@@ -33,21 +35,21 @@ export function bucketWord(shard: Shard, address: number): number {
   return BUCKET_BASE + (bucket & shard.bucketMask) * BUCKET_WORDS;
 }
 
-/** The number of that bucket; the caller holds the lock. */
+/** Returns the number of the primary bucket for an address. Requires the lock. */
 export function bucketNumber(shard: Shard, address: number): number {
   const words = shard.words, mask = words[L.HIGH_MASK], bucket = address & mask;
   return bucket < words[L.BUCKETS] ? bucket : bucket & (mask >>> 1);
 }
 
-/** Word of the bucket that continues this one's chain, 0 at its end. */
+/** Returns the word index of the next bucket in the chain, or 0 at its end. */
 export function nextBucketWord(shard: Shard, base: number): number {
   const next = shard.buckets[base + BUCKET_OVERFLOW];
   return next === 0 ? 0 : BUCKET_BASE + (next & shard.bucketMask) * BUCKET_WORDS;
 }
 
 /**
- * Place of a hash among the slots of a bucket, counted from 1; 0 if it is not there. A guess where two of them are equal.
- * Six comparisons without a branch: which of them holds is not to be predicted.
+ * Returns the 1-based position of a hash in a bucket, or 0. The result is unreliable if two slots
+ * match. It avoids branches, because the matching slot is unpredictable.
  */
 export function placeInBucket(buckets: Int32Array, base: number, hash: number): number {
   const a = buckets[base] ^ hash, b = buckets[base + 1] ^ hash, c = buckets[base + 2] ^ hash;
@@ -57,13 +59,15 @@ export function placeInBucket(buckets: Int32Array, base: number, hash: number): 
     (5 & (((e - 1) & ~e) >> 31)) | (6 & (((f - 1) & ~f) >> 31));
 }
 
-/** Index into the clock array of the entry at `slot`. */
+/** Returns the index in `shard.clocks` for the entry at `slot`. */
 export function clockOf(slot: number): number {
   const place = (slot - BUCKET_BASE) & (BUCKET_WORDS - 1);
   return slot * 2 - place + BUCKET_CLOCKS;
 }
 
-/** Adds an entry where the last `find()` ended; the caller holds the lock. Grows the table afterwards. */
+/**
+ * Inserts an entry where the last lookup ended, and grows the table if needed. Requires the lock.
+ */
 export function insertEntry(
   shard: Shard,
   hash: number,
@@ -78,7 +82,7 @@ export function insertEntry(
   if (words[L.ENTRIES] * 8 > words[L.BUCKETS] * GROW_EIGHTHS) split(shard);
 }
 
-/** Tells the clock now and then; and each time the window, if there is one, which the mask says. */
+/** Reports an insertion to the admission window, if enabled, and in batches to the access clock. */
 function noteAdded(shard: Shard, hash: number): void {
   const words = shard.words;
   if (words[L.ADDED_MASK] === 0) enterWindow(shard, hash, words[L.ENTRIES]);
@@ -87,7 +91,7 @@ function noteAdded(shard: Shard, hash: number): void {
   }
 }
 
-/** Removes the entry at `slot` of the chain that starts at `first`; the caller holds the lock. */
+/** Removes the entry at `slot`, and shrinks the table if needed. Requires the lock. */
 export function removeEntry(shard: Shard, slot: number): void {
   const buckets = shard.buckets;
   const first = bucketWord(shard, buckets[slot] >>> shard.addressShift);
@@ -115,7 +119,7 @@ export function removeEntry(shard: Shard, slot: number): void {
   ) merge(shard);
 }
 
-/** Slot of the entry that refers to `ref`, 0 if there is none. */
+/** Returns the slot of the entry that refers to `ref`, or 0. */
 export function slotOfRef(shard: Shard, address: number, ref: number): number {
   for (let base = bucketWord(shard, address); base !== 0; base = nextBucketWord(shard, base)) {
     for (let slot = base; slot < base + L.BUCKET_SLOTS; slot++) {
@@ -125,7 +129,7 @@ export function slotOfRef(shard: Shard, address: number, ref: number): number {
   return 0;
 }
 
-/** Slot of the first entry with this hash, 0 if there is none; the caller holds the lock. */
+/** Returns the slot of the first entry with this hash, or 0. Requires the lock. */
 export function slotOfHash(shard: Shard, hash: number): number {
   const buckets = shard.buckets;
   let base = bucketWord(shard, hash >>> shard.addressShift);
@@ -138,7 +142,7 @@ export function slotOfHash(shard: Shard, hash: number): number {
   return 0;
 }
 
-/** Empties the index: as at start, but for memory that was touched. */
+/** Resets the index to its initial size. Its memory stays resident. */
 export function clearIndex(shard: Shard): void {
   const words = shard.words, buckets = shard.buckets;
   clearBounds(shard);
@@ -153,7 +157,7 @@ export function clearIndex(shard: Shard): void {
   chargeIndex(shard);
 }
 
-/** Makes the account say what the index takes; index memory is never refused, there is always enough. */
+/** Updates the account with the index's size. Index memory is never refused. */
 export function chargeIndex(shard: Shard): void {
   const words = shard.words;
   const overflow = shard.bucketMask + 1 - words[L.OVERFLOW_LOW];
@@ -168,20 +172,23 @@ export function chargeIndex(shard: Shard): void {
   shard.account.addIdle(Math.max(0, most - units) - (most - before));
 }
 
-// A reverse-binary cursor (Noordhuis, for Redis): it counts from the highest bit of the mask downwards, so a
-// bucket that was visited is not visited again as the two that it was split into, and none is missed.
+// The cursor is reverse-binary, as in Redis's SCAN (Noordhuis): it is incremented from the highest
+// bit of the mask downwards. A visited bucket is thus not revisited after a split, and none is
+// missed.
 
-/** The cursor after `cursor`; 0 when the round is complete. The mask is that of whole levels. */
+/** Returns the next cursor, or 0 at the end. It counts buckets of the last complete doubling. */
 export function nextCursor(shard: Shard, cursor: number): number {
   return cursorAfter(cursor, shard.words[L.HIGH_MASK] >>> 1);
 }
 
-/** The same for any table with that mask of whole levels. */
+/**
+ * Like `nextCursor()`, for any table. `mask` is the size of its last complete doubling, minus 1.
+ */
 export function cursorAfter(cursor: number, mask: number): number {
   return reverseBits((reverseBits(cursor | ~mask) + 1) | 0);
 }
 
-/** Calls `visit` with the slot of each entry that the cursor stands for; the caller holds the lock. */
+/** Calls `visit` with each slot of the cursor's bucket and its split half. Requires the lock. */
 export function visitCursor(shard: Shard, cursor: number, visit: (slot: number) => void): void {
   const words = shard.words;
   const low = words[L.HIGH_MASK] >>> 1;
@@ -220,10 +227,11 @@ function place(shard: Shard, slot: number, hash: number, ref: number, clock: num
 function split(shard: Shard): void {
   const words = shard.words;
   const added = words[L.BUCKETS];
-  if (added + 1 >= words[L.OVERFLOW_LOW]) return; // the region is full: chains grow instead
+  if (added + 1 >= words[L.OVERFLOW_LOW]) return; // The region is full, so chains grow instead.
   const from = added & (words[L.HIGH_MASK] >>> 1);
   const count = takeChain(shard, from);
-  // Memory that is read before it is written faults twice, and the second time makes all cores flush: an eighth of loading.
+  // Write to the bucket first. A page that is read first faults twice, and the second fault flushes
+  // the TLBs of all cores, which took an eighth of the loading time.
   shard.buckets[L.BUCKET_BASE + added * L.BUCKET_WORDS] = 0;
   words[L.BUCKETS] = added + 1;
   if (added === words[L.HIGH_MASK]) words[L.HIGH_MASK] = added * 2 + 1;
@@ -243,12 +251,14 @@ function merge(shard: Shard): void {
   if (removed % BUCKETS_PER_STEP === 0) chargeIndex(shard);
 }
 
-// Entries on their way from one chain to another; per thread, grown to the longest chain seen.
+// Per-thread scratch space for entries that move between chains. It grows to the longest chain.
 let movedHash = new Int32Array(64);
 let movedRef = new Int32Array(64);
 let movedClock = new Uint16Array(64);
 
-/** Takes all entries out of a primary bucket's chain and frees its overflow buckets; gives their number. */
+/**
+ * Moves a chain's entries to the scratch space and frees its overflow buckets. Returns the count.
+ */
 function takeChain(shard: Shard, bucket: number): number {
   const buckets = shard.buckets;
   const first = L.BUCKET_BASE + bucket * L.BUCKET_WORDS;
@@ -291,7 +301,7 @@ function growMoved(): void {
   movedHash = hash, movedRef = ref, movedClock = clock;
 }
 
-/** Chains a new bucket behind the one at `base`; gives its first slot. */
+/** Appends an overflow bucket to the one at `base`, and returns its first slot. */
 function addOverflow(shard: Shard, base: number): number {
   const words = shard.words, buckets = shard.buckets;
   let bucket = words[L.OVERFLOW_FREE];
@@ -312,7 +322,7 @@ function addOverflow(shard: Shard, base: number): number {
   return added;
 }
 
-/** The bucket is empty and in no chain; only its overflow word is used, for the free list. */
+/** Adds an empty, unlinked bucket to the free list, which is linked through the overflow words. */
 function freeOverflow(shard: Shard, base: number): void {
   const words = shard.words;
   shard.buckets[base + L.BUCKET_OVERFLOW] = words[L.OVERFLOW_FREE];

@@ -1,15 +1,20 @@
-// The index of expiry: which buckets of a shard hold something that has expired, found without looking at the rest.
+// The expiry index, which finds the buckets with expired keys without scanning the others.
 //
-// A tree of bounds over the buckets of the index: the leaf of a bucket is no later than the earliest expiry in its
-// chain, and each cell above is no later than the 64 below it; 0 stands for none. What has expired is found by going
-// down where the bound has passed. Why this, and neither a timing wheel nor lists by time: those hold a reference per
-// entry, which must follow the entry when it is overwritten, moved or deleted (two more cache misses for each write
-// with a TTL and 8 bytes or more per entry, or stale references without limit). A bound only has to be early enough:
-// a later expiry, PERSIST, a deletion, a record that moves leave it as it is, for one load; an earlier one lowers it
-// and, rarely, those above it. A bound that turns out too early is raised by the sweep, which comes to a bucket at
-// most once for each time that its bound was lowered. It costs 8 bytes per bucket, 1.8 per entry, and nothing in a
-// shard where nothing ever had a TTL. Expired entries of a bucket go together, with one visit to its line.
-// The caller holds the shard's lock for changes, but where it says otherwise.
+// It is a tree of lower bounds. A bucket's leaf is no later than the earliest expiry time in its
+// chain, and each inner node is no later than its 64 children. 0 means that nothing expires. A
+// search descends into the nodes whose bound has passed.
+//
+// A timing wheel or a list ordered by time would hold a reference per key, which must be updated
+// when the key is overwritten, moved or deleted. That costs two more cache misses per write with a
+// TTL and at least 8 bytes per key, or else unlimited stale references. A bound only has to be
+// early enough. A later expiry time, PERSIST, a deletion or a moved record leaves it unchanged, at
+// the cost of one load. An earlier time lowers it, and rarely its ancestors.
+//
+// The sweep raises a bound that is too early, and visits a bucket at most once for each time its
+// bound was lowered. It deletes all of the bucket's expired keys in that visit. The index takes 8
+// bytes per bucket, or 1.8 per key, and nothing in a shard that has never had a TTL.
+//
+// The caller holds the shard's write lock unless stated otherwise.
 import * as L from "../layout.ts";
 import type { Shard } from "../shard.ts";
 
@@ -17,7 +22,7 @@ const FAN_OUT_BITS = L.BOUND_FAN_OUT_BITS;
 const FAN_OUT = L.BOUND_FAN_OUT;
 const TOP_CELL_BUCKETS = FAN_OUT ** 3;
 
-/** Something in a bucket expires at that moment, in ms since 1970 and not 0: its bound is to be no later. */
+/** Lowers a bucket's bound to `expiresAtMs` (Unix ms, not 0), unless it is already that early. */
 export function lowerBound(shard: Shard, bucket: number, expiresAtMs: number): void {
   const bounds = shard.bounds, words = shard.words;
   if (!lower(bounds, bucket, expiresAtMs)) return;
@@ -35,13 +40,13 @@ function lower(bounds: Float64Array, cell: number, expiresAtMs: number): boolean
 }
 
 /**
- * The next bucket whose bound has passed, −1 if there is none. Its bound is gone then: the caller looks at all of its
- * entries and gives those that stay to `lowerBound()` before it releases the lock.
+ * Returns the next bucket whose bound has passed, or −1, and clears that bound. Before it unlocks,
+ * the caller must pass the expiry times of all keys that remain in the bucket to `lowerBound()`.
  */
 export function takeDueBucket(shard: Shard, nowMs: number): number {
   const bounds = shard.bounds, { boundsFirst, boundsSecond, boundsThird } = shard;
   const topCount = topCells(shard);
-  // Each round that finds nothing raises a bound that was too early, so there is an end.
+  // Each unsuccessful iteration raises a bound that was too early, so the loop terminates.
   for (;;) {
     const third = firstDue(bounds, boundsThird, topCount, nowMs);
     if (third < 0) return -1;
@@ -56,7 +61,10 @@ export function takeDueBucket(shard: Shard, nowMs: number): number {
   }
 }
 
-/** The child of a cell that is due, as a number on its level; if none is, −1, and the cell's bound is raised. */
+/**
+ * Returns the index within its level of a child whose bound has passed. If there is none, raises
+ * the parent's bound and returns −1.
+ */
 function dueBelow(
   bounds: Float64Array,
   cell: number,
@@ -88,14 +96,14 @@ function earliest(bounds: Float64Array, from: number, count: number): number {
   return least;
 }
 
-/** Nothing in the shard expires before this moment, in ms since 1970; 0: nothing does at all. Needs no lock. */
+/** Returns a lower bound of the shard's expiry times in Unix ms, or 0 for none. Needs no lock. */
 export function earliestExpiryMs(shard: Shard): number {
   return earliest(shard.bounds, shard.boundsThird, topCells(shard));
 }
 
 /**
- * The first of the buckets `[from, end)` that may hold something that expires by `untilMs`, `end` if there is none.
- * Under the lock for reading at least.
+ * Returns the first bucket in `[from, end)` that may have a key expiring by `untilMs`, or `end`.
+ * The read lock is sufficient.
  */
 export function nextBucketUntil(
   shard: Shard,
@@ -117,7 +125,9 @@ export function nextBucketUntil(
   return end;
 }
 
-/** Which part of the buckets is due, from 0 to 1, told from at most 64 groups of them. Needs no lock. */
+/**
+ * Estimates the fraction of buckets whose bound has passed, from about 64 groups. Needs no lock.
+ */
 export function duePart(shard: Shard, nowMs: number): number {
   const { bounds, boundsFirst } = shard, groups = cellsAbove(shard.words[L.BOUNDS_USED], 1);
   if (groups === 0) return 0;
@@ -134,14 +144,14 @@ export function duePart(shard: Shard, nowMs: number): number {
   return due / Math.max(1, Math.min(seen, shard.words[L.BUCKETS]));
 }
 
-/** After a split: what was in bucket `from` may be in `added` now. */
+/** Copies a bound after a split, since keys of bucket `from` may now be in `added`. */
 export function splitBound(shard: Shard, from: number, added: number): void {
   if (from >= shard.words[L.BOUNDS_USED]) return;
   const bound = shard.bounds[from];
   if (bound !== 0) lowerBound(shard, added, bound);
 }
 
-/** After a merge: what was in bucket `removed` is in `into` now. */
+/** Moves a bound after a merge, since the keys of bucket `removed` are now in `into`. */
 export function mergeBound(shard: Shard, removed: number, into: number): void {
   if (removed >= shard.words[L.BOUNDS_USED]) return;
   const bound = shard.bounds[removed];
@@ -150,7 +160,7 @@ export function mergeBound(shard: Shard, removed: number, into: number): void {
   lowerBound(shard, into, bound);
 }
 
-/** Nothing is left in the shard. */
+/** Clears the expiry index of an emptied shard. */
 export function clearBounds(shard: Shard): void {
   const { bounds, boundsFirst, boundsSecond, boundsThird } = shard;
   const used = shard.words[L.BOUNDS_USED];
@@ -165,7 +175,7 @@ function cellsAbove(cells: number, levels: number): number {
   return Math.ceil(cells / FAN_OUT ** levels);
 }
 
-/** Cells at the top, at most 32. */
+/** Returns the number of nodes in the top level, at most 32. */
 function topCells(shard: Shard): number {
   return (shard.words[L.BOUNDS_USED] + TOP_CELL_BUCKETS - 1) >>> (3 * FAN_OUT_BITS);
 }

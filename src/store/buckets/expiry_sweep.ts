@@ -1,7 +1,7 @@
-// Removes what has expired, found by the index of expiry; the caller holds the shard's lock for changes.
+// Active expiry: deleting the keys that the expiry index finds. Requires the shard's write lock.
 //
-// The log is told of none of it: an entry that comes to life again is logged whole, and what is loaded is dropped if
-// it has expired by then.
+// These deletions are not written to the WAL. A key that is created again is logged whole, and
+// recovery drops the keys that have expired by then.
 import { bucketNumber, nextBucketWord, slotOfRef } from "./bucket_index.ts";
 import { tellRecord } from "../change_hook.ts";
 import { removeAt } from "../entries.ts";
@@ -12,13 +12,14 @@ import type { Shard } from "../shard.ts";
 import { type ValueType, valueTypeOf } from "../value_types.ts";
 import { noteChange } from "../tables/watch_table.ts";
 
-// Entries of buckets that are due; per thread, grown to the longest run seen.
+// Per-thread scratch space for the entries of due buckets. It grows to the largest batch.
 let dueHash = new Int32Array(128);
 let dueRef = new Int32Array(128);
 
 /**
- * Removes entries of buckets that are due, until `entriesMax` entries were looked at or no bucket is left. Gives the
- * number removed, elements of values that stay too; `shard.lateMs` is then how long ago the first of them had expired.
+ * Deletes expired keys and fields until `entriesMax` keys have been examined or no bucket is due.
+ * Returns how many keys and fields it deleted, and sets `shard.lateMs` to how overdue the oldest
+ * was.
  */
 export function sweepExpired(shard: Shard, entriesMax: number, nowMs: number): number {
   let count = 0;
@@ -28,7 +29,7 @@ export function sweepExpired(shard: Shard, entriesMax: number, nowMs: number): n
     count = gather(shard, bucket, count);
   }
   let due = 0, earliestMs = nowMs, elements = 0;
-  // In a loop of its own, so that the loads of many records are under way at once.
+  // A separate loop, so that the cache misses of many records overlap.
   for (let i = 0; i < count; i++) {
     const hash = dueHash[i], ref = dueRef[i], expiresAtMs = expiresAtMsOf(shard, ref);
     const isLate = expiresAtMs !== 0 && expiresAtMs <= nowMs;
@@ -50,7 +51,7 @@ export function sweepExpired(shard: Shard, entriesMax: number, nowMs: number): n
   }
   const isObserved = shard.words[L.WATCHES] !== 0;
   for (let i = 0; i < due; i++) {
-    // A value whose last element has expired is removed for being empty.
+    // A key whose last field has expired is reported as deleted, not as expired.
     if (isObserved) {
       tellRecord(shard, isExpired(shard, dueRef[i], nowMs) ? "expired" : "del", dueRef[i]);
     }
@@ -61,7 +62,7 @@ export function sweepExpired(shard: Shard, entriesMax: number, nowMs: number): n
   return due + elements;
 }
 
-/** Removes elements that have expired, as many as may go at once; the others keep the bound early enough. */
+/** Deletes a batch of a value's expired elements, and restores the bound for the remaining ones. */
 function sweepElements(
   shard: Shard,
   type: ValueType,
@@ -79,12 +80,12 @@ function sweepElements(
   return removed;
 }
 
-/** The bound of the entry's bucket was taken: it is to be early enough for what stays. */
+/** Restores the bound that `takeDueBucket()` cleared, for a key that remains. */
 function keepBound(shard: Shard, hash: number, expiresAtMs: number): void {
   lowerBound(shard, bucketNumber(shard, hash >>> shard.addressShift), expiresAtMs);
 }
 
-/** Notes the entries of a bucket's chain behind the `count` that are noted; gives their number then. */
+/** Appends a chain's entries to the `count` in the scratch space, and returns the new count. */
 function gather(shard: Shard, bucket: number, count: number): number {
   const buckets = shard.buckets;
   for (let base = L.BUCKET_BASE + bucket * L.BUCKET_WORDS; base !== 0;) {

@@ -1,7 +1,7 @@
-// Makes the parts of one segment anew from entries that lie elsewhere, before anything refers to them.
+// A builder that copies field entries into a new, unlinked chain of parts for one segment.
 //
-// Who splits or closes up a segment builds first and then puts the new chain in the place of the old one, so that want
-// of memory leaves all as it was.
+// A split or merge builds the new chain first and then swaps it in, so running out of memory leaves
+// the hash unchanged.
 import { freeSlot } from "../memory/arena.ts";
 import type { Shard } from "../shard.ts";
 import {
@@ -14,23 +14,25 @@ import {
 } from "../memory/part.ts";
 import * as S from "./segment.ts";
 
-/** Room that a new part has beyond what it holds at first, as a part of that: it grows by one field in 30 soon. */
+/** A new part gets an eighth more space than its contents need, because it will soon grow. */
 const SLACK_SHIFT = 3;
 
 export class ChainBuilder {
-  /** First part of what was built, 0 if nothing was. */
+  /** The first part of the chain, or 0 if it is empty. */
   head = 0;
-  /** Fields, and words of their entries and slots. */
+  /** The number of fields added, and the size of their entries and slots. */
   fields = 0;
   words = 0;
-  /** The earliest moment at which one expires, 0 for none. */
+  /** The earliest expiry time of the fields, or 0 for none. */
   earliestMs = 0;
   #number = 0;
   #wordsLeft = 0;
   #base = 0;
   #capacity = 0;
 
-  /** `wordsWanted`: of all entries and slots that will come. */
+  /**
+   * Starts a chain for segment `number`. `wordsWanted` is the size of all its entries and slots.
+   */
   begin(number: number, wordsWanted: number): void {
     this.head = 0;
     this.fields = 0;
@@ -40,7 +42,9 @@ export class ChainBuilder {
     this.#wordsLeft = wordsWanted;
   }
 
-  /** Adds a copy of the entry that `place` describes, with its slot's `bits`; false if there is no memory. */
+  /**
+   * Adds a copy of the entry at `place`, with its slot's `bits`. Returns false if out of memory.
+   */
   add(shard: Shard, ownerHash: number, bits: number, place: S.FieldPlace): boolean {
     const i32 = shard.i32, words = place.entryWords;
     if (this.head === 0 || S.freeWords(i32, this.#base, this.#capacity) < this.#need(i32, place)) {
@@ -74,7 +78,7 @@ export class ChainBuilder {
     return true;
   }
 
-  /** Frees what was built: it will not be used. */
+  /** Frees the chain instead of linking it. */
   discard(shard: Shard): void {
     while (this.head !== 0) {
       const next = nextPart(shard, this.head);

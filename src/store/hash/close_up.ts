@@ -1,12 +1,12 @@
-// Wins back the dead words of a segment's heap, or moves a segment; the caller holds the lock for changes.
+// Compaction of a hash segment's heap, in place or into another slot. Requires the write lock.
 import * as S from "./segment.ts";
 
 const scratch = new Int32Array(S.SEGMENT_WORDS_MAX);
 const scratchPlace = new S.FieldPlace();
 
 /**
- * Closes the heap up in the order of the slots, into the segment of `toCapacity` words at `to`, which may be the same;
- * the entry of slot `without` (−1: none) is left out, and its slot waits for `writeEntry()`.
+ * Rewrites a segment at `to`, which may equal `base`, with its live entries packed in slot order.
+ * The entry of slot `without` (−1 for none) is dropped; the caller refills it with `writeEntry()`.
  */
 export function closeUp(
   i32: Int32Array,
@@ -31,7 +31,7 @@ export function closeUp(
     for (let i = 0, at = S.SEGMENT_WORDS_MAX - heap; i < entryWords; i++, at++) {
       scratch[at] = i32[entryWord + i];
     }
-    // In place, later slots are read where they still refer to the old heap.
+    // This is safe in place: later slots still refer to the old heap, which is not overwritten yet.
     i32[toSlots + index] = (slot & ~S.PLACE_MASK) | heap;
   }
   const from = S.SEGMENT_WORDS_MAX - heap, target = to + toCapacity - heap;

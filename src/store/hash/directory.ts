@@ -1,17 +1,22 @@
-// The directory of a large hash: which part holds which fields, by linear hashing; it knows no field.
+// The directory of a large hash, which maps the hash of a field name to a segment.
 //
-// It lies in the owner's record, `top` is its first word:
-//   word 0     fields
-//   word 1     segments: those addressed by the hash of a name
-//   word 2     units of 8 bytes that all parts take
-//   word 3     words of all entries and their slots
-//   words 4,5  no field expires before this moment; 0: none does
-//   word 6     where the removal of expired fields goes on; words 7,8 the earliest moment that it has met in this round
-//   word 9     units of 8 bytes that names and values outside the segments take
-//   word 10... references to leaves, parts with 64 references to segments each; 0 for a segment without fields
-// Parts are numbered by their segment; a leaf by −1 less its own number. Each leaf refers to the one before it as the part
-// that goes on, so that all of them are left at once when the value is removed.
-// Linear hashing (Litwin, 1980) as in the index: one segment is split or merged at a time, and the cursor of HSCAN holds.
+// It uses linear hashing (Litwin, 1980), like the shard's index: one segment is split or merged at
+// a time, and HSCAN cursors stay valid. A segment is a chain of parts, usually just one. The
+// directory is the value of the key's record, and `top` is the index of its first word:
+//
+//   word 0      number of fields
+//   word 1      number of segments
+//   word 2      size of all parts, in 8-byte units
+//   word 3      size of all entries and their slots, in words
+//   words 4, 5  lower bound of the fields' expiry times, or 0
+//   word 6      the segment at which the current expiry pass resumes
+//   words 7, 8  the earliest expiry time that this pass has seen
+//   word 9      size of the names and values stored outside the segments, in 8-byte units
+//   word 10...  references to the leaves
+//
+// A leaf is a part with references to 64 segments, which are 0 for empty ones. A segment's parts
+// carry its number, and leaf n has the number −1 − n. Each leaf links to the previous leaf, so that
+// all of them can be queued for lazy freeing in constant time.
 import { freeSlot, slotUnits } from "../memory/arena.ts";
 import { TYPE_HASH } from "../layout.ts";
 import { valueStartOf } from "../record.ts";
@@ -32,23 +37,23 @@ export const OUTSIDE = 9;
 const LEAVES = 10;
 const LEAF_SHIFT = 6;
 const LEAF_REFS = 1 << LEAF_SHIFT;
-/** As many as find room in a record: 8 million fields at 32 per segment. Beyond, segments grow longer. */
+/** As many leaves as fit in a record: 8 million fields at 32 per segment. Then segments grow. */
 const LEAVES_MAX = 4000;
 export const SEGMENTS_MAX = LEAVES_MAX * LEAF_REFS;
-/** A reader without lock gives up on a chain after this many parts; it may be torn, and a ring. */
+/** A lock-free reader gives up after this many parts, because a torn chain may be a cycle. */
 const CHAIN_READ_MAX = 1024;
 
-/** First word of a record's directory. */
+/** Returns the word index of a record's directory. */
 export function topOf(shard: Shard, ref: number): number {
   return valueStartOf(shard, ref) >>> 2;
 }
 
-/** Bytes of a directory with so many segments. */
+/** Returns the size of a directory with this many segments. */
 export function topBytes(segments: number): number {
   return (LEAVES + Math.ceil(segments / LEAF_REFS)) * 4;
 }
 
-/** Makes an empty directory of a record, with leaves for so many segments; false if there is no memory for them. */
+/** Initializes a record's directory with empty segments. Returns false if out of memory. */
 export function beginTop(shard: Shard, ref: number, ownerHash: number, segments: number): boolean {
   const top = topOf(shard, ref), i32 = shard.i32;
   i32.fill(0, top, top + (topBytes(segments) >>> 2));
@@ -59,29 +64,35 @@ export function beginTop(shard: Shard, ref: number, ownerHash: number, segments:
   return true;
 }
 
-/** The segment that holds names with this hash, among so many; without lock too. */
+/** Returns the number of the segment for a name with this hash. */
 export function segmentNumber(hash: number, segments: number): number {
   const high = (2 << (31 - Math.clz32(segments))) - 1, number = hash & high;
   return number < segments ? number : number & (high >>> 1);
 }
 
-/** Word that refers to the first part of a segment; without lock too, where it may be any word of the arena. */
+/**
+ * Returns the index of the word that refers to a segment's first part. In a torn read it may be any
+ * word of the arena.
+ */
 function segmentWord(shard: Shard, top: number, number: number): number {
   const leaf = shard.i32[top + LEAVES + ((number >>> LEAF_SHIFT) & 4095)] & shard.unitMask;
   return partBase(shard, leaf) + (number & (LEAF_REFS - 1));
 }
 
-/** The first part of a segment, 0 if it has no fields; without lock too. */
+/** Returns a segment's first part, or 0 if it is empty. Safe without a lock. */
 export function firstPart(shard: Shard, top: number, number: number): number {
   return shard.i32[segmentWord(shard, top, number)] & shard.unitMask;
 }
 
-/** Whether a chain may still go on after so many parts: a torn one might have no end. */
+/** Returns whether a lock-free reader should keep following a chain after this many parts. */
 export function mayGoOn(parts: number): boolean {
   return parts < CHAIN_READ_MAX;
 }
 
-/** Makes the leaf that segment `number` is the first of; false if there is no memory. The top has room for it. */
+/**
+ * Allocates the leaf that starts with segment `number`. The directory must have space for its
+ * reference. Returns false if out of memory.
+ */
 export function addLeaf(shard: Shard, top: number, ownerHash: number, number: number): boolean {
   const leaf = number >>> LEAF_SHIFT,
     ref = makePart(shard, ownerHash, -1 - leaf, LEAF_REFS, LEAF_REFS);
@@ -94,12 +105,12 @@ export function addLeaf(shard: Shard, top: number, ownerHash: number, number: nu
   return true;
 }
 
-/** Whether segment `number` needs a leaf of its own. */
+/** Returns whether segment `number` is the first of its leaf. */
 export function needsLeaf(number: number): boolean {
   return (number & (LEAF_REFS - 1)) === 0;
 }
 
-/** Frees the leaf that segment `number`, which is gone, was the first of. */
+/** Frees the leaf that started with segment `number`, after that segment was removed. */
 export function dropLeaf(shard: Shard, top: number, number: number): void {
   const word = top + LEAVES + (number >>> LEAF_SHIFT), ref = shard.i32[word];
   shard.i32[top + UNITS] -= slotUnits(shard, ref);
@@ -107,7 +118,7 @@ export function dropLeaf(shard: Shard, top: number, number: number): void {
   freeSlot(shard, ref);
 }
 
-/** Puts a part of a segment before those that it has. */
+/** Prepends a part to a segment's chain. */
 export function addPart(shard: Shard, top: number, number: number, ref: number): void {
   const word = segmentWord(shard, top, number);
   setNextPart(shard, ref, shard.i32[word]);
@@ -115,7 +126,7 @@ export function addPart(shard: Shard, top: number, number: number, ref: number):
   shard.i32[top + UNITS] += slotUnits(shard, ref);
 }
 
-/** Puts `made` (0: nothing) in the place of a part of segment `number`, and frees that. */
+/** Replaces the part `old` of segment `number` with `made`, or with nothing if 0, and frees it. */
 export function replacePart(
   shard: Shard,
   top: number,
@@ -133,7 +144,7 @@ export function replacePart(
   freeSlot(shard, old);
 }
 
-/** Frees the chain of a segment, and leaves it without fields. */
+/** Frees all parts of a segment, leaving it empty. */
 export function dropChain(shard: Shard, top: number, number: number): void {
   const word = segmentWord(shard, top, number);
   let ref = shard.i32[word];
@@ -146,7 +157,7 @@ export function dropChain(shard: Shard, top: number, number: number): void {
   }
 }
 
-/** Makes parts that lie in a chain already the whole of a segment that has none. */
+/** Makes the chain at `head` the contents of an empty segment. */
 export function linkChain(shard: Shard, top: number, number: number, head: number): void {
   shard.i32[segmentWord(shard, top, number)] = head;
   for (let part = head; part !== 0; part = nextPart(shard, part)) {
@@ -154,7 +165,7 @@ export function linkChain(shard: Shard, top: number, number: number, head: numbe
   }
 }
 
-/** Moves the chain of segment `from`, whose last part is `last`, before that of segment `into`. */
+/** Prepends the chain of segment `from`, which ends with `last`, to that of segment `into`. */
 export function moveChain(
   shard: Shard,
   top: number,
@@ -170,17 +181,17 @@ export function moveChain(
   shard.i32[fromWord] = 0;
 }
 
-/** Frees all segments and leaves, and none of the values outside: the record goes next. */
+/** Frees all segments and leaves, but not outside names and values. The record is freed next. */
 export function dropSegments(shard: Shard, ref: number): void {
   const top = topOf(shard, ref), segments = shard.i32[top + SEGMENTS];
   for (let number = 0; number < segments; number++) dropChain(shard, top, number);
   for (let number = 0; number < segments; number += LEAF_REFS) dropLeaf(shard, top, number);
 }
 
-/** Leaves all leaves, with what is below them, to be freed later: the record goes next. */
+/** Queues all leaves and their segments for lazy freeing. The record is freed next. */
 export function leaveLeaves(shard: Shard, ref: number): void {
   const first = topOf(shard, ref) + LEAVES, last = lastLeaf(shard, ref);
-  // A set's parts are those of a hash.
+  // A set's parts have the same format as a hash's.
   leaveChain(shard, TYPE_HASH, shard.i32[first + last], shard.i32[first]);
 }
 
@@ -188,7 +199,7 @@ function lastLeaf(shard: Shard, ref: number): number {
   return ((shard.i32[topOf(shard, ref) + SEGMENTS] + LEAF_REFS - 1) >>> LEAF_SHIFT) - 1;
 }
 
-/** Takes the segments below a leaf that was left out of it, part by part, as long as `free()`, which frees each, gives true. */
+/** Unlinks the parts below a queued leaf and passes each to `free()`, until that returns false. */
 export function takeChains(shard: Shard, leaf: number, free: (part: number) => boolean): void {
   const { i32 } = shard, base = partBase(shard, leaf);
   for (let word = base; word < base + LEAF_REFS; word++) {
@@ -200,18 +211,18 @@ export function takeChains(shard: Shard, leaf: number, free: (part: number) => b
   }
 }
 
-/** Bytes that segments and leaves take; without lock too. */
+/** Returns the size of all segments and leaves. Safe without a lock. */
 export function segmentBytes(shard: Shard, ref: number): number {
   return shard.i32[topOf(shard, ref) + UNITS] * 8;
 }
 
-/** A field expires then: the moment of the hash is to be no later, nor that which the round of removals comes to. */
+/** Lowers the hash's expiry bound, and that of the current expiry pass, to `expiresAtMs`. */
 export function lowerTop(shard: Shard, top: number, expiresAtMs: number): void {
   lower(shard, top + EARLIEST, expiresAtMs);
   lower(shard, top + REAP_EARLIEST, expiresAtMs);
 }
 
-/** A segment that the round of removals has passed holds a field that expires then. */
+/** Notes the expiry time of a field in a segment that the current expiry pass has visited. */
 export function lowerReaped(shard: Shard, top: number, expiresAtMs: number): void {
   lower(shard, top + REAP_EARLIEST, expiresAtMs);
 }
@@ -221,7 +232,7 @@ function lower(shard: Shard, word: number, expiresAtMs: number): void {
   if (earliestMs === 0 || earliestMs > expiresAtMs) setMoment(shard.i32, word, expiresAtMs);
 }
 
-/** Whether the directory refers to a part. The part's words are read at `at`, where it may have been moved to. */
+/** Returns whether the directory refers to `part`. It is read at `at`, in case it has moved. */
 export function ownsPart(shard: Shard, ref: number, part: number, at: number): boolean {
   const top = topOf(shard, ref), number = partNumber(shard, at);
   const segments = shard.i32[top + SEGMENTS];
@@ -235,7 +246,7 @@ export function ownsPart(shard: Shard, ref: number, part: number, at: number): b
   return false;
 }
 
-/** A part of the hash has moved: makes what refers to `from` refer to `to`. */
+/** Updates the reference to a part that has moved from `from` to `to`. */
 export function relinkPart(shard: Shard, ref: number, from: number, to: number): void {
   const top = topOf(shard, ref), number = partNumber(shard, to);
   if (number >= 0) return referFrom(shard, top, number, from, to);
@@ -244,7 +255,7 @@ export function relinkPart(shard: Shard, ref: number, from: number, to: number):
   if (leaf < lastLeaf(shard, ref)) setNextPart(shard, shard.i32[top + LEAVES + leaf + 1], to);
 }
 
-/** Makes what refers to `old` in the chain of a segment refer to `made`. */
+/** Replaces the reference to `old` in a segment's chain with `made`. */
 function referFrom(shard: Shard, top: number, number: number, old: number, made: number): void {
   const word = segmentWord(shard, top, number);
   if (shard.i32[word] === old) {

@@ -1,4 +1,5 @@
-// Removes fields that have expired; the caller holds the shard's lock for changes, and removes a hash that is left empty.
+// Deletion of expired hash fields. The caller holds the shard's write lock, and deletes a hash that
+// becomes empty.
 import type { Shard } from "../shard.ts";
 import { hasParts, valueBytesOf, valueStartOf } from "../record.ts";
 import * as D from "./directory.ts";
@@ -7,15 +8,15 @@ import { nextPart, partBase, partWords } from "../memory/part.ts";
 import { dropField } from "./outside_fields.ts";
 import * as S from "./segment.ts";
 
-/** Segments of a large hash that the sweep looks at in one go: about 100 µs if all fields in them have expired. */
+/** Segments of a large hash per sweep: about 100 µs if all their fields have expired. */
 const SEGMENTS_PER_SWEEP = 64;
 
 const place = new S.FieldPlace();
-/** What the last `reapSegment()` removed, in words of entries and slots, and in units of values outside. */
+/** What the last `reapSegment()` freed: words of entries and slots, and 8-byte units outside. */
 let reapedWords = 0;
 let reapedUnits = 0;
 
-/** Removes what has expired from a segment; gives how many fields. Its moment is then that of the next one. */
+/** Deletes a segment's expired fields and recomputes its expiry bound. Returns how many. */
 export function reapSegment(
   shard: Shard,
   base: number,
@@ -45,12 +46,13 @@ export function reapSegment(
 }
 
 /**
- * The same for a large hash, of at most `segmentsMax` segments, from where the last call ended; gives how many fields.
- * When a round over all segments is complete, the hash's moment is that of the next field; until then it stays.
+ * Deletes the expired fields of up to `segmentsMax` segments of a large hash, resuming where the
+ * last call ended, and returns how many. The hash's expiry bound is updated only when a pass over
+ * all segments is complete.
  */
 export function reapLarge(shard: Shard, top: number, nowMs: number, segmentsMax: number): number {
   const i32 = shard.i32, segments = i32[top + D.SEGMENTS];
-  // Who removes all begins anew.
+  // A call that covers all segments starts a new pass.
   let number = segmentsMax >= segments ? 0 : i32[top + D.REAP_AT], removed = 0;
   if (number === 0) S.setMoment(i32, top + D.REAP_EARLIEST, 0);
   for (let seen = 0; seen < segmentsMax && number < segments; seen++, number++) {
@@ -78,7 +80,7 @@ export function reapLarge(shard: Shard, top: number, nowMs: number, segmentsMax:
   return removed;
 }
 
-/** No field of the record's hash expires before this moment; 0: none does. Without lock too. */
+/** Returns a lower bound of the fields' expiry times, or 0 for none. Safe without a lock. */
 export function earliestFieldMs(shard: Shard, ref: number): number {
   const top = valueStartOf(shard, ref) >>> 2;
   return hasParts(shard, ref)
@@ -87,8 +89,8 @@ export function earliestFieldMs(shard: Shard, ref: number): number {
 }
 
 /**
- * What the sweep does with a hash whose earliest field has expired: removes a bounded number of expired fields. Gives how
- * many; while there are more, `earliestFieldMs()` still gives a time that has passed.
+ * Deletes a bounded number of expired fields for active expiry, and returns how many. If more
+ * remain, `earliestFieldMs()` still returns a time in the past.
  */
 export function sweepFields(shard: Shard, ref: number, ownerHash: number, nowMs: number): number {
   const top = valueStartOf(shard, ref) >>> 2;

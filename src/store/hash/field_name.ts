@@ -1,32 +1,35 @@
-// The name of a field as it is asked for, and what of it a slot says; knows no segment.
+// The field name of a lookup, with the tag and length bits that its slot must match.
 import { compareOutside, referenceOf, stubHash } from "../memory/outside_name.ts";
 import type { Shard } from "../shard.ts";
 
-/** Where a slot says tag and length of the name, and what it says for the length of a long entry. */
+/** Positions of the name's tag and length in a slot, and the length that marks a long entry. */
 const TAG_SHIFT = 12;
 const BYTES_SHIFT = 20;
 const LONG_BYTES = 31;
 const LONG_BITS = LONG_BYTES << BYTES_SHIFT;
-// What is exported is looked up at each use, here too.
+// Exported as copies, because an exported constant is loaded at each use, even in its own module.
 export const NAME_SHIFT = BYTES_SHIFT;
 export const LONG = LONG_BYTES;
 
-/** The name of a field as it is asked for; `view` is readable to 3 bytes past `end`. */
+/** A field name to look up. `view` must be readable for 3 bytes past `end`. */
 export class FieldName {
   view: DataView = new DataView(new ArrayBuffer(8));
   start = 0;
   end = 0;
   bytes = 0;
-  /** Tag and length, as in a slot whose entry is short, and whose entry is long. */
+  /** The slot's tag and length bits, for a short entry and for a long one. */
   pattern = 0;
   longPattern = 0;
   /** The keyed hash, set by a lookup in a large hash and by any lookup of an outside name. */
   hash = 0;
-  /** For an outside name: the shard that is searched, and the reference to the bytes once they are found or stored. */
+  /**
+   * For an outside name: the shard that is searched, and the reference to the bytes once they are
+   * found or stored.
+   */
   shard: Shard | null = null;
   reference = 0;
 
-  /** Whether the stub at this word is that of this name. If so, `reference` is set. */
+  /** Returns whether the stub at this word holds this name, and if so sets `reference`. */
   matchesStub(stub: number): boolean {
     const shard = this.shard!, { i32 } = shard;
     if (i32[stub] !== this.bytes || stubHash(i32, stub) !== this.hash) return false;

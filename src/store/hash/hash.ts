@@ -1,8 +1,8 @@
-// A hash as its thread changes it, field by field: what tells neither log nor watches, and knows no command.
+// Writes to a hash, field by field. The caller logs them and notifies listeners.
 //
-// One object for all hashes of a thread, one after the other. All that changes needs the shard's lock for changes, and
-// either is done as a whole or, for want of memory, not at all.
-// Longer than most files, because what a field finds no room in, its segment or its form, is decided in one place.
+// A thread reuses one `Hash` object for all hashes. Every change requires the shard's write lock,
+// and either completes or, if memory runs out, changes nothing. The file is long because it holds
+// all decisions on what to do when a field does not fit: compact, grow, split, or change the form.
 import { fillPieces } from "../../bytes/piecewise_bytes.ts";
 import { linkBlock, type StagedBlock } from "../memory/block.ts";
 import { slotOfRef } from "../buckets/bucket_index.ts";
@@ -26,43 +26,49 @@ import { isOutsideName, storeName } from "../memory/outside_name.ts";
 import { dropField } from "./outside_fields.ts";
 import * as S from "./segment.ts";
 
-/** A hash lies in one piece up to here, as in Redis up to its `hash-max-listpack-entries`. */
+/**
+ * The limits of a small hash, which is one segment in its record. Compare Redis's
+ * `hash-max-listpack-entries`.
+ */
 const SMALL_FIELDS_MAX = 128;
 const SMALL_WORDS_MAX = 2048;
-/** Below this a large hash becomes a small one again. */
+/** Below both of these, a large hash is converted back to a small one. */
 const SMALL_AGAIN_FIELDS = 48;
 const SMALL_AGAIN_WORDS = 768;
-/** Segments split or merged by one change: values of the largest size need three. */
+/** The most segments that one change splits or merges. The largest values need three. */
 const STEPS_PER_CHANGE = 4;
-/** A segment that is this much longer than what it holds is made shorter. */
+/** A segment shrinks when less than a quarter of it is used, unless it is small anyway. */
 const SHRINK_SHIFT = 2;
 const SHRINK_WORDS_MIN = 64;
-/** Pages for this many times what is stored, and slots for the segments that are split meanwhile. */
+/** `makeRoom()` reserves this many times the data's size, to allow for segment splits. */
 const ROOM_FACTOR = 3;
-/** Parts are of many sizes while they grow, and each size takes pages of its own: so many more, if there are as many. */
+/**
+ * Extra pages to reserve if available, because growing parts pass through many size classes.
+ * Without pages, extra free slots are required instead.
+ */
 const ROOM_PAGES_BESIDE = 16;
 const SLOTS_BESIDE = 8;
-/** Below that many words, copying one by one is faster than a call of set(). */
+/** Up to this length, copying by words is faster than `set()`. */
 const WORD_COPY_BYTES_MAX = 320;
-/** In the place of a moment of expiry: what the field has now stays. */
+/** An `expiresAtMs` argument that keeps the field's current expiry time. */
 export const KEEP_EXPIRY = -1;
 
 export class Hash extends HashReader {
-  /** `type`: of the records that it makes. A set is such a hash as well, whose fields have names alone. */
+  /** `type` is the type of the records it creates. A set is a hash whose fields have no values. */
   constructor(k0: number, k1: number, readonly type: number = L.TYPE_HASH) {
     super(k0, k1);
   }
 
-  /** The entry of the index that refers to the record, 0 while none does. */
+  /** The index slot that refers to the record, or 0 if the record is not linked. */
   slot = 0;
-  /** Hash of the key; only while it may be changed. */
+  /** The key's hash. Valid only while the hash is open for writing. */
   #ownerHash = 0;
-  /** Words that parts are made with while many fields come at once; 0: as many as are needed. */
+  /** The size of new parts during a bulk load. If 0, they are only as large as needed. */
   #partWords = 0;
 
-  // ---- opening --------------------------------------------------------------------------------------
+  // ---- opening ----------------------------------------------------------------------------------
 
-  /** Opens it for changes: `slot` refers to it, and its key has that hash. */
+  /** Opens a hash for writing. `slot` is its index slot, and `ownerHash` its key's hash. */
   openForChange(shard: Shard, ref: number, slot: number, ownerHash: number, nowMs: number): void {
     this.slot = slot;
     this.#partWords = 0;
@@ -71,9 +77,9 @@ export class Hash extends HashReader {
   }
 
   /**
-   * Makes a hash without fields for a key, with room for entries of so many words, and opens it for changes. Nothing
-   * refers to it before `link()`. False if there is no memory. `fields`: how many will come at once, all different, if that
-   * is known: the hash then has at first the form that it is going to have.
+   * Creates an empty hash with capacity for `words` of entries, and opens it for writing. It is
+   * invisible until `link()`. Returns false if out of memory. `fields` is the number of distinct
+   * fields to come, if known, so that the hash can start in its final form.
    */
   prepare(
     shard: Shard,
@@ -114,7 +120,7 @@ export class Hash extends HashReader {
     return true;
   }
 
-  /** `prepare()` for a copy of the hash that `ref` is in another shard or the same. */
+  /** Like `prepare()`, but copies the hash `ref` of shard `from`, which may be the same shard. */
   prepareCopy(
     from: Shard,
     ref: number,
@@ -128,7 +134,7 @@ export class Hash extends HashReader {
     return made !== 0;
   }
 
-  /** Gives the key the hash that was prepared, in the place of whatever it had. */
+  /** Stores the prepared hash under the key, replacing any old value. */
   link(key: KeyRange, stamp: number): void {
     const { shard, ref } = this, earliestMs = this.earliestMs;
     entries.linkPrepared(shard, key, ref, null, stamp);
@@ -136,23 +142,25 @@ export class Hash extends HashReader {
     if (earliestMs !== 0) entries.noteExpiry(shard, key.hash, earliestMs);
   }
 
-  /** Frees the hash that was prepared. */
+  /** Frees a prepared hash that was not linked. */
   discard(): void {
     entries.discardPrepared(this.shard, this.ref);
   }
 
-  /** Whether an entry of the index refers to it. */
+  /** Whether the index refers to this hash. */
   get isLinked(): boolean {
     return this.slot !== 0;
   }
 
-  // ---- changing; under the lock for changes ---------------------------------------------------------
+  // ---- writing; requires the write lock ---------------------------------------------------------
 
   /**
-   * Stores a value in the field of that name, which expires then (0: never; KEEP_EXPIRY: as now). 1: the field is new,
-   * 0: it was there, −1: no memory, and nothing changed. Views are readable to 3
-   * bytes past an end, `bytes` and `valueView` see the same buffer. `made`: memory for the value from `makeValue()`, or a
-   * block with its bytes; the caller's until the value is stored.
+   * Sets a field's value and expiry time (0 for none, or KEEP_EXPIRY). Returns 1 if the field is
+   * new, 0 if it existed, and −1 if out of memory, with nothing changed.
+   *
+   * Views must be readable for 3 bytes past the end, and `bytes` and `valueView` cover the same
+   * buffer. `made` is the value's memory from `makeValue()`, or a block that holds the value. The
+   * caller owns it until the call succeeds.
    */
   set(
     view: DataView,
@@ -189,7 +197,7 @@ export class Hash extends HashReader {
     return isThere ? 0 : 1;
   }
 
-  /** Makes a field without value of that name, which never expires, as the members of a set are; gives what `set()` does. */
+  /** Adds a field without a value or TTL, such as a set member. Returns the same as `set()`. */
   setName(view: DataView, start: number, end: number): number {
     this.name.set(view, start, end);
     if (this.seek()) {
@@ -201,7 +209,10 @@ export class Hash extends HashReader {
     return 1;
   }
 
-  /** Gives the field of that name, found or new, an entry for a value of so many bytes; false: no memory, nothing changed. */
+  /**
+   * Creates or resizes the current field's entry for a value of `valueBytes`. Returns false and
+   * changes nothing if out of memory.
+   */
   #makeEntry(isThere: boolean, valueBytes: number, expiresAtMs: number): boolean {
     const { shard, place } = this, i32 = shard.i32;
     if (isThere) {
@@ -223,7 +234,10 @@ export class Hash extends HashReader {
     return true;
   }
 
-  /** Stores a value where the old one (its words at `oldWord`, 0: none), the new one or both lie outside the segment. */
+  /**
+   * Stores a value when the old or the new one is outside the segment. `oldWord` locates the old
+   * value's reference, or is 0 if that value is not outside.
+   */
   #setOutside(
     isThere: boolean,
     oldWord: number,
@@ -268,8 +282,8 @@ export class Hash extends HashReader {
   }
 
   /**
-   * Memory for a value of so many bytes that the field of that name is to have, made ahead for `set()`; 0: it needs none
-   * beside its entry, or what the field has will do; −1: there is none.
+   * Preallocates the outside memory for a field's new value, to be passed to `set()`. Returns 0 if
+   * the value is inline or can overwrite the old one, and −1 if out of memory.
    */
   makeValue(view: DataView, start: number, end: number, lengthBytes: number): number {
     if (!S.isOutside(end - start, lengthBytes)) return 0;
@@ -281,23 +295,26 @@ export class Hash extends HashReader {
     return made === 0 ? -1 : made;
   }
 
-  /** Whether a value of so many bytes is stored outside the segment of the field. */
+  /** Returns whether a value of this length is stored outside its segment. */
   isLong(nameBytes: number, lengthBytes: number): boolean {
     return S.isOutside(nameBytes, lengthBytes);
   }
 
-  /** Frees what `makeValue()` gave, and `set()` did not take. */
+  /** Frees a result of `makeValue()` that `set()` did not use. */
   freeValue(lengthBytes: number, made: number): void {
     freeValue(this.shard, lengthBytes, made);
   }
 
-  /** Whether a value of so many bytes may lie where that of the field is which `seeNext()` saw. */
+  /** Returns whether a value of this length can overwrite the one that `seeNext()` found. */
   fitsSeen(valueBytes: number): boolean {
     return (valueBytes + 3) >>> 2 === (this.place.valueBytes + 3) >>> 2 &&
       valueBytes <= S.SHORT_VALUE_MAX;
   }
 
-  /** Gives that field the value `view[start..end)`, which fits; `view` is readable to 3 bytes past its end. */
+  /**
+   * Overwrites the value that `seeNext()` found. `fitsSeen()` must have returned true, and `view`
+   * must be readable for 3 bytes past `end`.
+   */
   overwriteSeen(view: DataView, start: number, end: number): void {
     const i32 = this.shard.i32, at = this.base + S.HEAD_WORDS + this.predicted - 1;
     i32[at] = S.withValueBytes(i32[at], end - start);
@@ -305,7 +322,10 @@ export class Hash extends HashReader {
     for (let from = start; from < end; from += 4) i32[word++] = view.getInt32(from, true);
   }
 
-  /** Sets when the field of that name expires, 0 for never: 1; 0 if it is absent; −1: no memory, and nothing changed. */
+  /**
+   * Sets a field's expiry time, or 0 for none. Returns 1 on success, 0 if the field is missing, and
+   * −1 if out of memory, with nothing changed.
+   */
   setExpiry(view: DataView, start: number, end: number, expiresAtMs: number): number {
     if (!this.find(view, start, end)) return 0;
     const { shard, place } = this, { valueWord, valueBytes } = place;
@@ -316,7 +336,7 @@ export class Hash extends HashReader {
       if (expiresAtMs !== 0) this.#noteExpiry(expiresAtMs);
       return 1;
     }
-    // The entry is made anew, and longer.
+    // The entry has no space for an expiry time, so it is rewritten.
     keptValue.set(shard.u8.subarray(valueWord * 4, valueWord * 4 + valueBytes));
     const result = this.set(view, start, end, keptValue, keptView, 0, valueBytes, expiresAtMs);
     return result < 0 ? -1 : 1;
@@ -333,7 +353,7 @@ export class Hash extends HashReader {
     return 1;
   }
 
-  /** Removes the field of that name; false if there is none. The last one leaves a hash without fields. */
+  /** Deletes a field, or returns false if it is missing. The caller deletes an emptied hash. */
   remove(view: DataView, start: number, end: number): boolean {
     if (!this.find(view, start, end)) return false;
     const { shard, place } = this, i32 = shard.i32;
@@ -351,7 +371,7 @@ export class Hash extends HashReader {
     return true;
   }
 
-  /** Removes fields that have expired, all of them; gives how many. */
+  /** Deletes all expired fields, and returns how many. */
   reap(): number {
     if (!this.isDue) return 0;
     const { shard } = this;
@@ -363,12 +383,12 @@ export class Hash extends HashReader {
     return removed;
   }
 
-  /** Words of an entry with its slot: what a field of these lengths takes in its segment, at most. */
+  /** Returns the most words that a field of these lengths takes in its segment, with its slot. */
   wordsFor(nameBytes: number, valueBytes: number, expires: boolean): number {
     return S.entryWordsFor(nameBytes, valueBytes, expires) + 1;
   }
 
-  /** Words that setting the field of that name to a value of so many bytes would take beyond what there is. */
+  /** Returns how many additional words it would take to set a field to a value of `valueBytes`. */
   wordsToSet(
     view: DataView,
     start: number,
@@ -388,17 +408,19 @@ export class Hash extends HashReader {
     return words - 1;
   }
 
-  /** Whether a small hash has room for entries of `words` more, as it is. */
+  /** Returns whether this is a small hash with `words` of free space. */
   hasRoom(words: number): boolean {
     return !this.isInParts &&
       S.freeWords(this.shard.i32, this.base, this.capacity) >= words + 2;
   }
 
   /**
-   * Makes room for entries of `words` more, each of at most `wordsEach`, in `fields` more, so that setting them does not
-   * stop midway; false: there is no memory for them. For a large hash it takes pages ahead of need, or looks whether the
-   * shard has as many free slots as there may be fields that need one; `endRoom()` gives back what was not needed.
-   * `namePages`: what the names outside the segments take.
+   * Reserves memory so that adding `fields` fields cannot fail midway. Their entries take `words`
+   * in all and at most `wordsEach` each, and their outside names take `namePages`. Returns false if
+   * out of memory.
+   *
+   * For a large hash it reserves pages, or else checks that the shard has a free slot for every
+   * field. `endRoom()` releases the unused pages.
    */
   makeRoom(words: number, wordsEach: number, fields: number, namePages = 0): boolean {
     const { shard } = this, i32 = shard.i32;
@@ -417,12 +439,12 @@ export class Hash extends HashReader {
     return hasFreeParts(shard, wordsEach + S.HEAD_WORDS + S.EXPIRY_WORDS, slots);
   }
 
-  /** What `makeRoom()` made room for is done, or will not be. */
+  /** Releases what is left of the reservation of `makeRoom()`. */
   endRoom(): void {
     endGrant(this.shard);
   }
 
-  /** After removals: gives memory back that is no longer needed, if that can be done. */
+  /** Shrinks the hash after deletions, if possible. */
   shrink(): void {
     const { shard } = this, i32 = shard.i32;
     if (!this.isInParts) {
@@ -454,7 +476,7 @@ export class Hash extends HashReader {
     return true;
   }
 
-  /** Makes an entry for a new field, for which `seek()` has looked. */
+  /** Adds the entry for a new field, after `seek()` has failed to find it. */
   #add(valueBytes: number, expiresAtMs: number): boolean {
     const { shard, name, place, isInParts } = this, i32 = shard.i32, expires = expiresAtMs !== 0;
     const words = S.entryWordsFor(name.bytes, valueBytes, expires) + 1;
@@ -487,7 +509,7 @@ export class Hash extends HashReader {
     return true;
   }
 
-  /** Makes a new entry for the field that was found. */
+  /** Replaces the current field's entry with a new one. */
   #replace(valueBytes: number, expiresAtMs: number): boolean {
     const { shard, name, place } = this, i32 = shard.i32, expires = expiresAtMs !== 0;
     const words = S.entryWordsFor(name.bytes, valueBytes, expires);
@@ -496,7 +518,7 @@ export class Hash extends HashReader {
       S.dropEntry(i32, this.base, place);
     } else if (!this.isInParts) {
       if (!this.#makeSmallRoom(need, this.index)) return false;
-      // It has become large, and the field is elsewhere.
+      // The hash has become large, so the field has moved.
       if (this.isInParts) return this.locate() && this.#replace(valueBytes, expiresAtMs);
     } else if (!this.#makePartRoom(words, need, expires)) {
       return this.#moveOut(valueBytes, expiresAtMs);
@@ -515,7 +537,10 @@ export class Hash extends HashReader {
     return true;
   }
 
-  /** Makes room in the part of the field found, whose entry goes; false if it cannot be had there. */
+  /**
+   * Drops the current field's entry, and compacts or grows its part to fit the new one. Returns
+   * false and changes nothing if it cannot.
+   */
   #makePartRoom(words: number, need: number, expires: boolean): boolean {
     const { shard, place } = this, i32 = shard.i32;
     const free = S.freeWords(i32, this.base, this.capacity);
@@ -540,7 +565,7 @@ export class Hash extends HashReader {
     return true;
   }
 
-  /** The field found finds no room in its part: another part of its segment takes it. */
+  /** Moves the current field to a new part of its segment, because its own part is full. */
   #moveOut(valueBytes: number, expiresAtMs: number): boolean {
     const { shard, name, place } = this, i32 = shard.i32;
     const part = this.part, index = this.index, expires = expiresAtMs !== 0;
@@ -557,8 +582,8 @@ export class Hash extends HashReader {
   }
 
   /**
-   * Makes room for `need` words in a small hash, without the entry of slot `without` (−1: with all); it may become a
-   * large one. False, and nothing changed, if there is no memory.
+   * Frees `need` words in a small hash, which may turn it into a large one. The entry of slot
+   * `without` (−1 for none) may be dropped. Returns false and changes nothing if out of memory.
    */
   #makeSmallRoom(need: number, without: number): boolean {
     const { shard, place } = this, i32 = shard.i32;
@@ -575,7 +600,7 @@ export class Hash extends HashReader {
     return this.#resize(wanted, without);
   }
 
-  /** Words of a small hash that are in use. */
+  /** Returns the number of words in use in a small hash. */
   #usedWords(): number {
     const i32 = this.shard.i32, base = this.base;
     return S.slotsAt(i32, base) - base + S.countOf(i32, base) + S.liveWords(i32, base);
@@ -604,7 +629,9 @@ export class Hash extends HashReader {
     return this.#changeTo(made);
   }
 
-  /** Puts a record that holds the same fields in another form in the place of this one; false if there was no memory. */
+  /**
+   * Replaces the record with `made`, the same hash in another form. Returns false if `made` is 0.
+   */
   #changeTo(made: number): boolean {
     if (made === 0) return false;
     entries.replaceRecord(this.shard, this.slot, this.ref, made);
@@ -613,7 +640,7 @@ export class Hash extends HashReader {
     return true;
   }
 
-  /** Splits segments where they have become crowded. Without memory for that they stay as they are. */
+  /** Splits segments while they are too full on average. Stops if out of memory. */
   #grow(): void {
     const { shard } = this, i32 = shard.i32;
     for (let steps = 0; steps < STEPS_PER_CHANGE && large.isCrowded(shard, this.top); steps++) {
@@ -639,7 +666,7 @@ export class Hash extends HashReader {
     return true;
   }
 
-  /** The field that was just written expires: its segment, the hash and the shard have to know. */
+  /** Lowers the expiry bounds of the segment, the hash and the shard for the field just written. */
   #noteExpiry(expiresAtMs: number): void {
     const { shard } = this;
     S.lowerEarliest(shard.i32, this.base, expiresAtMs);

@@ -1,4 +1,4 @@
-// Copies a whole hash, or a set, under another key, perhaps into another shard; both shards' locks for changes are held.
+// Copying a hash or set to another key, possibly in another shard. Requires both write locks.
 import { freeSlot } from "../memory/arena.ts";
 import { type KeyRange, prepareRecord } from "../entries.ts";
 import * as L from "../layout.ts";
@@ -17,7 +17,7 @@ import { dropParts } from "./hash_parts.ts";
 import { copyValues } from "./outside_fields.ts";
 import * as S from "./segment.ts";
 
-/** Makes a copy that nothing refers to; gives its record, 0 if there is no memory. */
+/** Creates an unlinked copy. Returns its record, or 0 if out of memory. */
 export function prepareCopy(
   shard: Shard,
   ref: number,
@@ -88,7 +88,7 @@ function copyChain(
   let head = 0;
   for (let part = D.firstPart(shard, from, number); part !== 0; part = nextPart(shard, part)) {
     const base = partBase(shard, part), words = usedWords(shard.i32, base);
-    // With room for the next few fields.
+    // Leave space for a few more fields.
     const wanted = Math.min(PART_WORDS_MAX, words + (words >>> 3));
     const made = makePart(target, ownerHash, number, wanted, words);
     if (made === 0) {
@@ -108,12 +108,15 @@ function copyChain(
   return true;
 }
 
-/** Words from the segment's first to its last slot, and of its heap. */
+/** Returns the size of a segment's header, slots and heap. */
 function usedWords(i32: Int32Array, base: number): number {
   return S.slotsAt(i32, base) - base + S.countOf(i32, base) + S.heapWords(i32, base);
 }
 
-/** Places are counted from the end, so slots are copied to the front, and the heap to the end. */
+/**
+ * Copies the slots to the start of the target and the heap to its end. Entry offsets count from the
+ * end, so they stay valid.
+ */
 function copySegment(
   i32: Int32Array,
   base: number,

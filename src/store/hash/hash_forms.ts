@@ -1,7 +1,8 @@
-// The two forms of a hash, in one piece and in parts, each made from the other; the caller holds the lock for changes.
+// Conversion between the two forms of a hash: small (one segment in the record) and large (a
+// directory of segments). The caller holds the write lock.
 //
-// What is made is complete before anything refers to it: want of memory leaves all as it was. Values outside the segments
-// stay where they are: both forms refer to them for a moment.
+// The new form is complete before it is linked, so running out of memory changes nothing. Outside
+// values are not copied; both forms briefly refer to them.
 import { freeSlot } from "../memory/arena.ts";
 import { remakeRecord } from "../entries.ts";
 import { storedNameHash } from "../memory/outside_name.ts";
@@ -16,7 +17,9 @@ import * as S from "./segment.ts";
 
 const place = new S.FieldPlace();
 
-/** Makes a record in parts with the fields of a small hash; 0 if there is no memory. */
+/**
+ * Creates a large hash with the fields of a small one. Returns its record, or 0 if out of memory.
+ */
 export function makeLarge(
   shard: Shard,
   ref: number,
@@ -56,7 +59,7 @@ export function makeLarge(
   return made;
 }
 
-/** Makes a record in one piece with the fields of a large hash, which are few; 0 if there is no memory. */
+/** Creates a small hash with the few fields of a large one. Returns 0 if out of memory. */
 export function makeSmall(shard: Shard, ref: number): number {
   const i32 = shard.i32, top = D.topOf(shard, ref), segments = i32[top + D.SEGMENTS];
   const wanted = i32[top + D.WORDS] + S.HEAD_WORDS + S.EXPIRY_WORDS;
@@ -77,7 +80,7 @@ export function makeSmall(shard: Shard, ref: number): number {
   return made;
 }
 
-/** Adds a copy of the entry that `place` describes to a segment that has room for it. */
+/** Copies the entry at `place` into a segment that has space for it. */
 function addCopy(i32: Int32Array, to: number, capacity: number, bits: number): void {
   if (place.hasExpiry) S.giveExpiryWords(i32, to);
   if (place.expiresAtMs !== 0) S.lowerEarliest(i32, to, place.expiresAtMs);

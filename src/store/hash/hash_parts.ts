@@ -1,6 +1,7 @@
-// What the store asks of a hash's memory outside its record: segments and leaves of a large one, and values of any.
+// The `ValueType` functions for a hash's memory outside its record: the segments and leaves of a
+// large hash, and outside names and values.
 //
-// Unless said otherwise, the caller holds the shard's lock for changes.
+// The caller holds the shard's write lock unless stated otherwise.
 import { freeSlot } from "../memory/arena.ts";
 import { isOfValue } from "../memory/long_value.ts";
 import { nextPart, partBase, partNumber, partWords } from "../memory/part.ts";
@@ -9,13 +10,13 @@ import type { Shard } from "../shard.ts";
 import * as D from "./directory.ts";
 import { dropValues, unitsOutside, wordOfPart } from "./outside_fields.ts";
 
-/** Larger hashes are freed in slices: about 50 µs for segments, and for 1 MiB of values outside them. */
+/** Larger hashes are freed lazily. This many segments, or 1 MiB outside them, take about 50 µs. */
 const AT_ONCE_SEGMENTS_MAX = 256;
 const AT_ONCE_OUTSIDE_UNITS_MAX = 131_072;
-/** Units of the parts that a value outside is in. */
+/** Converts 8-byte units of outside values to a number of 8 KiB parts. */
 const UNITS_PER_PART_SHIFT = 10;
 
-/** Frees all that the hash has outside its record, which is freed next, or leaves it to be freed later. */
+/** Frees everything outside the record, or queues it for lazy freeing. The record is freed next. */
 export function dropParts(shard: Shard, ref: number): void {
   const top = D.topOf(shard, ref);
   if (!hasParts(shard, ref)) return dropValues(shard, top, valueBytesOf(shard, ref) >>> 2);
@@ -33,7 +34,7 @@ export function dropParts(shard: Shard, ref: number): void {
   D.dropSegments(shard, ref);
 }
 
-/** Frees segments below a leaf that was left; gives about how many parts these and their values had. */
+/** Frees segments of a queued leaf. Returns about how many parts they and their values had. */
 export function dropBelow(shard: Shard, leaf: number, partsMax: number): number {
   let freed = 0;
   D.takeChains(shard, leaf, (part) => {
@@ -46,7 +47,7 @@ export function dropBelow(shard: Shard, leaf: number, partsMax: number): number 
   return freed;
 }
 
-/** Bytes that it takes there; without lock too. */
+/** Returns the hash's memory outside its record. Safe without a lock. */
 export function partBytes(shard: Shard, ref: number): number {
   const top = D.topOf(shard, ref);
   return hasParts(shard, ref)
@@ -54,19 +55,19 @@ export function partBytes(shard: Shard, ref: number): number {
     : unitsOutside(shard, top, valueBytesOf(shard, ref) >>> 2) * 8;
 }
 
-/** Whether the hash refers to a part. The part's words are read at `at`, where it may have been moved to. */
+/** Returns whether the hash refers to `part`. It is read at `at`, in case it has moved. */
 export function ownsPart(shard: Shard, ref: number, part: number, at: number): boolean {
   if (isOfValue(shard, at)) return valueWord(shard, ref, part, at) !== 0;
   return hasParts(shard, ref) && D.ownsPart(shard, ref, part, at);
 }
 
-/** A part of the hash has moved: makes what refers to `from` refer to `to`. */
+/** Updates the reference to a part that has moved from `from` to `to`. */
 export function relinkPart(shard: Shard, ref: number, from: number, to: number): void {
   if (isOfValue(shard, to)) shard.i32[valueWord(shard, ref, from, to)] = to;
   else D.relinkPart(shard, ref, from, to);
 }
 
-/** The word of a field that refers to the first part of its value; 0: it is none of this hash's. */
+/** Returns the word that refers to `part`, the first of an outside value, or 0 if there is none. */
 function valueWord(shard: Shard, ref: number, part: number, at: number): number {
   const top = D.topOf(shard, ref);
   if (!hasParts(shard, ref)) return wordOfPart(shard, top, valueBytesOf(shard, ref) >>> 2, part);

@@ -1,7 +1,8 @@
-// A hash as a thread reads it: opened at a record, positioned at a field by name, in order or at random.
+// A cursor over a hash's fields, which can be positioned by name, in order or at random.
 //
-// May run without lock: it then sees torn words, which are cut to what lies in the view, and the caller confirms the
-// shard's sequence. What walks a large hash needs the lock. Positions hold until the next call that finds or changes.
+// It may run without a lock. Torn offsets and lengths are then clamped to the view, and the caller
+// validates the seqlock. Iterating over a large hash requires the lock. A position is valid until
+// the next lookup or change.
 import { pinForLog, type PinnedBlock } from "../memory/block.ts";
 import { cursorAfter } from "../buckets/bucket_index.ts";
 import { hashKey } from "../key_hash.ts";
@@ -24,40 +25,42 @@ import { unitsOutside } from "./outside_fields.ts";
 import * as plain from "./plain_slots.ts";
 import * as S from "./segment.ts";
 
-/** Slots of a segment from which a random field is drawn, so that each is as likely as the next. */
+/**
+ * A random field is drawn from this many slots of a segment, and redrawn if the slot is unused.
+ * That makes the choice uniform although segments differ in size.
+ */
 const RANDOM_SLOTS = 128;
 const RANDOM_TRIES_MAX = 10_000;
 
 export class HashReader {
-  /** The record. */
+  /** The hash's record. */
   ref = 0;
   shard!: Shard;
-  /** The field that was found last. */
+  /** The current field. */
   readonly place = new S.FieldPlace();
   readonly name = new FieldName();
 
   protected nowMs = 0;
   protected isInParts = false;
-  /** Word of the directory; of a small hash, of its segment. */
+  /** The word index of the directory, or of a small hash's only segment. */
   protected top = 0;
-  /** The segment that was looked into last: its part (0: the record itself), first word, length, and number. */
+  /** The current segment: its part (0 for the record), first word, size in words, and number. */
   protected part = 0;
   protected base = 0;
   protected capacity = 0;
   protected number = 0;
   protected index = 0;
-  /** Number of the slot where the next field is looked for first. */
+  /** The slot that the next lookup tries first. */
   protected predicted = 0;
-  /** The same for the first field of the next hash: hashes of one kind have theirs in one order. */
+  /** The slot that the first lookup in the next hash tries. Similar hashes share a field order. */
   #predictedFirst = 0;
   #isFirst = true;
-  /** The segment before which a walk ends. */
+  /** The segment at which iteration stops, exclusive. */
   #walkEnd = Infinity;
 
-  /** The two words of the key of the store's hash, for names. */
+  /** `k0` and `k1` are the key of the store's hash function, which also hashes field names. */
   constructor(protected readonly k0: number, protected readonly k1: number) {}
 
-  /** Opens the hash of a record. */
   open(shard: Shard, ref: number, nowMs: number): void {
     this.shard = shard;
     this.ref = ref;
@@ -77,32 +80,32 @@ export class HashReader {
     this.#isFirst = true;
   }
 
-  // ---- reading --------------------------------------------------------------------------------------
+  // ---- reading ----------------------------------------------------------------------------------
 
   get isLarge(): boolean {
     return this.isInParts;
   }
 
-  /** Fields, those too that have expired and are not removed yet. */
+  /** The number of fields, including expired ones that have not been deleted yet. */
   get fieldCount(): number {
     const i32 = this.shard.i32;
     return this.isInParts ? i32[this.top + D.FIELDS] : S.countOf(i32, this.top);
   }
 
-  /** Nothing expires before this moment; 0: no field does. */
+  /** A lower bound of the fields' expiry times, or 0 if none has a TTL. */
   get earliestMs(): number {
     const i32 = this.shard.i32, top = this.top;
     return this.isInParts ? S.momentAt(i32, top + D.EARLIEST) : S.earliestOf(i32, top);
   }
 
-  /** Whether a field may have expired that is not removed yet. */
+  /** Whether the hash may contain expired fields. */
   get isDue(): boolean {
     if (this.isInParts && !S.hasMoment(this.shard.i32, this.top + D.EARLIEST)) return false;
     const earliestMs = this.earliestMs;
     return earliestMs !== 0 && earliestMs <= this.nowMs;
   }
 
-  /** Fields that have not expired; counts them one by one where some may have. */
+  /** Returns the number of unexpired fields. Iterates over all fields if some may have expired. */
   liveCount(): number {
     if (!this.isDue) return this.fieldCount;
     let count = 0;
@@ -110,36 +113,41 @@ export class HashReader {
     return count;
   }
 
-  /** What names, values and moments of all fields take at most, with `overhead` for each field. */
+  /**
+   * Returns an upper bound of the size of all names, values and TTLs, plus `overhead` per field.
+   */
   bytesBound(overhead: number): number {
     const i32 = this.shard.i32, count = this.fieldCount;
     const words = this.isInParts ? i32[this.top + D.WORDS] : S.liveWords(i32, this.top);
     return words * 4 + count * overhead + this.unitsOutside * 8;
   }
 
-  /** Units of 8 bytes that names and values take outside the segments. */
+  /** The size of the names and values outside the segments, in 8-byte units. */
   protected get unitsOutside(): number {
     const { shard, top } = this;
     return this.isInParts ? shard.i32[top + D.OUTSIDE] : unitsOutside(shard, top, this.capacity);
   }
 
-  /** Length in bytes of the value of the field found, wherever it lies. */
+  /** The length of the current field's value, wherever it is stored. */
   get lengthBytes(): number {
     const { place } = this;
     return place.isOutside ? lengthAt(this.shard, place.valueWord) : place.valueBytes;
   }
 
-  /** Whether the value of the field found is a block: it is read under the lock, pinned or at once. */
+  /** Whether the current value is a block, which must be read or pinned under the lock. */
   get isBlock(): boolean {
     return this.place.isOutside && isBlockLength(this.lengthBytes);
   }
 
-  /** Of a field whose value lies outside: its bytes, for use until the next change; under the lock. */
+  /** Returns the current outside value, valid until the next change. Requires the lock. */
   outsideValue(): OutsideValue {
     return valueAt(this.shard, this.place.valueWord);
   }
 
-  /** The same without lock too, where it may be torn; null if it is a block, or seems to be one. */
+  /**
+   * Like `outsideValue()`, but safe without a lock. Returns null if the value appears to be a
+   * block.
+   */
   longValue(): OutsideValue | null {
     const { shard, place: { valueWord } } = this, lengthBytes = lengthAt(shard, valueWord);
     return isBlockLength(lengthBytes)
@@ -147,19 +155,19 @@ export class HashReader {
       : valueOf(shard, lengthBytes, shard.i32[valueWord + 1]);
   }
 
-  /** Pins the value found, which is a block. */
+  /** Pins the current value, which must be a block. */
   pinValue(): PinnedBlock {
     return pinAt(this.shard, this.place.valueWord);
   }
 
-  /** The same for the log; gives the first page. */
+  /** Pins the current value's block for the WAL, and returns its first page. */
   pinForLog(): number {
     const firstPage = blockPageAt(this.shard, this.place.valueWord);
     pinForLog(this.shard, firstPage);
     return firstPage;
   }
 
-  /** Positions at the field of that name; false if it is absent or has expired. */
+  /** Moves to the field with this name. Returns false if it is missing or expired. */
   find(view: DataView, start: number, end: number): boolean {
     this.name.set(view, start, end);
     if (!this.locate()) return false;
@@ -167,7 +175,7 @@ export class HashReader {
     return expiresAtMs === 0 || expiresAtMs > this.nowMs;
   }
 
-  /** Whether there is a field of that name that has not expired, which is not read. */
+  /** Returns whether the field exists and has not expired, without reading its value. */
   has(view: DataView, start: number, end: number): boolean {
     this.name.set(view, start, end);
     if (!this.seek()) return false;
@@ -178,8 +186,9 @@ export class HashReader {
   }
 
   /**
-   * Whether the next field in order has that name, and nothing is unusual; if so `place` says where its value is, and no
-   * more. What this takes is a third of what `find()` takes, which has to be called if not.
+   * The fast path of `find()`, three times as fast: checks whether the next field in order has this
+   * name and a short entry. If so, sets only the value's position in `place`. If it returns false,
+   * the caller must use `find()`.
    */
   seeNext(view: DataView, start: number, end: number): boolean {
     if (this.isInParts) return false;
@@ -193,17 +202,17 @@ export class HashReader {
     return true;
   }
 
-  /** `seeNext()` begins anew, with the field that was the first one asked for in the hash before. */
+  /** Restarts `seeNext()` at the slot of the first field requested from the previous hash. */
   seeFirst(): void {
     this.predicted = this.#predictedFirst;
   }
 
-  /** Fields of a small hash in which no entry has room for a moment; 0 of any other. */
+  /** The number of fields if this is a small hash without field TTLs, and otherwise 0. */
   get plainCount(): number {
     return this.isInParts ? 0 : plain.plainCount(this.shard.i32, this.base, this.capacity);
   }
 
-  /** Name and value of field number `index`, below `plainCount`: `place` says where they are, and no more. */
+  /** Sets only the name and value in `place`, for field `index`, which is below `plainCount`. */
   seeSlot(index: number): void {
     const { shard: { i32 }, place, base, capacity } = this;
     const slot = i32[base + S.HEAD_WORDS + index];
@@ -222,14 +231,17 @@ export class HashReader {
     }
   }
 
-  /** Positions at the field that `name` names, expired or not, and reads its entry; false if there is none. */
+  /** Moves to the field `name`, even if expired, and reads its entry. Returns false if missing. */
   protected locate(): boolean {
     if (!this.seek()) return false;
     S.readEntry(this.shard.i32, this.base, this.capacity, this.index, this.place);
     return true;
   }
 
-  /** The same, and `place` stays as it is. Of a large hash `number` is right also where there is no such field. */
+  /**
+   * Like `locate()`, but does not update `place`. In a large hash it sets `number` even if the
+   * field is missing.
+   */
   protected seek(): boolean {
     const { shard, name } = this, i32 = shard.i32;
     let index = -1;
@@ -266,14 +278,14 @@ export class HashReader {
     return true;
   }
 
-  /** Segments of a large hash: its fields are spread over them by their names. */
+  /** The number of segments of a large hash. */
   get segmentCount(): number {
     return this.shard.i32[this.top + D.SEGMENTS];
   }
 
   /**
-   * Before the first field, for `next()`; a large hash under the lock only, and of that the fields of segments `from` to before
-   * `end` alone.
+   * Moves before the first field, for `next()`. In a large hash this requires the lock, and limits
+   * iteration to the segments `[from, end)`.
    */
   rewind(from = 0, end = Infinity): void {
     this.openRecord();
@@ -281,7 +293,10 @@ export class HashReader {
     if (this.isInParts) this.enter(from, D.firstPart(this.shard, this.top, from));
   }
 
-  /** Positions at the next field that has not expired, in the order of insertion if the hash is small; false: none is left. */
+  /**
+   * Moves to the next unexpired field, or returns false at the end. A small hash is iterated in
+   * insertion order.
+   */
   next(): boolean {
     const { shard, place } = this, i32 = shard.i32;
     for (;;) {
@@ -318,9 +333,10 @@ export class HashReader {
   }
 
   /**
-   * A step of a scan: `visit()` is called with the hash positioned at each field of the segments from `cursor` on, until
-   * `countMin` were met. Gives the next cursor, 0 at the end. A field that is there from start to end is met at least
-   * once, whatever grows or shrinks meanwhile; a small hash is met as a whole. A large one under the lock only.
+   * Does one step of HSCAN: calls `visit()` at each field of the segments from `cursor` on, until
+   * about `countMin` were seen. Returns the next cursor, or 0 at the end. A field that exists
+   * throughout the scan is visited at least once, even if the hash resizes. A small hash is visited
+   * in one step, and a large one requires the lock.
    */
   scan(cursor: number, countMin: number, visit: (hash: this) => void): number {
     const { shard } = this;
@@ -332,7 +348,7 @@ export class HashReader {
     const segments = shard.i32[this.top + D.SEGMENTS];
     const low = (1 << (31 - Math.clz32(segments))) - 1;
     let met = 0, at = cursor | 0;
-    // Empty segments count too.
+    // Empty segments count too, so that a step stays short.
     do {
       met += 1 + this.#visitSegment(at & low, visit);
       const upper = (at & low) + low + 1;
@@ -343,8 +359,9 @@ export class HashReader {
   }
 
   /**
-   * `scan()` for the caller who copies what it meets: a step has about `bytesMax` at most, whatever the form of the hash and
-   * the length of its values. It then meets those fields of a segment alone whose hashes end in the same bits.
+   * Like `scan()`, but limits a step to about `bytesMax`, for callers that copy the fields. If
+   * segments are larger than that, a step visits only the fields whose hashes have the same low
+   * bits.
    */
   scanPart(
     cursor: number,
@@ -381,7 +398,10 @@ export class HashReader {
     return met;
   }
 
-  /** Positions at a field, each as likely as the next; false if there is none. A large hash under the lock only. */
+  /**
+   * Moves to a uniformly random field, or returns false if there is none. A large hash requires the
+   * lock.
+   */
   random(): boolean {
     const { shard, place } = this, i32 = shard.i32, count = this.fieldCount;
     this.openRecord();
@@ -401,7 +421,7 @@ export class HashReader {
       S.readEntry(i32, this.base, this.capacity, index, place);
       if (place.expiresAtMs === 0 || place.expiresAtMs > this.nowMs) return true;
     }
-    // Next to all have expired, or it is torn.
+    // Almost all fields have expired, or the read is torn.
     this.rewind();
     return this.next();
   }

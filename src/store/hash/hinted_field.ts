@@ -1,7 +1,9 @@
-// A field of a hash by where look-ahead saw it: the hash is not opened, nor is anything of it believed.
+// The fast path for one hash field: access through a hint from the prefetch, without opening the
+// hash. Hints are always verified.
 //
-// Hashes in one piece, without fields that expire, with names of up to 30 bytes: nearly all. Whatever else it meets, or a
-// field that has moved since, it leaves to who opens the hash. May run without lock: what is torn is cut to the view.
+// It covers the common case of a small hash without field TTLs and a name of up to 30 bytes. In any
+// other case, or if the field has moved, the caller falls back to opening the hash. It may run
+// without a lock, and clamps torn offsets to the view.
 import { copyShort } from "../../bytes/short_copy.ts";
 import * as L from "../layout.ts";
 import { hintedRecord } from "../record.ts";
@@ -10,7 +12,7 @@ import { FieldName } from "./field_name.ts";
 import { entryWord, likelySlot, plainValueWord, shortValueBytes } from "./plain_slots.ts";
 import * as S from "./segment.ts";
 
-// Copies, which the compiler takes as constants: those of other modules are looked up at each use.
+// Local copies are compiled as constants; an import is loaded at each use.
 const {
   BUCKET_REFS,
   EXPIRY_TO_WORDS,
@@ -26,12 +28,12 @@ const {
 const { HEAD_WORDS, SEGMENT_WORDS_MAX, SHORT_VALUE_MAX } = S;
 
 const name = new FieldName();
-/** Slot of the field that was seen last: hashes of one kind have theirs in one order. */
+/** The slot of the last field found. Similar hashes have their fields in the same order. */
 let predicted = 0;
 
 /**
- * Looks in the record of the entry at `slotHint`, which look-ahead has loaded, for a field of that name. Gives one more
- * than the number of its slot, which is likely, as a hint, and sets `shard.entryWord` to its entry's first word; 0 for none.
+ * Guesses a field's slot in the prefetched record at `slotHint`. Returns the slot number + 1 as a
+ * hint, and sets `shard.entryWord` to its entry. Both are 0 if there is no guess.
  */
 export function seenField(
   shard: Shard,
@@ -56,8 +58,8 @@ export function seenField(
 }
 
 /**
- * The record of the hash with that key, expired or not, if look-ahead saw it at `slotHint` and the field at `fieldHint`;
- * 0 if it has to be searched. Sets `shard.fieldSlot` to the word of its slot, and `shard.valueStart` to the value's first byte.
+ * Returns the key's record, even if expired, if it is at `slotHint` and has the field at
+ * `fieldHint`. Sets `shard.fieldSlot` and `shard.valueStart`. Returns 0 if a full lookup is needed.
  */
 export function hintedField(
   shard: Shard,
@@ -84,8 +86,9 @@ export function hintedField(
 }
 
 /**
- * Gives the field that `hintedField()` found the value `view[start..end)`, readable to 3 bytes past its end, where its old
- * value lies; false, and nothing done, if it does not take as many words. Under the lock for changes.
+ * Overwrites in place the value that `hintedField()` found. Returns false and changes nothing if
+ * the new value takes a different number of words. `view` must be readable for 3 bytes past `end`.
+ * Requires the write lock.
  */
 export function overwriteHinted(shard: Shard, view: DataView, start: number, end: number): boolean {
   const i32 = shard.i32, slot = i32[shard.fieldSlot], bytes = end - start;

@@ -1,6 +1,6 @@
-// Large hashes: room for a field in its segment, and segments split and merged as fields come and go.
+// Segment management for large hashes: finding space for a field, splitting and merging.
 //
-// The caller holds the shard's lock for changes; the record is in the index, or will be when all of it has been made.
+// The caller holds the shard's write lock. The record is either linked or still being built.
 import { storedNameHash } from "../memory/outside_name.ts";
 import type { Shard } from "../shard.ts";
 import { ChainBuilder } from "./chain_builder.ts";
@@ -16,18 +16,21 @@ import {
 } from "../memory/part.ts";
 import * as S from "./segment.ts";
 
-/** Segments hold about so many fields and words, on average: then they are split, and below a third of it merged. */
+/** Segments are split above this average size, and merged below a third of it. */
 const FIELDS_PER_SEGMENT = 32;
 const WORDS_PER_SEGMENT = 1024;
 const MERGE_PART = 3;
-/** Parts of one segment: without memory to split it, it takes no more fields; readers follow twice as many. */
+/**
+ * The longest chain of a segment that cannot be split for lack of memory. It then rejects new
+ * fields. Lock-free readers follow twice as many parts.
+ */
 const CHAIN_PARTS_MAX = 512;
 
 const place = new S.FieldPlace();
 const kept = new ChainBuilder();
 const moved = new ChainBuilder();
 
-/** Segments that a directory begins with. */
+/** Returns the initial number of segments for a hash of this size. */
 export function segmentsFor(fields: number, words: number): number {
   const segments = Math.max(fields / FIELDS_PER_SEGMENT, words / WORDS_PER_SEGMENT);
   return Math.min(D.SEGMENTS_MAX, Math.max(1, Math.ceil(segments)));
@@ -46,8 +49,9 @@ export function isSparse(shard: Shard, top: number): boolean {
 }
 
 /**
- * A part of segment `number` with `words` free words for an entry and its slot, and with words for a moment if
- * `expires`; it is made if need be, the first one with `firstWords` if that is more. 0 if there is no memory.
+ * Returns a part of segment `number` with `words` free for an entry and its slot, and with an
+ * expiry bound if `expires`. Compacts, grows or adds a part if necessary; a segment's first part
+ * gets at least `firstWords`. Returns 0 if out of memory.
  */
 export function partWithRoom(
   shard: Shard,
@@ -80,8 +84,8 @@ export function partWithRoom(
 }
 
 /**
- * A part for an entry of `words` with its slot, or for `wanted` if that is more, before the others of the segment; 0 if there
- * is no memory.
+ * Prepends a new part to a segment, with space for `words`, or of `wanted` words if that is more.
+ * Returns 0 if out of memory.
  */
 export function partBeside(
   shard: Shard,
@@ -104,8 +108,8 @@ export function partBeside(
 }
 
 /**
- * Puts a longer part in the place of `part`, with `words` free words and without the entry of slot `without` (−1: with
- * all). 0 if no part is as long as that, or there is no memory.
+ * Replaces `part` with a larger one that has `words` free, dropping the entry of slot `without` (−1
+ * for none). Returns 0 if that would exceed the largest part, or if out of memory.
  */
 export function growPart(
   shard: Shard,
@@ -136,7 +140,10 @@ export function growPart(
   return made;
 }
 
-/** Splits one segment; the top has room for the leaf that the new one may need. False: no memory, all is as it was. */
+/**
+ * Splits one segment. The directory must have space for another leaf, if one is needed. Returns
+ * false and changes nothing if out of memory.
+ */
 export function split(
   shard: Shard,
   top: number,
@@ -173,7 +180,8 @@ export function split(
   return true;
 }
 
-// Which fields of a chain go, and the words on both sides: counted first, so that each side is made in one piece.
+// Which fields a split moves, and the size of each half. They are computed first, so that each half
+// can be allocated as one part.
 let goes = new Uint8Array(256);
 let keptWords = 0;
 let movedWords = 0;
@@ -210,7 +218,7 @@ export function merge(shard: Shard, top: number, ownerHash: number): void {
   for (let part = head; part !== 0; part = nextPart(shard, part)) {
     setPartNumber(shard, part, into);
     last = part;
-    // The round that removes expired fields may be past the other segment already.
+    // The current expiry pass may already have passed the target segment.
     const earliestMs = S.earliestOf(i32, partBase(shard, part));
     if (earliestMs !== 0) D.lowerTop(shard, top, earliestMs);
   }
@@ -220,7 +228,7 @@ export function merge(shard: Shard, top: number, ownerHash: number): void {
   tidy(shard, top, ownerHash, into);
 }
 
-/** Puts the parts of a segment together in one, if they find room in it and there is memory. */
+/** Combines a segment's parts into one, if they fit and memory is available. */
 function tidy(shard: Shard, top: number, ownerHash: number, number: number): void {
   const i32 = shard.i32, first = D.firstPart(shard, top, number);
   if (first === 0 || nextPart(shard, first) === 0) return;
@@ -241,7 +249,7 @@ function tidy(shard: Shard, top: number, ownerHash: number, number: number): voi
   D.linkChain(shard, top, number, kept.head);
 }
 
-/** Words of the entries and slots of a chain. */
+/** Returns the size of a chain's live entries and slots. */
 function chainWords(shard: Shard, first: number): number {
   let words = 0;
   for (let part = first; part !== 0; part = nextPart(shard, part)) {

@@ -1,6 +1,7 @@
 // Counts, frees, finds and copies the names and values that a hash segment stores outside.
 //
-// Their parts are numbered by the hash of the field's name. The caller holds the write lock unless stated otherwise.
+// Their parts are numbered by the hash of the field's name. The caller holds the write lock unless
+// stated otherwise.
 import { copyPieces } from "../../bytes/piecewise_bytes.ts";
 import { isOutsideName } from "../memory/outside_name.ts";
 import {
@@ -18,7 +19,9 @@ import * as S from "./segment.ts";
 const place = new S.FieldPlace();
 const NONE: readonly number[] = [];
 
-/** For each outside name and value of a segment, the word that holds its length; the reference follows it. */
+/**
+ * Returns the word that holds the length of each outside name and value. The reference follows it.
+ */
 function outsideWords(shard: Shard, base: number, capacity: number): readonly number[] {
   const { i32 } = shard;
   if (!S.hasOutside(i32, base)) return NONE;
@@ -31,7 +34,7 @@ function outsideWords(shard: Shard, base: number, capacity: number): readonly nu
   return words;
 }
 
-/** The 8-byte units that a field takes outside its segment. */
+/** Returns the 8-byte units that a field takes outside its segment. */
 export function fieldUnits(shard: Shard, field: S.FieldPlace): number {
   return (isOutsideName(field.nameBytes) ? valueUnits(field.nameBytes) : 0) +
     (field.isOutside ? valueUnits(lengthAt(shard, field.valueWord)) : 0);
@@ -49,7 +52,7 @@ function dropAt(shard: Shard, word: number): void {
   freeValue(shard, shard.i32[word], shard.i32[word + 1]);
 }
 
-/** The 8-byte units that all fields of a segment take outside it. Safe without a lock. */
+/** Returns the 8-byte units that a segment's fields take outside it. Safe without a lock. */
 export function unitsOutside(shard: Shard, base: number, capacity: number): number {
   let units = 0;
   for (const word of outsideWords(shard, base, capacity)) {
@@ -63,7 +66,7 @@ export function dropValues(shard: Shard, base: number, capacity: number): void {
   for (const word of outsideWords(shard, base, capacity)) dropAt(shard, word);
 }
 
-/** The word of a segment that refers to `part`, the first part of a chain; 0 if there is none. */
+/** Returns the segment's word that refers to `part`, the first part of a chain, or 0. */
 export function wordOfPart(shard: Shard, base: number, capacity: number, part: number): number {
   for (const word of outsideWords(shard, base, capacity)) {
     if (shard.i32[word + 1] === part && !isBlockLength(shard.i32[word])) return word + 1;
@@ -72,8 +75,8 @@ export function wordOfPart(shard: Shard, base: number, capacity: number, part: n
 }
 
 /**
- * Gives the segment at `base`, a copy of one in shard `from`, its own outside names and values. If memory runs out, it
- * empties the segment and returns false.
+ * Gives the segment at `base`, a copy of one in shard `from`, its own outside names and values. If
+ * memory runs out, it empties the segment and returns false.
  */
 export function copyValues(
   from: Shard,

@@ -1,11 +1,11 @@
-// Segments none of whose fields has room for a moment, as most are, read by the words of their slots.
+// Fast accessors for plain segments, those without field TTLs, which most segments are.
 //
-// Nothing is filled and nothing is found twice: this is what the commands of caches that are warm come to. Without lock
-// too: what is torn is cut to what lies in the view, whatever number a slot is asked for by.
+// They read slot words directly, without filling a `FieldPlace`, and serve most commands of a warm
+// cache. They are safe without a lock: offsets are clamped to the view for any slot number.
 import { type FieldName, LONG, NAME_SHIFT } from "./field_name.ts";
 import * as S from "./segment.ts";
 
-// Copies, which the compiler takes as constants: those of other modules are looked up at each use.
+// Local copies are compiled as constants; an import is loaded at each use.
 const {
   COUNT_MASK,
   FLAG_EXPIRES,
@@ -18,15 +18,15 @@ const {
   VALUE_SHIFT,
 } = S;
 
-/** Fields of a segment none of which has room for a moment, 0 of any other; without lock too. */
+/** Returns the number of fields in a plain segment, and 0 for any other. */
 export function plainCount(i32: Int32Array, base: number, capacity: number): number {
   const count = i32[base] & COUNT_MASK;
   return count > capacity || (i32[base + 1] & FLAG_EXPIRES) !== 0 ? 0 : count;
 }
 
 /**
- * Number of a slot of a segment without moments that by its tag and length is likely the one of the field with this
- * short name, −1 if there is none; the entry is not looked at. Slot `predicted` is tried first.
+ * Returns the first slot of a plain segment whose tag and length match `name`, or −1. It tries
+ * `predicted` first. The entry is not read, so the result is only a guess.
  */
 export function likelySlot(
   i32: Int32Array,
@@ -44,7 +44,7 @@ export function likelySlot(
   return -1;
 }
 
-/** First word of the entry of slot number `index` of a segment without moments. */
+/** Returns the word index of the entry of slot `index` in a plain segment. */
 export function entryWord(
   i32: Int32Array,
   base: number,
@@ -55,8 +55,8 @@ export function entryWord(
 }
 
 /**
- * First word of the value of the field in slot number `index`, if that is a short entry of this name in a segment without
- * moments; else 0. Without lock too, whatever the number is.
+ * Returns the word index of the value in slot `index`, if that is a short entry with this name in a
+ * plain segment. Otherwise returns 0. Any `index` is safe.
  */
 export function plainValueWord(
   i32: Int32Array,
@@ -79,27 +79,27 @@ export function plainValueWord(
   return i32[word] === (view.getInt32(start, true) & mask) ? word + 1 : 0;
 }
 
-/** Whether the entry of a slot is a long one: its lengths stand in its first word. */
+/** Returns whether a slot's entry is long, that is, has its lengths in a header word. */
 export function isLong(slot: number): boolean {
   return ((slot >>> NAME_SHIFT) & NAME_MASK) === LONG;
 }
 
-/** Bytes of the name of a short entry, by its slot. */
+/** Returns the name length of a short entry, given its slot. */
 export function shortNameBytes(slot: number): number {
   return (slot >>> NAME_SHIFT) & NAME_MASK;
 }
 
-/** Bytes of the value of a long entry, by its first word. */
+/** Returns the value length of a long entry, given its header word. */
 export function longValueBytes(head: number): number {
   return (head >>> LONG_VALUE_SHIFT) & LENGTH_MASK;
 }
 
-/** Whether that is what stands for a value outside the segment. */
+/** Returns whether a long entry's value is stored outside the segment, given its header word. */
 export function isOutside(head: number): boolean {
   return S.isOutsideHead(head);
 }
 
-/** Bytes of the value of a short entry, by its slot. */
+/** Returns the value length of a short entry, given its slot. */
 export function shortValueBytes(slot: number): number {
   return slot >>> VALUE_SHIFT;
 }

@@ -1,20 +1,28 @@
-// A segment: up to 16 KiB of memory with the fields of a hash, or with a part of them; it knows no record.
+// The hash segment: a slotted page of up to 16 KiB that holds some or all fields of a hash.
 //
-// A slotted page, as databases have them, in words of 32 bits from `base` on:
-//   word 0   fields (16) | words of the heap, dead ones too (16)
-//   word 1   dead words of the heap (16) | flags
-//   with FLAG_EXPIRES two words more: the earliest moment at which a field expires may be no sooner than this, 0 for none;
-//   every segment has them in which an entry has room for a moment, be it one that no longer expires
-//   then a slot for each field, in the order of insertion:
-//            distance of its entry from the segment's end (12) | tag (8) | name bytes (5) | value bytes (7)
-//   the heap grows downwards from the end. An entry is the name and then the value, each padded to whole words; where
-//   the slot says LONG for the name's bytes, a word before them says name bytes (14) | value bytes (14) | expires (1) |
-//   outside (1), and after it, if it expires, two words say when. Of a value outside the segment the entry has two words,
-//   see `outside_value.ts`. A name outside the segment has OUTSIDE_NAME as its length and a stub as its bytes, see
-//   `outside_name.ts`. Only a segment with FLAG_OUTSIDE has either.
-// With names and values of 8 bytes a field takes 20 bytes; Redis's listpack takes the same, plus what it grows by.
-// Readers without lock see torn words: counts, lengths and places are cut to what lies in the view.
-// Longer than most files, because the format is known to this one alone.
+// Its layout, in 32-bit words from `base`:
+//
+//   word 0        number of fields (16 bits) | heap size in words, including dead ones (16)
+//   word 1        dead words in the heap (16) | flags
+//   words 2, 3    only with FLAG_EXPIRES: a lower bound of the fields' expiry times, or 0
+//   slots         one per field, in insertion order:
+//                 entry offset from the end (12) | tag (8) | name length (5) | value length (7)
+//   free space
+//   heap          the entries, growing downwards from the end
+//
+// A short entry is the name and then the value, each padded to whole words. A long entry has LONG
+// as the name length in its slot, and starts with a header:
+//
+//   word 0        name length (14) | value length (14) | expires (1) | outside (1)
+//   words 1, 2    only if it expires: the expiry time, or 0 if that has been removed
+//
+// A segment has FLAG_EXPIRES if any entry has those two words. An outside value is represented by
+// two words (see `outside_value.ts`). An outside name has OUTSIDE_NAME as its length and a stub as
+// its bytes (see `outside_name.ts`). Only a segment with FLAG_OUTSIDE has either.
+//
+// A field with an 8-byte name and value takes 20 bytes, as in Redis's listpack before its
+// allocation overhead. Lock-free readers may see torn words, so counts, lengths and offsets are
+// clamped to the view. The file is long because it defines the whole format.
 
 import { INLINE_NAME_BYTES_MAX } from "../../limits.ts";
 import { STUB_WORDS, writeStub } from "../memory/outside_name.ts";
@@ -32,7 +40,7 @@ export const PLACE_MASK = 0xfff;
 export const NAME_MASK = 31;
 export const VALUE_SHIFT = 25;
 export const SHORT_VALUE_MAX = 127;
-/** What of a slot is compared with a name: its tag and length. */
+/** The bits of a slot that a lookup compares: the name's tag and length. */
 export const PATTERN_MASK = 0x01fff000;
 const TAG_MASK = 0x000ff000;
 
@@ -40,31 +48,31 @@ export const LENGTH_MASK = 0x3fff;
 export const LONG_VALUE_SHIFT = 14;
 const LONG_EXPIRES = 1 << 28;
 const LONG_OUTSIDE = 1 << 29;
-/** A longer value lies outside the segment, and one that with its name is longer than a segment holds. */
+/** Longer values are stored outside the segment, as are those that do not fit with their name. */
 export const VALUE_BYTES_MAX = 1024;
-/** What an entry has in the place of such a value. */
+/** The size of the reference to an outside value. */
 const OUTSIDE_BYTES = 8;
 /** A local copy is compiled as a constant; an import is loaded at each use. */
 const NAME_BYTES_MAX = INLINE_NAME_BYTES_MAX;
 const OUTSIDE_NAME = 0x3fff;
 const HIGH = 2 ** 32;
 
-/** Where a field's entry is and what it says; filled by `readEntry()`. */
+/** A decoded field entry, as filled in by `readEntry()`. */
 export class FieldPlace {
-  /** Words in the arena. If `isOutsideName(nameBytes)`, `nameWord` is the name's stub. */
+  /** Word indexes in the arena. If `isOutsideName(nameBytes)`, `nameWord` is the name's stub. */
   nameWord = 0;
   nameBytes = 0;
   valueWord = 0;
   valueBytes = 0;
-  /** In ms since 1970; 0 for never. */
+  /** In Unix ms, or 0 for none. */
   expiresAtMs = 0;
-  /** The entry: its first word, how many it takes. */
+  /** The entry's first word, and its size in words. */
   entryWord = 0;
   entryWords = 0;
   isLong = false;
-  /** Whether the entry has room for a moment at which it expires. */
+  /** Whether the entry has words for an expiry time. */
   hasExpiry = false;
-  /** Whether the value lies outside: what is in its place says where, and `valueBytes` is the length of that. */
+  /** Whether the value is outside. `valueWord` and `valueBytes` then describe its reference. */
   isOutside = false;
 }
 
@@ -72,12 +80,12 @@ export function countOf(i32: Int32Array, base: number): number {
   return i32[base] & COUNT_MASK;
 }
 
-/** Word of the first slot. */
+/** Returns the word index of the first slot. */
 export function slotsAt(i32: Int32Array, base: number): number {
   return base + HEAD_WORDS + ((i32[base + 1] & FLAG_EXPIRES) === 0 ? 0 : EXPIRY_WORDS);
 }
 
-/** Words of the heap, and of those that are not dead. */
+/** Returns the size of the heap, including dead words. */
 export function heapWords(i32: Int32Array, base: number): number {
   return i32[base] >>> HEAP_SHIFT;
 }
@@ -90,7 +98,7 @@ export function deadWords(i32: Int32Array, base: number): number {
   return i32[base + 1] & COUNT_MASK;
 }
 
-/** Words between slots and heap. */
+/** Returns the free space between the slots and the heap. */
 export function freeWords(i32: Int32Array, base: number, capacity: number): number {
   const head = i32[base];
   return capacity - (slotsAt(i32, base) - base) - (head & COUNT_MASK) - (head >>> HEAP_SHIFT);
@@ -100,29 +108,29 @@ function hasExpiryWords(i32: Int32Array, base: number): boolean {
   return (i32[base + 1] & FLAG_EXPIRES) !== 0;
 }
 
-/** No field of the segment expires before this; 0: none does. */
+/** Returns a lower bound of the fields' expiry times, or 0 for none. */
 export function earliestOf(i32: Int32Array, base: number): number {
   return hasExpiryWords(i32, base) ? momentAt(i32, base + HEAD_WORDS) : 0;
 }
 
-/** A segment without fields. */
+/** Initializes an empty segment. */
 export function clearSegment(i32: Int32Array, base: number): void {
   i32[base] = 0;
   i32[base + 1] = 0;
 }
 
-/** Whether a value of so many bytes lies outside the segment. */
+/** Returns whether a value of this length is stored outside the segment. */
 export function isOutside(nameBytes: number, valueBytes: number): boolean {
   return valueBytes > VALUE_BYTES_MAX ||
     (nameBytes <= NAME_BYTES_MAX && nameBytes + valueBytes > NAME_BYTES_MAX);
 }
 
-/** Words that a name, or its stub, takes in its entry. */
+/** Returns the words that a name, or its stub, takes in its entry. */
 function nameWords(nameBytes: number): number {
   return nameBytes > NAME_BYTES_MAX ? STUB_WORDS : (nameBytes + 3) >>> 2;
 }
 
-/** Fills in the name of a long entry with this head, starting at `word`. Returns the first word of the value. */
+/** Decodes the name of a long entry, which starts at `word`. Returns the value's word index. */
 export function readLongName(
   i32: Int32Array,
   head: number,
@@ -135,12 +143,12 @@ export function readLongName(
   return word + nameWords(bytes);
 }
 
-/** What a value takes in its entry, less the padding. */
+/** Returns the bytes that a value takes in its entry, without padding. */
 export function bytesInside(nameBytes: number, valueBytes: number): number {
   return isOutside(nameBytes, valueBytes) ? OUTSIDE_BYTES : valueBytes;
 }
 
-/** Words of an entry; `hasExpiry`: with room for a moment. */
+/** Returns the size of an entry, with or without an expiry time. */
 export function entryWordsFor(nameBytes: number, valueBytes: number, hasExpiry: boolean): number {
   if (isOutside(nameBytes, valueBytes)) {
     return nameWords(nameBytes) + 1 + OUTSIDE_BYTES / 4 + (hasExpiry ? EXPIRY_WORDS : 0);
@@ -151,8 +159,8 @@ export function entryWordsFor(nameBytes: number, valueBytes: number, hasExpiry: 
 }
 
 /**
- * Number of the slot of the field with this name, −1 if there is none. Looks at slot `predicted` first: fields are
- * mostly asked for in the order in which they were written.
+ * Returns the slot number of the field with this name, or −1. It tries `predicted` first, because
+ * fields are usually read in the order in which they were written.
  */
 export function findSlot(
   i32: Int32Array,
@@ -179,8 +187,9 @@ export function findSlot(
 }
 
 /**
- * The first slot from `at` on with this tag, `end` if there is none. The mask is copied, because an imported or exported
- * constant is loaded and checked at each use: with that, and with lengths compared here, it took three times as long.
+ * Returns the first slot from `at` on with this tag, or `end`. The mask is copied because a
+ * module's constant is loaded and checked at each use. With that, and with lengths compared here,
+ * the loop took three times as long.
  */
 function nextTagged(i32: Int32Array, at: number, end: number, tag: number): number {
   const mask = TAG_MASK;
@@ -188,17 +197,17 @@ function nextTagged(i32: Int32Array, at: number, end: number, tag: number): numb
   return at;
 }
 
-/** Whether slot `index` is that of a short entry: its field has no moment, nor room for one. */
+/** Returns whether slot `index` has a short entry, which cannot have an expiry time. */
 export function isShortSlot(i32: Int32Array, base: number, index: number): boolean {
   return ((i32[slotsAt(i32, base) + index] >>> NAME_SHIFT) & NAME_MASK) !== LONG;
 }
 
-/** The slot of a short entry whose value has another length. */
+/** Returns a short entry's slot with its value length replaced. */
 export function withValueBytes(slot: number, valueBytes: number): number {
   return (slot & ((1 << VALUE_SHIFT) - 1)) | (valueBytes << VALUE_SHIFT);
 }
 
-/** Whether the entry of a slot whose tag matches has this name. */
+/** Returns whether the entry of a slot has this name. The tag already matches. */
 function isNamed(
   i32: Int32Array,
   base: number,
@@ -226,7 +235,7 @@ function isNamed(
   return at === end || i32[word] === (view.getInt32(at, true) & ((1 << ((end - at) << 3)) - 1));
 }
 
-/** Says what the entry of slot number `index` is. */
+/** Decodes the entry of slot `index` into `place`. */
 export function readEntry(
   i32: Int32Array,
   base: number,
@@ -263,14 +272,14 @@ export function readEntry(
   place.entryWords = word + ((valueBytes + 3) >>> 2) - place.entryWord;
 }
 
-/** The slot's words less the place: what a copy of the entry in another segment begins with. */
+/** Returns a slot without its entry offset, for `addCopy()`. */
 export function slotBits(i32: Int32Array, base: number, index: number): number {
   return i32[slotsAt(i32, base) + index] & ~PLACE_MASK;
 }
 
 /**
- * Makes an entry for a new field at the end of the slots, and writes its name; the value's words are the caller's to
- * fill, `place.valueWord` says where. There has to be room for it, see `freeWords()` and `giveExpiryWords()`.
+ * Appends a field and writes its name. The caller writes the value at `place.valueWord`. The
+ * segment must have space; see `freeWords()` and `giveExpiryWords()`.
  */
 export function addField(
   i32: Int32Array,
@@ -286,7 +295,7 @@ export function addField(
   writeEntry(i32, base, capacity, index, name, valueBytes, expiresAtMs, place);
 }
 
-/** The same for the field at `index`, whose old entry is dead or gone. */
+/** Like `addField()`, for the existing slot `index`, whose old entry has been dropped. */
 export function writeEntry(
   i32: Int32Array,
   base: number,
@@ -349,8 +358,8 @@ function longHead(
 }
 
 /**
- * Gives the entry of the field at `index`, which `place` describes, another length of its value where it lies; false,
- * and nothing changed, if it has no room for that, or for the moment.
+ * Changes the value length and expiry time of the entry at `place`, which slot `index` refers to.
+ * Returns false and changes nothing if the entry has no space for them.
  */
 export function rewriteInPlace(
   i32: Int32Array,
@@ -380,17 +389,17 @@ export function rewriteInPlace(
   place.isOutside = isOut;
   place.expiresAtMs = expiresAtMs;
   place.entryWords -= oldWords - words;
-  // What is left over at the entry's end is won back when the heap is closed up.
+  // The unused words at the entry's end are dead until the heap is compacted.
   i32[base + 1] += oldWords - words;
   return true;
 }
 
-/** The entry that `place` describes is dead; its slot stays. */
+/** Marks the entry at `place` as dead, and keeps its slot. */
 export function dropEntry(i32: Int32Array, base: number, place: FieldPlace): void {
   i32[base + 1] += place.entryWords;
 }
 
-/** Removes the field at `index`, which `place` describes; those behind it keep their order. */
+/** Removes the field at `index`, which `place` describes. The others keep their order. */
 export function removeField(
   i32: Int32Array,
   base: number,
@@ -407,18 +416,18 @@ export function removeField(
   if (index < count) i32.copyWithin(slots + index, slots + index + 1, slots + count + 1);
   i32[base]--;
   const heap = i32[base] >>> HEAP_SHIFT;
-  // The entry made last goes without a trace.
+  // The newest entry borders the free space, so it leaves no dead words.
   if (place.entryWord === base + capacity - heap) {
     i32[base] = (i32[base] & COUNT_MASK) | ((heap - place.entryWords) << HEAP_SHIFT);
   } else i32[base + 1] += place.entryWords;
 }
 
-/** Words that a segment needs beside an entry's own, before it may take one that has room for a moment. */
+/** Returns how much the segment's header must grow before it can take such an entry. */
 export function missingWords(i32: Int32Array, base: number, hasExpiry: boolean): number {
   return hasExpiry && !hasExpiryWords(i32, base) ? EXPIRY_WORDS : 0;
 }
 
-/** Makes room for the moment at which the first field expires; takes 2 of the free words. */
+/** Adds the expiry bound to the segment's header, if it is missing. Takes two free words. */
 export function giveExpiryWords(i32: Int32Array, base: number): void {
   if (hasExpiryWords(i32, base)) return;
   const slots = slotsAt(i32, base);
@@ -427,7 +436,7 @@ export function giveExpiryWords(i32: Int32Array, base: number): void {
   setMoment(i32, slots, 0);
 }
 
-/** A field expires then: the segment's moment is to be no later. It has words for it. */
+/** Lowers the segment's expiry bound to `expiresAtMs`. The segment must have FLAG_EXPIRES. */
 export function lowerEarliest(i32: Int32Array, base: number, expiresAtMs: number): void {
   const earliestMs = momentAt(i32, base + HEAD_WORDS);
   if (earliestMs === 0 || earliestMs > expiresAtMs) setMoment(i32, base + HEAD_WORDS, expiresAtMs);
@@ -437,7 +446,7 @@ export function setEarliest(i32: Int32Array, base: number, expiresAtMs: number):
   if (hasExpiryWords(i32, base)) setMoment(i32, base + HEAD_WORDS, expiresAtMs);
 }
 
-/** Copies an entry of `words` at `fromWord` and its slot, less the place, behind what is there. There has to be room. */
+/** Appends a copy of the entry at `fromWord`, whose `slotBits()` are `bits`. It must fit. */
 export function addCopy(
   i32: Int32Array,
   base: number,
@@ -458,22 +467,22 @@ export function addCopy(
   }
 }
 
-/** Whether the first word of a long entry says that its value lies outside. */
+/** Returns whether a long entry's header word marks an outside value. */
 export function isOutsideHead(head: number): boolean {
   return (head & LONG_OUTSIDE) !== 0;
 }
 
-/** Whether the name or value of a field may lie outside the segment; without lock too. */
+/** Returns whether the segment may have outside names or values. Safe without a lock. */
 export function hasOutside(i32: Int32Array, base: number): boolean {
   return (i32[base + 1] & FLAG_OUTSIDE) !== 0;
 }
 
-/** Whether those two words have a moment, and no zero. */
+/** Returns whether the time in the two words at `word` is nonzero. */
 export function hasMoment(i32: Int32Array, word: number): boolean {
   return (i32[word] | i32[word + 1]) !== 0;
 }
 
-/** A moment in two words; whole, and below 2^64. */
+/** Reads a time that is stored in two words as an unsigned 64-bit integer. */
 export function momentAt(i32: Int32Array, word: number): number {
   return (i32[word + 1] >>> 0) * HIGH + (i32[word] >>> 0);
 }

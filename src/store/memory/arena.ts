@@ -1,27 +1,31 @@
-// The memory of a shard's records: a slab allocator over 64 KiB pages that move between size classes.
+// The slab allocator for a shard's records, over 64 KiB pages.
 //
-// A page belongs to one class and goes back to its bank with its last record. Pages with room are in their class's
-// list. When deletions left too many holes, records of a sparse page are moved into
-// the holes of others of their class, a few at the end of each change, until the page is free.
-// The caller holds the shard's lock for changes in every function here.
+// A page holds slots of one size class, and returns to its bank when its last slot is freed. Each
+// class has a list of its pages with free slots. When deletions leave too many free slots, a sparse
+// page is evacuated: after each write, a few of its records move to other pages of the class, until
+// it is empty. The caller holds the shard's write lock.
 import * as L from "../layout.ts";
 import { addToList, dropBlock, giveSlabPage, removeFromList, takeSlabPage } from "./page.ts";
 import type { Shard } from "../shard.ts";
 import { beginMutation, endMutation } from "../mutation.ts";
 
-/** Slot sizes in units: steps of 8 bytes up to 128, then about 12 % apart, the large ones parts of a page. */
+/**
+ * Slot sizes in 8-byte units. They are 8 bytes apart up to 128 bytes, then 8 to 13 % apart. The
+ * large ones divide a page evenly.
+ */
 export const CLASS_UNITS: Int32Array = classSizes();
-/** Size class for a number of units. */
+/** The size class for each size in units. */
 const CLASS_OF_UNITS: Uint8Array = classTable(CLASS_UNITS);
 /**
- * A shard with few pages cannot have one that is half empty for each class: with 16 of them a cache of 64 MiB took 1.4 to 1.7 times
- * the bytes of its values. There a free slot that is up to a quarter longer comes before a new page.
+ * A shard with few pages cannot afford a half-empty page per class: with 16 shards, a 64 MiB cache
+ * took 1.4 to 1.7 times the size of its values. Below FEW_PAGES, a free slot up to a quarter larger
+ * is therefore preferred to a new page.
  */
 const FEW_PAGES = 512;
 const NEARBY_TIMES = 1.25;
-/** Records move when holes are more than this part of the slab pages. */
+/** Compaction starts when free slots exceed this fraction of the slab pages. */
 const HOLES_PART = 1 / 8;
-/** Pages that are looked at for one to empty: each is a cache miss. */
+/** Pages examined when choosing one to evacuate. Each costs a cache miss. */
 const SEARCH_PAGES = 64;
 const PAGES_RANKED_MAX = 1024;
 
@@ -30,8 +34,8 @@ export function classOfUnits(units: number): number {
 }
 
 /**
- * Gives a slot of at least `units` (at most a page); 0 if the account or the arena has no room. The account's limit
- * does not count where the slot is needed to let memory go (`isForced`).
+ * Allocates a slot of at least `units`, up to a page. Returns 0 if the account or the arena is
+ * full. `isForced` ignores the account's limit, for a change that will lead to memory being freed.
  */
 export function allocateSlot(shard: Shard, units: number, isForced = false): number {
   // A smaller slot would let the caller overwrite the records that follow it.
@@ -78,7 +82,7 @@ function takeSlot(shard: Shard, units: number, isForced: boolean): number {
   return ref;
 }
 
-/** Gives a free slot of one of the next classes, 0 if none is nearby. */
+/** Allocates a free slot of a slightly larger class. Returns 0 if there is none. */
 function slotNearby(shard: Shard, sizeClass: number): number {
   const most = CLASS_UNITS[sizeClass] * NEARBY_TIMES;
   for (let each = sizeClass + 1; CLASS_UNITS[each] <= most; each++) {
@@ -88,8 +92,9 @@ function slotNearby(shard: Shard, sizeClass: number): number {
 }
 
 /**
- * Gives a slot that is free already, of any size from `least` to `most` units, the nearest above `units` first; 0 if
- * there is none. For what can do with another size where no page is to be had for its own.
+ * Allocates a free slot of `least` to `most` units without taking a new page, preferring the
+ * smallest that holds `units`. Returns 0 if there is none. This is the fallback for callers that
+ * can use another size.
  */
 export function reuseSlot(shard: Shard, units: number, least: number, most: number): number {
   const heads = shard.words, wanted = CLASS_OF_UNITS[units];
@@ -102,7 +107,7 @@ export function reuseSlot(shard: Shard, units: number, least: number, most: numb
   return 0;
 }
 
-/** How many slots of `least` to `most` units are free, counted up to `enough`; looks at that many pages at most. */
+/** Counts free slots of `least` to `most` units. Stops after `enough` slots or pages. */
 export function countFreeSlots(shard: Shard, least: number, most: number, enough: number): number {
   const { words, pages } = shard;
   let free = 0, seen = 0;
@@ -117,12 +122,11 @@ export function countFreeSlots(shard: Shard, least: number, most: number, enough
   return free;
 }
 
-/** Size of a slot that is in use. */
+/** Returns the size of an allocated slot. */
 export function slotUnits(shard: Shard, ref: number): number {
   return CLASS_UNITS[shard.pages[pageOf(shard, ref) * L.PAGE_WORDS + L.PAGE_KIND] - 1];
 }
 
-/** Takes a slot back. */
 export function freeSlot(shard: Shard, ref: number): void {
   beginMutation();
   const page = pageOf(shard, ref), meta = page * L.PAGE_WORDS;
@@ -144,24 +148,24 @@ export function freeSlot(shard: Shard, ref: number): void {
   endMutation();
 }
 
-/** The page of the shard's bank in which a slot lies. */
+/** Returns the page that contains a slot. */
 function pageOf(shard: Shard, ref: number): number {
   return shard.firstPage + ((ref - L.ARENA_BASE_UNITS) >>> 13);
 }
 
-/** The first unit of a page of the shard's bank. */
+/** Returns the reference to the start of a page in the shard's bank. */
 export function startOfPage(shard: Shard, page: number): number {
   return L.ARENA_BASE_UNITS + (page - shard.firstPage) * L.PAGE_UNITS;
 }
 
-/** Begins to empty a page if holes are many; for who takes pages. */
+/** Starts evacuating a page if the shard is fragmented. Called before a new page is taken. */
 export function closeHoles(shard: Shard): void {
   if (shard.words[L.EVACUATING] === 0 && hasHoles(shard.words)) beginEvacuation(shard);
 }
 
 /**
- * Moves at most `movesMax` records out of the page that is being emptied; `relink(from, to)` makes the index
- * refer to the new place. Gives the number of slots looked at, 0 when there is nothing to do.
+ * Moves up to `movesMax` records out of the page that is being evacuated. `relink()` updates the
+ * reference to each. Returns the number of slots examined, or 0 if there is nothing to do.
  */
 export function evacuate(
   shard: Shard,
@@ -175,7 +179,7 @@ export function evacuate(
     const sizeClass = pages[meta + L.PAGE_KIND] - 1, size = CLASS_UNITS[sizeClass];
     const at = words[L.EVACUATE_AT];
     if (at >= pages[meta + L.PAGE_FILLED] || words[L.CLASS_HEADS + sizeClass] === 0) {
-      // All slots seen, yet one was filled behind the cursor; or no other page of the class has room.
+      // Give up: a slot before the cursor is in use, or the class has no other free slots.
       words[L.EVACUATING] = 0;
       if (!isFull(pages, meta, size)) link(shard, page, sizeClass);
       break;
@@ -195,8 +199,8 @@ export function evacuate(
 }
 
 /**
- * Chooses a page to empty even if holes are few, because memory ran out; false if none is worth it. Looks at the next
- * pages with free slots, class by class.
+ * Chooses a sparse page to evacuate, however little the shard is fragmented. Returns false if none
+ * is worth it. The search resumes where the last one ended, class by class.
  */
 export function beginEvacuation(shard: Shard): boolean {
   const { words, pages } = shard, classCount = CLASS_UNITS.length;
@@ -204,7 +208,7 @@ export function beginEvacuation(shard: Shard): boolean {
   for (let i = 0; i < classCount && seen < SEARCH_PAGES; i++) {
     if (++sizeClass >= classCount) sizeClass = 0;
     const head = words[L.CLASS_HEADS + sizeClass], size = CLASS_UNITS[sizeClass];
-    // Another page of the class must have room.
+    // The records need another page of the class to move to.
     if (head === 0 || pages[(head - 1) * L.PAGE_WORDS + L.PAGE_NEXT] === 0) continue;
     let last = 0;
     for (let page = head; page !== 0 && seen < SEARCH_PAGES; seen++) {
@@ -214,7 +218,7 @@ export function beginEvacuation(shard: Shard): boolean {
       last = page;
       page = pages[meta + L.PAGE_NEXT];
     }
-    // What was looked at waits behind the others.
+    // Rotate the examined pages to the end of the list.
     beginListBehind(shard, last - 1, sizeClass);
   }
   words[L.EVACUATE_SEARCH] = sizeClass;
@@ -225,7 +229,7 @@ export function beginEvacuation(shard: Shard): boolean {
   return true;
 }
 
-/** The pages with free slots that have the least in use, at most `count`, of at most `PAGES_RANKED_MAX`. */
+/** Returns up to `count` of the emptiest slab pages, examining at most `PAGES_RANKED_MAX`. */
 export function emptiestPages({ words, pages }: Shard, count: number): number[] {
   const found: number[] = [];
   for (let sizeClass = 0; sizeClass < CLASS_UNITS.length; sizeClass++) {
@@ -241,7 +245,7 @@ export function emptiestPages({ words, pages }: Shard, count: number): number[] 
   return found.sort((a, b) => used(a) - used(b)).slice(0, count);
 }
 
-/** The slab pages that the shard has had for longest, at most `count`, of at most `PAGES_RANKED_MAX` pages and blocks. */
+/** Returns up to `count` of the shard's oldest slab pages, examining at most `PAGES_RANKED_MAX`. */
 export function oldestPages({ words, pages }: Shard, count: number): number[] {
   const found: number[] = [], first = words[L.OWN_PAGES];
   for (let page = first, seen = 0; page !== 0 && seen < PAGES_RANKED_MAX; seen++) {
@@ -252,7 +256,7 @@ export function oldestPages({ words, pages }: Shard, count: number): number[] {
   return found;
 }
 
-/** Frees every slab page and every linked block; what is pinned or being filled stays with its owner. */
+/** Frees all slab pages and linked blocks. Pinned and staged blocks stay with their holders. */
 export function clearArena(shard: Shard): void {
   const { words, pages } = shard;
   words.fill(0, L.CLASS_HEADS, L.CLASS_HEADS + CLASS_UNITS.length);
@@ -268,7 +272,7 @@ export function clearArena(shard: Shard): void {
   }
 }
 
-/** Whether holes are so many that records should move; without lock. */
+/** Returns whether the shard has enough free slots to need compaction. Safe without a lock. */
 export function isFragmented(shard: Shard): boolean {
   return hasHoles(shard.words);
 }
@@ -281,7 +285,7 @@ function isFull(pages: Int32Array, meta: number, size: number): boolean {
   return pages[meta + L.PAGE_SLOTS] === 0 && pages[meta + L.PAGE_FILLED] + size > L.PAGE_UNITS;
 }
 
-// A class's list of pages with free slots.
+// ---- a size class's list of pages with free slots -----------------------------------------------
 
 function nextOf(pages: Int32Array, page: number): number {
   return pages[(page - 1) * L.PAGE_WORDS + L.PAGE_NEXT];
@@ -295,7 +299,7 @@ function unlink(shard: Shard, page: number, sizeClass: number): void {
   removeFromList(shard, L.CLASS_HEADS + sizeClass, L.PAGE_NEXT, page);
 }
 
-/** Makes the page behind `page` the first of its class's list, and `page` the last. */
+/** Rotates the class's list so that `page` becomes its last page. */
 function beginListBehind({ words, pages }: Shard, page: number, sizeClass: number): void {
   const head = words[L.CLASS_HEADS + sizeClass], next = pages[page * L.PAGE_WORDS + L.PAGE_NEXT];
   if (next === 0) return;
@@ -306,8 +310,9 @@ function beginListBehind({ words, pages }: Shard, page: number, sizeClass: numbe
 }
 
 /**
- * Finer where hashes and short values are: a step of 12 % there cost a hash of 20 fields 8 %. From 1 to 8 KiB a slot is a
- * part of the page, and at most 1.13 times as long as the one before.
+ * Computes the slot sizes. Steps are finer up to 1 KiB, where 12 % steps wasted 8 % on a hash of 20
+ * fields. From 1 to 8 KiB, each size divides a page evenly and is at most 1.13 times the previous
+ * one.
  */
 function classSizes(): Int32Array {
   const sizes: number[] = [];

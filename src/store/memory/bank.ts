@@ -1,28 +1,29 @@
-// Banks: memory that several shards share, page by page; knows neither records nor what a page is used for.
+// Banks: the page allocator that shards share.
 //
-// A bank is an arena of 64 KiB pages, reserved once. Each page has one owner at a time. The lowest free page is taken
-// first, by Atomics and without a lock, so that no more memory is touched than was ever in use at once, whichever shards
-// used it. A reader without lock may still look at a page that has gone on to another shard: it left its own by a change,
-// so the reader's check of the sequence fails.
+// A bank is a range of 64 KiB pages, reserved once. Each page has one owner at a time. Pages are
+// allocated from an atomic bitmap without a lock, lowest first, so resident memory never exceeds
+// the peak of all shards together. A lock-free reader may still see a page that now belongs to
+// another shard. Freeing it was a write to the old shard, so that reader's validation fails.
 //
-// Pages are numbered through all banks. The first banks are homes: each shard has its slots in one of them. The others
-// have only blocks, once the homes are nearly full: when `maxmemory` was raised, and clients and the log hold much beside.
+// Page numbers run through all banks. The first banks are home banks, and each shard keeps its
+// slots in one of them. The others hold only blocks, and are used once the home banks are nearly
+// full, as when `maxmemory` was raised and clients and the WAL hold many values.
 import { createSharedBytes, openSharedMemory, type SharedBytes } from "../../bytes/shared_copy.ts";
 import * as L from "../layout.ts";
 import { powerOfTwo } from "../store_plan.ts";
 
-/** The shared memory of all banks; can be posted to another thread. */
+/** The shared memory of all banks. It can be posted to another thread. */
 export interface BankMemory {
   readonly arenas: readonly SharedBytes[];
-  /** Descriptions of all pages. */
+  /** The descriptors of all pages. */
   readonly pages: SharedArrayBuffer;
-  /** Per bank: three counts, and a bit for each page that is taken. */
+  /** For each bank, three counters and a bitmap of allocated pages. */
   readonly taken: SharedArrayBuffer;
-  /** Banks in which shards have their slots. */
+  /** The number of home banks, which hold the shards' slots. */
   readonly homeCount: number;
 }
 
-// Words of a bank's part of `taken`; the bits begin in a cache line of their own.
+// Word offsets in a bank's part of `taken`. The bitmap starts in a separate cache line.
 /** Pages in use. */
 const USED = 0;
 /** One above the highest page that was ever in use. */
@@ -31,12 +32,12 @@ const TOUCHED = 1;
 const RELEASED = 2;
 const LINE_WORDS = 16;
 const BITS = LINE_WORDS;
-/** Blocks leave a home's last pages to the slots of its shards, which can be in no other bank. */
+/** Blocks go elsewhere once a home bank is this full, because slots cannot use another bank. */
 const BLOCKS_PART = 3 / 4;
 
 /**
- * Reserves `bankCount` banks of `bankBytes`, a power of two of at most 1 GiB; `isQuick` as of `createSharedBytes()`.
- * Throws RangeError if address space runs out.
+ * Reserves `bankCount` banks of `bankBytes`, a power of two of at most 1 GiB. `isQuick` is passed
+ * to `createSharedBytes()`. Throws RangeError if address space runs out.
  */
 export function createBankMemory(
   bankBytes: number,
@@ -46,7 +47,7 @@ export function createBankMemory(
 ): BankMemory {
   const pageCount = bankBytes / L.PAGE_BYTES, words = takenWords(pageCount);
   const taken = new SharedArrayBuffer(L.ALIGN_BYTES + words * bankCount * 4);
-  // The last page is never used: references begin at 6, so those at its end would not survive the mask.
+  // The last page is never used. References start at 6, so its last ones would exceed the mask.
   const last = pageCount - 1, bits = new Int32Array(taken, L.ALIGN_BYTES);
   for (let bank = 0; bank < bankCount; bank++) {
     bits[bank * words + BITS + (last >>> 5)] = 1 << (last & 31);
@@ -57,7 +58,7 @@ export function createBankMemory(
       L.ALIGN_BYTES + bankBytes + L.ARENA_SLACK_BYTES,
       isQuick,
     ),
-    // For every masked page number, and one more: a torn block may look at the one after the last.
+    // One descriptor per masked page number, plus one that a torn block may read past the end.
     pages: new SharedArrayBuffer(
       L.ALIGN_BYTES + (pageCount * powerOfTwo(bankCount) + 1) * L.PAGE_WORDS * 4,
     ),
@@ -70,17 +71,21 @@ function takenWords(pageCount: number): number {
   return BITS + Math.ceil(pageCount / 32 / LINE_WORDS) * LINE_WORDS;
 }
 
-/** All banks as a thread sees them: the views are made once, and serve all shards. */
+/** One thread's views of all banks. They are created once and shared by its shards. */
 export class Banks {
   readonly homeCount: number;
   readonly count: number;
-  /** By bank, repeated up to a power of two so that a masked torn page number always finds a view. */
+  /**
+   * By bank, repeated up to a power of two so that a masked torn page number always finds a view.
+   */
   readonly i32: readonly Int32Array<SharedArrayBuffer>[];
   readonly f64: readonly Float64Array<SharedArrayBuffer>[];
   readonly u8: readonly Uint8Array<SharedArrayBuffer>[];
   readonly views: readonly DataView<SharedArrayBuffer>[];
   readonly pages: Int32Array<SharedArrayBuffer>;
-  /** The bits of a page's number that say which one of its bank it is; those above are the bank's number. */
+  /**
+   * The low `pageShift` bits of a page number are its index in the bank; the rest select the bank.
+   */
   readonly pageShift: number;
   readonly pageMask: number;
   readonly #taken: Int32Array<SharedArrayBuffer>;
@@ -107,11 +112,12 @@ export class Banks {
     this.#words = takenWords(1 << this.pageShift);
   }
 
-  /** Takes the lowest free page of a bank, −1 if it has none. */
+  /** Allocates the lowest free page of a bank. Returns −1 if it is full. */
   take(bank: number): number {
     const taken = this.#taken, head = bank * this.#words;
     const end = head + BITS + (1 << this.pageShift >>> 5);
-    // Plain loads lead to the word, a few hundred at most: 0.3 µs for 64 KiB. Whether the page is free says the exchange.
+    // Plain loads find a candidate word: at most a few hundred, or 0.3 µs per 64 KiB page. The
+    // atomic OR decides whether the page was really free.
     for (let at = head + BITS; at < end; at++) {
       for (let word = taken[at]; word !== -1;) {
         const bit = ~word & (word + 1), before = Atomics.or(taken, at, bit);
@@ -138,21 +144,24 @@ export class Banks {
     return (bank << this.pageShift) + page;
   }
 
-  /** Gives a page back; its description says so already. */
+  /** Frees a page. Its descriptor must already be cleared. */
   give(page: number): void {
     const head = (page >>> this.pageShift) * this.#words, own = page & this.pageMask;
     Atomics.sub(this.#taken, head + USED, 1);
     Atomics.and(this.#taken, head + BITS + (own >>> 5), ~(1 << (own & 31)));
   }
 
-  /** Takes a free page that has been used before, without counting it as used. `giveReleased()` follows. */
+  /**
+   * Claims a free page that has been used before, without counting it as used. Returns false if it
+   * is not available. The caller then calls `giveReleased()`.
+   */
   claim(page: number): boolean {
     const bank = page >>> this.pageShift, own = page & this.pageMask, bit = 1 << (own & 31);
     if (own >= this.touchedOf(bank)) return false;
     return (Atomics.or(this.#taken, bank * this.#words + BITS + (own >>> 5), bit) & bit) === 0;
   }
 
-  /** Gives back a claimed page whose memory was returned to the operating system. */
+  /** Frees a claimed page whose memory was returned to the operating system. */
   giveReleased(page: number): void {
     const head = (page >>> this.pageShift) * this.#words, own = page & this.pageMask;
     const released = page * L.PAGE_WORDS + L.PAGE_RELEASED;
@@ -161,7 +170,7 @@ export class Banks {
     Atomics.and(this.#taken, head + BITS + (own >>> 5), ~(1 << (own & 31)));
   }
 
-  /** The memory of consecutive pages of one bank. */
+  /** Returns the memory of consecutive pages of one bank. */
   bytesOf(page: number, count: number): Uint8Array {
     const start = L.ALIGN_BYTES + (page & this.pageMask) * L.PAGE_BYTES;
     return this.u8[page >>> this.pageShift].subarray(start, start + count * L.PAGE_BYTES);
@@ -173,7 +182,7 @@ export class Banks {
     return page < 0 && this.count > 1 ? this.take(this.bankForBlock()) : page;
   }
 
-  /** The bank in which a block is to be: of the homes the one with the least in use, if that leaves enough to slots. */
+  /** Chooses the bank for a block: the emptiest home bank, unless its shards need it for slots. */
   bankForBlock(): number {
     const home = this.#emptiest(0, this.homeCount);
     if (this.count === this.homeCount) return home;
@@ -190,17 +199,17 @@ export class Banks {
     return emptiest;
   }
 
-  /** Pages that are taken. */
+  /** Returns the number of allocated pages. */
   usedOf(bank: number): number {
     return this.#taken[bank * this.#words + USED];
   }
 
-  /** Pages that ever were. */
+  /** Returns the number of pages that have ever been allocated. */
   touchedOf(bank: number): number {
     return this.#taken[bank * this.#words + TOUCHED];
   }
 
-  /** Pages that occupy memory, used or free. */
+  /** Returns the number of resident pages, allocated or free. */
   residentOf(bank: number): number {
     return this.touchedOf(bank) - this.#taken[bank * this.#words + RELEASED];
   }

@@ -1,9 +1,12 @@
-// Values too large for a slot: chains of whole pages that stay as they are while anybody sends them.
+// Blocks: large values stored as chains of whole pages, which can be pinned and sent in place.
 //
-// A block is staged (being filled by one thread), linked (a record refers to it) or dead (replaced, and freed
-// with its last pin). Dead ones, those that a client is sending, and those that are the log's do not count as memory of
-// the cache: the account has numbers of their own for them. Appending past its end is allowed at any time: who pinned it knows its own length. Bytes
-// are changed in place only under the lock and while nobody has it pinned.
+// A block is staged while one thread fills it, linked once a record refers to it, and dead if it is
+// replaced while pinned. A dead block is freed with its last pin. Dead blocks, blocks being
+// received and blocks of WAL records do not count as used memory; the account tracks them
+// separately.
+//
+// Bytes are changed in place only under the lock, and only if the block is not pinned. Appending is
+// always allowed, because each pin remembers its own length.
 import { fillPieces, type PiecewiseBytes } from "../../bytes/piecewise_bytes.ts";
 import { closeHoles } from "./arena.ts";
 import * as L from "../layout.ts";
@@ -11,12 +14,13 @@ import { freeBlockPages, list, takeBlockPage, takePageAside } from "./page.ts";
 import { lockReading, unlockReading } from "../shard_lock.ts";
 import type { Shard } from "../shard.ts";
 
-/** Pages taken under one hold of the lock. */
+/** Pages allocated per lock acquisition. */
 const PAGES_PER_HOLD = 256;
 
 /**
- * The bytes of a block, piece by piece; sequential access is cheap. Without lock and pin all of it may be torn: each piece
- * then lies within the view and is not empty, and the caller finds out by the shard's sequence.
+ * A cursor over a block's bytes, for which sequential access is cheap. Without a lock or a pin the
+ * data may be torn. Each piece is then still nonempty and within the view, and the caller validates
+ * the seqlock.
  */
 export class Block implements PiecewiseBytes {
   #page: number;
@@ -29,7 +33,9 @@ export class Block implements PiecewiseBytes {
     this.#page = this.#markPage = firstPage;
   }
 
-  /** The longest contiguous piece at `offset` (below the length), at most `bytesMax` bytes. */
+  /**
+   * Returns the longest contiguous piece of at most `bytesMax` at `offset`, which is in the block.
+   */
   piece(offset: number, bytesMax: number): Uint8Array<SharedArrayBuffer> {
     if (offset < this.#pageStart) this.#rewind(offset);
     while (offset >= this.#pageStart + L.PAGE_BYTES) this.#next();
@@ -44,7 +50,7 @@ export class Block implements PiecewiseBytes {
     return banks.u8[this.#page >>> banks.pageShift].subarray(start, start + count);
   }
 
-  /** Goes back to a page at or before `offset`: the one reached by the last step back, if possible. */
+  /** Moves back to the page of `offset`, starting from the last rewind's page if possible. */
   #rewind(offset: number): void {
     if (offset < this.#markStart) this.#markPage = this.firstPage, this.#markStart = 0;
     this.#page = this.#markPage;
@@ -60,11 +66,14 @@ export class Block implements PiecewiseBytes {
   }
 }
 
-/** A block that a reply is being sent from; the pin was taken under the lock. */
+/** A block that is pinned while a reply is sent from it. */
 export class PinnedBlock extends Block {
   #isReleased = false;
 
-  /** Unpins the block, once, and frees it if it was replaced meanwhile. Takes the shard's lock. */
+  /**
+   * Unpins the block, and frees it if it is dead and this was its last pin. Idempotent. Takes the
+   * shard's lock.
+   */
   release(): void {
     if (this.#isReleased) return;
     this.#isReleased = true;
@@ -78,7 +87,7 @@ export class PinnedBlock extends Block {
   }
 }
 
-/** Ends one of the log's pins, as `release()` does for a reader's. Takes the shard's lock. */
+/** Releases one of the WAL's pins, as `release()` does for a reader. Takes the shard's lock. */
 export function releaseForLog(shard: Shard, firstPage: number): void {
   const { words, pages, account } = shard, meta = firstPage * L.PAGE_WORDS;
   lockReading(words);
@@ -90,7 +99,7 @@ export function releaseForLog(shard: Shard, firstPage: number): void {
       pages[meta + L.PAGE_SLOTS] = L.BLOCK_OF_LOG;
       freeBlockPages(shard, firstPage);
     } else {
-      // From now on it is held for readers alone.
+      // Only readers hold the block now.
       const units = pages[meta + L.PAGE_LIVE] * L.PAGE_ACCOUNT_UNITS;
       account.addForClients(units);
       account.addForLog(-units);
@@ -99,18 +108,18 @@ export function releaseForLog(shard: Shard, firstPage: number): void {
   unlockReading(words);
 }
 
-/** A block that is being filled; it belongs to whoever holds this until a record refers to it. */
+/** A block that is being filled. The holder of this object owns it until a record refers to it. */
 export class StagedBlock extends Block {
   isLinked = false;
 
-  /** The same block for a new owner; this one has nothing more to free. */
+  /** Transfers ownership to a new object. `discard()` on this one then does nothing. */
   handOver(): StagedBlock {
     const taken = new StagedBlock(this.shard, this.firstPage, this.lengthBytes);
     this.isLinked = true;
     return taken;
   }
 
-  /** Frees it unless it was linked. Takes the shard's lock. */
+  /** Frees the block unless it was linked. Takes the shard's lock. */
   discard(): void {
     if (this.isLinked) return;
     this.isLinked = true;
@@ -121,8 +130,9 @@ export class StagedBlock extends Block {
 }
 
 /**
- * Takes pages for `lengthBytes` (above 0), with the lock in small holds; null if there is no room. `state`: BLOCK_STAGED
- * where an entry will need it, else what it is for, and then the account's limit does not count.
+ * Allocates a block of `lengthBytes` (above 0), releasing the lock between batches of pages.
+ * Returns null if out of memory. Only a block in the state BLOCK_STAGED, which is meant for a key,
+ * is subject to the account's limit.
  */
 export function stageBlock(
   shard: Shard,
@@ -155,15 +165,15 @@ export function stageBlock(
 }
 
 /**
- * Makes a block that was received from a client the cache's, for the command that is to store it. `makeRoom()` is called,
- * with no lock held, as long as the account's limit does not allow it; where that gives false, so does this, and the
- * block stays its client's. Takes the shard's lock.
+ * Counts a received block as used memory, so that a command can store it. Calls `makeRoom()`,
+ * without a lock, until the block fits the limit. Returns false if `makeRoom()` does, and the block
+ * then still belongs to its client. Takes the shard's lock.
  */
 export function chargeBlock({ shard, firstPage }: StagedBlock, makeRoom: () => boolean): boolean {
   const { words, pages, account } = shard, meta = firstPage * L.PAGE_WORDS;
   if (pages[meta + L.PAGE_SLOTS] !== L.BLOCK_RECEIVED) return true;
   const count = pages[meta + L.PAGE_LIVE], units = count * L.PAGE_ACCOUNT_UNITS;
-  // First: its own memory must not be a reason to evict for it.
+  // Subtract the block first, so that its own memory does not cause evictions.
   account.addForClients(-units);
   while (!account.take(units)) {
     if (makeRoom()) continue;
@@ -178,14 +188,14 @@ export function chargeBlock({ shard, firstPage }: StagedBlock, makeRoom: () => b
   return true;
 }
 
-/** Adds a pin; the caller holds the lock. */
+/** Pins a block. Requires the lock. */
 export function pinBlock(shard: Shard, firstPage: number, lengthBytes: number): PinnedBlock {
   shard.pages[firstPage * L.PAGE_WORDS + L.PAGE_PINS]++;
   shard.words[L.PINNED]++;
   return new PinnedBlock(shard, firstPage, lengthBytes);
 }
 
-/** Adds a pin of the log, which ends with `releaseForLog()`; the caller holds the lock. */
+/** Pins a block for the WAL, until `releaseForLog()`. Requires the lock. */
 export function pinForLog(shard: Shard, firstPage: number): void {
   const { pages, account } = shard, meta = firstPage * L.PAGE_WORDS;
   pages[meta + L.PAGE_PINS]++;
@@ -195,20 +205,20 @@ export function pinForLog(shard: Shard, firstPage: number): void {
   shard.words[L.PINNED]++;
 }
 
-/** Whether anybody has it pinned; the caller holds the lock, so nobody comes to pin it meanwhile. */
+/** Returns whether the block is pinned. Requires the lock, which prevents new pins. */
 export function isBlockPinned(shard: Shard, firstPage: number): boolean {
   return shard.pages[firstPage * L.PAGE_WORDS + L.PAGE_PINS] > 0;
 }
 
-/** A record refers to it from now on; the caller holds the lock. */
+/** Marks the block as owned by a record. Requires the lock. */
 export function linkBlock(block: StagedBlock): void {
   block.isLinked = true;
   block.shard.pages[block.firstPage * L.PAGE_WORDS + L.PAGE_SLOTS] = L.BLOCK_LINKED;
 }
 
 /**
- * Appends bytes to a linked block of `lengthBytes`; the caller holds the lock and records the new length.
- * False, and nothing changed that anybody sees, if there is no room.
+ * Appends to a linked block of `lengthBytes`. The caller holds the lock and stores the new length.
+ * Returns false, with no visible change, if out of memory.
  */
 export function appendToBlock(
   shard: Shard,
@@ -222,7 +232,7 @@ export function appendToBlock(
   if (shard.pages[meta + L.PAGE_LIVE] < needed) closeHoles(shard);
   while (shard.pages[meta + L.PAGE_LIVE] < needed) {
     const page = takeBlockPage(shard, bank);
-    // Pages already added stay as room at the end of the chain: the next append uses them.
+    // Pages already added stay in the chain, and the next append uses them.
     if (page < 0) return false;
     if (shard.pages[meta + L.PAGE_LOG_PINS] > 0) shard.account.addUnwritten(L.PAGE_ACCOUNT_UNITS);
     addToChain(shard, firstPage, shard.pages[meta + L.PAGE_LAST] - 1, page);
@@ -254,12 +264,12 @@ function addToChain(shard: Shard, first: number, last: number, page: number): vo
   pages[first * L.PAGE_WORDS + L.PAGE_LAST] = page + 1;
 }
 
-/** Only where the chain goes on. */
+/** Returns the next page of a block. `page` must not be its last. */
 function nextPage({ pages, pageMask }: Shard, page: number): number {
   return (pages[page * L.PAGE_WORDS + L.PAGE_NEXT] - 1) & pageMask;
 }
 
-/** First byte of a page in its bank. */
+/** Returns the byte offset of a page in its bank. */
 function pageStart(bankMask: number, page: number): number {
   return L.ALIGN_BYTES + (page & bankMask) * L.PAGE_BYTES;
 }

@@ -1,9 +1,9 @@
-// Values that are too long for one slot, as chains of parts: all of one size, but for the last, which is as long as the rest.
+// Long values: strings and field values that exceed one slot, stored as a chain of parts.
 //
-// So an eighth of a value's memory is wasted at most, and no page belongs to one value alone. Strings and values of fields
-// use them alike: its owner stores its length and the reference to its first part. Parts move, so nobody may send from
-// them: they are copied, without lock too, where what is read may be torn and the caller confirms the shard's sequence.
-// Unless said otherwise, the caller holds the shard's lock for changes.
+// All parts have the same size except the last, which fits the remainder. This wastes at most an
+// eighth of the memory, and needs no dedicated pages. The owner stores the length and the first
+// part's reference. Parts can move, so they are copied and never sent in place. A lock-free copy
+// may be torn, and the caller validates the seqlock. Changes require the shard's write lock.
 import type { PiecePlaces, PiecewiseBytes } from "../../bytes/piecewise_bytes.ts";
 import { CLASS_UNITS, classOfUnits, freeSlot, slotUnits } from "./arena.ts";
 import * as L from "../layout.ts";
@@ -17,7 +17,7 @@ import {
 } from "./part.ts";
 import type { Shard } from "../shard.ts";
 
-/** A part of a long value begins with a word more than others: the part before it, 0 for the first. */
+/** These parts have one more header word: the previous part, or 0 in the first. */
 const PREVIOUS_BYTES = 4;
 const HEAD_BYTES = PART_HEAD_BYTES + PREVIOUS_BYTES;
 const PART_SLOT_BYTES = L.PAGE_BYTES / 8;
@@ -25,8 +25,8 @@ const PART_SLOT_BYTES = L.PAGE_BYTES / 8;
 export const PART_VALUE_BYTES = PART_SLOT_BYTES - HEAD_BYTES;
 
 /**
- * The bytes of a long value, piece by piece; sequential access is cheap. What is torn lies within the view, and no piece is
- * empty.
+ * A cursor over a long value's bytes, for which sequential access is cheap. Even in a torn read,
+ * each piece is nonempty and within the view.
  */
 export class LongValue implements PiecewiseBytes, PiecePlaces {
   start = 0;
@@ -45,7 +45,9 @@ export class LongValue implements PiecewiseBytes, PiecePlaces {
     return this.shard.u8;
   }
 
-  /** The longest contiguous piece at `offset` (below the length), at most `bytesMax` bytes. */
+  /**
+   * Returns the longest contiguous piece of at most `bytesMax` at `offset`, which is in the value.
+   */
   piece(offset: number, bytesMax: number): Uint8Array<SharedArrayBuffer> {
     const count = this.seek(offset, bytesMax);
     return this.shard.u8.subarray(this.start, this.start + count);
@@ -64,8 +66,9 @@ export class LongValue implements PiecewiseBytes, PiecePlaces {
 }
 
 /**
- * Makes a value of `lengthBytes` (above 0), which the caller fills and refers to; gives its first part, 0 if there is no
- * memory. `ownerHash`: the hash of the key; `number`: what the key's type finds the value by, of several.
+ * Allocates a value of `lengthBytes` (above 0) for the caller to fill. Returns its first part, or 0
+ * if out of memory. `ownerHash` is the key's hash. `number` lets the key's type find this value
+ * among its others when a part moves.
  */
 export function makeLong(
   shard: Shard,
@@ -91,8 +94,8 @@ export function makeLong(
 }
 
 /**
- * Makes a value of `oldBytes` longer; what it grows by is the caller's to fill. Gives its first part, which may be another
- * one now; 0, and nothing changed, if there is no memory.
+ * Extends a value to `newBytes`, and leaves the new bytes for the caller to fill. Returns its first
+ * part, which may have changed. Returns 0 and changes nothing if out of memory.
  */
 export function growLong(
   shard: Shard,
@@ -123,7 +126,7 @@ export function growLong(
   return firstPart;
 }
 
-/** Frees all parts: what refers to the first one goes next. */
+/** Frees all parts of a value. The caller removes the reference to it. */
 export function dropLong(shard: Shard, firstPart: number): void {
   for (let part = firstPart; part !== 0;) {
     const next = nextPart(shard, part);
@@ -132,19 +135,19 @@ export function dropLong(shard: Shard, firstPart: number): void {
   }
 }
 
-/** Bytes that the parts of such a value take. */
+/** Returns the memory that the parts of a value of this length take. */
 export function longBytes(lengthBytes: number): number {
   const whole = Math.floor(lengthBytes / PART_VALUE_BYTES), rest = lengthBytes % PART_VALUE_BYTES;
   const restUnits = rest === 0 ? 0 : CLASS_UNITS[classOfUnits((HEAD_BYTES + rest + 7) >>> 3)];
   return whole * PART_SLOT_BYTES + restUnits * 8;
 }
 
-/** Whether a part is one of a long value, and not one that its type has for itself. */
+/** Returns whether a part belongs to a long value, and not to a collection's own structure. */
 export function isOfValue(shard: Shard, part: number): boolean {
   return (shard.i32[part * 2] & L.FLAG_OF_VALUE) !== 0;
 }
 
-/** The first part of the value that `part` is one of. */
+/** Returns the first part of the value that `part` belongs to. */
 export function firstOfValue(shard: Shard, part: number): number {
   for (let previous = previousOf(shard, part); previous !== 0;) {
     part = previous;
@@ -153,7 +156,10 @@ export function firstOfValue(shard: Shard, part: number): number {
   return part;
 }
 
-/** A part has moved to `to`: its neighbours refer to it there. True if it is the first, so that its owner has to as well. */
+/**
+ * Updates the neighbours of a part that has moved to `to`. Returns true if it is the first part,
+ * whose owner must be updated too.
+ */
 export function relinkNeighbours(shard: Shard, to: number): boolean {
   const next = nextPart(shard, to), previous = previousOf(shard, to);
   if (next !== 0) setPrevious(shard, next, to);

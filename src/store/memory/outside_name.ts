@@ -1,11 +1,12 @@
-// Field names and members that are too long for a segment. Their bytes are stored like an outside value.
+// Field names and members that are too long for a segment. They are stored like outside values.
 //
 // The segment holds a stub of three words in place of the name:
 //   word 0   length in bytes
 //   word 1   reference to the bytes, as in `outside_value.ts`
 //   word 2   keyed hash of the name, so that lookups and rehashing need not read the bytes
-// A name's position is always given as (word, bytes). Its length alone tells whether `word` is the name or the stub.
-// Reading is safe without a lock: the bytes may be torn, and the caller validates the shard's sequence.
+// A name's position is always given as (word, bytes). Its length alone tells whether `word` is the
+// name or the stub. Reading is safe without a lock: the bytes may be torn, and the caller validates
+// the seqlock.
 import { copyPiece, fillPieces } from "../../bytes/piecewise_bytes.ts";
 import { createWordMemory, type WordMemory } from "../../bytes/word_memory.ts";
 import { INLINE_NAME_BYTES_MAX } from "../../limits.ts";
@@ -34,7 +35,10 @@ export function isOutsideName(nameBytes: number): boolean {
   return nameBytes > INLINE_BYTES_MAX;
 }
 
-/** Stores `view[start..end)` and returns the reference for its stub, or 0 if out of memory. `number`: as in `makeLong()`. */
+/**
+ * Stores `view[start..end)` and returns the reference for its stub, or 0 if out of memory.
+ * `number`: as in `makeLong()`.
+ */
 export function storeName(
   shard: Shard,
   ownerHash: number,
@@ -81,7 +85,7 @@ export function freeName(shard: Shard, stub: number): number {
   return valueUnits(nameBytes);
 }
 
-/** The keyed hash of a stored name, inline or not. */
+/** Returns the keyed hash of a stored name, inline or not. */
 export function storedNameHash(
   i32: Int32Array,
   word: number,
@@ -94,7 +98,10 @@ export function storedNameHash(
     : hashKeyWords(i32, word, nameBytes, k0, k1, 0);
 }
 
-/** The bytes of a stub. They are empty if a torn stub claims more than its block holds, which limits what readers copy. */
+/**
+ * Returns the name that a stub refers to. It is empty if a torn stub claims more than its block
+ * holds, which limits what readers copy.
+ */
 export function outsideName(shard: Shard, stub: number): OutsideValue {
   const nameBytes = lengthAt(shard, stub), reference = referenceOf(shard.i32, stub);
   if (isBlockLength(nameBytes)) {
@@ -106,7 +113,10 @@ export function outsideName(shard: Shard, stub: number): OutsideValue {
   return valueOf(shard, nameBytes, reference);
 }
 
-/** Compares a stub's name with `view[start..end)` in byte order: negative if the stored name sorts first. */
+/**
+ * Compares a stub's name with `view[start..end)` in byte order: negative if the stored name sorts
+ * first.
+ */
 export function compareOutside(
   shard: Shard,
   stub: number,
@@ -131,7 +141,10 @@ export function compareOutside(
 
 /** Presents stored names as contiguous bytes: inline ones in place, outside ones as a copy. */
 export class NameReader {
-  /** The name that was read last is `[start, end)`. `start` is a multiple of 4, and 3 bytes past `end` are readable. */
+  /**
+   * The name that was read last is `[start, end)`. `start` is a multiple of 4, and 3 bytes past
+   * `end` are readable.
+   */
   start = 0;
   end = 0;
   /** Reused from name to name. Weak, so that an idle reader does not retain its longest name. */
@@ -163,7 +176,10 @@ export class NameReader {
   }
 }
 
-/** Adds up the memory that a command must reserve so that storing its outside names cannot fail midway. */
+/**
+ * Adds up the memory that a command must reserve so that storing its outside names cannot fail
+ * midway.
+ */
 export class NameReservation {
   #units = 0;
   #chains = 0;

@@ -1,8 +1,9 @@
-// Field values, list elements and names that are stored outside their segment: chains of parts, or blocks of whole pages.
+// Field values, list elements and names that are stored outside their segment: chains of parts, or
+// blocks of whole pages.
 //
-// The segment holds two words: the length in bytes, then the chain's first part or the block's first page + 1. A part that
-// moves finds its segment by its number, whose meaning depends on the owner's type. The caller holds the write lock unless
-// stated otherwise.
+// The segment holds two words: the length in bytes, then the chain's first part or the block's
+// first page + 1. A part that moves finds its segment by its number, whose meaning depends on the
+// owner's type. The caller holds the write lock unless stated otherwise.
 import type { PiecewiseBytes } from "../../bytes/piecewise_bytes.ts";
 import { dropBlock } from "./page.ts";
 import { Block, linkBlock, pinBlock, type PinnedBlock, stageBlock } from "./block.ts";
@@ -11,17 +12,22 @@ import { dropLong, longBytes, LongValue, makeLong, PART_VALUE_BYTES } from "./lo
 import type { Shard } from "../shard.ts";
 import { whileKept } from "../shard_lock.ts";
 
-/** The bytes of such a value. */
 export interface OutsideValue extends PiecewiseBytes {
   readonly lengthBytes: number;
 }
 
-/** Longer values are blocks: pinned to be read, and never changed in place. */
+/**
+ * Returns whether a value of this length is a block, which is pinned to be read and never changed
+ * in place.
+ */
 export function isBlockLength(lengthBytes: number): boolean {
   return lengthBytes > L.LONG_VALUE_BYTES_MAX;
 }
 
-/** Makes a value of `lengthBytes` (above 0) for the caller to fill, and gives what refers to it; 0 if there is no memory. */
+/**
+ * Allocates a value of `lengthBytes` (above 0) for the caller to fill. Returns its reference, or 0
+ * if out of memory.
+ */
 export function makeValue(
   shard: Shard,
   ownerHash: number,
@@ -40,25 +46,25 @@ export function freeValue(shard: Shard, lengthBytes: number, value: number): voi
   else dropLong(shard, value);
 }
 
-/** Units of 8 bytes that such a value takes. */
+/** Returns the memory that a value of this length takes, in 8-byte units. */
 export function valueUnits(lengthBytes: number): number {
   if (isBlockLength(lengthBytes)) return Math.ceil(lengthBytes / L.PAGE_BYTES) * L.PAGE_UNITS;
   return longBytes(lengthBytes) >>> 3;
 }
 
-/** Whether a value of one length may be written where one of the other lies. */
+/** Returns whether a value of `lengthBytes` can overwrite one of `oldBytes` in place. */
 export function isSameForm(oldBytes: number, lengthBytes: number): boolean {
   return !isBlockLength(oldBytes) && !isBlockLength(lengthBytes) &&
     Math.ceil(oldBytes / PART_VALUE_BYTES) === Math.ceil(lengthBytes / PART_VALUE_BYTES) &&
     longBytes(oldBytes) === longBytes(lengthBytes);
 }
 
-/** Length of the value that the entry with its words at `word` refers to; without lock too. */
+/** Returns the length of the value whose two words are at `word`. Safe without a lock. */
 export function lengthAt(shard: Shard, word: number): number {
   return shard.i32[word] & 0x7fffffff;
 }
 
-/** The bytes of that value; without lock too, where they may be torn. */
+/** Returns the value whose two words are at `word`. Without a lock, its bytes may be torn. */
 export function valueAt(shard: Shard, word: number): OutsideValue {
   return valueOf(shard, lengthAt(shard, word), shard.i32[word + 1]);
 }
@@ -69,12 +75,12 @@ export function valueOf(shard: Shard, lengthBytes: number, value: number): Outsi
     : new LongValue(shard, value & shard.unitMask, lengthBytes);
 }
 
-/** The first page of that value, which is a block. */
+/** Returns the first page of the block whose two words are at `word`. */
 export function blockPageAt(shard: Shard, word: number): number {
   return shard.i32[word + 1] - 1;
 }
 
-/** Pins it; under a lock. */
+/** Pins the block whose two words are at `word`. Requires the read or write lock. */
 export function pinAt(shard: Shard, word: number): PinnedBlock {
   return pinBlock(shard, blockPageAt(shard, word), lengthAt(shard, word));
 }

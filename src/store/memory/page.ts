@@ -1,11 +1,13 @@
-// The pages that a shard has: taken from a bank and the account, listed, and given back; slots and blocks are made of them.
+// A shard's pages: allocating them from a bank, charging them to the account, and freeing them.
 //
-// The caller holds the shard's lock in every function here.
+// The caller holds the shard's lock.
 import * as L from "../layout.ts";
 import type { Shard } from "../shard.ts";
 import { beginMutation, endMutation } from "../mutation.ts";
 
-/** Takes a page for slots, in the shard's own bank; −1 if the account or the bank has none. */
+/**
+ * Allocates a slab page in the shard's home bank. Returns −1 if the account or the bank is full.
+ */
 export function takeSlabPage(shard: Shard, isForced: boolean): number {
   if (isForced) shard.account.force(L.PAGE_ACCOUNT_UNITS);
   else if (!charge(shard)) return -1;
@@ -14,12 +16,12 @@ export function takeSlabPage(shard: Shard, isForced: boolean): number {
   return page;
 }
 
-/** Takes a page for a block that entries need, if possible of that bank; −1 if the account or all banks have none. */
+/** Allocates a page for a key's block, preferably in `bank`. Returns −1 if out of memory. */
 export function takeBlockPage(shard: Shard, bank: number): number {
   return charge(shard) ? charged(shard, shard.banks.takeForBlock(bank)) : -1;
 }
 
-/** The same for a block that no entry needs: the caller accounts for it. */
+/** Allocates a page for a block without a key. The caller accounts for it. */
 export function takePageAside(shard: Shard, bank: number): number {
   const page = owned(shard, shard.banks.takeForBlock(bank));
   if (page >= 0) shard.words[L.PAGES_ASIDE]++;
@@ -43,7 +45,6 @@ function owned({ pages, number }: Shard, page: number): number {
   return page;
 }
 
-/** Gives back a slab page. */
 export function giveSlabPage(shard: Shard, page: number): void {
   unlist(shard, page);
   give(shard, page);
@@ -51,7 +52,7 @@ export function giveSlabPage(shard: Shard, page: number): void {
   shard.account.give(L.PAGE_ACCOUNT_UNITS);
 }
 
-/** From the moment when its bit is cleared, another shard may have the page. */
+/** Clears the descriptor first, because another shard may take the page as soon as it is free. */
 function give({ banks, pages }: Shard, page: number): void {
   pages[page * L.PAGE_WORDS + L.PAGE_KIND] = 0;
   pages[page * L.PAGE_WORDS + L.PAGE_OWNER] = 0;
@@ -59,8 +60,8 @@ function give({ banks, pages }: Shard, page: number): void {
 }
 
 /**
- * Takes memory for `pages` from the account ahead of need: no other thread can take it before the change that needs it.
- * False, and nothing taken, if there is not as much. What is left of it goes back with `endGrant()`.
+ * Reserves `pages` in the account for the next write, so that no other thread can take them.
+ * Returns false if they are not available. `endGrant()` returns the unused remainder.
  */
 export function grantPages(shard: Shard, pages: number): boolean {
   endGrant(shard);
@@ -75,9 +76,10 @@ export function endGrant(shard: Shard): void {
   shard.grantedUnits = 0;
 }
 
-// ---- lists of pages -----------------------------------------------------------------------------------
-// The header's word `head` has the first page + 1. `links` is the next one in a page's description, and the one before lies
-// behind it: before the first comes the last, so that a list can be walked and begun from either end.
+// ---- page lists --------------------------------------------------------------------------------
+// The header word `head` holds the first page + 1. In a page's descriptor, word `links` refers to
+// the next page, and the following word to the previous one. The first page's previous page is the
+// last, so a list can be traversed from either end.
 
 export function addToList(
   { words, pages }: Shard,
@@ -112,7 +114,7 @@ export function removeFromList(
   if (follower !== 0) pages[(follower - 1) * L.PAGE_WORDS + links + 1] = previous;
 }
 
-/** Adds a slab page, or the first one of a block, to what the shard has. */
+/** Adds a slab page, or a block's first page, to the shard's list of its pages. */
 export function list(shard: Shard, page: number): void {
   addToList(shard, L.OWN_PAGES, L.PAGE_OWN_NEXT, page);
 }
@@ -121,11 +123,11 @@ function unlist(shard: Shard, page: number): void {
   removeFromList(shard, L.OWN_PAGES, L.PAGE_OWN_NEXT, page);
 }
 
-// ---- the pages of a block ------------------------------------------------------------------------------
+// ---- freeing blocks -----------------------------------------------------------------------------
 
 /**
- * No record refers to the block any more: frees it, or leaves that to the last pin. What is held only for the log or for
- * readers is no part of the cache's memory: entries would be evicted for it, and none of that would free any.
+ * Frees a block that no record refers to any more, or marks it dead if it is pinned. A dead block
+ * does not count as used memory, because evicting keys could not free it.
  */
 export function dropBlock(shard: Shard, firstPage: number): void {
   const { pages, words, account } = shard, meta = firstPage * L.PAGE_WORDS;

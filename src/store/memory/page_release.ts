@@ -1,8 +1,10 @@
-// Returns free memory to the operating system, and asks for huge pages where memory is densely used.
+// Returns free memory to the operating system, and asks for huge pages where memory is densely
+// used.
 //
-// Memory is released only after it has been free for some seconds, so a cache that is refilled keeps it. A page is
-// claimed in its bank's bitmap first, which keeps every shard from taking it meanwhile; pinned pages are never free. A
-// reader without a lock may then see zeros, which is one more kind of torn read.
+// Memory is released only after it has been free for some seconds, so a cache that is refilled
+// keeps it. A page is claimed in its bank's bitmap first, which keeps every shard from taking it
+// meanwhile; pinned pages are never free. A reader without a lock may then see zeros, which is one
+// more kind of torn read.
 import * as L from "../layout.ts";
 import type { Shard } from "../shard.ts";
 import { lockReading, unlockReading } from "../shard_lock.ts";
@@ -20,11 +22,17 @@ const CHECK_MS = 1000;
 const CHECKS_BEFORE_RELEASE = 5;
 /** Work is done in slices of about this length, with a pause after each. */
 const SLICE_MS = 0.5, PAUSE_MS = 2;
-/** What all banks together, or the indexes, keep for reuse: this much, or this part of what they use. */
+/**
+ * Free memory that the banks, or the indexes, keep for reuse: at least this size, or this fraction
+ * of their used memory.
+ */
 const SPARE_BYTES_MIN = 4 * 2 ** 20, SPARE_PART = 1 / 8;
-/** Pages that are claimed at once, and bytes of an index that are released under one hold of its lock. */
+/** Pages claimed at once, and index bytes released per lock acquisition. */
 const STEP_PAGES = 32, STEP_BYTES = 2 * 2 ** 20;
-/** A huge page wastes up to 2 MiB, so the start of a bank, which is all that a small cache uses, has none. */
+/**
+ * A huge page wastes up to 2 MiB, so the start of a bank, which is all that a small cache uses, has
+ * none.
+ */
 const SMALL_PAGES = 256;
 
 export class PageRelease {
@@ -36,7 +44,7 @@ export class PageRelease {
   #checks = 0;
   #work: Generator<void> | null = null;
 
-  /** One per process. */
+  /** Create only one per process. */
   constructor(shards: readonly Shard[], advice: PageAdvice) {
     this.#shards = shards;
     this.#banks = shards[0].banks;
@@ -83,21 +91,21 @@ export class PageRelease {
     this.#advice.trimAllocator();
   }
 
-  /** Free pages that are resident, beyond those that the bank keeps. */
+  /** Returns the number of free resident pages beyond the bank's reserve. */
   #sparePages(bank: number): number {
     const used = this.#banks.usedOf(bank);
     return this.#banks.residentOf(bank) - used -
       Math.max(SPARE_BYTES_MIN / L.PAGE_BYTES / this.#banks.homeCount, used * SPARE_PART);
   }
 
-  /** From the top down, since the lowest free pages are reused first. */
+  /** Releases from the top down, since the lowest free pages are reused first. */
   *#releaseBank(bank: number): Generator<void> {
     const banks = this.#banks, first = bank << banks.pageShift;
     // Otherwise the kernel would fill the holes again to make huge pages.
     this.#useHugePages(bank, banks.pageMask + 1);
     let end = banks.touchedOf(bank);
     for (; end > 0 && this.#sparePages(bank) > 0; end -= STEP_PAGES) {
-      // One page more, so that the system's page that two steps share is released too.
+      // Overlap by one page, so that the OS page on the boundary of two steps is released too.
       this.#releaseFree(first + Math.max(0, end - STEP_PAGES), first + end + 1);
       yield;
     }
@@ -132,7 +140,9 @@ export class PageRelease {
     return idleBytes > units * L.ACCOUNT_UNIT_BYTES * SPARE_PART;
   }
 
-  /** Releases the gap between the primary and the overflow buckets, and the unused expiry bounds. */
+  /**
+   * Releases the gap between the primary and the overflow buckets, and the unused expiry bounds.
+   */
   *#releaseIndex(shard: Shard): Generator<void> {
     const { words, buckets, bounds } = shard;
     const bucketAt = (bucket: number) => (L.BUCKET_BASE + bucket * L.BUCKET_WORDS) * 4;
@@ -152,7 +162,10 @@ export class PageRelease {
     unlockReading(words);
   }
 
-  /** `unused()` gives a range of bytes in `region`, which holds only while the shard is locked. */
+  /**
+   * Releases the byte range of `region` that `unused()` returns. The range is valid only under the
+   * lock.
+   */
   *#releaseUnused(
     { words }: Shard,
     region: ArrayBufferView,

@@ -1,11 +1,12 @@
-// Parts of values that are too large for a record: slots of the arena that no entry refers to, with words that lead back
-// to their owner.
+// Parts: arena slots that hold pieces of a value too large for one record. The index does not refer
+// to them, so each has a header that leads back to its owner:
 //
-//   word 0   hash of the owner's key: `part_owner.ts` finds the owner by it, whatever its type
-//   word 1   which part of the value it is, in numbers of the value's type
-//   word 2   the part that goes on where this one ends, 0 for none
-//   then what the type stores in it
-// The caller holds the shard's lock for changes, but where it says otherwise.
+//   word 0   hash of the owner's key, by which `part_owner.ts` finds the owner
+//   word 1   the part's number within the value; its meaning depends on the type
+//   word 2   the next part, or 0
+//   payload
+//
+// The caller holds the shard's write lock unless stated otherwise.
 import { allocateSlot, countFreeSlots, reuseSlot, slotUnits } from "./arena.ts";
 import * as L from "../layout.ts";
 import { recordUnits, valueBytesOf, valueStartOf } from "../record.ts";
@@ -15,18 +16,18 @@ const OWNER = 0;
 const NUMBER = 1;
 const NEXT = 2;
 const PART_HEAD_WORDS = 3;
-/** Bytes of a slot before what a type stores in it. */
+/** Bytes of a slot before the part's payload. */
 export const PART_HEAD_BYTES = L.RECORD_HEADER_BYTES + PART_HEAD_WORDS * 4;
-/** Words that a type can store in a part, at most. */
+/** The largest payload of a part. */
 export const PART_WORDS_MAX = L.INLINE_VALUE_BYTES_MAX / 4 - PART_HEAD_WORDS;
 
-/** The longest slot of a part. */
+/** The largest slot of a part. */
 const PART_UNITS_MAX = (L.RECORD_HEADER_BYTES + L.INLINE_VALUE_BYTES_MAX) >>> 3;
 
 /**
- * Makes a part with about `words` words for the caller, who fills them; where no page is to be had for them, with at
- * least `leastWords`, in a slot that is free, however long: what is left of it is for the next elements. 0 if there is no
- * memory.
+ * Allocates a part with a payload of about `words`, for the caller to fill. If no page is
+ * available, it reuses any free slot of at least `leastWords`; the excess serves later elements.
+ * Returns 0 if out of memory.
  */
 export function makePart(
   shard: Shard,
@@ -54,28 +55,28 @@ function unitsFor(words: number): number {
   return recordUnits(0, (PART_HEAD_WORDS + words) * 4, false);
 }
 
-/** Whether as many parts of at least so many words find a slot that is free already. */
+/** Returns whether `count` parts of at least `words` fit in slots that are already free. */
 export function hasFreeParts(shard: Shard, words: number, count: number): boolean {
   return countFreeSlots(shard, unitsFor(words), PART_UNITS_MAX, count) >= count;
 }
 
-/** First word of what a part holds; without lock too. */
+/** Returns the word index of a part's payload. Safe without a lock. */
 export function partBase(_shard: Shard, ref: number): number {
   return headOf(ref) + PART_HEAD_WORDS;
 }
 
-/** First word of the head: a part has neither key nor expiry time before it. */
+/** Returns the word index of a part's header. A part has no key or expiry time. */
 function headOf(ref: number): number {
   return ref * 2 + L.RECORD_HEADER_WORDS;
 }
 
-/** How many words that are; without lock too, where it is cut to what a part may have. */
+/** Returns the size of a part's payload. Safe without a lock: a torn size is clamped. */
 export function partWords(shard: Shard, ref: number): number {
   const words = (valueBytesOf(shard, ref) >>> 2) - PART_HEAD_WORDS;
   return words > PART_WORDS_MAX || words < 0 ? PART_WORDS_MAX : words;
 }
 
-/** The part that goes on where this one ends, 0 for none; without lock too. */
+/** Returns the next part, or 0. Safe without a lock. */
 export function nextPart(shard: Shard, ref: number): number {
   return shard.i32[headOf(ref) + NEXT] & shard.unitMask;
 }

@@ -1,6 +1,6 @@
-// The way from a part back to the entry that owns it, whatever the entry's type.
+// Lookup of the key that owns a part, for any value type.
 //
-// The caller holds the shard's lock for changes.
+// The caller holds the shard's write lock.
 import { bucketWord, nextBucketWord } from "../buckets/bucket_index.ts";
 import * as L from "../layout.ts";
 import { firstOfValue, isOfValue, relinkNeighbours } from "./long_value.ts";
@@ -10,12 +10,12 @@ import type { Shard } from "../shard.ts";
 import { valueTypeOf } from "../value_types.ts";
 
 /**
- * The slot of the index whose value refers to `part`, 0 if none does: it is being made. The part's words are read at `at`,
- * where it may have been moved to.
+ * Returns the index slot of the key that owns `part`, or 0 if its value is still being built. The
+ * part's contents are read at `at`, in case it has moved.
  */
 export function ownerSlot(shard: Shard, part: number, at: number): number {
   if (isOfValue(shard, at)) {
-    // That one alone is referred to.
+    // The owner refers only to the first part of a long value.
     const first = firstOfValue(shard, at);
     if (first !== at) part = at = first;
   }
@@ -35,7 +35,7 @@ export function ownerSlot(shard: Shard, part: number, at: number): number {
   return 0;
 }
 
-/** A part has moved from one slot of the arena to another: makes its owner refer to the new place. */
+/** Updates the references to a part that has moved from one arena slot to another. */
 export function relinkPart(shard: Shard, from: number, to: number): void {
   if (isOfValue(shard, to) && !relinkNeighbours(shard, to)) return;
   const slot = ownerSlot(shard, from, to);

@@ -1,9 +1,9 @@
-// Parts of large values that were removed and wait to be freed: a list per shard, since a million of them at once would hold
-// up everybody else.
+// Lazy freeing: each shard's list of parts of deleted values that have yet to be freed. Freeing a
+// million parts at once would block all other users of the shard.
 //
-// The shard's header refers to the first, and each to the next in the place where parts have those that go on. What is below
-// one, in whatever way its type has it, goes before it does. Nothing is moved in a shard while it has any. The caller holds
-// the shard's lock for changes.
+// The shard's header refers to the first part, and the list continues through the parts' next
+// links. A part's descendants are freed before the part itself. The shard is not compacted while
+// the list is nonempty, because these parts have no owner. The caller holds the shard's write lock.
 import * as L from "../layout.ts";
 import { nextPart, setNextPart } from "./part.ts";
 import type { Shard } from "../shard.ts";
@@ -12,34 +12,34 @@ const TYPE_BITS = L.TYPE_MASK << L.DATABASE_SHIFT;
 /** Types are numbered from 1. */
 const NOT_NOTED = 0;
 
-/** Leaves a part, with all that is below it, to be freed later by the row of that type. */
+/** Queues a part and its descendants for lazy freeing. `type` is the type of their value. */
 export function leavePart(shard: Shard, type: number, part: number): void {
   leaveChain(shard, type, part, part);
 }
 
-/** Leaves parts of which each refers to the next, from `first` to `last`; takes the same time however many they are. */
+/** Queues the linked parts from `first` to `last` for lazy freeing, in constant time. */
 export function leaveChain(shard: Shard, type: number, first: number, last: number): void {
   setType(shard, first, type);
   setNextPart(shard, last, shard.words[L.REMNANTS]);
   shard.words[L.REMNANTS] = first;
 }
 
-/** Takes the first one off the list, which is to be freed. */
+/** Removes the first part from the list. The caller frees it. */
 export function takeFirst(shard: Shard): void {
   const part = shard.words[L.REMNANTS], next = nextPart(shard, part);
-  // Of a chain only the first part has its type noted.
+  // Only the first part of a chain has the type, so pass it on.
   if (next !== 0 && typeOfRemnant(shard, next) === NOT_NOTED) {
     setType(shard, next, typeOfRemnant(shard, part));
   }
   shard.words[L.REMNANTS] = next;
 }
 
-/** The type is where a record has its database. */
+/** Stores the type in the bits where a record has its database. */
 function setType(shard: Shard, part: number, type: number): void {
   shard.i32[part * 2] = (shard.i32[part * 2] & ~TYPE_BITS) | (type << L.DATABASE_SHIFT);
 }
 
-/** Of which type's value the part was. */
+/** Returns the type of the value that a queued part belonged to. */
 export function typeOfRemnant(shard: Shard, part: number): number {
   return (shard.i32[part * 2] & TYPE_BITS) >>> L.DATABASE_SHIFT;
 }

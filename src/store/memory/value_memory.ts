@@ -1,4 +1,4 @@
-// The memory that a value takes, in its record and outside: the one place that knows every form a value can have there.
+// Freeing and measuring a value's memory, for every form in which it can be stored.
 import { CLASS_UNITS, classOfUnits, freeSlot } from "./arena.ts";
 import { countCompressed } from "../string/compressed.ts";
 import * as L from "../layout.ts";
@@ -19,7 +19,10 @@ import { takeFirst, typeOfRemnant } from "./remnants.ts";
 import type { Shard } from "../shard.ts";
 import { VALUE_TYPES, valueTypeOf } from "../value_types.ts";
 
-/** Frees what the value has outside its record, which is freed next; under the lock for changes. */
+/**
+ * Frees what a value stores outside its record, before the record is freed. Requires the write
+ * lock.
+ */
 export function dropOutside(shard: Shard, ref: number): void {
   if (mayHaveParts(shard, ref)) valueTypeOf(shard, ref).dropParts(shard, ref);
   else if (!isElsewhere(shard, ref)) return;
@@ -27,7 +30,7 @@ export function dropOutside(shard: Shard, ref: number): void {
   else countCompressed(shard, ref, -1);
 }
 
-/** Frees about so many parts that removed values have left; gives how many. Under the lock for changes. */
+/** Lazily frees about `partsMax` parts, and returns how many. Requires the write lock. */
 export function freeRemnants(shard: Shard, partsMax: number): number {
   const { words } = shard;
   let freed = 0;
@@ -42,7 +45,7 @@ export function freeRemnants(shard: Shard, partsMax: number): number {
   return freed;
 }
 
-/** Bytes that an entry takes in the arena: the slot of its record, and what it has outside; without lock too. */
+/** Returns a key's memory in the arena: its slot, and its parts or block. Safe without a lock. */
 export function entryBytes(shard: Shard, ref: number): number {
   const insideBytes = Math.min(insideBytesOf(shard, ref), L.INLINE_VALUE_BYTES_MAX);
   const restBytes = deadlineBytesOf(shard, ref) + insideBytes;

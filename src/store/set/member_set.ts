@@ -1,8 +1,8 @@
-// A set as its thread reads and changes it, member by member: whole numbers in order, or names in a hash without values.
+// Reads and writes of a set, member by member. The caller logs changes and notifies listeners.
 //
-// One object for all sets of a thread, one after the other; it tells neither log nor watches. A set of up to 512 whole numbers
-// is words in ascending order. Once it has another member it is a hash, in one piece or in parts, and stays one. What is said
-// of locks in `hash_reader.ts` and `hash.ts` holds here too.
+// A set of up to 512 integers is a sorted array. Any other member converts it for good into a hash
+// whose fields have no values. A thread reuses one `MemberSet` object for all sets. The locking
+// rules of `hash_reader.ts` and `hash.ts` apply.
 import { createWordMemory, type WordMemory } from "../../bytes/word_memory.ts";
 import * as entries from "../entries.ts";
 import type { KeyRange } from "../entries.ts";
@@ -15,24 +15,30 @@ import { valueBytesOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import * as N from "./whole_numbers.ts";
 
-/** As Redis has it by default. */
+/** Redis's default for `set-max-intset-entries`. */
 export const NUMBERS_MAX = 512;
-/** Bytes of a number's text, and what is read past its end. */
+/** The buffer size for an integer as text, including the slack that is read past its end. */
 const NUMBER_TEXT_WORDS = 7;
-/** Words of an entry and its slot for a short number's text. */
+/** The size of a hash entry and its slot for a short integer as text. */
 const WORDS_PER_NUMBER = 5;
 const SMALL_WORDS = 2048;
-/** Words in order are moved to a shorter record where they take less than a quarter of this one. */
+/** An integer array moves to a smaller record when it uses less than a quarter of its own. */
 const SHRINK_SHIFT = 2;
 const SHRINK_WORDS_MIN = 32;
 
 export class MemberSet {
-  /** The current member is `[start, end)` of `memory`. `start` is a multiple of 4, and 3 bytes past `end` are readable. */
+  /**
+   * The current member is `[start, end)` of `memory`. `start` is a multiple of 4, and 3 bytes past
+   * `end` are readable.
+   */
   start = 0;
   end = 0;
-  /** The current member's bytes if they are stored outside its segment; using them avoids the copy that `memory` makes. */
+  /**
+   * The current member's bytes if they are stored outside its segment; using them avoids the copy
+   * that `memory` makes.
+   */
   outside: OutsideValue | null = null;
-  /** Whether it is held as whole numbers in order. */
+  /** Whether the set is stored as a sorted array of integers. */
   areNumbers = false;
 
   readonly #hash: Hash;
@@ -43,7 +49,9 @@ export class MemberSet {
   readonly #number = new N.WholeNumber();
   #ownerHash = 0;
   #nowMs = 0;
-  /** Of whole numbers: their first word, how many words there are, and the member found. */
+  /**
+   * For an integer array: its first word, its capacity in words, and the current member's index.
+   */
   #base = 0;
   #capacity = 0;
   #index = -1;
@@ -53,17 +61,17 @@ export class MemberSet {
     this.#visit();
   };
 
-  /** `hash`: to open the sets of names with, for nobody else. */
+  /** `hash` opens the sets that are stored as hashes. It must not be shared. */
   constructor(hash: Hash) {
     this.#hash = hash;
   }
 
-  /** Copies an outside member on first use. */
+  /** The memory that holds the current member. An outside member is copied on first use. */
   get memory(): WordMemory {
     return this.#memory ?? this.#names.copy(this.outside!);
   }
 
-  /** The bytes of `memory`, and a view of them. */
+  /** The bytes of `memory`. */
   get bytes(): Uint8Array {
     return this.memory.u8;
   }
@@ -72,19 +80,19 @@ export class MemberSet {
     return this.memory.view;
   }
 
-  /** The word of the current member, or of its stub, in the shard. Not for a set of integers. */
+  /** The word index of the current member, or of its stub. Not valid for an integer array. */
   get nameWord(): number {
     return this.#hash.place.nameWord;
   }
 
-  // ---- opening --------------------------------------------------------------------------------------
+  // ---- opening ----------------------------------------------------------------------------------
 
   open(shard: Shard, ref: number, nowMs: number): void {
     this.#hash.open(shard, ref, nowMs);
     this.#look();
   }
 
-  /** Opens it for changes: `slot` refers to it, and its key has that hash. */
+  /** Opens a set for writing. `slot` is its index slot, and `ownerHash` its key's hash. */
   openForChange(shard: Shard, ref: number, slot: number, ownerHash: number, nowMs: number): void {
     this.#ownerHash = ownerHash;
     this.#nowMs = nowMs;
@@ -104,8 +112,9 @@ export class MemberSet {
   }
 
   /**
-   * Makes an empty set for a key, and opens it for changes; nothing refers to it before `link()`. `members` will come at once,
-   * of `words` as `wordsFor()` has them, or `areNumbers`. False if there is no memory.
+   * Creates an empty set and opens it for writing. It is invisible until `link()`. It is sized for
+   * `members` members, which are all integers if `areNumbers`, and otherwise take `words` (see
+   * `wordsFor()`). Returns false if out of memory.
    */
   prepare(
     shard: Shard,
@@ -131,7 +140,7 @@ export class MemberSet {
     return true;
   }
 
-  /** `prepare()` for a copy of the set that `ref` is in another shard or the same. */
+  /** Like `prepare()`, but copies the set `ref` of shard `from`, which may be the same shard. */
   prepareCopy(
     from: Shard,
     ref: number,
@@ -147,12 +156,12 @@ export class MemberSet {
     return true;
   }
 
-  /** Gives the key the set that was prepared, in the place of whatever it had. */
+  /** Stores the prepared set under the key, replacing any old value. */
   link(key: KeyRange, stamp: number): void {
     this.#hash.link(key, stamp);
   }
 
-  /** Frees the set that was prepared. */
+  /** Frees a prepared set that was not linked. */
   discard(): void {
     this.#hash.discard();
   }
@@ -165,24 +174,24 @@ export class MemberSet {
     return this.#hash.ref;
   }
 
-  /** The entry of the index that refers to the record. */
+  /** The index slot that refers to the record. */
   get slot(): number {
     return this.#hash.slot;
   }
 
-  // ---- reading --------------------------------------------------------------------------------------
+  // ---- reading ----------------------------------------------------------------------------------
 
-  /** Whether it lies in parts, so that a walk needs the lock. */
+  /** Whether the set is stored in parts, so that iterating requires the lock. */
   get isLarge(): boolean {
     return this.#hash.isLarge;
   }
 
-  /** Of a large set, as of a large hash. */
+  /** The number of segments of a large set. */
   get segmentCount(): number {
     return this.#hash.segmentCount;
   }
 
-  /** Members; replay leaves some that have expired, and these are counted until `reap()`. */
+  /** The number of members. After WAL replay it may include expired ones, until `reap()`. */
   get count(): number {
     return this.#hash.fieldCount;
   }
@@ -196,25 +205,28 @@ export class MemberSet {
     return !this.areNumbers && this.#hash.earliestMs !== 0;
   }
 
-  /** Whether all members have expired; a large set has others. */
+  /** Whether all members have expired. Always false for a large set. */
   get isOver(): boolean {
     return this.isDue && !this.isLarge && this.#hash.liveCount() === 0;
   }
 
-  /** Removes members that have expired. */
+  /** Deletes expired members. */
   reap(): void {
     this.#hash.reap();
     this.#look();
   }
 
-  /** What the names of all members take at most, with `overhead` for each. */
+  /** Returns an upper bound of the size of all members, plus `overhead` for each. */
   bytesBound(overhead: number): number {
     return this.areNumbers
       ? this.count * (NUMBER_TEXT_WORDS * 4 + overhead)
       : this.#hash.bytesBound(overhead);
   }
 
-  /** Whether `bytes[start..end)` is a member; `view` sees the same buffer, to 3 bytes past `end`. */
+  /**
+   * Returns whether `bytes[start..end)` is a member. `view` covers the same buffer, and must be
+   * readable for 3 bytes past `end`.
+   */
   has(bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
     if (!this.areNumbers) return this.#hash.has(view, start, end);
     return this.#number.parse(bytes, start, end) && this.#find() >= 0;
@@ -224,13 +236,13 @@ export class MemberSet {
     return N.findNumber(this.shard.i32, this.#base, this.#capacity, this.#number);
   }
 
-  /** Before the first member, for `next()`; a large set under the lock only. */
+  /** Moves before the first member, for `next()`. A large set requires the lock. */
   rewind(from?: number, end?: number): void {
     if (this.areNumbers) this.#index = -1;
     else this.#hash.rewind(from, end);
   }
 
-  /** Positions at the next member; false: none is left. */
+  /** Moves to the next member, or returns false at the end. */
   next(): boolean {
     if (!this.areNumbers) {
       if (!this.#hash.next()) return false;
@@ -242,7 +254,10 @@ export class MemberSet {
     return true;
   }
 
-  /** Positions at a member, each as likely as the next; false if there is none. A large set under the lock only. */
+  /**
+   * Moves to a uniformly random member, or returns false if there is none. A large set requires the
+   * lock.
+   */
   random(): boolean {
     if (!this.areNumbers) {
       if (!this.#hash.random()) return false;
@@ -255,8 +270,9 @@ export class MemberSet {
   }
 
   /**
-   * A step of a scan: `visit()` is called with the set positioned at each member from `cursor` on, until `countMin` were met.
-   * Gives the next cursor, 0 at the end; a small set is met as a whole. With `bytesMax` a step has about as much at most.
+   * Does one step of SSCAN: calls `visit()` at each member from `cursor` on, until about `countMin`
+   * were seen. Returns the next cursor, or 0 at the end. A small set is visited in one step.
+   * `bytesMax` approximately limits the size of a step.
    */
   scan(cursor: number, countMin: number, visit: () => void, bytesMax = Infinity): number {
     if (this.areNumbers) {
@@ -292,9 +308,9 @@ export class MemberSet {
     this.end = this.#number.write(this.#text.u8);
   }
 
-  // ---- changing; under the lock for changes ---------------------------------------------------------
+  // ---- writing; requires the write lock ---------------------------------------------------------
 
-  /** Makes `bytes[start..end)` a member: 1; 0 if it is one already; −1: no memory, and nothing changed. */
+  /** Adds a member. Returns 1 if it is new, 0 if it existed, and −1 if out of memory. */
   add(bytes: Uint8Array, view: DataView, start: number, end: number): number {
     if (this.areNumbers) {
       if (this.#number.parse(bytes, start, end)) {
@@ -307,7 +323,7 @@ export class MemberSet {
     return this.#hash.setName(view, start, end);
   }
 
-  /** Removes a member; false if it is none. The last one leaves a set without members. */
+  /** Deletes a member, or returns false if it is missing. The caller deletes an emptied set. */
   remove(bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
     if (!this.areNumbers) return this.#hash.remove(view, start, end);
     const index = this.#number.parse(bytes, start, end) ? this.#find() : -1;
@@ -320,20 +336,20 @@ export class MemberSet {
     return true;
   }
 
-  /** Gives a member, which is there, a time at which it expires; false: no memory. */
+  /** Sets the expiry time of an existing member. Returns false if out of memory. */
   expire(view: DataView, start: number, end: number, expiresAtMs: number): boolean {
     if (this.areNumbers && !this.#becomeNames()) return false;
     return this.#hash.setExpiry(view, start, end, expiresAtMs) >= 0;
   }
 
-  /** What a member takes in a set of names, in words. */
+  /** Returns the words that a member takes in a set stored as a hash. */
   wordsFor(nameBytes: number): number {
     return this.#hash.wordsFor(nameBytes, 0, false);
   }
 
   /**
-   * Makes room for so many more members, of `words` all together and `wordsEach` at most, so that adding them does not stop
-   * midway; false: there is no memory. `endRoom()` gives back what was not needed. `namePages`: as in `Hash.makeRoom()`.
+   * Reserves memory so that adding `members` members cannot fail midway. Returns false if out of
+   * memory. The other arguments, and `endRoom()`, are as for `Hash.makeRoom()`.
    */
   makeRoom(
     members: number,
@@ -358,7 +374,7 @@ export class MemberSet {
     this.#hash.endRoom();
   }
 
-  /** Makes the number that was parsed last member `index`; false: no memory. */
+  /** Inserts the last parsed integer at `index`. Returns false if out of memory. */
   #insert(index: number): boolean {
     const { i32 } = this.shard, hadHigh = N.isWide(i32, this.#base);
     const hasHigh = hadHigh || this.#number.isWide, words = N.wordsFor(this.count + 1, hasHigh);
@@ -368,7 +384,7 @@ export class MemberSet {
     return true;
   }
 
-  /** Moves the numbers to a record of about so many words; false: no memory. */
+  /** Moves the integer array to a record of about `words`. Returns false if out of memory. */
   #resize(words: number): boolean {
     const { shard, ref, slot } = this, made = entries.remakeRecord(shard, ref, 0, words * 4);
     if (made === 0) return false;
@@ -380,7 +396,7 @@ export class MemberSet {
     return true;
   }
 
-  /** Holds the members as names from now on. False, and nothing changed, if there is no memory. */
+  /** Converts the integer array to a hash. Returns false and changes nothing if out of memory. */
   #becomeNames(): boolean {
     const { shard, ref, slot } = this, hash = this.#hash, count = countOf(shard.i32, this.#base);
     const words = Math.min(count * WORDS_PER_NUMBER, SMALL_WORDS);

@@ -1,23 +1,26 @@
-// Sets of whole numbers, as words in ascending order in the place of a segment's slots; it knows no record.
+// The integer set: a sorted array of 32-bit or 64-bit integers, like Redis's intset.
 //
-//   word 0   members (16) | members that have a high word (16): all, or none
-//   word 1   FLAG_NUMBERS
-//   then the low word of each member; and from the end on, in the same order, the high word of each
-// High words are there once a member needs more than 32 bits. Both counts are where a segment has its own, and their words
-// lie as its slots and its heap do, so that one piece of code copies both. Readers without lock see torn words: counts are
-// cut to what lies in the view.
+//   word 0       number of members (16 bits) | number of high words (16): the same, or 0
+//   word 1       FLAG_NUMBERS
+//   low words    one per member, in ascending order of the members
+//   free space
+//   high words   in the same order, at the end
+//
+// High words are added once any member needs more than 32 bits. The layout matches the header,
+// slots and heap of a hash segment, so the same code copies both. Lock-free readers may see torn
+// words, so counts are clamped to the view.
 import { parseBigInteger, parseInteger, writeInteger } from "../../bytes/number_format.ts";
 import { COUNT_MASK, HEAD_WORDS, HEAP_SHIFT } from "../hash/segment.ts";
 
 const FLAG_NUMBERS = 1 << 18;
 const HIGH = 2 ** 32;
 
-/** A signed number of 64 bits, in two words. */
+/** A signed 64-bit integer in two words. */
 export class WholeNumber {
   low = 0;
   high = 0;
 
-  /** Reads `bytes[start..end)`; false if that is no number, or not written as a number is. */
+  /** Parses `bytes[start..end)`. Returns false unless it is an integer in canonical form. */
   parse(bytes: Uint8Array, start: number, end: number): boolean {
     const small = parseInteger(bytes, start, end);
     if (small === small) {
@@ -32,7 +35,9 @@ export class WholeNumber {
     return true;
   }
 
-  /** Writes it to the beginning of `bytes`, which has at least 20; gives how many it took. */
+  /**
+   * Writes the integer as text at the start of `bytes` (at least 20 long), and returns the length.
+   */
   write(bytes: Uint8Array): number {
     const value = this.high * HIGH + (this.low >>> 0);
     if (Number.isSafeInteger(value)) return writeInteger(bytes, 0, value);
@@ -46,7 +51,7 @@ export class WholeNumber {
   }
 }
 
-/** Whether the words at `base` are such a set, and no segment. */
+/** Returns whether the words at `base` are an integer set and not a hash segment. */
 export function areNumbers(i32: Int32Array, base: number): boolean {
   return (i32[base + 1] & FLAG_NUMBERS) !== 0;
 }
@@ -56,12 +61,12 @@ export function clearNumbers(i32: Int32Array, base: number): void {
   i32[base + 1] = FLAG_NUMBERS;
 }
 
-/** Members, as many as may lie in `capacity` words. */
+/** Returns the number of members, clamped to `capacity`. */
 export function countNumbers(i32: Int32Array, base: number, capacity: number): number {
   return Math.min(i32[base] & COUNT_MASK, capacity);
 }
 
-/** Whether members have high words. */
+/** Returns whether the members have high words. */
 export function isWide(i32: Int32Array, base: number): boolean {
   return i32[base] >>> HEAP_SHIFT !== 0;
 }
@@ -82,7 +87,7 @@ export function readNumber(
   number.high = isWide(i32, base) ? i32[base + capacity - count + index] : low >> 31;
 }
 
-/** Index of the number among the members; if it is none, −1 less the index that it would have. */
+/** Returns the index of an integer, or −1 − its insertion point if it is missing. */
 export function findNumber(
   i32: Int32Array,
   base: number,
@@ -102,14 +107,17 @@ export function findNumber(
   return -1 - from;
 }
 
-/** Gives each member a high word; there has to be room for them. */
+/** Adds a high word for each member. The set must have space for them. */
 export function widen(i32: Int32Array, base: number, capacity: number): void {
   const count = i32[base] & COUNT_MASK, highs = base + capacity - count;
   for (let i = 0; i < count; i++) i32[highs + i] = i32[base + HEAD_WORDS + i] >> 31;
   i32[base] = count | (count << HEAP_SHIFT);
 }
 
-/** Makes the number the member `index`; there has to be room for it, with its high word if `hasHigh`, as all others then have. */
+/**
+ * Inserts an integer at `index`. The set must have space. If `hasHigh`, its high word is stored
+ * too, and all other members must already have one.
+ */
 export function insertNumber(
   i32: Int32Array,
   base: number,
@@ -144,7 +152,7 @@ export function removeNumber(
   i32[base] = (count - 1) | (hasHigh ? (count - 1) << HEAP_SHIFT : 0);
 }
 
-/** Copies them into other words, which have room. */
+/** Copies the set to `to`, which must have enough capacity. */
 export function copyNumbers(
   i32: Int32Array,
   base: number,

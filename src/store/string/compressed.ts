@@ -1,18 +1,18 @@
-// Strings that lie compressed in their records, as bytes: what is stored, and how long it is when plain.
+// The stored form of compressed strings.
 //
-// The value of such a record is one word, the plain length in bytes, and then what a codec made; nothing here knows
-// which one. Only the form in memory is another: the log, and all who ask, have the plain value. It may run without
-// the lock: what it reads may be torn, lengths are cut to what lies in the view, and the caller checks the sequence.
+// The record's value is one word with the plain length in bytes, followed by the codec's output.
+// Only memory holds this form; the WAL and clients see the plain value. Reads may run without the
+// lock, so lengths are clamped to the view, and the caller validates the seqlock.
 import * as L from "../layout.ts";
 import { valueBytesOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 
-/** Length of the value in bytes when plain; never negative. */
+/** Returns the uncompressed length. Never negative, even if torn. */
 export function plainBytesOf(shard: Shard, ref: number): number {
   return shard.i32[valueStartOf(shard, ref) >>> 2] & 0x7fffffff;
 }
 
-/** A copy of what the record holds: the plain length and what the bytes were compressed to. */
+/** Returns a copy of the stored form: the plain length and the compressed bytes. */
 export function storedCopy(shard: Shard, ref: number): Uint8Array<ArrayBuffer> {
   const count = Math.min(valueBytesOf(shard, ref), L.INLINE_VALUE_BYTES_MAX);
   const words = new Int32Array((count + 3) >>> 2);
@@ -20,13 +20,13 @@ export function storedCopy(shard: Shard, ref: number): Uint8Array<ArrayBuffer> {
   return new Uint8Array(words.buffer, 0, count);
 }
 
-/** Of shared memory slice() and set() copy bytes one by one: this takes a third of their time. */
+/** Three times as fast as `slice()` or `set()`, which copy shared memory byte by byte. */
 function copyWords(shard: Shard, start: number, into: Int32Array, at: number, count: number): void {
   const i32 = shard.i32;
   for (let from = start >>> 2, end = at + count; at < end; at++) into[at] = i32[from++];
 }
 
-/** Whether what the record holds is these bytes; `bytes` has an offset that is a multiple of 4. */
+/** Returns whether the stored form equals `bytes`, whose offset must be a multiple of 4. */
 export function holdsBytes(shard: Shard, ref: number, bytes: Uint8Array): boolean {
   const count = bytes.length;
   if (valueBytesOf(shard, ref) !== count) return false;
@@ -37,7 +37,7 @@ export function holdsBytes(shard: Shard, ref: number, bytes: Uint8Array): boolea
   return true;
 }
 
-/** One compressed value more (1) or less (−1): counts it, and by how much its record is shorter than the plain value. */
+/** Adds (1) or removes (−1) a compressed value in the shard's count and saved bytes. */
 export function countCompressed(shard: Shard, ref: number, count: 1 | -1): void {
   const savedUnits = (plainBytesOf(shard, ref) - valueBytesOf(shard, ref)) >> 3;
   shard.words[L.COMPRESSED] += count;

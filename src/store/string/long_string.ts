@@ -1,6 +1,6 @@
-// What the table of value types has to know of long strings: their records refer to the first part of a long value.
+// The `ValueType` functions for long strings, whose record refers to their first part.
 //
-// Unless said otherwise, the caller holds the shard's lock for changes.
+// The caller holds the shard's write lock unless stated otherwise.
 import { dropLong, longBytes } from "../memory/long_value.ts";
 import { longPartOf, valueBytesOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
@@ -9,12 +9,12 @@ export function dropParts(shard: Shard, ref: number): void {
   dropLong(shard, longPartOf(shard, ref));
 }
 
-/** Without lock too. */
+/** Safe without a lock. */
 export function partBytes(shard: Shard, ref: number): number {
   return longBytes(valueBytesOf(shard, ref));
 }
 
-/** Whether the first part of its value is `part`. */
+/** Returns whether `part` is the string's first part. */
 export function ownsPart(shard: Shard, ref: number, part: number): boolean {
   return part === longPartOf(shard, ref);
 }

@@ -1,6 +1,7 @@
-// The bytes of a string that is stored plain, wherever they are: in its record, in parts or in a block.
+// Access to the bytes of an uncompressed string, whether in its record, in parts or in a block.
 //
-// What is read without lock may be torn: each piece is within the view and not empty, and the caller checks the sequence.
+// A lock-free read may be torn. Each piece is still nonempty and within the view, and the caller
+// validates the seqlock.
 import type { PiecewiseBytes } from "../../bytes/piecewise_bytes.ts";
 import { Block } from "../memory/block.ts";
 import * as L from "../layout.ts";
@@ -8,18 +9,17 @@ import { LongValue } from "../memory/long_value.ts";
 import { blockPageOf, isBlock, isLong, longPartOf, valueBytesOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 
-/** The bytes of a value, piece by piece. */
 export interface StringValue extends PiecewiseBytes {
   readonly lengthBytes: number;
 }
 
-/** Of the record `ref`, which holds a string that is not compressed; under the lock. */
+/** Returns the bytes of an uncompressed string. Requires the lock. */
 export function stringValue(shard: Shard, ref: number): StringValue {
   if (!isBlock(shard, ref)) return slotValue(shard, ref);
   return new Block(shard, blockPageOf(shard, ref), valueBytesOf(shard, ref));
 }
 
-/** The same for one that is in no block; without lock too, where it is valid until the caller has found that out. */
+/** Like `stringValue()`, for a string that is not a block. Safe in a lock-free read. */
 export function slotValue(shard: Shard, ref: number): StringValue {
   const valueBytes = valueBytesOf(shard, ref);
   if (isLong(shard, ref)) {
