@@ -1,12 +1,12 @@
-// Synchronous SHA-1, which names scripts, and SHA-256, which stores passwords.
+// Synchronous SHA-1 for script names, and SHA-256 for password hashes.
 import process from "node:process";
 
-/** The digest as 40 lower-case hexadecimal digits. */
+/** Returns 40 lower-case hexadecimal digits. */
 export function sha1Hex(bytes: Uint8Array): string {
   return digestHex("sha1", bytes);
 }
 
-/** The digest as 64 lower-case hexadecimal digits. */
+/** Returns 64 lower-case hexadecimal digits. */
 export function sha256Hex(bytes: Uint8Array): string {
   return digestHex("sha256", bytes);
 }

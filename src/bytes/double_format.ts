@@ -1,7 +1,7 @@
 // Formats doubles as Redis does since 7.2: the shortest digits that parse back to the same number.
 import { writeInteger } from "./number_format.ts";
 
-/** `-1234567890123456700000000`. */
+/** The length of the longest result, such as `-1234567890123456700000000`. */
 export const DOUBLE_BYTES_MAX = 25;
 /** Integers up to here are written with all their digits. */
 const EXACT_MAX = 2 ** 62;
@@ -23,7 +23,7 @@ export function formatDouble(value: number): string {
   return zeros < 0 ? String(value) : `${value < 0 ? "-" : ""}${digits}${"0".repeat(zeros)}`;
 }
 
-/** Writes the same at `position`, and returns the position after it. */
+/** Writes `formatDouble(value)` at `position`, and returns the position after it. */
 export function writeDouble(bytes: Uint8Array, position: number, value: number): number {
   // Most scores are integers.
   if (value === (value | 0) && (value !== 0 || 1 / value > 0)) {

@@ -1,12 +1,12 @@
-// Numbers as C's `%.<digits>g` writes them; knows nothing of where they go.
+// Number formatting like C's `%.<digits>g`.
 
-/** Longest exact decimal that is looked at to tell whether a number is halfway between two others. */
+/** The number of digits examined to decide whether a value is an exact tie. */
 const EXACT_DIGITS_MAX = 100;
 /** A decimal of so many digits survives conversion to a double and back. */
 const SAFE_DIGITS = 15;
 const POWERS_OF_TEN = Array.from({ length: SAFE_DIGITS + 1 }, (_, power) => 10 ** power);
 
-/** `digits`: significant ones, 1 to 17. */
+/** Formats `value` with `digits` significant digits, from 1 to 17. */
 export function formatGeneral(value: number, digits: number): string {
   const magnitude = Math.abs(value);
   if (magnitude < POWERS_OF_TEN[Math.min(digits, SAFE_DIGITS)]) {
@@ -29,7 +29,9 @@ export function formatGeneral(value: number, digits: number): string {
   return trimmed(`${sign}${all.slice(0, exponent + 1)}.${all.slice(exponent + 1)}`);
 }
 
-/** Of two that are equally near, C takes the one with an even last digit, JavaScript the larger one. */
+/**
+ * Like `toExponential()`, but rounds ties to even as C does. JavaScript rounds them away from zero.
+ */
 function rounded(value: number, digits: number): string {
   const up = value.toExponential(digits - 1);
   // Only a number whose next digit rounds to 5 can be halfway.
@@ -39,7 +41,7 @@ function rounded(value: number, digits: number): string {
   if (!/^50*$/.test(exact.slice(from))) return up;
   const last = exact[from - 1] === "." ? exact[from - 2] : exact[from - 1];
   if (+last % 2 !== 0) return up;
-  // The digits as they are, without the half.
+  // The last digit is even, so drop the trailing 5.
   return `${exact.slice(0, from).replace(/\.$/, "")}e${value.toExponential().split("e")[1]}`;
 }
 

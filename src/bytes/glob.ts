@@ -1,4 +1,4 @@
-// Patterns of SCAN MATCH and CONFIG GET, with the rules of Redis's stringmatchlen; knows bytes and nothing else.
+// Glob-style pattern matching with the rules of Redis's stringmatchlen().
 
 const STAR = 42;
 const QUESTION = 63;
@@ -8,14 +8,15 @@ const CLOSE = 93;
 const CARET = 94;
 const DASH = 45;
 
-/** Longer patterns are refused by the commands: the work of one match grows with pattern times text. */
+/** Commands reject longer patterns, because a match costs O(pattern length × text length). */
 export const PATTERN_BYTES_MAX = 4096;
 
 /**
- * Whether the whole of `text[start..end)` matches: `*` any bytes, `?` one byte, `[a-z]` and `[^a-z]` one of a class, `\x`
- * the byte x. An open class ends with the pattern. `ignoreCase` folds ASCII letters. Only the last star is ever
- * tried again, so the work is at most the product of both lengths. As in Redis, the empty text matches the empty
- * pattern alone.
+ * Whether all of `text[start..end)` matches. `*` matches any bytes, `?` one byte, `[a-z]` and
+ * `[^a-z]` one byte of a class, and `\x` the byte x. An unclosed class ends with the pattern.
+ * `ignoreCase` folds ASCII letters. As in Redis, an empty text matches only an empty pattern.
+ *
+ * Only the last `*` is backtracked, so the cost is at most the product of the two lengths.
  */
 export function globMatches(
   pattern: Uint8Array,
@@ -49,7 +50,7 @@ export function globMatches(
   return at === pattern.length;
 }
 
-/** The position behind the element at `at` if it takes the byte, else −1. */
+/** Returns the position after the pattern element at `at` if it matches `byte`, otherwise −1. */
 function matchOne(pattern: Uint8Array, at: number, byte: number, ignoreCase: boolean): number {
   switch (pattern[at]) {
     case QUESTION:

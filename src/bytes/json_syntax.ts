@@ -1,7 +1,7 @@
-// Whether bytes are one JSON text in UTF-8 (RFC 8259), and if not, where they cease to be: without making anything of it,
-// since a text of megabytes would come to a heap of objects.
+// Validation of UTF-8 JSON text (RFC 8259). It builds no values, because a document of several
+// megabytes would create a great many objects.
 
-/** Containers within containers, as RedisJSON takes them. */
+/** The maximum nesting depth, as in RedisJSON. */
 export const JSON_DEPTH_MAX = 128;
 
 const QUOTE = 34, PLUS = 43, COMMA = 44, MINUS = 45, POINT = 46, ZERO = 48, NINE = 57, COLON = 58;
@@ -10,13 +10,16 @@ const LETTER_U = 117;
 const WORDS = ["true", "false", "null"].map((word) => new TextEncoder().encode(word));
 const ESCAPED = new TextEncoder().encode('"\\/bfnrt');
 
-/** The first byte that is wrong, the length if something is missing; −1: all is well. */
+/**
+ * Returns the offset of the first invalid byte, the length if the text is truncated, or −1 if it is
+ * valid.
+ */
 export function jsonFault(bytes: Uint8Array): number {
-  // What closes each container that is open.
+  // The closing bracket of each open container.
   const closing = new Uint8Array(JSON_DEPTH_MAX);
   let depth = 0, at = afterBlanks(bytes, 0);
   for (;;) {
-    // A value begins here. Functions give the complement of a fault's place.
+    // Parse a value. On an error, the helper functions return the complement of its offset.
     const byte = bytes[at];
     if (byte === OPEN_OBJECT || byte === OPEN_ARRAY) {
       if (depth === JSON_DEPTH_MAX) return at;
@@ -33,7 +36,7 @@ export function jsonFault(bytes: Uint8Array): number {
     else if (byte === MINUS || isDigit(byte)) at = afterNumber(bytes, at);
     else at = afterWord(bytes, at);
     if (at < 0) return ~at;
-    // And has ended, perhaps with those around it.
+    // The value has ended. Close any containers that end with it.
     for (;;) {
       at = afterBlanks(bytes, at);
       if (depth === 0) return at === bytes.length ? -1 : at;
@@ -57,7 +60,7 @@ function afterBlanks(bytes: Uint8Array, at: number): number {
   return at;
 }
 
-/** From a member's name to its value. */
+/** Skips a member's name and colon. */
 function afterName(bytes: Uint8Array, at: number): number {
   if (bytes[at] !== QUOTE) return ~at;
   at = afterString(bytes, at + 1);
@@ -66,7 +69,7 @@ function afterName(bytes: Uint8Array, at: number): number {
   return bytes[at] === COLON ? afterBlanks(bytes, at + 1) : ~at;
 }
 
-/** From behind the opening quote to behind the closing one. */
+/** Skips a string. `at` is the offset after its opening quote. */
 function afterString(bytes: Uint8Array, at: number): number {
   const end = bytes.length;
   while (at < end) {
@@ -92,12 +95,12 @@ function afterString(bytes: Uint8Array, at: number): number {
   return ~end;
 }
 
-/** Length of the character of several bytes at `at`, 0 if it is none of UTF-8. */
+/** Returns the length of the multi-byte UTF-8 sequence at `at`, or 0 if it is invalid. */
 function characterBytes(bytes: Uint8Array, at: number): number {
   const lead = bytes[at], second = bytes[at + 1];
   if (lead < 0xc2 || lead > 0xf4 || !isContinuation(second)) return 0;
   if (lead < 0xe0) return 2;
-  // Longer than need be, a half of a pair, or beyond the last character.
+  // Reject overlong encodings, surrogates, and code points above U+10FFFF.
   if ((lead === 0xe0 && second < 0xa0) || (lead === 0xed && second > 0x9f)) return 0;
   if (!isContinuation(bytes[at + 2])) return 0;
   if (lead < 0xf0) return 3;
@@ -111,13 +114,13 @@ function afterNumber(bytes: Uint8Array, at: number): number {
   if (bytes[at] === ZERO) at++;
   else at = afterDigits(bytes, at);
   if (at >= 0 && bytes[at] === POINT) at = afterDigits(bytes, at + 1);
-  // `e` in either case.
+  // `e` or `E`.
   if (at < 0 || (bytes[at] | 32) !== 101) return at;
   const sign = bytes[at + 1];
   return afterDigits(bytes, sign === PLUS || sign === MINUS ? at + 2 : at + 1);
 }
 
-/** At least one. */
+/** Skips one or more digits. */
 function afterDigits(bytes: Uint8Array, at: number): number {
   if (!isDigit(bytes[at])) return ~Math.min(at, bytes.length);
   while (isDigit(bytes[at])) at++;

@@ -1,10 +1,10 @@
-// Bytes of any kind as JSON; knows no reply and no writer.
+// Encoding of arbitrary bytes as a JSON value.
 
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /**
- * A JSON string if the bytes are UTF-8, else an object with `base64`; as the name of a member, which has to be a string,
- * `base64:` and the base64.
+ * Returns a JSON string if the bytes are valid UTF-8, otherwise `{"base64": "..."}`. A member name
+ * must be a string, so it becomes `"base64:..."` instead.
  */
 export function quotedBytes(bytes: Uint8Array, isName: boolean): string {
   let text: string;

@@ -1,17 +1,17 @@
-// Whether text in words of memory stands for itself in JSON, four bytes at once; knows no memory and no writer.
+// A word-at-a-time (SWAR) test for text that needs no escaping in JSON.
 
-/** One bit or byte of each of a word's four. */
+/** Byte values repeated in all four bytes of a word. */
 const HIGH_BITS = 0x80808080 | 0;
 const ONES = 0x01010101;
 const SPACES = ONES * 0x20;
 const QUOTES = ONES * 0x22;
 const BACKSLASHES = ONES * 0x5c;
-/** Letters that stand for themselves. */
+/** Padding that needs no escaping. */
 const LETTERS = ONES * 0x61;
 
 /**
- * Bits to gather by `|` over all words of a text: `isPlain()` of them says whether all their bytes are ASCII of which
- * nothing is escaped in JSON. With `(x - ones) & ~x` as in Hacker's Delight, 6-1.
+ * Returns bits that flag non-ASCII bytes and bytes that JSON escapes. OR the results for all words
+ * of a text, and pass them to `isPlain()`. Uses `(x - ones) & ~x` from Hacker's Delight, 6-1.
  */
 export function specialBits(word: number): number {
   const quote = word ^ QUOTES, backslash = word ^ BACKSLASHES;
@@ -19,7 +19,10 @@ export function specialBits(word: number): number {
     (backslash - ONES) & ~backslash;
 }
 
-/** The same of a word of which only the lowest `count` bytes count, 1 to 3: behind a text anything may lie. */
+/**
+ * Like `specialBits()` for a text's last word, of which only the low `count` bytes (1 to 3) are
+ * valid.
+ */
 export function lastSpecialBits(word: number, count: number): number {
   const behind = -1 << (count << 3);
   return specialBits((word & ~behind) | (LETTERS & behind));

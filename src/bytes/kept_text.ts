@@ -1,14 +1,14 @@
-// Text that keeps bytes which are no UTF-8: each of them is half of a character that has no other half, U+DC80 to U+DCFF,
-// and becomes the same byte again. All else is as in UTF-8.
+// Lossless UTF-8 decoding. Each invalid byte becomes a lone surrogate from U+DC80 to U+DCFF, which
+// is encoded as the same byte again, like Python's `surrogateescape`.
 
 import { joinBytes } from "./piecewise_bytes.ts";
 
 const HALF_OF_BYTES = 0xdc00;
 const REPLACEMENT = "\ufffd";
-/** With "u" it leaves out halves that have their other half before them. */
+/** With the "u" flag, this does not match the second half of a surrogate pair. */
 const KEPT = /([\uDC80-\uDCFF]+)/u;
 
-/** `encodeKept()` gives the same bytes again, whatever they are. */
+/** Decodes any bytes, so that `encodeKept()` returns exactly the same bytes. */
 export function decodeKept(bytes: Uint8Array): string {
   const text = decoder.decode(bytes);
   if (!text.includes(REPLACEMENT)) return text;
@@ -30,20 +30,20 @@ export function decodeKept(bytes: Uint8Array): string {
 
 export function encodeKept(text: string): Uint8Array<ArrayBuffer> {
   if (text.isWellFormed()) return encoder.encode(text);
-  // Every second part is what was in the parentheses of the pattern.
+  // The odd-numbered parts are the captured runs of lone surrogates.
   const parts = text.split(KEPT).map((part, i) =>
     i % 2 === 0 ? encoder.encode(part) : Uint8Array.from(part, (half) => half.charCodeAt(0) & 255)
   );
   return joinBytes(parts);
 }
 
-/** How long the character is that begins there; 0: these bytes are no UTF-8. */
+/** Returns the length of the UTF-8 sequence at `at`, or 0 if it is invalid. */
 function characterBytes(bytes: Uint8Array, at: number): number {
   const first = bytes[at], second = bytes[at + 1];
   if (first < 0x80) return 1;
   if (first < 0xc2 || first > 0xf4 || !isRest(second)) return 0;
   if (first < 0xe0) return 2;
-  // What would be longer than it has to be, halves of characters, and what is above the last character.
+  // Reject overlong encodings, surrogates, and code points above U+10FFFF.
   if (first === 0xe0 && second < 0xa0) return 0;
   if (first === 0xed && second > 0x9f) return 0;
   if (first === 0xf0 && second < 0x90) return 0;
@@ -58,5 +58,5 @@ function isRest(byte: number | undefined): boolean {
 }
 
 const encoder = new TextEncoder();
-// What a text begins with is part of it.
+// `ignoreBOM` keeps a leading byte order mark in the text.
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });

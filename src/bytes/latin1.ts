@@ -1,9 +1,9 @@
-// Bytes as a string with one character for each, to be compared or looked up; knows nothing of what they mean.
+// Latin-1 decoding, which turns bytes into a string that can be compared or used as a map key.
 
-/** Up to here all characters are made by one call, which is quicker; more might not fit the stack. */
+/** The number of bytes converted per call. More arguments might overflow the stack. */
 const CALL_BYTES_MAX = 1024;
 
-/** Characters 0 to 255, one per byte. */
+/** Returns one character, from 0 to 255, per byte. */
 export function latin1(bytes: Uint8Array): string {
   if (bytes.length <= CALL_BYTES_MAX) return String.fromCharCode.apply(null, bytes as never);
   let text = "";

@@ -1,4 +1,4 @@
-// Byte strings one after the other, each behind its length in 4 bytes.
+// Lists of byte strings, each prefixed with its length as a big-endian uint32.
 
 export function listBytes(parts: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
   const list = new Uint8Array(parts.reduce((sum, { length }) => sum + 4 + length, 0));
@@ -12,7 +12,7 @@ export function listBytes(parts: readonly Uint8Array[]): Uint8Array<ArrayBuffer>
   return list;
 }
 
-/** Those in `bytes[start..end)`, as parts of it. */
+/** Iterates over the strings in `bytes[start..end)`, as views without copying. */
 export function* listedBytes(bytes: Uint8Array, start: number, end: number): Generator<Uint8Array> {
   const view = new DataView(bytes.buffer, bytes.byteOffset);
   for (let at = start; at < end;) {

@@ -1,14 +1,16 @@
-// Decimal fractions as C's `long double` on x86-64 has them: 64 bits of mantissa; for sums with Redis's digits.
+// Emulation of C's `long double` on x86-64, with a 64-bit mantissa, so that float increments
+// produce the same digits as in Redis.
 //
-// A value is `mantissa * 2^exponent`, exact; only parsing and adding round (to nearest, ties to even).
+// A value is exactly `mantissa * 2^exponent`. Only parsing and addition round: to nearest, ties to
+// even.
 import { latin1 } from "./latin1.ts";
 
 const MANTISSA_BITS = 64;
 const EXPONENT_MAX = 16_384;
 const EXPONENT_MIN = -16_445;
-/** Decimal exponents beyond this overflow or vanish whatever the digits are. */
+/** Decimal exponents beyond this overflow or underflow whatever the digits are. */
 const DECIMAL_EXPONENT_MAX = 10_000;
-/** What Redis reads at most. */
+/** Redis rejects texts of this length or more. */
 const TEXT_LENGTH_MAX = 5_120;
 const FRACTION_DIGITS = 17;
 
@@ -24,7 +26,10 @@ const DECIMAL = /^([+-]?)(\d+\.?\d*|\.\d+)(?:[eE]([+-]?\d+))?$/;
 const HEXADECIMAL = /^([+-]?)0[xX]([0-9a-fA-F]+\.?[0-9a-fA-F]*|\.[0-9a-fA-F]+)(?:[pP]([+-]?\d+))?$/;
 const NAMED_INFINITE = /^[+-]?inf(?:inity)?$/i;
 
-/** Reads what C's strtold() reads, whole; null for what is no number (NaN too), or leaves the range. */
+/**
+ * Parses the whole text like C's strtold(). Returns null for invalid text, NaN, overflow or
+ * underflow.
+ */
 function parseLongDouble(text: string): LongDouble | typeof INFINITE | null {
   if (text.length >= TEXT_LENGTH_MAX) return null;
   if (NAMED_INFINITE.test(text)) return INFINITE;
@@ -50,12 +55,12 @@ function parseLongDouble(text: string): LongDouble | typeof INFINITE | null {
   return read === INFINITE || read.mantissa === 0n ? null : read;
 }
 
-/** The same of bytes. */
+/** Like `parseLongDouble()`, for bytes. */
 export function parseLongDoubleBytes(bytes: Uint8Array): LongDouble | typeof INFINITE | null {
   return bytes.length < TEXT_LENGTH_MAX ? parseLongDouble(latin1(bytes)) : null;
 }
 
-/** The sum, rounded. */
+/** Returns the rounded sum. */
 export function addLongDoubles(a: LongDouble, b: LongDouble): LongDouble | typeof INFINITE {
   const exponent = Math.min(a.exponent, b.exponent);
   const sum = (a.mantissa << BigInt(a.exponent - exponent)) +
@@ -72,7 +77,7 @@ export function isLess(a: LongDouble, b: LongDouble): boolean {
   return a.mantissa << BigInt(a.exponent - exponent) < b.mantissa << BigInt(b.exponent - exponent);
 }
 
-/** As printf's `%.17Lf`, less the zeros at its end: what Redis stores. */
+/** Formats like printf's `%.17Lf` without trailing zeros, which is what Redis stores. */
 export function formatLongDouble({ mantissa, exponent }: LongDouble): string {
   const scaled = mantissa * 10n ** BigInt(FRACTION_DIGITS);
   const units = exponent >= 0
@@ -82,11 +87,11 @@ export function formatLongDouble({ mantissa, exponent }: LongDouble): string {
   const point = digits.length - FRACTION_DIGITS;
   const fraction = digits.slice(point).replace(/0+$/, "");
   const text = digits.slice(0, point) + (fraction === "" ? "" : `.${fraction}`);
-  // A sum that rounds to nothing keeps no sign, as Redis takes "-0" for "0".
+  // A value that rounds to zero has no sign, because Redis replaces "-0" with "0".
   return units < 0n ? `-${text}` : text;
 }
 
-/** `numerator / denominator * 2^exponent` with 64 bits of mantissa. */
+/** Rounds `numerator / denominator * 2^exponent` to a 64-bit mantissa. */
 function rounded(
   numerator: bigint,
   denominator: bigint,
@@ -94,7 +99,7 @@ function rounded(
 ): LongDouble | typeof INFINITE {
   if (numerator === 0n) return { mantissa: 0n, exponent: 0 };
   const size = bitLength(numerator) - bitLength(denominator);
-  // One bit too many at most, which rounding again would make wrong: so it is found out first.
+  // The quotient may have one bit too many. Check that first, to avoid double rounding.
   let shift = MANTISSA_BITS - size;
   if (bitLength(scaledQuotient(numerator, denominator, shift)) > MANTISSA_BITS) shift--;
   shift = Math.min(shift, exponent - EXPONENT_MIN);
@@ -111,7 +116,7 @@ function scaledQuotient(numerator: bigint, denominator: bigint, shift: number): 
     : numerator / (denominator << BigInt(-shift));
 }
 
-/** To nearest, ties to even; the denominator is above 0. */
+/** Divides, rounding to nearest with ties to even. The denominator must be positive. */
 function divideRounded(numerator: bigint, denominator: bigint): bigint {
   const isNegative = numerator < 0n, magnitude = isNegative ? -numerator : numerator;
   let quotient = magnitude / denominator;

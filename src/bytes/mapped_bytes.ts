@@ -1,12 +1,16 @@
-// Long buffers that are needed for a moment, in memory that goes back to the operating system with them.
+// Large temporary buffers whose memory returns to the operating system when they are freed.
 
 /**
- * The C library maps what is longer, and unmaps it once it is freed. With each shorter one that is freed, above 128 KiB, it
- * learns to keep twice as much in each thread: a process was 25 MB larger after it had received fields of 8 MB.
+ * malloc always uses mmap for this size, and unmaps it when it is freed. Freeing a smaller buffer
+ * above 128 KiB makes malloc retain twice that size in each thread: receiving fields of 8 MB left
+ * the process 25 MB larger.
  */
 export const MAPPED_BYTES_MIN = 33 * 2 ** 20;
 
-/** Zeros, of which only those take memory that are written to. `bytes.buffer.transfer(0)` gives it back at once. */
+/**
+ * Allocates zeroed bytes, whose pages use memory only once written. `bytes.buffer.transfer(0)`
+ * frees them immediately.
+ */
 export function mappedBytes(length: number): Uint8Array<ArrayBuffer> {
   return new Uint8Array(new ArrayBuffer(Math.max(length, MAPPED_BYTES_MIN)), 0, length);
 }

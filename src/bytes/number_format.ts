@@ -1,4 +1,4 @@
-// Decimal integers to bytes and back, without strings on the common paths; knows no protocol.
+// Parsing and formatting of decimal integers in byte buffers, without strings on the common paths.
 
 const MINUS = 45;
 const ZERO = 48;
@@ -6,12 +6,12 @@ const BILLION = 1_000_000_000;
 export const INT64_MIN = -(2n ** 63n);
 export const INT64_MAX = 2n ** 63n - 1n;
 
-/** The most bytes that a signed 64-bit number takes: a sign and 19 digits. */
+/** The longest int64: a sign and 19 digits. */
 export const INTEGER_BYTES_MAX = 20;
 
 /**
- * Reads `bytes[start..end)` as strictly as Redis does: digits with an optional `-`, no `+`, no blanks, no
- * leading zeros, no `-0`. Gives NaN for what is not an integer, or not one within ±(2^53 − 1).
+ * Parses `bytes[start..end)` as strictly as Redis: digits with an optional `-`, and no `+`, blanks,
+ * leading zeros or `-0`. Returns NaN unless it is an integer within ±(2^53 − 1).
  */
 export function parseInteger(bytes: Uint8Array, start: number, end: number): number {
   let position = start;
@@ -19,7 +19,7 @@ export function parseInteger(bytes: Uint8Array, start: number, end: number): num
   const negative = bytes[position] === MINUS;
   if (negative) position++;
   const digits = end - position;
-  // 16 digits stay below 10^16: what rounds there is beyond 2^53 and refused below.
+  // With 16 digits the sum is inexact only beyond 2^53, which is rejected below.
   if (digits === 0 || digits > 16) return NaN;
   if (bytes[position] === ZERO) return digits === 1 && !negative ? 0 : NaN;
   let value = 0;
@@ -32,7 +32,7 @@ export function parseInteger(bytes: Uint8Array, start: number, end: number): num
   return negative ? -value : value;
 }
 
-/** The same grammar over the whole range of signed 64-bit numbers; null for anything else. */
+/** Like `parseInteger()` for the full int64 range. Returns null for anything else. */
 export function parseBigInteger(bytes: Uint8Array, start: number, end: number): bigint | null {
   const small = parseInteger(bytes, start, end);
   if (small === small) return BigInt(small);
@@ -50,7 +50,7 @@ export function parseBigInteger(bytes: Uint8Array, start: number, end: number): 
   return value < INT64_MIN || value > INT64_MAX ? null : value;
 }
 
-/** At most 10 digits, leading zeros allowed; −1 if there is anything else. */
+/** Parses up to 10 digits, allowing leading zeros. Returns −1 if any byte is not a digit. */
 function digitsValue(bytes: Uint8Array, start: number, end: number): number {
   let value = 0;
   for (let i = start; i < end; i++) {
@@ -62,8 +62,8 @@ function digitsValue(bytes: Uint8Array, start: number, end: number): number {
 }
 
 /**
- * Writes a whole number within ±(2^53 − 1) at `position` and gives the position after it.
- * The caller has made room for INTEGER_BYTES_MAX bytes.
+ * Writes an integer within ±(2^53 − 1) at `position`, and returns the position after it. The caller
+ * must have ensured INTEGER_BYTES_MAX bytes of space.
  */
 export function writeInteger(bytes: Uint8Array, position: number, value: number): number {
   if ((value | 0) === value && value !== -2147483648) {
@@ -81,7 +81,7 @@ export function writeInteger(bytes: Uint8Array, position: number, value: number)
     bytes[position++] = MINUS;
     magnitude = -value;
   }
-  // Both halves fit an int32: at most 9,007,199 above, at most 999,999,999 below.
+  // Both halves fit an int32: `high` is at most 9,007,199, and `low` at most 999,999,999.
   const high = Math.floor(magnitude / BILLION);
   const low = magnitude - high * BILLION;
   if (high === 0) return writeDigits(bytes, position, low | 0);
@@ -90,7 +90,7 @@ export function writeInteger(bytes: Uint8Array, position: number, value: number)
   return middle + 9;
 }
 
-/** Writes a signed 64-bit number at `position` and gives the position after it; room as above. */
+/** Like `writeInteger()`, for an int64. */
 export function writeBigInteger(bytes: Uint8Array, position: number, value: bigint): number {
   const small = Number(value);
   if (Number.isSafeInteger(small)) return writeInteger(bytes, position, small);
@@ -102,7 +102,7 @@ export function writeBigInteger(bytes: Uint8Array, position: number, value: bigi
   return position;
 }
 
-/** Writes a number of 0 to 2^31 − 1 and gives the position after it. */
+/** Writes an integer from 0 to 2^31 − 1, and returns the position after it. */
 export function writeDigits(bytes: Uint8Array, position: number, value: number): number {
   const end = position + digitCount(value);
   fillDigits(bytes, position, end, value);

@@ -1,23 +1,25 @@
-// Bytes that are in shared memory in several pieces, copied in and out; knows neither pages nor who owns them.
+// Copying and comparison of values that are stored in several pieces of shared memory.
 import { copyFromShared, copyIn, copyOut, copyToShared } from "./shared_copy.ts";
 import { VECTOR_BUFFERS_MAX } from "../limits.ts";
 
 export interface PiecewiseBytes {
-  /** The longest contiguous piece at `offset` below the length, at most `bytesMax` bytes; never empty. */
+  /**
+   * Returns up to `bytesMax` contiguous bytes at `offset`. Never empty for an offset in the value.
+   */
   piece(offset: number, bytesMax: number): Uint8Array;
-  /** Where all pieces are in one memory: the place of that piece there, without a view of its own. */
+  /** If all pieces are in one memory, this locates them without allocating a view for each. */
   readonly places?: PiecePlaces;
 }
 
 export interface PiecePlaces {
   readonly memory: Uint8Array;
-  /** Where the piece begins that `seek()` was called for last. */
+  /** The offset in `memory` of the piece that `seek()` found last. */
   readonly start: number;
-  /** Gives the length of what `piece()` would. */
+  /** Locates the piece that `piece()` would return, and returns its length. */
   seek(offset: number, bytesMax: number): number;
 }
 
-/** Copies the piece at `offset`, of `bytesMax` bytes at most, to `to` from `at` on; gives its length. */
+/** Copies up to `bytesMax` bytes of the piece at `offset` into `to` at `at`. Returns the count. */
 export function copyPiece(
   from: PiecewiseBytes,
   offset: number,
@@ -36,7 +38,7 @@ export function copyPiece(
   return piece.length;
 }
 
-/** Copies `bytes` in, from `offset` on. */
+/** Writes `bytes` into the value at `offset`. */
 export function fillPieces(to: PiecewiseBytes, offset: number, bytes: Uint8Array): void {
   const { places } = to;
   for (let done = 0; done < bytes.length;) {
@@ -52,7 +54,7 @@ export function fillPieces(to: PiecewiseBytes, offset: number, bytes: Uint8Array
   }
 }
 
-/** A copy of `count` bytes, from `offset` on. */
+/** Returns a contiguous copy of `count` bytes from `offset` on. */
 export function joinPieces(
   from: PiecewiseBytes,
   offset: number,
@@ -65,7 +67,7 @@ export function joinPieces(
   return bytes;
 }
 
-/** Copies `count` bytes from `offset` on into another value, at the same place. */
+/** Copies `count` bytes at `offset` to the same offset in another value. */
 export function copyPieces(
   from: PiecewiseBytes,
   to: PiecewiseBytes,
@@ -79,12 +81,12 @@ export function copyPieces(
   }
 }
 
-/** Sets bytes to 0, from `offset` to before `end`. */
+/** Zeroes the bytes `[offset, end)`. */
 export function clearPieces(of: PiecewiseBytes, offset: number, end: number): void {
   for (const piece of piecesOf(of, offset, end)) piece.fill(0);
 }
 
-/** Whether the first bytes are these. */
+/** Whether the value starts with `bytes`. */
 export function startsWith(from: PiecewiseBytes, bytes: Uint8Array): boolean {
   for (let at = 0; at < bytes.length;) {
     const piece = from.piece(at, bytes.length - at);
@@ -94,7 +96,7 @@ export function startsWith(from: PiecewiseBytes, bytes: Uint8Array): boolean {
   return true;
 }
 
-/** Compares the first `count` bytes of two values: negative if those of `a` sort first. */
+/** Compares the first `count` bytes of two values. The result is negative if `a` sorts first. */
 export function comparePieces(a: PiecewiseBytes, b: PiecewiseBytes, count: number): number {
   for (let at = 0; at < count;) {
     const first = a.piece(at, count - at), second = b.piece(at, first.length);
@@ -107,7 +109,7 @@ export function comparePieces(a: PiecewiseBytes, b: PiecewiseBytes, count: numbe
   return 0;
 }
 
-/** Word by word where both begin with one, which takes a quarter of the time. */
+/** Compares a word at a time if both are aligned, which is four times as fast. */
 function areEqual(a: Uint8Array, b: Uint8Array): boolean {
   const count = a.length, words = ((a.byteOffset | b.byteOffset) & 3) === 0 ? count >>> 2 : 0;
   if (words > 0) {
@@ -119,7 +121,7 @@ function areEqual(a: Uint8Array, b: Uint8Array): boolean {
   return true;
 }
 
-/** The pieces as they lie, from `offset` to before `end`. */
+/** Returns views of the pieces that make up `[offset, end)`. */
 export function piecesOf(from: PiecewiseBytes, offset: number, end: number): Uint8Array[] {
   const pieces: Uint8Array[] = [];
   for (let at = offset; at < end;) {
@@ -130,7 +132,10 @@ export function piecesOf(from: PiecewiseBytes, offset: number, end: number): Uin
   return pieces;
 }
 
-/** Appends the pieces of `[offset, end)` to a vector, as far as it has room. Returns the offset reached. */
+/**
+ * Appends the pieces of `[offset, end)` to an I/O vector until it is full. Returns the offset
+ * reached.
+ */
 export function gatherPieces(
   from: PiecewiseBytes,
   offset: number,
@@ -145,7 +150,7 @@ export function gatherPieces(
   return offset;
 }
 
-/** Copies of all parts, one behind the other. */
+/** Concatenates the parts. */
 export function joinBytes(parts: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
   const whole = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
   let at = 0;

@@ -1,24 +1,27 @@
-// Copies of bytes between memory that threads share and a thread's own; knows neither layout nor owner.
+// Fast copies between shared memory and thread-local memory.
 //
-// V8 copies a buffer that threads share word by word, and byte by byte unless both sides have the same offset within a word.
-// WebAssembly copies between its memories as fast as the processor can: in half and in a fifth of that time. So the memory
-// of a server's store is one of WebAssembly, and so are the buffers to and from which most is copied.
+// V8 copies a SharedArrayBuffer word by word, or byte by byte if the two sides are aligned
+// differently. WebAssembly's memory.copy runs at native speed, and takes a half or a fifth of that
+// time respectively. The store therefore lives in WebAssembly memory, and so do the busiest
+// thread-local buffers.
 import { SHARED_COPY_CODE } from "./shared_copy_code.ts";
 
 const WASM_PAGE_BYTES = 65_536;
-/** A thread's own memory: the buffers between which and shared memory most is copied. It is touched as they are used. */
+/**
+ * The size of the thread-local memory that holds those buffers. Pages are committed on first use.
+ */
 const OWN_BYTES = 200 * WASM_PAGE_BYTES;
-/** The longest memory that the runtime makes: 16 GiB. */
+/** The largest memory that the runtime supports: 16 GiB. */
 const SHARED_PAGES_MAX = 262_144;
 const STEP_BYTES = 16_384;
-/** Up to here a copy by V8 is as quick. */
+/** Up to this length, V8's own copy is just as fast. */
 const DIRECT_BYTES_MAX = 256;
 const LINE_BYTES = 64;
 
 /** Memory that can be posted to other threads. */
 type SharedMemory = WebAssembly.Memory | SharedArrayBuffer;
 
-/** A piece of it. */
+/** A region of shared memory. */
 export interface SharedBytes {
   readonly memory: SharedMemory;
   readonly start: number;
@@ -29,30 +32,31 @@ type Copy = (from: number, to: number, count: number) => void;
 
 interface Copies {
   readonly buffer: ArrayBufferLike;
-  /** From the shared memory to this thread's own, and back. */
+  /** `take` copies from the shared to the thread-local memory, and `put` the other way. */
   readonly take: Copy;
   readonly put: Copy;
 }
 
 const opened: Copies[] = [];
-/** This thread's own memory; null: it has opened no shared one. */
+/** The thread-local memory. Null until this thread opens a shared WebAssembly memory. */
 let own: WebAssembly.Memory | null = null;
 let ownBuffer: ArrayBuffer | null = null;
 let ownUsed = STEP_BYTES;
-/** Its first bytes: what is on the way between shared memory and another buffer. */
+/** The start of `own`: a bounce buffer for copies between shared memory and ordinary buffers. */
 let passing = new Uint8Array(0);
 
 /**
- * Reserves pieces of memory that threads share; all of it is 0. Throws RangeError if address space runs out. `isQuick`: copies
- * are to take the short way. V8 collects garbage for each such memory, in each thread, so it is for what lasts, and many pieces
- * are in one.
+ * Reserves `count` zeroed regions of shared memory. Throws a RangeError if address space runs out.
+ *
+ * With `isQuick` they are in WebAssembly memory, for fast copies. Each such memory causes a garbage
+ * collection in every thread, so many regions share one, and it suits only long-lived data.
  */
 export function createSharedBytes(count: number, length: number, isQuick: boolean): SharedBytes[] {
   if (isQuick) {
     try {
       return createQuickBytes(count, length);
     } catch {
-      // A system may limit address space, or the runtime not have such memories.
+      // Fall back: address space may be limited, or the runtime may lack 64-bit memories.
     }
   }
   return Array.from(
@@ -80,7 +84,7 @@ function createQuickBytes(count: number, length: number): SharedBytes[] {
   return pieces;
 }
 
-/** The memory that such pieces are in, for this thread. */
+/** Returns this thread's buffer for a shared memory, and sets up fast copies for it. */
 export function openSharedMemory(memory: SharedMemory): SharedArrayBuffer {
   if (memory instanceof SharedArrayBuffer) return memory;
   const buffer = memory.buffer as ArrayBufferLike as SharedArrayBuffer;
@@ -104,8 +108,9 @@ function createOwn(): WebAssembly.Memory {
 }
 
 /**
- * A buffer between which and shared memory bytes are copied in one step, while there is room for more of them; else one like
- * others. It is never given back, so it is for who keeps it.
+ * Allocates a buffer in the thread-local WebAssembly memory, which is copied to and from shared
+ * memory in one step. Returns an ordinary buffer if that memory is full. The space is never freed,
+ * so use this only for permanent buffers.
  */
 export function createNearBytes(count: number): Uint8Array<ArrayBuffer> {
   if (ownBuffer === null || ownUsed + count > OWN_BYTES) return new Uint8Array(count);
@@ -114,7 +119,7 @@ export function createNearBytes(count: number): Uint8Array<ArrayBuffer> {
   return bytes;
 }
 
-/** Whether `createNearBytes()` had room for it. */
+/** Whether the buffer is in the thread-local WebAssembly memory. */
 export function isNear(bytes: Uint8Array): boolean {
   return bytes.buffer === ownBuffer;
 }
@@ -124,15 +129,15 @@ function copiesOf(buffer: ArrayBufferLike): Copies | null {
   return null;
 }
 
-/** Copies shared bytes to `to`, from `at` on. */
+/** Copies shared bytes into `to` at `at`. */
 export function copyFromShared(from: Uint8Array, to: Uint8Array, at: number): void {
   if (from.length <= DIRECT_BYTES_MAX) to.set(from, at);
   else copyOut(from, 0, from.length, to, at);
 }
 
 /**
- * The same for `count` bytes of them from `start` on, without a view of their own: that costs as much as to copy 4 KB. What is
- * torn may reach beyond the memory, and then is not copied.
+ * Like `copyFromShared()` for `count` bytes at `start`. It avoids creating a view, which costs as
+ * much as copying 4 KB. A torn read may pass a range that is out of bounds, which is not copied.
  */
 export function copyOut(
   from: Uint8Array,
@@ -144,7 +149,8 @@ export function copyOut(
   const copies = copiesOf(from.buffer);
   if (copies === null) return to.set(from.subarray(start, start + count), at);
   if (start < 0 || start + count > from.length) return;
-  // Behind it may be another client's buffer, and WebAssembly knows the end of the memory alone.
+  // WebAssembly checks only the end of its memory, so an overrun could reach another client's
+  // buffer.
   if (at + count > to.length) throw new RangeError("a copy is longer than what it goes to");
   start += from.byteOffset;
   if (to.buffer === ownBuffer) return copies.take(start, to.byteOffset + at, count);
@@ -155,13 +161,13 @@ export function copyOut(
   }
 }
 
-/** Copies bytes into shared ones, of which there are as many. */
+/** Copies `from` into shared bytes of the same length. */
 export function copyToShared(from: Uint8Array, to: Uint8Array): void {
   if (from.length <= DIRECT_BYTES_MAX) to.set(from);
   else copyIn(from, 0, from.length, to, 0);
 }
 
-/** The same for `count` bytes from `start` on, to those from `at` on. */
+/** Like `copyToShared()`, for `count` bytes from offset `start` to offset `at`. */
 export function copyIn(
   from: Uint8Array,
   start: number,

@@ -1,5 +1,5 @@
-;; Copies between a memory that threads share, which may be longer than 4 GiB, and a thread's own, at the processor's speed.
-;; A place in shared memory is a float64: as a BigInt it would be garbage.
+;; Copies at native speed between a shared memory, which may exceed 4 GiB, and a thread-local one.
+;; Shared addresses are passed as float64, because a BigInt would be allocated.
 (module
   (import "shared" "memory" (memory $shared i64 1 262144 shared))
   (import "own" "memory" (memory $own 1))

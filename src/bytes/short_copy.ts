@@ -1,8 +1,9 @@
-// Copies and compares short texts between two buffers, eight bytes at a time; knows nothing of what they mean.
+// Copying of short strings between buffers, eight bytes at a time.
 //
-// 64 of them take 4 ns, in words of four 15, and by a native copy 50. The compiler keeps such a BigInt in a register.
+// 64 bytes take 4 ns, against 15 ns with 4-byte words and 50 ns with a native copy. V8 keeps the
+// BigInt in a register.
 
-/** Copies the bytes `[start, end)` to `at`. Up to 3 bytes more are read and written: both buffers have to have them. */
+/** Copies the bytes `[start, end)` to `at`. Both buffers need 3 bytes of slack after the range. */
 export function copyShort(
   from: DataView,
   start: number,
@@ -10,7 +11,7 @@ export function copyShort(
   to: DataView,
   at: number,
 ): void {
-  // With `| 0` sums are not checked for what does not fit.
+  // `| 0` removes the overflow checks from the additions.
   for (const last = (end - 4) | 0; start < last; start = (start + 8) | 0, at = (at + 8) | 0) {
     to.setBigInt64(at, from.getBigInt64(start, true), true);
   }

@@ -1,4 +1,4 @@
-// The 16,384 slots of Redis Cluster: which one a key has, and sets of them as ranges; knows no group and no node.
+// The 16,384 hash slots of Redis Cluster: the slot of a key, and sets of slots as ranges.
 
 export const SLOTS = 16_384;
 /** The polynomial of CRC-16/XMODEM. */
@@ -13,10 +13,10 @@ const CRC = Uint16Array.from({ length: 256 }, (_, byte) => {
   return crc;
 });
 
-/** First and last slot. */
+/** An inclusive range. */
 export type SlotRange = readonly [first: number, last: number];
 
-/** The slot of the key `bytes[start..end)`, or of the part in its first pair of braces. */
+/** Returns the slot of the key `bytes[start..end)`, or of its hash tag if it has one. */
 export function slotOf(bytes: Uint8Array, start = 0, end = bytes.length): number {
   const tag = tagIn(bytes, start, end);
   let from = start, to = end;
@@ -30,11 +30,11 @@ export function slotOf(bytes: Uint8Array, start = 0, end = bytes.length): number
 }
 
 /**
- * Where the part in braces begins that alone decides the slot of `bytes[start..end)`, and of all keys that begin so; 0 if there
- * is none.
+ * Returns the offset of the hash tag's content in `bytes[start..end)`, or 0 if there is no tag. All
+ * keys with such a prefix share its slot.
  */
 export function tagIn(bytes: Uint8Array, start: number, end: number): number {
-  // Never past the key: what is around it may be all of memory.
+  // Avoid indexOf(), which would search past the key and possibly through the whole store.
   let open = start;
   while (open < end && bytes[open] !== OPEN_BRACE) open++;
   let close = open + 1;
@@ -42,7 +42,7 @@ export function tagIn(bytes: Uint8Array, start: number, end: number): number {
   return close < end && close > open + 1 ? open + 1 : 0;
 }
 
-/** The slots for which `has` is true. */
+/** Returns the ranges of slots for which `has` is true. */
 export function rangesOf(has: (slot: number) => boolean): SlotRange[] {
   const ranges: SlotRange[] = [];
   for (let slot = 0; slot < SLOTS; slot++) {
@@ -58,7 +58,7 @@ export function* slotsOf(ranges: readonly SlotRange[]): Generator<number> {
   for (const [first, last] of ranges) for (let slot = first; slot <= last; slot++) yield slot;
 }
 
-/** A byte for each slot, which is 1 for those in the ranges. */
+/** Returns one byte per slot, which is 1 if the slot is in a range. */
 export function slotMask(ranges: readonly SlotRange[]): Uint8Array {
   const mask = new Uint8Array(SLOTS);
   for (const [first, last] of ranges) mask.fill(1, first, last + 1);
@@ -69,13 +69,13 @@ export function slotCount(ranges: readonly SlotRange[]): number {
   return ranges.reduce((count, [first, last]) => count + last - first + 1, 0);
 }
 
-/** As Redis writes them: `0-5460 5462`. */
+/** Formats ranges as Redis does: `0-5460 5462`. */
 export function rangesText(ranges: readonly SlotRange[], separator = " "): string {
   return ranges.map(([first, last]) => first === last ? `${first}` : `${first}-${last}`)
     .join(separator);
 }
 
-/** The reverse of `rangesText()`, for text that a server has written. */
+/** The inverse of `rangesText()`. It does not validate, so the text must come from a server. */
 export function parseRanges(text: string): SlotRange[] {
   return text.split(" ").filter((range) => range !== "").map((range) => {
     const [first, last = first] = range.split("-").map(Number);

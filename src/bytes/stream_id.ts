@@ -1,11 +1,12 @@
-// IDs of a stream's entries: a time in ms and a number within it, of 64 bits each, as four words; and their text.
+// Stream entry IDs and their text form. An ID is a 64-bit time in ms and a 64-bit sequence number,
+// held in four 32-bit words.
 import { parseInteger } from "./number_format.ts";
 
 const WORD = 2 ** 32;
 const WORD_MAX = WORD - 1;
-/** Of a high word: with less, the two together are a whole number that a float64 holds exactly. */
+/** If the high word is below this, the 64-bit value is exact as a double. */
 const EXACT_HIGH_END = 2 ** 21;
-/** So many digits are always exact. */
+/** A decimal integer of up to this many digits is exact as a double. */
 const EXACT_DIGITS = 15;
 const UINT64_MAX = 2n ** 64n - 1n;
 const MINUS = 45;
@@ -34,7 +35,7 @@ export class StreamId {
     return new StreamId().copy(this);
   }
 
-  /** The first ID of a time in ms, below 2^53. */
+  /** Sets the first ID of millisecond `ms`, which must be below 2^53. */
   setMs(ms: number): this {
     const high = Math.floor(ms / WORD);
     return this.set(high, ms - high * WORD, 0, 0);
@@ -48,7 +49,7 @@ export class StreamId {
     return this.set(WORD_MAX, WORD_MAX, WORD_MAX, WORD_MAX);
   }
 
-  /** The last ID of its ms. */
+  /** Sets the last ID of the same millisecond. */
   setLastOfMs(): this {
     this.seqHigh = this.seqLow = WORD_MAX;
     return this;
@@ -58,13 +59,13 @@ export class StreamId {
     return (this.msHigh | this.msLow | this.seqHigh | this.seqLow) === 0;
   }
 
-  /** Below 0: it comes before the other one; 0: they are the same. */
+  /** Returns a negative number, 0 or a positive number if this ID is less, equal or greater. */
   compare(other: StreamId): number {
     return this.msHigh - other.msHigh || this.msLow - other.msLow ||
       this.seqHigh - other.seqHigh || this.seqLow - other.seqLow;
   }
 
-  /** The next one; false, and it stays: there is none. */
+  /** Advances to the next ID. Returns false, leaving it unchanged, at the maximum. */
   increment(): boolean {
     if (this.incrementSeq()) return true;
     if (this.msLow === WORD_MAX && this.msHigh === WORD_MAX) return false;
@@ -76,7 +77,10 @@ export class StreamId {
     return true;
   }
 
-  /** The next one of the same ms; false, and it stays: there is none. */
+  /**
+   * Advances to the next ID of the same millisecond. Returns false, leaving it unchanged, if there
+   * is none.
+   */
   incrementSeq(): boolean {
     if (this.seqLow < WORD_MAX) this.seqLow++;
     else if (this.seqHigh < WORD_MAX) {
@@ -86,7 +90,7 @@ export class StreamId {
     return true;
   }
 
-  /** The one before; false, and it stays: there is none. */
+  /** Steps back to the previous ID. Returns false, leaving it unchanged, at 0-0. */
   decrement(): boolean {
     if (this.isZero) return false;
     if (this.seqLow-- > 0) return true;
@@ -99,20 +103,20 @@ export class StreamId {
     return true;
   }
 
-  /** `1526919030474-55`. */
+  /** For example `1526919030474-55`. */
   get text(): string {
     return `${uint64Text(this.msHigh, this.msLow)}-${uint64Text(this.seqHigh, this.seqLow)}`;
   }
 }
 
-/** The most bytes that an ID's text has. */
+/** The maximum length of an ID's text. */
 export const ID_BYTES_MAX = 41;
 
-/** The text of the time that was written last: entries that come together mostly share it. */
+/** The text of the last timestamp written, cached because consecutive entries often share it. */
 const time = new Uint8Array(ID_BYTES_MAX);
 let timeHigh = -1, timeLow = -1, timeBytes = 0;
 
-/** Writes the text of an ID to `into[at..]`; gives where it ends. Quicker than a string that has to be encoded. */
+/** Writes an ID's text at `at`, and returns the offset after it. Faster than encoding a string. */
 export function writeStreamId(id: StreamId, into: Uint8Array, at: number): number {
   if (id.msLow !== timeLow || id.msHigh !== timeHigh) {
     timeHigh = id.msHigh;
@@ -134,7 +138,7 @@ function writeUint64(high: number, low: number, into: Uint8Array, at: number): n
     into[at] = 48 + number;
     return at + 1;
   }
-  // In two parts, since whole numbers of 32 bits are divided more quickly.
+  // Split into two parts, because 32-bit division is faster.
   let upper = Math.floor(number / PART), lower = number - upper * PART, digits = 1;
   for (let end = 10; end <= number; end *= 10) digits++;
   const last = at + digits;
@@ -160,13 +164,13 @@ function uint64Text(high: number, low: number): string {
   return String(BigInt(high) * BigInt(WORD) + BigInt(low));
 }
 
-/** What an ID may leave open: its second number, for which `*` may stand. */
+/** Results of `readStreamId()` for a sequence number that is omitted, or given as `*`. */
 export const WITHOUT_SEQ = 1;
 export const ANY_SEQ = 2;
 
 /**
- * Reads the ID `bytes[start..end)`. 0: there is none. An ID without a second number is the first one of its ms, and gives
- * WITHOUT_SEQ; `5-*` gives ANY_SEQ. All others give −1.
+ * Parses the ID `bytes[start..end)`. Returns 0 if it is invalid, WITHOUT_SEQ for `5`, ANY_SEQ for
+ * `5-*`, and −1 for a complete ID. An unspecified sequence number is set to 0.
  */
 export function readStreamId(into: StreamId, bytes: Uint8Array, start: number, end: number) {
   let dash = start;
@@ -181,10 +185,12 @@ export function readStreamId(into: StreamId, bytes: Uint8Array, start: number, e
   return -1;
 }
 
-/** The number read last. */
+/** The result of `readUint64()`. */
 let high = 0, low = 0;
 
-/** As Redis reads it: blanks, a plus sign and zeros may come first. */
+/**
+ * Parses a uint64 into `high` and `low`. As in Redis, leading blanks, `+` and zeros are allowed.
+ */
 function readUint64(bytes: Uint8Array, start: number, end: number): boolean {
   if (end - start <= EXACT_DIGITS) {
     const number = parseInteger(bytes, start, end);

@@ -1,15 +1,21 @@
-// How values are compressed: by zstd, where it pays; knows neither entries nor commands.
+// Compression of values with zstd, where it saves enough memory.
 //
-// What is stored is one word, the plain length in bytes, and then a frame of zstd. Nothing outside memory holds it:
-// log, snapshots and DUMP have plain values, so another codec needs no version of any format.
+// The stored form is the uncompressed length in 4 bytes, followed by a zstd frame. It exists only
+// in memory. The WAL, snapshots and DUMP hold uncompressed values, so changing the codec needs no
+// new format version.
 import { COMPRESS_BYTES_MAX, COMPRESS_BYTES_MIN, COMPRESS_GAIN_MIN } from "../limits.ts";
 import { zstdCompressInto, zstdDecompressInto } from "../runtime/zstd_contexts.ts";
 
 const HEAD_BYTES = 4;
-/** Bytes looked at before a value is compressed; and as many different ones as text or JSON never has among them. */
+/**
+ * A value is not compressed if a sample has NOISE_KINDS_MIN distinct bytes, which text never has.
+ */
 const SAMPLE_BYTES = 512;
 const NOISE_KINDS_MIN = 160;
-/** Of a longer value the beginning is compressed first: in vain it would take 0.3 ms. The whole comes out shorter yet. */
+/**
+ * For a longer value, compress a prefix as a trial, because a failed attempt would waste 0.3 ms.
+ * The whole value compresses better than the prefix, by about the factor WHOLE_TO_FIRST.
+ */
 const TRIED_FIRST_FROM_BYTES = 32_768;
 const TRIED_FIRST_BYTES = 4096;
 const WHOLE_TO_FIRST = 0.85;
@@ -18,8 +24,8 @@ const isMet = new Uint8Array(256);
 let scratch = new Uint8Array(0);
 
 /**
- * What the bytes are stored as, at most `bytesMax` long; null if that wins too little, or they are too short or too long.
- * Takes 8 µs and more: not under a lock.
+ * Returns the stored form, at most `bytesMax` long. Returns null if compression saves too little,
+ * or the value is too short or too long. Takes at least 8 µs, so do not call it under a lock.
  */
 export function compressValue(
   plain: Uint8Array,
@@ -43,8 +49,8 @@ export function compressValue(
 }
 
 /**
- * What `compressValue()` was given, in `into` if it has room for it and one byte more; null if it is damaged. Never longer
- * than the longest that is compressed.
+ * Decompresses a stored value, into `into` if that has one byte to spare. Returns null if the data
+ * is corrupt. The result never exceeds COMPRESS_BYTES_MAX.
  */
 export function expandValue(
   stored: Uint8Array,
@@ -53,7 +59,7 @@ export function expandValue(
   if (stored.length <= HEAD_BYTES) return null;
   const plainBytes = new DataView(stored.buffer, stored.byteOffset).getUint32(0, true);
   if (plainBytes < COMPRESS_BYTES_MIN || plainBytes > COMPRESS_BYTES_MAX) return null;
-  // One more, which tells that it is no longer than it says.
+  // The spare byte detects a frame that is longer than its header claims.
   const plain = into !== undefined && into.length > plainBytes
     ? into.subarray(0, plainBytes + 1)
     : new Uint8Array(plainBytes + 1);
@@ -61,10 +67,10 @@ export function expandValue(
   return plain.subarray(0, plainBytes);
 }
 
-/** Whether the bytes look like numbers of a model, or compressed already: from a sample, in 0.5 µs. */
+/** Whether a sample looks incompressible, like model weights or compressed data. Takes 0.5 µs. */
 function isNoise(bytes: Uint8Array): boolean {
   isMet.fill(0);
-  // An odd number of bytes apart, or of floats the same byte would be met each time.
+  // Use an odd stride, or an array of floats would be sampled at the same byte of each float.
   const step = Math.max(1, Math.floor(bytes.length / SAMPLE_BYTES)) | 1;
   let kinds = 0;
   for (let at = 0, seen = 0; seen < SAMPLE_BYTES && at < bytes.length; at += step, seen++) {

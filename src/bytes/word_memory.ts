@@ -1,4 +1,4 @@
-// A memory that is seen as words, as bytes and through a view at once, all from its first byte on.
+// Word, byte and DataView views of the same memory, all starting at offset 0.
 
 export interface WordMemory {
   readonly i32: Int32Array;
@@ -6,7 +6,7 @@ export interface WordMemory {
   readonly view: DataView;
 }
 
-/** One of its own, with so many words. */
+/** Allocates a thread-local memory of `words` 32-bit words. */
 export function createWordMemory(words: number): WordMemory {
   const i32 = new Int32Array(words), { buffer } = i32;
   return { i32, u8: new Uint8Array(buffer), view: new DataView(buffer) };

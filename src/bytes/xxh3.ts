@@ -2,7 +2,7 @@
 //
 // It is implemented here because commands need it synchronously, and in steps for large values.
 
-/** Bytes that are read in pieces. */
+/** A value that is read piece by piece. */
 export interface HashInput {
   readonly lengthBytes: number;
   piece(offset: number, bytesMax: number): Uint8Array;

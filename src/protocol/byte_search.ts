@@ -1,9 +1,9 @@
-// Finding a byte in a range of a buffer; knows no protocol.
+// Search for a byte in a range of a buffer.
 
-/** Beyond this many bytes the native search is worth the view that it needs. */
+/** Beyond this many bytes, the native search is worth the cost of creating a view. */
 const LOOP_BYTES = 48;
 
-/** Offset of the first `value` in `bytes[from..to)`, or −1. */
+/** Returns the offset of the first `value` in `bytes[from..to)`, or −1. */
 export function findByte(bytes: Uint8Array, value: number, from: number, to: number): number {
   const near = Math.min(to, from + LOOP_BYTES);
   for (let i = from; i < near; i++) {

@@ -1,4 +1,4 @@
-// Texts of errors that clients see, code first, as Redis 7.0 words them.
+// The texts of error replies, each starting with its error code. They follow Redis's wording.
 import { COMPARE_BYTES_MAX } from "../limits.ts";
 
 export const WRONG_TYPE = "WRONGTYPE Operation against a key holding the wrong kind of value";
@@ -9,7 +9,7 @@ export const NO_OVERFLOW = "ERR increment or decrement would overflow";
 export const SYNTAX = "ERR syntax error";
 export const VALUE_DAMAGED = "ERR the compressed value of this key is corrupt";
 export const OUT_OF_MEMORY = "OOM command not allowed when used memory > 'maxmemory'.";
-/** The log cannot be written: Redis's words for its own. */
+/** The error for a WAL that cannot be written, in Redis's wording for an AOF failure. */
 export function logFailed(reason: string): string {
   // A cluster node chooses the error code itself.
   if (/^(?:READONLY|CLUSTERDOWN|MISCONF) /.test(reason)) return reason;
@@ -31,14 +31,13 @@ export function comparisonTooLong(option: string): string {
   return `ERR ${option} compares with at most ${COMPARE_BYTES_MAX} bytes`;
 }
 
-/** `ERR wrong number of arguments for 'get' command`. */
 export function wrongArity(name: string): string {
   return `ERR wrong number of arguments for '${name}' command`;
 }
 
 const NO_REPLICA = "use mayfly import to copy keys from Redis, and --cluster for replication";
 const NO_SOURCE = "use mayfly export to write an RDB file for Redis";
-/** What to do instead of commands that people of Redis try first. */
+/** Advice on what to use instead of unsupported commands that Redis users often try. */
 const INSTEAD: ReadonlyMap<string, string> = new Map([
   ["replicaof", NO_REPLICA],
   ["slaveof", NO_REPLICA],
@@ -46,7 +45,7 @@ const INSTEAD: ReadonlyMap<string, string> = new Map([
   ["psync", NO_SOURCE],
 ]);
 
-/** Names the command and the beginning of its arguments, each cut at 128 characters as Redis does. */
+/** Quotes the command and its first arguments, each truncated to 128 characters as in Redis. */
 export function unknownCommand(name: string, args: readonly string[]): string {
   let shown = "";
   for (const arg of args) {
@@ -108,7 +107,7 @@ export const TIMEOUT_OUT_OF_RANGE = "ERR timeout is out of range";
 export const TIMEOUT_NEGATIVE = "ERR timeout is negative";
 export const OUT_OF_LONG_RANGE =
   "ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807";
-/** Of the commands for the time to live of fields, as Redis 8 words them. */
+/** Errors of the hash field TTL commands, in Redis 8's wording. */
 export const NEGATIVE_EXPIRE = "ERR invalid expire time, must be >= 0";
 export const FIELDS_MISSING =
   "ERR Mandatory argument FIELDS is missing or not at the right position";
@@ -182,7 +181,7 @@ export const NOT_IN_MULTI = "ERR Command not allowed inside a transaction";
 export const MONITOR_IN_MULTI = "ERR MONITOR isn't allowed for DENY BLOCKING client";
 export const WATCHED_TOO_MANY = "ERR too many watched keys";
 
-/** EXEC is refused for what one of its commands would be refused for. */
+/** EXEC is rejected because one of its queued commands would be. */
 export function execAborted(reason: string): string {
   return `EXECABORT Transaction discarded because of: ${reason}`;
 }
@@ -191,7 +190,7 @@ export function transactionTooLarge(bytesMax: number): string {
   return `ERR transaction is too large: more than ${bytesMax} bytes are queued`;
 }
 
-/** Redis's words where a subcommand that checks its own arguments was given too many or too few. */
+/** For a subcommand that checks its own arguments and finds them wrong. */
 export function wrongSubcommand(container: string, subcommand: string): string {
   return `ERR unknown subcommand or wrong number of arguments for '${subcommand}'. Try ${container} HELP.`;
 }
@@ -199,14 +198,14 @@ export function wrongSubcommand(container: string, subcommand: string): string {
 export const CROSS_SLOT = "CROSSSLOT Keys in request don't hash to the same slot";
 export const TRY_AGAIN = "TRYAGAIN Multiple keys request during rehashing of slot";
 export const SLOT_NOT_SERVED = "CLUSTERDOWN Hash slot not served";
-/** Whether the error says that a command's keys are not here. */
+/** Whether the error means that this node does not serve the command's keys. */
 export function isElsewhere(refusal: string): boolean {
   return refusal.startsWith("MOVED ") || refusal.startsWith("CLUSTERDOWN ") ||
     refusal === CROSS_SLOT;
 }
 
 export const NO_SUCH_LEVEL = "ERR the consistency level must be ONE, QUORUM, ALL or STRONG";
-/** A replica may lack what the primary has just answered. */
+/** A replica may not yet have a write that the primary has acknowledged. */
 export const ONLY_PRIMARY =
   "READONLY only the primary serves commands at consistency level ALL or STRONG";
 
@@ -219,7 +218,7 @@ export function channelTooLong(bytes: number, bytesMax: number): string {
   return `ERR channel is too long: ${bytes} bytes, at most ${bytesMax} (--max-key-bytes)`;
 }
 
-/** For clients of RESP2 that listen: a reply would look like a message. */
+/** For subscribed RESP2 clients, which could not tell a reply from a message. */
 export function notWhileSubscribed(name: string): string {
   return `ERR Can't execute '${name}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context`;
 }
@@ -232,7 +231,7 @@ export const KEYS_TOO_MANY = "ERR Number of keys can't be greater than number of
 export const KEYS_NEGATIVE = "ERR Number of keys can't be negative";
 export const SCRIPTS_FULL = "OOM not enough memory for another script";
 
-/** For a command that ends the other kind of script. */
+/** For SCRIPT KILL while a function is running, and vice versa. */
 export function busyWith(kind: "SCRIPT" | "FUNCTION"): string {
   return `BUSY Redis is busy running a script. You can only call ${kind} KILL or SHUTDOWN NOSAVE.`;
 }
@@ -246,12 +245,12 @@ export function scriptInterrupted(msMax: number): string {
   return `ERR the script reached the hard time limit of ${msMax} ms; its earlier writes remain`;
 }
 
-/** One command has to reply more at one moment than a client may leave unread. */
+/** The reply of a single command exceeds the client output limit. */
 export function replyTooLarge(bytesMax: number): string {
   return `TOOLARGE the reply exceeds client-output-bytes-max, which is ${bytesMax} bytes`;
 }
 
-/** The same where that may be as much as half of maxmemory. */
+/** Like `replyTooLarge()`, for an atomic reply, whose limit may be raised to half of maxmemory. */
 export function momentTooLarge(
   settings: { readonly clientOutputBytesMax: number; readonly momentReplyBytesMax: number },
 ): string {
@@ -261,18 +260,18 @@ export function momentTooLarge(
     : `TOOLARGE the reply exceeds client-output-bytes-max and half of maxmemory, which is ${bytesMax} bytes`;
 }
 
-/** KEYS found more than a client may leave unread. */
+/** The reply of KEYS exceeds the client output limit. */
 export function keysTooLarge(bytesMax: number): string {
   return `TOOLARGE the keys exceed client-output-bytes-max, which is ${bytesMax} bytes: use SCAN`;
 }
 
-/** SORT has to hold more at once than it may. */
+/** SORT's working set exceeds its limit. */
 export function sortTooLarge(bytesMax: number): string {
   return `TOOLARGE the elements to sort, or their weights, exceed ${bytesMax} bytes`;
 }
 
 export const INDEX_DENIED = "NOPERM User does not have the required permissions to query the index";
-/** SORT's BY and GET reach keys of any name. */
+/** SORT's BY and GET patterns can access any key, so they need access to all keys. */
 export function patternDenied(option: "BY" | "GET"): string {
   return `ERR ${option} option of SORT denied due to insufficient ACL permissions.`;
 }

@@ -1,4 +1,4 @@
-// The words of an inline command, with the quotes and escapes of redis-cli; knows no line ending, no command.
+// The tokenizer for inline commands, with the quoting and escapes of redis-cli.
 import type { RequestBatch } from "./request_batch.ts";
 
 const DOUBLE_QUOTE = 34;
@@ -7,10 +7,13 @@ const BACKSLASH = 92;
 const LETTER_X = 120;
 
 /**
- * Splits the line `bytes[start..end)` as Redis's sdssplitargs does: "..." with \xHH \n \r \t \b \a and any other
- * byte behind a backslash for itself, '...' with \' only. Words are unescaped in place, where they stand: they
- * never get longer. The batch keeps the line as it was. Puts them behind the batch's arguments without counting them and gives their number, or −1
- * for unbalanced quotes.
+ * Splits the line `bytes[start..end)` into arguments like Redis's sdssplitargs(). Within "...", the
+ * escapes are \xHH, \n, \r, \t, \b and \a, and a backslash before any other byte is dropped. Within
+ * '...', the only escape is \'.
+ *
+ * Arguments are unescaped in place, which never lengthens them, and the batch saves the original
+ * line. They are appended to the batch without updating `argCount`. Returns their number, or −1 for
+ * unbalanced quotes.
  */
 export function splitInline(batch: RequestBatch, start: number, end: number): number {
   batch.reserveArguments(batch.argCount + ((end - start) >> 1) + 1);
@@ -42,7 +45,7 @@ export function splitInline(batch: RequestBatch, start: number, end: number): nu
         }
       } else if (byte === quote) {
         position++;
-        // A closing quote ends the word: nothing but a blank may follow.
+        // A closing quote must be followed by whitespace or the end of the line.
         if (position < end && !isSpace(bytes[position])) return -1;
         break;
       } else if (byte === BACKSLASH && position + 1 < end) {
@@ -92,7 +95,7 @@ function unescaped(byte: number): number {
   }
 }
 
-/** The byte that two hexadecimal digits stand for, or −1. */
+/** Returns the value of two hexadecimal digits, or −1. */
 function hexByte(high: number, low: number): number {
   const a = hexDigit(high);
   const b = hexDigit(low);

@@ -1,4 +1,4 @@
-// Replies as JSON; knows no command, no route and no connection.
+// The ReplyWriter that encodes replies as JSON.
 import { joinPieces, type PiecewiseBytes } from "../bytes/piecewise_bytes.ts";
 import { formatDouble } from "../bytes/double_format.ts";
 import { INTEGER_BYTES_MAX, writeBigInteger, writeInteger } from "../bytes/number_format.ts";
@@ -8,9 +8,11 @@ import type { ReplyBuffer, ValueSource } from "./reply_buffer.ts";
 import { clampLength, copyBytes, PIECE_BYTES_MAX, utf8 } from "./reply_copy.ts";
 import type { ReplyWriter } from "./reply_writer.ts";
 
-/** Up to here a text is looked at byte by byte as it is copied; longer ones are decoded and quoted whole. */
+/**
+ * Strings up to this length are checked while they are copied. Longer ones are decoded and quoted.
+ */
 const LOOP_BYTES_MAX = 16_384;
-/** Quotes, brackets and separators around one element, and the slack of word stores. */
+/** Space for one element's quotes, brackets and separators, and for word stores that overshoot. */
 const FRAME_BYTES_MAX = 16;
 const SAFE_MAX = BigInt(Number.MAX_SAFE_INTEGER);
 
@@ -25,9 +27,9 @@ const CLOSE_MAP = 125;
 const SPACE = 32;
 const DELETE = 127;
 
-/** What stands around each reply that is no element of another one. */
+/** The envelope around each top-level reply. */
 export interface JsonFrame {
-  /** Before a result, and before an error's text. */
+  /** The prefixes of a result and of an error message. `end` follows both. */
   readonly result: string;
   readonly error: string;
   readonly end: string;
@@ -36,27 +38,31 @@ export interface JsonFrame {
 /** `{"result":1}`, `{"error":"ERR syntax error"}`. */
 export const RESULT_FRAME: JsonFrame = { result: '{"result":', error: '{"error":', end: "}" };
 
-/** A reply alone. */
+/** No envelope. */
 export const BARE_FRAME: JsonFrame = { result: "", error: "", end: "" };
 
 /**
- * Strings that are UTF-8 become JSON strings, other bytes `{"base64": "..."}`; whole numbers beyond 2^53 become
- * strings of digits, which no reader rounds; maps become objects, and a name in them that is not UTF-8 is
- * `base64:` and its base64. Replies outside of arrays are parted by commas, each in the frame. A source lies
- * between the segments as it is: who sends it has to quote it.
+ * Writes replies as JSON.
+ *
+ * Valid UTF-8 becomes a JSON string, and other bytes become `{"base64": "..."}`. Integers beyond
+ * 2^53 become strings, so that no parser rounds them. Maps become objects, in which a name that is
+ * not UTF-8 is base64 with the prefix `base64:`. Top-level replies are wrapped in the frame and
+ * separated by commas.
+ *
+ * A ValueSource is queued as raw bytes, so the sender must quote it.
  */
 export class JsonWriter implements ReplyWriter {
-  /** Replies since `begin()`, elements not counted. */
+  /** The number of top-level replies since `begin()`. */
   count = 0;
-  /** Of the last reply that is no element: whether it was no value, and its text if it was an error. */
+  /** Whether the last top-level reply was nil, and its text if it was an error. */
   isNil = false;
   errorText: string | null = null;
-  /** Whether all that was written since `begin()` is ASCII, sources not counted. */
+  /** Whether everything written since `begin()` is ASCII, not counting value sources. */
   isAscii = true;
 
   #frame: JsonFrame = RESULT_FRAME;
   #frameBytes: readonly Uint8Array[] = frameBytes(RESULT_FRAME);
-  /** Of each array and map that is open: elements still to come, how many came, and which it is. */
+  /** The stack of open arrays and maps: elements remaining, elements written, and the type. */
   #depth = 0;
   readonly #left: number[] = [0];
   readonly #done: number[] = [0];
@@ -69,7 +75,7 @@ export class JsonWriter implements ReplyWriter {
 
   constructor(readonly out: ReplyBuffer) {}
 
-  /** Starts anew, over an empty buffer, with this frame around each reply. */
+  /** Resets the writer and selects the frame. The buffer must be empty. */
   begin(frame: JsonFrame): void {
     if (frame !== this.#frame) {
       this.#frame = frame;
@@ -82,12 +88,12 @@ export class JsonWriter implements ReplyWriter {
     this.#depth = 0;
   }
 
-  /** Lets go of all that was written. */
+  /** Discards everything written. */
   discard(): void {
     this.out.discard();
   }
 
-  /** Appends JSON of ASCII that is not a reply, outside of arrays. */
+  /** Appends ASCII JSON text that is not a reply. No array or map may be open. */
   raw(json: string): void {
     this.#literal(utf8(json));
   }
@@ -123,7 +129,7 @@ export class JsonWriter implements ReplyWriter {
   }
 
   error(bytes: string): void {
-    // JSON has no bytes that are no UTF-8.
+    // JSON cannot represent bytes that are not UTF-8.
     const text = bytes.toWellFormed();
     this.out.errors.push(text);
     if (this.#depth === 0) {
@@ -254,7 +260,7 @@ export class JsonWriter implements ReplyWriter {
 
   useVersion(_version: number): void {}
 
-  /** Something of JSON that needs no quotes. */
+  /** Writes an unquoted token: a number or a boolean. */
   #word(json: string): void {
     this.#beginElement();
     this.#literal(utf8(json));
@@ -277,12 +283,12 @@ export class JsonWriter implements ReplyWriter {
     this.#isMap[depth] = isMap;
   }
 
-  /** Whether what comes is a name within an object. */
+  /** Whether the next element is a member name in an object. */
   #isName(): boolean {
     return this.#depth > 0 && this.#isMap[this.#depth] === 1 && (this.#done[this.#depth] & 1) === 0;
   }
 
-  /** Parts what comes from what is there. */
+  /** Writes the separator or frame prefix that precedes the next element. */
   #beginElement(): void {
     const depth = this.#depth;
     if (depth === 0) {
@@ -307,7 +313,7 @@ export class JsonWriter implements ReplyWriter {
     this.#literal(this.#frameBytes[frameIndex]);
   }
 
-  /** Closes what is complete. */
+  /** Finishes an element, and closes every array, map and frame that it completes. */
   #end(): void {
     const out = this.out;
     while (this.#depth > 0) {
@@ -321,7 +327,10 @@ export class JsonWriter implements ReplyWriter {
     this.#literal(this.#frameBytes[2]);
   }
 
-  /** A string out of words, `start` a multiple of 4, four bytes at once; false, and nothing is said, if it is not plain. */
+  /**
+   * Copies a string four bytes at a time. `start` must be a multiple of 4. Returns false, without
+   * advancing, if the string is long, needs escaping or is not ASCII.
+   */
   #plainWords(words: Int32Array, start: number, length: number): boolean {
     if (length > LOOP_BYTES_MAX) return false;
     const out = this.out;
@@ -365,7 +374,7 @@ export class JsonWriter implements ReplyWriter {
       }
     }
     this.isAscii = false;
-    // A copy, because the value may lie in shared memory, which no decoder takes.
+    // Copy first, because TextDecoder does not accept shared memory.
     this.#literal(utf8(quotedBytes(bytes.slice(start, start + length), this.#isName())));
   }
 

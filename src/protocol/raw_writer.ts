@@ -1,15 +1,15 @@
-// Bulk strings as bytes without any frame, for bodies that are one value; knows no command and no connection.
+// The ReplyWriter for HTTP bodies that consist of one raw value.
 import type { PiecewiseBytes } from "../bytes/piecewise_bytes.ts";
 import type { ReplyBuffer, ValueSource } from "./reply_buffer.ts";
 import { clampLength, copyBytes, copyWords, PIECE_BYTES_MAX, utf8 } from "./reply_copy.ts";
 import type { ReplyWriter } from "./reply_writer.ts";
 
-/** As much as word stores may go past a value. */
+/** Word stores may write this far past the end of a value. */
 const SLACK_BYTES = 8;
 
 /**
- * The bytes of bulk strings stand behind each other in `out`; of all other replies the last of its kind is
- * remembered. For commands that reply at most one bulk string, and no arrays.
+ * Appends bulk strings to `out` without framing, and remembers the last number, nil or error. For
+ * commands that reply with at most one bulk string and no arrays.
  */
 export class RawWriter implements ReplyWriter {
   number = NaN;
@@ -19,11 +19,11 @@ export class RawWriter implements ReplyWriter {
   #markNumber = NaN;
 
   constructor(readonly out: ReplyBuffer) {
-    // It holds one value, so there is nothing that copies could add up to.
+    // There is only one value, so copies cannot pile up: allow copying while nothing is queued.
     out.copiedBytesMax = 1;
   }
 
-  /** Starts anew, over an empty buffer. */
+  /** Resets the writer. The buffer must be empty. */
   begin(): void {
     this.number = NaN;
     this.isNil = false;
@@ -31,14 +31,14 @@ export class RawWriter implements ReplyWriter {
     this.#source = null;
   }
 
-  /** A value that is sent from where it lies, null if there is none; whoever takes it has to release it. */
+  /** Returns the value to be sent in place, or null. The caller must release it. */
   takeSource(): ValueSource | null {
     const source = this.#source;
     this.#source = null;
     return source;
   }
 
-  /** Lets go of all that was written. */
+  /** Discards everything written. */
   discard(): void {
     this.out.discard();
     this.#source?.release();
@@ -149,7 +149,7 @@ export class RawWriter implements ReplyWriter {
   useVersion(_version: number): void {}
 }
 
-/** What is too long for one chunk. */
+/** A copied value that is too long for one chunk. */
 class BytesSource implements ValueSource {
   readonly lengthBytes: number;
 

@@ -1,4 +1,5 @@
-// Where replies are gathered until they are sent: a chain of pooled chunks and of values sent from where they lie.
+// The buffer that collects replies until they are sent. It is a chain of pooled chunks and of large
+// values that are sent in place, without copying.
 import { copyPiece, type PiecewiseBytes } from "../bytes/piecewise_bytes.ts";
 import { createNearBytes } from "../bytes/shared_copy.ts";
 import {
@@ -8,57 +9,67 @@ import {
   UNREAD_VALUES_BYTES_MAX,
 } from "../limits.ts";
 
-/** Bytes that may be written past the position that was ensured, so that copies may move whole words. */
+/**
+ * Writers may overshoot the ensured space by this many bytes, so that they can copy whole words.
+ */
 export const CHUNK_SLACK_BYTES = 8;
 
-/** Replies up to here are copied out of a chunk rather than leave with it. */
+/** Before a value that is sent in place, up to this many bytes are copied out to keep the chunk. */
 const HEAD_BYTES_MAX = 1024;
 
-/** A buffer with its view, made once and used many times. */
+/** A reusable buffer with its view. */
 export interface Chunk {
   readonly bytes: Uint8Array<ArrayBuffer>;
   readonly view: DataView<ArrayBuffer>;
-  /** What `headOf()` gave last. */
+  /** The view that `headOf()` returned last. */
   head: Uint8Array<ArrayBuffer>;
 }
 
-/** Makes a chunk that holds `sizeBytes`, and the slack beyond; `isNear`: of those that are near to shared memory. */
+/**
+ * Allocates a chunk of `sizeBytes` plus slack. With `isNear`, it comes from the thread's
+ * WebAssembly memory, to which shared memory is copied fastest.
+ */
 export function createChunk(sizeBytes: number, isNear = false): Chunk {
   const count = sizeBytes + CHUNK_SLACK_BYTES;
   const bytes = isNear ? createNearBytes(count) : new Uint8Array(count);
   return { bytes, view: new DataView(bytes.buffer, bytes.byteOffset, count), head: bytes };
 }
 
-/** The first `count` bytes of a chunk. Replies are often as long as those before, and a view costs 0.1 µs and garbage. */
+/**
+ * Returns a view of the first `count` bytes. The view is cached, because replies often have the
+ * same length, and a new view costs 0.1 µs and garbage.
+ */
 export function headOf(chunk: Chunk, count: number): Uint8Array<ArrayBuffer> {
   if (chunk.head.length !== count) chunk.head = chunk.bytes.subarray(0, count);
   return chunk.head;
 }
 
-/** Gives chunks of one size, and of any larger size on demand. */
+/** A pool of chunks of a standard size, which also provides larger ones on demand. */
 export interface ChunkPool {
   take(sizeBytesMin: number): Chunk;
   give(chunk: Chunk): void;
 }
 
-/** A value that is sent piece by piece from where it lies, and let go afterwards. */
+/** A value that is sent in place, piece by piece, and then released. */
 export interface ValueSource extends PiecewiseBytes {
   readonly lengthBytes: number;
-  /** Called exactly once, when the last byte was sent or will never be. */
+  /** Called exactly once, when the last byte has been sent or the reply is dropped. */
   release(): void;
 }
 
-/** A part of the replies: a filled chunk, or a value to be sent from where it lies. */
+/** One link in the chain: a filled chunk, or a value to send in place. */
 export type Segment =
   | { readonly chunk: Chunk; readonly endBytes: number; readonly source: null }
   | { readonly chunk: null; readonly endBytes: 0; readonly source: ValueSource };
 
-/** Texts of error replies, each with the command that was running. */
+/** The texts of error replies, each with the command that caused it. */
 class ErrorTexts {
   readonly texts: string[] = [];
-  /** By text: where its command begins among the arguments of its batch, −1 if none was running. */
+  /**
+   * For each text, the index of its command's first argument in the batch, or −1 for no command.
+   */
   readonly firsts: number[] = [];
-  /** What runs, as the engine keeps it; null between two batches. */
+  /** The running command, set by the engine. Null between batches. */
   running: { readonly first: number } | null = null;
 
   push(text: string): void {
@@ -76,8 +87,9 @@ class ErrorTexts {
 }
 
 /**
- * One per worker; the connection takes what was gathered after each batch.
- * Invariant: `position + ensured bytes <= capacity`, segments are full and in order before the chunk.
+ * Each worker has one, and the connection takes its contents after each batch. The output is the
+ * `segments` in order, followed by the first `position` bytes of `chunk`.
+ * Invariant: `position + ensured bytes <= capacity`.
  */
 export class ReplyBuffer {
   bytes: Uint8Array<ArrayBuffer>;
@@ -85,17 +97,19 @@ export class ReplyBuffer {
   position = 0;
   capacity: number;
   chunk: Chunk;
-  /** What is full already, in order; empty nearly always. */
+  /** The completed segments, in order. Almost always empty. */
   segments: Segment[] = [];
-  /** The error replies written, until the engine counts them. */
+  /** The error replies that the engine has not counted yet. */
   readonly errors = new ErrorTexts();
-  /** Bytes of memory that the segments take; a value that is sent from where it lies takes SENT_VALUE_BYTES. */
+  /** The memory that the segments use. A value sent in place counts as SENT_VALUE_BYTES. */
   segmentBytes = 0;
-  /** Bytes of the values that are sent from where they lie. */
+  /** The total length of the values to be sent in place. */
   valueBytes = 0;
-  /** Where replies have to wait for their client, the memory from which on they do. */
+  /**
+   * The memory use above which `isFull` is true. Infinite if the client's commands cannot pause.
+   */
   fullBytes = Infinity;
-  /** Large values are copied while the segments take less, and above sent from where they lie; 0: always the latter. */
+  /** Large values are copied while `segmentBytes` is below this, and otherwise sent in place. */
   copiedBytesMax = 0;
   #markSegments = 0;
   #markPosition = 0;
@@ -108,7 +122,7 @@ export class ReplyBuffer {
     this.capacity = this.bytes.length - CHUNK_SLACK_BYTES;
   }
 
-  /** Whether what comes next is to wait until these replies were taken. */
+  /** Whether further commands must wait until these replies have been taken. */
   get isFull(): boolean {
     return this.position + this.segmentBytes > this.fullBytes ||
       (this.valueBytes > UNREAD_VALUES_BYTES_MAX && this.fullBytes !== Infinity);
@@ -118,7 +132,7 @@ export class ReplyBuffer {
     return this.position === 0 && this.segments.length === 0;
   }
 
-  /** Remembers this point for `rewind()`; a later mark replaces it. */
+  /** Sets the point to which `rewind()` returns, replacing any earlier mark. */
   mark(): void {
     this.#markSegments = this.segments.length;
     this.#markPosition = this.position;
@@ -130,7 +144,7 @@ export class ReplyBuffer {
     return this.#markSegments * 2 ** 32 + this.#markPosition;
   }
 
-  /** Takes back everything since the mark. */
+  /** Discards everything written since the mark. */
   rewind(): void {
     while (this.segments.length > this.#markSegments) {
       const segment = this.segments.pop()!;
@@ -148,7 +162,7 @@ export class ReplyBuffer {
     if (this.errors.length > this.#markErrors) this.errors.length = this.#markErrors;
   }
 
-  /** Memory that the segments since the mark take. */
+  /** The memory used by the segments since the mark. */
   get bytesSinceMark(): number {
     let bytes = 0;
     for (let i = this.#markSegments; i < this.segments.length; i++) {
@@ -157,7 +171,7 @@ export class ReplyBuffer {
     return bytes;
   }
 
-  /** Lets go of everything. */
+  /** Discards everything, and releases the chunks and values. */
   discard(): void {
     this.errors.length = 0;
     if (this.segments.length > 0) {
@@ -173,15 +187,15 @@ export class ReplyBuffer {
     }
   }
 
-  /** Makes room for `count` more bytes in one piece. */
+  /** Ensures `count` contiguous bytes of free space. */
   ensure(count: number): void {
     if (this.position + count > this.capacity) this.#grow(count);
   }
 
-  /** Appends a value that is sent from where it lies. */
+  /** Appends a value to be sent in place. */
   pushSource(source: ValueSource): void {
     if (this.position <= HEAD_BYTES_MAX) {
-      // A header between two large values is copied: a chunk of the pool for each would take gigabytes.
+      // Copy a short header out, because a pooled chunk per large value could add up to gigabytes.
       if (this.position > 0) {
         const chunk = createChunk(this.position);
         chunk.bytes.set(this.bytes.subarray(0, this.position));
@@ -209,7 +223,7 @@ export class ReplyBuffer {
     }
   }
 
-  /** Appends the bytes `[start, end)` of what lies in pieces, over as many chunks as they need. */
+  /** Appends the bytes `[start, end)` of a piecewise value, over as many chunks as they need. */
   writePieces(from: PiecewiseBytes, start: number, end: number): void {
     if (this.position + end - start > this.capacity && this.capacity <= REPLY_CHUNK_BYTES) {
       this.#grow(Math.min(end - start, LARGE_CHUNK_BYTES - this.position));
@@ -223,11 +237,12 @@ export class ReplyBuffer {
     }
   }
 
-  /** Hands over what was written as one chunk, which the caller then owns, and starts anew. */
+  /** Transfers the current chunk to the caller, and starts a new one. */
   takeChunk(): Chunk {
     let taken = this.chunk;
     if (this.position <= REPLY_CHUNK_BYTES && this.capacity > REPLY_CHUNK_BYTES) {
-      // A client that reads nothing keeps the chunk: a long one is not for short replies.
+      // A client that does not read holds on to its chunk, so do not give it a large one for
+      // little.
       taken = this.pool.take(0);
       taken.bytes.set(this.bytes.subarray(0, this.position));
       this.pool.give(this.chunk);
@@ -236,7 +251,7 @@ export class ReplyBuffer {
     return taken;
   }
 
-  /** Hands over all segments, the current chunk included, and starts anew. */
+  /** Transfers all segments, including the current chunk, to the caller, and starts a new chunk. */
   takeSegments(): Segment[] {
     this.#close();
     const taken = this.segments;
@@ -247,12 +262,12 @@ export class ReplyBuffer {
     return taken;
   }
 
-  /** Where the last replies were long, the next ones are as a rule. */
+  /** Starts a new chunk: a large one after long replies, because the next are usually long too. */
   #begin(): void {
     this.#use(this.pool.take(this.position > REPLY_CHUNK_BYTES ? LARGE_CHUNK_BYTES : 0));
   }
 
-  /** Appends what another buffer has handed over. */
+  /** Appends segments taken from another buffer. */
   append(segments: readonly Segment[]): void {
     if (this.position > 0) {
       this.#close();
@@ -265,7 +280,10 @@ export class ReplyBuffer {
     }
   }
 
-  /** Everything in one piece, to start anew. What is in the store is copied, so this is for who holds its shard. */
+  /**
+   * Returns all output as one array, and empties the buffer. Values in the store are copied, so the
+   * caller must hold their shards' locks.
+   */
   takeBytes(): Uint8Array<ArrayBuffer> {
     if (this.segments.length === 0) {
       const bytes = this.bytes.slice(0, this.position);
@@ -296,8 +314,8 @@ export class ReplyBuffer {
   }
 
   /**
-   * Makes room for `count` more bytes in one piece. What stands in a short chunk moves into a long one, if that holds both:
-   * each chunk is a write of its own, which costs more than the copy.
+   * Provides `count` contiguous bytes. The contents of a small chunk move to a large one if both
+   * fit, because each chunk needs its own write, which costs more than the copy.
    */
   #grow(count: number): void {
     const { bytes, chunk, position } = this, wanted = position + count;

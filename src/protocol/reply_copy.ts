@@ -1,16 +1,18 @@
-// Copying short texts and values into the replies, the way that is quickest for their length; knows no protocol.
+// Copying of strings and values into the reply buffer, by the fastest method for their length.
 import { encodeKept } from "../bytes/kept_text.ts";
 import { copyFromShared } from "../bytes/shared_copy.ts";
 import { copyShort } from "../bytes/short_copy.ts";
 import type { ReplyBuffer } from "./reply_buffer.ts";
 
-/** Up to here a loop over bytes is quicker than a view and a native copy (44 to 77 ns fixed). */
+/** Up to this length, a byte loop beats a view and a native copy, which cost 44 to 77 ns. */
 const BYTE_LOOP_MAX = 48;
-/** The same for a loop over words out of shared memory. */
+/** The same threshold for a word loop that reads shared memory. */
 const WORD_LOOP_MAX = 768;
-/** Longer values are cut over chunks: asking for room in one piece would waste the rest of the current one. */
+/**
+ * Longer values are split across chunks. Contiguous space would waste the rest of the current one.
+ */
 export const PIECE_BYTES_MAX = 65_536;
-/** Texts up to here are tried as ASCII first. */
+/** Strings up to this length try an ASCII fast path first. */
 const ASCII_LOOP_MAX = 128;
 
 const CR = 13;
@@ -18,7 +20,7 @@ const LF = 10;
 const SPACE = 32;
 const LINE_BREAKS = /[\r\n]/g;
 
-/** Appends `bytes[start..end)`. The caller has ensured the room if it is at most PIECE_BYTES_MAX. */
+/** Appends `bytes[start..end)`. Up to PIECE_BYTES_MAX, the caller must have ensured the space. */
 export function copyBytes(out: ReplyBuffer, bytes: Uint8Array, start: number, end: number): void {
   const length = end - start;
   if (length > BYTE_LOOP_MAX) {
@@ -34,8 +36,9 @@ export function copyBytes(out: ReplyBuffer, bytes: Uint8Array, start: number, en
 }
 
 /**
- * Appends `length` bytes at `start`, a multiple of 4, of a memory seen as words and as bytes, and as `memory` if the caller
- * has that. The caller has ensured the room as above; up to 3 bytes may be written past it, into the chunk's slack.
+ * Appends `length` bytes from offset `start`, a multiple of 4. `words`, `bytes` and the optional
+ * `memory` are views of the same memory. The caller ensures space as for `copyBytes()`. Up to 3
+ * extra bytes may be written into the chunk's slack.
  */
 export function copyWords(
   out: ReplyBuffer,
@@ -59,15 +62,15 @@ export function copyWords(
   }
 }
 
-/** A length out of a memory that may be torn, made harmless: within the memory behind `start`. */
+/** Clamps a length from a lock-free read, which may be torn, so that it stays within the memory. */
 export function clampLength(words: Int32Array, start: number, lengthBytes: number): number {
   const room = words.length * 4 - start;
   return lengthBytes > room ? Math.max(room, 0) : lengthBytes < 0 ? 0 : lengthBytes;
 }
 
 /**
- * Appends a text as UTF-8 that must not end the line: each CR and LF becomes a space.
- * Ensures the room for it, and for `extra` bytes behind it.
+ * Appends `text` as UTF-8, with each CR and LF replaced by a space. Ensures space for it and for
+ * `extra` more bytes.
  */
 export function copyLineText(out: ReplyBuffer, text: string, extra: number): void {
   const length = text.length;
@@ -91,7 +94,7 @@ export function copyLineText(out: ReplyBuffer, text: string, extra: number): voi
   out.ensure(extra);
 }
 
-/** A text as UTF-8 bytes, and as others where it has kept some. */
+/** Encodes `text` as UTF-8, restoring any invalid bytes that `decodeKept()` preserved. */
 export function utf8(text: string): Uint8Array {
   return encodeKept(text);
 }

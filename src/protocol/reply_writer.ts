@@ -1,24 +1,32 @@
-// What a command may say, whatever the protocol that carries it; imports only the buffer it fills.
+// The protocol-independent interface through which commands reply.
 import type { PiecewiseBytes } from "../bytes/piecewise_bytes.ts";
 import type { ReplyBuffer, ValueSource } from "./reply_buffer.ts";
 
 export type { ValueSource };
 
-/** Takes replies that nobody gets. */
+/** A writer for replies that are not sent. */
 export interface DroppingWriter extends ReplyWriter {
-  /** Lets go of what was written. */
+  /** Discards what was written. */
   drop(): void;
   keeping(): ReplyWriter;
 }
 
-/** One implementation per protocol. Every call appends one reply, or the head of an aggregate. */
+/**
+ * There is one implementation per protocol. Each call appends one reply or an aggregate's header.
+ */
 export interface ReplyWriter {
   readonly out: ReplyBuffer;
-  /** Remembers this point, between two commands or within one, for `rewind()`; a later mark replaces it. */
+  /**
+   * Sets the point to which `rewind()` returns, which may be inside a reply. Replaces any earlier
+   * mark.
+   */
   mark(): void;
-  /** Takes back every reply since the mark, as often as needed; always here, never on `out` itself. */
+  /** Discards everything since the mark. May be repeated. Call this, never `out.rewind()`. */
   rewind(): void;
-  /** One of the same protocol with a buffer of its own, whose replies can be moved here; where there is such a one. */
+  /**
+   * Creates a writer of the same protocol with its own buffer, whose replies can later be moved to
+   * this one. Absent if the protocol does not allow that.
+   */
   keeping?(): ReplyWriter;
   /** `+OK`. */
   ok(): void;
@@ -26,18 +34,19 @@ export interface ReplyWriter {
   status(text: string): void;
   /** An error with its code first: `ERR syntax error`. CR and LF are replaced by spaces. */
   error(text: string): void;
-  /** A whole number within 2^53. */
+  /** An integer within ±2^53. */
   integer(value: number): void;
-  /** A signed 64-bit number. */
+  /** A signed 64-bit integer. */
   bigInteger(value: bigint): void;
-  /** Bytes of any kind. */
+  /** A binary-safe bulk string. */
   bulk(bytes: Uint8Array, start: number, end: number): void;
   /** A string, sent as UTF-8. */
   bulkText(text: string): void;
   /**
-   * A value out of the store: `lengthBytes` at byte `start` (a multiple of 4) of a memory that is seen both
-   * as words and as bytes; with `memory`, short ones are copied in a third of the time. May read the last word whole. The
-   * content may be torn; the caller finds out.
+   * A bulk string from the store: `lengthBytes` at offset `start`, a multiple of 4. `words`,
+   * `bytes` and `memory` are views of the same memory. Passing `memory` makes short copies three
+   * times as fast. The last word may be read whole. The content may be torn, so the caller
+   * validates the read.
    */
   bulkWords(
     words: Int32Array,
@@ -46,37 +55,37 @@ export interface ReplyWriter {
     lengthBytes: number,
     memory?: DataView,
   ): void;
-  /** A copy of the bytes `[start, end)`, which may be torn; the caller finds out. */
+  /** A copy of the bytes `[start, end)`. They may be torn, so the caller validates the read. */
   bulkPieces(from: PiecewiseBytes, start: number, end: number): void;
-  /** A value that is sent from where it lies. */
+  /** A bulk string that is sent in place. The writer releases `source`. */
   bulkSource(source: ValueSource): void;
-  /** No value. */
+  /** A null bulk string. */
   nil(): void;
-  /** No array. */
+  /** A null array. */
   nilArray(): void;
-  /** The head of an array: `count` replies follow. */
+  /** An array header. `count` elements follow. */
   array(count: number): void;
-  /** The head of an array that a client of RESP3 tells from a reply. */
+  /** The header of a push message in RESP3, or of an array in RESP2. */
   push(count: number): void;
-  /** `count` more replies belong to an array that was begun before those to others; 0: the next belong to no such. */
+  /** Resumes a paused array that has `count` elements left. 0 leaves the array again. */
   continueArray?(count: number): void;
-  /** The head of a map: `count` pairs of replies follow. */
+  /** A map header. `count` pairs of elements follow. */
   map(count: number): void;
-  /** The head of a set: `count` replies follow, in no order. */
+  /** A set header. `count` elements follow. */
   set(count: number): void;
-  /** The head of a list of pairs: each is `pair()` and two replies. RESP2 has all of them in one array. */
+  /** The header of a list of pairs. Each is `pair()` and two elements. RESP2 flattens the list. */
   pairs(count: number): void;
   pair(): void;
-  /** A number with a fraction, infinite or not a number too. */
+  /** A double, which may be infinite or NaN. */
   double(value: number): void;
-  /** The same as these digits: for numbers that Redis writes with another number of them. */
+  /** A double that is already formatted, for numbers that Redis prints with another precision. */
   decimal(digits: string): void;
   boolean(value: boolean): void;
-  /** A whole number of any size, in decimal digits. */
+  /** An integer of any size, in decimal. */
   bigNumber(digits: string): void;
-  /** Text for people, sent as UTF-8. */
+  /** Human-readable text, sent as UTF-8. */
   verbatim(text: string): void;
-  /** Replies from here on are in this version of RESP, 2 or 3; other protocols have but one. */
+  /** Selects RESP version 2 or 3 for the following replies. Other protocols ignore it. */
   useVersion(version: number): void;
   /** For RESP writers. A script chooses its version independently of the client. */
   readonly isResp3?: boolean;

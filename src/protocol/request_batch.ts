@@ -1,19 +1,19 @@
-// The parsed requests of one read batch, as offsets into the read buffer; knows no command and no reply.
+// The parsed requests of one read, stored as offsets into the read buffer.
 
-/** How a request was written, and so how its reply is: RESP, an inline command, or a line of text. */
+/** A request's syntax, which determines the format of its reply: RESP, inline command or text. */
 export const STYLE_RESP = 0;
 export const STYLE_INLINE = 1;
 export const STYLE_TEXT = 2;
 
-/** Requests parsed ahead before the first of them runs; more wait in the read buffer for the next round. */
+/** The most requests parsed before the first one runs. The rest stay in the read buffer. */
 export const BATCH_COMMANDS_MAX = 512;
-/** Once a batch holds this many arguments it takes no further request (one request may hold more). */
+/** A batch with this many arguments accepts no further request. One request may exceed it. */
 export const BATCH_ARGUMENTS_SOFT_MAX = 4096;
 
-/** A value that was received straight into the store, and stands for one argument of a request. */
+/** An argument that was received directly into the store instead of the read buffer. */
 interface StagedArgument {
   readonly lengthBytes: number;
-  /** Frees its memory unless an entry refers to it now. */
+  /** Frees its memory, unless a key now owns it. */
   discard(): void;
 }
 
@@ -23,48 +23,56 @@ interface StagedArgument {
  * `commandArg[c + 1] - f` of them, the name included.
  */
 export class RequestBatch {
-  /** The read buffer that the offsets point into; readable to at least 8 bytes past every `argEnd`. */
+  /** The read buffer. It must be readable for at least 8 bytes past every `argEnd`. */
   bytes: Uint8Array = new Uint8Array(0);
   view: DataView = new DataView(this.bytes.buffer);
 
   argStart = new Int32Array(BATCH_ARGUMENTS_SOFT_MAX * 2);
   argEnd = new Int32Array(BATCH_ARGUMENTS_SOFT_MAX * 2);
-  /** Filled by the engine for arguments that are keys. */
+  /** The hashes of the key arguments, filled in by the engine. */
   argHash = new Int32Array(BATCH_ARGUMENTS_SOFT_MAX * 2);
-  /** Filled by the engine for arguments that are keys: a hint at the slot of its entry, 0 for none. */
+  /** For key arguments, a hint at the key's index slot, or 0. Filled in by the engine. */
   argSlot = new Int32Array(BATCH_ARGUMENTS_SOFT_MAX * 2);
   argCount = 0;
 
   readonly commandArg = new Int32Array(BATCH_COMMANDS_MAX + 1);
-  /** Offset after each command: where to go on if the connection stops there. */
+  /** The offset after each command, where parsing resumes if the connection pauses there. */
   readonly commandEnd = new Int32Array(BATCH_COMMANDS_MAX);
   readonly commandStyle = new Uint8Array(BATCH_COMMANDS_MAX);
   commandCount = 0;
 
-  /** Text of a protocol error met after the commands above, without `-ERR Protocol error: `; null if none. */
+  /**
+   * A protocol error that follows the parsed commands, without `-ERR Protocol error: `, or null.
+   */
   error: string | null = null;
-  /** The style of the request that is in error, so that its reply is readable. */
+  /** The style of the malformed request, so that the client can read the error. */
   errorStyle = STYLE_RESP;
-  /** True when the connection is to be closed without a word (a browser was tricked into speaking to us). */
+  /** Set to close the connection without a reply, because it looks like a cross-protocol attack. */
   closeSilently = false;
-  /** Bytes, counted from the first unconsumed one, that must be there before parsing again can succeed. */
+  /**
+   * How many bytes, from the first unconsumed one, must be buffered before parsing can continue.
+   */
   neededBytes = 0;
 
   /**
-   * A bulk string that has not arrived whole and is long enough to be received out of line: index of its
-   * argument within the unfinished command, where its bytes start, and its length; −1 if there is none.
+   * An incomplete bulk string that is long enough to be received directly into the store: its
+   * argument index in the unfinished command (−1 if there is none), its offset and its length.
    */
   openBulkArgument = -1;
   openBulkStart = 0;
   openBulkBytes = 0;
 
-  /** Set by the connection before parsing: the offset at which a bulk string lies out of line, or −1. */
+  /** Set by the connection before parsing: the offset at which `stagedValue` belongs, or −1. */
   stagedAt = -1;
   stagedValue: StagedArgument | null = null;
-  /** Index into argStart of the argument that `stagedValue` stands for (its range is empty), or −1. */
+  /**
+   * The index in `argStart` of the argument that `stagedValue` holds, or −1. Its range is empty.
+   */
   stagedArg = -1;
 
-  /** Lines as they came whose words were unescaped where they stand: a command that has to wait is parsed again. */
+  /**
+   * The originals of lines that were modified in place. A command that has to wait is parsed again.
+   */
   readonly #changed: { readonly at: number; readonly line: Uint8Array }[] = [];
 
   /** Empties the batch and points it at a read buffer. */
@@ -82,17 +90,17 @@ export class RequestBatch {
     if (this.#changed.length > 0) this.#changed.length = 0;
   }
 
-  /** Before the line `bytes[start..end)` is changed in place. */
+  /** Saves the line `bytes[start..end)`. Call this before modifying it in place. */
   keepLine(start: number, end: number): void {
     this.#changed.push({ at: start, line: this.bytes.slice(start, end) });
   }
 
-  /** Makes the lines from offset `from` on what they were. */
+  /** Restores the saved lines from offset `from` on. */
   restoreLines(from: number): void {
     for (const { at, line } of this.#changed) if (at >= from) this.bytes.set(line, at);
   }
 
-  /** Makes room for arguments up to index `count - 1`, keeping what is there. */
+  /** Grows the argument arrays to at least `count` elements, keeping their contents. */
   reserveArguments(count: number): void {
     if (count <= this.argStart.length) return;
     const size = Math.max(count, this.argStart.length * 2);
@@ -102,7 +110,7 @@ export class RequestBatch {
     this.argSlot = grown(this.argSlot, size);
   }
 
-  /** Gives back what one huge request made it grow to. */
+  /** Shrinks the argument arrays after a huge request. */
   shrink(): void {
     const size = BATCH_ARGUMENTS_SOFT_MAX * 2;
     if (this.argStart.length <= size * 4) return;
@@ -119,17 +127,19 @@ function grown(old: Int32Array, size: number): Int32Array<ArrayBuffer> {
   return next;
 }
 
-/** What the parser refuses, and what it leaves to be received out of line. */
+/** The parser's limits and options. */
 export interface ParseLimits {
   /** The longest bulk string. */
   readonly bulkBytesMax: number;
-  /** The most arguments of one request, its name included. */
+  /** The most arguments in one request, including the command name. */
   readonly argumentsMax: number;
-  /** The longest line, its LF not counted. */
+  /** The longest line, without its LF. */
   readonly inlineBytesMax: number;
-  /** Bulk strings at least this long that have not arrived whole are reported as the open bulk. */
+  /** An incomplete bulk string of at least this length is reported in `openBulkArgument`. */
   readonly outOfLineBytesMin: number;
   readonly inlineReply: 0 | 1 | 2;
-  /** False for a client that still owes its password: it may send small requests only, taken one by one. */
+  /**
+   * False until the client authenticates. It may send only small requests, which are parsed singly.
+   */
   readonly authenticated: boolean;
 }

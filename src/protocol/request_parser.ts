@@ -1,4 +1,4 @@
-// The requests of one read batch, whichever protocol each is in; knows no command, no socket, no reply.
+// The request parser's entry point, which detects the protocol of each request in a batch.
 import { findByte } from "./byte_search.ts";
 import { splitInline } from "./inline_parser.ts";
 import {
@@ -12,7 +12,7 @@ import {
 import { parseResp } from "./resp_parser.ts";
 import { splitText } from "./text_parser.ts";
 
-/** Which protocol a line is in: `auto` tells by its end, CRLF for an inline command, a bare LF for text. */
+/** How to treat a non-RESP line. AUTO goes by its ending: CRLF is inline, a bare LF is text. */
 export const INLINE_REPLY_AUTO = 0;
 export const INLINE_REPLY_RESP = 1;
 export const INLINE_REPLY_TEXT = 2;
@@ -22,12 +22,14 @@ const LF = 10;
 const CR = 13;
 
 /**
- * Parses the requests that lie whole in `batch.bytes[from..to)` into the batch, which was reset before, until the
- * batch is full, and gives the offset of the first byte that was not consumed. If a request is unfinished there,
- * `batch.neededBytes` says how many bytes from that offset on must be there before another call can get further;
- * it is 0 if nothing is unfinished or the batch was full, and then the next call may follow at once.
- * `batch.error` and `batch.closeSilently` end the connection after the commands in the batch.
- * `batch.bytes` is readable for 8 bytes past `to`; lines are unescaped in place once they are whole.
+ * Parses the complete requests in `batch.bytes[from..to)` until the batch is full, and returns the
+ * offset of the first unconsumed byte. The batch must have been reset, and `batch.bytes` must be
+ * readable for 8 bytes past `to`. Complete lines may be unescaped in place.
+ *
+ * If a request is incomplete, `batch.neededBytes` is the number of bytes from the returned offset
+ * that must be buffered before another call can progress. Otherwise it is 0, and the next call may
+ * follow immediately. If `batch.error` or `batch.closeSilently` is set, the connection closes after
+ * the batch's commands have run.
  */
 export function parseRequests(
   batch: RequestBatch,
@@ -35,7 +37,7 @@ export function parseRequests(
   to: number,
   limits: ParseLimits,
 ): number {
-  // The request after AUTH may be a large one: what is allowed is known only when AUTH has run.
+  // Parse one request at a time before AUTH, because the limits for the next depend on its result.
   const commandsMax = limits.authenticated ? BATCH_COMMANDS_MAX : 1;
   let position = from;
   while (
@@ -51,7 +53,10 @@ export function parseRequests(
   return position;
 }
 
-/** Parses the line at `from`: the offset after it, 0 for more, −1 for an error or a silent close. */
+/**
+ * Parses one line. Returns the offset after it, 0 if it is incomplete, or −1 to close the
+ * connection.
+ */
 function parseLine(batch: RequestBatch, from: number, to: number, limits: ParseLimits): number {
   const bytes = batch.bytes;
   if (to - from >= 5 && isBrowser(bytes, from)) {
@@ -84,7 +89,7 @@ function parseLine(batch: RequestBatch, from: number, to: number, limits: ParseL
   return newline + 1;
 }
 
-/** `POST ` or `Host:` in any case, as the first five bytes of a line. */
+/** Whether the line starts with `POST ` or `Host:`, ignoring case. */
 function isBrowser(bytes: Uint8Array, at: number): boolean {
   const first = bytes[at] | 32;
   if (first !== 112 && first !== 104) return false;

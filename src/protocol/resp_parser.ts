@@ -1,4 +1,4 @@
-// One RESP request (`*<n>` and n bulk strings) out of the read buffer; knows no command, no line, no reply.
+// The parser for one RESP request: `*<n>` followed by n bulk strings.
 import { findByte } from "./byte_search.ts";
 import { parseInteger } from "../bytes/number_format.ts";
 import { type ParseLimits, type RequestBatch, STYLE_RESP } from "./request_batch.ts";
@@ -7,34 +7,34 @@ const CR = 13;
 const LF = 10;
 const ZERO = 48;
 const DOLLAR = 36;
-/** `\r\n` as a little-endian half word. */
+/** `\r\n` as a little-endian 16-bit value. */
 const CRLF = 0x0a0d;
-/** The shortest bulk string, `$0\r\n\r\n`: what each missing argument takes at least. */
+/** The length of the shortest bulk string, `$0\r\n\r\n`. */
 const BULK_BYTES_MIN = 6;
 /**
- * Re-parsing fewer arguments than these costs no more than the read that brought the next bytes; from here on
- * the missing arguments are waited for together.
+ * Parsing fewer arguments than this again costs no more than the read itself. Beyond it, the parser
+ * waits for a larger part of the request before it retries.
  */
 const PATIENT_ARGUMENTS = 1024;
 
-/** What Redis grants a client before it has given its password. */
+/** Redis's limits for unauthenticated clients. */
 const UNAUTHENTICATED_ARGUMENTS_MAX = 10;
 const UNAUTHENTICATED_BULK_BYTES_MAX = 16_384;
 
-/** Answers of the readers of lengths, below every length. */
+/** Negative results of the functions that parse lengths. */
 const LENGTH_NEGATIVE = -1;
 const LENGTH_MORE = -2;
 const LENGTH_TOO_LONG = -3;
 const LENGTH_INVALID = -4;
 const LENGTH_FAILED = -5;
 
-/** Where the header ends whose length `readLength` gave last; beside the value to keep it free of objects. */
+/** The offset after the header that `readLength()` parsed last. A global avoids a result object. */
 let lengthEnd = 0;
 
 /**
- * Parses the request that begins with `*` at `from`. Gives the offset after it, 0 when more bytes must come
- * first (and sets `batch.neededBytes`), −1 for a protocol error (and sets `batch.error`).
- * Reads up to 4 bytes past `to`, and believes none of them.
+ * Parses the request that begins with `*` at `from`, and returns the offset after it. Returns 0 and
+ * sets `batch.neededBytes` if it is incomplete. Returns −1 and sets `batch.error` for a protocol
+ * error. May load up to 4 bytes past `to`, but never relies on them.
  */
 export function parseResp(
   batch: RequestBatch,
@@ -43,7 +43,7 @@ export function parseResp(
   limits: ParseLimits,
 ): number {
   const view = batch.view;
-  // `*d\r\n` with one load.
+  // Fast path: `*d\r\n` in one load.
   let word = view.getInt32(from, true);
   let count = (word & 0xffff00ff) === 0x0a0d002a ? ((word >> 8) & 0xff) - ZERO : 0;
   let position = from + 4;
@@ -57,7 +57,7 @@ export function parseResp(
 
   const first = batch.argCount;
   if (first + count > batch.argStart.length) {
-    // No more room than the bytes that are here can fill: an announcement alone must not cost memory.
+    // Reserve only what the received bytes can fill, so that a large count alone costs no memory.
     const complete = Math.floor((to - position) / BULK_BYTES_MIN) + 1;
     batch.reserveArguments(first + Math.min(count, complete));
   }
@@ -70,7 +70,7 @@ export function parseResp(
   let staged = -1;
 
   for (let i = 0; i < count; i++) {
-    // `$d\r\n` and `$dd\r\n` with one load: nearly every key and many a value.
+    // Fast path: `$d\r\n` and `$dd\r\n` in one load, which covers nearly all keys and many values.
     word = view.getInt32(position, true);
     const tens = ((word >> 8) & 0xff) - ZERO;
     let length = -1;
@@ -128,7 +128,7 @@ export function parseResp(
   return position;
 }
 
-/** The number after `*` where it is not one digit: at most 0 for a request without arguments. */
+/** The slow path for the count after `*`. An empty request yields 0 or LENGTH_NEGATIVE. */
 function readCount(batch: RequestBatch, from: number, to: number, limits: ParseLimits): number {
   const count = readLength(batch.bytes, from, to, limits.inlineBytesMax);
   if (count === LENGTH_MORE || count === LENGTH_NEGATIVE) return count;
@@ -149,7 +149,7 @@ function readCount(batch: RequestBatch, from: number, to: number, limits: ParseL
   return LENGTH_FAILED;
 }
 
-/** The number after `$` where it has more than two digits, or is not there yet, or is wrong. */
+/** The slow path for the length after `$`: more than two digits, incomplete, or malformed. */
 function readBulkLength(
   batch: RequestBatch,
   from: number,
@@ -170,8 +170,9 @@ function readBulkLength(
 }
 
 /**
- * The number between the type byte at `from` and its CRLF, or one of the LENGTH_ answers; sets `lengthEnd`.
- * What it finds does not depend on how much has arrived behind: a line past the limit is too long in any case.
+ * Parses the number between the type byte at `from` and CRLF, and sets `lengthEnd`. Returns the
+ * number or a LENGTH_ code. A line over the limit is an error even if its CRLF has arrived, so the
+ * result does not depend on how the input was split.
  */
 function readLength(bytes: Uint8Array, from: number, to: number, lineBytesMax: number): number {
   const lineMax = Math.min(to, from + lineBytesMax + 1);
@@ -186,10 +187,13 @@ function readLength(bytes: Uint8Array, from: number, to: number, lineBytesMax: n
 }
 
 /**
- * Asks for the bytes up to `endMin`, which is known, and for one more in any case. Not for more than that after a
- * few arguments: the next bytes may be an error, which is answered at once however the input is cut. After many,
- * for the least that the `missing` ones take, but at most an eighth of what is there, so that an error is not
- * waited out for long; either way the calls grow with the logarithm of the request's length.
+ * Sets `batch.neededBytes` and returns 0. It asks for the bytes up to `endMin`, and at least one
+ * more than are buffered.
+ *
+ * A request with few arguments asks for no more than that, so that a protocol error is reported as
+ * soon as it arrives. With many arguments, it also waits for the minimum size of the `missing`
+ * ones, capped at an eighth of what is buffered so that errors are not delayed long. The number of
+ * parses is then logarithmic in the request's length.
  */
 function needMore(
   batch: RequestBatch,

@@ -1,6 +1,7 @@
-// Replies in RESP2 or RESP3; knows no command and no connection.
+// The ReplyWriter for RESP2 and RESP3.
 //
-// One class for both: a second one would make every call of a reply polymorphic, and all that is hot is the same.
+// One class serves both. A second would make every reply call polymorphic, and the hot paths are
+// identical.
 import type { PiecewiseBytes } from "../bytes/piecewise_bytes.ts";
 import { DOUBLE_BYTES_MAX, writeDouble } from "../bytes/double_format.ts";
 import {
@@ -41,11 +42,13 @@ const NULL_LINE = 0x0a0d5f; // "_\r\n"
 const TRUE_LINE = 0x0a0d7423; // "#t\r\n"
 const FALSE_LINE = 0x0a0d6623; // "#f\r\n"
 const VERBATIM_FORMAT = "txt:";
-const DIGIT_LINE = 0x0a0d3000; // "?0\r\n", the type is put into the low byte and the digit added above it
+const DIGIT_LINE = 0x0a0d3000; // "?0\r\n", to which the type byte and the digit are added
 const TWO_DIGITS_HEAD = 0x0d303000; // "?00\r"
-/** `$5\r\n` */
+/** The length of a header such as `$5\r\n`. */
 const SHORT_HEAD_BYTES = 4;
-/** A type byte, an integer and CRLF, and as much again for CRLF behind a value and the slack of word stores. */
+/**
+ * Space for a header (type byte, integer, CRLF), a trailing CRLF, and word stores that overshoot.
+ */
 const FRAME_BYTES_MAX = INTEGER_BYTES_MAX + 12;
 
 export class RespWriter implements ReplyWriter {
@@ -53,7 +56,7 @@ export class RespWriter implements ReplyWriter {
 
   constructor(readonly out: ReplyBuffer) {}
 
-  /** Of this class also where replies are dropped: with another one all handlers would be slower. */
+  /** Returns a plain RespWriter, even for a SilentWriter. Another class would slow all handlers. */
   keeping(): RespWriter {
     return new RespWriter(new ReplyBuffer(this.out.pool));
   }
@@ -125,7 +128,7 @@ export class RespWriter implements ReplyWriter {
     const out = this.out;
     const length = clampLength(words, start, lengthBytes);
     if (length < 10) {
-      // Short ones come in numbers: the fields of a hash. In one piece they take a fifth less.
+      // Short values, such as hash fields, come in large numbers. Inlining them saves a fifth.
       out.ensure(FRAME_BYTES_MAX);
       const view = out.view, at = out.position, word = start >> 2;
       view.setInt32(at, DIGIT_LINE + DOLLAR + (length << 8), true);
@@ -215,7 +218,7 @@ export class RespWriter implements ReplyWriter {
       bytes[position] = COMMA;
       return crlf(out, writeDouble(bytes, position + 1, value));
     }
-    // Behind a length of one digit; it is moved where that has two.
+    // Assume a one-digit length, and move the text if the length needs two.
     const start = position + SHORT_HEAD_BYTES, end = writeDouble(bytes, start, value);
     const length = end - start;
     if (length > 9) bytes.copyWithin(start + 1, start, end);
@@ -252,14 +255,16 @@ export class RespWriter implements ReplyWriter {
   }
 }
 
-/** Ends one byte further than it writes, within the chunk's slack. */
+/** Writes `_\r\n`. The 4-byte store writes one byte more than the position advances. */
 function nullLine(out: ReplyBuffer): void {
   out.ensure(4);
   out.view.setInt32(out.position, NULL_LINE, true);
   out.position += 3;
 }
 
-/** Writes the type byte, a number of 0 to 2^31 − 1 and CRLF; the room is there. */
+/**
+ * Writes the type byte, a number from 0 to 2^31 − 1, and CRLF. The caller has ensured the space.
+ */
 function header(out: ReplyBuffer, type: number, value: number): void {
   const position = out.position;
   if (value < 10) {
@@ -277,7 +282,7 @@ function header(out: ReplyBuffer, type: number, value: number): void {
   }
 }
 
-/** Ends a reply with CRLF at `position`; the room is there. */
+/** Ends a reply with CRLF at `position`. The caller has ensured the space. */
 function crlf(out: ReplyBuffer, position: number): void {
   out.view.setUint16(position, CRLF, true);
   out.position = position + 2;

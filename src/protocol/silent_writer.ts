@@ -1,4 +1,4 @@
-// Replies that nobody gets: they are written like all others and dropped.
+// The ReplyWriter for replies that are not sent. They are written normally and then dropped.
 import { ReplyBuffer } from "./reply_buffer.ts";
 import { RespWriter } from "./resp_writer.ts";
 import type { ChunkPool } from "./reply_buffer.ts";
@@ -9,7 +9,7 @@ export class SilentWriter extends RespWriter implements DroppingWriter {
     super(new ReplyBuffer(pool));
   }
 
-  /** Lets go of what was written; errors stay to be counted. */
+  /** Discards the output, but keeps the errors so that they are counted. */
   drop(): void {
     const { out } = this;
     if (out.segments.length === 0) out.position = 0;

@@ -1,19 +1,21 @@
-// The words of a line of plain text as people type it into nc, with SET's and PUT's values that may hold blanks;
-// knows no line ending, no quotes, no reply.
+// The tokenizer for the plain text protocol, as typed into nc. It has no quoting, but the values of
+// SET and PUT may contain spaces.
 import type { RequestBatch } from "./request_batch.ts";
 
 const SPACE = 32;
 const TAB = 9;
 const MINUS = 45;
 const ZERO = 48;
-/** Lower-case letters; `byte | 32` compares without regard to case. */
+/** Lower-case letters. Comparing them with `byte | 32` ignores case. */
 const [A, E, L, P, S, T, U, X] = [97, 101, 108, 112, 115, 116, 117, 120];
 
 /**
- * Splits the line `bytes[start..end)` at spaces and tabs. `SET k v…` and `PUT k v…` take the rest of the line,
- * after one blank behind the key, as the value, byte for byte; SET less a trailing `EX|PX|EXAT|PXAT|TTL <integer>`
- * (and the one blank before it) as long as a value remains. TTL is rewritten to EX in place. Puts the words
- * behind the batch's arguments without counting them and gives their number.
+ * Splits the line `bytes[start..end)` at spaces and tabs. Appends the arguments to the batch
+ * without updating `argCount`, and returns their number.
+ *
+ * For SET and PUT, the value is the rest of the line after the key and one blank. SET splits off a
+ * trailing `EX|PX|EXAT|PXAT|TTL <integer>` and the blank before it, unless that would leave the
+ * value empty. TTL is rewritten to EX in place.
  */
 export function splitText(batch: RequestBatch, start: number, end: number): number {
   batch.reserveArguments(batch.argCount + ((end - start) >> 1) + 1);
@@ -43,7 +45,10 @@ export function splitText(batch: RequestBatch, start: number, end: number): numb
   return takesExpiry ? splitExpiry(batch, first + 2) : 3;
 }
 
-/** Takes a trailing expiry off the value at index `value`, into two arguments behind it; gives the count. */
+/**
+ * Splits a trailing expiry off argument `value` into two more arguments. Returns the argument
+ * count.
+ */
 function splitExpiry(batch: RequestBatch, value: number): number {
   const { bytes, argStart, argEnd } = batch;
   const start = argStart[value];
@@ -57,7 +62,7 @@ function splitExpiry(batch: RequestBatch, value: number): number {
   if (optionEnd === number) return 3;
   let option = optionEnd;
   while (option > start && !isBlank(bytes[option - 1])) option--;
-  // One blank parts the value from the option, and a byte of value stands before it.
+  // The option must be preceded by a blank and at least one byte of value.
   if (option - 1 <= start) return 3;
   const bytesOfOption = expiryWordBytes(bytes, option, optionEnd);
   if (bytesOfOption === 0) return 3;
@@ -69,7 +74,7 @@ function splitExpiry(batch: RequestBatch, value: number): number {
   return 5;
 }
 
-/** Bytes of the option as Redis knows it, 0 if it is none; writes EX over TTL. */
+/** Returns the length of the expiry option, or 0 if it is not one. Overwrites TTL with EX. */
 function expiryWordBytes(bytes: Uint8Array, start: number, end: number): number {
   const length = end - start;
   if (length === 3) {

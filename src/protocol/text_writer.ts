@@ -1,4 +1,4 @@
-// Replies as lines of plain text, for nc and for people; knows no command and no connection.
+// The ReplyWriter for the plain text protocol, which is meant for nc and for people.
 import type { PiecewiseBytes } from "../bytes/piecewise_bytes.ts";
 import { formatDouble } from "../bytes/double_format.ts";
 import { INTEGER_BYTES_MAX, writeBigInteger, writeInteger } from "../bytes/number_format.ts";
@@ -15,16 +15,16 @@ import type { ReplyWriter } from "./reply_writer.ts";
 
 const SPACE = 32;
 const LF = 10;
-/** A blank before, an LF behind, and the slack of word stores. */
+/** Space for a leading blank, a trailing LF, and word stores that overshoot. */
 const FRAME_BYTES_MAX = 8;
 const UNKNOWN_COMMAND = "ERR unknown command";
 const GENERIC_CODE = "ERR ";
 
-/** The words of a miss and of an error, after the two systems whose clients speak text. */
+/** How misses and errors are worded. Each dialect imitates an existing text-protocol server. */
 interface TextDialect {
   readonly miss: string;
   readonly error: string;
-  /** Whether the reason stands behind the word of an error. */
+  /** Whether an error includes its message. */
   readonly tellsWhy: boolean;
 }
 
@@ -34,13 +34,13 @@ export const TEXT_DIALECTS = {
 } as const satisfies Readonly<Record<string, TextDialect>>;
 
 /**
- * One line per reply. The elements of an array stand on one line, parted by one space; arrays within arrays are
- * flattened, so one count of what is still to come on the line serves for any nesting.
+ * Writes one line per reply, with array elements separated by spaces. Nested arrays are flattened,
+ * so a single counter of remaining elements suffices.
  */
 export class TextWriter implements ReplyWriter {
-  /** Replies still to come on this line; 0 outside of arrays. */
+  /** The number of elements remaining on this line, or 0 outside an array. */
   #pending = 0;
-  /** Whether the line has an element before the next one. */
+  /** Whether the line already has an element. */
   #started = false;
   #markPending = 0;
   #markStarted = false;
@@ -140,7 +140,7 @@ export class TextWriter implements ReplyWriter {
 
   array(count: number): void {
     if (count > 0) {
-      // An array within an array takes the place of one element.
+      // A nested array replaces one element of its parent.
       this.#pending = this.#pending === 0 ? count : this.#pending + count - 1;
     } else if (this.#pending > 1) this.#pending--;
     else this.#endLine();
@@ -197,7 +197,7 @@ export class TextWriter implements ReplyWriter {
     this.#end();
   }
 
-  /** Makes room for the element and its frame, and parts it from the one before. */
+  /** Ensures space for an element, and writes the separator before it. */
   #begin(lengthBytes: number): void {
     const out = this.out;
     out.ensure(lengthBytes + FRAME_BYTES_MAX);

@@ -1,26 +1,26 @@
-// Replies as values of the language, for who has to look at them before it answers; knows no protocol's syntax.
+// The ReplyWriter that collects replies as JavaScript values, for callers that inspect them.
 import { joinPieces, type PiecewiseBytes } from "../bytes/piecewise_bytes.ts";
 import { formatDouble } from "../bytes/double_format.ts";
 import type { ReplyBuffer, ValueSource } from "./reply_buffer.ts";
 import { clampLength, utf8 } from "./reply_copy.ts";
 import type { ReplyWriter } from "./reply_writer.ts";
 
-/** An error reply, its code first. */
+/** An error reply. The text starts with the error code. */
 export class ErrorValue {
   constructor(readonly text: string) {}
 }
 
-/** The head of an array or map: as many values follow. */
+/** The header of an array or map. `elements` values follow it. */
 export class ArrayHead {
   constructor(readonly elements: number) {}
 }
 
-/** A value that is sent from where it lies; whoever takes it has to release it. */
+/** A value to be sent in place. Its consumer must release it. */
 export class SourceValue {
   constructor(readonly source: ValueSource) {}
 }
 
-/** A string is a status, bytes are a bulk string's copy. */
+/** A string is a status reply, and a Uint8Array is a copy of a bulk string. */
 export type ReplyValue =
   | string
   | number
@@ -31,21 +31,21 @@ export type ReplyValue =
   | ArrayHead
   | SourceValue;
 
-/** One value per reply; arrays lie flat behind their heads. `out` stays empty but for the errors' texts. */
+/** Collects a flat list, in which elements follow their header. `out` only records error texts. */
 export class ValueWriter implements ReplyWriter {
   values: ReplyValue[] = [];
   #markValues = 0;
 
   constructor(readonly out: ReplyBuffer) {}
 
-  /** Hands the values over and starts anew. */
+  /** Returns the values and starts a new list. */
   take(): ReplyValue[] {
     const taken = this.values;
     this.values = [];
     return taken;
   }
 
-  /** Lets go of all that was written. */
+  /** Discards everything written. */
   discard(): void {
     for (const value of this.take()) if (value instanceof SourceValue) value.source.release();
     this.out.discard();

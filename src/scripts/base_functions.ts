@@ -1,5 +1,5 @@
-// Lua's own functions as sandboxed scripts have them: tables that belong to all scripts can be read and not written, and
-// only texts can be loaded, no bytecode.
+// Sandboxed replacements for Lua's base functions. Shared tables are read-only, and only source
+// text can be loaded, not bytecode.
 import {
   ALL_RESULTS,
   type LuaFunction,
@@ -15,17 +15,18 @@ import type { Library } from "./libraries/library.ts";
 import { joinBytes } from "../bytes/piecewise_bytes.ts";
 
 export const READ_ONLY = "Attempt to modify a readonly table";
-/** What a bytecode begins with. */
+/** The first byte of precompiled bytecode. */
 const ESCAPE = 27;
 const BLANK = 32;
 
 /**
- * `real`: number in the registry of the table that leads from each read-only table to what it shows; `plainNext`: that of
- * Lua's own `next`, which is quicker where there is nothing to open.
+ * Creates the base functions. `real` is the registry reference of the table that maps each
+ * read-only proxy to its real table. `plainNext` refers to Lua's own `next`, which is faster for
+ * ordinary tables.
  */
 export function createBaseFunctions(lua: LuaMachine, real: number, plainNext: number): Library {
   const { api } = lua, random = new Random();
-  /** Whether the table at `index` is a read-only one; what it shows is on the stack then. */
+  /** Whether the table at `index` is a read-only proxy. If so, pushes the real table. */
   const opens = (l: LuaState, index: number): boolean => {
     if (api.lua_getmetatable(l, index) === 0) return false;
     api.lua_settop(l, -2);
@@ -38,7 +39,7 @@ export function createBaseFunctions(lua: LuaMachine, real: number, plainNext: nu
     return false;
   };
   const load = (l: LuaState, text: Uint8Array, name: string): number => {
-    // Behind a blank it is a text that begins with a strange character.
+    // With a leading space, Lua parses bytecode as source text and rejects it.
     const source = text[0] === ESCAPE ? joinBytes([Uint8Array.of(BLANK), text]) : text;
     const error = lua.compile(l, source, name);
     if (error === null) return 1;
@@ -65,7 +66,7 @@ export function createBaseFunctions(lua: LuaMachine, real: number, plainNext: nu
       api.lua_pushnil(l);
       return 3;
     },
-    /** What the metatables of read-only tables call. */
+    /** The `__newindex` and `__index` metamethods of the read-only proxies. */
     refuse: (l) => lua.fail(l, READ_ONLY),
     missing: (l) =>
       lua.fail(l, `Script attempted to access nonexistent global variable '${lua.text(l, 2)}'`),
@@ -101,7 +102,9 @@ export function createBaseFunctions(lua: LuaMachine, real: number, plainNext: nu
       api.lua_setmetatable(l, 1);
       return 1;
     },
-    /** Gives the text of an error of Redis, as before errors were tables. */
+    /**
+     * Returns a Redis error table as its message, as in Redis versions whose errors were strings.
+     */
     pcall: (l) => {
       api.luaL_checkany(l, 1);
       if (api.lua_pcall(l, api.lua_gettop(l) - 1, ALL_RESULTS, 0) === 0) {
@@ -169,16 +172,16 @@ function joined(lua: LuaMachine, l: LuaState, pieces: readonly Uint8Array[]): Ui
   return text;
 }
 
-/** The numbers of C's lrand48(), which are the same everywhere for the same seed. */
+/** C's lrand48() generator, so that a seed produces the same numbers everywhere. */
 class Random {
-  // Each thread begins elsewhere: scripts also make names of these.
+  // Each thread has its own random seed, because scripts also use these numbers to generate names.
   #state = BigInt(Math.floor(Math.random() * 2 ** 48));
 
   seed(seed: number): void {
     this.#state = BigInt.asUintN(32, BigInt(seed)) << 16n | 0x330en;
   }
 
-  /** From 0 to below 1. */
+  /** Returns a number in [0, 1). */
   next(): number {
     this.#state = BigInt.asUintN(48, this.#state * 0x5deece66dn + 0xbn);
     return Number(this.#state >> 17n) % INT32_MAX / INT32_MAX;

@@ -1,10 +1,10 @@
-// Bytes that are gathered for a text of Lua, in a buffer that grows; more than fit its memory are an error there.
+// A growable buffer for building a Lua string. Exceeding the Lua memory limit raises a Lua error.
 import type { LuaState } from "./lua_api.ts";
 import type { LuaMachine } from "./lua_machine.ts";
 
 const START_BYTES = 1024;
 const KEPT_BYTES_MAX = 65_536;
-/** Up to here a loop is quicker than a view and a native copy. */
+/** Up to this length, a loop is faster than a view and a native copy. */
 const BYTE_LOOP_MAX = 48;
 
 export class ByteWriter {
@@ -14,7 +14,7 @@ export class ByteWriter {
 
   constructor(readonly lua: LuaMachine, public l: LuaState) {}
 
-  /** Empties it for another text. */
+  /** Empties the buffer for reuse. */
   restart(l: LuaState): this {
     this.l = l;
     this.length = 0;
@@ -25,7 +25,9 @@ export class ByteWriter {
     return this;
   }
 
-  /** Makes room for so many more, which may be elsewhere then; gives where they begin. They count already. */
+  /**
+   * Extends the length by `count` bytes and returns their offset. May replace `bytes` and `view`.
+   */
   take(count: number): number {
     const start = this.length;
     this.length += count;
@@ -50,7 +52,7 @@ export class ByteWriter {
     else while (start < end) this.bytes[at++] = from[start++];
   }
 
-  /** ASCII. */
+  /** Appends an ASCII string. */
   text(text: string): void {
     const at = this.take(text.length);
     for (let i = 0; i < text.length; i++) this.bytes[at + i] = text.charCodeAt(i);

@@ -1,14 +1,17 @@
-// Errors as scripts see them: a table with the text in its field `err`.
+// Errors as scripts see them: tables with the message in the field `err`.
 import type { LuaState } from "./lua_api.ts";
 import type { LuaMachine } from "./lua_machine.ts";
 
-/** What Redis makes of the text of an error or a status: to C it ends at its first zero. */
+/** Truncates an error or status at its first NUL, as Redis does by treating it as a C string. */
 export function beforeZero(text: string): string {
   const end = text.indexOf("\0");
   return end < 0 ? text : text.slice(0, end);
 }
 
-/** Leaves the table on the stack; `text` has its code first. `isCounted`: the command that failed was counted already. */
+/**
+ * Pushes an error table. `text` starts with the error code. `isCounted` means that the error
+ * statistics already include this error.
+ */
 export function pushErrorTable(
   lua: LuaMachine,
   l: LuaState,
@@ -24,7 +27,7 @@ export function pushErrorTable(
   api.lua_setfield(l, -2, lua.name("ignore_error_stats_update"));
 }
 
-/** Raises such an error; its code is ERR. */
+/** Raises an error table with the code ERR. */
 export function failWithTable(lua: LuaMachine, l: LuaState, text: string): never {
   pushErrorTable(lua, l, `ERR ${text}`);
   return lua.api.lua_error(l);

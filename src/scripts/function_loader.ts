@@ -1,16 +1,15 @@
-// Loads libraries of functions: runs their code once, with a table `redis` in which functions are registered.
+// `redis.register_function()`, which a function library calls while FUNCTION LOAD runs its code.
 import { failWithTable } from "./error_table.ts";
 import type { Library } from "./libraries/library.ts";
 import { FUNCTION, type LuaState, NIL, REGISTRY, STRING, TABLE } from "./lua_api.ts";
 import type { LuaMachine } from "./lua_machine.ts";
 import { SCRIPT_FLAGS } from "./script_flags.ts";
 
-/** A function as its library has registered it. */
 export interface RegisteredFunction {
   readonly name: string;
   readonly description: string | null;
   readonly flags: readonly string[];
-  /** Its number in the registry. */
+  /** The registry reference of the Lua function. */
   readonly callback: number;
 }
 
@@ -18,7 +17,7 @@ const NAME = /^\w+$/;
 
 export class FunctionLoader {
   readonly #lua: LuaMachine;
-  /** Of the library that is being loaded; null: none is. */
+  /** The functions that the loading library has registered so far. Null outside FUNCTION LOAD. */
   #found: RegisteredFunction[] | null = null;
 
   constructor(lua: LuaMachine) {
@@ -131,7 +130,7 @@ export class FunctionLoader {
     return { name, description, flags, callback };
   }
 
-  /** Of the table on top of the stack, in Redis's order. */
+  /** Reads the flags from the table on top of the stack, and returns them in Redis's order. */
   #flags(l: LuaState): readonly string[] {
     const lua = this.#lua, { api } = lua, given = new Set<string>();
     if (api.lua_type(l, -1) !== TABLE) {

@@ -1,7 +1,8 @@
-;; Wrappers for Lua's library functions that take integers; see `integer_arguments.ts`. One instance wraps one function. Made into
-;; `integer_arguments_code.ts` by tools/assemble_wat.ts.
+;; Wrappers for Lua's library functions that take integers; see `integer_arguments.ts`. One instance
+;; wraps one function. tools/assemble_wat.ts assembles this into `integer_arguments_code.ts`.
 ;;
-;; A coroutine has its stack top at offset 8 and its first argument at 12. A value takes 16 bytes and has its type at offset 8.
+;; A lua_State has its stack top at offset 8 and its first argument at 12. A value takes 16 bytes
+;; and has its type at offset 8.
 (module
   (type $function (func (param i32) (result i32)))
   (import "lua" "memory" (memory 1))
@@ -30,7 +31,8 @@
       (then (f64.load (local.get $at)))
       (else (call $tonumber (local.get $l) (local.get $argument)))))
 
-  ;; The 32-bit integer that has the effect which `value` has on x86-64, where a number beyond 64 bits becomes -2^63.
+  ;; Returns the 32-bit integer that behaves as `value` does on x86-64, where a number beyond 64
+  ;; bits becomes -2^63.
   (func $narrowed (param $value f64) (result f64)
     (if (i32.eqz (f64.lt (f64.abs (local.get $value)) (f64.const 0x1p63)))
       (then (local.set $value (f64.const -0x1p63))))
@@ -72,8 +74,8 @@
         (br $next)))
     (call_indirect (type $function) (local.get 0) (global.get $original)))
 
-  ;; The host takes calls with more than one argument.
-  ;; The host also checks a string of several bytes that converts to 0, because this C library accepts "0x".
+  ;; The host takes calls with more than one argument. It also checks a string of several bytes that
+  ;; converts to 0, because this C library accepts "0x".
   (func (export "unlessUnary") (type $function) (param $l i32) (result i32)
     (local $argument i32)
     (if (i32.le_u (call $count (local.get $l)) (i32.const 1))

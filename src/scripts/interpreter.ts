@@ -1,5 +1,5 @@
-// Compiles and runs scripts in one Lua interpreter: sandboxed, bounded in memory and time, with the results and the errors
-// of Redis. It knows no command and no key: what scripts call goes to its host.
+// The Lua interpreter that compiles and runs scripts. Scripts are sandboxed, limited in memory and
+// time, and get the same results and errors as in Redis. Their commands run through a ScriptHost.
 import type { ReplyWriter } from "../protocol/reply_writer.ts";
 import type { RequestBatch } from "../protocol/request_batch.ts";
 import { SCRIPT_MEMORY_BYTES_KEPT_MAX } from "../limits.ts";
@@ -19,7 +19,7 @@ import { createRedisFunctions, type ScriptHost, type ScriptState } from "./redis
 import { ReplyMaker } from "./reply_maker.ts";
 import { PLAIN_NAMES, SANDBOX } from "./sandbox.ts";
 
-/** Instructions between two looks at the time: about a millisecond. */
+/** Instructions between time checks: about a millisecond. */
 const STEPS_PER_LOOK = 100_000;
 const FUNCTION_NAME = "@user_script";
 const EXPLAIN_PLACE = 1;
@@ -27,14 +27,20 @@ const VALUES_PLACE = 2;
 const KEYS_PLACE = 3;
 const ARGV_PLACE = 4;
 const STACK_PLACES = 4;
-/** Instructions that the handler of errors has where no hook keeps the next one away. */
+/**
+ * Instructions granted to the error handler when the error is raised outside a hook, where Lua does
+ * not suspend hooks.
+ */
 const EXPLAIN_STEPS = 100;
-/** On the stack, for an error that is raised within one of Lua's own functions. */
+/** Stack slots reserved for raising an error inside one of Lua's own functions. */
 const ERROR_PLACES = 8;
 const LOG_LEVELS = { LOG_DEBUG: 0, LOG_VERBOSE: 1, LOG_NOTICE: 2, LOG_WARNING: 3 };
 const PROPAGATION = { REPL_NONE: 0, REPL_AOF: 1, REPL_SLAVE: 2, REPL_REPLICA: 2, REPL_ALL: 3 };
 
-/** Numbers in the registry: what functions see as globals, what changes that, and what they see while they are loaded. */
+/**
+ * Registry references: the functions' globals, the Lua function that switches them, and the globals
+ * used while a library loads.
+ */
 interface FunctionTables {
   readonly loader: FunctionLoader;
   readonly globals: number;
@@ -42,17 +48,17 @@ interface FunctionTables {
   readonly loading: number;
 }
 
-/** What is known of a script before it runs. */
+/** The results of static analysis that affect how a script is run. */
 export interface ScriptTraits {
-  /** It may write into tables that all scripts see, where their metatables do not notice. */
+  /** It may write to shared tables in a way that bypasses their metatables. */
   readonly mayMeddle: boolean;
-  /** It leaves KEYS and ARGV as they are, so that the next script can have the same tables. */
+  /** It does not modify KEYS and ARGV, so the next script can reuse the tables. */
   readonly keepsArguments: boolean;
-  /** It gets them as its own arguments, not as global values. */
+  /** It receives keys and arguments as parameters instead of globals. */
   readonly isFunction?: boolean;
 }
 
-/** Where the arguments of a script are in a batch: its keys, then the others. */
+/** The position of a script's `count` arguments in a batch. The first `keyCount` are keys. */
 export interface ScriptArguments {
   readonly batch: RequestBatch;
   readonly first: number;
@@ -61,7 +67,7 @@ export interface ScriptArguments {
 }
 
 export class Interpreter {
-  /** Set once it is not to be used again: what it has compiled is lost with it. */
+  /** Set when the interpreter must be replaced, which discards its compiled scripts. */
   isSpent = false;
 
   readonly #lua: LuaMachine;
@@ -71,20 +77,22 @@ export class Interpreter {
   readonly #cjson: CjsonLibrary;
   readonly #hook: number;
   #isEnding = false;
-  /** Numbers in the registry: the handler of errors, what cleans up, and the table of global values. */
+  /** Registry references: the error handler, the cleanup function, and the table of globals. */
   readonly #explain: number;
   readonly #clean: number;
   readonly #values: number;
-  /** The table `redis`, and what makes the tables that functions have. */
+  /** Registry references: the `redis` table, and the sandbox's `loading()` and `switch()`. */
   readonly #redis: number;
   readonly #loading: number;
   readonly #switch: number;
   #functions: FunctionTables | null = null;
-  /** Whether the stack has what `#setStack()` puts there, and how many arguments the tables at its places have. */
+  /**
+   * Whether the stack is as `#setStack()` left it, and the current lengths of KEYS and ARGV there.
+   */
   #hasStack = false;
   #keysBefore = 0;
   #othersBefore = 0;
-  /** Names of global values. */
+  /** C strings for the names KEYS and ARGV. */
   readonly #keysName: number;
   readonly #argvName: number;
 
@@ -110,7 +118,8 @@ export class Interpreter {
     this.#loading = lua.keep(main);
     this.#clean = lua.keep(main);
     this.#explain = lua.keep(main);
-    // Left: globals, protect. The values of scripts are those that all have, `redis` and the handler.
+    // The stack now holds `globals` and `protect`. Add `redis` and the error handler to the
+    // globals.
     api.lua_pushvalue(main, 1);
     api.lua_createtable(main, 0, 0);
     api.lua_pushvalue(main, 2);
@@ -135,7 +144,7 @@ export class Interpreter {
     return this.#lua.sizeBytes;
   }
 
-  /** Compiles a script; gives its number here, or what is wrong with it. */
+  /** Compiles a script. Returns its registry reference, or an error message. */
   compile(text: Uint8Array): number | string {
     const lua = this.#lua;
     try {
@@ -147,13 +156,13 @@ export class Interpreter {
     }
   }
 
-  /** Forgets a script. */
+  /** Releases a compiled script. */
   drop(script: number): void {
     if (this.isSpent) return;
     this.#lua.api.luaL_unref(this.#lua.main, REGISTRY, script);
   }
 
-  /** Runs the code of a library; gives the functions that it has registered, or what is wrong with it. */
+  /** Runs a library's code. Returns the functions that it registered, or an error message. */
   loadLibrary(code: Uint8Array): RegisteredFunction[] | string {
     try {
       return this.#loadLibrary(code);
@@ -191,9 +200,7 @@ export class Interpreter {
     return `Error registering functions: ${text}`;
   }
 
-  /**
-   * Runs a script, which is called `name` in errors, and replies with what it returns.
-   */
+  /** Runs a script and replies with its result. `name` identifies the script in errors. */
   run(
     script: number,
     name: string,
@@ -211,7 +218,7 @@ export class Interpreter {
         this.#setStack();
         this.#setArguments(args, isFunction);
         api.lua_rawgeti(main, REGISTRY, script);
-        // Below its two arguments.
+        // Move the function below its two arguments.
         if (isFunction) api.lua_insert(main, -3);
         failure = api.lua_pcall(main, isFunction ? 2 : 0, 1, EXPLAIN_PLACE);
       }
@@ -236,11 +243,11 @@ export class Interpreter {
     if (lua.sizeBytes > SCRIPT_MEMORY_BYTES_KEPT_MAX) this.isSpent = true;
   }
 
-  // ---- running --------------------------------------------------------------------------------------
+  // ---- execution ----
 
   /**
-   * What is at the bottom of the stack for all scripts: the handler of errors, the table of global values, and KEYS and ARGV
-   * among them, which scripts that leave them alone get in turn.
+   * Sets up the bottom of the stack: the error handler, the globals, and the KEYS and ARGV tables
+   * that are reused by scripts that do not modify them.
    */
   #setStack(): void {
     const { api, main } = this.#lua;
@@ -257,7 +264,10 @@ export class Interpreter {
     }
   }
 
-  /** Runs a script with the tables that all such scripts have in turn; below 0: its arguments are too long for that. */
+  /**
+   * Runs a script with the reused KEYS and ARGV. Returns the status of `lua_pcall()`, or a negative
+   * number if the arguments are too long for this fast path.
+   */
   #runShort(script: number, { batch, first, keyCount, count }: ScriptArguments): number {
     if (!this.#hasStack) this.#setStack();
     const keysBefore = this.#keysBefore, othersBefore = this.#othersBefore;
@@ -277,7 +287,7 @@ export class Interpreter {
     return failure;
   }
 
-  /** Makes tables that the script can have for itself: as global values, or on the stack. */
+  /** Creates fresh KEYS and ARGV tables: as globals, or on the stack for a function. */
   #setArguments({ batch, first, keyCount, count }: ScriptArguments, isFunction: boolean): void {
     const { api, main } = this.#lua;
     this.#pushArguments(batch, first, first + keyCount);
@@ -285,11 +295,14 @@ export class Interpreter {
     this.#pushArguments(batch, first + keyCount, first + count);
     if (isFunction) return;
     api.lua_setfield(main, VALUES_PLACE, this.#argvName);
-    // The next one needs the common ones again.
+    // The next script must reinstall the reused tables.
     this.#hasStack = false;
   }
 
-  /** Tables without a size beforehand, as Redis makes them: it decides the order of `pairs()`. */
+  /**
+   * Pushes a table of arguments. As in Redis it is not presized, which affects the order of
+   * `pairs()`.
+   */
   #pushArguments({ bytes, argStart, argEnd }: RequestBatch, from: number, end: number): void {
     const lua = this.#lua, { api, main } = lua;
     api.lua_createtable(main, 0, 0);
@@ -313,7 +326,10 @@ export class Interpreter {
     to.error(text + where);
   }
 
-  /** What is no error of Lua's: the interpreter lacks stack or memory, and is spent; or this program is wrong. */
+  /**
+   * Handles a JavaScript exception. If the interpreter ran out of stack or memory, marks it as
+   * spent and returns the message. Anything else is a bug and is rethrown.
+   */
   #lackOf(error: unknown): string {
     if (this.#state.isCalling) throw error;
     const isLack = error instanceof RangeError || error instanceof WebAssembly.RuntimeError ||
@@ -323,7 +339,7 @@ export class Interpreter {
     return error instanceof BrokenMachine ? "not enough memory" : "stack overflow";
   }
 
-  // ---- time -----------------------------------------------------------------------------------------
+  // ---- time limit ----
 
   #endWatch(): void {
     if (this.#isEnding) this.#watch(this.#lua.main, STEPS_PER_LOOK);
@@ -334,11 +350,14 @@ export class Interpreter {
     this.#lua.api.lua_sethook(l, this.#hook, HOOK_COUNT, steps);
   }
 
-  /** Once a script has to end, each of its instructions does: `pcall()` would go on with the next one. */
+  /**
+   * Raises an error if the script must stop. From then on the hook fires after `stepsToNext`
+   * instructions, because the script could catch the error with `pcall()`.
+   */
   #look(l: LuaState, stepsToNext = 1): void {
     const reason = this.#host.endReason();
     if (reason === null) return;
-    // Counted on, or a loop with a pattern in each round would begin anew in each.
+    // Do not reset a running count, or a loop that matches a pattern each time would never reach 0.
     if (!this.#isEnding || stepsToNext === 1) this.#watch(l, stepsToNext);
     this.#isEnding = true;
     this.#lua.api.lua_checkstack(l, ERROR_PLACES);
@@ -346,9 +365,11 @@ export class Interpreter {
     this.#lua.api.lua_error(l);
   }
 
-  // ---- the beginning --------------------------------------------------------------------------------
+  // ---- initialization ----
 
-  /** With the first library: what functions see, when they are loaded and when they run. */
+  /**
+   * Creates the globals that functions see while loading and while running. Called on first use.
+   */
   #openFunctions(): FunctionTables {
     const lua = this.#lua, { api, main } = lua, loader = new FunctionLoader(lua);
     this.#hasStack = false;

@@ -1,5 +1,5 @@
-// Fills a new interpreter with libraries: Lua's own, those that Redis has beside them, and the constants of `redis`. It runs no
-// script.
+// Installs the libraries in a new interpreter: Lua's own, those that Redis adds, and the constants
+// of the `redis` table.
 import { wrapIntegerArguments } from "./integer_arguments.ts";
 import { createBitLibrary } from "./libraries/bit.ts";
 import type { CjsonLibrary } from "./libraries/cjson.ts";
@@ -10,7 +10,9 @@ import { GLOBALS, type LuaFunction } from "./lua_api.ts";
 import type { LuaMachine } from "./lua_machine.ts";
 import { createTextSearch } from "./text_search.ts";
 
-/** Lua's own libraries, with `string.find` for texts of any length and with 64-bit integers. */
+/**
+ * Opens Lua's standard libraries, with an interruptible `string.find` and 64-bit integer handling.
+ */
 export function openLuaLibraries(lua: LuaMachine): void {
   const { api, main } = lua, table = api.__indirect_function_table;
   const openers: readonly [string, LuaFunction][] = [
@@ -37,7 +39,7 @@ export function openLuaLibraries(lua: LuaMachine): void {
   wrapIntegerArguments(lua);
 }
 
-/** Pushes the table of all that the sandbox gets from its host. */
+/** Pushes the `host` table that is passed to the sandbox. */
 export function pushHostLibraries(lua: LuaMachine, base: Library, cjson: CjsonLibrary): void {
   const { api, main } = lua;
   api.lua_createtable(main, 0, 0);
@@ -71,7 +73,7 @@ export function pushLibrary(lua: LuaMachine, library: Library): void {
   });
 }
 
-/** Of `redis`, which is on top of the stack. */
+/** Sets the constants in the `redis` table, which is on top of the stack. */
 export function setConstants(
   lua: LuaMachine,
   numbers: Readonly<Record<string, number>>,

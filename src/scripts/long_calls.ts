@@ -1,32 +1,38 @@
-// Has functions of Lua that can run for hours say from time to time that they are at work: those that match patterns and those that
-// sort. Lua's own hook sees whole instructions only, and each of these is one.
+// Makes Lua's pattern matching and sorting interruptible. They can run for hours within a single
+// instruction, where Lua's count hook never fires.
 //
-// Two functions of the module get a counter at their beginning, and call its host once that is 0: the one that matches a pattern,
-// which calls itself for each place where it tries the rest, and the one by which `table.sort` compares. It knows no script.
+// The WebAssembly module is patched: two functions decrement a counter on entry, and call the host
+// when it reaches 0. One is the pattern matcher, which recurses whenever it backtracks. The other
+// is the comparison that `table.sort` uses.
 import { joinBytes } from "../bytes/piecewise_bytes.ts";
 import { unsigned } from "./lua_functions.ts";
 
-/** Of the functions that Lua asks of its host, one that nothing here calls: it belongs to `os`, which is not opened. */
+/**
+ * The import that the patch calls. It is otherwise unused, because the `os` library is not opened.
+ */
 export const LONG_CALL = "_emscripten_system";
-/** Int32, in memory that C leaves alone: calls until the next one of the host. */
+/** The address, unused by C, of the int32 that counts the calls until the next host call. */
 export const CALLS_LEFT_AT = 16;
-/** The host is given a coroutine with this bit, or the state of a match, which has its coroutine here. */
+/**
+ * The host receives either a `lua_State *` tagged with IS_COROUTINE, or a `MatchState *`, which
+ * holds its `lua_State *` at MATCH_COROUTINE_AT.
+ */
 export const IS_COROUTINE = 1;
 export const MATCH_COROUTINE_AT = 8;
 
-// Of this build of Lua.
-/** The number of `LONG_CALL` among all functions. */
+// The following numbers are specific to this build of Lua.
+/** The function index of `LONG_CALL`. */
 const LONG_CALL_NUMBER = 18;
 
 interface Watched {
-  /** Its number among the functions with a body, and how long that is. */
+  /** The function's index in the code section, and the expected size of its body. */
   readonly number: number;
   readonly bytes: number;
-  /** What it gives the host: its first parameter, and what is done with that. */
+  /** The instructions that compute the host's argument from the function's first parameter. */
   readonly argument: readonly number[];
 }
 
-/** In their order there: `lua_lessthan()`, and `match()` of `lstrlib.c`. */
+/** `lua_lessthan()` and `match()` from `lstrlib.c`, in the order of the code section. */
 const WATCHED: readonly Watched[] = [
   { number: 19, bytes: 424, argument: [0x20, 0, 0x41, IS_COROUTINE, 0x72] }, // local.get, i32.const, i32.or
   { number: 375, bytes: 2883, argument: [0x20, 0] }, // local.get
@@ -45,7 +51,7 @@ function counting(argument: readonly number[]): Uint8Array {
   ]);
 }
 
-/** Gives the module of Lua with these counters. */
+/** Returns Lua's module with the counters patched in. */
 export function watchLongCalls(module: Uint8Array): Uint8Array<ArrayBuffer> {
   const reader = new Reader(module, HEADER_BYTES);
   while (reader.at < module.length) {
@@ -75,7 +81,7 @@ function countedCode(code: Uint8Array): Uint8Array {
     }
     const start = reader.at, length = reader.number(), body = reader.at;
     if (length !== watched.bytes) throw new Error(`this build of Lua is unknown: ${length} bytes`);
-    // Behind the list of its local variables.
+    // Skip the declarations of the local variables.
     for (let kinds = reader.number(); kinds > 0; kinds--) {
       reader.number();
       reader.at++;
@@ -94,7 +100,7 @@ function countedCode(code: Uint8Array): Uint8Array {
   return joinBytes([...parts, code.subarray(from)]);
 }
 
-/** Reads numbers as WebAssembly writes them: LEB128. */
+/** Reads unsigned LEB128 numbers. */
 class Reader {
   constructor(readonly bytes: Uint8Array, public at: number) {}
 

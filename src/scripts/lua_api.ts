@@ -1,11 +1,11 @@
-// Lua 5.1's C API as the WebAssembly module exports it, and the constants of its headers; it holds no behaviour.
+// Types and constants of Lua 5.1's C API, as the WebAssembly module exports it.
 
 /** A `lua_State *`: the interpreter, or one of its coroutines. */
 export type LuaState = number;
 
 export const REGISTRY = -10000;
 export const GLOBALS = -10002;
-/** For `pcall()`: all results. */
+/** LUA_MULTRET. */
 export const ALL_RESULTS = -1;
 
 export const NONE = -1;
@@ -19,7 +19,7 @@ export const FUNCTION = 6;
 
 export const HOOK_COUNT = 8;
 
-/** Pointers are numbers, and texts are zero-terminated where no length is given. */
+/** Pointers are numbers. Strings without a length parameter are NUL-terminated. */
 export interface LuaApi {
   readonly memory: WebAssembly.Memory;
   readonly __indirect_function_table: WebAssembly.Table;
@@ -88,5 +88,8 @@ export interface LuaApi {
   readonly luaopen_debug: LuaFunction;
 }
 
-/** A `lua_CFunction`: finds its arguments on the stack, leaves its results there, and gives how many. */
+/**
+ * A `lua_CFunction`. It reads its arguments from the stack, pushes its results and returns their
+ * number.
+ */
 export type LuaFunction = (l: LuaState) => number;

@@ -1,4 +1,5 @@
-// Makes host functions into ones that WebAssembly's tables take: through a module that imports and exports them.
+// Wraps JavaScript functions so that they can be stored in a WebAssembly table, by generating a
+// module that imports and re-exports them.
 import type { LuaFunction, LuaState } from "./lua_api.ts";
 
 const MAGIC = [0, 0x61, 0x73, 0x6d, 1, 0, 0, 0];
@@ -8,7 +9,7 @@ const EXPORT_SECTION = 7;
 const FUNCTION = 0x60;
 const INT32 = 0x7f;
 
-/** `(i32) -> i32`, or a hook: `(i32, i32)` without a result. */
+/** Wraps functions of the type `(i32) -> i32`, or with `isHook` of the type `(i32, i32) -> ()`. */
 export function wrapFunctions(
   functions: readonly (LuaFunction | ((l: LuaState) => void))[],
   isHook = false,
@@ -37,7 +38,7 @@ function name(number: number): number[] {
   return [digits.length, ...Array.from(digits, (digit) => digit.charCodeAt(0))];
 }
 
-/** A number as WebAssembly writes it: LEB128. */
+/** Encodes an unsigned LEB128 number. */
 export function unsigned(value: number): number[] {
   return value < 128 ? [value] : [(value & 127) | 128, ...unsigned(value >>> 7)];
 }

@@ -1,8 +1,8 @@
-// One Lua interpreter as WebAssembly: its memory, and texts and functions on their way in and out. It knows no script.
+// One WebAssembly instance of Lua: its memory, and the transfer of strings and functions.
 //
-// Of the functions that the module asks of its host nearly all are refused: Lua gets no file, no clock and no environment.
-// Lua leaves protected calls by throwing through the host's frames, so a host function that catches must throw on what it
-// does not know.
+// Nearly all of the module's imports are stubs that fail, so Lua has no files, clock or
+// environment. Lua's longjmp is a JavaScript exception that passes through host frames, so a host
+// function that catches exceptions must rethrow those that it does not recognize.
 import { copyShort } from "../bytes/short_copy.ts";
 import type { RequestBatch } from "../protocol/request_batch.ts";
 import { decodeKept, encodeKept } from "../bytes/kept_text.ts";
@@ -19,56 +19,58 @@ import { createScriptCall, type ScriptCall } from "./script_call.ts";
 import { CALLS_LEFT_AT, IS_COROUTINE, LONG_CALL, MATCH_COROUTINE_AT } from "./long_calls.ts";
 
 const PAGE_BYTES = 65_536;
-/** Texts on their way to Lua are put here. */
+/** The size of the buffer through which strings are passed to Lua. */
 const SCRATCH_BYTES = PAGE_BYTES;
 /**
- * Tries to match the rest of a pattern, or comparisons of two values, between two calls of `onLongCall()`: about 10 µs, but each
- * may go over a whole text.
+ * Pattern match steps or sort comparisons between calls of `onLongCall()`. That is typically 10 µs,
+ * but each step may scan a whole string.
  */
 const STEPS_PER_CALL = 1_000;
-/** Behind a text that is handed over: its length, and what is copied past its end. */
+/** Slack in the scratch buffer for a string's length prefix and for copies that overshoot. */
 const TEXT_SLACK_BYTES = 16;
-/** Where Lua puts lengths. */
+/** The size of the out-parameter through which Lua returns a string's length. */
 const LENGTH_BYTES = 8;
-/** Up to here a loop over bytes is quicker than a view and a native copy. */
+/** Up to this length, a byte loop is faster than a view and a native copy. */
 const BYTE_LOOP_MAX = 48;
 
-/** WASI's error for a file that is not open. */
+/** WASI's EBADF. */
 const BAD_FILE = 8;
 
-// Where Lua 5.1 has its values. A look at them takes a nanosecond and a call into WebAssembly ten or more, of which a short
-// script would need thirty.
+// Offsets in `lua_State`. Reading Lua's structures directly takes a nanosecond, but a call into
+// WebAssembly takes ten or more, and a short script would need thirty calls.
 const TOP_AT = 8;
 const BASE_AT = 12;
 export const VALUE_BYTES = 16;
-/** In a value. */
+/** The offset of the type tag in a `TValue`. */
 export const TYPE_AT = 8;
-/** In what a value of type string refers to. */
+/** Offsets in a `TString`. */
 export const STRING_LENGTH_AT = 12;
 export const STRING_BYTES_AT = 16;
 
 const LETTER_O = 79;
 const LETTER_K = 75;
 
-/** What the module's own longjmp throws. */
+/** The value that the module's longjmp throws. */
 const JUMP = Infinity;
 
 type Function2 = (a: number, b: number) => void;
 
-/** The interpreter is not to be used again: it ran out of stack, or met what must not happen. */
+/** The interpreter cannot be used again, because an allocation or an unprotected call failed. */
 export class BrokenMachine extends Error {}
 
 export class LuaMachine {
   readonly api: LuaApi;
   /** The main coroutine. */
   readonly main: LuaState;
-  /** The memory; both are made anew when it grows, which any call that makes a value may bring about. */
+  /** Views of the memory. They are replaced when it grows, which any allocating call can cause. */
   bytes!: Uint8Array<ArrayBuffer>;
   view!: DataView<ArrayBuffer>;
   words!: Int32Array<ArrayBuffer>;
   numbers!: Float64Array<ArrayBuffer>;
 
-  /** Called from time to time while coroutine `l` matches a pattern, searches or sorts; it may raise an error there. */
+  /**
+   * Called periodically while coroutine `l` matches, searches or sorts. It may raise a Lua error.
+   */
   onLongCall: (l: LuaState) => void = () => {};
   readonly #names = new Map<string, number>();
   readonly #call: ScriptCall;
@@ -76,7 +78,7 @@ export class LuaMachine {
   readonly #lengthAt: number;
   readonly #bytesMax: () => number;
 
-  /** `bytesMax` bounds all memory of the interpreter: what needs more fails in Lua as `not enough memory`. */
+  /** `bytesMax` limits the interpreter's memory. Beyond it, Lua raises `not enough memory`. */
   constructor(module: WebAssembly.Module, bytesMax: () => number) {
     this.#bytesMax = bytesMax;
     const refused = (): number => -1, denied = (): number => BAD_FILE;
@@ -86,7 +88,8 @@ export class LuaMachine {
     }
     const called: Function2[] = [];
     Object.assign(imports.env, {
-      // In WebAssembly alone, by its own exceptions, an error in a script takes twice as long, and all else as long.
+      // With WebAssembly exceptions instead, a script error takes twice as long and nothing is
+      // faster.
       invoke_vii: (place: number, a: number, b: number): void => {
         const { api } = this, stack = api.stackSave();
         try {
@@ -127,7 +130,7 @@ export class LuaMachine {
     this.#checkLayout();
   }
 
-  /** Another build of Lua may have its structures elsewhere. */
+  /** Verifies the offsets above, which another build of Lua might change. */
   #checkLayout(): void {
     const { api, main } = this;
     this.pushText(main, "layout");
@@ -142,7 +145,7 @@ export class LuaMachine {
     api.lua_settop(main, 0);
   }
 
-  /** Bound of all memory, as it is now. */
+  /** The current memory limit. */
   get bytesMax(): number {
     return this.#bytesMax();
   }
@@ -151,16 +154,16 @@ export class LuaMachine {
     return this.bytes.length;
   }
 
-  // ---- into Lua -------------------------------------------------------------------------------------
+  // ---- into Lua ----
 
-  /** Puts functions into Lua's table of them; gives the place of each, for `lua_pushcclosure()`. */
+  /** Adds functions to the WebAssembly table. Returns their indexes, for `lua_pushcclosure()`. */
   place(functions: readonly LuaFunction[]): number[] {
     const table = this.api.__indirect_function_table, first = table.grow(functions.length);
     wrapFunctions(functions).forEach((each, i) => table.set(first + i, each));
     return functions.map((_, i) => first + i);
   }
 
-  /** The same for `lua_sethook()`. */
+  /** Adds a hook to the WebAssembly table. Returns its index, for `lua_sethook()`. */
   placeHook(hook: (l: LuaState) => void): number {
     const table = this.api.__indirect_function_table, place = table.grow(1);
     table.set(place, wrapFunctions([hook], true)[0]);
@@ -178,8 +181,8 @@ export class LuaMachine {
   }
 
   /**
-   * Runs a script with its arguments, as `ScriptCall` does: those of a batch from number `first` on. Gives below 0, and
-   * nothing has run, if they are too long to be handed over at once.
+   * Runs a script through `ScriptCall`, with `count` arguments of the batch from index `first` on.
+   * Returns −1, without running it, if the arguments do not fit the scratch buffer.
    */
   runWith(
     script: number,
@@ -231,7 +234,7 @@ export class LuaMachine {
     this.push(l, encodeKept(text));
   }
 
-  /** A zero-terminated text that stays: a field's name, or a message of this program. */
+  /** Interns a constant, such as a field name or message, as a C string that is never freed. */
   name(text: string): number {
     let at = this.#names.get(text);
     if (at === undefined) {
@@ -245,13 +248,13 @@ export class LuaMachine {
     return at;
   }
 
-  /** Raises an error without a place. */
+  /** Raises an error without position information. */
   failRaw(l: LuaState, text: string): never {
     this.pushText(l, text);
     return this.api.lua_error(l);
   }
 
-  /** Raises an error as `luaL_error()` does: with the place in the script before it. */
+  /** Raises an error prefixed with the position in the script, like `luaL_error()`. */
   fail(l: LuaState, text: string): never {
     this.api.luaL_where(l, 1);
     this.pushText(l, text);
@@ -259,7 +262,7 @@ export class LuaMachine {
     return this.api.lua_error(l);
   }
 
-  /** The same for what is wrong with an argument. */
+  /** Raises a "bad argument" error, like `luaL_argerror()`. */
   failArgument(l: LuaState, argument: number, text: string): never {
     const at = this.#scratch, end = at + SCRATCH_BYTES - 1;
     const { written } = encoder.encodeInto(text, this.bytes.subarray(at, end));
@@ -268,24 +271,27 @@ export class LuaMachine {
     throw new Error("luaL_argerror() has returned");
   }
 
-  // ---- out of Lua -----------------------------------------------------------------------------------
+  // ---- out of Lua ----
 
-  /** Where the string at `index` is, 0 if it is neither that nor a number, which becomes one; its length is then `length`. */
+  /**
+   * Returns the address of the string at `index`, and sets `length`. A number is converted in
+   * place. Returns 0 for any other type.
+   */
   at(l: LuaState, index: number): number {
     return this.api.lua_tolstring(l, index, this.#lengthAt);
   }
 
-  /** `at()` for an argument that has to be one: it raises an error if it is none. */
+  /** Like `at()` for a required argument. Raises an error for any other type. */
   checkedAt(l: LuaState, argument: number): number {
     return this.api.luaL_checklstring(l, argument, this.#lengthAt);
   }
 
-  /** Where the value at argument 1 of the running function is; each following one is VALUE_BYTES behind. */
+  /** Returns the address of the running function's first argument. Values are VALUE_BYTES apart. */
   firstAt(l: LuaState): number {
     return this.words[(l + BASE_AT) >> 2];
   }
 
-  /** The end of the stack: the value on top is VALUE_BYTES before it. */
+  /** Returns the address just past the value on top of the stack. */
   topAt(l: LuaState): number {
     return this.words[(l + TOP_AT) >> 2];
   }
@@ -294,14 +300,14 @@ export class LuaMachine {
     return this.view.getInt32(this.#lengthAt, true);
   }
 
-  /** Makes the memory readable to `slackBytes` past an end, for those who load whole words. */
+  /** Grows the memory if necessary, so that word loads may read `slackBytes` past `end`. */
   reserveSlack(end: number, slackBytes: number): void {
     if (end + slackBytes <= this.bytes.length) return;
     this.api.memory.grow(1);
     this.#view();
   }
 
-  /** A copy of the string at `index`, null if there is none. */
+  /** Returns a copy of the string at `index`, or null if it is not a string or number. */
   copy(l: LuaState, index: number): Uint8Array<ArrayBuffer> | null {
     const at = this.at(l, index);
     return at === 0 ? null : this.bytes.slice(at, at + this.length);
@@ -310,12 +316,12 @@ export class LuaMachine {
   text(l: LuaState, index: number): string | null {
     const at = this.at(l, index), { bytes, length } = this;
     if (at === 0) return null;
-    // Of most texts that scripts return as a status there is no need to make a copy.
+    // Most status replies are "OK", which needs no decoding.
     if (length === 2 && bytes[at] === LETTER_O && bytes[at + 1] === LETTER_K) return "OK";
     return decodeKept(bytes.subarray(at, at + length));
   }
 
-  /** The text of field `name` of the table at `index`, null if it has none. */
+  /** Returns field `name` of the table at `index`, or null if it is not a string. */
   textOf(l: LuaState, index: number, name: string): string | null {
     const { api } = this;
     api.lua_pushvalue(l, index);
@@ -326,9 +332,9 @@ export class LuaMachine {
     return text;
   }
 
-  // ---- Lua's own texts ------------------------------------------------------------------------------
+  // ---- Lua source ----
 
-  /** Compiles a text, and leaves the function on the stack; or gives the error. */
+  /** Compiles source text and pushes the function. Returns null, or the error message. */
   compile(l: LuaState, text: Uint8Array, name: string): string | null {
     const { api } = this, label = encoder.encode(name), labelAt = text.length;
     const at = api.malloc(labelAt + label.length + 1);
@@ -344,7 +350,7 @@ export class LuaMachine {
     return error;
   }
 
-  /** Runs a text of this program's own with the values on the stack, which it replaces by its results. */
+  /** Runs trusted source text, replacing its arguments on the stack with its results. */
   run(text: string, name: string, argumentCount: number): void {
     const { api, main } = this, error = this.compile(main, encoder.encode(text), name);
     if (error !== null) throw new BrokenMachine(error);
@@ -354,12 +360,12 @@ export class LuaMachine {
     }
   }
 
-  /** Takes the value on top of the stack into the registry; gives its number there. */
+  /** Pops the top value into the registry, and returns its reference. */
   keep(l: LuaState): number {
     return this.api.luaL_ref(l, REGISTRY);
   }
 
-  // ---- memory ---------------------------------------------------------------------------------------
+  // ---- memory ----
 
   #view(): void {
     const buffer = this.api.memory.buffer as ArrayBuffer;

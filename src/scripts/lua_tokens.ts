@@ -1,6 +1,9 @@
-// Cuts a text in Lua into its tokens, for who looks at scripts without running them; what is no Lua gives no tokens.
+// A Lua tokenizer, for the static analysis of scripts.
 
-/** Names and reserved words are `name`; a string's text is what it stands for, where that is plain ASCII. */
+/**
+ * Reserved words have the kind `name`. A string's text is its content, with escapes left as they
+ * are.
+ */
 export interface LuaToken {
   readonly kind: "name" | "string" | "number" | "symbol";
   readonly text: string;
@@ -21,7 +24,7 @@ const PATTERN = new RegExp(
   "y",
 );
 
-/** Null: there is something else among them. */
+/** Returns the tokens, or null if the text contains anything that is not a Lua token. */
 export function luaTokens(text: string): LuaToken[] | null {
   const tokens: LuaToken[] = [];
   PATTERN.lastIndex = 0;

@@ -1,4 +1,4 @@
-// The table `redis` of scripts: calls commands through the host, and makes replies; the errors are those of Redis.
+// The `redis` table of scripts: `call`, `pcall`, `error_reply` and so on, with Redis's errors.
 import { formatDouble } from "../bytes/double_format.ts";
 import { INTEGER_BYTES_MAX, writeInteger } from "../bytes/number_format.ts";
 import { sha1Hex } from "../bytes/digest.ts";
@@ -16,44 +16,47 @@ import {
 } from "./lua_machine.ts";
 import { ReplyReader } from "./reply_reader.ts";
 
-/** Whole numbers below have the same digits in Lua's own format and in the one of arguments. */
+/**
+ * For integers below this, Lua's own number formatting produces the digits that commands expect.
+ */
 const SHORT_NUMBER_END = 1e14;
-/** Whole words are read past an argument's end. */
+/** Word loads may read this far past the end of an argument. */
 const SLACK_BYTES = 8;
 const LEVEL_MAX = 3;
 const PROPAGATION_MAX = 3;
 
 const digits = new Uint8Array(INTEGER_BYTES_MAX);
 
-/** What scripts ask of the server. */
+/** The server's interface for scripts. */
 export interface ScriptHost {
-  /** Takes the replies of the commands that scripts call. */
+  /** Receives the replies of the commands that scripts call. */
   readonly replies: ReplyWriter;
-  /** Runs the command that is alone in the batch; gives null, or why it does not run, without a code. */
+  /** Runs the batch's only command. Returns null, or the error message if it was rejected. */
   call(batch: RequestBatch): string | null;
-  /** Whether there is a command of that name. */
+  /** Whether the batch's command exists. */
   isCommand(batch: RequestBatch): boolean;
-  /** Whether the user who runs the script may run it. */
+  /** Whether the script's user has permission to run the batch's command. */
   isAllowed(batch: RequestBatch): boolean;
   readonly redisVersion: string;
-  /** What the interpreter may take. */
+  /** The interpreter's memory limit. */
   readonly memoryBytesMax: number;
-  /** What a script may reply with, and the error for more. */
+  /** The size limit of a script's reply. `replyTooLarge()` returns the error for exceeding it. */
   readonly replyBytesMax: number;
   replyTooLarge(): string;
-  /** Asked from time to time: why the script has to end, or null. */
+  /** Polled while a script runs. Returns the reason why it must stop, or null. */
   endReason(): string | null;
-  /** `level`: 0 for debug to 3 for warnings. */
+  /** `level` ranges from 0 (debug) to 3 (warning). */
   log(level: number, text: string): void;
 }
 
-/** What the running script has chosen. */
+/** The state of the running script. */
 export interface ScriptState {
-  /** Of RESP, for the replies that it gets. */
+  /** The RESP version of the replies that it receives. */
   version: number;
-  /** Whether a script runs at all. */
   isRunning: boolean;
-  /** Whether the host runs a command of it: what is thrown meanwhile is no error of the script's. */
+  /**
+   * Whether the host is running one of its commands. An exception then is not the script's fault.
+   */
   isCalling: boolean;
 }
 
@@ -71,7 +74,7 @@ export function createRedisFunctions(
       failWithTable(lua, l, `${name} can only be called inside a script invocation`);
     }
   };
-  /** Makes a string of the number at `index`; false: it is none. */
+  /** Converts the number at `index` to a string in place. Returns false if it is not a number. */
   const becomesString = (l: LuaState, index: number): boolean => {
     if (api.lua_type(l, index) !== NUMBER) return false;
     const value = api.lua_tonumber(l, index);
@@ -83,7 +86,10 @@ export function createRedisFunctions(
     api.lua_replace(l, index);
     return true;
   };
-  /** Makes the arguments on the stack the command in `batch`; gives what is wrong with them, or null. */
+  /**
+   * Loads the arguments on the stack into `batch` as one command. Returns an error message, or
+   * null.
+   */
   const gather = (l: LuaState): string | null => {
     const count = (lua.topAt(l) - lua.firstAt(l)) / VALUE_BYTES;
     if (count === 0) return "Please specify at least one argument for this redis lib call";
@@ -180,7 +186,7 @@ export function createRedisFunctions(
       state.version = version;
       return 0;
     },
-    /** Effects are logged, whatever a script chooses here. */
+    /** Only validates its argument: effects are always logged. */
     set_repl: (l) => {
       requireRunning(l, "redis.set_repl");
       if (api.lua_gettop(l) !== 1) {

@@ -1,13 +1,13 @@
-// Makes a reply of the value that a script returned, as Redis does. Fields are read without metamethods: an error in one
-// would have nobody to catch it.
+// Conversion of a script's return value to a reply, as in Redis. Fields are read without
+// metamethods, because nothing would catch an error raised in one.
 import type { ReplyWriter } from "../protocol/reply_writer.ts";
 import { beforeZero } from "./error_table.ts";
 import { BOOLEAN, type LuaState, NIL, NUMBER, STRING, TABLE } from "./lua_api.ts";
 import { type LuaMachine, TYPE_AT, VALUE_BYTES } from "./lua_machine.ts";
 
-/** Stack places that one level of a table takes. */
+/** Stack slots needed per level of nesting. */
 const PLACES = 4;
-/** Levels of tables within each other: one that holds itself has to end somewhere. */
+/** The maximum nesting depth, which also ends the recursion for a table that contains itself. */
 const DEPTH_MAX = 500;
 const INT64_MIN = -(2n ** 63n);
 const INT64_END = 2 ** 63;
@@ -22,9 +22,11 @@ export class ReplyMaker {
   }
 
   /**
-   * Replies with the value on top of the stack, and takes it off. `version`: what `redis.setresp()` has chosen. False: it is
-   * longer than `bytesMax`, since tables may have the same text many times, and only a part was written. A number stays: the
-   * next script begins with a stack of its own.
+   * Replies with the value on top of the stack and pops it. A number is left there, because the
+   * next script resets the stack anyway. `version` is the one set by `redis.setresp()`.
+   *
+   * Returns false, with the reply incomplete, if it exceeds `bytesMax`. That is possible because a
+   * table can refer to the same string many times.
    */
   reply(l: LuaState, to: ReplyWriter, version: number, bytesMax: number): boolean {
     const lua = this.#lua, { words, numbers } = lua, at = lua.topAt(l) - VALUE_BYTES;
@@ -111,7 +113,9 @@ export class ReplyMaker {
     }
   }
 
-  /** Replies with the table on top of the stack, and takes it off: as a map, or its keys as a set. */
+  /**
+   * Pops the table on top of the stack, and replies with it as a map, or with its keys as a set.
+   */
   #pairs(l: LuaState, to: ReplyWriter, version: number, isMap: boolean): void {
     const { api } = this.#lua;
     let count = 0;
@@ -121,7 +125,7 @@ export class ReplyMaker {
     else to.set(count);
     api.lua_pushnil(l);
     while (api.lua_next(l, -2) !== 0) {
-      // The key stays for `lua_next()`, which a number that became a text would confuse.
+      // Work on a copy of the key, because converting a number in place would confuse `lua_next()`.
       if (isMap) {
         api.lua_pushvalue(l, -2);
         this.#value(l, to, version);
@@ -135,7 +139,7 @@ export class ReplyMaker {
     api.lua_settop(l, -2);
   }
 
-  /** Leaves a field of the table on top of the stack there; gives its type. */
+  /** Pushes a field of the table on top of the stack, and returns its type. */
   #field(l: LuaState, name: string): number {
     const { api } = this.#lua;
     api.lua_pushlstring(l, this.#lua.name(name), name.length);
@@ -150,7 +154,7 @@ export class ReplyMaker {
   }
 }
 
-/** As C makes a 64-bit integer of a number: cut, and the lowest one where it does not fit. */
+/** Converts like C's cast to int64: truncates, and yields INT64_MIN for values out of range. */
 function integer(to: ReplyWriter, value: number): void {
   const whole = Math.trunc(value);
   if (Number.isSafeInteger(whole)) to.integer(whole + 0);

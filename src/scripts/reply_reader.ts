@@ -1,4 +1,4 @@
-// Makes Lua values of a command's reply, as Redis does: RESP in bytes, in whichever version the script has chosen.
+// Conversion of a command's RESP2 or RESP3 reply to Lua values, as in Redis.
 import { decodeKept } from "../bytes/kept_text.ts";
 import type { ReplyWriter } from "../protocol/reply_writer.ts";
 import type { LuaState } from "./lua_api.ts";
@@ -19,9 +19,9 @@ const UNDERSCORE = 95;
 const HASH = 35;
 const CR = 13;
 const LETTER_T = 116;
-/** Stack places that a value takes while it is made. */
+/** Stack slots needed to build one value. */
 const PLACES = 5;
-/** Of a verbatim string: `txt:`. */
+/** The length of a verbatim string's prefix, `txt:`. */
 const FORMAT_BYTES = 4;
 
 export class ReplyReader {
@@ -33,7 +33,10 @@ export class ReplyReader {
     this.#lua = lua;
   }
 
-  /** Leaves the one reply that was written on the stack, and empties the writer; gives whether it is an error. */
+  /**
+   * Pushes the writer's only reply onto the stack, and empties the writer. Returns true for an
+   * error.
+   */
   take(l: LuaState, { out }: ReplyWriter): boolean {
     if (out.segments.length === 0) {
       this.#bytes = out.bytes;
@@ -100,7 +103,7 @@ export class ReplyReader {
     }
   }
 
-  /** A table with one field, which is the rest of the line. */
+  /** Pushes a table whose field `name` is the rest of the line. */
   #field(l: LuaState, name: string): void {
     const lua = this.#lua, bytes = this.#bytes, start = this.#at;
     let end = start;
@@ -137,7 +140,7 @@ export class ReplyReader {
     api.lua_setfield(l, -2, lua.name("verbatim_string"));
   }
 
-  /** A whole number and its CRLF; beyond 2^53 it is the nearest that Lua has. */
+  /** Reads an integer and its CRLF. Beyond 2^53, the result is the nearest double. */
   #number(): number {
     const bytes = this.#bytes;
     let at = this.#at, value = 0;
@@ -146,7 +149,7 @@ export class ReplyReader {
     const first = at;
     for (; bytes[at] !== CR; at++) value = value * 10 + bytes[at] - 48;
     this.#at = at + 2;
-    // Sums of more digits would be rounded at each of them.
+    // With more digits, the loop above would round at every step.
     if (at - first > 15) value = Number(decoder.decode(bytes.slice(first, at)));
     return isNegative ? -value : value;
   }

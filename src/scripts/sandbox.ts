@@ -1,9 +1,9 @@
-// What scripts find in place: the global names of Redis's scripts, in tables that they can read and not write.
+// The script sandbox: the globals that Redis scripts have, in read-only tables.
 //
-// Lua 5.1 has no read-only tables. A script sees an empty table in the place of each, whose metatable shows the real one
-// and refuses what is written.
+// Lua 5.1 has no read-only tables. Scripts therefore see an empty proxy for each table, whose
+// metatable forwards reads to the real table and rejects writes.
 
-/** Runs once in each interpreter, with the host's functions; gives what `Interpreter` needs of it. */
+/** Lua code that runs once per interpreter. It returns the functions that `Interpreter` needs. */
 export const SANDBOX = `
 local host, real, names, debug = ...
 local setmetatable, getmetatable, pairs, next, rawset = setmetatable, getmetatable, pairs, next, rawset
@@ -84,6 +84,6 @@ end
 return globals, protect, explain, clean, loading, switch
 `;
 
-/** Global functions and values that scripts have as Lua makes them. */
+/** The standard globals that scripts get unmodified. */
 export const PLAIN_NAMES = "_VERSION assert collectgarbage error gcinfo getmetatable ipairs " +
   "rawequal select tonumber tostring type unpack xpcall";

@@ -1,10 +1,11 @@
-// What can be said of a script by its text alone: whether all keys that it can name come from KEYS, so that it needs no
-// other shards, and whether it can write into tables that other scripts see.
+// Static analysis of a script. It decides whether all keys that the script can access come from
+// KEYS, so that it needs no other shards, and whether it can write to tables that scripts share.
 //
-// It says no wherever it is not sure. Locks and limiters are short, and written in a few ways; those it knows.
+// The analysis is conservative: when in doubt, it assumes the worst. It recognizes the few idioms
+// in which typical lock and rate limiter scripts are written.
 import { type LuaToken, luaTokens } from "./lua_tokens.ts";
 
-/** Where a command has its keys among its arguments; as rows of the table of commands say it. */
+/** The positions of a command's keys, as in COMMAND INFO. */
 export interface KeyRange {
   readonly firstKey: number;
   readonly lastKey: number;
@@ -13,7 +14,7 @@ export interface KeyRange {
 
 export interface ScriptAnalysis {
   readonly namesDeclaredKeys: boolean;
-  /** Whether KEYS and ARGV are as they were when the script is over. */
+  /** Whether the script leaves KEYS and ARGV unmodified. */
   readonly keepsArguments: boolean;
   readonly mayMeddle: boolean;
 }
@@ -21,22 +22,22 @@ export interface ScriptAnalysis {
 /** Tables that all scripts share. */
 const SHARED =
   /^(?:_G|redis|server|os|string|table|math|coroutine|cjson|cmsgpack|struct|bit|getmetatable|load|loadstring)$/;
-/** By these a script may come to `redis` and KEYS under other names, or to keys of another database. */
+/** Names through which a script could alias `redis` or KEYS, or reach keys of another database. */
 const HIDING = /^(?:_G|getmetatable|load|loadstring|rawget|rawset|coroutine)$/;
 const ARGUMENTS = /^(?:KEYS|ARGV)$/;
-/** Functions that take KEYS whole, and leave it as it is; but two of them return it too. */
+/** Functions that read all of KEYS without modifying it. `pairs` and `ipairs` also return it. */
 const READS_KEYS = /^(?:ipairs|unpack|pairs)$/;
 const OPENING = /^[([{]$/;
 const CLOSING = /^[)\]}]$/;
-/** What stands before a value, and not before what is assigned to. */
+/** Tokens that precede an expression, never the target of an assignment. */
 const BEFORE_VALUE =
   /^(?:[-+*/%^#<>=(\[{]|==|~=|<=|>=|\.\.|return|and|or|not|if|elseif|while|until|in)$/;
 
-/** Words that are no value, nor the end of one. */
+/** Keywords that cannot end an expression. */
 const KEYWORD =
   /^(?:and|break|do|else|elseif|end|for|function|if|in|local|not|or|repeat|return|then|until|while)$/;
 
-/** Longer scripts are taken for such that may do everything. */
+/** Longer scripts are not analysed, and get the worst-case result. */
 const TEXT_CHARACTERS_MAX = 65_536;
 const WORST: ScriptAnalysis = {
   namesDeclaredKeys: false,
@@ -44,7 +45,10 @@ const WORST: ScriptAnalysis = {
   mayMeddle: true,
 };
 
-/** `rangeOf`: the keys of a command by its name in lower case; null: it may name others, or needs all shards. */
+/**
+ * Analyses a script. `rangeOf` returns the key positions of a lower-case command name, or null if
+ * the command may access other keys or needs all shards.
+ */
 export function analyzeScript(
   text: string,
   rangeOf: (command: string) => KeyRange | null,
@@ -59,7 +63,7 @@ export function analyzeScript(
   };
 }
 
-/** Whether a shared table is used as a whole, and not only for what is in it. */
+/** Whether a shared table is used as a value, instead of only for a field access. */
 function mayMeddle(tokens: readonly LuaToken[]): boolean {
   return tokens.some((token, i) =>
     token.kind === "name" && SHARED.test(token.text) && !isField(tokens, i) &&
@@ -75,11 +79,11 @@ function isField(tokens: readonly LuaToken[], i: number): boolean {
 class KeyReader {
   readonly #tokens: readonly LuaToken[];
   readonly #rangeOf: (command: string) => KeyRange | null;
-  /** Whether a name of `READS_KEYS` may stand for another function. */
+  /** Whether the script may have redefined one of the READS_KEYS functions. */
   readonly #isRenamed: boolean;
-  /** Brackets that are open at each token. */
+  /** The bracket depth at each token. */
   readonly #depths: Int32Array;
-  /** Local names that only ever are keys, and where they are given to them. */
+  /** Local variables that only ever hold elements of KEYS, and the tokens that declare them. */
   readonly #keyNames = new Set<string>();
   readonly #bindings = new Set<number>();
 
@@ -120,7 +124,7 @@ class KeyReader {
     });
   }
 
-  // ---- KEYS -----------------------------------------------------------------------------------------
+  // ---- KEYS ----
 
   /** Whether KEYS or ARGV at `i` is only read. */
   #isRead(i: number): boolean {
@@ -136,17 +140,17 @@ class KeyReader {
     return BEFORE_VALUE.test(before) || (before === "," && this.#isInValues(i));
   }
 
-  /** Behind `KEYS[...]` at `i`, −1 if that is something else. */
+  /** Returns the index after `KEYS[...]` at `i`, or −1 if something else is there. */
   #keyEnd(i: number): number {
     return this.#tokens[i]?.text === "KEYS" ? this.#elementEnd(i) : -1;
   }
 
-  /** The same of any table. */
+  /** Returns the index after `name[...]` at `i`, or −1. */
   #elementEnd(i: number): number {
     return this.#is(i + 1, "[") ? this.#closing(i + 1) + 1 : -1;
   }
 
-  /** Whether the token at `i` is in brackets, or right of a `=`: among values, not among what they are assigned to. */
+  /** Whether the token at `i` is in an expression list, not among the targets of an assignment. */
   #isInValues(i: number): boolean {
     if (this.#depths[i] > 0) return true;
     for (let at = i - 1; at >= 0; at--) {
@@ -161,7 +165,10 @@ class KeyReader {
     return false;
   }
 
-  /** Whether a value ends before the token at `i`, which is a name and no operator: statements need nothing in between. */
+  /**
+   * Whether a statement starts at `i`. Lua needs no separator, so that is a name after an
+   * expression.
+   */
   #isStatementStart(i: number): boolean {
     const { kind, text } = this.#tokens[i], before = this.#tokens[i - 1];
     if (kind !== "name" || /^(?:and|or)$/.test(text)) return false;
@@ -169,9 +176,12 @@ class KeyReader {
     return before.kind !== "name" || !KEYWORD.test(before.text);
   }
 
-  // ---- local names ----------------------------------------------------------------------------------
+  // ---- local variables ----
 
-  /** `local a, b = KEYS[1], KEYS[2]` and `for _, key in ipairs(KEYS) do`, where nothing else is given to these names. */
+  /**
+   * Finds the variables of `local a, b = KEYS[1], KEYS[2]` and `for _, key in ipairs(KEYS) do` that
+   * are never reassigned.
+   */
   #findKeyNames(): void {
     const tokens = this.#tokens;
     tokens.forEach(({ kind, text }, i) => {
@@ -185,7 +195,7 @@ class KeyReader {
       const before = tokens[i - 1]?.text ?? "",
         isValue = BEFORE_VALUE.test(before) ||
           (before === "," && this.#isInValues(i));
-      // A parameter of a function stands in brackets as well.
+      // A function parameter also follows a bracket, but it shadows the variable.
       if (!isValue || this.#is(i + 1, "=") || this.#isParameter(i)) this.#keyNames.delete(text);
     });
   }
@@ -203,7 +213,7 @@ class KeyReader {
     for (let i = 0; i < names.length; i++) {
       const end = this.#keyEnd(at);
       if (end < 0 || (i + 1 < names.length && !this.#is(end, ","))) return;
-      // More may follow: `KEYS[1] .. "x"` is no key.
+      // The expression must end here: `KEYS[1] .. "x"` is not a declared key.
       if (i + 1 === names.length && !this.#isStatementEnd(end)) return;
       at = end + 1;
     }
@@ -222,7 +232,7 @@ class KeyReader {
     this.#bindings.add(i);
   }
 
-  /** Whether an expression that ends before `i` is whole: a statement begins there, or the text ends. */
+  /** Whether the expression before `i` is complete, because a statement starts or the text ends. */
   #isStatementEnd(i: number): boolean {
     const token = this.#tokens[i];
     return token === undefined || token.text === ";" ||
@@ -248,9 +258,9 @@ class KeyReader {
     return false;
   }
 
-  // ---- calls ----------------------------------------------------------------------------------------
+  // ---- calls ----
 
-  /** Whether all keys of the call whose brackets open at `open` are elements of KEYS. */
+  /** Whether all keys of the call whose `(` is at `open` are elements of KEYS. */
   #isCallDeclared(open: number): boolean {
     if (!this.#is(open, "(")) return false;
     const args = this.#arguments(open), [first] = args;
@@ -267,7 +277,7 @@ class KeyReader {
       if (isOpen && isLast && keyStep === 1 && this.#isAllKeys(arg.start, arg.end)) return true;
       if (!this.#isKey(arg.start, arg.end)) return false;
     }
-    // What has several values at the end may name more keys.
+    // A last argument that expands to several values could add more keys.
     const end = args[args.length - 1];
     return !isOpen || this.#isSingle(end.start, end.end);
   }
@@ -284,7 +294,7 @@ class KeyReader {
     return words.join(" ") === "unpack ( KEYS )";
   }
 
-  /** A name, a literal, or an element of a table: one value. */
+  /** Whether the expression yields exactly one value: a name, a literal or a table element. */
   #isSingle(start: number, end: number): boolean {
     const { kind, text } = this.#tokens[start];
     if (end === start + 1) return text !== "...";
@@ -304,7 +314,7 @@ class KeyReader {
     return found;
   }
 
-  /** Where the bracket at `open` closes. */
+  /** Returns the index of the bracket that closes the one at `open`. */
   #closing(open: number): number {
     let at = open + 1;
     while (at < this.#tokens.length && this.#depths[at] > this.#depths[open]) at++;

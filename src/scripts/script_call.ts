@@ -1,11 +1,14 @@
-// A small module beside Lua's: a short script is run by one call into WebAssembly instead of seven or more.
+// A helper module that runs a short script with one call into WebAssembly instead of seven or more.
 import type { LuaApi, LuaState } from "./lua_api.ts";
 import { SCRIPT_CALL_CODE } from "./script_call_code.ts";
 
 /**
- * Runs a function of the registry under the handler of errors at place 1 of the stack; gives 0, or that it failed. At `at` are
- * `count` texts, of which `keyCount` go into the table at place 3 and the others into the one at 4, where there were so many
- * before. Each text is its length as an int32 at a multiple of 4, then its bytes.
+ * Runs the function with the registry reference `script`, under the error handler at stack index 1.
+ * Returns the status of `lua_pcall()`.
+ *
+ * `at` is the address of `count` strings, each a 4-byte-aligned int32 length followed by its bytes.
+ * The first `keyCount` go into the table at stack index 3, and the rest into the table at index 4.
+ * `keysBefore` and `othersBefore` are the previous lengths of those tables.
  */
 export type ScriptCall = (
   l: LuaState,

@@ -1,5 +1,5 @@
-;; Hands a script its arguments and runs it by one call from the host, which would otherwise need several for each. Made into
-;; `script_call_code.ts` by tools/assemble_wat.ts.
+;; Passes a script its arguments and runs it in one call from the host, instead of several calls per
+;; argument. tools/assemble_wat.ts assembles this into `script_call_code.ts`.
 (module
   (import "lua" "memory" (memory 1))
   (import "lua" "lua_settop" (func $settop (param i32 i32)))
@@ -9,8 +9,9 @@
   (import "lua" "lua_rawgeti" (func $getElement (param i32 i32 i32)))
   (import "lua" "lua_pcall" (func $call (param i32 i32 i32 i32) (result i32)))
 
-  ;; Runs a function of the registry with `$count` texts, of which each begins with its length at a multiple of 4: `$keyCount` of
-  ;; them go into the table at place 3 of the stack, the others into the one at 4. These had so many before.
+  ;; Runs a function from the registry with `$count` strings, each prefixed with its 4-byte-aligned
+  ;; length. The first `$keyCount` go into the table at stack index 3, and the rest into the table
+  ;; at index 4. `$keysBefore` and `$othersBefore` are the previous lengths of those tables.
   (func (export "run")
     (param $l i32) (param $function i32) (param $at i32) (param $keyCount i32) (param $count i32)
     (param $keysBefore i32) (param $othersBefore i32)
@@ -24,7 +25,7 @@
     (call $getElement (local.get $l) (i32.const -10000) (local.get $function))
     (call $call (local.get $l) (i32.const 0) (i32.const 1) (i32.const 1)))
 
-  ;; Gives where the next text is.
+  ;; Fills one table and clears its leftover elements. Returns the address of the next string.
   (func $fill
     (param $l i32) (param $place i32) (param $at i32) (param $count i32) (param $before i32)
     (result i32)

@@ -1,13 +1,15 @@
-// The first line of a script, `#!lua flags=no-writes,allow-oom`: what it says of the script, or what is wrong with it.
+// Parsing of a script's shebang line, such as `#!lua flags=no-writes,allow-oom`.
 
 const NEWLINE = 10;
 
 export interface ScriptFlags {
-  /** False for a script without such a line, which may do everything. */
+  /** False for a script without a shebang, which is unrestricted. */
   readonly isDeclared: boolean;
   readonly noWrites: boolean;
   readonly allowsOom: boolean;
-  /** Where the code begins: at the end of the line, so that lines keep their numbers. */
+  /**
+   * The offset of the code. It includes the shebang's newline, so that line numbers stay correct.
+   */
   readonly codeStart: number;
 }
 
@@ -26,7 +28,7 @@ const UNDECLARED: ScriptFlags = {
   codeStart: 0,
 };
 
-/** Gives the flags, or the error without its code. */
+/** Returns the flags, or an error message without an error code. */
 export function readScriptFlags(text: Uint8Array): ScriptFlags | string {
   if (text[0] !== 35 || text[1] !== 33) return UNDECLARED;
   const codeStart = text.indexOf(NEWLINE);

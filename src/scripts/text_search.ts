@@ -1,5 +1,5 @@
-// `string.find` for long texts without a pattern: Lua's own goes over the text for each place where it may be, for hours if there
-// are many, and cannot be ended meanwhile.
+// An interruptible `string.find` for plain searches in long strings. Lua's own is quadratic in the
+// worst case, can run for hours, and cannot be stopped.
 import { optionalLong } from "./c_integers.ts";
 import type { LuaFunction, LuaState } from "./lua_api.ts";
 import type { LuaMachine } from "./lua_machine.ts";
@@ -8,10 +8,12 @@ import { TEXT_SEARCH_CODE } from "./text_search_code.ts";
 const MAGIC_CHARACTERS = "^$*+?.([%-";
 const IS_MAGIC = new Uint8Array(256);
 for (const character of MAGIC_CHARACTERS) IS_MAGIC[character.charCodeAt(0)] = 1;
-/** Bytes that are compared between two looks at the time: about 10 ms. */
+/** Bytes compared between time checks: about 10 ms. */
 const BYTES_PER_LOOK = 10_000_000;
 
-/** `place`: of Lua's own function in its table; gives what stands in its place, to be put there too. */
+/**
+ * Returns the replacement for `string.find`. `place` is the original's index in the function table.
+ */
 export function createTextSearch(lua: LuaMachine, place: number): LuaFunction {
   const { api } = lua;
   const plainFind = api.__indirect_function_table.get(place) as LuaFunction;
@@ -24,7 +26,7 @@ export function createTextSearch(lua: LuaMachine, place: number): LuaFunction {
     const last = textAt + textBytes - soughtBytes;
     let bytesLeft = BYTES_PER_LOOK;
     for (let at = textAt + Math.max(from - 1, 0); at <= last; at++) {
-      // The memory may be another one after each look.
+      // Reload the view, because the memory may have grown during a time check.
       const { bytes } = lua;
       let same = 0;
       while (same < soughtBytes && bytes[at + same] === bytes[soughtAt + same]) {

@@ -1,15 +1,16 @@
-;; Stands before `string.find`: short searches, which are nearly all, go on to Lua's own without leaving WebAssembly. Made into
-;; `text_search_code.ts` by tools/assemble_wat.ts.
+;; The dispatcher for `string.find`. Short searches, which are nearly all, go to Lua's own function
+;; without leaving WebAssembly. tools/assemble_wat.ts assembles this into `text_search_code.ts`.
 (module
   (type $function (func (param i32) (result i32)))
   (import "lua" "memory" (memory 1))
   (import "lua" "__indirect_function_table" (table 1 funcref))
-  ;; Lua's own, by its place in the table; and what takes the others.
+  ;; The table index of Lua's own function, and the host's function for long searches.
   (import "host" "place" (global $find i32))
   (import "host" "search" (func $search (type $function)))
 
-  ;; The product of two lengths is what a search takes at worst. A coroutine has its first argument at 12 and the end of its stack
-  ;; at 8; a value has its type at 8, and a string its length at 12.
+  ;; The worst case of a search is the product of the two lengths. Offsets: a lua_State has its
+  ;; stack top at 8 and its first argument at 12, a value has its type at 8, and a string its length
+  ;; at 12.
   (func (export "find") (type $function)
     (local $first i32)
     (local.set $first (i32.load offset=12 (local.get 0)))

@@ -1,19 +1,22 @@
-// Positions as scores of sorted sets, with Redis's bits: the world is halved again and again, from west to east and from south
-// to north in turn, and each half is a bit. It knows no command.
+// Geohash encoding of positions as sorted set scores, bit for bit as in Redis. Each step halves the
+// longitude and latitude ranges, and contributes one bit for each.
 
 export const LONGITUDE_MAX = 180;
-/** Of the map that the bits belong to: it has no poles. */
+/** The limit of the Web Mercator projection, which excludes the poles. */
 export const LATITUDE_MAX = 85.05112878;
-/** So often a position is halved both ways. */
+/** The precision of a stored position, in bits per coordinate. */
 export const STEPS_MAX = 26;
 const SCORE_BITS = 52;
-/** Letters of a geohash have five bits each; the eleventh is made up, because 52 bits have ten. */
+/** The geohash alphabet, 5 bits per character. 52 bits fill ten, so the eleventh is always `0`. */
 const LETTERS = "0123456789bcdefghjkmnpqrstuvwxyz";
 const LETTER_BITS = 5;
 const POLE = 90;
 const WORD = 2 ** 32, HALF_WORD = 2 ** 16;
 
-/** A part of the world that was halved `steps` times both ways: its numbers from the west and from the south. */
+/**
+ * A grid cell at a precision of `steps` bits per coordinate. `x` counts from the west, `y` from the
+ * south.
+ */
 export interface Cell {
   readonly x: number;
   readonly y: number;
@@ -25,7 +28,7 @@ export interface Position {
   readonly latitude: number;
 }
 
-/** `latitudeMax`: where the map ends. */
+/** Returns the cell that contains a position, on a map with latitudes up to ±`latitudeMax`. */
 export function cellAt(
   { longitude, latitude }: Position,
   steps: number,
@@ -36,12 +39,12 @@ export function cellAt(
   return { x: Math.trunc(x * 2 ** steps), y: Math.trunc(y * 2 ** steps), steps };
 }
 
-/** The first score of the cell; what it holds is below that of the next cell. */
+/** Returns the lowest score in the cell. */
 export function scoreOf({ x, y, steps }: Cell): number {
   return bitsOf(x, y) * 2 ** (SCORE_BITS - 2 * steps);
 }
 
-/** Where the scores of a cell end. */
+/** Returns the exclusive upper bound of the cell's scores. */
 export function scoreBehind({ x, y, steps }: Cell): number {
   return (bitsOf(x, y) + 1) * 2 ** (SCORE_BITS - 2 * steps);
 }
@@ -52,7 +55,7 @@ function bitsOf(x: number, y: number): number {
   return high * WORD + low;
 }
 
-/** The middle of the cell with this score. */
+/** Decodes a score to the centre of its cell. */
 export function positionOf(score: number): Position {
   const [high, low] = wordsOf(score);
   const x = gather(low >>> 1) + gather(high >>> 1) * HALF_WORD;
@@ -64,7 +67,7 @@ export function positionOf(score: number): Position {
   };
 }
 
-/** In degrees. */
+/** Returns the cell's bounds in degrees. */
 export function boundsOf({ x, y, steps }: Cell) {
   const scale = 2 ** steps, width = LONGITUDE_MAX * 2, height = LATITUDE_MAX * 2;
   return {
@@ -75,7 +78,7 @@ export function boundsOf({ x, y, steps }: Cell) {
   };
 }
 
-/** The position with this score as other programs write it: they have a map with poles. */
+/** Returns the standard geohash string for a score. It uses latitudes of ±90°, unlike the score. */
 export function geohashOf(score: number): string {
   const { x, y } = cellAt(positionOf(score), STEPS_MAX, POLE), bits = bitsOf(x, y);
   let text = "";
@@ -85,14 +88,17 @@ export function geohashOf(score: number): string {
   return text + LETTERS[0];
 }
 
-/** A score as a whole number of 64 bits; ZADD may have given any, and x86-64 makes these of them. */
+/**
+ * Converts a score to the high and low word of a uint64. ZADD can store any score, so values out of
+ * range convert as they do on x86-64.
+ */
 function wordsOf(score: number): [number, number] {
   const whole = Math.trunc(score), high = Math.floor(whole / WORD);
   if (!(whole >= -(2 ** 63))) return [2 ** 31, 0];
   return whole < 2 ** 64 ? [high >>> 0, (whole - high * WORD) >>> 0] : [0, 0];
 }
 
-/** The lowest 16 bits, each with a 0 above it. */
+/** Spreads the low 16 bits to the even bit positions. */
 function spread(value: number): number {
   let bits = value & 0xffff;
   bits = (bits | bits << 8) & 0x00ff00ff;
@@ -101,7 +107,7 @@ function spread(value: number): number {
   return (bits | bits << 1) & 0x55555555;
 }
 
-/** Every other bit, from the lowest on. */
+/** Packs the even bits into the low 16 bits. The inverse of `spread()`. */
 function gather(value: number): number {
   let bits = value & 0x55555555;
   bits = (bits | bits >>> 1) & 0x33333333;

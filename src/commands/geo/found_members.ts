@@ -1,4 +1,5 @@
-// Members of the cells around an area: which of them are in it, in what order, and how they are replied. It holds no lock.
+// The candidates of a geo search: filters them by the area, sorts them and writes the reply. It
+// works on copies, so it needs no lock.
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import { ScoredMembers } from "../../keyspace/scored_members.ts";
 import { SlicedSort } from "../sorting/sliced_sort.ts";
@@ -7,14 +8,14 @@ import { replyDistance, replyPosition } from "./geo_arguments.ts";
 import type { SearchRequest } from "./geo_request.ts";
 import type { SearchArea } from "./search_area.ts";
 
-/** Looked at in one step, which takes about 0.3 ms. */
+/** One step takes about 0.3 ms. */
 const MEMBERS_PER_STEP = 1024;
 const SAFE_MAX = 2 ** 53;
 
 export class FoundMembers {
-  /** All that the cells hold, with their scores. */
+  /** All members of the covering cells, with their scores. */
   readonly members = new ScoredMembers();
-  /** Of those that are in the area: the number among the members, and the distance in metres. */
+  /** For each member inside the area: its index in `members`, and its distance in metres. */
   readonly #numbers: number[] = [];
   readonly #distances: number[] = [];
   #looked = 0;
@@ -22,7 +23,7 @@ export class FoundMembers {
 
   constructor(readonly area: SearchArea, readonly request: SearchRequest) {}
 
-  /** Looks at the next member; true: it is in the area. */
+  /** Tests the next candidate. Returns true if it is inside the area. */
   look(): boolean {
     const number = this.#looked++, distance = this.area.distanceTo(this.#positionOf(number));
     if (distance < 0) return false;
@@ -35,7 +36,7 @@ export class FoundMembers {
     return positionOf(this.members.scoreOf(number));
   }
 
-  /** Does a part of the work; true: it is done. */
+  /** Does one step of filtering or sorting. Returns true when finished. */
   step(): boolean {
     const { order } = this.request, distances = this.#distances;
     if (this.#looked < this.members.count) {
@@ -51,7 +52,7 @@ export class FoundMembers {
     return this.#sort.step();
   }
 
-  /** How many are wanted of those that were found. */
+  /** The number of results, limited by COUNT. */
   get count(): number {
     const { count } = this.request, found = this.#numbers.length;
     return count > 0 ? Math.min(count, found) : found;
@@ -71,7 +72,7 @@ export class FoundMembers {
     }
   }
 
-  /** The members that are wanted, with their scores, or their distances in the place of these. */
+  /** Returns the results to store, with their scores, or their distances for STOREDIST. */
   chosen(): ScoredMembers {
     const chosen = new ScoredMembers(), { members, count } = this;
     for (let i = 0; i < count; i++) {
@@ -89,7 +90,7 @@ export class FoundMembers {
   }
 }
 
-/** As a whole number; ZADD may have given any score. */
+/** Replies with the score as an int64. ZADD can store any score, so it may be out of range. */
 function replyScore(reply: ReplyWriter, score: number): void {
   const whole = Math.trunc(score);
   if (Math.abs(whole) <= SAFE_MAX) return reply.integer(whole + 0);

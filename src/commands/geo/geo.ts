@@ -1,4 +1,4 @@
-// Commands on single positions, which are members of sorted sets: their scores say where they are. They know no lock.
+// GEOADD, GEOPOS, GEOHASH and GEODIST. A position is the score of a sorted set member.
 import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { SYNTAX } from "../../protocol/error_replies.ts";
@@ -27,7 +27,7 @@ function geoadd(c: CommandContext): void {
   changeScores(c, options, scores, from + 2, 3);
 }
 
-/** Replies with an array of what `replyOne()` makes of the score of each member from argument 2 on. */
+/** Replies with an array that has one element for each member named from argument 2 on. */
 function replyEach(
   c: CommandContext,
   replyOne: (score: number) => void,

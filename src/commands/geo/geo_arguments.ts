@@ -1,11 +1,10 @@
-// Positions, distances and units as commands name them, and as they are replied; it reads no key.
+// Parsing and formatting of positions, distances and units.
 import { parseDouble } from "../../bytes/double_text.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { CommandContext } from "../context/context.ts";
 import { BAD_UNIT, NOT_A_FLOAT } from "../../protocol/error_replies.ts";
 import { LATITUDE_MAX, LONGITUDE_MAX, type Position } from "./cells.ts";
 
-/** In metres. */
 const UNITS: readonly (readonly [name: string, metres: number])[] = [
   ["M", 1],
   ["KM", 1000],
@@ -13,24 +12,27 @@ const UNITS: readonly (readonly [name: string, metres: number])[] = [
   ["MI", 1609.34],
 ];
 const DISTANCE_DIGITS = 4;
-/** Numbers from here on have an exponent in this language. */
+/** From this magnitude on, `toFixed()` uses exponential notation. */
 const PLAIN_MAX = 1e21;
 
-/** A number, NaN if it is none: `error` is the reply then. */
+/** Parses argument `index` as a double. Returns NaN after replying with `error`. */
 export function readNumber(c: CommandContext, index: number, error = NOT_A_FLOAT): number {
   const value = parseDouble(c.bytes, c.argStart(index), c.argEnd(index));
   if (value !== value) c.reply.error(error);
   return value;
 }
 
-/** The metres of the unit that argument `index` names; 0: there is no such, and the error is the reply. */
+/**
+ * Parses argument `index` as a unit and returns its length in metres. Returns 0 after replying with
+ * an error.
+ */
 export function readUnit(c: CommandContext, index: number): number {
   for (const [name, metres] of UNITS) if (c.argIs(index, name)) return metres;
   c.reply.error(BAD_UNIT);
   return 0;
 }
 
-/** A longitude and the latitude behind it; null: the error is the reply. */
+/** Parses `longitude latitude` at argument `index`. Returns null after replying with an error. */
 export function readPosition(c: CommandContext, index: number): Position | null {
   const longitude = readNumber(c, index);
   if (longitude !== longitude) return null;

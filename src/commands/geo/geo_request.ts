@@ -1,4 +1,4 @@
-// What a search for positions asks for: GEOSEARCH by options alone, the older commands by places, too.
+// Argument parsing for GEOSEARCH, GEOSEARCHSTORE, GEORADIUS and GEORADIUSBYMEMBER.
 import type { CommandContext } from "../context/context.ts";
 import {
   ANY_WITHOUT_COUNT,
@@ -17,28 +17,28 @@ import { type Position, positionOf } from "./cells.ts";
 import { readNumber, readPosition, readUnit } from "./geo_arguments.ts";
 import { polygonArea, SearchArea } from "./search_area.ts";
 
-/** Which of the commands it is. */
+/** The differences in syntax between the search commands. */
 export interface SearchForm {
-  /** Argument that is the key to search. */
+  /** The argument index of the key to search. */
   readonly source: number;
-  /** What argument 2 is, for the older commands; "options": all is said by options. */
+  /** How the centre is given: as a position or a member at argument 2, or by an option. */
   readonly center: "position" | "member" | "options";
-  /** Whether STORE and STOREDIST name a key. */
+  /** Whether `STORE key` and `STOREDIST key` are accepted. */
   readonly mayStore: boolean;
 }
 
 export interface SearchRequest {
-  /** Null: the key is absent. */
+  /** Null if the key does not exist. */
   readonly area: SearchArea | null;
   readonly hasDistance: boolean;
   readonly hasHash: boolean;
   readonly hasPosition: boolean;
   readonly order: "asc" | "desc" | "none";
-  /** 0: all. */
+  /** COUNT, or 0 for all. */
   readonly count: number;
-  /** The first ones that are found do. */
+  /** ANY: stop at the first `count` matches instead of finding the nearest. */
   readonly isAny: boolean;
-  /** Argument that names the key for the result; 0: it is the reply. */
+  /** The argument index of the destination key, or 0 to reply with the results. */
   readonly storeIndex: number;
   readonly storesDistance: boolean;
 }
@@ -50,7 +50,10 @@ interface Shape {
   readonly unit: number;
 }
 
-/** Reads the request, once the key was looked for: what is wrong with that is said first. Null: the error is the reply. */
+/**
+ * Parses the request. The key must already have been looked up, because a wrong type is reported
+ * first. Returns null after replying with an error.
+ */
 export function readSearch(c: CommandContext, form: SearchForm): SearchRequest | null {
   const { center, source, mayStore } = form, isThere = c.sortedSet.exists;
   const isStore = source === 2;
@@ -135,7 +138,7 @@ export function readSearch(c: CommandContext, form: SearchForm): SearchRequest |
     : from === null || shape === null || !isThere
     ? null
     : new SearchArea(from, shape.isCircle, shape.width, shape.height, shape.unit);
-  // The nearest are meant where only some are wanted.
+  // COUNT without an order returns the nearest members.
   if (count > 0 && order === "none" && !isAny) order = "asc";
   return {
     area,
@@ -171,7 +174,7 @@ function readPolygon(c: CommandContext, index: number): Position[] | null {
   return vertices;
 }
 
-/** `radius unit`; null: the error is the reply. */
+/** Parses `radius unit`. Returns null after replying with an error. */
 function readCircle(c: CommandContext, index: number): Shape | null {
   const radius = readNumber(c, index, BAD_RADIUS);
   if (radius !== radius) return null;
@@ -183,7 +186,7 @@ function readCircle(c: CommandContext, index: number): Shape | null {
   return unit === 0 ? null : { isCircle: true, width: radius, height: 0, unit };
 }
 
-/** `width height unit`; null: the error is the reply. */
+/** Parses `width height unit`. Returns null after replying with an error. */
 function readBox(c: CommandContext, index: number): Shape | null {
   const width = readNumber(c, index, BAD_WIDTH);
   if (width !== width) return null;

@@ -1,5 +1,5 @@
-// GEOSEARCH, GEOSEARCHSTORE and the older GEORADIUS and GEORADIUSBYMEMBER: what is in a circle or a box. A few ranges of scores
-// cover the area; what they hold is looked at member by member.
+// GEOSEARCH, GEOSEARCHSTORE, GEORADIUS and GEORADIUSBYMEMBER. The search area is covered by a few
+// score ranges, and each member in those ranges is tested against it.
 import {
   CHANGE_ALL,
   type Command,
@@ -18,15 +18,18 @@ import { FoundMembers } from "./found_members.ts";
 import { readSearch, type SearchForm, type SearchRequest } from "./geo_request.ts";
 import type { SearchArea } from "./search_area.ts";
 
-/** Up to so many members are looked at where they were found; more of them in turns with other clients. */
+/** With more candidates than this, filtering runs after the unlock and yields to other clients. */
 const AT_ONCE_MEMBERS_MAX = 1024;
 
-/** Copies the members of the cells around the area. Null: the handler has to run again under the lock. */
+/**
+ * Copies the members of the cells that cover the area. Returns null if the handler must be retried
+ * under the lock.
+ */
 function gather(c: CommandContext, area: SearchArea, request: SearchRequest): FoundMembers | null {
   const { sortedSet: { set } } = c, found = new FoundMembers(area, request);
   let last: Cell | null = null, left = request.isAny ? request.count : Infinity;
   for (const [i, cell] of area.cells().entries()) {
-    // In a small world a neighbour is another one, too.
+    // With very large cells, adjacent neighbours can be the same cell.
     if (last !== null && cell.x === last.x && cell.y === last.y) continue;
     if (i > 0) last = cell;
     const from = set.countTo(scoreOf(cell), false);
@@ -36,7 +39,7 @@ function gather(c: CommandContext, area: SearchArea, request: SearchRequest): Fo
     set.seekRank(from);
     for (let more = count; more > 0; more--) {
       found.members.addFound(set);
-      // Where any do, no more is read than it takes.
+      // With ANY, stop as soon as there are enough matches.
       if (request.isAny && found.look() && --left === 0) return found;
       if (more > 1 && !set.next()) break;
     }
@@ -44,7 +47,7 @@ function gather(c: CommandContext, area: SearchArea, request: SearchRequest): Fo
   return found;
 }
 
-/** Searches the key that was found, and replies or stores. */
+/** Searches the open sorted set, and replies with the results or stores them. */
 function search(c: CommandContext, request: SearchRequest): void {
   const { area, storeIndex } = request, { reply } = c;
   const found = area === null ? null : gather(c, area, request);
@@ -86,7 +89,10 @@ function searchCommand(form: SearchForm) {
   };
 }
 
-/** GEORADIUS and GEORADIUSBYMEMBER change entries with STORE alone: without it, all is done here. */
+/**
+ * GEORADIUS and GEORADIUSBYMEMBER write only with STORE or STOREDIST. Otherwise the whole command
+ * runs here, under a read lock.
+ */
 function prepareCommand(form: SearchForm) {
   return (c: CommandContext): boolean => {
     const { hits, misses } = c;
@@ -98,14 +104,14 @@ function prepareCommand(form: SearchForm) {
       return request.storeIndex;
     });
     if (storeIndex === 0) return false;
-    // The key is looked up again.
+    // `run` looks the key up again, so do not count this lookup.
     c.hits = hits;
     c.misses = misses;
     return true;
   };
 }
 
-/** The options of GEORADIUS that take values, for the key finder. */
+/** The number of values that each GEORADIUS option takes, so that the key spec can skip them. */
 const RADIUS_OPTIONS = { COUNT: 1, STORE: 1, STOREDIST: 1 };
 const SEARCH: SearchForm = { source: 1, center: "options", mayStore: false };
 const SEARCH_STORE: SearchForm = { source: 2, center: "options", mayStore: false };

@@ -1,19 +1,19 @@
-// A circle, a box or a polygon on the globe: what is in it, and the cells that cover it.
+// The area of a geo search (circle, box or polygon): containment tests and covering cells.
 //
-// Cells and their order are Redis's, because what is found without ASC or DESC is replied in the order of the cells.
+// The cells and their order match Redis's, because results without ASC or DESC come in cell order.
 import { boundsOf, type Cell, cellAt, type Position, STEPS_MAX } from "./cells.ts";
 
 const EARTH_RADIUS = 6372797.560856;
 const DEGREE = Math.PI / 180;
-/** Half of the equator's length on the map. */
+/** Half the length of the equator in the Mercator projection, in metres. */
 const MAP_HALF = 20037726.37;
-/** Beyond these, circles of latitude are half as long and a quarter as long as the equator, about. */
+/** Above these latitudes, a parallel is roughly a half and a quarter as long as the equator. */
 const NARROW_FROM = 66, NARROWER_FROM = 80;
 
-/** Each neighbour of the middle cell, by columns to the east and rows to the north. */
+/** The centre cell and its neighbours, as offsets to the east and north. */
 const AROUND = [[0, 0], [0, 1], [0, -1], [1, 0], [-1, 0], [1, 1], [-1, 1], [1, -1], [-1, -1]];
 
-/** Along the surface. */
+/** Returns the great-circle distance in metres, by the haversine formula. */
 export function distanceBetween(a: Position, b: Position): number {
   const latitudeA = a.latitude * DEGREE, latitudeB = b.latitude * DEGREE;
   const u = Math.sin((latitudeB - latitudeA) / 2);
@@ -22,7 +22,10 @@ export function distanceBetween(a: Position, b: Position): number {
   return 2 * EARTH_RADIUS * Math.asin(chord);
 }
 
-/** A polygon, with edges that are straight in longitude and latitude, as in Valkey. Distances are from its centroid. */
+/**
+ * Creates a polygon area. As in Valkey, edges are straight in longitude and latitude, and distances
+ * are measured from the centroid.
+ */
 export function polygonArea(vertices: readonly Position[]): SearchArea {
   let x = 0, y = 0, z = 0;
   for (const { longitude, latitude } of vertices) {
@@ -37,7 +40,7 @@ export function polygonArea(vertices: readonly Position[]): SearchArea {
   return new SearchArea(center, false, 0, 0, 1, vertices);
 }
 
-/** Ray casting. */
+/** Point-in-polygon test by ray casting. */
 function isInside({ longitude, latitude }: Position, vertices: readonly Position[]): boolean {
   let crossings = 0;
   for (let i = 0, before = vertices.at(-1)!; i < vertices.length; before = vertices[i++]) {
@@ -49,7 +52,7 @@ function isInside({ longitude, latitude }: Position, vertices: readonly Position
   return crossings % 2 === 1;
 }
 
-/** The smallest cells of which four cover the polygon's bounding box. */
+/** Returns up to four cells, as small as possible, that cover the polygon's bounding box. */
 function cellsAround(vertices: readonly Position[]): Cell[] {
   const corner = (pick: (a: number, b: number) => number) =>
     vertices.reduce((a, b) => ({
@@ -68,13 +71,13 @@ function cellsAround(vertices: readonly Position[]): Cell[] {
 }
 
 export class SearchArea {
-  /** In metres; of a circle `width` is the radius. */
+  /** In metres. For a circle, `width` is the radius. */
   readonly width: number;
   readonly height: number;
-  /** From the middle to the end that is farthest from it. */
+  /** The distance from the centre to the farthest point of the area, in metres. */
   readonly #reach: number;
 
-  /** `unit`: the metres that width and height are counted in. */
+  /** `width` and `height` are given in units of `unit` metres. */
   constructor(
     readonly center: Position,
     readonly isCircle: boolean,
@@ -89,7 +92,7 @@ export class SearchArea {
     this.#reach = (isCircle ? width : Math.sqrt(aside * aside + up * up)) * unit;
   }
 
-  /** How many metres a position is from the middle; −1: it is not in the area. */
+  /** Returns a position's distance from the centre in metres, or −1 if it is outside the area. */
   distanceTo(position: Position): number {
     const { center, width, height } = this;
     if (this.vertices !== null) {
@@ -104,7 +107,7 @@ export class SearchArea {
     return this.isCircle && distance > width ? -1 : distance;
   }
 
-  /** The cells that cover the area; two neighbours may be the same one where they are large. */
+  /** Returns the cells that cover the area. Very large cells may appear more than once. */
   cells(): Cell[] {
     if (this.vertices !== null) return cellsAround(this.vertices);
     const { center } = this, bounds = this.#bounds();
@@ -122,7 +125,7 @@ export class SearchArea {
     return found;
   }
 
-  /** Whether the cells around this one reach to all ends of the area. */
+  /** Whether `middle` and its neighbours cover the bounding box. */
   #isCovered(middle: Cell, bounds: Bounds): boolean {
     return !(
       boundsOf(beside(middle, 0, 1)).north < bounds.north ||
@@ -132,7 +135,7 @@ export class SearchArea {
     );
   }
 
-  /** In degrees; they may be past the ends of the map. */
+  /** Returns the bounding box in degrees. It may extend past the edges of the map. */
   #bounds(): Bounds {
     const { center: { longitude, latitude }, isCircle } = this;
     const height = isCircle ? this.width : this.height / 2;
@@ -152,7 +155,7 @@ export class SearchArea {
 
 type Bounds = ReturnType<typeof boundsOf>;
 
-/** How often the world is halved so that the cells around a position reach so far. */
+/** Estimates the precision at which a cell and its neighbours cover a radius of `reach` metres. */
 function stepsFor(reach: number, latitude: number): number {
   if (reach === 0) return STEPS_MAX;
   let steps = -1;
@@ -162,7 +165,7 @@ function stepsFor(reach: number, latitude: number): number {
   return Math.max(1, Math.min(STEPS_MAX, steps));
 }
 
-/** The map goes on at its other end. */
+/** Returns a neighbouring cell, wrapping around at the edges of the map. */
 function beside({ x, y, steps }: Cell, east: number, north: number): Cell {
   const mask = 2 ** steps - 1;
   return {

@@ -1,6 +1,7 @@
-// The arguments of the commands with a `FIELDS numfields ...` block. Options may precede or follow the block.
+// Argument parsing for the hash commands with a `FIELDS numfields ...` block. Options may precede
+// or follow the block.
 //
-// Each function replies with the error itself, and then returns null, 0 or NaN.
+// On bad input, each function replies with the error and returns null, 0 or NaN.
 import { parseBigInteger } from "../../bytes/number_format.ts";
 import { fromWallMs } from "../../clock.ts";
 import { KEEP_EXPIRY } from "../../keyspace/hash_access.ts";
@@ -50,7 +51,7 @@ function fail(c: CommandContext, text: string): null {
   return null;
 }
 
-/** The expiry time that argument `index` specifies. */
+/** Parses argument `index` as a field's expiry time. */
 export function readFieldExpiry(
   c: CommandContext,
   index: number,
@@ -101,7 +102,7 @@ function readBlock(
   return false;
 }
 
-/** The arguments of HEXPIRE and its relatives, after the time. */
+/** Parses the arguments that follow the time in HEXPIRE, HPEXPIRE, HEXPIREAT and HPEXPIREAT. */
 export function readExpireOptions(c: CommandContext): FieldBlock & { condition: Condition } | null {
   const options = { from: 0, end: 0, condition: ALWAYS };
   for (let i = 3; i < c.argCount; i++) {
@@ -125,7 +126,7 @@ export function readExpireOptions(c: CommandContext): FieldBlock & { condition: 
   return options.from === 0 ? fail(c, NO_BLOCK) : options;
 }
 
-/** The arguments of HGETEX and HSETEX, after the key. */
+/** Parses the arguments that follow the key in HGETEX and HSETEX. */
 export function readAccessOptions(
   c: CommandContext,
   name: "hgetex" | "hsetex",

@@ -1,4 +1,4 @@
-// HINCRBY and HINCRBYFLOAT: numbers in fields of hashes, with the range and the digits that Redis gives them.
+// HINCRBY and HINCRBYFLOAT, with the same range and precision as in Redis.
 import {
   FIELD_NOT_A_FLOAT,
   FIELD_NOT_AN_INTEGER,
@@ -28,7 +28,7 @@ import { KEEP_EXPIRY } from "../../keyspace/hash_access.ts";
 
 const digits = new Uint8Array(INTEGER_BYTES_MAX + 12);
 
-/** HINCRBY key field increment; sums within 2^53 take no allocation but a view. */
+/** HINCRBY key field increment. Allocates only a view while the sum is within ±2^53. */
 function hincrby(c: CommandContext): void {
   const increment = c.argInteger(3);
   const given = increment === increment
@@ -39,7 +39,7 @@ function hincrby(c: CommandContext): void {
   if (found < 0) return;
   const isThere = found !== 0 && hash.findField(2);
   const sum = (isThere ? hash.valueInteger() : 0) + increment;
-  // What is beyond 2^53, or no number at all.
+  // The slow path handles numbers beyond 2^53 and values that are not integers.
   if (!Number.isSafeInteger(sum)) return addBig(c, isThere, given ?? BigInt(increment));
   if (store(c, digits.subarray(0, writeInteger(digits, 0, sum)))) c.reply.integer(sum);
 }
@@ -72,7 +72,9 @@ function hincrbyfloat(c: CommandContext): void {
   if (store(c, text, "hincrbyfloat")) c.reply.bulk(text, 0, text.length);
 }
 
-/** False: no memory, return without reply. */
+/**
+ * Stores the new value. Returns false if memory is short, in which case the handler must not reply.
+ */
 function store(
   c: CommandContext,
   value: Uint8Array,

@@ -1,4 +1,4 @@
-// TTLs of hash fields: HEXPIRE and its relatives, HGETEX, HSETEX and HGETDEL.
+// TTLs of hash fields: the HEXPIRE and HTTL families, HPERSIST, HGETEX, HSETEX and HGETDEL.
 import { fromWallMs } from "../../clock.ts";
 import { FIELD_EXPIRES_AT_MS_MAX } from "../../limits.ts";
 import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
@@ -12,14 +12,14 @@ import {
   readFields,
 } from "./field_options.ts";
 
-/** What is replied for a field. */
+/** Per-field reply codes. */
 const NO_FIELD = -2;
 const NO_EXPIRY = -1;
 const UNCHANGED = 0;
 const CHANGED = 1;
 const DELETED = 2;
 
-/** HEXPIRE key seconds [NX | XX | GT | LT] FIELDS numfields field [field ...], and its relatives. */
+/** HEXPIRE key seconds [NX | XX | GT | LT] FIELDS numfields field [field ...], and its variants. */
 function hexpire(name: string, form: TimeForm): (c: CommandContext) => void {
   return (c) => {
     const { hash, reply } = c, found = hash.findForChange(1);
@@ -45,8 +45,9 @@ function hexpire(name: string, form: TimeForm): (c: CommandContext) => void {
 }
 
 /**
- * `FIELDS numfields field ...` at argument 2: the first field's argument, with a number to be replied for each. 0: no key
- * was found, or the words are wrong, and the reply is made.
+ * Parses `FIELDS numfields field ...` at argument 2, and starts a reply of one integer per field.
+ * Returns the first field's argument index, or 0 if the reply is already complete because the key
+ * is missing or the syntax is wrong.
  */
 function beginNumbers(c: CommandContext, found: number): number {
   const from = readFields(c);
@@ -76,7 +77,7 @@ function hashTimes(msPerUnit: number, isRelative: boolean): (c: CommandContext) 
       else if (hash.fieldExpiresAtMs === 0) reply.integer(NO_EXPIRY);
       else {
         const ms = hash.fieldExpiresAtMs - (isRelative ? Math.floor(c.nowMs) : fromWallMs(0));
-        // Rounded up; torn moments are cut to what can be replied.
+        // Round up. Clamp too, because a lock-free read may see a torn expiry time.
         reply.integer(Math.min(FIELD_EXPIRES_AT_MS_MAX, Math.max(0, Math.ceil(ms / msPerUnit))));
       }
     }
@@ -149,7 +150,7 @@ function hsetex(c: CommandContext): void {
     if ((found !== 0 && hash.findField(i)) !== needsFields) return reply.integer(0);
   }
   if (expiresAtMs > 0 && expiresAtMs <= c.nowMs) {
-    // Set and gone at once.
+    // The fields expire immediately: raise the events of setting and then deleting them.
     c.notify("hset", 1);
     if (found !== 0) { for (let i = from; i < end; i += 2) hash.remove(i); }
     if (!hash.commit("hdel", 1)) c.notify("hdel", 1);

@@ -1,4 +1,4 @@
-// Hashes as the commands for any key see them.
+// The hash type's implementation of generic key commands such as DUMP, RESTORE and COPY.
 import { LONG_READ_BYTES } from "../../limits.ts";
 import { beginHash, type HashFields, isHashFields, writeFields } from "../../rdb/hash.ts";
 import { hashPayload, type RestoredValue } from "../../rdb/payload.ts";
@@ -7,7 +7,10 @@ import type { CommandContext } from "../context/context.ts";
 import { dumpLong } from "../context/long_dump.ts";
 import type { ValueKind } from "../value_kind.ts";
 
-/** What a payload has beside names and values: two lengths for each field, most of them short, and a head and footer. */
+/**
+ * Estimated overhead of a DUMP payload: two lengths per field, usually short, plus the header and
+ * footer.
+ */
 const PAYLOAD_BYTES_PER_FIELD = 4;
 const PAYLOAD_BYTES = 64;
 
@@ -24,13 +27,19 @@ export const HASH_KIND: ValueKind = {
   logBytes: (c) => c.hash.logBytes(),
 };
 
-/** Large ones are not looked through for a field that has not expired: that would take as long as HLEN. */
+/**
+ * Whether the hash has an unexpired field. A large hash is assumed to have one, because checking
+ * would take as long as HLEN.
+ */
 function isThere({ hash }: CommandContext): boolean {
   hash.openPeeked();
   return !hash.isSmall || hash.count() > 0;
 }
 
-/** By Redis's bounds, whatever it is held in here; and as it is now, also where it has been larger. */
+/**
+ * Derives the encoding from the current content and Redis's thresholds, not from the actual
+ * storage. Unlike in Redis, a hash that has shrunk is a listpack again.
+ */
 function encoding({ hash, services: { settings } }: CommandContext): string {
   const bytesMax = settings.hashListpackBytesMax;
   hash.openPeeked();
@@ -47,9 +56,10 @@ function encoding({ hash, services: { settings } }: CommandContext): string {
 function dump(c: CommandContext): Uint8Array | null | undefined {
   const { hash } = c;
   hash.openPeeked();
-  // Without the lock its size may be torn.
+  // Without the lock, the size may be torn.
   const bytes = c.isLocked ? hash.bytesBound(PAYLOAD_BYTES_PER_FIELD) + PAYLOAD_BYTES : undefined;
-  // A few fields may be long, too: they are one piece, and their checksum takes most of the time.
+  // A hash with a few long fields is also a long read: one piece, whose checksum takes most of the
+  // time.
   const pieces = hash.pieces || (bytes !== undefined && bytes > LONG_READ_BYTES ? 1 : 0);
   if (pieces > 0 && hash.lastingCount >= 0) {
     dumpLong(c, bytes!, pieces, (writer, from, end) => writePieces(c, writer, from, end));
@@ -59,7 +69,10 @@ function dump(c: CommandContext): Uint8Array | null | undefined {
   return c.needsLock ? undefined : payload;
 }
 
-/** Writes some pieces of a hash without fields that expire; false: it has to begin anew. */
+/**
+ * Writes the pieces `[from, end)` of a hash without field TTLs. Returns false if the read must
+ * restart.
+ */
 function writePieces({ hash }: CommandContext, to: RdbWriter, from: number, end: number): boolean {
   if (!hash.resume()) return false;
   if (from === 0) beginHash(to, hash.lastingCount, 0);

@@ -1,4 +1,4 @@
-// HSCAN and HRANDFIELD: fields of a hash in steps, and at random.
+// HSCAN and HRANDFIELD.
 import {
   NOT_AN_INTEGER,
   OUT_OF_LONG_RANGE,
@@ -13,11 +13,11 @@ import { isAskedFor, LOOKS_MAX, readScanOptions, replyStep } from "../keys/eleme
 import { readCursor } from "../keys/scan.ts";
 
 const EMPTY = new Uint8Array(0);
-/** With values, Redis takes half as many. */
+/** With WITHVALUES, Redis halves the range of `count`. */
 const PAIRS_MAX = 2n ** 62n - 1n;
-/** Of more than one field in so many, a walk over all costs less than drawing until all differ. */
+/** To pick a third of the fields or more, a full scan is cheaper than sampling until all differ. */
 const WALK_FROM_PART = 3;
-/** Draws for one field that is to differ from those before: fewer than a third are taken, so 2 are usual. */
+/** Limit on random draws per requested field. Under a third are taken, so two usually suffice. */
 const DRAWS_MAX = 200;
 
 /** HSCAN key cursor [MATCH pattern] [COUNT count] [NOVALUES] */
@@ -31,7 +31,7 @@ function hscan(c: CommandContext): void {
   if (options === null) return;
   const { countMin, hasValues } = options;
   let next = Math.min(cursor, Number.MAX_SAFE_INTEGER), fields = 0, looked = 0;
-  // Many clients take an empty reply for the end, so there is none before much was looked at.
+  // Many clients treat an empty reply as the end, so continue until a match or LOOKS_MAX.
   do {
     next = hash.scan(next, countMin);
     if (c.needsLock) return;
@@ -53,7 +53,7 @@ function hscan(c: CommandContext): void {
   }
 }
 
-/** Fields of a step that are replied with, by their place among those scanned; kept, because it may be long. */
+/** Indexes of the scanned fields that match. Reused, because it can grow large. */
 let chosen = new Int32Array(64);
 
 function grown(array: Int32Array<ArrayBuffer>): Int32Array<ArrayBuffer> {
@@ -83,7 +83,7 @@ function hrandfield(c: CommandContext): void {
   else replyPart(c, Math.min(count, fields), fields, hasValues);
 }
 
-/** `count`, which `pairsWord` may follow; NaN: it is wrong, and the error is the reply. */
+/** Parses `count`, optionally followed by `pairsWord`. Returns NaN after replying with an error. */
 export function readCount(c: CommandContext, pairsWord: string): number {
   const count = parseBigInteger(c.bytes, c.argStart(2), c.argEnd(2));
   let error = "";
@@ -97,20 +97,23 @@ export function readCount(c: CommandContext, pairsWord: string): number {
   return NaN;
 }
 
-/** So many fields, of which some may be the same. */
+/** Replies with `count` random fields, which may repeat. */
 function replyDrawn(c: CommandContext, count: number, hasValues: boolean): void {
   const { hash, reply } = c, bytesMax = c.services.settings.clientOutputBytesMax;
   beginFields(c, count, hasValues);
   for (let i = 0; i < count; i++) {
-    // The connection sees replies only when the command is done: one of gigabytes is not gathered. It ends the client
-    // then; here the shard may be held.
+    // The output limit is enforced only after the command, because the shard may be locked here.
+    // Beyond the limit, write nils instead of buffering gigabytes for a client that will be closed.
     if (reply.out.segmentBytes <= bytesMax && hash.openRandom()) replyField(c, hasValues);
     else if (c.needsLock) return;
     else replyNils(c, hasValues);
   }
 }
 
-/** A random part of all fields, in their order: each is taken with the chance that what is left to take has. */
+/**
+ * Replies with `count` distinct random fields in one scan, by selection sampling: each field is
+ * taken with probability `wanted / left`.
+ */
 function replyPart(c: CommandContext, count: number, fields: number, hasValues: boolean): void {
   const { hash } = c;
   beginFields(c, count, hasValues);
@@ -123,7 +126,7 @@ function replyPart(c: CommandContext, count: number, fields: number, hasValues: 
   }
 }
 
-/** Few of many fields, all different. */
+/** Replies with `count` distinct random fields by repeated sampling, for a small `count`. */
 function replyDifferent(c: CommandContext, count: number, hasValues: boolean): void {
   const { hash } = c, drawn = new Map<number, { name: Uint8Array; value: Uint8Array }>();
   for (let draws = count * DRAWS_MAX; draws > 0 && drawn.size < count; draws--) {

@@ -1,4 +1,4 @@
-// Commands that store and read hashes; they know no lock and no protocol.
+// HSET, HGET and the other basic hash commands.
 import { wrongArity } from "../../protocol/error_replies.ts";
 import {
   ALL_FIELDS,
@@ -14,7 +14,10 @@ import { KEEP_EXPIRY } from "../../keyspace/hash_access.ts";
 import { NAMES, VALUES } from "../../keyspace/hash_reading.ts";
 import { overwriteSeenField, replySeenField, seenValueBytes, UNSEEN } from "./hinted_field.ts";
 
-/** HSET key field value [field value ...]; −1: it has replied, or has to run again. */
+/**
+ * HSET key field value [field value ...]. Returns the number of new fields, or −1 if the command
+ * has replied or will be retried.
+ */
 function setPairs(c: CommandContext, name: string): number {
   if ((c.argCount & 1) !== 0) {
     c.reply.error(wrongArity(name));
@@ -28,7 +31,7 @@ function setPairs(c: CommandContext, name: string): number {
     hash.commit("hset", 1);
     return 0;
   }
-  // One pair is stored or not; several must not stop midway.
+  // Reserve memory for all pairs first, so that the command cannot fail halfway.
   if (pairs > 1 && !hash.admitPairs(1, 2, pairs)) return -1;
   let created = 0;
   for (let i = 2; i < c.argCount; i += 2) {
@@ -100,7 +103,7 @@ function readCommand(what: number) {
   };
 }
 
-/** Replies with some pieces of a hash that takes long; false: it has to begin anew. */
+/** Replies with the pieces `[from, end)` of a long read. Returns false if the read must restart. */
 function replyPieces(c: CommandContext, what: number, from: number, end: number): boolean {
   const { hash } = c;
   if (!hash.resume()) return false;

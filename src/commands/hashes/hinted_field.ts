@@ -1,20 +1,22 @@
-// What commands do with one field of a hash that lies where look-ahead saw it: nearly all of what they do in pipelines.
+// Fast paths for single-field hash commands, used when the look-ahead has already located the key
+// and the field. This covers nearly all such commands in a pipeline.
 //
-// Each function gives up, with nothing done, where key or field have to be looked up; the command then opens the hash.
+// If the hint is missing or stale, each function fails without side effects, and the command does a
+// normal lookup.
 import { hashes, record } from "../../store/store.ts";
 import { SET_FIELDS } from "../../wal/effect_kinds.ts";
 import type { CommandContext } from "../context/context.ts";
 
-// Copies, which the compiler takes as constants: those of other modules are looked up at each use.
+// Local copies, which V8 treats as constants. An imported binding is looked up on each use.
 const { hintedField, overwriteHinted, shortValueBytes } = hashes;
 const { isExpired } = record;
 
-/** In the place of a value's length: the field has to be looked up. */
+/** Returned instead of a length if the field needs a normal lookup. */
 export const UNSEEN = -1;
 
 /**
- * Length in bytes of the value of the field named by argument `fieldIndex`, after noting access and hit; UNSEEN if it has
- * to be looked up. `c.shard.valueStart` is the first byte of the value.
+ * Returns the value length of the field named by argument `fieldIndex`, or UNSEEN. On success it
+ * records the access and the hit, and `c.shard.valueStart` is the offset of the value.
  */
 export function seenValueBytes(c: CommandContext, keyIndex: number, fieldIndex: number): number {
   const { argStart, argEnd, argSlot, argHash, view } = c.batch;
@@ -39,7 +41,7 @@ export function seenValueBytes(c: CommandContext, keyIndex: number, fieldIndex: 
   return shortValueBytes(shard.i32[shard.fieldSlot]);
 }
 
-/** Replies with that value; false if it has to be looked up. */
+/** Replies with the field's value. Returns false if the field needs a normal lookup. */
 export function replySeenField(c: CommandContext, keyIndex: number, fieldIndex: number): boolean {
   const bytes = seenValueBytes(c, keyIndex, fieldIndex);
   if (bytes < 0) return false;
@@ -49,8 +51,9 @@ export function replySeenField(c: CommandContext, keyIndex: number, fieldIndex: 
 }
 
 /**
- * Stores argument `valueIndex` in the field named by argument `fieldIndex`, which has a value that takes as many words;
- * it is told to the log and to those who watch the key. False, and nothing done, if it is not so.
+ * Overwrites the field named by argument `fieldIndex` with argument `valueIndex`, then logs the
+ * effect and raises the event. The old value must occupy the same number of words. Returns false if
+ * the fast path does not apply.
  */
 export function overwriteSeenField(
   c: CommandContext,

@@ -1,9 +1,10 @@
-// How many different elements a HyperLogLog has seen, from how many of its registers have each value.
+// The HyperLogLog cardinality estimate, computed from the histogram of register values.
 //
-// The estimate of Otmar Ertl, "New cardinality estimation algorithms for HyperLogLog sketches" (2017), which Redis uses too.
+// Like Redis, this follows Otmar Ertl, "New cardinality estimation algorithms for HyperLogLog
+// sketches" (2017).
 import { REGISTERS } from "./sketch.ts";
 
-/** Values that a register can have beside 0 and the greatest: 64 bits less 14. */
+/** The hash bits left after the 14 index bits (q in the paper). Registers range from 0 to q + 1. */
 const RUNS = 50;
 /** 1 / (2 ln 2) */
 const ALPHA = 0.721347520444481703680;

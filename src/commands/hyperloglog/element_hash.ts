@@ -1,22 +1,24 @@
-// The hash of elements that Redis's HyperLogLogs rest on, MurmurHash64A with its seed: where an element counts, and how much.
+// Maps an element to a HyperLogLog register and value, using MurmurHash64A with Redis's seed.
 //
-// 64 bits are two words, since BigInt would take longer than all the rest of PFADD.
+// 64-bit values are held in two words, because BigInt would take longer than the rest of PFADD.
 
 const SEED = 0xadc83b19 | 0;
 const M_HIGH = 0xc6a4a793 | 0;
 const M_LOW = 0x5bd1e995;
-/** Registers of a HyperLogLog, as bits of the hash. */
+/** The low bits of the hash select the register. */
 const INDEX_BITS = 14;
 const INDEX_MASK = (1 << INDEX_BITS) - 1;
 
 export class ElementHash {
-  /** The register that the element is for, and the run of zeros with which the rest of its hash ends, and one more. */
+  /**
+   * The element's register. `run` is 1 plus the number of trailing zeros in the rest of the hash.
+   */
   index = 0;
   run = 0;
   #high = 0;
   #low = 0;
 
-  /** Of `bytes[start..end)`; `view` sees the same buffer, readable to 7 bytes past `end`. */
+  /** Hashes the bytes `[start, end)` of `view`, and sets `index` and `run`. */
   of(view: DataView, start: number, end: number): void {
     const length = end - start;
     this.#high = 0;
@@ -73,7 +75,7 @@ export class ElementHash {
   #read(): void {
     this.index = this.#low & INDEX_MASK;
     const low = (this.#low >>> INDEX_BITS) | (this.#high << (32 - INDEX_BITS));
-    // One bit behind the last ends every run.
+    // A sentinel above the highest bit bounds the run of zeros.
     const high = (this.#high >>> INDEX_BITS) | (1 << (32 - INDEX_BITS));
     this.run = low !== 0 ? trailingZeros(low) + 1 : trailingZeros(high) + 33;
   }

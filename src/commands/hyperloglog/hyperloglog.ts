@@ -1,4 +1,4 @@
-// PFADD, PFCOUNT and PFMERGE: how many different elements there were, in 12 KiB at most; they know no lock.
+// PFADD, PFCOUNT and PFMERGE: approximate counting of distinct elements, in 12 KiB per key.
 import { CORRUPTED_SKETCH, NO_SKETCH } from "../../protocol/error_replies.ts";
 import { fillPieces } from "../../bytes/piecewise_bytes.ts";
 import { record } from "../../store/store.ts";
@@ -29,7 +29,10 @@ import {
 
 const hash = new ElementHash();
 
-/** The sketch that the last look-up found. Null: it is none, and the error is the reply, or the handler runs again. */
+/**
+ * Returns a copy of the sketch at the current key. Returns null after replying with an error, or if
+ * the handler will be retried.
+ */
 function readSketch(c: CommandContext): Uint8Array | null {
   if (!c.requireString()) return null;
   const length = c.valueBytes <= BYTES_MAX ? c.openRead() : 0;
@@ -40,7 +43,10 @@ function readSketch(c: CommandContext): Uint8Array | null {
   return null;
 }
 
-/** Stores what a sketch has become that was `before`; false: no memory, return without reply. */
+/**
+ * Stores the changed sketch, whose old bytes are `before`. Returns false if memory is short, in
+ * which case the handler must not reply.
+ */
 function store(c: CommandContext, sketch: Sketch, before: Uint8Array | null): boolean {
   if (before !== null && isDense(before)) return storeRegisters(c, sketch);
   const isThere = c.ref !== 0, expiresAtMs = isThere ? c.expiresAtMs : c.defaultExpiry(1);
@@ -51,7 +57,7 @@ function store(c: CommandContext, sketch: Sketch, before: Uint8Array | null): bo
   return true;
 }
 
-/** `store()` for one that was dense before: what was changed is written in its place, and the log has no more than that. */
+/** Updates a sketch that was already dense in place, and logs only the changed range. */
 function storeRegisters(c: CommandContext, sketch: Sketch): boolean {
   const { changedFrom, changedTo } = sketch;
   if (changedTo > 0 && !c.hasLogSpace(changedTo - changedFrom)) return false;

@@ -1,17 +1,17 @@
-// A HyperLogLog as Redis stores it in a string, byte for byte; it knows no key.
+// The HyperLogLog string format, byte for byte as in Redis.
 //
 //   0..3     "HYLL"
 //   4        0: dense, 1: sparse; then three zeros
-//   8..15    the count that was computed last, little-endian; its highest bit says that it no longer holds
+//   8..15    the cached cardinality, little-endian; the highest bit marks it as stale
 //   16...    dense: 16,384 registers of 6 bits, the first in the lowest bits
-//            sparse: runs of registers
-//              00nnnnnn            n + 1 times 0
-//              01nnnnnn nnnnnnnn   n + 1 times 0
-//              1vvvvvnn            n + 1 times v + 1
+//            sparse: run-length encoded registers
+//              00nnnnnn            n + 1 registers of value 0
+//              01nnnnnn nnnnnnnn   n + 1 registers of value 0
+//              1vvvvvnn            n + 1 registers of value v + 1
 export const REGISTERS = 16_384;
 export const HEAD_BYTES = 16;
 export const DENSE_BYTES = HEAD_BYTES + REGISTERS * 6 / 8;
-/** A sparse one has a byte at most for each register. */
+/** A sparse sketch needs at most two bytes per register. */
 export const BYTES_MAX = HEAD_BYTES + REGISTERS * 2;
 
 const MAGIC = [0x48, 0x59, 0x4c, 0x4c];
@@ -19,7 +19,7 @@ const ENCODING = 4;
 const DENSE = 0;
 const SPARSE = 1;
 const COUNT = 8;
-/** The byte that says so. */
+/** The offset of the byte with the stale bit. */
 export const STALE = 15;
 const STALE_BIT = 0x80;
 const WIDE = 0x40;
@@ -27,10 +27,10 @@ const VALUE = 0x80;
 const ZEROS_MAX = 64;
 const VALUES_MAX = 4;
 const SPARSE_VALUE_MAX = 32;
-/** Runs behind a change that are looked at for equal neighbours. */
+/** After a change, this many runs are checked for neighbours that can be merged. */
 const RUNS_JOINED = 5;
 
-/** Whether the head of `bytes`, of a value of `lengthBytes`, is that of a HyperLogLog. */
+/** Whether `bytes` starts with a valid header for a HyperLogLog of `lengthBytes`. */
 export function isSketch(bytes: Uint8Array, lengthBytes: number): boolean {
   if (lengthBytes < HEAD_BYTES || lengthBytes > BYTES_MAX) return false;
   if (MAGIC.some((byte, i) => bytes[i] !== byte) || bytes[ENCODING] > SPARSE) return false;
@@ -41,16 +41,18 @@ export function isDense(bytes: Uint8Array): boolean {
   return bytes[ENCODING] === DENSE;
 }
 
-/** The count that was stored; −1: it no longer holds. */
+/** Returns the cached cardinality, or −1 if it is stale. */
 export function storedCount(bytes: Uint8Array): number {
   if ((bytes[STALE] & STALE_BIT) !== 0) return -1;
   return Number(new DataView(bytes.buffer, bytes.byteOffset).getBigUint64(COUNT, true));
 }
 
-/** Raises each of `registers` to what the sketch has there; false: it is damaged. */
+/**
+ * Merges the sketch into `registers` by taking the maximum of each. Returns false if it is corrupt.
+ */
 export function raise(registers: Uint8Array, bytes: Uint8Array): boolean {
   if (isDense(bytes)) {
-    // Four of them are in three bytes.
+    // Three bytes hold four registers.
     for (let i = 0, at = HEAD_BYTES; i < REGISTERS; i += 4, at += 3) {
       const four = bytes[at] | (bytes[at + 1] << 8) | (bytes[at + 2] << 16);
       registers[i] = Math.max(registers[i], four & 63);
@@ -71,7 +73,7 @@ export function raise(registers: Uint8Array, bytes: Uint8Array): boolean {
 
 function denseValue(bytes: Uint8Array, index: number): number {
   const at = HEAD_BYTES + ((index * 6) >>> 3), shift = (index * 6) & 7;
-  // Behind the last register nothing is left, and nothing needed.
+  // For the last register the second byte is out of bounds, but none of its bits are used.
   return ((bytes[at] | (bytes[at + 1] << 8)) >>> shift) & 63;
 }
 
@@ -93,17 +95,20 @@ function valueRun(value: number, length: number): number {
   return VALUE | ((value - 1) << 2) | (length - 1);
 }
 
-/** A sketch that is being changed. Its bytes may be others afterwards. */
+/** A mutable copy of a sketch. A change may reallocate its bytes. */
 export class Sketch {
-  /** With room behind `length`. */
+  /** Has spare capacity after `#length`. */
   #bytes: Uint8Array;
   #length: number;
   readonly #sparseBytesMax: number;
-  /** Where registers of a dense one were changed. */
+  /** The byte range of the changed registers in a dense sketch. */
   changedFrom = Infinity;
   changedTo = 0;
 
-  /** `bytes`: null for a new one. `sparseBytesMax`: a longer one becomes dense. */
+  /**
+   * Copies `bytes`, or creates an empty sketch if it is null. A sparse sketch that grows beyond
+   * `sparseBytesMax` becomes dense.
+   */
   constructor(bytes: Uint8Array | null, sparseBytesMax: number) {
     this.#sparseBytesMax = sparseBytesMax;
     this.#length = bytes?.length ?? HEAD_BYTES + 2;
@@ -121,12 +126,15 @@ export class Sketch {
     return this.#bytes.subarray(0, this.#length);
   }
 
-  /** The count that is stored no longer holds. */
+  /** Marks the cached cardinality as stale. */
   touch(): void {
     this.#bytes[STALE] |= STALE_BIT;
   }
 
-  /** Raises a register to `value`: 1; 0 if it has as much; −1: the sketch is damaged. */
+  /**
+   * Raises a register to `value`. Returns 1 if it changed, 0 if not, and −1 if the sketch is
+   * corrupt.
+   */
   set(index: number, value: number): number {
     if (isDense(this.#bytes)) return this.#setDense(index, value);
     if (value <= SPARSE_VALUE_MAX) return this.#setSparse(index, value);
@@ -146,7 +154,7 @@ export class Sketch {
     return 1;
   }
 
-  /** False: it is damaged. */
+  /** Converts to the dense encoding. Returns false if the sketch is corrupt. */
   becomeDense(): boolean {
     if (isDense(this.#bytes)) return true;
     const registers = new Uint8Array(REGISTERS);
@@ -196,7 +204,7 @@ export class Sketch {
     this.#length = length;
   }
 
-  /** Puts neighbours of the same value together, from the run at `at` on. */
+  /** Merges adjacent runs of the same value, starting at offset `at`. */
   #join(at: number): void {
     for (let left = RUNS_JOINED; left > 0 && at < this.#length; left--) {
       const bytes = this.#bytes, next = at + 1, value = runValue(bytes, at);
@@ -208,7 +216,7 @@ export class Sketch {
   }
 }
 
-/** So many registers of a value, as runs; those above 0 are few. */
+/** Appends the encoding of `length` registers of `value`. A nonzero run must be at most 4 long. */
 function addRun(run: number[], value: number, length: number): void {
   if (length === 0) return;
   if (value !== 0) run.push(valueRun(value, length));

@@ -1,4 +1,4 @@
-// JSON as the commands for any key see it: a string of a type of its own.
+// The JSON type's implementation of generic key commands. A document is a string with its own type.
 import { JsonText } from "../../rdb/module.ts";
 import { jsonPayload } from "../../rdb/payload.ts";
 import { TYPE_JSON } from "../../store/store.ts";

@@ -7,11 +7,14 @@ import { record } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
 
 export const NO_KEY = "ERR could not perform this operation on a key that doesn't exist";
-/** A fresh buffer costs more in page faults than scanning it does. Larger documents get one all the same. */
+/** Documents up to this size share a buffer, because page faults cost more than scanning does. */
 const REUSED_BYTES_MAX = 4 * 2 ** 20;
 let reused = new Uint8Array(0);
 
-/** A copy of the document that was found, valid until the next call. Null means that the handler must return. */
+/**
+ * Returns a copy of the current document, valid until the next call. If this returns null, the
+ * handler must return.
+ */
 export function readDocument(c: CommandContext): Uint8Array | null {
   if (!c.isLocked) {
     // The scanner cannot handle torn bytes.

@@ -53,7 +53,7 @@ function serialize(root: JsonNode, paths: readonly ParsedPath[], bytesMax: numbe
   return objectOf(new Map(paths.map(({ source }, i) => [source, values[i]])));
 }
 
-/** Sends the stored text without scanning it. */
+/** Replies with the stored text without scanning it. */
 function replyWhole(c: CommandContext, { isLegacy }: ParsedPath): void {
   if (isLegacy) return c.replyValue();
   if (c.openRead() < 0) return;
@@ -62,7 +62,7 @@ function replyWhole(c: CommandContext, { isLegacy }: ParsedPath): void {
   else json.writeResult(c.reply, arrayOf([c.valueCopy()]));
 }
 
-/** A large document in brackets, sent from where it is stored. */
+/** A pinned document wrapped in brackets, which is sent without copying. */
 class DocumentInArray implements ValueSource {
   readonly lengthBytes: number;
 
@@ -106,7 +106,10 @@ function optionalPath(c: CommandContext, index: number): ParsedPath {
   return parsePath(index < c.argCount ? c.argText(index) : ".");
 }
 
-/** Replies with a result for each match of that type. A legacy path gives the result of its first match. */
+/**
+ * Replies with one result per match, or nil for a match of another type. A legacy path replies with
+ * the result of its first match.
+ */
 function inspect(
   c: CommandContext,
   path: ParsedPath,
@@ -129,7 +132,7 @@ function inspect(
   });
 }
 
-/** The length of a string in UTF-8. */
+/** Returns the length of a JSON string in UTF-8 bytes. */
 export function stringBytes(node: JsonNode): number {
   return new TextEncoder().encode(node.string).length;
 }

@@ -28,13 +28,16 @@ export class Draft {
 
 export interface Change {
   readonly keyIndex: number;
-  /** It replaces the whole document, so it only needs to know whether the key exists. */
+  /**
+   * Set if the change replaces the whole document, and so only needs to know whether the key
+   * exists.
+   */
   readonly isBlind?: boolean;
   /** Throws a JsonError to reject the command. */
   apply(draft: Draft): Reply;
 }
 
-/** A command's changes, in order. It replies like the last one. */
+/** A command's changes, in order. The last change provides the reply. */
 export interface Update {
   readonly event: ChangeEvent;
   readonly changes: readonly Change[];
@@ -71,7 +74,10 @@ export function runUpdate(c: CommandContext): void {
   if (!c.retry.isRequested) running = attempt = null;
 }
 
-/** Storing a large document takes two attempts. Comparing it is ten times faster than scanning it again. */
+/**
+ * Returns the previous attempt's outcome if the document is unchanged. Storing a large document
+ * takes two attempts, and comparing it is ten times faster than scanning it again.
+ */
 function repeatedOutcome(c: CommandContext, [{ keyIndex }]: readonly Change[]): Outcome | null {
   if (attempt === null || c.findForChange(keyIndex) === 0 || c.type !== TYPE_JSON) return null;
   const { outcome, text } = attempt;
@@ -84,7 +90,9 @@ function repeatedOutcome(c: CommandContext, [{ keyIndex }]: readonly Change[]): 
   return outcome;
 }
 
-/** Null means that the handler must return. */
+/**
+ * Applies the changes to copies of the documents. If this returns null, the handler must return.
+ */
 function compute(c: CommandContext, changes: readonly Change[]): Outcome | null {
   const documents = new Map<string, NewDocument>(), isSingle = changes.length === 1;
   let reply!: Reply, removesKey = false, text: Uint8Array | null = null;

@@ -148,8 +148,8 @@ export function clear(c: CommandContext): Update {
 }
 
 /**
- * Changes each match of that type, once. The reply has a result for each match, or for a legacy path the result of
- * the last one that was changed.
+ * Applies `change` once to each match of the given type. The reply has one result per match, or for
+ * a legacy path the result of the last match that was changed.
  */
 function changeEach<Result extends json.Result>(
   event: ChangeEvent,
@@ -189,7 +189,7 @@ function arithmetic(c: CommandContext, event: ChangeEvent, operator: operations.
   });
 }
 
-/** JSON.NUMINCRBY key path number, and likewise the next two. */
+/** JSON.NUMINCRBY key path number, JSON.NUMMULTBY and JSON.NUMPOWBY. */
 export const numincrby = (c: CommandContext): Update => arithmetic(c, "json.numincrby", "+");
 export const nummultby = (c: CommandContext): Update => arithmetic(c, "json.nummultby", "*");
 export const numpowby = (c: CommandContext): Update => arithmetic(c, "json.numpowby", "**");
@@ -216,7 +216,7 @@ export function strappend(c: CommandContext): Update {
   });
 }
 
-/** Inserts the arguments from `first` on at an index. Without one they are appended. */
+/** Inserts the arguments from `first` on at `index`, or appends them if it is undefined. */
 function insertion(c: CommandContext, event: ChangeEvent, first: number, index?: number): Update {
   const values = Array.from(
     { length: c.argCount - first },

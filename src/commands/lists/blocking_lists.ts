@@ -1,4 +1,4 @@
-// BLPOP, BRPOP, BLMOVE, BRPOPLPUSH and BLMPOP: as the commands without B, and where there is nothing the client waits.
+// Blocking list commands: BLPOP, BRPOP, BLMOVE, BRPOPLPUSH and BLMPOP.
 import {
   CHANGE_ALL,
   type Command,

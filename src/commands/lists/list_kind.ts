@@ -1,4 +1,4 @@
-// Lists as the commands for any key see them.
+// The list type's implementation of generic key commands such as DUMP, RESTORE and COPY.
 import { LONG_READ_ELEMENTS } from "../../limits.ts";
 import { RestoredElements, TYPE_LIST } from "../../rdb/list.ts";
 import { RDB_VERSION, sealed } from "../../rdb/payload.ts";
@@ -29,7 +29,7 @@ function dump(c: CommandContext): Uint8Array | null | undefined {
   const access = c.list;
   access.openFound();
   const { list } = access, { count } = list;
-  // What is stored elsewhere may be in blocks, which are read under the lock alone.
+  // Elements of a large list may be stored in blocks, which can only be read under the lock.
   if (!c.mayWalk(c.isLocked || !list.isLarge ? count : Infinity)) return undefined;
   if (count > LONG_READ_ELEMENTS && c.isLocked) {
     dumpElements(c, access.logBytes(), count, (writer, from, end) => {
@@ -43,7 +43,7 @@ function dump(c: CommandContext): Uint8Array | null | undefined {
   return sealed(writer, RDB_VERSION);
 }
 
-/** Writes the elements from place `from` to before `end`, and before the first how many there are. */
+/** Writes the elements `[from, end)`, preceded by the type and length if `from` is 0. */
 function writeElements(writer: RdbWriter, list: List, from: number, end: number): void {
   if (from === 0) {
     writer.byte(TYPE_LIST);

@@ -1,20 +1,20 @@
-// RPOPLPUSH, LMOVE and LMPOP: elements from one list into another, and from the first of several that has any.
+// List commands with several keys: RPOPLPUSH, LMOVE and LMPOP.
 import { CHANGE_ALL, type Command, countedKeys, defineCommand, keyAt } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { COUNT_TOO_SMALL, NUMKEYS_NOT_POSITIVE, SYNTAX } from "../../protocol/error_replies.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 import { popElements } from "./lists.ts";
 
-/** Longer elements are not covered by what each command reserves in the log. */
+/** A longer element exceeds the WAL space that every command reserves. */
 const ADMITTED_BYTES_MAX = 16_384;
 
-/** What `moveElement()` came to. */
+/** Results of `moveElement()` and `popFirstList()`. */
 export const MOVED = 1;
 export const NOTHING = 0;
-/** It has replied, or the command runs again. */
+/** The command has replied with an error, or will be retried. */
 export const STOPPED = -1;
 
-/** Whether argument `index` says LEFT (1) or RIGHT (0); −1: the error is the reply. */
+/** Parses argument `index` as LEFT (1) or RIGHT (0). Returns −1 after replying with an error. */
 export function readEnd(c: CommandContext, index: number): number {
   if (c.argIs(index, "LEFT")) return 1;
   if (c.argIs(index, "RIGHT")) return 0;
@@ -22,7 +22,7 @@ export function readEnd(c: CommandContext, index: number): number {
   return -1;
 }
 
-/** Moves an element from the list at argument 1 to that at argument 2, and replies with it. */
+/** Moves an element from the list at argument 1 to the list at argument 2, and replies with it. */
 export function moveElement(c: CommandContext, fromFirst: boolean, toFirst: boolean): number {
   const { list } = c, found = list.findForChange(1);
   if (found <= 0) return found === 0 ? NOTHING : STOPPED;
@@ -30,7 +30,7 @@ export function moveElement(c: CommandContext, fromFirst: boolean, toFirst: bool
   const element = list.copyElement();
   if (list.findForChange(2) < 0) return STOPPED;
   if (element.length > ADMITTED_BYTES_MAX && !c.hasLogSpace(element.length)) return STOPPED;
-  // It is pushed first: so a list that it is moved within stays, and keeps its expiry, also where it is the only element.
+  // Push before popping, so that rotating a one-element list keeps the key and its TTL.
   if (!list.pushCopy(2, element, toFirst)) return STOPPED;
   list.findForChange(1);
   list.list.seekEnd(fromFirst);
@@ -51,13 +51,16 @@ function lmove(c: CommandContext): void {
 }
 
 export interface Pop {
-  /** Argument that says which end. */
+  /** The argument index of LEFT or RIGHT. */
   readonly where: number;
   readonly isFirst: boolean;
   readonly count: number;
 }
 
-/** numkeys key [key ...] LEFT | RIGHT [COUNT count], from argument `index` on; null: the error is the reply. */
+/**
+ * Parses `numkeys key [key ...] LEFT | RIGHT [COUNT count]` from argument `index` on. Returns null
+ * after replying with an error.
+ */
 export function readPop(c: CommandContext, index: number): Pop | null {
   const keys = argPosition(c, index), where = index + keys + 1, { reply } = c;
   let error = keys > 0 ? "" : NUMKEYS_NOT_POSITIVE, count = 1;
@@ -75,7 +78,10 @@ export function readPop(c: CommandContext, index: number): Pop | null {
   return null;
 }
 
-/** Pops from the first list that there is, from argument `first` to before `pop.where`, and replies with its key and them. */
+/**
+ * Pops from the first existing list among the arguments `[first, pop.where)`, and replies with its
+ * key and the elements.
+ */
 export function popFirstList(c: CommandContext, first: number, pop: Pop): number {
   for (let key = first; key < pop.where; key++) {
     const found = c.list.findForChange(key);

@@ -1,4 +1,4 @@
-// LINSERT, LPOS and LREM: what looks for an element by its bytes.
+// List commands that search for an element by value: LINSERT, LPOS and LREM.
 import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import {
@@ -22,7 +22,10 @@ function linsert(c: CommandContext): void {
   if (list.insert(1, place, isBehind, 4)) reply.integer(list.list.count);
 }
 
-/** Place of the first element that is argument `index`, −1 if none of the first `most` is. */
+/**
+ * Returns the index of the first element equal to argument `index`, or −1 if there is none among
+ * the first `most`.
+ */
 function placeOf({ list }: CommandContext, index: number, most: number): number {
   list.list.seek(0);
   for (let place = 0; place < most; place++) {
@@ -33,11 +36,13 @@ function placeOf({ list }: CommandContext, index: number, most: number): number 
 }
 
 interface Search {
-  /** Which match is the first that counts; below 0: from the last element on. */
+  /** RANK: the first match to report, counted from 1. A negative rank searches from the tail. */
   rank: number;
-  /** Matches that are wanted, 0: all; −1: one, which is no array. */
+  /**
+   * COUNT: the number of matches, or 0 for all. −1 if absent, in which case the reply is a scalar.
+   */
   count: number;
-  /** Elements that are looked at, 0: all. */
+  /** MAXLEN: the number of elements to compare, or 0 for all. */
   looks: number;
 }
 
@@ -45,7 +50,7 @@ const INT64_MIN = "-9223372036854775808";
 const NOT_NEGATABLE =
   "ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807";
 
-/** [RANK rank] [COUNT count] [MAXLEN elements] from argument 3 on; null: the error is the reply. */
+/** Parses the options of LPOS. Returns null after replying with an error. */
 function readSearch(c: CommandContext): Search | null {
   const search: Search = { rank: 1, count: -1, looks: 0 };
   let error = "";
@@ -90,7 +95,7 @@ function lpos(c: CommandContext): void {
   for (const place of places) reply.integer(place);
 }
 
-/** LREM key count element; below 0: the last ones */
+/** LREM key count element. A negative count removes from the tail. */
 function lrem(c: CommandContext): void {
   const { list, reply } = c, given = argPosition(c, 2);
   if (given !== given) return c.failNotInteger();
@@ -105,7 +110,10 @@ function lrem(c: CommandContext): void {
   if (removed === 0 || list.removeRanges(1, "lrem")) reply.integer(removed);
 }
 
-/** Makes ranges of the places of up to `wanted` elements that are argument 3, in order; gives how many these are. */
+/**
+ * Finds up to `wanted` elements equal to argument 3, and stores their indexes in `list.ranges` as
+ * ascending (start, length) pairs. Returns the number found.
+ */
 function collect(
   { list }: CommandContext,
   count: number,

@@ -1,4 +1,4 @@
-// Commands that push, pop, read and replace elements of lists; they know no lock and no protocol.
+// Basic list commands: push, pop, and access by index.
 import { LONG_READ_ELEMENTS } from "../../limits.ts";
 import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
@@ -11,7 +11,7 @@ import {
 } from "../../protocol/error_replies.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 
-/** LPUSH key element [element ...], RPUSH, and LPUSHX and RPUSHX, which make no list */
+/** LPUSH key element [element ...], RPUSH, and LPUSHX and RPUSHX, which do not create the key. */
 function pushCommand(isFirst: boolean, makes: boolean) {
   return (c: CommandContext): void => {
     const { list } = c, found = list.findForChange(1);
@@ -37,7 +37,10 @@ function popCommand(isFirst: boolean) {
   };
 }
 
-/** Replies with elements from an end of the list that was found for a change, and removes them; `isArray`: as an array. */
+/**
+ * Pops up to `wanted` elements from the list that `findForChange()` found, and replies with them.
+ * Without `isArray`, the reply is a single element.
+ */
 export function popElements(
   c: CommandContext,
   keyIndex: number,
@@ -108,7 +111,9 @@ function lrange(c: CommandContext): void {
   replyPart(c, from, length, 0, length);
 }
 
-/** Replies with the elements from `first` to before `last` of the `count` from place `from` on. */
+/**
+ * Replies with the part `[first, last)` of the range of `count` elements starting at index `from`.
+ */
 function replyPart(
   { list, reply }: CommandContext,
   from: number,

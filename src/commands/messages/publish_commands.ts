@@ -1,4 +1,4 @@
-// PUBLISH and SPUBLISH, and PUBSUB, which tells who listens.
+// PUBLISH, SPUBLISH and the PUBSUB introspection commands.
 import { globMatches, PATTERN_BYTES_MAX } from "../../bytes/glob.ts";
 import { CHANNEL, PATTERN, SHARD_CHANNEL } from "../../messages/messages.ts";
 import { MESSAGES_FULL, SYNTAX, wrongSubcommand } from "../../protocol/error_replies.ts";
@@ -18,13 +18,14 @@ function publish(kind: ChannelKind): (c: CommandContext) => void {
   return (c) => {
     const { services: { messages, config, relay }, batch } = c;
     const start = c.argStart(1), end = c.argEnd(1);
-    // Nobody can subscribe to it.
+    // A channel name this long cannot have subscribers.
     if (end - start > config.keyBytesMax) return c.reply.integer(0);
     if (c.isInTransaction && messages.isFull) return c.reply.error(MESSAGES_FULL);
     const dataStart = c.argStart(2), dataEnd = c.argEnd(2);
     const count = messages.publish(kind, c.bytes, batch.view, start, end, dataStart, dataEnd);
     const farther = relay === null ? null : relay.publish(kind, c.argBytes(1), c.argBytes(2));
-    // Others have to take what waits for them before this client goes on.
+    // Backpressure: if the message queue or the cluster relay is full, the reply waits for it to
+    // drain.
     if (c.isInTransaction || !messages.isFull && farther === null) return c.reply.integer(count);
     const sent = [messages.isFull ? messages.sent() : null, farther];
     c.park(Promise.all(sent).then(() => (reply) => reply.integer(count)));

@@ -1,5 +1,6 @@
-// SUBSCRIBE and its like: a reply for each name, which says how many the client has. CLIENT REPLY OFF does not
-// suppress these replies, because they are push messages.
+// SUBSCRIBE, UNSUBSCRIBE and their pattern and shard variants. Each name gets its own reply, with
+// the client's subscription count. CLIENT REPLY OFF does not suppress these replies, because they
+// are push messages.
 import { CHANNEL, type NameKind, PATTERN, SHARD_CHANNEL } from "../../messages/messages.ts";
 import { CHANNELS_FULL, channelTooLong } from "../../protocol/error_replies.ts";
 import { type Command, defineCommand, nameRange, shardChannels } from "../define_command.ts";
@@ -7,7 +8,7 @@ import type { CommandContext } from "../context/context.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import { REPLY_OFF } from "../../session.ts";
 
-/** What the replies are called, by kind. */
+/** The message types of the replies, indexed by NameKind. */
 const WORDS: readonly string[] = ["subscribe", "ssubscribe", "psubscribe"];
 const END_WORDS: readonly string[] = ["unsubscribe", "sunsubscribe", "punsubscribe"];
 
@@ -15,7 +16,7 @@ const END_WORDS: readonly string[] = ["unsubscribe", "sunsubscribe", "punsubscri
 function subscribe(kind: NameKind): (c: CommandContext) => void {
   return (c) => {
     const { services: { messages, config: { keyBytesMax } }, session } = c, reply = pushWriter(c);
-    // JSON has one reply for each command.
+    // JSON clients get one reply per command, so wrap the replies in an array.
     if (session.speaksJson) reply.array(c.argCount - 1);
     for (let i = 1; i < c.argCount; i++) {
       const name = c.argBytes(i);
@@ -26,7 +27,7 @@ function subscribe(kind: NameKind): (c: CommandContext) => void {
   };
 }
 
-/** UNSUBSCRIBE [channel [channel ...]], SUNSUBSCRIBE, PUNSUBSCRIBE [pattern [pattern ...]]; without names: from all. */
+/** UNSUBSCRIBE [channel ...], SUNSUBSCRIBE, PUNSUBSCRIBE [pattern ...]. No arguments means all. */
 function unsubscribe(kind: NameKind): (c: CommandContext) => void {
   return (c) => {
     const { services: { messages }, session } = c, reply = pushWriter(c);
@@ -42,7 +43,7 @@ function unsubscribe(kind: NameKind): (c: CommandContext) => void {
   };
 }
 
-/** As Redis counts them: sharded channels by themselves. */
+/** Writes one confirmation. As in Redis, shard channels are counted separately. */
 function confirm(
   c: CommandContext,
   word: string,

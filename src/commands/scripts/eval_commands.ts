@@ -1,4 +1,4 @@
-// EVAL, EVALSHA, EVAL_RO, EVALSHA_RO: which script, and how it may run; running it is the engine's.
+// The definitions of EVAL, EVALSHA, EVAL_RO and EVALSHA_RO. The engine runs the scripts.
 import { type Command, countedKeys, defineCommand } from "../define_command.ts";
 import type { ScriptCall } from "../context/context.ts";
 

@@ -1,4 +1,4 @@
-// FCALL, FCALL_RO, and FUNCTION with its subcommands: what they read and say; libraries are loaded by the engine.
+// FCALL, FCALL_RO and the FUNCTION subcommands. The engine loads and runs the libraries.
 import * as errors from "../../protocol/error_replies.ts";
 import { toWallMs } from "../../clock.ts";
 import { functionsPayload, readFunctions, WRONG_PAYLOAD } from "../../rdb/functions.ts";

@@ -1,4 +1,4 @@
-// SCRIPT and its subcommands: the scripts that all workers have, and the end of one that runs for long.
+// The SCRIPT subcommands, which manage the shared script cache and kill long-running scripts.
 import * as errors from "../../protocol/error_replies.ts";
 import { type Command, defineCommand, defineContainer } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
@@ -27,12 +27,15 @@ function flush(c: CommandContext): void {
   c.reply.ok();
 }
 
-/** Whether the arguments behind a FLUSH are none, or ASYNC, or SYNC; there is no difference. */
+/** Whether FLUSH is followed by nothing, ASYNC or SYNC. All three behave the same. */
 function isFlushMode(c: CommandContext): boolean {
   return c.argCount === 2 || (c.argCount === 3 && (c.argIs(2, "ASYNC") || c.argIs(2, "SYNC")));
 }
 
-/** SCRIPT KILL, FUNCTION KILL: has those end that run for long on other workers and have changed nothing. */
+/**
+ * SCRIPT KILL, FUNCTION KILL. Stops the long-running scripts on other workers that have not
+ * written.
+ */
 export function endLongScripts(c: CommandContext, wanted: number): void {
   const { scriptBoard } = c.store, running = scriptBoard.list();
   if (running.length === 0) return c.reply.error(errors.NO_SCRIPT_RUNS);

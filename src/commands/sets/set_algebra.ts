@@ -1,6 +1,7 @@
-// SINTER, SUNION, SDIFF and what stores or counts their results.
+// SINTER, SUNION, SDIFF, their STORE variants, and SINTERCARD.
 //
-// All sets are read at one moment. Of an intersection the smallest is walked over, and each member looked up in the others.
+// All sets are read atomically. An intersection scans the smallest set and looks up each member in
+// the others.
 import {
   LIMIT_NEGATIVE,
   NUMKEYS_NOT_POSITIVE,
@@ -22,10 +23,13 @@ import { MemberRefs } from "../../keyspace/member_refs.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 
 type Sources = readonly (MemberSet | null)[];
-/** Gives the result of an operation; null: it needs the lock for that. */
+/** Computes a set operation. Returns null if the read must be retried under the lock. */
 type Operation = (c: CommandContext, sources: Sources) => MemberRefs | null;
 
-/** Calls `use` with the first set positioned at each member that all have, until that gives false; false: needs the lock. */
+/**
+ * Calls `use` with the smallest set positioned at each common member, until it returns false.
+ * Returns false if the read must be retried under the lock.
+ */
 function eachCommon(
   c: CommandContext,
   sources: Sources,
@@ -42,7 +46,7 @@ function eachCommon(
   return true;
 }
 
-/** Whether the member at which `set` is positioned is in all of the others. */
+/** Whether the current member of the first set is in all of `others`. */
 function areIn({ bytes, view, start, end }: MemberSet, others: readonly MemberSet[]): boolean {
   for (const other of others) if (!other.has(bytes, view, start, end)) return false;
   return true;
@@ -60,7 +64,7 @@ function intersection(c: CommandContext, sources: Sources): MemberRefs | null {
 function union(c: CommandContext, sources: Sources): MemberRefs | null {
   const sets = sources.filter((set) => set !== null);
   if (!sets.every((set) => c.members.mayWalk(set))) return null;
-  // Without the lock a count may be torn, but that of a small set is limited.
+  // Without the lock a count may be torn, but a small set's count is still bounded.
   const found = new MemberRefs(c.store, sets.reduce((most, set) => Math.max(most, set.count), 0));
   for (const set of sets) {
     for (set.rewind(); set.next();) {
@@ -94,7 +98,11 @@ function replyResult(operation: Operation): (c: CommandContext) => void {
   };
 }
 
-/** Stores a union with a large set; false, and nothing is done: there is none, or log space cannot be asked for any more. */
+/**
+ * Fast path for a union whose largest source is a large set without member TTLs. Returns false,
+ * having done nothing, if it does not apply. It never applies in a transaction, where no more WAL
+ * space can be reserved.
+ */
 function storeLargeUnion(c: CommandContext, sources: Sources, event: ChangeEvent): boolean {
   const sets = sources.filter((set) => set !== null).sort((a, b) => b.count - a.count);
   if (c.isInTransaction || sets.length === 0 || !sets[0].isLarge || sets[0].hasExpiring) {

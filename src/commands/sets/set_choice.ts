@@ -1,4 +1,4 @@
-// SPOP, SRANDMEMBER and SSCAN: members of a set at random, and in steps.
+// SPOP, SRANDMEMBER and SSCAN.
 import {
   NOT_AN_INTEGER,
   OUT_OF_LONG_RANGE,
@@ -15,12 +15,14 @@ import { isAskedFor, LOOKS_MAX, readScanOptions, replyStep } from "../keys/eleme
 import { readCursor } from "../keys/scan.ts";
 import { replyMember } from "../../keyspace/set_access.ts";
 
-/** Of more than one member in so many, a walk over all costs less than drawing until all differ. */
+/**
+ * To pick a third of the members or more, a full scan is cheaper than sampling until all differ.
+ */
 const WALK_FROM_PART = 3;
-/** Draws for one member that is to differ from those before: fewer than a third are taken, so 2 are usual. */
+/** Limit on random draws per requested member. Under a third are taken, so two usually suffice. */
 const DRAWS_MAX = 200;
 
-/** So many different members of the set found, or all if it has no more, each as likely as the next. */
+/** Picks `count` distinct members of the open set uniformly at random, or all if it has fewer. */
 function choose(c: CommandContext, count: number): NameList {
   const { members: { set } } = c, chosen = new NameList(c.store), size = set.count;
   if (count * WALK_FROM_PART < size) {
@@ -32,7 +34,7 @@ function choose(c: CommandContext, count: number): NameList {
   }
   let wanted = Math.min(count, size), left = size;
   for (set.rewind(); wanted > 0 && set.next();) {
-    // Each is taken with the chance that what is left to take has.
+    // Selection sampling: take each member with probability `wanted / left`.
     if (Math.random() * left-- >= wanted) continue;
     chosen.push(set.memory, set.start, set.end - set.start);
     wanted--;
@@ -61,7 +63,7 @@ function spop(c: CommandContext): void {
   replyChosen(c, chosen);
 }
 
-/** NaN: it is wrong, and the error is the reply. */
+/** Parses SPOP's count. Returns NaN after replying with an error. */
 function readPopCount(c: CommandContext): number {
   const count = parseBigInteger(c.bytes, c.argStart(2), c.argEnd(2));
   if (count !== null && count >= 0n) return Number(count);
@@ -84,7 +86,7 @@ function srandmember(c: CommandContext): void {
   replyChosen(c, chosen);
 }
 
-/** NaN: it is wrong, and the error is the reply. */
+/** Parses SRANDMEMBER's count. Returns NaN after replying with an error. */
 function readCount(c: CommandContext): number {
   const count = parseBigInteger(c.bytes, c.argStart(2), c.argEnd(2));
   let error = "";
@@ -96,12 +98,12 @@ function readCount(c: CommandContext): number {
   return NaN;
 }
 
-/** So many members, of which some may be the same. */
+/** Replies with `count` random members, which may repeat. */
 function replyDrawn(c: CommandContext, count: number): void {
   const { members: { set }, reply } = c, bytesMax = c.services.settings.clientOutputBytesMax;
   reply.array(count);
   for (let i = 0; i < count; i++) {
-    // What is beyond that ends the client when the command is done: a reply of gigabytes is not gathered.
+    // Beyond the output limit the client will be closed, so write nils instead of gigabytes.
     if (reply.out.segmentBytes <= bytesMax && set.random()) replyMember(c, set);
     else reply.nil();
   }
@@ -122,7 +124,7 @@ function sscan(c: CommandContext): void {
     if (isAskedFor(options, memory.u8, start, end)) met.push(memory, start, end - start);
   };
   let next = Math.min(cursor, Number.MAX_SAFE_INTEGER), looked = 0;
-  // Many clients take an empty reply for the end, so there is none before much was looked at.
+  // Many clients treat an empty reply as the end, so continue until a match or LOOKS_MAX.
   do {
     next = set.scan(next, options.countMin, note);
     looked += options.countMin;

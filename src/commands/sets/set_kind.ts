@@ -1,4 +1,4 @@
-// Sets as the commands for any key see them.
+// The set type's implementation of generic key commands such as DUMP, RESTORE and COPY.
 import { setPayload } from "../../rdb/payload.ts";
 import { beginSet, SetMembers, writeMembers } from "../../rdb/set.ts";
 import type { RdbWriter } from "../../rdb/writer.ts";
@@ -25,7 +25,10 @@ function isThere({ members }: CommandContext): boolean {
   return !members.set.isOver;
 }
 
-/** By the bounds of Redis 7.2, whatever it is held in here; and as it is now, also where it has been larger. */
+/**
+ * Derives the encoding from the current content and the thresholds of Redis 7.2, not from the
+ * actual storage. Unlike in Redis, a set that has shrunk gets a compact encoding again.
+ */
 function encoding({ members, services: { settings } }: CommandContext): string {
   members.openPeeked();
   const { set } = members, { count } = set;
@@ -48,7 +51,7 @@ function dump(c: CommandContext): Uint8Array | null | undefined {
   return undefined;
 }
 
-/** Writes some pieces of a large set; false: it has to begin anew. */
+/** Writes the pieces `[from, end)` of a large set. Returns false if the read must restart. */
 function writePieces({ members }: CommandContext, to: RdbWriter, from: number, end: number) {
   if (!members.resume(from, end)) return false;
   if (from === 0) beginSet(to, members.set.count);

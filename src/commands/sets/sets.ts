@@ -1,4 +1,4 @@
-// Commands that change and read one set, and SMOVE; they know no lock and no protocol.
+// Commands on a single set, and SMOVE.
 import { WRONG_TYPE } from "../../protocol/error_replies.ts";
 import { TYPE_SET } from "../../store/store.ts";
 import { CHANGE, CHANGE_ALL, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
@@ -36,7 +36,7 @@ function smove(c: CommandContext): void {
   if (!isMember || isSameKey(c, 1, 2)) return c.reply.integer(isMember ? 1 : 0);
   if (!hasLogSpaceForMove(c, 3)) return;
   members.findForChange(2);
-  // That may lack memory, and removing a member cannot.
+  // Add before removing, because only adding can run out of memory.
   const added = members.add(2, 3, 4);
   members.commit(null, 2);
   if (added < 0) return;
@@ -81,7 +81,7 @@ function smembers(c: CommandContext): void {
   for (set.rewind(); set.next();) replyMember(c, set);
 }
 
-/** Replies with some pieces of a large set; false: it has to begin anew. */
+/** Replies with the pieces `[from, end)` of a large set. Returns false if the read must restart. */
 function replyPieces(c: CommandContext, from: number, end: number): boolean {
   const { members, members: { set } } = c;
   if (!members.resume(from, end)) return false;

@@ -1,4 +1,4 @@
-// BZPOPMIN, BZPOPMAX and BZMPOP: as the commands without B, and where there is nothing the client waits.
+// Blocking sorted set commands: BZPOPMIN, BZPOPMAX and BZMPOP.
 import {
   CHANGE_ALL,
   type Command,

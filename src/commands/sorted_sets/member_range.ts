@@ -1,4 +1,4 @@
-// Ranges of a sorted set as commands name them, by place, by score or by member, and the places that they come to.
+// Parsing of sorted set ranges (by rank, score or lexical order) and their conversion to ranks.
 import { parseBound } from "../../bytes/double_text.ts";
 import type { SortedSet } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
@@ -9,22 +9,22 @@ export type RangeKind = "rank" | "score" | "lex";
 
 const OPEN = 40, CLOSED = 91, MINUS = 45, PLUS = 43;
 
-/** One object for the ranges of a thread's commands. */
+/** A parsed range. Each worker reuses one instance. */
 export class MemberRange {
-  /** Places `[from, to)` of the sorted set, after `resolve()`. */
+  /** The ranks `[from, to)`, set by `resolve()`. */
   from = 0;
   to = 0;
   #kind: RangeKind = "rank";
-  /** By place, or by score. */
+  /** The bounds of a rank or score range. */
   #min = 0;
   #max = 0;
   #isMinOpen = false;
   #isMaxOpen = false;
-  /** By member: the arguments that say the bounds. */
+  /** The argument indexes of the bounds of a lexical range. */
   #minIndex = 0;
   #maxIndex = 0;
 
-  /** Reads the bounds out of two arguments; false: they are wrong, and the error is the reply. */
+  /** Parses the two bounds. Returns false after replying with an error. */
   read(c: CommandContext, kind: RangeKind, minIndex: number, maxIndex: number): boolean {
     this.#kind = kind;
     this.#minIndex = minIndex;
@@ -50,7 +50,7 @@ export class MemberRange {
     return false;
   }
 
-  /** Finds the places; `isReverse`: those of a range by place are counted from the end. */
+  /** Sets `from` and `to`. With `isReverse`, the bounds of a rank range count from the end. */
   resolve(c: CommandContext, set: SortedSet, isReverse: boolean): void {
     const { count } = set;
     if (this.#kind === "rank") this.#resolveRanks(count, isReverse);
@@ -81,7 +81,7 @@ function scoreBound(c: CommandContext, index: number, isOpen: boolean): number {
   return parseBound(c.bytes, c.argStart(index) + (isOpen ? 1 : 0), c.argEnd(index));
 }
 
-/** `-` and `+`, or a member behind `[` or `(`. */
+/** Whether the argument is `-`, `+`, or a member prefixed with `[` or `(`. */
 function isLexBound(c: CommandContext, index: number): boolean {
   const first = firstByte(c, index);
   return first === OPEN || first === CLOSED ||

@@ -1,5 +1,5 @@
-// What unions and intersections read: sorted sets with their scores, and sets, whose members count as 1; under the locks of
-// all keys.
+// The inputs of ZUNION, ZINTER and ZDIFF: sorted sets, and sets, whose members have the score 1.
+// All keys must be locked.
 import {
   type MemberSet,
   NameReader,
@@ -12,7 +12,7 @@ import { WRONG_TYPE } from "../../protocol/error_replies.ts";
 import type { MemberRefs } from "../../keyspace/member_refs.ts";
 import { LOG_BYTES_PER_MEMBER } from "../../keyspace/sorted_set_access.ts";
 
-/** What members are in, readable to 3 bytes past each. */
+/** Memory that holds members. It must be readable for 3 bytes past the end of each. */
 interface Memory {
   readonly u8: Uint8Array;
   readonly view: DataView;
@@ -23,14 +23,14 @@ type Visit = (score: number) => boolean;
 
 export interface ScoreSource {
   readonly count: number;
-  /** What its members take in the log, about. */
+  /** The approximate size of its members in the WAL. */
   readonly logBytes: number;
   forEach(visit: Visit): void;
-  /** Appends the current member. */
+  /** Appends the current member to `members`. */
   addTo(members: MemberRefs, score: number): void;
-  /** The score of the current member in another source, NaN if it is not there. */
+  /** Returns the current member's score in `other`, or NaN if it is absent. */
   scoreIn(other: ScoreSource): number;
-  /** The score of a member, NaN if it is not there. */
+  /** Returns a member's score, or NaN if it is absent. */
   scoreOf(memory: Memory, start: number, end: number): number;
 }
 
@@ -68,7 +68,7 @@ class SortedSource implements ScoreSource {
   }
 }
 
-/** The score of members of a set. */
+/** The score of every member of a plain set. */
 const SET_SCORE = 1;
 
 class SetSource implements ScoreSource {
@@ -102,8 +102,8 @@ class SetSource implements ScoreSource {
 }
 
 /**
- * Opens the keys at arguments `from` to `to`; null for one that is absent. Null alone: the error is the reply, or the handler
- * has to run again under the lock.
+ * Opens the keys at arguments `from` to `to` inclusive. A missing key becomes a null element.
+ * Returns null after replying with an error, or if the handler must be retried under the lock.
  */
 export function openSources(
   c: CommandContext,

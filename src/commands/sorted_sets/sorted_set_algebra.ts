@@ -1,7 +1,7 @@
-// ZUNION, ZINTER, ZDIFF and what stores or counts their results.
+// ZUNION, ZINTER, ZDIFF, their STORE variants, and ZINTERCARD.
 //
-// All keys are read at one moment, under their locks: what is walked over must not change. Of an intersection the smallest is
-// walked over, and each member looked up in the others.
+// All keys are read under their locks, because a set must not change while it is scanned. An
+// intersection scans the smallest set and looks up each member in the others.
 import { parseDouble } from "../../bytes/double_text.ts";
 import {
   CHANGE_ALL,
@@ -27,7 +27,7 @@ type Operation = "union" | "inter" | "diff" | "card";
 type Aggregate = (a: number, b: number) => number;
 
 const AGGREGATES: Readonly<Record<string, Aggregate>> = {
-  // Of two infinite ones that cancel out nothing is left.
+  // inf + -inf is 0 here, not NaN.
   SUM: (a, b) => numberOf(a + b),
   MIN: (a, b) => Math.min(a, b),
   MAX: (a, b) => Math.max(a, b),
@@ -39,17 +39,17 @@ function numberOf(score: number): number {
   return score === score ? score : 0;
 }
 
-/** What a command reads, and what it does with it. */
+/** The opened sources and parsed options of a command. */
 interface Request {
   readonly sources: readonly (ScoreSource | null)[];
   readonly weights: readonly number[] | null;
   readonly aggregate: Aggregate;
   readonly hasScores: boolean;
-  /** 0: none. */
+  /** 0 for no limit. */
   readonly limit: number;
 }
 
-/** How many keys follow the argument that says so; NaN: it is wrong, and the error is the reply. */
+/** Parses `numkeys` at argument `at`. Returns NaN after replying with an error. */
 function readKeyCount(c: CommandContext, at: number): number {
   const keys = argPosition(c, at);
   let error = "";
@@ -63,8 +63,12 @@ function readKeyCount(c: CommandContext, at: number): number {
 }
 
 /**
- * numkeys key [key ...] [WEIGHTS weight ...] [AGGREGATE SUM | MIN | MAX | COUNT] [WITHSCORES] [LIMIT limit]; null: the error is the
- * reply, or the handler runs again. The keys come first: a wrong type is reported before a wrong option.
+ * Opens the keys and parses the options of:
+ * numkeys key [key ...] [WEIGHTS weight ...] [AGGREGATE SUM | MIN | MAX | COUNT] [WITHSCORES]
+ * [LIMIT limit]
+ *
+ * A wrong type is reported before a wrong option. Returns null after replying with an error, or if
+ * the handler will be retried.
  */
 function readRequest(c: CommandContext, at: number, operation: Operation): Request | null {
   const keys = readKeyCount(c, at), from = at + 1;
@@ -98,13 +102,13 @@ function readRequest(c: CommandContext, at: number, operation: Operation): Reque
   return { sources, weights, aggregate, hasScores, limit };
 }
 
-/** The members of the result with their scores, in order. */
+/** Returns the members of the result with their scores, sorted. */
 function compute(store: Store, operation: Operation, request: Request): MemberRefs {
   if (operation === "diff") return difference(store, request.sources).sort();
   return (operation === "union" ? union : intersection)(store, request).sort();
 }
 
-/** Smallest first, as in Redis, so that sums of three scores are rounded the same way. */
+/** Orders the sources smallest first, as Redis does, so that sums of scores round the same way. */
 function bySize({ sources, weights }: Request): { source: ScoreSource | null; weight: number }[] {
   return sources.map((source, i) => ({ source, weight: weights?.[i] ?? 1 }))
     .sort((a, b) => (a.source?.count ?? 0) - (b.source?.count ?? 0));
@@ -187,7 +191,8 @@ function storeCommand(
     const request = readRequest(c, 2, operation);
     if (request === null) return;
     if (operation === "union" && !c.isInTransaction) {
-      // About that of the largest source. The command would else run again with all of its work.
+      // Reserve WAL space for the largest source up front, so that a retry does not repeat the
+      // union.
       const logBytes = request.sources.reduce(
         (most, each) => Math.max(most, each?.logBytes ?? 0),
         0,

@@ -1,4 +1,4 @@
-// Sorted sets as the commands for any key see them.
+// The sorted set type's implementation of generic key commands such as DUMP, RESTORE and COPY.
 import { LONG_READ_ELEMENTS } from "../../limits.ts";
 import { RDB_VERSION, type RestoredValue, sealed } from "../../rdb/payload.ts";
 import { beginSortedSet, RestoredScores, writeScored } from "../../rdb/sorted_set.ts";
@@ -24,7 +24,10 @@ export const SORTED_SET_KIND: ValueKind = {
   logBytes: (c) => c.sortedSet.logBytes(),
 };
 
-/** By Redis's bounds, whatever it is held in here; and as it is now, also where it has been larger. */
+/**
+ * Derives the encoding from the current content and Redis's thresholds, not from the actual
+ * storage. Unlike in Redis, a sorted set that has shrunk is a listpack again.
+ */
 function encoding(c: CommandContext): string {
   const { sortedSet, services: { settings } } = c;
   sortedSet.openFound();
@@ -53,7 +56,7 @@ function dump(c: CommandContext): Uint8Array | null | undefined {
   return sealed(writer, RDB_VERSION);
 }
 
-/** Writes the members from place `from` to before `end`, and before the first how many there are. */
+/** Writes the members with ranks `[from, end)`, preceded by the header if `from` is 0. */
 function writeMembers(writer: RdbWriter, set: SortedSet, from: number, end: number): void {
   if (from === 0) beginSortedSet(writer, set.count);
   if (end > from) set.seekRank(from);

@@ -1,4 +1,4 @@
-// ZPOPMIN, ZPOPMAX, ZMPOP, ZRANDMEMBER and ZSCAN: members from the ends, at random, and in steps.
+// ZPOPMIN, ZPOPMAX, ZMPOP, ZRANDMEMBER and ZSCAN.
 import { formatDouble } from "../../bytes/double_format.ts";
 import {
   CHANGE,
@@ -42,7 +42,10 @@ function popCommand(isMax: boolean) {
   };
 }
 
-/** Removes members from an end of the sorted set that was found for a change; false: return without reply. */
+/**
+ * Pops up to `wanted` members into `members` from the sorted set that `findForChange()` found. If
+ * this returns false, the handler must not reply.
+ */
 export function popMembers(
   c: CommandContext,
   keyIndex: number,
@@ -76,13 +79,16 @@ function replyPopped(
 }
 
 export interface MemberPop {
-  /** Argument that says which end. */
+  /** The argument index of MIN or MAX. */
   readonly where: number;
   readonly isMax: boolean;
   readonly count: number;
 }
 
-/** numkeys key [key ...] MIN | MAX [COUNT count], from argument `index` on; null: the error is the reply. */
+/**
+ * Parses `numkeys key [key ...] MIN | MAX [COUNT count]` from argument `index` on. Returns null
+ * after replying with an error.
+ */
 export function readMemberPop(c: CommandContext, index: number): MemberPop | null {
   const keys = argPosition(c, index), where = index + keys + 1, { reply } = c;
   let error = keys > 0 ? "" : NUMKEYS_NOT_POSITIVE, count = 1;
@@ -101,8 +107,8 @@ export function readMemberPop(c: CommandContext, index: number): MemberPop | nul
 }
 
 /**
- * Pops from the first sorted set that there is, of the keys from argument `first` to before `pop.where`, and replies with its key
- * and the members. False: there is none, and no reply.
+ * Pops from the first existing sorted set among the arguments `[first, pop.where)`, and replies
+ * with its key and the members. Returns false, without replying, if none of the keys exists.
  */
 export function popFirstSet(c: CommandContext, first: number, pop: MemberPop): boolean {
   const members = new ScoredMembers(), { sortedSet, reply } = c;
@@ -131,7 +137,9 @@ function zmpop(c: CommandContext): void {
   if (pop !== null && !popFirstSet(c, 2, pop)) c.reply.nilArray();
 }
 
-/** Of more than one member in so many, a walk over all costs less than drawing until all differ. */
+/**
+ * To pick a third of the members or more, a full scan is cheaper than sampling until all differ.
+ */
 const WALK_FROM_PART = 3;
 
 /** ZRANDMEMBER key [count [WITHSCORES]] */
@@ -159,7 +167,8 @@ function zrandmember(c: CommandContext): void {
   };
   const bytesMax = c.services.settings.clientOutputBytesMax;
   if (wanted < 0) {
-    // The client is ended for a reply that is too long: it is not gathered here, where the shard may be held.
+    // Beyond the output limit the client will be closed, so write nils instead of buffering more
+    // while the shard may be locked.
     for (let i = 0; i < replies; i++) {
       if (reply.out.segmentBytes <= bytesMax) replyAt(drawn(count));
       else if (hasScores) reply.pair(), reply.nil(), reply.nil();
@@ -170,7 +179,7 @@ function zrandmember(c: CommandContext): void {
     while (taken.size < replies) taken.add(drawn(count));
     taken.forEach(replyAt);
   } else {
-    // Each is taken with the chance that what is left to take has.
+    // Selection sampling: take each member with probability (still needed) / (still unseen).
     for (let rank = 0, left = replies; left > 0 && rank < count; rank++) {
       if (Math.random() * (count - rank) >= left) continue;
       replyAt(rank);
@@ -199,7 +208,7 @@ function zscan(c: CommandContext): void {
     }
   };
   let next = cursor, looked = 0;
-  // Many clients take an empty reply for the end, so there is none before much was looked at.
+  // Many clients treat an empty reply as the end, so continue until a match or LOOKS_MAX.
   do {
     next = sortedSet.scan(next, scan.countMin, note);
     looked += scan.countMin;

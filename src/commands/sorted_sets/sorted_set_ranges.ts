@@ -1,4 +1,4 @@
-// Commands on ranges of sorted sets: by place, by score, by member; they know no lock and no protocol.
+// Commands on ranges of a sorted set, by rank, score or lexical order.
 import { LONG_READ_ELEMENTS } from "../../limits.ts";
 import { CHANGE, CHANGE_ALL, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
@@ -15,13 +15,12 @@ import { MemberRefs } from "../../keyspace/member_refs.ts";
 
 const range = new MemberRange();
 
-/** What the options of a range come to. */
 interface RangeOptions {
   kind: RangeKind;
   isReverse: boolean;
   hasScores: boolean;
   offset: number;
-  /** Below 0: all. */
+  /** Negative for no limit. */
   limit: number;
 }
 
@@ -34,8 +33,9 @@ const options: RangeOptions = {
 };
 
 /**
- * Reads the bounds at arguments `at` and `at + 1` and the options behind them. `kind` and `isReverse`: what the command's name
- * says, null: options do. False: the error is the reply.
+ * Parses the bounds at arguments `at` and `at + 1`, and the options after them. `kind` and
+ * `isReverse` are implied by the command's name, or null if options select them. Returns false
+ * after replying with an error.
  */
 function readRange(
   c: CommandContext,
@@ -67,7 +67,7 @@ function readRange(
   }
   if (options.limit !== -1 && options.kind === "rank") return fail(c, LIMIT_OF_RANKS);
   if (options.hasScores && options.kind === "lex") return fail(c, LEX_WITH_SCORES);
-  // The higher bound comes first where the order is reversed, but for places.
+  // In a reversed score or lexical range, the upper bound comes first.
   const isSwapped = options.isReverse && options.kind !== "rank";
   return range.read(c, options.kind, isSwapped ? at + 1 : at, isSwapped ? at : at + 1);
 }
@@ -77,7 +77,10 @@ function fail(c: CommandContext, error: string): false {
   return false;
 }
 
-/** Finds the places of the range in the open sorted set, less what LIMIT leaves out; gives how many they are. */
+/**
+ * Resolves the range in the open sorted set and applies LIMIT. Returns the number of members, which
+ * start at rank `range.from`.
+ */
 function resolveRange(c: CommandContext): number {
   const { set } = c.sortedSet, { isReverse, offset, limit } = options;
   range.resolve(c, set, isReverse);
@@ -89,7 +92,7 @@ function resolveRange(c: CommandContext): number {
   return count;
 }
 
-/** Replies with the range that was read, of the key at argument 1. */
+/** Replies with the parsed range of the key at argument 1. */
 function replyRange(c: CommandContext): void {
   const { sortedSet } = c, { isReverse, hasScores } = options, found = sortedSet.find(1);
   if (found < 0) return;
@@ -106,7 +109,7 @@ function replyRange(c: CommandContext): void {
   replyPart(c, start, count, 0, count, isReverse, hasScores);
 }
 
-/** Replies with the members from number `from` to before `end` of the `count` that begin at place `start`. */
+/** Replies with the part `[from, end)` of the range of `count` members starting at rank `start`. */
 function replyPart(
   c: CommandContext,
   start: number,
@@ -127,7 +130,7 @@ function replyPart(
     sortedSet.replyMember();
     if (hasScores) reply.double(set.score);
     if (--left > 0 && !(isReverse ? set.previous() : set.next())) {
-      // It is torn, unless the lock is held.
+      // The set ended early, so this lock-free read was torn.
       c.needsLock = true;
       return;
     }

@@ -1,4 +1,4 @@
-// Commands that change and look up members of sorted sets; they know no lock and no protocol.
+// Commands that add, remove and look up individual members of a sorted set.
 import { parseDouble } from "../../bytes/double_text.ts";
 import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
@@ -12,9 +12,9 @@ import {
   wrongArity,
 } from "../../protocol/error_replies.ts";
 
-/** Scores of a ZADD: kept, because there may be many. */
+/** The scores of the running ZADD. Reused, because there may be many. */
 const scores: number[] = [];
-/** What ZADD's options come to. */
+/** ZADD's options, as bit flags. */
 export const NX = 1, XX = 2, CHANGED = 16;
 const GT = 4, LT = 8, INCREMENTS = 32;
 const OPTIONS: readonly (readonly [string, number])[] = [
@@ -30,7 +30,7 @@ const OPTIONS: readonly (readonly [string, number])[] = [
 function zadd(c: CommandContext): void {
   let options = 0, from = 2;
   for (; from < c.argCount; from++) {
-    // Most of all the first one is a score.
+    // Usually the first argument is already a score.
     const option = c.argLength(from) > 1 ? optionAt(c, from) : 0;
     if (option === 0) break;
     options |= option;
@@ -54,7 +54,9 @@ function zincrby(c: CommandContext): void {
   addScores(c, INCREMENTS, 2);
 }
 
-/** Adds the members behind their scores from argument `from` on, or changes them, as the options say. */
+/**
+ * Parses the score-member pairs from argument `from` on, and applies them according to `options`.
+ */
 function addScores(c: CommandContext, options: number, from: number): void {
   let count = 0;
   for (let i = from; i < c.argCount; i += 2) {
@@ -62,12 +64,15 @@ function addScores(c: CommandContext, options: number, from: number): void {
     if (score !== score) return c.reply.error(NOT_A_FLOAT);
     scores[count++] = score;
   }
-  // An array that is emptied first is allocated anew.
+  // Truncate only afterwards, because V8 reallocates an array that has been emptied.
   if (scores.length > count) scores.length = count;
   changeScores(c, options, scores, from + 1, 2);
 }
 
-/** Gives these scores to the members at each `step`th argument from `first` on, as the options say. */
+/**
+ * Applies `scores` to the members at arguments `first`, `first + step` and so on, according to
+ * ZADD's `options`, and replies.
+ */
 export function changeScores(
   c: CommandContext,
   options: number,

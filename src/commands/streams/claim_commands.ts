@@ -19,12 +19,15 @@ import { ROW_LOG_BYTES } from "../../keyspace/stream_access.ts";
 import { consumerName, readId, readIds, readRangeEnd } from "./stream_arguments.ts";
 import * as errors from "./stream_errors.ts";
 
-/** Entries that XAUTOCLAIM claims, if it is not told how many; and how many it looks at for each. */
+/** XAUTOCLAIM's default COUNT. It examines up to ten pending entries per entry requested. */
 const COUNT_USUAL = 100;
 const LOOKED_AT_FACTOR = 10;
 const COUNT_TOO_SMALL = "ERR COUNT must be > 0";
 
-/** The group that argument 2 names, for a change; null: the error is the reply. */
+/**
+ * Opens the stream for writing and returns the group that argument 2 names. Returns null after
+ * replying with an error.
+ */
 function findGroup(c: CommandContext): Group | null {
   if (c.stream.findForChange(1) < 0) return null;
   const group = c.stream.group(2);
@@ -32,7 +35,7 @@ function findGroup(c: CommandContext): Group | null {
   return group;
 }
 
-/** The least time since the last delivery, in ms; below 0: the error is the reply. */
+/** Parses `min-idle-time`, in ms. Returns −1 after replying with an error. */
 function readMinIdle(c: CommandContext, command: string): number {
   const ms = argPosition(c, 4);
   if (ms === ms) return Math.max(0, ms);
@@ -40,7 +43,7 @@ function readMinIdle(c: CommandContext, command: string): number {
   return -1;
 }
 
-/** Replies with entries that were claimed, or with their IDs alone. */
+/** Replies with the claimed entries, or with only their IDs. */
 function replyClaimed(c: CommandContext, ids: readonly StreamId[], hasOnlyIds: boolean): void {
   const { reply, stream: { stream } } = c;
   reply.array(ids.length);
@@ -55,12 +58,12 @@ interface ClaimOptions {
   readonly isForced: boolean;
   readonly hasOnlyIds: boolean;
   readonly deliveredAtMs: number;
-  /** −1: one more than before. */
+  /** RETRYCOUNT, or −1 to increment the delivery count. */
   readonly deliveries: number;
   readonly lastId: StreamId;
 }
 
-/** Null: the error is the reply. */
+/** Parses XCLAIM's IDs and options. Returns null after replying with an error. */
 function readClaim(c: CommandContext): ClaimOptions | null {
   const { reply, nowMs, argCount } = c, ids: StreamId[] = [], lastId = new StreamId();
   let isForced = false, hasOnlyIds = false, deliveredAtMs = nowMs, deliveries = -1, i = 5;
@@ -93,14 +96,14 @@ function readClaim(c: CommandContext): ClaimOptions | null {
       if (!readId(c, ++i, lastId)) return null;
     } else return reply.error(errors.unknownClaimOption(c.argText(i))), null;
   }
-  // As in Redis: clients reckon times by clocks of their own.
+  // As in Redis, an invalid time is not an error, because the client's clock may differ from ours.
   if (deliveredAtMs < 0 || deliveredAtMs > nowMs) deliveredAtMs = nowMs;
   return { ids, isForced, hasOnlyIds, deliveredAtMs, deliveries, lastId };
 }
 
 /**
- * XCLAIM key group consumer min-idle-time id [id ...] [IDLE ms] [TIME unix-time-milliseconds] [RETRYCOUNT count] [FORCE]
- * [JUSTID] [LASTID lastid]
+ * XCLAIM key group consumer min-idle-time id [id ...] [IDLE ms] [TIME unix-time-milliseconds]
+ * [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID lastid]
  */
 function xclaim(c: CommandContext): void {
   const { stream: access } = c, { stream } = access, group = findGroup(c);
@@ -124,7 +127,7 @@ function xclaim(c: CommandContext): void {
       if (!stream.has(id)) acknowledge(c, group, id);
       continue;
     }
-    // A new one counts as delivered once already.
+    // A pending entry created by FORCE counts as already delivered once.
     const counted = (before?.deliveries ?? 1) + (hasOnlyIds ? 0 : 1);
     const count = deliveries >= 0 ? deliveries : counted;
     if (!claim(c, group, consumer, { id, deliveries: count, deliveredAtMs })) break;
@@ -134,19 +137,22 @@ function xclaim(c: CommandContext): void {
   replyClaimed(c, claimed, hasOnlyIds);
 }
 
-/** Whether so much time has passed since the last delivery. */
+/** Whether the entry has been idle for `minIdleMs`. An entry released by XNACK always is. */
 function isIdle({ nowMs }: CommandContext, pending: Pending, minIdleMs: number): boolean {
   return minIdleMs === 0 || pending.consumer === NO_CONSUMER ||
     nowMs - pending.deliveredAtMs >= minIdleMs;
 }
 
-/** Whether there is log space for so many rows; if not, the command runs again: return without reply. */
+/**
+ * Reserves WAL space for `rows` rows. If this returns false, the handler must return without
+ * replying, and will be retried.
+ */
 function hasLogSpace(c: CommandContext, rows: number): boolean {
   const names = c.argLength(2) + c.argLength(3);
   return c.hasLogSpace(names + ROW_LOG_BYTES * (rows + 2));
 }
 
-/** False: there is no memory. */
+/** Assigns a pending entry to `consumer`. Returns false if memory is short. */
 function claim(
   { stream: access }: CommandContext,
   group: Group,

@@ -4,8 +4,9 @@ import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { CommandContext } from "../context/context.ts";
 
 /**
- * Returns the consumer that argument `index` names and marks it as seen, or also as active. The stream must be open for
- * a change. Returns null, having requested a retry, if there is no memory for a new consumer.
+ * Returns the consumer that argument `index` names, creating it if necessary, and marks it as seen
+ * and optionally as active. The stream must be open for writing. Returns null, having requested a
+ * retry, if there is no memory for a new consumer.
  */
 export function findOrAddConsumer(
   c: CommandContext,
@@ -23,7 +24,7 @@ export function findOrAddConsumer(
   return seen;
 }
 
-/** The same for a consumer that does not exist. */
+/** Creates the consumer, which must not exist. Returns null if memory is short. */
 export function addConsumer(
   c: CommandContext,
   keyIndex: number,

@@ -1,6 +1,7 @@
 // Idempotent producers: XADD IDMP and IDMPAUTO, XCFGSET and XIDMPRECORD.
 //
-// A record expires by the time in its entry's ID. Expired records are ignored, and later writes delete them.
+// A record's age is the timestamp in its entry's ID. Expired records are ignored, and later writes
+// delete them.
 import { sha256Hex } from "../../bytes/digest.ts";
 import { StreamId } from "../../bytes/stream_id.ts";
 import { toWallMs } from "../../clock.ts";
@@ -18,7 +19,7 @@ import { CHANGE, type Command, defineCommand, keyAt } from "../define_command.ts
 import { argPosition } from "../strings/string_ranges.ts";
 import { readId } from "./stream_arguments.ts";
 
-/** Expired records that each new one deletes. More than one, so that a backlog shrinks. */
+/** How many expired records each new one deletes. More than one, so that a backlog shrinks. */
 const SWEPT_MAX = 8;
 const NAME_TOO_LONG =
   `ERR producer ID and idempotent ID may have at most ${DEDUP_NAME_BYTES_MAX} bytes`;
@@ -27,10 +28,10 @@ const OPTIONS = [
   { word: "IDMP-MAXSIZE", field: "recordsMax", max: 10_000, unit: "entries" },
 ] as const;
 
-/** What identifies a message. */
+/** Identifies a message: the producer ID and the idempotent ID. */
 export type MessageName = Pick<DedupRecord, "producer" | "message">;
 
-/** The state of the stream that was found, with the server's settings where it has none of its own. */
+/** Returns the open stream's deduplication state, with the server's defaults for unset options. */
 export function effectiveState(
   { stream: { stream }, services: { settings } }: CommandContext,
 ): DedupState {
@@ -49,8 +50,9 @@ export function liveRecords(c: CommandContext): DedupRecord[] {
 }
 
 /**
- * Reads the producer at argument `index`, and the message after it. With `firstField`, the message is named by its
- * fields, in any order. Returns null after an error reply.
+ * Parses the producer ID at argument `index`, and the idempotent ID after it. If `firstField` is
+ * given, that ID is instead a digest of the fields that does not depend on their order. Returns
+ * null after replying with an error.
  */
 export function readMessageName(
   c: CommandContext,
@@ -69,7 +71,7 @@ export function readMessageName(
   return { producer, message: Uint8Array.fromHex(digest.slice(0, 32)) };
 }
 
-/** The live record of a message in the stream that was found, or null. */
+/** Returns the unexpired record of a message in the open stream, or null. */
 export function findMessage(
   c: CommandContext,
   { producer, message }: MessageName,
@@ -94,7 +96,7 @@ function putState({ stream: access }: CommandContext, state: DedupState): boolea
   return true;
 }
 
-/** Remembers that the message is the entry `id`. Returns false if there is no memory. */
+/** Records that the message was added as entry `id`. Returns false if memory is short. */
 export function recordMessage(c: CommandContext, name: MessageName, id: StreamId): boolean {
   const { stream: access } = c, { dedup } = access.stream, { state } = dedup;
   const { durationS, recordsMax } = effectiveState(c);
@@ -117,14 +119,17 @@ export function recordMessage(c: CommandContext, name: MessageName, id: StreamId
   return true;
 }
 
-/** For DUMP. Null if there is nothing to lose, so that older servers can restore the payload. */
+/**
+ * Returns the deduplication state for DUMP, or null if it is unused, so that older servers can
+ * restore the payload.
+ */
 export function dumpProducers(c: CommandContext): StreamProducers | null {
   const { durationS, recordsMax } = c.stream.stream.dedup.state, records = liveRecords(c);
   const isUnused = durationS === 0 && recordsMax === 0 && records.length === 0;
   return isUnused ? null : { ...effectiveState(c), records };
 }
 
-/** For RESTORE, into a new stream. Returns false if there is no memory. */
+/** Restores the deduplication state into a new stream. Returns false if memory is short. */
 export function restoreProducers(c: CommandContext, producers: StreamProducers): boolean {
   const { dedup } = c.stream.stream, usual = effectiveState(c);
   // XADD rejects longer names, so their records could never match.

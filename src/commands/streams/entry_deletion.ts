@@ -57,7 +57,7 @@ export function acknowledge(
   return true;
 }
 
-/** Returns false if there is no such entry. */
+/** Deletes an entry. Returns false if it does not exist. */
 function deleteEntry({ stream: access }: CommandContext, id: StreamId): boolean {
   const { stream } = access;
   if (stream.remove(id, id) === 0) return false;

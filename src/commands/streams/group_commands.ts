@@ -1,4 +1,4 @@
-// XGROUP: makes, changes and removes consumer groups and their consumers.
+// XGROUP: management of consumer groups and their consumers.
 import { StreamId } from "../../bytes/stream_id.ts";
 import { type Group, streamRows, UNKNOWN_READ } from "../../store/store.ts";
 import {
@@ -20,7 +20,7 @@ const KEY = 2;
 const GROUP = 3;
 const CONSUMER = 4;
 const ID = 4;
-/** With each option once. */
+/** The argument counts when every option is given once. */
 const CREATE_ARGUMENTS_MAX = 8, SETID_ARGUMENTS_MAX = 7;
 
 interface GroupOptions {
@@ -28,7 +28,7 @@ interface GroupOptions {
   readonly entriesRead: number;
 }
 
-/** The options behind the ID; null: the error is the reply. */
+/** Parses the options after the ID. Returns null after replying with an error. */
 function readOptions(c: CommandContext, subcommand: string): GroupOptions | null {
   const { reply, argCount } = c;
   let makesStream = false, entriesRead = UNKNOWN_READ;
@@ -45,14 +45,14 @@ function readOptions(c: CommandContext, subcommand: string): GroupOptions | null
   return { makesStream, entriesRead };
 }
 
-/** Finds the stream, which has to be there; false: the error is the reply. */
+/** Opens the stream, which must exist. Returns false after replying with an error. */
 function findStream(c: CommandContext): boolean {
   const found = c.stream.findForChange(KEY);
   if (found === 0) c.reply.error(errors.NO_KEY_FOR_GROUP);
   return found > 0;
 }
 
-/** The same with its group; null: the error is the reply. */
+/** Opens the stream and returns the group. Returns null after replying with an error. */
 function findGroup(c: CommandContext): Group | null {
   if (!findStream(c)) return null;
   const group = c.stream.group(GROUP);

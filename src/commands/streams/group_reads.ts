@@ -39,21 +39,24 @@ const GROUP_ARGUMENT = 2;
 const IDLE_ARGUMENT = 5;
 const encoder = new TextEncoder();
 
-/** What a consumer asks of one stream. */
+/** The planned read of one stream. */
 interface Asked {
   readonly keyIndex: number;
   readonly group: Group;
-  /** Behind this one it wants what is pending for it; null: what is new to the group. */
+  /**
+   * Deliver the consumer's pending entries after this ID again. Null for `>`, which reads new
+   * entries.
+   */
   readonly seen: StreamId | null;
   /** With CLAIM: the idle entries, oldest first. */
   readonly idle: readonly Pending[];
-  /** IDs of new entries. */
+  /** The IDs of the new entries to deliver. */
   readonly ids: StreamId[];
-  /** The most pending entries that are delivered again. */
+  /** An upper bound on the number of pending entries that are delivered again. */
   readonly repeatsMax: number;
 }
 
-/** Looks the stream of a key up, and the group in it; null: the error is the reply. */
+/** Opens the stream and returns the group. Returns null after replying with an error. */
 function findGroup(c: CommandContext, keyIndex: number, groupIndex: number): Group | null {
   if (c.stream.findForChange(keyIndex) < 0) return null;
   const group = c.stream.group(groupIndex);
@@ -63,7 +66,7 @@ function findGroup(c: CommandContext, keyIndex: number, groupIndex: number): Gro
   return group;
 }
 
-/** Null: the error is the reply. */
+/** Parses the IDs and plans the read of each stream. Returns null after replying with an error. */
 function readAsked(c: CommandContext, given: ReadArguments): Asked[] | null {
   const { firstKey, streams, groupIndex, countMax, claimIdleMs } = given, all: Asked[] = [];
   for (let keyIndex = firstKey; keyIndex < firstKey + streams; keyIndex++) {
@@ -99,7 +102,10 @@ function readAsked(c: CommandContext, given: ReadArguments): Asked[] | null {
   return all;
 }
 
-/** The pending entries that CLAIM takes: first the released ones, then by time of delivery. Deleted ones are skipped. */
+/**
+ * Returns the pending entries that CLAIM takes: released ones first, then by delivery time. Deleted
+ * entries are skipped.
+ */
 function idleEntries(
   { stream: { stream }, nowMs }: CommandContext,
   group: Group,
@@ -114,7 +120,7 @@ function idleEntries(
   return found;
 }
 
-/** IDs of the first entries behind the last one that the group was given. */
+/** Returns the IDs of up to `countMax` entries after `lastId`. */
 function newIds(
   { stream: { stream } }: CommandContext,
   lastId: StreamId,
@@ -151,7 +157,7 @@ function xreadgroup(c: CommandContext): void {
     let { group } = asked;
     if (all.length > 1) {
       c.stream.findForChange(keyIndex);
-      // The same key may have come before.
+      // Reload the group, which has changed if the same key came earlier in this command.
       group = c.stream.group(groupIndex)!;
     }
     const isActive = idle.length > 0 || ids.length > 0 && !isAcknowledged;
@@ -206,7 +212,7 @@ function deliver(
   reply.array(claimed + read);
   for (const { id, consumer: owner, deliveries, deliveredAtMs } of idle.slice(0, claimed)) {
     stream.has(id);
-    // Redis counts a released entry's idle time from 1970.
+    // Redis counts a released entry's idle time from the Unix epoch.
     replyClaimed(c, owner === NO_CONSUMER ? toWallMs(nowMs) : nowMs - deliveredAtMs, deliveries);
   }
   if (read === 0) return claimed;
@@ -222,7 +228,9 @@ function deliver(
   return claimed + read;
 }
 
-/** The current entry as CLAIM returns it: with its idle time and its earlier deliveries. */
+/**
+ * Replies with the current entry in CLAIM's format, which adds the idle time and delivery count.
+ */
 function replyClaimed(
   { reply, stream: { stream } }: CommandContext,
   idleMs: number,
@@ -235,7 +243,7 @@ function replyClaimed(
   replyDeliveries(reply, deliveries);
 }
 
-/** Replies with what is pending for a consumer behind an ID. Of an entry that was removed there is only the ID. */
+/** Replies with the consumer's pending entries after `seen`. A deleted entry has only its ID. */
 function replyPending(
   c: CommandContext,
   group: Group,
@@ -271,7 +279,8 @@ function wait(c: CommandContext, given: ReadArguments): void {
     c.argBytes(groupIndex).slice(),
     c.argBytes(groupIndex + 1).slice(),
   ];
-  // `hasEntries()` finds the idle time in a fixed position. A COUNT below 0 has no effect.
+  // `hasEntries()` expects the idle time at a fixed index. Without CLAIM, COUNT -1 is a
+  // placeholder.
   words.push(encode(claimIdleMs < 0 ? "COUNT" : "CLAIM"), encode(String(claimIdleMs)));
   if (countMax !== Infinity) words.push(encode("COUNT"), encode(String(countMax)));
   if (isAcknowledged) words.push(encode("NOACK"));
@@ -284,10 +293,13 @@ function wait(c: CommandContext, given: ReadArguments): void {
   waitForKeys(c, { ...request, command: "xreadgroup", isPolled: claimIdleMs >= 0 });
 }
 
-/** Of a client that waits, which has GROUP first and one key: there is something new, or the group or the stream has gone. */
+/**
+ * Whether to unblock a client: there are entries to deliver, or the group or stream was deleted.
+ * The arguments are the ones that `wait()` built, with GROUP first and a single key.
+ */
 function hasEntries(c: CommandContext): boolean {
   const { argCount, stream: access } = c;
-  // Nothing may be replied here.
+  // Check the type directly, because this function must not reply with WRONGTYPE.
   if (c.findForChange(argCount - 2) === 0 || c.type !== TYPE_STREAM) return true;
   access.openFound();
   const group = access.group(GROUP_ARGUMENT);

@@ -1,4 +1,4 @@
-// XACK and XPENDING: entries that were given to consumers and are not acknowledged yet.
+// XACK and XPENDING, for entries that were delivered to a consumer but not yet acknowledged.
 import { argPosition } from "../strings/string_ranges.ts";
 import { replyId } from "../../keyspace/entry_content.ts";
 import { StreamId } from "../../bytes/stream_id.ts";
@@ -20,7 +20,7 @@ function xack(c: CommandContext): void {
   const ids = readIds(c, 3);
   if (ids === null) return;
   const acknowledged = ids.filter((id) => acknowledge(c, group, id)).length;
-  // As in Redis, no event tells of it, and no watch breaks.
+  // As in Redis, this raises no event and does not trigger WATCH.
   if (acknowledged > 0) access.end(1);
   reply.integer(acknowledged);
 }
@@ -30,11 +30,11 @@ interface PendingArguments {
   readonly last: StreamId;
   readonly countMax: number;
   readonly minIdleMs: number;
-  /** 0: any. */
+  /** The argument index of the consumer, or 0 for all consumers. */
   readonly consumerIndex: number;
 }
 
-/** Null: the error is the reply. */
+/** Parses the extended form of XPENDING. Returns null after replying with an error. */
 function readPendingArguments(c: CommandContext): PendingArguments | null {
   const { reply, argCount } = c, first = new StreamId(), last = new StreamId();
   const hasIdle = c.argIs(3, "IDLE"), start = hasIdle ? 5 : 3;
@@ -58,7 +58,7 @@ function xpending(c: CommandContext): void {
   const asked = argCount === 3 ? null : readPendingArguments(c);
   if (asked === null && argCount !== 3) return;
   if (access.find(1) < 0) return;
-  // Names and counts come from all over the stream.
+  // Always take the lock, because names and counts are read from many parts of the stream.
   if (!c.mayWalk(Infinity)) return;
   const group = access.group(2);
   if (group === null) return reply.error(errors.noGroup(c.argText(1), c.argText(2)));
@@ -112,7 +112,7 @@ function replyPending(c: CommandContext, { number }: Group, asked: PendingArgume
   }
 }
 
-/** Gives the name of the consumer for which an entry of a group is pending. */
+/** Returns a function that looks up, and caches, the name of a pending entry's consumer. */
 export function consumerNames(
   { stream: { stream } }: CommandContext,
   group: number,

@@ -1,28 +1,28 @@
-// The arguments of XREAD and XREADGROUP.
+// Argument parsing and reply headers shared by XREAD and XREADGROUP.
 import type { CommandContext } from "../context/context.ts";
 import { SYNTAX, TIMEOUT_NEGATIVE } from "../../protocol/error_replies.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 import * as errors from "./stream_errors.ts";
 
-/** The options that take values, for the key finder. */
+/** The number of values that each option takes, so that the key spec can skip them. */
 export const READ_OPTIONS = { COUNT: 1, BLOCK: 1, CLAIM: 1, GROUP: 2 };
 
 export interface ReadArguments {
-  /** Entries of each stream at most. */
+  /** The maximum number of entries per stream. */
   readonly countMax: number;
-  /** For so long the client waits if there is nothing, 0: for ever; −1: not at all. */
+  /** The BLOCK timeout: 0 to wait forever, −1 not to block. */
   readonly blockMs: number;
   /** With CLAIM, the idle time after which pending entries are delivered again. Otherwise −1. */
   readonly claimIdleMs: number;
   readonly isAcknowledged: boolean;
-  /** Argument that is the name of the group, with that of the consumer behind it; 0: there is none. */
+  /** The argument index of the group name, which the consumer name follows. 0 without GROUP. */
   readonly groupIndex: number;
-  /** First key, with as many IDs behind the last one. */
+  /** The argument index of the first key. `streams` keys are followed by as many IDs. */
   readonly firstKey: number;
   readonly streams: number;
 }
 
-/** Null: the error is the reply. */
+/** Parses the options. Returns null after replying with an error. */
 export function readArguments(c: CommandContext, command: string): ReadArguments | null {
   const { reply, argCount } = c, hasGroup = command === "xreadgroup";
   const fail = (error: string) => {
@@ -62,13 +62,13 @@ export function readArguments(c: CommandContext, command: string): ReadArguments
   return fail(SYNTAX);
 }
 
-/** Replies with the head of so many streams: a map, or in RESP2 an array with a pair for each. */
+/** Starts a reply for `count` streams: a map, or in RESP2 an array of pairs. */
 export function replyStreams(c: CommandContext, count: number): void {
   if (hasMaps(c)) c.reply.map(count);
   else c.reply.array(count);
 }
 
-/** The key of one of them; its entries follow. */
+/** Writes one stream's key. The caller writes its entries next. */
 export function replyStreamKey(c: CommandContext, keyIndex: number): void {
   if (!hasMaps(c)) c.reply.array(2);
   c.reply.bulk(c.bytes, c.argStart(keyIndex), c.argEnd(keyIndex));

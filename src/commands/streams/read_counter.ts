@@ -1,7 +1,7 @@
-// How many entries of a stream a group has read, and how many it has left: what XINFO calls `entries-read` and `lag`.
+// A consumer group's `entries-read` and `lag`, as XINFO reports them.
 //
-// As in Redis, a group counts what it reads as long as no entry behind it was deleted by name. Where it does not know, the number
-// is estimated for the few IDs of which it is certain.
+// As in Redis, the count is exact as long as no unread entry has been deleted with XDEL. Otherwise
+// it can be derived only for a few IDs, such as the stream's first and last.
 import { StreamId } from "../../bytes/stream_id.ts";
 import { type Group, type Stream, UNKNOWN_READ } from "../../store/store.ts";
 
@@ -24,17 +24,17 @@ export class ReadCounter {
     if (this.#length > 0 && stream.seek(START)) this.#first.copy(stream.id);
   }
 
-  /** Whether an entry from `id` on was deleted by name. */
+  /** Whether an entry at or after `id` may have been deleted with XDEL or one of its variants. */
   #isFragmented(id: StreamId): boolean {
     return this.#length > 0 && !this.#deleted.isZero && id.compare(this.#deleted) <= 0;
   }
 
-  /** Whether entries that the group has not read may have been trimmed. */
+  /** Whether `id` precedes the first entry, so that unread entries may have been trimmed. */
   #isBehindFirst(id: StreamId): boolean {
     return id.compare(this.#first) < 0;
   }
 
-  /** The group has read this entry, which comes after all that it had. */
+  /** Advances the counter over `id`, the next entry that the group reads. */
   pass(id: StreamId): void {
     const before = this.#lastRead;
     const isExact = this.entriesRead !== UNKNOWN_READ && !this.#isBehindFirst(before) &&
@@ -44,7 +44,7 @@ export class ReadCounter {
     this.#lastRead = id;
   }
 
-  /** The number of entries that it has not read, or null if that is unknown. */
+  /** The number of unread entries, or null if it is unknown. */
   get lag(): number | null {
     const { group: { lastId } } = this;
     if (this.#added === 0 || this.#length === 0) return 0;
@@ -56,7 +56,7 @@ export class ReadCounter {
     return read === UNKNOWN_READ ? null : this.#added - read;
   }
 
-  /** How many entries were ever added up to an ID. */
+  /** Returns how many entries were ever added up to and including `id`, or UNKNOWN_READ. */
   #estimate(id: StreamId): number {
     const added = this.#added, length = this.#length, deleted = this.#deleted;
     if (added === 0) return 0;

@@ -1,4 +1,4 @@
-// What several stream commands read from their arguments: IDs, ends of ranges, and how to trim.
+// Argument parsing shared by the stream commands: IDs, range bounds and trimming options.
 import { ANY_SEQ, readStreamId, StreamId, WITHOUT_SEQ } from "../../bytes/stream_id.ts";
 import { SYNTAX } from "../../protocol/error_replies.ts";
 import type { CommandContext } from "../context/context.ts";
@@ -11,13 +11,13 @@ const MINUS = 45;
 const PLUS = 43;
 const OPEN = 40;
 
-/** Whether argument `index` is this one character. */
+/** Whether argument `index` is the single character `sign`. */
 export function isSign(c: CommandContext, index: number, sign: string): boolean {
   return c.argEnd(index) - c.argStart(index) === 1 &&
     c.bytes[c.argStart(index)] === sign.charCodeAt(0);
 }
 
-/** Reads the ID that argument `index` is; false: the error is the reply. */
+/** Parses argument `index` as an ID. Returns false after replying with an error. */
 export function readId(c: CommandContext, index: number, into: StreamId): boolean {
   const found = readStreamId(into, c.bytes, c.argStart(index), c.argEnd(index));
   if (found !== 0 && found !== ANY_SEQ) return true;
@@ -25,7 +25,7 @@ export function readId(c: CommandContext, index: number, into: StreamId): boolea
   return false;
 }
 
-/** Reads the IDs of the arguments `[from, end)`; null: one is none, and the error is the reply. */
+/** Parses the arguments `[from, end)` as IDs. Returns null after replying with an error. */
 export function readIds(c: CommandContext, from: number, end = c.argCount): StreamId[] | null {
   const ids: StreamId[] = [];
   for (let i = from; i < end; i++) {
@@ -36,7 +36,10 @@ export function readIds(c: CommandContext, from: number, end = c.argCount): Stre
   return ids;
 }
 
-/** Reads an end of a range: an ID, `-` or `+`, or one that is left out itself, as in `(5-1`. False: the error is the reply. */
+/**
+ * Parses a range bound: an ID, `-`, `+`, or an exclusive ID such as `(5-1`. Returns false after
+ * replying with an error.
+ */
 export function readRangeEnd(
   c: CommandContext,
   index: number,
@@ -61,22 +64,22 @@ export function readRangeEnd(
   return false;
 }
 
-/** How a stream is to be trimmed. */
+/** The trimming options of XADD and XTRIM. */
 export interface Trimming {
-  /** Entries that stay at most; −1: `minId` decides. */
+  /** MAXLEN, or −1 to trim by `minId`. */
   readonly maxLength: number;
-  /** Entries before it go. */
+  /** MINID: entries with a smaller ID are removed. */
   readonly minId: StreamId;
-  /** About so: entries go in groups. */
+  /** `~`: entries are removed in whole nodes. */
   readonly isAbout: boolean;
-  /** Entries that go at most, 0: any number. */
+  /** The maximum number of entries to remove, or 0 for no limit. */
   readonly limit: number;
   readonly policy: ReferencePolicy;
 }
 
 /**
- * What deleting an entry does about consumer groups: it stays pending, it is also removed from their pending entries, or
- * it is deleted only if all have acknowledged it.
+ * How a deletion treats consumer groups. KEEPREF leaves the entry pending, DELREF also removes it
+ * from the pending lists, and ACKED deletes it only if every group has acknowledged it.
  */
 export type ReferencePolicy = typeof REFERENCE_POLICIES[number];
 const REFERENCE_POLICIES = ["KEEPREF", "DELREF", "ACKED"] as const;
@@ -85,23 +88,23 @@ export function referencePolicy(c: CommandContext, index: number): ReferencePoli
   return REFERENCE_POLICIES.find((policy) => c.argIs(index, policy)) ?? null;
 }
 
-/** Of trimming that is about right, if no LIMIT is given. */
+/** The default LIMIT of approximate trimming. */
 const LIMIT_USUAL = 10_000;
 
 export interface AddArguments {
-  /** Null: nothing is trimmed. */
+  /** Null for no trimming. */
   readonly trimming: Trimming | null;
   readonly makesNone: boolean;
-  /** Argument that is the ID, with `*` for any, which gives 0. */
+  /** The argument index of the ID or `*`. For `*`, `id` is 0-0. */
   readonly idIndex: number;
   readonly id: StreamId;
-  /** What `readStreamId()` gave; 0: any ID. */
+  /** The result of `readStreamId()`, or 0 for `*`. */
   readonly idKind: number;
   /** The argument after IDMP or IDMPAUTO, or 0. */
   readonly producerIndex: number;
 }
 
-/** What nearly every XADD says. */
+/** The common case, `XADD key *`, shared to avoid allocation. */
 const ANY_ID: AddArguments = {
   trimming: null,
   makesNone: false,
@@ -111,7 +114,10 @@ const ANY_ID: AddArguments = {
   producerIndex: 0,
 };
 
-/** Reads the options of XADD up to its ID, or all arguments of XTRIM; null: the error is the reply. */
+/**
+ * Parses the arguments of XADD up to its ID, or all arguments of XTRIM. Returns null after replying
+ * with an error.
+ */
 export function readTrimming(c: CommandContext, isAdding: boolean): AddArguments | null {
   const { reply, argCount } = c;
   if (isAdding && isSign(c, 2, "*")) return ANY_ID;

@@ -1,4 +1,4 @@
-// XINFO: what is known of a stream, of its groups, and of their consumers.
+// XINFO STREAM, XINFO GROUPS and XINFO CONSUMERS.
 import { StreamId } from "../../bytes/stream_id.ts";
 import { toWallMs } from "../../clock.ts";
 import {
@@ -25,10 +25,13 @@ const KEY = 2;
 const FIRST = new StreamId();
 const LAST = new StreamId().setMax();
 const COUNT_USUAL = 10;
-/** Entries that Redis has in a node of its tree. */
+/** The number of entries per radix tree node in Redis. */
 const NODE_ENTRIES = 100;
 
-/** Finds the stream of the key, under the lock; false: return without reply, or it is the error. */
+/**
+ * Opens the stream under the lock. Returns false after replying with an error, or if the handler
+ * will be retried.
+ */
 function findStream(c: CommandContext): boolean {
   const found = c.stream.find(KEY);
   if (found === 0) c.reply.error(NO_SUCH_KEY);
@@ -66,7 +69,7 @@ function replyHead(c: CommandContext): void {
     reply.bulkText(value);
   };
   number("length", length);
-  // There is no such tree here: what Redis would have for small entries.
+  // There is no radix tree here. Report what Redis would have for small entries.
   number("radix-tree-keys", nodes);
   number("radix-tree-nodes", nodes + 1);
   text("last-generated-id", stream.readLastId(id).text);
@@ -117,7 +120,7 @@ function replyName({ reply }: CommandContext, { name }: Group | Consumer): void 
   reply.bulk(name, 0, name.length);
 }
 
-/** The last ID that it was given, and how many entries it has read, and has left. */
+/** Writes the group's `last-delivered-id`, `entries-read` and `lag`. */
 function replyProgress({ reply, stream: { stream } }: CommandContext, group: Group): void {
   const { lastId, entriesRead } = group;
   reply.bulkText("last-delivered-id");

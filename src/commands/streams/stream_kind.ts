@@ -1,4 +1,4 @@
-// Streams as the commands for any key see them.
+// The stream type's implementation of generic key commands such as DUMP, RESTORE and COPY.
 import { StreamId } from "../../bytes/stream_id.ts";
 import { fromWallMs, toWallMs } from "../../clock.ts";
 import { RDB_VERSION, sealed } from "../../rdb/payload.ts";
@@ -20,7 +20,7 @@ export const STREAM_KIND: ValueKind = {
   encoding: () => "stream",
   dump,
   restores: (value) => value instanceof RestoredStream,
-  // One without entries is there, too.
+  // An empty stream still exists.
   countLive: () => 1,
   restore: (c, value, _live, expiresAtMs) => restore(c, value as RestoredStream, expiresAtMs),
   copy: (c, _fromIndex, toIndex, expiresAtMs) => c.stream.putCopy(toIndex, expiresAtMs),
@@ -74,7 +74,7 @@ function recordOf(c: CommandContext, stream: Stream): RestoredStream {
   );
 }
 
-/** False: there is no memory, or no log space: return without reply. */
+/** Returns false if memory or WAL space is short, in which case the handler must not reply. */
 function restore(c: CommandContext, value: RestoredStream, expiresAtMs: number): boolean {
   const { stream: access } = c, { stream, content } = access;
   let bytes = 0, rows = 1;

@@ -1,4 +1,4 @@
-// XRANGE and XREVRANGE: entries between two IDs, from either end.
+// XRANGE and XREVRANGE.
 import { StreamId } from "../../bytes/stream_id.ts";
 import { LONG_READ_ELEMENTS } from "../../limits.ts";
 import type { Stream } from "../../store/store.ts";
@@ -10,7 +10,10 @@ import { argPosition } from "../strings/string_ranges.ts";
 import { replyEntry } from "../../keyspace/entry_content.ts";
 import { readRangeEnd } from "./stream_arguments.ts";
 
-/** Replies with the first `count` entries from `first` on, or the last ones up to it, as an array: there have to be as many. */
+/**
+ * Replies with an array of `count` entries, starting at `first` and going forwards or backwards.
+ * The stream must have that many.
+ */
 export function replyEntries(
   c: CommandContext,
   stream: Stream,
@@ -22,7 +25,7 @@ export function replyEntries(
   replyPart(c, stream, first, count, isBackwards);
 }
 
-/** The same without the array's head. */
+/** Like `replyEntries()`, without the array header. */
 function replyPart(
   c: CommandContext,
   stream: Stream,
@@ -32,7 +35,7 @@ function replyPart(
 ): void {
   let isThere = count > 0 && (isBackwards ? stream.seekLast(first) : stream.seek(first));
   for (let left = count; left > 0; left--) {
-    // Only without lock, where it is torn.
+    // The stream ended early, so this lock-free read was torn.
     if (!isThere) {
       c.needsLock = true;
       return;

@@ -1,4 +1,4 @@
-// XREAD: entries behind the IDs that a client has seen, of several streams; where there are none, the client may wait.
+// XREAD: reads the entries after given IDs from several streams, and optionally blocks.
 import { StreamId } from "../../bytes/stream_id.ts";
 import { TYPE_STREAM } from "../../store/store.ts";
 import { type Command, defineCommand, READ_ALL, streamKeys } from "../define_command.ts";
@@ -18,7 +18,9 @@ import { replyEntries } from "./stream_ranges.ts";
 const LAST = new StreamId().setMax();
 const encoder = new TextEncoder();
 
-/** The last ID that the client has seen of each stream; null: the error is the reply. */
+/**
+ * Parses the ID for each stream, resolving `$` and `+`. Returns null after replying with an error.
+ */
 function seenIds(c: CommandContext, { firstKey, streams }: ReadArguments): StreamId[] | null {
   const ids: StreamId[] = [], { stream: access } = c;
   for (let key = firstKey; key < firstKey + streams; key++) {
@@ -37,7 +39,9 @@ function seenIds(c: CommandContext, { firstKey, streams }: ReadArguments): Strea
   return ids;
 }
 
-/** How many entries of the stream that was found are behind an ID; `first` is the next one then. */
+/**
+ * Counts up to `countMax` entries after `seen` in the open stream, and sets `first` to `seen` + 1.
+ */
 function countBehind(c: CommandContext, seen: StreamId, first: StreamId, countMax: number): number {
   const { stream: access } = c;
   if (!access.exists || !first.copy(seen).increment()) return 0;
@@ -56,7 +60,7 @@ function xread(c: CommandContext): void {
   });
   const served = counts.filter((count) => count > 0).length;
   if (served > 0) {
-    // Not by Math.max(): the stack does not hold as many keys as a command may have.
+    // Math.max(...counts) would overflow the stack for a command with very many keys.
     if (!c.mayWalk(counts.reduce((most, count) => count > most ? count : most))) return;
     replyStreams(c, served);
     for (const [i, count] of counts.entries()) {
@@ -73,7 +77,7 @@ function xread(c: CommandContext): void {
   c.hits = hits;
   c.misses = misses;
   if (blockMs < 0 || c.isInTransaction) return c.reply.nilArray();
-  // A client enters itself while nothing can be added.
+  // Block only under the lock, so that no entry can be added before the client is registered.
   if (!c.isLocked) c.needsLock = true;
   else wait(c, given, ids, streams);
 }
@@ -100,10 +104,10 @@ function wait(
   });
 }
 
-/** Of a client that waits: its ID is one that it has seen. */
+/** Whether to unblock a client: the stream has an entry after the ID that `wait()` recorded. */
 function hasEntries(c: CommandContext): boolean {
   const { argCount, stream: access } = c, seen = new StreamId(), first = new StreamId();
-  // Nothing may be replied here.
+  // Check the type directly, because this function must not reply with WRONGTYPE.
   if (c.findForChange(argCount - 2) === 0 || c.type !== TYPE_STREAM) return false;
   access.openFound();
   return readId(c, argCount - 1, seen) && countBehind(c, seen, first, 1) > 0;

@@ -19,13 +19,13 @@ import {
 } from "./deduplication.ts";
 import { hasLogSpaceFor, planTrim, trim } from "./trimming.ts";
 
-/** Of the entry that is added, and of the last one of its stream. */
+/** Scratch IDs for XADD: the new entry's ID and the stream's last ID. */
 const next = new StreamId();
 const last = new StreamId();
 
 /**
- * Finds the ID that an entry gets, after the last one of its stream; false: there is none, and the error is the reply. The machine's
- * clock counts: clients compare IDs with their own.
+ * Sets `next` to the new entry's ID, which must exceed `last`. Returns false after replying with an
+ * error. Generated IDs use wall-clock time, because clients compare them with their own clocks.
  */
 function findNext(c: CommandContext, { id, idKind }: AddArguments): boolean {
   let isNew = true;

@@ -1,4 +1,4 @@
-// Removes the oldest entries of a stream, for XADD and XTRIM.
+// Trimming of a stream's oldest entries, for XADD and XTRIM.
 import { StreamId } from "../../bytes/stream_id.ts";
 import { ROW_LOG_BYTES } from "../../keyspace/stream_access.ts";
 import type { Group, Stream } from "../../store/store.ts";
@@ -11,7 +11,7 @@ const NODE_ENTRIES = 100;
 const NODE_BYTES = 4_096;
 const START = new StreamId();
 
-/** Consecutive entries. */
+/** A range of consecutive entries. */
 interface Run {
   readonly first: StreamId;
   last: StreamId;
@@ -45,7 +45,7 @@ export function planTrim(
   return { runs: [{ first: START, last, count }], references };
 }
 
-/** Up to `countMax` of the oldest entries that every group has read and acknowledged. */
+/** Returns up to `countMax` of the oldest entries that every group has read and acknowledged. */
 function acknowledgedRuns(
   stream: Stream,
   groups: readonly Group[],
@@ -85,7 +85,10 @@ export function hasLogSpaceFor(
   return rows <= 1 || c.hasLogSpace(otherBytes + ROW_LOG_BYTES * (rows + 1));
 }
 
-/** Returns the number of removed entries. The caller ends the change. */
+/**
+ * Applies the plan and returns the number of removed entries. The caller must call
+ * `c.stream.end()`.
+ */
 export function trim(c: CommandContext, { runs, references }: TrimPlan): number {
   let removed = 0;
   for (const { group, id } of references) acknowledge(c, group, id);

@@ -1,14 +1,14 @@
-// Counting and finding bits in the bytes of a string; knows no command.
+// Bit counting and bit search over string values.
 import { Buffer } from "node:buffer";
 import type { StringValue } from "../../store/store.ts";
 
 const PIECE_BYTES = 65_536;
-/** Long runs of the same byte are compared natively, so many bytes at a time. */
+/** Long runs of one byte value are compared natively, in chunks of this size. */
 const RUN_BYTES = 16_384;
 const ZEROS = new Uint8Array(RUN_BYTES);
 const ONES = new Uint8Array(RUN_BYTES).fill(0xff);
 
-/** The bits that are set from bit `from` up to, not with, bit `to`. Throws where the value ends before. */
+/** Counts the set bits in the bit range `[from, to)`. Throws if the value ends before `to`. */
 export function countOnes(value: StringValue, from: number, to: number): number {
   let ones = 0;
   forPieces(value, from, to, (bytes, start, firstMask, lastMask) => {
@@ -23,9 +23,9 @@ export function countOnes(value: StringValue, from: number, to: number): number 
   return ones;
 }
 
-/** The first bit of that value from bit `from` up to, not with, bit `to`; −1 if there is none. */
+/** Returns the offset of the first bit in `[from, to)` that equals `wanted`, or −1. */
 export function findBit(value: StringValue, wanted: number, from: number, to: number): number {
-  // Turned over, the search is always for a bit that is set.
+  // Invert the bytes when looking for a 0, so that the search is always for a set bit.
   const turn = wanted === 1 ? 0 : 0xff;
   let found = -1;
   forPieces(value, from, to, (bytes, start, firstMask, lastMask) => {
@@ -42,8 +42,9 @@ export function findBit(value: StringValue, wanted: number, from: number, to: nu
 }
 
 /**
- * Calls `use` with the bytes that hold the bits `[from, to)`, piece by piece, the bit at which a piece starts and
- * which bits of its first and last byte count; until it gives false.
+ * Calls `use` for each contiguous piece of the bit range `[from, to)` until it returns false.
+ * `start` is the piece's bit offset. The masks select the bits of its first and last byte that are
+ * in range.
  */
 function forPieces(
   value: StringValue,
@@ -65,7 +66,7 @@ function forPieces(
   }
 }
 
-/** Where the first byte in `[from, to)` is that is not `same`, 0 or 255; `to` if there is none. */
+/** Returns the index of the first byte in `[from, to)` that is not `same` (0 or 255), or `to`. */
 function runEnd(bytes: Uint8Array, from: number, to: number, same: number): number {
   const run = same === 0 ? ZEROS : ONES;
   let at = from;
@@ -83,8 +84,8 @@ function runEnd(bytes: Uint8Array, from: number, to: number, same: number): numb
 }
 
 /**
- * How many words of 8 bytes at the beginning are `same`: all of them, or up to 7 less than there are. The compiler has no
- * BigInt made for them, so this takes a third of what words of 4 bytes take.
+ * Counts the leading 8-byte words that equal `same`, rounded down to a multiple of 8. V8 allocates
+ * no BigInt here, so this takes a third of the time of a loop over 4-byte words.
  */
 function runOfLongs(longs: BigInt64Array, same: bigint): number {
   const end = longs.length - 7;
@@ -97,15 +98,15 @@ function runOfLongs(longs: BigInt64Array, same: bigint): number {
   return i;
 }
 
-/** The whole words of `bytes[from..to)`, whose first byte lies at a word's. */
+/** Returns a view of the whole words in `bytes[from..to)`. `from` must be word-aligned. */
 function wordsOf(bytes: Uint8Array, from: number, to: number): Int32Array {
   const count = (to - from) >> 2;
   return count > 0 ? new Int32Array(bytes.buffer, bytes.byteOffset + from, count) : NO_WORDS;
 }
 
 /**
- * Carry-save adders (Harley and Seal): of 8 words at a time only the eights are counted, the rest is carried on. Half of
- * what counting each word takes.
+ * Counts set bits with Harley-Seal carry-save adders, which need one population count per 8 words.
+ * This takes half the time of counting each word.
  */
 function onesOfWords(words: Int32Array): number {
   const end = words.length - 7;
@@ -146,7 +147,7 @@ function onesOf(word: number): number {
   return Math.imul((fours + (fours >>> 4)) & 0x0f0f0f0f, 0x01010101) >>> 24;
 }
 
-/** Word by word where the bytes lie so that words can be read. */
+/** Counts the set bits in `bytes[from..to)`, a word at a time in the aligned part. */
 function onesOfBytes(bytes: Uint8Array, from: number, to: number): number {
   let ones = 0, at = from;
   while (at < to && ((bytes.byteOffset + at) & 3) !== 0) ones += onesOf(bytes[at++]);

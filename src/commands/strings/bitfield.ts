@@ -1,4 +1,4 @@
-// BITFIELD: integers of 1 to 64 bits anywhere in a string; it knows no lock and no protocol.
+// BITFIELD and BITFIELD_RO: integers of 1 to 64 bits at any bit offset of a string.
 import {
   BIT_OFFSET,
   BITFIELD_OVERFLOW,
@@ -34,9 +34,9 @@ interface Operation {
 
 const OVERFLOWS: readonly Overflow[] = ["WRAP", "SAT", "FAIL"];
 const NAMES = ["GET", "SET", "INCRBY"] as const;
-/** As in Redis: the bits of 512 MiB may be asked for, whatever the longest value is. */
+/** As in Redis, any offset within 512 MiB may be read, regardless of the value size limit. */
 const BIT_OFFSETS_MAX = 2n ** 32n;
-/** A field spans at most so many bytes. */
+/** An unaligned 64-bit field spans 9 bytes. */
 const FIELD_BYTES_MAX = 9;
 
 /** BITFIELD key [GET type offset | [OVERFLOW WRAP | SAT | FAIL] SET type offset value | INCRBY type offset n ...] */
@@ -54,7 +54,7 @@ function bitfield(c: CommandContext): void {
   if (bytesMin > c.services.settings.valueBytesMax) return c.reply.error(BIT_OFFSET);
   const isLonger = bytesMin > (isThere ? c.valueBytes : 0);
   const span = bytesMin - from;
-  // Longer than its arguments, and logged as a whole.
+  // The whole changed span is logged, and it can be much longer than the arguments.
   if (span > INLINE_VALUE_BYTES_MAX && bytesMin <= LONG_VALUE_BYTES_MAX && !c.hasLogSpace(span)) {
     return;
   }
@@ -69,7 +69,7 @@ function bitfield(c: CommandContext): void {
     }
     const wanted = operation.name === "INCRBY"
       ? old + operation.operand
-      // As in Redis, a negative number for an unsigned field is a large one.
+      // As in Redis, a negative value for an unsigned field wraps to a large one.
       : operation.isSigned
       ? operation.operand
       : BigInt.asUintN(64, operation.operand);
@@ -83,7 +83,7 @@ function bitfield(c: CommandContext): void {
     c.reply.bigInteger(operation.name === "SET" ? old : value);
   }
   if (hasChanged || isLonger) c.string.changed(1, from, bytesMin);
-  // As in Redis, not of a value that became longer while every operation failed.
+  // As in Redis, there is no event if the value grew but every operation failed.
   if (hasChanged) c.notify("setbit", 1);
 }
 
@@ -96,7 +96,7 @@ function bitfieldRo(c: CommandContext): void {
   for (const operation of operations) c.reply.bigInteger(readField(c, operation));
 }
 
-/** Null if the arguments are wrong, and then the error is the reply. */
+/** Parses the operations. Returns null after replying with an error. */
 function readOperations(c: CommandContext, isReadOnly: boolean): Operation[] | null {
   const operations: Operation[] = [];
   let overflow: Overflow = "WRAP", hasChange = false;
@@ -128,7 +128,7 @@ function readOperations(c: CommandContext, isReadOnly: boolean): Operation[] | n
   return isReadOnly && hasChange ? failed(BITFIELD_READ_ONLY) : operations;
 }
 
-/** `i1` to `i64`, `u1` to `u63`; null for anything else. */
+/** Parses a type from `i1` to `i64` or `u1` to `u63`. Returns null for anything else. */
 function readType(c: CommandContext, index: number): { isSigned: boolean; bits: number } | null {
   const match = /^([iu])([1-9]\d?)$/.exec(c.argText(index));
   if (match === null) return null;
@@ -136,7 +136,10 @@ function readType(c: CommandContext, index: number): { isSigned: boolean; bits: 
   return bits > (isSigned ? 64 : 63) ? null : { isSigned, bits };
 }
 
-/** In bits; `#2` counts fields of this type. −1 if it is wrong or too far. */
+/**
+ * Parses a bit offset, where `#n` means n times the field width. Returns −1 if it is invalid or too
+ * large.
+ */
 function readOffset(c: CommandContext, index: number, bits: number): number {
   const isCounted = c.argLength(index) > 0 && c.argBytes(index)[0] === 35; // '#'
   const given = parseBigInteger(c.bytes, c.argStart(index) + (isCounted ? 1 : 0), c.argEnd(index));
@@ -145,7 +148,7 @@ function readOffset(c: CommandContext, index: number, bits: number): number {
   return offset >= BIT_OFFSETS_MAX ? -1 : Number(offset);
 }
 
-/** The field's bytes as one number; bytes past the value's end are zeros. */
+/** Reads `count` bytes as a big-endian integer. Bytes past the end of the value are zero. */
 function readBytes(c: CommandContext, first: number, count: number): bigint {
   let value = 0n;
   const length = c.ref === 0 ? 0 : c.valueBytes;
@@ -170,7 +173,9 @@ function writeField(c: CommandContext, { offset, bits }: Operation, value: bigin
   }
 }
 
-/** The bytes that hold a field, at most FIELD_BYTES_MAX, and how many bits of the last lie behind it. */
+/**
+ * Returns the byte range that holds a field, and how many bits of the last byte follow the field.
+ */
 function placeOf(
   offset: number,
   bits: number,
@@ -184,7 +189,7 @@ function mask(bits: number): bigint {
   return (1n << BigInt(bits)) - 1n;
 }
 
-/** The value as the type and the overflow policy have it; null: it fails. */
+/** Applies the overflow policy to `wanted`. Returns null if it overflows under FAIL. */
 function fitted(wanted: bigint, { bits, isSigned, overflow }: Operation): bigint | null {
   const min = isSigned ? -(1n << BigInt(bits - 1)) : 0n;
   const max = isSigned ? (1n << BigInt(bits - 1)) - 1n : mask(bits);

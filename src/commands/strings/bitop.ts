@@ -1,7 +1,8 @@
-// BITOP: bytewise operations over several strings into one.
+// BITOP: bitwise operations between strings.
 //
-// Short strings are worked on under the locks of all keys. Longer results are made without lock, from copies and pinned
-// blocks, and stored under the locks again; made anew there if a source has changed meanwhile.
+// Short strings are combined with all keys locked. A longer result is computed without locks, from
+// copies and pinned blocks, and then stored under the locks. If a source has changed in between,
+// the result is recomputed under the locks.
 import { BITOP_NOT_KEYS, SYNTAX } from "../../protocol/error_replies.ts";
 import { startsWith } from "../../bytes/piecewise_bytes.ts";
 import {
@@ -17,7 +18,7 @@ import { FlatBytes } from "./value_reading.ts";
 
 const OPERATIONS = ["AND", "OR", "XOR", "NOT", "DIFF", "DIFF1", "ANDOR", "ONE"] as const;
 type Operation = typeof OPERATIONS[number];
-/** What is done with each byte of the result and of one source. */
+/** How a source byte is merged into the result byte. */
 type Step = "SET" | "NOT" | "AND" | "OR" | "XOR" | "AND_NOT" | "NOT_AND";
 /** These combine the first source with the union of all others. */
 const LAST_STEPS: Readonly<Partial<Record<Operation, Step>>> = {
@@ -28,10 +29,10 @@ const LAST_STEPS: Readonly<Partial<Record<Operation, Step>>> = {
 const DESTINATION = 2;
 const FIRST_SOURCE = 3;
 const CHUNK_BYTES = 65_536;
-/** Bytes of all sources together that are worked on under the locks: about 50 µs. */
+/** The largest total source size that is combined under the locks. It takes about 50 µs. */
 const LOCKED_BYTES_MAX = 131_072;
 
-/** A source that was found; its page is −1 if it is no block. */
+/** A source string. `page` is the first page of its block, or −1 if it is not a block. */
 interface Source {
   readonly value: StringValue;
   readonly page: number;
@@ -39,7 +40,7 @@ interface Source {
 
 const ABSENT: Source = { value: new FlatBytes(new Uint8Array(0)), page: -1 };
 
-/** What the staged result was made of; a worker runs one command at a time. */
+/** The sources of the staged result. One variable suffices: a worker runs one command at a time. */
 let madeOf: readonly Source[] = [];
 
 /** BITOP operation destkey key [key ...] */
@@ -65,7 +66,7 @@ function bitop(c: CommandContext): void {
     if (!c.string.putBytes(DESTINATION, result, c.defaultExpiry(DESTINATION))) return;
     c.notify("set", DESTINATION);
   } else if (staged !== null && staged.block.lengthBytes === lengthBytes) {
-    // A source that is written all the time would be another one each time: then it is made under the locks.
+    // If a source has changed, recompute under the locks. Retrying might never end for a hot key.
     if (!areSame(sources, madeOf)) fillResult(c, staged.block, operation, sources);
     if (!c.string.putFresh(DESTINATION, c.defaultExpiry(DESTINATION))) return;
     c.notify("set", DESTINATION);
@@ -76,7 +77,7 @@ function bitop(c: CommandContext): void {
   c.reply.integer(lengthBytes);
 }
 
-/** What `findForChange()` found, to be read under the lock only. */
+/** Returns the string that `findForChange()` found. It is valid only while the lock is held. */
 function sourceFound(c: CommandContext): Source {
   if (c.ref === 0) return ABSENT;
   const { shard, ref } = c;
@@ -87,7 +88,7 @@ function sourceFound(c: CommandContext): Source {
   return { value: stringValue(shard, ref), page };
 }
 
-/** Makes the result without lock; the sources stay pinned until it is stored or given up. */
+/** Computes the result without locks. The sources stay pinned until it is stored or discarded. */
 function stageResult(c: CommandContext, operation: Operation): boolean {
   const sources: Source[] = [], pins: PinnedBlock[] = [];
   for (let index = FIRST_SOURCE; index < c.argCount; index++) {
@@ -101,7 +102,7 @@ function stageResult(c: CommandContext, operation: Operation): boolean {
     c.unlockReading(shard);
   }
   const lengthBytes = longest(sources);
-  // No less than one byte: what has become small meanwhile is made under the locks.
+  // Stage at least one byte. If the sources have shrunk, the retry combines them under the locks.
   const block = c.string.stageBlock(DESTINATION, Math.max(1, lengthBytes), pins);
   if (block === null) return false;
   madeOf = sources;
@@ -109,7 +110,7 @@ function stageResult(c: CommandContext, operation: Operation): boolean {
   return true;
 }
 
-/** Fills a block as long as the longest source. */
+/** Writes the result into `block`, which is as long as the longest source. */
 function fillResult(
   c: CommandContext,
   block: Block,
@@ -123,7 +124,7 @@ function fillResult(
   }
 }
 
-/** The result's bytes from `offset` on, as many as `into` takes; short sources go on with zeros. */
+/** Fills `into` with the result from byte `offset` on. Shorter sources are padded with zeros. */
 function combine(
   c: CommandContext,
   operation: Operation,
@@ -142,11 +143,12 @@ function combine(
   };
   const lastStep = LAST_STEPS[operation], first = lastStep === undefined ? 0 : 1;
   apply(operation === "NOT" ? "NOT" : "SET", sources[first].value);
-  // For ONE: the bits that several sources have, and those that the current one shares with earlier ones.
+  // For ONE: `repeated` has the bits set in more than one source, and `shared` the bits that the
+  // current source has in common with earlier ones.
   const repeated = new Uint8Array(operation === "ONE" ? into.length : 0), shared = repeated.slice();
   for (let n = first + 1; n < sources.length; n++) {
     const { value } = sources[n];
-    // A thousand sources of 64 MiB take a minute.
+    // Keep up the heartbeat: a thousand sources of 64 MiB take a minute.
     c.services.signOfLife();
     if (operation === "ONE") {
       shared.set(into);
@@ -159,7 +161,10 @@ function combine(
   if (lastStep !== undefined) apply(lastStep, sources[0].value);
 }
 
-/** Word by word where both lie so that words can be read, which takes a quarter of the time. */
+/**
+ * Merges `bytes` into `into` at index `at`. If both are aligned it works a word at a time, which is
+ * four times as fast.
+ */
 function merge(
   operation: Step,
   into: Uint8Array,
@@ -175,7 +180,7 @@ function merge(
   mergeEach(operation, into, at, bytes, words * 4);
 }
 
-/** Merges `from`, from element `first` on, into as many elements of `into` behind `at`. */
+/** Merges `from[i]` into `into[at + i]` for every i from `first` on. */
 function mergeEach(
   operation: Step,
   into: Uint8Array | Int32Array,
@@ -226,7 +231,10 @@ function longest(sources: readonly Source[]): number {
   return sources.reduce((most, { value }) => Math.max(most, value.lengthBytes), 0);
 }
 
-/** A pinned block is never changed, so its page and length say that it is the same. */
+/**
+ * Whether the sources are unchanged. A pinned block never changes, so its page and length identify
+ * its content.
+ */
 function areSame(now: readonly Source[], then: readonly Source[]): boolean {
   return now.every(({ value, page }, i) => {
     const was = then[i];

@@ -1,4 +1,4 @@
-// Commands for the bits of strings; bit 0 is the highest of the first byte. They know no lock and no protocol.
+// SETBIT, GETBIT, BITCOUNT and BITPOS. Bit 0 is the most significant bit of the first byte.
 import { BIT_ARGUMENT, BIT_OFFSET, BIT_VALUE, SYNTAX } from "../../protocol/error_replies.ts";
 import { countOnes, findBit } from "./bit_search.ts";
 import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
@@ -7,13 +7,13 @@ import type { StringValue } from "../../store/store.ts";
 import { argPosition } from "./string_ranges.ts";
 import { searchAside, type StringSearch } from "./value_reading.ts";
 
-/** As in Redis: the bits of 512 MiB may be asked for, whatever the longest value is. */
+/** As in Redis, any offset within 512 MiB may be read, regardless of the value size limit. */
 const BIT_OFFSETS_MAX = 2 ** 32;
 
-/** A MiB takes 0.1 to 0.4 ms. */
+/** 1 MiB, which takes 0.1 to 0.4 ms to scan. */
 const BITS_PER_STEP = 2 ** 23;
 
-/** The bit offset that argument `index` means; −1 if it means none, and then the error is the reply. */
+/** Parses argument `index` as a bit offset. Returns −1 after replying with an error. */
 function readOffset(c: CommandContext, index: number, offsetsMax: number): number {
   const offset = c.argInteger(index);
   if (offset >= 0 && offset < offsetsMax) return offset;
@@ -33,7 +33,7 @@ function setbit(c: CommandContext): void {
   const isLonger = !isThere || at >= c.valueBytes;
   if (!c.string.openString(1, at + 1)) return;
   const old = c.byteAt(at), byte = bit === 1 ? old | mask : old & ~mask;
-  // As in Redis, a bit that is so already is no change, for the log and for those who watch.
+  // As in Redis, setting a bit to its current value is not logged and does not trigger WATCH.
   if (isLonger || byte !== old) {
     c.string.setByte(at, byte);
     c.string.changed(1, at, at + 1);
@@ -54,13 +54,13 @@ function getbit(c: CommandContext): void {
   c.reply.integer((c.byteAt(at) & (128 >> offset % 8)) === 0 ? 0 : 1);
 }
 
-/** First and last of a range; empty if the first is after the last. */
+/** An inclusive range. It is empty if `first > last`. */
 interface BitRange {
   first: number;
   last: number;
 }
 
-/** Start and end as Redis counts them, in units of which there are `total`. */
+/** Resolves negative indexes and clamps the range to `total` units, as Redis does. */
 function clamped(start: number, end: number, total: number): BitRange {
   return {
     first: start < 0 ? Math.max(0, total + start) : start,
@@ -68,12 +68,14 @@ function clamped(start: number, end: number, total: number): BitRange {
   };
 }
 
-/** 8 for BYTE, 1 for BIT, 0 for another word. */
+/** Returns 8 for BYTE, 1 for BIT, and 0 for any other argument. */
 function bitsPerUnit(c: CommandContext, index: number): number {
   return c.argIs(index, "BIT") ? 1 : c.argIs(index, "BYTE") ? 8 : 0;
 }
 
-/** Looks at the bits `[from, to)`, some at a time, until `isFound` says that it is enough. */
+/**
+ * Creates a search that passes the bits `[from, to)` to `isFound` in steps, until it returns true.
+ */
 function searchOf(
   from: number,
   to: number,
@@ -98,7 +100,7 @@ function onesIn(value: StringValue, from: number, to: number): StringSearch {
   }, (reply) => reply.integer(ones));
 }
 
-/** BITCOUNT key [start [end [BYTE | BIT]]]. A start without an end is Valkey's. */
+/** BITCOUNT key [start [end [BYTE | BIT]]]. As in Valkey, `end` may be omitted. */
 function bitcount(c: CommandContext): void {
   if (c.argCount > 5) return c.reply.error(SYNTAX);
   const start = c.argCount > 2 ? argPosition(c, 2) : 0,
@@ -132,7 +134,7 @@ function bitpos(c: CommandContext): void {
   searchAside(c, (value) => {
     const { first, last } = clamped(start, end, value.lengthBytes * 8 / unit);
     const to = (last + 1) * unit;
-    // A string without an end given is followed by zeros.
+    // Without an explicit end, the string counts as padded with zeros.
     let found = first <= last && wanted === 0 && !hasEnd ? to : -1;
     return searchOf(first * unit, to, (from, until) => {
       const at = findBit(value, wanted, from, until);

@@ -1,6 +1,7 @@
-// INCREX: a counter that stays within bounds and may expire, as budgets and limits of requests need it.
+// INCREX: a bounded counter with an optional TTL, for budgets and rate limits.
 //
-// A sum out of bounds changes nothing, neither value nor expiry, unless SATURATE takes it to the bound.
+// If the sum is out of bounds, neither the value nor the TTL changes, unless SATURATE clamps the
+// sum to the bound.
 import { NOT_A_FLOAT, SYNTAX } from "../../protocol/error_replies.ts";
 import {
   addLongDoubles,
@@ -32,7 +33,9 @@ const APPLIED_INFINITE = "ERR applied increment would be Infinity";
 const MINUS = 0x2d;
 const APPLIED_OVERFLOW = "ERR applied increment would overflow";
 
-/** What the running command asks for, as indexes of arguments, 0 for what is not given; one per worker. */
+/**
+ * The running command's options, reused by each call. Numbers are argument indexes, 0 if absent.
+ */
 const options = {
   isFraction: false,
   by: 0,
@@ -46,8 +49,10 @@ const options = {
 };
 
 /**
- * INCREX key [BYINT n | BYFLOAT f] [LBOUND n] [UBOUND n] [SATURATE] [EX s | PX ms | EXAT s | PXAT ms | PERSIST] [ENX]:
- * the new value, and what was added
+ * INCREX key [BYINT n | BYFLOAT f] [LBOUND n] [UBOUND n] [SATURATE]
+ * [EX s | PX ms | EXAT s | PXAT ms | PERSIST] [ENX]
+ *
+ * Replies with the new value and the increment that was applied.
  */
 function increx(c: CommandContext): void {
   if (!readOptions(c) || !isValidNumber(c, options.by, "Increment")) return;
@@ -66,7 +71,10 @@ function increx(c: CommandContext): void {
   else addWhole(c, expiresAtMs);
 }
 
-/** False: they are wrong, and the error is the reply. Each may come once, in any order. */
+/**
+ * Parses the options, each at most once and in any order. Returns false after replying with an
+ * error.
+ */
 function readOptions(c: CommandContext): boolean {
   options.by =
     options.lower =
@@ -108,7 +116,10 @@ function isValidNumber(c: CommandContext, index: number, name: string): boolean 
   return given !== null || failed(c, `ERR ${name} is not a valid float`);
 }
 
-/** The bounds are valid numbers. One that is not given is the largest finite number of its sign. */
+/**
+ * Whether LBOUND exceeds UBOUND. Both must be valid numbers. A missing bound counts as the largest
+ * finite number of its sign.
+ */
 function areBoundsCrossed(c: CommandContext): boolean {
   const { lower, upper } = options;
   if (options.isFraction) {
@@ -121,9 +132,9 @@ function areBoundsCrossed(c: CommandContext): boolean {
   return bigArgument(c, lower, "LBOUND")! > bigArgument(c, upper, "UBOUND")!;
 }
 
-// ---- whole numbers ----------------------------------------------------------------------------------
+// ---- integers ----
 
-/** Within 2^53 it takes no allocation. */
+/** Adds an integer. Does not allocate while all numbers are within ±2^53. */
 function addWhole(c: CommandContext, expiresAtMs: number): void {
   const { by, lower, upper } = options;
   const increment = by === 0 ? 1 : c.argInteger(by);
@@ -133,7 +144,7 @@ function addWhole(c: CommandContext, expiresAtMs: number): void {
   if (isThere && !c.requireString()) return;
   const old = isThere ? c.valueInteger() : 0;
   let sum = old + increment;
-  // What is beyond 2^53, no number at all, or wrong.
+  // The slow path handles numbers beyond 2^53 and values that are not integers.
   if (!Number.isSafeInteger(sum) || !(least <= most)) return addBig(c, isThere, expiresAtMs);
   if (sum < least || sum > most) {
     if (!options.saturates) return replyWhole(c, old, 0);
@@ -172,7 +183,7 @@ function addBig(c: CommandContext, isThere: boolean, expiresAtMs: number): void 
   replyBig(c, sum, applied);
 }
 
-/** Null: it is none, and the first such error is the reply. */
+/** Parses argument `index` as an int64. Returns null after replying with an error. */
 function bigArgument(c: CommandContext, index: number, name: string): bigint | null {
   const given = parseBigInteger(c.bytes, c.argStart(index), c.argEnd(index));
   if (given === null) c.reply.error(`ERR ${name} is not an integer or out of range`);
@@ -197,7 +208,7 @@ function replyBig(c: CommandContext, value: bigint, applied: bigint): void {
   c.reply.bigInteger(applied);
 }
 
-// ---- fractions --------------------------------------------------------------------------------------
+// ---- floats ----
 
 function addFraction(c: CommandContext, expiresAtMs: number): void {
   const { by, lower, upper } = options;
@@ -232,19 +243,22 @@ function addFraction(c: CommandContext, expiresAtMs: number): void {
   replyFractions(c, sum, applied);
 }
 
-/** Null if the bound is infinite or not given. */
+/** Parses a float bound. Returns null if it is infinite or absent. */
 function fractionBound(c: CommandContext, index: number): LongDouble | null {
   const given = index === 0 ? null : parseLongDoubleBytes(c.argBytes(index));
   return given === INFINITE ? null : given;
 }
 
-/** 1 or −1 for an infinite bound, otherwise 0. */
+/** Returns 1 or −1 for an infinite bound, otherwise 0. */
 function infinitySign(c: CommandContext, index: number): number {
   if (index === 0 || fractionBound(c, index) !== null) return 0;
   return c.bytes[c.argStart(index)] === MINUS ? -1 : 1;
 }
 
-/** The bound that a sum lies beyond; undefined: it lies within them, null: beyond all numbers, and there is no bound. */
+/**
+ * Returns the bound that `sum` exceeds, or undefined if it is within bounds. Returns null if the
+ * sum overflowed and there is no bound on that side.
+ */
 function boundFor(
   sum: LongDouble | typeof INFINITE,
   increment: LongDouble,
@@ -262,15 +276,15 @@ function replyFractions(c: CommandContext, value: LongDouble, applied: LongDoubl
   c.reply.decimal(formatLongDouble(applied));
 }
 
-// ---- expiry -----------------------------------------------------------------------------------------
+// ---- expiry ----
 
-/** When the counter that `findForChange()` found, or a new one, expires from now on; 0: never. */
+/** Returns the counter's new expiry time, or 0 for none. Call it after `findForChange()`. */
 function expiryFor(c: CommandContext, isThere: boolean, givenMs: number): number {
   const oldMs = isThere ? c.expiresAtMs : 0;
   if (givenMs !== 0 && options.onlyNew && oldMs !== 0) options.form = null;
   if (options.form !== null) return givenMs;
   if (options.persists) {
-    // Only what had an end gets an event.
+    // Raise the `persist` event only if the key had a TTL.
     options.persists = oldMs !== 0;
     return 0;
   }

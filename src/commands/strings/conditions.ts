@@ -10,9 +10,9 @@ import { searchAside } from "./value_reading.ts";
 
 export interface ValueCondition {
   readonly word: string;
-  /** It compares the value's digest instead of the value. */
+  /** Compares the value's digest instead of the value. */
   readonly isDigest: boolean;
-  /** It holds if they are equal, instead of if they differ. */
+  /** True if the condition requires equality, false if it requires inequality. */
   readonly wantsEqual: boolean;
 }
 
@@ -24,13 +24,13 @@ const CONDITIONS: readonly ValueCondition[] = [
 ];
 const DIGEST_DIGITS = 16;
 
-/** The condition that argument `index` names, or null. */
+/** Returns the condition that argument `index` names, or null. */
 export function valueCondition(c: CommandContext, index: number): ValueCondition | null {
   for (const condition of CONDITIONS) if (c.argIs(index, condition.word)) return condition;
   return null;
 }
 
-/** The error for an operand at argument `index` that cannot be compared, or null. */
+/** Returns the error text if the operand at argument `index` is invalid, otherwise null. */
 export function operandError(
   c: CommandContext,
   { word, isDigest }: ValueCondition,
@@ -43,7 +43,7 @@ export function operandError(
     : `ERR must be exactly ${DIGEST_DIGITS} hexadecimal characters`;
 }
 
-/** Evaluates the condition for the string that was found and opened. */
+/** Evaluates the condition against the current string, which must be open for reading. */
 export function holds(
   c: CommandContext,
   { isDigest, wantsEqual }: ValueCondition,

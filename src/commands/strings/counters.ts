@@ -1,4 +1,4 @@
-// Commands that count: INCR and its kin, over the whole range of signed 64-bit numbers.
+// INCR, DECR, INCRBY and DECRBY, over the full range of signed 64-bit integers.
 import { DECREMENT_OVERFLOW, NO_OVERFLOW } from "../../protocol/error_replies.ts";
 import {
   INT64_MAX,
@@ -19,7 +19,7 @@ function addOne(sign: 1 | -1): (c: CommandContext) => void {
 function addArgument(sign: 1 | -1): (c: CommandContext) => void {
   return (c) => {
     const small = c.argInteger(2);
-    // 0 less it, because a −0 would be stored with its sign.
+    // `-small` could be −0, which would be stored with its sign.
     if (small === small) return add(c, sign === 1 ? small : 0 - small);
     const given = parseBigInteger(c.bytes, c.argStart(2), c.argEnd(2));
     if (given === null) c.failNotInteger();
@@ -28,7 +28,7 @@ function addArgument(sign: 1 | -1): (c: CommandContext) => void {
   };
 }
 
-/** Sums within 2^53 take no allocation. */
+/** Adds `delta` to the key. Does not allocate while the sum is within ±2^53. */
 function add(c: CommandContext, delta: number): void {
   let old = 0, expiresAtMs = 0;
   if (c.findForChange(1) !== 0) {
@@ -41,7 +41,7 @@ function add(c: CommandContext, delta: number): void {
   else if (c.string.putInteger(1, sum, expiresAtMs)) c.reply.integer(sum);
 }
 
-/** Adds to what `findForChange()` found, a string or nothing. */
+/** Adds `delta` with BigInt arithmetic. `findForChange()` must have found a string or no key. */
 function addBig(c: CommandContext, delta: bigint): void {
   let old: bigint | null = 0n, expiresAtMs = 0;
   if (c.ref !== 0) {

@@ -14,9 +14,12 @@ import { FlatBytes } from "./value_reading.ts";
 
 const NOTHING = new FlatBytes(new Uint8Array(0));
 
-/** The two values, copied while they are read, or pinned; used after the lock. */
+/** The two values, copied or pinned during the read and compared after it. */
 const values: (FlatBytes | PinnedBlock)[] = [NOTHING, NOTHING];
-/** All that was pinned: a value once for each time that the keys were read, as they are again where one is compressed. */
+/**
+ * Every pin taken. A value can be pinned repeatedly, because the keys are read again if one is
+ * compressed.
+ */
 const pins: PinnedBlock[] = [];
 let areStrings = true;
 
@@ -27,7 +30,7 @@ interface Options {
   readonly lengthMin: number;
 }
 
-/** A run of equal bytes, in both values. */
+/** A run of equal bytes, with its offset in each value. */
 interface Match {
   readonly a: number;
   readonly b: number;
@@ -85,7 +88,7 @@ function begin(): void {
 
 function takeValue(c: CommandContext, index: number): void {
   values[index - 1] = NOTHING;
-  if (index === 1) areStrings = true; // the group may run again
+  if (index === 1) areStrings = true; // the read may be retried
   if (c.find(index) === 0) return;
   if (c.type !== TYPE_STRING) areStrings = false;
   else if (c.openRead() >= 0) {
@@ -119,7 +122,7 @@ function readOptions(c: CommandContext): Options | null {
   return { wantsLength, wantsMatches, wantsLengths, lengthMin };
 }
 
-/** Length of the longest common subsequence of each two beginnings, row by row of `a`. */
+/** Builds the table of LCS lengths for all pairs of prefixes, with one row per prefix of `a`. */
 function lengths(a: Uint8Array, b: Uint8Array): Uint32Array {
   const width = b.length + 1, table = new Uint32Array((a.length + 1) * width);
   for (let i = 1; i <= a.length; i++) {
@@ -132,7 +135,10 @@ function lengths(a: Uint8Array, b: Uint8Array): Uint32Array {
   return table;
 }
 
-/** Fills `common`, and `matches` from the last one to the first, as Redis lists them. */
+/**
+ * Backtracks through the table to fill `common` and `matches`. Matches come last to first, as in
+ * Redis.
+ */
 function walkBack(
   a: Uint8Array,
   b: Uint8Array,

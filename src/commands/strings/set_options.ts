@@ -1,4 +1,4 @@
-// The options of SET, in any order; it reads arguments and changes nothing.
+// Parsing of SET's options, which may come in any order.
 import { fromWallMs } from "../../clock.ts";
 import {
   invalidExpire,
@@ -11,24 +11,24 @@ import type { CommandContext } from "../context/context.ts";
 import { EX, EXAT, OUT_OF_RANGE, PX, PXAT, readMoment, type TimeForm } from "../moments.ts";
 import { type ValueCondition, valueCondition } from "./conditions.ts";
 
-/** Filled by `readSetOptions()`; one per worker, so that SET allocates nothing. */
+/** Filled by `readSetOptions()`. Each worker reuses one, so that SET allocates nothing. */
 export interface SetOptions {
   onlyAbsent: boolean;
   onlyPresent: boolean;
   keepsExpiry: boolean;
   repliesOld: boolean;
-  /** IFEQ and its relatives, and the argument with the operand. */
+  /** IFEQ, IFNE, IFDEQ or IFDNE. `operandIndex` is the argument index of its operand. */
   condition: ValueCondition | null;
   operandIndex: number;
-  /** 0 for never. A moment that is past is taken as it is. */
+  /** 0 for no expiry. May be in the past. */
   expiresAtMs: number;
-  /** From when on the value is stale; 0 for never. */
+  /** The time at which the value becomes stale, or 0 for no soft TTL. */
   softEndsAtMs: number;
-  /** The argument with the token of a lease under which the value was computed, 0 for none. */
+  /** The argument index of the LEASE token, or 0. */
   leaseIndex: number;
 }
 
-/** Reads the options from argument `from` on; false if they are wrong, and then the error is the reply. */
+/** Parses the options from argument `from` on. Returns false after replying with an error. */
 export function readSetOptions(c: CommandContext, from: number, options: SetOptions): boolean {
   options.onlyAbsent =
     options.onlyPresent =
@@ -42,7 +42,7 @@ export function readSetOptions(c: CommandContext, from: number, options: SetOpti
   for (let i = from; i < c.argCount; i++) {
     const asked = timeForm(c, i);
     if (asked !== null) {
-      // The same option may come twice, and the last one counts; two different ones contradict each other.
+      // An expiry option may be repeated, and the last one wins. Different ones conflict.
       if (options.keepsExpiry || (form !== null && form !== asked) || i + 1 === c.argCount) {
         return failed(c, SYNTAX);
       }
@@ -73,7 +73,10 @@ export function readSetOptions(c: CommandContext, from: number, options: SetOpti
   return options.expiresAtMs !== 0;
 }
 
-/** The end of a value and, before it, the soft one. Both come earlier by the same part of the time left, if there is a jitter. */
+/**
+ * Parses the expiry time and the soft TTL, which must end earlier. TTL jitter shortens both by the
+ * same fraction. Returns false after replying with an error.
+ */
 function readEnds(
   c: CommandContext,
   timeIndex: number,
@@ -105,8 +108,8 @@ function readCondition(c: CommandContext, index: number, options: SetOptions): b
 }
 
 /**
- * The moment at which what is stored now shall expire; 0 if the argument is wrong, and then the error is the
- * reply. Unlike EXPIRE, a time to live has to be above 0 here.
+ * Parses argument `index` as an expiry time, and applies TTL jitter if it is relative. Unlike in
+ * EXPIRE, the argument must be positive. Returns 0 after replying with an error.
  */
 export function readExpiry(
   c: CommandContext,
@@ -118,7 +121,7 @@ export function readExpiry(
   return form.isRelative && moment !== 0 ? c.jitteredExpiry(moment) : moment;
 }
 
-/** The same without the jitter of `--ttl-jitter`, for commands that give it to each of several keys. */
+/** Like `readExpiry()` without `--ttl-jitter`, for callers that apply the jitter themselves. */
 export function readGivenExpiry(
   c: CommandContext,
   index: number,
@@ -132,7 +135,7 @@ export function readGivenExpiry(
   return 0;
 }
 
-/** The time that the option at argument `index` gives, null if it is another option. */
+/** Returns the time form if argument `index` is EX, PX, EXAT or PXAT, otherwise null. */
 export function timeForm(c: CommandContext, index: number): TimeForm | null {
   const bytes = c.argEnd(index) - c.argStart(index);
   if (bytes === 2) return c.argIs(index, "EX") ? EX : c.argIs(index, "PX") ? PX : null;

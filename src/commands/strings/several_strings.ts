@@ -1,4 +1,4 @@
-// MSETEX and MGETX: strings of several keys, with the time that they live.
+// MSETEX and MGETX: multi-key string commands with TTLs.
 import { SYNTAX } from "../../protocol/error_replies.ts";
 import { TYPE_STRING } from "../../store/store.ts";
 import {
@@ -20,7 +20,7 @@ const FIRST_KEY = 2;
 const BAD_COUNT = "ERR invalid numkeys value";
 const PAIRS_MISSING = "ERR wrong number of key-value pairs";
 
-/** What the words behind the pairs ask for; one per worker. */
+/** The options that follow the key-value pairs, reused by each call. */
 const options = { onlyAbsent: false, onlyPresent: false, keepsExpiry: false, momentMs: 0 };
 let form: TimeForm | null = null;
 
@@ -35,7 +35,7 @@ function msetex(c: CommandContext): void {
   for (let i = FIRST_KEY; i < end; i += 2) {
     const isThere = (onlyAbsent || onlyPresent || keepsExpiry) && c.findForChange(i) !== 0;
     if (isThere ? onlyAbsent : onlyPresent) return c.reply.integer(0);
-    // Each by itself, so that the jitter parts them.
+    // Apply the jitter per key, so that the keys expire at different times.
     if (form !== null) expiries.push(form.isRelative ? c.jitteredExpiry(momentMs) : momentMs);
     else expiries.push(isThere && keepsExpiry ? c.expiresAtMs : c.defaultExpiry(i));
   }
@@ -48,7 +48,7 @@ function msetex(c: CommandContext): void {
   c.reply.integer(1);
 }
 
-/** Reads the words from argument `from` on; false if they are wrong, and then the error is the reply. */
+/** Parses the options from argument `from` on. Returns false after replying with an error. */
 function readOptions(c: CommandContext, from: number): boolean {
   options.onlyAbsent = options.onlyPresent = options.keepsExpiry = false;
   options.momentMs = 0;
@@ -73,13 +73,16 @@ function readOptions(c: CommandContext, from: number): boolean {
   return options.momentMs !== 0;
 }
 
-/** MGETX key [key ...]: of each key its value and what PTTL replies, −2 where there is no string. */
+/**
+ * MGETX key [key ...]. Replies with each key's value and PTTL, or with nil and −2 if it is not a
+ * string.
+ */
 function beginMgetx(c: CommandContext, keys: number): void {
   c.reply.array(keys * 2);
 }
 
 function mgetxOne(c: CommandContext, index: number): void {
-  // Most of all: a short value, where look-ahead saw the key.
+  // Fast path: a short value whose key the look-ahead has already located.
   if (c.seeHinted(index)) {
     c.replySeen();
     return replyTtl(c, 1);

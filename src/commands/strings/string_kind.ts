@@ -1,4 +1,4 @@
-// Strings as the commands for any key see them.
+// The string type's implementation of generic key commands such as DUMP, RESTORE and COPY.
 import { fillPieces } from "../../bytes/piecewise_bytes.ts";
 import { INTEGER_BYTES_MAX, parseBigInteger } from "../../bytes/number_format.ts";
 import { LONG_READ_BYTES } from "../../limits.ts";
@@ -8,9 +8,9 @@ import type { CommandContext } from "../context/context.ts";
 import { dumpLong } from "../context/long_dump.ts";
 import type { ValueKind } from "../value_kind.ts";
 
-/** Longer strings are `raw` in Redis. */
+/** The longest string that Redis reports as `embstr`. */
 const EMBEDDED_BYTES_MAX = 44;
-/** So much is copied in well below a millisecond. */
+/** Copying this much takes well under a millisecond. */
 const PIECE_BYTES = 262_144;
 const EMPTY = new Uint8Array();
 
@@ -28,7 +28,10 @@ export const STRING_KIND: ValueKind = {
   logBytes,
 };
 
-/** Any command reserves what a short one takes, and one in a block is not copied. */
+/**
+ * Returns the extra WAL space needed to log the value. Every command already reserves enough for a
+ * short value, and blocks are logged by reference.
+ */
 function logBytes({ valueBytes }: CommandContext): number {
   const isShort = valueBytes <= INLINE_VALUE_BYTES_MAX;
   return isShort || valueBytes > LONG_VALUE_BYTES_MAX ? 0 : valueBytes;
@@ -36,7 +39,7 @@ function logBytes({ valueBytes }: CommandContext): number {
 
 function dump(c: CommandContext): Uint8Array | undefined {
   if (c.valueBytes > LONG_READ_BYTES) {
-    // Under the lock alone: without it the length may be torn.
+    // This requires the lock, because a lock-free read of the length may be torn.
     if (c.openRead() >= 0) dumpPieces(c);
     return undefined;
   }
@@ -52,7 +55,10 @@ function dumpPieces(c: CommandContext): void {
   });
 }
 
-/** The value's bytes, until the next ones are asked for; undefined: the handler runs again, return without reply. */
+/**
+ * Returns the whole value, valid until the next read. Returns undefined if the handler will be
+ * retried, in which case it must not reply.
+ */
 export function wholeText(c: CommandContext): Uint8Array | undefined {
   const length = c.openRead();
   if (length < 0) return undefined;
@@ -69,7 +75,10 @@ function encoding(c: CommandContext): string {
   return bytes <= EMBEDDED_BYTES_MAX ? "embstr" : "raw";
 }
 
-/** Stores a value at argument 1 that is text of this type; false: no memory, return without reply. */
+/**
+ * Stores `value` at the key in argument 1 as a string or JSON document. Returns false if memory is
+ * short, in which case the handler must not reply.
+ */
 export function restoreText(
   c: CommandContext,
   value: Uint8Array,

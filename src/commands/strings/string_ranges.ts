@@ -1,4 +1,4 @@
-// Commands for parts of strings, and INCRBYFLOAT; they know no lock and no protocol.
+// GETRANGE, SUBSTR, SETRANGE and INCRBYFLOAT.
 import {
   NOT_A_FLOAT,
   NOT_FINITE,
@@ -18,12 +18,12 @@ import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_comm
 import type { CommandContext } from "../context/context.ts";
 
 const EMPTY = new Uint8Array(0);
-/** Longer texts are no numbers. */
+/** Values of this length or more are not parsed as floats. */
 const FLOAT_BYTES_MAX = 5_120;
-/** Beyond every length, and exact: where larger positions are cut. */
+/** Positions are clamped to this. It exceeds every length and is exact as a double. */
 const POSITION_MAX = 2 ** 52;
 
-/** A position of up to 64 bits, cut to ±2^52; NaN if the argument is no integer. */
+/** Parses argument `index` as an int64 clamped to ±2^52. Returns NaN if it is not an integer. */
 export function argPosition(c: CommandContext, index: number): number {
   const small = c.argInteger(index);
   if (small === small) return Math.max(-POSITION_MAX, Math.min(POSITION_MAX, small));
@@ -31,7 +31,7 @@ export function argPosition(c: CommandContext, index: number): number {
   return given === null ? NaN : given < 0n ? -POSITION_MAX : POSITION_MAX;
 }
 
-/** GETRANGE key start end, SUBSTR key start end; positions below 0 count from the end. */
+/** GETRANGE key start end, SUBSTR key start end. Negative offsets count from the end. */
 function getrange(c: CommandContext): void {
   const start = argPosition(c, 2), end = argPosition(c, 3);
   if (start !== start || end !== end) return c.failNotInteger();
@@ -62,7 +62,7 @@ function setrange(c: CommandContext): void {
   c.reply.integer(c.valueBytes);
 }
 
-/** INCRBYFLOAT key increment; with the digits that x86-64's long double gives, as Redis has them. */
+/** INCRBYFLOAT key increment. Uses x86-64 long double arithmetic, so the digits match Redis's. */
 function incrbyfloat(c: CommandContext): void {
   let old = LONG_DOUBLE_ZERO, expiresAtMs = 0;
   if (c.findForChange(1) !== 0) {

@@ -1,4 +1,4 @@
-// Commands that store and read strings; they know no lock and no protocol.
+// GET, SET and the other commands that read or write whole strings.
 import { EX, PX, type TimeForm } from "../moments.ts";
 import { STRING_TOO_LONG, SYNTAX, wrongArity } from "../../protocol/error_replies.ts";
 import { TYPE_STRING } from "../../store/store.ts";
@@ -99,8 +99,9 @@ function setWith(c: CommandContext): void {
 }
 
 /**
- * How long the client has had the key since GETLEASE gave it the token at that argument; below 0 if another one has it by now,
- * NaN if the key was changed since.
+ * Checks the lease whose token is at argument `index`, and returns how long the client has held it.
+ * Returns a negative number if another client now holds the lease, or NaN if the key has changed
+ * since GETLEASE.
  */
 function leasedMs(c: CommandContext, index: number): number {
   const { hash, database } = c.key(1), { leases } = c.store, token = c.argInteger(index);
@@ -108,7 +109,10 @@ function leasedMs(c: CommandContext, index: number): number {
   return leases.isValid(shard, key, token) ? leases.heldMs(shard, key, token) : NaN;
 }
 
-/** What has expired when it comes is not stored, and takes what was there with it; the events are those of storing it. */
+/**
+ * Handles a write whose expiry time has passed: deletes any old value, and raises the events of a
+ * SET followed by an expiry.
+ */
 export function putExpired(c: CommandContext, index: number): void {
   c.notify("set", index);
   c.notify("expire", index);
@@ -116,12 +120,15 @@ export function putExpired(c: CommandContext, index: number): void {
   else c.notify("expired", index);
 }
 
-/** Whether what was found is a string that can be read now; if not, return without reply. */
+/** Opens the current value as a string. If this returns false, the handler must not reply. */
 function isReadable(c: CommandContext): boolean {
   return c.requireString() && c.openRead() >= 0;
 }
 
-/** Replies with the value that `findForChange()` found, or nil; false: it is no string, or cannot be read now. */
+/**
+ * Replies with the value that `findForChange()` found, or with nil. Returns false if it is not a
+ * string or cannot be read yet.
+ */
 function replyOld(c: CommandContext): boolean {
   if (c.ref === 0) {
     c.misses++;
@@ -189,7 +196,7 @@ function getex(c: CommandContext): void {
   let form: TimeForm | null = null, timeIndex = 0, isPersist = false;
   for (let i = 2; i < c.argCount; i++) {
     const asked = timeForm(c, i);
-    // The same option may come twice, and the last one counts; two different ones contradict each other.
+    // An expiry option may be repeated, and the last one wins. Different ones conflict.
     if (asked !== null && !isPersist && (form === null || form === asked) && i + 1 < c.argCount) {
       form = asked;
       timeIndex = ++i;
@@ -219,7 +226,7 @@ function append(c: CommandContext): void {
   const total = c.valueBytes + added;
   if (total > bytesMax) c.reply.error(STRING_TOO_LONG);
   else if (added === 0) {
-    // Nothing to log, and an event all the same.
+    // There is nothing to log, but the event is still raised.
     c.notify("append", 1);
     c.reply.integer(total);
   } else if (c.string.append(1, 2)) c.reply.integer(total);

@@ -1,9 +1,10 @@
-// Strings too long to be worked on under a lock: they are copied or pinned under it, and read when it is released.
+// Scans of strings that are too long to process under a lock. The value is copied or pinned under
+// the lock, and scanned after the lock is released.
 import { INLINE_VALUE_BYTES_MAX, record, type StringValue } from "../../store/store.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { inTurns } from "../context/turns.ts";
 
-/** Bytes that lie together. */
+/** A `StringValue` backed by one contiguous array. */
 export class FlatBytes implements StringValue {
   constructor(readonly bytes: Uint8Array) {}
 
@@ -16,17 +17,19 @@ export class FlatBytes implements StringValue {
   }
 }
 
-/** Something to find out about a string, a part of it after the other. */
+/** An incremental computation over a string. */
 export interface StringSearch {
-  /** Looks through some more of it, in well below a millisecond; gives whether the answer is known. */
+  /** Scans the next part, in well under a millisecond. Returns true once the result is known. */
   step(): boolean;
   readonly finish: Finish;
 }
 
 /**
- * Searches the string that `find()` found: at once without the lock, where its bytes may be torn, and a short one; else once
- * the lock is released, in a copy or with the block pinned, and the worker's other clients are served in between. For
- * commands of kind READ, as their last act.
+ * Runs a search over the string that `find()` found. It must be the last step of a READ command.
+ *
+ * A lock-free read, which may see torn bytes, searches immediately, as does a read of a short or
+ * compressed value. Other values are copied or pinned, and searched after the lock is released. The
+ * search of a pinned block yields to other clients.
  */
 export function searchAside(c: CommandContext, begin: (value: StringValue) => StringSearch): void {
   const length = c.openRead();

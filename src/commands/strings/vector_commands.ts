@@ -1,4 +1,5 @@
-// VECGET: the vectors of many numbered keys in one piece, which a client takes as a matrix without looking at each.
+// VECGET: reads the vectors of many numbered keys into one string, which a client can use directly
+// as a matrix.
 import {
   NOT_AN_INTEGER,
   replyTooLarge,
@@ -45,7 +46,7 @@ function vecget(c: CommandContext): void {
   let refusal: string | null = null;
   const step = () => {
     const isDone = reading.step();
-    // Asked afterwards: keys are removed here only once they are known to be elsewhere.
+    // Check after reading, because a migrating slot's keys are deleted only after it has moved.
     refusal = departure(cluster, slot);
     return isDone || refusal !== null;
   };

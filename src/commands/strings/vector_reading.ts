@@ -1,4 +1,4 @@
-// Reads vectors of many numbered keys into one piece of memory, some at a time; it knows no command.
+// Incremental read of the vectors of many numbered keys into one buffer.
 import { writeBigInteger } from "../../bytes/number_format.ts";
 import { joinPieces } from "../../bytes/piecewise_bytes.ts";
 import { expandValue } from "../../bytes/value_codec.ts";
@@ -14,24 +14,24 @@ import {
   TYPE_STRING,
 } from "../../store/store.ts";
 
-/** What is told of each vector. */
+/** The values of `states`. */
 export const MISSING = 0;
 export const THERE = 1;
 export const OTHER_LENGTH = 2;
 
 export const ID_BYTES = 8;
-/** Keys whose cache misses overlap. */
+/** Keys are looked up in groups of this size, so that their cache misses overlap. */
 const GROUP = 64;
 const IN_ORDER = Int32Array.from({ length: GROUP }, (_, i) => i);
-/** The digits of an int64, and the words that are read past a key's end. */
+/** The maximum length of an int64 in decimal, and the padding for word reads past a key's end. */
 const DIGITS_MAX = 20;
 const SLACK_BYTES = 8;
 const READ_TRIES_MAX = 4;
 
 export class VectorReading {
-  /** One behind the other; zeros where there is none. */
+  /** The concatenated vectors. A missing one is all zeros. */
   readonly vectors: Uint8Array<ArrayBuffer>;
-  /** A byte for each. */
+  /** One state per vector. */
   readonly states: Uint8Array<ArrayBuffer>;
   hits = 0;
 
@@ -44,7 +44,7 @@ export class VectorReading {
   readonly #stamp: number;
   readonly #count: number;
   #next = 0;
-  /** The keys of a group, each in a part of its own that begins with the prefix. */
+  /** The keys of the current group, `#keyStep` bytes apart. The prefixes are written once. */
   readonly #keys: Uint8Array<ArrayBuffer>;
   readonly #keyStep: number;
   readonly #ends = new Int32Array(GROUP);
@@ -52,7 +52,10 @@ export class VectorReading {
   readonly #slots = new Int32Array(GROUP);
   readonly #key: KeyRange;
 
-  /** Of the keys `prefix` and each of `ids`, int64 in little-endian order, in decimal. Both are copied. */
+  /**
+   * Each key is `prefix` followed by an ID in decimal. `ids` holds little-endian int64 values. Both
+   * arrays are copied.
+   */
   constructor(
     store: Store,
     prefix: Uint8Array,
@@ -79,7 +82,7 @@ export class VectorReading {
     this.#key = { hash: 0, database, view, start: prefix.length, end: 0, slotHint: 0 };
   }
 
-  /** Reads the next keys; true once all are read. */
+  /** Reads the next group of keys. Returns true once all have been read. */
   step(): boolean {
     const count = Math.min(GROUP, this.#count - this.#next), key = this.#key, keys = this.#keys;
     const step = this.#keyStep, prefixBytes = step - DIGITS_MAX - SLACK_BYTES;
@@ -102,7 +105,10 @@ export class VectorReading {
     return this.#next === this.#count;
   }
 
-  /** The value of the key: without lock if it is short, plain and not being changed. */
+  /**
+   * Copies the current key's value to offset `to` and returns its state. The read is lock-free if
+   * the value is inline, uncompressed and not being written.
+   */
   #read(to: number): number {
     const store = this.#store,
       shard = store.shardOf(this.#key.hash),
@@ -134,7 +140,7 @@ export class VectorReading {
     return THERE;
   }
 
-  /** A copy of the string, as it is stored; null if there is none. */
+  /** Returns a copy of the string in its stored form, or null if the key holds no string. */
   #lockedValue(shard: Shard): { bytes: Uint8Array; isCompressed: boolean } | null {
     const ref = entries.findKey(shard, this.#key);
     if (ref === 0 || record.isExpired(shard, ref, this.#nowMs)) return null;
@@ -142,7 +148,7 @@ export class VectorReading {
     if (record.isCompressed(shard, ref)) {
       return { bytes: compressed.storedCopy(shard, ref), isCompressed: true };
     }
-    // One that is longer is not copied.
+    // A value of the wrong length is not copied.
     const { lengthBytes } = stringValue(shard, ref), isWhole = lengthBytes === this.#vectorBytes;
     const bytes = isWhole ? joinPieces(stringValue(shard, ref), 0, lengthBytes) : new Uint8Array(0);
     return { bytes, isCompressed: false };

@@ -1,8 +1,10 @@
-// The library `bit`: operations on 32 bits, as scripts of Redis have them.
+// The `bit` library: 32-bit operations, as in Redis's scripts.
 import { NONE } from "../lua_api.ts";
 import type { LibraryMaker } from "./library.ts";
 
-/** Adding it moves the lowest bits of a number to the end of its mantissa: rounded, and for any size. */
+/**
+ * Adding this rounds a number to an integer, and moves its low 32 bits to the end of the mantissa.
+ */
 const TO_BITS = 2 ** 52 + 2 ** 51;
 
 export const createBitLibrary: LibraryMaker = (lua) => {

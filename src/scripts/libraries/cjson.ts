@@ -1,6 +1,7 @@
-// The library `cjson`: Lua values as JSON and back, with the options and the errors that scripts of Redis know.
+// The `cjson` library: JSON encoding and decoding, with the same options and errors as in Redis.
 //
-// Strings pass as they are, whether they are UTF-8 or not. An empty table is an object; null is a value of its own.
+// Strings pass through whether or not they are UTF-8. An empty table encodes as an object, and null
+// decodes to the special value `cjson.null`.
 import { formatGeneral } from "../../bytes/general_format.ts";
 import { ByteWriter } from "../byte_writer.ts";
 import { checkInt } from "../c_integers.ts";
@@ -22,14 +23,14 @@ const TYPE_NAMES = [
   "thread",
 ];
 
-/** What scripts may set; every script begins with these. */
+/** The default options, with which every script starts. */
 const START = {
   convertsSparse: 0,
   sparseRatio: 2,
   sparseSafe: 10,
   encodeDepthMax: 1000,
   decodeDepthMax: 1000,
-  /** 0: an error, 1: as they are, 2: null. */
+  /** For NaN and infinities: 0 raises an error, 1 writes `nan` or `inf`, and 2 writes null. */
   encodesInvalid: 0,
   decodesInvalid: 1,
   keepsBuffer: 1,
@@ -55,7 +56,7 @@ const SHORT_ESCAPES: Readonly<Record<number, string>> = {
   [SLASH]: "\\/",
   [BACKSLASH]: "\\\\",
 };
-/** By byte; empty: it stands for itself. */
+/** The escape sequence of each byte, or "" if it needs none. */
 const ESCAPES = Array.from({ length: 256 }, (_, byte) => {
   if (SHORT_ESCAPES[byte] !== undefined) return SHORT_ESCAPES[byte];
   return byte < 32 || byte === DELETE ? `\\u${byte.toString(16).padStart(4, "0")}` : "";
@@ -75,7 +76,7 @@ export class CjsonLibrary {
     this.#writer = new ByteWriter(lua, lua.main);
   }
 
-  /** What a script has set ends with it. */
+  /** Restores the default options after a script. */
   reset(): void {
     this.#writer.restart(this.#lua.main);
     if (this.#isChanged) this.#options = { ...START };
@@ -117,9 +118,9 @@ export class CjsonLibrary {
     };
   }
 
-  // ---- options --------------------------------------------------------------------------------------
+  // ---- options ----
 
-  /** Fills missing arguments up with nil; gives 1. */
+  /** Checks the argument count and pads the arguments with nil. Always returns 1. */
   #begin(l: LuaState, argumentsMax: number): number {
     const lua = this.#lua, { api } = lua;
     if (api.lua_gettop(l) > argumentsMax) {
@@ -143,7 +144,9 @@ export class CjsonLibrary {
     return 1;
   }
 
-  /** Of `choices`, the first two are also false and true. */
+  /**
+   * Sets and pushes an enumerated option. The first two `choices` may be given as false and true.
+   */
   #choice(l: LuaState, argument: number, name: keyof Options, choices: readonly string[]): number {
     const lua = this.#lua, { api } = lua, type = api.lua_type(l, argument);
     if (type === BOOLEAN) this.#options[name] = api.lua_toboolean(l, argument);
@@ -159,7 +162,7 @@ export class CjsonLibrary {
     return 1;
   }
 
-  // ---- encoding -------------------------------------------------------------------------------------
+  // ---- encoding ----
 
   #encode(l: LuaState): number {
     const lua = this.#lua, { api } = lua, to = this.#writer.restart(l);
@@ -169,7 +172,7 @@ export class CjsonLibrary {
     return 1;
   }
 
-  /** Appends the value on top of the stack, which stays there. */
+  /** Appends the value on top of the stack, without popping it. */
   #value(l: LuaState, to: ByteWriter, depth: number): void {
     const { api } = this.#lua, type = api.lua_type(l, -1);
     if (type === STRING) this.#string(l, to, -1);
@@ -223,7 +226,7 @@ export class CjsonLibrary {
     return isMarked;
   }
 
-  /** Elements of the table on top of the stack if it is an array; else not above 0. */
+  /** Returns the length of the table on top of the stack if it is an array, otherwise 0 or −1. */
   #arrayLength(l: LuaState): number {
     const { api } = this.#lua, { sparseRatio, sparseSafe, convertsSparse } = this.#options;
     let max = 0, items = 0;

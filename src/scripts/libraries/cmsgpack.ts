@@ -1,11 +1,11 @@
-// The library `cmsgpack`: Lua values as MessagePack and back, in the forms that scripts of Redis write.
+// The `cmsgpack` library: MessagePack encoding and decoding, compatible with Redis's scripts.
 import { ByteWriter } from "../byte_writer.ts";
 import { optionalLong, toLong } from "../c_integers.ts";
 import { BOOLEAN, type LuaState, NIL, NUMBER, STRING, TABLE } from "../lua_api.ts";
 import type { LuaMachine } from "../lua_machine.ts";
 import type { LibraryMaker } from "./library.ts";
 
-/** Deeper tables are written as nil, so that one which holds itself has an end. */
+/** Deeper tables are written as nil, which ends the recursion for a table that contains itself. */
 const NESTING_MAX = 16;
 const INT64_END = 2 ** 63;
 
@@ -43,7 +43,7 @@ class Packer {
     this.to = new ByteWriter(lua, l);
   }
 
-  /** Appends the value on top of the stack, and takes it off. */
+  /** Pops the value on top of the stack and appends it. */
   value(l: LuaState, level: number): void {
     const { api } = this.#lua, type = api.lua_type(l, -1);
     if (type === STRING) this.#string(l);
@@ -61,7 +61,7 @@ class Packer {
     this.to.add(lua.bytes, at, at + count);
   }
 
-  /** The shortest form of a number that has one of integers, else the shorter float that holds it. */
+  /** Writes an integer in its shortest form, and any other number as the smallest exact float. */
   #number(value: number): void {
     const { to } = this;
     if (Number.isInteger(value) && value >= -INT64_END && value < INT64_END) {
@@ -94,7 +94,7 @@ class Packer {
     write(this.to.view, at);
   }
 
-  /** A type with a number in one byte (`type8` 0: there is no such type), two or four. */
+  /** Writes a type byte and `count` in 1, 2 or 4 bytes. `type8` is 0 if there is no 1-byte form. */
   #head(count: number, type8: number, type16: number, type32: number): void {
     const { to } = this, size = type8 !== 0 && count < 256 ? 1 : count < 65_536 ? 2 : 4;
     to.byte(size === 1 ? type8 : size === 2 ? type16 : type32);
@@ -126,7 +126,7 @@ class Packer {
     }
   }
 
-  /** Whether the keys of the table on top are 1 to their number. */
+  /** Counts the items of the table on top of the stack. It is an array if its keys are 1 to n. */
   #shape(l: LuaState): { items: number; isArray: boolean } {
     const { api } = this.#lua;
     let items = 0, max = 0, isArray = true;
@@ -141,7 +141,7 @@ class Packer {
   }
 }
 
-/** With `isPart` the first result is where to go on, −1 at the end. */
+/** With `isPart`, the first result is the offset at which to continue, or −1 at the end. */
 function unpack(
   lua: LuaMachine,
   l: LuaState,
@@ -157,7 +157,7 @@ function unpack(
     lua.fail(l, `Start offset ${offset | 0} greater than input length ${length}.`);
   }
   const reader = new Unpacker(lua, lua.bytes.slice(at, at + length), offset);
-  // As in Redis: neither limit nor offset means all of it.
+  // As in Redis, a limit and an offset of 0 unpack everything.
   const isAll = !isPart || (limit === 0 && offset === 0);
   let count = 0;
   for (; reader.at < length && (isAll || count < limit); count++) reader.value(l);
@@ -178,7 +178,7 @@ class Unpacker {
     this.#view = new DataView(bytes.buffer);
   }
 
-  /** Leaves the next value on the stack. */
+  /** Decodes and pushes the next value. */
   value(l: LuaState): void {
     const lua = this.#lua, { api } = lua, view = this.#view;
     if (api.lua_checkstack(l, 4) === 0) {
@@ -215,7 +215,7 @@ class Unpacker {
         return api.lua_pushnumber(l, view.getInt16(this.#take(l, 2)));
       case 0xd2:
         return api.lua_pushnumber(l, view.getInt32(this.#take(l, 4)));
-      // Unsigned ones beyond 2^63 come out negative, too.
+      // As in Redis, a uint64 of 2^63 or more becomes negative.
       case 0xcf:
       case 0xd3:
         return api.lua_pushnumber(l, Number(view.getBigInt64(this.#take(l, 8))));
@@ -259,12 +259,12 @@ class Unpacker {
       this.value(l);
       this.value(l);
       if (api.lua_type(l, -2) === NIL) lua.fail(l, "table index is nil");
-      // With its checks: a key may also be not a number.
+      // Lua itself rejects a NaN key here.
       api.lua_settable(l, -3);
     }
   }
 
-  /** Where the next `count` bytes begin. */
+  /** Consumes `count` bytes and returns their offset. */
   #take(l: LuaState, count: number): number {
     const start = this.at;
     if (count > this.#bytes.length - start) this.#lua.fail(l, "Missing bytes in input.");

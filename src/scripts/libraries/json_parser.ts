@@ -1,5 +1,5 @@
-// Reads JSON into Lua values, with the leniency and the errors of the library that Redis has: it ends at a zero byte, and
-// numbers are whatever C's strtod takes.
+// The parser behind `cjson.decode`, with the leniency and the errors of Redis's cjson. A NUL byte
+// ends the input, and numbers are whatever C's strtod() accepts.
 import type { LuaState } from "../lua_api.ts";
 import type { LuaMachine } from "../lua_machine.ts";
 import { readNumber } from "./c_number.ts";
@@ -27,7 +27,7 @@ const PUNCTUATION: Readonly<Record<number, Token>> = {
   123: "T_OBJ_BEGIN",
   125: "T_OBJ_END",
 };
-/** The same by byte, which is quicker to look up. */
+/** PUNCTUATION as an array, which is faster to index. */
 const SINGLE = Array.from({ length: 256 }, (_, byte) => PUNCTUATION[byte] ?? null);
 const ESCAPED: Readonly<Record<number, number>> = {
   34: 34,
@@ -43,7 +43,7 @@ const QUOTE = 34;
 const BACKSLASH = 92;
 const LETTER_U = 117;
 const MINUS = 45;
-/** A buffer of up to this size is kept for the next text. */
+/** A buffer of up to this size is reused. */
 const KEPT_BYTES_MAX = 65_536;
 const encoder = new TextEncoder();
 
@@ -53,14 +53,14 @@ export const ARRAY_MARK = "__is_cjson_array";
 export class JsonParser {
   marksArrays = false;
   readonly #lua: LuaMachine;
-  /** A copy of the text with a zero behind its end. Escapes are decoded in place. */
+  /** A NUL-terminated copy of the input. Escapes are decoded in place. */
   #bytes = new Uint8Array(0);
   #kept = this.#bytes;
   #at = 0;
   #depth = 0;
   #depthMax = 0;
   #takesInvalid = true;
-  /** Of the token that was read last: where it began, and its value. */
+  /** The offset and value of the last token. */
   #tokenAt = 0;
   #number = 0;
   #error = "";
@@ -71,7 +71,9 @@ export class JsonParser {
     this.#lua = lua;
   }
 
-  /** Leaves the value on the stack. `takesInvalid`: also infinite, hexadecimal and the like. */
+  /**
+   * Parses `bytes` and pushes the value. `takesInvalid` accepts numbers such as inf, nan and 0x10.
+   */
   parse(l: LuaState, bytes: Uint8Array, depthMax: number, takesInvalid: boolean): void {
     if (bytes.length >= 2 && (bytes[0] === 0 || bytes[1] === 0)) {
       this.#lua.fail(l, "JSON parser does not support UTF-16 or UTF-32");
@@ -140,7 +142,7 @@ export class JsonParser {
     this.#depth--;
   }
 
-  /** Into a new table, which is on the stack then. */
+  /** Enters a level of nesting and pushes a new table. */
   #descend(l: LuaState): void {
     const { api } = this.#lua;
     if (++this.#depth > this.#depthMax || api.lua_checkstack(l, 3) === 0) {
@@ -190,7 +192,7 @@ export class JsonParser {
     return true;
   }
 
-  /** Whether what begins here is no number of JSON, though C may take it for one. */
+  /** Whether the input starts with a number that strtod() accepts but JSON does not. */
   #isInvalid(): boolean {
     const text = String.fromCharCode(...this.#bytes.slice(this.#at, this.#at + 4)).toLowerCase();
     return /^(?:\+|-?(?:0[x\d]|inf|nan))/.test(text);
@@ -217,7 +219,7 @@ export class JsonParser {
     return this.#escapedString(end);
   }
 
-  /** A string in which something is escaped, from `at` on at the earliest. */
+  /** Reads the rest of a string, whose first escape is at `at` or later. */
   #escapedString(at: number): Token {
     const bytes = this.#bytes;
     let end = at;
@@ -248,7 +250,7 @@ export class JsonParser {
     return "T_STRING";
   }
 
-  /** The character that `\uXXXX`, or a pair of them, stands for. */
+  /** Decodes `\uXXXX` or a surrogate pair of them. Returns null if it is invalid. */
   #unicode(): string | null {
     const unit = this.#unit(this.#at);
     if (unit < 0) return null;

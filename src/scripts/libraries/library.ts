@@ -1,9 +1,9 @@
-// What the libraries of scripts are made of; types alone.
+// Types shared by the Lua libraries.
 import type { LuaFunction } from "../lua_api.ts";
 import type { LuaMachine } from "../lua_machine.ts";
 
-/** The functions of a library by their names in scripts. */
+/** A library's functions, by their Lua names. */
 export type Library = Readonly<Record<string, LuaFunction>>;
 
-/** Makes a library for one interpreter. */
+/** Creates a library for one interpreter. */
 export type LibraryMaker = (lua: LuaMachine) => Library;

@@ -1,7 +1,14 @@
-// The library `struct`: Lua values as the bytes of C's structures and back, as on a 64-bit little-endian machine.
+// The `struct` library: packs Lua values into C structures and back, as on a 64-bit little-endian
+// machine. The format options are:
 //
-//   > < order of bytes · !n alignment · x a zero · b B h H l L T i I in In integers, capitals without sign
-//   cn characters, c0 the whole string or as many as the number before says · s zero-terminated · f d floats
+//   > <                      byte order
+//   !n                       alignment
+//   x                        a zero byte
+//   b B h H l L T i I in In  integers; upper case is unsigned
+//   cn                       n characters
+//   c0                       the whole string, or when unpacking, the length that was read before
+//   s                        a NUL-terminated string
+//   f d                      float and double
 import { ByteWriter } from "../byte_writer.ts";
 import { optionalLong, toUnsignedLong } from "../c_integers.ts";
 import type { LuaState } from "../lua_api.ts";
@@ -15,12 +22,12 @@ const INT_BYTES = 4;
 const INT_BYTES_MAX = 32;
 const INT32_MAX = 2 ** 31 - 1;
 
-/** Goes over a format: option by option, with the place that alignment gives each. */
+/** Iterates over the options of a format string. */
 class Format {
   option = "";
   sizeBytes = 0;
   isLittle = true;
-  /** Of a zero byte and of what follows it nothing is read. */
+  /** The format, truncated at its first NUL. */
   readonly #text: string;
   #at = 0;
   #alignment = 1;
@@ -31,7 +38,7 @@ class Format {
     this.#text = latin1(end < 0 ? bytes : bytes.subarray(0, end));
   }
 
-  /** Goes on to the next option; false at the end. */
+  /** Advances to the next option. Returns false at the end. */
   next(): boolean {
     if (this.#at === this.#text.length) return false;
     this.option = this.#text[this.#at++];
@@ -39,7 +46,7 @@ class Format {
     return true;
   }
 
-  /** Bytes between what ends at `offset` and the option. */
+  /** Returns the padding that aligns the current option at `offset`. */
   padding(offset: number): number {
     if (this.sizeBytes === 0 || this.option === "c") return 0;
     const size = Math.min(this.sizeBytes, this.#alignment);
