@@ -75,7 +75,7 @@ async function outcome(
 }
 
 Deno.test({
-  name: "blocked clients get the replies of redis-server when their key goes or changes",
+  name: "blocked clients get the replies of redis-server when their key is deleted or changed",
   ...needsReference(),
   async fn() {
     await using redis = await startReference();
@@ -102,7 +102,7 @@ Deno.test("XREADGROUP CLAIM unblocks when an entry becomes idle or is released",
     plainWaiter = await connect(server.port),
     other = await connect(server.port);
   await run(other, `${STREAM}; XADD k 2 f w; XREADGROUP GROUP g first STREAMS k >`);
-  // It is ahead in the queue, and has nothing to read.
+  // This client is first in the queue, and has nothing to read.
   await block(plainWaiter, other, "XREADGROUP GROUP g plain BLOCK 0 STREAMS k >");
   const claim = (idleMs: string) =>
     "XREADGROUP GROUP g second BLOCK 0 CLAIM".split(" ").concat(idleMs, "STREAMS", "k", ">");

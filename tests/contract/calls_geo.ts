@@ -1,4 +1,4 @@
-// Calls of the GEO commands whose replies have to be Redis 7.0's; data only.
+// Geo calls whose replies must match Redis's.
 import type { Call } from "./redis_calls.ts";
 
 const SETUP = [

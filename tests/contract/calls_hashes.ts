@@ -1,4 +1,4 @@
-// Calls with hashes whose replies have to be Redis 7.0's; data only.
+// Hash calls whose replies must match Redis's.
 import { payload } from "./calls_keys.ts";
 import type { Call } from "./redis_calls.ts";
 
@@ -6,7 +6,7 @@ const LONG = "v".repeat(65);
 /** Above 1 KiB, values are stored outside the hash itself. */
 const LONG_LENGTHS = [1024, 1025, 16_384, 20_000];
 const BYTES = "\\x00\\xff\\r\\n\\x80";
-/** Numbers and what is none, for the increments. */
+/** Valid and invalid integers, for the increments. */
 const INTEGERS = [
   "0",
   "-1",
@@ -40,7 +40,7 @@ const FLOATS = [
   "123456789012345678",
   "0.30000000000000004",
 ];
-/** Commands with as few arguments as they take, for keys of other types and keys that are not there. */
+/** Each command with its minimum arguments, to run on missing keys and keys of other types. */
 const SHORTEST = [
   "HSET k f v",
   "HMSET k f v",
@@ -61,7 +61,7 @@ const SHORTEST = [
   "HRANDFIELD k 2",
   "HRANDFIELD k -2 WITHVALUES",
 ];
-/** What of strings must not touch a hash. */
+/** String commands, which must reject a hash. */
 const OF_STRINGS = [
   "GET h",
   "MGET h h",
@@ -99,11 +99,11 @@ const OF_STRINGS = [
   "BITFIELD_RO h GET u8 0",
   "LCS h h",
 ];
-/** A string of a payload, with its length before it. */
+/** A length-prefixed string for a RESTORE payload. */
 const text = (word: string) => [word.length, ...Array.from(word, (char) => char.charCodeAt(0))];
 const ONE_FIELD = payload(4, 1, ...text("f"), ...text("v"));
 
-/** A listpack of short strings and small numbers, as a string of a payload. */
+/** A listpack of short strings and small integers, as a string in a RESTORE payload. */
 function listpack(...elements: (string | number)[]): number[] {
   const body = elements.flatMap((element) =>
     typeof element === "number"
@@ -119,13 +119,13 @@ const PAYLOADS = [
   payload(4, 2, ...text("a"), ...text("1"), ...text("b"), 0xc0, 7),
   payload(4, 1, 0, 0),
   payload(4, 1, 0xc1, 0x39, 0x30, 0xc2, 0, 0, 0, 0x80),
-  // Fewer fields than announced; none.
+  // Fewer fields than announced, and no fields.
   payload(4, 2, ...text("a"), ...text("1")),
   payload(4, 0),
   payload(4),
   payload(16, ...listpack("a", "b")),
   payload(16, ...listpack("a", 1, 5, "five")),
-  // 13 bits, below 0; 16 bits; 64 bits; and one byte too few.
+  // Integers of 13 bits (negative), 16 bits and 64 bits, and a truncated one.
   payload(16, 13, 13, 0, 0, 0, 2, 0, 0x81, 97, 2, 0xdf, 0xff, 2, 0xff),
   payload(16, 14, 14, 0, 0, 0, 2, 0, 0x81, 97, 2, 0xf1, 0x39, 0x30, 3, 0xff),
   payload(16, 20, 20, 0, 0, 0, 2, 0, 0x81, 97, 2, 0xf4, 0, 0, 0, 0, 0, 0, 0, 0x80, 9, 0xff),
@@ -520,7 +520,7 @@ export const HASH_CALL_GROUPS: Readonly<Record<string, readonly Call[]>> = {
     "CONFIG SET hash-max-listpack-entries 512 hash-max-listpack-value 64",
   ],
   "long values of fields": LONG_LENGTHS.flatMap((length) => [
-    // With one field alone: redis-server has a hash with a long value in no fixed order.
+    // Only one field, because Redis has no fixed order for a hash with a long value.
     `HSET h f ${"v".repeat(length)}`,
     "HGETALL h",
     "HVALS h",
@@ -621,7 +621,7 @@ export const HASH_CALL_GROUPS: Readonly<Record<string, readonly Call[]>> = {
   ],
 };
 
-/** Calls that are answered otherwise on purpose; the reason. */
+/** Calls whose replies differ on purpose, each with the reason. */
 export const HASH_DIFFERENCES: Readonly<Record<Call, string>> = {
   [`RESTORE twice 0 ${payload(4, 2, ...text("a"), ...text("1"), ...text("a"), ...text("2"))}`]:
     "A malformed payload is always rejected. Redis accepts some.",

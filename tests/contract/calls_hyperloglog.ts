@@ -1,4 +1,4 @@
-// Calls with HyperLogLogs whose replies have to be Redis 7.0's, the stored bytes included; data only.
+// HyperLogLog calls whose replies and stored bytes must match Redis's.
 import type { Call } from "./redis_calls.ts";
 
 const elements = (count: number, first = 0) =>
@@ -14,7 +14,7 @@ export const HYPERLOGLOG_CALL_GROUPS: Readonly<Record<string, readonly Call[]>> 
     "PFADD empty",
     "PFCOUNT empty",
     ...Array.from({ length: 24 }, (_, i) => [
-      // Of all lengths of the hash's last step, and one that is there already.
+      // Every length of the hash function's final block, and a duplicate element.
       `PFADD grows ${"x".repeat(i)}1 ${"y".repeat(i * 3)}2`,
       "GET grows",
       `PFADD grows ${"x".repeat(i)}1`,
@@ -33,7 +33,7 @@ export const HYPERLOGLOG_CALL_GROUPS: Readonly<Record<string, readonly Call[]>> 
     "PFADD many element:1",
     "PFADD many one more element",
     "GET many",
-    // Redis stores what it has counted, and the bytes differ from here on.
+    // Redis caches the count in the value, so the bytes differ from here on.
     "PFCOUNT many",
     "PFCOUNT many grows none",
     "PFMERGE merged grows empty",

@@ -1,4 +1,4 @@
-// Calls of the key commands whose replies have to be Redis 7.0's; data only.
+// Generic key calls whose replies must match Redis's.
 import { crc64 } from "../../src/rdb/crc64.ts";
 import type { Call } from "./redis_calls.ts";
 
@@ -28,7 +28,7 @@ const CONDITIONS = [
   "gt gt",
 ];
 
-/** A payload for RESTORE with the right checksum, escaped as calls write bytes. */
+/** Returns a RESTORE payload with a valid checksum, escaped for use in a call. */
 export function payload(...body: readonly number[]): string {
   const bytes = Uint8Array.from([...body, 10, 0]);
   const sum = crc64(bytes, 0, bytes.length);
@@ -65,7 +65,8 @@ export const KEY_CALL_GROUPS: Readonly<Record<string, readonly Call[]>> = {
       ) => ["SET k v", `${name} k ${moment}`, "EXISTS k", "EXPIRETIME nobody"]),
       ...CONDITIONS.flatMap((condition) => [
         "SET k v",
-        // Far apart: a moment that is counted from now differs by the milliseconds between two calls.
+        // Keep the times far apart, because a relative time varies with the delay between two
+        // calls.
         `${name} k 99999999999 ${condition}`,
         `${name} k 99990000000 ${condition}`,
         `${name} k 100009999999 ${condition}`,

@@ -1,4 +1,4 @@
-// Calls with lists whose replies have to be Redis 7.0's; data only.
+// List calls whose replies must match Redis's.
 import type { Call } from "./redis_calls.ts";
 
 const BYTES = "\\x00\\xff\\r\\n\\x80";
@@ -7,7 +7,7 @@ const names = (count: number) => Array.from({ length: count }, (_, i) => `e${i}`
 const INDEXES = ["0", "1", "-1", "2", "-3", "5", "-6", "99", "9223372036854775807"];
 const NO_INTEGERS = ["x", "1.5", '""', "9223372036854775808", "\\x201"];
 
-/** Commands with as few arguments as they take, for keys of other types and keys that are not there. */
+/** Each command with its minimum arguments, to run on missing keys and keys of other types. */
 const SHORTEST = [
   "LLEN k",
   "LRANGE k 0 -1",

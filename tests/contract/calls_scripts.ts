@@ -1,4 +1,4 @@
-// Scripts whose results and errors have to be those of redis-server 7.0; data only.
+// Scripts whose results and errors must match Redis's.
 import type { Call } from "./redis_calls.ts";
 
 /** Lua's own functions, and those of `redis`. */
@@ -223,7 +223,7 @@ const LIBRARIES: readonly string[] = [
   "return {bit.band(255,15,7), bit.bor(1,2), bit.bxor(5,1), bit.lshift(1,31), bit.rshift(-1,28), bit.arshift(-16,2), bit.rol(0x12345678,12), bit.ror(0x12345678,12), bit.bswap(0x12345678), bit.bnot(0), bit.tobit(2^32+5)}",
   "return {bit.tohex(-1,-4), bit.tohex(1,2), bit.tohex(5,0), bit.tohex(1.5)}",
   "local r={} for k,v in pairs(cjson) do r[#r+1]=k end table.sort(r) return r",
-  // What options a script sets ends with it here, and stays in Redis.
+  // Reset the options, because they outlive the script in Redis but not here.
   "cjson.decode_max_depth(2) local _,e=pcall(cjson.decode,'[[[1]]]') cjson.decode_max_depth(1000) return e",
   "cjson.encode_invalid_numbers('null') local s=cjson.encode(1/0) cjson.encode_invalid_numbers(false) return s",
   "cjson.encode_invalid_numbers(true) local s=cjson.encode({1/0,-1/0,0/0}) cjson.encode_invalid_numbers(false) return s",
@@ -232,7 +232,7 @@ const LIBRARIES: readonly string[] = [
   "cjson.decode_invalid_numbers(false) local r={pcall(cjson.decode,'[0x10]')} cjson.decode_invalid_numbers(true) return r",
 ];
 
-/** Calls of commands: what their replies become in Lua, and come back as. */
+/** Command calls: the conversion of replies to Lua values and back. */
 const CALLS: readonly string[] = [
   "return redis.call('set','s','v')",
   "return redis.call('get','s')",
@@ -313,7 +313,7 @@ const CALLS: readonly string[] = [
   "return redis.call('flushall')",
 ];
 
-/** The script as one word. */
+/** Escapes the script as one argument of a call. */
 function word(text: string): string {
   return text.replace(
     /[^\w(),.=[\]{}#+*/<>:;-]/g,

@@ -1,4 +1,4 @@
-// Calls of server, client and cluster commands whose replies have to be Redis 7.0's; data only.
+// Server, client and cluster calls whose replies must match Redis's.
 import type { Call } from "./redis_calls.ts";
 
 const CLUSTER_CALLS = [

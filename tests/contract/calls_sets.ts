@@ -1,4 +1,4 @@
-// Calls with sets whose replies have to be Redis 7.0's; data only.
+// Set calls whose replies must match Redis's.
 import { payload } from "./calls_keys.ts";
 import type { Call } from "./redis_calls.ts";
 
@@ -9,7 +9,7 @@ const names = (count: number, first = 0) =>
 const numbers = (count: number, first = 0, step = 1) =>
   Array.from({ length: count }, (_, i) => String(first + i * step)).join(" ");
 
-/** Numbers, and what is none though it looks like one. */
+/** Integers, and strings that only resemble them. */
 const NUMBERS = [
   "0",
   "-0",
@@ -37,7 +37,7 @@ const NUMBERS = [
   "-9223372036854775809",
   "99999999999999999999",
 ];
-/** Commands with as few arguments as they take, for keys of other types and keys that are not there. */
+/** Each command with its minimum arguments, to run on missing keys and keys of other types. */
 const SHORTEST = [
   "SADD k m",
   "SREM k m",
@@ -78,7 +78,7 @@ const ARITIES = [
   ...["SMOVE a b c d", "SINTER", "SINTERCARD", "SINTERCARD 1", "SINTERSTORE", "SINTERSTORE d"],
   ...["SUNION", "SUNIONSTORE", "SUNIONSTORE d", "SDIFF", "SDIFFSTORE", "SDIFFSTORE d"],
 ];
-/** What of strings and hashes must not touch a set. */
+/** String and hash commands, which must reject a set. */
 const OF_OTHERS = [
   ...[
     "GET s",
@@ -93,7 +93,7 @@ const OF_OTHERS = [
   ...["HSET s f v", "HGET s f", "HGETALL s", "HDEL s f", "HLEN s", "HSCAN s 0", "HINCRBY s f 1"],
   ...["MGET s s", "LCS s s", "BITFIELD s GET u8 0", "HEXISTS s f", "HRANDFIELD s"],
 ];
-/** Each pair and triple of sets, of every form, with one that is absent. */
+/** Pairs and triples of sets in every encoding, including a missing key. */
 const SETS = ["names", "more", "numbers", "evens", "wide", "mixed", "large", "nosuch"];
 const COMBINED = SETS.flatMap((a) => SETS.map((b) => `${a} ${b}`)).concat(
   SETS.map((a) => `${a} mixed numbers`),
@@ -109,13 +109,13 @@ const MAKE_SETS = [
   `SADD large ${names(300)} a c 1 2 3`,
 ];
 
-/** A string of a payload, with its length before it. */
+/** A length-prefixed string for a RESTORE payload. */
 const text = (word: string) => [word.length, ...Array.from(word, (char) => char.charCodeAt(0))];
 const NUMBERS_PAYLOADS = [
   payload(11, 12, 2, 0, 0, 0, 2, 0, 0, 0, 1, 0, 5, 0),
   payload(11, 16, 4, 0, 0, 0, 2, 0, 0, 0, 0xff, 0xff, 0xff, 0xff, 5, 0, 0, 0),
   payload(11, 16, 8, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0x80),
-  // Of a size that is none, too few, none.
+  // An invalid element size, too few elements, and no elements.
   payload(11, 11, 3, 0, 0, 0, 1, 0, 0, 0, 5, 0, 0),
   payload(11, 10, 2, 0, 0, 0, 2, 0, 0, 0, 5, 0),
   payload(11, 8, 2, 0, 0, 0, 0, 0, 0, 0),
@@ -126,7 +126,7 @@ const PAYLOADS = [
   payload(2, 3, ...text("a"), ...text("b"), 0xc0, 7),
   payload(2, 2, 0xc1, 0x39, 0x30, 0xc2, 0, 0, 0, 0x80),
   payload(2, 1, 0),
-  // Fewer members than announced, one twice, none.
+  // Fewer members than announced, a duplicate, and no members.
   payload(2, 2, ...text("a")),
   payload(2, 2, ...text("a"), ...text("a")),
   payload(2, 0),

@@ -1,14 +1,14 @@
-// Calls with sorted sets whose replies have to be Redis 7.0's; data only.
+// Sorted set calls whose replies must match Redis's.
 import { payload } from "./calls_keys.ts";
 import type { Call } from "./redis_calls.ts";
 
 const BYTES = "\\x00\\xff\\r\\n\\x80";
 const LONG = "m".repeat(65);
-/** Members with scores that come to several segments, some of them equal. */
+/** Enough members to fill several segments, optionally with equal scores. */
 const scored = (count: number, step = 1) =>
   Array.from({ length: count }, (_, i) => `${Math.floor(i / step)} m${i}`).join(" ");
 
-/** Commands with as few arguments as they take, for keys of other types and keys that are not there. */
+/** Each command with its minimum arguments, to run on missing keys and keys of other types. */
 const SHORTEST = [
   ...["ZADD k 1 m", "ZADD k XX 1 m", "ZADD k XX INCR 1 m", "ZINCRBY k 1 m", "ZREM k m", "ZCARD k"],
   ...[
@@ -36,14 +36,14 @@ const ARITIES = NAMES.flatMap((name) => [name, `${name} k`]).concat(
   ["ZREMRANGEBYSCORE k 0 1 2", "ZREMRANGEBYLEX k - + 2", "ZPOPMIN k 1 2", "ZPOPMAX k 1 2"],
   ["ZRANDMEMBER k 1 WITHSCORES x", "ZRANGESTORE d k 0", "ZUNIONSTORE d 1", "ZMPOP 1 k"],
 );
-/** What of strings and hashes must not touch a sorted set. */
+/** String and hash commands, which must reject a sorted set. */
 const OF_OTHERS = [
   ...["GET z", "GETSET z v", "GETDEL z", "GETRANGE z 0 1", "SETRANGE z 0 x", "STRLEN z"],
   ...["APPEND z x", "INCR z", "SET z v GET", "SETBIT z 1 1", "BITCOUNT z", "BITOP NOT d z"],
   ...["HSET z f v", "HGET z f", "HGETALL z", "HDEL z f", "SADD z m", "SMEMBERS z", "MGET z z"],
 ];
 
-/** Scores as people write them, and what is none. */
+/** Valid and invalid notations of scores. */
 const SCORES = [
   ...[
     "0",
@@ -166,7 +166,7 @@ const WEIGHED = [
   "9223372036854775807 a",
 ];
 
-/** A string of a payload, with its length before it. */
+/** A length-prefixed string for a RESTORE payload. */
 const text = (word: string) => [word.length, ...Array.from(word, (char) => char.charCodeAt(0))];
 const float = (value: number) => [...new Uint8Array(new Float64Array([value]).buffer)];
 const listpack = (...entries: readonly (readonly number[])[]) => {
@@ -179,7 +179,7 @@ const PAYLOADS = [
   payload(5, 3, ...text("a"), ...float(3), ...text("b"), ...float(-1), 0xc0, 7, ...float(Infinity)),
   payload(3, 2, ...text("a"), ...text("1.25"), ...text("b"), 255),
   payload(17, ...listpack(word("a"), [1], word("b"), word("2.5"))),
-  // Fewer members than announced, none.
+  // Fewer members than announced, and no members.
   payload(5, 2, ...text("a"), ...float(1)),
   payload(5, 0),
   payload(5),

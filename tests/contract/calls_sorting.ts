@@ -1,4 +1,4 @@
-// Calls of SORT and SORT_RO whose replies have to be Redis 7.0's; data only.
+// SORT and SORT_RO calls whose replies must match Redis's.
 import type { Call } from "./redis_calls.ts";
 
 const LONG = "x".repeat(2_000);

@@ -1,15 +1,15 @@
-// Calls with streams whose replies have to be Redis 7.0's; data only. What tells how long ago something was is left out.
+// Stream calls whose replies must match Redis's. Calls that report elapsed time are omitted.
 import { payload } from "./calls_keys.ts";
 import type { Call } from "./redis_calls.ts";
 
 const BYTES = "\\x00\\xff\\r\\n\\x80";
 const MAX = "18446744073709551615";
 const LONG = "v".repeat(9_000);
-/** Entries from one ms to before another. */
+/** Adds one entry for each millisecond in `[from, end)`. */
 const added = (from: number, end: number, fields = "f v"): Call[] =>
   Array.from({ length: end - from }, (_, i) => `XADD s ${from + i}-1 ${fields}`);
 
-/** Commands with as few arguments as they take, for keys of other types and keys that are not there. */
+/** Each command with its minimum arguments, to run on missing keys and keys of other types. */
 const SHORTEST = [
   ...["XADD k NOMKSTREAM 1-1 f v", "XLEN k", "XRANGE k - +", "XREVRANGE k + -", "XDEL k 1-1"],
   ...["XTRIM k MAXLEN 1", "XSETID k 9-9", "XREAD STREAMS k 0", "XREAD STREAMS k $"],

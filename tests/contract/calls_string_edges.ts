@@ -1,4 +1,4 @@
-// Calls at the edges of the string and bit commands, whose replies have to be Redis 7.0's; data only.
+// Edge cases of the string and bit commands, whose replies must match Redis's.
 import type { Call } from "./redis_calls.ts";
 
 export const STRING_EDGE_GROUPS: Readonly<Record<string, readonly Call[]>> = {

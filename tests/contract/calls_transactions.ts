@@ -1,9 +1,9 @@
-// Transactions whose replies have to be Redis 7.0's; data only.
+// Transactions whose replies must match Redis's.
 
-/** Commands in turn, as calls; one that begins with `@ ` is another client's. */
+/** A sequence of calls. A call that starts with `@ ` is sent by another client. */
 export type Transaction = readonly string[];
 
-/** Sets `k` and watches it, does `between`, and tries a transaction. */
+/** Sets and watches `k`, runs `between`, and then attempts a transaction. */
 function watched(between: string, before = "SET k 1"): Transaction {
   return [
     "FLUSHALL",
@@ -17,7 +17,7 @@ function watched(between: string, before = "SET k 1"): Transaction {
   ];
 }
 
-/** Ways to touch a key, of which each side is asked whether they break a watch. */
+/** Ways to touch a key. Both servers must agree on whether each one aborts a transaction. */
 const TOUCHES = [
   "GET k",
   "SET k 1",
@@ -168,7 +168,9 @@ export const TRANSACTIONS: Readonly<Record<string, readonly Transaction[]>> = {
   ],
 };
 
-/** Calls that are not tried within MULTI one by one, because their replies there differ; with the reason. */
+/**
+ * Calls that are not repeated inside MULTI, because their replies differ there, with the reason.
+ */
 export const NOT_IN_TRANSACTIONS: Readonly<Record<string, string>> = {
   "CLIENT REPLY":
     "refused within MULTI: EXEC would lack a reply, and its client wait for it for ever",

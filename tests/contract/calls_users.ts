@@ -1,6 +1,6 @@
-// What clients of several users send one after the other, with replies that have to be Redis 7.0's; data only.
+// Calls by clients of several users, whose replies must match Redis's.
 
-/** A client's name, and what it sends then; a word in quotes may hold blanks. */
+/** A client's name and its calls. A quoted argument may contain spaces. */
 export const USER_CALLS: readonly (readonly [client: string, ...calls: string[]])[] = [
   [
     "r",

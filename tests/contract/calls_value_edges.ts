@@ -1,10 +1,12 @@
-// Calls on strings whose lengths are at the edges of how they are stored, whose replies have to be Redis 7.0's; data only.
+// Calls on strings at the boundaries between storage forms, whose replies must match Redis's.
 import type { Call } from "./redis_calls.ts";
 
 /** The longest string that is stored in its record, in one part, in a few parts, and in parts at all. */
 const EDGES = [8_000, 8_168, 16_384, 65_536, 458_752];
 
-/** Every way to make, read and change a string of that length; the changes cross it by a few bytes. */
+/**
+ * Every way to create, read and change a string of this length. Changes cross it by a few bytes.
+ */
 function callsAt(bytes: number): Call[] {
   const middle = bytes >>> 1;
   return [

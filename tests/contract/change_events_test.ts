@@ -1,4 +1,4 @@
-// What listeners hear of changes, beside the keyspace notifications of redis-server for the same calls.
+// The events that change listeners receive, compared with redis-server's keyspace notifications.
 import assert from "node:assert/strict";
 import { COMMANDS } from "../../src/commands/table.ts";
 import type { ChangeListener } from "../../src/store/store.ts";
@@ -12,22 +12,22 @@ const WRITES = new Set(
     name.split("|")[0]
   ),
 );
-/** They change whole databases, or nothing that a reader of the key would see. */
+/** Commands that change whole databases, or nothing that a reader of the key can see. */
 const WITHOUT_EVENTS = ["flushall", "flushdb", "swapdb", "xack", "xcfgset", "xidmprecord", "xnack"];
 /** Not in Redis; `change_listener_test.ts` has their events. */
 const NOT_IN_REDIS = ["delete", "delifeq", "delprefix", "lease", "put"];
 /** Commands of Redis's modules, which the reference server does not load. */
 const OF_MODULE = /^(?:ft|json)\./;
-/** Calls that find nothing, and wait for a moment. */
+/** Calls that find nothing and block briefly. */
 const WAITS = /^B.* (?:0\.001|1e-3)\b/;
 const MARK = "call-done";
 const latin1 = new TextDecoder("latin1");
 
-/** `event database key`, in the order in which they are told. */
+/** Records events as `event database key`, in order. */
 class Heard implements ChangeListener {
   events: string[] = [];
 
-  /** `databases`: which one a number means, as SWAPDB changes it. */
+  /** `databases` returns the mapping of database numbers, which SWAPDB changes. */
   constructor(readonly databases: () => Uint8Array) {}
 
   changed(event: string, database: number, key: Uint8Array): void {
@@ -55,7 +55,7 @@ function nameOf(call: Call): string {
   return latin1.decode(wordsOf(call)[0]).toLowerCase();
 }
 
-/** Runs the calls on redis-server; gives the events of each. */
+/** Runs the calls on redis-server, and returns the events of each. */
 async function publishedFor(
   client: RespClient,
   subscriber: RespClient,
@@ -67,7 +67,7 @@ async function publishedFor(
     const message = await subscriber.reply() as Uint8Array[];
     const [channel, content] = message.slice(-2).map((each) => latin1.decode(each));
     const found = /^__keyevent@(\d+)__:(.*)$/.exec(channel);
-    // When something expires is the server's affair, and no part of any call.
+    // The timing of expiry is up to the server, so those events belong to no call.
     if (found !== null && found[2] !== "expired") heard.push(`${found[2]} ${found[1]} ${content}`);
     if (found !== null) continue;
     events.push(heard);
@@ -78,7 +78,7 @@ async function publishedFor(
 }
 
 Deno.test({
-  name: "a listener hears of each writing call what redis-server publishes, in the same order",
+  name: "a listener receives the same events as redis-server publishes, in the same order",
   ...needsReference(),
   fn: async () => {
     await using redis = await startReference();

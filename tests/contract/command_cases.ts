@@ -1,20 +1,22 @@
-// Calls with the replies that every protocol has to give, each in its own words; data only.
+// Calls with their expected replies, which every protocol must produce in its own encoding.
 
 /**
- * A reply as RESP2 gives it, in the form of the test client's `plain()`: `+status`, `-error`, numbers, null,
- * arrays; other strings are bulks.
+ * A RESP2 reply in the notation of the test client's `plain()`: `+status`, `-error`, numbers, null
+ * and arrays. Any other string is a bulk string.
  */
 export type Expected = string | number | null | readonly Expected[];
 
 export interface Case {
   readonly name: string;
-  /** Arguments and the reply. A third element is the line of text where it is not what follows from the reply. */
+  /**
+   * The arguments, the reply, and the text protocol's line if it cannot be derived from the reply.
+   */
   readonly calls: readonly (readonly [args: readonly string[], reply: Expected, text?: string])[];
-  /** False where lines of text cannot carry the arguments. */
+  /** False if the text protocol cannot express the arguments. */
   readonly inText?: false;
 }
 
-/** Words of a call parted by blanks. */
+/** Splits a call at spaces. */
 function w(words: string): string[] {
   return words.split(" ");
 }
@@ -124,7 +126,7 @@ export const CASES: readonly Case[] = [
       [["SET", "a", "4", "NX", "IFEQ", "3"], "-ERR syntax error"],
       [["SET", "a", "4", "IFEQ", "3", "XX"], "-ERR syntax error"],
       [["SET", "a", "4", "IFEQ"], "-ERR syntax error"],
-      // What has expired when it comes takes away what was there, if that was equal.
+      // An expiry time in the past deletes the old value, but only if the condition holds.
       [["SET", "a", "5", "IFEQ", "3", "PXAT", "1"], null],
       [w("GET a"), "4"],
       [["SET", "a", "5", "IFEQ", "4", "PXAT", "1"], "+OK"],
@@ -288,7 +290,7 @@ export const CASES: readonly Case[] = [
       [w("HPERSIST h FIELDS 3 a d nosuch"), [1, -1, -2]],
       [w("HPERSIST nosuch FIELDS 1 a"), [-2]],
       [w("HPTTL h FIELDS 1 a"), [-1]],
-      // A new value ends it, a changed one does not.
+      // Overwriting a field removes its TTL. Incrementing it does not.
       [w("HSET h b 7"), 0],
       [w("HINCRBY h c 1"), 4],
       [w("HTTL h FIELDS 2 b c"), [-1, 40]],
@@ -460,7 +462,7 @@ export const CASES: readonly Case[] = [
   },
 ];
 
-/** The line of text that carries a reply. */
+/** Returns a reply as the text protocol writes it. */
 export function textLine(reply: Expected): string {
   if (reply === null) return "(nil)";
   if (typeof reply === "number") return String(reply);

@@ -1,4 +1,5 @@
-// COMMAND DOCS and COMMAND beside redis-server: the same for every command that both have, but for what is listed here.
+// COMMAND and COMMAND DOCS must match redis-server's for all shared commands, except as listed
+// here.
 
 import assert from "node:assert/strict";
 import { COMMANDS } from "../../src/commands/table.ts";
@@ -16,7 +17,9 @@ const DIFFERENCES: Readonly<Record<string, string>> = {
 const DOCS_FIELDS = ["since", "group", "doc_flags", "deprecated_since"];
 const INFO_FIELDS = "name arity flags first last step categories tips keys subcommands".split(" ");
 
-/** A reply to COMMAND by name, subcommands included; lists whose order says nothing are sorted, and notes in prose left out. */
+/**
+ * Indexes COMMAND's reply by name, with subcommands. Sorts unordered lists and omits prose notes.
+ */
 function rowsByName(reply: readonly unknown[], into = new Map<string, unknown[]>()) {
   for (const row of reply as unknown[][]) {
     const [name, arity, flags, first, last, step, categories, tips, keys, subcommands] = row;
@@ -32,7 +35,7 @@ function rowsByName(reply: readonly unknown[], into = new Map<string, unknown[]>
 }
 
 Deno.test({
-  name: "COMMAND and COMMAND DOCS tell the same facts as redis-server's",
+  name: "COMMAND and COMMAND DOCS report the same metadata as redis-server",
   ...needsReference(),
   fn: async () => {
     await using redis = await startReference();
@@ -44,7 +47,7 @@ Deno.test({
     const found = new Set<string>();
     const expectedRows = rowsByName(await ask(theirs)), rows = rowsByName(await ask(ours));
     for (const [name, row] of rows) {
-      // A node of a cluster answers these only once it has loaded.
+      // A cluster node accepts these only after loading.
       const expected = name.startsWith("cluster|") ? undefined : expectedRows.get(name);
       for (let i = 0; expected !== undefined && i < row.length; i++) {
         if (!equal(row[i], expected[i])) found.add(`${name} ${INFO_FIELDS[i]}`);

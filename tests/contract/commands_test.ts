@@ -1,4 +1,4 @@
-// The commands of the table over every protocol, and what takes more than a call and its reply.
+// The command cases over RESP and text, and behaviour that needs more than a call and its reply.
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { connect, ErrorReply, plain, type RespClient } from "../support/resp_client.ts";
@@ -8,7 +8,7 @@ import { CASES, textLine } from "./command_cases.ts";
 const BIG = 3_000_000;
 const WAIT_MS = 10_000;
 
-Deno.test("commands give the replies of their cases over RESP and as lines of text", async (t) => {
+Deno.test("the command cases pass over RESP and the text protocol", async (t) => {
   await using server = await startServer({ workers: 2 });
   for (const { name, calls, inText } of CASES) {
     await t.step(`${name}, RESP`, async () => {
@@ -52,7 +52,7 @@ Deno.test("a text session answers line by line", async () => {
   );
 });
 
-/** Bytes that tell where in the value they stand. */
+/** Returns bytes that depend on their offset, so that misplaced data is detected. */
 function pattern(bytes: number, seed: number): Uint8Array {
   const value = new Uint8Array(bytes);
   for (let i = 0; i < bytes; i++) value[i] = (i * 31 + seed + (i >>> 8)) & 0xff;
@@ -126,7 +126,7 @@ Deno.test("APPEND stops at the longest value", async () => {
   assert.equal(await client.command("APPEND", "a", pattern(40_000, 1)), 100_000);
 });
 
-Deno.test("without memory SET GET and GETSET keep the old value and reply OOM alone", async () => {
+Deno.test("at full memory, SET GET and GETSET keep the old value and reply only with OOM", async () => {
   await using server = await startServer({
     workers: 1,
     flags: ["--maxmemory-policy", "noeviction"],
@@ -139,7 +139,7 @@ Deno.test("without memory SET GET and GETSET keep the old value and reply OOM al
   const before = String(plain(await client.command("CONFIG", "GET", "maxmemory")));
   const least = String(16 * 1024 * 1024);
   assert.equal(plain(await client.command("CONFIG", "SET", "maxmemory", least)), "+OK", before);
-  // Fill what is left with values of every size that the calls below ask for.
+  // Fill the remaining memory with values of every size that the calls below need.
   const sizes = [1_000_000, 65_536, 4_000, 100, 1];
   for (const size of sizes) {
     for (let i = 0, full = false; !full && i < 400_000; i += 100) {
@@ -165,7 +165,7 @@ Deno.test("without memory SET GET and GETSET keep the old value and reply OOM al
   assert.deepEqual(replies.slice(0, 5).map(plain), [oom, oom, oom, oom, oom]);
   assert.deepEqual(replies.slice(5).map(plain), ["old", 6, "+PONG"]);
   await equalBulk(client, "block", old);
-  // What was refused holds nothing: no pin, no page.
+  // The rejected commands must not leak pins or pages.
   assert.match(String(plain(await client.command("INFO", "memory"))), /\r\npinned_blocks:0\r\n/);
   assert.equal(plain(await client.command("FLUSHALL")), "+OK");
   assert.equal(plain(await client.command("SET", "block", large)), "+OK");
@@ -205,7 +205,7 @@ Deno.test("CLIENT LIST and CLIENT KILL reach the clients of every worker", async
     await clients[8].ended(WAIT_MS);
     assert.equal(plain(await clients[0].command("CLIENT", "KILL", address)), "-ERR No such client");
     assert.equal(await clients[0].command("CLIENT", "KILL", "MAXAGE", "100000"), 0);
-    // All but the one that asks; then itself, after its reply, in the middle of a pipeline.
+    // Kill all other clients. Then kill the caller mid-pipeline, which closes it after its reply.
     assert.equal(await clients[0].command("CLIENT", "KILL", "TYPE", "normal"), 9);
     for (const client of clients.slice(1)) await client.ended(WAIT_MS);
     assert.equal(plain(await clients[0].command("PING")), "+PONG");
@@ -258,14 +258,14 @@ Deno.test("SHUTDOWN ends the server with exit code 0 and without a reply", async
   }
 });
 
-Deno.test("SHUTDOWN SAVE is refused by a server without a log, which goes on", async () => {
+Deno.test("SHUTDOWN SAVE is rejected by a server without a WAL, which keeps running", async () => {
   await using server = await startServer({ workers: 1 });
   using client = await connect(server.port);
   assert.match(String(plain(await client.command("SHUTDOWN", "SAVE"))), /^-ERR .*--persistence/);
   assert.equal(plain(await client.command("PING")), "+PONG");
 });
 
-Deno.test("AUTH, HELLO and RESET open and close a server with a password", async () => {
+Deno.test("AUTH and HELLO authenticate a client, and RESET deauthenticates it", async () => {
   await using server = await startServer({ env: { MAYFLY_REQUIREPASS: "sesame" } });
   using client = await connect(server.port);
   const calls: [string[], string][] = [
@@ -335,7 +335,7 @@ Deno.test("SCAN visits every key exactly once while nothing changes", async () =
   assert.deepEqual(seen.sort(), names.sort());
 });
 
-Deno.test("COMMAND tells every row in Redis's ten fields", async () => {
+Deno.test("COMMAND reports Redis's ten fields for every command", async () => {
   await using server = await startServer();
   using client = await connect(server.port);
   const all = plain(await client.command("COMMAND")) as unknown[][];
@@ -348,7 +348,7 @@ Deno.test("COMMAND tells every row in Redis's ten fields", async () => {
     for (const list of [flags, categories, tips, keys, subcommands]) assert.ok(Array.isArray(list));
     for (const status of flags as string[]) assert.match(status, /^\+[a-z_]+$/);
     for (const status of categories as string[]) assert.match(status, /^\+@[a-z]+$/);
-    // Where they are is told by number alone unless an argument says how many there are.
+    // A command has key specs exactly if it has a first key position or movable keys.
     const isMovable = (flags as string[]).includes("+movablekeys");
     assert.equal((keys as unknown[]).length > 0, first !== 0 || isMovable, String(name));
   }
@@ -372,7 +372,7 @@ Deno.test("COMMAND tells every row in Redis's ten fields", async () => {
   assert.deepEqual(await keysOf("DELEX", "k", "IFEQ", "v"), [["k", ["+RW", "+delete"]]]);
 });
 
-Deno.test("STATS is one line of JSON that counts what was done", async () => {
+Deno.test("STATS returns its counters as one line of JSON", async () => {
   await using server = await startServer({ workers: 2 });
   using client = await connect(server.port);
   await client.pipeline([["SET", "a", "1"], ["GET", "a"], ["GET", "a"], ["MGET", "a", "b"]]);
@@ -404,7 +404,7 @@ Deno.test("STATS is one line of JSON that counts what was done", async () => {
   assert.equal(typeof stats.p50_less_than_1ms, "boolean");
 });
 
-Deno.test("INFO tells the facts that clients look for, section by section", async () => {
+Deno.test("INFO has the fields that clients rely on, in each section", async () => {
   await using server = await startServer({ workers: 2 });
   using client = await connect(server.port);
   await client.pipeline([["SET", "a", "1"], ["SET", "b", "1", "EX", "100"], ["GET", "a"]]);

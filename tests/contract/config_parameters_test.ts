@@ -1,12 +1,12 @@
-// CONFIG beside redis-server: every setting of Redis 8.8 is known, and checked as it is there.
+// CONFIG against redis-server: every setting of Redis 8.8 is known and validated the same way.
 import assert from "node:assert/strict";
 import { needsReference, startReference } from "../support/redis_server.ts";
 import { connect, plain } from "../support/resp_client.ts";
 import { startServer } from "../support/server.ts";
 
-/** Each is wrong or right by a setting's kind. */
+/** Each of these is valid for some types of setting and invalid for others. */
 const VALUES = ["zzz", "-99999999999", "9223372036854775807", "0", "01", "1kb", "yes", "no"];
-/** Settings that mean something else here, or have other bounds: their own tests look at them. */
+/** Settings with a different meaning or range here. They have their own tests. */
 const OWN = new Set([
   ..."appendfsync appendonly bind databases dbfilename dir enable-debug-command io-threads".split(
     " ",
@@ -29,7 +29,9 @@ const OWN = new Set([
 /** The reasons with which this server rejects settings for features that it lacks. */
 const REFUSAL = / - .*(?: not supported| is fixed| cannot be changed| always |no timestamps)/;
 
-/** Sets each of the names to each of VALUES, all at once: the replies, and what CONFIG GET tells after each. */
+/**
+ * Sets each setting to each of VALUES in one pipeline. Returns each reply and the resulting value.
+ */
 async function trySettings(port: number, names: readonly string[]): Promise<unknown[][]> {
   using client = await connect(port);
   const tries = names.flatMap((name) => VALUES.map((value) => [name, value] as const));
@@ -40,8 +42,7 @@ async function trySettings(port: number, names: readonly string[]): Promise<unkn
 }
 
 Deno.test({
-  name:
-    "CONFIG GET knows every setting of redis-server, and CONFIG SET takes and refuses what it does",
+  name: "CONFIG GET knows every setting of redis-server, and CONFIG SET accepts the same values",
   ...needsReference(),
   fn: async () => {
     await using redis = await startReference();
@@ -60,7 +61,7 @@ Deno.test({
     const differing: string[] = [];
     here.forEach((own, i) => {
       if (REFUSAL.test(String(own[2]))) refusals++;
-      // A refusal before it leaves another value to be told.
+      // After a rejection, CONFIG GET returns an earlier value, so compare only the error.
       else if (own[2] === "OK" ? `${own}` !== `${there[i]}` : own[2] !== there[i][2]) {
         differing.push(`${own.slice(0, 3)} instead of ${there[i][2]}`);
       }

@@ -1,4 +1,4 @@
-// Libraries of functions go from redis-server to mayfly and back by FUNCTION DUMP.
+// FUNCTION DUMP and RESTORE transfer libraries between redis-server and mayfly in both directions.
 import assert from "node:assert/strict";
 import { needsReference, startReference } from "../support/redis_server.ts";
 import { connect, plain } from "../support/resp_client.ts";
@@ -11,7 +11,7 @@ const CODES = ["a", "b"].map((name) =>
 );
 
 Deno.test({
-  name: "FUNCTION RESTORE takes what the other server's FUNCTION DUMP gives",
+  name: "FUNCTION RESTORE accepts the other server's FUNCTION DUMP",
   ...needsReference(),
   fn: async () => {
     await using redis = await startReference();

@@ -1,6 +1,7 @@
 // suite: long
-// Random commands with good and bad arguments, sent to redis-server and to mayfly: the same replies, and no
-// connection lost. MAYFLY_FUZZ_RUNS sets how many sequences; MAYFLY_TEST_SEED replays one.
+// Random commands with valid and invalid arguments must get the same replies from redis-server and
+// mayfly, and lose no connection. MAYFLY_FUZZ_RUNS sets the number of sequences, and
+// MAYFLY_TEST_SEED replays a run.
 
 import assert from "node:assert/strict";
 import fc from "fast-check";
@@ -16,12 +17,12 @@ const END = "end-of-fuzz-9a1c";
 const END_BYTES = `$${END.length}\r\n${END}\r\n`;
 
 /**
- * Redis's SORT refuses good numbers where an earlier command has left ERANGE in `errno`. An ID beyond the signed
- * numbers clears it.
+ * Redis's SORT rejects valid numbers if an earlier command left ERANGE in `errno`. Parsing an ID
+ * above the int64 range clears it.
  */
 const CLEAR_ERRNO = ["XRANGE", "none", "18446744073709551615", "+"];
 
-/** All replies as they came, Latin-1: what follows the last of them closes them off. */
+/** Returns the raw replies as Latin-1. A final marker command shows where they end. */
 async function replies(
   client: RespClient,
   commands: readonly (readonly string[])[],
@@ -32,7 +33,7 @@ async function replies(
   return new TextDecoder("latin1").decode(await client.readRaw(END_BYTES));
 }
 
-/** Replies may have megabytes. */
+/** Reports only the first difference, because replies can be megabytes long. */
 function firstDifference(actual: string, expected: string): string {
   let at = 0;
   while (actual[at] === expected[at]) at++;
@@ -50,12 +51,12 @@ Deno.test({
     await using redis = await startReference({ isLogged: true });
     await using mayfly = await startServer({
       workers: 2,
-      // As in Redis; it bounds LCS too.
+      // Redis's limit, which also applies to LCS.
       flags: ["--max-value-bytes", "512mb", ...data.flags("interval")],
     });
     const clients = await Promise.all(["2", "3"].map(async (version) => {
       const expectedFrom = await connect(redis.port), actualFrom = await connect(mayfly.port);
-      // What Redis keeps as a list has an order that can be compared, with long values too.
+      // Keep Redis's hashes as listpacks, whose order can be compared, even with long values.
       const isList = ["CONFIG", "SET", "hash-max-listpack-value", "100000000"];
       for (const words of [["HELLO", version], isList]) {
         await Promise.all([expectedFrom, actualFrom].map((each) => each.command(...words)));

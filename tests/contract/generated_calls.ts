@@ -9,7 +9,7 @@ const words = (text: string) => text.split(" ");
 export const DATA_GROUPS = words(
   "string generic hash list set sorted-set stream bitmap geo hyperloglog",
 );
-/** They wait, or their replies describe the server's internals. The fixed calls cover them. */
+/** These commands block or expose server internals. The fixed calls cover them. */
 export const NOT_GENERATED = /^(?:wait|waitaof|dump|object.*|xinfo|xgroup)$/;
 
 /** The stream's last ID is far in the future, so that `*` yields the same IDs on both servers. */
@@ -41,7 +41,7 @@ const ODD = [
   "",
   "x".repeat(70),
 ];
-/** Values by the argument's name, where its type says too little. */
+/** Values by argument name, for arguments whose type is not specific enough. */
 const BY_NAME: readonly (readonly [name: RegExp, values: readonly string[]])[] = [
   [/^(?:seconds|milliseconds)$/, words("200000 300000 900000000 0 -1")],
   [/^unix-time/, words("1 4102444800 4102444800000")],
@@ -100,7 +100,7 @@ export class CallGenerator implements Chooser {
     }
     // With BY and ALPHA, the order of equal weights is undefined.
     if (call.includes("BY")) call.forEach((word, i) => call[i] = word === "ALPHA" ? "ASC" : word);
-    // A short TTL or idle time would end at another call on each server.
+    // A short TTL or idle time would elapse during a different call on each server.
     const timeAt = TIMED.test(name) ? name[0] === "x" ? 4 : 2 : -1;
     return call.map((word, i) => {
       const isTime = i === timeAt || TIME_OPTION.test(call[i - 1] ?? "");

@@ -1,11 +1,11 @@
-// The commands of the table over HTTP and WebSocket: the same cases as over RESP and text, in JSON.
+// The command cases over HTTP and WebSocket: the same as over RESP and text, but in JSON.
 import assert from "node:assert/strict";
 import { DataDirectory } from "../support/data_directory.ts";
 import { postCommand, SocketPeer } from "../support/http_client.ts";
 import { startServer } from "../support/server.ts";
 import { CASES, type Expected } from "./command_cases.ts";
 
-/** A reply of RESP2 as JSON has it, within an answer. */
+/** Converts an expected RESP2 reply to its JSON form. */
 function result(reply: Expected): unknown {
   if (typeof reply === "string" && /^-[A-Z]/.test(reply)) return { error: reply.slice(1) };
   return { result: value(reply) };
@@ -16,7 +16,7 @@ function value(reply: Expected): unknown {
   return Array.isArray(reply) ? reply.map(value) : reply;
 }
 
-Deno.test("commands give the replies of their cases over /v1/command and /ws", async (t) => {
+Deno.test("the command cases pass over /v1/command and /ws", async (t) => {
   using data = new DataDirectory();
   await using server = await startServer({ workers: 2, flags: data.flags("interval") });
   for (const { name, calls } of CASES) {
@@ -30,7 +30,7 @@ Deno.test("commands give the replies of their cases over /v1/command and /ws", a
       await using peer = await SocketPeer.open(server.httpPort);
       peer.send({ command: ["FLUSHALL"] });
       assert.deepEqual(await peer.next(), { result: "OK" });
-      // All in flight, answered in order.
+      // Send all at once. The replies must come in order.
       for (const [id, command] of words.entries()) peer.send({ id, command });
       for (const [id, reply] of expected.entries()) {
         assert.deepEqual(await peer.next(), { id, ...reply as object }, words[id].join(" "));
@@ -39,7 +39,7 @@ Deno.test("commands give the replies of their cases over /v1/command and /ws", a
   }
 });
 
-Deno.test("commands that wait keep the order of replies over HTTP and WebSocket", async () => {
+Deno.test("blocking commands preserve the order of replies over HTTP and WebSocket", async () => {
   await using server = await startServer({ workers: 2 });
   await using peer = await SocketPeer.open(server.httpPort);
   peer.send({ id: 1, command: ["CLIENT", "SETNAME", "me"] });
@@ -71,7 +71,7 @@ Deno.test("commands that wait keep the order of replies over HTTP and WebSocket"
   );
 });
 
-Deno.test("CLIENT KILL ends a client of WebSocket, on whichever worker it is", async () => {
+Deno.test("CLIENT KILL closes a WebSocket client on any worker", async () => {
   await using server = await startServer({ workers: 2 });
   await using peer = await SocketPeer.open(server.httpPort);
   peer.send({ command: ["CLIENT", "ID"] });
@@ -80,7 +80,7 @@ Deno.test("CLIENT KILL ends a client of WebSocket, on whichever worker it is", a
   assert.equal(await peer.closed(), 1008);
 });
 
-Deno.test("the longest and deepest replies are JSON, with objects where there are maps", async () => {
+Deno.test("the longest and deepest replies are valid JSON, with maps as objects", async () => {
   await using server = await startServer({ workers: 1 });
   const replies = await postCommand(server.httpPort, [
     ["COMMAND", "DOCS"],
@@ -98,7 +98,7 @@ Deno.test("the longest and deepest replies are JSON, with objects where there ar
   assert.equal(typeof memory["keys.count"], "number");
 });
 
-Deno.test("MONITOR tells a client of /ws what others run, and ends with a request of HTTP", async () => {
+Deno.test("MONITOR streams other clients' commands over /ws, and ends with its request over HTTP", async () => {
   await using server = await startServer({ workers: 2 });
   const monitors = async () => {
     const { result } = await postCommand(server.httpPort, ["INFO", "stats"]) as { result: string };

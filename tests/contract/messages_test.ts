@@ -1,4 +1,5 @@
-// What subscribers are sent, beside redis-server: the same bytes for the same calls, in RESP2 and RESP3.
+// Pub/Sub, tracking and keyspace messages must match redis-server's byte for byte, in RESP2 and
+// RESP3.
 import assert from "node:assert/strict";
 import { needsReference, startReference } from "../support/redis_server.ts";
 import { connect, encodeCommand, type RespClient } from "../support/resp_client.ts";
@@ -7,7 +8,7 @@ import { wordsOf } from "./redis_calls.ts";
 
 const MARK = "end-of-reply-91ab";
 
-/** Calls of the subscriber, and with `@` of another client. */
+/** The subscriber's calls. A call that starts with `@` is sent by another client. */
 const CALLS = [
   "SUBSCRIBE a b a",
   "@PUBLISH a hello",
@@ -35,7 +36,7 @@ const CALLS = [
   "SUBSCRIBE",
   "UNSUBSCRIBE a nosuch",
   "@PUBLISH a by-pattern",
-  // Redis leaves several patterns in the order of a hash table.
+  // Redis unsubscribes from several patterns in hash table order.
   "PUNSUBSCRIBE [b-c]",
   "PUNSUBSCRIBE",
   "PUNSUBSCRIBE",
@@ -51,7 +52,7 @@ const CALLS = [
   "@PUBSUB CHANNELS",
 ];
 
-/** Calls of a client that keeps copies of keys. */
+/** The calls of a client that uses client-side caching. */
 const TRACKING_CALLS = [
   "CLIENT TRACKING ON",
   "GET a",
@@ -122,7 +123,7 @@ const TRACKING_CALLS = [
 
 const decoder = new TextDecoder("latin1");
 
-/** The calls of a transaction are parted by `;;`. */
+/** The calls of a transaction are separated by `;;`. */
 async function send(client: RespClient, call: string): Promise<void> {
   for (const each of call.split(" ;; ")) await client.send(encodeCommand(wordsOf(each)));
   await client.send(encodeCommand(["PING", MARK]));
@@ -135,14 +136,14 @@ async function toldBy(client: RespClient, call: string): Promise<string> {
 
 for (const version of ["2", "3"]) {
   Deno.test({
-    name: `subscribers are told what redis-server tells them, byte for byte, in RESP${version}`,
+    name: `subscribers receive the same bytes as from redis-server in RESP${version}`,
     ...needsReference(),
     fn: () => compare(version, CALLS),
   });
 }
 
 Deno.test({
-  name: "clients that keep copies of keys are told of changes as by redis-server",
+  name: "tracking clients receive the same invalidations as from redis-server",
   ...needsReference(),
   fn: () => compare("3", TRACKING_CALLS),
 });
@@ -161,7 +162,7 @@ async function compare(version: string, calls: readonly string[]): Promise<void>
       const expected = await redisOther.command(...words);
       assert.deepEqual(await mayflyOther.command(...words), expected, call);
     }
-    // A message may come later than the reply to who sent it: so as many bytes are waited for.
+    // A message can arrive after the publisher's reply, so wait for as many bytes as Redis sent.
     const own = call.startsWith("@") ? "PING" : call, expected = await toldBy(expectedFrom, own);
     await send(actualFrom, own);
     const actual = decoder.decode(await actualFrom.readRaw(expected.length));
@@ -172,7 +173,7 @@ async function compare(version: string, calls: readonly string[]): Promise<void>
 }
 
 Deno.test({
-  name: "changes of keys are told as redis-server tells them, by key and by event",
+  name: "keyspace and keyevent notifications match redis-server's",
   ...needsReference(),
   fn: async () => {
     await using redis = await startReference();
@@ -185,7 +186,9 @@ Deno.test({
   },
 });
 
-/** What clients are told of the same changes; each class of events is on for a part of them. */
+/**
+ * Returns the notifications for a fixed series of changes. Each event class is enabled for a part.
+ */
 async function toldOfKeys(port: number): Promise<string[]> {
   using client = await connect(port);
   using listener = await connect(port);
@@ -214,7 +217,7 @@ async function toldOfKeys(port: number): Promise<string[]> {
     ]);
     await client.command("PUBLISH", "end", letters);
   }
-  // It goes by itself, and says so then.
+  // This key expires, which raises an event.
   await client.command("SET", "short", "v", "PX", "20");
   const told: string[] = [];
   while (!told.at(-1)?.endsWith(":expired short")) {
@@ -224,7 +227,7 @@ async function toldOfKeys(port: number): Promise<string[]> {
   return told;
 }
 
-/** Messages and replies to PING in any order. */
+/** Splits and sorts the output, because messages and PING replies may interleave. */
 function inParts(raw: string): string[] {
   return raw.split(/(?=[*>+][\dPO]|\$17\r)/).sort();
 }

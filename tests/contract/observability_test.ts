@@ -1,4 +1,4 @@
-// SLOWLOG, LATENCY, MONITOR and INFO's sections of commands beside redis-server: the same commands leave the same traces.
+// SLOWLOG, LATENCY, MONITOR and INFO's command sections, compared with redis-server.
 
 import assert from "node:assert/strict";
 import { connect, plain, type Reply, type RespClient } from "../support/resp_client.ts";
@@ -6,7 +6,7 @@ import { needsReference, startReference } from "../support/redis_server.ts";
 import { infoNumber, until } from "../support/server_numbers.ts";
 import { startServer } from "../support/server.ts";
 
-/** Runs `act` against both servers, and gives what each left behind. */
+/** Runs `act` against both servers, and returns both results. */
 async function beside<Trace>(act: (client: RespClient, port: number) => Promise<Trace>) {
   await using redis = await startReference();
   await using mayfly = await startServer();
@@ -36,7 +36,7 @@ const COMMANDS: readonly (readonly string[])[] = [
 for (const way of ["one by one", "in one pipeline"]) {
   Deno.test({
     name:
-      `SLOWLOG GET keeps commands that came ${way} as redis-server does, secrets hidden and long ones cut`,
+      `SLOWLOG GET records commands sent ${way} as redis-server does, with secrets redacted and long arguments truncated`,
     ...needsReference(),
     fn: async () => {
       const { expected, actual } = await beside(async (client) => {
@@ -53,7 +53,7 @@ for (const way of ["one by one", "in one pipeline"]) {
           return { args, name };
         });
       });
-      // What redis-server refuses for its number of arguments it does not log, nor what it does not know.
+      // Redis does not log unknown commands or arity errors.
       const known = expected.filter(({ args }) => (args as string[])[0] !== "CONFIG");
       const own = actual.filter(({ args }) => (args as string[])[0] !== "CONFIG");
       assert.deepEqual(own, known);
@@ -63,13 +63,13 @@ for (const way of ["one by one", "in one pipeline"]) {
   });
 }
 
-Deno.test("a slow log of all commands leaves a pipeline's commands together, and has each of them", async () => {
+Deno.test("logging all commands in SLOWLOG records each one, and keeps a pipeline batched", async () => {
   await using server = await startServer({ workers: 1 });
   using client = await connect(server.port);
   const count = 200, writes = Array.from({ length: count }, (_, i) => ["SET", "k", String(i)]);
   await client.command("CONFIG", "SET", "slowlog-max-len", "1000", "slowlog-log-slower-than", "0");
   let added = Infinity;
-  // The batch behind one that took long runs one by one, which is what a cold server's first ones do.
+  // After a slow batch the next runs command by command, which happens on a cold server.
   for (let round = 0; added > count / 4; round++) {
     assert.ok(round < 50, `${added} groups for ${count} writes`);
     await client.command("SLOWLOG", "RESET");
@@ -87,7 +87,9 @@ Deno.test("a slow log of all commands leaves a pipeline's commands together, and
   assert.ok(totalUs < 1e6, `${totalUs} us`);
 });
 
-/** Of Redis's build, its allocator, its threads and its processes, and what of a snapshot is not counted here. */
+/**
+ * Fields about Redis's build, allocator, threads and processes, and snapshot counters that we lack.
+ */
 const NOT_TOLD = new RegExp(
   "^(?:redis_(?:git_sha1|git_dirty|build_id)|monotonic_clock|multiplexing_api|atomicvar_api|gcc_version|" +
     "process_supervised|executable|client_recent_max_.*|used_memory_(?:startup|functions)|allocator_.*|" +
@@ -101,7 +103,7 @@ const NOT_TOLD = new RegExp(
 );
 
 Deno.test({
-  name: "INFO has the sections and fields of redis-server but for those of its build",
+  name: "INFO has the sections and fields of redis-server, except those about its build",
   ...needsReference(),
   fn: async () => {
     const { expected, actual } = await beside(async (client) => {
@@ -115,10 +117,10 @@ Deno.test({
   },
 });
 
-Deno.test("INFO commandstats tells no time for a command that was only refused", async () => {
+Deno.test("INFO commandstats reports no time for a command that was only rejected", async () => {
   await using server = await startServer({ workers: 1 });
   using client = await connect(server.port);
-  // Whichever of the batches is timed.
+  // Repeat, because only some batches are timed.
   for (let i = 0; i < 20; i++) await client.command("MGET");
   const calls = plain(await client.command("INFO", "commandstats")) as string;
   const none = "calls=0,usec=0,usec_per_call=0.00,rejected_calls=20,failed_calls=0";
@@ -128,7 +130,7 @@ Deno.test("INFO commandstats tells no time for a command that was only refused",
 });
 
 Deno.test({
-  name: "INFO commandstats and latencystats count the calls that redis-server's count",
+  name: "INFO commandstats and latencystats count the same calls as in redis-server",
   ...needsReference(),
   fn: async () => {
     const { expected, actual } = await beside(async (client) => {
@@ -182,7 +184,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "MONITOR shows what redis-server's shows, secrets hidden",
+  name: "MONITOR shows the same as in redis-server, with secrets redacted",
   ...needsReference(),
   fn: async () => {
     const { expected, actual } = await beside(async (client, port) => {
@@ -200,12 +202,12 @@ Deno.test({
 });
 
 Deno.test({
-  name: "LATENCY LATEST, HISTORY and GRAPH tell a slow command as redis-server does",
+  name: "LATENCY LATEST, HISTORY and GRAPH report a slow command as redis-server does",
   ...needsReference(),
   fn: async () => {
     const { expected, actual } = await beside(async (client) => {
       await client.command("CONFIG", "SET", "latency-monitor-threshold", "1");
-      // A command of about 20 ms on either.
+      // Prepare a command that takes about 20 ms on either server.
       for (let i = 0; i < 100_000; i += 1000) {
         const pairs = Array.from({ length: 1000 }, (_, at) => [`key:${i + at}`, "v"]).flat();
         await client.command("MSET", ...pairs);

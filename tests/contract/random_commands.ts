@@ -1,4 +1,5 @@
-// Random commands of all kinds with good and bad arguments, over few keys, for tests that compare.
+// Generators of random commands with valid and invalid arguments over few keys, for comparison
+// tests.
 import fc from "fast-check";
 
 const key = fc.constantFrom("a", "b", "c", "d", "");
@@ -28,18 +29,20 @@ const shortValue = fc.oneof(
   fc.uint8Array({ maxLength: 30 }).map((bytes) => String.fromCharCode(...bytes)),
   fc.constantFrom("10.5", "3.0e3", "x".repeat(70)),
 );
-/** The longest values that are stored in one way: those of collections beside them, strings in their record, in parts. */
+/**
+ * The size limits of the storage forms: inline collection values, strings in a record, and parts.
+ */
 const EDGES = [1_024, 8_000, 8_168, 16_384, 65_536, 458_752, 1_048_576];
-/** Stands for a text that is so long, if a test sends what `inFull()` gives. */
+/** A placeholder for a long value, which `inFull()` expands. */
 const longValue = fc.tuple(fc.constantFrom(...EDGES), fc.integer({ min: -1, max: 1 }))
   .map(([edge, more]) => `text of ${edge + more} bytes`);
 const value = fc.oneof(
   { weight: 40, arbitrary: shortValue },
   { weight: 1, arbitrary: longValue },
 );
-/** Few, so that a hash stays small: what Redis keeps as a list has an order that can be compared. */
+/** Few fields, so that Redis keeps the hash as a listpack, whose order can be compared. */
 const field = fc.constantFrom("f", "g", "h", "1", "2", "", "\xff\0");
-/** Of sets, which have no order that could be compared: most replies are counts. */
+/** Set members. Sets have no comparable order, so most replies are counts. */
 const member = fc.oneof(
   fc.integer({ min: -9, max: 9 }).map(String),
   field,
@@ -53,7 +56,7 @@ const member = fc.oneof(
     "text of 458753 bytes",
   ),
 );
-/** Of lists; few, so that what looks for one finds it. */
+/** List elements. There are few, so that searches find them. */
 const element = fc.oneof(
   { weight: 20, arbitrary: field },
   { weight: 1, arbitrary: fc.constantFrom("text of 1025 bytes", "text of 458753 bytes") },
@@ -72,22 +75,24 @@ const type = fc.oneof(
   fc.tuple(fc.constantFrom("i", "u"), fc.integer({ min: 1, max: 63 })).map((each) => each.join("")),
 );
 /**
- * What fields are set to and grow by. Not below −2^62: with less, Redis's own check of an overflow overflows, and
- * it saturates to the wrong end.
+ * BITFIELD values and increments. Below −2^62, Redis's own overflow check overflows and saturates
+ * at the wrong end.
  */
 const operand = fc.oneof(
   fc.integer({ min: -40, max: 40 }).map(String),
   odd,
   fc.bigInt({ min: -(2n ** 62n), max: 2n ** 63n - 1n }).map(String),
 );
-/** Where a value is changed: mostly near its start, at times so far that it is held in a block. */
+/**
+ * An offset to write at: usually near the start, sometimes so far that the value becomes a block.
+ */
 const place = fc.oneof(
   { weight: 12, arbitrary: fc.integer({ min: -2, max: 300 }).map(String) },
   { weight: 1, arbitrary: fc.constantFrom("17000", "70000") },
 );
 const offset = fc.oneof(integer, fc.integer({ min: 0, max: 300 }).map((n) => `#${n % 9}`));
 
-/** A word in any case, now and then another one. */
+/** One of the options in any case, or occasionally a wrong word. */
 function option(...names: string[]): fc.Arbitrary<string> {
   return fc.oneof(
     { weight: 8, arbitrary: fc.constantFrom(...names, ...names.map((name) => name.toLowerCase())) },
@@ -95,7 +100,7 @@ function option(...names: string[]): fc.Arbitrary<string> {
   );
 }
 
-/** Few, with some that are equal, and ranges of them. */
+/** Few scores, some of them equal, and ranges over them. */
 const score = fc.oneof(
   { weight: 8, arbitrary: fc.constantFrom("0", "1", "1", "2.5", "-3", "40000", "3e9", "inf") },
   { weight: 1, arbitrary: odd },
@@ -107,7 +112,7 @@ const degrees = fc.oneof(
   { weight: 9, arbitrary: fc.constantFrom("0", "1", "1.5", "-60", "84", "179.99") },
   { weight: 1, arbitrary: odd },
 );
-/** Few, so that most of them are there. */
+/** Few IDs, so that most of them exist. */
 const entryId = fc.oneof(
   {
     weight: 8,
@@ -118,7 +123,7 @@ const entryId = fc.oneof(
 const entryBound = fc.oneof(fc.constantFrom("-", "+", "(3", "(5-1"), entryId);
 const group = fc.constantFrom("g", "h");
 
-/** Redis takes −2^63 for −1 here, because its opposite is no number of 64 bits. */
+/** Redis treats −2^63 as −1 here, because its negation overflows. */
 const rank = integer.filter((number) => number !== "-9223372036854775808");
 
 type Words = fc.Arbitrary<string[]>;
@@ -128,7 +133,7 @@ const some = (part: Words, max = 3): Words =>
   fc.array(part, { maxLength: max }).map((parts) => parts.flat());
 const join = (...parts: Words[]): Words => fc.tuple(...parts).map((each) => each.flat());
 
-/** What can come; a family of commands is one line more. */
+/** The command generators. A new family of commands needs one more line. */
 const COMMANDS: readonly Words[] = [
   join(words("SET", key, value), some(words(option("NX", "XX", "GET", "KEEPTTL")), 2)),
   join(words("SET", key, value), words(option("EXAT", "PXAT"), moment)),
@@ -224,7 +229,7 @@ const COMMANDS: readonly Words[] = [
   words(fc.constantFrom("ZUNIONSTORE", "ZINTERSTORE"), key, "2", key, key, "WEIGHTS", score, score),
   words("ZDIFFSTORE", key, "2", key, key),
   words("ZINTERCARD", "2", key, key),
-  // One member at most: SORT makes Redis keep them in another order.
+  // Match at most one member, because SORT changes the order in which Redis stores them.
   words("ZSCAN", key, "0", "MATCH", field),
   words("ZRANDMEMBER", key, fc.constantFrom("0", "x", "-0")),
   join(words("SADD", key, member), some(words(member), 6)),
@@ -273,7 +278,7 @@ const COMMANDS: readonly Words[] = [
       4,
     ),
   ),
-  // By text, equal ones would keep an order that sets have not.
+  // No ALPHA: equal weights would keep their input order, which is undefined for sets.
   words("SORT", key, "BY", fc.constantFrom("*", "*->f"), option("ASC", "DESC"), "GET", "#"),
   words("XADD", key, entryId, field, value),
   words("XADD", key, entryId, field, value),
@@ -352,16 +357,16 @@ const COMMANDS: readonly Words[] = [
 const latin1 = (text: string) => Uint8Array.from(text, (each) => each.charCodeAt(0));
 const TEXT = latin1(Array.from({ length: 240_000 }, (_, i) => i.toString(36)).join("\xfe"));
 
-/** The bytes of a word, or of the long text that it stands for. */
+/** Returns an argument's bytes, expanding the placeholder for a long value. */
 export function inFull(word: string): Uint8Array {
   const length = word.match(/^text of (\d+) bytes$/)?.[1];
   return length === undefined ? latin1(word) : TEXT.subarray(-Number(length));
 }
 
-/** Sequences of up to 60 commands, words as Latin-1. */
+/** Sequences of up to 60 commands, with Latin-1 arguments. */
 export const commandSequences = fc.array(fc.oneof(...COMMANDS), {
   minLength: 1,
   maxLength: 60,
-  // Without it hardly any has more than ten.
+  // Without this, sequences rarely exceed ten commands.
   size: "max",
 });

@@ -1,4 +1,4 @@
-// Calls whose replies have to be Redis 8.8's, byte for byte, and the few that differ with the reason; data only.
+// Calls whose replies must match Redis 8.8's byte for byte, and the few that differ on purpose.
 import { GEO_CALL_GROUPS } from "./calls_geo.ts";
 import { HASH_CALL_GROUPS, HASH_DIFFERENCES } from "./calls_hashes.ts";
 import { HYPERLOGLOG_CALL_GROUPS } from "./calls_hyperloglog.ts";
@@ -16,8 +16,8 @@ import { VALUE_EDGE_GROUPS } from "./calls_value_edges.ts";
 import { REDIS_8_CALL_GROUPS } from "./calls_redis_8.ts";
 
 /**
- * One call: words parted by blanks, `""` is the empty word and `\xHH` a byte. A leading `~` compares integers
- * within 2 s, a leading `?` compares arrays as sets.
+ * One call, with arguments separated by spaces. `""` is an empty argument, and `\xHH` a byte. A
+ * leading `~` compares integers with a tolerance of 2 s, and a leading `?` compares arrays as sets.
  */
 export type Call = string;
 
@@ -505,7 +505,10 @@ export const CALL_GROUPS: Readonly<Record<string, readonly Call[]>> = {
   ],
 };
 
-/** Calls that are answered otherwise on purpose; the reason. They are checked to differ. */
+/**
+ * Calls whose replies differ on purpose, each with the reason. A test checks that they still
+ * differ.
+ */
 export const DIFFERENCES: Readonly<Record<Call, string>> = {
   ...STRING_DIFFERENCES,
   ...KEY_DIFFERENCES,
@@ -542,7 +545,7 @@ function explained(reason: string, ...calls: Call[]): Record<Call, string> {
   return Object.fromEntries(calls.map((call) => [call, reason]));
 }
 
-/** The words of a call as bytes. */
+/** Returns a call's arguments as bytes. */
 export function wordsOf(call: Call): Uint8Array[] {
   return call.replace(/^[~?]/, "").split(" ").map((word) => {
     const text = word === '""' ? "" : word;

@@ -14,7 +14,7 @@ const END_MARK = "end-of-reply-5b7c";
 const END_BYTES = `$${END_MARK.length}\r\n${END_MARK}\r\n`;
 const ABOUT = 2000;
 
-/** The raw reply, as Latin-1: everything before that of an ECHO sent behind the call. */
+/** Returns the raw reply as Latin-1. An ECHO sent after the call marks its end. */
 async function rawReply(client: RespClient, call: Call): Promise<string> {
   await client.send(encodeCommand(wordsOf(call)));
   await client.send(encodeCommand(["ECHO", END_MARK]));
@@ -34,12 +34,12 @@ function parsed(raw: string): Reply {
 const DUMP_FOOTER_BYTES = 10;
 const isDump = (call: Call): boolean => call.startsWith("DUMP ");
 
-/** What of a raw reply has to be equal. */
+/** Returns the part of a raw reply that must be equal. */
 function comparable(call: Call, raw: string): unknown {
   if (isDump(call)) {
     return raw.startsWith("$-") || raw[0] !== "$" ? raw : raw.slice(0, -DUMP_FOOTER_BYTES - 2);
   }
-  // Sets have no order, wherever they stand.
+  // Sets are unordered at any nesting level.
   if (!call.startsWith("?") && !raw.includes("~")) return raw;
   const isOrdered = !call.startsWith("?");
   const inOrder = (items: unknown[]) => items.map((each) => JSON.stringify(each)).sort();
@@ -60,7 +60,7 @@ function comparable(call: Call, raw: string): unknown {
   return sorted(parsed(raw));
 }
 
-/** Whether a call may be compared as the only one of a transaction. */
+/** Whether a call can be compared as the only command of a transaction. */
 function mayBeQueued(call: Call): boolean {
   const words = call.replace(/^[~?]/, "").toUpperCase();
   return !isDump(call) &&
@@ -68,7 +68,7 @@ function mayBeQueued(call: Call): boolean {
     !/^(?:RESET|QUIT|MULTI|EXEC|DISCARD|WATCH)\b/.test(words);
 }
 
-/** Throws with all that differ. */
+/** Throws an error that lists all differences. */
 async function compareTransactions(
   redisPort: number,
   mayflyPort: number,
@@ -79,7 +79,7 @@ async function compareTransactions(
   assert.equal(wrong.length, 0, `${wrong.length} differ\n${wrong.join("\n")}`);
 }
 
-/** Sends the commands of each transaction to both, one by one; gives all whose replies differ. */
+/** Sends each transaction to both servers, command by command. Returns the differences. */
 async function differences(
   redisPort: number,
   mayflyPort: number,
@@ -113,7 +113,7 @@ async function differences(
   return wrong;
 }
 
-/** Equal but for the order within sets. */
+/** Whether the replies are equal, ignoring the order within sets. */
 function isSame(actual: Reply, expected: Reply): boolean {
   try {
     assert.deepEqual(inOrder(actual), inOrder(expected));
@@ -130,7 +130,7 @@ function inOrder(reply: Reply): unknown {
   return Array.isArray(reply) ? reply.map(inOrder) : reply;
 }
 
-/** For numbers that pass and arrays without order: the same kinds, as many of them. */
+/** A loose comparison for TTLs and unordered arrays: the same types and the same lengths. */
 function isAlike(actual: Reply, expected: Reply): boolean {
   if (typeof actual === "number" && typeof expected === "number") {
     return Math.abs(actual - expected) <= ABOUT;
@@ -152,7 +152,10 @@ function shown(reply: Reply): string {
   return Deno.inspect(inOrder(reply), { depth: 10, iterableLimit: 1e6 });
 }
 
-/** Sends each call to both over one connection each; throws with all that differ. */
+/**
+ * Sends each call to both servers, over one connection each. Throws an error that lists all
+ * differences.
+ */
 async function compareGroup(
   redisPort: number,
   mayflyPort: number,
@@ -207,7 +210,7 @@ Deno.test({
         });
       }
     }
-    await t.step("calls with a reason to differ do", async () => {
+    await t.step("calls that are listed as different do differ", async () => {
       using expectedFrom = await connect(redis.port);
       using actualFrom = await connect(mayfly.port);
       for (const [call, reason] of Object.entries(DIFFERENCES)) {
@@ -246,7 +249,7 @@ Deno.test({
   },
 });
 
-Deno.test("the calls are at least 3300, and each that differs has a reason", () => {
+Deno.test("there are at least 3300 calls, and each difference has a reason", () => {
   const calls = Object.values(CALL_GROUPS).flat();
   assert.ok(calls.length >= 3300, `${calls.length} calls`);
   const steps = Object.values(TRANSACTIONS).flat(2);

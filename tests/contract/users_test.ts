@@ -1,4 +1,4 @@
-// Clients of several users, one after the other, against redis-server and mayfly: the same is allowed and refused.
+// ACL rules must allow and deny the same commands as in redis-server.
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { needsReference, startReference } from "../support/redis_server.ts";
@@ -9,7 +9,7 @@ import { commandSequences } from "./random_commands.ts";
 import { SEED } from "../support/seed.ts";
 
 Deno.test({
-  name: "users may do what they may in redis-server, and are refused in its words",
+  name: "users have the same permissions and errors as in redis-server",
   ...needsReference(),
   async fn() {
     await using redis = await startReference();
@@ -27,7 +27,7 @@ Deno.test({
   },
 });
 
-/** Of each call in turn; "closed" where the server has ended the connection. */
+/** Returns the reply to each call, or "closed" if the server closed the connection. */
 async function replies(port: number): Promise<unknown[]> {
   const clients = new Map<string, RespClient>(), all: unknown[] = [];
   try {
@@ -45,7 +45,7 @@ async function replies(port: number): Promise<unknown[]> {
   }
 }
 
-/** Rules over the few keys of the random commands; whole ones, since wrong ones have their list. */
+/** Valid rules over the keys of the random commands. The fixed calls cover invalid rules. */
 const rule = fc.constantFrom(
   ..."~a ~b* %R~c %W~d %RW~a %R~* allkeys resetkeys +@all -@all +get +set -set +@read +@write -@write"
     .split(" "),

@@ -1,4 +1,4 @@
-// Patterns against texts, as Redis 7.0 answers them; and the bound on their work.
+// globMatches(): the same results as in Redis 7.0, at a bounded cost.
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { globMatches, PATTERN_BYTES_MAX } from "../../../src/bytes/glob.ts";
@@ -45,7 +45,7 @@ const CASES: readonly (readonly [pattern: string, matching: string[], others: st
   ["key:[0-9][0-9]", ["key:00", "key:42"], ["key:4", "key:4a"]],
 ];
 
-Deno.test("globMatches() answers as Redis for a table of patterns", () => {
+Deno.test("globMatches() agrees with Redis on a table of patterns", () => {
   for (const [pattern, matching, others] of CASES) {
     for (const text of matching) {
       assert.ok(globMatches(bytes(pattern), bytes(text)), `${pattern} takes ${text}`);
@@ -56,7 +56,7 @@ Deno.test("globMatches() answers as Redis for a table of patterns", () => {
   }
 });
 
-Deno.test("globMatches() folds ASCII letters alone when told to ignore case", () => {
+Deno.test("globMatches() folds only ASCII letters when it ignores case", () => {
   const matches = (pattern: string, text: string) => globMatches(bytes(pattern), bytes(text), true);
   assert.ok(matches("MaxMem*", "maxmemory"));
   assert.ok(matches("[A-C]x", "bX"));
@@ -85,12 +85,12 @@ Deno.test("globMatches() of stars and single letters agrees with a regular expre
   );
 });
 
-Deno.test("globMatches() does work of at most pattern times text for many stars", () => {
+Deno.test("globMatches() costs at most pattern length times text length with many stars", () => {
   const pattern = bytes("a*".repeat(PATTERN_BYTES_MAX / 2 - 1) + "b");
   const startMs = cpuMs();
   assert.ok(!globMatches(pattern, bytes("a".repeat(4096))));
   const hard = bytes("*" + "a".repeat(2000) + "b");
   assert.ok(!globMatches(hard, bytes("a".repeat(10_000))));
-  // 20 million steps: far below a second; trying every star again would outlast the machine.
+  // 20 million steps take well under a second. Backtracking at every star would never finish.
   assert.ok(cpuMs() - startMs < 5000);
 });

@@ -1,4 +1,4 @@
-// jsonFault() beside JSON.parse() and a strict decoder: the same texts are taken and refused.
+// jsonFault() must accept the same texts as JSON.parse() with a strict UTF-8 decoder.
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { JSON_DEPTH_MAX, jsonFault } from "../../../src/bytes/json_syntax.ts";
@@ -15,7 +15,7 @@ function isParsed(bytes: Uint8Array): boolean {
   }
 }
 
-Deno.test("jsonFault() tells where a text ceases to be JSON", () => {
+Deno.test("jsonFault() returns the offset of the first invalid byte", () => {
   const cases: readonly (readonly [text: string, fault: number])[] = [
     ["{}", -1],
     [' {"a" : [1, -0.5e+3, "\\u00e9é😀", true, false, null, {}, []]} ', -1],
@@ -51,7 +51,7 @@ Deno.test("jsonFault() tells where a text ceases to be JSON", () => {
   assert.equal(jsonFault(deep(JSON_DEPTH_MAX + 1)), JSON_DEPTH_MAX);
 });
 
-Deno.test("jsonFault() takes what JSON.parse() takes, whatever byte of it was changed", () => {
+Deno.test("jsonFault() agrees with JSON.parse() after any one byte is changed", () => {
   fc.assert(
     fc.property(
       fc.json({ maxDepth: 4 }),

@@ -1,10 +1,10 @@
 // suite: test
-// Text that keeps any bytes, there and back.
+// Round trips of arbitrary bytes through lossless UTF-8 decoding.
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { decodeKept, encodeKept } from "../../../src/bytes/kept_text.ts";
 
-Deno.test("decodeKept() reads UTF-8, and encodeKept() gives back the bytes that are none", () => {
+Deno.test("decodeKept() decodes UTF-8, and encodeKept() restores invalid bytes", () => {
   assert.deepEqual(decodeKept(Uint8Array.of(0x68, 0xc3, 0xa9)), "hé");
   assert.deepEqual(encodeKept("hé 🦋 \ufffd"), new TextEncoder().encode("hé 🦋 \ufffd"));
   const parts = fc.oneof(

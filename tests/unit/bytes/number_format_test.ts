@@ -1,4 +1,4 @@
-// Integers to bytes and back at their edges.
+// Parsing and formatting of integers at their boundaries.
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import {
@@ -40,7 +40,7 @@ const WRONG = [
 ];
 
 function read<T>(parse: (bytes: Uint8Array, start: number, end: number) => T, text: string): T {
-  // Digits all around, so that a reader beyond its range is found out.
+  // Surround the text with digits, to detect reads outside the range.
   return parse(latin1(`77${text}77`), 2, 2 + text.length);
 }
 
@@ -55,7 +55,7 @@ function write<T extends number | bigint>(
   return fromLatin1(bytes.subarray(2, end));
 }
 
-Deno.test("parseInteger() reads every safe integer and refuses the rest", () => {
+Deno.test("parseInteger() parses every safe integer and rejects the rest", () => {
   for (const value of BIG_EDGES) {
     const number = Number(value);
     const expected = Number.isSafeInteger(number) ? number : NaN;
@@ -64,7 +64,7 @@ Deno.test("parseInteger() reads every safe integer and refuses the rest", () => 
   for (const text of WRONG) assert.ok(Number.isNaN(read(parseInteger, text)), JSON.stringify(text));
 });
 
-Deno.test("parseBigInteger() reads all 64-bit integers and refuses the rest", () => {
+Deno.test("parseBigInteger() parses every int64 and rejects the rest", () => {
   for (const value of BIG_EDGES) assert.equal(read(parseBigInteger, `${value}`), value);
   for (const text of WRONG) assert.equal(read(parseBigInteger, text), null, JSON.stringify(text));
 });

@@ -1,4 +1,4 @@
-// Copies between shared memory and a thread's own, at every offset within a word, over the length of a step.
+// Copies between shared and thread-local memory, at every alignment and beyond one step's length.
 import assert from "node:assert/strict";
 import {
   copyFromShared,
@@ -16,7 +16,7 @@ const REST = 0xee;
 for (const isQuick of [true, false]) {
   const what = isQuick ? "memory of WebAssembly" : "a SharedArrayBuffer";
 
-  Deno.test(`bytes go out of ${what} and into it, and those beside them stay`, () => {
+  Deno.test(`copies from and to ${what} leave the surrounding bytes unchanged`, () => {
     const [, piece] = createSharedBytes(2, 2 * ROOM_BYTES, isQuick);
     const buffer = openSharedMemory(piece.memory);
     const shared = new Uint8Array(buffer, piece.start, piece.length);
@@ -43,7 +43,7 @@ for (const isQuick of [true, false]) {
   });
 }
 
-Deno.test("a copy that is too long is refused, and what lies behind its buffer stays", () => {
+Deno.test("a copy that is too long is rejected, and the bytes after its buffer are unchanged", () => {
   const [piece] = createSharedBytes(1, ROOM_BYTES, true), buffer = openSharedMemory(piece.memory);
   const shared = new Uint8Array(buffer, piece.start, piece.length).fill(1);
   const first = createNearBytes(1024), behind = createNearBytes(1024);
@@ -53,7 +53,7 @@ Deno.test("a copy that is too long is refused, and what lies behind its buffer s
   assert.ok(shared.every((byte) => byte === 1));
 });
 
-Deno.test("where there is no more room near to shared memory, a buffer is one like others", () => {
+Deno.test("createNearBytes() returns an ordinary buffer once its memory is full", () => {
   const buffers = Array.from({ length: 200 }, () => createNearBytes(ROOM_BYTES));
   const count = buffers.filter(isNear).length;
   assert.ok(count > 50 && count < 200, `${count}`);

@@ -1,16 +1,16 @@
-// Copies of short texts, with views that end where the copy may end: what goes past it throws.
+// copyShort(), with views that end at the permitted slack, so that any overrun throws.
 import assert from "node:assert/strict";
 import { copyShort } from "../../../src/bytes/short_copy.ts";
 
-Deno.test("copyShort() copies bytes of any value, and touches at most 3 behind them", () => {
+Deno.test("copyShort() copies arbitrary bytes, and touches at most 3 after them", () => {
   const from = new Uint8Array(new SharedArrayBuffer(96)), to = new Uint8Array(96);
-  // Also such as would be a number's sign, its end, or no number at all.
+  // Include bit patterns that would be a sign bit, an infinity or a NaN in a number.
   for (let i = 0; i < from.length; i++) from[i] = i % 5 === 0 ? 255 : i * 37;
   for (let length = 0; length <= 72; length++) {
     for (const [start, at] of [[0, 0], [4, 1], [3, 7]]) {
       to.fill(170);
       const end = start + length, slack = (4 - length % 4) % 4;
-      // Views that end with the slack, so that any access behind it throws.
+      // The views end with the slack, so any access after it throws.
       copyShort(
         new DataView(from.buffer, 0, end + slack),
         start,

@@ -1,8 +1,8 @@
-// The slots of keys are those of Redis Cluster.
+// Hash slots must match those of Redis Cluster.
 import assert from "node:assert/strict";
 import { rangesOf, rangesText, slotCount, slotOf, slotsOf } from "../../../src/bytes/slots.ts";
 
-Deno.test("slotOf() is Redis Cluster's, and goes by the first pair of braces that holds something", () => {
+Deno.test("slotOf() matches Redis Cluster, including the rules for hash tags", () => {
   const slot = (key: string) => slotOf(new TextEncoder().encode(key));
   // The check value of CRC-16/XMODEM is 0x31c3.
   assert.equal(slot("123456789"), 0x31c3 % 16_384);
@@ -13,12 +13,12 @@ Deno.test("slotOf() is Redis Cluster's, and goes by the first pair of braces tha
   assert.notEqual(slot("foo{}{bar}"), slot("bar"));
 });
 
-Deno.test("slotOf() goes by the key alone, whatever is around it", () => {
+Deno.test("slotOf() ignores the bytes around the key", () => {
   const within = new TextEncoder().encode("{a}123456789}{");
   assert.equal(slotOf(within, 3, 12), 0x31c3 % 16_384);
 });
 
-Deno.test("ranges hold what a set of slots does", () => {
+Deno.test("slot ranges represent exactly their set of slots", () => {
   const slots = [0, 1, 2, 7, 100, 101, 16_383], ranges = rangesOf((slot) => slots.includes(slot));
   assert.equal(rangesText(ranges), "0-2 7 100-101 16383");
   assert.deepEqual([...slotsOf(ranges)], slots);

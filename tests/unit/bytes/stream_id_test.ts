@@ -1,4 +1,4 @@
-// IDs of streams: their text, their order, and the borders between their words.
+// Stream IDs: their text, their order, and carries between their words.
 import assert from "node:assert/strict";
 import {
   ANY_SEQ,
@@ -16,7 +16,7 @@ function read(text: string): [number, string] {
   return [readStreamId(id, bytes, 1, bytes.length - 1), id.text];
 }
 
-Deno.test("readStreamId() reads what Redis takes for an ID, and nothing else", () => {
+Deno.test("readStreamId() accepts exactly the IDs that Redis accepts", () => {
   assert.deepEqual(read("1526919030474-55"), [-1, "1526919030474-55"]);
   assert.deepEqual(read(`${MAX}-${MAX}`), [-1, `${MAX}-${MAX}`]);
   assert.deepEqual(read("9007199254740993-0"), [-1, "9007199254740993-0"]);
@@ -43,7 +43,7 @@ Deno.test("readStreamId() reads what Redis takes for an ID, and nothing else", (
   }
 });
 
-Deno.test("writeStreamId() writes what text gives", () => {
+Deno.test("writeStreamId() writes the same as the text property", () => {
   const into = new Uint8Array(60), id = new StreamId();
   const parts = [0, 1, 9, 10, 99_999_999, 100_000_000, 2 ** 32 - 1, 1_700_000_000_001, 2 ** 53 - 1];
   for (const ms of parts) {
@@ -57,7 +57,7 @@ Deno.test("writeStreamId() writes what text gives", () => {
   assert.equal(writeStreamId(id.setMax(), into, 0), ID_BYTES_MAX);
 });
 
-Deno.test("increment() and decrement() go over every border, and stop at the ends", () => {
+Deno.test("increment() and decrement() carry across every word, and stop at the limits", () => {
   for (
     const [text, next] of [
       ["1-4294967295", "1-4294967296"],

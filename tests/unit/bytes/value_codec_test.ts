@@ -1,4 +1,4 @@
-// The codec of values: what it takes and refuses, and that damaged bytes come out as such, never as something else.
+// Value compression: which values it accepts, and that corrupt data is detected.
 import assert from "node:assert/strict";
 import { COMPRESS_BYTES_MAX, COMPRESS_BYTES_MIN } from "../../../src/limits.ts";
 import { compressValue, expandValue } from "../../../src/bytes/value_codec.ts";
@@ -18,7 +18,7 @@ function text(bytes: number, seed = SEED): Uint8Array<ArrayBuffer> {
   return new TextEncoder().encode(sentence(randomFrom(seed), bytes));
 }
 
-Deno.test("expandValue() gives what compressValue() took, at every length in its bounds", () => {
+Deno.test("expandValue() inverts compressValue() at every supported length", () => {
   for (const bytes of [COMPRESS_BYTES_MIN, 513, 1000, 4096, 16_384, 16_385, 30_000]) {
     const plain = text(bytes), stored = compressValue(plain, STORED_MAX);
     assert.ok(stored !== null && stored.length <= bytes * 7 / 8, `${bytes} bytes`);
@@ -28,7 +28,7 @@ Deno.test("expandValue() gives what compressValue() took, at every length in its
   assert.deepEqual(new Uint8Array(expandValue(compressValue(zeros, STORED_MAX)!)!), zeros);
 });
 
-Deno.test("compressValue() refuses what is too short, too long, noise, or not small enough after it", () => {
+Deno.test("compressValue() rejects values that are too short, too long or not compressible enough", () => {
   assert.equal(compressValue(text(COMPRESS_BYTES_MIN - 1), STORED_MAX), null);
   assert.equal(compressValue(new Uint8Array(COMPRESS_BYTES_MAX + 1), STORED_MAX), null);
   assert.equal(compressValue(randomFrom(SEED).bytes(10_000), STORED_MAX), null);
@@ -39,7 +39,7 @@ Deno.test("compressValue() refuses what is too short, too long, noise, or not sm
   assert.equal(compressValue(long, STORED_MAX), null);
 });
 
-Deno.test("expandValue() gives null for damaged bytes, and never more than was declared", () => {
+Deno.test("expandValue() returns null for corrupt data, and never more than the declared length", () => {
   const plain = text(3000), stored = compressValue(plain, STORED_MAX)!;
   const view = new DataView(stored.buffer);
   for (const declared of [0, 511, 2999, 3001, COMPRESS_BYTES_MAX + 1, 2 ** 32 - 1]) {
@@ -59,7 +59,7 @@ Deno.test("expandValue() gives null for damaged bytes, and never more than was d
   }
 });
 
-Deno.test("zstdCompressInto() and zstdDecompressInto() give in their contexts what the functions give", () => {
+Deno.test("zstdCompressInto() and zstdDecompressInto() match the one-shot functions", () => {
   for (const bytes of [600, 5000, 70_000]) {
     const plain = text(bytes), frame = new Uint8Array(bytes), other = new Uint8Array(bytes);
     const count = zstdCompressInto(plain, frame);

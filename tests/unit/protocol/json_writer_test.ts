@@ -1,5 +1,6 @@
 // suite: test
-// JsonWriter and ValueWriter: what JSON.parse makes of any replies, over chunks of every small size, with rewinds.
+// JsonWriter and ValueWriter: arbitrary replies must parse as JSON, with every small chunk size and
+// after rewinds.
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { JsonWriter, RESULT_FRAME } from "../../../src/protocol/json_writer.ts";
@@ -29,7 +30,7 @@ function text(out: ReplyBuffer): string {
   return new TextDecoder().decode(Uint8Array.from(parts));
 }
 
-/** The JSON of what is written, the same for every size of chunk. */
+/** Returns the JSON that `use` writes, and checks that it is the same for every chunk size. */
 function json(use: (writer: JsonWriter) => void): string {
   const texts = CHUNK_SIZES.map((size) => {
     const writer = new JsonWriter(buffer(size));
@@ -43,7 +44,7 @@ function json(use: (writer: JsonWriter) => void): string {
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 
-Deno.test("JsonWriter writes each kind of reply in its frame, parted by commas", () => {
+Deno.test("JsonWriter wraps each kind of reply in its frame, separated by commas", () => {
   const written = json((writer) => {
     writer.ok();
     writer.status("PONG");
@@ -69,7 +70,7 @@ Deno.test("JsonWriter writes each kind of reply in its frame, parted by commas",
   );
 });
 
-Deno.test("JsonWriter writes maps as objects, whatever their names are", () => {
+Deno.test("JsonWriter writes maps as objects, whatever the type of their keys", () => {
   const written = json((writer) => {
     writer.map(5);
     writer.bulkText("a");
@@ -97,7 +98,7 @@ Deno.test("JsonWriter writes maps as objects, whatever their names are", () => {
   });
 });
 
-Deno.test("JsonWriter tells a miss and an error of the last reply", () => {
+Deno.test("JsonWriter reports whether the last reply was nil or an error", () => {
   const writer = new JsonWriter(buffer(100));
   writer.begin(RESULT_FRAME);
   writer.nil();
@@ -109,7 +110,7 @@ Deno.test("JsonWriter tells a miss and an error of the last reply", () => {
   assert.deepEqual([writer.isNil, writer.errorText, writer.count], [false, null, 3]);
 });
 
-Deno.test("JsonWriter lets a source lie between the segments, and releases an empty one", () => {
+Deno.test("JsonWriter queues a value source as a segment, and releases an empty one", () => {
   const writer = new JsonWriter(buffer(1000));
   writer.begin(RESULT_FRAME);
   let releases = 0;
@@ -149,7 +150,7 @@ function write(writer: ReplyWriter, value: Tree): void {
   }
 }
 
-/** What a reader of the JSON has to find. */
+/** The value that parsing the JSON must yield. */
 function read(value: Tree): unknown {
   if (typeof value === "string") return value.toWellFormed();
   if (value instanceof Uint8Array) {
@@ -162,7 +163,7 @@ function read(value: Tree): unknown {
   return Array.isArray(value) ? value.map(read) : value;
 }
 
-Deno.test("JsonWriter gives any replies to JSON.parse, also after rewinds", () => {
+Deno.test("JsonWriter writes valid JSON for arbitrary replies, also after rewinds", () => {
   fc.assert(fc.property(fc.array(tree, { maxLength: 5 }), tree, (replies, taken) => {
     const written = json((writer) => {
       for (const reply of replies) {
@@ -176,7 +177,7 @@ Deno.test("JsonWriter gives any replies to JSON.parse, also after rewinds", () =
   }));
 });
 
-Deno.test("JsonWriter takes elements of an open array back to the mark", () => {
+Deno.test("JsonWriter rewinds to a mark inside an open array", () => {
   const written = json((writer) => {
     writer.array(3);
     writer.integer(1);
@@ -192,7 +193,7 @@ Deno.test("JsonWriter takes elements of an open array back to the mark", () => {
   assert.equal(written, '{"result":[1,2,3]}');
 });
 
-Deno.test("ValueWriter gives replies as values and releases sources that it takes back", () => {
+Deno.test("ValueWriter collects replies as values, and releases sources on a rewind", () => {
   const writer = new ValueWriter(buffer(100));
   let releases = 0;
   const source = { lengthBytes: 3, piece: () => bytes("abc"), release: () => void releases++ };
@@ -216,7 +217,7 @@ Deno.test("ValueWriter gives replies as values and releases sources that it take
   assert.deepEqual(writer.out.errors.texts, ["ERR y"]);
 });
 
-Deno.test("JsonWriter quotes words of memory as it does bytes, whatever they hold and whatever is behind", () => {
+Deno.test("JsonWriter quotes bulkWords() like bulk(), whatever the content and the bytes after it", () => {
   const start = 8;
   const writer = new JsonWriter(buffer(100));
   const written = (write: () => void) => {
@@ -243,7 +244,7 @@ Deno.test("JsonWriter quotes words of memory as it does bytes, whatever they hol
     }
   }
   for (const length of [16_383, 16_384, 16_385]) both(new Uint8Array(length).fill(98), 92);
-  // A torn length ends with the memory.
+  // A torn length is clamped to the end of the memory.
   const words = new Int32Array(4).fill(0x61616161), bytes = new Uint8Array(words.buffer);
   assert.equal(
     written(() => writer.bulkWords(words, bytes, start, 1_000_000)),

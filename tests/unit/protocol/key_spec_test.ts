@@ -1,4 +1,4 @@
-// The key finder, with the specifications of real commands.
+// findArguments(), with the key specs of real commands.
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { COMMANDS } from "../../../src/commands/table.ts";
@@ -34,7 +34,7 @@ Deno.test("findArguments() finds ranges, counted keys, options, prefixes and sha
   ) assert.equal(keysOf(line), keys, line);
 });
 
-Deno.test("findArguments() finds no keys where their number is wrong", () => {
+Deno.test("findArguments() finds no keys if the key count is wrong", () => {
   for (const rest of ["0 a", "-1 a", "3 a b", "x a", "1.5 a"]) {
     assert.equal(keysOf(`SINTERCARD ${rest}`), "", rest);
   }

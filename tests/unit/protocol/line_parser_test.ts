@@ -1,4 +1,4 @@
-// The lines of parseRequests(): inline commands, text, and what is refused.
+// parseRequests() on lines: inline commands, the text protocol, and errors.
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import {
@@ -18,7 +18,9 @@ import {
   resp,
 } from "../../support/parsing_connection.ts";
 
-/** The arguments of the one command in `text`, which must be whole and of the given style. */
+/**
+ * Returns the arguments of the only command in `text`, which must be complete and have this style.
+ */
 function one(text: string, style: number, limits: ParseLimits = LIMITS): readonly string[] {
   const outcome = parseEveryWay(text, limits);
   assert.equal(outcome.error, null, JSON.stringify(text));
@@ -58,7 +60,7 @@ Deno.test("parseRequests() unquotes inline arguments as redis-cli quotes them", 
   assert.deepEqual(inline(`"a"\t'b'`), ["a", "b"]);
 });
 
-Deno.test("parseRequests() gives any bytes back that were quoted for an inline command", () => {
+Deno.test("parseRequests() round-trips arbitrary bytes that were quoted for an inline command", () => {
   const bytes = fc.uint8Array({ maxLength: 40 }).map(fromLatin1);
   const quote = (value: string) =>
     `"${
@@ -74,7 +76,7 @@ Deno.test("parseRequests() gives any bytes back that were quoted for an inline c
   );
 });
 
-Deno.test("parseRequests() refuses unbalanced quotes, and keeps the commands before them", () => {
+Deno.test("parseRequests() rejects unbalanced quotes, and keeps the commands before them", () => {
   for (const line of [`"a`, `'a`, `"a"b`, `'a'b`, `"`, `x"y`, String.raw`"a\"`, `"a\\`, `'a\\'`]) {
     const outcome = parseEveryWay(`PING\r\nGET ${line}\r\nPING\r\n`);
     assert.equal(outcome.error, "unbalanced quotes in request", line);
@@ -83,7 +85,7 @@ Deno.test("parseRequests() refuses unbalanced quotes, and keeps the commands bef
   }
 });
 
-Deno.test("parseRequests() is silent about empty lines", () => {
+Deno.test("parseRequests() skips empty lines", () => {
   for (const empty of ["\r\n", "\n", "  \t\r\n", "  \t\n", "\n\r\n\n\r\n"]) {
     const outcome = parseEveryWay(`${empty}${resp("PING")}${empty}`);
     assert.deepEqual(outcome.commands, [{ style: STYLE_RESP, args: ["PING"] }]);
@@ -91,7 +93,7 @@ Deno.test("parseRequests() is silent about empty lines", () => {
   }
 });
 
-Deno.test("parseRequests() takes a line of the limit and refuses a longer one, whole or not", () => {
+Deno.test("parseRequests() accepts a line at the limit and rejects a longer one, complete or not", () => {
   const limits = { ...LIMITS, inlineBytesMax: 100 };
   const key = "k".repeat(96);
   assert.deepEqual(one(`GET ${key}\n`, STYLE_TEXT, limits), ["GET", key]);
@@ -116,7 +118,7 @@ Deno.test("parseRequests() takes a line of the limit and refuses a longer one, w
   assert.ok(connection.parserCalls <= 66, `${connection.parserCalls} calls`);
 });
 
-Deno.test("parseRequests() closes without a word when a browser speaks", () => {
+Deno.test("parseRequests() closes the connection without a reply on an HTTP request", () => {
   for (const line of ["POST / HTTP/1.1\r\n", "post x\n", "Host: localhost\r\n", "hOsT:x\r\n"]) {
     const outcome = parseEveryWay(`PING\r\n${line}SET a b\r\n`);
     assert.equal(outcome.closed, true, line);
@@ -130,7 +132,7 @@ Deno.test("parseRequests() closes without a word when a browser speaks", () => {
   }
 });
 
-Deno.test("parseRequests() splits text at blanks and knows no quotes", () => {
+Deno.test("parseRequests() splits text at blanks and ignores quotes", () => {
   assert.deepEqual(text("GET a"), ["GET", "a"]);
   assert.deepEqual(text("  MGET \t a  b\tc "), ["MGET", "a", "b", "c"]);
   assert.deepEqual(text(`GET "a`), ["GET", `"a`]);
@@ -138,7 +140,7 @@ Deno.test("parseRequests() splits text at blanks and knows no quotes", () => {
   assert.deepEqual(text("SETEX k 5 v w"), ["SETEX", "k", "5", "v", "w"]);
 });
 
-Deno.test("parseRequests() takes the rest of a text line for the value of SET and PUT", () => {
+Deno.test("parseRequests() uses the rest of a text line as the value of SET and PUT", () => {
   assert.deepEqual(text("SET a hello world"), ["SET", "a", "hello world"]);
   assert.deepEqual(text(" set \t a  two  blanks  "), ["set", "a", " two  blanks  "]);
   assert.deepEqual(text(`SET a "x" 'y' \\n`), ["SET", "a", `"x" 'y' \\n`]);
@@ -150,7 +152,7 @@ Deno.test("parseRequests() takes the rest of a text line for the value of SET an
   assert.deepEqual(text("put b v EX 10"), ["put", "b", "v EX 10"]);
 });
 
-Deno.test("parseRequests() strips an expiry off SET's value while a value remains", () => {
+Deno.test("parseRequests() splits a trailing expiry off SET's value if a value remains", () => {
   assert.deepEqual(text("SET a hello world EX 10"), ["SET", "a", "hello world", "EX", "10"]);
   assert.deepEqual(text(`SET m {"score": 0.95} EX 3600`), [
     "SET",
@@ -178,7 +180,7 @@ Deno.test("parseRequests() strips an expiry off SET's value while a value remain
   assert.deepEqual(text("SET k v EX 5 PX 6"), ["SET", "k", "v EX 5", "PX", "6"]);
 });
 
-Deno.test("parseRequests() leaves in SET's value what is no expiry behind a value", () => {
+Deno.test("parseRequests() leaves a suffix that is not an expiry in SET's value", () => {
   const values = [
     ...["EX 5", "TTL 5", " EX 5", "EX", "5", "v EX", "v EX 5x", "v EX x5", "v EX5", "vEX 5"],
     ...["v EX 5 ", "v EX +5", "v EX -", "v EX 5.0", "v EXX 5", "v PTTL 5", "v TT 5", "v E 5"],
@@ -190,7 +192,7 @@ Deno.test("parseRequests() leaves in SET's value what is no expiry behind a valu
   }
 });
 
-Deno.test("parseRequests() keeps every byte but LF in the value of a text line", () => {
+Deno.test("parseRequests() keeps every byte except LF in the value of a text line", () => {
   const all = Array.from({ length: 256 }, (_, i) => String.fromCharCode(i)).join("");
   const value = all.replace("\n", "");
   assert.deepEqual(text(`PUT k ${value}`), ["PUT", "k", value]);
@@ -198,7 +200,7 @@ Deno.test("parseRequests() keeps every byte but LF in the value of a text line",
   assert.deepEqual(text(`GET ${key}`), ["GET", key]);
 });
 
-Deno.test("parseRequests() lets the protocols take turns on one connection", () => {
+Deno.test("parseRequests() accepts alternating protocols on one connection", () => {
   const outcome = parseEveryWay(`GET a\n${resp("GET", "b")}GET "c d"\r\nSET e f g\n\r\nPING\r\n`);
   assert.deepEqual(outcome.commands, [
     { style: STYLE_TEXT, args: ["GET", "a"] },
@@ -209,7 +211,7 @@ Deno.test("parseRequests() lets the protocols take turns on one connection", () 
   ]);
 });
 
-Deno.test("parseRequests() takes lines for the one style that is set", () => {
+Deno.test("parseRequests() parses all lines in the configured style", () => {
   const asResp = { ...LIMITS, inlineReply: INLINE_REPLY_RESP } as const;
   const asText = { ...LIMITS, inlineReply: INLINE_REPLY_TEXT } as const;
   for (const end of ["\n", "\r\n"]) {

@@ -1,10 +1,10 @@
-// How replies are laid out for the socket: each chunk is a write of its own.
+// How ReplyBuffer divides replies into chunks, each of which needs its own write.
 import assert from "node:assert/strict";
 import { LARGE_CHUNK_BYTES, REPLY_CHUNK_BYTES } from "../../../src/limits.ts";
 import { ReplyBuffer } from "../../../src/protocol/reply_buffer.ts";
 import { ReplyChunkPool } from "../../../src/server/chunk_pool.ts";
 
-/** A value of the store: it lies in pieces of 8,000 bytes. */
+/** A value as the store holds it, in pieces of 8,000 bytes. */
 function pieces(value: Uint8Array) {
   return {
     piece: (offset: number, bytesMax: number) =>
@@ -16,7 +16,7 @@ function value(length: number, seed: number): Uint8Array<ArrayBuffer> {
   return Uint8Array.from({ length }, (_, i) => (i * 7 + seed) % 256);
 }
 
-Deno.test("replies that fit into one long chunk leave in one, whatever their lengths", () => {
+Deno.test("replies that fit one large chunk are sent in one, whatever their lengths", () => {
   for (const length of [1000, 17_000, 50_000, 65_000, 100_000, 131_000]) {
     const out = new ReplyBuffer(new ReplyChunkPool()), sent: Uint8Array[] = [];
     for (let i = 0, bytes = 0; (bytes += length) <= LARGE_CHUNK_BYTES; i++) {
@@ -36,7 +36,7 @@ Deno.test("replies that fit into one long chunk leave in one, whatever their len
   }
 });
 
-Deno.test("what was written after a mark is taken back, also where the rest moved to a longer chunk", () => {
+Deno.test("rewind() works after the contents have moved to a larger chunk", () => {
   const out = new ReplyBuffer(new ReplyChunkPool()), kept = value(REPLY_CHUNK_BYTES - 100, 1);
   out.write(kept, 0, kept.length);
   out.mark();
@@ -51,7 +51,7 @@ Deno.test("what was written after a mark is taken back, also where the rest move
   assert.deepEqual(out.takeBytes(), expected);
 });
 
-Deno.test("replies are full from their bound on, and not any more once they were taken", () => {
+Deno.test("the buffer is full beyond its limit, until the replies are taken", () => {
   const out = new ReplyBuffer(new ReplyChunkPool()), each = value(30_000, 3);
   out.fullBytes = 100_000;
   const full = [1, 2, 3, 4].map(() => {
@@ -63,7 +63,7 @@ Deno.test("replies are full from their bound on, and not any more once they were
   assert.equal(out.isFull, false);
 });
 
-Deno.test("short replies leave in a short chunk, also behind long ones", () => {
+Deno.test("short replies are sent in a small chunk, even after long ones", () => {
   const pool = new ReplyChunkPool(), out = new ReplyBuffer(pool), long = value(100_000, 4);
   out.write(long, 0, long.length);
   const first = out.takeChunk();

@@ -1,5 +1,6 @@
 // suite: test
-// The RESP side of parseRequests(): whole and cut input, limits, errors, values that arrive out of line.
+// parseRequests() on RESP: complete and split input, limits, errors, and values received directly
+// into the store.
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import {
@@ -33,7 +34,7 @@ function tooLong(bytes: number, bytesMax: number): string {
   return `argument of ${bytes} bytes is too long: at most ${bytesMax} (--max-value-bytes, proto-max-bulk-len)`;
 }
 
-Deno.test("parseRequests() takes RESP requests with arguments of every length and byte", () => {
+Deno.test("parseRequests() parses RESP arguments of any length and content", () => {
   const values = ["", "x", ..."9 10 99 100 101 999 1000".split(" ").map((n) => "v".repeat(+n))];
   for (const value of [...values, ALL_BYTES, "\r\n", "\0", "$1\r\n*2\r\n"]) {
     const text = resp("GET", value) + resp(value) + resp("SET", value, value);
@@ -47,7 +48,7 @@ Deno.test("parseRequests() skips RESP requests without arguments", () => {
   assert.deepEqual(argsOf(`*0\r\n*-1\r\n*-100\r\n${resp("PING")}*0\r\n`), [["PING"]]);
 });
 
-Deno.test("parseRequests() gives the same for any split of any RESP requests", () => {
+Deno.test("parseRequests() returns the same result however RESP requests are split", () => {
   const bytes = fc.uint8Array({ maxLength: 130 }).map(fromLatin1);
   const request = fc.array(bytes, { minLength: 1, maxLength: 12 });
   fc.assert(
@@ -67,7 +68,7 @@ Deno.test("parseRequests() gives the same for any split of any RESP requests", (
   );
 });
 
-Deno.test("parseRequests() gives the same for whole and cut input of any kind", () => {
+Deno.test("parseRequests() returns the same result for arbitrary input, complete or split", () => {
   const token = fc.constantFrom(
     ...["*1\r\n", "*2\r\n", "*", "$", "$3\r\nGET\r\n", "$0\r\n\r\n", "$-1\r\n", "\r", "\n", "\r\n"],
     ...["GET a", "SET a b EX 5", '"', "'", "\\x41", " ", "0", "7", "-", "x", "\0", "\xff", "POST "],
@@ -80,7 +81,7 @@ Deno.test("parseRequests() gives the same for whole and cut input of any kind", 
   );
 });
 
-Deno.test("parseRequests() names what is wrong with a RESP request, and keeps those before it", () => {
+Deno.test("parseRequests() describes a malformed RESP request, and keeps the requests before it", () => {
   const junk = "x".repeat(70_000);
   const cases: [string, string][] = [
     ["*1000000000\r\n", "too many arguments: 1000000000, at most 1048576 in a request"],
@@ -127,14 +128,14 @@ Deno.test("parseRequests() names what is wrong with a RESP request, and keeps th
     const tooBig = `too big ${error} count string`;
     assert.equal(parseInPieces(input, []).error, tooBig);
     assert.equal(parseInPieces(input, [1, 30, 60_000, 65_537, 65_545]).error, tooBig);
-    // One byte below the limit more may still come, and then it is merely wrong.
+    // One byte below the limit the line can still complete, and is then only invalid.
     const edge = latin1(`${text.slice(0, text.indexOf("x") + 65_535)}\r\n`);
     assert.match(parseInPieces(edge, []).error ?? "", /^invalid (multi)?bulk length$/);
     assert.equal(parseInPieces(edge.subarray(0, -2), []).error, null);
   }
 });
 
-Deno.test("parseRequests() takes a bulk string of exactly the limit and refuses one byte more", () => {
+Deno.test("parseRequests() accepts a bulk string at the limit and rejects one byte more", () => {
   const limits = { ...LIMITS, bulkBytesMax: 50, argumentsMax: 3 };
   assert.deepEqual(argsOf(resp("x".repeat(50)), limits), [["x".repeat(50)]]);
   assert.equal(parseEveryWay(resp("x".repeat(51)), limits).error, tooLong(51, 50));
@@ -143,7 +144,7 @@ Deno.test("parseRequests() takes a bulk string of exactly the limit and refuses 
   assert.equal(parseEveryWay(resp("a", "b", "c", "d"), limits).error, tooMany);
 });
 
-Deno.test("parseRequests() grants little to a client that is not authenticated, one by one", () => {
+Deno.test("parseRequests() limits an unauthenticated client to small requests, one at a time", () => {
   const limits = { ...LIMITS, authenticated: false };
   const ten = Array.from({ length: 10 }, (_, i) => `${i}`);
   assert.deepEqual(argsOf(resp(...ten) + resp("AUTH", "x".repeat(16_384)), limits).length, 2);
@@ -167,7 +168,7 @@ Deno.test("parseRequests() grants little to a client that is not authenticated, 
   assert.equal(batch.argCount, 11);
 });
 
-Deno.test("parseRequests() stops at a full batch and goes on from there", () => {
+Deno.test("parseRequests() stops at a full batch and resumes from there", () => {
   const text = resp("PING").repeat(BATCH_COMMANDS_MAX + 5);
   const connection = new ParsingConnection();
   connection.feed(latin1(text));
@@ -183,7 +184,7 @@ Deno.test("parseRequests() stops at a full batch and goes on from there", () => 
   assert.deepEqual([batch.commandCount, batch.neededBytes], [2, 0]);
 });
 
-Deno.test("parseRequests() costs no quadratic time for 100,000 arguments in small pieces", () => {
+Deno.test("parseRequests() avoids quadratic time for 100,000 arguments in small pieces", () => {
   for (const lengthBytes of [0, 3, 40]) {
     const args = Array.from({ length: 100_000 }, () => "v".repeat(lengthBytes));
     const input = latin1(resp(...args));
@@ -194,7 +195,7 @@ Deno.test("parseRequests() costs no quadratic time for 100,000 arguments in smal
     assert.equal(connection.commands.length, 1);
     assert.equal(connection.commands[0].args.length, 100_000);
     assert.equal(connection.commands[0].args[99_999], args[99_999]);
-    // A few hundred calls while there is little to parse again, then a logarithm of them: not one per piece.
+    // Expect a few hundred calls while the request is short, then logarithmically many.
     const cost = connection.parserBytes / input.length;
     const seen =
       `${connection.parserCalls} calls, ${cost} times the input, values of ${lengthBytes}`;
@@ -202,7 +203,7 @@ Deno.test("parseRequests() costs no quadratic time for 100,000 arguments in smal
   }
 });
 
-Deno.test("parseRequests() needs no memory for arguments that were only announced", () => {
+Deno.test("parseRequests() allocates no memory for arguments that were only announced", () => {
   const bytes = latin1("*1048576\r\n$1\r\na\r\n" + " ".repeat(8));
   const batch = new RequestBatch();
   const before = batch.argStart.length;
@@ -212,7 +213,7 @@ Deno.test("parseRequests() needs no memory for arguments that were only announce
   assert.equal(batch.neededBytes, 10 + 7 + 1);
 });
 
-Deno.test("parseRequests() asks for the rest of an announced bulk string, or for one byte more", () => {
+Deno.test("parseRequests() asks for the rest of an announced bulk string, or for one more byte", () => {
   const batch = new RequestBatch();
   const needed = (text: string) => {
     const bytes = latin1(text + "\r\n".repeat(4));
@@ -230,7 +231,7 @@ Deno.test("parseRequests() asks for the rest of an announced bulk string, or for
   assert.equal(needed(resp("PING") + "*1\r\n$4\r\nPING"), 14);
   assert.equal(needed(resp("PING")), 0);
 
-  // After many arguments, for the shortest that are missing, or an eighth of what is there.
+  // After many arguments, it asks for the minimum size of the rest, up to an eighth of the input.
   const many = (announced: number) => `*${announced}\r\n${"$1\r\na\r\n".repeat(2000)}`;
   assert.equal(needed(many(2010)), many(2010).length + 60);
   const eighth = many(9999).length + (many(9999).length >> 3);
@@ -238,7 +239,7 @@ Deno.test("parseRequests() asks for the rest of an announced bulk string, or for
   assert.equal(needed(`${many(2010)}$50\r\n`), many(2010).length + 5 + 52 + 54);
 });
 
-Deno.test("parseRequests() reports a long bulk string that has not arrived, with what stands before", () => {
+Deno.test("parseRequests() reports an incomplete long bulk string, with the arguments before it", () => {
   const open = (text: string) => {
     const bytes = latin1(text + "        ");
     const batch = new RequestBatch();
@@ -270,7 +271,7 @@ Deno.test("parseRequests() reports a long bulk string that has not arrived, with
   assert.equal(open("*1\r\n$20000\r\n").batch.openBulkArgument, 0);
 });
 
-Deno.test("parseRequests() takes a value that was received out of line for an empty range", () => {
+Deno.test("parseRequests() represents a staged value as an empty range", () => {
   const head = "*4\r\n$3\r\nSET\r\n$2\r\nke\r\n$70000\r\n";
   const rest = `\r\n$2\r\nNX\r\n${resp("GET", "ke")}`;
   const base = "*1\r\n$4\r\nPING\r\n";

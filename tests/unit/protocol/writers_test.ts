@@ -1,5 +1,5 @@
 // suite: test
-// RespWriter and TextWriter byte for byte, over chunks of every small size, with marks and rewinds.
+// The exact output of RespWriter and TextWriter, with every small chunk size and with rewinds.
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import {
@@ -19,7 +19,7 @@ import { fromLatin1, latin1 } from "../../support/parsing_connection.ts";
 
 const CHUNK_SIZES = [1, 2, 3, 5, 8, 13, 40, 100, 1000, 16_384];
 
-/** Chunks of one size, filled with rubbish, counted. */
+/** A pool of equal chunks that are filled with garbage. It counts its allocations. */
 class TestPool implements ChunkPool {
   taken = 0;
   given = 0;
@@ -55,7 +55,7 @@ class TestSource implements ValueSource {
   }
 }
 
-/** What a connection would send; within each chunk only, never its slack. */
+/** Returns the bytes that a connection would send, which exclude each chunk's slack. */
 function sent(out: ReplyBuffer): string {
   let text = "";
   for (const segment of out.takeSegments()) {
@@ -77,7 +77,7 @@ function sent(out: ReplyBuffer): string {
 
 type Use = (writer: ReplyWriter) => void;
 
-/** The output of both protocols, the same for every size of chunk. */
+/** Returns the output in both protocols, and checks that it is the same for every chunk size. */
 function output(use: Use, sizes: number[]): { resp: string; text: string } {
   const run = (create: (out: ReplyBuffer) => ReplyWriter, sizeBytes: number) => {
     const writer = create(new ReplyBuffer(new TestPool(sizeBytes)));
@@ -96,7 +96,7 @@ function assertOutput(use: Use, resp: string, text: string, sizes = CHUNK_SIZES)
   assert.deepEqual(output(use, sizes), { resp, text });
 }
 
-/** A memory as the store has it, with `text` at byte `start`. */
+/** Returns memory like the store's, with `text` at offset `start`. */
 function memory(text: string, start: number): { words: Int32Array; bytes: Uint8Array } {
   const size = ((start + text.length + 3) >> 2) * 4;
   const shared = new SharedArrayBuffer(size);
@@ -124,7 +124,7 @@ Deno.test("ReplyWriter writes the simple replies of each protocol", () => {
   assertOutput((to) => to.status("aé"), "+aÃ©\r\n", "aÃ©\n");
 });
 
-Deno.test("ReplyWriter writes errors, which text tells without the code that says nothing", () => {
+Deno.test("ReplyWriter writes errors, without the generic ERR code in the text protocol", () => {
   const cases = [
     ["ERR syntax error", "ERROR: syntax error"],
     ["ERR unknown command 'FOO', with args beginning with: ", "ERROR: Unknown command"],
@@ -151,7 +151,7 @@ Deno.test("ReplyWriter writes integers of every length", () => {
   }
 });
 
-Deno.test("ReplyWriter writes values of every length out of a buffer and out of a memory", () => {
+Deno.test("ReplyWriter writes values of every length from a buffer and from the store", () => {
   const lengths = [
     ...Array(131).keys(),
     511,
@@ -166,8 +166,8 @@ Deno.test("ReplyWriter writes values of every length out of a buffer and out of 
     65_537,
   ];
   for (const length of lengths) {
-    // Long values are cut over chunks: one by one for every size would take seconds.
-    // The last size leaves no room behind the value.
+    // Long values span chunks, and trying every size would take seconds. The last size leaves no
+    // space after the value.
     const headBytes = `$${length}\r\n`.length;
     const sizes = length < 1000 ? CHUNK_SIZES : [1000, 16_384, headBytes + length];
     const value = sample(length);
@@ -186,7 +186,7 @@ Deno.test("ReplyWriter writes values of every length out of a buffer and out of 
   }
 });
 
-Deno.test("bulkPieces() fills long chunks one after the other, the first with what stands before the value", () => {
+Deno.test("bulkPieces() fills large chunks in turn, starting with the replies before the value", () => {
   const pool = new ReplyChunkPool(), resp = new RespWriter(new ReplyBuffer(pool));
   const value = sample(400_000), count = 20;
   resp.array(count);
@@ -215,7 +215,7 @@ Deno.test("bulkWords() stays within the memory when the length is torn", () => {
   }
 });
 
-Deno.test("bulkSource() sends a value from where it lies and lets it go once", () => {
+Deno.test("bulkSource() sends a value in place and releases it once", () => {
   for (const text of ["", "x", sample(300)]) {
     for (const create of [RespWriter, TextWriter]) {
       const source = new TestSource(text);
@@ -276,7 +276,7 @@ Deno.test("ReplyWriter puts the elements of an array on one line of text", () =>
   assertOutput(deep, `${"*2\r\n".repeat(32)}${":3\r\n".repeat(33)}`, `${"3 ".repeat(32)}3\n`);
 });
 
-Deno.test("rewind() takes replies back to the mark, within an array and over chunks and sources", () => {
+Deno.test("rewind() returns to the mark inside an array, and across chunks and sources", () => {
   for (const sizeBytes of CHUNK_SIZES) {
     for (const create of [RespWriter, TextWriter]) {
       const pool = new TestPool(sizeBytes);
@@ -306,7 +306,7 @@ Deno.test("rewind() takes replies back to the mark, within an array and over chu
   }
 });
 
-Deno.test("ReplyWriter writes any sequence of values the same over any chunks", () => {
+Deno.test("ReplyWriter writes the same output for any replies, whatever the chunk size", () => {
   const value = fc.uint8Array({ maxLength: 700 });
   fc.assert(
     fc.property(
@@ -334,7 +334,7 @@ Deno.test("ReplyWriter writes any sequence of values the same over any chunks", 
   );
 });
 
-/** The output of one writer, the same for every size of chunk. */
+/** Returns RespWriter's output, and checks that it is the same for every chunk size. */
 function respOutput(version: 2 | 3, use: Use): string {
   const all = CHUNK_SIZES.map((sizeBytes) => {
     const writer = new RespWriter(new ReplyBuffer(new TestPool(sizeBytes)));
@@ -346,7 +346,7 @@ function respOutput(version: 2 | 3, use: Use): string {
   return all[0];
 }
 
-Deno.test("RespWriter writes in RESP3 what RESP2 has no kinds for", () => {
+Deno.test("RespWriter writes the types that RESP3 adds", () => {
   const cases: [Use, resp2: string, resp3: string][] = [
     [(to) => to.nil(), "$-1\r\n", "_\r\n"],
     [(to) => to.nilArray(), "*-1\r\n", "_\r\n"],
@@ -373,7 +373,7 @@ Deno.test("RespWriter writes in RESP3 what RESP2 has no kinds for", () => {
   }
 });
 
-Deno.test("TextWriter and JsonWriter have words for the kinds that RESP3 adds", () => {
+Deno.test("TextWriter and JsonWriter write the types that RESP3 adds", () => {
   const use: Use = (to) => {
     to.set(2);
     to.double(0.5);
@@ -392,7 +392,7 @@ Deno.test("TextWriter and JsonWriter have words for the kinds that RESP3 adds", 
   assert.equal(sent(json.out), '[0.5,true],"123456789012345678901234567890","a b"');
 });
 
-Deno.test("TextWriter has a list of pairs on one line, JsonWriter and RESP3 have arrays in an array", () => {
+Deno.test("a list of pairs is one line in text, and nested arrays in JSON and RESP3", () => {
   const use: Use = (to) => {
     to.pairs(2);
     for (const text of ["k", "l"]) {

@@ -1,5 +1,5 @@
 // suite: test
-// Scripts that would take too much of something: each ends with an error that says so, and the next one runs.
+// Scripts that exceed a resource limit: each fails with a clear error, and the next script runs.
 import assert from "node:assert/strict";
 import { SCRIPT_MEMORY_BYTES_MIN } from "../../../src/limits.ts";
 import { ReplyBuffer } from "../../../src/protocol/reply_buffer.ts";
@@ -12,13 +12,13 @@ import { ReplyChunkPool } from "../../../src/server/chunk_pool.ts";
 import { cpuMs } from "../../support/cpu_time.ts";
 
 const MS_MAX = 50;
-/** Where something else is to end the script. */
+/** The time limit for scripts that another limit should stop. */
 const LONG_MS_MAX = 20_000;
 const REPLY_BYTES_MAX = 1_000_000;
 const TRAITS = { mayMeddle: true, keepsArguments: false };
 const encoder = new TextEncoder(), decoder = new TextDecoder("latin1");
 
-/** Runs scripts without a server: one after the other, in a new interpreter where the last one is spent. */
+/** Runs scripts without a server, and replaces the interpreter when it is spent. */
 class Scripts {
   readonly #module: WebAssembly.Module;
   readonly #pool = new ReplyChunkPool();
@@ -43,7 +43,7 @@ class Scripts {
     this.#interpreter = new Interpreter(module, this.#host);
   }
 
-  /** The reply. */
+  /** Returns the reply. */
   run(text: string, msMax = LONG_MS_MAX): string {
     const interpreter = this.#begin(msMax), script = interpreter.compile(encoder.encode(text));
     if (typeof script === "string") return script;
@@ -53,7 +53,7 @@ class Scripts {
     return decoder.decode(out.takeBytes());
   }
 
-  /** How many functions a library has, or what is wrong with it. */
+  /** Returns the number of functions in a library, or the error message. */
   load(code: string): number | string {
     const found = this.#begin(LONG_MS_MAX).loadLibrary(encoder.encode(code));
     return typeof found === "string" ? found : found.length;
@@ -68,7 +68,7 @@ class Scripts {
 
 const scripts = new Scripts(await loadLuaModule());
 
-Deno.test("a call that would take for ever ends at the limit: patterns, searches and sorts", () => {
+Deno.test("the time limit interrupts endless pattern matches, searches and sorts", () => {
   const text = "string.rep('a', 1100), '.-.-.-x'";
   for (
     const script of [
@@ -79,7 +79,8 @@ Deno.test("a call that would take for ever ends at the limit: patterns, searches
       `while true do pcall(string.find, ${text}) end`,
       `local f = coroutine.wrap(function() return string.find(${text}) end) return f()`,
       "return string.find(string.rep('(', 30000), '%b()')",
-      // No pattern at all: nearly found at each place; and one sort, of texts that are the same for long.
+      // Plain searches that almost match at every offset, and a sort of strings with a long common
+      // prefix.
       "return string.find(string.rep('a', 2e6), string.rep('a', 1e6) .. 'b', 1, true)",
       "return string.find(string.rep('a', 2e6), string.rep('a', 1e6) .. 'b')",
       "local s, t = string.rep('x', 1e5), {} for i = 1, 3000 do t[i] = s end table.sort(t)",
@@ -92,8 +93,8 @@ Deno.test("a call that would take for ever ends at the limit: patterns, searches
   }
 });
 
-Deno.test("string.find gives the same for texts of any length", () => {
-  // The longer ones are searched elsewhere than in Lua.
+Deno.test("string.find returns the same results for strings of any length", () => {
+  // The host, not Lua, searches the longer strings.
   for (const bytes of [100, 2_000_000]) {
     const start = `local s = string.rep('ab', ${bytes / 2 - 5}) .. 'xyz.012345' `;
     for (
@@ -115,14 +116,14 @@ Deno.test("string.find gives the same for texts of any length", () => {
   }
 });
 
-Deno.test("texts that have no place in Lua's memory are an error there, and take none elsewhere", () => {
+Deno.test("strings that exceed Lua's memory raise a Lua error, and allocate nothing in the host", () => {
   const many = "local s, t = string.rep('x', 100000), {} for i = 1, 700 do t[i] = s end ";
   for (
     const script of [
       `${many} return cjson.encode(t)`,
       `${many} return cmsgpack.pack(t)`,
       `return struct.pack(string.rep('s', 700), unpack((function() ${many} return t end)()))`,
-      // The name of what it compiles has no place beside it.
+      // The source fits, but not together with its copy as the chunk name.
       "local s = string.rep('x', 2^24) s = s .. s return loadstring(s)",
     ]
   ) {
@@ -133,7 +134,7 @@ Deno.test("texts that have no place in Lua's memory are an error there, and take
   assert.equal(scripts.run("return {1, 'x'}"), "*2\r\n:1\r\n$1\r\nx\r\n");
 });
 
-Deno.test("a library that runs out of stack or memory while it is loaded is refused", () => {
+Deno.test("a library that runs out of stack or memory while loading is rejected", () => {
   const library = "redis.register_function('f', function() end);";
   for (
     const [code, lack] of [

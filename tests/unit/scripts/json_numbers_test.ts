@@ -1,4 +1,4 @@
-// The short paths by which cjson reads and writes numbers give what the general ones do.
+// cjson's fast paths for parsing and formatting numbers must agree with the general ones.
 import assert from "node:assert/strict";
 import { formatGeneral } from "../../../src/bytes/general_format.ts";
 import { readNumber } from "../../../src/scripts/libraries/c_number.ts";
@@ -22,7 +22,7 @@ Deno.test("readNumber() rounds decimals of every length as Number() does", () =>
 
 Deno.test("formatGeneral() writes at most the requested digits, correctly rounded", () => {
   for (let i = 0; i < 20_000; i++) {
-    // The last digit is no 5, so no case is halfway.
+    // The last digit is not 5, so there are no ties.
     const value = Number(`${digits(random.below(6))}.${digits(random.below(14))}3`);
     const precision = 1 + random.below(17), text = formatGeneral(value, precision);
     assert.equal(Number(text), Number(value.toPrecision(precision)), `${value} to ${precision}`);

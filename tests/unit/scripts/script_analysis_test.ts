@@ -1,4 +1,4 @@
-// Which scripts name only keys that they were given, as their text tells it.
+// Static analysis of scripts: which ones access only their declared keys.
 import assert from "node:assert/strict";
 import { analyzeScript, type KeyRange } from "../../../src/scripts/script_analysis.ts";
 
@@ -35,7 +35,7 @@ Deno.test("a script whose keys all come from KEYS needs no other shards", () => 
   for (const text of declared) assert.equal(isDeclared(text), true, text);
 });
 
-Deno.test("a script that may name another key is taken to do so", () => {
+Deno.test("a script that might access another key is assumed to do so", () => {
   const open = [
     `return redis.call('get', 'x')`,
     `return redis.call('get', KEYS[1] .. 'x')`,
@@ -74,7 +74,7 @@ Deno.test("a script that may name another key is taken to do so", () => {
   for (const text of open) assert.equal(isDeclared(text), false, text);
 });
 
-Deno.test("a script that only reads KEYS and ARGV leaves them to the next one", () => {
+Deno.test("a script that only reads KEYS and ARGV lets the next one reuse them", () => {
   const keeps = (text: string) => analyzeScript(text, () => null).keepsArguments;
   for (
     const text of [
@@ -100,7 +100,7 @@ Deno.test("a script that only reads KEYS and ARGV leaves them to the next one", 
   }
 });
 
-Deno.test("only scripts that use a common table as a whole may write into it", () => {
+Deno.test("only a script that uses a shared table as a value can write to it", () => {
   const mayMeddle = (text: string) => analyzeScript(text, () => null).mayMeddle;
   for (
     const text of [

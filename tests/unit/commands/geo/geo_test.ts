@@ -1,5 +1,5 @@
 // suite: test
-// Positions in sorted sets: Redis's bits and digits, and searches beside a look at every member.
+// Geo commands: Redis's encoding and precision, and searches against a brute-force scan.
 import assert from "node:assert/strict";
 import { cellAt, positionOf, scoreOf, STEPS_MAX } from "../../../../src/commands/geo/cells.ts";
 import { distanceBetween, SearchArea } from "../../../../src/commands/geo/search_area.ts";
@@ -53,7 +53,7 @@ Deno.test("GEOPOS replies with numbers in RESP3", async () => {
   assert.equal(reply, "*1\r\n*2\r\n,2.682209014892578e-6\r\n,1.2673605809254695e-6\r\n");
 });
 
-Deno.test("positionOf() is within a metre of what scoreOf() was given", () => {
+Deno.test("positionOf() inverts scoreOf() to within a metre", () => {
   for (let longitude = -180; longitude <= 180; longitude += 7.3) {
     for (let latitude = -85; latitude <= 85; latitude += 3.1) {
       const given = { longitude, latitude };
@@ -63,7 +63,7 @@ Deno.test("positionOf() is within a metre of what scoreOf() was given", () => {
   }
 });
 
-Deno.test("GEOSEARCH finds what a look at every member finds", async () => {
+Deno.test("GEOSEARCH finds the same members as a brute-force scan", async () => {
   const client = new ParkingClient(new EnginePath().engine, 1);
   let seed = 4711;
   const random = (from: number, to: number) => {
@@ -95,7 +95,7 @@ Deno.test("GEOSEARCH finds what a look at every member finds", async () => {
   assert.ok(found > 500, `${found} members`);
 });
 
-Deno.test("GEOSEARCH looks through many members in turns, and replies with no more than a client may get", async () => {
+Deno.test("GEOSEARCH over many members yields to other clients, and respects the output limit", async () => {
   const path = new EnginePath(null, ["--client-output-bytes-max", "1mb"]), { engine } = path;
   const client = new ParkingClient(engine, 1), count = 30_000;
   const words = Array.from({ length: count }, (_, i) => [`${i / 1000}`, "10", `member:${i}`]);
@@ -115,7 +115,7 @@ Deno.test("GEOSEARCH looks through many members in turns, and replies with no mo
   assert.equal(await client.run("EXEC"), expected);
 });
 
-Deno.test("GEOADD logs scores, and what a search stores as a whole", async () => {
+Deno.test("GEOADD logs scores, and a stored search result is logged whole", async () => {
   const sink = new EffectLines(), client = new ParkingClient(new EnginePath(sink).engine, 1);
   await client.run("GEOADD s 1 1 a");
   sink.take();

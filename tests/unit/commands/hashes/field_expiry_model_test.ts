@@ -1,6 +1,6 @@
 // suite: test
-// The commands for the time to live of fields beside a model of Redis 8's: random ones, over few keys and fields, with
-// moments that are long past or far away. MAYFLY_TEST_SEED replays a run.
+// Random field TTL commands against a model of Redis 8, with few keys and fields, and expiry times
+// in the distant past or future. MAYFLY_TEST_SEED replays a run.
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { EnginePath } from "../../../support/engine_path.ts";
@@ -14,7 +14,7 @@ type Reply = string | number | null | readonly Reply[];
 type Field = { value: string; expiresAtMs: number };
 type Hash = Map<string, Field>;
 
-/** What Redis 8 does; moments are past or far, so that it needs no clock. */
+/** Redis 8's behaviour. It needs no clock, because no expiry time is near the present. */
 class Model {
   readonly hashes = new Map<string, Hash>();
 
@@ -93,7 +93,7 @@ function pairsOf(words: readonly string[]): (readonly string[])[] {
   return Array.from({ length: words.length / 2 }, (_, i) => words.slice(i * 2, i * 2 + 2));
 }
 
-/** Whether the field is new. */
+/** Returns true if the field is new. */
 function set(hash: Hash, [field, value]: readonly string[], expiresAtMs: number): boolean {
   const isNew = !hash.has(field);
   hash.set(field, { value, expiresAtMs });
@@ -169,7 +169,7 @@ function encoded(reply: Reply): string {
   return reply.startsWith("-ERR") ? `${reply}\r\n` : `$${reply.length}\r\n${reply}\r\n`;
 }
 
-Deno.test("commands for the time to live of fields give the replies of a model of Redis 8's", () => {
+Deno.test("field TTL commands reply like a model of Redis 8", () => {
   const seed = SEED,
     path = new EnginePath();
   console.log(`seed ${seed}`);

@@ -1,4 +1,5 @@
-// What is told of changes of hashes: a hash that comes as a whole, its fields one by one, the last of them as a removal.
+// The effects of hash commands: a new hash is logged whole, later changes per field, and the
+// removal of the last field as a deletion.
 import assert from "node:assert/strict";
 import { EffectLines } from "../../../support/effect_lines.ts";
 import { EnginePath } from "../../../support/engine_path.ts";
@@ -36,7 +37,7 @@ const CASES: readonly (readonly [line: string, effects: string])[] = [
   ["HINCRBY n a 1", "( put 0:n )"],
 ];
 
-Deno.test("Engine tells fields of a hash that was there, and the whole of one that was not", () => {
+Deno.test("Engine logs the changed fields of an existing hash, and all of a new one", () => {
   const sink = new EffectLines(), path = new EnginePath(sink);
   for (const [line, effects] of CASES) {
     path.replies(`${line}\r\n`);
@@ -44,7 +45,7 @@ Deno.test("Engine tells fields of a hash that was there, and the whole of one th
   }
 });
 
-Deno.test("Engine tells the whole of a hash whose fields had all expired", async () => {
+Deno.test("Engine logs the whole hash if all its old fields had expired", async () => {
   const sink = new EffectLines(), path = new EnginePath(sink);
   path.replies("HSET h a 1 b 2\r\nHPEXPIRE h 1 FIELDS 2 a b\r\n");
   sink.take();
@@ -58,7 +59,7 @@ Deno.test("Engine tells the whole of a hash whose fields had all expired", async
   assert.equal(path.replies("HGETALL h\r\n"), "*2\r\n$1\r\nc\r\n$1\r\n3\r\n");
 });
 
-Deno.test("Engine tells each field of a large hash by itself", () => {
+Deno.test("Engine logs each field of a large hash separately", () => {
   const sink = new EffectLines(), path = new EnginePath(sink);
   for (let i = 0; i < 1_000; i++) path.replies(`HSET h field:${i} ${i}\r\n`);
   sink.take();

@@ -1,5 +1,5 @@
 // suite: test
-// Commands on hashes in pipelines, where look-ahead has seen their fields: they do what they do one by one.
+// Pipelined hash commands, which use the look-ahead's hints, must behave as they do one at a time.
 import assert from "node:assert/strict";
 import { EffectLines } from "../../../support/effect_lines.ts";
 import { EnginePath } from "../../../support/engine_path.ts";
@@ -12,10 +12,12 @@ const BATCHES = 700;
 const BATCH_MAX = 24;
 const LONG_NAME = "name of more than thirty bytes in all";
 const FAR_MS = 4_000_000_000_000;
-/** Lengths around words, around what a slot can say, and around one digit in a reply. */
+/**
+ * Lengths around word boundaries, the limit of a slot's length field, and a one-digit reply header.
+ */
 const LENGTHS = [0, 1, 3, 4, 7, 8, 8, 8, 8, 8, 9, 12, 126, 127, 128, 300];
 
-Deno.test("commands on fields in a pipeline reply, tell and store what they do one by one", () => {
+Deno.test("pipelined field commands reply, log and store the same as single ones", () => {
   const random = randomFrom(SEED);
   const toldBatch = new EffectLines(), toldEach = new EffectLines();
   const batched = new EnginePath(toldBatch), each = new EnginePath(toldEach);
@@ -29,7 +31,8 @@ Deno.test("commands on fields in a pipeline reply, tell and store what they do o
     const wanted = requests.map((each1) => each.replies(each1)).join("");
     const where = `MAYFLY_TEST_SEED=${SEED}, batch ${batch}: ${JSON.stringify(requests)}`;
     assert.equal(got, wanted, where);
-    // Changes of one shard that follow each other are one group, and each is one by itself where they come alone.
+    // Ignore record boundaries: consecutive writes to one shard share a WAL record only in a
+    // pipeline.
     const told = toldBatch.take().replaceAll(" ) (", "");
     assert.equal(told, toldEach.take().replaceAll(" ) (", ""), where);
     changes += told.split("fields ").length - 1;
@@ -39,7 +42,7 @@ Deno.test("commands on fields in a pipeline reply, tell and store what they do o
   assert.ok(changes > 300, `MAYFLY_TEST_SEED=${SEED}: ${changes} commands changed fields`);
 });
 
-Deno.test("a pipeline finds no field of a hash that has expired and is still there", () => {
+Deno.test("a pipeline finds no field in an expired hash that has not been freed yet", () => {
   let ms = 1e12;
   const told = new EffectLines(), path = pathAt(() => ms, told);
   for (const line of ["HGET h f", "HEXISTS h f", "HSTRLEN h f", "HSET h f 2"]) {
@@ -57,12 +60,12 @@ Deno.test("a pipeline finds no field of a hash that has expired and is still the
   }
 });
 
-Deno.test("HSET of all fields in their order overwrites and tells each, and no other pair midway", () => {
+Deno.test("HSET of all fields in order overwrites and logs each, and never stops halfway", () => {
   const told = new EffectLines(), path = new EnginePath(told);
   const cases: readonly (readonly [pairs: string, created: number, hash: string])[] = [
     ["a 1 b 22 c 333", 3, "a=1 b=22 c=333"],
     ["a 4 b 5555 c 66", 0, "a=4 b=5555 c=66"],
-    // One that takes more words, others in another order, one twice, one that is new.
+    // A value that needs more words, another order, a repeated field, and a new field.
     ["a 7 b 88888 c 9", 0, "a=7 b=88888 c=9"],
     ["b 1 a 2 c 3", 0, "a=2 b=1 c=3"],
     ["a 3 a 4 b 5", 0, "a=4 b=5 c=3"],
@@ -94,7 +97,7 @@ function command(random: Random): string[] {
     case 0:
       return ["DEL", key];
     case 1:
-      // Few, or next to all are strings soon, which no command on fields replaces.
+      // Rarely, or almost all keys would soon be strings, which no hash command replaces.
       return random.below(4) === 0 ? ["SET", key, value] : ["DEL", key];
     case 2:
       return ["HPEXPIREAT", key, `${FAR_MS}`, "FIELDS", "1", field];
@@ -130,7 +133,7 @@ function command(random: Random): string[] {
     case 19:
       return ["HGET", key];
     case 20:
-      // Now and then it becomes large, or all goes.
+      // Occasionally the hash becomes large, or everything is deleted.
       return random.below(20) > 0
         ? ["HLEN", key]
         : ["HSET", key, ...Array.from({ length: 300 }, (_, i) => i % 2 === 0 ? `f${i}` : "v")];

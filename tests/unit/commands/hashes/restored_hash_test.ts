@@ -1,5 +1,5 @@
 // suite: long
-// RESTORE of hashes: many fields at once, in the form that the hash is going to have, and names that come twice.
+// RESTORE of hashes: bulk loading of many fields into their final form, and duplicate names.
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { crc64 } from "../../../../src/rdb/crc64.ts";
@@ -9,7 +9,7 @@ import { checkInvariants } from "../../../support/store_invariants.ts";
 
 const TYPE_HASH = 4, RDB_VERSION = 10, FOOTER_BYTES = 10;
 
-/** A payload with these fields, as Redis writes large hashes. */
+/** Returns a payload with these fields, in Redis's format for large hashes. */
 function payloadOf(fields: readonly (readonly [name: string, value: string])[]): Uint8Array {
   const writer = new RdbWriter();
   writer.byte(TYPE_HASH);
@@ -30,7 +30,7 @@ function run(path: EnginePath, ...words: readonly (string | Uint8Array)[]): stri
   return path.longReplies(Buffer.concat([Buffer.from(`*${words.length}\r\n`), ...parts]));
 }
 
-Deno.test("RESTORE of many fields takes no more memory than they would one by one, and finds each", () => {
+Deno.test("RESTORE of many fields uses no more memory than adding them singly, and loses none", () => {
   const path = new EnginePath(null, ["--maxmemory", "64mb"]);
   for (const count of [2, 128, 129, 200, 20_000]) {
     // Numbers are packed, and some values are stored outside the segments.
@@ -53,7 +53,7 @@ Deno.test("RESTORE of many fields takes no more memory than they would one by on
   assert.equal(checkInvariants(path.engine.store).fields, 0);
 });
 
-Deno.test("RESTORE refuses a hash with a name that comes twice, however far apart, and leaves the key as it was", () => {
+Deno.test("RESTORE rejects a hash with a duplicate field, however far apart, and keeps the old value", () => {
   const path = new EnginePath(null, ["--maxmemory", "64mb"]);
   run(path, "HSET", "h", "old", "1");
   for (const count of [2, 100, 3000]) {

@@ -1,5 +1,6 @@
 // suite: test
-// JSON documents: what their commands reply, what other commands see of them, and what log and snapshots keep.
+// JSON documents: replies, interaction with other commands, and persistence in the WAL and
+// snapshots.
 import assert from "node:assert/strict";
 import { EntryLoader } from "../../../../src/persistence/entry_loader.ts";
 import { writeSnapshot } from "../../../../src/persistence/snapshot_writer.ts";
@@ -151,7 +152,7 @@ Deno.test("JSON commands read and change the values at a path", () => {
   }
 });
 
-/** In a record, in parts, and in a block; and one that is compressed. */
+/** One document in a record, one in parts, one in a block, and one compressed. */
 const DOCUMENTS: Readonly<Record<string, string>> = {
   short: '{"a":"é"}',
   packed: JSON.stringify(Array(500).fill("much the same")),
@@ -178,21 +179,21 @@ function checkDocuments(access: StoreAccess, source: string): void {
   checkInvariants(access.store);
 }
 
-Deno.test("JSON documents of every length are those of the log and of snapshots", () => {
+Deno.test("JSON documents of every length survive the WAL and snapshots", () => {
   const logged = new LoggedPath(["--compress-min-bytes", "1024"], 2 ** 23), { path } = logged;
   const encoder = new TextEncoder(), decoder = new TextDecoder();
   const replies = (text: string) =>
     decoder.decode(Uint8Array.from(path.longReplies(encoder.encode(text)), (c) => c.charCodeAt(0)));
   for (const [name, text] of Object.entries(DOCUMENTS)) {
     assert.equal(replies(command("JSON.SET", "first", "$", text)), "+OK\r\n");
-    // Edits in place, alone and in a transaction, that leave the text as it was.
+    // In-place edits, alone and in a transaction, that cancel each other out.
     const [add, remove] = text[0] === "["
       ? [command("JSON.ARRAPPEND", "first", "$", "1"), command("JSON.ARRPOP", "first")]
       : [command("JSON.SET", "first", "$.b", "1"), command("JSON.DEL", "first", "$.b")];
     assert.doesNotMatch(replies(add + command("MULTI") + remove + add + command("EXEC")), /^-/m);
     assert.ok(replies(command("JSON.GET", "first")).length > text.length + 8, name);
     replies(remove + command("RENAME", "first", name));
-    // By way of its payload, in which a byte is a character here.
+    // Copy it with DUMP and RESTORE. The payload has one character per byte here.
     const dumped = path.longReplies(encoder.encode(command("DUMP", name)));
     const payload = dumped.slice(dumped.indexOf("\n") + 1, -2);
     const head = `*5\r\n$7\r\nRESTORE\r\n$${name.length}\r\n${name}\r\n$1\r\n0\r\n`;

@@ -1,5 +1,5 @@
 // suite: long
-// Results with many members, which are stored at once: as a sorted set that was filled one by one, and changed like one.
+// A large result that is stored in bulk must behave like a sorted set that was built incrementally.
 import assert from "node:assert/strict";
 import { Store } from "../../../../src/store/store.ts";
 import { EnginePath } from "../../../support/engine_path.ts";
@@ -12,7 +12,10 @@ const PER_COMMAND = 50;
 
 type Scores = Map<string, number>;
 
-/** Members of all lengths, some of which are alone in their leaf, with few scores, many, and fractions. */
+/**
+ * Members of all lengths, some with their own leaf, and with repeated, distinct and fractional
+ * scores.
+ */
 function makeScores(random: Random): Scores {
   const scores: Scores = new Map();
   for (let i = 0; i < MEMBERS; i++) {
@@ -46,7 +49,7 @@ async function check(path: EnginePath, key: string, expected: Scores): Promise<v
   }
 }
 
-Deno.test("ZUNIONSTORE of many members leaves a sorted set that is found, ranked and changed as any", async () => {
+Deno.test("a large ZUNIONSTORE result supports lookups, ranks and changes like any sorted set", async () => {
   console.log(`MAYFLY_TEST_SEED=${SEED}`);
   const random = randomFrom(SEED), path = new EnginePath(), store = new Store(path.memory);
   const a = makeScores(random), b = makeScores(random);

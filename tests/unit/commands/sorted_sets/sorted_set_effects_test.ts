@@ -1,5 +1,6 @@
 // suite: test
-// What is logged of changes of sorted sets: one that is new as a whole, its members one by one, the last of them as a removal.
+// The effects of sorted set commands: a new set is logged whole, later changes per member, and the
+// removal of the last member as a deletion.
 import assert from "node:assert/strict";
 import { EffectLines } from "../../../support/effect_lines.ts";
 import { EnginePath } from "../../../support/engine_path.ts";
@@ -33,7 +34,7 @@ const CASES: readonly (readonly [line: string, effects: string])[] = [
   ["ZADD z INCR 1 a", "( put 0:z )"],
 ];
 
-Deno.test("Engine logs scores of a sorted set that was there, and the whole of one that was not", () => {
+Deno.test("Engine logs the changed scores of an existing sorted set, and all of a new one", () => {
   const sink = new EffectLines(), path = new EnginePath(sink);
   for (const [line, effects] of CASES) {
     path.replies(`${line}\r\n`);
@@ -41,7 +42,7 @@ Deno.test("Engine logs scores of a sorted set that was there, and the whole of o
   }
 });
 
-Deno.test("ZREMRANGE of all but a few members logs these, and keeps the key's expiry time", () => {
+Deno.test("ZREMRANGE of nearly all members logs the remaining ones, and keeps the key's expiry time", () => {
   const sink = new EffectLines(), path = new EnginePath(sink);
   const members = Array.from({ length: 9_000 }, (_, i) => [i, `member:${i}`]).flat();
   const ranges = [["RANK 2 8997", 8_996], ["SCORE (1 8997", 8_996], ["RANK 0 -5", 8_996]];
@@ -62,7 +63,7 @@ Deno.test("ZREMRANGE of all but a few members logs these, and keeps the key's ex
   }
 });
 
-Deno.test("ZREMRANGE needs no memory, however few members stay", () => {
+Deno.test("ZREMRANGE needs no memory, however few members remain", () => {
   const path = new EnginePath(null, ["--maxmemory", "4mb", "--maxmemory-policy", "noeviction"]);
   const members = Array.from({ length: 9_000 }, (_, i) => [i, `member:${i}`.padEnd(40, "x")]);
   path.replies(command("ZADD", "z", ...members.flat()));

@@ -1,5 +1,5 @@
 // suite: test
-// Stream commands where redis-server cannot be asked: long entries, times, memory, and how much they walk over.
+// Stream behaviour that cannot be compared with redis-server: long entries, times, memory and cost.
 import assert from "node:assert/strict";
 import { EnginePath } from "../../../support/engine_path.ts";
 import { command } from "../../../support/replayed_path.ts";
@@ -16,7 +16,7 @@ class Streams {
     this.path = new EnginePath(null, ["--maxmemory", "16mb", "--maxmemory-policy", "allkeys-lru"]);
   }
 
-  /** The reply's lines in one, without marks of types. */
+  /** Returns the reply's lines, joined and without type prefixes. */
   run(...words: readonly (string | number)[]): string {
     return linesOf(this.path.longReplies(encoder.encode(command(...words)))).join(" ");
   }
@@ -26,7 +26,7 @@ class Streams {
   }
 }
 
-Deno.test("XADD keeps values of any length, between others, and XTRIM frees them", () => {
+Deno.test("XADD stores values of any length among other entries, and XTRIM frees them", () => {
   const streams = new Streams(), lengths = [0, 7_980, 8_000, 8_200, 20_000, 700_000, 3];
   const valueOf = (i: number) => String.fromCharCode(97 + i).repeat(lengths[i]);
   lengths.forEach((_, i) => {
@@ -46,7 +46,7 @@ Deno.test("XADD keeps values of any length, between others, and XTRIM frees them
   streams.check();
 });
 
-Deno.test("XADD * follows the clock, and goes on from an ID that is ahead of it", () => {
+Deno.test("XADD * follows the clock, and continues from an ID that is ahead of it", () => {
   const streams = new Streams(), before = Date.now();
   const [ms, seq] = streams.run("XADD", "s", "*", "f", "v").split("-").map(Number);
   assert.ok(ms >= before && ms <= Date.now() && seq === 0, `${ms}-${seq}`);
@@ -55,7 +55,7 @@ Deno.test("XADD * follows the clock, and goes on from an ID that is ahead of it"
   assert.equal(streams.run("XADD", "s", "*", "f", "v"), "100000000000000-1");
 });
 
-Deno.test("XPENDING, XCLAIM and XAUTOCLAIM go by the time of the last delivery", () => {
+Deno.test("XPENDING, XCLAIM and XAUTOCLAIM use the time of the last delivery", () => {
   const streams = new Streams(), long = 50_000;
   for (let i = 1; i < 5; i++) streams.run("XADD", "s", `${i}-1`, "f", "v");
   streams.run("XGROUP", "CREATE", "s", "g", 0);
@@ -72,7 +72,7 @@ Deno.test("XPENDING, XCLAIM and XAUTOCLAIM go by the time of the last delivery",
   assert.equal(streams.run("XPENDING", "s", "g"), "4 1-1 4-1 two 4");
 });
 
-Deno.test("a stream takes little memory, and is evicted by its whole size", () => {
+Deno.test("a stream is compact, and eviction accounts for its full size", () => {
   const streams = new Streams();
   const add = (key: string) => command("XADD", key, "*", "field", "a value of 20 bytes.");
   for (let i = 0; i < 200; i++) streams.path.longReplies(encoder.encode(add("s").repeat(100)));
@@ -95,7 +95,7 @@ Deno.test("XREAD with BLOCK does not wait within EXEC", () => {
   assert.equal(streams.run("EXEC"), "nil");
 });
 
-Deno.test("XTRIM removes any number of entries at once, and nothing behind them", () => {
+Deno.test("XTRIM removes any number of entries at once, and none after them", () => {
   const streams = new Streams(), count = 40_000;
   streams.run("XGROUP", "CREATE", "s", "g", "0", "MKSTREAM");
   let first = 1;
@@ -122,7 +122,7 @@ Deno.test("XTRIM removes any number of entries at once, and nothing behind them"
   streams.check();
 });
 
-Deno.test("XREAD takes more streams than the stack has places for", () => {
+Deno.test("XREAD accepts more streams than would fit on the call stack", () => {
   const streams = new Streams(), count = 200_000;
   streams.run("XADD", "s", "1-1", "a", "b");
   const words = ["XREAD", "STREAMS", "s", ...Array(count).fill("t"), ...Array(count + 1).fill("0")];

@@ -1,4 +1,4 @@
-// XREAD and XREADGROUP with BLOCK, on one worker: who gets what once an entry comes.
+// XREAD and XREADGROUP with BLOCK on one worker: which client receives a new entry.
 import assert from "node:assert/strict";
 import { EnginePath } from "../../../support/engine_path.ts";
 import { ParkingClient } from "../../../support/parking_client.ts";
@@ -10,7 +10,7 @@ function open(count: number): ParkingClient[] {
   return Array.from({ length: count }, (_, i) => new ParkingClient(engine, i + 10));
 }
 
-/** What the promises have given once all that is due has run. */
+/** Returns each promise's result, or null if it is pending, after all due work has run. */
 async function settled(waits: readonly Promise<string>[]): Promise<(string | null)[]> {
   const results: (string | null)[] = waits.map(() => null);
   waits.forEach((wait, i) => void wait.then((reply) => results[i] = reply));
@@ -18,7 +18,7 @@ async function settled(waits: readonly Promise<string>[]): Promise<(string | nul
   return results;
 }
 
-Deno.test("XREAD BLOCK gives an entry to all who wait for it, whatever groups get", async () => {
+Deno.test("XREAD BLOCK delivers an entry to every blocked client, independently of groups", async () => {
   const [a, b, c, d, e, f] = open(6);
   assert.equal(await a.run("XADD s 1-1 f old"), "1-1");
   for (const group of ["g", "h"]) assert.equal(await a.run(`XGROUP CREATE s ${group} $`), "OK");
@@ -40,7 +40,7 @@ Deno.test("XREAD BLOCK gives an entry to all who wait for it, whatever groups ge
   assert.equal(await a.run("XPENDING s h"), "0 nil nil nil");
 });
 
-Deno.test("XREAD BLOCK gets the form of its protocol, also from the command that another client runs", async () => {
+Deno.test("XREAD BLOCK replies in the blocked client's protocol, not in the writer's", async () => {
   const [a, b, c] = open(3), read = ["XREAD", "BLOCK", "0", "STREAMS", "s", "$"];
   c.session.protocolVersion = 3;
   const waits = [b.send(read), c.send(read)];
@@ -51,7 +51,7 @@ Deno.test("XREAD BLOCK gets the form of its protocol, also from the command that
   assert.equal(decoder.decode(await waits[1]), `%1\r\n$1\r\ns\r\n${entries}`);
 });
 
-Deno.test("XREADGROUP BLOCK ends with its timeout, or once its group has gone", async () => {
+Deno.test("XREADGROUP BLOCK ends on its timeout, or when its group is deleted", async () => {
   const [a, b] = open(2);
   await a.run("XGROUP CREATE s g $ MKSTREAM");
   assert.equal(await b.run("XREADGROUP GROUP g one BLOCK 1 STREAMS s >"), "nil");
@@ -61,7 +61,7 @@ Deno.test("XREADGROUP BLOCK ends with its timeout, or once its group has gone", 
   assert.match(await wait, /^-NOGROUP No such key 's' or consumer group 'g'/);
 });
 
-Deno.test("a client that waits gets what RENAME and RESTORE bring", async () => {
+Deno.test("a blocked client receives entries that arrive through RENAME and RESTORE", async () => {
   const [a, b] = open(2);
   await a.run("XADD from 5-1 f v");
   const wait = b.run("XREAD BLOCK 0 STREAMS to 0");
@@ -70,7 +70,7 @@ Deno.test("a client that waits gets what RENAME and RESTORE bring", async () => 
   assert.equal(await wait, "to 5-1 f v");
 });
 
-Deno.test("XREADGROUP BLOCK ends once its stream has gone, and XREAD BLOCK waits for another", async () => {
+Deno.test("deleting a stream unblocks XREADGROUP, while XREAD waits for a new one", async () => {
   const [a, b, c, d] = open(4);
   await a.run("XGROUP CREATE s g $ MKSTREAM");
   const waits = [
@@ -92,7 +92,7 @@ Deno.test("XREADGROUP BLOCK ends once its stream has gone, and XREAD BLOCK waits
   assert.equal(await waits[1], "s 1-1 f v");
 });
 
-Deno.test("XREADGROUP BLOCK ends with FLUSHALL and FLUSHDB, but for one of another database", async () => {
+Deno.test("FLUSHALL and FLUSHDB unblock XREADGROUP, except FLUSHDB of another database", async () => {
   for (const flush of ["FLUSHALL", "FLUSHDB"]) {
     const [a, b, c, d] = open(4);
     await a.run("XGROUP CREATE s g $ MKSTREAM");

@@ -1,11 +1,11 @@
-// Counting and finding bits, against a string of zeros and ones, over whole and split values.
+// countOnes() and findBit() against a string of 0s and 1s, on contiguous and split values.
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { countOnes, findBit } from "../../../../src/commands/strings/bit_search.ts";
 import { FlatBytes } from "../../../../src/commands/strings/value_reading.ts";
 import type { StringValue } from "../../../../src/store/store.ts";
 
-/** Gives its bytes in pieces of at most that length, at odd addresses too. */
+/** A value in pieces of a maximum length, some at odd addresses. */
 class Pieces implements StringValue {
   readonly lengthBytes: number;
 
@@ -50,7 +50,7 @@ Deno.test("countOnes() and findBit() agree with a string of bits", () => {
   );
 });
 
-Deno.test("countOnes() and findBit() throw for bits beyond the value instead of searching for ever", () => {
+Deno.test("countOnes() and findBit() throw for bits beyond the value instead of looping forever", () => {
   for (const value of [new FlatBytes(Uint8Array.of(0)), new Pieces(Uint8Array.of(0), 1)]) {
     assert.throws(() => countOnes(value, 8, 9), RangeError);
     assert.throws(() => findBit(value, 1, 8, 9), RangeError);
@@ -80,7 +80,7 @@ Deno.test("findBit() finds the end of a long run wherever it begins and ends", (
   }
 });
 
-Deno.test("findBit() finds one bit among a hundred thousand bytes, in memory that is shared", () => {
+Deno.test("findBit() finds one bit among 100,000 bytes of shared memory", () => {
   const memory = new Uint8Array(new SharedArrayBuffer(100_000)), bits = memory.length * 8;
   for (const [wanted, same] of [[1, 0], [0, 255]]) {
     memory.fill(same);

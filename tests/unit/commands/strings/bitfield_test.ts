@@ -15,7 +15,7 @@ interface Step {
   readonly overflow: Overflow;
 }
 
-/** The bits of a value of BYTES bytes, highest first. */
+/** A value of BYTES bytes as one integer, most significant bit first. */
 class Model {
   #all = 0n;
 

@@ -1,4 +1,4 @@
-// INCREX as Redis 8.8 has it: bounds, saturation, expiry, and what is refused.
+// INCREX as in Redis 8.8: bounds, saturation, expiry and errors.
 import assert from "node:assert/strict";
 import { ChangeListeners } from "../../../../src/store/change_listeners.ts";
 import { EnginePath } from "../../../support/engine_path.ts";
@@ -6,7 +6,7 @@ import { linesOf } from "../../../support/reply_lines.ts";
 
 const FULL = "9223372036854775800", MOST = "9223372036854775807", LEAST = "-9223372036854775808";
 
-/** What is stored before (empty: nothing), the options, and the reply; an error by its beginning. */
+/** The old value (empty for none), the options, and the reply or the start of the error. */
 const CASES: readonly (readonly [before: string, words: string, reply: string])[] = [
   ["", "", "1 1"],
   ["10", "", "11 1"],
@@ -56,7 +56,7 @@ const CASES: readonly (readonly [before: string, words: string, reply: string])[
   ["1", "EX x", "-ERR value is not an integer"],
 ];
 
-Deno.test("INCREX gives the new value and what was added, or changes nothing", () => {
+Deno.test("INCREX returns the new value and the applied increment, or changes nothing", () => {
   const path = new EnginePath();
   const run = (line: string) => linesOf(path.replies(`${line}\r\n`)).join(" ");
   for (const [before, words, reply] of CASES) {
@@ -72,7 +72,7 @@ Deno.test("INCREX gives the new value and what was added, or changes nothing", (
   assert.match(run("INCREX h"), /^-WRONGTYPE/);
 });
 
-Deno.test("INCREX sets, keeps or removes the expiry, and not where the bounds refuse", () => {
+Deno.test("INCREX sets, keeps or removes the TTL, unless the sum is out of bounds", () => {
   const path = new EnginePath();
   const cases: readonly (readonly [before: string, words: string, ttl: number])[] = [
     ["SET k 1", "EX 100", 100],
@@ -99,7 +99,7 @@ Deno.test("INCREX sets, keeps or removes the expiry, and not where the bounds re
   }
 });
 
-Deno.test("INCREX is heard of by the events that Redis has for it", () => {
+Deno.test("INCREX raises the same events as in Redis", () => {
   const path = new EnginePath(), heard: string[] = [];
   assert.ok(path.engine.store.listeners instanceof ChangeListeners);
   path.engine.store.listen({

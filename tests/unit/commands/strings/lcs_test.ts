@@ -1,11 +1,11 @@
-// LCS over values of all forms: what it pins to look at is let go, also where the values were read more than once.
+// LCS must release every pin, even if it read the values more than once.
 import assert from "node:assert/strict";
 import { EnginePath } from "../../../support/engine_path.ts";
 import { randomFrom } from "../../../support/store_access.ts";
 
-Deno.test("LCS of a large value and a compressed one lets go of both", () => {
+Deno.test("LCS of a large value and a compressed one releases both", () => {
   const path = new EnginePath(null, ["--compress-min-bytes", "512"]);
-  // Too much for a record however it is compressed.
+  // Too long for a record even when compressed.
   const random = randomFrom(3);
   const letters = Array.from({ length: 40_000 }, () => String.fromCharCode(65 + random.below(58)));
   const large = letters.join("").replaceAll("\\", "x");

@@ -1,4 +1,4 @@
-// The options of SET and the moments that times mean, at the limits of their numbers.
+// Parsing of SET's options and of expiry times, at their numeric limits.
 import assert from "node:assert/strict";
 import { CommandContext, type Runners } from "../../../../src/commands/context/context.ts";
 import {
@@ -21,7 +21,7 @@ const store = new Store(
   createStoreMemory({ maxmemoryBytes: 2 ** 22, maxValueBytes: 2 ** 16, shardCount: 1 }),
 );
 
-/** A context with these arguments, and the errors that were replied. */
+/** Returns a context with these arguments, and the list of its error replies. */
 function contextOf(...args: string[]): { c: CommandContext; errors: string[] } {
   const text = args.join("");
   const bytes = new Uint8Array(text.length + 8);
@@ -59,7 +59,7 @@ const SYNTAX = "ERR syntax error";
 const INVALID = "ERR invalid expire time in 'set' command";
 const NO_INTEGER = "ERR value is not an integer or out of range";
 
-Deno.test("readSetOptions() takes every option in any order and case", () => {
+Deno.test("readSetOptions() accepts every option in any order and case", () => {
   assert.deepEqual(options(), {});
   assert.deepEqual(options("nx"), { onlyAbsent: true });
   assert.deepEqual(options("XX", "get"), { onlyPresent: true, repliesOld: true });
@@ -73,7 +73,7 @@ Deno.test("readSetOptions() takes every option in any order and case", () => {
   assert.deepEqual(options("EX", "10", "EX", "20"), { expiresAtMs: NOW_MS + 20_000 });
 });
 
-Deno.test("readSetOptions() refuses contradictions and words that it does not know", () => {
+Deno.test("readSetOptions() rejects conflicting and unknown options", () => {
   for (
     const args of [
       ["NX", "XX"],
@@ -93,7 +93,7 @@ Deno.test("readSetOptions() refuses contradictions and words that it does not kn
   ) assert.equal(options(...args), SYNTAX, args.join(" "));
 });
 
-Deno.test("readSetOptions() tells a time that is no number from one out of range", () => {
+Deno.test("readSetOptions() distinguishes a non-numeric time from one out of range", () => {
   for (const time of ["abc", "", "1.5", " 1", "01", "99999999999999999999"]) {
     assert.equal(options("EX", time), NO_INTEGER, time);
   }
@@ -105,12 +105,12 @@ Deno.test("readSetOptions() tells a time that is no number from one out of range
   assert.deepEqual(options("PXAT", "9223372036854775807"), { expiresAtMs: 2 ** 63 });
 });
 
-Deno.test("readMoment() is exact within 2^53 and refuses what 64 bits cannot hold", () => {
+Deno.test("readMoment() is exact within 2^53 and rejects values beyond 64 bits", () => {
   const moment = (form: TimeForm, text: string) => readMoment(contextOf(text).c, 0, form);
   assert.equal(moment(EX, "-5"), NOW_MS - 5000);
   assert.equal(moment(PX, "0"), NOW_MS);
   assert.equal(moment(PXAT, "9007199254740991"), Number.MAX_SAFE_INTEGER);
-  // Both sides of the change to the long way.
+  // Both sides of the switch to the slow path.
   for (const seconds of [2 ** 42 - 1, 2 ** 42, 2 ** 42 + 1]) {
     assert.equal(moment(EXAT, `${seconds}`), seconds * 1000);
     assert.equal(moment(PX, `${seconds}`), NOW_MS + seconds);

@@ -1,4 +1,4 @@
-// MSETEX and MGETX, DELEX: what they reply, what they store, and what they leave as it is.
+// MSETEX, MGETX and DELEX: their replies and their effects.
 import assert from "node:assert/strict";
 import { EffectLines } from "../../../support/effect_lines.ts";
 import { EnginePath } from "../../../support/engine_path.ts";
@@ -6,7 +6,7 @@ import { linesOf } from "../../../support/reply_lines.ts";
 
 type Steps = readonly (readonly [line: string, reply: string])[];
 
-/** A word of a reply that begins with `~` is a time that passes: a fifth less will do. */
+/** An expected word that starts with `~` is a TTL, which may be up to a fifth lower. */
 function check(path: EnginePath, steps: Steps): void {
   for (const [line, reply] of steps) {
     const expected = reply.split(" "), actual = linesOf(path.replies(`${line}\r\n`));
@@ -20,7 +20,7 @@ function check(path: EnginePath, steps: Steps): void {
   }
 }
 
-Deno.test("MSETEX sets all keys or none, with the expiry that it names", () => {
+Deno.test("MSETEX sets all keys or none, with the given expiry", () => {
   check(new EnginePath(), [
     ["MSETEX 2 a 1 b 2 EX 100", "1"],
     ["MGET a b", "1 2"],
@@ -67,7 +67,7 @@ Deno.test("MSETEX sets all keys or none, with the expiry that it names", () => {
   ]);
 });
 
-Deno.test("MSETEX gives each key its own part of the jitter", () => {
+Deno.test("MSETEX applies the jitter to each key separately", () => {
   const path = new EnginePath(null, ["--ttl-jitter", "50"]);
   const keys = Array.from({ length: 20 }, (_, i) => `k${i}`);
   path.replies(`MSETEX 20 ${keys.map((key) => `${key} v`).join(" ")} PX 1000000\r\n`);
@@ -76,7 +76,7 @@ Deno.test("MSETEX gives each key its own part of the jitter", () => {
   assert.ok(ttls.every((ttl) => ttl > 400_000 && ttl <= 1_000_000), ttls.join(" "));
 });
 
-Deno.test("MSETEX is one group in the log, DELEX a removal, and what they refuse is not in it", () => {
+Deno.test("MSETEX logs one WAL record and DELEX a deletion, but nothing if their condition fails", () => {
   const sink = new EffectLines(), path = new EnginePath(sink);
   const cases: Steps = [
     ["MSETEX 2 a 1 b 2 EX 100", "( put 0:a put 0:b )"],
@@ -94,7 +94,7 @@ Deno.test("MSETEX is one group in the log, DELEX a removal, and what they refuse
   }
 });
 
-Deno.test("MSETEX and MGETX take values of every length", () => {
+Deno.test("MSETEX and MGETX handle values of every length", () => {
   const path = new EnginePath(), lengths = [0, 9_000, 500_000], encoder = new TextEncoder();
   const words = ["MSETEX", "3"];
   lengths.forEach((length, i) => words.push(`k${i}`, `${i}`.repeat(length)));
@@ -105,7 +105,7 @@ Deno.test("MSETEX and MGETX take values of every length", () => {
   assert.deepEqual(replies.map((each) => each.length), [0, 6, 9_000, 6, 500_000, 6, 3, 2]);
 });
 
-Deno.test("MGETX gives each value with what PTTL replies, −2 where there is no string", () => {
+Deno.test("MGETX returns each value with its PTTL, and −2 for a key that is not a string", () => {
   check(new EnginePath(), [
     ["SET a 1", "OK"],
     ["SET b 2 PX 100000", "OK"],
@@ -115,7 +115,7 @@ Deno.test("MGETX gives each value with what PTTL replies, −2 where there is no
   ]);
 });
 
-Deno.test("DELEX deletes what is as its condition says", () => {
+Deno.test("DELEX deletes a key only if its condition holds", () => {
   check(new EnginePath(), [
     ["SET a 1", "OK"],
     ["DELEX a IFEQ 2", "0"],

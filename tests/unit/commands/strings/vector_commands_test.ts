@@ -1,5 +1,5 @@
 // suite: test
-// VECGET: vectors of keys that are there, absent, of another length or type, however they are stored.
+// VECGET on keys that exist, are missing, or have another length or type, in every storage form.
 import { Buffer } from "node:buffer";
 import assert from "node:assert/strict";
 import { EnginePath } from "../../../support/engine_path.ts";
@@ -19,7 +19,7 @@ function idsOf(...ids: readonly bigint[]): Uint8Array {
   return new Uint8Array(BigInt64Array.from(ids).buffer);
 }
 
-/** Both strings of a reply. */
+/** Returns the two strings of a reply. */
 function stringsOf(reply: string, vectorBytes: number): [Float32Array, string] {
   const head = `*2\r\n$${vectorBytes}\r\n`;
   assert.ok(reply.startsWith(head), reply.slice(0, 80));
@@ -29,7 +29,7 @@ function stringsOf(reply: string, vectorBytes: number): [Float32Array, string] {
 }
 
 for (const dimensions of [1, 64, 1_000, 5_000, 150_000]) {
-  Deno.test(`VECGET gives vectors of ${dimensions} dimensions in one piece, zeros where there is none`, () => {
+  Deno.test(`VECGET returns vectors of ${dimensions} dimensions in one string, with zeros for missing keys`, () => {
     const path = new EnginePath(null, ["--compress-min-bytes", "1024"]);
     const vector = (seed: number) =>
       Float32Array.from({ length: dimensions }, (_, i) => seed + i % 3);
@@ -82,7 +82,7 @@ Deno.test("VECGET reads thousands of keys, in transactions too, and counts them"
   assert.match(latin1(await client.send(["EXEC"])), /^\*2\r\n\+OK\r\n\*2\r\n\$24000\r\n/);
 });
 
-Deno.test("VECGET refuses what is no vector and no list of numbers", () => {
+Deno.test("VECGET rejects invalid dimensions and IDs", () => {
   const path = new EnginePath(), ids = idsOf(1n);
   const ask = (kind: string, dimensions: string, list: Uint8Array) =>
     send(path, "VECGET", kind, dimensions, "PREFIX", "", "IDS", list);
