@@ -12,14 +12,14 @@ WORKDIR /build
 RUN npm install --global deno@2.9.6
 COPY deno.json deno.lock ./
 COPY src ./src
-COPY tools ./tools
+COPY tools/build ./tools/build
 # Tracing cannot be switched on after compilation.
 ARG OTEL_DENO=false
 RUN deno task compile
 
 FROM debian:bookworm-slim
 COPY --from=build /build/dist/mayfly /usr/local/bin/mayfly
-COPY --from=build /build/tools/container_entry.sh /usr/local/lib/mayfly/container_entry.sh
+COPY --from=build /build/tools/build/container_entry.sh /usr/local/lib/mayfly/container_entry.sh
 RUN useradd --system --uid 65532 --no-create-home mayfly && install --directory --owner mayfly /data
 USER mayfly
 # What it writes lies below its working directory.

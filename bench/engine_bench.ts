@@ -2,8 +2,8 @@
 //
 // MAYFLY_BENCH_TOY makes the store small: then it only proves that the benches run.
 import { EnginePath } from "../tests/support/engine_path.ts";
+import { isToy } from "./toy_size.ts";
 
-const isToy = Deno.env.get("MAYFLY_BENCH_TOY") !== undefined;
 const KEYS = isToy ? 1_000 : 100_000;
 const KEY_BYTES = 16;
 const VALUE_BYTES = 64;

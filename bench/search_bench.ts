@@ -3,8 +3,9 @@
 // MAYFLY_BENCH_TOY makes the index small, which only proves that the benchmarks run.
 import { IndexedStore, vectorField } from "../tests/support/indexed_store.ts";
 import { syntheticVectors } from "../tests/support/synthetic_vectors.ts";
+import { isToy } from "./toy_size.ts";
 
-const COUNT = Deno.env.get("MAYFLY_BENCH_TOY") === undefined ? 10_000 : 500;
+const COUNT = isToy ? 500 : 10_000;
 const DIMENSIONS = 768;
 
 const indexed = new IndexedStore(

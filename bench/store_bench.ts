@@ -3,8 +3,8 @@
 // MAYFLY_BENCH_TOY makes the tables small: then it only proves that the benches run.
 import { allocateSlot, freeSlot } from "../src/store/memory/arena.ts";
 import { createStoreMemory, entries, type Hash, type KeyRange, Store } from "../src/store/store.ts";
+import { isToy } from "./toy_size.ts";
 
-const isToy = Deno.env.get("MAYFLY_BENCH_TOY") !== undefined;
 const COUNTS = isToy ? [1_000, 10_000] : [100_000, 1_000_000];
 /** Keys per call, so that the timer's own cost does not show; a power of two. */
 const BATCH = isToy ? 16 : 1_024;

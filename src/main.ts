@@ -5,9 +5,6 @@ import { resolve } from "node:path";
 import { readPasswordFile } from "./cli/password_file.ts";
 import { readConfigText, writeConfigText } from "./cli/config_store.ts";
 import { PortClaims } from "./cli/port_claims.ts";
-import type * as Tools from "./cli/tools.ts";
-import type * as CommandLine from "./config/command_line.ts";
-import type * as FileParameters from "./config/file_parameters.ts";
 import { readyLine } from "./cli/ready_line.ts";
 import { fitReservation, reservationBytes, storeOptions } from "./cli/startup_reservation.ts";
 import { readUserFile } from "./cli/user_file.ts";
@@ -98,8 +95,8 @@ async function readConfig(): Promise<Config> {
 
 /** The texts of a line that is more than flags and values; or the end of the process, after help or an error. */
 async function readOtherLine(): Promise<LineTexts> {
-  const { readCommandLine }: typeof CommandLine = await import(
-    "./config/command_line.ts" as string
+  const { readCommandLine } = await import(
+    "./config/command_line.ts"
   );
   const line = readCommandLine(Deno.args, terminalColumns());
   if ("texts" in line) return line.texts;
@@ -318,8 +315,8 @@ async function applyFile(
   log: Ring | null,
   logger: Logger,
 ): Promise<void> {
-  const { applyFileParameters }: typeof FileParameters = await import(
-    "./config/file_parameters.ts" as string
+  const { applyFileParameters } = await import(
+    "./config/file_parameters.ts"
   );
   const applied = applyFileParameters(config, settings, log),
     path = JSON.stringify(config.configPath);
@@ -467,8 +464,8 @@ addEventListener("error", (event) => {
 /** Client tools of the executable, which end by themselves. */
 async function runClientTool(): Promise<void> {
   revokeFfi();
-  const { HELP_COLUMNS, runTool }: typeof Tools = await import(
-    "./cli/tools.ts" as string
+  const { HELP_COLUMNS, runTool } = await import(
+    "./cli/tools.ts"
   );
   const end = await runTool(Deno.args, {
     print: writeStdout,

@@ -32,7 +32,6 @@ import { HttpServer } from "./server/http/http_server.ts";
 import { ReplyGate } from "./server/reply_gate.ts";
 import type { NodeLink } from "./cluster/routing/node_link.ts";
 import { createTlsPorts, openPlainPorts } from "./server/worker_ports.ts";
-import type * as WorkerLog from "./persistence/worker_log.ts";
 import { LoopTurns, type Turns } from "./server/loop_turns.ts";
 import { clientsAllowed } from "./process/open_files.ts";
 import { TcpServer } from "./server/tcp/tcp_server.ts";
@@ -53,19 +52,9 @@ import { ClientBalancer } from "./server/tcp/client_balancer.ts";
 import { awaitInRuntime } from "./runtime/runtime_work.ts";
 import { bindLibc, libc } from "./runtime/libc.ts";
 import { MemoryAdvice } from "./runtime/memory_advice.ts";
-import type * as DumpImport from "./cli/transfer/dump_import.ts";
 import { InternalClient } from "./server/internal_client.ts";
 
 const HEARTBEAT_MS = 1000;
-/**
- * Never called. Deno fetches the packages that it sees in the sources, with the first start; what needs these is loaded by
- * names that it does not see.
- */
-export const packagesOfLateParts = () => [
-  import("commander"),
-  import("@hono/zod-openapi"),
-  import("uplot"),
-];
 
 interface WorkerScope {
   onmessage: ((event: MessageEvent<MessageToWorker>) => void) | null;
@@ -128,8 +117,8 @@ async function start(message: StartMessage): Promise<void> {
   const silent = new SilentWriter(new ReplyChunkPool());
   const engine = new Engine(store, services, clock, metrics, log.recorder, silent, nodes?.router);
   importFile = async (path) => {
-    const { importDump }: typeof DumpImport = await import(
-      "./cli/transfer/dump_import.ts" as string
+    const { importDump } = await import(
+      "./cli/transfer/dump_import.ts"
     );
     const client = new InternalClient(engine), { signOfLife, othersTurn } = services;
     const host = {
@@ -249,7 +238,7 @@ async function openLog(message: StartMessage, { settings, store, io }: Parts) {
   const lease = cluster === null ? null : new SharedLease(cluster);
   const none = { ring: null, onDisk: null, cluster, lease, inPlace: null, recorder: null };
   if (ring === null) return { ...none, createGate: () => null, helpLoading: () => {} };
-  const parts: typeof WorkerLog = await import("./persistence/worker_log.ts" as string);
+  const parts = await import("./persistence/worker_log.ts");
   // In a cluster there is no log on disk: the ring is for the group's.
   const onDisk = cluster === null ? ring : null;
   const own = parts.openWorkerLog(ring, onDisk !== null, store, config, workerIndex);

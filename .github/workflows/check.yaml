@@ -50,10 +50,10 @@ jobs:
         with:
           path: my prøjects/mayfly
       - name: The server runs with default settings
-        run: npx --yes deno@2.9.6 run -A tools/smoke_check.ts
+        run: npx --yes deno@2.9.6 run -A tests/release/smoke_check.ts
       - run: npx --yes deno@2.9.6 task compile
       - name: The executable runs with default settings
-        run: npx --yes deno@2.9.6 run -A tools/smoke_check.ts dist/mayfly serve
+        run: npx --yes deno@2.9.6 run -A tests/release/smoke_check.ts dist/mayfly serve
       - run: npx --yes deno@2.9.6 task test
       - name: Threads share memory correctly on a weakly ordered processor
         if: runner.arch == 'ARM64'

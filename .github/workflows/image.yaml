@@ -4,7 +4,7 @@ on:
   push:
     branches: [main]
   pull_request:
-    paths: [Dockerfile, .dockerignore, deploy/**, tools/**, deno.lock, .github/workflows/image.yaml]
+    paths: [Dockerfile, .dockerignore, deploy/**, tools/build/**, deno.*, .github/workflows/image.yaml]
 
 permissions:
   contents: read

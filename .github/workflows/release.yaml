@@ -23,7 +23,7 @@ jobs:
       - uses: actions/checkout@v4
       - run: npx --yes deno@2.9.6 task compile
       - name: The executable runs with default settings
-        run: npx --yes deno@2.9.6 run -A tools/smoke_check.ts dist/mayfly serve
+        run: npx --yes deno@2.9.6 run -A tests/release/smoke_check.ts dist/mayfly serve
       - run: mv dist/mayfly* "$NAME"
         shell: bash
         env:

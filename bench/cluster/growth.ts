@@ -1,8 +1,8 @@
 // Measures slot migrations under write load: adding groups, and moving one large hash.
 import { Cluster } from "ioredis";
 import { ask, untilReply } from "../../tests/support/node_group.ts";
-import type { ClusterProcesses } from "../../tools/cluster_processes.ts";
-import { numberedKey, sendRequests } from "../peers/request_loader.ts";
+import type { ClusterProcesses } from "../../tools/cluster/cluster_processes.ts";
+import { numberedKey, sendRequests } from "../peers/load/request_loader.ts";
 
 const WRITERS = 8;
 const VALUE = "x".repeat(64);

@@ -1,8 +1,8 @@
 // Measures throughput, latency and CPU time of a shard group at each consistency level, of a standalone server, and of a
 // Redis Cluster with a replica.
-import { generateLoad, LOAD_DEFAULTS, type LoadSpec } from "../peers/load_generator.ts";
-import { processCpuUs } from "../peers/process_cpu.ts";
-import { request } from "../peers/request_loader.ts";
+import { generateLoad, LOAD_DEFAULTS, type LoadSpec } from "../peers/load/load_generator.ts";
+import { processCpuUs } from "../peers/servers/process_cpu.ts";
+import { request } from "../peers/load/request_loader.ts";
 
 const KEYS = 10_000;
 const PIPELINES = [1, 16];

@@ -8,10 +8,10 @@ import {
   findNats,
   HOW_TO_GET_NATS,
   LOGS,
-} from "../../tools/cluster_processes.ts";
-import { killChildren } from "../peers/children.ts";
-import { describeMachine } from "../peers/machine.ts";
-import { findPeers } from "../peers/peers.ts";
+} from "../../tools/cluster/cluster_processes.ts";
+import { killChildren } from "../peers/servers/children.ts";
+import { describeMachine } from "../peers/report/machine.ts";
+import { findPeers } from "../peers/servers/peers.ts";
 import { growUnderLoad, moveHashUnderLoad } from "./growth.ts";
 import { GROUP_WAYS, measure, printHead, REDIS_WAYS, STANDALONE, warmUp } from "./level_table.ts";
 import { startRedisPair } from "./redis_pair.ts";

@@ -1,7 +1,7 @@
 // A Redis Cluster of one primary with a replica, to compare a shard group with.
 import { connect, plain, type RespClient } from "../../tests/support/resp_client.ts";
-import { type Child, startChild } from "../peers/children.ts";
-import { freePort } from "../peers/peers.ts";
+import { type Child, startChild } from "../peers/servers/children.ts";
+import { freePort } from "../peers/servers/peers.ts";
 
 const START_MS_MAX = 20_000;
 const LOOK_MS = 50;

@@ -8,9 +8,9 @@ import { wholeNumber } from "../../src/cli/client/client_options.ts";
 import { connect, encodeCommand, plain, type RespClient } from "../../tests/support/resp_client.ts";
 import { startServer } from "../../tests/support/server.ts";
 import { infoNumber } from "../../tests/support/server_numbers.ts";
-import { describeMachine } from "../peers/machine.ts";
-import { processCpuUs } from "../peers/process_cpu.ts";
-import { median } from "../peers/statistics.ts";
+import { describeMachine } from "../peers/report/machine.ts";
+import { processCpuUs } from "../peers/servers/process_cpu.ts";
+import { median } from "../peers/report/statistics.ts";
 import { RESULTS } from "./results.ts";
 
 const SIZES = [1024, 4096, 16_384, 49_152];

@@ -8,11 +8,11 @@ import { Command } from "commander";
 import { wholeNumber } from "../../src/cli/client/client_options.ts";
 import { freePort, startServer } from "../../tests/support/server.ts";
 import { findProgram } from "../../tests/support/needs.ts";
-import { permissionFlags, readServeTask } from "../../tools/serve_task.ts";
-import { killChildren, runChild, startChild } from "../peers/children.ts";
-import { describeMachine } from "../peers/machine.ts";
-import { processCpuUs } from "../peers/process_cpu.ts";
-import { median } from "../peers/statistics.ts";
+import { V8_ARGUMENT } from "../../tools/build/runtime_flags.ts";
+import { killChildren, runChild, startChild } from "../peers/servers/children.ts";
+import { describeMachine } from "../peers/report/machine.ts";
+import { processCpuUs } from "../peers/servers/process_cpu.ts";
+import { median } from "../peers/report/statistics.ts";
 
 const CONNECTIONS = 32;
 const KEYS = 100;
@@ -107,7 +107,7 @@ async function run(rounds: number, seconds: number, only: string): Promise<void>
   const bare = startChild(Deno.execPath(), [
     ...["run", "--no-config", "--allow-net"],
     // The engine is set as the server's is.
-    ...permissionFlags(readServeTask()).filter((flag) => flag.startsWith("--v8-flags=")),
+    V8_ARGUMENT,
     ...[fileURLToPath(new URL("./bare_handler.ts", import.meta.url)), String(barePort)],
   ]);
   try {

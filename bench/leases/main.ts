@@ -4,7 +4,7 @@ import { Command } from "commander";
 import { connect, type RespClient } from "../../tests/support/resp_client.ts";
 import { startServer } from "../../tests/support/server.ts";
 import { type Asker, askPlainly, askPolling, askWithLease, askWithSoftEnd } from "./askers.ts";
-import { cpuUsFromStat } from "../peers/process_cpu.ts";
+import { cpuUsFromStat } from "../peers/servers/process_cpu.ts";
 import { ModelLedger } from "./model_ledger.ts";
 import { createZipf } from "./zipf.ts";
 

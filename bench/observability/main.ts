@@ -9,13 +9,14 @@
 import { pathToFileURL } from "node:url";
 import { Command } from "commander";
 import { wholeNumber } from "../../src/cli/client/client_options.ts";
-import { ROOT, serveTaskArguments } from "../../tools/serve_task.ts";
-import { killChildren, startChild } from "../peers/children.ts";
-import { describeMachine } from "../peers/machine.ts";
-import { freePort } from "../peers/peers.ts";
-import { processCpuUs } from "../peers/process_cpu.ts";
-import { findRedisBenchmark, runRedisBenchmark } from "../peers/redis_benchmark.ts";
-import { median } from "../peers/statistics.ts";
+import { ROOT, runtimeFlags } from "../../tools/build/runtime_flags.ts";
+import { SOURCE_ENTRY } from "../../tools/build/server_entry.ts";
+import { killChildren, startChild } from "../peers/servers/children.ts";
+import { describeMachine } from "../peers/report/machine.ts";
+import { freePort } from "../peers/servers/peers.ts";
+import { processCpuUs } from "../peers/servers/process_cpu.ts";
+import { findRedisBenchmark, runRedisBenchmark } from "../peers/load/redis_benchmark.ts";
+import { median } from "../peers/report/statistics.ts";
 
 const PAIRS_MAX = 99;
 const OPERATIONS_MAX = 100_000_000;
@@ -56,11 +57,12 @@ interface Server {
 /** Starts a server of this tree, by the `serve` task's flags and, if given, with another configuration file. */
 async function start(configPath: string | null): Promise<Server> {
   const port = freePort(), httpPort = freePort();
-  const [run, ...rest] = serveTaskArguments(Deno.readTextFileSync(`${ROOT}deno.json`));
+  // From source, because the configuration replaces modules.
+  const serve = [...runtimeFlags(), SOURCE_ENTRY, "serve"];
   const config = configPath === null ? [] : ["--config", configPath, "--lock", `${ROOT}deno.lock`];
   const flags = ["--persistence", "off", "--workers", "1"];
   const ports = ["--port", `${port}`, "--http-port", `${httpPort}`];
-  const child = startChild(Deno.execPath(), [run, ...config, ...rest, ...flags, ...ports], {
+  const child = startChild(Deno.execPath(), ["run", ...config, ...serve, ...flags, ...ports], {
     cwd: ROOT,
   });
   const giveUpMs = performance.now() + START_MS_MAX;

@@ -1,16 +1,16 @@
 // The command `deno task bench:peers`: options, the run of all groups, the report, the exit code;
 // measures nothing itself.
 import { fileURLToPath } from "node:url";
-import { groupChart, SCHEMES } from "./chart.ts";
+import { groupChart, SCHEMES } from "./report/chart.ts";
 import { Command, InvalidArgumentError } from "commander";
-import { judge, type Judgement } from "./bars.ts";
-import { killChildren } from "./children.ts";
-import { describeMachine } from "./machine.ts";
-import { findPeers } from "./peers.ts";
-import { machineTicks, stealPercent } from "./process_cpu.ts";
-import { type Failure, groupTable, markdownReport, type Report } from "./report.ts";
-import type { Bench, Sample, Sizes } from "./workload.ts";
-import { FULL_SIZES, selectGroups, TOY_SIZES, WORKLOAD_GROUPS } from "./workloads.ts";
+import { judge, type Judgement } from "./report/bars.ts";
+import { killChildren } from "./servers/children.ts";
+import { describeMachine } from "./report/machine.ts";
+import { findPeers } from "./servers/peers.ts";
+import { machineTicks, stealPercent } from "./servers/process_cpu.ts";
+import { type Failure, groupTable, markdownReport, type Report } from "./report/report.ts";
+import type { Bench, Sample, Sizes } from "./workloads/workload.ts";
+import { FULL_SIZES, selectGroups, TOY_SIZES, WORKLOAD_GROUPS } from "./workloads/workloads.ts";
 
 const PROJECT_DIR = fileURLToPath(new URL("../..", import.meta.url));
 

@@ -22,7 +22,7 @@ import {
   shiftingTrace,
   zipfTrace,
 } from "../../tests/support/traces.ts";
-import { SCHEMES } from "../peers/chart.ts";
+import { SCHEMES } from "../peers/report/chart.ts";
 import { ratioChart, type RatioRow } from "./ratio_chart.ts";
 
 const IS_TOY = Deno.env.get("MAYFLY_BENCH_TOY") === "1";

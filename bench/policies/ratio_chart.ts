@@ -1,5 +1,5 @@
 // Draws hit ratios as an SVG of bars, for light and for dark pages; the same rows give the same picture.
-import type { Scheme } from "../peers/chart.ts";
+import type { Scheme } from "../peers/report/chart.ts";
 
 export interface RatioRow {
   readonly name: string;

@@ -1,10 +1,10 @@
 // `deno task profile SCENARIO`: runs one headline scenario under Linux `perf` and writes a flame graph.
 import { Argument, Command } from "commander";
-import { ROOT } from "../../tools/serve_task.ts";
-import { killChildren, runChild, startChild } from "../peers/children.ts";
-import { mayflyPeer } from "../peers/peers.ts";
-import { fillFor, runScenario, SCENARIOS, startOptionsOf } from "../peers/scenarios.ts";
-import { FULL_SIZES } from "../peers/workloads.ts";
+import { ROOT } from "../../tools/build/runtime_flags.ts";
+import { killChildren, runChild, startChild } from "../peers/servers/children.ts";
+import { mayflyPeer } from "../peers/servers/peers.ts";
+import { fillFor, runScenario, SCENARIOS, startOptionsOf } from "../peers/workloads/scenarios.ts";
+import { FULL_SIZES } from "../peers/workloads/workloads.ts";
 import { busiestFunctions, flameGraph, parseStacks } from "./flame_graph.ts";
 
 const SAMPLES_PER_S = 2000, LISTED_FUNCTIONS = 25;

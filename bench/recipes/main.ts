@@ -2,7 +2,7 @@
 import { fileURLToPath } from "node:url";
 import { pythonWith } from "../../tests/support/needs.ts";
 import { startServer } from "../../tests/support/server.ts";
-import { describeMachine } from "../peers/machine.ts";
+import { describeMachine } from "../peers/report/machine.ts";
 
 const python = pythonWith("redis");
 if (python === null) {

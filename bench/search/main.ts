@@ -4,7 +4,7 @@
 // a vector set of the `redis-server` on PATH, which must be version 8 or later.
 import { Command, Option } from "commander";
 import { wholeNumber } from "../../src/cli/client/client_options.ts";
-import { describeMachine } from "../peers/machine.ts";
+import { describeMachine } from "../peers/report/machine.ts";
 import { measureJson, measureText } from "./document_costs.ts";
 import { measureVectors, type VectorOptions } from "./vector_costs.ts";
 

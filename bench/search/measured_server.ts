@@ -6,7 +6,7 @@ import {
   plain,
   type RespClient,
 } from "../../tests/support/resp_client.ts";
-import { processCpuUs } from "../peers/process_cpu.ts";
+import { processCpuUs } from "../peers/servers/process_cpu.ts";
 
 const COMMANDS_PER_PIPELINE = 100;
 /** The kernel counts CPU time in steps of 10 ms. */

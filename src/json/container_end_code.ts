@@ -1,4 +1,4 @@
-// Made from container_end.wat by tools/assemble_wat.ts: WebAssembly in Base64.
+// Made from container_end.wat by tools/build/assemble_wat.ts: WebAssembly in Base64.
 export const CONTAINER_END_CODE =
   "AGFzbQEAAAABCgJgAX8AYAF/AX8DAwIAAQUEAQEBAQYQA34BQgALfgFCAAt+AUIACwcZAwZtZW1vcnkC" +
   "AAVzdGFydAAABHNjYW4AAQqWAwIPACAArSQAQgAkAUIAJAILgwMDAX8Bewh+A0BCACIIIgciBiEFQgAh" +

@@ -1,5 +1,5 @@
 ;; Wrappers for Lua's library functions that take integers; see `integer_arguments.ts`. One instance
-;; wraps one function. tools/assemble_wat.ts assembles this into `integer_arguments_code.ts`.
+;; wraps one function. tools/build/assemble_wat.ts assembles this into `integer_arguments_code.ts`.
 ;;
 ;; A lua_State has its stack top at offset 8 and its first argument at 12. A value takes 16 bytes
 ;; and has its type at offset 8.

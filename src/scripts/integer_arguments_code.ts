@@ -1,4 +1,4 @@
-// Made from integer_arguments.wat by tools/assemble_wat.ts: WebAssembly in Base64.
+// Made from integer_arguments.wat by tools/build/assemble_wat.ts: WebAssembly in Base64.
 export const INTEGER_ARGUMENTS_CODE =
   "AGFzbQEAAAABFwRgAX8Bf2ACf38BfGACf38Bf2ABfAF8AokBCQNsdWEGbWVtb3J5AgABA2x1YQV0YWJs" +
   "ZQFwAAEDbHVhCHRvbnVtYmVyAAEEaG9zdAhvcmlnaW5hbAN/AARob3N0BHdpZGUDfwAEaG9zdAVmaXJz" +

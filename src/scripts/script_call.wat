@@ -1,5 +1,5 @@
 ;; Passes a script its arguments and runs it in one call from the host, instead of several calls per
-;; argument. tools/assemble_wat.ts assembles this into `script_call_code.ts`.
+;; argument. tools/build/assemble_wat.ts assembles this into `script_call_code.ts`.
 (module
   (import "lua" "memory" (memory 1))
   (import "lua" "lua_settop" (func $settop (param i32 i32)))

@@ -1,4 +1,4 @@
-// Made from script_call.wat by tools/assemble_wat.ts: WebAssembly in Base64.
+// Made from script_call.wat by tools/build/assemble_wat.ts: WebAssembly in Base64.
 export const SCRIPT_CALL_CODE =
   "AGFzbQEAAAABLAZgAn9/AGADf39/AGABfwBgBH9/f38Bf2AHf39/f39/fwF/YAV/f39/fwF/AnwHA2x1" +
   "YQZtZW1vcnkCAAEDbHVhCmx1YV9zZXR0b3AAAANsdWEPbHVhX3B1c2hsc3RyaW5nAAEDbHVhC2x1YV9w" +

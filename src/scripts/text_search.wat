@@ -1,5 +1,5 @@
 ;; The dispatcher for `string.find`. Short searches, which are nearly all, go to Lua's own function
-;; without leaving WebAssembly. tools/assemble_wat.ts assembles this into `text_search_code.ts`.
+;; without leaving WebAssembly. tools/build/assemble_wat.ts assembles this into `text_search_code.ts`.
 (module
   (type $function (func (param i32) (result i32)))
   (import "lua" "memory" (memory 1))

@@ -1,4 +1,4 @@
-// Made from text_search.wat by tools/assemble_wat.ts: WebAssembly in Base64.
+// Made from text_search.wat by tools/build/assemble_wat.ts: WebAssembly in Base64.
 export const TEXT_SEARCH_CODE =
   "AGFzbQEAAAABBgFgAX8BfwJNBANsdWEGbWVtb3J5AgABA2x1YRlfX2luZGlyZWN0X2Z1bmN0aW9uX3Rh" +
   "YmxlAXAAAQRob3N0BXBsYWNlA38ABGhvc3QGc2VhcmNoAAADAgEABwgBBGZpbmQAAQpXAVUBAX8gACgC" +

@@ -100,7 +100,7 @@ export class Searches implements ChangeListener, IndexHost {
     for (const index of this.all) {
       if (index.word(SLOT.scanning) < index.scanMark) void this.fill(index);
     }
-    void (this.#maintenance ??= import("./index_maintenance.ts" as string))
+    void (this.#maintenance ??= import("./index_maintenance.ts"))
       .then(({ maintain }) => this.all.forEach((index) => void maintain(this, index)));
   }
 

@@ -48,7 +48,7 @@ export async function createTlsPorts(
 ): Promise<TlsParts.TlsPorts | null> {
   const files = TlsFiles.of(config);
   if (files === null || !acceptsHttpAndTls(workerIndex)) return null;
-  const parts: typeof TlsParts = await import("./tls/tls_ports.ts" as string);
+  const parts = await import("./tls/tls_ports.ts");
   return new parts.TlsPorts({
     config,
     files,

@@ -1,7 +1,7 @@
 // Two shard groups on three NATS servers, whose primaries are killed while clients write and slots migrate.
 import assert from "node:assert/strict";
-import { runChaos } from "../../tools/chaos_run.ts";
-import { ClusterProcesses, PORTS } from "../../tools/cluster_processes.ts";
+import { runChaos } from "../chaos/chaos_run.ts";
+import { ClusterProcesses, PORTS } from "../../tools/cluster/cluster_processes.ts";
 import { freePortBase } from "../support/free_port.ts";
 import { needs } from "../support/needs.ts";
 

@@ -31,7 +31,12 @@ for (const [how, tools] of Object.entries({ "as a bundle": ["tools"], "without i
   Deno.test(`the serve task keeps its data in a path with spaces and non-ASCII letters, ${how}`, () =>
     withCopy(["deno.json", "deno.lock", "package.json", "src", ...tools], async (folder) => {
       const ports = { MAYFLY_PORT: `${freePort()}`, MAYFLY_HTTP_PORT: `${freePort()}` };
-      await run(Deno.execPath(), ["run", "-A", `${ROOT}tools/smoke_check.ts`], folder, ports);
+      await run(
+        Deno.execPath(),
+        ["run", "-A", `${ROOT}tests/release/smoke_check.ts`],
+        folder,
+        ports,
+      );
       const files = [...Deno.readDirSync(join(folder, "data"))];
       assert.ok(files.some(({ name }) => name.startsWith("snapshot-")));
     }));
@@ -44,7 +49,7 @@ Deno.test("the test task runs in a path with spaces and non-ASCII letters", () =
   }));
 
 Deno.test("a clone with core.autocrlf has the same bytes as the repository", needs("git"), () => {
-  const files = ["tools/container_entry.sh", "src/main.ts", "tests/fixtures/redis-8.6.rdb"];
+  const files = ["tools/build/container_entry.sh", "src/main.ts", "tests/fixtures/redis-8.6.rdb"];
   return withCopy([".gitattributes", ...files], async (folder) => {
     const git = (...args: string[]) => run("git", ["-c", "core.autocrlf=true", ...args], folder);
     await git("init", "--quiet");

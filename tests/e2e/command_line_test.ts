@@ -6,7 +6,7 @@ import { FLAG_NAMES, flagTerm } from "../../src/config/flags.ts";
 import { needsLinux, needsUnix } from "../support/needs.ts";
 import { runMayfly, type RunningServer, startServer } from "../support/server.ts";
 import { connect } from "../support/resp_client.ts";
-import { permissionFlags, readServeTask, ROOT } from "../support/serve_task.ts";
+import { mayflyArguments, ROOT } from "../support/serve_task.ts";
 
 const READY =
   /^ready: .*1 worker, maxmemory [\d.]+ [MGT]iB, dashboard http:\/\/127\.0\.0\.1:\d+\/$/;
@@ -201,9 +201,7 @@ for (const signal of ["SIGTERM", "SIGINT"] as const) {
       const folder = await Deno.makeTempDir();
       const child = new Deno.Command(Deno.execPath(), {
         args: [
-          "run",
-          ...permissionFlags(readServeTask()),
-          `${ROOT}src/main.ts`,
+          ...mayflyArguments(),
           ...["--port", "0", "--http-port", "0", "--workers", "1", "--log-format", "json"],
         ],
         env: { MAYFLY_DATA_DIR: `${folder}/data` },
@@ -251,7 +249,7 @@ Deno.test(
   async () => {
     // Deno itself can give a process only variables that are text.
     const run = `MAYFLY_REQUIREPASS=$(printf 'hunter\\377') exec "$0" "$@"`;
-    const command = ["run", ...permissionFlags(readServeTask()), "src/main.ts"];
+    const command = mayflyArguments();
     for (const [tool, code] of [["serve", 2], ["ping", 1]] as const) {
       const output = await new Deno.Command("sh", {
         args: ["-c", run, Deno.execPath(), ...command, tool],

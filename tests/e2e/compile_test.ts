@@ -2,11 +2,13 @@
 
 import assert from "node:assert/strict";
 import { cpSync } from "node:fs";
-import { compileArguments, downloadHint } from "../../tools/compile.ts";
-import { LATE_PARTS, THREAD_ENTRIES } from "../../tools/layout_rules.ts";
+import { basename } from "node:path";
+import { downloadHint } from "../../tools/build/compile.ts";
+import { serverPermissions, V8_FLAGS } from "../../tools/build/runtime_flags.ts";
+import { currentBundle, filesIn } from "../../tools/build/server_bundle.ts";
 import { readCompiledContents } from "../support/compiled_contents.ts";
 import { needsUnix } from "../support/needs.ts";
-import { permissionFlags, readServeTask, ROOT } from "../support/serve_task.ts";
+import { ROOT } from "../support/serve_task.ts";
 
 /** What the Dockerfile copies into its build stage. */
 function dockerSources(): string[] {
@@ -14,18 +16,7 @@ function dockerSources(): string[] {
     .flatMap(([, sources]) => sources.split(" "));
 }
 
-/** Files below `folder` that exist at run time: all but modules of types and WebAssembly text. */
-function runTimeFiles(folder: string): string[] {
-  return [...Deno.readDirSync(ROOT + folder)].flatMap(({ name, isDirectory }) => {
-    const path = `${folder}/${name}`;
-    if (isDirectory) return runTimeFiles(path);
-    if (/\.(?:wat|d\.ts)$/.test(name)) return [];
-    const code = /^(?:export )?(?:const|let|class|function|async|await)\b/m;
-    return !name.endsWith(".ts") || code.test(Deno.readTextFileSync(ROOT + path)) ? [path] : [];
-  });
-}
-
-Deno.test("[long] deno task compile embeds the whole server and its settings, and nothing else", async () => {
+Deno.test("[long] deno task compile embeds the bundle and its flags, and nothing else", async () => {
   const directory = await Deno.makeTempDir({ prefix: "mayfly compile " });
   try {
     for (const path of dockerSources()) {
@@ -38,56 +29,27 @@ Deno.test("[long] deno task compile embeds the whole server and its settings, an
       env: { DENORT_BIN: Deno.execPath(), NO_COLOR: "1" },
     }).output();
     assert.equal(code, 0, new TextDecoder().decode(stderr));
-    const [executable] = Deno.readDirSync(`${directory}/dist`);
+    const executable = [...Deno.readDirSync(`${directory}/dist`)].find(({ isFile }) => isFile)!;
     const { files, metadata } = readCompiledContents(`${directory}/dist/${executable.name}`);
 
-    assert.deepEqual(runTimeFiles("src").filter((path) => !files.includes(path)), []);
-    for (const part of ["/liblua5.1.wasm", "/uPlot.iife.min.js", "/commander/", "/nats-core/"]) {
-      assert.ok(files.some((path) => path.includes(part)), `${part} is not embedded`);
-    }
-    const isForeign = (path: string) =>
-      !/^(?:src|\.deno_compile_node_modules)\//.test(path) || /\/(?:fast-check|wabt)\//.test(path);
-    assert.deepEqual(files.filter(isForeign), []);
-
-    const flags = permissionFlags(readServeTask());
-    for (const [name, list] of flags.map((flag) => flag.slice(2).split(/=(.*)/))) {
-      const values = list?.split(",") ?? [];
-      if (name === "v8-flags") assert.deepEqual(metadata.v8_flags.slice(-values.length), values);
-      else assert.deepEqual(metadata.permissions[name.replace("-", "_")], values, name);
+    const root = `${directory}/`;
+    const bundle = filesIn(root, await currentBundle(root)).map((path) => basename(path));
+    assert.ok(bundle.includes("worker_thread.js"), bundle.join());
+    assert.deepEqual(files.toSorted(), bundle);
+    assert.deepEqual(metadata.v8_flags.slice(-V8_FLAGS.length), V8_FLAGS);
+    for (const [name, values] of Object.entries(serverPermissions())) {
+      assert.deepEqual(metadata.permissions[`allow_${name}`], values === true ? [] : values, name);
     }
     assert.equal(metadata.permissions.allow_run, null);
-    const { unstable } = JSON.parse(Deno.readTextFileSync(`${ROOT}deno.json`));
-    assert.deepEqual(metadata.unstable_config.features.toSorted(), unstable.toSorted());
+    assert.deepEqual(metadata.unstable_config.features, ["net"]);
   } finally {
     await Deno.remove(directory, { recursive: true });
   }
 });
 
-Deno.test("every thread that main.ts starts is one of the layout's entries", () => {
-  const text = Deno.readTextFileSync(`${ROOT}src/main.ts`);
-  const started = [.../spawnThread\(\s*entry: ([^,]+),/.exec(text)![1].matchAll(/"([a-z_]+)"/g)]
-    .map((match) => `src/${match[1]}.ts`);
-  assert.ok(started.includes("src/worker_thread.ts"), started.join(" "));
-  for (const path of started) assert.ok(THREAD_ENTRIES.includes(path), path);
-});
-
-Deno.test("compileArguments() grants what serve is granted and includes each entry that is there", () => {
-  const task = readServeTask();
-  const args = compileArguments(task, (path) => path !== "src/snapshot_thread.ts", "out");
-  for (const flag of permissionFlags(task)) assert.ok(args.includes(flag), flag);
-  assert.ok(!args.includes("-A") && !args.includes("--allow-all"));
-  const included = args.filter((_, i) => args[i - 1] === "--include");
-  const others = THREAD_ENTRIES.filter((path) => !/(main|snapshot_thread)\.ts$/.test(path));
-  assert.deepEqual(included, [...others, "src/cluster_snapshot_thread.ts", ...LATE_PARTS]);
-  assert.throws(
-    () => compileArguments("deno run -A x.ts", () => true, "out"),
-    /Cannot parse the serve task/,
-  );
-});
-
 Deno.test("[long] deno task compile ends with 1 where no executable can be made", async () => {
   const { code, stdout } = await new Deno.Command(Deno.execPath(), {
-    args: ["run", "-A", "tools/compile.ts", "/nonexistent/folder/mayfly"],
+    args: ["run", "-A", "tools/build/compile.ts", "/nonexistent/folder/mayfly"],
     cwd: ROOT,
     env: { DENORT_BIN: "/nonexistent/denort", NO_COLOR: "1" },
   }).output();
@@ -150,7 +112,7 @@ Deno.test({
       await Deno.writeTextFile(`${folder}/mayfly`, "#!/bin/sh\nulimit -S -n\n", { mode: 0o755 });
       const limited = 'ulimit -S -n 100 && ulimit -H -n 200 && exec sh "$0" /nonexistent';
       const { stdout } = await new Deno.Command("sh", {
-        args: ["-c", limited, `${ROOT}tools/container_entry.sh`],
+        args: ["-c", limited, `${ROOT}tools/build/container_entry.sh`],
         env: { PATH: `${folder}:${Deno.env.get("PATH")}` },
       }).output();
       assert.equal(new TextDecoder().decode(stdout), "200\n");
@@ -174,7 +136,13 @@ Deno.test(
       const run = async (limit: string, env: Record<string, string> = {}) => {
         await Deno.writeTextFile(`${folder}/limit`, limit);
         const { stdout } = await new Deno.Command("sh", {
-          args: [`${ROOT}tools/container_entry.sh`, `${folder}/limit`, "wal", "verify", "a b"],
+          args: [
+            `${ROOT}tools/build/container_entry.sh`,
+            `${folder}/limit`,
+            "wal",
+            "verify",
+            "a b",
+          ],
           env: { ...env, PATH: `${folder}:${Deno.env.get("PATH")}` },
         }).output();
         return new TextDecoder().decode(stdout);

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { LIBC_PATHS } from "../../src/runtime/libc.ts";
 import { needsLinux } from "../support/needs.ts";
 import { connect, plain, type RespClient } from "../support/resp_client.ts";
-import { permissionFlags, readServeTask } from "../support/serve_task.ts";
+import { serverPermissions } from "../../tools/build/runtime_flags.ts";
 import { runMayfly, startServer } from "../support/server.ts";
 import { readInfo, until } from "../support/server_numbers.ts";
 
@@ -14,8 +14,7 @@ async function backendOf(client: RespClient): Promise<string | undefined> {
 }
 
 Deno.test("the serve task grants FFI for the C library only", () => {
-  const flags = permissionFlags(readServeTask()).filter((flag) => flag.includes("ffi"));
-  assert.deepEqual(flags, [`--allow-ffi=${LIBC_PATHS.join(",")}`]);
+  assert.deepEqual(serverPermissions().ffi, LIBC_PATHS);
 });
 
 Deno.test("INFO and the log name the back end", needsLinux("epoll"), async () => {

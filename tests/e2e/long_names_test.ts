@@ -1,16 +1,15 @@
 // suite: long
 // Field names and members as long as values, on real servers: restarts, tools, HTTP, concurrent readers and replication.
 import assert from "node:assert/strict";
-import { fileURLToPath } from "node:url";
 import { DataDirectory } from "../support/data_directory.ts";
 import { postCommand } from "../support/http_client.ts";
 import { needs } from "../support/needs.ts";
 import { NodeGroup } from "../support/node_group.ts";
 import { connect, plain, type RespClient } from "../support/resp_client.ts";
 import { startServer } from "../support/server.ts";
+import { mayflyArguments } from "../support/serve_task.ts";
 import { runHere } from "../support/tool_run.ts";
 
-const MAIN = fileURLToPath(new URL("../../src/main.ts", import.meta.url));
 const OPTIONS = { timeoutMs: 60_000 };
 const nameOf = (length: number, letter: string) => letter.repeat(length);
 /** In byte order. */
@@ -59,7 +58,7 @@ Deno.test("long names survive a crash, a snapshot, wal dump and load, export and
     using client = await connect(server.port, OPTIONS);
     assert.equal(plain(await client.command("SAVE")), "+OK");
   }
-  const args = ["run", "-A", MAIN, "wal", "dump", data.path];
+  const args = [...mayflyArguments(), "wal", "dump", data.path];
   const { stdout } = await new Deno.Command(Deno.execPath(), { args }).output();
   await Deno.writeFile(`${files.path}/lines`, stdout);
   await run("wal", "load", `${files.path}/lines`, loaded.path);

@@ -1,11 +1,13 @@
 // The npm package: packed, installed into an empty folder, and run there as users do.
 
 import assert from "node:assert/strict";
+import { basename } from "node:path";
 import { VERSION } from "../../src/version.ts";
-import { launchArguments } from "../../tools/npm_package.ts";
+import { runtimeFlags } from "../../tools/build/runtime_flags.ts";
+import { currentBundle, filesIn } from "../../tools/build/server_bundle.ts";
 import { needs, needsAll, needsUnix } from "../support/needs.ts";
 import { connect, plain } from "../support/resp_client.ts";
-import { permissionFlags, readServeTask, ROOT } from "../support/serve_task.ts";
+import { ROOT } from "../support/serve_task.ts";
 import { freePort } from "../support/server.ts";
 
 const TIMEOUT_MS = 60_000;
@@ -22,13 +24,11 @@ Deno.test("package.json has this version, and the runtime that the tests run wit
   assert.ok(scripts.prepare.includes(`deno@${Deno.version.deno} `), scripts.prepare);
 });
 
-Deno.test("launchArguments() grants what the serve task grants, and every unstable feature but those of the build", async () => {
-  const args = launchArguments(readServeTask());
-  for (const flag of permissionFlags(readServeTask())) assert.ok(args.includes(flag), flag);
+Deno.test("runtimeFlags() has every unstable feature of deno.json, except those of the build", async () => {
   const { unstable } = JSON.parse(await Deno.readTextFile(`${ROOT}deno.json`));
   const atRunTime = unstable.filter((name: string) => name !== "raw-imports");
   assert.deepEqual(
-    args.filter((arg) => arg.startsWith("--unstable")),
+    runtimeFlags().filter((arg) => arg.startsWith("--unstable")),
     atRunTime.map((name: string) => `--unstable-${name}`),
   );
 });
@@ -43,6 +43,10 @@ Deno.test({
       await run("npm", ["pack", "--silent", "--pack-destination", folder], ROOT);
       const file = `mayfly-${VERSION}.tgz`;
       await run("npm", ["install", "--prefer-offline", "--no-audit", "--no-fund", file], folder);
+      for (const path of filesIn(ROOT, await currentBundle(ROOT))) {
+        const installed = `${folder}/node_modules/mayfly/dist/npm/${basename(path)}`;
+        assert.ok(Deno.readTextFileSync(installed) === Deno.readTextFileSync(ROOT + path), path);
+      }
 
       const mayfly = `${folder}/node_modules/.bin/mayfly`;
       assert.deepEqual(

@@ -1,5 +1,5 @@
 // Data directories written by released versions load intact, with every data type, functions,
-// search indexes and soft TTLs in both the snapshot and the WAL. tools/release_fixture.ts adds one.
+// search indexes and soft TTLs in both the snapshot and the WAL. tests/release/release_fixture.ts adds one.
 
 import assert from "node:assert/strict";
 import { EFFECT_KINDS } from "../../src/wal/effect_kinds.ts";

@@ -1,7 +1,7 @@
 // `deno task serve` as a user runs it: from a bundle that follows the source, or from source where none can be built.
 import assert from "node:assert/strict";
 import { cpSync } from "node:fs";
-import { serverEntry } from "../../tools/server_entry.ts";
+import { serverEntry } from "../../tools/build/server_entry.ts";
 import { freePort } from "../support/free_port.ts";
 import { ROOT } from "../support/serve_task.ts";
 
@@ -19,9 +19,9 @@ async function withProject(paths: string[], use: (root: string) => Promise<void>
 }
 
 Deno.test("deno task serve serves from a bundle, with Lua, the dashboard and snapshots", () =>
-  withProject(["src", "tests/support"], async (root) => {
+  withProject(["src", "tests/support", "tests/release"], async (root) => {
     const { success, stdout, stderr } = await new Deno.Command(Deno.execPath(), {
-      args: ["run", "-A", "tools/smoke_check.ts"],
+      args: ["run", "-A", "tests/release/smoke_check.ts"],
       cwd: root,
       env: { MAYFLY_PORT: `${freePort()}`, MAYFLY_HTTP_PORT: `${freePort()}`, MAYFLY_WORKERS: "2" },
     }).output();

@@ -19,7 +19,7 @@ export function readCompiledContents(path: string): CompiledContents {
   const bytes = Deno.readFileSync(path);
   return {
     metadata: jsonAt(bytes, '{"argv":[]'),
-    files: filesOf(jsonAt(bytes, '[{"Dir":{"n":".deno_compile_node_modules"'), ""),
+    files: filesOf(jsonAt(bytes, '[{"File":{"n":"'), ""),
   };
 }
 

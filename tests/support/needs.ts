@@ -1,5 +1,5 @@
 // What a test requires of the machine. A test whose requirement is not met is skipped, and the
-// reason is printed in the form that tools/gate_report.ts reads.
+// reason is printed in the form that tools/gate/gate_report.ts reads.
 
 import { delimiter, join } from "node:path";
 
@@ -29,7 +29,7 @@ export function needs(...programs: string[]): Need {
   return missing.length === 0 ? MET : unmet("program", ...missing);
 }
 
-/** Requires a program that the caller has searched for. `name` is its row in `tools/test_programs.ts`. */
+/** Requires a program that the caller has searched for. `name` is its row in `tools/gate/test_programs.ts`. */
 export function needsFound(isFound: boolean, name: string): Need {
   return isFound ? MET : unmet("program", name);
 }

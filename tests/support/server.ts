@@ -3,15 +3,13 @@
 
 import { freePort } from "./free_port.ts";
 import { connect, plain } from "./resp_client.ts";
-import { permissionFlags, readServeTask, ROOT } from "./serve_task.ts";
-import { SOURCE_ENTRY, TEST_ENTRY_VARIABLE } from "../../tools/serve_task.ts";
-import { assertNoHandlerException } from "../../tools/handler_exceptions.ts";
+import { mayflyArguments, ROOT } from "./serve_task.ts";
+import { assertNoHandlerException } from "../../tools/cluster/handler_exceptions.ts";
 
 export { freePort };
 
 /** On Windows, a signal sent to another process kills it. */
 const HAS_SIGNALS = Deno.build.os !== "windows";
-const MAIN_PATH = ROOT + (Deno.env.get(TEST_ENTRY_VARIABLE) ?? SOURCE_ENTRY);
 const START_TIMEOUT_MS = 60_000;
 const STOP_TIMEOUT_MS = 20_000;
 const PROBE_TIMEOUT_MS = 1_000;
@@ -207,9 +205,7 @@ class MayflyProcess {
     this.#child = new Deno.Command(limits.length === 0 ? Deno.execPath() : "sh", {
       args: [
         ...limits.length === 0 ? [] : limited,
-        "run",
-        ...permissionFlags(readServeTask()),
-        options.mainPath ?? MAIN_PATH,
+        ...mayflyArguments(options.mainPath),
         ...args,
       ],
       cwd: ROOT,

@@ -23,7 +23,6 @@ import {
   type LockedDirectory,
   openStopped,
 } from "./directory.ts";
-import type * as TrialStart from "./trial_start.ts";
 
 /** Startup removes files with this ending, should one be left behind. */
 const PROBE_NAME = "verify.tmp";
@@ -48,7 +47,7 @@ export async function walVerify(
   if (config === null) result = recover(disk, new EffectCheck(), onProgress);
   else {
     // The other tools do not need the store.
-    const { tryStart }: typeof TrialStart = await import("./trial_start.ts" as string);
+    const { tryStart } = await import("./trial_start.ts");
     const onWarning = (text: string) => void lines.push(`warning: ${text}`);
     result = tryStart(disk, config, { onProgress, onWarning });
   }

@@ -13,9 +13,7 @@ import {
 import { LateModule } from "../late_module.ts";
 import type * as Handlers from "./json_handlers.ts";
 
-export const JSON_HANDLERS = new LateModule<typeof Handlers>(() =>
-  import("./json_handlers.ts" as string)
-);
+export const JSON_HANDLERS = new LateModule<typeof Handlers>(() => import("./json_handlers.ts"));
 
 const COMMON = {
   group: "json",

@@ -6,7 +6,7 @@ import { LateModule } from "../late_module.ts";
 import type * as Handlers from "./search_handlers.ts";
 
 export const SEARCH_HANDLERS = new LateModule<typeof Handlers>(() =>
-  import("./search_handlers.ts" as string)
+  import("./search_handlers.ts")
 );
 
 /** Returns null if all code that the search commands need is ready. */

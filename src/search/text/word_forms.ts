@@ -25,7 +25,7 @@ let loading: Promise<void> | null = null;
 /** Returns null if the language is ready, or unknown. */
 export function loadLanguage(language = "english"): Promise<void> | null {
   if (stemmers.has(language) || !LANGUAGES.has(language)) return null;
-  return loading ??= import("./snowball_stemmers.ts" as string).then(({ STEMMERS }) => {
+  return loading ??= import("./snowball_stemmers.ts").then(({ STEMMERS }) => {
     for (const name in STEMMERS) stemmers.set(name, STEMMERS[name]);
   });
 }

@@ -1,4 +1,4 @@
-// Made from vector_kernel.wat by tools/assemble_wat.ts: WebAssembly in Base64.
+// Made from vector_kernel.wat by tools/build/assemble_wat.ts: WebAssembly in Base64.
 export const VECTOR_KERNEL_CODE =
   "AGFzbQEAAAABEwJgA39/fwF/YAd/f39/f3x8AX8CFAEGbWVtb3J5BWluZGV4AgMBgIAEAwMCAAEHFAII" +
   "cHJlZmV0Y2gAAAVjb3N0cwABCqgEAl8BA38gAEECdCEAAkADQCABRQ0BIAAoAgBBAnQhAyADIAJqIQQg" +

@@ -4,7 +4,6 @@ import { CONNECTION_SWEEP_MS, HTTP_STOP_MS_MAX, LOG_LINES_PER_SWEEP_MAX } from "
 import { platform } from "../../runtime/platform.ts";
 import type { TlsTexts } from "../tls/tls_files.ts";
 import { problem } from "./problem.ts";
-import type * as RequestParts from "./request_service.ts";
 import type { RequestService, RequestServiceOptions } from "./request_service.ts";
 import { type Service, SteadyServer } from "./steady_server.ts";
 import { awaitInRuntime, noteRuntimeWork } from "../../runtime/runtime_work.ts";
@@ -39,7 +38,7 @@ export class HttpServer {
   }
 
   async #loadParts(): Promise<RequestService> {
-    const { RequestService }: typeof RequestParts = await import("./request_service.ts" as string);
+    const { RequestService } = await import("./request_service.ts");
     return this.#service = new RequestService({
       ...this.#options,
       isSentAtOnce: true,

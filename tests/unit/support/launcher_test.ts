@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
 import { runMayfly, startServer } from "../../support/server.ts";
-import { permissionFlags, readServeTask } from "../../support/serve_task.ts";
+import { runtimeFlags } from "../../../tools/build/runtime_flags.ts";
 import { findProgram, missingPrograms, needs, needsUnix } from "../../support/needs.ts";
 
 const mainPath = fileURLToPath(new URL("../../support/answering_server.ts", import.meta.url));
@@ -60,17 +60,8 @@ Deno.test("runMayfly() gives code and output, and ends what goes on for too long
   await assert.rejects(runMayfly(["--port", "0"], { mainPath, timeoutMs: 500 }), /within 500 ms/);
 });
 
-Deno.test("permissionFlags() takes the flags of a serve task and refuses another shape", () => {
-  assert.deepEqual(permissionFlags("deno run --allow-net --allow-env=A_* src/main.ts serve"), [
-    "--allow-net",
-    "--allow-env=A_*",
-  ]);
-  assert.throws(() => permissionFlags("deno run -A src/main.ts serve"), /Cannot parse/);
-  assert.throws(() => permissionFlags("deno run --allow-net src/worker_thread.ts"), /Cannot parse/);
-});
-
-Deno.test("readServeTask() grants the server no run and not everything", () => {
-  const flags = permissionFlags(readServeTask()).filter((flag) => !flag.startsWith("--v8-flags="));
+Deno.test("runtimeFlags() grants the server no run and not everything", () => {
+  const flags = runtimeFlags().filter((flag) => flag.startsWith("--allow-"));
   const names = flags.map((flag) => flag.split("=")[0]);
   assert.deepEqual(names, [
     "--allow-net",

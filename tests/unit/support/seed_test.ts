@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { SEED } from "../../support/seed.ts";
-import { DEFAULT_SEED, parseSeed } from "../../support/seed_variable.ts";
+import { DEFAULT_SEED, parseSeed } from "../../../tools/gate/seed_variable.ts";
 
 Deno.test("parseSeed() is fixed by default, fresh for random, and rejects other words", () => {
   assert.deepEqual([undefined, "", "17"].map(parseSeed), [DEFAULT_SEED, DEFAULT_SEED, 17]);

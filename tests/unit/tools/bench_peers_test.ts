@@ -1,29 +1,29 @@
 // The load benchmark's arithmetic and parsers; starts no server.
 import assert from "node:assert/strict";
-import { groupChart } from "../../../bench/peers/chart.ts";
-import type { Report } from "../../../bench/peers/report.ts";
-import { BARS, boundText, judge } from "../../../bench/peers/bars.ts";
+import { groupChart } from "../../../bench/peers/report/chart.ts";
+import type { Report } from "../../../bench/peers/report/report.ts";
+import { BARS, boundText, judge } from "../../../bench/peers/report/bars.ts";
 import {
   cpuUsFromStat,
   machineTicksFromStat,
   rssBytesFromStatus,
   stealPercent,
-} from "../../../bench/peers/process_cpu.ts";
-import { wrongReplies } from "../../../bench/peers/load_generator.ts";
-import { parseRedisBenchmarkCsv } from "../../../bench/peers/redis_benchmark.ts";
+} from "../../../bench/peers/servers/process_cpu.ts";
+import { wrongReplies } from "../../../bench/peers/load/load_generator.ts";
+import { parseRedisBenchmarkCsv } from "../../../bench/peers/load/redis_benchmark.ts";
 import { ReplyScanner } from "../../../src/cli/client/reply_scanner.ts";
-import { barTable, groupTable } from "../../../bench/peers/report.ts";
+import { barTable, groupTable } from "../../../bench/peers/report/report.ts";
 import {
   keyPicker,
   keyText,
   ManyGetWriter,
   RequestWriter,
   valueText,
-} from "../../../bench/peers/requests.ts";
-import { serveTaskArguments } from "../../../tools/serve_task.ts";
-import { LatencyHistogram, median, pairedRatio } from "../../../bench/peers/statistics.ts";
-import type { Sample } from "../../../bench/peers/workload.ts";
-import { selectGroups, WORKLOAD_GROUPS } from "../../../bench/peers/workloads.ts";
+} from "../../../bench/peers/load/requests.ts";
+
+import { LatencyHistogram, median, pairedRatio } from "../../../bench/peers/report/statistics.ts";
+import type { Sample } from "../../../bench/peers/workloads/workload.ts";
+import { selectGroups, WORKLOAD_GROUPS } from "../../../bench/peers/workloads/workloads.ts";
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
@@ -111,28 +111,6 @@ Deno.test("parseRedisBenchmarkCsv() reads a row whose name holds commas and quot
   });
   assert.throws(() => parseRedisBenchmarkCsv(`${header}\n`), /table/);
   assert.throws(() => parseRedisBenchmarkCsv("Error from server: ERR unknown command\n"), /table/);
-});
-
-Deno.test("serveTaskArguments() keeps every flag of the task, quoted ones too", () => {
-  const command = "deno run --allow-net '--allow-env=A B' src/main.ts serve";
-  const expected = ["run", "--allow-net", "--allow-env=A B", "src/main.ts", "serve"];
-  assert.deepEqual(serveTaskArguments(JSON.stringify({ tasks: { serve: command } })), expected);
-  assert.deepEqual(serveTaskArguments(JSON.stringify({ tasks: { serve: { command } } })), expected);
-});
-
-Deno.test("serveTaskArguments() refuses what is no plain deno run", () => {
-  for (const serve of ["node x.js", "deno run a.ts && deno run b.ts", "deno run $ENTRY"]) {
-    assert.throws(() => serveTaskArguments(JSON.stringify({ tasks: { serve } })), /Cannot start/);
-  }
-  assert.throws(() => serveTaskArguments("{}"), /no task/);
-});
-
-Deno.test("serveTaskArguments() understands this project's own task", () => {
-  const text = Deno.readTextFileSync(new URL("../../../deno.json", import.meta.url));
-  const args = serveTaskArguments(text);
-  assert.equal(args[0], "run");
-  assert.ok(args.includes("src/main.ts"), args.join(" "));
-  assert.ok(!args.includes("-A"), "the server must not run with every permission");
 });
 
 Deno.test("RequestWriter writes whole RESP and memcached requests with the key's digits in place", () => {

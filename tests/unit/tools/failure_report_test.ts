@@ -1,7 +1,7 @@
 // What the gate shows of a red step.
 
 import assert from "node:assert/strict";
-import { failureReport, failureSummary } from "../../../tools/failure_report.ts";
+import { failureReport, failureSummary } from "../../../tools/gate/failure_report.ts";
 
 Deno.test("failureReport() keeps the errors and drops the titles of what passed", () => {
   const errors = " ERRORS \n\na => ./a_test.ts:1:6\nerror: Error: x\n";

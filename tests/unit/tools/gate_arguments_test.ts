@@ -1,8 +1,8 @@
 // The test runner's command line.
 
 import assert from "node:assert/strict";
-import { readGateArguments } from "../../../tools/gate_arguments.ts";
-import { MODES } from "../../../tools/gate_steps.ts";
+import { readGateArguments } from "../../../tools/gate/gate_arguments.ts";
+import { MODES } from "../../../tools/gate/gate_steps.ts";
 
 const DEFAULTS = {
   paths: [],

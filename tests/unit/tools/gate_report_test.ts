@@ -1,8 +1,12 @@
 // The test runner's totals and closing report.
 
 import assert from "node:assert/strict";
-import { GateReport, type ReportOptions, type StepResult } from "../../../tools/gate_report.ts";
-import { installAdvice } from "../../../tools/test_programs.ts";
+import {
+  GateReport,
+  type ReportOptions,
+  type StepResult,
+} from "../../../tools/gate/gate_report.ts";
+import { installAdvice } from "../../../tools/gate/test_programs.ts";
 
 const STEP = { name: "a_test.ts", args: [], tests: true, timeoutMs: 1, env: {} };
 

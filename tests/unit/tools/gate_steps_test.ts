@@ -1,15 +1,15 @@
 // Which steps each test task runs.
 
 import assert from "node:assert/strict";
-import { gateSteps, type Mode, PUBLIC_RUNTIME_TESTS } from "../../../tools/gate_steps.ts";
-import { ROOT } from "../../../tools/serve_task.ts";
+import { gateSteps, type Mode, PUBLIC_RUNTIME_TESTS } from "../../../tools/gate/gate_steps.ts";
+import { ROOT } from "../../../tools/build/runtime_flags.ts";
 import {
   findTestFiles,
   LONG_TITLES,
   OTHER_TITLES,
   type TestFile,
   testFile,
-} from "../../../tools/test_suites.ts";
+} from "../../../tools/gate/test_suites.ts";
 
 const UNIT = "tests/unit/a_test.ts", E2E = "tests/e2e/b_test.ts", SIM = "tests/sim/c_test.ts";
 const FILES: TestFile[] = [UNIT, E2E, SIM].map((path) => testFile(path, ""));

@@ -1,7 +1,7 @@
 // Tests of the gate's counting, on reports and output as `deno test` writes them.
 
 import assert from "node:assert/strict";
-import { junitTotals, type TestRun } from "../../../tools/junit_totals.ts";
+import { junitTotals, type TestRun } from "../../../tools/gate/junit_totals.ts";
 
 const PASSED = '<testcase name="a" classname="./a_test.ts" time="0.001" line="1" col="6">\n' +
   "        </testcase>";

@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
-import { LATE_PARTS, layoutOffences, type SourceFile } from "../../../tools/layout_rules.ts";
+import { layoutOffences, type SourceFile } from "../../../tools/lint/layout_rules.ts";
 
 const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
 
@@ -44,14 +44,11 @@ Deno.test("no file takes a URL's pathname for a file's path, which breaks at spa
   assert.deepEqual(found.map(({ path }) => path), [], "use fileURLToPath() and pathToFileURL()");
 });
 
-Deno.test("LATE_PARTS has all that the sources load by a name which Deno does not see", () => {
-  const found = sourceFiles("src").flatMap(({ path, text }) =>
-    Array.from(
-      text.matchAll(/\bimport\(\s*"([^"]+)" as string\b/g),
-      ([, name]) => new URL(name!, `file:///${path}`).pathname.slice(1),
-    )
-  );
-  assert.deepEqual(found.sort(), LATE_PARTS);
+Deno.test("layoutOffences() lets tests import tools, but not the reverse", () => {
+  assert.deepEqual(offences("tests/a/b.ts", "// A.", 'import "../../tools/a/b.ts";'), []);
+  assert.deepEqual(offences("tools/a/b.ts", "// A.", 'import "../../tests/a/b.ts";'), [
+    "2: a tool imports a test",
+  ]);
 });
 
 Deno.test("layoutOffences() lets imports point down", () => {

@@ -9,15 +9,15 @@ import { parseConfig } from "../../support/parsed_config.ts";
 import { listParameters } from "../../../src/config/parameters.ts";
 import { SUBCOMMANDS } from "../../../src/config/subcommands.ts";
 import { createSettingsMemory, Settings } from "../../../src/config/settings.ts";
-import { MAY_IMPORT } from "../../../tools/layout_rules.ts";
-import { GENERATED_PAGES, withTables } from "../../../tools/manual_tables.ts";
+import { MAY_IMPORT } from "../../../tools/lint/layout_rules.ts";
+import { GENERATED_PAGES, withTables } from "../../manual/manual_tables.ts";
 import { anchors, localTargets, PAGES, readPage } from "../../support/manual.ts";
-import { readServeTask, ROOT } from "../../support/serve_task.ts";
+import { ROOT } from "../../support/serve_task.ts";
 
 Deno.test("the manual's tables of commands and flags are those of the code", () => {
   for (const page of GENERATED_PAGES) {
     const text = readPage(page);
-    assert.equal(text, withTables(page, text), "run: deno run -A tools/manual_tables.ts --write");
+    assert.equal(text, withTables(page, text), "run: deno task manual");
   }
 });
 
@@ -53,9 +53,14 @@ Deno.test("the pages on running and on benchmarks name every task", () => {
   }
 });
 
-Deno.test("the task mayfly runs each subcommand with the rights of serve", () => {
+Deno.test("the task mayfly runs each subcommand as serve runs the server", () => {
   const { tasks } = JSON.parse(Deno.readTextFileSync(`${ROOT}deno.json`));
-  assert.equal(`${tasks.mayfly} serve`, readServeTask());
+  assert.equal(`${tasks.mayfly.command} serve`, tasks.serve.command);
+});
+
+Deno.test("every task has a description of one line", () => {
+  const { tasks } = JSON.parse(Deno.readTextFileSync(`${ROOT}deno.json`));
+  for (const name in tasks) assert.match(tasks[name].description, /^.{10,80}$/, name);
 });
 
 Deno.test("the page on running has each subcommand", () => {

@@ -1,7 +1,7 @@
 // Tests of the scanner that parts code from comments and strings.
 
 import assert from "node:assert/strict";
-import { splitSource } from "../../../tools/source_text.ts";
+import { splitSource } from "../../../tools/lint/source_text.ts";
 
 const CASES: readonly [string, string, string][] = [
   ["a // b", "a     ", "a     "],

@@ -1,0 +1,47 @@
+// Sends any requests over one connection, as fast as their replies come; measures nothing.
+import { ReplyScanner } from "../../../src/cli/client/reply_scanner.ts";
+import { readReplies } from "../../../src/cli/client/closed_loop.ts";
+import { writeAll } from "../../../src/cli/client/socket.ts";
+import { type LoadConnection, openSocket } from "./load_connection.ts";
+
+// Replies of a batch fit the socket's buffers, so writing first and reading after is safe.
+const BATCH_REQUESTS = 100;
+const BATCH_CHARACTERS = 1 << 20;
+const READ_BYTES = 64 * 1024;
+const NUMBER_DIGITS = 12;
+const encoder = new TextEncoder();
+
+/** One request, in RESP. Words are ASCII. */
+export function request(words: readonly string[]): string {
+  return `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join("")}`;
+}
+
+/** `<name>:<index>` as redis-benchmark writes it. */
+export function numberedKey(name: string, index: number): string {
+  return `${name}:${String(index).padStart(NUMBER_DIGITS, "0")}`;
+}
+
+/** Sends `count` requests, each of the words that `wordsOf` gives for its number. Throws when any reply is an error. */
+export async function sendRequests(
+  port: number,
+  count: number,
+  wordsOf: (index: number) => readonly string[],
+): Promise<void> {
+  const scanner = new ReplyScanner("resp", -1);
+  const socket = await openSocket(port);
+  const connection: LoadConnection = { socket, scanner, readBuffer: new Uint8Array(READ_BYTES) };
+  try {
+    for (let index = 0; index < count;) {
+      let text = "", requests = 0;
+      while (index < count && requests < BATCH_REQUESTS && text.length < BATCH_CHARACTERS) {
+        text += request(wordsOf(index++));
+        requests++;
+      }
+      await writeAll(socket, encoder.encode(text));
+      await readReplies(connection, requests);
+      if (scanner.errors > 0) throw new Error(`filling the server got "${scanner.firstError}"`);
+    }
+  } finally {
+    socket.close();
+  }
+}

@@ -1,0 +1,124 @@
+// Sets, sorted sets, lists and streams: commands on a large one, and what elements cost in memory; knows no bars.
+import { type Filling, measureMemory } from "./filled_memory.ts";
+import { numberedKey, sendRequests } from "../load/request_loader.ts";
+import { runWordWorkload, type WordCommand } from "./word_workload.ts";
+import type { Sizes, WorkloadGroup } from "./workload.ts";
+
+const PUSH = ["LPUSH", "jobs", "job:v0000000"];
+const ENTRY = ["*", "job", "job:v0000000"];
+/** Streams that one command adds to at random. */
+const STREAMS = 1_000;
+/** Collections that have all elements before the first run. */
+const FILLED = 4;
+const SMALL_ELEMENTS = 20;
+/** Elements for each small collection that is measured. */
+const SMALL_PART = 10;
+const ELEMENTS_PER_REQUEST = 100;
+
+function commandsOf(members: number): WordCommand[] {
+  const middle = members >> 1;
+  const words: Record<string, readonly string[]> = {
+    sadd: ["SADD", "tags", "member:__rand_int__"],
+    sismember: ["SISMEMBER", "tags", "member:__rand_int__"],
+    zadd: ["ZADD", "board", "__rand_int__", "member:__rand_int__"],
+    zrank: ["ZRANK", "board", "member:__rand_int__"],
+    "zrange 10": ["ZRANGE", "board", `${middle}`, `${middle + 9}`],
+    lpush: PUSH,
+    rpop: ["RPOP", "jobs"],
+    "lrange 100": ["LRANGE", "history", `${middle}`, `${middle + 99}`],
+    xadd: ["XADD", "events", ...ENTRY],
+    "xrange 10": ["XRANGE", "past", `${middle}-0`, "+", "COUNT", "10"],
+  };
+  const streams = Array.from({ length: STREAMS }, (_, index) => numberedKey("events", index));
+  return [
+    ...Object.entries(words).map(([name, words]) => ({
+      name,
+      words,
+      keyCount: members,
+      ...(name === "rpop" ? { before: PUSH } : {}),
+      ...(name === "xadd" ? { clearing: [["DEL", "events"]] } : {}),
+    })),
+    {
+      name: `xadd to ${STREAMS}`,
+      words: ["XADD", "events:__rand_int__", ...ENTRY],
+      keyCount: STREAMS,
+      clearing: streams.map((key) => ["DEL", key]),
+    },
+  ];
+}
+
+/** How each type takes elements; `from` is the number of the first. */
+const ADDING: Readonly<Record<string, (key: string, names: string[], from: number) => string[]>> = {
+  set: (key, names) => ["SADD", key, ...names],
+  "sorted set": (key, names, from) => {
+    return ["ZADD", key, ...names.flatMap((name, index) => [`${from + index}`, name])];
+  },
+  list: (key, names) => ["RPUSH", key, ...names],
+};
+
+/** Elements that are no integers, which Redis would pack tighter: `<letters><7 digits>`. */
+function names(letters: string, from: number, to: number): string[] {
+  return Array.from({ length: to - from }, (_, index) => {
+    return `${letters}${String(from + index).padStart(7, "0")}`;
+  });
+}
+
+function fillings({ manyKeys }: Sizes): Filling[] {
+  return Object.entries(ADDING).flatMap(([type, adding]) => {
+    const few = Math.ceil(manyKeys / SMALL_PART);
+    return [
+      {
+        name: `${type}, each of many elements`,
+        count: manyKeys,
+        fill: ({ port }) =>
+          sendRequests(port, Math.ceil(manyKeys / ELEMENTS_PER_REQUEST), (request) => {
+            const from = request * ELEMENTS_PER_REQUEST;
+            const to = Math.min(manyKeys, from + ELEMENTS_PER_REQUEST);
+            return adding("one", names("member:", from, to), from);
+          }),
+      },
+      {
+        name: `${type} of ${SMALL_ELEMENTS}`,
+        count: few,
+        fill: ({ port }) =>
+          sendRequests(port, few, (index) => {
+            const elements = names("m", index, index + SMALL_ELEMENTS);
+            return adding(numberedKey("small", index), elements, index);
+          }),
+      },
+    ];
+  });
+}
+
+export const COLLECTION_GROUP: WorkloadGroup = {
+  name: "collections",
+  summary: "commands on a set, a sorted set, lists and streams of 100,000 elements, 16 requests " +
+    "per batch, one worker",
+  run: (bench) => {
+    const members = bench.sizes.keys;
+    return runWordWorkload(bench, {
+      group: "collections",
+      pipeline: 16,
+      commands: commandsOf(members),
+      fill: ({ port }) =>
+        sendRequests(port, members * FILLED, (request) => {
+          const index = Math.floor(request / FILLED), name = numberedKey("member", index);
+          return [
+            ["SADD", "tags", name],
+            ["ZADD", "board", `${index}`, name],
+            ["RPUSH", "history", name],
+            ["XADD", "past", `${index + 1}-0`, "job", name],
+          ][request % FILLED];
+        }),
+      check: () => Promise.resolve(),
+    });
+  },
+};
+
+export const COLLECTION_MEMORY_GROUP: WorkloadGroup = {
+  name: "collections_memory",
+  summary:
+    "resident memory of a million elements of 14 bytes in one set, sorted set or list, and " +
+    "of 100,000 of each type with 20 elements of 8 bytes",
+  run: (bench) => measureMemory(bench, "collections_memory", fillings(bench.sizes)),
+};

@@ -1,0 +1,33 @@
+// What a server's resident memory grows by while it is filled, for each thing that it then holds; knows no types.
+import type { RunningServer } from "../servers/peers.ts";
+import { type Bench, settledRssBytes, withServer } from "./workload.ts";
+
+export interface Filling {
+  readonly name: string;
+  /** The memory is divided by this. */
+  readonly count: number;
+  fill(server: RunningServer): Promise<void>;
+}
+
+/** Each filling in a server of its own, all servers in turn. */
+export async function measureMemory(
+  bench: Bench,
+  group: string,
+  fillings: readonly Filling[],
+): Promise<void> {
+  for (let run = 1; run <= bench.sizes.runs; run++) {
+    for (const { name, count, fill } of fillings) {
+      const workload = `${group} ${name}`;
+      for (const peer of bench.peers) {
+        if (peer.protocol !== "resp") continue;
+        await withServer(bench, peer, workload, { workers: 1 }, async (server) => {
+          const empty = await settledRssBytes(server, bench.sizes.settleMs);
+          await fill(server);
+          const full = await settledRssBytes(server, bench.sizes.settleMs);
+          const figures = { bytesPerKey: (full - empty) / count };
+          bench.record({ run, group, workload, server: peer.name, driver: "generator", figures });
+        });
+      }
+    }
+  }
+}

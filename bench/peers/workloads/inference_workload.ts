@@ -1,0 +1,50 @@
+// Commands for model servers beside the older ones that do less: leases, budgets, several keys with their time to live.
+import { numberedKey, sendRequests } from "../load/request_loader.ts";
+import { runWordWorkload, type WordCommand } from "./word_workload.ts";
+import type { Sizes, WorkloadGroup } from "./workload.ts";
+
+const KEYS_PER_REQUEST = 10;
+const VALUE = "v".repeat(64);
+const DAY = ["EX", "86400"];
+
+function commandsOf({ keys }: Sizes): WordCommand[] {
+  const names = Array.from({ length: KEYS_PER_REQUEST }, () => "key:__rand_int__");
+  const pairs = names.flatMap(() => ["pair:__rand_int__", VALUE]);
+  const budget = ["INCREX", "budget:__rand_int__", "BYINT", "3", "UBOUND", "1000000000"];
+  const older = (name: string, words: readonly string[]) => ({ name, words, keyCount: keys });
+  const newer = (name: string, words: readonly string[]) => ({
+    ...older(name, words),
+    isNew: true,
+  });
+  // Each beside the one that it is compared with, so that the machine is about the same for both.
+  return [
+    older("get", ["GET", "key:__rand_int__"]),
+    newer("getlease", ["GETLEASE", "key:__rand_int__"]),
+    older("incr", ["INCR", "counter:__rand_int__"]),
+    newer("increx", ["INCREX", "counter:__rand_int__"]),
+    newer("increx budget", [...budget, ...DAY, "ENX"]),
+    older("mset", ["MSET", ...pairs]),
+    newer("msetex", ["MSETEX", `${KEYS_PER_REQUEST}`, ...pairs]),
+    newer("msetex ex", ["MSETEX", `${KEYS_PER_REQUEST}`, ...pairs, ...DAY]),
+    older("mget", ["MGET", ...names]),
+    newer("mgetx", ["MGETX", ...names]),
+  ];
+}
+
+export const INFERENCE_GROUP: WorkloadGroup = {
+  name: "inference",
+  summary: "GETLEASE of fresh values, INCREX, MSETEX and MGETX of 10 keys beside GET, INCR, MSET " +
+    "and MGET, 16 requests per batch, one worker",
+  run: (bench) => {
+    return runWordWorkload(bench, {
+      group: "inference",
+      pipeline: 16,
+      commands: commandsOf(bench.sizes),
+      fill: ({ port }) =>
+        sendRequests(port, bench.sizes.keys, (index) => {
+          return ["SET", numberedKey("key", index), VALUE, ...DAY];
+        }),
+      check: () => Promise.resolve(),
+    });
+  },
+};

@@ -1,0 +1,124 @@
+// The headline workloads and their targets. `bench:peers` measures them and `profile` profiles them.
+import { pacedBenchmark } from "./paced_benchmark.ts";
+import type { RunningServer, StartOptions } from "../servers/peers.ts";
+import { findRedisBenchmark } from "../load/redis_benchmark.ts";
+import { numberedKey, sendRequests } from "../load/request_loader.ts";
+import type { Sample, Sizes } from "./workload.ts";
+
+export interface Scenario {
+  readonly name: string;
+  /** `__rand_int__` is replaced by the number of a random key. */
+  readonly words: readonly string[];
+  /** The size of the stored strings, and of the value that SET appends to `words`. Default: 64. */
+  readonly valueBytes?: number;
+  readonly clients?: number;
+  readonly pipeline?: number;
+  /** Each request has a connection of its own. */
+  readonly reconnects?: boolean;
+  /** Default: one thread, and no persistence. */
+  readonly server?: Partial<StartOptions>;
+  /** The highest acceptable ratio to the better of Redis and Valkey. */
+  readonly cpuTarget?: number;
+  readonly p99Target?: number;
+}
+
+const KIB = 1024, MIB = KIB * KIB, DEFAULT_VALUE_BYTES = 64;
+const KEY = "key:__rand_int__", GET = ["GET", KEY], SET = ["SET", KEY];
+/** Large values fill this many times `Sizes.largeBytes`, which is far more than the processor's caches. */
+const DATA_TIMES = 2, KEYS_MIN = 4;
+
+const COUNTER_SCRIPT =
+  "local n = redis.call('INCR', KEYS[1]) redis.call('EXPIRE', KEYS[1], 60) return n";
+const CJSON_SCRIPT = "return #cjson.encode(cjson.decode(ARGV[1]))";
+const DOCUMENT = JSON.stringify(
+  Array.from({ length: 30 }, (_, id) => ({ id, name: `item${id}`, score: id / 8 })),
+);
+
+function getAndSet(suffix: string, rest: Omit<Scenario, "name" | "words">): Scenario[] {
+  return [
+    { name: `get${suffix}`, words: GET, ...rest },
+    { name: `set${suffix}`, words: SET, ...rest },
+  ];
+}
+
+export const SCENARIOS: readonly Scenario[] = [
+  ...getAndSet("", { cpuTarget: 0.9 }),
+  { name: "get-one-client", words: GET, clients: 1, cpuTarget: 1 },
+  ...getAndSet("-pipeline", { pipeline: 16, cpuTarget: 0.7 }),
+  { name: "mget-100", words: ["MGET", ...Array(100).fill(KEY)], cpuTarget: 0.7 },
+  { name: "connect", words: GET, reconnects: true, cpuTarget: 1.3 },
+  {
+    name: "hset-pipeline",
+    words: ["HSET", "hash", "field:__rand_int__", "v".repeat(DEFAULT_VALUE_BYTES)],
+    pipeline: 16,
+    cpuTarget: 0.85,
+  },
+  {
+    name: "zadd-pipeline",
+    words: ["ZADD", "zset", "__rand_int__", "member:__rand_int__"],
+    pipeline: 16,
+    cpuTarget: 0.85,
+  },
+  {
+    name: "eval-counter",
+    words: ["EVAL", COUNTER_SCRIPT, "1", "counter:__rand_int__"],
+    cpuTarget: 1.1,
+  },
+  { name: "eval-cjson", words: ["EVAL", CJSON_SCRIPT, "0", DOCUMENT], cpuTarget: 1.5 },
+  ...getAndSet("-4kb", { valueBytes: 4 * KIB, cpuTarget: 0.95 }),
+  ...getAndSet("-100kb", { valueBytes: 100 * KIB, clients: 8, cpuTarget: 1 }),
+  ...getAndSet("-1mb", { valueBytes: MIB, clients: 8, cpuTarget: 1 }),
+  ...getAndSet("-4mb", { valueBytes: 4 * MIB, clients: 4 }),
+  ...getAndSet("-32mb", { valueBytes: 32 * MIB, clients: 2 }),
+  { name: "get-everysec", words: GET, server: { fsync: "everysec" }, p99Target: 1 },
+  { name: "set-everysec", words: SET, server: { fsync: "everysec" }, cpuTarget: 1 },
+  { name: "set-always", words: SET, server: { fsync: "always" }, cpuTarget: 1 },
+  ...getAndSet("-two-threads", { server: { workers: 2 } }),
+];
+
+export function startOptionsOf({ server }: Scenario): StartOptions {
+  return { workers: 1, ...server };
+}
+
+export function valueBytesOf({ valueBytes }: Scenario): number {
+  return valueBytes ?? DEFAULT_VALUE_BYTES;
+}
+
+function keyCountOf({ valueBytes }: Scenario, { manyKeys, largeBytes }: Sizes): number {
+  if (valueBytes === undefined) return manyKeys;
+  return Math.max(KEYS_MIN, Math.floor(largeBytes * DATA_TIMES / valueBytes));
+}
+
+/** Stores every string that the scenario reads or overwrites. */
+export function fillFor(scenario: Scenario, { port }: RunningServer, sizes: Sizes): Promise<void> {
+  const value = "v".repeat(valueBytesOf(scenario));
+  return sendRequests(
+    port,
+    keyCountOf(scenario, sizes),
+    (i) => ["SET", numberedKey("key", i), value],
+  );
+}
+
+/** Warms the server up, and then measures it. */
+export async function runScenario(
+  scenario: Scenario,
+  server: RunningServer,
+  sizes: Sizes,
+): Promise<Sample["figures"]> {
+  const executable = await findRedisBenchmark(), valueBytes = valueBytesOf(scenario);
+  if (executable === null) throw new Error("redis-benchmark is not installed");
+  const figures = await pacedBenchmark(executable, server, {
+    clients: Math.min(scenario.clients ?? Infinity, sizes.clients),
+    pipeline: scenario.pipeline ?? 1,
+    keyCount: keyCountOf(scenario, sizes),
+    command: scenario.words,
+    reconnects: scenario.reconnects === true,
+    ...scenario.words === SET ? { lastArgumentBytes: valueBytes } : {},
+  }, {
+    firstOperations: Math.min(2000 * (scenario.pipeline ?? 1), sizes.largeBytes / valueBytes),
+    warmSeconds: sizes.warmSeconds,
+    seconds: sizes.seconds,
+  });
+  if (valueBytes < MIB) return figures;
+  return { ...figures, gigabytesPerS: figures.throughputPerS! * valueBytes / 1e9 };
+}

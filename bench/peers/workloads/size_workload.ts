@@ -1,0 +1,98 @@
+// Values of every size, as strings and as fields of hashes: server CPU in pipelines, and memory per entry; knows no bars.
+import { measureMemory } from "./filled_memory.ts";
+import type { RunningServer } from "../servers/peers.ts";
+import { numberedKey, sendRequests } from "../load/request_loader.ts";
+import { runWordWorkload, type WordCommand } from "./word_workload.ts";
+import type { WorkloadGroup } from "./workload.ts";
+
+/** Around each bound at which a value is stored in another way. */
+const SIZES: Readonly<Record<string, number>> = {
+  "64 B": 64,
+  "1 KB": 1000,
+  "4 KB": 4000,
+  "15 KB": 15_000,
+  "17 KB": 17_000,
+  "32 KB": 32_000,
+  "65 KB": 65_000,
+  "100 KB": 100_000,
+  "1 MB": 1_000_000,
+};
+const MGET_KEYS = 10;
+const PIPELINE = 16;
+/** With 16 requests each, what is on its way stays far below what servers buffer. */
+const CLIENTS = 8;
+/** Times the largest value of a benchmark, so that a small benchmark has small values. */
+const MEMORY_LARGEST = 4;
+const VALUES_MIN = 64;
+const ENTRY_BYTES = 64;
+const FIELD = "v";
+
+/** The sizes of which enough values fit `bytes`, with their names. */
+function sizesWithin(bytes: number): [string, number][] {
+  return Object.entries(SIZES).filter(([, size]) => size * VALUES_MIN <= bytes);
+}
+
+/** As many values of a size as fit `bytes`, keys and records included. */
+function keyCount(size: number, bytes: number): number {
+  return Math.floor(bytes / (size + ENTRY_BYTES));
+}
+
+async function setAll({ port }: RunningServer, size: number, count: number): Promise<void> {
+  const value = "v".repeat(size);
+  await sendRequests(port, count, (index) => ["SET", numberedKey(`s${size}`, index), value]);
+}
+
+function commandsOf(name: string, size: number, count: number): WordCommand[] {
+  const key = `s${size}:__rand_int__`, hash = `h${size}:__rand_int__`;
+  const reads = { keyCount: count, movedBytes: size };
+  const writes = { keyCount: count, valueBytes: size };
+  const keys = Array.from({ length: MGET_KEYS }, () => key);
+  return [
+    { name: `set ${name}`, words: ["SET", key], ...writes },
+    { name: `get ${name}`, words: ["GET", key], ...reads },
+    { name: `mget ${name}`, words: ["MGET", ...keys], ...reads, movedBytes: size * MGET_KEYS },
+    { name: `hset ${name}`, words: ["HSET", hash, FIELD], ...writes },
+    { name: `hget ${name}`, words: ["HGET", hash, FIELD], ...reads },
+  ];
+}
+
+export const SIZE_GROUP: WorkloadGroup = {
+  name: "sizes",
+  summary: "SET, GET, MGET of 10, HSET and HGET with values of 64 bytes to 1 MB, 16 requests per " +
+    "batch, 8 clients, one worker",
+  run: (bench) => {
+    const bytes = bench.sizes.largeBytes, sizes = sizesWithin(bytes);
+    return runWordWorkload(bench, {
+      group: "sizes",
+      pipeline: PIPELINE,
+      clients: CLIENTS,
+      commands: sizes.flatMap(([name, size]) => commandsOf(name, size, keyCount(size, bytes))),
+      fill: async (server) => {
+        for (const [, size] of sizes) {
+          const value = "v".repeat(size), count = keyCount(size, bytes);
+          await setAll(server, size, count);
+          const hset = (index: number) => ["HSET", numberedKey(`h${size}`, index), FIELD, value];
+          await sendRequests(server.port, count, hset);
+        }
+      },
+      check: () => Promise.resolve(),
+    });
+  },
+};
+
+export const SIZE_MEMORY_GROUP: WorkloadGroup = {
+  name: "sizes_memory",
+  summary: "resident memory per string of 64 bytes to 1 MB, key included",
+  run: (bench) => {
+    const bytes = bench.sizes.largeBytes * MEMORY_LARGEST;
+    return measureMemory(
+      bench,
+      "sizes_memory",
+      sizesWithin(bytes).map(([name, size]) => ({
+        name,
+        count: keyCount(size, bytes),
+        fill: (server) => setAll(server, size, keyCount(size, bytes)),
+      })),
+    );
+  },
+};

@@ -1,0 +1,137 @@
+// Commands that redis-benchmark sends word by word, to servers side by side; knows no command and no bar.
+import { pacedBenchmark } from "./paced_benchmark.ts";
+import type { RunningServer } from "../servers/peers.ts";
+import { findRedisBenchmark } from "../load/redis_benchmark.ts";
+import { sendRequests } from "../load/request_loader.ts";
+import type { Bench } from "./workload.ts";
+
+const FIRST_OPERATIONS_MAX = 20_000;
+/** What the first look at a command's pace may move, and what all clients may have on its way: large values come from fewer. */
+const MOVED_BYTES_MAX = 64 << 20;
+
+export interface WordCommand {
+  readonly name: string;
+  /** `__rand_int__` is replaced by a number below `keyCount`. */
+  readonly words: readonly string[];
+  readonly keyCount: number;
+  /** One more argument of this length follows the words. */
+  readonly valueBytes?: number;
+  /** About what one request and its reply move, where that is much. */
+  readonly movedBytes?: number;
+  /** Sent as often as the command before each of its runs: what a command that removes needs. */
+  readonly before?: readonly string[];
+  /** Left out at servers that do not know the command. */
+  readonly isNew?: boolean;
+  /** Requests before each of its runs, so that what it adds is not more each time. */
+  readonly clearing?: readonly (readonly string[])[];
+}
+
+export interface WordWorkload {
+  readonly group: string;
+  readonly pipeline: number;
+  readonly clients?: number;
+  readonly commands: readonly WordCommand[];
+  /** Fills a server with what the commands need. */
+  fill(server: RunningServer): Promise<void>;
+  /** Throws unless a server holds what it should, before and after the runs. */
+  check(server: RunningServer): Promise<void>;
+}
+
+/** All servers live side by side, idle but for the one whose turn it is. */
+export async function runWordWorkload(bench: Bench, workload: WordWorkload): Promise<void> {
+  const { group } = workload;
+  const executable = await findRedisBenchmark();
+  if (executable === null) {
+    for (const { name } of bench.peers) {
+      bench.fail(name, group, new Error("redis-benchmark is not installed"));
+    }
+    return;
+  }
+  let servers: RunningServer[] = [];
+  const attempt = async (server: RunningServer, what: string, work: () => Promise<void>) => {
+    try {
+      await work();
+    } catch (error) {
+      bench.fail(server.peer.name, what, error);
+      servers = servers.filter((other) => other !== server);
+      await server.stop();
+    }
+  };
+  try {
+    for (const peer of bench.peers) {
+      if (peer.protocol !== "resp") continue;
+      try {
+        servers.push(await peer.start({ workers: 1 }));
+      } catch (error) {
+        bench.fail(peer.name, group, error);
+      }
+    }
+    for (const server of servers) {
+      await attempt(server, group, async () => {
+        await workload.fill(server);
+        await workload.check(server);
+      });
+    }
+    for (let run = 1; run <= bench.sizes.runs; run++) {
+      for (const command of workload.commands) {
+        for (const server of servers) {
+          await attempt(server, `${group} ${command.name}`, () => {
+            return measure(bench, workload, executable, server, command, run);
+          });
+        }
+      }
+    }
+    for (const server of servers) await attempt(server, group, () => workload.check(server));
+  } finally {
+    for (const server of servers) await server.stop();
+  }
+}
+
+async function measure(
+  bench: Bench,
+  workload: WordWorkload,
+  executable: string,
+  server: RunningServer,
+  command: WordCommand,
+  run: number,
+): Promise<void> {
+  if (command.isNew === true && !await hasCommand(server.port, command.words[0]!)) return;
+  const { warmSeconds, seconds } = bench.sizes;
+  const movedBytes = command.movedBytes ?? command.valueBytes ?? 1;
+  const clientsMax = Math.ceil(MOVED_BYTES_MAX / (movedBytes * workload.pipeline));
+  const { clearing } = command;
+  if (clearing !== undefined) {
+    await sendRequests(server.port, clearing.length, (index) => clearing[index]);
+  }
+  const figures = await pacedBenchmark(executable, server, {
+    clients: Math.min(workload.clients ?? bench.sizes.clients, clientsMax),
+    pipeline: workload.pipeline,
+    keyCount: command.keyCount,
+    command: command.words,
+    ...(command.valueBytes === undefined ? {} : { lastArgumentBytes: command.valueBytes }),
+  }, {
+    firstOperations: Math.min(FIRST_OPERATIONS_MAX, Math.ceil(MOVED_BYTES_MAX / movedBytes)),
+    // The first run compiles the server's hot path; later ones only fill the caches again.
+    warmSeconds: run === 1 ? warmSeconds : warmSeconds / 3,
+    seconds,
+    ...(command.before === undefined ? {} : { before: command.before }),
+  });
+  bench.record({
+    run,
+    group: workload.group,
+    workload: `${workload.group} ${command.name}`,
+    server: server.peer.name,
+    driver: "redis-benchmark",
+    figures,
+  });
+}
+
+/** By its name alone: a server that has it misses the arguments. */
+async function hasCommand(port: number, name: string): Promise<boolean> {
+  try {
+    await sendRequests(port, 1, () => [name]);
+    return true;
+  } catch (error) {
+    return !/unknown command/i.test(String(error));
+  }
+}

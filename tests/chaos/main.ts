@@ -1,0 +1,121 @@
+// `deno task cluster:chaos`: injects faults into a cluster under load, and checks what its clients saw. It touches only
+// processes that it has started, on loopback ports.
+import { resolve } from "node:path";
+import { Command } from "commander";
+import { FAULT_KINDS, type FaultKind, MIGRATING_KINDS } from "./chaos_faults.ts";
+import { type Check, runChaos } from "./chaos_run.ts";
+import {
+  ClusterProcesses,
+  findNats,
+  HOW_TO_GET_NATS,
+} from "../../tools/cluster/cluster_processes.ts";
+
+const EXAMPLES_MAX = 5;
+
+interface Options {
+  readonly faults?: number;
+  readonly only: readonly FaultKind[];
+  readonly groups: number;
+  readonly nodes: number;
+  readonly rest: number;
+  readonly upgradeFrom?: string;
+  readonly keepLogs?: string;
+  readonly portBase: number;
+}
+
+const seconds = (ms: number) => `${(ms / 1000).toFixed(1)} s`;
+
+/** Prints the results as a table, and returns whether all checks have passed. */
+function report(checks: readonly Check[], pauses: ReadonlyMap<string, readonly number[]>): boolean {
+  console.log("\n| | |\n|---|---|");
+  for (const [kind, times] of pauses) {
+    const sorted = times.toSorted((a, b) => a - b), median = seconds(sorted[sorted.length >> 1]!);
+    const worst = seconds(sorted.at(-1)!);
+    console.log(
+      `| ${kind} × ${times.length} | writes paused for ${median} (median), ${worst} (worst) |`,
+    );
+  }
+  const isExcused = ({ trustsClocks }: Check) => trustsClocks === true && pauses.has("clock");
+  for (const check of checks) {
+    const note = isExcused(check) ? " (allowed with wrong clocks)" : "";
+    console.log(`| ${check.name} | ${check.violations.length} of ${check.of}${note} |`);
+  }
+  for (const { name, violations } of checks) {
+    for (const example of violations.slice(0, EXAMPLES_MAX)) console.log(`${name}: ${example}`);
+  }
+  return checks.every((check) => check.violations.length === 0 || isExcused(check));
+}
+
+async function run(options: Options): Promise<number> {
+  const { groups, upgradeFrom, keepLogs } = options, program = findNats();
+  const kinds = options.only.filter((kind) => groups > 1 || !MIGRATING_KINDS.includes(kind));
+  if (program === null) throw new Error(HOW_TO_GET_NATS);
+  if (options.nodes < 2) throw new Error("--nodes must be at least 2");
+  if (kinds.length === 0) throw new Error("these faults need --groups 2 or more");
+  const faults = Array.from(
+    { length: options.faults ?? kinds.length },
+    (_, i) => kinds[i % kinds.length]!,
+  );
+  const processes = new ClusterProcesses(program, options.portBase),
+    pauses = new Map<string, number[]>();
+  const stopped = new Promise<never>((_, reject) => {
+    for (const signal of ["SIGINT", "SIGTERM"] as const) {
+      Deno.addSignalListener(signal, () => reject(new Error("interrupted")));
+    }
+  });
+  let steps = 0;
+  const checks = runChaos(processes, {
+    ...options,
+    faults,
+    restMs: options.rest,
+    upgradeFrom: upgradeFrom && `${resolve(upgradeFrom)}/`,
+    onStep: (kind, ms, violations) => {
+      pauses.set(kind, [...pauses.get(kind) ?? [], ms]);
+      const found = violations === 0 ? "" : `; violations so far: ${violations}`;
+      console.log(`${++steps}: ${kind}, writes paused for ${seconds(ms)}${found}`);
+    },
+  });
+  try {
+    return report(await Promise.race([stopped, checks]), pauses) ? 0 : 1;
+  } catch (error) {
+    for (const line of processes.lastWords) console.error(line);
+    throw error;
+  } finally {
+    if (keepLogs !== undefined) processes.copyLogs(keepLogs);
+    await processes.stop();
+  }
+}
+
+const number = (text: string) => {
+  if (!/^\d{1,5}$/.test(text)) throw new Error(`not an integer: ${text}`);
+  return Number(text);
+};
+const kinds = (text: string) =>
+  text.split(",").map((kind) => {
+    if (!(FAULT_KINDS as string[]).includes(kind)) throw new Error(`unknown fault: ${kind}`);
+    return kind as FaultKind;
+  });
+const command = new Command("cluster:chaos")
+  .description(
+    "Inject faults into a cluster and its NATS servers under load, and check what clients saw",
+  )
+  .option("--faults <count>", "how many, one after the other (default: one of each kind)", number)
+  .option("--only <kinds>", "the kinds of fault, separated by commas", kinds, FAULT_KINDS)
+  .option("--groups <count>", "shard groups", number, 2)
+  .option("--nodes <count>", "nodes per group, 2 or more", number, 2)
+  .option("--rest <ms>", "each client's pause between two commands", number, 10)
+  .option("--upgrade-from <checkout>", "start with that version, and begin with a rolling upgrade")
+  .option("--keep-logs <directory>", "save the logs of all processes there")
+  .option(
+    "--port-base <port>",
+    "the first node's port; the 222 above it are used too",
+    number,
+    7301,
+  );
+
+try {
+  Deno.exit(await run(command.parse(Deno.args, { from: "user" }).opts<Options>()));
+} catch (error) {
+  console.error((error as Error).message);
+  Deno.exit(1);
+}

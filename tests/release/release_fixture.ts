@@ -1,0 +1,91 @@
+// Has a released server write its data for tests/fixtures: a data directory, or for a name that ends in .gz the JetStream
+// streams of two clusters. It writes the cases of the last entry of RELEASES.
+//
+//   deno run -A tests/release/release_fixture.ts CHECKOUT_OF_THE_RELEASE tests/fixtures/release-X.Y.Z
+//   deno run -A tests/release/release_fixture.ts CHECKOUT_OF_THE_RELEASE tests/fixtures/release-X.Y.Z-jetstream.json.gz
+
+import assert from "node:assert/strict";
+import { resolve } from "node:path";
+import { ask, fill, groupsOf, NodeGroup, until } from "../support/node_group.ts";
+import {
+  clusterCase,
+  type Placement,
+  RELEASES,
+  selectPlacement,
+  storedCases,
+  WRITER_FLAGS,
+} from "../support/release_dataset.ts";
+import { connect, ErrorReply, plain, type RespClient } from "../support/resp_client.ts";
+import { startServer } from "../support/server.ts";
+import { saveStreams } from "../support/stream_archive.ts";
+
+const RELEASE = RELEASES.at(-1)!;
+
+async function write(client: RespClient, placement: Placement, ...parts: ("create" | "change")[]) {
+  await selectPlacement(client, placement);
+  for (const [name, stored] of Object.entries(storedCases(placement, RELEASE))) {
+    for (const reply of await client.pipeline(parts.flatMap((part) => stored[part]))) {
+      if (reply instanceof ErrorReply) throw new Error(`${name}: ${reply.text}`);
+    }
+  }
+}
+
+async function writeDataset(port: number, isCluster: boolean): Promise<void> {
+  using client = await connect(port);
+  if (isCluster) await client.pipeline(clusterCase("snapshot").create);
+  await write(client, "snapshot", "create", "change");
+  await write(client, "split", "create");
+  assert.equal(plain(await client.command("SAVE")), "+OK");
+  await write(client, "split", "change");
+  await write(client, "wal", "create", "change");
+  await client.command("SELECT", "0");
+  if (isCluster) await client.pipeline(clusterCase("wal").create);
+}
+
+async function writeDirectory(mainPath: string, directory: string): Promise<void> {
+  await Deno.mkdir(directory); // Fails if it exists: a fixture is never rewritten.
+  {
+    const flags = ["--persistence", "on", "--data-dir", directory, "--maxmemory", "256mb"];
+    await using server = await startServer({
+      mainPath,
+      workers: 1,
+      flags: [...flags, ...WRITER_FLAGS],
+    });
+    await writeDataset(server.port, false);
+  }
+  for (const { name } of [...Deno.readDirSync(directory)]) {
+    if (!/\.(?:mfs|log)$/.test(name)) await Deno.remove(`${directory}/${name}`);
+  }
+}
+
+async function writeStreams(mainPath: string, path: string): Promise<void> {
+  await using group = await NodeGroup.start();
+  group.mainPath = mainPath;
+  const first = await group.primary([await group.add(...WRITER_FLAGS)]);
+  await writeDataset(first.port, true);
+  // A graceful stop ends the log with a resignation.
+  await group.stop(first);
+  // One migration is in the source's snapshot, and one only in the logs.
+  const [source] = await Promise.all(
+    ["1", "2"].map((number) => group.add("--cluster-name", "sharded", "--cluster-group", number)),
+  );
+  await fill(await group.primary([source]), "key", 200);
+  for (const [slots, all] of [["0-999", "0-999"], ["1000-1999", "0-1999"]]) {
+    assert.equal(await ask(source, "SAVE"), "+OK");
+    assert.equal(await ask(source, "CLUSTER", "GIVE", "2", slots), "+OK");
+    await until(
+      "the slots move",
+      async () => (await groupsOf(source)).includes(`2: ${all}`) || undefined,
+    );
+    await new Promise((resolve) => setTimeout(resolve, 1000));
+  }
+  for (const node of [...group.nodes]) await group.kill(node);
+  await saveStreams(group.urls, path);
+}
+
+if (Deno.args.length !== 2) {
+  console.error("usage: release_fixture.ts CHECKOUT NEW_DIRECTORY_OR_FILE");
+  Deno.exit(2);
+}
+const [checkout, target] = Deno.args.map((path) => resolve(path));
+await (target.endsWith(".gz") ? writeStreams : writeDirectory)(`${checkout}/src/main.ts`, target);

@@ -1,0 +1,46 @@
+// A thread whose clock is not the machine's, as nodes have it in `deno task cluster:chaos`.
+import assert from "node:assert/strict";
+
+const CLOCK = new URL("../../chaos/odd_clock.ts", import.meta.url);
+const TELLER = new URL("../../support/clock_teller.ts", import.meta.url);
+/** A thread takes its time to answer. */
+const INEXACT_MS = 2000;
+
+interface Times {
+  readonly steadyMs: number;
+  readonly wallMs: number;
+}
+
+/** What such a thread says, in a process that began `ageMs` ago; it is asked before it listens. */
+async function ask(ageMs: number, odd: Readonly<Record<string, number>>): Promise<Times> {
+  const url = new URL(CLOCK), from = Date.now() - ageMs;
+  for (const [name, value] of Object.entries({ ...odd, from })) {
+    url.searchParams.set(name, String(value));
+  }
+  url.searchParams.set("run", TELLER.href);
+  const worker = new Worker(url, { type: "module" });
+  try {
+    return await new Promise((resolve) => {
+      worker.onmessage = ({ data }) => resolve(data);
+      worker.postMessage(null);
+    });
+  } finally {
+    worker.terminate();
+  }
+}
+
+const isAbout = (ms: number, expectedMs: number) => Math.abs(ms - expectedMs) < INEXACT_MS;
+
+Deno.test("a node's clock runs at another speed, in all threads from the same moment on", async () => {
+  const beganMs = Date.now(), { steadyMs, wallMs } = await ask(60_000, { speed: 2 });
+  assert.ok(isAbout(wallMs, beganMs + 60_000), `${wallMs - beganMs} ms ahead`);
+  assert.ok(isAbout(steadyMs, wallMs), `${steadyMs - wallMs} ms apart`);
+});
+
+Deno.test("a node's clock is put back a while after its start, and its monotonic one is not", async () => {
+  const beganMs = Date.now(), back = 100_000;
+  const before = await ask(1000, { back }), after = await ask(6000, { back });
+  assert.ok(isAbout(before.wallMs, beganMs), `${before.wallMs - beganMs} ms ahead`);
+  assert.ok(isAbout(after.wallMs, beganMs - back), `${after.wallMs - beganMs} ms ahead`);
+  assert.ok(isAbout(after.steadyMs, beganMs), `${after.steadyMs - beganMs} ms ahead`);
+});

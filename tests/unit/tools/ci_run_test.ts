@@ -1,0 +1,28 @@
+// `.ci/run` runs both test tasks and adds up their totals.
+import assert from "node:assert/strict";
+import { needs, needsAll, needsUnix } from "../../support/needs.ts";
+import { ROOT } from "../../support/serve_task.ts";
+
+/** Runs the script's last part, which follows the installation, with an `npx` that runs these shell commands. */
+async function run(test: string, long: string): Promise<[code: number, lastLine: string]> {
+  const script = Deno.readTextFileSync(`${ROOT}.ci/run`);
+  const npx = `npx() { case "$1 $2 $3 $4" in
+    "--yes deno@${Deno.version.deno} task test") ${test};;
+    "--yes deno@${Deno.version.deno} task test:long") ${long};; esac; }`;
+  const { code, stdout } = await new Deno.Command("bash", {
+    args: ["-euo", "pipefail", "-c", `${npx}\n${script.slice(script.indexOf("# Both tasks"))}`],
+  }).output();
+  return [code, new TextDecoder().decode(stdout).trimEnd().split("\n").at(-1)!];
+}
+
+Deno.test(".ci/run ends with the total of both tasks, and fails if either does", {
+  ...needsAll(needsUnix("a POSIX shell"), needs("bash")),
+}, async () => {
+  const good = "echo progress; echo 5 passed, 0 failed, 1 skipped";
+  const bad = "echo 3 passed, 2 failed, 0 skipped; return 1";
+  assert.deepEqual(await run(good, good), [0, "10 passed, 0 failed, 2 skipped"]);
+  assert.deepEqual(await run(bad, good), [1, "8 passed, 2 failed, 1 skipped"]);
+  assert.deepEqual(await run(good, bad), [1, "8 passed, 2 failed, 1 skipped"]);
+  assert.deepEqual(await run(good, "echo no total"), [1, "5 passed, 1 failed, 1 skipped"]);
+  assert.deepEqual(await run(`${good}; return 9`, good), [1, "10 passed, 1 failed, 2 skipped"]);
+});

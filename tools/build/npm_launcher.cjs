@@ -1,0 +1,57 @@
+#!/usr/bin/env node
+// What `npx mayfly` runs: the bundled server, under the runtime that the package `deno` brings. It knows no flag.
+"use strict";
+
+const { spawn } = require("node:child_process");
+const { constants } = require("node:os");
+const { join } = require("node:path");
+const process = require("node:process");
+
+const EXIT_ENVIRONMENT = 1;
+const SHELL_LOOK_MS = 500;
+const folder = join(__dirname, "../../dist/npm");
+
+/** @param {Error} error */
+function refuse(error) {
+  process.stderr.write(`mayfly: cannot start Deno: ${error.message}\n`);
+  process.exit(EXIT_ENVIRONMENT);
+}
+
+function start() {
+  // Its own launcher does not pass signals on: the server would outlive a SIGTERM.
+  const deno = require("deno/install_api.cjs").runInstall();
+  const { denoArguments } = require(join(folder, "deno_arguments.json"));
+  return spawn(deno, [...denoArguments, join(folder, "main.js"), ...process.argv.slice(2)], {
+    stdio: "inherit",
+    env: { ...process.env, DENO_NO_UPDATE_CHECK: "1" },
+  });
+}
+
+/**
+ * npm and npx run commands in a shell, and a SIGTERM ends that shell alone: the server has to follow. A terminal that closes
+ * sends SIGHUP to all of them, and the server stays then, as without npm.
+ * @param {import("node:child_process").ChildProcess} server
+ */
+function endWithShell(server) {
+  const shell = process.ppid;
+  const look = setInterval(() => {
+    if (process.ppid === shell) return;
+    clearInterval(look);
+    server.kill("SIGTERM");
+  }, SHELL_LOOK_MS);
+  process.on("SIGHUP", () => clearInterval(look));
+}
+
+try {
+  const server = start();
+  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) {
+    process.on(signal, () => server.kill(signal));
+  }
+  if (process.env.npm_lifecycle_event !== undefined) endWithShell(server);
+  server.on("error", refuse);
+  server.on("exit", (code, signal) => {
+    process.exit(signal === null ? code : 128 + constants.signals[signal]);
+  });
+} catch (error) {
+  refuse(error);
+}

@@ -1,0 +1,18 @@
+// Writes what the npm package holds in addition to its launcher: the bundle, and Deno's arguments.
+
+import { cpSync, rmSync } from "node:fs";
+import { ROOT, runtimeFlags } from "./runtime_flags.ts";
+import { currentBundle } from "./server_bundle.ts";
+
+/** `package.json` and the launcher name it too. */
+const OUTPUT = `${ROOT}dist/npm`;
+
+const bundle = await currentBundle(ROOT);
+// The names of chunks change with their contents.
+rmSync(OUTPUT, { recursive: true, force: true });
+cpSync(ROOT + bundle, OUTPUT, { recursive: true });
+const denoArguments = ["run", "--no-config", ...runtimeFlags()];
+Deno.writeTextFileSync(
+  `${OUTPUT}/deno_arguments.json`,
+  `${JSON.stringify({ denoArguments }, null, 2)}\n`,
+);

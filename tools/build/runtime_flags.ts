@@ -1,0 +1,34 @@
+// The flags that Deno runs the server with, in the tasks, the npm package, the executable, tests and benchmarks.
+
+import { fileURLToPath } from "node:url";
+
+/** The folder of deno.json, with a trailing separator. */
+export const ROOT: string = fileURLToPath(new URL("../../", import.meta.url));
+
+/** deno.json has no field for these. */
+export const V8_FLAGS: readonly string[] = [
+  // Saves memory in every thread, as does the young generation of 1 MiB.
+  "--no-maglev",
+  "--max-semi-space-size=1",
+  // Otherwise each large reservation causes a full collection in every thread.
+  "--incremental-marking-soft-trigger=90",
+  // More inlining saves CPU.
+  "--max-inlined-bytecode-size=1500",
+  "--max-inlined-bytecode-size-cumulative=4000",
+];
+export const V8_ARGUMENT: string = `--v8-flags=${V8_FLAGS.join(",")}`;
+
+/** By name, the values that are granted, or true for all. */
+export type PermissionSet = Readonly<Record<string, true | readonly string[]>>;
+
+/** Returns the permission set `server` of deno.json, which the tasks select with `-P`. */
+export function serverPermissions(): PermissionSet {
+  return JSON.parse(Deno.readTextFileSync(`${ROOT}deno.json`)).permissions.server;
+}
+
+/** Returns the arguments of `deno run` or `deno compile` that precede the entry module. They need no deno.json. */
+export function runtimeFlags(): string[] {
+  const permissions = Object.entries(serverPermissions())
+    .map(([name, values]) => `--allow-${name}${values === true ? "" : `=${values.join(",")}`}`);
+  return [V8_ARGUMENT, "--unstable-net", ...permissions];
+}

@@ -1,0 +1,108 @@
+// Builds the one bundle that the tasks, the tests, the npm package and the executable run.
+//
+// Every thread holds its own copy of the code, and several hundred modules take far more memory than one bundle. A bundle's
+// folder is named after a hash of its sources, so it is built once after each change.
+
+import { createHash } from "node:crypto";
+import { existsSync } from "node:fs";
+
+const FOLDER = "dist/serve";
+/** A server that is still running loads parts of its bundle later, so older ones stay for a while. */
+const BUNDLES_KEPT = 8;
+/** Includes the download of the bundler. */
+const BUNDLE_MS_MAX = 120_000;
+
+/**
+ * Returns the folder of the current bundle, relative to `root`, which ends with a separator. Its entry is `main.js`.
+ * Throws if there is none and none can be built.
+ */
+export async function currentBundle(root: string): Promise<string> {
+  const fingerprint = fingerprintOf(root), folder = `${FOLDER}/${fingerprint}`;
+  const temporary = `${folder}.${Deno.pid}.tmp`;
+  const isBuilt = () => existsSync(`${root}${folder}/main.js`);
+  if (isBuilt()) return folder;
+  try {
+    Deno.mkdirSync(root + temporary, { recursive: true });
+    await bundle(root, temporary);
+    if (fingerprintOf(root) !== fingerprint) throw new Error("the source changed meanwhile");
+    Deno.renameSync(root + temporary, root + folder);
+    await analyze(root, folder);
+    removeOldBundles(root + FOLDER);
+  } catch (error) {
+    // Another process may have finished the same bundle first.
+    if (!isBuilt()) throw error;
+  } finally {
+    await Deno.remove(root + temporary, { recursive: true }).catch(() => {});
+  }
+  return folder;
+}
+
+/** Returns the sorted paths of the files in `folder`, relative to `root`. */
+export function filesIn(root: string, folder: string): string[] {
+  return Array.from(Deno.readDirSync(root + folder), ({ name }) => `${folder}/${name}`).sort();
+}
+
+async function bundle(root: string, output: string): Promise<void> {
+  const signal = AbortSignal.timeout(BUNDLE_MS_MAX);
+  const { success, stderr } = await new Deno.Command(Deno.execPath(), {
+    args: [
+      "bundle",
+      "--quiet",
+      "--frozen",
+      // Inlines the constants of other modules: 5 to 12 % less CPU for most commands.
+      "--minify",
+      "--platform=deno",
+      "--code-splitting",
+      `--outdir=${output}`,
+      // The bundler does not follow `new Worker()`.
+      ...filesIn(root, "src").filter((path) => /^src\/(?:main|\w+_thread)\.ts$/.test(path)),
+    ],
+    cwd: root,
+    env: { NO_COLOR: "1" },
+    stdin: "null",
+    signal,
+  }).output();
+  if (signal.aborted) throw new Error("bundling timed out");
+  if (!success) throw new Error(new TextDecoder().decode(stderr).trim());
+  hideDynamicImports(root, output);
+}
+
+/** Deno reads every module that it sees in an `import()` at startup, in each thread. It does not see a computed name. */
+function hideDynamicImports(root: string, folder: string): void {
+  for (const path of filesIn(root, folder)) {
+    const code = Deno.readTextFileSync(root + path).replaceAll(
+      /\bimport\("(\.\/[^"]+)"\)/g,
+      (call, target) =>
+        existsSync(`${root}${folder}/${target}`) ? `import(String("${target}"))` : call,
+    );
+    Deno.writeTextFileSync(root + path, code);
+  }
+}
+
+/** A hash of everything that the bundle depends on. */
+function fingerprintOf(root: string): string {
+  const hash = createHash("sha256").update(Deno.version.deno);
+  const add = (path: string) => hash.update(`${path}\0`).update(Deno.readFileSync(root + path));
+  const addFolder = (folder: string) => {
+    const entries = [...Deno.readDirSync(root + folder)].sort((a, b) => a.name < b.name ? -1 : 1);
+    for (const { name, isDirectory } of entries) {
+      // Editors keep swap files and dangling lock links under such names.
+      if (!name.startsWith(".")) (isDirectory ? addFolder : add)(`${folder}/${name}`);
+    }
+  };
+  addFolder("src");
+  ["deno.json", "deno.lock", "tools/build/server_bundle.ts"].forEach(add);
+  return hash.digest("hex").slice(0, 16);
+}
+
+/** Fills Deno's cache of parsed modules. A server that did so itself would keep 25 MiB of the parser's memory. */
+async function analyze(root: string, folder: string): Promise<void> {
+  const args = ["cache", ...filesIn(root, folder)];
+  await new Deno.Command(Deno.execPath(), { args, cwd: root }).output();
+}
+
+function removeOldBundles(folder: string): void {
+  const builtAtMs = (path: string) => Deno.statSync(path).mtime?.getTime() ?? 0;
+  const paths = filesIn("", folder).sort((a, b) => builtAtMs(b) - builtAtMs(a));
+  for (const path of paths.slice(BUNDLES_KEPT)) Deno.removeSync(path, { recursive: true });
+}

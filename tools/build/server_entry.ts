@@ -1,0 +1,42 @@
+// Chooses the server's entry module: the current bundle, or the source if no bundle can be built.
+// As a program, it prints the V8 flags and that module for the tasks `serve` and `mayfly`. Those fall back to the source
+// themselves if it fails: without a module, `deno run serve` would start the task again, without end.
+
+import { existsSync } from "node:fs";
+import { ROOT, V8_ARGUMENT } from "./runtime_flags.ts";
+import { currentBundle } from "./server_bundle.ts";
+
+export const SOURCE_ENTRY = "src/main.ts";
+/** The test runner passes the bundle's entry to the tests in this variable. */
+export const TEST_ENTRY_VARIABLE = "MAYFLY_TEST_ENTRY";
+/** This program, and its path in earlier releases. The first release has no bundle. */
+const ENTRY_PROGRAMS = ["tools/build/server_entry.ts", "tools/server_entry.ts"];
+
+/** Returns the entry relative to `root`, which ends with a separator. Calls `warn` with the reason if it is the source. */
+export async function serverEntry(root: string, warn: (reason: string) => void): Promise<string> {
+  try {
+    return `${await currentBundle(root)}/main.js`;
+  } catch (error) {
+    warn((error as Error).message.split("\n")[0]);
+    return SOURCE_ENTRY;
+  }
+}
+
+/** Returns the entry that `deno task serve` runs in a checkout of any version, relative to it. */
+export function checkoutEntry(root: string): string {
+  const program = ENTRY_PROGRAMS.find((path) => existsSync(`${root}/${path}`));
+  if (program === undefined) return SOURCE_ENTRY;
+  const { success, stdout } = new Deno.Command(Deno.execPath(), {
+    args: ["run", "-A", program],
+    cwd: root,
+    stderr: "inherit",
+  }).outputSync();
+  return success ? new TextDecoder().decode(stdout).trim().split(" ").at(-1)! : SOURCE_ENTRY;
+}
+
+if (import.meta.main) {
+  const warn = (reason: string) =>
+    console.error(`mayfly: running from source, because no bundle could be built: ${reason}`);
+  const isOff = Deno.env.get("MAYFLY_BUNDLE") === "no";
+  console.log(V8_ARGUMENT, isOff ? SOURCE_ENTRY : await serverEntry(ROOT, warn));
+}

@@ -1,0 +1,344 @@
+// The rules of the layout: which file may import which, where the host's API may appear, how files
+// are named and opened. Pure: it takes sources and gives offences, and must not read any folder.
+
+import { splitSource } from "./source_text.ts";
+
+/** A file of the tree; `path` is relative to its root, with slashes. */
+export interface SourceFile {
+  readonly path: string;
+  readonly text: string;
+}
+
+/** One breach of one rule; `line` counts from 1. */
+export interface Offence {
+  readonly path: string;
+  readonly line: number;
+  readonly what: string;
+}
+
+const REPLICATION_IMPORTS: readonly string[] = [
+  "persistence",
+  "store",
+  "wal",
+  "process",
+  "config",
+  "bytes",
+];
+
+/**
+ * The layers of `src/`, and the layers that each may import besides its own files. A layer is a
+ * folder with its subfolders, except those that have an entry of their own.
+ */
+export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
+  cli: [
+    "telemetry",
+    "cluster/migration",
+    "messages",
+    "search",
+    "persistence",
+    "store",
+    "wal",
+    "rdb",
+    "process",
+    "config",
+    "bytes",
+    "runtime",
+  ],
+  cluster: ["cluster/migration", "cluster/replication", ...REPLICATION_IMPORTS],
+  "cluster/nats": ["cluster/migration", "cluster/replication", ...REPLICATION_IMPORTS],
+  "cluster/migration": ["cluster/replication", "keyspace", ...REPLICATION_IMPORTS],
+  "cluster/replication": REPLICATION_IMPORTS,
+  "cluster/routing": [
+    "cluster",
+    "server",
+    "engine",
+    "commands",
+    "messages",
+    "process",
+    "protocol",
+    "config",
+    "bytes",
+  ],
+  server: [
+    "engine",
+    "commands",
+    "messages",
+    "telemetry",
+    "store",
+    "wal",
+    "process",
+    "protocol",
+    "users",
+    "config",
+    "bytes",
+    "runtime",
+  ],
+  engine: [
+    "commands",
+    "keyspace",
+    "messages",
+    "search",
+    "telemetry",
+    "scripts",
+    "store",
+    "process",
+    "users",
+    "config",
+    "bytes",
+  ],
+  commands: [
+    "json",
+    "keyspace",
+    "messages",
+    "search",
+    "telemetry",
+    "store",
+    "rdb",
+    "process",
+    "users",
+    "config",
+    "bytes",
+  ],
+  keyspace: ["store", "rdb", "config", "bytes"],
+  messages: ["telemetry", "store", "process", "config", "bytes"],
+  search: ["json", "store", "config", "bytes"],
+  json: ["bytes"],
+  telemetry: ["store", "process", "config"],
+  persistence: ["store", "wal", "config", "bytes"],
+  store: ["config", "bytes"],
+  process: ["config", "bytes"],
+  scripts: ["bytes"],
+  users: ["bytes"],
+  protocol: ["bytes"],
+  rdb: ["bytes"],
+  bytes: ["runtime"],
+  wal: [],
+  config: [],
+  runtime: [],
+};
+
+/** Files of the root that every folder may import, and that import nothing of `src/`. */
+const ROOT_LEAVES: readonly string[] = ["limits.ts", "clock.ts", "session.ts", "version.ts"]
+  .map((name) => `src/${name}`);
+
+/** Platform differences, which every file may import, the root's leaves included. */
+const PORTABILITY: readonly string[] = [
+  "platform.ts",
+  "seqlock.ts",
+  "runtime_work.ts",
+  "shared_text.ts",
+]
+  .map((name) => `src/runtime/${name}`);
+
+/**
+ * Seams of `protocol` and `wal` that the engine, the commands and telemetry speak through: interfaces, and the ring
+ * that the engine appends to, with its board. A new one is named here on purpose.
+ */
+const SEAMS: ReadonlySet<string> = new Set([
+  "src/protocol/error_replies.ts",
+  "src/protocol/key_spec.ts",
+  "src/protocol/reply_writer.ts",
+  "src/protocol/request_batch.ts",
+  "src/wal/effect_kinds.ts",
+  "src/wal/effects.ts",
+  "src/wal/log_board.ts",
+  "src/wal/ring.ts",
+]);
+const SPEAK_THROUGH_SEAMS: readonly string[] = [
+  "engine",
+  "commands",
+  "keyspace",
+  "telemetry",
+  "scripts",
+  "users",
+];
+
+/** Wire formats that import nothing, and the layers that may import each from outside its own. */
+const WIRE_FORMATS: Readonly<Record<string, readonly string[]>> = {
+  "src/cluster/bigint_json.ts": ["cluster/nats", "cluster/migration"],
+  "src/cluster/node_command.ts": ["cluster/nats", "server"],
+};
+
+/** The entry modules of threads, which may import anything. */
+const THREAD_ENTRY = /^src\/(?:main|\w+_thread)\.ts$/;
+const STORE_DOOR = "src/store/store.ts";
+/** For what reserves a store's memory and does not open it: the main thread would load all of the store for that. */
+const STORE_MEMORY = "src/store/store_memory.ts";
+
+/** Files other than thread entries that may use `Deno` and the Node modules that reach the machine. */
+const HOST_FILES: readonly string[] = [
+  "src/bytes/digest.ts",
+  "src/process/host.ts",
+  "src/process/open_files.ts",
+  "src/process/stop_signals.ts",
+  "src/wal/disk/disk.ts",
+  "src/wal/disk/disk_room.ts",
+];
+const HOST_FOLDERS: readonly string[] = ["src/cli/", "src/server/", "src/runtime/"];
+const HOST_MODULES =
+  /^node:(?:fs|net|os|process|child_process|worker_threads|http2?|https|dgram|tls|dns)(?:\/|$)/;
+
+const EMPTY_NAMES = /^(?:index|util|utils|helper|helpers|type|types|common|misc)$/;
+/** Put together here so that this file passes its own rule. */
+const UNFINISHED = new RegExp(`\\b(?:${["TO" + "DO", "FIX" + "ME", "X".repeat(3)].join("|")})\\b`);
+
+const IMPORTS = /(?:\bfrom\s*|\bimport\s*(?:\(\s*)?)(["'])((?:(?!\1)[^\\\n])+)\1/g;
+
+/** All offences of a tree, in the order of its files and lines. */
+export function layoutOffences(files: readonly SourceFile[]): Offence[] {
+  const each = files.flatMap((file) => {
+    const found = [...nameOffences(file), ...textOffences(file), ...openingOffences(file)];
+    if (file.path.startsWith("src/")) {
+      const { code, uncommented } = splitSource(file.text);
+      found.push(...hostOffences(file, code), ...importOffences(file, uncommented));
+      const what = placeOffence(file.path);
+      if (what !== null) found.push({ path: file.path, line: 1, what });
+    } else if (file.path.startsWith("tools/")) found.push(...toolOffences(file));
+    return found.sort((a, b) => a.line - b.line);
+  });
+  return [...each, ...cycleOffences(files)];
+}
+
+function nameOffences({ path }: SourceFile): Offence[] {
+  const found: Offence[] = [];
+  for (const part of path.split("/")) {
+    const stem = part.replace(/\.[a-z0-9]+$/, "");
+    if (!/^[a-z][a-z0-9]*(?:_[a-z0-9]+)*$/.test(stem)) {
+      found.push({ path, line: 1, what: `name is not snake_case: ${part}` });
+    }
+    if (EMPTY_NAMES.test(stem)) found.push({ path, line: 1, what: `name says nothing: ${part}` });
+    if (UNFINISHED.test(stem.toUpperCase().replaceAll("_", " "))) {
+      found.push({ path, line: 1, what: `name of unfinished work: ${part}` });
+    }
+  }
+  return found;
+}
+
+function textOffences({ path, text }: SourceFile): Offence[] {
+  return text.split("\n").flatMap((line, index) => {
+    const word = UNFINISHED.exec(line);
+    return word === null ? [] : [{ path, line: index + 1, what: `unfinished: ${word[0]}` }];
+  });
+}
+
+function openingOffences({ path, text }: SourceFile): Offence[] {
+  if (!path.endsWith(".ts") || /^(?:\/\/|\/\*\*?\s) *\S/.test(text)) return [];
+  return [{ path, line: 1, what: "does not open with a comment that says what it is" }];
+}
+
+function hostOffences({ path }: SourceFile, code: string): Offence[] {
+  if (mayUseHost(path)) return [];
+  return [...code.matchAll(/\bDeno\b/g)].map((match) => ({
+    path,
+    line: lineAt(code, match.index),
+    what: "Deno in a file that may not reach the machine",
+  }));
+}
+
+function mayUseHost(path: string): boolean {
+  return THREAD_ENTRY.test(path) || HOST_FILES.includes(path) ||
+    HOST_FOLDERS.some((folder) => path.startsWith(folder));
+}
+
+function importOffences({ path }: SourceFile, uncommented: string): Offence[] {
+  const found: Offence[] = [];
+  for (const match of uncommented.matchAll(IMPORTS)) {
+    const what = importOffence(path, match[2]!);
+    if (what !== null) found.push({ path, line: lineAt(uncommented, match.index), what });
+  }
+  return found;
+}
+
+/** Tests import tools, so tools may not import tests. */
+function toolOffences({ path, text }: SourceFile): Offence[] {
+  const { uncommented } = splitSource(text);
+  return [...uncommented.matchAll(IMPORTS)]
+    .filter((match) => resolved(path, match[2]!).startsWith("tests/"))
+    .map(({ index }) => ({
+      path,
+      line: lineAt(uncommented, index),
+      what: "a tool imports a test",
+    }));
+}
+
+/** Why `path` may not import `specifier`, or null. */
+function importOffence(path: string, specifier: string): string | null {
+  if (!specifier.startsWith(".")) {
+    if (HOST_MODULES.test(specifier) && !mayUseHost(path)) {
+      return `${specifier} reaches the machine, which this file may not`;
+    }
+    return /^(?:npm|jsr|https?|file):/.test(specifier)
+      ? `${specifier} goes around the import map of deno.json`
+      : null;
+  }
+  const target = resolved(path, specifier);
+  if (!target.startsWith("src/")) return `imports ${target}, which is outside src/`;
+  if (THREAD_ENTRY.test(path) || PORTABILITY.includes(target)) return null;
+  if (path in WIRE_FORMATS) return `imports ${target}: it imports nothing`;
+  const from = layerOf(path), to = layerOf(target);
+  if (from === "") {
+    return ROOT_LEAVES.includes(path) ? `imports ${target}: it imports nothing` : null;
+  }
+  if (ROOT_LEAVES.includes(target)) return null;
+  if (to === "store" && from !== "store" && target !== STORE_DOOR && target !== STORE_MEMORY) {
+    return `imports ${target}: ${STORE_DOOR} is the store's only door`;
+  }
+  if (from === to || MAY_IMPORT[from]?.includes(to) === true) return null;
+  if (WIRE_FORMATS[target]?.includes(from) === true) return null;
+  if (SEAMS.has(target) && SPEAK_THROUGH_SEAMS.includes(from)) return null;
+  return `imports ${target}: ${from} may not import ${to === "" ? "an entry" : to}`;
+}
+
+/** The innermost folder of `path` that is a layer, else its top folder; "" for a file of the root. */
+function layerOf(path: string): string {
+  const folders = path.split("/").slice(1, -1);
+  while (folders.length > 1 && !(folders.join("/") in MAY_IMPORT)) folders.pop();
+  return folders.join("/");
+}
+
+/** Why a file may not be where it is, or null: the root is for threads' entries and what everybody needs. */
+function placeOffence(path: string): string | null {
+  const folder = layerOf(path);
+  if (folder !== "") return folder in MAY_IMPORT ? null : "its folder is not in the layout";
+  return THREAD_ENTRY.test(path) || ROOT_LEAVES.includes(path)
+    ? null
+    : "the root of src/ holds the entries of threads, limits, clock, session and version alone";
+}
+
+/** Circles of imports among the files of `src/`, types included: each once, at its first file. */
+function cycleOffences(files: readonly SourceFile[]): Offence[] {
+  const imports = new Map(
+    files.filter(({ path }) => path.startsWith("src/")).map(({ path, text }) => {
+      const targets = [...splitSource(text).uncommented.matchAll(IMPORTS)]
+        .filter((match) => match[2]!.startsWith("."));
+      return [path, targets.map((match) => resolved(path, match[2]!))] as const;
+    }),
+  );
+  const found: Offence[] = [];
+  const done = new Set<string>();
+  const walk = (path: string, trail: readonly string[]) => {
+    const begin = trail.indexOf(path);
+    if (begin >= 0) {
+      const circle = [...trail.slice(begin), path].join(" -> ");
+      found.push({ path: trail[begin]!, line: 1, what: `imports go in a circle: ${circle}` });
+    }
+    if (begin >= 0 || done.has(path)) return;
+    for (const target of imports.get(path) ?? []) walk(target, [...trail, path]);
+    done.add(path);
+  };
+  for (const path of imports.keys()) walk(path, []);
+  return found;
+}
+
+function resolved(path: string, specifier: string): string {
+  const parts = path.split("/").slice(0, -1);
+  for (const part of specifier.split("/")) {
+    if (part === "..") parts.pop();
+    else if (part !== ".") parts.push(part);
+  }
+  return parts.join("/");
+}
+
+function lineAt(text: string, index: number): number {
+  return text.slice(0, index).split("\n").length;
+}

@@ -1,0 +1,46 @@
+// The manual's table of flags, out of the flags themselves and of what CONFIG SET changes; no file is written.
+import { parseConfig } from "../../src/config/config.ts";
+import {
+  type Flag,
+  FLAG_GROUPS,
+  FLAG_NAMES,
+  type FlagName,
+  FLAGS,
+  flagTerm,
+} from "../../src/config/flags.ts";
+import { listParameters } from "../../src/config/parameters.ts";
+import { createSettingsMemory, Settings } from "../../src/config/settings.ts";
+import { code, escaped } from "./markdown.ts";
+
+/** A heading and a table for each topic, Markdown. */
+export function flagTables(): string {
+  const lines: string[] = [];
+  const parameters = changeableParameters();
+  for (const group of FLAG_GROUPS) {
+    lines.push("", `### ${group}`, "");
+    lines.push("| flag | default | CONFIG SET | meaning |", "|---|---|---|---|");
+    for (const name of FLAG_NAMES) {
+      const { group: own, fallback, byDefault, help } = FLAGS[name] as Flag<unknown>;
+      if (own !== group) continue;
+      const parameter = parameters.get(name);
+      lines.push(
+        `| ${code(flagTerm(name))} | ${fallback === null ? byDefault ?? "" : code(fallback)} | ` +
+          `${parameter === undefined ? "" : code(parameter)} | ${escaped(help)} |`,
+      );
+    }
+  }
+  return lines.slice(1).join("\n");
+}
+
+/** By flag the name under which CONFIG SET changes it. */
+function changeableParameters(): ReadonlyMap<FlagName, string> {
+  const parsed = parseConfig(new Map(), {}, { coreCount: 2, memoryBytes: 2 ** 30 });
+  if (!("ok" in parsed)) throw new Error("Cannot list parameters: the defaults are refused");
+  const settings = new Settings(createSettingsMemory(parsed.ok));
+  const log = { fsync: 0, intervalMs: 100, compactBytesMin: 0, compactPercent: 0 };
+  const found = new Map<FlagName, string>();
+  for (const { name, flag, set } of listParameters(settings, parsed.ok, 2 ** 30, log)) {
+    if (flag !== undefined && set !== undefined) found.set(flag, name);
+  }
+  return found;
+}
