@@ -24,8 +24,8 @@ export function specialBits(word: number): number {
  * valid.
  */
 export function lastSpecialBits(word: number, count: number): number {
-  const behind = -1 << (count << 3);
-  return specialBits((word & ~behind) | (LETTERS & behind));
+  const paddingMask = -1 << (count << 3);
+  return specialBits((word & ~paddingMask) | (LETTERS & paddingMask));
 }
 
 export function isPlain(bits: number): boolean {

@@ -10,7 +10,7 @@ const WASM_PAGE_BYTES = 65_536;
 /**
  * The size of the thread-local memory that holds those buffers. Pages are committed on first use.
  */
-const OWN_BYTES = 200 * WASM_PAGE_BYTES;
+const LOCAL_BYTES = 200 * WASM_PAGE_BYTES;
 /** The largest memory that the runtime supports: 16 GiB. */
 const SHARED_PAGES_MAX = 262_144;
 const STEP_BYTES = 16_384;
@@ -40,21 +40,21 @@ interface Copies {
 const opened: Copies[] = [];
 /** The thread-local memory. Null until this thread opens a shared WebAssembly memory. */
 let own: WebAssembly.Memory | null = null;
-let ownBuffer: ArrayBuffer | null = null;
-let ownUsed = STEP_BYTES;
+let localBuffer: ArrayBuffer | null = null;
+let localUsedBytes = STEP_BYTES;
 /** The start of `own`: a bounce buffer for copies between shared memory and ordinary buffers. */
-let passing = new Uint8Array(0);
+let bounce = new Uint8Array(0);
 
 /**
  * Reserves `count` zeroed regions of shared memory. Throws a RangeError if address space runs out.
  *
- * With `isQuick` they are in WebAssembly memory, for fast copies. Each such memory causes a garbage
+ * With `isWasm` they are in WebAssembly memory, for fast copies. Each such memory causes a garbage
  * collection in every thread, so many regions share one, and it suits only long-lived data.
  */
-export function createSharedBytes(count: number, length: number, isQuick: boolean): SharedBytes[] {
-  if (isQuick) {
+export function createSharedBytes(count: number, length: number, isWasm: boolean): SharedBytes[] {
+  if (isWasm) {
     try {
-      return createQuickBytes(count, length);
+      return createWasmBytes(count, length);
     } catch {
       // Fall back: address space may be limited, or the runtime may lack 64-bit memories.
     }
@@ -65,7 +65,7 @@ export function createSharedBytes(count: number, length: number, isQuick: boolea
   );
 }
 
-function createQuickBytes(count: number, length: number): SharedBytes[] {
+function createWasmBytes(count: number, length: number): SharedBytes[] {
   const pagesEach = Math.ceil(length / WASM_PAGE_BYTES), pieces: SharedBytes[] = [];
   const countEach = Math.max(1, Math.floor(SHARED_PAGES_MAX / pagesEach));
   while (pieces.length < count) {
@@ -89,7 +89,7 @@ export function openSharedMemory(memory: SharedMemory): SharedArrayBuffer {
   if (memory instanceof SharedArrayBuffer) return memory;
   const buffer = memory.buffer as ArrayBufferLike as SharedArrayBuffer;
   if (copiesOf(buffer) !== null) return buffer;
-  own ??= createOwn();
+  own ??= createLocalMemory();
   const code = Uint8Array.from(atob(SHARED_COPY_CODE), (each) => each.charCodeAt(0));
   const { exports } = new WebAssembly.Instance(new WebAssembly.Module(code), {
     shared: { memory },
@@ -99,11 +99,11 @@ export function openSharedMemory(memory: SharedMemory): SharedArrayBuffer {
   return buffer;
 }
 
-function createOwn(): WebAssembly.Memory {
-  const pages = OWN_BYTES / WASM_PAGE_BYTES;
+function createLocalMemory(): WebAssembly.Memory {
+  const pages = LOCAL_BYTES / WASM_PAGE_BYTES;
   const memory = new WebAssembly.Memory({ initial: pages, maximum: pages });
-  ownBuffer = memory.buffer as ArrayBuffer;
-  passing = new Uint8Array(ownBuffer, 0, STEP_BYTES);
+  localBuffer = memory.buffer as ArrayBuffer;
+  bounce = new Uint8Array(localBuffer, 0, STEP_BYTES);
   return memory;
 }
 
@@ -113,15 +113,15 @@ function createOwn(): WebAssembly.Memory {
  * so use this only for permanent buffers.
  */
 export function createNearBytes(count: number): Uint8Array<ArrayBuffer> {
-  if (ownBuffer === null || ownUsed + count > OWN_BYTES) return new Uint8Array(count);
-  const bytes = new Uint8Array(ownBuffer, ownUsed, count);
-  ownUsed += Math.ceil(count / LINE_BYTES) * LINE_BYTES;
+  if (localBuffer === null || localUsedBytes + count > LOCAL_BYTES) return new Uint8Array(count);
+  const bytes = new Uint8Array(localBuffer, localUsedBytes, count);
+  localUsedBytes += Math.ceil(count / LINE_BYTES) * LINE_BYTES;
   return bytes;
 }
 
 /** Whether the buffer is in the thread-local WebAssembly memory. */
 export function isNear(bytes: Uint8Array): boolean {
-  return bytes.buffer === ownBuffer;
+  return bytes.buffer === localBuffer;
 }
 
 function copiesOf(buffer: ArrayBufferLike): Copies | null {
@@ -153,11 +153,11 @@ export function copyOut(
   // buffer.
   if (at + count > to.length) throw new RangeError("a copy is longer than what it goes to");
   start += from.byteOffset;
-  if (to.buffer === ownBuffer) return copies.take(start, to.byteOffset + at, count);
+  if (to.buffer === localBuffer) return copies.take(start, to.byteOffset + at, count);
   for (let done = 0; done < count; done += STEP_BYTES) {
     const step = Math.min(STEP_BYTES, count - done);
     copies.take(start + done, 0, step);
-    to.set(step === STEP_BYTES ? passing : passing.subarray(0, step), at + done);
+    to.set(step === STEP_BYTES ? bounce : bounce.subarray(0, step), at + done);
   }
 }
 
@@ -179,10 +179,10 @@ export function copyIn(
   if (copies === null) return to.set(from.subarray(start, start + count), at);
   if (at + count > to.length) throw new RangeError("a copy is longer than what it goes to");
   at += to.byteOffset;
-  if (from.buffer === ownBuffer) return copies.put(from.byteOffset + start, at, count);
+  if (from.buffer === localBuffer) return copies.put(from.byteOffset + start, at, count);
   for (let done = 0; done < count; done += STEP_BYTES) {
     const step = Math.min(STEP_BYTES, count - done);
-    passing.set(from.subarray(start + done, start + done + step));
+    bounce.set(from.subarray(start + done, start + done + step));
     copies.put(0, at + done, step);
   }
 }

@@ -142,15 +142,15 @@ function writeUint64(high: number, low: number, into: Uint8Array, at: number): n
   let upper = Math.floor(number / PART), lower = number - upper * PART, digits = 1;
   for (let end = 10; end <= number; end *= 10) digits++;
   const last = at + digits;
-  let place = last - 1;
-  for (; place >= at && place > last - 1 - PART_DIGITS; place--) {
+  let position = last - 1;
+  for (; position >= at && position > last - 1 - PART_DIGITS; position--) {
     const rest = (lower / 10) | 0;
-    into[place] = 48 + lower - rest * 10;
+    into[position] = 48 + lower - rest * 10;
     lower = rest;
   }
-  for (; place >= at; place--) {
+  for (; position >= at; position--) {
     const rest = Math.floor(upper / 10);
-    into[place] = 48 + upper - rest * 10;
+    into[position] = 48 + upper - rest * 10;
     upper = rest;
   }
   return last;

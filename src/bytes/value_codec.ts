@@ -6,21 +6,21 @@
 import { COMPRESS_BYTES_MAX, COMPRESS_BYTES_MIN, COMPRESS_GAIN_MIN } from "../limits.ts";
 import { zstdCompressInto, zstdDecompressInto } from "../runtime/zstd_contexts.ts";
 
-const HEAD_BYTES = 4;
+const HEADER_BYTES = 4;
 /**
- * A value is not compressed if a sample has NOISE_KINDS_MIN distinct bytes, which text never has.
+ * A value is not compressed if a sample has NOISE_DISTINCT_BYTES_MIN distinct bytes, which text never has.
  */
 const SAMPLE_BYTES = 512;
-const NOISE_KINDS_MIN = 160;
+const NOISE_DISTINCT_BYTES_MIN = 160;
 /**
  * For a longer value, compress a prefix as a trial, because a failed attempt would waste 0.3 ms.
- * The whole value compresses better than the prefix, by about the factor WHOLE_TO_FIRST.
+ * The whole value compresses better than the prefix, by about the factor WHOLE_TO_TRIAL_RATIO.
  */
-const TRIED_FIRST_FROM_BYTES = 32_768;
-const TRIED_FIRST_BYTES = 4096;
-const WHOLE_TO_FIRST = 0.85;
+const TRIAL_FROM_BYTES = 32_768;
+const TRIAL_BYTES = 4096;
+const WHOLE_TO_TRIAL_RATIO = 0.85;
 
-const isMet = new Uint8Array(256);
+const isSeen = new Uint8Array(256);
 let scratch = new Uint8Array(0);
 
 /**
@@ -36,15 +36,15 @@ export function compressValue(
   if (isNoise(plain)) return null;
   const storedMax = Math.min(bytesMax, Math.floor(plainBytes * (1 - COMPRESS_GAIN_MIN)));
   if (scratch.length < storedMax) scratch = new Uint8Array(storedMax);
-  if (plainBytes > TRIED_FIRST_FROM_BYTES) {
-    const part = zstdCompressInto(plain.subarray(0, TRIED_FIRST_BYTES), scratch);
-    if (part < 0 || part / TRIED_FIRST_BYTES * WHOLE_TO_FIRST * plainBytes > storedMax) return null;
+  if (plainBytes > TRIAL_FROM_BYTES) {
+    const part = zstdCompressInto(plain.subarray(0, TRIAL_BYTES), scratch);
+    if (part < 0 || part / TRIAL_BYTES * WHOLE_TO_TRIAL_RATIO * plainBytes > storedMax) return null;
   }
-  const frameBytes = zstdCompressInto(plain, scratch.subarray(0, storedMax - HEAD_BYTES));
+  const frameBytes = zstdCompressInto(plain, scratch.subarray(0, storedMax - HEADER_BYTES));
   if (frameBytes < 0) return null;
-  const stored = new Uint8Array(HEAD_BYTES + frameBytes);
+  const stored = new Uint8Array(HEADER_BYTES + frameBytes);
   new DataView(stored.buffer).setUint32(0, plainBytes, true);
-  stored.set(scratch.subarray(0, frameBytes), HEAD_BYTES);
+  stored.set(scratch.subarray(0, frameBytes), HEADER_BYTES);
   return stored;
 }
 
@@ -56,29 +56,29 @@ export function expandValue(
   stored: Uint8Array,
   into?: Uint8Array<ArrayBuffer>,
 ): Uint8Array<ArrayBuffer> | null {
-  if (stored.length <= HEAD_BYTES) return null;
+  if (stored.length <= HEADER_BYTES) return null;
   const plainBytes = new DataView(stored.buffer, stored.byteOffset).getUint32(0, true);
   if (plainBytes < COMPRESS_BYTES_MIN || plainBytes > COMPRESS_BYTES_MAX) return null;
   // The spare byte detects a frame that is longer than its header claims.
   const plain = into !== undefined && into.length > plainBytes
     ? into.subarray(0, plainBytes + 1)
     : new Uint8Array(plainBytes + 1);
-  if (zstdDecompressInto(stored.subarray(HEAD_BYTES), plain) !== plainBytes) return null;
+  if (zstdDecompressInto(stored.subarray(HEADER_BYTES), plain) !== plainBytes) return null;
   return plain.subarray(0, plainBytes);
 }
 
 /** Whether a sample looks incompressible, like model weights or compressed data. Takes 0.5 µs. */
 function isNoise(bytes: Uint8Array): boolean {
-  isMet.fill(0);
+  isSeen.fill(0);
   // Use an odd stride, or an array of floats would be sampled at the same byte of each float.
   const step = Math.max(1, Math.floor(bytes.length / SAMPLE_BYTES)) | 1;
-  let kinds = 0;
+  let distinct = 0;
   for (let at = 0, seen = 0; seen < SAMPLE_BYTES && at < bytes.length; at += step, seen++) {
     const byte = bytes[at];
-    if (isMet[byte] === 0) {
-      isMet[byte] = 1;
-      kinds++;
+    if (isSeen[byte] === 0) {
+      isSeen[byte] = 1;
+      distinct++;
     }
   }
-  return kinds >= NOISE_KINDS_MIN;
+  return distinct >= NOISE_DISTINCT_BYTES_MIN;
 }

@@ -75,7 +75,7 @@ export const NOT_AUTHENTICATED_HELLO =
   "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time";
 export const NO_SUCH_CLIENT = "ERR No such client";
 export const UNBLOCKED = "UNBLOCKED client unblocked via CLIENT UNBLOCK";
-export const SOFT_END_TOO_LATE =
+export const SOFT_TTL_TOO_LONG =
   "ERR invalid expire time in 'set' command: the soft TTL must be shorter than the TTL";
 export const LEASE_TIME =
   "ERR LEASE must be a positive and WAIT a non-negative number of milliseconds";
@@ -111,7 +111,7 @@ export const OUT_OF_LONG_RANGE =
 export const NEGATIVE_EXPIRE = "ERR invalid expire time, must be >= 0";
 export const FIELDS_MISSING =
   "ERR Mandatory argument FIELDS is missing or not at the right position";
-export const FIELDS_NOT_COUNTED =
+export const NUMFIELDS_MISMATCH =
   "ERR The `numfields` parameter must match the number of arguments";
 export const NO_FIELDS = "ERR Number of fields must be a positive integer";
 export const NOT_A_FLOAT = "ERR value is not a valid float";
@@ -131,9 +131,9 @@ export const LCS_TOO_LARGE =
   "ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len";
 export const NX_WITH_XX = "ERR XX and NX options at the same time are not compatible";
 export const NX_WITH_GT_OR_LT = "ERR GT, LT, and/or NX options at the same time are not compatible";
-export const INCREMENT_OF_ONE = "ERR INCR option supports a single increment-element pair";
+export const INCR_SINGLE_PAIR = "ERR INCR option supports a single increment-element pair";
 export const NOT_A_NUMBER = "ERR resulting score is not a number (NaN)";
-export const LIMIT_OF_RANKS =
+export const LIMIT_WITH_RANKS =
   "ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX";
 export const LEX_WITH_SCORES =
   "ERR syntax error, WITHSCORES not supported in combination with BYLEX";
@@ -224,7 +224,7 @@ export function notWhileSubscribed(name: string): string {
 }
 
 export const NO_SCRIPT = "NOSCRIPT No matching script. Please use EVAL.";
-export const NO_SCRIPT_RUNS = "NOTBUSY No scripts in execution right now.";
+export const NOT_BUSY = "NOTBUSY No scripts in execution right now.";
 export const SCRIPT_HAS_WRITTEN =
   "UNKILLABLE Sorry the script already executed write commands against the dataset. You can either wait the script termination or kill the server in a hard way using the SHUTDOWN NOSAVE command.";
 export const KEYS_TOO_MANY = "ERR Number of keys can't be greater than number of args";

@@ -21,7 +21,7 @@ export function splitInline(batch: RequestBatch, start: number, end: number): nu
   const first = batch.argCount;
   let count = 0;
   let position = start;
-  let isKept = false;
+  let isSaved = false;
   while (true) {
     while (position < end && isSpace(bytes[position])) position++;
     if (position === end) return count;
@@ -37,8 +37,8 @@ export function splitInline(batch: RequestBatch, start: number, end: number): nu
       if (quote === 0) {
         if (byte === 32 || byte === 9 || byte === 10 || byte === 13) break;
         if (byte === DOUBLE_QUOTE || byte === SINGLE_QUOTE) {
-          if (!isKept) batch.keepLine(start, end);
-          isKept = true;
+          if (!isSaved) batch.saveLine(start, end);
+          isSaved = true;
           quote = byte;
           position++;
           continue;

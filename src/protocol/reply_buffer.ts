@@ -15,7 +15,7 @@ import {
 export const CHUNK_SLACK_BYTES = 8;
 
 /** Before a value that is sent in place, up to this many bytes are copied out to keep the chunk. */
-const HEAD_BYTES_MAX = 1024;
+const COPIED_PREFIX_BYTES_MAX = 1024;
 
 /** A reusable buffer with its view. */
 export interface Chunk {
@@ -194,7 +194,7 @@ export class ReplyBuffer {
 
   /** Appends a value to be sent in place. */
   pushSource(source: ValueSource): void {
-    if (this.position <= HEAD_BYTES_MAX) {
+    if (this.position <= COPIED_PREFIX_BYTES_MAX) {
       // Copy a short header out, because a pooled chunk per large value could add up to gigabytes.
       if (this.position > 0) {
         const chunk = createChunk(this.position);
@@ -230,8 +230,8 @@ export class ReplyBuffer {
     }
     while (start < end) {
       if (this.position === this.capacity) this.#grow(Math.min(end - start, LARGE_CHUNK_BYTES));
-      const room = Math.min(end - start, this.capacity - this.position);
-      const count = copyPiece(from, start, room, this.bytes, this.position);
+      const free = Math.min(end - start, this.capacity - this.position);
+      const count = copyPiece(from, start, free, this.bytes, this.position);
       this.position += count;
       start += count;
     }

@@ -1,5 +1,5 @@
 // Copying of strings and values into the reply buffer, by the fastest method for their length.
-import { encodeKept } from "../bytes/kept_text.ts";
+import { encodeLossless } from "../bytes/lossless_utf8.ts";
 import { copyFromShared } from "../bytes/shared_copy.ts";
 import { copyShort } from "../bytes/short_copy.ts";
 import type { ReplyBuffer } from "./reply_buffer.ts";
@@ -64,8 +64,8 @@ export function copyWords(
 
 /** Clamps a length from a lock-free read, which may be torn, so that it stays within the memory. */
 export function clampLength(words: Int32Array, start: number, lengthBytes: number): number {
-  const room = words.length * 4 - start;
-  return lengthBytes > room ? Math.max(room, 0) : lengthBytes < 0 ? 0 : lengthBytes;
+  const available = words.length * 4 - start;
+  return lengthBytes > available ? Math.max(available, 0) : lengthBytes < 0 ? 0 : lengthBytes;
 }
 
 /**
@@ -89,12 +89,12 @@ export function copyLineText(out: ReplyBuffer, text: string, extra: number): voi
       return;
     }
   }
-  const encoded = encodeKept(text.replace(LINE_BREAKS, " "));
+  const encoded = encodeLossless(text.replace(LINE_BREAKS, " "));
   out.write(encoded, 0, encoded.length);
   out.ensure(extra);
 }
 
-/** Encodes `text` as UTF-8, restoring any invalid bytes that `decodeKept()` preserved. */
+/** Encodes `text` as UTF-8, restoring any invalid bytes that `decodeLossless()` preserved. */
 export function utf8(text: string): Uint8Array {
-  return encodeKept(text);
+  return encodeLossless(text);
 }

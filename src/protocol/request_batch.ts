@@ -73,7 +73,7 @@ export class RequestBatch {
   /**
    * The originals of lines that were modified in place. A command that has to wait is parsed again.
    */
-  readonly #changed: { readonly at: number; readonly line: Uint8Array }[] = [];
+  readonly #savedLines: { readonly at: number; readonly line: Uint8Array }[] = [];
 
   /** Empties the batch and points it at a read buffer. */
   reset(bytes: Uint8Array, view: DataView): void {
@@ -87,17 +87,17 @@ export class RequestBatch {
     this.neededBytes = 0;
     this.openBulkArgument = -1;
     this.stagedArg = -1;
-    if (this.#changed.length > 0) this.#changed.length = 0;
+    if (this.#savedLines.length > 0) this.#savedLines.length = 0;
   }
 
   /** Saves the line `bytes[start..end)`. Call this before modifying it in place. */
-  keepLine(start: number, end: number): void {
-    this.#changed.push({ at: start, line: this.bytes.slice(start, end) });
+  saveLine(start: number, end: number): void {
+    this.#savedLines.push({ at: start, line: this.bytes.slice(start, end) });
   }
 
   /** Restores the saved lines from offset `from` on. */
   restoreLines(from: number): void {
-    for (const { at, line } of this.#changed) if (at >= from) this.bytes.set(line, at);
+    for (const { at, line } of this.#savedLines) if (at >= from) this.bytes.set(line, at);
   }
 
   /** Grows the argument arrays to at least `count` elements, keeping their contents. */

@@ -59,7 +59,7 @@ export function parseRequests(
  */
 function parseLine(batch: RequestBatch, from: number, to: number, limits: ParseLimits): number {
   const bytes = batch.bytes;
-  if (to - from >= 5 && isBrowser(bytes, from)) {
+  if (to - from >= 5 && isHttpRequest(bytes, from)) {
     batch.closeSilently = true;
     return -1;
   }
@@ -90,7 +90,7 @@ function parseLine(batch: RequestBatch, from: number, to: number, limits: ParseL
 }
 
 /** Whether the line starts with `POST ` or `Host:`, ignoring case. */
-function isBrowser(bytes: Uint8Array, at: number): boolean {
+function isHttpRequest(bytes: Uint8Array, at: number): boolean {
   const first = bytes[at] | 32;
   if (first !== 112 && first !== 104) return false;
   const last = bytes[at + 4];

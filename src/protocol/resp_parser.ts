@@ -15,7 +15,7 @@ const BULK_BYTES_MIN = 6;
  * Parsing fewer arguments than this again costs no more than the read itself. Beyond it, the parser
  * waits for a larger part of the request before it retries.
  */
-const PATIENT_ARGUMENTS = 1024;
+const REPARSED_ARGUMENTS_MAX = 1024;
 
 /** Redis's limits for unauthenticated clients. */
 const UNAUTHENTICATED_ARGUMENTS_MAX = 10;
@@ -23,7 +23,7 @@ const UNAUTHENTICATED_BULK_BYTES_MAX = 16_384;
 
 /** Negative results of the functions that parse lengths. */
 const LENGTH_NEGATIVE = -1;
-const LENGTH_MORE = -2;
+const LENGTH_INCOMPLETE = -2;
 const LENGTH_TOO_LONG = -3;
 const LENGTH_INVALID = -4;
 const LENGTH_FAILED = -5;
@@ -49,7 +49,7 @@ export function parseResp(
   let position = from + 4;
   if (count < 1 || count > 9 || position > to || count > limits.argumentsMax) {
     count = readCount(batch, from, to, limits);
-    if (count === LENGTH_MORE) return needMore(batch, from, to, to, 0, 0);
+    if (count === LENGTH_INCOMPLETE) return needMore(batch, from, to, to, 0, 0);
     if (count === LENGTH_FAILED) return -1;
     position = lengthEnd;
     if (count <= 0) return position;
@@ -86,7 +86,7 @@ export function parseResp(
     }
     if (length < 0 || start > to) {
       length = readBulkLength(batch, position, to, limits);
-      if (length === LENGTH_MORE) {
+      if (length === LENGTH_INCOMPLETE) {
         return needMore(batch, from, to, position, i, count - i);
       }
       if (length === LENGTH_FAILED) return -1;
@@ -131,7 +131,7 @@ export function parseResp(
 /** The slow path for the count after `*`. An empty request yields 0 or LENGTH_NEGATIVE. */
 function readCount(batch: RequestBatch, from: number, to: number, limits: ParseLimits): number {
   const count = readLength(batch.bytes, from, to, limits.inlineBytesMax);
-  if (count === LENGTH_MORE || count === LENGTH_NEGATIVE) return count;
+  if (count === LENGTH_INCOMPLETE || count === LENGTH_NEGATIVE) return count;
   if (count === LENGTH_TOO_LONG) failLength(batch, "too big mbulk count string");
   else if (count < 0) failLength(batch, "invalid multibulk length");
   else if (count > limits.argumentsMax) {
@@ -156,13 +156,13 @@ function readBulkLength(
   to: number,
   limits: ParseLimits,
 ): number {
-  if (from >= to) return LENGTH_MORE;
+  if (from >= to) return LENGTH_INCOMPLETE;
   const bytes = batch.bytes;
   if (bytes[from] !== DOLLAR) {
     return failLength(batch, `expected '$', got '${printable(bytes[from])}'`);
   }
   const length = readLength(bytes, from, to, limits.inlineBytesMax);
-  if (length >= 0 || length === LENGTH_MORE) return length;
+  if (length >= 0 || length === LENGTH_INCOMPLETE) return length;
   return failLength(
     batch,
     length === LENGTH_TOO_LONG ? "too big bulk count string" : "invalid bulk length",
@@ -177,8 +177,8 @@ function readBulkLength(
 function readLength(bytes: Uint8Array, from: number, to: number, lineBytesMax: number): number {
   const lineMax = Math.min(to, from + lineBytesMax + 1);
   const end = findByte(bytes, CR, from + 1, lineMax);
-  if (end < 0) return to - from > lineBytesMax ? LENGTH_TOO_LONG : LENGTH_MORE;
-  if (end + 2 > to) return LENGTH_MORE;
+  if (end < 0) return to - from > lineBytesMax ? LENGTH_TOO_LONG : LENGTH_INCOMPLETE;
+  if (end + 2 > to) return LENGTH_INCOMPLETE;
   if (bytes[end + 1] !== LF) return LENGTH_INVALID;
   const value = parseInteger(bytes, from + 1, end);
   if (value !== value) return LENGTH_INVALID;
@@ -204,7 +204,7 @@ function needMore(
   missing: number,
 ): number {
   let end = Math.max(endMin, to + 1);
-  if (parsed >= PATIENT_ARGUMENTS) {
+  if (parsed >= REPARSED_ARGUMENTS_MAX) {
     end = Math.max(end, Math.min(endMin + BULK_BYTES_MIN * missing, to + ((to - from) >> 3)));
   }
   batch.neededBytes = end - from;

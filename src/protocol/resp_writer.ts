@@ -45,7 +45,7 @@ const VERBATIM_FORMAT = "txt:";
 const DIGIT_LINE = 0x0a0d3000; // "?0\r\n", to which the type byte and the digit are added
 const TWO_DIGITS_HEAD = 0x0d303000; // "?00\r"
 /** The length of a header such as `$5\r\n`. */
-const SHORT_HEAD_BYTES = 4;
+const SHORT_HEADER_BYTES = 4;
 /**
  * Space for a header (type byte, integer, CRLF), a trailing CRLF, and word stores that overshoot.
  */
@@ -219,7 +219,7 @@ export class RespWriter implements ReplyWriter {
       return crlf(out, writeDouble(bytes, position + 1, value));
     }
     // Assume a one-digit length, and move the text if the length needs two.
-    const start = position + SHORT_HEAD_BYTES, end = writeDouble(bytes, start, value);
+    const start = position + SHORT_HEADER_BYTES, end = writeDouble(bytes, start, value);
     const length = end - start;
     if (length > 9) bytes.copyWithin(start + 1, start, end);
     header(out, DOLLAR, length);

@@ -25,12 +25,12 @@ interface TextDialect {
   readonly miss: string;
   readonly error: string;
   /** Whether an error includes its message. */
-  readonly tellsWhy: boolean;
+  readonly includesMessage: boolean;
 }
 
 export const TEXT_DIALECTS = {
-  "mem-kv": { miss: "(nil)", error: "ERROR", tellsWhy: true },
-  hld: { miss: "NOTFOUND", error: "ERROR", tellsWhy: false },
+  "mem-kv": { miss: "(nil)", error: "ERROR", includesMessage: true },
+  hld: { miss: "NOTFOUND", error: "ERROR", includesMessage: false },
 } as const satisfies Readonly<Record<string, TextDialect>>;
 
 /**
@@ -72,8 +72,8 @@ export class TextWriter implements ReplyWriter {
 
   error(text: string): void {
     this.out.errors.push(text);
-    const { error, tellsWhy } = this.dialect;
-    if (!tellsWhy) this.#text(error);
+    const { error, includesMessage } = this.dialect;
+    if (!includesMessage) this.#text(error);
     else if (text.startsWith(UNKNOWN_COMMAND)) this.#text(`${error}: Unknown command`);
     else {
       const why = text.startsWith(GENERIC_CODE) ? text.slice(GENERIC_CODE.length) : text;

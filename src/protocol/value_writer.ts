@@ -11,7 +11,7 @@ export class ErrorValue {
 }
 
 /** The header of an array or map. `elements` values follow it. */
-export class ArrayHead {
+export class ArrayHeader {
   constructor(readonly elements: number) {}
 }
 
@@ -28,7 +28,7 @@ export type ReplyValue =
   | Uint8Array<ArrayBuffer>
   | null
   | ErrorValue
-  | ArrayHead
+  | ArrayHeader
   | SourceValue;
 
 /** Collects a flat list, in which elements follow their header. `out` only records error texts. */
@@ -114,7 +114,7 @@ export class ValueWriter implements ReplyWriter {
   }
 
   array(count: number): void {
-    this.values.push(new ArrayHead(count));
+    this.values.push(new ArrayHeader(count));
   }
 
   push(count: number): void {
@@ -122,7 +122,7 @@ export class ValueWriter implements ReplyWriter {
   }
 
   map(count: number): void {
-    this.values.push(new ArrayHead(count * 2));
+    this.values.push(new ArrayHeader(count * 2));
   }
 
   set(count: number): void {
@@ -130,7 +130,7 @@ export class ValueWriter implements ReplyWriter {
   }
 
   pairs(count: number): void {
-    this.values.push(new ArrayHead(count * 2));
+    this.values.push(new ArrayHeader(count * 2));
   }
 
   pair(): void {}

@@ -27,7 +27,7 @@ const BLANK = 32;
 export function createBaseFunctions(lua: LuaMachine, real: number, plainNext: number): Library {
   const { api } = lua, random = new Random();
   /** Whether the table at `index` is a read-only proxy. If so, pushes the real table. */
-  const opens = (l: LuaState, index: number): boolean => {
+  const unwrapProxy = (l: LuaState, index: number): boolean => {
     if (api.lua_getmetatable(l, index) === 0) return false;
     api.lua_settop(l, -2);
     api.lua_rawgeti(l, REGISTRY, real);
@@ -50,17 +50,17 @@ export function createBaseFunctions(lua: LuaMachine, real: number, plainNext: nu
   const next: LuaFunction = (l) => {
     api.luaL_checktype(l, 1, TABLE);
     api.lua_settop(l, 2);
-    if (opens(l, 1)) api.lua_replace(l, 1);
+    if (unwrapProxy(l, 1)) api.lua_replace(l, 1);
     if (api.lua_next(l, 1) !== 0) return 2;
     api.lua_pushnil(l);
     return 1;
   };
-  const [openingNext] = lua.place([next]);
+  const [unwrappingNext] = lua.addFunctions([next]);
   return {
     next,
     pairs: (l) => {
       api.luaL_checktype(l, 1, TABLE);
-      if (opens(l, 1)) api.lua_pushcclosure(l, openingNext, 0);
+      if (unwrapProxy(l, 1)) api.lua_pushcclosure(l, unwrappingNext, 0);
       else api.lua_rawgeti(l, REGISTRY, plainNext);
       api.lua_pushvalue(l, 1);
       api.lua_pushnil(l);
@@ -74,7 +74,7 @@ export function createBaseFunctions(lua: LuaMachine, real: number, plainNext: nu
       api.luaL_checktype(l, 1, TABLE);
       api.luaL_checkany(l, 2);
       api.lua_settop(l, 2);
-      if (opens(l, 1)) api.lua_replace(l, 1);
+      if (unwrapProxy(l, 1)) api.lua_replace(l, 1);
       api.lua_rawget(l, 1);
       return 1;
     },
@@ -83,7 +83,7 @@ export function createBaseFunctions(lua: LuaMachine, real: number, plainNext: nu
       api.luaL_checkany(l, 2);
       api.luaL_checkany(l, 3);
       api.lua_settop(l, 3);
-      if (opens(l, 1)) lua.failRaw(l, READ_ONLY);
+      if (unwrapProxy(l, 1)) lua.failRaw(l, READ_ONLY);
       api.lua_rawset(l, 1);
       return 1;
     },
@@ -93,7 +93,7 @@ export function createBaseFunctions(lua: LuaMachine, real: number, plainNext: nu
       if (type !== NIL && type !== TABLE) {
         api.luaL_argerror(l, 2, lua.name("nil or table expected"));
       }
-      if (opens(l, 1)) lua.failRaw(l, READ_ONLY);
+      if (unwrapProxy(l, 1)) lua.failRaw(l, READ_ONLY);
       if (api.lua_getmetatable(l, 1) !== 0) {
         api.lua_getfield(l, -1, lua.name("__metatable"));
         if (api.lua_type(l, -1) !== NIL) lua.fail(l, "cannot change a protected metatable");

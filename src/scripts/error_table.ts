@@ -3,7 +3,7 @@ import type { LuaState } from "./lua_api.ts";
 import type { LuaMachine } from "./lua_machine.ts";
 
 /** Truncates an error or status at its first NUL, as Redis does by treating it as a C string. */
-export function beforeZero(text: string): string {
+export function truncateAtNul(text: string): string {
   const end = text.indexOf("\0");
   return end < 0 ? text : text.slice(0, end);
 }

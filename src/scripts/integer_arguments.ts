@@ -64,16 +64,16 @@ export function wrapIntegerArguments(lua: LuaMachine): void {
       lua: { memory: api.memory, table, tonumber: api.lua_tonumber },
       host: {
         original,
-        wide: wide === undefined ? original : lua.place([(l) => wide(lua, l, call)])[0],
+        wide: wide === undefined ? original : lua.addFunctions([(l) => wide(lua, l, call)])[0],
         first,
         last,
         countMin,
         isPosition: Number(isPosition),
       },
     });
-    const place = table.grow(1);
-    table.set(place, exports[wrapped.wrapper ?? "narrow"] as LuaFunction);
-    api.lua_pushcclosure(main, place, 0);
+    const tableIndex = table.grow(1);
+    table.set(tableIndex, exports[wrapped.wrapper ?? "narrow"] as LuaFunction);
+    api.lua_pushcclosure(main, tableIndex, 0);
     api.lua_setfield(main, -3, lua.name(name));
     api.lua_settop(main, 0);
   }

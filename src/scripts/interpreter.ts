@@ -4,7 +4,7 @@ import type { ReplyWriter } from "../protocol/reply_writer.ts";
 import type { RequestBatch } from "../protocol/request_batch.ts";
 import { SCRIPT_MEMORY_BYTES_KEPT_MAX } from "../limits.ts";
 import { createBaseFunctions } from "./base_functions.ts";
-import { beforeZero, pushErrorTable } from "./error_table.ts";
+import { pushErrorTable, truncateAtNul } from "./error_table.ts";
 import { FunctionLoader, type RegisteredFunction } from "./function_loader.ts";
 import { CjsonLibrary } from "./libraries/cjson.ts";
 import {
@@ -14,26 +14,26 @@ import {
   setConstants,
 } from "./library_opener.ts";
 import { GLOBALS, HOOK_COUNT, type LuaState, REGISTRY, TABLE } from "./lua_api.ts";
-import { BrokenMachine, LuaMachine } from "./lua_machine.ts";
+import { FatalLuaError, LuaMachine } from "./lua_machine.ts";
 import { createRedisFunctions, type ScriptHost, type ScriptState } from "./redis_functions.ts";
-import { ReplyMaker } from "./reply_maker.ts";
+import { LuaToReply } from "./lua_to_reply.ts";
 import { PLAIN_NAMES, SANDBOX } from "./sandbox.ts";
 
 /** Instructions between time checks: about a millisecond. */
-const STEPS_PER_LOOK = 100_000;
+const STEPS_PER_CHECK = 100_000;
 const FUNCTION_NAME = "@user_script";
-const EXPLAIN_PLACE = 1;
-const VALUES_PLACE = 2;
-const KEYS_PLACE = 3;
-const ARGV_PLACE = 4;
-const STACK_PLACES = 4;
+const ERROR_HANDLER_INDEX = 1;
+const GLOBALS_INDEX = 2;
+const KEYS_INDEX = 3;
+const ARGV_INDEX = 4;
+const RESERVED_SLOTS = 4;
 /**
  * Instructions granted to the error handler when the error is raised outside a hook, where Lua does
  * not suspend hooks.
  */
-const EXPLAIN_STEPS = 100;
+const ERROR_HANDLER_STEPS = 100;
 /** Stack slots reserved for raising an error inside one of Lua's own functions. */
-const ERROR_PLACES = 8;
+const ERROR_SLOTS = 8;
 const LOG_LEVELS = { LOG_DEBUG: 0, LOG_VERBOSE: 1, LOG_NOTICE: 2, LOG_WARNING: 3 };
 const PROPAGATION = { REPL_NONE: 0, REPL_AOF: 1, REPL_SLAVE: 2, REPL_REPLICA: 2, REPL_ALL: 3 };
 
@@ -73,14 +73,14 @@ export class Interpreter {
   readonly #lua: LuaMachine;
   readonly #host: ScriptHost;
   readonly #state: ScriptState = { version: 2, isRunning: false, isCalling: false };
-  readonly #maker: ReplyMaker;
+  readonly #toReply: LuaToReply;
   readonly #cjson: CjsonLibrary;
   readonly #hook: number;
-  #isEnding = false;
+  #isStopping = false;
   /** Registry references: the error handler, the cleanup function, and the table of globals. */
-  readonly #explain: number;
+  readonly #errorHandler: number;
   readonly #clean: number;
-  readonly #values: number;
+  readonly #globals: number;
   /** Registry references: the `redis` table, and the sandbox's `loading()` and `switch()`. */
   readonly #redis: number;
   readonly #loading: number;
@@ -100,10 +100,10 @@ export class Interpreter {
     const lua = this.#lua = new LuaMachine(module, () => host.memoryBytesMax);
     const { api, main } = lua;
     this.#host = host;
-    this.#maker = new ReplyMaker(lua);
+    this.#toReply = new LuaToReply(lua);
     this.#cjson = new CjsonLibrary(lua);
-    this.#hook = lua.placeHook((l) => this.#look(l));
-    lua.onLongCall = (l) => this.#look(l, EXPLAIN_STEPS);
+    this.#hook = lua.addHook((l) => this.#checkTimeLimit(l));
+    lua.onLongCall = (l) => this.#checkTimeLimit(l, ERROR_HANDLER_STEPS);
     openLuaLibraries(lua);
     api.lua_getfield(main, GLOBALS, lua.name("next"));
     const plainNext = lua.keep(main);
@@ -117,7 +117,7 @@ export class Interpreter {
     this.#switch = lua.keep(main);
     this.#loading = lua.keep(main);
     this.#clean = lua.keep(main);
-    this.#explain = lua.keep(main);
+    this.#errorHandler = lua.keep(main);
     // The stack now holds `globals` and `protect`. Add `redis` and the error handler to the
     // globals.
     api.lua_pushvalue(main, 1);
@@ -129,15 +129,15 @@ export class Interpreter {
     api.lua_pushvalue(main, -1);
     this.#redis = lua.keep(main);
     api.lua_setfield(main, -2, lua.name("redis"));
-    api.lua_rawgeti(main, REGISTRY, this.#explain);
+    api.lua_rawgeti(main, REGISTRY, this.#errorHandler);
     api.lua_setfield(main, -2, lua.name("__redis__err__handler"));
     api.lua_call(main, 1, 2);
     api.lua_replace(main, GLOBALS);
-    this.#values = lua.keep(main);
+    this.#globals = lua.keep(main);
     api.lua_settop(main, 0);
     this.#keysName = lua.name("KEYS");
     this.#argvName = lua.name("ARGV");
-    this.#watch(main, STEPS_PER_LOOK);
+    this.#setHook(main, STEPS_PER_CHECK);
   }
 
   get sizeBytes(): number {
@@ -152,7 +152,7 @@ export class Interpreter {
       if (lua.sizeBytes > SCRIPT_MEMORY_BYTES_KEPT_MAX) this.isSpent = true;
       return error ?? lua.keep(lua.main);
     } catch (error) {
-      return this.#lackOf(error);
+      return this.#handleFatalError(error);
     }
   }
 
@@ -167,7 +167,7 @@ export class Interpreter {
     try {
       return this.#loadLibrary(code);
     } catch (error) {
-      return `Error registering functions: ${this.#lackOf(error)}`;
+      return `Error registering functions: ${this.#handleFatalError(error)}`;
     }
   }
 
@@ -186,16 +186,16 @@ export class Interpreter {
     api.lua_rawgeti(main, REGISTRY, loading);
     api.lua_call(main, 1, 0);
     loader.begin();
-    const isWrong = api.lua_pcall(main, 0, 0, 0) !== 0, found = loader.end();
-    const text = !isWrong
+    const hasFailed = api.lua_pcall(main, 0, 0, 0) !== 0, found = loader.end();
+    const text = !hasFailed
       ? ""
       : api.lua_type(main, -1) === TABLE
       ? lua.textOf(main, -1, "err")
       : `ERR ${lua.text(main, -1)}`;
     api.lua_rawgeti(main, REGISTRY, show);
     api.lua_call(main, 0, 0);
-    this.#endWatch();
-    if (!isWrong) return found;
+    this.#resetHook();
+    if (!hasFailed) return found;
     for (const { callback } of found) this.drop(callback);
     return `Error registering functions: ${text}`;
   }
@@ -213,17 +213,17 @@ export class Interpreter {
     state.isRunning = true;
     state.version = 2;
     try {
-      let failure = traits.keepsArguments ? this.#runShort(script, args) : -1;
+      let failure = traits.keepsArguments ? this.#runWithReusedTables(script, args) : -1;
       if (failure < 0) {
         this.#setStack();
         this.#setArguments(args, isFunction);
         api.lua_rawgeti(main, REGISTRY, script);
         // Move the function below its two arguments.
         if (isFunction) api.lua_insert(main, -3);
-        failure = api.lua_pcall(main, isFunction ? 2 : 0, 1, EXPLAIN_PLACE);
+        failure = api.lua_pcall(main, isFunction ? 2 : 0, 1, ERROR_HANDLER_INDEX);
       }
       if (failure === 0) {
-        if (!this.#maker.reply(main, to, state.version, this.#host.replyBytesMax)) {
+        if (!this.#toReply.reply(main, to, state.version, this.#host.replyBytesMax)) {
           to.rewind();
           to.error(this.#host.replyTooLarge());
         }
@@ -233,13 +233,13 @@ export class Interpreter {
         api.lua_pcall(main, 0, 0, 0);
       }
     } catch (error) {
-      const lack = this.#lackOf(error);
+      const message = this.#handleFatalError(error);
       to.rewind();
-      to.error(`ERR Error running script ${name}, ${lack}`);
+      to.error(`ERR Error running script ${name}, ${message}`);
     }
     state.isRunning = false;
     this.#cjson.reset();
-    this.#endWatch();
+    this.#resetHook();
     if (lua.sizeBytes > SCRIPT_MEMORY_BYTES_KEPT_MAX) this.isSpent = true;
   }
 
@@ -251,16 +251,16 @@ export class Interpreter {
    */
   #setStack(): void {
     const { api, main } = this.#lua;
-    if (this.#hasStack) return api.lua_settop(main, STACK_PLACES);
+    if (this.#hasStack) return api.lua_settop(main, RESERVED_SLOTS);
     this.#hasStack = true;
     api.lua_settop(main, 0);
-    api.lua_rawgeti(main, REGISTRY, this.#explain);
-    api.lua_rawgeti(main, REGISTRY, this.#values);
+    api.lua_rawgeti(main, REGISTRY, this.#errorHandler);
+    api.lua_rawgeti(main, REGISTRY, this.#globals);
     this.#keysBefore = this.#othersBefore = 0;
-    for (const [place, name] of [[KEYS_PLACE, this.#keysName], [ARGV_PLACE, this.#argvName]]) {
+    for (const [index, name] of [[KEYS_INDEX, this.#keysName], [ARGV_INDEX, this.#argvName]]) {
       api.lua_createtable(main, 0, 0);
-      api.lua_pushvalue(main, place);
-      api.lua_setfield(main, VALUES_PLACE, name);
+      api.lua_pushvalue(main, index);
+      api.lua_setfield(main, GLOBALS_INDEX, name);
     }
   }
 
@@ -268,7 +268,7 @@ export class Interpreter {
    * Runs a script with the reused KEYS and ARGV. Returns the status of `lua_pcall()`, or a negative
    * number if the arguments are too long for this fast path.
    */
-  #runShort(script: number, { batch, first, keyCount, count }: ScriptArguments): number {
+  #runWithReusedTables(script: number, { batch, first, keyCount, count }: ScriptArguments): number {
     if (!this.#hasStack) this.#setStack();
     const keysBefore = this.#keysBefore, othersBefore = this.#othersBefore;
     const failure = this.#lua.runWith(
@@ -291,10 +291,10 @@ export class Interpreter {
   #setArguments({ batch, first, keyCount, count }: ScriptArguments, isFunction: boolean): void {
     const { api, main } = this.#lua;
     this.#pushArguments(batch, first, first + keyCount);
-    if (!isFunction) api.lua_setfield(main, VALUES_PLACE, this.#keysName);
+    if (!isFunction) api.lua_setfield(main, GLOBALS_INDEX, this.#keysName);
     this.#pushArguments(batch, first + keyCount, first + count);
     if (isFunction) return;
-    api.lua_setfield(main, VALUES_PLACE, this.#argvName);
+    api.lua_setfield(main, GLOBALS_INDEX, this.#argvName);
     // The next script must reinstall the reused tables.
     this.#hasStack = false;
   }
@@ -318,7 +318,7 @@ export class Interpreter {
       const text = lua.text(main, -1) ?? "execution failure";
       return to.error(`ERR Error running script ${name}, ${text.slice(0, 100)}`);
     }
-    const text = beforeZero(lua.textOf(main, -1, "err") ?? "ERR unknown error");
+    const text = truncateAtNul(lua.textOf(main, -1, "err") ?? "ERR unknown error");
     const source = lua.textOf(main, -1, "source");
     api.lua_getfield(main, -1, lua.name("line"));
     const line = lua.text(main, -1);
@@ -330,23 +330,23 @@ export class Interpreter {
    * Handles a JavaScript exception. If the interpreter ran out of stack or memory, marks it as
    * spent and returns the message. Anything else is a bug and is rethrown.
    */
-  #lackOf(error: unknown): string {
+  #handleFatalError(error: unknown): string {
     if (this.#state.isCalling) throw error;
-    const isLack = error instanceof RangeError || error instanceof WebAssembly.RuntimeError ||
-      error instanceof BrokenMachine;
-    if (!isLack) throw error;
+    const isFatal = error instanceof RangeError || error instanceof WebAssembly.RuntimeError ||
+      error instanceof FatalLuaError;
+    if (!isFatal) throw error;
     this.isSpent = true;
-    return error instanceof BrokenMachine ? "not enough memory" : "stack overflow";
+    return error instanceof FatalLuaError ? "not enough memory" : "stack overflow";
   }
 
   // ---- time limit ----
 
-  #endWatch(): void {
-    if (this.#isEnding) this.#watch(this.#lua.main, STEPS_PER_LOOK);
-    this.#isEnding = false;
+  #resetHook(): void {
+    if (this.#isStopping) this.#setHook(this.#lua.main, STEPS_PER_CHECK);
+    this.#isStopping = false;
   }
 
-  #watch(l: LuaState, steps: number): void {
+  #setHook(l: LuaState, steps: number): void {
     this.#lua.api.lua_sethook(l, this.#hook, HOOK_COUNT, steps);
   }
 
@@ -354,13 +354,13 @@ export class Interpreter {
    * Raises an error if the script must stop. From then on the hook fires after `stepsToNext`
    * instructions, because the script could catch the error with `pcall()`.
    */
-  #look(l: LuaState, stepsToNext = 1): void {
+  #checkTimeLimit(l: LuaState, stepsToNext = 1): void {
     const reason = this.#host.endReason();
     if (reason === null) return;
     // Do not reset a running count, or a loop that matches a pattern each time would never reach 0.
-    if (!this.#isEnding || stepsToNext === 1) this.#watch(l, stepsToNext);
-    this.#isEnding = true;
-    this.#lua.api.lua_checkstack(l, ERROR_PLACES);
+    if (!this.#isStopping || stepsToNext === 1) this.#setHook(l, stepsToNext);
+    this.#isStopping = true;
+    this.#lua.api.lua_checkstack(l, ERROR_SLOTS);
     pushErrorTable(this.#lua, l, reason);
     this.#lua.api.lua_error(l);
   }

@@ -23,17 +23,17 @@ export function openLuaLibraries(lua: LuaMachine): void {
     ["debug", api.luaopen_debug],
   ];
   for (const [name, open] of openers) {
-    const place = table.grow(1);
-    table.set(place, open);
-    api.lua_pushcclosure(main, place, 0);
+    const tableIndex = table.grow(1);
+    table.set(tableIndex, open);
+    api.lua_pushcclosure(main, tableIndex, 0);
     lua.pushText(main, name);
     api.lua_call(main, 1, 0);
   }
   api.lua_getfield(main, GLOBALS, lua.name("string"));
   api.lua_getfield(main, -1, lua.name("find"));
-  const place = table.grow(1);
-  table.set(place, createTextSearch(lua, api.lua_tocfunction(main, -1)));
-  api.lua_pushcclosure(main, place, 0);
+  const tableIndex = table.grow(1);
+  table.set(tableIndex, createTextSearch(lua, api.lua_tocfunction(main, -1)));
+  api.lua_pushcclosure(main, tableIndex, 0);
   api.lua_setfield(main, -3, lua.name("find"));
   api.lua_settop(main, 0);
   wrapIntegerArguments(lua);
@@ -67,8 +67,8 @@ export function pushHostLibraries(lua: LuaMachine, base: Library, cjson: CjsonLi
 export function pushLibrary(lua: LuaMachine, library: Library): void {
   const { api, main } = lua, names = Object.keys(library);
   api.lua_createtable(main, 0, 0);
-  lua.place(Object.values(library)).forEach((place, i) => {
-    api.lua_pushcclosure(main, place, 0);
+  lua.addFunctions(Object.values(library)).forEach((tableIndex, i) => {
+    api.lua_pushcclosure(main, tableIndex, 0);
     api.lua_setfield(main, -2, lua.name(names[i]));
   });
 }

@@ -24,7 +24,7 @@ export const MATCH_COROUTINE_AT = 8;
 /** The function index of `LONG_CALL`. */
 const LONG_CALL_NUMBER = 18;
 
-interface Watched {
+interface PatchedFunction {
   /** The function's index in the code section, and the expected size of its body. */
   readonly number: number;
   readonly bytes: number;
@@ -33,7 +33,7 @@ interface Watched {
 }
 
 /** `lua_lessthan()` and `match()` from `lstrlib.c`, in the order of the code section. */
-const WATCHED: readonly Watched[] = [
+const PATCHED: readonly PatchedFunction[] = [
   { number: 19, bytes: 424, argument: [0x20, 0, 0x41, IS_COROUTINE, 0x72] }, // local.get, i32.const, i32.or
   { number: 375, bytes: 2883, argument: [0x20, 0] }, // local.get
 ];
@@ -42,7 +42,7 @@ const HEADER_BYTES = 8;
 const CODE_SECTION = 10;
 
 /** `left--; if (left === 0) host(argument);` */
-function counting(argument: readonly number[]): Uint8Array {
+function counterCode(argument: readonly number[]): Uint8Array {
   return Uint8Array.from([
     ...[0x41, CALLS_LEFT_AT, 0x41, CALLS_LEFT_AT, 0x28, 2, 0], // i32.const, i32.const, i32.load
     ...[0x41, 1, 0x6b, 0x36, 2, 0], // i32.const, i32.sub, i32.store
@@ -52,14 +52,14 @@ function counting(argument: readonly number[]): Uint8Array {
 }
 
 /** Returns Lua's module with the counters patched in. */
-export function watchLongCalls(module: Uint8Array): Uint8Array<ArrayBuffer> {
+export function patchLongCalls(module: Uint8Array): Uint8Array<ArrayBuffer> {
   const reader = new Reader(module, HEADER_BYTES);
   while (reader.at < module.length) {
     const start = reader.at, isCode = module[reader.at++] === CODE_SECTION;
     const length = reader.number(), content = reader.at;
     reader.at = content + length;
     if (!isCode) continue;
-    const code = countedCode(module.subarray(content, reader.at));
+    const code = patchCodeSection(module.subarray(content, reader.at));
     return joinBytes([
       module.subarray(0, start + 1),
       Uint8Array.from(unsigned(code.length)),
@@ -70,23 +70,23 @@ export function watchLongCalls(module: Uint8Array): Uint8Array<ArrayBuffer> {
   throw new Error("this build of Lua has no code");
 }
 
-function countedCode(code: Uint8Array): Uint8Array {
+function patchCodeSection(code: Uint8Array): Uint8Array {
   const reader = new Reader(code, 0), parts: Uint8Array[] = [];
   reader.number();
   let number = 0, from = 0;
-  for (const watched of WATCHED) {
-    for (; number < watched.number; number++) {
+  for (const patched of PATCHED) {
+    for (; number < patched.number; number++) {
       const length = reader.number();
       reader.at += length;
     }
     const start = reader.at, length = reader.number(), body = reader.at;
-    if (length !== watched.bytes) throw new Error(`this build of Lua is unknown: ${length} bytes`);
+    if (length !== patched.bytes) throw new Error(`this build of Lua is unknown: ${length} bytes`);
     // Skip the declarations of the local variables.
     for (let kinds = reader.number(); kinds > 0; kinds--) {
       reader.number();
       reader.at++;
     }
-    const added = counting(watched.argument);
+    const added = counterCode(patched.argument);
     parts.push(
       code.subarray(from, start),
       Uint8Array.from(unsigned(length + added.length)),

@@ -56,7 +56,7 @@ export interface LuaApi {
   lua_objlen(l: LuaState, index: number): number;
   lua_pcall(l: LuaState, argumentCount: number, resultCount: number, handler: number): number;
   lua_pushboolean(l: LuaState, value: number): void;
-  lua_pushcclosure(l: LuaState, place: number, upvalues: number): void;
+  lua_pushcclosure(l: LuaState, tableIndex: number, upvalues: number): void;
   lua_pushlightuserdata(l: LuaState, pointer: number): void;
   lua_pushlstring(l: LuaState, text: number, bytes: number): void;
   lua_pushnil(l: LuaState): void;

@@ -5,7 +5,7 @@
 // function that catches exceptions must rethrow those that it does not recognize.
 import { copyShort } from "../bytes/short_copy.ts";
 import type { RequestBatch } from "../protocol/request_batch.ts";
-import { decodeKept, encodeKept } from "../bytes/kept_text.ts";
+import { decodeLossless, encodeLossless } from "../bytes/lossless_utf8.ts";
 import {
   ALL_RESULTS,
   type LuaApi,
@@ -56,7 +56,7 @@ const JUMP = Infinity;
 type Function2 = (a: number, b: number) => void;
 
 /** The interpreter cannot be used again, because an allocation or an unprotected call failed. */
-export class BrokenMachine extends Error {}
+export class FatalLuaError extends Error {}
 
 export class LuaMachine {
   readonly api: LuaApi;
@@ -90,10 +90,10 @@ export class LuaMachine {
     Object.assign(imports.env, {
       // With WebAssembly exceptions instead, a script error takes twice as long and nothing is
       // faster.
-      invoke_vii: (place: number, a: number, b: number): void => {
+      invoke_vii: (tableIndex: number, a: number, b: number): void => {
         const { api } = this, stack = api.stackSave();
         try {
-          (called[place] ??= api.__indirect_function_table.get(place) as Function2)(a, b);
+          (called[tableIndex] ??= api.__indirect_function_table.get(tableIndex) as Function2)(a, b);
         } catch (error) {
           if (error !== JUMP) throw error;
           api.stackRestore(stack);
@@ -116,7 +116,7 @@ export class LuaMachine {
         return 0;
       },
       exit: (): never => {
-        throw new BrokenMachine("unprotected error in a call to Lua");
+        throw new FatalLuaError("unprotected error in a call to Lua");
       },
     });
     this.api = new WebAssembly.Instance(module, imports).exports as unknown as LuaApi;
@@ -157,17 +157,17 @@ export class LuaMachine {
   // ---- into Lua ----
 
   /** Adds functions to the WebAssembly table. Returns their indexes, for `lua_pushcclosure()`. */
-  place(functions: readonly LuaFunction[]): number[] {
+  addFunctions(functions: readonly LuaFunction[]): number[] {
     const table = this.api.__indirect_function_table, first = table.grow(functions.length);
     wrapFunctions(functions).forEach((each, i) => table.set(first + i, each));
     return functions.map((_, i) => first + i);
   }
 
   /** Adds a hook to the WebAssembly table. Returns its index, for `lua_sethook()`. */
-  placeHook(hook: (l: LuaState) => void): number {
-    const table = this.api.__indirect_function_table, place = table.grow(1);
-    table.set(place, wrapFunctions([hook], true)[0]);
-    return place;
+  addHook(hook: (l: LuaState) => void): number {
+    const table = this.api.__indirect_function_table, tableIndex = table.grow(1);
+    table.set(tableIndex, wrapFunctions([hook], true)[0]);
+    return tableIndex;
   }
 
   push(l: LuaState, from: Uint8Array, start = 0, end: number = from.length): void {
@@ -231,7 +231,7 @@ export class LuaMachine {
   }
 
   pushText(l: LuaState, text: string): void {
-    this.push(l, encodeKept(text));
+    this.push(l, encodeLossless(text));
   }
 
   /** Interns a constant, such as a field name or message, as a C string that is never freed. */
@@ -240,7 +240,7 @@ export class LuaMachine {
     if (at === undefined) {
       const encoded = encoder.encode(text);
       at = this.api.malloc(encoded.length + 1);
-      if (at === 0) throw new BrokenMachine("not enough memory");
+      if (at === 0) throw new FatalLuaError("not enough memory");
       this.bytes.set(encoded, at);
       this.bytes[at + encoded.length] = 0;
       this.#names.set(text, at);
@@ -318,7 +318,7 @@ export class LuaMachine {
     if (at === 0) return null;
     // Most status replies are "OK", which needs no decoding.
     if (length === 2 && bytes[at] === LETTER_O && bytes[at + 1] === LETTER_K) return "OK";
-    return decodeKept(bytes.subarray(at, at + length));
+    return decodeLossless(bytes.subarray(at, at + length));
   }
 
   /** Returns field `name` of the table at `index`, or null if it is not a string. */
@@ -353,10 +353,10 @@ export class LuaMachine {
   /** Runs trusted source text, replacing its arguments on the stack with its results. */
   run(text: string, name: string, argumentCount: number): void {
     const { api, main } = this, error = this.compile(main, encoder.encode(text), name);
-    if (error !== null) throw new BrokenMachine(error);
+    if (error !== null) throw new FatalLuaError(error);
     api.lua_insert(main, -argumentCount - 1);
     if (api.lua_pcall(main, argumentCount, ALL_RESULTS, 0) !== 0) {
-      throw new BrokenMachine(this.text(main, -1) ?? "");
+      throw new FatalLuaError(this.text(main, -1) ?? "");
     }
   }
 

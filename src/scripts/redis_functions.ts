@@ -4,7 +4,7 @@ import { INTEGER_BYTES_MAX, writeInteger } from "../bytes/number_format.ts";
 import { sha1Hex } from "../bytes/digest.ts";
 import type { ReplyWriter } from "../protocol/reply_writer.ts";
 import { RequestBatch, STYLE_RESP } from "../protocol/request_batch.ts";
-import { beforeZero, failWithTable, pushErrorTable } from "./error_table.ts";
+import { failWithTable, pushErrorTable, truncateAtNul } from "./error_table.ts";
 import type { Library } from "./libraries/library.ts";
 import { type LuaState, NUMBER, STRING } from "./lua_api.ts";
 import {
@@ -14,7 +14,7 @@ import {
   TYPE_AT,
   VALUE_BYTES,
 } from "./lua_machine.ts";
-import { ReplyReader } from "./reply_reader.ts";
+import { ReplyToLua } from "./reply_to_lua.ts";
 
 /**
  * For integers below this, Lua's own number formatting produces the digits that commands expect.
@@ -65,7 +65,7 @@ export function createRedisFunctions(
   host: ScriptHost,
   state: ScriptState,
 ): Library {
-  const { api } = lua, reader = new ReplyReader(lua), batch = new RequestBatch();
+  const { api } = lua, reader = new ReplyToLua(lua), batch = new RequestBatch();
   batch.commandArg[0] = 0;
   batch.commandStyle[0] = STYLE_RESP;
 
@@ -75,7 +75,7 @@ export function createRedisFunctions(
     }
   };
   /** Converts the number at `index` to a string in place. Returns false if it is not a number. */
-  const becomesString = (l: LuaState, index: number): boolean => {
+  const convertNumber = (l: LuaState, index: number): boolean => {
     if (api.lua_type(l, index) !== NUMBER) return false;
     const value = api.lua_tonumber(l, index);
     if (Number.isInteger(value) && Math.abs(value) < SHORT_NUMBER_END && value !== 0) {
@@ -90,7 +90,7 @@ export function createRedisFunctions(
    * Loads the arguments on the stack into `batch` as one command. Returns an error message, or
    * null.
    */
-  const gather = (l: LuaState): string | null => {
+  const loadCommand = (l: LuaState): string | null => {
     const count = (lua.topAt(l) - lua.firstAt(l)) / VALUE_BYTES;
     if (count === 0) return "Please specify at least one argument for this redis lib call";
     batch.reserveArguments(count);
@@ -98,7 +98,7 @@ export function createRedisFunctions(
     let end = 0;
     for (let i = 0; i < count; i++) {
       const at = lua.firstAt(l) + i * VALUE_BYTES;
-      if (lua.words[(at + TYPE_AT) >> 2] !== STRING && !becomesString(l, i + 1)) {
+      if (lua.words[(at + TYPE_AT) >> 2] !== STRING && !convertNumber(l, i + 1)) {
         return "Lua redis lib command arguments must be strings or integers";
       }
       const { words } = lua, string = words[at >> 2];
@@ -116,24 +116,25 @@ export function createRedisFunctions(
   const call = (l: LuaState, raises: boolean): number => {
     if (!state.isRunning) requireRunning(l, "redis.call/pcall");
     let isError: boolean;
-    const problem = gather(l);
+    const problem = loadCommand(l);
     if (problem !== null) {
       pushErrorTable(lua, l, `ERR ${problem}`);
       isError = true;
     } else {
       host.replies.useVersion(state.version);
       state.isCalling = true;
-      const refusal = host.call(batch);
+      const rejection = host.call(batch);
       state.isCalling = false;
-      if (refusal === null) isError = reader.take(l, host.replies);
+      if (rejection === null) isError = reader.take(l, host.replies);
       else {
-        pushErrorTable(lua, l, refusal, true);
+        pushErrorTable(lua, l, rejection, true);
         isError = true;
       }
     }
     return isError && raises ? api.lua_error(l) : 1;
   };
-  const only = (l: LuaState): boolean => api.lua_gettop(l) === 1 && api.lua_type(l, 1) === STRING;
+  const hasOneString = (l: LuaState): boolean =>
+    api.lua_gettop(l) === 1 && api.lua_type(l, 1) === STRING;
 
   return {
     call: (l) => call(l, true),
@@ -144,15 +145,15 @@ export function createRedisFunctions(
       return 1;
     },
     error_reply: (l) => {
-      if (!only(l)) pushErrorTable(lua, l, "ERR wrong number or type of arguments");
+      if (!hasOneString(l)) pushErrorTable(lua, l, "ERR wrong number or type of arguments");
       else {
-        const text = beforeZero(lua.text(l, 1)!).replace(/^-/, "");
+        const text = truncateAtNul(lua.text(l, 1)!).replace(/^-/, "");
         pushErrorTable(lua, l, text.includes(" ") ? text : `ERR ${text}`);
       }
       return 1;
     },
     status_reply: (l) => {
-      if (!only(l)) pushErrorTable(lua, l, "ERR wrong number or type of arguments");
+      if (!hasOneString(l)) pushErrorTable(lua, l, "ERR wrong number or type of arguments");
       else {
         api.lua_createtable(l, 0, 0);
         api.lua_pushvalue(l, 1);
@@ -206,7 +207,7 @@ export function createRedisFunctions(
     },
     acl_check_cmd: (l) => {
       requireRunning(l, "redis.acl_check_cmd");
-      const problem = gather(l);
+      const problem = loadCommand(l);
       if (problem !== null) failWithTable(lua, l, problem);
       if (!host.isCommand(batch)) {
         failWithTable(lua, l, "Invalid command passed to redis.acl_check_cmd()");

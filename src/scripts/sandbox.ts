@@ -25,14 +25,14 @@ for name, value in pairs({
 }) do base[name] = value end
 math.random, math.randomseed = host.base.random, host.base.randomseed
 for _, name in pairs({ "string", "table", "math", "coroutine" }) do base[name] = protect(_G[name]) end
--- Options end with their script, so there is no need for several.
+-- Options are reset after each script, so one instance suffices.
 host.libraries.cjson.new = function() return base.cjson end
 for name, library in pairs(host.libraries) do base[name] = protect(library) end
 
 local strings = getmetatable("")
 strings.__metatable = protect({ __index = base.string })
 
--- A table of globals, and the empty one that shows it.
+-- Returns a table of globals and its read-only proxy.
 local function globals(more)
   local values = {}
   for name, value in pairs(base) do values[name] = value end
@@ -44,7 +44,7 @@ local function globals(more)
   return values, empty
 end
 
--- Errors become tables that say where they were raised.
+-- The error handler. Converts an error to a table with its source and line.
 local function explain(err)
   local at = debug.getinfo(2, "nSl")
   if at and at.what == "C" then at = debug.getinfo(3, "nSl") end
@@ -56,14 +56,14 @@ local function explain(err)
   return err
 end
 
--- The table of globals while a library of functions is loaded: it has nothing but \`redis\`, which Valkey calls \`server\`.
+-- The globals while a function library loads: only \`redis\`, which Valkey calls \`server\`.
 local function loading(redis)
   local missing = { __index = host.base.missing }
   local api = protect(setmetatable(redis, missing))
   return setmetatable({ redis = api, server = api }, missing)
 end
 
--- What functions see as their globals, which \`show\` changes.
+-- Returns the globals of functions, and \`show\`, which redirects them to another table.
 local function switch(values)
   local globals, empty = globals(values)
   local shows = { __index = globals, __newindex = host.base.refuse, __metatable = false }
@@ -74,7 +74,7 @@ local function switch(values)
   return globals._G, show
 end
 
--- Takes out what was written past the metatables, by functions such as table.insert.
+-- Removes values that functions such as table.insert wrote into the proxies.
 local function clean()
   for _, empty in pairs(shown) do
     for key in next, empty do rawset(empty, key, nil) end

@@ -23,7 +23,7 @@ export interface ScriptAnalysis {
 const SHARED =
   /^(?:_G|redis|server|os|string|table|math|coroutine|cjson|cmsgpack|struct|bit|getmetatable|load|loadstring)$/;
 /** Names through which a script could alias `redis` or KEYS, or reach keys of another database. */
-const HIDING = /^(?:_G|getmetatable|load|loadstring|rawget|rawset|coroutine)$/;
+const ALIASING = /^(?:_G|getmetatable|load|loadstring|rawget|rawset|coroutine)$/;
 const ARGUMENTS = /^(?:KEYS|ARGV)$/;
 /** Functions that read all of KEYS without modifying it. `pairs` and `ipairs` also return it. */
 const READS_KEYS = /^(?:ipairs|unpack|pairs)$/;
@@ -108,7 +108,7 @@ class KeyReader {
     this.#findKeyNames();
     return tokens.every(({ kind, text }, i) => {
       if (kind !== "name" || isField(tokens, i)) return true;
-      if (HIDING.test(text)) return false;
+      if (ALIASING.test(text)) return false;
       if (text === "KEYS") return this.#isRead(i);
       if (text !== "redis" && text !== "server") return true;
       if (!this.#is(i + 1, ".")) return false;
@@ -120,7 +120,7 @@ class KeyReader {
   keepsArguments(): boolean {
     return this.#tokens.every(({ kind, text }, i) => {
       if (kind !== "name" || isField(this.#tokens, i)) return true;
-      return ARGUMENTS.test(text) ? this.#isRead(i) : !HIDING.test(text);
+      return ARGUMENTS.test(text) ? this.#isRead(i) : !ALIASING.test(text);
     });
   }
 

@@ -9,14 +9,14 @@ const MAGIC_CHARACTERS = "^$*+?.([%-";
 const IS_MAGIC = new Uint8Array(256);
 for (const character of MAGIC_CHARACTERS) IS_MAGIC[character.charCodeAt(0)] = 1;
 /** Bytes compared between time checks: about 10 ms. */
-const BYTES_PER_LOOK = 10_000_000;
+const BYTES_PER_CHECK = 10_000_000;
 
 /**
- * Returns the replacement for `string.find`. `place` is the original's index in the function table.
+ * Returns the replacement for `string.find`. `tableIndex` is the original's index in the function table.
  */
-export function createTextSearch(lua: LuaMachine, place: number): LuaFunction {
+export function createTextSearch(lua: LuaMachine, tableIndex: number): LuaFunction {
   const { api } = lua;
-  const plainFind = api.__indirect_function_table.get(place) as LuaFunction;
+  const plainFind = api.__indirect_function_table.get(tableIndex) as LuaFunction;
   const search = (l: LuaState): number => {
     const textAt = lua.at(l, 1), textBytes = lua.length, soughtAt = lua.at(l, 2);
     const soughtBytes = lua.length;
@@ -24,7 +24,7 @@ export function createTextSearch(lua: LuaMachine, place: number): LuaFunction {
     if (!isPlain) return plainFind(l);
     const asked = optionalLong(api, l, 3, 1), from = asked < 0 ? asked + textBytes + 1 : asked;
     const last = textAt + textBytes - soughtBytes;
-    let bytesLeft = BYTES_PER_LOOK;
+    let bytesLeft = BYTES_PER_CHECK;
     for (let at = textAt + Math.max(from - 1, 0); at <= last; at++) {
       // Reload the view, because the memory may have grown during a time check.
       const { bytes } = lua;
@@ -32,7 +32,7 @@ export function createTextSearch(lua: LuaMachine, place: number): LuaFunction {
       while (same < soughtBytes && bytes[at + same] === bytes[soughtAt + same]) {
         same++;
         if (--bytesLeft > 0) continue;
-        bytesLeft = BYTES_PER_LOOK;
+        bytesLeft = BYTES_PER_CHECK;
         lua.onLongCall(l);
       }
       if (same === soughtBytes) {
@@ -44,11 +44,11 @@ export function createTextSearch(lua: LuaMachine, place: number): LuaFunction {
     api.lua_pushnil(l);
     return 1;
   };
-  const [searched] = lua.place([search]), table = api.__indirect_function_table;
+  const [searched] = lua.addFunctions([search]), table = api.__indirect_function_table;
   const code = Uint8Array.from(atob(TEXT_SEARCH_CODE), (each) => each.charCodeAt(0));
   const { exports } = new WebAssembly.Instance(new WebAssembly.Module(code), {
     lua: { ...api },
-    host: { place, search: table.get(searched)! },
+    host: { place: tableIndex, search: table.get(searched)! },
   });
   return exports.find as LuaFunction;
 }

@@ -1,5 +1,5 @@
 // Nodes of a cluster within a test: their memory, rings and engines are real, the logs are lists, and messages are calls.
-import { listedBytes } from "../../src/bytes/listed_bytes.ts";
+import { listedBytes } from "../../src/bytes/length_prefixed.ts";
 import { TrackingInvalidator } from "../../src/cluster/replication/tracking_invalidator.ts";
 import { ReplicaStore } from "../../src/cluster/replication/replica_store.ts";
 import {

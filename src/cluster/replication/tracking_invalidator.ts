@@ -1,5 +1,5 @@
 // Sends a replica's workers the keys that the log changes, for client-side caching.
-import { listBytes } from "../../bytes/listed_bytes.ts";
+import { listBytes } from "../../bytes/length_prefixed.ts";
 
 /** A longer backlog is replaced by an invalidation of all keys. */
 const WAITING_BYTES_MAX = 2 ** 20;

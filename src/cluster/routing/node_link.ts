@@ -1,5 +1,5 @@
 // Connects a worker to the other nodes. Loaded only in a cluster.
-import { listedBytes } from "../../bytes/listed_bytes.ts";
+import { listedBytes } from "../../bytes/length_prefixed.ts";
 import { renewSessions } from "../../commands/connection/user_answers.ts";
 import type { Config } from "../../config/config.ts";
 import type { Engine } from "../../engine/engine.ts";

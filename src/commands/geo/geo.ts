@@ -3,7 +3,7 @@ import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_comm
 import type { CommandContext } from "../context/context.ts";
 import { SYNTAX } from "../../protocol/error_replies.ts";
 import { CHANGED, changeScores, NX, XX } from "../sorted_sets/sorted_sets.ts";
-import { cellAt, geohashOf, positionOf, scoreOf, STEPS_MAX } from "./cells.ts";
+import { cellAt, geohashOf, positionOf, scoreOf, STEPS_MAX } from "./geohash.ts";
 import { readPosition, readUnit, replyDistance, replyPosition } from "./geo_arguments.ts";
 import { distanceBetween } from "./search_area.ts";
 

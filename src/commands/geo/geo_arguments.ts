@@ -3,7 +3,7 @@ import { parseDouble } from "../../bytes/double_text.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { CommandContext } from "../context/context.ts";
 import { BAD_UNIT, NOT_A_FLOAT } from "../../protocol/error_replies.ts";
-import { LATITUDE_MAX, LONGITUDE_MAX, type Position } from "./cells.ts";
+import { LATITUDE_MAX, LONGITUDE_MAX, type Position } from "./geohash.ts";
 
 const UNITS: readonly (readonly [name: string, metres: number])[] = [
   ["M", 1],

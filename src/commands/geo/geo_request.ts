@@ -13,7 +13,7 @@ import {
   SYNTAX,
 } from "../../protocol/error_replies.ts";
 import { argPosition } from "../strings/string_ranges.ts";
-import { type Position, positionOf } from "./cells.ts";
+import { type Position, positionOf } from "./geohash.ts";
 import { readNumber, readPosition, readUnit } from "./geo_arguments.ts";
 import { polygonArea, SearchArea } from "./search_area.ts";
 
@@ -55,7 +55,7 @@ interface Shape {
  * first. Returns null after replying with an error.
  */
 export function readSearch(c: CommandContext, form: SearchForm): SearchRequest | null {
-  const { center, source, mayStore } = form, isThere = c.sortedSet.exists;
+  const { center, source, mayStore } = form, exists = c.sortedSet.exists;
   const isStore = source === 2;
   let from: Position | null = null, shape: Shape | null = null, hasMember = false;
   let hasDistance = false, hasHash = false, hasPosition = false, isAny = false;
@@ -72,7 +72,7 @@ export function readSearch(c: CommandContext, form: SearchForm): SearchRequest |
     i = 6;
   } else if (center === "member") {
     i = 5;
-    if (isThere) {
+    if (exists) {
       from = positionOfMember(c, 2);
       shape = from === null ? null : readCircle(c, 3);
       if (shape === null) return null;
@@ -99,7 +99,7 @@ export function readSearch(c: CommandContext, form: SearchForm): SearchRequest |
     else if (isByOptions && c.argIs(i, "FROMMEMBER") && left >= 1 && (from === null || hasMember)) {
       hasMember = true;
       i++;
-      if (!isThere) continue;
+      if (!exists) continue;
       from = positionOfMember(c, i);
       if (from === null) return null;
     } else if (isByOptions && c.argIs(i, "FROMLONLAT") && left >= 2 && !hasMember) {
@@ -133,9 +133,9 @@ export function readSearch(c: CommandContext, form: SearchForm): SearchRequest |
     return fail(`ERR exactly one of BYRADIUS and BYBOX can be specified for ${name}`);
   }
   if (isAny && count === 0) return fail(ANY_WITHOUT_COUNT);
-  const area = polygon !== null && isThere
+  const area = polygon !== null && exists
     ? polygonArea(polygon)
-    : from === null || shape === null || !isThere
+    : from === null || shape === null || !exists
     ? null
     : new SearchArea(from, shape.isCircle, shape.width, shape.height, shape.unit);
   // COUNT without an order returns the nearest members.

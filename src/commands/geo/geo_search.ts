@@ -13,34 +13,34 @@ import { inTurns } from "../context/turns.ts";
 import { replyTooLarge } from "../../protocol/error_replies.ts";
 import { runReading } from "../context/locked_read.ts";
 import { ScoredMembers } from "../../keyspace/scored_members.ts";
-import { type Cell, scoreBehind, scoreOf } from "./cells.ts";
-import { FoundMembers } from "./found_members.ts";
+import { type Cell, scoreEndOf, scoreOf } from "./geohash.ts";
+import { GeoResults } from "./geo_results.ts";
 import { readSearch, type SearchForm, type SearchRequest } from "./geo_request.ts";
 import type { SearchArea } from "./search_area.ts";
 
 /** With more candidates than this, filtering runs after the unlock and yields to other clients. */
-const AT_ONCE_MEMBERS_MAX = 1024;
+const UNSLICED_MEMBERS_MAX = 1024;
 
 /**
  * Copies the members of the cells that cover the area. Returns null if the handler must be retried
  * under the lock.
  */
-function gather(c: CommandContext, area: SearchArea, request: SearchRequest): FoundMembers | null {
-  const { sortedSet: { set } } = c, found = new FoundMembers(area, request);
+function gather(c: CommandContext, area: SearchArea, request: SearchRequest): GeoResults | null {
+  const { sortedSet: { set } } = c, found = new GeoResults(area, request);
   let last: Cell | null = null, left = request.isAny ? request.count : Infinity;
   for (const [i, cell] of area.cells().entries()) {
     // With very large cells, adjacent neighbours can be the same cell.
     if (last !== null && cell.x === last.x && cell.y === last.y) continue;
     if (i > 0) last = cell;
     const from = set.countTo(scoreOf(cell), false);
-    const count = set.countTo(scoreBehind(cell), false) - from;
+    const count = set.countTo(scoreEndOf(cell), false) - from;
     if (!c.mayWalk(count)) return null;
     if (count <= 0) continue;
     set.seekRank(from);
     for (let more = count; more > 0; more--) {
       found.members.addFound(set);
       // With ANY, stop as soon as there are enough matches.
-      if (request.isAny && found.look() && --left === 0) return found;
+      if (request.isAny && found.testNext() && --left === 0) return found;
       if (more > 1 && !set.next()) break;
     }
   }
@@ -54,7 +54,7 @@ function search(c: CommandContext, request: SearchRequest): void {
   if (area !== null && found === null) return;
   if (storeIndex > 0) return store(c, storeIndex, found);
   if (found === null) return reply.array(0);
-  if (found.members.count > AT_ONCE_MEMBERS_MAX && c.isLocked) {
+  if (found.members.count > UNSLICED_MEMBERS_MAX && c.isLocked) {
     const { clientOutputBytesMax } = c.services.settings;
     c.afterUnlock = () =>
       inTurns(c, () => found.step(), (late) => {
@@ -70,7 +70,7 @@ function search(c: CommandContext, request: SearchRequest): void {
   found.replyTo(reply);
 }
 
-function store(c: CommandContext, storeIndex: number, found: FoundMembers | null): void {
+function store(c: CommandContext, storeIndex: number, found: GeoResults | null): void {
   const event = isSearchStore(c) ? "geosearchstore" : "georadiusstore";
   while (found !== null && !found.step()) c.services.signOfLife();
   const stored = found?.chosen() ?? new ScoredMembers();

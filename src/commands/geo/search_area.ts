@@ -1,17 +1,17 @@
 // The area of a geo search (circle, box or polygon): containment tests and covering cells.
 //
 // The cells and their order match Redis's, because results without ASC or DESC come in cell order.
-import { boundsOf, type Cell, cellAt, type Position, STEPS_MAX } from "./cells.ts";
+import { boundsOf, type Cell, cellAt, type Position, STEPS_MAX } from "./geohash.ts";
 
 const EARTH_RADIUS = 6372797.560856;
 const DEGREE = Math.PI / 180;
 /** Half the length of the equator in the Mercator projection, in metres. */
-const MAP_HALF = 20037726.37;
+const MERCATOR_MAX = 20037726.37;
 /** Above these latitudes, a parallel is roughly a half and a quarter as long as the equator. */
 const NARROW_FROM = 66, NARROWER_FROM = 80;
 
 /** The centre cell and its neighbours, as offsets to the east and north. */
-const AROUND = [[0, 0], [0, 1], [0, -1], [1, 0], [-1, 0], [1, 1], [-1, 1], [1, -1], [-1, -1]];
+const NEIGHBOURS = [[0, 0], [0, 1], [0, -1], [1, 0], [-1, 0], [1, 1], [-1, 1], [1, -1], [-1, -1]];
 
 /** Returns the great-circle distance in metres, by the haversine formula. */
 export function distanceBetween(a: Position, b: Position): number {
@@ -75,7 +75,7 @@ export class SearchArea {
   readonly width: number;
   readonly height: number;
   /** The distance from the centre to the farthest point of the area, in metres. */
-  readonly #reach: number;
+  readonly #radius: number;
 
   /** `width` and `height` are given in units of `unit` metres. */
   constructor(
@@ -88,8 +88,9 @@ export class SearchArea {
   ) {
     this.width = width * unit;
     this.height = height * unit;
-    const aside = width / 2, up = height / 2;
-    this.#reach = (isCircle ? width : Math.sqrt(aside * aside + up * up)) * unit;
+    const halfWidth = width / 2, halfHeight = height / 2;
+    this.#radius = (isCircle ? width : Math.sqrt(halfWidth * halfWidth + halfHeight * halfHeight)) *
+      unit;
   }
 
   /** Returns a position's distance from the centre in metres, or −1 if it is outside the area. */
@@ -111,16 +112,16 @@ export class SearchArea {
   cells(): Cell[] {
     if (this.vertices !== null) return cellsAround(this.vertices);
     const { center } = this, bounds = this.#bounds();
-    let steps = stepsFor(this.#reach, center.latitude), middle = cellAt(center, steps);
+    let steps = stepsFor(this.#radius, center.latitude), middle = cellAt(center, steps);
     if (steps > 1 && !this.#isCovered(middle, bounds)) middle = cellAt(center, --steps);
     const own = boundsOf(middle);
     const found: Cell[] = [];
-    for (const [east, north] of AROUND) {
-      const isNeedless = steps >= 2 && (
+    for (const [east, north] of NEIGHBOURS) {
+      const isOutside = steps >= 2 && (
         north < 0 && own.south < bounds.south || north > 0 && own.north > bounds.north ||
         east < 0 && own.west < bounds.west || east > 0 && own.east > bounds.east
       );
-      if (!isNeedless) found.push(beside(middle, east, north));
+      if (!isOutside) found.push(neighbour(middle, east, north));
     }
     return found;
   }
@@ -128,10 +129,10 @@ export class SearchArea {
   /** Whether `middle` and its neighbours cover the bounding box. */
   #isCovered(middle: Cell, bounds: Bounds): boolean {
     return !(
-      boundsOf(beside(middle, 0, 1)).north < bounds.north ||
-      boundsOf(beside(middle, 0, -1)).south > bounds.south ||
-      boundsOf(beside(middle, 1, 0)).east < bounds.east ||
-      boundsOf(beside(middle, -1, 0)).west > bounds.west
+      boundsOf(neighbour(middle, 0, 1)).north < bounds.north ||
+      boundsOf(neighbour(middle, 0, -1)).south > bounds.south ||
+      boundsOf(neighbour(middle, 1, 0)).east < bounds.east ||
+      boundsOf(neighbour(middle, -1, 0)).west > bounds.west
     );
   }
 
@@ -140,33 +141,33 @@ export class SearchArea {
     const { center: { longitude, latitude }, isCircle } = this;
     const height = isCircle ? this.width : this.height / 2;
     const width = isCircle ? this.width : this.width / 2;
-    const up = height / EARTH_RADIUS / DEGREE;
+    const halfHeight = height / EARTH_RADIUS / DEGREE;
     // The edge that is nearer to a pole spans more degrees.
-    const edge = latitude < 0 ? latitude - up : latitude + up;
-    const aside = width / EARTH_RADIUS / Math.cos(edge * DEGREE) / DEGREE;
+    const edge = latitude < 0 ? latitude - halfHeight : latitude + halfHeight;
+    const halfWidth = width / EARTH_RADIUS / Math.cos(edge * DEGREE) / DEGREE;
     return {
-      west: longitude - aside,
-      east: longitude + aside,
-      south: latitude - up,
-      north: latitude + up,
+      west: longitude - halfWidth,
+      east: longitude + halfWidth,
+      south: latitude - halfHeight,
+      north: latitude + halfHeight,
     };
   }
 }
 
 type Bounds = ReturnType<typeof boundsOf>;
 
-/** Estimates the precision at which a cell and its neighbours cover a radius of `reach` metres. */
-function stepsFor(reach: number, latitude: number): number {
-  if (reach === 0) return STEPS_MAX;
+/** Estimates the precision at which a cell and its neighbours cover a radius of `radius` metres. */
+function stepsFor(radius: number, latitude: number): number {
+  if (radius === 0) return STEPS_MAX;
   let steps = -1;
-  for (let meters = reach; meters < MAP_HALF; meters *= 2) steps++;
+  for (let meters = radius; meters < MERCATOR_MAX; meters *= 2) steps++;
   if (Math.abs(latitude) > NARROW_FROM) steps--;
   if (Math.abs(latitude) > NARROWER_FROM) steps--;
   return Math.max(1, Math.min(STEPS_MAX, steps));
 }
 
 /** Returns a neighbouring cell, wrapping around at the edges of the map. */
-function beside({ x, y, steps }: Cell, east: number, north: number): Cell {
+function neighbour({ x, y, steps }: Cell, east: number, north: number): Cell {
   const mask = 2 ** steps - 1;
   return {
     x: east === 0 ? x : (x + east) & mask,

@@ -8,11 +8,11 @@ import { KEEP_EXPIRY } from "../../keyspace/hash_access.ts";
 import { FIELD_EXPIRES_AT_MS_MAX } from "../../limits.ts";
 import {
   FIELDS_MISSING,
-  FIELDS_NOT_COUNTED,
   invalidExpire,
   NEGATIVE_EXPIRE,
   NO_FIELDS,
   NOT_AN_INTEGER,
+  NUMFIELDS_MISMATCH,
 } from "../../protocol/error_replies.ts";
 import type { CommandContext } from "../context/context.ts";
 import type { Condition } from "../keys/keys.ts";
@@ -63,9 +63,9 @@ export function readFieldExpiry(
   if (given === null) c.reply.error(NOT_AN_INTEGER);
   else if (given < 0n) c.reply.error(NEGATIVE_EXPIRE);
   else {
-    const moment = fromMs + Number(given) * (form.isSeconds ? 1000 : 1);
-    if (moment <= FIELD_EXPIRES_AT_MS_MAX) {
-      return form.isRelative && given > 0n ? c.jitteredExpiry(moment) : moment;
+    const atMs = fromMs + Number(given) * (form.isSeconds ? 1000 : 1);
+    if (atMs <= FIELD_EXPIRES_AT_MS_MAX) {
+      return form.isRelative && given > 0n ? c.jitteredExpiry(atMs) : atMs;
     }
     c.reply.error(invalidExpire(name));
   }
@@ -77,7 +77,7 @@ export function readFields(c: CommandContext): number {
   const count = argPosition(c, 3);
   if (!c.argIs(2, "FIELDS")) c.reply.error(FIELDS_MISSING);
   else if (!(count >= 1)) c.reply.error(NO_FIELDS);
-  else if (count !== c.argCount - 4) c.reply.error(FIELDS_NOT_COUNTED);
+  else if (count !== c.argCount - 4) c.reply.error(NUMFIELDS_MISMATCH);
   else return 4;
   return 0;
 }

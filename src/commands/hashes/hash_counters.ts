@@ -37,16 +37,16 @@ function hincrby(c: CommandContext): void {
   if (increment !== increment && given === null) return c.failNotInteger();
   const { hash } = c, found = hash.findForChange(1);
   if (found < 0) return;
-  const isThere = found !== 0 && hash.findField(2);
-  const sum = (isThere ? hash.valueInteger() : 0) + increment;
+  const exists = found !== 0 && hash.findField(2);
+  const sum = (exists ? hash.valueInteger() : 0) + increment;
   // The slow path handles numbers beyond 2^53 and values that are not integers.
-  if (!Number.isSafeInteger(sum)) return addBig(c, isThere, given ?? BigInt(increment));
+  if (!Number.isSafeInteger(sum)) return addBig(c, exists, given ?? BigInt(increment));
   if (store(c, digits.subarray(0, writeInteger(digits, 0, sum)))) c.reply.integer(sum);
 }
 
-function addBig(c: CommandContext, isThere: boolean, increment: bigint): void {
+function addBig(c: CommandContext, exists: boolean, increment: bigint): void {
   let old: bigint | null = 0n;
-  if (isThere) {
+  if (exists) {
     const value = c.hash.valueBytes > INTEGER_BYTES_MAX ? null : c.hash.valueCopy();
     old = value === null ? null : parseBigInteger(value, 0, value.length);
   }
@@ -63,8 +63,8 @@ function hincrbyfloat(c: CommandContext): void {
   if (increment === INFINITE) return c.reply.error(INFINITE_INCREMENT);
   const { hash } = c, found = hash.findForChange(1);
   if (found < 0) return;
-  const isThere = found !== 0 && hash.findField(2);
-  const old = isThere ? parseLongDoubleBytes(hash.valueCopy()) : LONG_DOUBLE_ZERO;
+  const exists = found !== 0 && hash.findField(2);
+  const old = exists ? parseLongDoubleBytes(hash.valueCopy()) : LONG_DOUBLE_ZERO;
   if (old === null) return c.reply.error(FIELD_NOT_A_FLOAT);
   const sum = old === INFINITE ? INFINITE : addLongDoubles(old, increment);
   if (sum === INFINITE) return c.reply.error(NOT_FINITE);

@@ -24,20 +24,20 @@ function hexpire(name: string, form: TimeForm): (c: CommandContext) => void {
   return (c) => {
     const { hash, reply } = c, found = hash.findForChange(1);
     if (found < 0) return;
-    const moment = readFieldExpiry(c, 2, form, name);
-    const options = moment === moment ? readExpireOptions(c) : null;
+    const atMs = readFieldExpiry(c, 2, form, name);
+    const options = atMs === atMs ? readExpireOptions(c) : null;
     if (options === null) return;
-    const { condition, from, end } = options, isDue = moment <= c.nowMs;
+    const { condition, from, end } = options, isDue = atMs <= c.nowMs;
     if (found === 0) return replyNoFields(c, end - from);
     if (!isDue && !hash.admitFields(1, from, end - from)) return;
     reply.array(end - from);
     for (let i = from; i < end; i++) {
       if (!hash.findField(i)) reply.integer(NO_FIELD);
-      else if (!isMet(condition, moment, hash.fieldExpiresAtMs)) reply.integer(UNCHANGED);
+      else if (!isMet(condition, atMs, hash.fieldExpiresAtMs)) reply.integer(UNCHANGED);
       else if (isDue) {
         hash.remove(i);
         reply.integer(DELETED);
-      } else if (hash.setFieldExpiry(i, moment)) reply.integer(CHANGED);
+      } else if (hash.setFieldExpiry(i, atMs)) reply.integer(CHANGED);
       else break;
     }
     hash.commit(isDue ? "hdel" : "hexpire", 1);
@@ -49,7 +49,7 @@ function hexpire(name: string, form: TimeForm): (c: CommandContext) => void {
  * Returns the first field's argument index, or 0 if the reply is already complete because the key
  * is missing or the syntax is wrong.
  */
-function beginNumbers(c: CommandContext, found: number): number {
+function beginFieldReplies(c: CommandContext, found: number): number {
   const from = readFields(c);
   if (from === 0) return 0;
   if (found === 0) {
@@ -70,7 +70,7 @@ function hashTimes(msPerUnit: number, isRelative: boolean): (c: CommandContext) 
   return (c) => {
     const { hash, reply } = c, found = hash.find(1);
     if (found < 0) return;
-    const from = beginNumbers(c, found);
+    const from = beginFieldReplies(c, found);
     if (from === 0) return;
     for (let i = from; i < c.argCount; i++) {
       if (!hash.findField(i)) reply.integer(NO_FIELD);
@@ -88,7 +88,7 @@ function hashTimes(msPerUnit: number, isRelative: boolean): (c: CommandContext) 
 function hpersist(c: CommandContext): void {
   const { hash, reply } = c, found = hash.findForChange(1);
   if (found < 0) return;
-  const from = beginNumbers(c, found);
+  const from = beginFieldReplies(c, found);
   if (from === 0) return;
   for (let i = from; i < c.argCount; i++) {
     if (!hash.findField(i)) reply.integer(NO_FIELD);
@@ -121,8 +121,8 @@ function hgetex(c: CommandContext): void {
   if (found < 0) return;
   const options = readAccessOptions(c, "hgetex");
   if (options === null) return;
-  const { expiresAtMs: moment, hasExpiryOption: isChanging, from, end } = options;
-  const isPersist = isChanging && moment === 0, isDue = moment > 0 && moment <= c.nowMs;
+  const { expiresAtMs: atMs, hasExpiryOption: isChanging, from, end } = options;
+  const isPersist = isChanging && atMs === 0, isDue = atMs > 0 && atMs <= c.nowMs;
   reply.array(end - from);
   for (let i = from; i < end; i++) {
     if (found === 0 || !hash.findField(i)) {
@@ -132,7 +132,7 @@ function hgetex(c: CommandContext): void {
     hash.replyValue();
     if (isDue) hash.remove(i);
     else if (
-      isChanging && (moment !== 0 || hash.fieldExpiresAtMs !== 0) && !hash.setFieldExpiry(i, moment)
+      isChanging && (atMs !== 0 || hash.fieldExpiresAtMs !== 0) && !hash.setFieldExpiry(i, atMs)
     ) break;
   }
   if (found !== 0) hash.commit(isDue ? "hdel" : isPersist ? "hpersist" : "hexpire", 1);

@@ -43,14 +43,14 @@ function isThere({ hash }: CommandContext): boolean {
 function encoding({ hash, services: { settings } }: CommandContext): string {
   const bytesMax = settings.hashListpackBytesMax;
   hash.openPeeked();
-  let isPacked = hash.count() <= settings.hashListpackFieldsMax;
-  if (isPacked) {
+  let isListpack = hash.count() <= settings.hashListpackFieldsMax;
+  if (isListpack) {
     hash.rewind();
     while (hash.next()) {
-      if (hash.nameBytes > bytesMax || hash.valueBytes > bytesMax) isPacked = false;
+      if (hash.nameBytes > bytesMax || hash.valueBytes > bytesMax) isListpack = false;
     }
   }
-  return isPacked ? "listpack" : "hashtable";
+  return isListpack ? "listpack" : "hashtable";
 }
 
 function dump(c: CommandContext): Uint8Array | null | undefined {

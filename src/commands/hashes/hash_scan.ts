@@ -16,7 +16,7 @@ const EMPTY = new Uint8Array(0);
 /** With WITHVALUES, Redis halves the range of `count`. */
 const PAIRS_MAX = 2n ** 62n - 1n;
 /** To pick a third of the fields or more, a full scan is cheaper than sampling until all differ. */
-const WALK_FROM_PART = 3;
+const FULL_SCAN_RATIO = 3;
 /** Limit on random draws per requested field. Under a third are taken, so two usually suffice. */
 const DRAWS_MAX = 200;
 
@@ -30,12 +30,12 @@ function hscan(c: CommandContext): void {
   const options = readScanOptions(c, "HSCAN");
   if (options === null) return;
   const { countMin, hasValues } = options;
-  let next = Math.min(cursor, Number.MAX_SAFE_INTEGER), fields = 0, looked = 0;
+  let next = Math.min(cursor, Number.MAX_SAFE_INTEGER), fields = 0, scanned = 0;
   // Many clients treat an empty reply as the end, so continue until a match or LOOKS_MAX.
   do {
     next = hash.scan(next, countMin);
     if (c.needsLock) return;
-    looked += countMin;
+    scanned += countMin;
     for (let i = 0; i < hash.scannedCount; i++) {
       hash.openScanned(i);
       const isMatch = options.pattern === null ||
@@ -44,7 +44,7 @@ function hscan(c: CommandContext): void {
       if (fields === chosen.length) chosen = grown(chosen);
       chosen[fields++] = i;
     }
-  } while (fields === 0 && next !== 0 && looked < LOOKS_MAX);
+  } while (fields === 0 && next !== 0 && scanned < LOOKS_MAX);
   replyStep(c, next, hasValues ? fields * 2 : fields);
   for (let i = 0; i < fields; i++) {
     hash.openScanned(chosen[i]);
@@ -76,11 +76,11 @@ function hrandfield(c: CommandContext): void {
   const hasValues = c.argCount === 4, found = hash.find(1);
   if (found < 0) return;
   if (found === 0 || count === 0) return c.reply.array(0);
-  if (count < 0) return replyDrawn(c, -count, hasValues);
+  if (count < 0) return replyWithRepeats(c, -count, hasValues);
   const fields = hash.count();
   if (c.needsLock) return;
-  if (count * WALK_FROM_PART < fields) replyDifferent(c, count, hasValues);
-  else replyPart(c, Math.min(count, fields), fields, hasValues);
+  if (count * FULL_SCAN_RATIO < fields) replyDistinct(c, count, hasValues);
+  else replySample(c, Math.min(count, fields), fields, hasValues);
 }
 
 /** Parses `count`, optionally followed by `pairsWord`. Returns NaN after replying with an error. */
@@ -98,7 +98,7 @@ export function readCount(c: CommandContext, pairsWord: string): number {
 }
 
 /** Replies with `count` random fields, which may repeat. */
-function replyDrawn(c: CommandContext, count: number, hasValues: boolean): void {
+function replyWithRepeats(c: CommandContext, count: number, hasValues: boolean): void {
   const { hash, reply } = c, bytesMax = c.services.settings.clientOutputBytesMax;
   beginFields(c, count, hasValues);
   for (let i = 0; i < count; i++) {
@@ -114,7 +114,7 @@ function replyDrawn(c: CommandContext, count: number, hasValues: boolean): void 
  * Replies with `count` distinct random fields in one scan, by selection sampling: each field is
  * taken with probability `wanted / left`.
  */
-function replyPart(c: CommandContext, count: number, fields: number, hasValues: boolean): void {
+function replySample(c: CommandContext, count: number, fields: number, hasValues: boolean): void {
   const { hash } = c;
   beginFields(c, count, hasValues);
   hash.rewind();
@@ -127,7 +127,7 @@ function replyPart(c: CommandContext, count: number, fields: number, hasValues: 
 }
 
 /** Replies with `count` distinct random fields by repeated sampling, for a small `count`. */
-function replyDifferent(c: CommandContext, count: number, hasValues: boolean): void {
+function replyDistinct(c: CommandContext, count: number, hasValues: boolean): void {
   const { hash } = c, drawn = new Map<number, { name: Uint8Array; value: Uint8Array }>();
   for (let draws = count * DRAWS_MAX; draws > 0 && drawn.size < count; draws--) {
     if (!hash.openRandom()) break;

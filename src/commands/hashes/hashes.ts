@@ -12,7 +12,12 @@ import {
 import type { CommandContext } from "../context/context.ts";
 import { KEEP_EXPIRY } from "../../keyspace/hash_access.ts";
 import { NAMES, VALUES } from "../../keyspace/hash_reading.ts";
-import { overwriteSeenField, replySeenField, seenValueBytes, UNSEEN } from "./hinted_field.ts";
+import {
+  hintedValueBytes,
+  NOT_HINTED,
+  overwriteHintedField,
+  replyHintedField,
+} from "./hinted_field.ts";
 
 /**
  * HSET key field value [field value ...]. Returns the number of new fields, or −1 if the command
@@ -23,7 +28,7 @@ function setPairs(c: CommandContext, name: string): number {
     c.reply.error(wrongArity(name));
     return -1;
   }
-  if (c.argCount === 4 && overwriteSeenField(c, 1, 2, 3)) return 0;
+  if (c.argCount === 4 && overwriteHintedField(c, 1, 2, 3)) return 0;
   const { hash } = c;
   if (hash.findForChange(1, true) < 0) return -1;
   const pairs = (c.argCount - 2) >> 1;
@@ -69,7 +74,7 @@ function hsetnx(c: CommandContext): void {
 /** HGET key field */
 function hget(c: CommandContext): void {
   const { hash } = c;
-  if (replySeenField(c, 1, 2)) return;
+  if (replyHintedField(c, 1, 2)) return;
   const found = hash.find(1);
   if (found < 0) return;
   if (found !== 0 && hash.findField(2)) hash.replyValue();
@@ -98,7 +103,7 @@ function readCommand(what: number) {
         read: (from, end) => replyPieces(c, what, from, end),
       });
     }
-    replyHead(c, what, found === 0 ? 0 : hash.count());
+    replyHeader(c, what, found === 0 ? 0 : hash.count());
     if (found !== 0) hash.replyAll(what);
   };
 }
@@ -107,12 +112,12 @@ function readCommand(what: number) {
 function replyPieces(c: CommandContext, what: number, from: number, end: number): boolean {
   const { hash } = c;
   if (!hash.resume()) return false;
-  if (from === 0) replyHead(c, what, hash.count());
+  if (from === 0) replyHeader(c, what, hash.count());
   hash.replyAll(what, from, end);
   return true;
 }
 
-function replyHead({ reply }: CommandContext, what: number, count: number): void {
+function replyHeader({ reply }: CommandContext, what: number, count: number): void {
   if (what === (NAMES | VALUES)) reply.map(count);
   else reply.array(count);
 }
@@ -131,7 +136,7 @@ function hdel(c: CommandContext): void {
 
 /** HEXISTS key field */
 function hexists(c: CommandContext): void {
-  if (seenValueBytes(c, 1, 2) !== UNSEEN) return c.reply.integer(1);
+  if (hintedValueBytes(c, 1, 2) !== NOT_HINTED) return c.reply.integer(1);
   const found = c.hash.find(1);
   if (found >= 0) c.reply.integer(found !== 0 && c.hash.findField(2) ? 1 : 0);
 }
@@ -144,8 +149,8 @@ function hlen(c: CommandContext): void {
 
 /** HSTRLEN key field */
 function hstrlen(c: CommandContext): void {
-  const seenBytes = seenValueBytes(c, 1, 2);
-  if (seenBytes !== UNSEEN) return c.reply.integer(seenBytes);
+  const hintedBytes = hintedValueBytes(c, 1, 2);
+  if (hintedBytes !== NOT_HINTED) return c.reply.integer(hintedBytes);
   const found = c.hash.find(1);
   if (found >= 0) c.reply.integer(found !== 0 && c.hash.findField(2) ? c.hash.valueBytes : 0);
 }

@@ -12,13 +12,13 @@ const { hintedField, overwriteHinted, shortValueBytes } = hashes;
 const { isExpired } = record;
 
 /** Returned instead of a length if the field needs a normal lookup. */
-export const UNSEEN = -1;
+export const NOT_HINTED = -1;
 
 /**
- * Returns the value length of the field named by argument `fieldIndex`, or UNSEEN. On success it
+ * Returns the value length of the field named by argument `fieldIndex`, or NOT_HINTED. On success it
  * records the access and the hit, and `c.shard.valueStart` is the offset of the value.
  */
-export function seenValueBytes(c: CommandContext, keyIndex: number, fieldIndex: number): number {
+export function hintedValueBytes(c: CommandContext, keyIndex: number, fieldIndex: number): number {
   const { argStart, argEnd, argSlot, argHash, view } = c.batch;
   const at = c.first + keyIndex, fieldAt = c.first + fieldIndex, hash = argHash[at];
   const shard = c.store.shardOf(hash), slot = argSlot[at];
@@ -34,7 +34,7 @@ export function seenValueBytes(c: CommandContext, keyIndex: number, fieldIndex: 
     argEnd[fieldAt],
     argSlot[fieldAt],
   );
-  if (ref === 0 || isExpired(shard, ref, c.nowMs)) return UNSEEN;
+  if (ref === 0 || isExpired(shard, ref, c.nowMs)) return NOT_HINTED;
   c.store.noteAccess(shard, slot, c.readClock);
   c.hits++;
   c.shard = shard;
@@ -42,8 +42,8 @@ export function seenValueBytes(c: CommandContext, keyIndex: number, fieldIndex: 
 }
 
 /** Replies with the field's value. Returns false if the field needs a normal lookup. */
-export function replySeenField(c: CommandContext, keyIndex: number, fieldIndex: number): boolean {
-  const bytes = seenValueBytes(c, keyIndex, fieldIndex);
+export function replyHintedField(c: CommandContext, keyIndex: number, fieldIndex: number): boolean {
+  const bytes = hintedValueBytes(c, keyIndex, fieldIndex);
   if (bytes < 0) return false;
   const { shard } = c;
   c.reply.bulkWords(shard.i32, shard.u8, shard.valueStart, bytes, shard.view);
@@ -55,7 +55,7 @@ export function replySeenField(c: CommandContext, keyIndex: number, fieldIndex: 
  * effect and raises the event. The old value must occupy the same number of words. Returns false if
  * the fast path does not apply.
  */
-export function overwriteSeenField(
+export function overwriteHintedField(
   c: CommandContext,
   keyIndex: number,
   fieldIndex: number,

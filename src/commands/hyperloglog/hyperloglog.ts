@@ -16,15 +16,15 @@ import { cardinalityOf } from "./cardinality.ts";
 import { ElementHash } from "./element_hash.ts";
 import {
   BYTES_MAX,
+  cachedCount,
   DENSE_BYTES,
-  HEAD_BYTES,
+  HEADER_BYTES,
   isDense,
   isSketch,
-  raise,
+  mergeRegisters,
   REGISTERS,
   Sketch,
-  STALE,
-  storedCount,
+  STALE_AT,
 } from "./sketch.ts";
 
 const hash = new ElementHash();
@@ -37,7 +37,7 @@ function readSketch(c: CommandContext): Uint8Array | null {
   if (!c.requireString()) return null;
   const length = c.valueBytes <= BYTES_MAX ? c.openRead() : 0;
   if (length < 0) return null;
-  const bytes = length >= HEAD_BYTES && length <= BYTES_MAX ? c.valueCopy() : null;
+  const bytes = length >= HEADER_BYTES && length <= BYTES_MAX ? c.valueCopy() : null;
   if (bytes !== null && isSketch(bytes, bytes.length)) return bytes;
   c.reply.error(NO_SKETCH);
   return null;
@@ -51,7 +51,7 @@ function store(c: CommandContext, sketch: Sketch, before: Uint8Array | null): bo
   if (before !== null && isDense(before)) return storeRegisters(c, sketch);
   const isThere = c.ref !== 0, expiresAtMs = isThere ? c.expiresAtMs : c.defaultExpiry(1);
   const softEndsAtMs = isThere ? record.softEndsAtMsOf(c.shard, c.ref) : 0;
-  sketch.touch();
+  sketch.invalidateCount();
   if (!c.string.putBytes(1, sketch.bytes, expiresAtMs, undefined, softEndsAtMs)) return false;
   c.notify("pfadd", 1);
   return true;
@@ -62,10 +62,10 @@ function storeRegisters(c: CommandContext, sketch: Sketch): boolean {
   const { changedFrom, changedTo } = sketch;
   if (changedTo > 0 && !c.hasLogSpace(changedTo - changedFrom)) return false;
   if (!c.string.openString(1, DENSE_BYTES)) return false;
-  sketch.touch();
-  if (c.byteAt(STALE) !== sketch.bytes[STALE]) {
-    c.string.setByte(STALE, sketch.bytes[STALE]);
-    c.string.changed(1, STALE, STALE + 1);
+  sketch.invalidateCount();
+  if (c.byteAt(STALE_AT) !== sketch.bytes[STALE_AT]) {
+    c.string.setByte(STALE_AT, sketch.bytes[STALE_AT]);
+    c.string.changed(1, STALE_AT, STALE_AT + 1);
   }
   if (changedTo > 0) {
     fillPieces(c, changedFrom, sketch.bytes.subarray(changedFrom, changedTo));
@@ -99,9 +99,9 @@ function pfcount(c: CommandContext): void {
     if (c.find(i) === 0) continue;
     const bytes = readSketch(c);
     if (bytes === null) return;
-    const stored = isOne ? storedCount(bytes) : -1;
+    const stored = isOne ? cachedCount(bytes) : -1;
     if (stored >= 0) return c.reply.integer(stored);
-    if (!raise(registers, bytes)) return c.reply.error(CORRUPTED_SKETCH);
+    if (!mergeRegisters(registers, bytes)) return c.reply.error(CORRUPTED_SKETCH);
     isAny = true;
   }
   c.reply.integer(isAny ? cardinalityOf(registers) : 0);
@@ -116,12 +116,12 @@ function pfmerge(c: CommandContext): void {
     const bytes = readSketch(c);
     if (bytes === null) return;
     if (isDense(bytes)) isAnyDense = true;
-    if (!raise(registers, bytes)) return c.reply.error(CORRUPTED_SKETCH);
+    if (!mergeRegisters(registers, bytes)) return c.reply.error(CORRUPTED_SKETCH);
     if (i === 1) before = bytes;
   }
   c.findForChange(1);
   const sketch = new Sketch(before, c.services.settings.sparseSketchBytesMax);
-  if (isAnyDense) sketch.becomeDense();
+  if (isAnyDense) sketch.toDense();
   for (let i = 0; i < REGISTERS; i++) if (registers[i] !== 0) sketch.set(i, registers[i]);
   if (store(c, sketch, before)) c.reply.ok();
 }

@@ -9,10 +9,10 @@
 //              01nnnnnn nnnnnnnn   n + 1 registers of value 0
 //              1vvvvvnn            n + 1 registers of value v + 1
 export const REGISTERS = 16_384;
-export const HEAD_BYTES = 16;
-export const DENSE_BYTES = HEAD_BYTES + REGISTERS * 6 / 8;
+export const HEADER_BYTES = 16;
+export const DENSE_BYTES = HEADER_BYTES + REGISTERS * 6 / 8;
 /** A sparse sketch needs at most two bytes per register. */
-export const BYTES_MAX = HEAD_BYTES + REGISTERS * 2;
+export const BYTES_MAX = HEADER_BYTES + REGISTERS * 2;
 
 const MAGIC = [0x48, 0x59, 0x4c, 0x4c];
 const ENCODING = 4;
@@ -20,7 +20,7 @@ const DENSE = 0;
 const SPARSE = 1;
 const COUNT = 8;
 /** The offset of the byte with the stale bit. */
-export const STALE = 15;
+export const STALE_AT = 15;
 const STALE_BIT = 0x80;
 const WIDE = 0x40;
 const VALUE = 0x80;
@@ -28,11 +28,11 @@ const ZEROS_MAX = 64;
 const VALUES_MAX = 4;
 const SPARSE_VALUE_MAX = 32;
 /** After a change, this many runs are checked for neighbours that can be merged. */
-const RUNS_JOINED = 5;
+const RUNS_MERGED_MAX = 5;
 
 /** Whether `bytes` starts with a valid header for a HyperLogLog of `lengthBytes`. */
 export function isSketch(bytes: Uint8Array, lengthBytes: number): boolean {
-  if (lengthBytes < HEAD_BYTES || lengthBytes > BYTES_MAX) return false;
+  if (lengthBytes < HEADER_BYTES || lengthBytes > BYTES_MAX) return false;
   if (MAGIC.some((byte, i) => bytes[i] !== byte) || bytes[ENCODING] > SPARSE) return false;
   return bytes[ENCODING] !== DENSE || lengthBytes === DENSE_BYTES;
 }
@@ -42,18 +42,18 @@ export function isDense(bytes: Uint8Array): boolean {
 }
 
 /** Returns the cached cardinality, or −1 if it is stale. */
-export function storedCount(bytes: Uint8Array): number {
-  if ((bytes[STALE] & STALE_BIT) !== 0) return -1;
+export function cachedCount(bytes: Uint8Array): number {
+  if ((bytes[STALE_AT] & STALE_BIT) !== 0) return -1;
   return Number(new DataView(bytes.buffer, bytes.byteOffset).getBigUint64(COUNT, true));
 }
 
 /**
  * Merges the sketch into `registers` by taking the maximum of each. Returns false if it is corrupt.
  */
-export function raise(registers: Uint8Array, bytes: Uint8Array): boolean {
+export function mergeRegisters(registers: Uint8Array, bytes: Uint8Array): boolean {
   if (isDense(bytes)) {
     // Three bytes hold four registers.
-    for (let i = 0, at = HEAD_BYTES; i < REGISTERS; i += 4, at += 3) {
+    for (let i = 0, at = HEADER_BYTES; i < REGISTERS; i += 4, at += 3) {
       const four = bytes[at] | (bytes[at + 1] << 8) | (bytes[at + 2] << 16);
       registers[i] = Math.max(registers[i], four & 63);
       registers[i + 1] = Math.max(registers[i + 1], (four >>> 6) & 63);
@@ -63,7 +63,7 @@ export function raise(registers: Uint8Array, bytes: Uint8Array): boolean {
     return true;
   }
   let index = 0;
-  for (let at = HEAD_BYTES; at < bytes.length; at += runBytes(bytes, at)) {
+  for (let at = HEADER_BYTES; at < bytes.length; at += runBytes(bytes, at)) {
     const end = index + runLength(bytes, at), value = runValue(bytes, at);
     if (end > REGISTERS) return false;
     for (; index < end; index++) if (value > registers[index]) registers[index] = value;
@@ -72,7 +72,7 @@ export function raise(registers: Uint8Array, bytes: Uint8Array): boolean {
 }
 
 function denseValue(bytes: Uint8Array, index: number): number {
-  const at = HEAD_BYTES + ((index * 6) >>> 3), shift = (index * 6) & 7;
+  const at = HEADER_BYTES + ((index * 6) >>> 3), shift = (index * 6) & 7;
   // For the last register the second byte is out of bounds, but none of its bits are used.
   return ((bytes[at] | (bytes[at + 1] << 8)) >>> shift) & 63;
 }
@@ -111,7 +111,7 @@ export class Sketch {
    */
   constructor(bytes: Uint8Array | null, sparseBytesMax: number) {
     this.#sparseBytesMax = sparseBytesMax;
-    this.#length = bytes?.length ?? HEAD_BYTES + 2;
+    this.#length = bytes?.length ?? HEADER_BYTES + 2;
     this.#bytes = new Uint8Array(this.#length + 64);
     if (bytes !== null) {
       this.#bytes.set(bytes);
@@ -119,7 +119,7 @@ export class Sketch {
     }
     this.#bytes.set(MAGIC);
     this.#bytes[ENCODING] = SPARSE;
-    this.#bytes.set([WIDE | ((REGISTERS - 1) >>> 8), (REGISTERS - 1) & 0xff], HEAD_BYTES);
+    this.#bytes.set([WIDE | ((REGISTERS - 1) >>> 8), (REGISTERS - 1) & 0xff], HEADER_BYTES);
   }
 
   get bytes(): Uint8Array {
@@ -127,8 +127,8 @@ export class Sketch {
   }
 
   /** Marks the cached cardinality as stale. */
-  touch(): void {
-    this.#bytes[STALE] |= STALE_BIT;
+  invalidateCount(): void {
+    this.#bytes[STALE_AT] |= STALE_BIT;
   }
 
   /**
@@ -138,13 +138,13 @@ export class Sketch {
   set(index: number, value: number): number {
     if (isDense(this.#bytes)) return this.#setDense(index, value);
     if (value <= SPARSE_VALUE_MAX) return this.#setSparse(index, value);
-    return this.becomeDense() ? this.#setDense(index, value) : -1;
+    return this.toDense() ? this.#setDense(index, value) : -1;
   }
 
   #setDense(index: number, value: number): number {
     const bytes = this.#bytes;
     if (denseValue(bytes, index) >= value) return 0;
-    const at = HEAD_BYTES + ((index * 6) >>> 3), shift = (index * 6) & 7;
+    const at = HEADER_BYTES + ((index * 6) >>> 3), shift = (index * 6) & 7;
     if (at < this.changedFrom) this.changedFrom = at;
     if (at + 2 > this.changedTo) this.changedTo = Math.min(at + 2, DENSE_BYTES);
     bytes[at] = (bytes[at] & ~(63 << shift)) | (value << shift);
@@ -155,11 +155,11 @@ export class Sketch {
   }
 
   /** Converts to the dense encoding. Returns false if the sketch is corrupt. */
-  becomeDense(): boolean {
+  toDense(): boolean {
     if (isDense(this.#bytes)) return true;
     const registers = new Uint8Array(REGISTERS);
-    if (!raise(registers, this.bytes)) return false;
-    const head = this.#bytes.subarray(0, HEAD_BYTES);
+    if (!mergeRegisters(registers, this.bytes)) return false;
+    const head = this.#bytes.subarray(0, HEADER_BYTES);
     this.#bytes = new Uint8Array(DENSE_BYTES + 1);
     this.#bytes.set(head);
     this.#bytes[ENCODING] = DENSE;
@@ -170,7 +170,7 @@ export class Sketch {
 
   #setSparse(index: number, value: number): number {
     const bytes = this.#bytes, end = this.#length;
-    let at = HEAD_BYTES, first = 0, before = HEAD_BYTES;
+    let at = HEADER_BYTES, first = 0, before = HEADER_BYTES;
     while (at < end && first + runLength(bytes, at) <= index) {
       first += runLength(bytes, at);
       before = at;
@@ -185,10 +185,10 @@ export class Sketch {
     addRun(run, old, first + length - 1 - index);
     const growth = run.length - runBytes(bytes, at);
     if (growth > 0 && end + growth > this.#sparseBytesMax) {
-      return this.becomeDense() ? this.#setDense(index, value) : -1;
+      return this.toDense() ? this.#setDense(index, value) : -1;
     }
     this.#splice(at, run.length - growth, run);
-    this.#join(before);
+    this.#mergeRuns(before);
     return 1;
   }
 
@@ -205,8 +205,8 @@ export class Sketch {
   }
 
   /** Merges adjacent runs of the same value, starting at offset `at`. */
-  #join(at: number): void {
-    for (let left = RUNS_JOINED; left > 0 && at < this.#length; left--) {
+  #mergeRuns(at: number): void {
+    for (let left = RUNS_MERGED_MAX; left > 0 && at < this.#length; left--) {
       const bytes = this.#bytes, next = at + 1, value = runValue(bytes, at);
       const isPair = value !== 0 && next < this.#length && runValue(bytes, next) === value;
       const length = isPair ? runLength(bytes, at) + runLength(bytes, next) : Infinity;

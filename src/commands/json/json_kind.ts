@@ -2,7 +2,7 @@
 import { JsonText } from "../../rdb/module.ts";
 import { jsonPayload } from "../../rdb/payload.ts";
 import { TYPE_JSON } from "../../store/store.ts";
-import { restoreText, STRING_KIND, wholeText } from "../strings/string_kind.ts";
+import { readWholeString, restoreString, STRING_KIND } from "../strings/string_kind.ts";
 import type { ValueKind } from "../value_kind.ts";
 
 export const JSON_KIND: ValueKind = {
@@ -10,10 +10,10 @@ export const JSON_KIND: ValueKind = {
   name: "ReJSON-RL",
   encoding: () => "raw",
   dump(c) {
-    const text = wholeText(c);
+    const text = readWholeString(c);
     return text === undefined ? undefined : jsonPayload(text);
   },
   restores: (value) => value instanceof JsonText,
   restore: (c, value, _live, expiresAtMs) =>
-    restoreText(c, (value as JsonText).text, expiresAtMs, TYPE_JSON),
+    restoreString(c, (value as JsonText).text, expiresAtMs, TYPE_JSON),
 };

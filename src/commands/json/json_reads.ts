@@ -8,7 +8,7 @@ import { SYNTAX } from "../../protocol/error_replies.ts";
 import type { ReplyWriter, ValueSource } from "../../protocol/reply_writer.ts";
 import { type PinnedBlock, TYPE_JSON } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
-import * as json from "./json_reading.ts";
+import * as json from "./json_access.ts";
 
 const OPEN = 91, CLOSE = 93;
 const NOTHING = new Uint8Array(0);

@@ -8,7 +8,7 @@ import { type NewDocument, putDocuments } from "../../keyspace/document_access.t
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import { type ChangeEvent, record, TYPE_JSON } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
-import { orError, readDocument } from "./json_reading.ts";
+import { orError, readDocument } from "./json_access.ts";
 
 export type Reply = (reply: ReplyWriter) => void;
 

@@ -7,7 +7,7 @@ import { outermost, type TextEdits } from "../../json/text_edits.ts";
 import { SYNTAX, wrongArity } from "../../protocol/error_replies.ts";
 import type { ChangeEvent } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
-import * as json from "./json_reading.ts";
+import * as json from "./json_access.ts";
 import { stringBytes, writeNode } from "./json_reads.ts";
 import {
   type Change,

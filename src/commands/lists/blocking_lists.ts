@@ -16,12 +16,12 @@ import {
   waitForKeys,
 } from "../context/key_waits.ts";
 import { TYPE_LIST } from "../../store/store.ts";
-import { moveElement, NOTHING, popFirstList, readEnd, readPop } from "./list_moves.ts";
+import { moveElement, NOTHING, popFirstList, readListEnd, readPop } from "./list_moves.ts";
 import { popElements } from "./lists.ts";
 
 /** BLPOP key [key ...] timeout, BRPOP */
-function popCommand(isFirst: boolean) {
-  const name = isFirst ? "blpop" : "brpop";
+function popCommand(isHead: boolean) {
+  const name = isHead ? "blpop" : "brpop";
   return (c: CommandContext): void => {
     const last = c.argCount - 1, timeoutMs = readTimeout(c, last);
     if (timeoutMs < 0) return;
@@ -31,7 +31,7 @@ function popCommand(isFirst: boolean) {
       if (found === 0) continue;
       c.reply.array(2);
       c.reply.bulk(c.bytes, c.argStart(key), c.argEnd(key));
-      return popElements(c, key, 1, isFirst, false);
+      return popElements(c, key, 1, isHead, false);
     }
     waitForKeys(c, { timeoutMs, type: TYPE_LIST, command: name, keys: keysBeforeTimeout(c) });
   };
@@ -51,7 +51,7 @@ function blmpop(c: CommandContext): void {
 
 /** BLMOVE source destination LEFT | RIGHT LEFT | RIGHT timeout */
 function blmove(c: CommandContext): void {
-  const from = readEnd(c, 3), to = from < 0 ? -1 : readEnd(c, 4);
+  const from = readListEnd(c, 3), to = from < 0 ? -1 : readListEnd(c, 4);
   if (to >= 0) move(c, "blmove", from === 1, to === 1);
 }
 
@@ -60,9 +60,9 @@ function brpoplpush(c: CommandContext): void {
   move(c, "brpoplpush", false, true);
 }
 
-function move(c: CommandContext, name: string, fromFirst: boolean, toFirst: boolean): void {
+function move(c: CommandContext, name: string, fromHead: boolean, toHead: boolean): void {
   const last = c.argCount - 1, timeoutMs = readTimeout(c, last), args: Uint8Array[] = [];
-  if (timeoutMs < 0 || moveElement(c, fromFirst, toFirst) !== NOTHING) return;
+  if (timeoutMs < 0 || moveElement(c, fromHead, toHead) !== NOTHING) return;
   for (let i = 1; i < last; i++) args.push(c.argBytes(i).slice());
   args.push(NO_TIMEOUT);
   const keys = [{ index: 1, args, keyArgument: 1 }];

@@ -6,7 +6,7 @@ import { argPosition } from "../strings/string_ranges.ts";
 import { popElements } from "./lists.ts";
 
 /** A longer element exceeds the WAL space that every command reserves. */
-const ADMITTED_BYTES_MAX = 16_384;
+const RESERVED_ELEMENT_BYTES_MAX = 16_384;
 
 /** Results of `moveElement()` and `popFirstList()`. */
 export const MOVED = 1;
@@ -15,7 +15,7 @@ export const NOTHING = 0;
 export const STOPPED = -1;
 
 /** Parses argument `index` as LEFT (1) or RIGHT (0). Returns −1 after replying with an error. */
-export function readEnd(c: CommandContext, index: number): number {
+export function readListEnd(c: CommandContext, index: number): number {
   if (c.argIs(index, "LEFT")) return 1;
   if (c.argIs(index, "RIGHT")) return 0;
   c.reply.error(SYNTAX);
@@ -23,18 +23,18 @@ export function readEnd(c: CommandContext, index: number): number {
 }
 
 /** Moves an element from the list at argument 1 to the list at argument 2, and replies with it. */
-export function moveElement(c: CommandContext, fromFirst: boolean, toFirst: boolean): number {
+export function moveElement(c: CommandContext, fromHead: boolean, toHead: boolean): number {
   const { list } = c, found = list.findForChange(1);
   if (found <= 0) return found === 0 ? NOTHING : STOPPED;
-  list.list.seekEnd(fromFirst);
+  list.list.seekEnd(fromHead);
   const element = list.copyElement();
   if (list.findForChange(2) < 0) return STOPPED;
-  if (element.length > ADMITTED_BYTES_MAX && !c.hasLogSpace(element.length)) return STOPPED;
+  if (element.length > RESERVED_ELEMENT_BYTES_MAX && !c.hasLogSpace(element.length)) return STOPPED;
   // Push before popping, so that rotating a one-element list keeps the key and its TTL.
-  if (!list.pushCopy(2, element, toFirst)) return STOPPED;
+  if (!list.pushCopy(2, element, toHead)) return STOPPED;
   list.findForChange(1);
-  list.list.seekEnd(fromFirst);
-  list.removeEnd(1, fromFirst ? "lpop" : "rpop");
+  list.list.seekEnd(fromHead);
+  list.removeEnd(1, fromHead ? "lpop" : "rpop");
   c.reply.bulk(element.bytes, 0, element.length);
   return MOVED;
 }
@@ -46,14 +46,14 @@ function rpoplpush(c: CommandContext): void {
 
 /** LMOVE source destination LEFT | RIGHT LEFT | RIGHT */
 function lmove(c: CommandContext): void {
-  const from = readEnd(c, 3), to = from < 0 ? -1 : readEnd(c, 4);
+  const from = readListEnd(c, 3), to = from < 0 ? -1 : readListEnd(c, 4);
   if (to >= 0 && moveElement(c, from === 1, to === 1) === NOTHING) c.reply.nil();
 }
 
 export interface Pop {
   /** The argument index of LEFT or RIGHT. */
   readonly where: number;
-  readonly isFirst: boolean;
+  readonly isHead: boolean;
   readonly count: number;
 }
 
@@ -64,8 +64,8 @@ export interface Pop {
 export function readPop(c: CommandContext, index: number): Pop | null {
   const keys = argPosition(c, index), where = index + keys + 1, { reply } = c;
   let error = keys > 0 ? "" : NUMKEYS_NOT_POSITIVE, count = 1;
-  const isFirst = error === "" && where < c.argCount && c.argIs(where, "LEFT");
-  if (error === "" && (where >= c.argCount || !isFirst && !c.argIs(where, "RIGHT"))) error = SYNTAX;
+  const isHead = error === "" && where < c.argCount && c.argIs(where, "LEFT");
+  if (error === "" && (where >= c.argCount || !isHead && !c.argIs(where, "RIGHT"))) error = SYNTAX;
   for (let i = where + 1; i < c.argCount && error === ""; i += 2) {
     if (i > where + 1 || !c.argIs(i, "COUNT") || i + 1 === c.argCount) error = SYNTAX;
     else {
@@ -73,7 +73,7 @@ export function readPop(c: CommandContext, index: number): Pop | null {
       if (!(count > 0)) error = COUNT_TOO_SMALL;
     }
   }
-  if (error === "") return { where, isFirst, count };
+  if (error === "") return { where, isHead, count };
   reply.error(error);
   return null;
 }
@@ -89,7 +89,7 @@ export function popFirstList(c: CommandContext, first: number, pop: Pop): number
     if (found === 0) continue;
     c.reply.array(2);
     c.reply.bulk(c.bytes, c.argStart(key), c.argEnd(key));
-    popElements(c, key, pop.count, pop.isFirst, true);
+    popElements(c, key, pop.count, pop.isHead, true);
     return MOVED;
   }
   return NOTHING;

@@ -12,24 +12,24 @@ import { argPosition } from "../strings/string_ranges.ts";
 
 /** LINSERT key BEFORE | AFTER pivot element */
 function linsert(c: CommandContext): void {
-  const { list, reply } = c, isBehind = c.argIs(2, "AFTER");
-  if (!isBehind && !c.argIs(2, "BEFORE")) return reply.error(SYNTAX);
+  const { list, reply } = c, isAfter = c.argIs(2, "AFTER");
+  if (!isAfter && !c.argIs(2, "BEFORE")) return reply.error(SYNTAX);
   const found = list.findForChange(1);
   if (found < 0) return;
   if (found === 0) return reply.integer(0);
-  const place = placeOf(c, 3, list.list.count);
-  if (place < 0) return reply.integer(-1);
-  if (list.insert(1, place, isBehind, 4)) reply.integer(list.list.count);
+  const position = findElement(c, 3, list.list.count);
+  if (position < 0) return reply.integer(-1);
+  if (list.insert(1, position, isAfter, 4)) reply.integer(list.list.count);
 }
 
 /**
  * Returns the index of the first element equal to argument `index`, or −1 if there is none among
  * the first `most`.
  */
-function placeOf({ list }: CommandContext, index: number, most: number): number {
+function findElement({ list }: CommandContext, index: number, most: number): number {
   list.list.seek(0);
-  for (let place = 0; place < most; place++) {
-    if (list.isArgument(index)) return place;
+  for (let position = 0; position < most; position++) {
+    if (list.isArgument(index)) return position;
     list.list.next();
   }
   return -1;
@@ -43,7 +43,7 @@ interface Search {
    */
   count: number;
   /** MAXLEN: the number of elements to compare, or 0 for all. */
-  looks: number;
+  scanMax: number;
 }
 
 const INT64_MIN = "-9223372036854775808";
@@ -52,7 +52,7 @@ const NOT_NEGATABLE =
 
 /** Parses the options of LPOS. Returns null after replying with an error. */
 function readSearch(c: CommandContext): Search | null {
-  const search: Search = { rank: 1, count: -1, looks: 0 };
+  const search: Search = { rank: 1, count: -1, scanMax: 0 };
   let error = "";
   for (let i = 3; i < c.argCount && error === ""; i += 2) {
     if (i + 1 === c.argCount) error = SYNTAX;
@@ -65,8 +65,8 @@ function readSearch(c: CommandContext): Search | null {
       search.count = argPosition(c, i + 1);
       if (!(search.count >= 0)) error = LPOS_COUNT;
     } else if (c.argIs(i, "MAXLEN")) {
-      search.looks = argPosition(c, i + 1);
-      if (!(search.looks >= 0)) error = LPOS_MAXLEN;
+      search.scanMax = argPosition(c, i + 1);
+      if (!(search.scanMax >= 0)) error = LPOS_MAXLEN;
     } else error = SYNTAX;
   }
   if (error === "") return search;
@@ -78,21 +78,21 @@ function readSearch(c: CommandContext): Search | null {
 function lpos(c: CommandContext): void {
   const { list, reply } = c, search = readSearch(c);
   if (search === null) return;
-  const { rank, count, looks } = search, isOne = count < 0, found = list.find(1);
+  const { rank, count, scanMax } = search, isOne = count < 0, found = list.find(1);
   if (found < 0) return;
   const elements = list.list, length = found === 0 ? 0 : elements.count;
-  const most = looks === 0 ? length : Math.min(looks, length), places: number[] = [];
+  const most = scanMax === 0 ? length : Math.min(scanMax, length), positions: number[] = [];
   if (!c.mayWalk(most)) return;
   const isForward = rank > 0, wanted = isOne ? 1 : count === 0 ? Infinity : count;
   if (most > 0) elements.seek(isForward ? 0 : length - 1);
-  for (let i = 0, left = Math.abs(rank) - 1; i < most && places.length < wanted; i++) {
-    if (list.isArgument(2) && left-- <= 0) places.push(isForward ? i : length - 1 - i);
+  for (let i = 0, left = Math.abs(rank) - 1; i < most && positions.length < wanted; i++) {
+    if (list.isArgument(2) && left-- <= 0) positions.push(isForward ? i : length - 1 - i);
     if (isForward) elements.next();
     else elements.previous();
   }
-  if (isOne) return places.length === 0 ? reply.nil() : reply.integer(places[0]);
-  reply.array(places.length);
-  for (const place of places) reply.integer(place);
+  if (isOne) return positions.length === 0 ? reply.nil() : reply.integer(positions[0]);
+  reply.array(positions.length);
+  for (const position of positions) reply.integer(position);
 }
 
 /** LREM key count element. A negative count removes from the tail. */
@@ -120,21 +120,21 @@ function collect(
   wanted: number,
   isForward: boolean,
 ): number {
-  const { ranges, list: elements } = list, places: number[] = [];
+  const { ranges, list: elements } = list, positions: number[] = [];
   elements.seek(isForward ? 0 : count - 1);
-  for (let i = 0; i < count && places.length < wanted; i++) {
-    if (list.isArgument(3)) places.push(isForward ? i : count - 1 - i);
+  for (let i = 0; i < count && positions.length < wanted; i++) {
+    if (list.isArgument(3)) positions.push(isForward ? i : count - 1 - i);
     if (isForward) elements.next();
     else elements.previous();
   }
-  if (!isForward) places.reverse();
+  if (!isForward) positions.reverse();
   ranges.length = 0;
-  for (const place of places) {
+  for (const position of positions) {
     const last = ranges.length - 2;
-    if (last >= 0 && ranges[last] + ranges[last + 1] === place) ranges[last + 1]++;
-    else ranges.push(place, 1);
+    if (last >= 0 && ranges[last] + ranges[last + 1] === position) ranges[last + 1]++;
+    else ranges.push(position, 1);
   }
-  return places.length;
+  return positions.length;
 }
 
 export const LIST_SEARCH_COMMANDS: readonly Command[] = [

@@ -12,18 +12,18 @@ import {
 import { argPosition } from "../strings/string_ranges.ts";
 
 /** LPUSH key element [element ...], RPUSH, and LPUSHX and RPUSHX, which do not create the key. */
-function pushCommand(isFirst: boolean, makes: boolean) {
+function pushCommand(isHead: boolean, createsKey: boolean) {
   return (c: CommandContext): void => {
     const { list } = c, found = list.findForChange(1);
     if (found < 0) return;
-    if (found === 0 && !makes) return c.reply.integer(0);
-    if (list.push(1, 2, isFirst)) c.reply.integer(list.list.count);
+    if (found === 0 && !createsKey) return c.reply.integer(0);
+    if (list.push(1, 2, isHead)) c.reply.integer(list.list.count);
   };
 }
 
 /** LPOP key [count], RPOP key [count] */
-function popCommand(isFirst: boolean) {
-  const name = isFirst ? "lpop" : "rpop";
+function popCommand(isHead: boolean) {
+  const name = isHead ? "lpop" : "rpop";
   return (c: CommandContext): void => {
     const { list, reply, argCount } = c, hasCount = argCount > 2;
     if (argCount > 3) return reply.error(wrongArity(name));
@@ -33,7 +33,7 @@ function popCommand(isFirst: boolean) {
     if (found < 0) return;
     if (found === 0) return hasCount ? reply.nilArray() : reply.nil();
     if (wanted === 0) return reply.array(0);
-    popElements(c, 1, wanted, isFirst, hasCount);
+    popElements(c, 1, wanted, isHead, hasCount);
   };
 }
 
@@ -45,21 +45,21 @@ export function popElements(
   c: CommandContext,
   keyIndex: number,
   wanted: number,
-  isFirst: boolean,
+  isHead: boolean,
   isArray: boolean,
 ): void {
   const { list, reply } = c, elements = list.list, { count } = elements;
-  const popped = Math.min(wanted, count), event = isFirst ? "lpop" : "rpop";
+  const popped = Math.min(wanted, count), event = isHead ? "lpop" : "rpop";
   if (isArray) reply.array(popped);
-  elements.seekEnd(isFirst);
+  elements.seekEnd(isHead);
   list.replyElement();
   if (popped === 1) return list.removeEnd(keyIndex, event);
   for (let left = popped - 1; left > 0; left--) {
-    if (isFirst) elements.next();
+    if (isHead) elements.next();
     else elements.previous();
     list.replyElement();
   }
-  list.remove(keyIndex, isFirst ? 0 : count - popped, popped, event);
+  list.remove(keyIndex, isHead ? 0 : count - popped, popped, event);
 }
 
 /** LLEN key */
@@ -75,9 +75,9 @@ function lindex(c: CommandContext): void {
   if (found < 0) return;
   if (found === 0) return reply.nil();
   if (index !== index) return c.failNotInteger();
-  const place = index < 0 ? index + list.list.count : index;
-  if (place < 0 || place >= list.list.count) return reply.nil();
-  list.list.seek(place);
+  const position = index < 0 ? index + list.list.count : index;
+  if (position < 0 || position >= list.list.count) return reply.nil();
+  list.list.seek(position);
   list.replyElement();
 }
 
@@ -88,9 +88,9 @@ function lset(c: CommandContext): void {
   if (found === 0) return reply.error(NO_SUCH_KEY);
   const index = argPosition(c, 2), { count } = list.list;
   if (index !== index) return c.failNotInteger();
-  const place = index < 0 ? index + count : index;
-  if (place < 0 || place >= count) return reply.error(INDEX_OUT_OF_RANGE);
-  if (list.set(1, place, 3)) reply.ok();
+  const position = index < 0 ? index + count : index;
+  if (position < 0 || position >= count) return reply.error(INDEX_OUT_OF_RANGE);
+  if (list.set(1, position, 3)) reply.ok();
 }
 
 /** LRANGE key start stop */

@@ -23,11 +23,11 @@ function publish(kind: ChannelKind): (c: CommandContext) => void {
     if (c.isInTransaction && messages.isFull) return c.reply.error(MESSAGES_FULL);
     const dataStart = c.argStart(2), dataEnd = c.argEnd(2);
     const count = messages.publish(kind, c.bytes, batch.view, start, end, dataStart, dataEnd);
-    const farther = relay === null ? null : relay.publish(kind, c.argBytes(1), c.argBytes(2));
+    const relayed = relay === null ? null : relay.publish(kind, c.argBytes(1), c.argBytes(2));
     // Backpressure: if the message queue or the cluster relay is full, the reply waits for it to
     // drain.
-    if (c.isInTransaction || !messages.isFull && farther === null) return c.reply.integer(count);
-    const sent = [messages.isFull ? messages.sent() : null, farther];
+    if (c.isInTransaction || !messages.isFull && relayed === null) return c.reply.integer(count);
+    const sent = [messages.isFull ? messages.sent() : null, relayed];
     c.park(Promise.all(sent).then(() => (reply) => reply.integer(count)));
   };
 }
@@ -53,8 +53,8 @@ function subscriberCounts(kind: ChannelKind): (c: CommandContext) => void {
     for (let i = 2; i < c.argCount; i++) {
       const start = c.argStart(i), end = c.argEnd(i);
       reply.bulk(c.bytes, start, end);
-      const isThere = end - start <= config.keyBytesMax;
-      reply.integer(isThere ? messages.subscriberCount(kind, batch.view, start, end) : 0);
+      const isValidName = end - start <= config.keyBytesMax;
+      reply.integer(isValidName ? messages.subscriberCount(kind, batch.view, start, end) : 0);
     }
   };
 }

@@ -9,8 +9,8 @@ import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import { REPLY_OFF } from "../../session.ts";
 
 /** The message types of the replies, indexed by NameKind. */
-const WORDS: readonly string[] = ["subscribe", "ssubscribe", "psubscribe"];
-const END_WORDS: readonly string[] = ["unsubscribe", "sunsubscribe", "punsubscribe"];
+const SUBSCRIBE_TYPES: readonly string[] = ["subscribe", "ssubscribe", "psubscribe"];
+const UNSUBSCRIBE_TYPES: readonly string[] = ["unsubscribe", "sunsubscribe", "punsubscribe"];
 
 /** SUBSCRIBE channel [channel ...], SSUBSCRIBE, PSUBSCRIBE pattern [pattern ...] */
 function subscribe(kind: NameKind): (c: CommandContext) => void {
@@ -22,7 +22,7 @@ function subscribe(kind: NameKind): (c: CommandContext) => void {
       const name = c.argBytes(i);
       if (name.length > keyBytesMax) reply.error(channelTooLong(name.length, keyBytesMax));
       else if (!messages.subscribe(session, kind, name, c.isText)) reply.error(CHANNELS_FULL);
-      else confirm(c, WORDS[kind], kind, name);
+      else confirm(c, SUBSCRIBE_TYPES[kind], kind, name);
     }
   };
 }
@@ -38,7 +38,7 @@ function unsubscribe(kind: NameKind): (c: CommandContext) => void {
     if (session.speaksJson) reply.array(names.length);
     for (const name of names) {
       if (name !== null) messages.unsubscribe(session, kind, name);
-      confirm(c, END_WORDS[kind], kind, name);
+      confirm(c, UNSUBSCRIBE_TYPES[kind], kind, name);
     }
   };
 }
@@ -50,14 +50,14 @@ function confirm(
   kind: NameKind,
   name: Uint8Array | null,
 ): void {
-  const reply = pushWriter(c), has = c.session.subscriptions;
+  const reply = pushWriter(c), subscribed = c.session.subscriptions;
   reply.push(3);
   reply.bulkText(word);
   if (name === null) reply.nil();
   else reply.bulk(name, 0, name.length);
-  if (has === null) reply.integer(0);
-  else if (kind === SHARD_CHANNEL) reply.integer(has.shardChannelCount);
-  else reply.integer(has.channelCount + has.patternCount);
+  if (subscribed === null) reply.integer(0);
+  else if (kind === SHARD_CHANNEL) reply.integer(subscribed.shardChannelCount);
+  else reply.integer(subscribed.channelCount + subscribed.patternCount);
 }
 
 function pushWriter(c: CommandContext): ReplyWriter {

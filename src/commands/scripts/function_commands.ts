@@ -6,7 +6,7 @@ import { RUNNING_FUNCTION } from "../../store/store.ts";
 import { type Command, countedKeys, defineCommand, defineContainer } from "../define_command.ts";
 import type { CommandContext, FunctionLibrary, LibraryPolicy } from "../context/context.ts";
 import { globMatches } from "../../bytes/glob.ts";
-import { endLongScripts } from "./script_commands.ts";
+import { killScripts } from "./script_commands.ts";
 
 /** FUNCTION LOAD [REPLACE] code */
 function load(c: CommandContext): void {
@@ -179,7 +179,7 @@ const FUNCTION_SUBCOMMANDS: readonly Command[] = [
     complexity: "O(1)",
     tips: "request_policy:all_shards response_policy:one_succeeded",
     summary: "Stop a running function that has not written",
-    run: (c) => endLongScripts(c, RUNNING_FUNCTION),
+    run: (c) => killScripts(c, RUNNING_FUNCTION),
   }),
   defineCommand({
     name: "function|list",

@@ -36,16 +36,16 @@ function isFlushMode(c: CommandContext): boolean {
  * SCRIPT KILL, FUNCTION KILL. Stops the long-running scripts on other workers that have not
  * written.
  */
-export function endLongScripts(c: CommandContext, wanted: number): void {
+export function killScripts(c: CommandContext, wanted: number): void {
   const { scriptBoard } = c.store, running = scriptBoard.list();
-  if (running.length === 0) return c.reply.error(errors.NO_SCRIPT_RUNS);
+  if (running.length === 0) return c.reply.error(errors.NOT_BUSY);
   const all = running.filter(({ kind }) => kind === wanted);
   if (all.length === 0) {
     return c.reply.error(errors.busyWith(wanted === RUNNING_SCRIPT ? "FUNCTION" : "SCRIPT"));
   }
-  const endable = all.filter(({ hasWritten }) => !hasWritten);
-  if (endable.length === 0) return c.reply.error(errors.SCRIPT_HAS_WRITTEN);
-  for (const each of endable) scriptBoard.end(each);
+  const killable = all.filter(({ hasWritten }) => !hasWritten);
+  if (killable.length === 0) return c.reply.error(errors.SCRIPT_HAS_WRITTEN);
+  for (const each of killable) scriptBoard.end(each);
   c.reply.ok();
 }
 
@@ -83,7 +83,7 @@ const SCRIPT_SUBCOMMANDS: readonly Command[] = [
     complexity: "O(1)",
     tips: "request_policy:all_shards response_policy:one_succeeded",
     summary: "Stop a running script that has not written",
-    run: (c) => endLongScripts(c, RUNNING_SCRIPT),
+    run: (c) => killScripts(c, RUNNING_SCRIPT),
   }),
   defineCommand({
     name: "script|show",

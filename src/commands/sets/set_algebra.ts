@@ -38,16 +38,16 @@ function eachCommon(
   const sets = sources.filter((set) => set !== null);
   if (sets.length < sources.length) return true;
   sets.sort((a, b) => a.count - b.count);
-  const [least, ...others] = sets;
-  if (!c.members.mayWalk(least)) return false;
-  for (least.rewind(); least.next();) {
-    if (areIn(least, others) && !use(least)) break;
+  const [smallest, ...others] = sets;
+  if (!c.members.mayWalk(smallest)) return false;
+  for (smallest.rewind(); smallest.next();) {
+    if (isInAll(smallest, others) && !use(smallest)) break;
   }
   return true;
 }
 
 /** Whether the current member of the first set is in all of `others`. */
-function areIn({ bytes, view, start, end }: MemberSet, others: readonly MemberSet[]): boolean {
+function isInAll({ bytes, view, start, end }: MemberSet, others: readonly MemberSet[]): boolean {
   for (const other of others) if (!other.has(bytes, view, start, end)) return false;
   return true;
 }

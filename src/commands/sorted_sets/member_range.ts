@@ -58,8 +58,8 @@ export class MemberRange {
       this.from = set.countTo(this.#min, this.#isMinOpen);
       this.to = set.countTo(this.#max, !this.#isMaxOpen);
     } else {
-      this.from = placeOfBound(c, set, this.#minIndex, this.#isMinOpen);
-      this.to = placeOfBound(c, set, this.#maxIndex, !this.#isMaxOpen);
+      this.from = rankOfBound(c, set, this.#minIndex, this.#isMinOpen);
+      this.to = rankOfBound(c, set, this.#maxIndex, !this.#isMaxOpen);
     }
     if (this.to < this.from) this.to = this.from;
   }
@@ -88,14 +88,14 @@ function isLexBound(c: CommandContext, index: number): boolean {
     (first === MINUS || first === PLUS) && c.argLength(index) === 1;
 }
 
-function placeOfBound(
+function rankOfBound(
   c: CommandContext,
   set: SortedSet,
   index: number,
-  isWithin: boolean,
+  includesBound: boolean,
 ): number {
   const first = firstByte(c, index), { batch } = c;
   if (first === MINUS) return 0;
   if (first === PLUS) return set.count;
-  return set.countToMember(batch.view, c.argStart(index) + 1, c.argEnd(index), isWithin);
+  return set.countToMember(batch.view, c.argStart(index) + 1, c.argEnd(index), includesBound);
 }

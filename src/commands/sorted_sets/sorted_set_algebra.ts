@@ -28,14 +28,14 @@ type Aggregate = (a: number, b: number) => number;
 
 const AGGREGATES: Readonly<Record<string, Aggregate>> = {
   // inf + -inf is 0 here, not NaN.
-  SUM: (a, b) => numberOf(a + b),
+  SUM: (a, b) => nanToZero(a + b),
   MIN: (a, b) => Math.min(a, b),
   MAX: (a, b) => Math.max(a, b),
   // Sums the weights: each score counts as 1.
-  COUNT: (a, b) => numberOf(a + b),
+  COUNT: (a, b) => nanToZero(a + b),
 };
 
-function numberOf(score: number): number {
+function nanToZero(score: number): number {
   return score === score ? score : 0;
 }
 
@@ -115,7 +115,7 @@ function bySize({ sources, weights }: Request): { source: ScoreSource | null; we
 }
 
 function weightedScore({ aggregate }: Request, weight: number, score: number): number {
-  return aggregate === AGGREGATES.COUNT ? weight : numberOf(weight * score);
+  return aggregate === AGGREGATES.COUNT ? weight : nanToZero(weight * score);
 }
 
 function union(store: Store, request: Request): MemberRefs {
@@ -135,15 +135,15 @@ function union(store: Store, request: Request): MemberRefs {
 
 /** Calls `use` with the smallest source positioned at each common member, until it returns false. */
 function eachCommon(request: Request, use: (source: ScoreSource, score: number) => boolean): void {
-  const [{ source: least, weight: leastWeight }, ...others] = bySize(request);
-  least?.forEach((score) => {
-    let sum = weightedScore(request, leastWeight, score);
+  const [{ source: smallest, weight: smallestWeight }, ...others] = bySize(request);
+  smallest?.forEach((score) => {
+    let sum = weightedScore(request, smallestWeight, score);
     for (const { source, weight } of others) {
-      const other = least.scoreIn(source!);
+      const other = smallest.scoreIn(source!);
       if (other !== other) return true;
       sum = request.aggregate(sum, weightedScore(request, weight, other));
     }
-    return use(least, sum);
+    return use(smallest, sum);
   });
 }
 

@@ -140,7 +140,7 @@ function zmpop(c: CommandContext): void {
 /**
  * To pick a third of the members or more, a full scan is cheaper than sampling until all differ.
  */
-const WALK_FROM_PART = 3;
+const FULL_SCAN_RATIO = 3;
 
 /** ZRANDMEMBER key [count [WITHSCORES]] */
 function zrandmember(c: CommandContext): void {
@@ -151,12 +151,12 @@ function zrandmember(c: CommandContext): void {
   if (found < 0) return;
   if (isOne) {
     if (found === 0) return reply.nil();
-    set.seekRank(drawn(set.count));
+    set.seekRank(randomRank(set.count));
     return sortedSet.replyMember();
   }
   if (found === 0 || wanted === 0) return reply.array(0);
   const { count } = set, replies = wanted < 0 ? -wanted : Math.min(wanted, count);
-  if (!c.mayWalk(wanted > 0 && wanted * WALK_FROM_PART >= count ? count : replies)) return;
+  if (!c.mayWalk(wanted > 0 && wanted * FULL_SCAN_RATIO >= count ? count : replies)) return;
   if (hasScores) reply.pairs(replies);
   else reply.array(replies);
   const replyAt = (rank: number) => {
@@ -170,13 +170,13 @@ function zrandmember(c: CommandContext): void {
     // Beyond the output limit the client will be closed, so write nils instead of buffering more
     // while the shard may be locked.
     for (let i = 0; i < replies; i++) {
-      if (reply.out.segmentBytes <= bytesMax) replyAt(drawn(count));
+      if (reply.out.segmentBytes <= bytesMax) replyAt(randomRank(count));
       else if (hasScores) reply.pair(), reply.nil(), reply.nil();
       else reply.nil();
     }
-  } else if (wanted * WALK_FROM_PART < count) {
+  } else if (wanted * FULL_SCAN_RATIO < count) {
     const taken = new Set<number>();
-    while (taken.size < replies) taken.add(drawn(count));
+    while (taken.size < replies) taken.add(randomRank(count));
     taken.forEach(replyAt);
   } else {
     // Selection sampling: take each member with probability (still needed) / (still unseen).
@@ -188,7 +188,7 @@ function zrandmember(c: CommandContext): void {
   }
 }
 
-function drawn(count: number): number {
+function randomRank(count: number): number {
   return Math.floor(Math.random() * count);
 }
 
@@ -201,18 +201,18 @@ function zscan(c: CommandContext): void {
   if (found === 0) return replyStep(c, 0, 0);
   const scan = readScanOptions(c, "ZSCAN"), members = new ScoredMembers();
   if (scan === null || !c.mayWalk(set.isLarge ? Infinity : 0)) return;
-  const note = () => {
+  const collect = () => {
     const { u8 } = names.read(set.shard, set.place.word, set.place.bytes);
     if (isAskedFor(scan, u8, names.start, names.end)) {
       members.add(u8, names.start, names.end, set.score);
     }
   };
-  let next = cursor, looked = 0;
+  let next = cursor, scanned = 0;
   // Many clients treat an empty reply as the end, so continue until a match or LOOKS_MAX.
   do {
-    next = sortedSet.scan(next, scan.countMin, note);
-    looked += scan.countMin;
-  } while (members.count === 0 && next !== 0 && looked < LOOKS_MAX);
+    next = sortedSet.scan(next, scan.countMin, collect);
+    scanned += scan.countMin;
+  } while (members.count === 0 && next !== 0 && scanned < LOOKS_MAX);
   replyStep(c, next, members.count * (scan.hasValues ? 2 : 1));
   for (let i = 0; i < members.count; i++) {
     reply.bulk(members.bytes, members.startOf(i), members.endOf(i));

@@ -5,7 +5,7 @@ import type { CommandContext } from "../context/context.ts";
 import { readElements } from "../context/long_read.ts";
 import {
   LEX_WITH_SCORES,
-  LIMIT_OF_RANKS,
+  LIMIT_WITH_RANKS,
   NOT_AN_INTEGER,
   SYNTAX,
 } from "../../protocol/error_replies.ts";
@@ -65,7 +65,7 @@ function readRange(
       options.kind = "score";
     } else return fail(c, SYNTAX);
   }
-  if (options.limit !== -1 && options.kind === "rank") return fail(c, LIMIT_OF_RANKS);
+  if (options.limit !== -1 && options.kind === "rank") return fail(c, LIMIT_WITH_RANKS);
   if (options.hasScores && options.kind === "lex") return fail(c, LEX_WITH_SCORES);
   // In a reversed score or lexical range, the upper bound comes first.
   const isSwapped = options.isReverse && options.kind !== "rank";

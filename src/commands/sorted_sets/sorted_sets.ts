@@ -3,7 +3,7 @@ import { parseDouble } from "../../bytes/double_text.ts";
 import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import {
-  INCREMENT_OF_ONE,
+  INCR_SINGLE_PAIR,
   NOT_A_FLOAT,
   NOT_A_NUMBER,
   NX_WITH_GT_OR_LT,
@@ -40,7 +40,7 @@ function zadd(c: CommandContext): void {
   if ((options & (NX | XX)) === (NX | XX)) return c.reply.error(NX_WITH_XX);
   const conditions = options & (NX | GT | LT);
   if ((conditions & (conditions - 1)) !== 0) return c.reply.error(NX_WITH_GT_OR_LT);
-  if ((options & INCREMENTS) !== 0 && rest > 2) return c.reply.error(INCREMENT_OF_ONE);
+  if ((options & INCREMENTS) !== 0 && rest > 2) return c.reply.error(INCR_SINGLE_PAIR);
   addScores(c, options, from);
 }
 

@@ -16,12 +16,12 @@ import { findOrAddConsumer } from "./consumers.ts";
 import { acknowledge } from "./entry_deletion.ts";
 import { replyEntry, replyId } from "../../keyspace/entry_content.ts";
 import { ROW_LOG_BYTES } from "../../keyspace/stream_access.ts";
-import { consumerName, readId, readIds, readRangeEnd } from "./stream_arguments.ts";
+import { consumerName, readId, readIds, readRangeBound } from "./stream_arguments.ts";
 import * as errors from "./stream_errors.ts";
 
 /** XAUTOCLAIM's default COUNT. It examines up to ten pending entries per entry requested. */
-const COUNT_USUAL = 100;
-const LOOKED_AT_FACTOR = 10;
+const COUNT_DEFAULT = 100;
+const ATTEMPTS_FACTOR = 10;
 const COUNT_TOO_SMALL = "ERR COUNT must be > 0";
 
 /**
@@ -169,8 +169,8 @@ function claim(
 function xautoclaim(c: CommandContext): void {
   const { stream: access, reply, nowMs, argCount } = c, { stream } = access;
   const minIdleMs = readMinIdle(c, "XAUTOCLAIM"), first = new StreamId();
-  if (minIdleMs < 0 || !readRangeEnd(c, 5, first, false)) return;
-  let left = COUNT_USUAL, hasOnlyIds = false;
+  if (minIdleMs < 0 || !readRangeBound(c, 5, first, false)) return;
+  let left = COUNT_DEFAULT, hasOnlyIds = false;
   for (let i = 6; i < argCount; i++) {
     if (c.argIs(i, "JUSTID")) hasOnlyIds = true;
     else if (c.argIs(i, "COUNT") && i + 1 < argCount) {
@@ -180,15 +180,19 @@ function xautoclaim(c: CommandContext): void {
   }
   const group = findGroup(c);
   if (group === null) return;
-  const looked = stream.groups.pending(group.number, 0, {
+  const candidates = stream.groups.pending(group.number, 0, {
     first,
-    countMax: left * LOOKED_AT_FACTOR + 1,
+    countMax: left * ATTEMPTS_FACTOR + 1,
   });
-  if (!hasLogSpace(c, Math.min(left, looked.length))) return;
+  if (!hasLogSpace(c, Math.min(left, candidates.length))) return;
   const wanted: Pending[] = [], deleted: StreamId[] = [];
   let at = 0;
-  for (const most = left * LOOKED_AT_FACTOR; at < Math.min(most, looked.length) && left > 0; at++) {
-    const pending = looked[at];
+  for (
+    const most = left * ATTEMPTS_FACTOR;
+    at < Math.min(most, candidates.length) && left > 0;
+    at++
+  ) {
+    const pending = candidates[at];
     if (!stream.has(pending.id)) deleted.push(pending.id);
     else if (isIdle(c, pending, minIdleMs)) wanted.push(pending);
     else continue;
@@ -198,7 +202,7 @@ function xautoclaim(c: CommandContext): void {
   if (consumer === null) return;
   for (const id of deleted) acknowledge(c, group, id);
   const claimed: StreamId[] = [];
-  let next = looked[at]?.id ?? START;
+  let next = candidates[at]?.id ?? START;
   for (const { id, deliveries: before } of wanted) {
     const deliveries = before + (hasOnlyIds ? 0 : 1);
     if (!claim(c, group, consumer, { id, deliveries, deliveredAtMs: nowMs })) {

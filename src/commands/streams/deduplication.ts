@@ -20,7 +20,7 @@ import { argPosition } from "../strings/string_ranges.ts";
 import { readId } from "./stream_arguments.ts";
 
 /** How many expired records each new one deletes. More than one, so that a backlog shrinks. */
-const SWEPT_MAX = 8;
+const EXPIRED_PER_ADD_MAX = 8;
 const NAME_TOO_LONG =
   `ERR producer ID and idempotent ID may have at most ${DEDUP_NAME_BYTES_MAX} bytes`;
 const OPTIONS = [
@@ -82,7 +82,7 @@ export function findMessage(
 
 /** An upper bound on the WAL bytes of `recordMessage()`. */
 export function recordLogBytes({ producer, message }: MessageName): number {
-  return producer.length + message.length + ROW_LOG_BYTES * (SWEPT_MAX + 4);
+  return producer.length + message.length + ROW_LOG_BYTES * (EXPIRED_PER_ADD_MAX + 4);
 }
 
 export function countDuplicate(c: CommandContext): void {
@@ -114,7 +114,7 @@ export function recordMessage(c: CommandContext, name: MessageName, id: StreamId
     access.noteRemoved(streamRows.dedupRecordName(old.sequence));
   };
   forget(expired);
-  for (const old of dedup.oldest(SWEPT_MAX)) if (!isLive(c, old, durationS)) forget(old);
+  for (const old of dedup.oldest(EXPIRED_PER_ADD_MAX)) if (!isLive(c, old, durationS)) forget(old);
   forget(dedup.excess(name.producer, recordsMax));
   return true;
 }
@@ -131,14 +131,14 @@ export function dumpProducers(c: CommandContext): StreamProducers | null {
 
 /** Restores the deduplication state into a new stream. Returns false if memory is short. */
 export function restoreProducers(c: CommandContext, producers: StreamProducers): boolean {
-  const { dedup } = c.stream.stream, usual = effectiveState(c);
+  const { dedup } = c.stream.stream, defaults = effectiveState(c);
   // XADD rejects longer names, so their records could never match.
   const records = producers.records.filter(({ producer, message }) =>
     Math.max(producer.length, message.length) <= DEDUP_NAME_BYTES_MAX
   );
   const state: DedupState = {
-    durationS: producers.durationS === usual.durationS ? 0 : producers.durationS,
-    recordsMax: producers.recordsMax === usual.recordsMax ? 0 : producers.recordsMax,
+    durationS: producers.durationS === defaults.durationS ? 0 : producers.durationS,
+    recordsMax: producers.recordsMax === defaults.recordsMax ? 0 : producers.recordsMax,
     added: Math.max(producers.added, records.length),
     duplicates: producers.duplicates,
   };

@@ -13,7 +13,13 @@ import type { CommandContext } from "../context/context.ts";
 import { wrongSubcommand } from "../../protocol/error_replies.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 import { addConsumer } from "./consumers.ts";
-import { consumerName, groupName, isSign, readId, readRangeEnd } from "./stream_arguments.ts";
+import {
+  consumerName,
+  groupName,
+  isCharacter,
+  readId,
+  readRangeBound,
+} from "./stream_arguments.ts";
 import * as errors from "./stream_errors.ts";
 
 const KEY = 2;
@@ -24,16 +30,16 @@ const ID = 4;
 const CREATE_ARGUMENTS_MAX = 8, SETID_ARGUMENTS_MAX = 7;
 
 interface GroupOptions {
-  readonly makesStream: boolean;
+  readonly createsStream: boolean;
   readonly entriesRead: number;
 }
 
 /** Parses the options after the ID. Returns null after replying with an error. */
 function readOptions(c: CommandContext, subcommand: string): GroupOptions | null {
   const { reply, argCount } = c;
-  let makesStream = false, entriesRead = UNKNOWN_READ;
+  let createsStream = false, entriesRead = UNKNOWN_READ;
   for (let i = ID + 1; i < argCount; i++) {
-    if (subcommand === "CREATE" && c.argIs(i, "MKSTREAM")) makesStream = true;
+    if (subcommand === "CREATE" && c.argIs(i, "MKSTREAM")) createsStream = true;
     else if (c.argIs(i, "ENTRIESREAD") && i + 1 < argCount) {
       entriesRead = argPosition(c, ++i);
       if (entriesRead !== entriesRead) return c.failNotInteger(), null;
@@ -42,7 +48,7 @@ function readOptions(c: CommandContext, subcommand: string): GroupOptions | null
       }
     } else return reply.error(wrongSubcommand("XGROUP", c.argText(1))), null;
   }
-  return { makesStream, entriesRead };
+  return { createsStream, entriesRead };
 }
 
 /** Opens the stream, which must exist. Returns false after replying with an error. */
@@ -65,11 +71,11 @@ function create(c: CommandContext): void {
   const options = readOptions(c, "CREATE"), { stream: access, reply } = c, { stream } = access;
   const found = options === null ? -1 : access.findForChange(KEY), lastId = new StreamId();
   if (options === null || found < 0) return;
-  if (found === 0 && !options.makesStream) return reply.error(errors.NO_KEY_FOR_GROUP);
+  if (found === 0 && !options.createsStream) return reply.error(errors.NO_KEY_FOR_GROUP);
   if (c.argCount > CREATE_ARGUMENTS_MAX) {
     return reply.error(wrongSubcommand("XGROUP", c.argText(1)));
   }
-  if (isSign(c, ID, "$")) {
+  if (isCharacter(c, ID, "$")) {
     if (found !== 0) stream.readLastId(lastId);
   } else if (!readId(c, ID, lastId)) return;
   if (access.group(GROUP) !== null) return reply.error(errors.BUSY_GROUP);
@@ -90,8 +96,8 @@ function setId(c: CommandContext): void {
   const group = options === null ? null : findGroup(c), lastId = new StreamId();
   if (options === null || group === null) return;
   if (c.argCount > SETID_ARGUMENTS_MAX) return reply.error(wrongSubcommand("XGROUP", c.argText(1)));
-  if (isSign(c, ID, "$")) stream.readLastId(lastId);
-  else if (!readRangeEnd(c, ID, lastId, false)) return;
+  if (isCharacter(c, ID, "$")) stream.readLastId(lastId);
+  else if (!readRangeBound(c, ID, lastId, false)) return;
   const changed = {
     ...group,
     lastId,

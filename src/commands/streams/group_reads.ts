@@ -30,7 +30,7 @@ import {
   replyStreams,
 } from "./read_arguments.ts";
 import { ROW_LOG_BYTES } from "../../keyspace/stream_access.ts";
-import { consumerName, isSign, readId } from "./stream_arguments.ts";
+import { consumerName, isCharacter, readId } from "./stream_arguments.ts";
 import * as errors from "./stream_errors.ts";
 
 const LAST = new StreamId().setMax();
@@ -40,7 +40,7 @@ const IDLE_ARGUMENT = 5;
 const encoder = new TextEncoder();
 
 /** The planned read of one stream. */
-interface Asked {
+interface StreamRead {
   readonly keyIndex: number;
   readonly group: Group;
   /**
@@ -67,16 +67,16 @@ function findGroup(c: CommandContext, keyIndex: number, groupIndex: number): Gro
 }
 
 /** Parses the IDs and plans the read of each stream. Returns null after replying with an error. */
-function readAsked(c: CommandContext, given: ReadArguments): Asked[] | null {
-  const { firstKey, streams, groupIndex, countMax, claimIdleMs } = given, all: Asked[] = [];
+function planReads(c: CommandContext, given: ReadArguments): StreamRead[] | null {
+  const { firstKey, streams, groupIndex, countMax, claimIdleMs } = given, all: StreamRead[] = [];
   for (let keyIndex = firstKey; keyIndex < firstKey + streams; keyIndex++) {
     const group = findGroup(c, keyIndex, groupIndex), at = keyIndex + streams;
     if (group === null) return null;
-    if (isSign(c, at, "$") || isSign(c, at, "+")) {
+    if (isCharacter(c, at, "$") || isCharacter(c, at, "+")) {
       c.reply.error(errors.meaninglessId(c.argText(at)));
       return null;
     }
-    if (isSign(c, at, ">")) {
+    if (isCharacter(c, at, ">")) {
       const same = all.findLast((each) =>
         each.ids.length > 0 && isSameKey(c, each.keyIndex, keyIndex)
       );
@@ -128,7 +128,11 @@ function newIds(
 ): StreamId[] {
   const ids: StreamId[] = [], first = lastId.clone();
   if (stream.length === 0 || !first.increment()) return ids;
-  for (let is = stream.seek(first); is && ids.length < countMax; is = stream.next()) {
+  for (
+    let hasEntry = stream.seek(first);
+    hasEntry && ids.length < countMax;
+    hasEntry = stream.next()
+  ) {
     ids.push(stream.id.clone());
   }
   return ids;
@@ -139,39 +143,40 @@ function newIds(
  * STREAMS key [key ...] id [id ...]
  */
 function xreadgroup(c: CommandContext): void {
-  const given = readArguments(c, "xreadgroup"), all = given === null ? null : readAsked(c, given);
+  const given = readArguments(c, "xreadgroup"), all = given === null ? null : planReads(c, given);
   if (given === null || all === null) return;
-  const { groupIndex, isAcknowledged } = given;
+  const { groupIndex, noAck } = given;
   let logBytes = 0;
   for (const { keyIndex, ids, repeatsMax } of all) {
     const names = c.argLength(groupIndex) + c.argLength(groupIndex + 1) + c.argLength(keyIndex);
-    logBytes += names + ROW_LOG_BYTES * (3 + repeatsMax + (isAcknowledged ? 0 : ids.length));
+    logBytes += names + ROW_LOG_BYTES * (3 + repeatsMax + (noAck ? 0 : ids.length));
   }
   if (!c.hasLogSpace(logBytes)) return;
-  const isServed = ({ seen, idle, ids }: Asked) => seen !== null || idle.length + ids.length > 0;
+  const isServed = ({ seen, idle, ids }: StreamRead) =>
+    seen !== null || idle.length + ids.length > 0;
   const served = all.filter(isServed).length;
   let hasChanged = false;
   if (served > 0) replyStreams(c, served);
-  for (const asked of all) {
-    const { keyIndex, seen, idle, ids } = asked;
-    let { group } = asked;
+  for (const read of all) {
+    const { keyIndex, seen, idle, ids } = read;
+    let { group } = read;
     if (all.length > 1) {
       c.stream.findForChange(keyIndex);
       // Reload the group, which has changed if the same key came earlier in this command.
       group = c.stream.group(groupIndex)!;
     }
-    const isActive = idle.length > 0 || ids.length > 0 && !isAcknowledged;
+    const isActive = idle.length > 0 || ids.length > 0 && !noAck;
     const consumer = findOrAddConsumer(c, keyIndex, group, groupIndex + 1, isActive);
     if (consumer === null) {
       // Entries that were delivered from earlier streams must reach the client.
-      if (!hasChanged && isServed(asked)) return;
+      if (!hasChanged && isServed(read)) return;
       c.retry.clear();
     }
-    if (isServed(asked)) {
+    if (isServed(read)) {
       replyStreamKey(c, keyIndex);
       if (consumer === null) c.reply.array(0);
       else if (seen !== null) replyPending(c, group, consumer, seen, given);
-      else if (deliver(c, group, consumer, asked, given) === 0 && !hasChanged) {
+      else if (deliver(c, group, consumer, read, given) === 0 && !hasChanged) {
         c.stream.end(keyIndex);
         return void c.stream.wantMemory(0);
       }
@@ -191,8 +196,8 @@ function deliver(
   c: CommandContext,
   group: Group,
   consumer: Consumer,
-  { idle, ids }: Asked,
-  { isAcknowledged, claimIdleMs }: ReadArguments,
+  { idle, ids }: StreamRead,
+  { noAck, claimIdleMs }: ReadArguments,
 ): number {
   const { stream: access, nowMs, reply } = c, { stream } = access;
   const markPending = (id: StreamId, deliveries: number): boolean => {
@@ -201,31 +206,31 @@ function deliver(
     access.notePending(group, pending);
     return true;
   };
-  let claimed = 0, read = 0;
+  let claimed = 0, delivered = 0;
   while (claimed < idle.length && markPending(idle[claimed].id, idle[claimed].deliveries + 1)) {
     claimed++;
   }
   const counter = new ReadCounter(stream, group);
-  while (read < ids.length && (isAcknowledged || markPending(ids[read], 1))) {
-    counter.pass(ids[read++]);
+  while (delivered < ids.length && (noAck || markPending(ids[delivered], 1))) {
+    counter.advance(ids[delivered++]);
   }
-  reply.array(claimed + read);
+  reply.array(claimed + delivered);
   for (const { id, consumer: owner, deliveries, deliveredAtMs } of idle.slice(0, claimed)) {
     stream.has(id);
     // Redis counts a released entry's idle time from the Unix epoch.
     replyClaimed(c, owner === NO_CONSUMER ? toWallMs(nowMs) : nowMs - deliveredAtMs, deliveries);
   }
-  if (read === 0) return claimed;
-  const changed = { ...group, lastId: ids[read - 1], entriesRead: counter.entriesRead };
+  if (delivered === 0) return claimed;
+  const changed = { ...group, lastId: ids[delivered - 1], entriesRead: counter.entriesRead };
   stream.groups.put(changed);
   access.noteGroup(changed);
-  let isThere = stream.seek(ids[0]);
-  for (let left = read; left > 0 && isThere; left--) {
+  let hasEntry = stream.seek(ids[0]);
+  for (let left = delivered; left > 0 && hasEntry; left--) {
     if (claimIdleMs < 0) replyEntry(reply, stream);
     else replyClaimed(c, 0, 0);
-    if (left > 1) isThere = stream.next();
+    if (left > 1) hasEntry = stream.next();
   }
-  return claimed + read;
+  return claimed + delivered;
 }
 
 /**
@@ -272,7 +277,7 @@ function replyPending(
 }
 
 function wait(c: CommandContext, given: ReadArguments): void {
-  const { countMax, blockMs, claimIdleMs, isAcknowledged, groupIndex, firstKey, streams } = given;
+  const { countMax, blockMs, claimIdleMs, noAck, groupIndex, firstKey, streams } = given;
   const keys: WaitedKey[] = [], encode = (word: string) => encoder.encode(word);
   const words = [
     encode("GROUP"),
@@ -283,7 +288,7 @@ function wait(c: CommandContext, given: ReadArguments): void {
   // placeholder.
   words.push(encode(claimIdleMs < 0 ? "COUNT" : "CLAIM"), encode(String(claimIdleMs)));
   if (countMax !== Infinity) words.push(encode("COUNT"), encode(String(countMax)));
-  if (isAcknowledged) words.push(encode("NOACK"));
+  if (noAck) words.push(encode("NOACK"));
   words.push(encode("STREAMS"));
   for (let index = firstKey; index < firstKey + streams; index++) {
     const args = [...words, c.argBytes(index).slice(), encode(">")];

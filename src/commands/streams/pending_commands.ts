@@ -8,7 +8,7 @@ import type { CommandContext } from "../context/context.ts";
 import { SYNTAX } from "../../protocol/error_replies.ts";
 import { replyDeliveries } from "./consumers.ts";
 import { acknowledge } from "./entry_deletion.ts";
-import { readIds, readRangeEnd } from "./stream_arguments.ts";
+import { readIds, readRangeBound } from "./stream_arguments.ts";
 import * as errors from "./stream_errors.ts";
 
 /** XACK key group id [id ...] */
@@ -46,7 +46,9 @@ function readPendingArguments(c: CommandContext): PendingArguments | null {
   }
   const countMax = argPosition(c, start + 2);
   if (countMax !== countMax) return c.failNotInteger(), null;
-  if (!readRangeEnd(c, start, first, false) || !readRangeEnd(c, start + 1, last, true)) return null;
+  if (!readRangeBound(c, start, first, false) || !readRangeBound(c, start + 1, last, true)) {
+    return null;
+  }
   const consumerIndex = start + 3 < argCount ? start + 3 : 0;
   return { first, last, countMax: Math.max(0, countMax), minIdleMs, consumerIndex };
 }

@@ -14,7 +14,7 @@ export interface ReadArguments {
   readonly blockMs: number;
   /** With CLAIM, the idle time after which pending entries are delivered again. Otherwise −1. */
   readonly claimIdleMs: number;
-  readonly isAcknowledged: boolean;
+  readonly noAck: boolean;
   /** The argument index of the group name, which the consumer name follows. 0 without GROUP. */
   readonly groupIndex: number;
   /** The argument index of the first key. `streams` keys are followed by as many IDs. */
@@ -29,7 +29,7 @@ export function readArguments(c: CommandContext, command: string): ReadArguments
     reply.error(error);
     return null;
   };
-  let countMax = 0, blockMs = -1, claimIdleMs = -1, isAcknowledged = false, groupIndex = 0;
+  let countMax = 0, blockMs = -1, claimIdleMs = -1, noAck = false, groupIndex = 0;
   for (let i = 1; i < argCount; i++) {
     const more = argCount - 1 - i;
     if (c.argIs(i, "BLOCK") && more > 0) {
@@ -49,14 +49,14 @@ export function readArguments(c: CommandContext, command: string): ReadArguments
       if (hasGroup && groupIndex === 0) return fail(errors.NO_GROUP_OPTION);
       const streams = more / 2, firstKey = i + 1;
       countMax = countMax <= 0 ? Infinity : countMax;
-      return { countMax, blockMs, claimIdleMs, isAcknowledged, groupIndex, firstKey, streams };
+      return { countMax, blockMs, claimIdleMs, noAck, groupIndex, firstKey, streams };
     } else if (c.argIs(i, "GROUP") && more >= 2) {
       if (!hasGroup) return fail(errors.GROUP_OF_XREAD);
       groupIndex = i + 1;
       i += 2;
     } else if (c.argIs(i, "NOACK")) {
       if (!hasGroup) return fail(errors.NOACK_OF_XREAD);
-      isAcknowledged = true;
+      noAck = true;
     } else return fail(SYNTAX);
   }
   return fail(SYNTAX);

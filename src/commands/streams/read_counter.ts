@@ -25,20 +25,20 @@ export class ReadCounter {
   }
 
   /** Whether an entry at or after `id` may have been deleted with XDEL or one of its variants. */
-  #isFragmented(id: StreamId): boolean {
+  #hasDeletionsFrom(id: StreamId): boolean {
     return this.#length > 0 && !this.#deleted.isZero && id.compare(this.#deleted) <= 0;
   }
 
   /** Whether `id` precedes the first entry, so that unread entries may have been trimmed. */
-  #isBehindFirst(id: StreamId): boolean {
+  #isBeforeFirst(id: StreamId): boolean {
     return id.compare(this.#first) < 0;
   }
 
   /** Advances the counter over `id`, the next entry that the group reads. */
-  pass(id: StreamId): void {
+  advance(id: StreamId): void {
     const before = this.#lastRead;
-    const isExact = this.entriesRead !== UNKNOWN_READ && !this.#isBehindFirst(before) &&
-      !this.#isFragmented(before);
+    const isExact = this.entriesRead !== UNKNOWN_READ && !this.#isBeforeFirst(before) &&
+      !this.#hasDeletionsFrom(before);
     if (isExact) this.entriesRead++;
     else if (this.#added > 0) this.entriesRead = this.#estimate(id);
     this.#lastRead = id;
@@ -48,8 +48,8 @@ export class ReadCounter {
   get lag(): number | null {
     const { group: { lastId } } = this;
     if (this.#added === 0 || this.#length === 0) return 0;
-    if (this.#isBehindFirst(lastId) && this.#isBehindFirst(this.#deleted)) return this.#length;
-    if (this.entriesRead !== UNKNOWN_READ && !this.#isFragmented(lastId)) {
+    if (this.#isBeforeFirst(lastId) && this.#isBeforeFirst(this.#deleted)) return this.#length;
+    if (this.entriesRead !== UNKNOWN_READ && !this.#hasDeletionsFrom(lastId)) {
       return this.#added - this.entriesRead;
     }
     const read = this.#estimate(lastId);

@@ -12,7 +12,7 @@ const PLUS = 43;
 const OPEN = 40;
 
 /** Whether argument `index` is the single character `sign`. */
-export function isSign(c: CommandContext, index: number, sign: string): boolean {
+export function isCharacter(c: CommandContext, index: number, sign: string): boolean {
   return c.argEnd(index) - c.argStart(index) === 1 &&
     c.bytes[c.argStart(index)] === sign.charCodeAt(0);
 }
@@ -40,7 +40,7 @@ export function readIds(c: CommandContext, from: number, end = c.argCount): Stre
  * Parses a range bound: an ID, `-`, `+`, or an exclusive ID such as `(5-1`. Returns false after
  * replying with an error.
  */
-export function readRangeEnd(
+export function readRangeBound(
   c: CommandContext,
   index: number,
   into: StreamId,
@@ -65,13 +65,13 @@ export function readRangeEnd(
 }
 
 /** The trimming options of XADD and XTRIM. */
-export interface Trimming {
+export interface TrimOptions {
   /** MAXLEN, or −1 to trim by `minId`. */
   readonly maxLength: number;
   /** MINID: entries with a smaller ID are removed. */
   readonly minId: StreamId;
   /** `~`: entries are removed in whole nodes. */
-  readonly isAbout: boolean;
+  readonly isApproximate: boolean;
   /** The maximum number of entries to remove, or 0 for no limit. */
   readonly limit: number;
   readonly policy: ReferencePolicy;
@@ -89,12 +89,12 @@ export function referencePolicy(c: CommandContext, index: number): ReferencePoli
 }
 
 /** The default LIMIT of approximate trimming. */
-const LIMIT_USUAL = 10_000;
+const LIMIT_DEFAULT = 10_000;
 
 export interface AddArguments {
   /** Null for no trimming. */
-  readonly trimming: Trimming | null;
-  readonly makesNone: boolean;
+  readonly trimming: TrimOptions | null;
+  readonly noMkStream: boolean;
   /** The argument index of the ID or `*`. For `*`, `id` is 0-0. */
   readonly idIndex: number;
   readonly id: StreamId;
@@ -105,9 +105,9 @@ export interface AddArguments {
 }
 
 /** The common case, `XADD key *`, shared to avoid allocation. */
-const ANY_ID: AddArguments = {
+const AUTO_ID: AddArguments = {
   trimming: null,
-  makesNone: false,
+  noMkStream: false,
   idIndex: 2,
   id: new StreamId(),
   idKind: 0,
@@ -118,25 +118,25 @@ const ANY_ID: AddArguments = {
  * Parses the arguments of XADD up to its ID, or all arguments of XTRIM. Returns null after replying
  * with an error.
  */
-export function readTrimming(c: CommandContext, isAdding: boolean): AddArguments | null {
+export function readAddOrTrimArguments(c: CommandContext, isAdding: boolean): AddArguments | null {
   const { reply, argCount } = c;
-  if (isAdding && isSign(c, 2, "*")) return ANY_ID;
+  if (isAdding && isCharacter(c, 2, "*")) return AUTO_ID;
   const id = new StreamId(), minId = new StreamId();
   const fail = (error: string) => {
     reply.error(error);
     return null;
   };
-  let maxLength = -1, hasStrategy = false, isAbout = false, limit = -1, makesNone = false;
+  let maxLength = -1, hasStrategy = false, isApproximate = false, limit = -1, noMkStream = false;
   let i = 2, idKind = 0, producerIndex = 0, policy: ReferencePolicy | null = null;
   for (; i < argCount; i++) {
     const more = argCount - 1 - i;
-    if (isAdding && isSign(c, i, "*")) break;
+    if (isAdding && isCharacter(c, i, "*")) break;
     const isMaxLength = c.argIs(i, "MAXLEN");
     if ((isMaxLength || c.argIs(i, "MINID")) && more > 0) {
       if (hasStrategy) return fail(errors.TWO_STRATEGIES);
       hasStrategy = true;
-      isAbout = more >= 2 && isSign(c, i + 1, "~");
-      if (isAbout || more >= 2 && isSign(c, i + 1, "=")) i++;
+      isApproximate = more >= 2 && isCharacter(c, i + 1, "~");
+      if (isApproximate || more >= 2 && isCharacter(c, i + 1, "=")) i++;
       i++;
       if (!isMaxLength) {
         if (!readId(c, i, minId)) return null;
@@ -149,7 +149,7 @@ export function readTrimming(c: CommandContext, isAdding: boolean): AddArguments
       limit = argPosition(c, ++i);
       if (limit !== limit) return c.failNotInteger(), null;
       if (limit < 0) return fail(errors.LIMIT_NEGATIVE);
-    } else if (isAdding && c.argIs(i, "NOMKSTREAM")) makesNone = true;
+    } else if (isAdding && c.argIs(i, "NOMKSTREAM")) noMkStream = true;
     else if (policy === null && referencePolicy(c, i) !== null) policy = referencePolicy(c, i);
     else if (isAdding && (c.argIs(i, "IDMPAUTO") && more >= 1 || c.argIs(i, "IDMP") && more >= 2)) {
       const hasMessage = c.argIs(i, "IDMP");
@@ -168,15 +168,15 @@ export function readTrimming(c: CommandContext, isAdding: boolean): AddArguments
   }
   if (limit > 0 && !hasStrategy) return fail(errors.LIMIT_ALONE);
   if (!isAdding && !hasStrategy) return fail(errors.NO_STRATEGY);
-  if (limit >= 0 && !isAbout) return fail(errors.LIMIT_EXACT);
+  if (limit >= 0 && !isApproximate) return fail(errors.LIMIT_EXACT);
   const trimming = !hasStrategy ? null : {
     maxLength,
     minId,
-    isAbout,
-    limit: isAbout ? limit < 0 ? LIMIT_USUAL : limit : 0,
+    isApproximate,
+    limit: isApproximate ? limit < 0 ? LIMIT_DEFAULT : limit : 0,
     policy: policy ?? "KEEPREF",
   };
-  return { trimming, makesNone, idIndex: i, id, idKind, producerIndex };
+  return { trimming, noMkStream, idIndex: i, id, idKind, producerIndex };
 }
 
 /** For `names` in the definition of a command that stores the name. */

@@ -24,7 +24,7 @@ import { replyEntries } from "./stream_ranges.ts";
 const KEY = 2;
 const FIRST = new StreamId();
 const LAST = new StreamId().setMax();
-const COUNT_USUAL = 10;
+const COUNT_DEFAULT = 10;
 /** The number of entries per radix tree node in Redis. */
 const NODE_ENTRIES = 100;
 
@@ -41,23 +41,23 @@ function findStream(c: CommandContext): boolean {
 /** XINFO STREAM key [FULL [COUNT count]] */
 function info(c: CommandContext): void {
   const { reply, argCount } = c, isFull = argCount > 3;
-  let countMax = COUNT_USUAL;
+  let countMax = COUNT_DEFAULT;
   if (!findStream(c)) return;
   if (isFull) {
-    const isRight = c.argIs(3, "FULL") && (argCount === 4 || argCount === 6 && c.argIs(4, "COUNT"));
-    if (!isRight) return reply.error(wrongSubcommand("XINFO", c.argText(1)));
+    const isValid = c.argIs(3, "FULL") && (argCount === 4 || argCount === 6 && c.argIs(4, "COUNT"));
+    if (!isValid) return reply.error(wrongSubcommand("XINFO", c.argText(1)));
     if (argCount === 6) countMax = argPosition(c, 5);
     if (countMax !== countMax) return c.failNotInteger();
-    if (countMax < 0) countMax = COUNT_USUAL;
+    if (countMax < 0) countMax = COUNT_DEFAULT;
     else if (countMax === 0) countMax = Infinity;
   }
   reply.map(isFull ? 15 : 16);
-  replyHead(c);
+  replyCommonFields(c);
   if (isFull) replyFull(c, countMax);
   else replyEnds(c);
 }
 
-function replyHead(c: CommandContext): void {
+function replyCommonFields(c: CommandContext): void {
   const { reply, stream: { stream } } = c;
   const id = new StreamId(), { length } = stream, nodes = Math.ceil(length / NODE_ENTRIES);
   const number = (name: string, value: number) => {

@@ -37,7 +37,7 @@ function dump(c: CommandContext): Uint8Array | undefined {
 
 function recordOf(c: CommandContext, stream: Stream): RestoredStream {
   const entries: StreamEntry[] = [], reader = new ContentReader();
-  for (let is = stream.length > 0 && stream.seek(START); is; is = stream.next()) {
+  for (let hasEntry = stream.length > 0 && stream.seek(START); hasEntry; hasEntry = stream.next()) {
     const strings: Uint8Array[] = [], id = stream.id.clone();
     stream.readEntry();
     reader.begin(stream.bytes, stream.start, stream.end);
@@ -49,10 +49,10 @@ function recordOf(c: CommandContext, stream: Stream): RestoredStream {
   }
   const groups = stream.groups.all().map((group) => {
     const consumers = stream.groups.consumers(group.number);
-    const places = new Map(consumers.map(({ number }, place) => [number, place]));
+    const indexes = new Map(consumers.map(({ number }, index) => [number, index]));
     const pending = stream.groups.pending(group.number).map((each) => ({
       ...each,
-      consumer: places.get(each.consumer) ?? RELEASED,
+      consumer: indexes.get(each.consumer) ?? RELEASED,
       deliveredAtMs: toWallMs(each.deliveredAtMs),
     }));
     const seen = consumers.map(({ name, seenAtMs, activeAtMs }) => ({

@@ -8,7 +8,7 @@ import { readElements } from "../context/long_read.ts";
 import { SYNTAX } from "../../protocol/error_replies.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 import { replyEntry } from "../../keyspace/entry_content.ts";
-import { readRangeEnd } from "./stream_arguments.ts";
+import { readRangeBound } from "./stream_arguments.ts";
 
 /**
  * Replies with an array of `count` entries, starting at `first` and going forwards or backwards.
@@ -33,15 +33,15 @@ function replyPart(
   count: number,
   isBackwards: boolean,
 ): void {
-  let isThere = count > 0 && (isBackwards ? stream.seekLast(first) : stream.seek(first));
+  let hasEntry = count > 0 && (isBackwards ? stream.seekLast(first) : stream.seek(first));
   for (let left = count; left > 0; left--) {
     // The stream ended early, so this lock-free read was torn.
-    if (!isThere) {
+    if (!hasEntry) {
       c.needsLock = true;
       return;
     }
     replyEntry(c.reply, stream);
-    if (left > 1) isThere = isBackwards ? stream.previous() : stream.next();
+    if (left > 1) hasEntry = isBackwards ? stream.previous() : stream.next();
   }
 }
 
@@ -49,8 +49,8 @@ function replyPart(
 function rangeCommand(isBackwards: boolean) {
   return (c: CommandContext): void => {
     const { stream: access, reply, argCount } = c, first = new StreamId(), last = new StreamId();
-    if (!readRangeEnd(c, isBackwards ? 3 : 2, first, false)) return;
-    if (!readRangeEnd(c, isBackwards ? 2 : 3, last, true)) return;
+    if (!readRangeBound(c, isBackwards ? 3 : 2, first, false)) return;
+    if (!readRangeBound(c, isBackwards ? 2 : 3, last, true)) return;
     let countMax = Infinity;
     for (let i = 4; i < argCount; i += 2) {
       if (!c.argIs(i, "COUNT") || i + 1 === argCount) return reply.error(SYNTAX);

@@ -11,7 +11,7 @@ import {
   replyStreamKey,
   replyStreams,
 } from "./read_arguments.ts";
-import { isSign, readId } from "./stream_arguments.ts";
+import { isCharacter, readId } from "./stream_arguments.ts";
 import * as errors from "./stream_errors.ts";
 import { replyEntries } from "./stream_ranges.ts";
 
@@ -26,11 +26,11 @@ function seenIds(c: CommandContext, { firstKey, streams }: ReadArguments): Strea
   for (let key = firstKey; key < firstKey + streams; key++) {
     const found = access.find(key), id = new StreamId(), at = key + streams;
     if (found < 0) return null;
-    if (isSign(c, at, "$")) {
+    if (isCharacter(c, at, "$")) {
       if (found !== 0) access.stream.readLastId(id);
-    } else if (isSign(c, at, "+")) {
+    } else if (isCharacter(c, at, "+")) {
       if (found !== 0 && access.stream.seekLast(LAST)) id.copy(access.stream.id).decrement();
-    } else if (isSign(c, at, ">")) {
+    } else if (isCharacter(c, at, ">")) {
       c.reply.error(errors.NEW_WITHOUT_GROUP);
       return null;
     } else if (!readId(c, at, id)) return null;
@@ -42,7 +42,7 @@ function seenIds(c: CommandContext, { firstKey, streams }: ReadArguments): Strea
 /**
  * Counts up to `countMax` entries after `seen` in the open stream, and sets `first` to `seen` + 1.
  */
-function countBehind(c: CommandContext, seen: StreamId, first: StreamId, countMax: number): number {
+function countAfter(c: CommandContext, seen: StreamId, first: StreamId, countMax: number): number {
   const { stream: access } = c;
   if (!access.exists || !first.copy(seen).increment()) return 0;
   return Math.min(countMax, access.countRange(first, LAST, countMax));
@@ -56,7 +56,7 @@ function xread(c: CommandContext): void {
   const { firstKey, streams, countMax, blockMs } = given, { hits, misses } = c;
   const counts = ids.map((id, i) => {
     access.find(firstKey + i);
-    return countBehind(c, id, first, countMax);
+    return countAfter(c, id, first, countMax);
   });
   const served = counts.filter((count) => count > 0).length;
   if (served > 0) {
@@ -110,7 +110,7 @@ function hasEntries(c: CommandContext): boolean {
   // Check the type directly, because this function must not reply with WRONGTYPE.
   if (c.findForChange(argCount - 2) === 0 || c.type !== TYPE_STREAM) return false;
   access.openFound();
-  return readId(c, argCount - 1, seen) && countBehind(c, seen, first, 1) > 0;
+  return readId(c, argCount - 1, seen) && countAfter(c, seen, first, 1) > 0;
 }
 
 export const STREAM_READ_COMMANDS: readonly Command[] = [

@@ -7,7 +7,7 @@ import type { CommandContext } from "../context/context.ts";
 import { NO_SUCH_KEY, SYNTAX, wrongArity } from "../../protocol/error_replies.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 import { replyId } from "../../keyspace/entry_content.ts";
-import { type AddArguments, readId, readTrimming } from "./stream_arguments.ts";
+import { type AddArguments, readAddOrTrimArguments, readId } from "./stream_arguments.ts";
 import * as errors from "./stream_errors.ts";
 import {
   countDuplicate,
@@ -27,7 +27,7 @@ const last = new StreamId();
  * Sets `next` to the new entry's ID, which must exceed `last`. Returns false after replying with an
  * error. Generated IDs use wall-clock time, because clients compare them with their own clocks.
  */
-function findNext(c: CommandContext, { id, idKind }: AddArguments): boolean {
+function chooseNextId(c: CommandContext, { id, idKind }: AddArguments): boolean {
   let isNew = true;
   if (idKind === 0) {
     next.setMs(toWallMs(c.nowMs));
@@ -50,9 +50,9 @@ function findNext(c: CommandContext, { id, idKind }: AddArguments): boolean {
  * [MAXLEN | MINID [= | ~] threshold [LIMIT count]] * | id field value [field value ...]
  */
 function xadd(c: CommandContext): void {
-  const given = readTrimming(c, true), { stream: access, reply, argCount } = c;
+  const given = readAddOrTrimArguments(c, true), { stream: access, reply, argCount } = c;
   if (given === null) return;
-  const { trimming, makesNone, idIndex, id, idKind, producerIndex } = given,
+  const { trimming, noMkStream, idIndex, id, idKind, producerIndex } = given,
     firstField = idIndex + 1;
   if (argCount - firstField < 2 || (argCount - firstField) % 2 === 1) {
     return reply.error(wrongArity("xadd"));
@@ -60,7 +60,7 @@ function xadd(c: CommandContext): void {
   if (idKind !== 0 && idKind !== ANY_SEQ && id.isZero) return reply.error(errors.ID_ZERO);
   const found = access.findForChange(1), { stream, content } = access;
   if (found < 0) return;
-  if (found === 0 && makesNone) return reply.nil();
+  if (found === 0 && noMkStream) return reply.nil();
   let name: MessageName | null = null;
   if (producerIndex !== 0) {
     name = readMessageName(c, producerIndex, c.argIs(producerIndex - 1, "IDMP") ? 0 : firstField);
@@ -69,7 +69,7 @@ function xadd(c: CommandContext): void {
   if (found === 0) last.setMin();
   else stream.readLastId(last);
   if (last.compare(LAST) === 0) return reply.error(errors.IDS_EXHAUSTED);
-  if (!findNext(c, given)) return;
+  if (!chooseNextId(c, given)) return;
   content.takeArguments(c, firstField);
   const { bytes, end, words } = content,
     logBytes = name === null ? end : end + recordLogBytes(name);
@@ -108,7 +108,7 @@ const LAST = new StreamId().setMax();
 
 /** XTRIM key MAXLEN | MINID [= | ~] threshold [LIMIT count] [KEEPREF | DELREF | ACKED] */
 function xtrim(c: CommandContext): void {
-  const given = readTrimming(c, false), { stream: access, reply } = c;
+  const given = readAddOrTrimArguments(c, false), { stream: access, reply } = c;
   const found = given === null ? -1 : access.findForChange(1);
   if (found < 0) return;
   const { stream } = access;

@@ -4,7 +4,7 @@ import { ROW_LOG_BYTES } from "../../keyspace/stream_access.ts";
 import type { Group, Stream } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
 import { acknowledge } from "./entry_deletion.ts";
-import type { Trimming } from "./stream_arguments.ts";
+import type { TrimOptions } from "./stream_arguments.ts";
 
 /** Approximate trimming removes whole nodes, which in Redis have at most this many entries and bytes. */
 const NODE_ENTRIES = 100;
@@ -27,7 +27,7 @@ export interface TrimPlan {
 /** Returns null if nothing is to be removed. `entriesAdded` includes an entry that XADD is adding. */
 export function planTrim(
   stream: Stream,
-  trimming: Trimming,
+  trimming: TrimOptions,
   entriesAdded: number,
 ): TrimPlan | null {
   const count = countToTrim(stream, trimming, entriesAdded), { policy } = trimming;
@@ -49,7 +49,7 @@ export function planTrim(
 function acknowledgedRuns(
   stream: Stream,
   groups: readonly Group[],
-  { maxLength, minId }: Trimming,
+  { maxLength, minId }: TrimOptions,
   countMax: number,
 ): Run[] {
   const last = groups.map(({ lastId }) => lastId).reduce((a, b) => a.compare(b) < 0 ? a : b);
@@ -60,7 +60,11 @@ function acknowledgedRuns(
   );
   const runs: Run[] = [];
   let run: Run | null = null;
-  for (let is = stream.seek(START), left = countMax; is && left > 0; is = stream.next()) {
+  for (
+    let hasEntry = stream.seek(START), left = countMax;
+    hasEntry && left > 0;
+    hasEntry = stream.next()
+  ) {
     const id = stream.id.clone();
     if (id.compare(last) > 0 || maxLength < 0 && id.compare(minId) >= 0) break;
     if (pending.has(id.text)) {
@@ -99,15 +103,15 @@ export function trim(c: CommandContext, { runs, references }: TrimPlan): number 
   return removed;
 }
 
-function countToTrim(stream: Stream, trimming: Trimming, entriesAdded: number): number {
-  const { length } = stream, { maxLength, minId, isAbout, limit, policy } = trimming;
+function countToTrim(stream: Stream, trimming: TrimOptions, entriesAdded: number): number {
+  const { length } = stream, { maxLength, minId, isApproximate, limit, policy } = trimming;
   if (length === 0) return 0;
   let count = length - maxLength;
   if (maxLength < 0) {
     const last = minId.clone();
     count = last.decrement() ? stream.countRange(START, last) : 0;
   }
-  if (!isAbout || count <= 0) return count;
+  if (!isApproximate || count <= 0) return count;
   const most = limit === 0 ? count : Math.min(count, limit);
   if (most >= length) return length;
   if (!stream.seek(START)) return 0;

@@ -11,12 +11,12 @@ const ONES = new Uint8Array(RUN_BYTES).fill(0xff);
 /** Counts the set bits in the bit range `[from, to)`. Throws if the value ends before `to`. */
 export function countOnes(value: StringValue, from: number, to: number): number {
   let ones = 0;
-  forPieces(value, from, to, (bytes, start, firstMask, lastMask) => {
+  forEachPiece(value, from, to, (bytes, start, firstMask, lastMask) => {
     const last = bytes.length - 1;
-    if (last === 0) ones += onesOf(bytes[0] & firstMask & lastMask);
+    if (last === 0) ones += popcount(bytes[0] & firstMask & lastMask);
     else {
-      ones += onesOf(bytes[0] & firstMask) + onesOf(bytes[last] & lastMask);
-      ones += onesOfBytes(bytes, 1, last);
+      ones += popcount(bytes[0] & firstMask) + popcount(bytes[last] & lastMask);
+      ones += popcountBytes(bytes, 1, last);
     }
     return start < to;
   });
@@ -26,14 +26,14 @@ export function countOnes(value: StringValue, from: number, to: number): number 
 /** Returns the offset of the first bit in `[from, to)` that equals `wanted`, or −1. */
 export function findBit(value: StringValue, wanted: number, from: number, to: number): number {
   // Invert the bytes when looking for a 0, so that the search is always for a set bit.
-  const turn = wanted === 1 ? 0 : 0xff;
+  const invert = wanted === 1 ? 0 : 0xff;
   let found = -1;
-  forPieces(value, from, to, (bytes, start, firstMask, lastMask) => {
+  forEachPiece(value, from, to, (bytes, start, firstMask, lastMask) => {
     const last = bytes.length - 1;
-    let i = 0, byte = (bytes[0] ^ turn) & firstMask & (last === 0 ? lastMask : 0xff);
+    let i = 0, byte = (bytes[0] ^ invert) & firstMask & (last === 0 ? lastMask : 0xff);
     if (byte === 0 && last > 0) {
-      i = runEnd(bytes, 1, last, turn);
-      byte = (bytes[i] ^ turn) & (i === last ? lastMask : 0xff);
+      i = runEnd(bytes, 1, last, invert);
+      byte = (bytes[i] ^ invert) & (i === last ? lastMask : 0xff);
     }
     if (byte !== 0) found = start + i * 8 + Math.clz32(byte) - 24;
     return byte === 0;
@@ -46,7 +46,7 @@ export function findBit(value: StringValue, wanted: number, from: number, to: nu
  * `start` is the piece's bit offset. The masks select the bits of its first and last byte that are
  * in range.
  */
-function forPieces(
+function forEachPiece(
   value: StringValue,
   from: number,
   to: number,
@@ -60,8 +60,8 @@ function forPieces(
     }
     const start = at * 8;
     const firstMask = start < from ? 0xff >>> (from - start) : 0xff;
-    const over = (at + bytes.length) * 8 - to;
-    if (!use(bytes, start, firstMask, over > 0 ? (0xff << over) & 0xff : 0xff)) return;
+    const excessBits = (at + bytes.length) * 8 - to;
+    if (!use(bytes, start, firstMask, excessBits > 0 ? (0xff << excessBits) & 0xff : 0xff)) return;
     at += bytes.length;
   }
 }
@@ -77,7 +77,7 @@ function runEnd(bytes: Uint8Array, from: number, to: number, same: number): numb
   const count = (to - at) >> 3;
   if (count > 0) {
     const longs = new BigInt64Array(bytes.buffer, bytes.byteOffset + at, count);
-    at += runOfLongs(longs, same === 0 ? 0n : -1n) * 8;
+    at += countEqualLongs(longs, same === 0 ? 0n : -1n) * 8;
   }
   while (at < to && bytes[at] === same) at++;
   return at;
@@ -87,7 +87,7 @@ function runEnd(bytes: Uint8Array, from: number, to: number, same: number): numb
  * Counts the leading 8-byte words that equal `same`, rounded down to a multiple of 8. V8 allocates
  * no BigInt here, so this takes a third of the time of a loop over 4-byte words.
  */
-function runOfLongs(longs: BigInt64Array, same: bigint): number {
+function countEqualLongs(longs: BigInt64Array, same: bigint): number {
   const end = longs.length - 7;
   let i = 0;
   while (
@@ -108,7 +108,7 @@ function wordsOf(bytes: Uint8Array, from: number, to: number): Int32Array {
  * Counts set bits with Harley-Seal carry-save adders, which need one population count per 8 words.
  * This takes half the time of counting each word.
  */
-function onesOfWords(words: Int32Array): number {
+function popcountWords(words: Int32Array): number {
   const end = words.length - 7;
   let i = 0, eights = 0, one = 0, two = 0, four = 0;
   for (; i < end; i += 8) {
@@ -131,29 +131,29 @@ function onesOfWords(words: Int32Array): number {
     const fourB = (two & twoC) | (u & twoD);
     two = u ^ twoD;
     u = four ^ fourA;
-    eights += onesOf((four & fourA) | (u & fourB));
+    eights += popcount((four & fourA) | (u & fourB));
     four = u ^ fourB;
   }
-  let ones = eights * 8 + onesOf(four) * 4 + onesOf(two) * 2 + onesOf(one);
-  while (i < words.length) ones += onesOf(words[i++]);
+  let ones = eights * 8 + popcount(four) * 4 + popcount(two) * 2 + popcount(one);
+  while (i < words.length) ones += popcount(words[i++]);
   return ones;
 }
 
 const NO_WORDS = new Int32Array(0);
 
-function onesOf(word: number): number {
+function popcount(word: number): number {
   const pairs = word - ((word >>> 1) & 0x55555555);
   const fours = (pairs & 0x33333333) + ((pairs >>> 2) & 0x33333333);
   return Math.imul((fours + (fours >>> 4)) & 0x0f0f0f0f, 0x01010101) >>> 24;
 }
 
 /** Counts the set bits in `bytes[from..to)`, a word at a time in the aligned part. */
-function onesOfBytes(bytes: Uint8Array, from: number, to: number): number {
+function popcountBytes(bytes: Uint8Array, from: number, to: number): number {
   let ones = 0, at = from;
-  while (at < to && ((bytes.byteOffset + at) & 3) !== 0) ones += onesOf(bytes[at++]);
+  while (at < to && ((bytes.byteOffset + at) & 3) !== 0) ones += popcount(bytes[at++]);
   const words = wordsOf(bytes, at, to);
-  ones += onesOfWords(words);
+  ones += popcountWords(words);
   at += words.length * 4;
-  while (at < to) ones += onesOf(bytes[at++]);
+  while (at < to) ones += popcount(bytes[at++]);
   return ones;
 }

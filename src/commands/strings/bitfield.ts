@@ -43,8 +43,8 @@ const FIELD_BYTES_MAX = 9;
 function bitfield(c: CommandContext): void {
   const operations = readOperations(c, false);
   if (operations === null) return;
-  const isThere = c.findForChange(1) !== 0;
-  if (isThere && !c.requireString()) return;
+  const exists = c.findForChange(1) !== 0;
+  if (exists && !c.requireString()) return;
   let bytesMin = 0, from = Infinity;
   for (const { name, offset, bits } of operations) {
     if (name === "GET") continue;
@@ -52,13 +52,13 @@ function bitfield(c: CommandContext): void {
     from = Math.min(from, Math.floor(offset / 8));
   }
   if (bytesMin > c.services.settings.valueBytesMax) return c.reply.error(BIT_OFFSET);
-  const isLonger = bytesMin > (isThere ? c.valueBytes : 0);
+  const grows = bytesMin > (exists ? c.valueBytes : 0);
   const span = bytesMin - from;
   // The whole changed span is logged, and it can be much longer than the arguments.
   if (span > INLINE_VALUE_BYTES_MAX && bytesMin <= LONG_VALUE_BYTES_MAX && !c.hasLogSpace(span)) {
     return;
   }
-  if (bytesMin > 0 ? !c.string.openString(1, bytesMin) : isThere && c.openRead() < 0) return;
+  if (bytesMin > 0 ? !c.string.openString(1, bytesMin) : exists && c.openRead() < 0) return;
   c.reply.array(operations.length);
   let hasChanged = false;
   for (const operation of operations) {
@@ -73,16 +73,16 @@ function bitfield(c: CommandContext): void {
       : operation.isSigned
       ? operation.operand
       : BigInt.asUintN(64, operation.operand);
-    const value = fitted(wanted, operation);
+    const value = applyOverflow(wanted, operation);
     if (value === null) {
       c.reply.nil();
       continue;
     }
     writeField(c, operation, value);
-    if (isLonger || value !== old) hasChanged = true;
+    if (grows || value !== old) hasChanged = true;
     c.reply.bigInteger(operation.name === "SET" ? old : value);
   }
-  if (hasChanged || isLonger) c.string.changed(1, from, bytesMin);
+  if (hasChanged || grows) c.string.changed(1, from, bytesMin);
   // As in Redis, there is no event if the value grew but every operation failed.
   if (hasChanged) c.notify("setbit", 1);
 }
@@ -100,32 +100,32 @@ function bitfieldRo(c: CommandContext): void {
 function readOperations(c: CommandContext, isReadOnly: boolean): Operation[] | null {
   const operations: Operation[] = [];
   let overflow: Overflow = "WRAP", hasChange = false;
-  const failed = (text: string) => (c.reply.error(text), null);
+  const fail = (text: string) => (c.reply.error(text), null);
   for (let i = 2; i < c.argCount;) {
     const left = c.argCount - i - 1;
     if (c.argIs(i, "OVERFLOW") && left >= 1) {
       const given = OVERFLOWS.find((each) => c.argIs(i + 1, each));
-      if (given === undefined) return failed(BITFIELD_OVERFLOW);
+      if (given === undefined) return fail(BITFIELD_OVERFLOW);
       overflow = given;
       i += 2;
       continue;
     }
     const name = NAMES.find((each) => c.argIs(i, each));
-    if (name === undefined || left < (name === "GET" ? 2 : 3)) return failed(SYNTAX);
+    if (name === undefined || left < (name === "GET" ? 2 : 3)) return fail(SYNTAX);
     const type = readType(c, i + 1);
-    if (type === null) return failed(BITFIELD_TYPE);
+    if (type === null) return fail(BITFIELD_TYPE);
     const offset = readOffset(c, i + 2, type.bits);
-    if (offset < 0) return failed(BIT_OFFSET);
+    if (offset < 0) return fail(BIT_OFFSET);
     let operand: bigint | null = 0n;
     if (name !== "GET") {
       hasChange = true;
       operand = parseBigInteger(c.bytes, c.argStart(i + 3), c.argEnd(i + 3));
-      if (operand === null) return failed(NOT_AN_INTEGER);
+      if (operand === null) return fail(NOT_AN_INTEGER);
     }
     operations.push({ name, ...type, offset, operand, overflow });
     i += name === "GET" ? 3 : 4;
   }
-  return isReadOnly && hasChange ? failed(BITFIELD_READ_ONLY) : operations;
+  return isReadOnly && hasChange ? fail(BITFIELD_READ_ONLY) : operations;
 }
 
 /** Parses a type from `i1` to `i64` or `u1` to `u63`. Returns null for anything else. */
@@ -141,10 +141,14 @@ function readType(c: CommandContext, index: number): { isSigned: boolean; bits: 
  * large.
  */
 function readOffset(c: CommandContext, index: number, bits: number): number {
-  const isCounted = c.argLength(index) > 0 && c.argBytes(index)[0] === 35; // '#'
-  const given = parseBigInteger(c.bytes, c.argStart(index) + (isCounted ? 1 : 0), c.argEnd(index));
+  const isFieldIndex = c.argLength(index) > 0 && c.argBytes(index)[0] === 35; // '#'
+  const given = parseBigInteger(
+    c.bytes,
+    c.argStart(index) + (isFieldIndex ? 1 : 0),
+    c.argEnd(index),
+  );
   if (given === null || given < 0n) return -1;
-  const offset = isCounted ? given * BigInt(bits) : given;
+  const offset = isFieldIndex ? given * BigInt(bits) : given;
   return offset >= BIT_OFFSETS_MAX ? -1 : Number(offset);
 }
 
@@ -159,15 +163,15 @@ function readBytes(c: CommandContext, first: number, count: number): bigint {
 }
 
 function readField(c: CommandContext, { offset, bits, isSigned }: Operation): bigint {
-  const { first, count, below } = placeOf(offset, bits);
-  const field = (readBytes(c, first, count) >> BigInt(below)) & mask(bits);
+  const { first, count, trailingBits } = byteSpanOf(offset, bits);
+  const field = (readBytes(c, first, count) >> BigInt(trailingBits)) & mask(bits);
   return isSigned ? BigInt.asIntN(bits, field) : field;
 }
 
 function writeField(c: CommandContext, { offset, bits }: Operation, value: bigint): void {
-  const { first, count, below } = placeOf(offset, bits);
-  const kept = readBytes(c, first, count) & ~(mask(bits) << BigInt(below));
-  let rest = kept | ((value & mask(bits)) << BigInt(below));
+  const { first, count, trailingBits } = byteSpanOf(offset, bits);
+  const kept = readBytes(c, first, count) & ~(mask(bits) << BigInt(trailingBits));
+  let rest = kept | ((value & mask(bits)) << BigInt(trailingBits));
   for (let at = first + count - 1; at >= first; at--, rest >>= 8n) {
     c.piece(at, 1)[0] = Number(rest & 255n);
   }
@@ -176,13 +180,13 @@ function writeField(c: CommandContext, { offset, bits }: Operation, value: bigin
 /**
  * Returns the byte range that holds a field, and how many bits of the last byte follow the field.
  */
-function placeOf(
+function byteSpanOf(
   offset: number,
   bits: number,
-): { first: number; count: number; below: number } {
+): { first: number; count: number; trailingBits: number } {
   const first = Math.floor(offset / 8), last = Math.floor((offset + bits - 1) / 8);
   const count = Math.min(FIELD_BYTES_MAX, last - first + 1);
-  return { first, count, below: 7 - (offset + bits - 1) % 8 };
+  return { first, count, trailingBits: 7 - (offset + bits - 1) % 8 };
 }
 
 function mask(bits: number): bigint {
@@ -190,7 +194,7 @@ function mask(bits: number): bigint {
 }
 
 /** Applies the overflow policy to `wanted`. Returns null if it overflows under FAIL. */
-function fitted(wanted: bigint, { bits, isSigned, overflow }: Operation): bigint | null {
+function applyOverflow(wanted: bigint, { bits, isSigned, overflow }: Operation): bigint | null {
   const min = isSigned ? -(1n << BigInt(bits - 1)) : 0n;
   const max = isSigned ? (1n << BigInt(bits - 1)) - 1n : mask(bits);
   if (wanted >= min && wanted <= max) return wanted;

@@ -14,7 +14,7 @@ import {
 } from "../../store/store.ts";
 import { CHANGE_ALL, type Command, defineCommand, keyAt, keyRange } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { FlatBytes } from "./value_reading.ts";
+import { FlatBytes } from "./string_scan.ts";
 
 const OPERATIONS = ["AND", "OR", "XOR", "NOT", "DIFF", "DIFF1", "ANDOR", "ONE"] as const;
 type Operation = typeof OPERATIONS[number];
@@ -41,7 +41,7 @@ interface Source {
 const ABSENT: Source = { value: new FlatBytes(new Uint8Array(0)), page: -1 };
 
 /** The sources of the staged result. One variable suffices: a worker runs one command at a time. */
-let madeOf: readonly Source[] = [];
+let stagedSources: readonly Source[] = [];
 
 /** BITOP operation destkey key [key ...] */
 function bitop(c: CommandContext): void {
@@ -54,7 +54,7 @@ function bitop(c: CommandContext): void {
   const sources: Source[] = [];
   for (let index = FIRST_SOURCE; index < c.argCount; index++) {
     if (c.findForChange(index) !== 0 && (!c.requireString() || c.openRead() < 0)) return;
-    sources.push(sourceFound(c));
+    sources.push(currentSource(c));
   }
   c.findForChange(DESTINATION);
   const lengthBytes = longest(sources), staged = c.staging.of(DESTINATION);
@@ -67,7 +67,7 @@ function bitop(c: CommandContext): void {
     c.notify("set", DESTINATION);
   } else if (staged !== null && staged.block.lengthBytes === lengthBytes) {
     // If a source has changed, recompute under the locks. Retrying might never end for a hot key.
-    if (!areSame(sources, madeOf)) fillResult(c, staged.block, operation, sources);
+    if (!areUnchanged(sources, stagedSources)) fillResult(c, staged.block, operation, sources);
     if (!c.string.putFresh(DESTINATION, c.defaultExpiry(DESTINATION))) return;
     c.notify("set", DESTINATION);
   } else {
@@ -78,7 +78,7 @@ function bitop(c: CommandContext): void {
 }
 
 /** Returns the string that `findForChange()` found. It is valid only while the lock is held. */
-function sourceFound(c: CommandContext): Source {
+function currentSource(c: CommandContext): Source {
   if (c.ref === 0) return ABSENT;
   const { shard, ref } = c;
   if (record.isCompressed(shard, ref)) {
@@ -105,7 +105,7 @@ function stageResult(c: CommandContext, operation: Operation): boolean {
   // Stage at least one byte. If the sources have shrunk, the retry combines them under the locks.
   const block = c.string.stageBlock(DESTINATION, Math.max(1, lengthBytes), pins);
   if (block === null) return false;
-  madeOf = sources;
+  stagedSources = sources;
   if (lengthBytes > 0) fillResult(c, block, operation, sources);
   return true;
 }
@@ -235,7 +235,7 @@ function longest(sources: readonly Source[]): number {
  * Whether the sources are unchanged. A pinned block never changes, so its page and length identify
  * its content.
  */
-function areSame(now: readonly Source[], then: readonly Source[]): boolean {
+function areUnchanged(now: readonly Source[], then: readonly Source[]): boolean {
   return now.every(({ value, page }, i) => {
     const was = then[i];
     if (page !== was.page || value.lengthBytes !== was.value.lengthBytes) return false;

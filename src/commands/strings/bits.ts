@@ -5,7 +5,7 @@ import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_comm
 import type { CommandContext, Finish } from "../context/context.ts";
 import type { StringValue } from "../../store/store.ts";
 import { argPosition } from "./string_ranges.ts";
-import { searchAside, type StringSearch } from "./value_reading.ts";
+import { scanString, type StringScan } from "./string_scan.ts";
 
 /** As in Redis, any offset within 512 MiB may be read, regardless of the value size limit. */
 const BIT_OFFSETS_MAX = 2 ** 32;
@@ -27,14 +27,14 @@ function setbit(c: CommandContext): void {
   if (offset < 0) return;
   const bit = c.argInteger(3);
   if (bit !== 0 && bit !== 1) return c.reply.error(BIT_VALUE);
-  const isThere = c.findForChange(1) !== 0;
-  if (isThere && !c.requireString()) return;
+  const exists = c.findForChange(1) !== 0;
+  if (exists && !c.requireString()) return;
   const at = Math.floor(offset / 8), mask = 128 >> offset % 8;
-  const isLonger = !isThere || at >= c.valueBytes;
+  const grows = !exists || at >= c.valueBytes;
   if (!c.string.openString(1, at + 1)) return;
   const old = c.byteAt(at), byte = bit === 1 ? old | mask : old & ~mask;
   // As in Redis, setting a bit to its current value is not logged and does not trigger WATCH.
-  if (isLonger || byte !== old) {
+  if (grows || byte !== old) {
     c.string.setByte(at, byte);
     c.string.changed(1, at, at + 1);
     c.notify("setbit", 1);
@@ -61,7 +61,7 @@ interface BitRange {
 }
 
 /** Resolves negative indexes and clamps the range to `total` units, as Redis does. */
-function clamped(start: number, end: number, total: number): BitRange {
+function clampRange(start: number, end: number, total: number): BitRange {
   return {
     first: start < 0 ? Math.max(0, total + start) : start,
     last: Math.min(end < 0 ? Math.max(0, total + end) : end, total - 1),
@@ -76,12 +76,12 @@ function bitsPerUnit(c: CommandContext, index: number): number {
 /**
  * Creates a search that passes the bits `[from, to)` to `isFound` in steps, until it returns true.
  */
-function searchOf(
+function createBitScan(
   from: number,
   to: number,
   isFound: (from: number, to: number) => boolean,
   finish: Finish,
-): StringSearch {
+): StringScan {
   let at = from;
   const step = () => {
     if (at >= to) return true;
@@ -92,9 +92,9 @@ function searchOf(
   return { step, finish };
 }
 
-function onesIn(value: StringValue, from: number, to: number): StringSearch {
+function createBitCount(value: StringValue, from: number, to: number): StringScan {
   let ones = 0;
-  return searchOf(from, to, (start, end) => {
+  return createBitScan(from, to, (start, end) => {
     ones += countOnes(value, start, end);
     return false;
   }, (reply) => reply.integer(ones));
@@ -111,9 +111,9 @@ function bitcount(c: CommandContext): void {
   if (c.find(1) === 0) return c.reply.integer(0);
   if (!c.requireString()) return;
   if (start < 0 && end < 0 && start > end) return c.reply.integer(0);
-  searchAside(c, (value) => {
-    const { first, last } = clamped(start, end, value.lengthBytes * 8 / unit);
-    return onesIn(value, first * unit, (last + 1) * unit);
+  scanString(c, (value) => {
+    const { first, last } = clampRange(start, end, value.lengthBytes * 8 / unit);
+    return createBitCount(value, first * unit, (last + 1) * unit);
   });
 }
 
@@ -131,12 +131,12 @@ function bitpos(c: CommandContext): void {
   if (end !== end) return c.failNotInteger();
   if (c.find(1) === 0) return c.reply.integer(wanted === 1 ? -1 : 0);
   if (!c.requireString()) return;
-  searchAside(c, (value) => {
-    const { first, last } = clamped(start, end, value.lengthBytes * 8 / unit);
+  scanString(c, (value) => {
+    const { first, last } = clampRange(start, end, value.lengthBytes * 8 / unit);
     const to = (last + 1) * unit;
     // Without an explicit end, the string counts as padded with zeros.
     let found = first <= last && wanted === 0 && !hasEnd ? to : -1;
-    return searchOf(first * unit, to, (from, until) => {
+    return createBitScan(first * unit, to, (from, until) => {
       const at = findBit(value, wanted, from, until);
       if (at >= 0) found = at;
       return at >= 0;

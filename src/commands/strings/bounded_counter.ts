@@ -26,7 +26,7 @@ import type { TimeForm } from "../moments.ts";
 import { readExpiry, timeForm } from "./set_options.ts";
 
 const BOUNDS_CROSSED = "ERR LBOUND can't be greater than UBOUND";
-const ENX_ALONE = "ERR ENX flag requires an expiration flag";
+const ENX_WITHOUT_EXPIRY = "ERR ENX flag requires an expiration flag";
 const INCREMENT_INFINITE = "ERR BYFLOAT increment cannot be Infinity";
 const VALUE_INFINITE = "ERR value cannot be Infinity";
 const APPLIED_INFINITE = "ERR applied increment would be Infinity";
@@ -37,7 +37,7 @@ const APPLIED_OVERFLOW = "ERR applied increment would overflow";
  * The running command's options, reused by each call. Numbers are argument indexes, 0 if absent.
  */
 const options = {
-  isFraction: false,
+  isFloat: false,
   by: 0,
   lower: 0,
   upper: 0,
@@ -45,7 +45,7 @@ const options = {
   form: null as TimeForm | null,
   saturates: false,
   persists: false,
-  onlyNew: false,
+  onlyWithoutTtl: false,
 };
 
 /**
@@ -56,19 +56,19 @@ const options = {
  */
 function increx(c: CommandContext): void {
   if (!readOptions(c) || !isValidNumber(c, options.by, "Increment")) return;
-  if (options.onlyNew && options.persists) return c.reply.error(SYNTAX);
+  if (options.onlyWithoutTtl && options.persists) return c.reply.error(SYNTAX);
   if (!isValidNumber(c, options.lower, "LBOUND") || !isValidNumber(c, options.upper, "UBOUND")) {
     return;
   }
   if (areBoundsCrossed(c)) return c.reply.error(BOUNDS_CROSSED);
-  if (options.onlyNew && options.form === null) return c.reply.error(ENX_ALONE);
+  if (options.onlyWithoutTtl && options.form === null) return c.reply.error(ENX_WITHOUT_EXPIRY);
   let expiresAtMs = 0;
   if (options.form !== null) {
     expiresAtMs = readExpiry(c, options.time, options.form, "increx");
     if (expiresAtMs === 0) return;
   }
-  if (options.isFraction) addFraction(c, expiresAtMs);
-  else addWhole(c, expiresAtMs);
+  if (options.isFloat) addFloat(c, expiresAtMs);
+  else addInteger(c, expiresAtMs);
 }
 
 /**
@@ -81,10 +81,10 @@ function readOptions(c: CommandContext): boolean {
     options.upper =
     options.time =
       0;
-  options.isFraction =
+  options.isFloat =
     options.saturates =
     options.persists =
-    options.onlyNew =
+    options.onlyWithoutTtl =
       false;
   options.form = null;
   for (let i = 2; i < c.argCount; i++) {
@@ -95,14 +95,14 @@ function readOptions(c: CommandContext): boolean {
       options.time = ++i;
     } else if (options.by === 0 && !isLast && c.argIs(i, "BYINT")) options.by = ++i;
     else if (options.by === 0 && !isLast && c.argIs(i, "BYFLOAT")) {
-      options.isFraction = true;
+      options.isFloat = true;
       options.by = ++i;
     } else if (options.lower === 0 && !isLast && c.argIs(i, "LBOUND")) options.lower = ++i;
     else if (options.upper === 0 && !isLast && c.argIs(i, "UBOUND")) options.upper = ++i;
     else if (!options.saturates && c.argIs(i, "SATURATE")) options.saturates = true;
     else if (!isTimed && c.argIs(i, "PERSIST")) options.persists = true;
-    else if (!options.onlyNew && c.argIs(i, "ENX")) options.onlyNew = true;
-    else return isValidNumber(c, options.by, "Increment") && failed(c, SYNTAX);
+    else if (!options.onlyWithoutTtl && c.argIs(i, "ENX")) options.onlyWithoutTtl = true;
+    else return isValidNumber(c, options.by, "Increment") && fail(c, SYNTAX);
   }
   return true;
 }
@@ -110,10 +110,10 @@ function readOptions(c: CommandContext): boolean {
 /** Redis reports a malformed increment or bound before it looks at the key. */
 function isValidNumber(c: CommandContext, index: number, name: string): boolean {
   if (index === 0 || !Number.isNaN(c.argInteger(index))) return true;
-  if (!options.isFraction) return bigArgument(c, index, name) !== null;
+  if (!options.isFloat) return bigArgument(c, index, name) !== null;
   const given = parseLongDoubleBytes(c.argBytes(index));
-  if (given === INFINITE && index === options.by) return failed(c, INCREMENT_INFINITE);
-  return given !== null || failed(c, `ERR ${name} is not a valid float`);
+  if (given === INFINITE && index === options.by) return fail(c, INCREMENT_INFINITE);
+  return given !== null || fail(c, `ERR ${name} is not a valid float`);
 }
 
 /**
@@ -122,9 +122,9 @@ function isValidNumber(c: CommandContext, index: number, name: string): boolean 
  */
 function areBoundsCrossed(c: CommandContext): boolean {
   const { lower, upper } = options;
-  if (options.isFraction) {
-    const least = fractionBound(c, lower), most = fractionBound(c, upper);
-    if (least !== null && most !== null) return isLess(most, least);
+  if (options.isFloat) {
+    const min = floatBound(c, lower), max = floatBound(c, upper);
+    if (min !== null && max !== null) return isLess(max, min);
     const lowerSign = infinitySign(c, lower), upperSign = infinitySign(c, upper);
     return lowerSign > upperSign;
   }
@@ -135,52 +135,52 @@ function areBoundsCrossed(c: CommandContext): boolean {
 // ---- integers ----
 
 /** Adds an integer. Does not allocate while all numbers are within ±2^53. */
-function addWhole(c: CommandContext, expiresAtMs: number): void {
+function addInteger(c: CommandContext, expiresAtMs: number): void {
   const { by, lower, upper } = options;
   const increment = by === 0 ? 1 : c.argInteger(by);
-  const least = lower === 0 ? -Infinity : c.argInteger(lower);
-  const most = upper === 0 ? Infinity : c.argInteger(upper);
-  const isThere = c.findForChange(1) !== 0;
-  if (isThere && !c.requireString()) return;
-  const old = isThere ? c.valueInteger() : 0;
+  const min = lower === 0 ? -Infinity : c.argInteger(lower);
+  const max = upper === 0 ? Infinity : c.argInteger(upper);
+  const exists = c.findForChange(1) !== 0;
+  if (exists && !c.requireString()) return;
+  const old = exists ? c.valueInteger() : 0;
   let sum = old + increment;
   // The slow path handles numbers beyond 2^53 and values that are not integers.
-  if (!Number.isSafeInteger(sum) || !(least <= most)) return addBig(c, isThere, expiresAtMs);
-  if (sum < least || sum > most) {
-    if (!options.saturates) return replyWhole(c, old, 0);
-    sum = sum < least ? least : most;
-    if (!Number.isSafeInteger(sum - old)) return addBig(c, isThere, expiresAtMs);
+  if (!Number.isSafeInteger(sum) || !(min <= max)) return addBig(c, exists, expiresAtMs);
+  if (sum < min || sum > max) {
+    if (!options.saturates) return replyIntegers(c, old, 0);
+    sum = sum < min ? min : max;
+    if (!Number.isSafeInteger(sum - old)) return addBig(c, exists, expiresAtMs);
   }
-  const nextMs = expiryFor(c, isThere, expiresAtMs);
-  if (isPast(c, nextMs)) dropExpired(c, isThere);
-  else if (c.string.putInteger(1, sum, nextMs)) tellExpiry(c);
+  const nextMs = expiryFor(c, exists, expiresAtMs);
+  if (isPast(c, nextMs)) dropExpired(c, exists);
+  else if (c.string.putInteger(1, sum, nextMs)) notifyExpiry(c);
   else return;
-  replyWhole(c, sum, sum - old);
+  replyIntegers(c, sum, sum - old);
 }
 
-function addBig(c: CommandContext, isThere: boolean, expiresAtMs: number): void {
+function addBig(c: CommandContext, exists: boolean, expiresAtMs: number): void {
   const { by, lower, upper } = options;
   const increment = by === 0 ? 1n : bigArgument(c, by, "Increment")!;
-  const least = lower === 0 ? INT64_MIN : bigArgument(c, lower, "LBOUND")!;
-  const most = upper === 0 ? INT64_MAX : bigArgument(c, upper, "UBOUND")!;
-  const old = isThere ? valueBigInteger(c) : 0n;
+  const min = lower === 0 ? INT64_MIN : bigArgument(c, lower, "LBOUND")!;
+  const max = upper === 0 ? INT64_MAX : bigArgument(c, upper, "UBOUND")!;
+  const old = exists ? valueBigInteger(c) : 0n;
   if (old === null) return c.failNotInteger();
   let sum = old + increment;
-  if (sum < least || sum > most) {
-    if (!options.saturates) return replyBig(c, old, 0n);
-    sum = sum < least ? least : most;
+  if (sum < min || sum > max) {
+    if (!options.saturates) return replyBigIntegers(c, old, 0n);
+    sum = sum < min ? min : max;
   }
   const applied = sum - old;
   if (applied < INT64_MIN || applied > INT64_MAX) return c.reply.error(APPLIED_OVERFLOW);
-  const nextMs = expiryFor(c, isThere, expiresAtMs);
-  if (isPast(c, nextMs)) dropExpired(c, isThere);
+  const nextMs = expiryFor(c, exists, expiresAtMs);
+  if (isPast(c, nextMs)) dropExpired(c, exists);
   else {
     const digits = new Uint8Array(INTEGER_BYTES_MAX);
     const count = writeBigInteger(digits, 0, sum);
     if (!c.string.putShort(1, digits.subarray(0, count), nextMs)) return;
-    tellExpiry(c);
+    notifyExpiry(c);
   }
-  replyBig(c, sum, applied);
+  replyBigIntegers(c, sum, applied);
 }
 
 /** Parses argument `index` as an int64. Returns null after replying with an error. */
@@ -196,13 +196,13 @@ function valueBigInteger(c: CommandContext): bigint | null {
   return parseBigInteger(value, 0, value.length);
 }
 
-function replyWhole(c: CommandContext, value: number, applied: number): void {
+function replyIntegers(c: CommandContext, value: number, applied: number): void {
   c.reply.array(2);
   c.reply.integer(value);
   c.reply.integer(applied);
 }
 
-function replyBig(c: CommandContext, value: bigint, applied: bigint): void {
+function replyBigIntegers(c: CommandContext, value: bigint, applied: bigint): void {
   c.reply.array(2);
   c.reply.bigInteger(value);
   c.reply.bigInteger(applied);
@@ -210,48 +210,48 @@ function replyBig(c: CommandContext, value: bigint, applied: bigint): void {
 
 // ---- floats ----
 
-function addFraction(c: CommandContext, expiresAtMs: number): void {
+function addFloat(c: CommandContext, expiresAtMs: number): void {
   const { by, lower, upper } = options;
   const increment = parseLongDoubleBytes(c.argBytes(by)) as LongDouble;
-  const least = fractionBound(c, lower), most = fractionBound(c, upper);
-  const isThere = c.findForChange(1) !== 0;
-  if (isThere && (!c.requireString() || c.openRead() < 0)) return;
-  const old = isThere ? parseLongDoubleBytes(c.valueCopy()) : LONG_DOUBLE_ZERO;
+  const min = floatBound(c, lower), max = floatBound(c, upper);
+  const exists = c.findForChange(1) !== 0;
+  if (exists && (!c.requireString() || c.openRead() < 0)) return;
+  const old = exists ? parseLongDoubleBytes(c.valueCopy()) : LONG_DOUBLE_ZERO;
   if (old === null) return c.reply.error(NOT_A_FLOAT);
   if (old === INFINITE) return c.reply.error(VALUE_INFINITE);
   // Both bounds are the same infinity.
   if (infinitySign(c, lower) > 0 || infinitySign(c, upper) < 0) {
     if (options.saturates) return c.reply.error(APPLIED_INFINITE);
-    return replyFractions(c, old, LONG_DOUBLE_ZERO);
+    return replyFloats(c, old, LONG_DOUBLE_ZERO);
   }
   let sum = addLongDoubles(old, increment);
-  const bound = boundFor(sum, increment, least, most);
+  const bound = exceededBound(sum, increment, min, max);
   if (bound !== undefined) {
-    if (!options.saturates || bound === null) return replyFractions(c, old, LONG_DOUBLE_ZERO);
+    if (!options.saturates || bound === null) return replyFloats(c, old, LONG_DOUBLE_ZERO);
     sum = bound;
   }
   if (sum === INFINITE) return;
   const applied = addLongDoubles(sum, negated(old));
   if (applied === INFINITE) return c.reply.error(APPLIED_INFINITE);
-  const nextMs = expiryFor(c, isThere, expiresAtMs);
-  if (isPast(c, nextMs)) dropExpired(c, isThere);
+  const nextMs = expiryFor(c, exists, expiresAtMs);
+  if (isPast(c, nextMs)) dropExpired(c, exists);
   else {
     if (!c.string.putBytes(1, encoder.encode(formatLongDouble(sum)), nextMs)) return;
     c.notify("incrbyfloat", 1);
-    tellExpiry(c);
+    notifyExpiry(c);
   }
-  replyFractions(c, sum, applied);
+  replyFloats(c, sum, applied);
 }
 
 /** Parses a float bound. Returns null if it is infinite or absent. */
-function fractionBound(c: CommandContext, index: number): LongDouble | null {
+function floatBound(c: CommandContext, index: number): LongDouble | null {
   const given = index === 0 ? null : parseLongDoubleBytes(c.argBytes(index));
   return given === INFINITE ? null : given;
 }
 
 /** Returns 1 or −1 for an infinite bound, otherwise 0. */
 function infinitySign(c: CommandContext, index: number): number {
-  if (index === 0 || fractionBound(c, index) !== null) return 0;
+  if (index === 0 || floatBound(c, index) !== null) return 0;
   return c.bytes[c.argStart(index)] === MINUS ? -1 : 1;
 }
 
@@ -259,18 +259,18 @@ function infinitySign(c: CommandContext, index: number): number {
  * Returns the bound that `sum` exceeds, or undefined if it is within bounds. Returns null if the
  * sum overflowed and there is no bound on that side.
  */
-function boundFor(
+function exceededBound(
   sum: LongDouble | typeof INFINITE,
   increment: LongDouble,
-  least: LongDouble | null,
-  most: LongDouble | null,
+  min: LongDouble | null,
+  max: LongDouble | null,
 ): LongDouble | null | undefined {
-  if (sum === INFINITE) return increment.mantissa < 0n ? least : most;
-  if (least !== null && isLess(sum, least)) return least;
-  return most !== null && isLess(most, sum) ? most : undefined;
+  if (sum === INFINITE) return increment.mantissa < 0n ? min : max;
+  if (min !== null && isLess(sum, min)) return min;
+  return max !== null && isLess(max, sum) ? max : undefined;
 }
 
-function replyFractions(c: CommandContext, value: LongDouble, applied: LongDouble): void {
+function replyFloats(c: CommandContext, value: LongDouble, applied: LongDouble): void {
   c.reply.array(2);
   c.reply.decimal(formatLongDouble(value));
   c.reply.decimal(formatLongDouble(applied));
@@ -279,32 +279,32 @@ function replyFractions(c: CommandContext, value: LongDouble, applied: LongDoubl
 // ---- expiry ----
 
 /** Returns the counter's new expiry time, or 0 for none. Call it after `findForChange()`. */
-function expiryFor(c: CommandContext, isThere: boolean, givenMs: number): number {
-  const oldMs = isThere ? c.expiresAtMs : 0;
-  if (givenMs !== 0 && options.onlyNew && oldMs !== 0) options.form = null;
+function expiryFor(c: CommandContext, exists: boolean, givenMs: number): number {
+  const oldMs = exists ? c.expiresAtMs : 0;
+  if (givenMs !== 0 && options.onlyWithoutTtl && oldMs !== 0) options.form = null;
   if (options.form !== null) return givenMs;
   if (options.persists) {
     // Raise the `persist` event only if the key had a TTL.
     options.persists = oldMs !== 0;
     return 0;
   }
-  return isThere ? oldMs : c.defaultExpiry(1);
+  return exists ? oldMs : c.defaultExpiry(1);
 }
 
 function isPast(c: CommandContext, expiresAtMs: number): boolean {
   return expiresAtMs !== 0 && expiresAtMs <= c.nowMs;
 }
 
-function dropExpired(c: CommandContext, isThere: boolean): void {
-  if (isThere) c.remove(1);
+function dropExpired(c: CommandContext, exists: boolean): void {
+  if (exists) c.remove(1);
 }
 
-function tellExpiry(c: CommandContext): void {
+function notifyExpiry(c: CommandContext): void {
   if (options.form !== null) c.notify("expire", 1);
   else if (options.persists) c.notify("persist", 1);
 }
 
-function failed(c: CommandContext, text: string): false {
+function fail(c: CommandContext, text: string): false {
   c.reply.error(text);
   return false;
 }

@@ -6,7 +6,7 @@ import { TYPE_STRING } from "../../store/store.ts";
 import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { endLease } from "../leases/lease_end.ts";
-import { searchAside } from "./value_reading.ts";
+import { scanString } from "./string_scan.ts";
 
 export interface ValueCondition {
   readonly word: string;
@@ -44,7 +44,7 @@ export function operandError(
 }
 
 /** Evaluates the condition against the current string, which must be open for reading. */
-export function holds(
+export function isConditionMet(
   c: CommandContext,
   { isDigest, wantsEqual }: ValueCondition,
   index: number,
@@ -61,7 +61,7 @@ function deleteIf(c: CommandContext, condition: ValueCondition, index: number): 
   const error = operandError(c, condition, index);
   if (error !== null) return c.reply.error(error);
   if (c.openRead() < 0) return;
-  const isMet = holds(c, condition, index);
+  const isMet = isConditionMet(c, condition, index);
   if (isMet) c.remove(1);
   c.reply.integer(isMet ? 1 : 0);
 }
@@ -95,7 +95,7 @@ function delifeq(c: CommandContext): void {
 function digest(c: CommandContext): void {
   if (c.find(1) === 0) return c.reply.nil();
   if (!c.requireString()) return;
-  searchAside(c, (value) => {
+  scanString(c, (value) => {
     const hash = new Xxh3(value);
     return { step: () => hash.step(), finish: (reply) => reply.bulkText(hash.hex) };
   });

@@ -10,12 +10,12 @@ import { type PinnedBlock, TYPE_STRING } from "../../store/store.ts";
 import { type Command, defineCommand, keyRange, READ_EACH } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { argPosition } from "./string_ranges.ts";
-import { FlatBytes } from "./value_reading.ts";
+import { FlatBytes } from "./string_scan.ts";
 
-const NOTHING = new FlatBytes(new Uint8Array(0));
+const EMPTY = new FlatBytes(new Uint8Array(0));
 
 /** The two values, copied or pinned during the read and compared after it. */
-const values: (FlatBytes | PinnedBlock)[] = [NOTHING, NOTHING];
+const values: (FlatBytes | PinnedBlock)[] = [EMPTY, EMPTY];
 /**
  * Every pin taken. A value can be pinned repeatedly, because the keys are read again if one is
  * compressed.
@@ -44,7 +44,7 @@ function lcs(c: CommandContext): void {
   } finally {
     for (const pin of pins) pin.release();
     pins.length = 0;
-    values.fill(NOTHING);
+    values.fill(EMPTY);
   }
 }
 
@@ -58,12 +58,12 @@ function replyLcs(c: CommandContext): void {
     return c.reply.error(LCS_TOO_LARGE);
   }
   const [a, b] = values.map((value) => joinPieces(value, 0, value.lengthBytes));
-  const table = lengths(a, b);
+  const table = buildTable(a, b);
   const length = table[cells - 1];
   if (options.wantsLength) return c.reply.integer(length);
   const matches: Match[] = [];
   const common = new Uint8Array(length);
-  walkBack(a, b, table, common, matches);
+  backtrack(a, b, table, common, matches);
   if (!options.wantsMatches) return c.reply.bulk(common, 0, length);
   const shown = matches.filter((match) => match.length >= options.lengthMin);
   c.reply.map(2);
@@ -87,7 +87,7 @@ function begin(): void {
 }
 
 function takeValue(c: CommandContext, index: number): void {
-  values[index - 1] = NOTHING;
+  values[index - 1] = EMPTY;
   if (index === 1) areStrings = true; // the read may be retried
   if (c.find(index) === 0) return;
   if (c.type !== TYPE_STRING) areStrings = false;
@@ -123,7 +123,7 @@ function readOptions(c: CommandContext): Options | null {
 }
 
 /** Builds the table of LCS lengths for all pairs of prefixes, with one row per prefix of `a`. */
-function lengths(a: Uint8Array, b: Uint8Array): Uint32Array {
+function buildTable(a: Uint8Array, b: Uint8Array): Uint32Array {
   const width = b.length + 1, table = new Uint32Array((a.length + 1) * width);
   for (let i = 1; i <= a.length; i++) {
     const byte = a[i - 1], row = i * width;
@@ -139,7 +139,7 @@ function lengths(a: Uint8Array, b: Uint8Array): Uint32Array {
  * Backtracks through the table to fill `common` and `matches`. Matches come last to first, as in
  * Redis.
  */
-function walkBack(
+function backtrack(
   a: Uint8Array,
   b: Uint8Array,
   table: Uint32Array,

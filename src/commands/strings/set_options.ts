@@ -4,7 +4,7 @@ import {
   invalidExpire,
   LEASE_TOKEN,
   NOT_AN_INTEGER,
-  SOFT_END_TOO_LATE,
+  SOFT_TTL_TOO_LONG,
   SYNTAX,
 } from "../../protocol/error_replies.ts";
 import type { CommandContext } from "../context/context.ts";
@@ -44,7 +44,7 @@ export function readSetOptions(c: CommandContext, from: number, options: SetOpti
     if (asked !== null) {
       // An expiry option may be repeated, and the last one wins. Different ones conflict.
       if (options.keepsExpiry || (form !== null && form !== asked) || i + 1 === c.argCount) {
-        return failed(c, SYNTAX);
+        return fail(c, SYNTAX);
       }
       form = asked;
       timeIndex = ++i;
@@ -54,20 +54,22 @@ export function readSetOptions(c: CommandContext, from: number, options: SetOpti
       options.onlyPresent = true;
     } else if (c.argIs(i, "GET")) options.repliesOld = true;
     else if (c.argIs(i, "KEEPTTL") && form === null) options.keepsExpiry = true;
-    else if (i + 1 === c.argCount) return failed(c, SYNTAX);
+    else if (i + 1 === c.argCount) return fail(c, SYNTAX);
     else if (c.argIs(i, "LEASE") && options.leaseIndex === 0) options.leaseIndex = ++i;
     else if (readCondition(c, i, options)) options.operandIndex = ++i;
     else {
       const soft = c.argIs(i, "SOFTEX") ? EX : c.argIs(i, "SOFTPX") ? PX : null;
-      if (soft === null || softForm !== null) return failed(c, SYNTAX);
+      if (soft === null || softForm !== null) return fail(c, SYNTAX);
       softForm = soft;
       softIndex = ++i;
     }
   }
   if (options.leaseIndex !== 0 && !(c.argInteger(options.leaseIndex) > 0)) {
-    return failed(c, LEASE_TOKEN);
+    return fail(c, LEASE_TOKEN);
   }
-  if (softForm !== null) return readEnds(c, timeIndex, form, softIndex, softForm, options);
+  if (softForm !== null) {
+    return readSoftAndHardExpiry(c, timeIndex, form, softIndex, softForm, options);
+  }
   if (form === null) return true;
   options.expiresAtMs = readExpiry(c, timeIndex, form, "set");
   return options.expiresAtMs !== 0;
@@ -77,7 +79,7 @@ export function readSetOptions(c: CommandContext, from: number, options: SetOpti
  * Parses the expiry time and the soft TTL, which must end earlier. TTL jitter shortens both by the
  * same fraction. Returns false after replying with an error.
  */
-function readEnds(
+function readSoftAndHardExpiry(
   c: CommandContext,
   timeIndex: number,
   form: TimeForm | null,
@@ -85,18 +87,18 @@ function readEnds(
   softForm: TimeForm,
   options: SetOptions,
 ): boolean {
-  const softMs = readGivenExpiry(c, softIndex, softForm, "set");
+  const softMs = readExactExpiry(c, softIndex, softForm, "set");
   if (softMs === 0) return false;
   if (form === null) {
     options.softEndsAtMs = c.jitteredExpiry(softMs);
     return true;
   }
-  const givenMs = readGivenExpiry(c, timeIndex, form, "set");
+  const givenMs = readExactExpiry(c, timeIndex, form, "set");
   if (givenMs === 0) return false;
-  if (softMs >= givenMs) return failed(c, SOFT_END_TOO_LATE);
+  if (softMs >= givenMs) return fail(c, SOFT_TTL_TOO_LONG);
   options.expiresAtMs = form.isRelative ? c.jitteredExpiry(givenMs) : givenMs;
-  const part = (options.expiresAtMs - c.nowMs) / (givenMs - c.nowMs);
-  options.softEndsAtMs = c.nowMs + Math.max(1, Math.floor((softMs - c.nowMs) * part));
+  const fraction = (options.expiresAtMs - c.nowMs) / (givenMs - c.nowMs);
+  options.softEndsAtMs = c.nowMs + Math.max(1, Math.floor((softMs - c.nowMs) * fraction));
   return true;
 }
 
@@ -117,21 +119,21 @@ export function readExpiry(
   form: TimeForm,
   name: string,
 ): number {
-  const moment = readGivenExpiry(c, index, form, name);
-  return form.isRelative && moment !== 0 ? c.jitteredExpiry(moment) : moment;
+  const atMs = readExactExpiry(c, index, form, name);
+  return form.isRelative && atMs !== 0 ? c.jitteredExpiry(atMs) : atMs;
 }
 
 /** Like `readExpiry()` without `--ttl-jitter`, for callers that apply the jitter themselves. */
-export function readGivenExpiry(
+export function readExactExpiry(
   c: CommandContext,
   index: number,
   form: TimeForm,
   name: string,
 ): number {
-  const moment = readMoment(c, index, form);
-  const given = moment - (form.isRelative ? c.nowMs : fromWallMs(0));
-  if (moment > 0 && given > 0 && moment !== OUT_OF_RANGE) return moment;
-  c.reply.error(moment !== moment ? NOT_AN_INTEGER : invalidExpire(name));
+  const atMs = readMoment(c, index, form);
+  const given = atMs - (form.isRelative ? c.nowMs : fromWallMs(0));
+  if (atMs > 0 && given > 0 && atMs !== OUT_OF_RANGE) return atMs;
+  c.reply.error(atMs !== atMs ? NOT_AN_INTEGER : invalidExpire(name));
   return 0;
 }
 
@@ -143,7 +145,7 @@ export function timeForm(c: CommandContext, index: number): TimeForm | null {
   return null;
 }
 
-function failed(c: CommandContext, text: string): boolean {
+function fail(c: CommandContext, text: string): boolean {
   c.reply.error(text);
   return false;
 }

@@ -23,7 +23,7 @@ export const STRING_KIND: ValueKind = {
   restores: (value) => value instanceof Uint8Array,
   countLive: () => 1,
   restore: (c, value, _live, expiresAtMs) =>
-    restoreText(c, value as Uint8Array, expiresAtMs, TYPE_STRING),
+    restoreString(c, value as Uint8Array, expiresAtMs, TYPE_STRING),
   copy: (c, fromIndex, toIndex, expiresAtMs) => c.string.putCopy(fromIndex, toIndex, expiresAtMs),
   logBytes,
 };
@@ -43,7 +43,7 @@ function dump(c: CommandContext): Uint8Array | undefined {
     if (c.openRead() >= 0) dumpPieces(c);
     return undefined;
   }
-  const value = wholeText(c);
+  const value = readWholeString(c);
   return value === undefined ? undefined : stringPayload(value);
 }
 
@@ -59,7 +59,7 @@ function dumpPieces(c: CommandContext): void {
  * Returns the whole value, valid until the next read. Returns undefined if the handler will be
  * retried, in which case it must not reply.
  */
-export function wholeText(c: CommandContext): Uint8Array | undefined {
+export function readWholeString(c: CommandContext): Uint8Array | undefined {
   const length = c.openRead();
   if (length < 0) return undefined;
   const piece = length === 0 ? EMPTY : c.piece(0, length);
@@ -79,7 +79,7 @@ function encoding(c: CommandContext): string {
  * Stores `value` at the key in argument 1 as a string or JSON document. Returns false if memory is
  * short, in which case the handler must not reply.
  */
-export function restoreText(
+export function restoreString(
   c: CommandContext,
   value: Uint8Array,
   expiresAtMs: number,

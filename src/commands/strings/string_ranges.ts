@@ -51,9 +51,9 @@ function setrange(c: CommandContext): void {
   const offset = argPosition(c, 2), added = c.argLength(3);
   if (offset !== offset) return c.failNotInteger();
   if (offset < 0) return c.reply.error(OFFSET_OUT_OF_RANGE);
-  const isThere = c.findForChange(1) !== 0;
-  if (isThere && !c.requireString()) return;
-  if (added === 0) return c.reply.integer(isThere ? c.valueBytes : 0);
+  const exists = c.findForChange(1) !== 0;
+  if (exists && !c.requireString()) return;
+  if (added === 0) return c.reply.integer(exists ? c.valueBytes : 0);
   if (offset + added > c.services.settings.valueBytesMax) return c.reply.error(STRING_TOO_LONG);
   if (!c.string.openString(1, offset + added)) return;
   fillPieces(c, offset, c.argBytes(3));

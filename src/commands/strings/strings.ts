@@ -16,7 +16,7 @@ import {
   READ_EACH,
 } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { holds, operandError } from "./conditions.ts";
+import { isConditionMet, operandError } from "./conditions.ts";
 import { readExpiry, readSetOptions, type SetOptions, timeForm } from "./set_options.ts";
 
 const options: SetOptions = {
@@ -56,30 +56,30 @@ function mgetOne(c: CommandContext, index: number): void {
 export function set(c: CommandContext): void {
   if (c.argCount === 3) {
     if (c.string.put(1, 2, c.defaultExpiry(1))) c.reply.ok();
-  } else if (readSetOptions(c, 3, options)) setWith(c);
+  } else if (readSetOptions(c, 3, options)) setWithOptions(c);
 }
 
-function setWith(c: CommandContext): void {
+function setWithOptions(c: CommandContext): void {
   const { onlyAbsent, onlyPresent, keepsExpiry, repliesOld, condition, operandIndex, leaseIndex } =
     options;
   let expiresAtMs = options.expiresAtMs === 0 ? c.defaultExpiry(1) : options.expiresAtMs;
   if (onlyAbsent || onlyPresent || keepsExpiry || repliesOld || condition !== null) {
-    const isThere = c.findForChange(1) !== 0;
-    if (isThere && condition !== null) {
+    const exists = c.findForChange(1) !== 0;
+    if (exists && condition !== null) {
       if (!isReadable(c)) return;
       const error = operandError(c, condition, operandIndex);
       if (error !== null) return c.reply.error(error);
     }
     if (repliesOld && !replyOld(c)) return;
-    const isOther = condition !== null &&
-      (isThere ? !holds(c, condition, operandIndex) : condition.wantsEqual);
-    if (isOther || (isThere ? onlyAbsent : onlyPresent)) {
+    const isConditionUnmet = condition !== null &&
+      (exists ? !isConditionMet(c, condition, operandIndex) : condition.wantsEqual);
+    if (isConditionUnmet || (exists ? onlyAbsent : onlyPresent)) {
       if (!repliesOld) c.reply.nil();
       return;
     }
-    if (keepsExpiry && isThere) expiresAtMs = c.expiresAtMs;
+    if (keepsExpiry && exists) expiresAtMs = c.expiresAtMs;
   }
-  const heldMs = leaseIndex === 0 ? 0 : leasedMs(c, leaseIndex);
+  const heldMs = leaseIndex === 0 ? 0 : leaseHeldMs(c, leaseIndex);
   if (heldMs !== heldMs) {
     if (!repliesOld) c.reply.nil();
     return;
@@ -103,7 +103,7 @@ function setWith(c: CommandContext): void {
  * Returns a negative number if another client now holds the lease, or NaN if the key has changed
  * since GETLEASE.
  */
-function leasedMs(c: CommandContext, index: number): number {
+function leaseHeldMs(c: CommandContext, index: number): number {
   const { hash, database } = c.key(1), { leases } = c.store, token = c.argInteger(index);
   const key = { hash, database, bytes: c.argBytes(1) }, shard = c.store.shardOf(hash);
   return leases.isValid(shard, key, token) ? leases.heldMs(shard, key, token) : NaN;
@@ -155,7 +155,7 @@ function setnx(c: CommandContext): void {
 }
 
 /** SETEX key seconds value, PSETEX key milliseconds value */
-function setFor(name: string, form: TimeForm): (c: CommandContext) => void {
+function setWithTtl(name: string, form: TimeForm): (c: CommandContext) => void {
   return (c) => {
     const expiresAtMs = readExpiry(c, 2, form, name);
     if (expiresAtMs === 0 || !c.string.put(1, 3, expiresAtMs)) return;
@@ -172,8 +172,8 @@ function getset(c: CommandContext): void {
 
 /** GETDEL key */
 function getdel(c: CommandContext): void {
-  const isThere = c.findForChange(1) !== 0;
-  if (replyOld(c) && isThere) c.remove(1);
+  const exists = c.findForChange(1) !== 0;
+  if (replyOld(c) && exists) c.remove(1);
 }
 
 /** MSET key value [key value ...] */
@@ -203,15 +203,15 @@ function getex(c: CommandContext): void {
     } else if (c.argIs(i, "PERSIST") && form === null) isPersist = true;
     else return c.reply.error(SYNTAX);
   }
-  const isThere = c.findForChange(1) !== 0;
-  if (isThere && !isReadable(c)) return;
-  const expiresAtMs = form === null || !isThere ? 0 : readExpiry(c, timeIndex, form, "getex");
-  if (form !== null && isThere && expiresAtMs === 0) return;
-  const isKept = !isThere || (form === null && (!isPersist || c.expiresAtMs === 0));
-  const isGone = !isKept && expiresAtMs !== 0 && expiresAtMs <= c.nowMs;
-  if (!isKept && !isGone && !c.setExpiry(1, expiresAtMs)) return;
+  const exists = c.findForChange(1) !== 0;
+  if (exists && !isReadable(c)) return;
+  const expiresAtMs = form === null || !exists ? 0 : readExpiry(c, timeIndex, form, "getex");
+  if (form !== null && exists && expiresAtMs === 0) return;
+  const isKept = !exists || (form === null && (!isPersist || c.expiresAtMs === 0));
+  const hasExpired = !isKept && expiresAtMs !== 0 && expiresAtMs <= c.nowMs;
+  if (!isKept && !hasExpired && !c.setExpiry(1, expiresAtMs)) return;
   replyOld(c);
-  if (isGone) c.remove(1);
+  if (hasExpired) c.remove(1);
 }
 
 /** APPEND key value */
@@ -337,7 +337,7 @@ export const STRING_COMMANDS: readonly Command[] = [
     deprecated: ["2.6.12", "SET with EX"],
     complexity: "O(1)",
     summary: "Set a key with a TTL in seconds",
-    run: setFor("setex", EX),
+    run: setWithTtl("setex", EX),
   }),
   defineCommand({
     name: "psetex",
@@ -352,7 +352,7 @@ export const STRING_COMMANDS: readonly Command[] = [
     deprecated: ["2.6.12", "SET with PX"],
     complexity: "O(1)",
     summary: "Set a key with a TTL in milliseconds",
-    run: setFor("psetex", PX),
+    run: setWithTtl("psetex", PX),
   }),
   defineCommand({
     name: "getset",

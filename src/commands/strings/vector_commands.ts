@@ -11,7 +11,7 @@ import { type Command, defineCommand, keyPrefixes, OWN_SINCE } from "../define_c
 import type { CommandContext } from "../context/context.ts";
 import { inTurns } from "../context/turns.ts";
 import { departure, slotOfPrefix } from "../cluster/slot_owner.ts";
-import { ID_BYTES, VectorReading } from "./vector_reading.ts";
+import { ID_BYTES, VectorReader } from "./vector_reader.ts";
 
 const FLOAT_BYTES = 4;
 
@@ -33,7 +33,7 @@ function vecget(c: CommandContext): void {
   }
   const prefix = c.argBytes(4), { database } = c.session, { runners } = c;
   if (prefix.length > config.keyBytesMax) return c.reply.error(SYNTAX);
-  const reading = new VectorReading(
+  const reader = new VectorReader(
     c.store,
     prefix,
     ids,
@@ -42,17 +42,17 @@ function vecget(c: CommandContext): void {
     c.nowMs,
     c.readClock,
   );
-  const { vectors, states } = reading, { cluster } = c.services, slot = slotOfPrefix(prefix);
-  let refusal: string | null = null;
+  const { vectors, states } = reader, { cluster } = c.services, slot = slotOfPrefix(prefix);
+  let rejection: string | null = null;
   const step = () => {
-    const isDone = reading.step();
+    const isDone = reader.step();
     // Check after reading, because a migrating slot's keys are deleted only after it has moved.
-    refusal = departure(cluster, slot);
-    return isDone || refusal !== null;
+    rejection = departure(cluster, slot);
+    return isDone || rejection !== null;
   };
   inTurns(c, step, (reply) => {
-    if (refusal !== null) return reply.error(refusal);
-    runners.countLookups(reading.hits, states.length - reading.hits);
+    if (rejection !== null) return reply.error(rejection);
+    runners.countLookups(reader.hits, states.length - reader.hits);
     reply.array(2);
     reply.bulk(vectors, 0, vectors.length);
     reply.bulk(states, 0, states.length);

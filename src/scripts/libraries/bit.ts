@@ -1,13 +1,13 @@
 // The `bit` library: 32-bit operations, as in Redis's scripts.
 import { NONE } from "../lua_api.ts";
-import type { LibraryMaker } from "./library.ts";
+import type { LibraryFactory } from "./library.ts";
 
 /**
  * Adding this rounds a number to an integer, and moves its low 32 bits to the end of the mantissa.
  */
 const TO_BITS = 2 ** 52 + 2 ** 51;
 
-export const createBitLibrary: LibraryMaker = (lua) => {
+export const createBitLibrary: LibraryFactory = (lua) => {
   const { api } = lua, moved = new DataView(new ArrayBuffer(8));
   const bits = (l: number, argument: number): number => {
     moved.setFloat64(0, api.lua_tonumber(l, argument) + TO_BITS, true);

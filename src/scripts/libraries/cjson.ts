@@ -24,7 +24,7 @@ const TYPE_NAMES = [
 ];
 
 /** The default options, with which every script starts. */
-const START = {
+const DEFAULTS = {
   convertsSparse: 0,
   sparseRatio: 2,
   sparseSafe: 10,
@@ -37,7 +37,7 @@ const START = {
   marksArrays: 0,
   precision: 14,
 };
-type Options = { -readonly [Name in keyof typeof START]: number };
+type Options = { -readonly [Name in keyof typeof DEFAULTS]: number };
 
 const QUOTE = 34;
 const COMMA = 44;
@@ -67,7 +67,7 @@ export class CjsonLibrary {
   readonly #lua: LuaMachine;
   readonly #parser: JsonParser;
   readonly #writer: ByteWriter;
-  #options: Options = { ...START };
+  #options: Options = { ...DEFAULTS };
   #isChanged = false;
 
   constructor(lua: LuaMachine) {
@@ -79,7 +79,7 @@ export class CjsonLibrary {
   /** Restores the default options after a script. */
   reset(): void {
     this.#writer.restart(this.#lua.main);
-    if (this.#isChanged) this.#options = { ...START };
+    if (this.#isChanged) this.#options = { ...DEFAULTS };
     this.#isChanged = false;
   }
 

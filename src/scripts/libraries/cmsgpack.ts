@@ -3,13 +3,13 @@ import { ByteWriter } from "../byte_writer.ts";
 import { optionalLong, toLong } from "../c_integers.ts";
 import { BOOLEAN, type LuaState, NIL, NUMBER, STRING, TABLE } from "../lua_api.ts";
 import type { LuaMachine } from "../lua_machine.ts";
-import type { LibraryMaker } from "./library.ts";
+import type { LibraryFactory } from "./library.ts";
 
 /** Deeper tables are written as nil, which ends the recursion for a table that contains itself. */
 const NESTING_MAX = 16;
 const INT64_END = 2 ** 63;
 
-export const createCmsgpackLibrary: LibraryMaker = (lua) => {
+export const createCmsgpackLibrary: LibraryFactory = (lua) => {
   const { api } = lua;
   const unpackPart = (l: LuaState, limit: number, offset: number): number => {
     api.lua_settop(l, 1);

@@ -6,4 +6,4 @@ import type { LuaMachine } from "../lua_machine.ts";
 export type Library = Readonly<Record<string, LuaFunction>>;
 
 /** Creates a library for one interpreter. */
-export type LibraryMaker = (lua: LuaMachine) => Library;
+export type LibraryFactory = (lua: LuaMachine) => Library;

@@ -7,7 +7,7 @@ import { JsonWriter, RESULT_FRAME } from "../../../src/protocol/json_writer.ts";
 import { createChunk, ReplyBuffer, type ValueSource } from "../../../src/protocol/reply_buffer.ts";
 import type { ReplyWriter } from "../../../src/protocol/reply_writer.ts";
 import {
-  ArrayHead,
+  ArrayHeader,
   ErrorValue,
   type ReplyValue,
   SourceValue,
@@ -211,7 +211,7 @@ Deno.test("ValueWriter collects replies as values, and releases sources on a rew
   const values: ReplyValue[] = writer.take();
   assert.deepEqual(values.slice(0, 2), ["OK", 5]);
   assert.deepEqual(values[2], bytes("x"));
-  assert.deepEqual(values.slice(3, 6), [new ArrayHead(1), null, new ErrorValue("ERR y")]);
+  assert.deepEqual(values.slice(3, 6), [new ArrayHeader(1), null, new ErrorValue("ERR y")]);
   assert.ok(values[6] instanceof SourceValue);
   assert.deepEqual(writer.values, []);
   assert.deepEqual(writer.out.errors.texts, ["ERR y"]);

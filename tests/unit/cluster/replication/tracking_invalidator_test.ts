@@ -1,6 +1,6 @@
 // What a replica's workers hear of keys that clients keep copies of.
 import assert from "node:assert/strict";
-import { listedBytes } from "../../../../src/bytes/listed_bytes.ts";
+import { listedBytes } from "../../../../src/bytes/length_prefixed.ts";
 import { TrackingInvalidator } from "../../../../src/cluster/replication/tracking_invalidator.ts";
 
 const turn = () => new Promise((resolve) => setTimeout(resolve, 0));

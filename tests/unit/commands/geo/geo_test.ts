@@ -1,7 +1,7 @@
 // suite: test
 // Geo commands: Redis's encoding and precision, and searches against a brute-force scan.
 import assert from "node:assert/strict";
-import { cellAt, positionOf, scoreOf, STEPS_MAX } from "../../../../src/commands/geo/cells.ts";
+import { cellAt, positionOf, scoreOf, STEPS_MAX } from "../../../../src/commands/geo/geohash.ts";
 import { distanceBetween, SearchArea } from "../../../../src/commands/geo/search_area.ts";
 import { EffectLines } from "../../../support/effect_lines.ts";
 import { EnginePath } from "../../../support/engine_path.ts";

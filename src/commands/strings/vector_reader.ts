@@ -16,19 +16,19 @@ import {
 
 /** The values of `states`. */
 export const MISSING = 0;
-export const THERE = 1;
-export const OTHER_LENGTH = 2;
+export const FOUND = 1;
+export const WRONG_LENGTH = 2;
 
 export const ID_BYTES = 8;
 /** Keys are looked up in groups of this size, so that their cache misses overlap. */
-const GROUP = 64;
-const IN_ORDER = Int32Array.from({ length: GROUP }, (_, i) => i);
+const GROUP_KEYS = 64;
+const IN_ORDER = Int32Array.from({ length: GROUP_KEYS }, (_, i) => i);
 /** The maximum length of an int64 in decimal, and the padding for word reads past a key's end. */
 const DIGITS_MAX = 20;
 const SLACK_BYTES = 8;
 const READ_TRIES_MAX = 4;
 
-export class VectorReading {
+export class VectorReader {
   /** The concatenated vectors. A missing one is all zeros. */
   readonly vectors: Uint8Array<ArrayBuffer>;
   /** One state per vector. */
@@ -44,12 +44,12 @@ export class VectorReading {
   readonly #stamp: number;
   readonly #count: number;
   #next = 0;
-  /** The keys of the current group, `#keyStep` bytes apart. The prefixes are written once. */
+  /** The keys of the current group, `#keyStride` bytes apart. The prefixes are written once. */
   readonly #keys: Uint8Array<ArrayBuffer>;
-  readonly #keyStep: number;
-  readonly #ends = new Int32Array(GROUP);
-  readonly #hashes = new Int32Array(GROUP);
-  readonly #slots = new Int32Array(GROUP);
+  readonly #keyStride: number;
+  readonly #ends = new Int32Array(GROUP_KEYS);
+  readonly #hashes = new Int32Array(GROUP_KEYS);
+  readonly #slots = new Int32Array(GROUP_KEYS);
   readonly #key: KeyRange;
 
   /**
@@ -66,7 +66,7 @@ export class VectorReading {
     stamp: number,
   ) {
     this.#store = store;
-    this.#loader = store.createLoader(GROUP);
+    this.#loader = store.createLoader(GROUP_KEYS);
     this.#ids = new DataView(ids.slice().buffer);
     this.#vectorBytes = vectorBytes;
     this.#database = database;
@@ -75,17 +75,19 @@ export class VectorReading {
     this.#count = ids.length / ID_BYTES;
     this.vectors = new Uint8Array(this.#count * vectorBytes);
     this.states = new Uint8Array(this.#count);
-    this.#keyStep = prefix.length + DIGITS_MAX + SLACK_BYTES;
-    this.#keys = new Uint8Array(this.#keyStep * GROUP);
-    for (let i = 0; i < GROUP; i++) this.#keys.set(prefix, i * this.#keyStep);
+    this.#keyStride = prefix.length + DIGITS_MAX + SLACK_BYTES;
+    this.#keys = new Uint8Array(this.#keyStride * GROUP_KEYS);
+    for (let i = 0; i < GROUP_KEYS; i++) this.#keys.set(prefix, i * this.#keyStride);
     const view = new DataView(this.#keys.buffer);
     this.#key = { hash: 0, database, view, start: prefix.length, end: 0, slotHint: 0 };
   }
 
   /** Reads the next group of keys. Returns true once all have been read. */
   step(): boolean {
-    const count = Math.min(GROUP, this.#count - this.#next), key = this.#key, keys = this.#keys;
-    const step = this.#keyStep, prefixBytes = step - DIGITS_MAX - SLACK_BYTES;
+    const count = Math.min(GROUP_KEYS, this.#count - this.#next),
+      key = this.#key,
+      keys = this.#keys;
+    const step = this.#keyStride, prefixBytes = step - DIGITS_MAX - SLACK_BYTES;
     for (let i = 0; i < count; i++) {
       const id = this.#ids.getBigInt64((this.#next + i) * ID_BYTES, true), start = i * step;
       const end = this.#ends[i] = writeBigInteger(keys, start + prefixBytes, id);
@@ -120,9 +122,9 @@ export class VectorReading {
       let state = MISSING;
       if (ref !== 0 && record.typeOf(shard, ref) === TYPE_STRING) {
         if (record.isElsewhere(shard, ref)) break;
-        const isWhole = record.valueBytesOf(shard, ref) === vectorBytes;
-        state = isWhole ? THERE : OTHER_LENGTH;
-        if (isWhole) {
+        const hasVectorLength = record.valueBytesOf(shard, ref) === vectorBytes;
+        state = hasVectorLength ? FOUND : WRONG_LENGTH;
+        if (hasVectorLength) {
           const start = record.valueStartOf(shard, ref);
           this.vectors.set(shard.u8.subarray(start, start + vectorBytes), to);
         }
@@ -135,9 +137,9 @@ export class VectorReading {
     store.unlockReading(shard);
     if (value === null) return MISSING;
     const plain = value.isCompressed ? expandValue(value.bytes) : value.bytes;
-    if (plain?.length !== vectorBytes) return OTHER_LENGTH;
+    if (plain?.length !== vectorBytes) return WRONG_LENGTH;
     this.vectors.set(plain, to);
-    return THERE;
+    return FOUND;
   }
 
   /** Returns a copy of the string in its stored form, or null if the key holds no string. */
@@ -149,8 +151,11 @@ export class VectorReading {
       return { bytes: compressed.storedCopy(shard, ref), isCompressed: true };
     }
     // A value of the wrong length is not copied.
-    const { lengthBytes } = stringValue(shard, ref), isWhole = lengthBytes === this.#vectorBytes;
-    const bytes = isWhole ? joinPieces(stringValue(shard, ref), 0, lengthBytes) : new Uint8Array(0);
+    const { lengthBytes } = stringValue(shard, ref),
+      hasVectorLength = lengthBytes === this.#vectorBytes;
+    const bytes = hasVectorLength
+      ? joinPieces(stringValue(shard, ref), 0, lengthBytes)
+      : new Uint8Array(0);
     return { bytes, isCompressed: false };
   }
 }

@@ -1,18 +1,18 @@
 // Conversion of a script's return value to a reply, as in Redis. Fields are read without
 // metamethods, because nothing would catch an error raised in one.
 import type { ReplyWriter } from "../protocol/reply_writer.ts";
-import { beforeZero } from "./error_table.ts";
+import { truncateAtNul } from "./error_table.ts";
 import { BOOLEAN, type LuaState, NIL, NUMBER, STRING, TABLE } from "./lua_api.ts";
 import { type LuaMachine, TYPE_AT, VALUE_BYTES } from "./lua_machine.ts";
 
 /** Stack slots needed per level of nesting. */
-const PLACES = 4;
+const STACK_SLOTS = 4;
 /** The maximum nesting depth, which also ends the recursion for a table that contains itself. */
 const DEPTH_MAX = 500;
 const INT64_MIN = -(2n ** 63n);
 const INT64_END = 2 ** 63;
 
-export class ReplyMaker {
+export class LuaToReply {
   readonly #lua: LuaMachine;
   #depth = 0;
   #bytesMax = 0;
@@ -44,7 +44,7 @@ export class ReplyMaker {
   #value(l: LuaState, to: ReplyWriter, version: number): void {
     const lua = this.#lua, { api } = lua;
     if (to.out.segmentBytes > this.#bytesMax) return api.lua_settop(l, -2);
-    if (this.#depth === DEPTH_MAX || api.lua_checkstack(l, PLACES) === 0) {
+    if (this.#depth === DEPTH_MAX || api.lua_checkstack(l, STACK_SLOTS) === 0) {
       to.error("ERR reached lua stack limit");
     } else {
       switch (api.lua_type(l, -1)) {
@@ -78,9 +78,9 @@ export class ReplyMaker {
   #table(l: LuaState, to: ReplyWriter, version: number): void {
     const lua = this.#lua, { api } = lua;
     const error = this.#textField(l, "err");
-    if (error !== null) return to.error(beforeZero(error));
+    if (error !== null) return to.error(truncateAtNul(error));
     const status = this.#textField(l, "ok");
-    if (status !== null) return to.status(beforeZero(status));
+    if (status !== null) return to.status(truncateAtNul(status));
     if (this.#field(l, "double") === NUMBER) {
       to.double(api.lua_tonumber(l, -1));
       return api.lua_settop(l, -2);

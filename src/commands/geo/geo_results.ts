@@ -3,7 +3,7 @@
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import { ScoredMembers } from "../../keyspace/scored_members.ts";
 import { SlicedSort } from "../sorting/sliced_sort.ts";
-import { type Position, positionOf } from "./cells.ts";
+import { type Position, positionOf } from "./geohash.ts";
 import { replyDistance, replyPosition } from "./geo_arguments.ts";
 import type { SearchRequest } from "./geo_request.ts";
 import type { SearchArea } from "./search_area.ts";
@@ -12,22 +12,22 @@ import type { SearchArea } from "./search_area.ts";
 const MEMBERS_PER_STEP = 1024;
 const SAFE_MAX = 2 ** 53;
 
-export class FoundMembers {
+export class GeoResults {
   /** All members of the covering cells, with their scores. */
   readonly members = new ScoredMembers();
   /** For each member inside the area: its index in `members`, and its distance in metres. */
-  readonly #numbers: number[] = [];
+  readonly #indexes: number[] = [];
   readonly #distances: number[] = [];
-  #looked = 0;
+  #tested = 0;
   #sort: SlicedSort | null = null;
 
   constructor(readonly area: SearchArea, readonly request: SearchRequest) {}
 
   /** Tests the next candidate. Returns true if it is inside the area. */
-  look(): boolean {
-    const number = this.#looked++, distance = this.area.distanceTo(this.#positionOf(number));
+  testNext(): boolean {
+    const number = this.#tested++, distance = this.area.distanceTo(this.#positionOf(number));
     if (distance < 0) return false;
-    this.#numbers.push(number);
+    this.#indexes.push(number);
     this.#distances.push(distance);
     return true;
   }
@@ -39,9 +39,9 @@ export class FoundMembers {
   /** Does one step of filtering or sorting. Returns true when finished. */
   step(): boolean {
     const { order } = this.request, distances = this.#distances;
-    if (this.#looked < this.members.count) {
-      const end = Math.min(this.members.count, this.#looked + MEMBERS_PER_STEP);
-      while (this.#looked < end) this.look();
+    if (this.#tested < this.members.count) {
+      const end = Math.min(this.members.count, this.#tested + MEMBERS_PER_STEP);
+      while (this.#tested < end) this.testNext();
       return false;
     }
     if (order === "none") return true;
@@ -54,17 +54,17 @@ export class FoundMembers {
 
   /** The number of results, limited by COUNT. */
   get count(): number {
-    const { count } = this.request, found = this.#numbers.length;
+    const { count } = this.request, found = this.#indexes.length;
     return count > 0 ? Math.min(count, found) : found;
   }
 
   replyTo(reply: ReplyWriter): void {
     const { hasDistance, hasHash, hasPosition } = this.request, { members, count } = this;
-    const beside = Number(hasDistance) + Number(hasHash) + Number(hasPosition);
+    const extraFields = Number(hasDistance) + Number(hasHash) + Number(hasPosition);
     reply.array(count);
     for (let i = 0; i < count; i++) {
-      const at = this.#at(i), number = this.#numbers[at];
-      if (beside > 0) reply.array(1 + beside);
+      const at = this.#at(i), number = this.#indexes[at];
+      if (extraFields > 0) reply.array(1 + extraFields);
       reply.bulk(members.bytes, members.startOf(number), members.endOf(number));
       if (hasDistance) replyDistance(reply, this.#distances[at] / this.area.unit);
       if (hasHash) replyScore(reply, members.scoreOf(number));
@@ -76,7 +76,7 @@ export class FoundMembers {
   chosen(): ScoredMembers {
     const chosen = new ScoredMembers(), { members, count } = this;
     for (let i = 0; i < count; i++) {
-      const at = this.#at(i), number = this.#numbers[at];
+      const at = this.#at(i), number = this.#indexes[at];
       const score = this.request.storesDistance
         ? this.#distances[at] / this.area.unit
         : members.scoreOf(number);
@@ -85,14 +85,14 @@ export class FoundMembers {
     return chosen;
   }
 
-  #at(place: number): number {
-    return this.#sort === null ? place : this.#sort.order[place];
+  #at(rank: number): number {
+    return this.#sort === null ? rank : this.#sort.order[rank];
   }
 }
 
 /** Replies with the score as an int64. ZADD can store any score, so it may be out of range. */
 function replyScore(reply: ReplyWriter, score: number): void {
-  const whole = Math.trunc(score);
-  if (Math.abs(whole) <= SAFE_MAX) return reply.integer(whole + 0);
-  reply.bigInteger(Math.abs(whole) < 2 ** 63 ? BigInt(whole) : -(2n ** 63n));
+  const integer = Math.trunc(score);
+  if (Math.abs(integer) <= SAFE_MAX) return reply.integer(integer + 0);
+  reply.bigInteger(Math.abs(integer) < 2 ** 63 ? BigInt(integer) : -(2n ** 63n));
 }

@@ -1,5 +1,5 @@
 // Conversion of a command's RESP2 or RESP3 reply to Lua values, as in Redis.
-import { decodeKept } from "../bytes/kept_text.ts";
+import { decodeLossless } from "../bytes/lossless_utf8.ts";
 import type { ReplyWriter } from "../protocol/reply_writer.ts";
 import type { LuaState } from "./lua_api.ts";
 import type { LuaMachine } from "./lua_machine.ts";
@@ -20,11 +20,11 @@ const HASH = 35;
 const CR = 13;
 const LETTER_T = 116;
 /** Stack slots needed to build one value. */
-const PLACES = 5;
+const STACK_SLOTS = 5;
 /** The length of a verbatim string's prefix, `txt:`. */
 const FORMAT_BYTES = 4;
 
-export class ReplyReader {
+export class ReplyToLua {
   readonly #lua: LuaMachine;
   #bytes: Uint8Array = new Uint8Array(0);
   #at = 0;
@@ -61,12 +61,12 @@ export class ReplyReader {
       case COLON:
         return api.lua_pushnumber(l, this.#number());
     }
-    if (api.lua_checkstack(l, PLACES) === 0) lua.failRaw(l, "stack overflow");
+    if (api.lua_checkstack(l, STACK_SLOTS) === 0) lua.failRaw(l, "stack overflow");
     switch (type) {
       case PLUS:
         return this.#field(l, "ok");
       case MINUS:
-        return pushErrorTable(lua, l, decodeKept(this.#line()), true);
+        return pushErrorTable(lua, l, decodeLossless(this.#line()), true);
       case STAR: {
         const count = this.#number();
         if (count < 0) return api.lua_pushboolean(l, 0);

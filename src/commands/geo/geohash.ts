@@ -8,8 +8,8 @@ export const LATITUDE_MAX = 85.05112878;
 export const STEPS_MAX = 26;
 const SCORE_BITS = 52;
 /** The geohash alphabet, 5 bits per character. 52 bits fill ten, so the eleventh is always `0`. */
-const LETTERS = "0123456789bcdefghjkmnpqrstuvwxyz";
-const LETTER_BITS = 5;
+const ALPHABET = "0123456789bcdefghjkmnpqrstuvwxyz";
+const CHARACTER_BITS = 5;
 const POLE = 90;
 const WORD = 2 ** 32, HALF_WORD = 2 ** 16;
 
@@ -45,7 +45,7 @@ export function scoreOf({ x, y, steps }: Cell): number {
 }
 
 /** Returns the exclusive upper bound of the cell's scores. */
-export function scoreBehind({ x, y, steps }: Cell): number {
+export function scoreEndOf({ x, y, steps }: Cell): number {
   return (bitsOf(x, y) + 1) * 2 ** (SCORE_BITS - 2 * steps);
 }
 
@@ -82,10 +82,10 @@ export function boundsOf({ x, y, steps }: Cell) {
 export function geohashOf(score: number): string {
   const { x, y } = cellAt(positionOf(score), STEPS_MAX, POLE), bits = bitsOf(x, y);
   let text = "";
-  for (let left = SCORE_BITS - LETTER_BITS; left >= 0; left -= LETTER_BITS) {
-    text += LETTERS[Math.floor(bits / 2 ** left) % LETTERS.length];
+  for (let left = SCORE_BITS - CHARACTER_BITS; left >= 0; left -= CHARACTER_BITS) {
+    text += ALPHABET[Math.floor(bits / 2 ** left) % ALPHABET.length];
   }
-  return text + LETTERS[0];
+  return text + ALPHABET[0];
 }
 
 /**

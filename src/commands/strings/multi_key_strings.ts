@@ -13,7 +13,7 @@ import {
 import type { CommandContext } from "../context/context.ts";
 import { replyTtl } from "../keys/time_to_live.ts";
 import type { TimeForm } from "../moments.ts";
-import { readGivenExpiry, timeForm } from "./set_options.ts";
+import { readExactExpiry, timeForm } from "./set_options.ts";
 import { putExpired } from "./strings.ts";
 
 const FIRST_KEY = 2;
@@ -21,7 +21,7 @@ const BAD_COUNT = "ERR invalid numkeys value";
 const PAIRS_MISSING = "ERR wrong number of key-value pairs";
 
 /** The options that follow the key-value pairs, reused by each call. */
-const options = { onlyAbsent: false, onlyPresent: false, keepsExpiry: false, momentMs: 0 };
+const options = { onlyAbsent: false, onlyPresent: false, keepsExpiry: false, expiresAtMs: 0 };
 let form: TimeForm | null = null;
 
 /** MSETEX numkeys key value [key value ...] [NX | XX] [EX s | PX ms | EXAT s | PXAT ms | KEEPTTL] */
@@ -30,16 +30,16 @@ function msetex(c: CommandContext): void {
   if (!(keys >= 1 && keys < 2 ** 31)) return c.reply.error(BAD_COUNT);
   if (end > c.argCount) return c.reply.error(PAIRS_MISSING);
   if (!readOptions(c, end)) return;
-  const { onlyAbsent, onlyPresent, keepsExpiry, momentMs } = options;
+  const { onlyAbsent, onlyPresent, keepsExpiry, expiresAtMs } = options;
   const expiries: number[] = [];
   for (let i = FIRST_KEY; i < end; i += 2) {
-    const isThere = (onlyAbsent || onlyPresent || keepsExpiry) && c.findForChange(i) !== 0;
-    if (isThere ? onlyAbsent : onlyPresent) return c.reply.integer(0);
+    const exists = (onlyAbsent || onlyPresent || keepsExpiry) && c.findForChange(i) !== 0;
+    if (exists ? onlyAbsent : onlyPresent) return c.reply.integer(0);
     // Apply the jitter per key, so that the keys expire at different times.
-    if (form !== null) expiries.push(form.isRelative ? c.jitteredExpiry(momentMs) : momentMs);
-    else expiries.push(isThere && keepsExpiry ? c.expiresAtMs : c.defaultExpiry(i));
+    if (form !== null) expiries.push(form.isRelative ? c.jitteredExpiry(expiresAtMs) : expiresAtMs);
+    else expiries.push(exists && keepsExpiry ? c.expiresAtMs : c.defaultExpiry(i));
   }
-  if (form !== null && momentMs <= c.nowMs) {
+  if (form !== null && expiresAtMs <= c.nowMs) {
     for (let i = FIRST_KEY; i < end; i += 2) putExpired(c, i);
   } else {
     if (!c.string.putPairs(FIRST_KEY, end, expiries)) return;
@@ -51,7 +51,7 @@ function msetex(c: CommandContext): void {
 /** Parses the options from argument `from` on. Returns false after replying with an error. */
 function readOptions(c: CommandContext, from: number): boolean {
   options.onlyAbsent = options.onlyPresent = options.keepsExpiry = false;
-  options.momentMs = 0;
+  options.expiresAtMs = 0;
   form = null;
   let timeIndex = 0;
   for (let i = from; i < c.argCount; i++) {
@@ -69,8 +69,8 @@ function readOptions(c: CommandContext, from: number): boolean {
     }
   }
   if (form === null) return true;
-  options.momentMs = readGivenExpiry(c, timeIndex, form, "msetex");
-  return options.momentMs !== 0;
+  options.expiresAtMs = readExactExpiry(c, timeIndex, form, "msetex");
+  return options.expiresAtMs !== 0;
 }
 
 /**

@@ -3,13 +3,13 @@
 
 import { joinBytes } from "./piecewise_bytes.ts";
 
-const HALF_OF_BYTES = 0xdc00;
+const SURROGATE_BASE = 0xdc00;
 const REPLACEMENT = "\ufffd";
 /** With the "u" flag, this does not match the second half of a surrogate pair. */
-const KEPT = /([\uDC80-\uDCFF]+)/u;
+const ESCAPED_BYTES = /([\uDC80-\uDCFF]+)/u;
 
-/** Decodes any bytes, so that `encodeKept()` returns exactly the same bytes. */
-export function decodeKept(bytes: Uint8Array): string {
+/** Decodes any bytes, so that `encodeLossless()` returns exactly the same bytes. */
+export function decodeLossless(bytes: Uint8Array): string {
   const text = decoder.decode(bytes);
   if (!text.includes(REPLACEMENT)) return text;
   const parts: string[] = [];
@@ -21,18 +21,20 @@ export function decodeKept(bytes: Uint8Array): string {
       continue;
     }
     if (at > from) parts.push(decoder.decode(bytes.subarray(from, at)));
-    parts.push(String.fromCharCode(HALF_OF_BYTES + bytes[at]));
+    parts.push(String.fromCharCode(SURROGATE_BASE + bytes[at]));
     from = ++at;
   }
   parts.push(decoder.decode(bytes.subarray(from)));
   return parts.join("");
 }
 
-export function encodeKept(text: string): Uint8Array<ArrayBuffer> {
+export function encodeLossless(text: string): Uint8Array<ArrayBuffer> {
   if (text.isWellFormed()) return encoder.encode(text);
   // The odd-numbered parts are the captured runs of lone surrogates.
-  const parts = text.split(KEPT).map((part, i) =>
-    i % 2 === 0 ? encoder.encode(part) : Uint8Array.from(part, (half) => half.charCodeAt(0) & 255)
+  const parts = text.split(ESCAPED_BYTES).map((part, i) =>
+    i % 2 === 0
+      ? encoder.encode(part)
+      : Uint8Array.from(part, (surrogate) => surrogate.charCodeAt(0) & 255)
   );
   return joinBytes(parts);
 }
@@ -41,19 +43,19 @@ export function encodeKept(text: string): Uint8Array<ArrayBuffer> {
 function characterBytes(bytes: Uint8Array, at: number): number {
   const first = bytes[at], second = bytes[at + 1];
   if (first < 0x80) return 1;
-  if (first < 0xc2 || first > 0xf4 || !isRest(second)) return 0;
+  if (first < 0xc2 || first > 0xf4 || !isContinuation(second)) return 0;
   if (first < 0xe0) return 2;
   // Reject overlong encodings, surrogates, and code points above U+10FFFF.
   if (first === 0xe0 && second < 0xa0) return 0;
   if (first === 0xed && second > 0x9f) return 0;
   if (first === 0xf0 && second < 0x90) return 0;
   if (first === 0xf4 && second > 0x8f) return 0;
-  if (!isRest(bytes[at + 2])) return 0;
+  if (!isContinuation(bytes[at + 2])) return 0;
   if (first < 0xf0) return 3;
-  return isRest(bytes[at + 3]) ? 4 : 0;
+  return isContinuation(bytes[at + 3]) ? 4 : 0;
 }
 
-function isRest(byte: number | undefined): boolean {
+function isContinuation(byte: number | undefined): boolean {
   return byte !== undefined && (byte & 0xc0) === 0x80;
 }
 

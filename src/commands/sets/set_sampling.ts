@@ -18,14 +18,14 @@ import { replyMember } from "../../keyspace/set_access.ts";
 /**
  * To pick a third of the members or more, a full scan is cheaper than sampling until all differ.
  */
-const WALK_FROM_PART = 3;
+const FULL_SCAN_RATIO = 3;
 /** Limit on random draws per requested member. Under a third are taken, so two usually suffice. */
 const DRAWS_MAX = 200;
 
 /** Picks `count` distinct members of the open set uniformly at random, or all if it has fewer. */
-function choose(c: CommandContext, count: number): NameList {
+function sample(c: CommandContext, count: number): NameList {
   const { members: { set } } = c, chosen = new NameList(c.store), size = set.count;
-  if (count * WALK_FROM_PART < size) {
+  if (count * FULL_SCAN_RATIO < size) {
     for (let draws = count * DRAWS_MAX; draws > 0 && chosen.count < count; draws--) {
       if (!set.random()) break;
       chosen.add(set.memory, set.start, set.end - set.start);
@@ -57,7 +57,7 @@ function spop(c: CommandContext): void {
   const { members } = c, found = members.findForChange(1);
   if (found < 0) return;
   if (found === 0 || count === 0) return hasCount ? c.reply.set(0) : c.reply.nil();
-  const chosen = choose(c, count);
+  const chosen = sample(c, count);
   if (!members.removeListed(1, chosen, "spop")) return;
   if (hasCount) c.reply.set(chosen.count);
   replyChosen(c, chosen);
@@ -80,8 +80,8 @@ function srandmember(c: CommandContext): void {
   if (found < 0) return;
   if (found === 0 || count === 0) return hasCount ? reply.array(0) : reply.nil();
   if (!members.mayWalk()) return;
-  if (count < 0) return replyDrawn(c, -count);
-  const chosen = choose(c, count);
+  if (count < 0) return replyWithRepeats(c, -count);
+  const chosen = sample(c, count);
   if (hasCount) reply.array(chosen.count);
   replyChosen(c, chosen);
 }
@@ -99,7 +99,7 @@ function readCount(c: CommandContext): number {
 }
 
 /** Replies with `count` random members, which may repeat. */
-function replyDrawn(c: CommandContext, count: number): void {
+function replyWithRepeats(c: CommandContext, count: number): void {
   const { members: { set }, reply } = c, bytesMax = c.services.settings.clientOutputBytesMax;
   reply.array(count);
   for (let i = 0; i < count; i++) {
@@ -118,19 +118,19 @@ function sscan(c: CommandContext): void {
   if (found === 0) return replyStep(c, 0, 0);
   const options = readScanOptions(c, "SSCAN");
   if (options === null || !members.mayWalk()) return;
-  const met = new NameList(c.store);
-  const note = () => {
+  const matches = new NameList(c.store);
+  const collect = () => {
     const { memory, start, end } = set;
-    if (isAskedFor(options, memory.u8, start, end)) met.push(memory, start, end - start);
+    if (isAskedFor(options, memory.u8, start, end)) matches.push(memory, start, end - start);
   };
-  let next = Math.min(cursor, Number.MAX_SAFE_INTEGER), looked = 0;
+  let next = Math.min(cursor, Number.MAX_SAFE_INTEGER), scanned = 0;
   // Many clients treat an empty reply as the end, so continue until a match or LOOKS_MAX.
   do {
-    next = set.scan(next, options.countMin, note);
-    looked += options.countMin;
-  } while (met.count === 0 && next !== 0 && looked < LOOKS_MAX);
-  replyStep(c, next, met.count);
-  replyChosen(c, met);
+    next = set.scan(next, options.countMin, collect);
+    scanned += options.countMin;
+  } while (matches.count === 0 && next !== 0 && scanned < LOOKS_MAX);
+  replyStep(c, next, matches.count);
+  replyChosen(c, matches);
 }
 
 export const SET_CHOICE_COMMANDS: readonly Command[] = [

@@ -18,7 +18,7 @@ export class FlatBytes implements StringValue {
 }
 
 /** An incremental computation over a string. */
-export interface StringSearch {
+export interface StringScan {
   /** Scans the next part, in well under a millisecond. Returns true once the result is known. */
   step(): boolean;
   readonly finish: Finish;
@@ -31,17 +31,17 @@ export interface StringSearch {
  * compressed value. Other values are copied or pinned, and searched after the lock is released. The
  * search of a pinned block yields to other clients.
  */
-export function searchAside(c: CommandContext, begin: (value: StringValue) => StringSearch): void {
+export function scanString(c: CommandContext, begin: (value: StringValue) => StringScan): void {
   const length = c.openRead();
   if (length < 0) return;
   const pinned = c.pinFound();
   if (pinned === null) {
     if (record.isCompressed(c.shard, c.ref)) {
-      return searchAtOnce(c, begin(new FlatBytes(c.piece(0, length))));
+      return scanNow(c, begin(new FlatBytes(c.piece(0, length))));
     }
-    if (!c.isLocked || length <= INLINE_VALUE_BYTES_MAX) return searchAtOnce(c, begin(c.value));
+    if (!c.isLocked || length <= INLINE_VALUE_BYTES_MAX) return scanNow(c, begin(c.value));
     const copy = new FlatBytes(c.valueCopy());
-    c.afterUnlock = () => searchAtOnce(c, begin(copy));
+    c.afterUnlock = () => scanNow(c, begin(copy));
     return;
   }
   c.afterUnlock = () => {
@@ -50,7 +50,7 @@ export function searchAside(c: CommandContext, begin: (value: StringValue) => St
   };
 }
 
-function searchAtOnce(c: CommandContext, search: StringSearch): void {
+function scanNow(c: CommandContext, search: StringScan): void {
   while (!search.step());
   search.finish(c.reply);
 }
