@@ -90,7 +90,7 @@ export class RequestBatch {
     if (this.#savedLines.length > 0) this.#savedLines.length = 0;
   }
 
-  /** Saves the line `bytes[start..end)`. Call this before modifying it in place. */
+  /** Saves `bytes[start..end)`, a line or part of one. Call this before modifying it in place. */
   saveLine(start: number, end: number): void {
     this.#savedLines.push({ at: start, line: this.bytes.slice(start, end) });
   }

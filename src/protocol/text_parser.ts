@@ -64,7 +64,7 @@ function splitExpiry(batch: RequestBatch, value: number): number {
   while (option > start && !isBlank(bytes[option - 1])) option--;
   // The option must be preceded by a blank and at least one byte of value.
   if (option - 1 <= start) return 3;
-  const bytesOfOption = expiryWordBytes(bytes, option, optionEnd);
+  const bytesOfOption = expiryWordBytes(batch, option, optionEnd);
   if (bytesOfOption === 0) return 3;
   argEnd[value] = option - 1;
   argStart[value + 1] = option;
@@ -75,10 +75,11 @@ function splitExpiry(batch: RequestBatch, value: number): number {
 }
 
 /** Returns the length of the expiry option, or 0 if it is not one. Overwrites TTL with EX. */
-function expiryWordBytes(bytes: Uint8Array, start: number, end: number): number {
-  const length = end - start;
+function expiryWordBytes(batch: RequestBatch, start: number, end: number): number {
+  const { bytes } = batch, length = end - start;
   if (length === 3) {
     if (!isWord(bytes, start, T, T, L)) return 0;
+    batch.saveLine(start, end);
     bytes[start] = E;
     bytes[start + 1] = X;
     return 2;

@@ -3,11 +3,16 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import {
   type ParseLimits,
+  RequestBatch,
   STYLE_INLINE,
   STYLE_RESP,
   STYLE_TEXT,
 } from "../../../src/protocol/request_batch.ts";
-import { INLINE_REPLY_RESP, INLINE_REPLY_TEXT } from "../../../src/protocol/request_parser.ts";
+import {
+  INLINE_REPLY_RESP,
+  INLINE_REPLY_TEXT,
+  parseRequests,
+} from "../../../src/protocol/request_parser.ts";
 import {
   fromLatin1,
   latin1,
@@ -178,6 +183,19 @@ Deno.test("parseRequests() splits a trailing expiry off SET's value if a value r
     "99999999999999999999",
   ]);
   assert.deepEqual(text("SET k v EX 5 PX 6"), ["SET", "k", "v EX 5", "PX", "6"]);
+});
+
+Deno.test("restoreLines() undoes changes in place, so that a waiting command parses the same", () => {
+  for (const line of ["SET k v TTL 5\n", "set k v ttl 5\n", 'SET k "a\\tb" EX 5\r\n']) {
+    const input = `PING\n${line}`, bytes = new Uint8Array(input.length + 8);
+    bytes.set(latin1(input));
+    const batch = new RequestBatch();
+    batch.reset(bytes, new DataView(bytes.buffer));
+    parseRequests(batch, 0, input.length, LIMITS);
+    assert.equal(batch.commandArg[2] - batch.commandArg[1], 5);
+    batch.restoreLines(batch.commandEnd[0]);
+    assert.equal(fromLatin1(bytes.subarray(0, input.length)), input);
+  }
 });
 
 Deno.test("parseRequests() leaves a suffix that is not an expiry in SET's value", () => {
