@@ -8,7 +8,8 @@ import { zstdCompressInto, zstdDecompressInto } from "../runtime/zstd_contexts.t
 
 const HEADER_BYTES = 4;
 /**
- * A value is not compressed if a sample has NOISE_DISTINCT_BYTES_MIN distinct bytes, which text never has.
+ * A value is not compressed if a sample has NOISE_DISTINCT_BYTES_MIN distinct bytes, which text
+ * never has.
  */
 const SAMPLE_BYTES = 512;
 const NOISE_DISTINCT_BYTES_MIN = 160;

@@ -1,4 +1,5 @@
-// The 64-bit XXH3 hash with the default secret and seed, as defined by the xxHash specification. DIGEST returns it.
+// The 64-bit XXH3 hash with the default secret and seed, as defined by the xxHash specification.
+// DIGEST returns it.
 //
 // It is implemented here because commands need it synchronously, and in steps for large values.
 

@@ -1,14 +1,17 @@
 // Describes which arguments of a command are keys, and finds them in a request.
 //
-// Locking, ACL checks, cluster routing, length limits and COMMAND GETKEYS all call `findArguments()`, so they cannot
-// disagree. The same specifications locate channels, key prefixes and other names. Position 0 is the command's name.
+// Locking, ACL checks, cluster routing, length limits and COMMAND GETKEYS all call
+// `findArguments()`, so they cannot disagree. The same specifications locate channels, key prefixes
+// and other names. Position 0 is the command's name.
 import { parseInteger } from "../bytes/number_format.ts";
 import type { RequestBatch } from "./request_batch.ts";
 
 /** The part of a batch that holds the arguments. */
 export type ArgumentBytes = Pick<RequestBatch, "bytes" | "argStart" | "argEnd">;
 
-/** One command within a batch: `argCount` arguments, the name included, starting at index `first`. */
+/**
+ * One command within a batch: `argCount` arguments, the name included, starting at index `first`.
+ */
 export interface Invocation {
   readonly batch: ArgumentBytes;
   readonly first: number;
@@ -28,13 +31,19 @@ export const DERIVED = 4;
 
 export interface KeySpec {
   readonly search: typeof RANGE | typeof COUNTED | typeof OPTION | typeof STREAMS | typeof DERIVED;
-  /** A prefix stands for every key that starts with it. A shard channel has a hash slot but is not a key. */
+  /**
+   * A prefix stands for every key that starts with it. A shard channel has a hash slot but is not a
+   * key.
+   */
   readonly target: "key" | "prefix" | "shard channel" | "name";
   readonly first: number;
   readonly last: number;
   readonly step: number;
   readonly keyword: string;
-  /** The options that take values, each with their number, so that a value is never mistaken for the keyword. */
+  /**
+   * The options that take values, each with their number, so that a value is never mistaken for the
+   * keyword.
+   */
   readonly options: readonly (readonly [name: string, values: number])[];
   /** Redis's key specification flags, separated by spaces: `RW access delete`. */
   readonly flags: string;
@@ -84,7 +93,9 @@ export function keyAfter(
   return createSpec({ search: OPTION, keyword, first, options: Object.entries(options), flags });
 }
 
-/** `STREAMS key [key ...] id [id ...]`. `first` is the earliest position of STREAMS in a valid call. */
+/**
+ * `STREAMS key [key ...] id [id ...]`. `first` is the earliest position of STREAMS in a valid call.
+ */
 export function streamKeys(
   first: number,
   options: Readonly<Record<string, number>>,
@@ -152,8 +163,9 @@ export class ArgumentList {
 const found = new ArgumentList();
 
 /**
- * Finds the arguments that `specs` describe. The result is valid until the next call. A malformed call, such as one
- * with a wrong key count, has no keys for that specification; its handler replies with the error.
+ * Finds the arguments that `specs` describe. The result is valid until the next call. A malformed
+ * call, such as one with a wrong key count, has no keys for that specification; its handler replies
+ * with the error.
  */
 export function findArguments(
   specs: readonly KeySpec[],
@@ -206,7 +218,9 @@ function addAfterKeyword(
   if (Number.isInteger(count)) found.addRange(index, key, key + count - 1, 1);
 }
 
-/** Whether argument `index` of the batch equals `word`, which is upper-case ASCII, ignoring case. */
+/**
+ * Whether argument `index` of the batch equals `word`, which is upper-case ASCII, ignoring case.
+ */
 export function isWord(
   { bytes, argStart, argEnd }: ArgumentBytes,
   index: number,

@@ -26,7 +26,10 @@ export function checkInt(api: LuaApi, l: LuaState, argument: number): number {
   return toLong(api.luaL_checknumber(l, argument)) | 0;
 }
 
-/** `strtoul()` of a whole text, which may have white space around it. Null if it is not a number in `base`. */
+/**
+ * `strtoul()` of a whole text, which may have white space around it. Null if it is not a number in
+ * `base`.
+ */
 export function parseUnsignedLong(text: string, base: number): number | null {
   const match = UNSIGNED_TEXT.exec(text);
   if (match === null) return null;
@@ -40,7 +43,10 @@ export function parseUnsignedLong(text: string, base: number): number | null {
   return Number(match[1] === "-" ? BigInt.asUintN(64, -value) : value);
 }
 
-/** `printf()` of `value` as a `long`. `conversion` is one of `diouxX`; `precision` is −1 if there is none. */
+/**
+ * `printf()` of `value` as a `long`. `conversion` is one of `diouxX`; `precision` is −1 if there is
+ * none.
+ */
 export function formatLong(
   value: number,
   flags: string,

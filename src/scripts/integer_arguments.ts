@@ -1,7 +1,8 @@
 // Makes Lua's standard library treat integers as a 64-bit Redis does.
 //
-// In WebAssembly, C's `long` and `ptrdiff_t` have 32 bits, and a larger number converts to −2^31. Every library function that
-// converts a number to an integer is therefore wrapped. Calls with small numbers reach the original without leaving WebAssembly.
+// In WebAssembly, C's `long` and `ptrdiff_t` have 32 bits, and a larger number converts to −2^31.
+// Every library function that converts a number to an integer is therefore wrapped. Calls with
+// small numbers reach the original without leaving WebAssembly.
 import { formatLong, optionalLong, parseUnsignedLong } from "./c_integers.ts";
 import { INTEGER_ARGUMENTS_CODE } from "./integer_arguments_code.ts";
 import { GLOBALS, type LuaFunction, type LuaState, STRING, TABLE } from "./lua_api.ts";
@@ -15,7 +16,10 @@ interface Wrapped {
   readonly last?: number;
   /** Calls with fewer arguments have no integer argument. */
   readonly countMin?: number;
-  /** The arguments are string positions, which have 64 bits and so are clamped. Others are C's `int`, and wrap. */
+  /**
+   * The arguments are string positions, which have 64 bits and so are clamped. Others are C's
+   * `int`, and wrap.
+   */
   readonly isPosition?: boolean;
   /** Replaces the original where narrowing the arguments is not enough. */
   readonly wide?: (lua: LuaMachine, l: LuaState, original: LuaFunction) => number;
@@ -79,7 +83,10 @@ export function wrapIntegerArguments(lua: LuaMachine): void {
   }
 }
 
-/** Formats the integer items here and passes them on as `%s`, so that all other items and all errors remain Lua's. */
+/**
+ * Formats the integer items here and passes them on as `%s`, so that all other items and all errors
+ * remain Lua's.
+ */
 function format(lua: LuaMachine, l: LuaState, original: LuaFunction): number {
   const { api } = lua;
   lua.checkedAt(l, 1);
@@ -121,7 +128,10 @@ function tonumber(lua: LuaMachine, l: LuaState, original: LuaFunction): number {
   return 1;
 }
 
-/** `unpack(table, first, last)`. The original's count of results can overflow, and it then writes past its stack. */
+/**
+ * `unpack(table, first, last)`. The original's count of results can overflow, and it then writes
+ * past its stack.
+ */
 function unpack(lua: LuaMachine, l: LuaState, original: LuaFunction): number {
   const { api } = lua;
   api.luaL_checktype(l, 1, TABLE);

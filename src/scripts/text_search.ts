@@ -12,7 +12,8 @@ for (const character of MAGIC_CHARACTERS) IS_MAGIC[character.charCodeAt(0)] = 1;
 const BYTES_PER_CHECK = 10_000_000;
 
 /**
- * Returns the replacement for `string.find`. `tableIndex` is the original's index in the function table.
+ * Returns the replacement for `string.find`. `tableIndex` is the original's index in the function
+ * table.
  */
 export function createTextSearch(lua: LuaMachine, tableIndex: number): LuaFunction {
   const { api } = lua;

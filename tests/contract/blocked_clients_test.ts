@@ -1,4 +1,5 @@
-// What a blocked client receives when its key is deleted, expires, changes type or is replaced, compared with Redis 8.8.
+// What a blocked client receives when its key is deleted, expires, changes type or is replaced,
+// compared with Redis 8.8.
 import assert from "node:assert/strict";
 import { needsReference, startReference } from "../support/redis_server.ts";
 import { connect, encodeCommand, plain, type RespClient } from "../support/resp_client.ts";

@@ -2,7 +2,10 @@
 
 const lines = (text: string): string[] => text.trim().split(/\s*(?:\n|;)\s*/);
 const SIX_ENTRIES = [1, 2, 3, 4, 5, 6].map((id) => `XADD s ${id} f v${id}`);
-/** Both sides of each length at which XXH3 changes its method, and a value in each of the store's forms. */
+/**
+ * Both sides of each length at which XXH3 changes its method, and a value in each of the store's
+ * forms.
+ */
 const DIGEST_LENGTHS = [
   0,
   1,

@@ -1,7 +1,10 @@
 // Calls on strings at the boundaries between storage forms, whose replies must match Redis's.
 import type { Call } from "./redis_calls.ts";
 
-/** The longest string that is stored in its record, in one part, in a few parts, and in parts at all. */
+/**
+ * The longest string that is stored in its record, in one part, in a few parts, and in parts at
+ * all.
+ */
 const EDGES = [8_000, 8_168, 16_384, 65_536, 458_752];
 
 /**

@@ -10,7 +10,9 @@ import type { CommandArgument } from "../../src/commands/command_syntax.ts";
 import { documentedCommands, tokensOf } from "./documented_commands.ts";
 import { isUnsupported } from "./unsupported.ts";
 
-/** Fields that differ, each with its reason. Summaries, complexities and argument names are our own. */
+/**
+ * Fields that differ, each with its reason. Summaries, complexities and argument names are our own.
+ */
 const DIFFERENCES: Readonly<Record<string, string>> = {
   "debug doc_flags": "its subcommands here are meant for testing applications",
 };
@@ -70,7 +72,10 @@ Deno.test({
 
 const equal = (one: unknown, other: unknown) => JSON.stringify(one) === JSON.stringify(other);
 
-/** The order, optionality and repetition of arguments, without their names. Skips those with only tokens in `ignored`. */
+/**
+ * The order, optionality and repetition of arguments, without their names. Skips those with only
+ * tokens in `ignored`.
+ */
 function grammarOf(
   syntax: readonly CommandArgument[],
   separator = " ",
@@ -88,7 +93,10 @@ function grammarOf(
     }).join(separator);
 }
 
-/** Commands whose grammar is wider than Redis's, because it includes Valkey's, or allows STORE with STOREDIST. */
+/**
+ * Commands whose grammar is wider than Redis's, because it includes Valkey's, or allows STORE with
+ * STOREDIST.
+ */
 const WIDER = ["bitcount", "georadius", "georadiusbymember"];
 
 for (const reference of ["redis", "valkey"] as const) {

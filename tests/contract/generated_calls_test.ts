@@ -1,6 +1,6 @@
 // suite: long
-// Calls generated from Redis 8.8's COMMAND DOCS must have the same replies, keyspace events and tracking invalidations.
-// MAYFLY_FUZZ_RUNS sets the number of sequences, of 50 calls each.
+// Calls generated from Redis 8.8's COMMAND DOCS must have the same replies, keyspace events and
+// tracking invalidations. MAYFLY_FUZZ_RUNS sets the number of sequences, of 50 calls each.
 import assert from "node:assert/strict";
 import { DataDirectory } from "../support/data_directory.ts";
 import { needsReference, startReference } from "../support/redis_server.ts";
@@ -27,7 +27,8 @@ function stepsOf(generator: CallGenerator): Step[] {
         : ["direct", "direct", "direct", "multi", "script"] as const,
     );
     const [name, key] = call, source = name === "zrangestore" ? call[2] : key;
-    // Lexical ranges are defined only for equal scores, and SPOP leaves different members on each server.
+    // Lexical ranges are defined only for equal scores, and SPOP leaves different members on each
+    // server.
     const isLexical = source !== undefined && (/lex/.test(name) || call.includes("BYLEX"));
     const before = isLexical ? [["zunionstore", source, "1", source, "WEIGHTS", "0"]] : [];
     const after = name === "spop" && key !== undefined ? [["set", key, "1"], ["del", key]] : [];

@@ -1,4 +1,5 @@
-// When two observations of a generated call count as equal, and the differences from Redis 8.8 that remain.
+// When two observations of a generated call count as equal, and the differences from Redis 8.8 that
+// remain.
 import type { Observation } from "./observed_server.ts";
 
 type Call = readonly string[];

@@ -1,4 +1,5 @@
-// Generated scripts that pass integers of every size to Lua's libraries: the results and errors are redis-server's.
+// Generated scripts that pass integers of every size to Lua's libraries: the results and errors are
+// redis-server's.
 import assert from "node:assert/strict";
 import { needsReference, startReference } from "../support/redis_server.ts";
 import { connect, plain } from "../support/resp_client.ts";
@@ -7,7 +8,10 @@ import { startServer } from "../support/server.ts";
 import { type Random, randomFrom } from "../support/store_access.ts";
 
 const SCRIPTS_PER_FUNCTION = 80;
-/** C leaves the conversion of numbers out of range undefined. mayfly follows x86-64, so only there can they be compared. */
+/**
+ * C leaves the conversion of numbers out of range undefined. mayfly follows x86-64, so only there
+ * can they be compared.
+ */
 const IS_X86 = Deno.build.arch === "x86_64";
 
 /** Returns all results of a call as text, so that the conversion to a reply hides nothing. */

@@ -1,4 +1,5 @@
-// Runs calls on a server and records what clients observe: replies, keyspace events and tracking invalidations.
+// Runs calls on a server and records what clients observe: replies, keyspace events and tracking
+// invalidations.
 import { createHash } from "node:crypto";
 import { MapReply, SetReply } from "../support/reply_parser.ts";
 import {
@@ -31,7 +32,9 @@ const SCRIPT = "return redis.pcall(unpack(ARGV))";
 const TEXT_BYTES_MAX = 65_536;
 const latin1 = new TextDecoder("latin1");
 
-/** A reply as JSON, with its RESP types. Sets are sorted, and long strings are replaced by a digest. */
+/**
+ * A reply as JSON, with its RESP types. Sets are sorted, and long strings are replaced by a digest.
+ */
 function treeOf(reply: Reply): unknown {
   if (Array.isArray(reply)) return reply.map(treeOf);
   if (reply instanceof MapReply) return { map: reply.items.map(treeOf) };

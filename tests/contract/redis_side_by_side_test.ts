@@ -30,7 +30,10 @@ function parsed(raw: string): Reply {
   return reply!;
 }
 
-/** A payload ends with the RDB version and a checksum. mayfly writes the oldest version that holds the value. */
+/**
+ * A payload ends with the RDB version and a checksum. mayfly writes the oldest version that holds
+ * the value.
+ */
 const DUMP_FOOTER_BYTES = 10;
 const isDump = (call: Call): boolean => call.startsWith("DUMP ");
 

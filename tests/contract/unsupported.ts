@@ -1,4 +1,5 @@
-// The commands and options of Redis 8.8 and Valkey 9.1 that mayfly lacks. The manual's table is generated from it.
+// The commands and options of Redis 8.8 and Valkey 9.1 that mayfly lacks. The manual's table is
+// generated from it.
 
 interface Unsupported {
   readonly feature: string;

@@ -72,7 +72,10 @@ export function readFieldExpiry(
   return NaN;
 }
 
-/** For commands without options, whose block directly follows the key. Returns the first field's argument. */
+/**
+ * For commands without options, whose block directly follows the key. Returns the first field's
+ * argument.
+ */
 export function readFields(c: CommandContext): number {
   const count = argPosition(c, 3);
   if (!c.argIs(2, "FIELDS")) c.reply.error(FIELDS_MISSING);

@@ -138,7 +138,10 @@ function hgetex(c: CommandContext): void {
   if (found !== 0) hash.commit(isDue ? "hdel" : isPersist ? "hpersist" : "hexpire", 1);
 }
 
-/** HSETEX key [NX | XX] [FNX | FXX] [EX s | PX ms | EXAT s | PXAT ms | KEEPTTL] FIELDS numfields field value [...] */
+/**
+ * HSETEX key [NX | XX] [FNX | FXX] [EX s | PX ms | EXAT s | PXAT ms | KEEPTTL] FIELDS numfields
+ * field value [...]
+ */
 function hsetex(c: CommandContext): void {
   const options = readAccessOptions(c, "hsetex");
   if (options === null) return;

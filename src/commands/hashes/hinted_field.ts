@@ -15,8 +15,8 @@ const { isExpired } = record;
 export const NOT_HINTED = -1;
 
 /**
- * Returns the value length of the field named by argument `fieldIndex`, or NOT_HINTED. On success it
- * records the access and the hit, and `c.shard.valueStart` is the offset of the value.
+ * Returns the value length of the field named by argument `fieldIndex`, or NOT_HINTED. On success
+ * it records the access and the hit, and `c.shard.valueStart` is the offset of the value.
  */
 export function hintedValueBytes(c: CommandContext, keyIndex: number, fieldIndex: number): number {
   const { argStart, argEnd, argSlot, argHash, view } = c.batch;

@@ -39,7 +39,10 @@ export function withDocument(c: CommandContext, use: (root: JsonNode) => void): 
   c.afterUnlock = run;
 }
 
-/** Replies with the message of a JsonError, and then returns undefined. `run` must throw before it replies. */
+/**
+ * Replies with the message of a JsonError, and then returns undefined. `run` must throw before it
+ * replies.
+ */
 export function orError<Result>(c: CommandContext, run: () => Result): Result | undefined {
   try {
     return run();

@@ -1,4 +1,5 @@
-// The definitions of the JSON commands. Their handlers and the JSONPath parser are loaded on first use.
+// The definitions of the JSON commands. Their handlers and the JSONPath parser are loaded on first
+// use.
 import type { CommandDefinition } from "../command_definition.ts";
 import {
   CHANGE_ALL,

@@ -1,4 +1,5 @@
-// Runs a JSON write: its arguments are parsed before the shards are locked, and its edits are stored under the lock.
+// Runs a JSON write: its arguments are parsed before the shards are locked, and its edits are
+// stored under the lock.
 import { Buffer } from "node:buffer";
 import { latin1 } from "../../bytes/latin1.ts";
 import { joinBytes } from "../../bytes/piecewise_bytes.ts";
@@ -52,9 +53,15 @@ interface Outcome {
 /** Stands in for a document whose content does not matter. */
 const UNREAD = Uint8Array.of(48);
 
-/** The running command. The engine calls `prepareUpdate()` and `runUpdate()` without another command in between. */
+/**
+ * The running command. The engine calls `prepareUpdate()` and `runUpdate()` without another command
+ * in between.
+ */
 let running: Update | null = null;
-/** The outcome of an attempt that had to wait for memory, and the document that it was computed from. */
+/**
+ * The outcome of an attempt that had to wait for memory, and the document that it was computed
+ * from.
+ */
 let attempt: { readonly outcome: Outcome; readonly text: Uint8Array } | null = null;
 
 export function prepareUpdate(c: CommandContext, parse: (c: CommandContext) => Update): boolean {

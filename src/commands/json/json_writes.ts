@@ -52,7 +52,10 @@ export function set(c: CommandContext): Update {
   );
 }
 
-/** Replaces the matches, or else adds the member that the path ends with. Returns whether anything was set. */
+/**
+ * Replaces the matches, or else adds the member that the path ends with. Returns whether anything
+ * was set.
+ */
 function assign(draft: Draft, path: ParsedPath, value: CompactJson, condition: string): boolean {
   const { root, edits } = draft;
   if (path.isRoot) {

@@ -133,7 +133,9 @@ function union(store: Store, request: Request): MemberRefs {
   return members;
 }
 
-/** Calls `use` with the smallest source positioned at each common member, until it returns false. */
+/**
+ * Calls `use` with the smallest source positioned at each common member, until it returns false.
+ */
 function eachCommon(request: Request, use: (source: ScoreSource, score: number) => boolean): void {
   const [{ source: smallest, weight: smallestWeight }, ...others] = bySize(request);
   smallest?.forEach((score) => {

@@ -1,4 +1,5 @@
-// XDEL, XDELEX and XACKDEL: delete entries by ID, and optionally the references that consumer groups have to them.
+// XDEL, XDELEX and XACKDEL: delete entries by ID, and optionally the references that consumer
+// groups have to them.
 import { StreamId } from "../../bytes/stream_id.ts";
 import { ROW_LOG_BYTES } from "../../keyspace/stream_access.ts";
 import { SYNTAX } from "../../protocol/error_replies.ts";
@@ -20,7 +21,10 @@ interface Deletion {
   readonly end: number;
 }
 
-/** Reads `[KEEPREF | DELREF | ACKED] IDS numids id ...`, in any order. Returns null after an error reply. */
+/**
+ * Reads `[KEEPREF | DELREF | ACKED] IDS numids id ...`, in any order. Returns null after an error
+ * reply.
+ */
 function readDeletion(c: CommandContext, from: number): Deletion | null {
   const fail = (error: string): null => (c.reply.error(error), null);
   let policy: ReferencePolicy | null = null, first = 0, count = 0;
@@ -85,8 +89,8 @@ function xdel(c: CommandContext): void {
 }
 
 /**
- * XDELEX key [KEEPREF | DELREF | ACKED] IDS numids id [id ...], and XACKDEL, which has a group after the key and deletes
- * only the entries that it acknowledges.
+ * XDELEX key [KEEPREF | DELREF | ACKED] IDS numids id [id ...], and XACKDEL, which has a group
+ * after the key and deletes only the entries that it acknowledges.
  */
 function deleteCommand(acknowledges: boolean): (c: CommandContext) => void {
   return (c) => {

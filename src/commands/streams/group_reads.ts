@@ -1,5 +1,6 @@
-// XREADGROUP: delivers each entry of a stream to one consumer of a group and marks it as pending. It also delivers a
-// consumer's pending entries again, and with CLAIM those that other consumers have left idle.
+// XREADGROUP: delivers each entry of a stream to one consumer of a group and marks it as pending.
+// It also delivers a consumer's pending entries again, and with CLAIM those that other consumers
+// have left idle.
 import { StreamId } from "../../bytes/stream_id.ts";
 import {
   type Consumer,
@@ -190,7 +191,8 @@ function xreadgroup(c: CommandContext): void {
 }
 
 /**
- * Delivers the idle and the new entries, and returns how many. If memory runs out, the rest is left for the next call.
+ * Delivers the idle and the new entries, and returns how many. If memory runs out, the rest is left
+ * for the next call.
  */
 function deliver(
   c: CommandContext,

@@ -6,7 +6,10 @@ import type { CommandContext } from "../context/context.ts";
 import { acknowledge } from "./entry_deletion.ts";
 import type { TrimOptions } from "./stream_arguments.ts";
 
-/** Approximate trimming removes whole nodes, which in Redis have at most this many entries and bytes. */
+/**
+ * Approximate trimming removes whole nodes, which in Redis have at most this many entries and
+ * bytes.
+ */
 const NODE_ENTRIES = 100;
 const NODE_BYTES = 4_096;
 const START = new StreamId();
@@ -18,13 +21,18 @@ interface Run {
   count: number;
 }
 
-/** What trimming will remove. It is planned first, because its WAL size must be known before anything changes. */
+/**
+ * What trimming will remove. It is planned first, because its WAL size must be known before
+ * anything changes.
+ */
 export interface TrimPlan {
   readonly runs: readonly Run[];
   readonly references: readonly { readonly group: Group; readonly id: StreamId }[];
 }
 
-/** Returns null if nothing is to be removed. `entriesAdded` includes an entry that XADD is adding. */
+/**
+ * Returns null if nothing is to be removed. `entriesAdded` includes an entry that XADD is adding.
+ */
 export function planTrim(
   stream: Stream,
   trimming: TrimOptions,
@@ -79,7 +87,10 @@ function acknowledgedRuns(
   return runs;
 }
 
-/** Checks for WAL space for the plan and `otherBytes`. The engine has reserved enough for a single run. */
+/**
+ * Checks for WAL space for the plan and `otherBytes`. The engine has reserved enough for a single
+ * run.
+ */
 export function hasLogSpaceFor(
   c: CommandContext,
   { runs, references }: TrimPlan,

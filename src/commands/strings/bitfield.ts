@@ -39,7 +39,10 @@ const BIT_OFFSETS_MAX = 2n ** 32n;
 /** An unaligned 64-bit field spans 9 bytes. */
 const FIELD_BYTES_MAX = 9;
 
-/** BITFIELD key [GET type offset | [OVERFLOW WRAP | SAT | FAIL] SET type offset value | INCRBY type offset n ...] */
+/**
+ * BITFIELD key [GET type offset | [OVERFLOW WRAP | SAT | FAIL] SET type offset value | INCRBY type
+ * offset n ...]
+ */
 function bitfield(c: CommandContext): void {
   const operations = readOperations(c, false);
   if (operations === null) return;

@@ -1,4 +1,5 @@
-// Conditions on a string's current value, for compare-and-set and compare-and-delete: SET IFEQ, DELEX, DELIFEQ, DIGEST.
+// Conditions on a string's current value, for compare-and-set and compare-and-delete: SET IFEQ,
+// DELEX, DELIFEQ, DIGEST.
 import { Xxh3, xxh3Hex } from "../../bytes/xxh3.ts";
 import { comparisonTooLong, wrongArity } from "../../protocol/error_replies.ts";
 import { COMPARE_BYTES_MAX } from "../../limits.ts";

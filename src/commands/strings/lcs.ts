@@ -1,4 +1,5 @@
-// LCS: the longest common subsequence of two strings, by dynamic programming (Wagner and Fischer, 1974).
+// LCS: the longest common subsequence of two strings, by dynamic programming (Wagner and Fischer,
+// 1974).
 import {
   LCS_LEN_AND_IDX,
   LCS_NO_STRINGS,

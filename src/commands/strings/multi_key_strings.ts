@@ -24,7 +24,9 @@ const PAIRS_MISSING = "ERR wrong number of key-value pairs";
 const options = { onlyAbsent: false, onlyPresent: false, keepsExpiry: false, expiresAtMs: 0 };
 let form: TimeForm | null = null;
 
-/** MSETEX numkeys key value [key value ...] [NX | XX] [EX s | PX ms | EXAT s | PXAT ms | KEEPTTL] */
+/**
+ * MSETEX numkeys key value [key value ...] [NX | XX] [EX s | PX ms | EXAT s | PXAT ms | KEEPTTL]
+ */
 function msetex(c: CommandContext): void {
   const keys = c.argInteger(1), end = FIRST_KEY + keys * 2;
   if (!(keys >= 1 && keys < 2 ** 31)) return c.reply.error(BAD_COUNT);

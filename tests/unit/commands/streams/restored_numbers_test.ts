@@ -1,4 +1,5 @@
-// RESTORE of streams with extreme numbers: counters saturate, impossible values are rejected, and every later command works.
+// RESTORE of streams with extreme numbers: counters saturate, impossible values are rejected, and
+// every later command works.
 import assert from "node:assert/strict";
 import { latin1 } from "../../../../src/bytes/latin1.ts";
 import { StreamId } from "../../../../src/bytes/stream_id.ts";

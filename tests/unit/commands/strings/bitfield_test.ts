@@ -1,4 +1,5 @@
-// BITFIELD and BITFIELD_RO through the engine, against a model that keeps the whole value as one number.
+// BITFIELD and BITFIELD_RO through the engine, against a model that keeps the whole value as one
+// number.
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { EnginePath } from "../../../support/engine_path.ts";
