@@ -154,6 +154,10 @@ export const FORECAST_TURN_MS = 1;
 export const FORECAST_PARTS = 8;
 export const FORECAST_ENTRIES_PER_PART = 32;
 
+/** The error codes that a worker counts separately, and their length, as in Redis. Scripts can invent any number. */
+export const ERROR_CODES_MAX = 128;
+export const ERROR_CODE_BYTES_MAX = 32;
+
 /** Between two looks of a held-back command at whether CLIENT PAUSE is over. */
 export const PAUSE_LOOK_MS = 20;
 

@@ -37,6 +37,7 @@ export interface SessionTransaction {
   readonly isOpen: boolean;
   readonly commandCount: number;
   readonly watchCount: number;
+  readonly queuedBytes: number;
 }
 
 /** What a client listens to, as others may see it. */
@@ -68,6 +69,14 @@ export interface SessionRights {
   mayRead(key: Uint8Array): boolean;
 }
 
+/** A connection's totals, and the size of its read buffer. */
+export interface SessionTraffic {
+  readonly receivedBytes: number;
+  readonly sentBytes: number;
+  readonly reads: number;
+  readonly readBufferBytes: number;
+}
+
 /** Who a client is and what it has chosen. One per connection. */
 export interface Session {
   /** Unique over all workers. */
@@ -77,6 +86,8 @@ export interface Session {
   readonly localAddress: string;
   readonly createdAtMs: number;
   lastCommandAtMs: number;
+  /** The commands that have run, including those of its transactions and scripts. */
+  commandCount: number;
   /** Lower case, `command|subcommand` where it has one; empty before the first. */
   lastCommand: string;
   /** Of RESP: 2 or 3. */
@@ -133,6 +144,8 @@ export interface Session {
   kill(): void;
   /** Bytes that wait in the read buffer, and in replies: for CLIENT LIST. */
   bufferedBytes(): { input: number; output: number };
+  /** For CLIENT LIST. Only TCP connections have it. */
+  readonly traffic?: SessionTraffic;
 }
 
 /** All sessions of this worker, by id. */

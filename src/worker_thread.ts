@@ -19,7 +19,7 @@ import { listParameters } from "./config/parameters.ts";
 import { Engine } from "./engine/engine.ts";
 import { cpuSeconds, processId, residentBytes, systemName } from "./process/host.ts";
 import { isLoopback } from "./config/loopback.ts";
-import { CHANNEL, Messages } from "./messages/messages.ts";
+import { Messages } from "./messages/messages.ts";
 import type { MessagesMemory } from "./messages/messages_memory.ts";
 import { createWorkerLogger } from "./process/logger.ts";
 import { Ring } from "./wal/ring.ts";
@@ -320,7 +320,6 @@ function createServices(
       pause: () => turns.wait(),
       graphVectorsMin: () => settings.searchGraphVectorsMin,
     }),
-    channelCount: () => messages.nameCount(CHANNEL),
     bus,
     sessions,
     workerIndex: message.workerIndex,
@@ -335,7 +334,7 @@ function createServices(
     users: parts.users,
     denials: new DenialLog(
       () => settings.denialsMax,
-      (session) => clientLine(session, clock.nowMs()),
+      (session) => clientLine(session, clock.nowMs(), message.workerIndex),
       parts.users.takeDenialId,
       (reason) => countDenial(metrics.counters, reason),
     ),

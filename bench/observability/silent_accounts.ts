@@ -24,13 +24,23 @@ class SilentAccounts implements Accounts {
   noteAlone(): void {}
   noteLate(): void {}
   noteRefused(): void {}
-  noteQueued(): void {}
+  endNested(): void {}
+  endScript(): void {}
+  flush(): void {}
   noteLookup(): void {}
   noteMonitored(): void {}
   end(): void {}
 
   noteShort(): boolean {
     return true;
+  }
+
+  beginNested(): number {
+    return 0;
+  }
+
+  rejectNested(_: unknown, error: string): string {
+    return error;
   }
 
   beginAlone(): number {

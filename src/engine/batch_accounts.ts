@@ -1,12 +1,12 @@
-// What a worker notes of each batch of commands: calls, errors, times, slow ones, look-ups by namespace, and the
-// lines for MONITOR; it takes no lock and changes no entry.
+// The statistics of each batch of commands: calls, errors, times, the slow log, lookups by namespace, and MONITOR.
 //
-// All of it is in the way of every command, so it is done per batch: a batch's time is spread over its commands,
-// but for those that may be slow, and calls are counted by runs of the same command. One batch in eight has its
-// time taken exactly, the others only by the wall clock in ms, which costs half as much and shows stalls.
+// This is on every command's path, so it works per batch. A batch's time is divided among its commands, except for those
+// that may be slow, and calls are counted by runs of the same command. One batch in eight is timed exactly. The others
+// use the wall clock in ms, which costs half as much and still shows stalls. The file is long because all of this shares
+// the state of the running batch.
 import { toWallMs } from "../clock.ts";
 import { MISS_EVENTS } from "../config/event_classes.ts";
-import { COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";
+import { COUNTED_ERROR, COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";
 import { SLOW_BATCH_MS } from "../limits.ts";
 import type { ReplyWriter } from "../protocol/reply_writer.ts";
 import { BATCH_COMMANDS_MAX, type RequestBatch } from "../protocol/request_batch.ts";
@@ -16,6 +16,7 @@ import type { CommandContext, Finish } from "../commands/context/context.ts";
 import type { Services } from "../commands/services.ts";
 import { keepCommands } from "../telemetry/kept_commands.ts";
 import { COMMANDS } from "../commands/table.ts";
+import { ALONE_FROM, QUEUED } from "./command_numbers.ts";
 
 /**
  * Every batch is timed until this many were, then every eighth, which counts for eight: two looks at the clock
@@ -32,6 +33,11 @@ const FINE_SLOW_LOG_US = 1000;
 const SHORT_SCRIPTS_MAX = 16;
 const SHORT_SCRIPTS_MS = 1;
 const TABLE = COMMANDS.all;
+/** How MONITOR and the slow log name the client of a script's commands, as in Redis. */
+const SCRIPT_ADDRESS = "lua";
+const SCRIPT_CLIENT = { address: "", name: "" };
+
+type Client = Pick<Session, "address" | "name">;
 
 export class BatchAccounts {
   /** Whether each command of the batch is timed by itself, and runs by itself. */
@@ -61,6 +67,16 @@ export class BatchAccounts {
   /** Where `logsAll`: the first command that is not in the slow log yet, −1 before the first, and when it began. */
   #unloggedFrom = -1;
   #unloggedSinceMs = 0;
+  /** For `flush()`: the batch of the last command that ran alone, its first command, and that command. */
+  #batch!: RequestBatch;
+  #numberOf!: Int16Array;
+  #from = 0;
+  #running = 0;
+  /** The commands before this one are counted, and so many of them have had their share of the time. */
+  #countedTo = 0;
+  #countedRest = 0;
+  /** The last error that a call of the running script got. */
+  #scriptError: string | null = null;
 
   constructor(readonly services: Services, readonly metrics: WorkerMetrics) {}
 
@@ -81,6 +97,11 @@ export class BatchAccounts {
     this.#startMs = this.#isTimed || this.logsAll ? performance.now() : 0;
     this.#unloggedFrom = -1;
     this.#unloggedSinceMs = this.#startMs;
+    this.#countedTo = this.#countedRest = 0;
+    if (this.#refusedCount > 0) {
+      this.#isRefused.fill(0);
+      this.#refusedCount = 0;
+    }
   }
 
   /** Instead of `end()`: the batch did not run, and comes again. */
@@ -102,13 +123,38 @@ export class BatchAccounts {
 
   /** A command of the batch is about to run by itself, from the moment that this gives; `from` began the batch. */
   beginAlone(c: CommandContext, numberOf: Int16Array, from: number, command: number): number {
+    this.#batch = c.batch;
+    this.#numberOf = numberOf;
+    this.#from = from;
+    this.#running = command;
+    if (this.#isMonitored) this.#monitorScript(c, command, TABLE[numberOf[command]]);
     // The end of the one before, if that ran by itself too: a look at the clock takes as long as a short command.
     if (this.#unloggedFrom === command) return this.#unloggedSinceMs;
     this.#shortCount = 0;
     const nowMs = performance.now();
     // It may ask for the slow log: those before it are in there.
     if (this.logsAll) this.#logUpTo(c.session, c.batch, numberOf, from, command, nowMs);
-    return nowMs;
+    return this.#unloggedSinceMs = nowMs;
+  }
+
+  /**
+   * Counts the commands before the running one, which must run alone, with their errors and lookups. INFO and STATS call
+   * this, also from a transaction or script.
+   */
+  flush(c: CommandContext, silent: ReplyWriter): void {
+    const { counters } = this.metrics, from = this.#from, next = this.#running;
+    counters[COUNTER.hits] += c.hits;
+    counters[COUNTER.misses] += c.misses;
+    c.hits = c.misses = 0;
+    const restCount = next - from - this.#aloneCount - this.#refusedCount;
+    const restMs = Math.max(0, this.#unloggedSinceMs - this.#startMs - this.#aloneMs);
+    this.#count(c.session, this.#numberOf, from, next, restCount, restMs * 1e6 / restCount);
+    for (const reply of [c.loudReply, silent]) {
+      this.#attributeErrors(reply, this.#batch, this.#numberOf);
+      // The running command may hold positions in these lists, so they keep their length.
+      reply.out.errors.texts.fill(COUNTED_ERROR);
+      reply.out.errors.firsts.fill(-1);
+    }
   }
 
   /** A command of the batch was refused: it has no time, and no place in the slow log. */
@@ -165,11 +211,59 @@ export class BatchAccounts {
     this.#noteSlow(c.session, c.batch, command, number, ms);
   }
 
-  /** A queued command that EXEC has just run, alone in the context's batch, with what it replied from there on. */
-  noteQueued(c: CommandContext, number: number, reply: ReplyWriter, errorsBefore: number): void {
+  /** Call before a command of a transaction or script runs. Returns its start time, or 0 if it is not timed. */
+  beginNested(c: CommandContext, command: Command): number {
+    if (this.#isMonitored) this.#monitorScript(c, 0, command);
+    return this.#isTimed || this.#isAlwaysTimed(c, command) ? performance.now() : 0;
+  }
+
+  /** Call after that command has run. It is alone in the context's batch, and `reply` had `errorsBefore` errors. */
+  endNested(
+    c: CommandContext,
+    command: Command,
+    sinceMs: number,
+    errorsBefore: number,
+    isInScript: boolean,
+  ): void {
+    const { number } = command, { reply, session } = c, { errors } = reply.out;
     this.metrics.commands.count(number, 1);
-    this.#countErrorsOf(number, reply, errorsBefore);
-    if (this.#isMonitored) this.noteMonitored(c, 0, number);
+    this.metrics.counters[COUNTER.commands]++;
+    session.commandCount++;
+    if (errors.length > errorsBefore) {
+      if (isInScript) this.#scriptError = errors.texts[errorsBefore];
+      this.#countErrorsOf(number, reply, errorsBefore);
+    }
+    if (sinceMs !== 0) {
+      const ms = performance.now() - sinceMs;
+      const weight = this.#isAlwaysTimed(c, command) ? 1 : this.#weight;
+      this.metrics.commands.observe(number, ms * 1e6, 1, weight);
+      this.#logIfSlow(isInScript ? SCRIPT_CLIENT : session, c.batch, 0, number, ms);
+    }
+    if (this.#isMonitored) this.noteMonitored(c, 0, number, isInScript);
+  }
+
+  #isAlwaysTimed(c: CommandContext, { number }: Command): boolean {
+    return this.isEach || this.logsAll || c.argCount >= ALONE_FROM[number];
+  }
+
+  /** Counts a command of a transaction or script that was not allowed to run, and returns its error. */
+  rejectNested({ number }: Command, error: string): string {
+    this.metrics.commands.count(number, 1);
+    this.metrics.commands.reject(number);
+    this.metrics.countErrors([error]);
+    return this.#scriptError = error;
+  }
+
+  /** A script that fails with the error of one of its calls does not count that error again. */
+  endScript({ reply: { out: { errors } }, first }: CommandContext, errorsBefore: number): void {
+    const error = this.#scriptError;
+    this.#scriptError = null;
+    if (errors.length === errorsBefore) return;
+    // The context described the script's last call when these were written.
+    errors.firsts.fill(first, errorsBefore);
+    if (error !== null && errors.texts[errorsBefore]?.startsWith(error)) {
+      errors.texts[errorsBefore] = COUNTED_ERROR;
+    }
   }
 
   /** For a command that parks: its end, which counts the error that it replies as the command's. */
@@ -183,10 +277,8 @@ export class BatchAccounts {
 
   /** The time that such a command took, alone in `batch`, beside what was noted when it parked. */
   noteLate(session: Session, batch: RequestBatch, { number }: Command, ms: number): void {
-    const { slowLogSlowerThanUs: slowUs } = this.services.settings;
     this.metrics.commands.observe(number, ms * 1e6, 1, 1);
-    if (slowUs < 0 || ms * 1000 < slowUs) return;
-    this.#log(session, batch, Int32Array.of(0), Int32Array.of(number), ms);
+    this.#logIfSlow(session, batch, 0, number, ms);
   }
 
   #countErrorsOf(number: number, { out: { errors } }: ReplyWriter, before: number): void {
@@ -208,11 +300,21 @@ export class BatchAccounts {
     return this.#isMonitored;
   }
 
-  /** Tells monitors of a command that ran, in the database in which it ended, as Redis does. */
-  noteMonitored(c: CommandContext, index: number, number: number): void {
+  /** Reports a command that has run to the monitors, in the database in which it ended, as Redis does. */
+  noteMonitored(c: CommandContext, index: number, number: number, isInScript = false): void {
     const command = TABLE[number];
-    if (command.has("admin")) return;
-    this.services.monitor.note(c.batch, index, command.definition.secrets, c.session, this.#nowMs);
+    if (command.has("admin") || command.has("skip_monitor")) return;
+    this.#monitor(c, index, command, isInScript ? SCRIPT_ADDRESS : c.session.address);
+  }
+
+  /** A script is reported before it runs, so that it precedes its commands. */
+  #monitorScript(c: CommandContext, index: number, command: Command): void {
+    if (command.has("skip_monitor")) this.#monitor(c, index, command, c.session.address);
+  }
+
+  #monitor(c: CommandContext, index: number, { definition }: Command, address: string): void {
+    const client = { address, databaseNumber: c.session.databaseNumber };
+    this.services.monitor.note(c.batch, index, definition.secrets, client, this.#nowMs);
   }
 
   /** What the commands of this batch that ran by themselves took so far. */
@@ -241,18 +343,7 @@ export class BatchAccounts {
     else elapsedMs = restCount > 0 ? wallMs() - toWallMs(this.#nowMs) : 0;
     this.#wasSlow = elapsedMs >= SLOW_BATCH_MS;
     const restMs = restCount > 0 ? Math.max(0, elapsedMs - this.#aloneMs) / restCount : 0;
-    const restNs = restMs * 1e6;
-    if (this.#isTimed && restCount > 0) {
-      this.metrics.observe(restNs * restCount, restCount, this.#weight);
-    }
-    // Pipelines repeat one command: one look at each, one store for all.
-    for (let first = from; first < next;) {
-      const number = numberOf[first];
-      let end = first + 1;
-      while (end < next && numberOf[end] === number) end++;
-      if (number >= 0) this.#countRun(number, first, end, restNs);
-      first = end;
-    }
+    this.#count(session, numberOf, from, next, restCount, restMs * 1e6);
     if (this.#wasSlow && restCount > 0) {
       this.#noteSlowShare(session, batch, numberOf, from, next, restMs);
     }
@@ -262,26 +353,55 @@ export class BatchAccounts {
       this.#aloneCount = 0;
       this.#aloneMs = 0;
     }
-    if (this.#refusedCount > 0) {
-      this.#isRefused.fill(0, from, next);
-      this.#refusedCount = 0;
-    }
   }
 
-  /** Counts the error replies of a batch, by their kinds and by their commands. */
+  /** Counts the commands before `next` that are not counted yet. `restCount` of all were not timed alone. */
+  #count(
+    session: Session,
+    numberOf: Int16Array,
+    from: number,
+    next: number,
+    restCount: number,
+    restNs: number,
+  ): void {
+    const untimed = restCount - this.#countedRest;
+    if (this.#isTimed && untimed > 0) this.metrics.observe(restNs * untimed, untimed, this.#weight);
+    let count = 0;
+    // Pipelines repeat one command, so each run needs one store.
+    for (let first = Math.max(from, this.#countedTo); first < next;) {
+      const number = numberOf[first];
+      let end = first + 1;
+      while (end < next && numberOf[end] === number) end++;
+      if (number >= 0) this.#countRun(number, first, end, restNs);
+      if (number !== QUEUED) count += end - first;
+      first = end;
+    }
+    this.metrics.counters[COUNTER.commands] += count;
+    session.commandCount += count;
+    this.#countedTo = next;
+    this.#countedRest = restCount;
+  }
+
+  /** Counts the error replies of a batch, by code and by command. */
   countErrors(reply: ReplyWriter, batch: RequestBatch, numberOf: Int16Array): void {
+    this.#attributeErrors(reply, batch, numberOf);
+    reply.out.errors.length = 0;
+  }
+
+  #attributeErrors(reply: ReplyWriter, batch: RequestBatch, numberOf: Int16Array): void {
     const { texts, firsts } = reply.out.errors;
     this.metrics.countErrors(texts);
     for (let i = 0; i < texts.length; i++) {
-      let command = batch.commandCount - 1;
+      let command = firsts[i] < 0 ? -1 : batch.commandCount - 1;
       while (command >= 0 && batch.commandArg[command] !== firsts[i]) command--;
       if (command < 0 || numberOf[command] < 0) continue;
       const number = numberOf[command];
-      if (isRejection(texts[i], number, batch, command)) {
-        this.metrics.commands.reject(number);
-      } else this.metrics.commands.fail(number);
+      // A write can also be refused for memory or the WAL while it runs in a group.
+      const isRefused = this.#isRefused[command] !== 0 ||
+        (!TABLE[number].needsLua && /^(?:OOM|MISCONF) /.test(texts[i]));
+      if (isRefused) this.metrics.commands.reject(number);
+      else this.metrics.commands.fail(number);
     }
-    reply.out.errors.length = 0;
   }
 
   /** Counts the commands from `first` to before `end`, all of one row. */
@@ -321,14 +441,25 @@ export class BatchAccounts {
     number: number,
     ms: number,
   ): void {
-    const { settings, latencyEvents } = this.services, slowUs = settings.slowLogSlowerThanUs;
+    const { settings, latencyEvents } = this.services;
     if (settings.latencyThresholdMs > 0) {
       latencyEvents.note(TABLE[number].has("fast") ? "fast-command" : "command", ms, this.#nowMs);
     }
-    if (slowUs < 0 || ms * 1000 < slowUs) return;
     // Where all are logged, what ran with others is in there already.
     if (this.logsAll && this.#isAlone[command] === 0) return;
-    this.#log(session, batch, Int32Array.of(command), Int32Array.of(number), ms);
+    this.#logIfSlow(session, batch, command, number, ms);
+  }
+
+  #logIfSlow(
+    client: Client,
+    batch: RequestBatch,
+    command: number,
+    number: number,
+    ms: number,
+  ): void {
+    const slowUs = this.services.settings.slowLogSlowerThanUs;
+    if (slowUs < 0 || ms * 1000 < slowUs || TABLE[number].has("skip_slowlog")) return;
+    this.#log(client, batch, Int32Array.of(command), Int32Array.of(number), ms);
   }
 
   /**
@@ -361,14 +492,17 @@ export class BatchAccounts {
 
   /** Puts commands of the batch into the slow log, each of which took `ms`. */
   #log(
-    session: Session,
+    client: Client,
     batch: RequestBatch,
     commands: Int32Array,
     numbers: Int32Array,
     ms: number,
   ): void {
     const { slowLog } = this.services, count = commands.length;
-    this.metrics.counters[COUNTER.slowCommands] += count;
+    const { counters } = this.metrics;
+    counters[COUNTER.slowCommands] += count;
+    counters[COUNTER.slowCommandMs] += ms * count;
+    counters[COUNTER.slowCommandMsMax] = Math.max(counters[COUNTER.slowCommandMsMax], ms);
     const firstNumber = this.metrics.takeSlowLogNumbers(count);
     // Those that the others of the batch push out of the log are not kept at all.
     const skipped = Math.max(0, count - slowLog.entriesMax());
@@ -378,8 +512,8 @@ export class BatchAccounts {
       count: count - skipped,
       atS: Math.floor(toWallMs(this.#nowMs) / 1000),
       durationUs: Math.floor(ms * 1000),
-      address: session.address,
-      clientName: session.name,
+      address: client.address,
+      clientName: client.name,
       argumentsOf: keepCommands(
         batch,
         commands.subarray(skipped),
@@ -387,14 +521,4 @@ export class BatchAccounts {
       ),
     });
   }
-}
-
-/** Whether an error says that its command was not let run. */
-function isRejection(text: string, number: number, batch: RequestBatch, command: number): boolean {
-  return /^(?:NOAUTH|LOADING|OOM|MISCONF) /.test(text) || !isArityRight(number, batch, command);
-}
-
-function isArityRight(number: number, batch: RequestBatch, command: number): boolean {
-  const count = batch.commandArg[command + 1] - batch.commandArg[command];
-  return TABLE[number].hasArity(count);
 }

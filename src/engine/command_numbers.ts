@@ -5,6 +5,9 @@ import { COMMANDS } from "../commands/table.ts";
 import { ARGUMENTS_TIMED_ALONE, KEYS_TIMED_ALONE } from "../limits.ts";
 import type { Family } from "../telemetry/history.ts";
 
+/** Replaces the number of a command that MULTI has queued. It is counted when it runs. */
+export const QUEUED = -2;
+
 export const COMMAND_NAMES: readonly string[] = COMMANDS.all.map(({ name }) => name);
 
 /** The number of arguments from which a command is timed on its own, and so runs outside a group. */

@@ -4,7 +4,7 @@
 // awaited under a lock: a command that has to wait parks its connection. The file is long because the steps of this one
 // loop share its state.
 import { BatchAccounts } from "./batch_accounts.ts";
-import { ALONE_FROM } from "./command_numbers.ts";
+import { ALONE_FROM, QUEUED } from "./command_numbers.ts";
 import { ChangeRunner } from "./change_runner.ts";
 import { Admission, wait } from "./admission.ts";
 import { CommandFailures } from "./command_failures.ts";
@@ -59,9 +59,6 @@ export const PARKED = 1;
 export const CLOSE = 2;
 export const FULL = 3;
 export type Outcome = typeof DONE | typeof PARKED | typeof CLOSE | typeof FULL;
-
-/** Marks a command that MULTI has queued. */
-const QUEUED = -2;
 
 export class Engine implements Runners {
   /** Set by `run()`: its outcome, and the task for which a parked connection waits. */
@@ -195,6 +192,10 @@ export class Engine implements Runners {
     };
   }
 
+  flushCounts(): void {
+    this.#accounts.flush(this.#context, this.silent);
+  }
+
   countLookups(hits: number, misses: number): void {
     const { counters } = this.metrics;
     counters[COUNTER.hits] += hits;
@@ -326,7 +327,7 @@ export class Engine implements Runners {
     }
     if (next > from) this.#noteLast(session, next - 1);
     counters[COUNTER.batches]++;
-    counters[COUNTER.commands] += next - from;
+    counters[COUNTER.batchedCommands] += next - from;
     if (resp.out.errors.length > 0) accounts.countErrors(resp, batch, this.#numberOf);
     resp.out.errors.running = null;
     this.silent.out.errors.running = null;

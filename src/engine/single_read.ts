@@ -118,6 +118,7 @@ export class SingleReader {
     const { counters } = this.metrics;
     counters[COUNTER.batches]++;
     counters[COUNTER.commands]++;
+    counters[COUNTER.batchedCommands]++;
     counters[ref === 0 ? COUNTER.misses : COUNTER.hits]++;
     accounts.endSingle(GET, batch, ref !== 0);
     return ref === 0 ? MISSING : FOUND;

@@ -7,6 +7,7 @@ import { TOPIC } from "../process/topics.ts";
 import type { Session, Sessions } from "../session.ts";
 import type { Store } from "../store/store.ts";
 import { COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";
+import type { MessageNumbers } from "../telemetry/server_facts.ts";
 import { KeyEvents } from "./key_events.ts";
 import { ListedNames } from "./listed_names.ts";
 import { type MessagesMemory, TRACKERS } from "./messages_memory.ts";
@@ -88,6 +89,17 @@ export class Messages {
     bus.reader.listen(TOPIC.messages, (bytes, start, end) => this.#deliver(bytes, start, end));
   }
 
+  numbers(): MessageNumbers {
+    return {
+      channels: this.nameCount(CHANNEL),
+      patterns: this.nameCount(PATTERN),
+      shardChannels: this.nameCount(SHARD_CHANNEL),
+      trackers: this.trackerCount,
+      trackedKeys: this.tracking.keyCount,
+      trackedPrefixes: this.prefixCount,
+    };
+  }
+
   // ---- subscribing ----------------------------------------------------------------------------------
 
   /**
@@ -102,6 +114,7 @@ export class Messages {
     if (!this.#count(kind, kept, 1)) return false;
     subscriber.names[kind].add(text);
     this.#subscribers.add(kind, text, kept, subscriber);
+    if (session.subscriptions === null) this.#metrics.counters[COUNTER.clientsSubscribedNow]++;
     session.subscriptions = subscriber;
     return true;
   }
@@ -138,7 +151,9 @@ export class Messages {
   #unsubscribe(subscriber: Subscriber, kind: NameKind, text: string): void {
     subscriber.names[kind].delete(text);
     this.#count(kind, this.#subscribers.delete(kind, text, subscriber), -1);
-    if (subscriber.isEmpty) subscriber.session.subscriptions = null;
+    if (!subscriber.isEmpty) return;
+    subscriber.session.subscriptions = null;
+    this.#metrics.counters[COUNTER.clientsSubscribedNow]--;
   }
 
   #count(kind: NameKind, name: Uint8Array, by: 1 | -1): boolean {

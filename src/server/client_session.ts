@@ -23,6 +23,7 @@ export interface SessionStart {
 export abstract class ClientSession implements Session {
   lastCommandAtMs: number;
   lastCommand = "";
+  commandCount = 0;
   protocolVersion = 2;
   database = 0;
   databaseVersion = 0;

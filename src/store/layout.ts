@@ -73,7 +73,15 @@ export const CLASSES_MAX = 96;
 /** Which databases have keys in each part of the index. See `database_groups.ts`. */
 export const DATABASE_GROUPS = CLASS_HEADS + CLASSES_MAX;
 export const GROUP_COUNT = 256;
-export const HEADER_WORDS = DATABASE_GROUPS + GROUP_COUNT;
+/** Statistics. `_ACTIVELY` counts what the background sweep removed. */
+export const EXPIRED_ACTIVELY = DATABASE_GROUPS + GROUP_COUNT;
+export const EXPIRED_FIELDS = EXPIRED_ACTIVELY + 1;
+export const EXPIRED_FIELDS_ACTIVELY = EXPIRED_ACTIVELY + 2;
+export const WATCHED_KEYS = EXPIRED_ACTIVELY + 3;
+/** Values handed to lazy freeing: all of them, and those before its list was last empty. */
+export const LAZY_VALUES = EXPIRED_ACTIVELY + 4;
+export const LAZY_VALUES_FREED = EXPIRED_ACTIVELY + 5;
+export const HEADER_WORDS = EXPIRED_ACTIVELY + 16;
 
 // ---- buckets -----------------------------------------------------------------------------------
 // A bucket is one cache line of 16 words: 6 hashes, the overflow bucket's number, 6 record

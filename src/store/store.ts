@@ -779,6 +779,17 @@ export class Store {
     return walks.walkExpiring(shard, from, end, untilMs, entriesMax, visit);
   }
 
+  /** Like `walkExpiring()`, for all keys that have a TTL or a field with one. */
+  scanTtls(
+    shard: Shard,
+    from: number,
+    end: number,
+    entriesMax: number,
+    visit: (database: number, expiresAtMs: number, hasFieldTtls: boolean) => void,
+  ): number {
+    return walks.scanTtls(shard, from, end, entriesMax, visit);
+  }
+
   /** Returns an unexpired key of `database`, chosen about uniformly, or null if there is none. */
   randomKey(database: number, nowMs: number): Uint8Array<ArrayBuffer> | null {
     return walks.randomKey(this.shards, database, nowMs);

@@ -32,6 +32,13 @@ export interface StoreTotals {
   freeSlotBytes: number;
   pinnedBlocks: number;
   expired: number;
+  expiredActively: number;
+  expiredFields: number;
+  expiredFieldsActively: number;
+  watchedKeys: number;
+  /** Deleted values that are being freed lazily, and those that have been. */
+  lazyFreePending: number;
+  lazyFreed: number;
   evicted: number;
   /**
    * Evicted keys that the admission filter rejected, and keys that it admitted in place of another.
@@ -77,6 +84,11 @@ export function totals(
   let residentPages = 0;
   for (let bank = 0; bank < banks.count; bank++) residentPages += banks.residentOf(bank);
   const sum = (word: number) => shards.reduce((total, s) => total + Atomics.load(s.words, word), 0);
+  const lazyFreed = shards.reduce(
+    (total, { words }) =>
+      total + words[words[L.REMNANTS] === 0 ? L.LAZY_VALUES : L.LAZY_VALUES_FREED],
+    0,
+  );
   return {
     usedBytes: account.usedBytes,
     limitBytes: account.limitBytes,
@@ -89,6 +101,12 @@ export function totals(
     freeSlotBytes: sum(L.FREE_SLOT_UNITS) * 8,
     pinnedBlocks: sum(L.PINNED),
     expired: sum(L.EXPIRED_COUNT),
+    expiredActively: sum(L.EXPIRED_ACTIVELY),
+    expiredFields: sum(L.EXPIRED_FIELDS),
+    expiredFieldsActively: sum(L.EXPIRED_FIELDS_ACTIVELY),
+    watchedKeys: sum(L.WATCHED_KEYS),
+    lazyFreePending: sum(L.LAZY_VALUES) - lazyFreed,
+    lazyFreed,
     evicted: eviction.reduce((total, { evicted }) => total + evicted, 0),
     rejected: eviction.reduce((total, { rejected }) => total + rejected, 0),
     admitted: eviction.reduce((total, { admitted }) => total + admitted, 0),

@@ -16,6 +16,7 @@ import * as record from "./record.ts";
 import type { Shard } from "./shard.ts";
 import * as lock from "./shard_lock.ts";
 import { entryCounts } from "./totals.ts";
+import { valueTypeOf } from "./value_types.ts";
 
 /** Random buckets to try before falling back to a scan. */
 const RANDOM_TRIES_MAX = 10;
@@ -108,6 +109,35 @@ export function walkExpiring(
   entriesMax: number,
   visit: (shard: Shard, ref: number, expiresAtMs: number) => void,
 ): number {
+  return walkBounded(shard, from, end, untilMs, entriesMax, (ref, expiresAtMs) => {
+    if (expiresAtMs !== 0 && expiresAtMs <= untilMs) visit(shard, ref, expiresAtMs);
+  });
+}
+
+export function scanTtls(
+  shard: Shard,
+  from: number,
+  end: number,
+  entriesMax: number,
+  visit: (database: number, expiresAtMs: number, hasFieldTtls: boolean) => void,
+): number {
+  return walkBounded(shard, from, end, Infinity, entriesMax, (ref, expiresAtMs) => {
+    const hasFieldTtls = valueTypeOf(shard, ref).earliestElementMs(shard, ref) !== 0;
+    if (expiresAtMs !== 0 || hasFieldTtls) {
+      visit(record.databaseOf(shard, ref), expiresAtMs, hasFieldTtls);
+    }
+  });
+}
+
+/** Visits all keys of the buckets in which something may expire by `untilMs`. */
+function walkBounded(
+  shard: Shard,
+  from: number,
+  end: number,
+  untilMs: number,
+  entriesMax: number,
+  visit: (ref: number, expiresAtMs: number) => void,
+): number {
   let seen = 0, bucket = from;
   lock.lockReading(shard.words);
   while (seen < entriesMax) {
@@ -115,9 +145,8 @@ export function walkExpiring(
     if (bucket === end) break;
     visitChain(shard, bucket++, (slot) => {
       const ref = shard.buckets[slot + L.BUCKET_REFS];
-      const expiresAtMs = record.expiresAtMsOf(shard, ref);
       seen++;
-      if (expiresAtMs !== 0 && expiresAtMs <= untilMs) visit(shard, ref, expiresAtMs);
+      visit(ref, record.expiresAtMsOf(shard, ref));
     });
   }
   lock.unlockReading(shard.words);

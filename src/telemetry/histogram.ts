@@ -1,20 +1,22 @@
-// Times in buckets whose widths grow with them: where a time falls, what a bucket stands for, percentiles; it
-// knows neither what was timed nor where the buckets lie.
+// A latency histogram with log-linear buckets, after HdrHistogram (Tene).
 //
-// Log-linear, after HdrHistogram (Tene): 32 steps per power of two, so an error of at most 1/64 when a bucket is
-// told by its middle. Values are nanoseconds; the last bucket holds all from 68 s up.
+// There are 32 buckets per power of two, so a bucket's middle is within 1/64 of its values. Values are nanoseconds, and
+// the last bucket holds everything from 68 s up.
 const STEPS = 32;
 const STEP_BITS = 5;
 const EXPONENT_MAX = 36;
-/** How many buckets there are. */
 export const BUCKETS = (EXPONENT_MAX - STEP_BITS + 1) * STEPS;
 /** Edges in ms of the histogram that STATS shows: below 1, 5, 10, 50, 100, and the rest. */
 export const STATS_EDGES_MS = [1, 5, 10, 50, 100] as const;
 
-/** Bucket of a time in ns; times below 32 ns have one each, later ones are at most 1/32 wide. */
+/** The edges that Prometheus gets: powers of two in ns, at which buckets end. */
+const EDGE_EXPONENTS: readonly number[] = Array.from({ length: 22 }, (_, i) => 10 + i);
+export const DURATION_EDGES_S: readonly number[] = EDGE_EXPONENTS.map((power) => 2 ** power / 1e9);
+
+/** Returns the bucket of a time. Below 32 ns, each value has its own. */
 export function bucketOf(ns: number): number {
   if (ns < STEPS) return ns < 0 ? 0 : ns | 0;
-  // Above 2^31 in units of 32 ns, so that the rest is whole numbers of 31 bits.
+  // Above 2^31 in units of 32 ns, so that the arithmetic stays in 31-bit integers.
   const isLong = ns >= 2 ** 31;
   const value = isLong ? Math.min(ns / STEPS, 2 ** 31 - 1) | 0 : ns | 0;
   const shift = 31 - Math.clz32(value) - STEP_BITS;
@@ -37,7 +39,20 @@ export class Latency {
     return this.timed === 0 ? 0 : this.sumNs / this.timed / 1000;
   }
 
-  /** The time that the given part of all commands did not exceed, in µs, within 2 %. */
+  get count(): number {
+    return this.counts.reduce((sum, count) => sum + count, 0);
+  }
+
+  /** Returns the number of commands below each of DURATION_EDGES_S. */
+  cumulativeCounts(): number[] {
+    let count = 0, bucket = 0;
+    return EDGE_EXPONENTS.map((exponent) => {
+      for (const end = bucketAbove(exponent); bucket < end; bucket++) count += this.counts[bucket];
+      return count;
+    });
+  }
+
+  /** Returns the time that this fraction of the commands did not exceed, within 2 %. */
   percentileUs(part: number): number {
     let left = this.timed * part;
     if (this.timed === 0) return 0;
@@ -59,7 +74,7 @@ export class Latency {
   }
 }
 
-/** The first bucket that lies wholly at or above 2 to the power of `exponent` ns, from 2^5 up. */
+/** Returns the first bucket at or above 2 to the power of `exponent` ns. The exponent is at least 5. */
 export function bucketAbove(exponent: number): number {
   return Math.min(BUCKETS, (exponent - STEP_BITS + 1) * STEPS);
 }

@@ -1,12 +1,12 @@
-// Commands of a batch as the slow log keeps them: their bytes are copied together, and only who asks for them has each
-// argument cut out. A copy for each argument took eight times as long as the commands of a pipeline themselves.
+// The arguments of a batch's commands, kept for the slow log. They are copied in one piece and cut apart on request,
+// because a copy per argument takes eight times as long as a pipelined command.
 import type { RequestBatch } from "../protocol/request_batch.ts";
 import { type Secrets, slowArguments } from "./slow_arguments.ts";
 
-/** A command may have so many bytes on average that they are copied whole; longer ones are cut at once. */
+/** Commands that are longer on average are truncated at once instead of copied. */
 const BYTES_KEPT_MAX = 1024;
 
-/** The arguments of each of the commands, by their place in `commands`, which ascends. */
+/** Returns the arguments by index in `commands`, which must be ascending. */
 export function keepCommands(
   batch: RequestBatch,
   commands: Int32Array,
@@ -17,7 +17,8 @@ export function keepCommands(
   const argFrom = commandArg[first], argTo = commandArg[last + 1];
   const start = argStart[argFrom], end = argEnd[argTo - 1];
   const isStaged = batch.stagedArg >= argFrom && batch.stagedArg < argTo;
-  if (isStaged || end - start > BYTES_KEPT_MAX * commands.length) {
+  // The arguments of a script's call are scattered in the interpreter's memory.
+  if (commands.length === 1 || isStaged || end - start > BYTES_KEPT_MAX * commands.length) {
     const cut = Array.from(commands, (command, i) => slowArguments(batch, command, secretsOf(i)));
     return (index) => cut[index];
   }

@@ -1,7 +1,7 @@
-// Counters and the latency histogram of each worker, in shared memory that any thread may read.
+// Each worker's counters and latency histogram, in shared memory that any thread may read.
 //
-// Each worker writes its own cells only, with plain stores: a float64 is never torn, and a reader that comes
-// between two stores sees one of them later.
+// A worker writes only its own cells, with plain stores. A float64 is never torn.
+import { ERROR_CODE_BYTES_MAX } from "../limits.ts";
 import { CommandMetrics, createCommandMemory, WorkerCommandMetrics } from "./command_metrics.ts";
 import { createForecastMemory } from "./expiry_forecast.ts";
 import { bucketOf, BUCKETS, Latency } from "./histogram.ts";
@@ -12,101 +12,70 @@ import {
   NamespaceMetrics,
   WorkerNamespaceMetrics,
 } from "./namespace_metrics.ts";
+import { createLabelledMemory, LabelledCounters } from "./labelled_counters.ts";
+import { COUNTER_ROWS, LABELLED_ROWS, type LabelledRows } from "./table/counters.ts";
+import { createTtlMemory } from "./ttl_census.ts";
 
-/** What is counted, per worker. All are totals since start but those that say `now`. */
-export const COUNTERS = [
-  "commands",
-  "batches",
-  "hits",
-  "misses",
-  "errors",
-  "connectionsAccepted",
-  "connectionsNow",
-  "connectionsRejected",
-  "connectionsDroppedSlow",
-  "connectionsDroppedIdle",
-  "protocolErrors",
-  "bytesIn",
-  "bytesOut",
-  "writeGroups",
-  "writesGrouped",
-  "readRetries",
-  "readLocks",
-  "outOfMemory",
-  "handlerExceptions",
-  "passwordFailures",
-  "commandsDenied",
-  "keysDenied",
-  "channelsDenied",
-  "outputBytesNow",
-  "inputBytesNow",
-  "slowCommands",
-  "monitorLinesLeftOut",
-  "loopLagMs",
-  "loopLagSamples",
-  "loopLagMsMaxNow",
-  "expirySweepMs",
-  "expirySlicesCut",
-  "expiryLateMsMaxNow",
-  "socketReads",
-  "socketWrites",
-  "messagesPublished",
-  "messagesDelivered",
-  "messagesLeftOut",
-  "clientsWaitingNow",
-] as const;
-export type Counter = typeof COUNTERS[number];
+export type Counter = keyof typeof COUNTER_ROWS;
+export const COUNTERS = Object.keys(COUNTER_ROWS) as readonly Counter[];
 
-/** First words of error replies that are counted one by one; the rest together. */
-const ERROR_KINDS = [
-  "ERR",
-  "WRONGTYPE",
-  "OOM",
-  "NOAUTH",
-  "WRONGPASS",
-  "LOADING",
-  "NOPROTO",
-  "BUSYKEY",
-  "MISCONF",
-  "EXECABORT",
-  "NOSCRIPT",
-  "OTHER",
-] as const;
-
-/** Cell of each counter. */
+/** The index of each counter's cell. */
 export const COUNTER = Object.fromEntries(COUNTERS.map((name, i) => [name, i])) as Record<
   Counter,
   number
 >;
 
-const ERROR_CELLS = 48;
-const COUNTER_CELLS = ERROR_CELLS + 16;
-const CELLS = COUNTER_CELLS + BUCKETS + 2;
+export type Labelled = keyof typeof LABELLED_ROWS;
+type LabelledTables = {
+  readonly [Name in Labelled]: LabelledCounters<
+    keyof typeof LABELLED_ROWS[Name]["counters"] & string
+  >;
+};
+
+/** The store's counters. They are never cleared, so CONFIG RESETSTAT records their values instead. */
+const STORE_COUNTERS = [
+  "expired",
+  "expiredActively",
+  "expiredFields",
+  "expiredFieldsActively",
+  "evicted",
+  "rejected",
+  "admitted",
+  "lazyFreed",
+] as const;
+type StoreCounters = Record<typeof STORE_COUNTERS[number], number>;
+
+/** A worker's cells fill whole cache lines. */
+const COUNTER_CELLS = Math.ceil(COUNTERS.length / 8) * 8;
+const CELLS = COUNTER_CELLS + BUCKETS + 8;
 const SUM_NS = COUNTER_CELLS + BUCKETS;
 const TIMED = SUM_NS + 1;
 
-/**
- * Words that the whole process shares: connections in MONITOR mode, the next number of the slow log, and the most
- * memory that entries and index have taken, in KiB.
- */
+/** Words of the whole process. Each worker's number of monitors follows them. */
 const MONITORS = 0;
 const SLOW_LOG_NUMBER = 1;
 const USED_PEAK_KIB = 2;
 const PROCESS_WORDS = 16;
 
-/** All shared memory of the metrics; can be posted to another thread. */
+/** Takes the place of an error text whose code has already been counted. No error reply has a line break. */
+export const COUNTED_ERROR = "\n";
+
+/** The shared memory of the metrics. It can be posted to another thread. */
 export interface MetricsMemory {
   readonly counters: SharedArrayBuffer;
   readonly commands: SharedArrayBuffer;
   readonly namespaces: SharedArrayBuffer;
   readonly census: SharedArrayBuffer;
   readonly history: SharedArrayBuffer;
-  /** What expires soon. */
   readonly forecast: SharedArrayBuffer;
+  readonly ttls: SharedArrayBuffer;
+  /** One table per worker. */
+  readonly labelled: Readonly<Record<string, readonly SharedArrayBuffer[]>>;
+  readonly atReset: SharedArrayBuffer;
   readonly process: SharedArrayBuffer;
 }
 
-/** Shared memory for the metrics of `workerCount` workers; what is not counted stays untouched. */
+/** Allocates the memory. Pages become resident when they are first written. */
 export function createMetricsMemory(workerCount: number): MetricsMemory {
   return {
     counters: new SharedArrayBuffer(workerCount * CELLS * 8),
@@ -115,16 +84,38 @@ export function createMetricsMemory(workerCount: number): MetricsMemory {
     census: createCensusMemory(),
     history: createHistoryMemory(),
     forecast: createForecastMemory(),
+    ttls: createTtlMemory(),
+    labelled: mapLabelled((rows) =>
+      Array.from({ length: workerCount }, () => createLabelledMemory(rows))
+    ),
+    atReset: new SharedArrayBuffer(STORE_COUNTERS.length * 8),
     process: new SharedArrayBuffer((PROCESS_WORDS + workerCount) * 4),
   };
 }
 
-/** What a worker writes. */
+function mapLabelled<Value>(
+  of: (rows: LabelledRows, name: string) => Value,
+): Record<string, Value> {
+  return Object.fromEntries(
+    Object.entries(LABELLED_ROWS).map(([name, rows]) => [name, of(rows, name)]),
+  );
+}
+
+/** Returns the first word of an error, or `ERR` if it is too long or the only one, as Redis does. */
+function errorCode(text: string): string {
+  const end = text.indexOf(" ");
+  if (end <= 0 || end >= ERROR_CODE_BYTES_MAX) return "ERR";
+  // The code becomes the name of an INFO line.
+  return text.slice(0, end).replace(/[#:\p{Cc}\p{Zl}\p{Zp}]/gu, "_");
+}
+
+/** The metrics that one worker writes. */
 export class WorkerMetrics {
-  /** Cells by `COUNTER`; written by their worker alone. */
+  /** Indexed by `COUNTER`. */
   readonly counters: Float64Array;
   readonly commands: WorkerCommandMetrics;
   readonly namespaces: WorkerNamespaceMetrics;
+  readonly labelled: LabelledTables;
   readonly #histogram: Float64Array;
   readonly #process: Int32Array;
 
@@ -134,33 +125,33 @@ export class WorkerMetrics {
     this.#histogram = cells.subarray(COUNTER_CELLS);
     this.commands = new WorkerCommandMetrics(memory.commands, workerIndex);
     this.namespaces = new WorkerNamespaceMetrics(memory.namespaces, workerIndex);
+    this.labelled = mapLabelled((rows, name) =>
+      new LabelledCounters(memory.labelled[name][workerIndex], rows)
+    ) as LabelledTables;
     this.#process = new Int32Array(memory.process);
   }
 
-  /** Counts error replies, by the first words of their texts. */
+  /** Counts error replies by their code. */
   countErrors(texts: readonly string[]): void {
-    this.counters[COUNTER.errors] += texts.length;
     for (const text of texts) {
-      const kind = ERROR_KINDS.indexOf(text.split(" ", 1)[0] as typeof ERROR_KINDS[number]);
-      this.counters[ERROR_CELLS + (kind < 0 ? ERROR_KINDS.length - 1 : kind)]++;
+      if (text === COUNTED_ERROR) continue;
+      this.counters[COUNTER.errors]++;
+      this.labelled.errors.add(errorCode(text), "count");
     }
   }
 
-  /** Counts from zero again, but for what says how things are now. */
+  /** Clears everything except gauges. */
   reset(): void {
     COUNTERS.forEach((name, i) => {
       if (!name.endsWith("Now")) this.counters[i] = 0;
     });
-    this.counters.fill(0, ERROR_CELLS, COUNTER_CELLS);
+    for (const table of Object.values(this.labelled)) table.reset();
     this.#histogram.fill(0);
     this.commands.reset();
     this.namespaces.reset();
   }
 
-  /**
-   * Notes `count` commands that took `totalNs` together, each of which is taken for its share; they stand for
-   * `weight` times as many.
-   */
+  /** Records `count` commands that took `totalNs` together. Each is a sample of `weight` commands. */
   observe(totalNs: number, count: number, weight: number): void {
     const histogram = this.#histogram;
     histogram[bucketOf(totalNs / count)] += count * weight;
@@ -168,33 +159,34 @@ export class WorkerMetrics {
     histogram[TIMED - COUNTER_CELLS] += count * weight;
   }
 
-  /** Connections of all workers that watch all commands; a plain load, looked at once per batch. */
+  /** The monitors of all workers. A plain load, because each batch reads it. */
   get monitors(): number {
     return this.#process[MONITORS];
   }
 
-  /** One monitor more or less on this worker. */
   addMonitor(change: 1 | -1): void {
     Atomics.add(this.#process, PROCESS_WORDS + this.workerIndex, change);
     Atomics.add(this.#process, MONITORS, change);
   }
 
-  /** The first of the next `count` numbers of the slow log, over all workers, from 0. */
+  /** Reserves `count` consecutive slow log IDs, and returns the first. */
   takeSlowLogNumbers(count: number): number {
     return Atomics.add(this.#process, SLOW_LOG_NUMBER, count) >>> 0;
   }
 }
 
-/** What all workers wrote, summed at the moment of asking. */
+/** The metrics of all workers, combined on each read. */
 export class Metrics {
   readonly commands: CommandMetrics;
   readonly namespaces: NamespaceMetrics;
   readonly #cells: Float64Array;
   readonly #process: Int32Array;
+  readonly #atReset: Float64Array;
   readonly workerCount: number;
 
   constructor(readonly memory: MetricsMemory) {
     this.#cells = new Float64Array(memory.counters);
+    this.#atReset = new Float64Array(memory.atReset);
     this.workerCount = this.#cells.length / CELLS;
     this.commands = new CommandMetrics(memory.commands, this.workerCount);
     this.namespaces = new NamespaceMetrics(memory.namespaces, this.workerCount);
@@ -202,14 +194,15 @@ export class Metrics {
   }
 
   counter(name: Counter): number {
-    return this.#sum(COUNTER[name]);
+    if (!name.includes("Max")) return this.#sum(COUNTER[name]);
+    return Math.max(...Array.from({ length: this.workerCount }, (_, i) => this.counterOf(name, i)));
   }
 
   counterOf(name: Counter, workerIndex: number): number {
     return this.#cells[workerIndex * CELLS + COUNTER[name]];
   }
 
-  /** Connections that watch all commands: of all workers, and of one. */
+  /** Connections in MONITOR mode. */
   get monitors(): number {
     return Atomics.load(this.#process, MONITORS);
   }
@@ -217,7 +210,7 @@ export class Metrics {
     return Atomics.load(this.#process, PROCESS_WORDS + workerIndex);
   }
 
-  /** The most memory that was in use at any look at it, `usedBytes` being what is now. */
+  /** Records the current memory use, and returns the highest that was recorded. */
   peakBytes(usedBytes: number): number {
     const cells = this.#process, usedKib = Math.ceil(usedBytes / 1024);
     for (let peak; (peak = Atomics.load(cells, USED_PEAK_KIB)) < usedKib;) {
@@ -226,18 +219,33 @@ export class Metrics {
     return Atomics.load(cells, USED_PEAK_KIB) * 1024;
   }
 
-  /** The number that the slow log's next entry will have. */
+  /** The ID of the next slow log entry. */
   get nextSlowLogNumber(): number {
     return Atomics.load(this.#process, SLOW_LOG_NUMBER) >>> 0;
   }
 
-  /** Error replies of each kind that came at all. */
-  errorKinds(): readonly (readonly [kind: string, count: number])[] {
-    return ERROR_KINDS.map((kind, i) => [kind, this.#sum(ERROR_CELLS + i)] as const)
-      .filter(([, count]) => count > 0);
+  /** Returns the counters of all workers for each value of the label. */
+  labelled(name: Labelled): Map<string, Record<string, number>> {
+    const sums = new Map<string, Record<string, number>>(),
+      rows: LabelledRows = LABELLED_ROWS[name];
+    for (const memory of this.memory.labelled[name]) new LabelledCounters(memory, rows).addTo(sums);
+    return sums;
   }
 
-  /** Times of commands, over all workers. */
+  /** Makes `sinceReset()` count from these values. */
+  resetStoreCounters(totals: StoreCounters): void {
+    this.#atReset.set(STORE_COUNTERS.map((name) => totals[name]));
+  }
+
+  /** Subtracts the values at the last reset from `totals`, and returns it. */
+  sinceReset<Totals extends StoreCounters>(totals: Totals): Totals {
+    const counters: StoreCounters = totals;
+    STORE_COUNTERS.forEach((name, i) =>
+      counters[name] = Math.max(0, counters[name] - this.#atReset[i])
+    );
+    return totals;
+  }
+
   latency(): Latency {
     const counts = new Float64Array(BUCKETS);
     for (let bucket = 0; bucket < BUCKETS; bucket++) {

@@ -67,14 +67,13 @@ export class MonitorFeed {
     batch: RequestBatch,
     command: number,
     secrets: Secrets,
-    session: Session,
+    { address, databaseNumber }: Pick<Session, "address" | "databaseNumber">,
     nowMs: number,
   ): void {
     if (this.#waitingCharacters > MONITOR_CHARACTERS_MAX) {
       this.own.counters[COUNTER.monitorLinesLeftOut]++;
       return;
     }
-    const { address, databaseNumber } = session;
     const line = monitorLine(batch, command, secrets, address, databaseNumber, nowMs);
     if (this.#waiting.length === 0) queueMicrotask(() => this.#flush());
     this.#waiting.push(line);

@@ -1,10 +1,32 @@
 // The figures per namespace that INFO, /metrics and the dashboard show.
 import { NAMESPACES_TOLD_MAX } from "../limits.ts";
 import type { Store } from "../store/store.ts";
-import type { NamespaceNumbers } from "./metrics_snapshot.ts";
 import { CensusBoard } from "./namespace_census.ts";
 import { namespaceBytes } from "./namespace_metrics.ts";
 import type { ServerFacts } from "./server_facts.ts";
+
+export interface NamespaceNumbers {
+  /** Empty for keys without a namespace. */
+  readonly name: string;
+  readonly hits: number;
+  readonly misses: number;
+  readonly keys: number;
+  readonly bytes: number;
+  /** The mean time to compute a value under a lease, and that time multiplied by the hits. */
+  readonly computeS: number;
+  readonly savedS: number;
+  /** Values stored under a lease, and the hits of a namespace that has any. */
+  readonly modelCalls: number;
+  readonly savedCalls: number;
+  /** Running leases, and the clients that wait for them. */
+  readonly leases: number;
+  readonly waiters: number;
+  /** Reads that got their value by waiting, and reads that got a stale one. */
+  readonly coalesced: number;
+  readonly staleHits: number;
+  /** The cache rules that apply to its keys. */
+  readonly rules: readonly string[];
+}
 
 const decoder = new TextDecoder();
 

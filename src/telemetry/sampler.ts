@@ -3,7 +3,14 @@
 import { toWallMs } from "../clock.ts";
 import { ForecastBoard } from "./expiry_forecast.ts";
 import { bucketAbove, Latency } from "./histogram.ts";
-import { FAMILIES, HEAT_BUCKETS, HEAT_EXPONENT_FIRST, History, type Sample } from "./history.ts";
+import {
+  FAMILIES,
+  HEAT_BUCKETS,
+  HEAT_EXPONENT_FIRST,
+  History,
+  type Sample,
+  SAMPLE_FIELDS,
+} from "./history.ts";
 import {
   CENSUS_ENTRIES_PER_SAMPLE,
   CENSUS_ENTRIES_PER_STEP,
@@ -12,25 +19,16 @@ import {
   SAMPLE_REST_MS,
   SAMPLE_TURN_MS,
 } from "../limits.ts";
-import { type LogNumber, SYNC_TIME_EXPONENT_MIN } from "../wal/log_board.ts";
-import { type Counter } from "./metrics.ts";
+import { SYNC_TIME_EXPONENT_MIN } from "../wal/log_board.ts";
+import { MetricSource } from "./metric_source.ts";
+import { valuesByName } from "./metric_table.ts";
+import { TtlCensus } from "./ttl_census.ts";
 import { CensusBoard, NamespaceEstimate } from "./namespace_census.ts";
 import { namespaceBytes } from "./namespace_metrics.ts";
 import { type Store } from "../store/store.ts";
 import { forecastInSteps } from "./forecast_walk.ts";
 import type { ServerFacts } from "./server_facts.ts";
 
-/** Counters whose rate is told, with the sample's field. */
-const RATES: readonly (readonly [Counter, keyof Sample])[] = [
-  ["commands", "commandsPerS"],
-  ["hits", "hitsPerS"],
-  ["misses", "missesPerS"],
-  ["errors", "errorsPerS"],
-  ["bytesIn", "bytesInPerS"],
-  ["bytesOut", "bytesOutPerS"],
-  ["messagesPublished", "messagesPerS"],
-  ["messagesDelivered", "deliveredPerS"],
-];
 const ALL_DATABASES = -1;
 const NO_TIMES = new Float64Array(0);
 const decoder = new TextDecoder();
@@ -49,6 +47,7 @@ export function startSampling(
   function* estimate(): Generator<void> {
     yield* census.inSteps(nowMs());
     forecast.write(yield* forecastInSteps(store, nowMs(), Math.random()));
+    yield* new TtlCensus(services.metrics.memory.ttls).update(store, nowMs(), Math.random());
   }
   let steps: Generator<void> | null = null, turn: ReturnType<typeof setTimeout> | undefined;
   const work = () => {
@@ -78,69 +77,46 @@ export class Sampler {
 
   constructor(readonly services: ServerFacts, readonly store: Store) {}
 
-  /** The numbers since the last call; the first call's rates are those since the start. */
+  /** Returns the figures since the last call, or since the start. */
   take(nowMs: number): Sample {
-    const { metrics, settings, commandFamilies } = this.services, totals = this.store.totals();
+    const { metrics, commandFamilies } = this.services;
+    const source = new MetricSource(this.services, this.store, nowMs);
     const seconds = this.#atMs === 0 ? 1 : Math.max(0.001, (nowMs - this.#atMs) / 1000);
     this.#atMs = nowMs;
-    metrics.peakBytes(totals.usedBytes);
+    metrics.peakBytes(source.totals.usedBytes);
     const rate = (name: string, total: number) => {
       const change = total - (this.#before.get(name) ?? 0);
       this.#before.set(name, total);
-      // CONFIG RESETSTAT in between: what was counted since.
+      // A total falls after CONFIG RESETSTAT.
       return (change < 0 ? total : change) / seconds;
     };
-    const rates = Object.fromEntries(
-      RATES.map(([counter, field]) => [field, rate(counter, metrics.counter(counter))]),
-    );
+    const values = valuesByName(source, "history") as Record<string, number>;
+    const fields = SAMPLE_FIELDS.map((field) => {
+      const value = values[field] ?? 0;
+      return [field, field.endsWith("PerS") ? rate(field, value) : value];
+    });
     const families = FAMILIES.map(() => 0);
     commandFamilies.forEach((family, number) => {
       families[FAMILIES.indexOf(family)] += metrics.commands.calls(number);
     });
-    let lagMs = 0;
-    for (let i = 0; i < metrics.workerCount; i++) {
-      lagMs = Math.max(lagMs, metrics.counterOf("loopLagMsMaxNow", i));
-    }
+    const syncs = rate("syncs", source.wal("syncs")),
+      syncMs = rate("syncMs", source.wal("syncMsTotal"));
     return {
-      ...rates as Pick<Sample, "commandsPerS" | "hitsPerS" | "missesPerS" | "errorsPerS">,
-      ...rates as Pick<Sample, "bytesInPerS" | "bytesOutPerS">,
-      ...rates as Pick<Sample, "messagesPerS" | "deliveredPerS">,
-      channels: this.services.channelCount(),
+      ...Object.fromEntries(fields),
       ...this.#times(metrics.latency(), seconds),
       atMs: toWallMs(nowMs),
-      expiredPerS: rate("expired", totals.expired),
-      evictedPerS: rate("evicted", totals.evicted),
-      keys: keyCount(this.store),
-      usedBytes: totals.usedBytes,
-      limitBytes: settings.maxmemoryBytes,
-      rssBytes: this.services.residentBytes(),
-      clients: settings.connectedClients,
-      loopLagMsMax: lagMs,
-      ...this.#log(rate),
+      syncUsMean: syncs === 0 ? 0 : syncMs / syncs * 1000,
+      syncUsMax: this.#longestSyncUs(),
       families: families.map((total, i) => rate(`family ${FAMILIES[i]}`, total)),
     };
   }
 
-  /** What the log wrote; the longest sync is told by the upper edge of its bucket, twice too long at most. */
-  #log(
-    rate: (name: string, total: number) => number,
-  ): Pick<
-    Sample,
-    "logFramesPerS" | "logRecordsPerS" | "logBytesPerS" | "syncUsMean" | "syncUsMax"
-  > {
-    const { ring } = this.services;
-    const of = (name: LogNumber) => rate(`log ${name}`, ring?.number(name) ?? 0);
-    const syncs = of("syncs"), syncMs = of("syncMsTotal"), times = ring?.syncTimes() ?? NO_TIMES;
-    let longest = -1;
-    for (let i = 0; i < times.length; i++) if (times[i] > (this.#syncTimes[i] ?? 0)) longest = i;
+  /** Returns the upper edge of the longest fsync's bucket, which is at most twice its duration. */
+  #longestSyncUs(): number {
+    const before = this.#syncTimes, times = this.services.ring?.syncTimes() ?? NO_TIMES;
+    const longest = times.findLastIndex((count, i) => count > (before[i] ?? 0));
     this.#syncTimes = times;
-    return {
-      logFramesPerS: of("frames"),
-      logRecordsPerS: of("groups"),
-      logBytesPerS: of("bytes"),
-      syncUsMean: syncs === 0 ? 0 : syncMs / syncs * 1000,
-      syncUsMax: longest < 0 ? 0 : 2 ** (SYNC_TIME_EXPONENT_MIN + longest) / 1000,
-    };
+    return longest < 0 ? 0 : 2 ** (SYNC_TIME_EXPONENT_MIN + longest) / 1000;
   }
 
   /** Percentiles and distribution of the commands since the last call. */

@@ -1,26 +1,48 @@
-// What telemetry reads of the running server, beside the store; the thread that runs it fills this in.
+// The parts of the running server that telemetry reads, in addition to the store.
 import type { Settings } from "../config/settings.ts";
 import type { ClusterBoard } from "../process/cluster_board.ts";
 import type { Ring } from "../wal/ring.ts";
 import type { Family } from "./history.ts";
 import type { Metrics } from "./metrics.ts";
 
+export interface MessageNumbers {
+  readonly channels: number;
+  readonly patterns: number;
+  readonly shardChannels: number;
+  /** Client-side caching. */
+  readonly trackers: number;
+  readonly trackedKeys: number;
+  readonly trackedPrefixes: number;
+}
+
+export interface SearchIndexNumbers {
+  readonly name: string;
+  readonly database: number;
+  /** Documents, whether hashes or JSON. */
+  readonly hashes: number;
+  readonly bytes: number;
+  readonly searches: number;
+  /** The total time of all searches. */
+  readonly searchTimeUs: number;
+  /** Writes of documents that did not fit the schema. */
+  readonly failures: number;
+}
+
 export interface ServerFacts {
-  /** Channels that anybody listens to. */
-  channelCount(): number;
   readonly settings: Settings;
-  /** The log's numbers and state; null without persistence. */
+  /** Null without persistence. */
   readonly ring: Ring | null;
-  /** Null for a server by itself. */
+  /** Null on a standalone server. */
   readonly cluster: ClusterBoard | null;
   readonly metrics: Metrics;
-  /** `get`, `config|get`, by the number that each is counted by; and the family of each. */
+  readonly messages: { numbers(): MessageNumbers };
+  readonly searches: { numbers(): readonly SearchIndexNumbers[] };
+  /** By command number: names such as `get` and `config|get`, and the dashboard's families. */
   readonly commandNames: readonly string[];
   readonly commandFamilies: readonly Family[];
   readonly startedAtMs: number;
   readonly runId: string;
-  /** Resident memory of the process, in bytes. */
   residentBytes(): number;
-  /** Time that the process has had on processors so far. */
+  /** The CPU time of the process. */
   cpuSeconds(): { readonly user: number; readonly system: number };
 }

@@ -420,14 +420,14 @@ Deno.test("INFO has the fields that clients rely on, in each section", async () 
   assert.equal(fields.get("process_id"), String(server.pid));
   assert.match(fields.get("run_id")!, /^[0-9a-f]{40}$/);
   assert.equal(fields.get("connected_clients"), "1");
-  assert.equal(fields.get("db0"), "keys=2,expires=1,avg_ttl=0");
+  assert.match(fields.get("db0")!, /^keys=2,expires=1,avg_ttl=\d+,subexpiry=0$/);
   assert.ok(Number(fields.get("used_memory")) > 0);
   assert.ok(Number(fields.get("used_memory_rss")) > Number(fields.get("used_memory")));
   assert.equal(fields.get("evicted_keys"), "0");
   assert.ok(Number(fields.get("total_net_input_bytes")) > 0);
   assert.ok(Number(fields.get("total_net_output_bytes")) > 0);
   const some = String(plain(await client.command("INFO", "KEYSPACE", "nosuch")));
-  assert.equal(some, "# Keyspace\r\ndb0:keys=2,expires=1,avg_ttl=0\r\n");
+  assert.match(some, /^# Keyspace\r\ndb0:keys=2,expires=1,[^\n]+\r\n$/);
 });
 
 Deno.test("CONFIG SET changes all of its parameters or none", async () => {

@@ -92,14 +92,13 @@ Deno.test("logging all commands in SLOWLOG records each one, and keeps a pipelin
  */
 const NOT_TOLD = new RegExp(
   "^(?:redis_(?:git_sha1|git_dirty|build_id)|monotonic_clock|multiplexing_api|atomicvar_api|gcc_version|" +
-    "process_supervised|executable|client_recent_max_.*|used_memory_(?:startup|functions)|allocator_.*|" +
-    "rss_overhead_.*|used_memory_(?:lua|vm|scripts)_.*|current_(?:fork_perc|save_keys_.*)|" +
+    "process_supervised|executable|client_recent_max_.*|used_memory_startup|allocator_.*|" +
+    "rss_overhead_.*|used_memory_(?:lua|vm)_.*|current_(?:fork_perc|save_keys_.*)|" +
     "rdb_last_load_keys_expired|aof_rewrites_consecutive_failures|module_fork_.*|reply_buffer_.*|" +
     "used_cpu_.*_main_thread|listener0|module|# (?:Threads|Hotkeys|Keysizes)|io_thread.*|.*eventloop.*|" +
-    "(?:pubsub|watching|active)_clients|total_(?:watched|blocking)_keys.*|used_memory_peak_time|" +
+    "active_clients|total_blocking_keys.*|used_memory_peak_time|" +
     "mem_(?:replica_full|clients_normal|cluster_slot|overhead_db)_.*|rdb_saves_consecutive_failures|" +
-    "expired_(?:subkeys.*|keys_active)|evicted_scripts|client_query_buffer_limit_disconnections|" +
-    "total_client_processing_events|avg_pipeline_.*|slowlog_commands_.*|acl_access_denied_tls_cert)$",
+    "evicted_scripts|total_client_processing_events|acl_access_denied_tls_cert)$",
 );
 
 Deno.test({
@@ -223,6 +222,80 @@ Deno.test({
       const graph = plain(await client.command("LATENCY", "GRAPH", "command")) as string;
       assert.equal(plain(await client.command("LATENCY", "RESET", "command", "nosuch")), 1);
       return [event, graph.split("\n").length > 6, graph.split("\n")[1], graph.at(-1)];
+    });
+    assert.deepEqual(actual, expected);
+  },
+});
+
+Deno.test({
+  name: "SLOWLOG, MONITOR and INFO show transactions and scripts as redis-server does",
+  ...needsReference(),
+  fn: async () => {
+    const script = (text: string) => ["EVAL", text, "0"];
+    const commands = [
+      ["MULTI"],
+      ["SET", "a", "1"],
+      script("return redis.call('incr', 'a')"),
+      ["LPUSH", "a", "1"],
+      ["EXEC"],
+      script("redis.call('select', 1) redis.pcall('get', 'a', 'b') return redis.call('incr', 'a')"),
+      [
+        "FUNCTION",
+        "LOAD",
+        "#!lua name=l\nredis.register_function('f', function() return redis.call('get', 'a') end)",
+      ],
+      ["FCALL", "f", "0"],
+      ["MULTI"],
+      ["GET", "discarded"],
+      ["DISCARD"],
+      script("return redis.error_reply('QUOTA used up')"),
+      script("return redis.call('lpush', 'a', 1)"),
+      script("return redis.pcall('lpush')"),
+      ["ACL", "SETUSER", "default", "-lpop"],
+      ["LPOP", "a"],
+      ["ECHO", "the-end"],
+    ];
+    const { expected, actual } = await beside(async (client, port) => {
+      using watcher = await connect(port);
+      await watcher.command("MONITOR");
+      await client.command("CONFIG", "SET", "slowlog-log-slower-than", "0");
+      await client.command("CONFIG", "RESETSTAT");
+      await client.command("SLOWLOG", "RESET");
+      await client.pipeline(commands);
+      const monitor = new TextDecoder().decode(await watcher.readRaw('"the-end"\r\n'))
+        .replace(/^\+[\d.]+ /gm, "").replace(/127\.0\.0\.1:\d+/g, "client").split("\r\n");
+      const slow = (plain(await client.command("SLOWLOG", "GET", "100")) as unknown[][])
+        .map(([, , , args, address]) => [args, address !== ""]);
+      const info = (plain(await client.command("INFO", "errorstats", "commandstats")) as string)
+        .replace(/usec=\d+,usec_per_call=[\d.]+,|,slowlog_count.*/g, "").split("\r\n")
+        .filter((line) => !line.startsWith("cmdstat_config")).sort();
+      return { monitor, slow, info };
+    });
+    assert.deepEqual(actual, expected);
+  },
+});
+
+Deno.test({
+  name: "CLIENT INFO and INFO count a client's traffic and expired fields as redis-server does",
+  ...needsReference(),
+  fn: async () => {
+    const { expected, actual } = await beside(async (client) => {
+      await client.pipeline([["MULTI"], [
+        "HSETEX",
+        "h",
+        "PX",
+        "1",
+        "FIELDS",
+        "2",
+        "a",
+        "1",
+        "b",
+        "2",
+      ], ["EXEC"]]);
+      const line = plain(await client.command("CLIENT", "INFO")) as string;
+      await until("expired fields", () => infoNumber(client, "expired_subkeys"), (n) => n === 2);
+      await client.command("CONFIG", "RESETSTAT");
+      return [line.match(/tot-net-\w+=\d+/g), await infoNumber(client, "expired_subkeys")];
     });
     assert.deepEqual(actual, expected);
   },

@@ -293,7 +293,6 @@ function createServices(
     parameters: [],
     metrics,
     ...createObservers(settings, sessions, metrics, own, bus),
-    channelCount: () => 0,
     messages: new Messages(createMessagesMemory(), bus, sessions, settings, own),
     bus,
     sessions,

@@ -1,25 +1,34 @@
-// The manual's table of Prometheus metrics, from their definitions.
-import type { MetricsSnapshot } from "../../src/telemetry/metrics_snapshot.ts";
-import { families } from "../../src/telemetry/prometheus_text.ts";
+// The manual's table of metrics, from the rows that have a help text.
+import { METRIC_GROUPS } from "../../src/telemetry/metric_table.ts";
+import { prometheusType } from "../../src/telemetry/prometheus_text.ts";
+import type { Names } from "../../src/telemetry/table/metric_names.ts";
 
-const SUFFIXES: Readonly<Record<string, string>> = { counter: "_total", info: "_info" };
-
-/** Stands for any part of a snapshot: a number, an object, or a list of one element. So every family appears. */
-const ANYTHING: unknown = new Proxy({}, {
-  get(_, name) {
-    if (name === Symbol.toPrimitive) return () => 1;
-    const list = [ANYTHING], member = Reflect.get(list, name);
-    return typeof member === "function" ? member.bind(list) : ANYTHING;
-  },
-});
+function code(names: readonly (Names | undefined)[]): string {
+  return names.flatMap((each) => typeof each === "string" ? [each] : Object.keys(each ?? {}))
+    .filter((name) => !name.endsWith("_human"))
+    .map((name) => `\`${name.replace("#", "N")}\``).join(", ");
+}
 
 export function metricTable(): string {
-  const rows = families(ANYTHING as MetricsSnapshot).map((family) => {
-    const { name, type, help, values = [], histograms = [], sums = [] } = family;
-    const labels = [...values, ...histograms, ...sums].flatMap(([each]) => Object.keys(each));
-    return `| \`${name}${SUFFIXES[type] ?? ""}\` | ${type} | ${
-      [...new Set(labels)].join(", ")
-    } | ${help} |`;
-  });
-  return ["| metric | type | labels | meaning |", "|---|---|---|---|", ...rows].join("\n");
+  const lines = METRIC_GROUPS.flatMap((group) =>
+    group.rows.filter((row) => row.help !== undefined).map((row) => {
+      const { prometheus } = row;
+      const family = group.rows.filter((each) =>
+        each === row || (prometheus !== undefined && each.prometheus === prometheus)
+      );
+      const labels = Object.keys({ ...group.labels, ...row.labels }).join(", ");
+      const fields = code(family.map((each) => each.info));
+      const cells = [
+        code([prometheus]),
+        prometheus === undefined ? "" : prometheusType(row),
+        prometheus === undefined ? "" : labels,
+        group.line !== undefined && fields !== "" ? `${group.section}: ${fields}` : fields,
+        code(family.map((each) => each.stats)),
+        row.help,
+      ];
+      return `| ${cells.join(" | ")} |`;
+    })
+  );
+  const head = "| Prometheus | type | labels | INFO | STATS | meaning |";
+  return [head, "|---|---|---|---|---|---|", ...lines].join("\n");
 }

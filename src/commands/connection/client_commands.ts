@@ -45,7 +45,7 @@ function setInfo(c: CommandContext): void {
 
 /** CLIENT INFO */
 function info(c: CommandContext): void {
-  c.reply.verbatim(`${clientLine(c.session, c.nowMs)}\n`);
+  c.reply.verbatim(`${clientLine(c.session, c.nowMs, c.services.workerIndex)}\n`);
 }
 
 /** CLIENT LIST [filter value ...] */

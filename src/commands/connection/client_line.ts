@@ -1,24 +1,55 @@
 // A client as CLIENT LIST shows it.
 import type { Session } from "../../session.ts";
 
-/** One line without its end, with Redis's fields as far as they mean something here. */
-export function clientLine(session: Session, nowMs: number): string {
-  const { input, output } = session.bufferedBytes(), { transaction, subscriptions: has } = session;
-  return `id=${session.id} addr=${session.address} laddr=${session.localAddress} fd=-1` +
-    ` name=${session.name} age=${secondsSince(session.createdAtMs, nowMs)}` +
-    ` idle=${secondsSince(session.lastCommandAtMs, nowMs)} flags=${
-      flagsOf(session)
-    } db=${session.databaseNumber}` +
-    ` sub=${has?.channelCount ?? 0} psub=${has?.patternCount ?? 0}` +
-    ` ssub=${has?.shardChannelCount ?? 0} multi=${
-      transaction?.isOpen ? transaction.commandCount : -1
-    }` +
-    ` watch=${transaction?.watchCount ?? 0} qbuf=${input} qbuf-free=0 argv-mem=0 multi-mem=0` +
-    ` obl=0 oll=0 omem=${output} tot-mem=${input + output} events=r` +
-    ` cmd=${session.lastCommand === "" ? "NULL" : session.lastCommand} user=${session.user}` +
-    ` redir=${session.tracking?.redirectId ?? -1} resp=${session.protocolVersion}` +
-    ` lib-name=${session.libraryName} lib-ver=${session.libraryVersion}` +
-    (session.capabilities ? ` capa=${session.capabilities}` : "");
+/** Returns the line without its terminator. Fields for which mayfly has no equivalent are constant. */
+export function clientLine(session: Session, nowMs: number, workerIndex = 0): string {
+  const { input, output } = session.bufferedBytes();
+  const { transaction, subscriptions, traffic, capabilities } = session;
+  const readBufferBytes = Math.max(input, traffic?.readBufferBytes ?? 0);
+  const queuedBytes = transaction?.queuedBytes ?? 0;
+  const fields = {
+    "id": session.id,
+    "addr": session.address,
+    "laddr": session.localAddress,
+    "fd": -1,
+    "name": session.name,
+    "age": secondsSince(session.createdAtMs, nowMs),
+    "idle": secondsSince(session.lastCommandAtMs, nowMs),
+    "flags": flagsOf(session),
+    "db": session.databaseNumber,
+    "sub": subscriptions?.channelCount ?? 0,
+    "psub": subscriptions?.patternCount ?? 0,
+    "ssub": subscriptions?.shardChannelCount ?? 0,
+    "multi": transaction?.isOpen ? transaction.commandCount : -1,
+    "watch": transaction?.watchCount ?? 0,
+    "qbuf": input,
+    "qbuf-free": readBufferBytes - input,
+    // Arguments stay in the read buffer, and reply buffers belong to the worker.
+    "argv-mem": 0,
+    "multi-mem": queuedBytes,
+    "rbs": 0,
+    "rbp": 0,
+    "obl": 0,
+    "oll": 0,
+    "omem": output,
+    "tot-mem": readBufferBytes + queuedBytes + output,
+    "events": output > 0 ? "rw" : "r",
+    "cmd": session.lastCommand || "NULL",
+    "user": session.user,
+    "redir": session.tracking?.redirectId ?? -1,
+    "resp": session.protocolVersion,
+    "lib-name": session.libraryName,
+    "lib-ver": session.libraryVersion,
+    "io-thread": workerIndex,
+    "tot-net-in": traffic?.receivedBytes ?? 0,
+    "tot-net-out": traffic?.sentBytes ?? 0,
+    "tot-cmds": session.commandCount,
+    "read-events": traffic?.reads ?? 0,
+    ...capabilities ? { capa: capabilities } : {},
+  };
+  // A socket's path may contain spaces, and a user's name control characters.
+  return Object.entries(fields)
+    .map(([name, value]) => `${name}=${String(value).replace(/[\s\p{Cc}]/gu, "_")}`).join(" ");
 }
 
 /**

@@ -25,9 +25,13 @@ export interface ClientKillAnswer {
 export function answerClientList(
   sessions: Sessions,
   { filter, nowMs }: ClientQuestion,
+  workerIndex = 0,
 ): ClientListAnswer {
   const chosen = [...sessions.values()].filter((session) => isChosen(session, filter, nowMs));
-  return chosen.map((session) => ({ id: session.id, line: clientLine(session, nowMs) }));
+  return chosen.map((session) => ({
+    id: session.id,
+    line: clientLine(session, nowMs, workerIndex),
+  }));
 }
 
 export function answerClientKill(
@@ -40,7 +44,13 @@ export function answerClientKill(
 }
 
 /** Has a worker answer for its own clients. */
-export function registerClientAnswers(bus: Bus, { sessions }: Pick<Services, "sessions">): void {
-  bus.answer("client-list", (payload) => answerClientList(sessions, payload as ClientQuestion));
+export function registerClientAnswers(
+  bus: Bus,
+  { sessions, workerIndex }: Pick<Services, "sessions" | "workerIndex">,
+): void {
+  bus.answer(
+    "client-list",
+    (payload) => answerClientList(sessions, payload as ClientQuestion, workerIndex),
+  );
   bus.answer("client-kill", (payload) => answerClientKill(sessions, payload as ClientQuestion));
 }

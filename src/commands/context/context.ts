@@ -140,6 +140,8 @@ export interface Runners {
   readonly clock: Clock;
   /** Counts the hits and misses of a command that replies later. */
   countLookups(hits: number, misses: number): void;
+  /** Counts the commands that precede the running one now, instead of at the end of the batch. */
+  flushCounts(): void;
 }
 
 export class CommandContext extends KeyAccess {

@@ -80,6 +80,7 @@ function set(c: CommandContext): void {
 
 /** CONFIG RESETSTAT */
 function resetStatistics(c: CommandContext): void {
+  c.services.metrics.resetStoreCounters(c.store.totals());
   c.park(
     c.services.bus.ask("reset-statistics", null).then(
       () => (reply) => reply.ok(),

@@ -5,7 +5,7 @@ import { type Command, defineCommand, OWN_SINCE } from "../define_command.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { flushDatabase } from "../databases.ts";
-import { replyInfo } from "./info.ts";
+import { currentMetrics, replyInfo } from "./info.ts";
 import { askSnapshot, keepsEntries } from "./persistence_commands.ts";
 import { statsJson } from "../../telemetry/stats.ts";
 
@@ -75,7 +75,7 @@ function shutdown(c: CommandContext): void {
 
 /** STATS */
 function stats(c: CommandContext): void {
-  c.reply.bulkText(statsJson(c.services, c.store, c.nowMs));
+  c.reply.bulkText(statsJson(currentMetrics(c)));
 }
 
 export const SERVER_COMMANDS: readonly Command[] = [

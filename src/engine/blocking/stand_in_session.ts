@@ -8,6 +8,7 @@ export class StandInSession implements Session {
   readonly createdAtMs = 0;
   lastCommandAtMs = 0;
   lastCommand = "";
+  commandCount = 0;
   /** Replies are written in RESP3 and translated for the client. */
   protocolVersion = 3;
   database = 0;

@@ -80,6 +80,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
   #args: ScriptArguments | null = null;
   #beganAtMs = 0;
   #callCount = 0;
+  #errorsBefore = 0;
   #isOnBoard = false;
   #isInterrupted = false;
   /** It ended before the first check of the time. */
@@ -308,6 +309,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     this.#args = args;
     this.#databaseNumber = c.session.databaseNumber;
     this.#outer.save(c);
+    this.#errorsBefore = c.reply.out.errors.length;
     this.#hasWritten = this.#isStarved = this.#isInterrupted = false;
     this.#beganAtMs = 0;
     c.isInTransaction = c.isLocked = true;
@@ -326,6 +328,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     this.#isShort = this.#beganAtMs === 0;
     this.#kind = RUNNING_SCRIPT;
     this.#outer.restore(c);
+    this.#accounts.endScript(c, this.#errorsBefore);
     if (session.databaseNumber !== this.#databaseNumber) {
       selectDatabase(session, c.services.settings, this.#databaseNumber);
     }
@@ -371,9 +374,9 @@ export class ScriptRunner implements Scripts, ScriptHost {
     if (
       this.#isReadOnly && command?.isWrite && (rejection ?? "READONLY ").startsWith("READONLY ")
     ) {
-      return READ_ONLY;
+      return this.#accounts.rejectNested(command, READ_ONLY);
     }
-    if (rejection !== null) return rejection;
+    if (rejection !== null) return this.#accounts.rejectNested(command, rejection);
     if (command.isSlow || ++this.#callCount % CALLS_PER_LOOK === 0) {
       // The interpreter only counts Lua instructions, and one call may take as long as a million of them.
       const reason = this.endReason();
@@ -383,16 +386,16 @@ export class ScriptRunner implements Scripts, ScriptHost {
     const outOfMemory = command.isWrite
       ? this.#admission.memory.checkWrite(command.deniesOom)
       : null;
-    if (outOfMemory !== null) return outOfMemory;
+    if (outOfMemory !== null) return this.#accounts.rejectNested(command, outOfMemory);
     if (command.isWrite && !this.#prepareWrite(command)) {
       this.#held.end();
       return errors.OUT_OF_MEMORY;
     }
     const { reply } = c, errorsBefore = reply.out.errors.length;
-    const bytesMax = this.memoryBytesMax;
+    const bytesMax = this.memoryBytesMax, sinceMs = this.#accounts.beginNested(c, command);
     if (!this.#held.run(command, null, bytesMax)) this.#isStarved = true;
     this.#held.end();
-    this.#accounts.noteQueued(c, command.number, reply, errorsBefore);
+    this.#accounts.endNested(c, command, sinceMs, errorsBefore, true);
     if (command.isSlow) c.services.signOfLife();
     const { out } = reply, replyBytes = out.segmentBytes + out.valueBytes;
     // Makes the next call check the time.

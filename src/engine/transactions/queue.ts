@@ -3,6 +3,7 @@ import * as errors from "../../protocol/error_replies.ts";
 import { TRANSACTION_BYTES_MAX } from "../../limits.ts";
 import type { Session } from "../../session.ts";
 import type { KeyRange, Store } from "../../store/store.ts";
+import { COUNTER } from "../../telemetry/metrics.ts";
 import type { Command } from "../../commands/command.ts";
 import type { CommandContext } from "../../commands/context/context.ts";
 import { queuedEffectBytes, referredBytes } from "../effect_bytes.ts";
@@ -14,10 +15,12 @@ const KEY_SLACK_BYTES = 8;
 /** The transactions of one worker's sessions, with a common memory limit. */
 export class TransactionQueue {
   readonly #store: Store;
+  readonly #counters: Float64Array;
   /** The memory of all queues. */
   #queuedBytes = 0;
 
-  constructor(store: Store) {
+  constructor(store: Store, counters: Float64Array) {
+    this.#counters = counters;
     this.#store = store;
   }
 
@@ -83,6 +86,7 @@ export class TransactionQueue {
       if (transaction.isWatched(hash, databaseNumber, bytes)) continue;
       const key = keyOf(bytes, hash, database);
       const watch = this.#store.watch(this.#store.shardOf(key.hash), key, c.nowMs);
+      if (transaction.watchCount === 0) this.#counters[COUNTER.clientsWatchingNow]++;
       transaction.addWatch({ bytes, databaseNumber, key, watch });
     }
   }
@@ -91,6 +95,7 @@ export class TransactionQueue {
     const transaction = session.transaction as Transaction | null;
     if (transaction === null) return;
     for (const { watch } of transaction.watches) this.#store.unwatch(watch);
+    if (transaction.watchCount > 0) this.#counters[COUNTER.clientsWatchingNow]--;
     transaction.forgetWatches();
     if (!transaction.isOpen) session.transaction = null;
   }

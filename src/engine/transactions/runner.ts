@@ -43,7 +43,7 @@ export class TransactionRunner implements Transactions {
     readonly admission: Admission,
     { store }: CommandContext,
   ) {
-    this.queue = new TransactionQueue(store);
+    this.queue = new TransactionQueue(store, metrics.counters);
     this.#plan = new TransactionPlan(store, room, silent, admission);
   }
 
@@ -150,7 +150,8 @@ export class TransactionRunner implements Transactions {
       const errorsBefore = reply.out.errors.length, { command, finish } = queued;
       reply.mark();
       const error = this.admission.admit(command, IN_EXEC) as string | null;
-      if (error !== null) reply.error(error);
+      const sinceMs = error === null ? accounts.beginNested(c, command) : 0;
+      if (error !== null) reply.error(accounts.rejectNested(command, error));
       else if (!this.held.run(command, finish, this.#outputBytesMax)) this.#isStarved = true;
       if (reply.out.segmentBytes > this.#outputBytesMax) {
         reply.rewind();
@@ -159,7 +160,8 @@ export class TransactionRunner implements Transactions {
       if (command.isWrite) this.admission.memory.noteWrite();
       if (command.isSlow) c.services.signOfLife();
       this.held.end();
-      accounts.noteQueued(c, command.number, reply, errorsBefore);
+      if (error === null) accounts.endNested(c, command, sinceMs, errorsBefore, false);
+      else reply.out.errors.length = errorsBefore;
     }
   }
 }

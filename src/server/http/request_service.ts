@@ -5,7 +5,7 @@ import type { Services } from "../../commands/services.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { CONNECTION_SWEEP_MS, HTTP_STALL_MS_FULL, HTTP_STALL_MS_MAX } from "../../limits.ts";
 import { CONSISTENCY_QUORUM } from "../../session.ts";
-import { collect } from "../../telemetry/collect.ts";
+import { MetricSource } from "../../telemetry/metric_source.ts";
 import { COUNTER } from "../../telemetry/metrics.ts";
 import { type MetricsFormat, metricsText } from "../../telemetry/prometheus_text.ts";
 import { DEFAULT_USER } from "../../users/users.ts";
@@ -73,7 +73,7 @@ export class RequestService {
       downloads: this.#downloads,
       counters,
       metricsText: (format: MetricsFormat) =>
-        metricsText(collect(services, engine.store, engine.clock.nowMs()), format),
+        metricsText(new MetricSource(services, engine.store, engine.clock.nowMs()), format),
       notReadyReason: options.notReadyReason,
     };
     const toolsOf = (userName: string, level: number | null): HttpTools => ({

@@ -30,7 +30,7 @@ import { type OutputListener, OutputQueue } from "./output_queue.ts";
 import { ReadAhead } from "./read_ahead.ts";
 import { ReadBuffer } from "./read_buffer.ts";
 import type { ReadWait } from "../../engine/rules/lease_waits.ts";
-import { READ_MAY_WAIT, READ_NO_WAIT } from "../../session.ts";
+import { READ_MAY_WAIT, READ_NO_WAIT, type SessionTraffic } from "../../session.ts";
 
 /** Replies that are gathered before they are handed over, in chunks; one read can ask for hundreds of MiB. */
 const CHUNKS_GATHERED_MAX = 16;
@@ -72,6 +72,9 @@ export class Connection extends ClientSession implements InputHandler, OutputLis
   #isClosed = false;
   /** The client has shut its sending half: nothing more comes. */
   #isReadOut = false;
+  #receivedTotal = 0;
+  #sentTotal = 0;
+  #reads = 0;
   #countedInput = 0;
   #countedOutput = 0;
   /** Bytes of an unfinished request came since the last sweep, and when a sweep last saw the client busy. */
@@ -154,9 +157,8 @@ export class Connection extends ClientSession implements InputHandler, OutputLis
 
   /** Takes the bytes of a read. Returns whether a request may be complete. */
   #receiveRequests(count: number): boolean {
-    const input = this.#input, { counters } = this.#host;
-    counters[COUNTER.bytesIn] += count;
-    counters[COUNTER.socketReads]++;
+    const input = this.#input;
+    this.#countRead(count);
     this.#wasFull = input.filled + count === input.capacity;
     input.add(count);
     if (input.filled >= this.#neededBytes) return true;
@@ -332,7 +334,7 @@ export class Connection extends ClientSession implements InputHandler, OutputLis
 
   /** Reads the rest of a large value; false if the client went away. */
   async #receive(block: StagedBlock): Promise<boolean> {
-    const { counters, turns, round } = this.#host;
+    const { turns, round } = this.#host;
     while (this.#receivedBytes < block.lengthBytes) {
       let count: number;
       try {
@@ -341,8 +343,7 @@ export class Connection extends ClientSession implements InputHandler, OutputLis
         return false;
       }
       if (count === 0 || this.#isClosed) return false;
-      counters[COUNTER.bytesIn] += count;
-      counters[COUNTER.socketReads]++;
+      this.#countRead(count);
       this.#receivedBytes += count;
       this.#isReceiving = true;
       if (round === null || !turns.isDue) continue;
@@ -496,6 +497,7 @@ export class Connection extends ClientSession implements InputHandler, OutputLis
     this.#countedInput = input;
     this.#countedOutput = output;
     counters[COUNTER.bytesOut] += this.#output.sentBytes;
+    this.#sentTotal += this.#output.sentBytes;
     this.#output.sentBytes = 0;
     // There is always room for one request of the largest size, also where maxmemory is small.
     const requestsMax = Math.max(this.#host.unread.allBytesMax, this.#requestBytesMax());
@@ -619,8 +621,26 @@ export class Connection extends ClientSession implements InputHandler, OutputLis
     };
   }
 
+  get traffic(): SessionTraffic {
+    return {
+      receivedBytes: this.#receivedTotal,
+      sentBytes: this.#sentTotal + this.#output.sentBytes,
+      reads: this.#reads,
+      readBufferBytes: this.#input.capacity,
+    };
+  }
+
+  #countRead(bytes: number): void {
+    const { counters } = this.#host;
+    counters[COUNTER.bytesIn] += bytes;
+    counters[COUNTER.socketReads]++;
+    this.#receivedTotal += bytes;
+    this.#reads++;
+  }
+
   #tooLarge(neededBytes: number): void {
-    const { resp } = this.#host;
+    const { resp, counters } = this.#host;
+    counters[COUNTER.connectionsDroppedLarge]++;
     resp.error(
       `ERR Protocol error: request of ${neededBytes} bytes is too large: ` +
         `at most ${this.#requestBytesMax()} (--max-value-bytes, --maxmemory)`,

@@ -58,6 +58,8 @@ export function sweepExpired(shard: Shard, entriesMax: number, nowMs: number): n
     removeAt(shard, slotOfRef(shard, dueHash[i] >>> shard.addressShift, dueRef[i]), dueRef[i]);
   }
   shard.words[L.EXPIRED_COUNT] += due;
+  shard.words[L.EXPIRED_ACTIVELY] += due;
+  shard.words[L.EXPIRED_FIELDS_ACTIVELY] += elements;
   shard.lateMs = nowMs - earliestMs;
   return due + elements;
 }

@@ -1,5 +1,6 @@
 // Deletion of expired hash fields. The caller holds the shard's write lock, and deletes a hash that
 // becomes empty.
+import { EXPIRED_FIELDS } from "../layout.ts";
 import type { Shard } from "../shard.ts";
 import { hasParts, valueBytesOf, valueStartOf } from "../record.ts";
 import * as D from "./directory.ts";
@@ -42,6 +43,7 @@ export function reapSegment(
     index++;
   }
   S.setEarliest(i32, base, earliestMs);
+  shard.words[EXPIRED_FIELDS] += removed;
   return removed;
 }
 

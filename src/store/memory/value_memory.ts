@@ -24,10 +24,18 @@ import { VALUE_TYPES, valueTypeOf } from "../value_types.ts";
  * lock.
  */
 export function dropOutside(shard: Shard, ref: number): void {
-  if (mayHaveParts(shard, ref)) valueTypeOf(shard, ref).dropParts(shard, ref);
+  if (mayHaveParts(shard, ref)) dropParts(shard, ref);
   else if (!isElsewhere(shard, ref)) return;
   else if (isBlock(shard, ref)) dropBlock(shard, blockPageOf(shard, ref));
   else countCompressed(shard, ref, -1);
+}
+
+function dropParts(shard: Shard, ref: number): void {
+  const { words } = shard, first = words[L.REMNANTS];
+  valueTypeOf(shard, ref).dropParts(shard, ref);
+  if (words[L.REMNANTS] === first) return;
+  if (first === 0) words[L.LAZY_VALUES_FREED] = words[L.LAZY_VALUES];
+  words[L.LAZY_VALUES]++;
 }
 
 /** Lazily frees about `partsMax` parts, and returns how many. Requires the write lock. */

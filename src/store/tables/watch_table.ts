@@ -34,6 +34,7 @@ export function addWatch(shard: Shard, hash: number): WatchMark {
     }
     if (slot === WHOLE_SHARD && watches[at + REFS] === 0) slot = at;
   }
+  if (slot === WHOLE_SHARD || watches[slot + REFS] === 0) words[L.WATCHED_KEYS]++;
   if (slot === WHOLE_SHARD) return { hash, slot, changes: words[L.LOCK] & LOCK_COUNT_MASK };
   watches[slot] = hash;
   watches[slot + REFS]++;
@@ -43,7 +44,9 @@ export function addWatch(shard: Shard, hash: number): WatchMark {
 /** Ends what `addWatch()` began. */
 export function removeWatch(shard: Shard, mark: WatchMark): void {
   countInterest(shard, mark.hash, -1);
-  if (mark.slot !== WHOLE_SHARD) shard.watches[mark.slot + REFS]--;
+  if (mark.slot === WHOLE_SHARD || --shard.watches[mark.slot + REFS] === 0) {
+    shard.words[L.WATCHED_KEYS]--;
+  }
 }
 
 /** Whether a key with the watched hash was changed since. */

@@ -5,13 +5,9 @@ import {
   answerClientKill,
   answerClientList,
 } from "../../../src/commands/connection/client_questions.ts";
-import {
-  humanBytes,
-  infoText,
-  SECTION_TITLES,
-  wantedTitles,
-} from "../../../src/commands/server/info.ts";
-import { latencyStats, requestStats } from "../../../src/telemetry/stats.ts";
+import { infoText, SECTION_TITLES, wantedTitles } from "../../../src/commands/server/info.ts";
+import { humanBytes } from "../../../src/telemetry/table/metric_names.ts";
+import { latencyStats } from "../../../src/telemetry/stats.ts";
 import { createMetricsMemory, Metrics, WorkerMetrics } from "../../../src/telemetry/metrics.ts";
 import type { Session, Sessions } from "../../../src/session.ts";
 import { type ClientFilter, isChosen } from "../../../src/commands/connection/client_filter.ts";
@@ -52,17 +48,6 @@ Deno.test("humanBytes() writes sizes as Redis does", () => {
     [1024 ** 5 * 3, "3.00P"],
   ];
   for (const [bytes, text] of cases) assert.equal(humanBytes(bytes), text);
-});
-
-Deno.test("requestStats() gives the rate in percent, 0 before the first read", () => {
-  assert.deepEqual(requestStats(0, 0, 5), {
-    cache_hits: 0,
-    cache_misses: 0,
-    total_requests: 5,
-    hit_rate: 0,
-  });
-  assert.equal(requestStats(3, 1, 4).hit_rate, 75);
-  assert.equal(requestStats(1, 2, 3).hit_rate, 33.333);
 });
 
 Deno.test("latencyStats() has disjoint buckets that sum up to what was timed", () => {
@@ -109,6 +94,7 @@ function session(id: number, changed: Partial<Session> = {}): TestSession {
     createdAtMs: 10_000,
     lastCommandAtMs: 15_500,
     lastCommand: "get",
+    commandCount: 0,
     protocolVersion: 2,
     database: 3,
     databaseVersion: 0,

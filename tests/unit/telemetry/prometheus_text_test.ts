@@ -1,28 +1,31 @@
 // Tests of the metrics text: what it says of a snapshot, that promtool accepts it, and OpenMetrics' own rules.
 
 import assert from "node:assert/strict";
-import { collect, durationHistogram } from "../../../src/telemetry/collect.ts";
-import type { LogNumbers, MetricsSnapshot } from "../../../src/telemetry/metrics_snapshot.ts";
+import { DURATION_EDGES_S } from "../../../src/telemetry/histogram.ts";
+import { MetricSource } from "../../../src/telemetry/metric_source.ts";
+import type { Ring } from "../../../src/wal/ring.ts";
+import { toWallMs } from "../../../src/clock.ts";
 import { metricsFormat, metricsText } from "../../../src/telemetry/prometheus_text.ts";
 import { createMetricsMemory, Metrics, WorkerMetrics } from "../../../src/telemetry/metrics.ts";
 import { EnginePath } from "../../support/engine_path.ts";
 import { needs } from "../../support/needs.ts";
 
-const LOG: LogNumbers = {
-  batches: 3,
-  records: 30,
-  writtenBytes: 4096,
-  fsyncDurations: { edgesS: [0.001, 0.01], counts: [1, 2], count: 3, sumS: 0.5 },
-  unsyncedBytes: 12,
-  unsyncedAgeS: 0.25,
-  snapshotDurationS: 1.5,
-  snapshotAgeS: 60,
-  snapshotFailures: 2,
-  logFailures: 1,
-};
+function ringAt(nowMs: number): Ring {
+  const numbers: Record<string, number> = {
+    snapshots: 1,
+    snapshotAtMs: toWallMs(nowMs) - 60_000,
+    snapshotFailures: 2,
+    failures: 1,
+  };
+  const times = Float64Array.from({ length: 23 }, (_, i) => i < 3 ? 1 : 0);
+  return {
+    number: (name: string) => numbers[name] ?? 0,
+    syncTimes: () => times,
+  } as unknown as Ring;
+}
 
 /** The numbers of a server that ran some commands, with names that have to be escaped. */
-function snapshot(): MetricsSnapshot {
+function snapshot(hasWal = true): MetricSource {
   const path = new EnginePath(), { engine } = path;
   const command = (...words: string[]) =>
     `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join("")}`;
@@ -32,13 +35,11 @@ function snapshot(): MetricsSnapshot {
   path.replies(command("SET", "text", "abc"));
   path.replies(command("INCR", "text"));
   path.replies(command("GET"));
-  return {
-    ...collect(engine.services, engine.store, engine.services.startedAtMs + 5000),
-    log: LOG,
-  };
+  const { services, store } = engine, nowMs = services.startedAtMs + 5000;
+  return new MetricSource({ ...services, ring: hasWal ? ringAt(nowMs) : null }, store, nowMs);
 }
 
-Deno.test("collect() and metricsText() tell calls, look-ups and namespaces as they were", () => {
+Deno.test("metricsText() reports calls, look-ups and namespaces as they were", () => {
   const lines = metricsText(snapshot(), "prometheus").split("\n");
   const expected = [
     'mayfly_commands_total{command="get",result="ok"} 4',
@@ -56,7 +57,7 @@ Deno.test("collect() and metricsText() tell calls, look-ups and namespaces as th
     'mayfly_keys{db="0"} 2',
     'mayfly_error_replies_total{kind="ERR"} 2',
     "mayfly_uptime_seconds 5",
-    'mayfly_log_fsync_duration_seconds_bucket{le="0.01"} 2',
+    'mayfly_log_fsync_duration_seconds_bucket{le="0.000002048"} 2',
     "mayfly_snapshot_age_seconds 60",
     "mayfly_snapshot_failures_total 2",
     "mayfly_log_failures_total 1",
@@ -71,7 +72,7 @@ Deno.test("metricsText() tells how long clients compute values, and what hits ha
   const [, token] = /:([1-9]\d*)\r\n/.exec(path.replies("GETLEASE llm:1\r\n"))!;
   nowMs += 2500;
   path.replies(`SET llm:1 v LEASE ${token}\r\nGET llm:1\r\nGET llm:1\r\n`);
-  const numbers = collect(engine.services, engine.store, engine.services.startedAtMs);
+  const numbers = new MetricSource(engine.services, engine.store, engine.services.startedAtMs);
   const lines = metricsText(numbers, "prometheus").split("\n");
   for (
     const line of [
@@ -82,7 +83,7 @@ Deno.test("metricsText() tells how long clients compute values, and what hits ha
 });
 
 Deno.test("metricsText() leaves out the log's families where there is no log", () => {
-  const text = metricsText({ ...snapshot(), log: null }, "prometheus");
+  const text = metricsText(snapshot(false), "prometheus");
   assert.ok(!text.includes("mayfly_log_") && !text.includes("mayfly_snapshot_"));
 });
 
@@ -165,11 +166,12 @@ Deno.test("metricsFormat() takes OpenMetrics where a scraper names it", () => {
   }
 });
 
-Deno.test("durationHistogram() counts up to and at each edge exactly", () => {
+Deno.test("cumulativeCounts() counts up to and at each edge exactly", () => {
   const memory = createMetricsMemory(1), worker = new WorkerMetrics(memory, 0);
   for (const ns of [100, 1000, 1024, 2047, 2048, 5000, 3e9, 60e9]) worker.observe(ns, 1, 1);
-  const { edgesS, counts, count, sumS } = durationHistogram(new Metrics(memory).latency());
-  const at = (ns: number) => counts[edgesS.indexOf(ns / 1e9)];
+  const latency = new Metrics(memory).latency(), counts = latency.cumulativeCounts();
+  const { count } = latency, sumS = latency.sumNs / 1e9;
+  const at = (ns: number) => counts[DURATION_EDGES_S.indexOf(ns / 1e9)];
   assert.deepEqual([at(1024), at(2048), at(4096), at(8192), count], [2, 4, 5, 6, 8]);
   assert.ok(Math.abs(sumS - 63.00001122) < 1e-6);
 });

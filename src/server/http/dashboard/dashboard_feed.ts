@@ -2,7 +2,8 @@
 // shared memory, runs no command and so leaves no trace in the numbers that it tells. It must not know a socket.
 import { slotCount } from "../../../bytes/slots.ts";
 import { type GroupFacts, isLeading } from "../../../process/cluster_board.ts";
-import { namespaceNumbers } from "../../../telemetry/namespace_numbers.ts";
+import { MetricSource } from "../../../telemetry/metric_source.ts";
+import { dashboardValues } from "../../../telemetry/metric_table.ts";
 import type { Services } from "../../../commands/services.ts";
 import {
   mergeSlowLogs,
@@ -95,36 +96,15 @@ export class DashboardFeed {
 
   /** Totals and states of this moment; the page makes rates of the totals. */
   now(nowMs: number, notReadyReason: string | null): string {
-    const { metrics, settings, ring, cluster, searches } = this.#services;
-    const totals = this.#store.totals(), indexes = searches.numbers();
+    const { cluster } = this.#services;
     return JSON.stringify({
       atMs: nowMs,
       notReadyReason,
-      clientsMax: settings.clientsMax,
-      memory: {
-        usedBytes: totals.usedBytes,
-        indexBytes: totals.indexBytes,
-        searchBytes: indexes.reduce((sum, { bytes }) => sum + bytes, 0),
-        freeSlotBytes: totals.freeSlotBytes,
-        freePageBytes: totals.freePageBytes,
-        limitBytes: settings.maxmemoryBytes,
-        rssBytes: this.#services.residentBytes(),
-        inputBytes: metrics.counter("inputBytesNow"),
-        outputBytes: metrics.counter("outputBytesNow"),
-      },
-      workers: Array.from({ length: metrics.workerCount }, (_, worker) => ({
-        commands: metrics.counterOf("commands", worker),
-        connections: metrics.counterOf("connectionsNow", worker),
-        loopLagMsMax: metrics.counterOf("loopLagMsMaxNow", worker),
-      })),
-      shards: this.#store.shardNumbers(),
       nodes: cluster === null ? null : nodesOf(cluster.facts),
-      indexes: indexes.length === 0 ? null : indexes,
-      namespaces: namespaceNumbers(this.#services, this.#store),
-      log: ring === null ? null : {
-        unsyncedBytes: ring.number("unsyncedBytes"),
-        snapshotAtMs: ring.number("snapshots") > 0 ? ring.number("snapshotAtMs") : null,
-      },
+      indexes: null,
+      namespaces: [],
+      log: null,
+      ...dashboardValues(new MetricSource(this.#services, this.#store, nowMs)),
     });
   }
 }

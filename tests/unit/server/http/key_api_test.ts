@@ -51,7 +51,7 @@ Deno.test("the key browser pages through every type without an error reply", () 
     }
     const [{ name, pending, lag, members }] = await readGroups(api, "stream");
     assert.deepEqual([name, pending, lag, members[0].name], ["workers", 2, 248, "ann"]);
-    assert.deepEqual(http.services.metrics.errorKinds(), []);
+    assert.equal(http.services.metrics.labelled("errors").size, 0);
   }));
 
 Deno.test("the key browser saves a string only if it is unchanged, up to the longest editable one", () =>

@@ -1,0 +1,64 @@
+// The server as one report sees it. Figures that several rows share are computed once, from shared memory alone.
+import { toWallMs } from "../clock.ts";
+import { DATABASE_COUNT } from "../limits.ts";
+import type { Store } from "../store/store.ts";
+import type { LogNumber } from "../wal/log_board.ts";
+import { History, type Sample } from "./history.ts";
+import type { Counter } from "./metrics.ts";
+import type { SearchIndexNumbers, ServerFacts } from "./server_facts.ts";
+
+/** A sample is taken every second. An older one says nothing about the present. */
+const SAMPLE_AGE_MS_MAX = 3000;
+
+export interface DatabaseNumbers {
+  /** As clients know it, and as the store does. SWAPDB makes them differ. */
+  readonly number: number;
+  readonly stored: number;
+  readonly entries: number;
+  readonly expiring: number;
+}
+
+export class MetricSource {
+  #totals?: ReturnType<Store["totals"]>;
+  #rssBytes?: number;
+  #databases?: readonly DatabaseNumbers[];
+  #indexes?: readonly SearchIndexNumbers[];
+  #sample?: Sample | undefined;
+
+  constructor(readonly services: ServerFacts, readonly store: Store, readonly nowMs: number) {}
+
+  counter(name: Counter): number {
+    return this.services.metrics.counter(name);
+  }
+
+  /** Returns 0 without persistence. */
+  wal(name: LogNumber): number {
+    return this.services.ring?.number(name) ?? 0;
+  }
+
+  /** The store's counters start at the last CONFIG RESETSTAT. */
+  get totals(): ReturnType<Store["totals"]> {
+    return this.#totals ??= this.services.metrics.sinceReset(this.store.totals());
+  }
+
+  get rssBytes(): number {
+    return this.#rssBytes ??= this.services.residentBytes();
+  }
+
+  get databases(): readonly DatabaseNumbers[] {
+    return this.#databases ??= Array.from({ length: DATABASE_COUNT }, (_, number) => {
+      const stored = this.services.settings.databaseAt(number);
+      return { number, stored, ...this.store.entryCounts(stored) };
+    });
+  }
+
+  get indexes(): readonly SearchIndexNumbers[] {
+    return this.#indexes ??= this.services.searches.numbers();
+  }
+
+  /** The rates of the last full second. */
+  get lastSample(): Sample | undefined {
+    return this.#sample ??= new History(this.services.metrics.memory.history)
+      .since(toWallMs(this.nowMs) - SAMPLE_AGE_MS_MAX).at(-1);
+  }
+}

@@ -1,0 +1,117 @@
+// The metrics that workers count themselves. A row here allocates the counter and publishes it under its names.
+import { ERROR_CODE_BYTES_MAX, ERROR_CODES_MAX } from "../../limits.ts";
+import { fixed, type MetricNames, plain } from "./metric_names.ts";
+
+/**
+ * Count with `counters[COUNTER.name]++`. The workers' values are summed, or their maximum is taken if the name contains
+ * `Max`. A name that ends in `Now` is a gauge, which CONFIG RESETSTAT keeps. The default INFO section is Stats.
+ */
+// deno-fmt-ignore
+export const COUNTER_ROWS = {
+  commands: { help: "Commands processed, including those in transactions and scripts.",
+    info: "total_commands_processed", stats: "total_requests", history: "commandsPerS" },
+  batches: { help: "Batches of commands that arrived together.",
+    info: "avg_pipeline_length_cnt", prometheus: "mayfly_batches_total" },
+  batchedCommands: { info: "avg_pipeline_length_sum" },
+  hits: { help: "Lookups that found their key.",
+    info: "keyspace_hits", stats: "cache_hits", prometheus: "mayfly_keyspace_hits_total", history: "hitsPerS" },
+  misses: { help: "Lookups that did not find their key.",
+    info: "keyspace_misses", stats: "cache_misses", prometheus: "mayfly_keyspace_misses_total", history: "missesPerS" },
+  errors: { info: "total_error_replies", history: "errorsPerS" },
+  bytesIn: { help: "Bytes received from clients.",
+    info: "total_net_input_bytes", prometheus: "mayfly_network_received_bytes_total", history: "bytesInPerS" },
+  bytesOut: { help: "Bytes sent to clients.",
+    info: "total_net_output_bytes", prometheus: "mayfly_network_sent_bytes_total", history: "bytesOutPerS" },
+  socketReads: { info: "total_reads_processed" },
+  socketWrites: { info: "total_writes_processed" },
+
+  connectionsNow: {},
+  connectionsAccepted: { help: "Connections accepted.",
+    info: "total_connections_received", prometheus: "mayfly_connections_accepted_total" },
+  connectionsRejected: { help: "Connections rejected.",
+    info: "rejected_connections", prometheus: "mayfly_connections_rejected_total" },
+  connectionsDroppedSlow: { help: "Connections that the server closed.", info: "client_output_buffer_limit_disconnections",
+    prometheus: "mayfly_connections_dropped_total", labels: { reason: "slow" } },
+  connectionsDroppedIdle: { info: "client_idle_disconnections",
+    prometheus: "mayfly_connections_dropped_total", labels: { reason: "idle" } },
+  connectionsDroppedLarge: { info: "client_query_buffer_limit_disconnections",
+    prometheus: "mayfly_connections_dropped_total", labels: { reason: "large_request" } },
+  clientsWaitingNow: { section: "Clients", info: "blocked_clients" },
+  clientsSubscribedNow: { section: "Clients", info: "pubsub_clients" },
+  clientsWatchingNow: { section: "Clients", info: "watching_clients" },
+  inputBytesNow: { help: "Memory of client buffers.", section: "Clients", info: "clients_query_buffer_bytes",
+    prometheus: "mayfly_buffer_bytes", labels: { direction: "in" }, dashboard: "memory.inputBytes" },
+  outputBytesNow: { section: "Clients", info: "clients_output_buffer_bytes",
+    prometheus: "mayfly_buffer_bytes", labels: { direction: "out" }, dashboard: "memory.outputBytes" },
+
+  protocolErrors: { help: "Protocol errors.", info: "protocol_errors", prometheus: "mayfly_protocol_errors_total" },
+  outOfMemory: { help: "Writes rejected with OOM.",
+    info: "out_of_memory_replies", stats: "out_of_memory_replies", prometheus: "mayfly_out_of_memory_replies_total" },
+  handlerExceptions: { help: "Commands that failed with an internal error. Each is a bug, and the server log has its stack.",
+    info: "handler_exceptions", stats: "handler_exceptions", prometheus: "mayfly_handler_exceptions_total" },
+  passwordFailures: { help: "Failed authentications, over all protocols.",
+    info: "acl_access_denied_auth", stats: "password_failures", prometheus: "mayfly_password_failures_total" },
+  commandsDenied: { info: "acl_access_denied_cmd" },
+  keysDenied: { info: "acl_access_denied_key" },
+  channelsDenied: { info: "acl_access_denied_channel" },
+
+  writeGroups: { help: "Groups of writes that shared one lock acquisition.",
+    info: "write_groups", prometheus: "mayfly_write_groups_total" },
+  writesGrouped: { help: "Writes that shared a lock acquisition.",
+    info: "writes_grouped", prometheus: "mayfly_grouped_writes_total" },
+  readRetries: { help: "Lock-free reads that were retried.", info: "read_retries", stats: "read_retries" },
+  readLocks: { help: "Reads that took the lock after retrying.", info: "read_locks", stats: "read_locks" },
+
+  slowCommands: { help: "Commands added to the slow log.",
+    info: { slow_commands: plain, slowlog_commands_count: plain }, prometheus: "mayfly_slow_commands_total" },
+  slowCommandMs: { info: { slowlog_commands_time_ms_sum: fixed(2) } },
+  slowCommandMsMax: { info: { slowlog_commands_time_ms_max: fixed(2) } },
+  monitorLinesLeftOut: { help: "Lines that MONITOR dropped.",
+    info: "monitor_lines_left_out", prometheus: "mayfly_monitor_lines_left_out_total" },
+  loopLagMs: {},
+  loopLagSamples: {},
+  loopLagMsMaxNow: { help: "Highest event loop lag of any worker in the last second.",
+    info: { event_loop_lag_ms_max: fixed(3) }, history: "loopLagMsMax" },
+
+  expirySweepMs: { help: "Time spent on active expiry.",
+    info: { expire_cycle_cpu_milliseconds: Math.round }, prometheus: "mayfly_expiry_sweep_seconds_total", unit: "ms" },
+  expirySlicesCut: { help: "Active expiry cycles that reached their time limit.",
+    info: "expired_time_cap_reached_count", prometheus: "mayfly_expiry_slices_cut_total" },
+  expiryLateMsMaxNow: {},
+
+  messagesPublished: { help: "Published messages.",
+    info: "messages_published", prometheus: "mayfly_messages_published_total", history: "messagesPerS" },
+  messagesDelivered: { help: "Messages delivered, counted per subscriber.",
+    info: "messages_delivered", prometheus: "mayfly_messages_delivered_total", history: "deliveredPerS" },
+  messagesLeftOut: { help: "Keyspace notifications that were dropped.", info: "keyspace_events_left_out" },
+} as const satisfies Record<string, MetricNames>;
+
+/** Counters that are kept separately for each value of a label that is only known at run time. */
+export interface LabelledRows<Name extends string = string> {
+  readonly label: string;
+  /** Each worker keeps this many values. It counts further ones under `OTHER`. */
+  readonly valuesMax: number;
+  readonly valueBytesMax: number;
+  /** Values that always have room. */
+  readonly reserved?: readonly string[];
+  readonly section: string;
+  /** The name of a value's INFO line. */
+  readonly line: (value: string, index: number) => string;
+  /** The field that holds the quoted value, if the line's name does not. */
+  readonly valueField?: string;
+  readonly counters: Readonly<Record<Name, MetricNames>>;
+}
+
+/** Count with `metrics.labelled.name.add(value, counter)`. */
+// deno-fmt-ignore
+export const LABELLED_ROWS = {
+  errors: {
+    label: "kind", valuesMax: ERROR_CODES_MAX, valueBytesMax: ERROR_CODE_BYTES_MAX,
+    reserved: ["ERR", "WRONGTYPE", "OOM", "NOAUTH", "WRONGPASS", "NOPERM", "LOADING", "NOPROTO", "BUSYKEY", "MISCONF",
+      "EXECABORT", "NOSCRIPT", "MOVED", "READONLY", "CLUSTERDOWN", "TRYAGAIN", "CROSSSLOT"],
+    section: "Errorstats", line: (code) => `errorstat_${code}`,
+    counters: {
+      count: { help: "Error replies by error code.", info: "count", prometheus: "mayfly_error_replies_total" },
+    },
+  },
+} as const satisfies Record<string, LabelledRows>;
