@@ -1,6 +1,6 @@
 // The version of this build, the only place that states it; it imports nothing.
 
-export const VERSION = "0.1.0";
+export const VERSION = "0.2.0";
 
 /** The default of `--redis-version`. Client libraries choose their commands by it. */
 export const REDIS_VERSION = "8.4.0";

@@ -51,7 +51,7 @@ export type IndexField = TextField | TagField | NumericField | VectorField;
 export interface IndexDefinition {
   /** Random, so that a later index with the same name is a different one. */
   readonly id: number;
-  /** Missing in indexes of release 0.1, which keep their behaviour: see `isLegacy()`. */
+  /** Missing in indexes of the first release, which keep their behaviour: see `isLegacy()`. */
   readonly version?: 2;
   readonly isJson?: boolean;
   readonly prefixes: readonly string[];

@@ -1,6 +1,7 @@
 // suite: long
 // The tools on a real cluster of several groups: export, import, backup, restore and resharding.
 import assert from "node:assert/strict";
+import { VERSION } from "../../src/version.ts";
 import { wholeState } from "../support/data_directory.ts";
 import { needs } from "../support/needs.ts";
 import { ask, fill, groupsOf, NodeGroup, until, untilReply } from "../support/node_group.ts";
@@ -90,7 +91,9 @@ Deno.test("the tools cover a whole cluster", needs("nats-server", "redis-server"
   await test.step("cancel withdraws a migration that cannot finish", async () => {
     const [, owned] = (await ask(first, "CLUSTER", "SLOTSTATES") as string[][])[0];
     assert.equal(await ask(first, "CLUSTER", "GIVE", "9", owned.split(" ")[0]), "+OK");
-    assert.match(await tool(second, "cluster", "status"), /migrating \d+ slots? to group 9/);
+    const status = await tool(second, "cluster", "status");
+    assert.match(status, /migrating \d+ slots? to group 9/);
+    assert.ok(status.includes(`:${first.port}  primary  version ${VERSION}\n`), status);
     assert.doesNotMatch(await tool(second, "cluster", "cancel"), /to group 9/);
   });
 

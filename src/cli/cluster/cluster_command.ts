@@ -12,8 +12,8 @@ import { askOnce } from "../client/connection.ts";
 import type { ToolOutput } from "../tool_failure.ts";
 import { backUp } from "./backup.ts";
 import { cancelMigrations, reshard } from "./resharding.ts";
+import { clusterStatus } from "./status.ts";
 import { dropStrayKeys } from "./stray_keys.ts";
-import { Topology } from "./topology.ts";
 
 /** The command with its subcommands. */
 export function clusterCommand(output: ToolOutput): Command {
@@ -25,9 +25,9 @@ export function clusterCommand(output: ToolOutput): Command {
     return command;
   };
   const number = wholeNumber(1, GROUPS_MAX);
-  add("status", "Show the shard groups, their nodes, slots and migrations")
+  add("status", "Show the shard groups, their nodes and versions, slots and migrations")
     .action(async (options: ClientOptions) =>
-      output.print(await (await Topology.read(endpointOf(options))).describe())
+      output.print(await clusterStatus(endpointOf(options)))
     );
   add("add-group", "Migrate a share of the slots to new shard groups, whose nodes must be running")
     .argument(

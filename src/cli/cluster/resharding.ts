@@ -4,6 +4,7 @@ import { planMoves, type PlannedMove } from "../../cluster/migration/rebalance_p
 import { counted } from "../../config/counted.ts";
 import type { Endpoint } from "../client/connection.ts";
 import type { ToolOutput } from "../tool_failure.ts";
+import { clusterStatus } from "./status.ts";
 import { countStrayKeys } from "./stray_keys.ts";
 import { pause, Topology } from "./topology.ts";
 
@@ -44,13 +45,13 @@ export async function reshard(
       throw new Error(`group ${removed} still has slots: run the command again`);
     }
   }
-  output.print(`${totalOf(moves)} slots have moved\n${await topology.describe()}`);
+  output.print(`${totalOf(moves)} slots have moved\n${await clusterStatus(seed)}`);
 }
 
 export async function cancelMigrations(seed: Endpoint, output: ToolOutput): Promise<void> {
   const topology = await Topology.settled(seed);
   await stopMigrations(topology, []);
-  output.print(`no slots are migrating\n${await (await Topology.read(seed)).describe()}`);
+  output.print(`no slots are migrating\n${await clusterStatus(seed)}`);
 }
 
 /** Cancels all migrations, and returns each slot's owner according to the primaries themselves. */

@@ -8,7 +8,7 @@ export const POLL_MS = 100;
 /** A new group, or one that has lost its primary, has one within this time. */
 const SETTLE_MS_MAX = 15_000;
 
-interface NodeLine {
+export interface NodeLine {
   readonly host: string;
   readonly port: number;
   readonly isPrimary: boolean;
@@ -89,26 +89,6 @@ export class Topology {
       if (!(error instanceof ErrorReply && /unknown subcommand/.test(error.reason))) throw error;
       throw new Error(`the primary of group ${group} runs an older version: upgrade it first`);
     }
-  }
-
-  /** For `mayfly cluster status`. */
-  async describe(): Promise<string> {
-    const lines: string[] = [];
-    for (const { group, slots, nodes } of this.groups) {
-      const count = slotCount(slots);
-      lines.push(`group ${group}: ${count} slots, ${(100 * count / SLOTS).toFixed(1)} %`);
-      for (const { host, port, isPrimary, health } of nodes) {
-        const role = isPrimary ? "primary" : "replica";
-        lines.push(`  ${host}:${port}  ${role}${health === "online" ? "" : `, ${health}`}`);
-      }
-      // The status must be available even if a primary is not.
-      const leaving = (await this.slotStatesOf(group).catch(() => [])).filter((each) => each.group);
-      for (const [to, states] of Map.groupBy(leaving, (each) => each.group)) {
-        const count = slotCount(states.flatMap(({ slots }) => parseRanges(slots)));
-        lines.push(`  migrating ${counted(count, "slot")} to group ${to}`);
-      }
-    }
-    return lines.map((line) => `${line}\n`).join("");
   }
 
   #findPrimary(number: number): NodeLine | undefined {

@@ -58,7 +58,7 @@ export class GroupStreams {
     );
   }
 
-  /** Whether release 0.1.0 created the shard group. */
+  /** Whether the first release created the shard group. */
   get isLegacy(): boolean {
     return this.#logStream.isLegacy;
   }

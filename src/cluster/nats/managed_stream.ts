@@ -9,7 +9,7 @@ import {
 import { CODE, hasCode, type JetStream, type StreamNames } from "./jetstream_api.ts";
 
 export const REPLICAS = 3;
-/** Streams that release 0.1.0 created have no description. */
+/** Streams that the first release created have no description. */
 const DESCRIPTION = "mayfly shard group, format 2";
 /** JetStream's status for a temporary condition, such as an election. */
 const UNAVAILABLE = 503;
@@ -18,7 +18,7 @@ const UNAVAILABLE = 503;
 export class StreamRejected extends Error {}
 
 export class ManagedStream {
-  /** Whether release 0.1.0 created the stream. This is kept if it has to be created again. */
+  /** Whether the first release created the stream. This is kept if it has to be created again. */
   isLegacy = false;
   readonly #jetStream: JetStream;
   readonly #names: StreamNames;

@@ -55,7 +55,7 @@ export function groupName(number: number): string {
 
 export function consumerRow(group: number, consumer: Consumer): StreamRow {
   const { number, seenAtMs, activeAtMs, name } = consumer;
-  // In the row's name, where 0.1.0 ignores it.
+  // In the row's name, where the first release ignores it.
   const active = activeAtMs === NEVER_ACTIVE ? -1 : toWallMs(activeAtMs);
   return row(`${consumerName(group, number)} ${active}`, `${toWallMs(seenAtMs)} `, name);
 }

@@ -1,6 +1,54 @@
-// What `mayfly cluster` says while slots move.
+// The output of `mayfly cluster`.
 import assert from "node:assert/strict";
 import { progressText } from "../../../src/cli/cluster/resharding.ts";
+import type { Endpoint, Reply } from "../../../src/cli/client/connection.ts";
+import { clusterStatus } from "../../../src/cli/cluster/status.ts";
+
+function encoded(reply: Reply): string {
+  if (typeof reply === "number") return `:${reply}\r\n`;
+  if (typeof reply !== "string") return `*${reply!.length}\r\n${reply!.map(encoded).join("")}`;
+  return reply.startsWith("-") ? `${reply}\r\n` : `$${reply.length}\r\n${reply}\r\n`;
+}
+
+Deno.test("clusterStatus() shows the version of each node, also of older and unreachable ones", async () => {
+  const infos = [
+    "redis_version:8.4.0\r\nmayfly_version:0.2.0\r\n",
+    "redis_version:8.4.0\r\nmayfly_version:0.1.0\r\n",
+    "redis_version:7.2.4\r\nmayfly_version:0.1.0\r\n",
+    "-NOPERM no INFO",
+    null,
+  ];
+  const nodes = infos.map((info, port) => [
+    ...["ip", "node", "port", port],
+    ...["role", port === 0 ? "master" : "replica", "health", info === null ? "failed" : "online"],
+  ]);
+  const at = (_host: string, port: number): Endpoint => ({
+    name: `${port}`,
+    login: null,
+    at,
+    open() {
+      if (infos[port] === null) return Promise.reject(new Error("Connection refused"));
+      let request = "";
+      return Promise.resolve({
+        write: (bytes) => Promise.resolve((request = new TextDecoder().decode(bytes)).length),
+        read(into) {
+          const groups = [["group", 1, "slots", "0-16383", "nodes", nodes]];
+          const reply = /INFO/.test(request) ? infos[port] : /GROUPS/.test(request) ? groups : [];
+          return Promise.resolve(new TextEncoder().encodeInto(encoded(reply), into).written);
+        },
+        close() {},
+      });
+    },
+  });
+  assert.deepEqual((await clusterStatus(at("node", 0))).trimEnd().split("\n"), [
+    "group 1: 16384 slots, 100.0 %",
+    "  node:0  primary  version 0.2.0",
+    "  node:1  replica  version 0.1.0 (redis_version 8.4.0)",
+    "  node:2  replica  version 0.1.0 (redis_version 7.2.4)",
+    "  node:3  replica  version unknown",
+    "  node:4  replica, failed  version unknown",
+  ]);
+});
 
 Deno.test("progressText() draws a bar, and points to the logs once the migration stalls", () => {
   assert.equal(progressText(100, 5461, 19_000), "[------------------------] 100 of 5461 slots");

@@ -1,0 +1,56 @@
+// The text of `mayfly cluster status`.
+import { parseRanges, slotCount, SLOTS } from "../../bytes/slots.ts";
+import { counted } from "../../config/counted.ts";
+import { Connection, type Endpoint, withTimeout } from "../client/connection.ts";
+import { type GroupLine, type NodeLine, Topology } from "./topology.ts";
+
+/** The status must be available even if a node hangs. */
+const VERSION_MS_MAX = 2000;
+/** Several releases report this version. Their `redis_version` tells them apart. */
+const AMBIGUOUS_VERSION = "0.1.0";
+
+export async function clusterStatus(seed: Endpoint): Promise<string> {
+  const topology = await Topology.read(seed);
+  const groups = await Promise.all(topology.groups.map((group) => groupLines(topology, group)));
+  return groups.flat().map((line) => `${line}\n`).join("");
+}
+
+async function groupLines(
+  topology: Topology,
+  { group, slots, nodes }: GroupLine,
+): Promise<string[]> {
+  const count = slotCount(slots);
+  const lines = [
+    `group ${group}: ${count} slots, ${(100 * count / SLOTS).toFixed(1)} %`,
+    ...await Promise.all(nodes.map((node) => nodeLine(topology.seed, node))),
+  ];
+  const leaving = (await topology.slotStatesOf(group).catch(() => [])).filter((each) => each.group);
+  for (const [to, states] of Map.groupBy(leaving, (each) => each.group)) {
+    const count = slotCount(states.flatMap(({ slots }) => parseRanges(slots)));
+    lines.push(`  migrating ${counted(count, "slot")} to group ${to}`);
+  }
+  return lines;
+}
+
+async function nodeLine(
+  seed: Endpoint,
+  { host, port, isPrimary, health }: NodeLine,
+): Promise<string> {
+  const role = `${isPrimary ? "primary" : "replica"}${health === "online" ? "" : `, ${health}`}`;
+  return `  ${host}:${port}  ${role}  version ${await versionOf(seed.at!(host, port))}`;
+}
+
+/** Asks the node itself, because the heartbeats of older releases carry no version. */
+async function versionOf(node: Endpoint): Promise<string> {
+  using connection = new Connection(node);
+  const info = await withTimeout(connection, VERSION_MS_MAX, async () => {
+    await connection.open();
+    return String(await connection.ask(["INFO", "server"]));
+  }).catch(() => "");
+  const field = (name: string) =>
+    new RegExp(`^${name}:([\\w.+-]+)`, "m").exec(info)?.[1] ?? "unknown";
+  const version = field("mayfly_version");
+  return version === AMBIGUOUS_VERSION
+    ? `${version} (redis_version ${field("redis_version")})`
+    : version;
+}
