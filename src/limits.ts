@@ -248,8 +248,11 @@ export const TRACKED_READS_PER_LOOK = 64;
 export const TRACKED_KEYS_PER_ROUND = 128;
 /** Names of channels that anybody listens to, and as much for patterns; past it SUBSCRIBE is refused. */
 export const CHANNEL_NAMES_BYTES_MAX = 67_108_864;
-/** The longest message to a worker, as Redis bounds a string. */
-export const MESSAGE_BYTES_MAX = 536_870_912;
+/**
+ * The copies that a worker makes of the messages that arrive together: one for each matching
+ * pattern and protocol.
+ */
+export const DELIVERY_BYTES_MAX = 268_435_456;
 /** A frame's payload, but for a single group that is longer: a tear costs no more than this. */
 export const FRAME_PAYLOAD_BYTES_MAX = 1_048_576;
 /** A segment is ended at this size. */
@@ -388,6 +391,44 @@ export const QUEUED_BYTES_PER_COMMAND = 64;
 export const QUEUED_BYTES_PER_ARGUMENT = 16;
 /** Keys that one client may watch: EXEC looks at all of them with their shards locked, 5 ms for so many. */
 export const WATCHED_KEYS_MAX = 65_536;
+/** The heap that a watched key takes in addition to its name. */
+export const WATCH_BYTES = 640;
+/**
+ * A worker's clients may hold this much in watched keys, and as much in subscriptions and in the
+ * keys that they are blocked on, or the worker's share of a quarter of `maxmemory` if that is more.
+ */
+export const CLIENT_STATE_BYTES_MIN = 134_217_728;
+/** A client's name, or its library's name or version. The slow log and ACL LOG keep copies. */
+export const CLIENT_NAME_BYTES_MAX = 4096;
+/** The distinct keys with a value that SUNION, ZINTER and the other set operations read. */
+export const SOURCE_KEYS_MAX = 262_144;
+/**
+ * What ZUNION and BITOP read again because keys are repeated. Each takes a few seconds, and a
+ * worker that does not yield for 30 counts as dead.
+ */
+export const REPEATED_MEMBERS_MAX = 20_000_000;
+export const REPEATED_BYTES_MAX = 2 ** 32;
+/** The part of an argument that an error quotes. */
+export const QUOTED_ARGUMENT_BYTES_MAX = 1024;
+/**
+ * The rules of one ACL SETUSER, and the selectors of one user. Each worker keeps objects for them.
+ */
+export const ACL_RULES_BYTES_MAX = 4_194_304;
+export const ACL_SELECTORS_MAX = 1000;
+/**
+ * The elements of one listpack, ziplist or intset in a DUMP payload, each of which becomes an
+ * object. Redis writes hundreds.
+ */
+export const PACKED_ELEMENTS_MAX = 524_288;
+/** The payload of FUNCTION RESTORE. Its size is that of the table of libraries. */
+export const RESTORED_LIBRARIES_MAX = 65_536;
+export const RESTORED_LIBRARIES_BYTES_MAX = 67_108_864;
+/** The first line of a script or library, which is split into words. */
+export const SHEBANG_BYTES_MAX = 65_536;
+/** The text of one `redis.log()`, which waits in a queue for the main thread. */
+export const SCRIPT_LOG_BYTES_MAX = 16_384;
+/** The sources of the scripts that a worker keeps compiled. */
+export const SCRIPTS_COMPILED_BYTES_MAX = 16_777_216;
 /** Log space that EXEC waits for before its locks where commands may store more than they bring; what lacks, it gets at once or not. */
 export const GROWTH_LOG_BYTES = 1_048_576;
 /** A wrong password's answer waits at least, and at most, so long; a worker answers so many of them a second. */
@@ -525,6 +566,11 @@ export const DEAD_MS = 5000;
 export const FORGET_MS = 600_000;
 /** SORT copies what it sorts: so much at most, of elements and of what BY and GET name, each. */
 export const SORTED_BYTES_MAX = 2 ** 30 - 1;
+/**
+ * BY and GET can repeat a value any number of times. They may copy `maxmemory`, or this much if
+ * that is more.
+ */
+export const SORTED_VALUES_BYTES_MIN = 268_435_456;
 
 // ---- JSON and search ----------------------------------------------------------------------------------
 
@@ -537,6 +583,14 @@ export const JSON_PATH_STEPS_MAX = 10_000_000;
 export const JSON_PATH_MATCHES_MAX = 1_000_000;
 /** Compiling a regular expression cannot be interrupted. */
 export const JSON_PATTERN_LENGTH_MAX = 1000;
+/** Its instructions, with counted repetitions written out. Each takes about 200 bytes. */
+export const JSON_PATTERN_SIZE_MAX = 20_000;
+/** A worker's compiled patterns, with the automata that they build while matching. */
+export const JSON_PATTERN_CACHE_BYTES = 16_777_216;
+/** All distinct paths of one command. A parsed path takes up to 60 bytes per character. */
+export const JSON_PATHS_LENGTH_MAX = 1_048_576;
+/** The steps of all paths of one command. */
+export const JSON_COMMAND_STEPS_MAX = 100_000_000;
 /** Each has a slot in shared memory, and every write is compared with the prefixes of all. */
 export const SEARCH_INDEXES_MAX = 128;
 /** The characters of one document that an index takes. They are split into words while the shard is locked. */

@@ -1,19 +1,17 @@
 // Lossless UTF-8 decoding. Each invalid byte becomes a lone surrogate from U+DC80 to U+DCFF, which
 // is encoded as the same byte again, like Python's `surrogateescape`.
 
-import { joinBytes } from "./piecewise_bytes.ts";
-
 const SURROGATE_BASE = 0xdc00;
 const REPLACEMENT = "\ufffd";
-/** With the "u" flag, this does not match the second half of a surrogate pair. */
-const ESCAPED_BYTES = /([\uDC80-\uDCFF]+)/u;
+/** Parts are joined in batches, because binary data has one for almost every byte. */
+const PARTS_MAX = 4096;
 
 /** Decodes any bytes, so that `encodeLossless()` returns exactly the same bytes. */
 export function decodeLossless(bytes: Uint8Array): string {
   const text = decoder.decode(bytes);
   if (!text.includes(REPLACEMENT)) return text;
   const parts: string[] = [];
-  let from = 0;
+  let from = 0, done = "";
   for (let at = 0; at < bytes.length;) {
     const length = characterBytes(bytes, at);
     if (length > 0) {
@@ -23,20 +21,28 @@ export function decodeLossless(bytes: Uint8Array): string {
     if (at > from) parts.push(decoder.decode(bytes.subarray(from, at)));
     parts.push(String.fromCharCode(SURROGATE_BASE + bytes[at]));
     from = ++at;
+    if (parts.length >= PARTS_MAX) done += parts.splice(0).join("");
   }
   parts.push(decoder.decode(bytes.subarray(from)));
-  return parts.join("");
+  return done + parts.join("");
 }
 
 export function encodeLossless(text: string): Uint8Array<ArrayBuffer> {
   if (text.isWellFormed()) return encoder.encode(text);
-  // The odd-numbered parts are the captured runs of lone surrogates.
-  const parts = text.split(ESCAPED_BYTES).map((part, i) =>
-    i % 2 === 0
-      ? encoder.encode(part)
-      : Uint8Array.from(part, (surrogate) => surrogate.charCodeAt(0) & 255)
-  );
-  return joinBytes(parts);
+  // An escaped byte has become the three bytes of U+FFFD, so the result is compacted in place.
+  const bytes = encoder.encode(text);
+  let from = 0, to = 0;
+  for (const character of text) {
+    const code = character.codePointAt(0)!;
+    if (code >= SURROGATE_BASE + 0x80 && code <= SURROGATE_BASE + 0xff) {
+      bytes[to++] = code - SURROGATE_BASE;
+      from += 3;
+      continue;
+    }
+    const end = from + (code < 0x80 ? 1 : code < 0x800 ? 2 : code < 0x10000 ? 3 : 4);
+    while (from < end) bytes[to++] = bytes[from++];
+  }
+  return bytes.slice(0, to);
 }
 
 /** Returns the length of the UTF-8 sequence at `at`, or 0 if it is invalid. */

@@ -3,6 +3,7 @@
 
 import { type Config } from "./config.ts";
 import {
+  CLIENT_STATE_BYTES_MIN,
   DATABASE_COUNT,
   GATHERED_VALUE_BYTES_MIN,
   SCRIPT_MEMORY_BYTES_MAX,
@@ -186,6 +187,14 @@ export class Settings {
     return clientOutputBytesMax < CLIENT_OUTPUT_BYTES_DEFAULT
       ? clientOutputBytesMax
       : Math.max(clientOutputBytesMax, Math.floor(this.maxmemoryBytes / 2));
+  }
+
+  /**
+   * What one worker's clients may hold in watched keys, and again in subscriptions and in keys that
+   * they block on.
+   */
+  clientStateBytesMax(workerCount: number): number {
+    return Math.max(CLIENT_STATE_BYTES_MIN, Math.floor(this.maxmemoryBytes / workerCount / 4));
   }
 
   /** The longest value that one of so many workers gathers outside the store. */

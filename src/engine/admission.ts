@@ -338,11 +338,11 @@ export class Admission {
     const c = this.#context, container = COMMANDS.resolve(c.batch, c.first, 1);
     if (container?.isProtected && !this.#isDebugEnabled()) return errors.DEBUG_REFUSED;
     if (container !== null) {
-      return errors.unknownSubcommand(c.argText(1), container.name.toUpperCase());
+      return errors.unknownSubcommand(c.argExcerpt(1), container.name.toUpperCase());
     }
     const args: string[] = [];
-    for (let i = 1; i < Math.min(c.argCount, QUOTED_ARGUMENTS_MAX); i++) args.push(c.argText(i));
-    return errors.unknownCommand(c.argText(0), args);
+    for (let i = 1; i < Math.min(c.argCount, QUOTED_ARGUMENTS_MAX); i++) args.push(c.argExcerpt(i));
+    return errors.unknownCommand(c.argExcerpt(0), args);
   }
 }
 

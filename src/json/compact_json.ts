@@ -3,9 +3,13 @@
 import { JSON_DEPTH_MAX, jsonFault } from "../bytes/json_syntax.ts";
 import { joinBytes } from "../bytes/piecewise_bytes.ts";
 import { JsonError, JsonNode, quotedName, skipString } from "./json_node.ts";
+import { JsonOutput } from "./json_output.ts";
+import { MemberIndex } from "./member_index.ts";
 
 const QUOTE = 34, COLON = 58, BACKSLASH = 92, OPEN_OBJECT = 123, CLOSE_OBJECT = 125;
 const SLASH = 47, LETTER_U = 117;
+/** An object with more members is searched for duplicates afterwards, which takes less memory. */
+const HASHED_NAMES_MAX = 16_384;
 const encoder = new TextEncoder(), decoder = new TextDecoder();
 
 export class CompactJson {
@@ -42,9 +46,10 @@ export function compactJson(input: Uint8Array): CompactJson {
     }
     at++;
     if (byte <= 32) continue;
-    if (byte === COLON) {
+    if (byte === COLON && !mayHaveDuplicates) {
       const seen = names[names.length - 1] ??= new Set(), { size } = seen;
-      if (seen.add(hashOf(output, nameStart, length)).size === size) mayHaveDuplicates = true;
+      seen.add(hashOf(output, nameStart, length));
+      mayHaveDuplicates = seen.size === size || size === HASHED_NAMES_MAX;
     } else if ((byte | 32) === OPEN_OBJECT) depthMax = Math.max(depthMax, names.push(null));
     else if ((byte | 32) === CLOSE_OBJECT) names.pop();
     output[length++] = byte;
@@ -53,16 +58,30 @@ export function compactJson(input: Uint8Array): CompactJson {
   return new CompactJson(mayHaveDuplicates ? rebuild(JsonNode.root(bytes)) : bytes, depthMax);
 }
 
-/** Writes a value again with each name once: at its first position, with its last value. `map` may replace values. */
-export function rebuild(node: JsonNode, map?: (node: JsonNode) => Uint8Array | null): Uint8Array {
-  const mapped = map?.(node) ?? null;
-  if (mapped !== null) return mapped;
-  if (node.isArray) return arrayOf(node.children().map((child) => rebuild(child, map)));
-  if (!node.isObject) return node.bytes;
-  return objectOf(new Map(node.children().map((child) => [child.name, rebuild(child, map)])));
+/** Writes a replacement for a value and returns true, or returns false to keep the value. */
+export type Replacer = (node: JsonNode, output: JsonOutput) => boolean;
+
+/** Writes a value again with each name once: at its first position, with its last value. */
+export function rebuild(root: JsonNode, replace?: Replacer): Uint8Array {
+  const output = new JsonOutput(root.end - root.start);
+  const write = (node: JsonNode): void => {
+    if (replace?.(node, output)) return;
+    if (!node.isArray && !node.isObject) return output.value(node);
+    const members = node.isObject ? new MemberIndex(node) : null;
+    output.ascii(members === null ? "[" : "{");
+    for (let child = node.firstChild; child !== null; child = child.nextSibling) {
+      if (members?.wasFound(child)) continue;
+      if (members === null) output.separate();
+      else output.name(child);
+      write(members?.find(child) ?? child);
+    }
+    output.ascii(members === null ? "]" : "}");
+  };
+  write(root);
+  return output.bytes;
 }
 
-const [LEFT_BRACKET, RIGHT_BRACKET, LEFT_BRACE, RIGHT_BRACE, SEPARATOR, NAME_END] = [..."[]{},:"]
+const [LEFT_BRACKET, RIGHT_BRACKET, SEPARATOR, NAME_END] = [..."[],:"]
   .map((char) => encoder.encode(char));
 
 export function listOf(values: readonly Uint8Array[]): Uint8Array {
@@ -75,11 +94,6 @@ export function arrayOf(values: readonly Uint8Array[]): Uint8Array {
 
 export function memberOf(name: string, value: Uint8Array): Uint8Array {
   return joinBytes([quotedName(name), NAME_END, value]);
-}
-
-export function objectOf(members: ReadonlyMap<string, Uint8Array>): Uint8Array {
-  const list = listOf([...members].map(([name, value]) => memberOf(name, value)));
-  return joinBytes([LEFT_BRACE, list, RIGHT_BRACE]);
 }
 
 /** Returns the new length of the output. A string never grows. */

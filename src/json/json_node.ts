@@ -8,6 +8,8 @@ const QUOTE = 34, COMMA = 44, POINT = 46, BACKSLASH = 92, LETTER_E = 101;
 const OPEN_ARRAY = 91, CLOSE_ARRAY = 93, OPEN_OBJECT = 123, CLOSE_OBJECT = 125;
 /** Digits that a float64 always holds exactly. */
 const EXACT_DIGITS = 15;
+/** Up to this length a loop is faster than the decoder. */
+const SHORT_NUMBER_BYTES = 12;
 /** Longer arrays and objects are skipped with SIMD instructions, which cost a copy and a call. */
 const SHORT_CONTAINER_BYTES = 512;
 const encoder = new TextEncoder(), decoder = new TextDecoder("utf-8", { ignoreBOM: true });
@@ -75,9 +77,10 @@ export class JsonNode {
   }
 
   get integer(): bigint | null {
-    const { bytes } = this;
-    if (bytes.length > 20 || bytes.some((byte) => byte === POINT || (byte | 32) === LETTER_E)) {
-      return null;
+    const { text, start, end } = this;
+    if (end - start > 20) return null;
+    for (let at = start; at < end; at++) {
+      if (text[at] === POINT || (text[at] | 32) === LETTER_E) return null;
     }
     const value = BigInt(this.source);
     return BigInt.asIntN(64, value) === value || BigInt.asUintN(64, value) === value ? value : null;
@@ -90,7 +93,11 @@ export class JsonNode {
 
   /** The value as JSON text. */
   get source(): string {
-    return decoder.decode(this.bytes);
+    const { text, start, end } = this;
+    if (!this.isNumber || end - start > SHORT_NUMBER_BYTES) return decoder.decode(this.bytes);
+    let source = "";
+    for (let at = start; at < end; at++) source += String.fromCharCode(text[at]);
+    return source;
   }
 
   get string(): string {
@@ -99,7 +106,12 @@ export class JsonNode {
 
   /** Its name, if it is a member of an object. */
   get name(): string {
-    return stringAt(this.text, this.memberStart, skipString(this.text, this.memberStart));
+    return stringAt(this.text, this.memberStart, this.nameEnd);
+  }
+
+  /** The offset after the closing quote of its name. */
+  get nameEnd(): number {
+    return skipString(this.text, this.memberStart);
   }
 
   /** The number of members or elements. */
@@ -109,15 +121,27 @@ export class JsonNode {
     return count;
   }
 
-  /** The members or elements. A scalar has none. */
-  children(): JsonNode[] {
-    const { text } = this, children: JsonNode[] = [];
-    for (let at = this.#first(); at >= 0;) {
-      const child = new JsonNode(text, this.#valueOf(at), at, this);
-      children.push(child);
-      at = afterComma(text, child.end);
-    }
-    return children;
+  /** The first member or element. A scalar has none. */
+  get firstChild(): JsonNode | null {
+    const at = this.#first();
+    return at < 0 ? null : this.childAt(at);
+  }
+
+  get nextSibling(): JsonNode | null {
+    const at = afterComma(this.text, this.end);
+    return at < 0 ? null : this.parent!.childAt(at);
+  }
+
+  /**
+   * The members or elements, one at a time: the nodes of a large container would exhaust the heap.
+   */
+  *children(): Generator<JsonNode, void> {
+    for (let child = this.firstChild; child !== null; child = child.nextSibling) yield child;
+  }
+
+  /** The member or element with this `memberStart`. */
+  childAt(memberStart: number): JsonNode {
+    return new JsonNode(this.text, this.#valueOf(memberStart), memberStart, this);
   }
 
   member(name: string): JsonNode | null {

@@ -1,21 +1,37 @@
 // Computations on JSON values: merge patches, arithmetic, rounding and indentation.
 import { joinBytes } from "../bytes/piecewise_bytes.ts";
-import { arrayOf, objectOf, rebuild } from "./compact_json.ts";
+import { rebuild } from "./compact_json.ts";
 import { JsonError, type JsonNode, skipBlanks, skipString } from "./json_node.ts";
-
-const encoder = new TextEncoder();
+import { JsonOutput, type SizeLimit } from "./json_output.ts";
+import { MemberIndex } from "./member_index.ts";
 
 /** RFC 7396. `target` is null if there is no value yet. */
 export function mergePatch(target: JsonNode | null, patch: JsonNode): Uint8Array {
   if (!patch.isObject) return patch.bytes;
-  const old = new Map((target?.isObject ? target.children() : []).map((each) => [each.name, each]));
-  const members = new Map([...old].map(([name, { bytes }]) => [name, bytes]));
-  for (const change of patch.children()) {
-    const { name } = change;
-    if (change.type === "null") members.delete(name);
-    else members.set(name, mergePatch(old.get(name) ?? null, change));
+  const output = new JsonOutput(
+    patch.end - patch.start + (target === null ? 0 : target.end - target.start),
+  );
+  writeMerged(output, target, patch);
+  return output.bytes;
+}
+
+function writeMerged(output: JsonOutput, target: JsonNode | null, patch: JsonNode): void {
+  if (!patch.isObject) return output.value(patch);
+  const changes = new MemberIndex(patch);
+  output.ascii("{");
+  for (const member of target?.isObject ? target.children() : []) {
+    const change = changes.find(member);
+    if (change?.type === "null") continue;
+    output.name(member);
+    if (change === null) output.value(member);
+    else writeMerged(output, member, change);
   }
-  return objectOf(members);
+  for (const change of patch.children()) {
+    if (change.type === "null" || changes.wasFound(change)) continue;
+    output.name(change);
+    writeMerged(output, null, change);
+  }
+  output.ascii("}");
 }
 
 export type Operator = "+" | "*" | "**";
@@ -56,18 +72,21 @@ export const FLOAT_ROUNDINGS: ReadonlyMap<string, (value: number) => number> = n
 
 /** Rounds the arrays of floats in a value. Each number gets the fewest digits that identify it in that precision. */
 export function roundFloatArrays(root: JsonNode, round: (value: number) => number): Uint8Array {
-  return rebuild(root, (node) => {
-    const elements = node.isArray ? node.children() : [];
-    const isFloats = elements.every(({ isNumber }) => isNumber) &&
-      elements.some(({ integer }) => integer === null);
-    if (!isFloats) return null;
-    return arrayOf(elements.map(({ source }) => {
+  return rebuild(root, (node, output) => {
+    const isFloats = node.isArray && node.children().every(({ isNumber }) => isNumber) &&
+      node.children().some(({ integer }) => integer === null);
+    if (!isFloats) return false;
+    output.ascii("[");
+    for (const { source } of node.children()) {
       const value = round(Number(source));
       if (!Number.isFinite(value)) throw new JsonError("ERR value out of range for the FPHA type");
       let digits = 1;
       while (round(Number(value.toPrecision(digits))) !== value) digits++;
-      return encoder.encode(floatText(Number(value.toPrecision(digits))));
-    }));
+      output.separate();
+      output.ascii(floatText(Number(value.toPrecision(digits))));
+    }
+    output.ascii("]");
+    return true;
   });
 }
 
@@ -78,34 +97,22 @@ export interface Layout {
   SPACE: Uint8Array;
 }
 
-/** Throws a JsonError if the result would exceed `bytesMax`. */
-export function indent(text: Uint8Array, layout: Layout, bytesMax: number): Uint8Array {
+/** Throws a JsonError if the result would exceed the limit. */
+export function indent(text: Uint8Array, layout: Layout, limit: SizeLimit): Uint8Array {
   const lineStarts = [layout.NEWLINE];
-  let output = new Uint8Array(text.length * 2), length = 0, depth = 0;
-  const write = (bytes: Uint8Array) => {
-    if (length + bytes.length > bytesMax) throw replyTooLong(bytesMax);
-    if (length + bytes.length > output.length) {
-      const old = output;
-      (output = new Uint8Array((length + bytes.length) * 2)).set(old);
-    }
-    output.set(bytes, length);
-    length += bytes.length;
-  };
+  const output = new JsonOutput(Math.min(text.length * 2, limit.bytesMax), limit);
+  let depth = 0;
   const newLine = () =>
-    write(lineStarts[depth] ??= joinBytes([lineStarts[depth - 1], layout.INDENT]));
+    output.write(lineStarts[depth] ??= joinBytes([lineStarts[depth - 1], layout.INDENT]));
   for (let at = skipBlanks(text, 0), last = ""; at < text.length;) {
     const char = String.fromCharCode(text[at]), end = char === '"' ? skipString(text, at) : at + 1;
     const isAfterOpening = last === "[" || last === "{", isClosing = char === "]" || char === "}";
     if (isAfterOpening !== isClosing) depth += isClosing ? -1 : 1;
     if (isAfterOpening !== isClosing || last === ",") newLine();
-    write(text.subarray(at, end));
-    if (char === ":") write(layout.SPACE);
+    output.write(text, at, end);
+    if (char === ":") output.write(layout.SPACE);
     last = char;
     at = skipBlanks(text, end);
   }
-  return output.subarray(0, length);
-}
-
-export function replyTooLong(bytesMax: number): JsonError {
-  return new JsonError(`ERR the reply would be longer than ${bytesMax} bytes (proto-max-bulk-len)`);
+  return output.bytes;
 }

@@ -6,11 +6,11 @@ import {
   type JSONPathQuery,
   TokenKind,
 } from "json-p3";
-import { RE2JS, RE2JSException } from "re2js";
-import { JSON_PATH_LENGTH_MAX, JSON_PATH_NESTING_MAX, JSON_PATTERN_LENGTH_MAX } from "../limits.ts";
+import { JSON_PATH_LENGTH_MAX, JSON_PATH_NESTING_MAX, JSON_PATHS_LENGTH_MAX } from "../limits.ts";
 import { JsonError, type JsonNode } from "./json_node.ts";
 import type { Expression, JsonPath, Selector } from "./json_path.ts";
-import { type LinearPattern, select } from "./path_selection.ts";
+import { select, type StepCounter } from "./path_selection.ts";
+import { matchesPattern } from "./patterns.ts";
 
 const { selectors, expressions } = jsonpath;
 const CACHED_MAX = 500;
@@ -23,7 +23,7 @@ const NAME_IN_FILTER = /[^.[\]*\s()=!<>&|,]+/y;
 const OPERAND = `(?:${STRING.source}|[@$](?:\\[(?:${STRING.source}|[^\\]"'])*\\])*)`;
 const PATTERN_TEST = new RegExp(`(${OPERAND})(?:\\s*=~\\s*(${OPERAND}))?`, "gs");
 const environment = new JSONPathEnvironment();
-const paths = new Map<string, ParsedPath>(), patterns = new Map<string, LinearPattern | null>();
+const paths = new Map<string, ParsedPath>();
 
 export class ParsedPath {
   /** A legacy path does not start with `$`. Its commands reply with one value instead of an array. */
@@ -37,9 +37,25 @@ export class ParsedPath {
     return this.segments.length === 0;
   }
 
-  select(root: JsonNode, segments: JsonPath = this.segments): JsonNode[] {
-    return select(root, segments, compilePattern);
+  /** `total` counts the steps of a command with several paths. */
+  select(root: JsonNode, total?: StepCounter): JsonNode[] {
+    return select(root, this.segments, matchesPattern, total);
   }
+}
+
+/** Returns a `parsePath()` for one command, which limits the total length of its distinct paths. */
+export function createPathParser(): (source: string) => ParsedPath {
+  const parsed = new Map<string, ParsedPath>();
+  let lengthLeft = JSON_PATHS_LENGTH_MAX;
+  return (source) => {
+    let path = parsed.get(source);
+    if (path !== undefined) return path;
+    parsed.set(source, path = parsePath(source));
+    if ((lengthLeft -= source.length) >= 0) return path;
+    throw new JsonError(
+      `ERR the paths are longer than ${JSON_PATHS_LENGTH_MAX} characters in total`,
+    );
+  };
 }
 
 /** Throws a JsonError if the text is not a path. */
@@ -140,25 +156,4 @@ function convertExpression(node: jsonpath.expressions.FilterExpression): Express
     return { kind: "literal", source: node.token.value };
   }
   return { kind: "literal", source: JSON.stringify("value" in node ? node.value : null) };
-}
-
-export function compilePattern(source: string): LinearPattern | null {
-  if (source.length > JSON_PATTERN_LENGTH_MAX) {
-    throw new JsonError(`ERR the pattern is longer than ${JSON_PATTERN_LENGTH_MAX} characters`);
-  }
-  let pattern = patterns.get(source);
-  if (pattern !== undefined) return pattern;
-  try {
-    const compiled = RE2JS.compile(source);
-    pattern = {
-      cost: compiled.programSize(),
-      test: (text, isAnchored) => isAnchored ? compiled.matches(text) : compiled.test(text),
-    };
-  } catch (error) {
-    if (!(error instanceof RE2JSException)) throw error;
-    pattern = null;
-  }
-  if (patterns.size === CACHED_MAX) patterns.clear();
-  patterns.set(source, pattern);
-  return pattern;
 }

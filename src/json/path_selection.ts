@@ -2,15 +2,18 @@
 import { JSON_PATH_MATCHES_MAX, JSON_PATH_STEPS_MAX } from "../limits.ts";
 import { JsonError, JsonNode } from "./json_node.ts";
 import type { Expression, JsonPath, Selector, Slice } from "./json_path.ts";
+import { MemberIndex } from "./member_index.ts";
 
-/** A regular expression that matches in linear time. Its `cost` is the size of its program. */
-export interface LinearPattern {
-  readonly cost: number;
-  test(text: string, isAnchored: boolean): boolean;
-}
-
-/** Returns null for an invalid pattern. */
-export type PatternCompiler = (source: string) => LinearPattern | null;
+/**
+ * Tests a regular expression in linear time, and counts the work. An invalid pattern matches
+ * nothing.
+ */
+export type PatternMatcher = (
+  source: string,
+  text: string,
+  isAnchored: boolean,
+  steps: StepCounter,
+) => boolean;
 
 /** Null is "nothing": the value of a query without a match. */
 type Operand = JsonNode | number | null;
@@ -20,9 +23,32 @@ const BYTES_PER_STEP = 32;
 const encoder = new TextEncoder();
 const literals = new WeakMap<Expression, JsonNode>();
 
+/** Limits the work of a path, or of all paths of a command. */
+export class StepCounter {
+  #steps = 0;
+
+  /** `total` also counts the steps of this counter. */
+  constructor(readonly stepsMax: number, readonly total?: StepCounter) {}
+
+  /** Throws a JsonError beyond the limit. `bytes` are skipped or copied. */
+  spend(steps: number, bytes: number): void {
+    this.total?.spend(steps, bytes);
+    this.#steps += steps + bytes / BYTES_PER_STEP;
+    if (this.#steps <= this.stepsMax) return;
+    throw new JsonError(`ERR the path takes more than ${this.stepsMax} steps to evaluate`);
+  }
+}
+
 /** The matches in document order. Throws a JsonError if the path takes too long or matches too much. */
-export function select(root: JsonNode, path: JsonPath, compile?: PatternCompiler): JsonNode[] {
-  return path.length === 0 ? [root] : new Selection(root, compile).select(root, path);
+export function select(
+  root: JsonNode,
+  path: JsonPath,
+  matcher?: PatternMatcher,
+  total?: StepCounter,
+): JsonNode[] {
+  if (path.length === 0) return [root];
+  const steps = new StepCounter(JSON_PATH_STEPS_MAX, total);
+  return new Selection(root, matcher, steps).select(root, path);
 }
 
 /** Deep equality. Numbers are compared by value, and with `isStrict` 1 also differs from 1.0. */
@@ -32,20 +58,22 @@ export function isEqual(a: JsonNode, b: JsonNode, isStrict = false): boolean {
   }
   if (a.text[a.start] !== b.text[b.start]) return false;
   if (a.isString) return a.string === b.string;
-  const left = a.children(), right = b.children();
-  if (left.length !== right.length) return false;
-  if (!a.isObject) return left.every((each, i) => isEqual(each, right[i], isStrict));
-  const byName = new Map(right.map((each) => [each.name, each]));
-  return left.every((each) => {
-    const other = byName.get(each.name);
-    return other !== undefined && isEqual(each, other, isStrict);
-  });
+  if (a.isObject && a.length !== b.length) return false;
+  const members = a.isObject ? new MemberIndex(b) : null;
+  let left = a.firstChild, right = b.firstChild;
+  for (; left !== null && right !== null; left = left.nextSibling, right = right.nextSibling) {
+    const other = members === null ? right : members.find(left);
+    if (other === null || !isEqual(left, other, isStrict)) return false;
+  }
+  return left === null && right === null;
 }
 
 class Selection {
-  #steps = 0;
-
-  constructor(readonly root: JsonNode, readonly compile: PatternCompiler | undefined) {}
+  constructor(
+    readonly root: JsonNode,
+    readonly matcher: PatternMatcher | undefined,
+    readonly steps: StepCounter,
+  ) {}
 
   select(from: JsonNode, path: JsonPath): JsonNode[] {
     let nodes = [from];
@@ -54,10 +82,8 @@ class Selection {
       const visit = (node: JsonNode): void => {
         if (!node.isObject && !node.isArray) return;
         for (const selector of selectors) this.#apply(selector, node, found);
-        if (found.length > JSON_PATH_MATCHES_MAX) {
-          throw new JsonError(`ERR the path matches more than ${JSON_PATH_MATCHES_MAX} values`);
-        }
-        if (isDeep) this.#children(node).forEach(visit);
+        if (!isDeep) return;
+        for (let child = this.#enter(node); child !== null; child = child.nextSibling) visit(child);
       };
       nodes.forEach(visit);
       nodes = found;
@@ -71,31 +97,25 @@ class Selection {
       if (isName !== node.isObject) return;
       const child = isName ? node.member(selector.name) : node.element(selector.index);
       const isFromEnd = !isName && selector.index < 0;
-      this.#spend(1, (child === null || isFromEnd ? node.end : child.start) - node.start);
-      if (child !== null) found.push(child);
+      this.steps.spend(1, (child === null || isFromEnd ? node.end : child.start) - node.start);
+      if (child !== null) addMatch(found, child);
     } else if (selector.kind === "slice") {
-      if (node.isArray) slice(this.#children(node), selector, found);
+      if (node.isArray) slice(this.#enter(node), node.length, selector, found);
     } else {
-      for (const child of this.#children(node)) {
-        if (selector.kind === "all" || this.#test(selector.test, child)) found.push(child);
+      for (let child = this.#enter(node); child !== null; child = child.nextSibling) {
+        if (selector.kind === "all" || this.#test(selector.test, child)) addMatch(found, child);
       }
     }
   }
 
-  #children(node: JsonNode): JsonNode[] {
-    // Counted first, because the nodes of a huge array would exhaust the heap.
-    this.#spend(node.length, (node.end - node.start) * 2);
-    return node.children();
-  }
-
-  #spend(steps: number, bytes: number): void {
-    this.#steps += steps + bytes / BYTES_PER_STEP;
-    if (this.#steps <= JSON_PATH_STEPS_MAX) return;
-    throw new JsonError(`ERR the path takes more than ${JSON_PATH_STEPS_MAX} steps to evaluate`);
+  /** Counts a visit of all children, and returns the first. */
+  #enter(node: JsonNode): JsonNode | null {
+    this.steps.spend(node.length, (node.end - node.start) * 2);
+    return node.firstChild;
   }
 
   #test(expression: Expression, node: JsonNode): boolean {
-    this.#spend(1, 0);
+    this.steps.spend(1, 0);
     if (expression.kind !== "call") return this.#nodes(expression, node).length > 0;
     const { name, args: [first, second] } = expression;
     if (name === "!") return !this.#test(first, node);
@@ -113,10 +133,7 @@ class Selection {
 
   #matches(text: Operand, source: Operand, isAnchored: boolean): boolean {
     if (!isText(text) || !isText(source)) return false;
-    const pattern = this.compile?.(source.string) ?? null;
-    if (pattern === null) return false;
-    this.#spend(pattern.cost * (text.end - text.start + 1) / 4, 0);
-    return pattern.test(text.string, isAnchored);
+    return this.matcher?.(source.string, text.string, isAnchored, this.steps) ?? false;
   }
 
   #nodes(expression: Expression, node: JsonNode): JsonNode[] {
@@ -136,7 +153,7 @@ class Selection {
       if (nodes.length !== 1) return null;
       const [value] = nodes, bytes = value.end - value.start;
       // Comparing containers visits their nodes.
-      this.#spend(value.isArray || value.isObject ? bytes / 2 : 2, bytes);
+      this.steps.spend(value.isArray || value.isObject ? bytes / 2 : 2, bytes);
       return value;
     }
     const [argument] = expression.args;
@@ -144,9 +161,20 @@ class Selection {
     const value = this.#operand(argument, node);
     if (expression.name === "value") return value;
     if (!(value instanceof JsonNode)) return null;
-    if (value.isString) return [...value.string].length;
+    if (value.isString) return codePointCount(value.string);
     return value.isArray || value.isObject ? value.length : null;
   }
+}
+
+function addMatch(found: JsonNode[], node: JsonNode): void {
+  if (found.push(node) <= JSON_PATH_MATCHES_MAX) return;
+  throw new JsonError(`ERR the path matches more than ${JSON_PATH_MATCHES_MAX} values`);
+}
+
+function codePointCount(text: string): number {
+  let count = 0;
+  for (let at = 0; at < text.length; at += text.codePointAt(at)! > 0xffff ? 2 : 1) count++;
+  return count;
 }
 
 function isText(operand: Operand): operand is JsonNode {
@@ -166,11 +194,21 @@ function comparable(operand: Operand): string | number | bigint | null {
   return operand.isString ? operand.string : operand.isNumber ? operand.exactNumber : null;
 }
 
-function slice(elements: JsonNode[], { start, stop, step }: Slice, found: JsonNode[]): void {
-  const { length } = elements, low = step > 0 ? 0 : -1, high = length + low;
+function slice(
+  first: JsonNode | null,
+  length: number,
+  { start, stop, step }: Slice,
+  found: JsonNode[],
+): void {
+  const low = step > 0 ? 0 : -1, high = length + low;
   const bound = (index: number) =>
     Math.max(low, Math.min(high, index < 0 ? index + length : index));
   const from = start === null ? (step > 0 ? low : high) : bound(start);
   const to = stop === null ? (step > 0 ? high : low) : bound(stop);
-  for (let i = from; (to - i) * step > 0; i += step) found.push(elements[i]);
+  const last = step > 0 ? to - 1 : from, before = found.length;
+  for (let i = 0, node = first; i <= last && node !== null; i++, node = node.nextSibling) {
+    const isInRange = (i - from) * step >= 0 && (to - i) * step > 0;
+    if (isInRange && (i - from) % step === 0) addMatch(found, node);
+  }
+  if (step < 0) { for (const node of found.splice(before).reverse()) found.push(node); }
 }

@@ -1,14 +1,17 @@
 // Changes to a JSON text, collected as replacements of byte ranges. The rest of the text is copied as it is.
-import { joinBytes } from "../bytes/piecewise_bytes.ts";
 import { afterComma, type JsonNode } from "./json_node.ts";
+import { JsonOutput } from "./json_output.ts";
 
 const COMMA = 44;
 const SEPARATOR = Uint8Array.of(COMMA), NOTHING = new Uint8Array(0);
+/** Pieces up to this length are joined, because an object for each would take more memory. */
+const SHORT_PIECE_BYTES = 64;
 
 interface Edit {
   readonly start: number;
   readonly end: number;
-  readonly bytes: Uint8Array;
+  /** A string is ASCII. */
+  readonly bytes: Uint8Array | string;
   /** It removes the last member or element, so the comma before it has to go too. */
   readonly removesLast?: boolean;
 }
@@ -22,7 +25,7 @@ export class TextEdits {
     return this.#edits.length === 0;
   }
 
-  replace(node: JsonNode, bytes: Uint8Array): void {
+  replace(node: JsonNode, bytes: Uint8Array | string): void {
     this.#edits.push({ start: node.start, end: node.end, bytes });
   }
 
@@ -32,16 +35,19 @@ export class TextEdits {
 
   /** Inserts a comma-separated list before an element. */
   insertBefore(element: JsonNode, list: Uint8Array): void {
-    this.insert(element.start, joinBytes([list, SEPARATOR]));
+    this.insert(element.start, list);
+    this.insert(element.start, SEPARATOR);
   }
 
   /** Adds a comma-separated list at the end of an array or object. */
   append(container: JsonNode, list: Uint8Array): void {
-    this.insert(container.end - 1, container.isEmpty ? list : joinBytes([SEPARATOR, list]));
+    if (!container.isEmpty) this.insert(container.end - 1, SEPARATOR);
+    this.insert(container.end - 1, list);
   }
 
-  /** Removes a member or element. */
-  remove({ memberStart: start, end }: JsonNode): void {
+  /** Removes a member or element, or those from `first` to `last`. */
+  remove(first: JsonNode, last: JsonNode = first): void {
+    const start = first.memberStart, { end } = last;
     const next = afterComma(this.text, end), removesLast = next < 0;
     this.#edits.push({ start, end: removesLast ? end : next, bytes: NOTHING, removesLast });
   }
@@ -60,12 +66,26 @@ export class TextEdits {
       kept.push(edit);
     }
     const pieces: Uint8Array[] = [];
-    let at = 0;
+    // Short pieces are collected in `joined`, and those from `joinedStart` on are not listed yet.
+    const joined = new JsonOutput(SHORT_PIECE_BYTES);
+    let joinedStart = 0, at = 0;
+    const listJoined = (): void => {
+      if (joined.length > joinedStart) pieces.push(joined.bytes.subarray(joinedStart));
+      joinedStart = joined.length;
+    };
+    const add = (from: Uint8Array | string, start: number, end: number): void => {
+      if (typeof from === "string") return joined.ascii(from);
+      if (end - start <= SHORT_PIECE_BYTES) return joined.write(from, start, end);
+      listJoined();
+      pieces.push(end - start === from.length ? from : from.subarray(start, end));
+    };
     for (const { start, end, bytes } of kept) {
-      pieces.push(text.subarray(at, start), bytes);
+      add(text, at, start);
+      add(bytes, 0, bytes.length);
       at = end;
     }
-    pieces.push(text.subarray(at));
+    add(text, at, text.length);
+    listJoined();
     return pieces;
   }
 }

@@ -3,6 +3,7 @@
 import { parseInteger } from "../bytes/number_format.ts";
 import type { RequestBatch } from "../protocol/request_batch.ts";
 import { isWord } from "../protocol/key_spec.ts";
+import { QUOTED_ARGUMENT_BYTES_MAX } from "../limits.ts";
 
 export class CommandArguments {
   batch!: RequestBatch;
@@ -42,6 +43,11 @@ export class CommandArguments {
   /** Invalid UTF-8 becomes U+FFFD. */
   argText(index: number): string {
     return decoder.decode(this.argBytes(index).slice());
+  }
+
+  /** The start of an argument, for an error or a log. */
+  argExcerpt(index: number): string {
+    return decoder.decode(this.argBytes(index).slice(0, QUOTED_ARGUMENT_BYTES_MAX));
   }
 
   /** Compares case-insensitively. `word` must be upper-case ASCII. */

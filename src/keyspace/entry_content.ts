@@ -30,15 +30,19 @@ export class ContentWriter {
   /** Starts an array of `strings` strings whose lengths add up to `stringBytes`. */
   begin(strings: number, stringBytes: number): void {
     const most = stringBytes + (strings + 1) * HEAD_BYTES_MAX;
-    const isTooLong = this.bytes.length > BYTES_KEPT_MAX && most < BYTES_KEPT_MAX;
-    if (this.bytes.length < most || isTooLong) {
-      const wanted = Math.max(BYTES_START, most * 2 < BYTES_KEPT_MAX ? most * 2 : most);
-      this.words = new Int32Array((wanted + 3) >>> 2);
-      this.bytes = new Uint8Array(this.words.buffer);
+    if (this.bytes.length < most) {
+      this.#allocate(most * 2 < BYTES_KEPT_MAX ? most * 2 : most);
+      // Commands run synchronously, so this one is over by then.
+      if (most > BYTES_KEPT_MAX) queueMicrotask(() => this.#allocate(BYTES_START));
     }
     this.end = 0;
     if (strings < 16) this.bytes[this.end++] = ARRAY_0 | strings;
     else this.#head(strings < 65_536 ? ARRAY_16 : ARRAY_32, strings, strings < 65_536 ? 2 : 4);
+  }
+
+  #allocate(bytes: number): void {
+    this.words = new Int32Array((bytes + 3) >>> 2);
+    this.bytes = new Uint8Array(this.words.buffer);
   }
 
   add(from: Uint8Array, start: number, end: number): void {
@@ -127,4 +131,6 @@ export function replyFields(reply: ReplyWriter, stream: Stream): void {
     reader.next();
     reply.bulk(reader.bytes, reader.start, reader.end);
   }
+  // A long entry is a copy, which is not to outlive the reply.
+  reader.bytes = stream.bytes = stream.shard.u8;
 }

@@ -6,6 +6,7 @@ import { REMOVE_ELEMENTS } from "../wal/effect_kinds.ts";
 import type { KeyAccess } from "./key_access.ts";
 import { isStaged } from "./large_arguments.ts";
 import type { Staging } from "./staging.ts";
+import type { RestoredElements } from "../rdb/list.ts";
 
 /** The maximum WAL overhead of an element, in addition to its size in memory. */
 const LOG_BYTES_PER_ELEMENT = 16;
@@ -313,10 +314,10 @@ export class ListAccess {
    * Replaces the key's value with a list of these elements, logged as one effect. The handler
    * raises the event.
    */
-  putWhole(keyIndex: number, elements: readonly Uint8Array[], expiresAtMs: number): boolean {
-    const bytes = elements.reduce((sum, { length }) => sum + length, 0);
-    return this.putEach(keyIndex, elements.length, bytes, expiresAtMs, (i) => {
-      const element = elements[i], { buffer, byteOffset, length } = element;
+  putWhole(keyIndex: number, restored: RestoredElements, expiresAtMs: number): boolean {
+    const elements = restored.elements[Symbol.iterator]();
+    return this.putEach(keyIndex, restored.count, restored.bytes, expiresAtMs, () => {
+      const element: Uint8Array = elements.next().value, { buffer, byteOffset, length } = element;
       this.list.give(element, new DataView(buffer, byteOffset, length), 0, length);
       return this.list.push(false);
     });

@@ -17,6 +17,7 @@ import type { KeyAccess } from "./key_access.ts";
 import { replyName } from "./long_names.ts";
 import type { NameList } from "./name_list.ts";
 import { BAD_FORMAT } from "../protocol/error_replies.ts";
+import { KEPT_CURSORS, SourceCursors } from "./source_cursors.ts";
 
 /** The maximum WAL overhead of a member, in addition to its size in memory. */
 const LOG_BYTES_PER_MEMBER = 8;
@@ -100,12 +101,29 @@ export class SetAccess {
    * valid until the next call. Returns null after replying WRONGTYPE.
    */
   sources(from: number, to: number): (MemberSet | null)[] | null {
+    if (to - from >= KEPT_CURSORS) return this.#manySources(from, to);
     const c = this.c, found: (MemberSet | null)[] = [];
     for (let index = from; index <= to; index++) {
       const ref = c.findOfType(index, TYPE_SET);
       if (ref < 0) return null;
       const set = this.#sources[index - from] ??= c.store.createSet();
       found.push(ref > 0 && this.#open(set) ? set : null);
+    }
+    return found;
+  }
+
+  /** A key is listed at most twice, since more repetitions change no result. */
+  #manySources(from: number, to: number): (MemberSet | null)[] | null {
+    const c = this.c, found: (MemberSet | null)[] = [];
+    const cursors = new SourceCursors(c, () => {
+      const set = c.store.createSet();
+      return this.#open(set) ? set : null;
+    });
+    for (let index = from; index <= to; index++) {
+      const ref = c.findOfType(index, TYPE_SET);
+      const set = ref < 0 ? undefined : ref === 0 ? null : cursors.open();
+      if (set === undefined) return null;
+      if (set === null || !cursors.isRepeated) found.push(set);
     }
     return found;
   }

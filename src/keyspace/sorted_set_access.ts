@@ -14,6 +14,7 @@ import { INLINE_NAME_BYTES_MAX } from "../limits.ts";
 import { hasLogSpaceForNames, replyName } from "./long_names.ts";
 import { MemberRefs } from "./member_refs.ts";
 import { ScoredMembers } from "./scored_members.ts";
+import { KEPT_CURSORS } from "./source_cursors.ts";
 
 /** The maximum WAL overhead of a member, in addition to its size in memory. */
 export const LOG_BYTES_PER_MEMBER = 24;
@@ -66,6 +67,7 @@ export class SortedSetAccess {
 
   /** Returns a separate cursor for each source of a command that reads several sorted sets. */
   source(number: number): SortedSet {
+    if (number >= KEPT_CURSORS) return this.c.store.createSortedSet();
     return this.#sources[number] ??= this.c.store.createSortedSet();
   }
 

@@ -29,6 +29,13 @@ const PREFIX = 3;
 const INTEREST_LOCK = 32;
 const HAS_INTEREST = 33;
 
+/**
+ * The heap that a subscription takes in addition to its name, and the first one of a worker to a
+ * name or a prefix.
+ */
+const SUBSCRIPTION_BYTES = 96;
+const NAME_BYTES = 512;
+
 export class Messages {
   readonly #channels: NameTable;
   readonly #patternNames: ListedNames;
@@ -39,6 +46,12 @@ export class Messages {
   readonly #workerIndex: number;
   readonly #metrics: WorkerMetrics;
   readonly #settings: Settings;
+  readonly #workerCount: number;
+  /**
+   * The heap of this worker's subscriptions and prefixes. The shared tables count each name only
+   * once.
+   */
+  #heapBytes = 0;
 
   /** Clients that keep copies of keys. */
   readonly tracking: Tracking;
@@ -67,6 +80,7 @@ export class Messages {
     this.#workerIndex = metrics.workerIndex;
     this.#metrics = metrics;
     this.#settings = settings;
+    this.#workerCount = workerCount;
     this.#outgoing = new Outgoing(bus.outbox, new SharedLock(this.#board, ORDER), (bytes, end) => {
       this.#deliver(bytes, 0, end);
     });
@@ -78,7 +92,7 @@ export class Messages {
       workerIndex: this.#workerIndex,
       workerCount,
       prefixes: () => this.#patternNames.current(PREFIX).values(),
-      countPrefix: (prefix, by) => this.#patternNames.change(PREFIX, prefix, this.#workerIndex, by),
+      countPrefix: (prefix, by) => this.#count(PREFIX, prefix, by, true),
       trackerCount: () => this.trackerCount,
       countTracker: (by) => {
         Atomics.add(this.#board, TRACKERS, by);
@@ -111,7 +125,7 @@ export class Messages {
     const subscriber = session.subscriptions as Subscriber ?? new Subscriber(session, isText);
     if (subscriber.names[kind].has(text)) return true;
     const kept = name.slice();
-    if (!this.#count(kind, kept, 1)) return false;
+    if (!this.#count(kind, kept, 1, !this.#subscribers.has(kind, text))) return false;
     subscriber.names[kind].add(text);
     this.#subscribers.add(kind, text, kept, subscriber);
     if (session.subscriptions === null) this.#metrics.counters[COUNTER.clientsSubscribedNow]++;
@@ -150,15 +164,25 @@ export class Messages {
 
   #unsubscribe(subscriber: Subscriber, kind: NameKind, text: string): void {
     subscriber.names[kind].delete(text);
-    this.#count(kind, this.#subscribers.delete(kind, text, subscriber), -1);
+    const name = this.#subscribers.delete(kind, text, subscriber);
+    this.#count(kind, name, -1, !this.#subscribers.has(kind, text));
     if (!subscriber.isEmpty) return;
     subscriber.session.subscriptions = null;
     this.#metrics.counters[COUNTER.clientsSubscribedNow]--;
   }
 
-  #count(kind: NameKind, name: Uint8Array, by: 1 | -1): boolean {
-    const names = kind === PATTERN ? this.#patternNames : this.#channels;
-    return names.change(kind, name, this.#workerIndex, by);
+  /**
+   * `isOnly`: no other client of this worker shares the name's memory. Returns false if there is no
+   * memory.
+   */
+  #count(kind: NameKind | typeof PREFIX, name: Uint8Array, by: 1 | -1, isOnly: boolean): boolean {
+    const bytes = SUBSCRIPTION_BYTES + name.length + (isOnly ? NAME_BYTES + name.length : 0);
+    const bytesMax = this.#settings.clientStateBytesMax(this.#workerCount);
+    if (by > 0 && this.#heapBytes + bytes > bytesMax) return false;
+    const names = kind === PATTERN || kind === PREFIX ? this.#patternNames : this.#channels;
+    if (!names.change(kind, name, this.#workerIndex, by)) return false;
+    this.#heapBytes += bytes * by;
+    return true;
   }
 
   // ---- publishing -----------------------------------------------------------------------------------
@@ -239,6 +263,7 @@ export class Messages {
   #deliver(bytes: Uint8Array<ArrayBuffer>, start: number, end: number): void {
     const bytesMax = this.#settings.subscriberOutputBytesMax;
     const count = this.#subscribers.deliver(bytes, start, end, bytesMax, this.tracking);
+    this.#metrics.counters[COUNTER.connectionsDroppedSlow] += this.#subscribers.takeDropped();
     this.tracking.send();
     this.#metrics.counters[COUNTER.messagesDelivered] += count;
   }

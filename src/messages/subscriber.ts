@@ -19,6 +19,11 @@ export class Subscriber implements SessionSubscriptions {
   /** What it gets with the messages that are being handed out: mostly one part. */
   #first: Uint8Array<ArrayBuffer> | null = null;
   #others: Uint8Array<ArrayBuffer>[] | null = null;
+  /**
+   * Their total length. Infinity once a message has been left out, after which the client must be
+   * disconnected.
+   */
+  givenBytes = 0;
 
   constructor(readonly session: Session, readonly isText: boolean) {}
 
@@ -49,6 +54,7 @@ export class Subscriber implements SessionSubscriptions {
 
   /** True: it is the first since `send()`. */
   give(part: Uint8Array<ArrayBuffer>): boolean {
+    this.givenBytes += part.length;
     if (this.#first !== null) {
       (this.#others ??= []).push(part);
       return false;
@@ -60,7 +66,13 @@ export class Subscriber implements SessionSubscriptions {
   /** Sends what it was given, past `waitingBytesMax` unread bytes its end. */
   send(waitingBytesMax: number): void {
     const first = this.#first!, others = this.#others;
+    const isComplete = this.givenBytes !== Infinity;
     this.#first = this.#others = null;
-    this.session.push(others === null ? first : joinBytes([first, ...others]), waitingBytesMax);
+    this.givenBytes = 0;
+    if (!isComplete) this.session.kill();
+    else {this.session.push(
+        others === null ? first : joinBytes([first, ...others]),
+        waitingBytesMax,
+      );}
   }
 }

@@ -1,8 +1,8 @@
 // A worker's clients by what they subscribe to: hands them the messages that reach it; knows no other worker.
 import { globMatches } from "../bytes/glob.ts";
 import { latin1 } from "../bytes/latin1.ts";
-import { SENDING_BYTES_KEPT_MAX } from "../limits.ts";
-import { FORM_COUNT, formed, MessageHeads, type Run } from "./message_forms.ts";
+import { DELIVERY_BYTES_MAX, SENDING_BYTES_KEPT_MAX } from "../limits.ts";
+import { type Form, FORM_COUNT, formed, MessageHeads, type Run } from "./message_forms.ts";
 import { MessageReader } from "./message_frame.ts";
 import { CHANNEL, type NameKind, PATTERN, SHARD_CHANNEL, type Subscriber } from "./subscriber.ts";
 
@@ -18,6 +18,8 @@ interface OtherMessages {
 
 const NONE: readonly Named[] = [];
 const NOTHING = new Uint8Array(0);
+/** A socket may accept this much at once, which then does not count as unread. */
+const SOCKET_BYTES_MAX = 16_777_216;
 const NO_VIEW = new DataView(NOTHING.buffer);
 
 export class Subscribers {
@@ -38,6 +40,27 @@ export class Subscribers {
   };
   /** By form: what has been written of the messages that are being handed out. */
   readonly #written: (Uint8Array<ArrayBuffer> | null)[] = Array(FORM_COUNT).fill(null);
+  /**
+   * For the messages that are being delivered: the limit for one subscriber, and what may still be
+   * encoded.
+   */
+  #givenBytesMax = 0;
+  #bytesLeft = 0;
+  #dropped = 0;
+
+  has(kind: NameKind, text: string): boolean {
+    return this.#byName[kind].has(text);
+  }
+
+  /**
+   * Returns how many subscribers have been disconnected since the last call, because their messages
+   * were too large.
+   */
+  takeDropped(): number {
+    const dropped = this.#dropped;
+    this.#dropped = 0;
+    return dropped;
+  }
 
   add(kind: NameKind, text: string, name: Uint8Array, subscriber: Subscriber): void {
     const names = this.#byName[kind], known = names.get(text);
@@ -69,6 +92,8 @@ export class Subscribers {
   ): number {
     const told = this.#told, reader = this.#readerOf(bytes, start, end);
     let count = 0;
+    this.#givenBytesMax = waitingBytesMax + SOCKET_BYTES_MAX;
+    this.#bytesLeft = Math.max(DELIVERY_BYTES_MAX, waitingBytesMax * FORM_COUNT);
     while (reader.read()) if (!others.take(reader)) count += this.#deliver(reader);
     for (const subscriber of told) subscriber.send(waitingBytesMax);
     told.length = 0;
@@ -143,12 +168,40 @@ export class Subscribers {
   ): number {
     const written = this.#written.fill(null);
     for (const subscriber of subscribers) {
-      const { form } = subscriber;
-      const part = written[form] ??= formed(form, this.#heads, word, pattern, channel, run);
-      if (subscriber.give(part)) this.#told.push(subscriber);
+      const { form, givenBytes } = subscriber;
+      if (givenBytes === Infinity) continue;
+      // Each matching pattern multiplies the message.
+      const part = givenBytes > this.#givenBytesMax
+        ? null
+        : written[form] ??= this.#encode(form, word, pattern, channel, run);
+      if (subscriber.give(part ?? NOTHING)) this.#told.push(subscriber);
+      if (part !== null) continue;
+      subscriber.givenBytes = Infinity;
+      this.#dropped++;
     }
     written.fill(null);
     return subscribers.size;
+  }
+
+  /** Returns null if there is no memory for the messages. */
+  #encode(
+    form: Form,
+    word: string,
+    pattern: Uint8Array | null,
+    channel: Uint8Array,
+    run: Run,
+  ): Uint8Array<ArrayBuffer> | null {
+    if (this.#bytesLeft < 0) return null;
+    try {
+      const part = formed(form, this.#heads, word, pattern, channel, run);
+      this.#bytesLeft -= part.length;
+      return part;
+    } catch {
+      // As JSON a message may exceed the longest string. No command is running that could fail
+      // instead.
+      this.#bytesLeft -= DELIVERY_BYTES_MAX / 2;
+      return null;
+    }
   }
 }
 

@@ -164,7 +164,6 @@ export class Bus {
     for (const worker of this.outbox.others) {
       this.outbox.send([worker], TOPIC.question, bytes, timeoutMs).then(
         (isSent) => isSent || this.#take(askId, worker, null),
-        () => this.#take(askId, worker, null), // It is too long.
       );
     }
     void this.#answerOf(question).then((answer) => this.#take(askId, this.#workerIndex, answer));
@@ -175,7 +174,7 @@ export class Bus {
     try {
       const bytes = serialize([askId, answer]);
       await this.outbox.send([asker], TOPIC.answer, bytes, BUS_TIMEOUT_MS);
-    } catch { // It cannot be sent, or is too long.
+    } catch { // It cannot be serialized.
       await this.outbox.send([asker], TOPIC.answer, serialize([askId, null]), BUS_TIMEOUT_MS);
     }
   }

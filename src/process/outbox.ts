@@ -1,6 +1,5 @@
 // What a worker sends messages to other workers' inboxes with: space is reserved in all of them or in none, before any
 // lock is taken, and a long message goes in parts; it must not know what the messages mean.
-import { MESSAGE_BYTES_MAX } from "../limits.ts";
 import { type Inbox, LAST_PART, PART, WHOLE, WITHDRAWN } from "./inbox.ts";
 
 const NOTHING = new Uint8Array(0);
@@ -41,7 +40,7 @@ export class Outbox {
 
   /**
    * Waits for space for a message of any length, holding none meanwhile, and sends all of a long one but its end.
-   * False if `timeoutMs` passed before anything was sent. Throws a RangeError past MESSAGE_BYTES_MAX.
+   * False if `timeoutMs` passed before anything was sent.
    */
   async prepare(
     targets: readonly number[],
@@ -51,11 +50,6 @@ export class Outbox {
   ): Promise<boolean> {
     const untilMs = performance.now() + timeoutMs;
     if (!this.isLong(bytes.length)) return this.#wait(targets, bytes.length, untilMs);
-    if (bytes.length > MESSAGE_BYTES_MAX) {
-      throw new RangeError(
-        `Cannot send a message: longer than ${MESSAGE_BYTES_MAX} bytes: received ${bytes.length}`,
-      );
-    }
     if (targets.length === 0) return true;
     while (this.#long !== null) await this.#long.promise;
     this.#long = Promise.withResolvers();

@@ -179,6 +179,7 @@ export const DISCARD_WITHOUT_MULTI = "ERR DISCARD without MULTI";
 export const EXEC_ABORTED = "EXECABORT Transaction discarded because of previous errors.";
 export const NOT_IN_MULTI = "ERR Command not allowed inside a transaction";
 export const MONITOR_IN_MULTI = "ERR MONITOR isn't allowed for DENY BLOCKING client";
+export const WATCHES_FULL = "OOM not enough memory for more watched keys";
 export const WATCHED_TOO_MANY = "ERR too many watched keys";
 
 /** EXEC is rejected because one of its queued commands would be. */

@@ -53,8 +53,14 @@ export class ByteRange {
     const needed = count + SLACK_BYTES;
     if (needed > this.#ownBytes) {
       const bytes = Math.max(OWN_BYTES_MIN, needed);
-      if (taken + bytes > pool.length) {
-        pool = new Uint8Array(Math.max(POOL_BYTES, bytes));
+      if (bytes > POOL_BYTES) {
+        this.#own = new Uint8Array(bytes);
+        this.#ownView = new DataView(this.#own.buffer);
+        this.#ownBytes = bytes;
+        return this.#ownStart = 0;
+      }
+      if (taken + bytes > POOL_BYTES) {
+        pool = new Uint8Array(POOL_BYTES);
         poolView = new DataView(pool.buffer);
         taken = 0;
       }

@@ -2,6 +2,7 @@
 import { openPayload, RDB_VERSION, sealed, WRONG_PAYLOAD } from "./payload.ts";
 import { RdbReader } from "./reader.ts";
 import { RdbWriter } from "./writer.ts";
+import { RESTORED_LIBRARIES_BYTES_MAX, RESTORED_LIBRARIES_MAX } from "../limits.ts";
 
 export { WRONG_PAYLOAD };
 
@@ -27,11 +28,19 @@ export function readFunctions(
   const opened = openPayload(payload);
   if (opened === null) return WRONG_PAYLOAD;
   const { view, end } = opened, codes: Uint8Array[] = [];
-  const reader = new RdbReader(view, 0, end, unpackedBytesMax);
+  const reader = new RdbReader(
+    view,
+    0,
+    end,
+    Math.min(unpackedBytesMax, RESTORED_LIBRARIES_BYTES_MAX),
+  );
   while (reader.at < end) {
     const type = payload[reader.at++];
     if (type === OLD_LIBRARY) return "Pre-release function format not supported";
     if (type !== LIBRARY) return "given type is not a function";
+    if (codes.length === RESTORED_LIBRARIES_MAX) {
+      return `the payload has more than ${RESTORED_LIBRARIES_MAX} libraries`;
+    }
     const code = reader.string();
     if (code === null) return "Failed loading library code";
     codes.push(code.slice());

@@ -15,9 +15,17 @@ const TYPE_NODES = 18;
 const PLAIN = 1;
 const PACKED = 2;
 
-/** The elements of a payload, mostly where they are in it. */
+/**
+ * The elements of a payload. Each iteration reads them again, because an object for each would
+ * exhaust the heap.
+ */
 export class RestoredElements {
-  constructor(readonly elements: readonly Uint8Array[]) {}
+  /** `bytes` is their total length. */
+  constructor(
+    readonly elements: Iterable<Uint8Array>,
+    readonly count: number,
+    readonly bytes: number,
+  ) {}
 }
 
 /** Whether a payload's type byte announces a list. */
@@ -28,20 +36,31 @@ export function isListType(type: number): boolean {
 
 /** The elements behind the type byte. Null for what is no such list, or an empty one. */
 export function readList(reader: RdbReader, type: number): RestoredElements | null {
-  const count = type === TYPE_ZIPLIST ? 1 : reader.length(), elements: Uint8Array[] = [];
-  // Each takes a byte at least.
-  if (count === null || count > reader.end - reader.at) return null;
+  const start = reader.at;
+  let count = 0, bytes = 0;
+  for (const element of readElements(reader, type)) {
+    if (element === null) return null;
+    count++;
+    bytes += element.length;
+  }
+  const again = () => readElements(reader.from(start), type) as Iterator<Uint8Array>;
+  return count === 0 ? null : new RestoredElements({ [Symbol.iterator]: again }, count, bytes);
+}
+
+/** Ends with null if the list is malformed. */
+function* readElements(reader: RdbReader, type: number): Generator<Uint8Array | null, void> {
+  const count = type === TYPE_ZIPLIST ? 1 : reader.length();
+  if (count === null) return yield null;
   for (let i = 0; i < count; i++) {
     const container = type === TYPE_NODES ? reader.length() : type === TYPE_LIST ? PLAIN : PACKED;
     const bytes = reader.string();
-    if (bytes === null || container !== PLAIN && container !== PACKED) return null;
+    if (bytes === null || container !== PLAIN && container !== PACKED) return yield null;
     if (container === PLAIN) {
-      elements.push(bytes);
+      yield bytes;
       continue;
     }
     const packed = type === TYPE_NODES ? listpackElements(bytes) : ziplistElements(bytes);
-    if (packed === null) return null;
-    for (const element of packed) elements.push(element);
+    if (packed === null) return yield null;
+    yield* packed;
   }
-  return elements.length === 0 ? null : new RestoredElements(elements);
 }

@@ -2,6 +2,7 @@
 //
 // total bytes, 4 | elements, 2 | element* | 0xff      element: encoding and bytes, then its own length, for walks back
 import { bigIntegerText, integerText } from "./number_text.ts";
+import { checkPackedCount } from "./reader.ts";
 
 const HEADER_BYTES = 6;
 const END = 0xff;
@@ -15,6 +16,7 @@ export function listpackElements(bytes: Uint8Array): Uint8Array[] | null {
   }
   let at = HEADER_BYTES;
   while (at < end) {
+    checkPackedCount(elements.length + 1);
     const first = bytes[at];
     let headBytes = 1, textBytes = -1, number = 0;
     if (first < 0x80) number = first;

@@ -5,7 +5,7 @@ import { FOOTER_BYTES, isFooterRight, writeFooter } from "./footer.ts";
 import { type FieldCursor, type HashFields, isHashType, readHash, writeHash } from "./hash.ts";
 import { isListType, readList, RestoredElements } from "./list.ts";
 import { type JsonText, readModule, TYPE_MODULE, UnknownType, writeJson } from "./module.ts";
-import { RdbReader } from "./reader.ts";
+import { PayloadOverLimit, RdbReader } from "./reader.ts";
 import { isSetType, type MemberCursor, readSet, type SetMembers, writeSet } from "./set.ts";
 import { isSortedSetType, readSortedSet, type RestoredScores } from "./sorted_set.ts";
 import { isStreamType, readStream, type RestoredStream } from "./stream.ts";
@@ -90,6 +90,7 @@ export function readPayload(
 ):
   | RestoredValue
   | UnknownType
+  | PayloadOverLimit
   | typeof WRONG_PAYLOAD
   | typeof WRONG_FORMAT
   | typeof TOO_LONG {
@@ -98,7 +99,19 @@ export function readPayload(
   const { view, end } = opened;
   if (end < 2) return WRONG_FORMAT;
   const reader = new RdbReader(view, 1, end, unpackedBytesMax), type = payload[0];
-  const value = type === TYPE_STRING
+  try {
+    const value = readValue(reader, type);
+    if (value instanceof UnknownType) return value;
+    if (reader.isTooLong) return TOO_LONG;
+    return value === null || reader.at !== end ? WRONG_FORMAT : value;
+  } catch (error) {
+    if (error instanceof PayloadOverLimit) return error;
+    throw error;
+  }
+}
+
+function readValue(reader: RdbReader, type: number): RestoredValue | UnknownType | null {
+  return type === TYPE_STRING
     ? reader.string()
     : isHashType(type)
     ? readHash(reader, type)
@@ -113,9 +126,6 @@ export function readPayload(
     : type === TYPE_MODULE
     ? readModule(reader)
     : new UnknownType(type);
-  if (value instanceof UnknownType) return value;
-  if (reader.isTooLong) return TOO_LONG;
-  return value === null || reader.at !== end ? WRONG_FORMAT : value;
 }
 
 /** Where the footer begins; null if that does not fit what is before it. */

@@ -13,9 +13,27 @@ import {
 } from "./encoding.ts";
 import { unpack, unpackedBytes } from "./lzf.ts";
 import { integerText } from "./number_text.ts";
+import { PACKED_ELEMENTS_MAX } from "../limits.ts";
 
 /** Length of a number's text that is none; 254 and 255 are the infinite ones. */
 const TEXT_NAN = 253;
+
+/**
+ * A payload may have one group, consumer or pending entry per this many bytes of its size limit.
+ */
+const OBJECT_BYTES = 64;
+const OBJECTS_MIN = 65_536;
+
+/**
+ * Thrown for a well-formed payload that exceeds a limit. The message completes "DUMP payload ...".
+ */
+export class PayloadOverLimit extends Error {}
+
+/** Throws if a listpack, ziplist or intset has too many elements. */
+export function checkPackedCount(count: number): void {
+  if (count <= PACKED_ELEMENTS_MAX) return;
+  throw new PayloadOverLimit(`has more than ${PACKED_ELEMENTS_MAX} elements in one packed node`);
+}
 
 /**
  * Reads within [at, end); everything gives null where that ends too early. Strings that are not packed are given where
@@ -26,6 +44,8 @@ export class RdbReader {
   isTooLong = false;
   /** The same bytes as `view`. */
   readonly #all: Uint8Array;
+  readonly #objectsMax: number;
+  #objects = 0;
 
   /** `unpackedBytesMax`: what compressed strings may come to, all together. */
   constructor(
@@ -35,6 +55,22 @@ export class RdbReader {
     private unpackedBytesMax: number,
   ) {
     this.#all = new Uint8Array(view.buffer, view.byteOffset, view.byteLength);
+    this.#objectsMax = Math.max(OBJECTS_MIN, Math.floor(unpackedBytesMax / OBJECT_BYTES));
+  }
+
+  /**
+   * A reader of the same payload from an earlier offset. What is compressed there has been counted.
+   */
+  from(at: number): RdbReader {
+    return new RdbReader(this.view, at, this.end, Infinity);
+  }
+
+  /** Counts a part of a stream that stays on the heap until the stream is stored. */
+  keepObject(): void {
+    if (++this.#objects <= this.#objectsMax) return;
+    throw new PayloadOverLimit(
+      `has more than ${this.#objectsMax} groups, consumers and pending entries (--maxmemory)`,
+    );
   }
 
   /** Goes back to where it was before; what is packed there has been counted. */

@@ -6,7 +6,7 @@
 import { ByteRange } from "./byte_range.ts";
 import { listpackElements } from "./listpack.ts";
 import { bigIntegerText, integerText } from "./number_text.ts";
-import type { RdbReader } from "./reader.ts";
+import { checkPackedCount, type RdbReader } from "./reader.ts";
 import type { RdbWriter } from "./writer.ts";
 
 const TYPE_SET = 2;
@@ -127,6 +127,7 @@ function numbersOf(packed: Uint8Array): Uint8Array[] | null {
   const size = view.getUint32(0, true), count = view.getUint32(4, true);
   if (size !== 2 && size !== 4 && size !== 8) return null;
   if (packed.length !== NUMBERS_HEAD_BYTES + count * size) return null;
+  checkPackedCount(count);
   const numbers: Uint8Array[] = [];
   let before = -Infinity, bigBefore: bigint | null = null;
   for (let at = NUMBERS_HEAD_BYTES; at < packed.length; at += size) {

@@ -99,7 +99,10 @@ export interface StreamGroup {
 /** All of a stream. */
 export class RestoredStream {
   constructor(
-    readonly entries: readonly StreamEntry[],
+    /**
+     * Decoded while they are iterated, because the objects of a long stream would exhaust the heap.
+     */
+    readonly entries: Iterable<StreamEntry>,
     readonly lastId: StreamId,
     readonly maxDeletedId: StreamId,
     readonly entriesAdded: number,
@@ -123,11 +126,18 @@ export function writeStream(writer: RdbWriter, stream: RestoredStream): number {
   );
   const type = hasReleased ? TYPE_GIVEN_BACK : producers !== null ? TYPE_PRODUCERS : TYPE_STREAM;
   const nodes: { readonly id: StreamId; readonly bytes: Uint8Array }[] = [];
-  for (let at = 0; at < entries.length;) {
-    const { bytes, end } = nodeOf(entries, at);
-    nodes.push({ id: entries[at].id, bytes });
-    at = end;
+  const waiting: StreamEntry[] = [];
+  const addNode = () => {
+    const { bytes, end } = nodeOf(waiting);
+    nodes.push({ id: waiting[0].id, bytes });
+    waiting.splice(0, end);
+  };
+  let length = 0;
+  for (const entry of entries) {
+    length++;
+    if (waiting.push(entry) === NODE_ENTRIES_MAX) addNode();
   }
+  while (waiting.length > 0) addNode();
   writer.byte(type);
   writer.length(nodes.length);
   for (const { id, bytes } of nodes) {
@@ -135,9 +145,9 @@ export function writeStream(writer: RdbWriter, stream: RestoredStream): number {
     writeRawId(writer, id);
     writeBytes(writer, bytes);
   }
-  writer.length(entries.length);
+  writer.length(length);
   writeId(writer, lastId);
-  writeId(writer, entries[0]?.id ?? new StreamId());
+  writeId(writer, nodes[0]?.id ?? new StreamId());
   writeId(writer, maxDeletedId);
   writer.length(entriesAdded);
   writer.length(groups.length);
@@ -196,25 +206,22 @@ function writeGroup(writer: RdbWriter, group: StreamGroup, type: number): void {
   for (const { id } of released) writeRawId(writer, id);
 }
 
-/** The node that begins with an entry, and the first entry that it does not have. */
-function nodeOf(
-  entries: readonly StreamEntry[],
-  start: number,
-): { bytes: Uint8Array; end: number } {
-  const names = entries[start].strings.filter((_, i) => i % 2 === 0), first = entries[start].id;
+/** The node that begins with the first entry, and how many entries it has. */
+function nodeOf(entries: readonly StreamEntry[]): { bytes: Uint8Array; end: number } {
+  const names = entries[0].strings.filter((_, i) => i % 2 === 0), first = entries[0].id;
   const body: ((writer: ListpackWriter) => void)[] = [];
-  let end = start, bytes = 0;
-  for (; end < entries.length && end - start < NODE_ENTRIES_MAX; end++) {
+  let end = 0, bytes = 0;
+  for (; end < entries.length; end++) {
     const { id, strings } = entries[end];
     bytes += strings.reduce((sum, each) => sum + each.length + 2, 8);
     const ms = difference(id.msHigh, id.msLow, first.msHigh, first.msLow);
     const seq = difference(id.seqHigh, id.seqLow, first.seqHigh, first.seqLow);
     // What does not fit a number begins a node of its own.
-    if (end > start && (bytes > NODE_BYTES_MAX || !isSafe(ms) || !isSafe(seq))) break;
+    if (end > 0 && (bytes > NODE_BYTES_MAX || !isSafe(ms) || !isSafe(seq))) break;
     body.push((writer) => writeEntry(writer, strings, names, ms, seq));
   }
   const writer = new ListpackWriter();
-  writer.integer(end - start);
+  writer.integer(end);
   writer.integer(0);
   writer.integer(names.length);
   for (const name of names) writer.string(name);
@@ -282,13 +289,12 @@ function writeNumber(writer: RdbWriter, high: number, low: number): void {
 
 /** The stream behind the type byte. Null for what is none. */
 export function readStream(reader: RdbReader, type: number): RestoredStream | null {
-  const entries: StreamEntry[] = [], nodes = reader.length() ?? -1;
-  if (nodes < 0 || nodes > reader.end - reader.at) return null;
-  for (let i = 0; i < nodes; i++) {
-    const id = reader.string(), packed = id === null ? null : reader.string();
-    const elements = packed === null ? null : listpackElements(packed);
-    if (id?.length !== ID_BYTES || elements === null) return null;
-    if (!readNode(rawId(id, 0), elements, entries)) return null;
+  const start = reader.at;
+  let count = 0, newestId: StreamId | null = null;
+  for (const entry of readEntries(reader)) {
+    if (entry === null || newestId !== null && entry.id.compare(newestId) <= 0) return null;
+    newestId = entry.id;
+    count++;
   }
   const length = reader.length(), lastId = readId(reader);
   let maxDeletedId: StreamId | null = new StreamId(), entriesAdded = length;
@@ -301,19 +307,33 @@ export function readStream(reader: RdbReader, type: number): RestoredStream | nu
   if (lastId === null || maxDeletedId === null || entriesAdded === null || groupCount === null) {
     return null;
   }
-  if (length !== entries.length || entries.some((entry, i) => !comesLater(entries, i, entry))) {
-    return null;
-  }
-  if (entries.length > 0 && entries[entries.length - 1].id.compare(lastId) > 0) return null;
+  if (length !== count || newestId !== null && newestId.compare(lastId) > 0) return null;
   for (let i = 0; i < groupCount; i++) {
     const group = readGroup(reader, type);
     if (group === null) return null;
+    reader.keepObject();
     groups.push(group);
   }
   if (hasDuplicateNames(groups)) return null;
   const producers = type >= TYPE_PRODUCERS ? readProducers(reader) : null;
   if (type >= TYPE_PRODUCERS && producers === null) return null;
+  const entries = {
+    [Symbol.iterator]: () => readEntries(reader.from(start)) as Iterator<StreamEntry>,
+  };
   return new RestoredStream(entries, lastId, maxDeletedId, entriesAdded, groups, producers);
+}
+
+/** Ends with null if a node is malformed. */
+function* readEntries(reader: RdbReader): Generator<StreamEntry | null, void> {
+  const nodes = reader.length();
+  if (nodes === null) return yield null;
+  for (let i = 0; i < nodes; i++) {
+    const id = reader.string(), packed = id === null ? null : reader.string();
+    const elements = packed === null ? null : listpackElements(packed), entries: StreamEntry[] = [];
+    if (id?.length !== ID_BYTES || elements === null) return yield null;
+    if (!readNode(rawId(id, 0), elements, entries)) return yield null;
+    yield* entries;
+  }
 }
 
 function readProducers(reader: RdbReader): StreamProducers | null {
@@ -328,6 +348,7 @@ function readProducers(reader: RdbReader): StreamProducers | null {
     for (let left = reader.length() ?? -1; left !== 0; left--) {
       const message = left < 0 ? null : reader.string(), id = readId(reader);
       if (message === null || id === null) return null;
+      reader.keepObject();
       records.push({ producer, message, id });
     }
   }
@@ -335,10 +356,6 @@ function readProducers(reader: RdbReader): StreamProducers | null {
   if (added === null || duplicates === null) return null;
   records.sort((a, b) => a.id.compare(b.id));
   return { durationS, recordsMax, added, duplicates, records };
-}
-
-function comesLater(entries: readonly StreamEntry[], i: number, { id }: StreamEntry): boolean {
-  return i === 0 || id.compare(entries[i - 1].id) > 0;
 }
 
 /** Adds the entries of a node; false: it is none. */
@@ -358,7 +375,7 @@ function readNode(first: StreamId, all: readonly Uint8Array[], entries: StreamEn
     [id.seqHigh, id.seqLow] = sum(first.seqHigh, first.seqLow, all[at++]);
     if (id.msHigh !== id.msHigh || id.seqHigh !== id.seqHigh) return false;
     const isSame = (flags & SAME_FIELDS) !== 0, fields = isSame ? names.length : number();
-    if (!(fields >= 0 && fields <= all.length)) return false;
+    if (!(fields >= 0 && fields <= all.length - at)) return false;
     const found = take(isSame ? fields : fields * 2);
     const strings = isSame ? names.flatMap((name, field) => [name, found[field]]) : found;
     if (!(number() > 0) || strings.length !== fields * 2) return false;
@@ -412,6 +429,7 @@ function readGroup(reader: RdbReader, type: number): StreamGroup | null {
       deliveries = readCounter(reader);
     if (id === null || deliveredAtMs === null || deliveries === null) return null;
     if (pending.has(id.text)) return null;
+    reader.keepObject();
     pending.set(id.text, { id, consumer: -1, deliveredAtMs, deliveries });
   }
   const consumers: StreamConsumer[] = [], count = reader.length();
@@ -421,6 +439,7 @@ function readGroup(reader: RdbReader, type: number): StreamGroup | null {
     const activeAtMs = type >= TYPE_ACTIVE ? readTime(reader) ?? -1 : seenAtMs;
     const own = reader.length();
     if (name === null || seenAtMs === null || own === null) return null;
+    reader.keepObject();
     consumers.push({ name, seenAtMs, activeAtMs: activeAtMs! });
     for (let left = own; left > 0; left--) {
       const id = readRawId(reader), found = id === null ? undefined : pending.get(id.text);

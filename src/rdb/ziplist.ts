@@ -3,6 +3,7 @@
 // total bytes, 4 | last element, 4 | elements, 2 | element* | 0xff
 // element: length of the one before, 1 or 5 bytes | encoding, with a text's length | bytes
 import { bigIntegerText } from "./number_text.ts";
+import { checkPackedCount } from "./reader.ts";
 
 const HEADER_BYTES = 10;
 const END = 0xff;
@@ -24,6 +25,7 @@ export function ziplistElements(bytes: Uint8Array): Uint8Array[] | null {
   }
   let at = HEADER_BYTES;
   while (at < end) {
+    checkPackedCount(elements.length + 1);
     at += bytes[at] === LONG_LENGTH ? 5 : 1;
     if (at >= end) return null;
     const first = bytes[at++];

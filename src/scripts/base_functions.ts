@@ -13,6 +13,7 @@ import { checkInt } from "./c_integers.ts";
 import type { LuaMachine } from "./lua_machine.ts";
 import type { Library } from "./libraries/library.ts";
 import { joinBytes } from "../bytes/piecewise_bytes.ts";
+import { ByteWriter } from "./byte_writer.ts";
 
 export const READ_ONLY = "Attempt to modify a readonly table";
 /** The first byte of precompiled bytecode. */
@@ -127,19 +128,19 @@ export function createBaseFunctions(lua: LuaMachine, real: number, plainNext: nu
     },
     load: (l) => {
       const name = api.lua_type(l, 2) === STRING ? lua.text(l, 2)! : "=(load)";
-      const pieces: Uint8Array[] = [];
+      const text = new ByteWriter(lua, l);
       for (;;) {
         api.lua_pushvalue(l, 1);
         api.lua_call(l, 0, 1);
         const type = api.lua_type(l, -1);
         if (type === NIL) break;
         if (type !== STRING) lua.fail(l, "reader function must return a string");
-        const piece = lua.copy(l, -1)!;
-        if (piece.length === 0) break;
-        pieces.push(piece);
+        const at = lua.at(l, -1);
+        if (lua.length === 0) break;
+        text.add(lua.bytes, at, at + lua.length);
         api.lua_settop(l, -2);
       }
-      return load(l, joined(lua, l, pieces), name);
+      return load(l, text.bytes.subarray(0, text.length), name);
     },
     random: (l) => {
       const fraction = random.next(), count = api.lua_gettop(l);
@@ -158,18 +159,6 @@ export function createBaseFunctions(lua: LuaMachine, real: number, plainNext: nu
       return 0;
     },
   };
-}
-
-function joined(lua: LuaMachine, l: LuaState, pieces: readonly Uint8Array[]): Uint8Array {
-  const length = pieces.reduce((sum, piece) => sum + piece.length, 0);
-  if (length > lua.bytesMax) lua.failRaw(l, "not enough memory");
-  const text = new Uint8Array(length);
-  let at = 0;
-  for (const piece of pieces) {
-    text.set(piece, at);
-    at += piece.length;
-  }
-  return text;
 }
 
 /** C's lrand48() generator, so that a seed produces the same numbers everywhere. */

@@ -19,6 +19,12 @@ export class FunctionLoader {
   readonly #lua: LuaMachine;
   /** The functions that the loading library has registered so far. Null outside FUNCTION LOAD. */
   #found: RegisteredFunction[] | null = null;
+  /**
+   * The length of each function's name and description, by its callback. Functions can share one
+   * long Lua string.
+   */
+  readonly #textLengths = new Map<number, number>();
+  #textLength = 0;
 
   constructor(lua: LuaMachine) {
     this.#lua = lua;
@@ -36,6 +42,12 @@ export class FunctionLoader {
     const found = this.#found!;
     this.#found = null;
     return found;
+  }
+
+  /** Call it when a function is unloaded. */
+  forget(callback: number): void {
+    this.#textLength -= this.#textLengths.get(callback) ?? 0;
+    this.#textLengths.delete(callback);
   }
 
   /** `redis.register_function(name, callback)`, or with one table of named arguments. */
@@ -58,6 +70,10 @@ export class FunctionLoader {
     if (found.some(({ name }) => name === registered.name)) {
       failWithTable(lua, l, "Function already exists in the library");
     }
+    const length = registered.name.length + (registered.description?.length ?? 0);
+    if (this.#textLength + length > lua.bytesMax) failWithTable(lua, l, "not enough memory");
+    this.#textLengths.set(registered.callback, length);
+    this.#textLength += length;
     found.push(registered);
     return 0;
   }

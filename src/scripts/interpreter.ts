@@ -19,8 +19,13 @@ import { createRedisFunctions, type ScriptHost, type ScriptState } from "./redis
 import { LuaToReply } from "./lua_to_reply.ts";
 import { PLAIN_NAMES, SANDBOX } from "./sandbox.ts";
 
-/** Instructions between time checks: about a millisecond. */
-const STEPS_PER_CHECK = 100_000;
+/**
+ * Instructions between two readings of the clock: about 10 µs, or seconds if each copies a long
+ * string. The host is asked for the time limit after so many readings, or so much time.
+ */
+const STEPS_PER_CHECK = 1000;
+const READINGS_PER_CHECK = 100;
+const CHECK_MS = 10;
 const FUNCTION_NAME = "@user_script";
 const ERROR_HANDLER_INDEX = 1;
 const GLOBALS_INDEX = 2;
@@ -77,6 +82,9 @@ export class Interpreter {
   readonly #cjson: CjsonLibrary;
   readonly #hook: number;
   #isStopping = false;
+  #readings = 0;
+  /** 0 until the running script has read the clock. */
+  #checkedAtMs = 0;
   /** Registry references: the error handler, the cleanup function, and the table of globals. */
   readonly #errorHandler: number;
   readonly #clean: number;
@@ -100,9 +108,11 @@ export class Interpreter {
     const lua = this.#lua = new LuaMachine(module, () => host.memoryBytesMax);
     const { api, main } = lua;
     this.#host = host;
-    this.#toReply = new LuaToReply(lua);
+    this.#toReply = new LuaToReply(lua, () => host.endReason());
     this.#cjson = new CjsonLibrary(lua);
-    this.#hook = lua.addHook((l) => this.#checkTimeLimit(l));
+    this.#hook = lua.addHook((l) => {
+      if (this.#isStopping || this.#isCheckDue()) this.#checkTimeLimit(l);
+    });
     lua.onLongCall = (l) => this.#checkTimeLimit(l, ERROR_HANDLER_STEPS);
     openLuaLibraries(lua);
     api.lua_getfield(main, GLOBALS, lua.name("next"));
@@ -159,6 +169,7 @@ export class Interpreter {
   /** Releases a compiled script. */
   drop(script: number): void {
     if (this.isSpent) return;
+    this.#functions?.loader.forget(script);
     this.#lua.api.luaL_unref(this.#lua.main, REGISTRY, script);
   }
 
@@ -225,7 +236,7 @@ export class Interpreter {
       if (failure === 0) {
         if (!this.#toReply.reply(main, to, state.version, this.#host.replyBytesMax)) {
           to.rewind();
-          to.error(this.#host.replyTooLarge());
+          to.error(this.#toReply.endReason ?? this.#host.replyTooLarge());
         }
       } else this.#replyError(name, to);
       if (traits.mayMeddle) {
@@ -341,7 +352,17 @@ export class Interpreter {
 
   // ---- time limit ----
 
+  #isCheckDue(): boolean {
+    const nowMs = performance.now();
+    this.#checkedAtMs ||= nowMs;
+    const isDue = ++this.#readings % READINGS_PER_CHECK === 0 ||
+      nowMs - this.#checkedAtMs >= CHECK_MS;
+    if (isDue) this.#checkedAtMs = nowMs;
+    return isDue;
+  }
+
   #resetHook(): void {
+    this.#checkedAtMs = 0;
     if (this.#isStopping) this.#setHook(this.#lua.main, STEPS_PER_CHECK);
     this.#isStopping = false;
   }

@@ -9,6 +9,11 @@ import { type LuaMachine, TYPE_AT, VALUE_BYTES } from "./lua_machine.ts";
 const STACK_SLOTS = 4;
 /** The maximum nesting depth, which also ends the recursion for a table that contains itself. */
 const DEPTH_MAX = 500;
+/**
+ * Tables that share their subtables can hold billions of values, so the time limit applies here
+ * too.
+ */
+const VALUES_PER_TIME_CHECK = 65_536;
 const INT64_MIN = -(2n ** 63n);
 const INT64_END = 2 ** 63;
 
@@ -16,8 +21,12 @@ export class LuaToReply {
   readonly #lua: LuaMachine;
   #depth = 0;
   #bytesMax = 0;
+  #values = 0;
+  /** Why the last reply was abandoned, if it was not for its size. */
+  endReason: string | null = null;
 
-  constructor(lua: LuaMachine) {
+  /** `checkTime` returns an error if the script has to end. */
+  constructor(lua: LuaMachine, readonly checkTime: () => string | null) {
     this.#lua = lua;
   }
 
@@ -35,15 +44,19 @@ export class LuaToReply {
       integer(to, numbers[at >> 3]);
       return true;
     }
-    this.#depth = 0;
+    this.#depth = this.#values = 0;
+    this.endReason = null;
     this.#bytesMax = bytesMax;
     this.#value(l, to, version);
-    return to.out.segmentBytes <= bytesMax;
+    return to.out.segmentBytes <= bytesMax && this.endReason === null;
   }
 
   #value(l: LuaState, to: ReplyWriter, version: number): void {
     const lua = this.#lua, { api } = lua;
-    if (to.out.segmentBytes > this.#bytesMax) return api.lua_settop(l, -2);
+    if (++this.#values % VALUES_PER_TIME_CHECK === 0) this.endReason ??= this.checkTime();
+    if (to.out.segmentBytes > this.#bytesMax || this.endReason !== null) {
+      return api.lua_settop(l, -2);
+    }
     if (this.#depth === DEPTH_MAX || api.lua_checkstack(l, STACK_SLOTS) === 0) {
       to.error("ERR reached lua stack limit");
     } else {

@@ -15,6 +15,8 @@ import {
   VALUE_BYTES,
 } from "./lua_machine.ts";
 import { ReplyToLua } from "./reply_to_lua.ts";
+import { decodeLossless } from "../bytes/lossless_utf8.ts";
+import { SCRIPT_LOG_BYTES_MAX } from "../limits.ts";
 
 /**
  * For integers below this, Lua's own number formatting produces the digits that commands expect.
@@ -170,9 +172,11 @@ export function createRedisFunctions(
       const level = Math.trunc(api.lua_tonumber(l, 1));
       if (!(level >= 0 && level <= LEVEL_MAX)) failWithTable(lua, l, "Invalid log level.");
       const words: string[] = [];
-      for (let i = 2; i <= count; i++) {
-        const text = lua.text(l, i);
-        if (text !== null) words.push(text);
+      for (let i = 2, bytesLeft = SCRIPT_LOG_BYTES_MAX; i <= count && bytesLeft > 0; i++) {
+        const at = lua.at(l, i), length = Math.min(lua.length, bytesLeft);
+        if (at === 0) continue;
+        words.push(decodeLossless(lua.bytes.subarray(at, at + length)));
+        bytesLeft -= length + 1;
       }
       host.log(level, words.join(" "));
       return 0;

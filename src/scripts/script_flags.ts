@@ -1,4 +1,5 @@
 // Parsing of a script's shebang line, such as `#!lua flags=no-writes,allow-oom`.
+import { SHEBANG_BYTES_MAX } from "../limits.ts";
 
 const NEWLINE = 10;
 
@@ -33,6 +34,7 @@ export function readScriptFlags(text: Uint8Array): ScriptFlags | string {
   if (text[0] !== 35 || text[1] !== 33) return UNDECLARED;
   const codeStart = text.indexOf(NEWLINE);
   if (codeStart < 0) return "Invalid script shebang";
+  if (codeStart > SHEBANG_BYTES_MAX) return `The shebang is longer than ${SHEBANG_BYTES_MAX} bytes`;
   const [engine, ...options] = decoder.decode(text.subarray(0, codeStart)).trim().split(/\s+/);
   if (engine !== "#!lua") return `Unexpected engine in script shebang: ${engine}`;
   const flags = new Set<string>();

@@ -6,6 +6,7 @@ import { Rights } from "./rights.ts";
 import type { RuledCommands } from "./ruled_command.ts";
 import { joinSelectors, SPACE, User } from "./user.ts";
 import { UserBoard } from "./user_board.ts";
+import { ACL_SELECTORS_MAX } from "../limits.ts";
 
 export const DEFAULT_USER = "default";
 /** Passwords that were right lately are compared as they are: their digest takes longer than a look-up. */
@@ -166,6 +167,11 @@ export class Users {
     if (typeof rules === "string") return `ERR ${rules}`;
     return this.#change((users) => {
       const user = users.get(name)?.copy() ?? createUser(name, hasChannels);
+      const added = rules.filter((rule) => rule[0] === "(").length;
+      const isCleared = rules.some((rule) => /^(?:reset|clearselectors)$/i.test(rule));
+      if (added > 0 && added + (isCleared ? 0 : user.selectors.length - 1) > ACL_SELECTORS_MAX) {
+        return `ERR a user may have at most ${ACL_SELECTORS_MAX} selectors`;
+      }
       const refused = this.#apply(user, rules, hasChannels);
       if (refused !== null) {
         return `ERR Error in ACL SETUSER modifier '${oneLine(refused.rule)}': ${refused.problem}`;

@@ -59,6 +59,8 @@ export class WaitingClient {
       batch,
       first: 0,
       argBytes: (index: number) => names[index],
+      argLength: (index: number) => names[index].length,
+      services: this.#engine.services,
       reply: this.#writer,
       park: (task: Promise<Finish>) => parked = task,
     };

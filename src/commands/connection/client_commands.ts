@@ -7,6 +7,7 @@ import { type ClientFilter, readClientFilter, VALKEY_FILTER_SYNTAX } from "./cli
 import { clientLine, isClientName } from "./client_line.ts";
 import type { ClientKillAnswer, ClientListAnswer, ClientQuestion } from "./client_questions.ts";
 import type { CommandContext } from "../context/context.ts";
+import { isNameTooLong } from "./client_name.ts";
 
 export { registerClientAnswers } from "./client_questions.ts";
 
@@ -23,6 +24,7 @@ function getName(c: CommandContext): void {
 
 /** CLIENT SETNAME name; the empty name takes it away. */
 function setName(c: CommandContext): void {
+  if (isNameTooLong(c, 2)) return;
   if (!isClientName(c.argBytes(2))) return c.reply.error(BAD_CLIENT_NAME);
   c.session.name = c.argText(2);
   c.reply.ok();
@@ -32,8 +34,9 @@ function setName(c: CommandContext): void {
 function setInfo(c: CommandContext): void {
   const isName = c.argIs(2, "LIB-NAME");
   if (!isName && !c.argIs(2, "LIB-VER")) {
-    return c.reply.error(`ERR Unrecognized option '${c.argText(2)}'`);
+    return c.reply.error(`ERR Unrecognized option '${c.argExcerpt(2)}'`);
   }
+  if (isNameTooLong(c, 3)) return;
   if (!isClientName(c.argBytes(3))) {
     const name = isName ? "lib-name" : "lib-ver";
     return c.reply.error(`ERR ${name} cannot contain spaces, newlines or special characters.`);

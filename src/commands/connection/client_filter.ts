@@ -57,13 +57,13 @@ const CRITERIA = {
   "TYPE": {
     read: (c, index) =>
       CLIENT_TYPES.get(c.argText(index).toLowerCase()) ??
-        new Error(`ERR Unknown client type '${c.argText(index)}'`),
+        new Error(`ERR Unknown client type '${c.argExcerpt(index)}'`),
     matches: equals(({ subscriptions }) => subscriptions === null ? "normal" : "pubsub"),
   },
   "USER": {
     read: (c, index) =>
       c.services.users.find(c.argText(index))?.name ??
-        new Error(`ERR No such user '${c.argText(index)}'`),
+        new Error(`ERR No such user '${c.argExcerpt(index)}'`),
     matches: equals(({ user }) => user),
   },
   "DB": {

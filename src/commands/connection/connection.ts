@@ -15,6 +15,7 @@ import { ConsistencyChoice, usualLevel } from "../cluster/consistency_choice.ts"
 import type { CommandContext } from "../context/context.ts";
 import { readDatabase, selectDatabase } from "../databases.ts";
 import { DEFAULT_USER } from "../../users/users.ts";
+import { isNameTooLong } from "./client_name.ts";
 
 /** PING [message] */
 function ping(c: CommandContext): void {
@@ -69,7 +70,13 @@ function authenticate(c: CommandContext, userIndex: number, passwordIndex: numbe
   const user = userIndex === 0 ? DEFAULT_USER : c.argText(userIndex);
   const { services: { users, denials }, session } = c;
   if (!users.isPassword(user, c.argBytes(passwordIndex))) {
-    denials.note(session, "auth", "toplevel", c.argText(0), user);
+    denials.note(
+      session,
+      "auth",
+      "toplevel",
+      c.argText(0),
+      userIndex === 0 ? user : c.argExcerpt(userIndex),
+    );
     return false;
   }
   session.isAuthenticated = true;
@@ -95,8 +102,9 @@ function hello(c: CommandContext): void {
       i += 2;
     } else if (c.argIs(i, "SETNAME") && more >= 1) {
       nameIndex = ++i;
+      if (isNameTooLong(c, i)) return;
       if (!isClientName(c.argBytes(i))) return c.reply.error(errors.BAD_CLIENT_NAME);
-    } else return c.reply.error(`ERR Syntax error in HELLO option '${c.argText(i)}'`);
+    } else return c.reply.error(`ERR Syntax error in HELLO option '${c.argExcerpt(i)}'`);
   }
   if (userIndex !== 0 && !authenticate(c, userIndex, userIndex + 1)) {
     return refusePassword(c);

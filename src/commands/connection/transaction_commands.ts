@@ -31,8 +31,8 @@ function watch(c: CommandContext): void {
   if ((transaction?.watchCount ?? 0) + c.argCount - 1 > WATCHED_KEYS_MAX) {
     return c.reply.error(errors.WATCHED_TOO_MANY);
   }
-  c.runners.transactions.watch(c);
-  c.reply.ok();
+  if (c.runners.transactions.watch(c)) c.reply.ok();
+  else c.reply.error(errors.WATCHES_FULL);
 }
 
 /** UNWATCH */

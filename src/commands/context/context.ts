@@ -25,8 +25,8 @@ export type Finish = (reply: ReplyWriter) => void;
 export interface Transactions {
   /** MULTI. */
   open(c: CommandContext): void;
-  /** WATCH. All arguments are keys, and are already hashed. */
-  watch(c: CommandContext): void;
+  /** WATCH. All arguments are keys, and are already hashed. Returns false at the memory limit. */
+  watch(c: CommandContext): boolean;
   unwatch(session: Session): void;
   /** Discards the queue and the watches. */
   end(session: Session): void;

@@ -120,7 +120,7 @@ export function readExpireOptions(c: CommandContext): FieldBlock & { condition: 
       continue;
     }
     const condition = CONDITIONS.find(([word]) => c.argIs(i, word))?.[1];
-    if (condition === undefined) return fail(c, `ERR unknown argument: ${c.argText(i)}`);
+    if (condition === undefined) return fail(c, `ERR unknown argument: ${c.argExcerpt(i)}`);
     if (options.condition !== ALWAYS && options.condition !== condition) {
       return fail(c, "ERR Multiple condition flags specified");
     }
@@ -168,7 +168,7 @@ export function readAccessOptions(
       options.needsFields = c.argIs(i, "FXX");
     } else if (isSet && options.needsKey === null && (c.argIs(i, "XX") || c.argIs(i, "NX"))) {
       options.needsKey = c.argIs(i, "XX");
-    } else return fail(c, `ERR unknown argument: ${c.argText(i)}`);
+    } else return fail(c, `ERR unknown argument: ${c.argExcerpt(i)}`);
   }
   return options.from === 0 ? fail(c, NO_BLOCK) : options;
 }

@@ -11,6 +11,8 @@ import {
   readFieldExpiry,
   readFields,
 } from "./field_options.ts";
+import { momentTooLarge } from "../../protocol/error_replies.ts";
+import { LONG_VALUE_BYTES_MAX } from "../../store/store.ts";
 
 /** Per-field reply codes. */
 const NO_FIELD = -2;
@@ -123,6 +125,7 @@ function hgetex(c: CommandContext): void {
   if (options === null) return;
   const { expiresAtMs: atMs, hasExpiryOption: isChanging, from, end } = options;
   const isPersist = isChanging && atMs === 0, isDue = atMs > 0 && atMs <= c.nowMs;
+  if (!fitsReply(c, from, end)) return reply.error(momentTooLarge(c.services.settings));
   reply.array(end - from);
   for (let i = from; i < end; i++) {
     if (found === 0 || !hash.findField(i)) {
@@ -136,6 +139,20 @@ function hgetex(c: CommandContext): void {
     ) break;
   }
   if (found !== 0) hash.commit(isDue ? "hdel" : isPersist ? "hpersist" : "hexpire", 1);
+}
+
+/**
+ * Whether the values of the fields in arguments `[from, end)` are within the reply limit. Fields
+ * may be repeated.
+ */
+function fitsReply({ hash, services }: CommandContext, from: number, end: number): boolean {
+  let bytesLeft = services.settings.momentReplyBytesMax;
+  if ((end - from) * LONG_VALUE_BYTES_MAX <= bytesLeft) return true;
+  for (let i = from; i < end && bytesLeft >= 0; i++) {
+    // Longer values are sent from the store.
+    if (hash.findField(i) && hash.valueBytes <= LONG_VALUE_BYTES_MAX) bytesLeft -= hash.valueBytes;
+  }
+  return bytesLeft >= 0;
 }
 
 /**

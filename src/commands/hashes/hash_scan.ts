@@ -11,6 +11,7 @@ import { type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { isAskedFor, LOOKS_MAX, readScanOptions, replyStep } from "../keys/element_scan.ts";
 import { readCursor } from "../keys/scan.ts";
+import { failReadTooLarge, isReplyTooLarge } from "../context/reply_limit.ts";
 
 const EMPTY = new Uint8Array(0);
 /** With WITHVALUES, Redis halves the range of `count`. */
@@ -99,12 +100,11 @@ export function readCount(c: CommandContext, pairsWord: string): number {
 
 /** Replies with `count` random fields, which may repeat. */
 function replyWithRepeats(c: CommandContext, count: number, hasValues: boolean): void {
-  const { hash, reply } = c, bytesMax = c.services.settings.clientOutputBytesMax;
+  const { hash } = c;
   beginFields(c, count, hasValues);
   for (let i = 0; i < count; i++) {
-    // The output limit is enforced only after the command, because the shard may be locked here.
-    // Beyond the limit, write nils instead of buffering gigabytes for a client that will be closed.
-    if (reply.out.segmentBytes <= bytesMax && hash.openRandom()) replyField(c, hasValues);
+    if (isReplyTooLarge(c)) return failReadTooLarge(c);
+    if (hash.openRandom()) replyField(c, hasValues);
     else if (c.needsLock) return;
     else replyNils(c, hasValues);
   }

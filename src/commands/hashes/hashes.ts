@@ -18,6 +18,7 @@ import {
   overwriteHintedField,
   replyHintedField,
 } from "./hinted_field.ts";
+import { failReadTooLarge, isReplyTooLarge } from "../context/reply_limit.ts";
 
 /**
  * HSET key field value [field value ...]. Returns the number of new fields, or −1 if the command
@@ -87,6 +88,7 @@ function hmget(c: CommandContext): void {
   if (found < 0) return;
   reply.array(c.argCount - 2);
   for (let i = 2; i < c.argCount; i++) {
+    if (isReplyTooLarge(c)) return failReadTooLarge(c);
     if (found === 0 || !hash.replyField(i)) reply.nil();
   }
 }

@@ -5,6 +5,8 @@ import type { ParsedPath } from "../../json/path_parser.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import { record } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
+import type { SizeLimit } from "../../json/json_output.ts";
+import { momentTooLarge } from "../../protocol/error_replies.ts";
 
 export const NO_KEY = "ERR could not perform this operation on a key that doesn't exist";
 /** Documents up to this size share a buffer, because page faults cost more than scanning does. */
@@ -51,6 +53,44 @@ export function orError<Result>(c: CommandContext, run: () => Result): Result | 
     c.reply.error(error.message);
     return undefined;
   }
+}
+
+/** The limit on the JSON text of one reply. */
+export function replyLimit({ services: { settings } }: CommandContext): SizeLimit {
+  const { valueBytesMax: bytesMax, momentReplyBytesMax } = settings;
+  return momentReplyBytesMax < bytesMax
+    ? { bytesMax: momentReplyBytesMax, error: momentTooLarge(settings) }
+    : {
+      bytesMax,
+      error: `ERR the reply would be longer than ${bytesMax} bytes (proto-max-bulk-len)`,
+    };
+}
+
+/** Returns the total length of the values. Throws a JsonError as soon as it exceeds the limit. */
+export function totalBytes(nodes: readonly JsonNode[], { bytesMax, error }: SizeLimit): number {
+  let bytes = 0;
+  for (const { start, end } of nodes) {
+    if ((bytes += end - start) > bytesMax) throw new JsonError(error);
+  }
+  return bytes;
+}
+
+/**
+ * Maps the matches of a path. A path may match one value many times, which is then scanned only
+ * once.
+ */
+export function mapMatches<Value>(
+  matches: readonly JsonNode[],
+  valueOf: (node: JsonNode) => Value,
+): Value[] {
+  if (matches.every((node, i) => i === 0 || node.start > matches[i - 1].start)) {
+    return matches.map(valueOf);
+  }
+  const known = new Map<number, Value>();
+  return matches.map((node) => {
+    if (!known.has(node.start)) known.set(node.start, valueOf(node));
+    return known.get(node.start)!;
+  });
 }
 
 export function isResp3({ session }: CommandContext): boolean {

@@ -1,13 +1,16 @@
 // The handlers of the JSON commands that only read.
-import { arrayOf, compactJson, objectOf } from "../../json/compact_json.ts";
-import { JsonError, JsonNode, type JsonType } from "../../json/json_node.ts";
-import { indent, type Layout, replyTooLong } from "../../json/json_operations.ts";
-import { type ParsedPath, parsePath } from "../../json/path_parser.ts";
-import { isEqual } from "../../json/path_selection.ts";
-import { SYNTAX } from "../../protocol/error_replies.ts";
+import { arrayOf, compactJson } from "../../json/compact_json.ts";
+import { JsonError, JsonNode, type JsonType, quotedName } from "../../json/json_node.ts";
+import { indent, type Layout } from "../../json/json_operations.ts";
+import { JsonOutput, type SizeLimit } from "../../json/json_output.ts";
+import { createPathParser, type ParsedPath, parsePath } from "../../json/path_parser.ts";
+import { isEqual, StepCounter } from "../../json/path_selection.ts";
+import { JSON_COMMAND_STEPS_MAX } from "../../limits.ts";
+import { momentTooLarge, SYNTAX } from "../../protocol/error_replies.ts";
 import type { ReplyWriter, ValueSource } from "../../protocol/reply_writer.ts";
 import { type PinnedBlock, TYPE_JSON } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
+import { failReplyTooLarge, isReplyTooLarge } from "../context/reply_limit.ts";
 import * as json from "./json_access.ts";
 
 const OPEN = 91, CLOSE = 93;
@@ -18,14 +21,14 @@ const LAYOUT_BYTES_MAX = 1024;
 
 /** JSON.GET key [INDENT text] [NEWLINE text] [SPACE text] [path ...] */
 export function get(c: CommandContext): void {
-  const paths: ParsedPath[] = [];
+  const paths: ParsedPath[] = [], parse = c.argCount > 3 ? createPathParser() : parsePath;
   let layout: Layout | null = null;
   for (let at = 2; at < c.argCount; at++) {
     const option = LAYOUT_OPTIONS.find((name) => c.argIs(at, name));
     if (option !== undefined) {
       if (++at === c.argCount || c.argLength(at) > LAYOUT_BYTES_MAX) throw new JsonError(SYNTAX);
       (layout ??= { INDENT: NOTHING, NEWLINE: NOTHING, SPACE: NOTHING })[option] = c.argBytes(at);
-    } else if (!c.argIs(at, "NOESCAPE")) paths.push(parsePath(c.argText(at)));
+    } else if (!c.argIs(at, "NOESCAPE")) paths.push(parse(c.argText(at)));
   }
   if (paths.length === 0) paths.push(parsePath("."));
   const ref = c.findOfType(1, TYPE_JSON);
@@ -33,24 +36,47 @@ export function get(c: CommandContext): void {
   if (ref <= 0) return;
   if (layout === null && paths.length === 1 && paths[0].isRoot) return replyWhole(c, paths[0]);
   json.withDocument(c, (root) => {
-    const bytesMax = c.services.settings.valueBytesMax, text = serialize(root, paths, bytesMax);
-    json.writeResult(c.reply, layout === null ? text : indent(text, layout, bytesMax));
+    const limit = json.replyLimit(c), text = serialize(root, paths, limit);
+    json.writeResult(c.reply, layout === null ? text : indent(text, layout, limit));
   });
 }
 
-function serialize(root: JsonNode, paths: readonly ParsedPath[], bytesMax: number): Uint8Array {
+/** Several paths give an object with a member for each. */
+function serialize(root: JsonNode, paths: readonly ParsedPath[], limit: SizeLimit): Uint8Array {
   const isLegacy = paths.every((path) => path.isLegacy);
-  let totalBytes = 0;
-  const values = paths.map((path) => {
-    const matches = path.select(root).slice(0, isLegacy ? 1 : undefined);
-    for (const { start, end } of matches) totalBytes += end - start;
-    if (totalBytes > bytesMax) throw replyTooLong(bytesMax);
-    if (!isLegacy) return arrayOf(matches.map(({ bytes }) => bytes));
-    if (matches.length === 0) throw json.noSuchPath(path);
-    return matches[0].bytes;
-  });
-  if (paths.length === 1) return values[0];
-  return objectOf(new Map(paths.map(({ source }, i) => [source, values[i]])));
+  if (paths.length === 1) {
+    const matches = paths[0].select(root);
+    if (isLegacy) return firstMatch(paths[0], matches).bytes;
+    const output = new JsonOutput(json.totalBytes(matches, limit) + matches.length + 2);
+    writeArray(output, matches);
+    return output.bytes;
+  }
+  const output = new JsonOutput(0, limit), steps = new StepCounter(JSON_COMMAND_STEPS_MAX);
+  output.ascii("{");
+  for (const path of new Set(paths)) {
+    const matches = path.select(root, steps);
+    output.separate();
+    output.write(quotedName(path.source));
+    output.ascii(":");
+    if (isLegacy) output.value(firstMatch(path, matches));
+    else writeArray(output, matches);
+  }
+  output.ascii("}");
+  return output.bytes;
+}
+
+function firstMatch(path: ParsedPath, [first]: readonly JsonNode[]): JsonNode {
+  if (first === undefined) throw json.noSuchPath(path);
+  return first;
+}
+
+function writeArray(output: JsonOutput, nodes: readonly JsonNode[]): void {
+  output.ascii("[");
+  for (const node of nodes) {
+    output.separate();
+    output.value(node);
+  }
+  output.ascii("]");
 }
 
 /** Replies with the stored text without scanning it. */
@@ -91,12 +117,14 @@ export function beginMget(c: CommandContext, keys: number): boolean {
 export function mgetOne(c: CommandContext, index: number): void {
   if (c.find(index) === 0 || c.type !== TYPE_JSON) return c.reply.nil();
   const path = parsePath(c.argText(c.argCount - 1));
+  // The engine checks the limit only between groups of keys.
+  if (isReplyTooLarge(c)) return c.reply.error(momentTooLarge(c.services.settings));
   if (path.isRoot) return replyWhole(c, path);
   const text = json.readDocument(c);
   if (text === null) return;
   json.orError(c, () => {
-    const root = JsonNode.root(text), bytesMax = c.services.settings.valueBytesMax;
-    const value = path.isLegacy ? path.select(root)[0]?.bytes : serialize(root, [path], bytesMax);
+    const root = JsonNode.root(text), limit = json.replyLimit(c);
+    const value = path.isLegacy ? path.select(root)[0]?.bytes : serialize(root, [path], limit);
     json.writeResult(c.reply, value ?? null);
   });
 }
@@ -110,25 +138,34 @@ function optionalPath(c: CommandContext, index: number): ParsedPath {
  * Replies with one result per match, or nil for a match of another type. A legacy path replies with
  * the result of its first match.
  */
-function inspect(
+function inspect<Value>(
   c: CommandContext,
   path: ParsedPath,
   type: JsonType,
-  resultOf: (node: JsonNode) => json.Result,
+  resultOf: (node: JsonNode) => Value,
+  write: (result: Value) => void = (result) => json.writeResult(c.reply, result as json.Result),
 ): void {
   const ref = c.findOfType(1, TYPE_JSON);
   if (ref === 0) return path.isLegacy ? c.reply.nil() : c.reply.error(json.NO_KEY);
   if (ref < 0) return;
   json.withDocument(c, (root) => {
-    const matches = path.select(root), [first] = matches;
-    if (!path.isLegacy) {
-      const results = matches.map((node) => json.hasType(node, type) ? resultOf(node) : null);
-      return json.writeResult(c.reply, results);
+    const matches = path.select(root);
+    if (path.isLegacy) {
+      if (matches.length === 0 && type === "object") return c.reply.nil();
+      const first = firstMatch(path, matches);
+      if (!json.hasType(first, type)) throw json.wrongType(type, first);
+      return write(resultOf(first));
     }
-    if (first === undefined && type === "object") return c.reply.nil();
-    if (first === undefined) throw json.noSuchPath(path);
-    if (!json.hasType(first, type)) throw json.wrongType(type, first);
-    json.writeResult(c.reply, resultOf(first));
+    const results = json.mapMatches(
+      matches,
+      (node) => json.hasType(node, type) ? resultOf(node) : null,
+    );
+    c.reply.array(results.length);
+    for (const result of results) {
+      if (isReplyTooLarge(c)) return failReplyTooLarge(c);
+      if (result === null) c.reply.nil();
+      else write(result);
+    }
   });
 }
 
@@ -154,7 +191,22 @@ export function objlen(c: CommandContext): void {
 
 /** JSON.OBJKEYS key [path] */
 export function objkeys(c: CommandContext): void {
-  inspect(c, optionalPath(c, 2), "object", (node) => node.children().map(({ name }) => name));
+  inspect(c, optionalPath(c, 2), "object", namesOf, (names) => {
+    c.reply.array(names.length);
+    for (const name of names.children()) c.reply.bulkText(name.string);
+  });
+}
+
+/** The names of an object's members, as a JSON array. */
+function namesOf(object: JsonNode): JsonNode {
+  const output = new JsonOutput(0);
+  output.ascii("[");
+  for (const { text, memberStart, nameEnd } of object.children()) {
+    output.separate();
+    output.write(text, memberStart, nameEnd);
+  }
+  output.ascii("]");
+  return JsonNode.root(output.bytes);
 }
 
 /** JSON.ARRINDEX key path value [start [stop]]. A `stop` of 0 means the end. */
@@ -163,10 +215,13 @@ export function arrindex(c: CommandContext): void {
   const wanted = compactJson(c.argBytes(3)).root;
   const start = json.integerArgument(c, 4, 0), stop = json.integerArgument(c, 5, 0);
   inspect(c, parsePath(c.argText(2)), "array", (node) => {
-    const elements = node.children(), { length } = elements;
+    const { length } = node;
     const from = start < 0 ? Math.max(0, length + start) : Math.min(start, length - 1);
     const to = stop <= 0 ? length + stop : stop;
-    return elements.findIndex((each, i) => i >= from && i < to && isEqual(each, wanted, true));
+    for (let i = 0, each = node.firstChild; i < to && each !== null; i++, each = each.nextSibling) {
+      if (i >= from && isEqual(each, wanted, true)) return i;
+    }
+    return -1;
   });
 }
 
@@ -178,7 +233,7 @@ export function type(c: CommandContext): void {
   if (ref === 0) reply(null);
   if (ref <= 0) return;
   json.withDocument(c, (root) => {
-    const types = path.select(root).map((node) => node.type);
+    const types = json.mapMatches(path.select(root), (node) => node.type);
     reply(path.isLegacy ? types[0] ?? null : types);
   });
 }
@@ -189,10 +244,8 @@ export function resp(c: CommandContext): void {
   if (ref === 0) c.reply.nil();
   if (ref <= 0) return;
   json.withDocument(c, (root) => {
-    const matches = path.select(root), bytesMax = c.services.settings.valueBytesMax;
-    if (matches.reduce((sum, { start, end }) => sum + end - start, 0) > bytesMax) {
-      throw replyTooLong(bytesMax);
-    }
+    const matches = path.select(root);
+    json.totalBytes(matches, json.replyLimit(c));
     if (!path.isLegacy) c.reply.array(matches.length);
     else if (matches.length === 0) throw json.noSuchPath(path);
     for (const node of path.isLegacy ? [matches[0]] : matches) writeNode(c.reply, node);
@@ -210,10 +263,9 @@ export function writeNode(reply: ReplyWriter, node: JsonNode): void {
     if (BigInt.asIntN(64, value) === value) reply.bigInteger(value);
     else reply.bigNumber(node.source);
   } else {
-    const children = node.children();
-    reply.array(1 + children.length * (isObject ? 2 : 1));
+    reply.array(1 + node.length * (isObject ? 2 : 1));
     reply.status(isObject ? "{" : "[");
-    for (const child of children) {
+    for (const child of node.children()) {
       if (isObject) reply.bulkText(child.name);
       writeNode(reply, child);
     }
@@ -226,7 +278,7 @@ export function debugMemory(c: CommandContext): void {
   if (ref === 0) json.writeResult(c.reply, path.isLegacy ? 0 : []);
   if (ref <= 0) return;
   json.withDocument(c, (root) => {
-    const sizes = path.select(root).map(({ start, end }) => end - start);
+    const sizes = json.mapMatches(path.select(root), ({ start, end }) => end - start);
     if (path.isLegacy && sizes.length === 0) throw json.noSuchPath(path);
     json.writeResult(c.reply, path.isLegacy ? sizes[0] : sizes);
   });

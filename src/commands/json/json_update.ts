@@ -10,6 +10,8 @@ import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import { type ChangeEvent, record, TYPE_JSON } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
 import { orError, readDocument } from "./json_access.ts";
+import { StepCounter } from "../../json/path_selection.ts";
+import { JSON_COMMAND_STEPS_MAX } from "../../limits.ts";
 
 export type Reply = (reply: ReplyWriter) => void;
 
@@ -21,7 +23,8 @@ export class Draft {
   /** Replaces the document, whatever the edits are. Null deletes the key. */
   whole: Uint8Array | null | undefined;
 
-  constructor(text: Uint8Array | null) {
+  /** `steps` counts the work of the whole command. */
+  constructor(text: Uint8Array | null, readonly steps: StepCounter) {
     this.root = text === null ? null : JsonNode.root(text);
     this.edits = new TextEdits(text ?? new Uint8Array(0));
   }
@@ -103,6 +106,7 @@ function repeatedOutcome(c: CommandContext, [{ keyIndex }]: readonly Change[]): 
 function compute(c: CommandContext, changes: readonly Change[]): Outcome | null {
   const documents = new Map<string, NewDocument>(), isSingle = changes.length === 1;
   let reply!: Reply, removesKey = false, text: Uint8Array | null = null;
+  const steps = new StepCounter(JSON_COMMAND_STEPS_MAX);
   attempt = null;
   for (const { keyIndex, isBlind, apply } of changes) {
     const name = isSingle ? "" : latin1(c.argBytes(keyIndex)), earlier = documents.get(name);
@@ -111,7 +115,9 @@ function compute(c: CommandContext, changes: readonly Change[]): Outcome | null 
     if (earlier !== undefined) text = isBlind ? UNREAD : joinBytes(earlier.pieces);
     else if (ref === 0 || isBlind) text = ref === 0 ? null : UNREAD;
     else if ((text = readDocument(c)) === null) return null;
-    const draft = new Draft(isSingle ? text : text?.slice() ?? null);
+    // JSON.MSET copies a document again for each change to it.
+    if (earlier !== undefined) steps.spend(0, text!.length / 4);
+    const draft = new Draft(isSingle ? text : text?.slice() ?? null, steps);
     reply = apply(draft);
     removesKey = draft.whole === null;
     if (draft.whole === null || draft.whole === undefined && draft.edits.isEmpty) continue;

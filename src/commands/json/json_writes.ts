@@ -2,9 +2,11 @@
 import { CompactJson, compactJson, listOf, memberOf } from "../../json/compact_json.ts";
 import { JsonError, JsonNode, type JsonType } from "../../json/json_node.ts";
 import * as operations from "../../json/json_operations.ts";
-import { type ParsedPath, parsePath } from "../../json/path_parser.ts";
+import { createPathParser, type ParsedPath, parsePath } from "../../json/path_parser.ts";
+import { select } from "../../json/path_selection.ts";
 import { outermost, type TextEdits } from "../../json/text_edits.ts";
-import { SYNTAX, wrongArity } from "../../protocol/error_replies.ts";
+import { GATHERED_VALUE_BYTES_MIN } from "../../limits.ts";
+import { OUT_OF_MEMORY, SYNTAX, wrongArity } from "../../protocol/error_replies.ts";
 import type { ChangeEvent } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
 import * as json from "./json_access.ts";
@@ -64,7 +66,7 @@ function assign(draft: Draft, path: ParsedPath, value: CompactJson, condition: s
     return true;
   }
   if (root === null) throw new JsonError(NOT_AT_ROOT);
-  const matches = path.select(root);
+  const matches = path.select(root, draft.steps);
   if (matches.length === 0) return condition !== "XX" && addMember(draft, path, value);
   if (condition === "NX") return false;
   for (const node of outermost(matches)) edits.replace(node, value.at(node.depth));
@@ -78,7 +80,7 @@ function addMember({ root, edits }: Draft, path: ParsedPath, value: CompactJson)
   if (!isStatic) throw new JsonError("ERR wrong static path");
   const [last] = path.segments.at(-1)!.selectors;
   if (last.kind !== "name") throw new JsonError("ERR array index out of range");
-  const [parent] = path.select(root!, path.segments.slice(0, -1));
+  const [parent] = select(root!, path.segments.slice(0, -1));
   if (parent?.isObject) edits.append(parent, memberOf(last.name, value.at(parent.depth + 1)));
   return !edits.isEmpty;
 }
@@ -86,9 +88,9 @@ function addMember({ root, edits }: Draft, path: ParsedPath, value: CompactJson)
 /** JSON.MSET key path value [key path value ...] */
 export function mset(c: CommandContext): Update {
   if (c.argCount % 3 !== 1) throw new JsonError(wrongArity("json.mset"));
-  const changes: Change[] = [];
+  const changes: Change[] = [], parse = createPathParser();
   for (let keyIndex = 1; keyIndex < c.argCount; keyIndex += 3) {
-    const path = pathAt(c, keyIndex + 1), value = compactJson(c.argBytes(keyIndex + 2));
+    const path = parse(c.argText(keyIndex + 1)), value = compactJson(c.argBytes(keyIndex + 2));
     const apply = (draft: Draft) => {
       if (!assign(draft, path, value, "")) throw json.noSuchPath(path);
       return OK;
@@ -112,12 +114,19 @@ export function merge(c: CommandContext): Update {
     else {
       const matches = outermost(path.select(root));
       if (matches.length === 0) return deletes || addMember(draft, path, merged(null)) ? OK : NIL;
-      if (patch.bytes.length * matches.length > c.services.settings.valueBytesMax) {
-        throw documentTooLong();
-      }
+      const { valueBytesMax, maxmemoryBytes } = c.services.settings;
+      if (patch.bytes.length * matches.length > valueBytesMax) throw documentTooLong();
+      // Each match gets its own copy of the patch.
+      let bytesLeft = Math.max(maxmemoryBytes, GATHERED_VALUE_BYTES_MIN);
       for (const node of matches) {
         if (deletes && node.parent!.isObject) edits.remove(node);
-        else edits.replace(node, merged(node).at(node.depth));
+        else {
+          const value = merged(node).at(node.depth);
+          if (patch.root.isObject && (bytesLeft -= value.length) < 0) {
+            throw new JsonError(OUT_OF_MEMORY);
+          }
+          edits.replace(node, value);
+        }
       }
     }
     return OK;
@@ -144,7 +153,7 @@ export function clear(c: CommandContext): Update {
       node.isNumber ? Number(node.source) !== 0 : (node.isArray || node.isObject) && !node.isEmpty
     );
     for (const node of cleared) {
-      edits.replace(node, encoder.encode(node.isNumber ? "0" : node.isArray ? "[]" : "{}"));
+      edits.replace(node, node.isNumber ? "0" : node.isArray ? "[]" : "{}");
     }
     return (reply) => reply.integer(cleared.length);
   });
@@ -164,16 +173,16 @@ function changeEach<Result extends json.Result>(
 ): Update {
   return single(event, ({ root, edits }) => {
     if (root === null) throw new JsonError(json.NO_KEY);
-    const matches = path.select(root), changed = new Map<number, Result>();
-    const results = matches.map((node) => {
-      if (!json.hasType(node, type)) return null;
-      if (!changed.has(node.start)) changed.set(node.start, change(node, edits));
-      return changed.get(node.start)!;
-    });
+    const matches = path.select(root);
+    let last: Result | undefined;
+    const results = json.mapMatches(
+      matches,
+      (node) => json.hasType(node, type) ? last = change(node, edits) : null,
+    );
     if (!path.isLegacy) return replyOf(results);
     if (matches.length === 0) throw json.noSuchPath(path);
-    if (changed.size === 0) throw json.wrongType(type, matches[0]);
-    return replyOf([...changed.values()].at(-1)!);
+    if (last === undefined) throw json.wrongType(type, matches[0]);
+    return replyOf(last);
   });
 }
 
@@ -182,7 +191,7 @@ function arithmetic(c: CommandContext, event: ChangeEvent, operator: operations.
   if (!operand.isNumber) throw json.wrongType("number", operand);
   return changeEach(event, pathAt(c, 2), "number", (node, edits) => {
     const text = operations.calculate(node, operator, operand);
-    edits.replace(node, encoder.encode(text));
+    edits.replace(node, text);
     return text;
   }, (result) => (reply) => {
     const texts = [result].flat().map((text) => text ?? "null");
@@ -202,7 +211,7 @@ export function toggle(c: CommandContext): Update {
   const path = pathAt(c, 2, 3);
   return changeEach("json.toggle", path, "boolean", (node, edits) => {
     const value = node.source === "false";
-    edits.replace(node, encoder.encode(String(value)));
+    edits.replace(node, String(value));
     return path.isLegacy ? String(value) : Number(value);
   });
 }
@@ -212,9 +221,9 @@ export function strappend(c: CommandContext): Update {
   const path = c.argCount === 3 ? parsePath(".") : pathAt(c, 2, 4);
   const added = compactJson(c.argBytes(c.argCount - 1)).root;
   if (!added.isString) throw json.wrongType("string", added);
-  const addedBytes = stringBytes(added);
+  const addedBytes = stringBytes(added), content = added.bytes.subarray(1, -1);
   return changeEach("json.strappend", path, "string", (node, edits) => {
-    edits.insert(node.end - 1, added.bytes.subarray(1, -1));
+    edits.insert(node.end - 1, content);
     return stringBytes(node) + addedBytes;
   });
 }
@@ -227,12 +236,9 @@ function insertion(c: CommandContext, event: ChangeEvent, first: number, index?:
   );
   const depth = values.reduce((deepest, value) => Math.max(deepest, value.depth), 0);
   const list = new CompactJson(listOf(values.map(({ bytes }) => bytes)), depth);
-  let bytesLeft = 0;
   return changeEach(event, pathAt(c, 2), "array", (node, edits) => {
     const { length } = node, at = index === undefined ? length : index < 0 ? index + length : index;
     if (at < 0 || at > length) throw new JsonError("ERR index out of bounds");
-    if (edits.isEmpty) bytesLeft = c.services.settings.valueBytesMax;
-    if ((bytesLeft -= list.bytes.length) < 0) throw documentTooLong();
     if (at === length) edits.append(node, list.at(node.depth + 1));
     else edits.insertBefore(node.element(at)!, list.at(node.depth + 1));
     return length + values.length;
@@ -256,6 +262,12 @@ export function arrpop(c: CommandContext): Update {
     const element = node.element(index) ?? node.element(index < 0 ? 0 : -1);
     if (element !== null) edits.remove(element);
     return element?.bytes ?? null;
+  }, (result) => {
+    // A path may match one array many times.
+    const { bytesMax, error } = json.replyLimit(c);
+    const bytes = [result].flat().reduce((sum, each) => sum + (each?.length ?? 0), 0);
+    if (bytes > bytesMax) throw new JsonError(error);
+    return (reply) => json.writeResult(reply, result);
   });
 }
 
@@ -263,12 +275,16 @@ export function arrpop(c: CommandContext): Update {
 export function arrtrim(c: CommandContext): Update {
   const start = json.integerArgument(c, 3), stop = json.integerArgument(c, 4);
   return changeEach("json.arrtrim", pathAt(c, 2), "array", (node, edits) => {
-    const elements = node.children(), { length } = elements;
+    const { length } = node;
     const [from, to] = [start, stop].map((index) =>
       index < 0 ? Math.max(0, length + index) : index
     );
-    const removed = elements.filter((_, i) => i < from || i > to);
-    for (const element of removed) edits.remove(element);
-    return length - removed.length;
+    const kept = Math.max(0, Math.min(to, length - 1) - from + 1);
+    const remove = (first: number, last: number) => {
+      if (first <= last) edits.remove(node.element(first)!, node.element(last)!);
+    };
+    if (kept > 0) remove(0, from - 1);
+    remove(kept > 0 ? from + kept : 0, length - 1);
+    return kept;
   });
 }

@@ -14,6 +14,7 @@ import type { CommandContext } from "../context/context.ts";
 import { replyPayload } from "../context/long_dump.ts";
 import { stampBefore } from "./entry_clock.ts";
 import { kindOf, VALUE_KINDS } from "../value_kinds.ts";
+import { PayloadOverLimit } from "../../rdb/reader.ts";
 
 const FREQUENCY_MAX = 255;
 
@@ -61,6 +62,7 @@ function restore(c: CommandContext): void {
       `ERR DUMP payload decompresses to more than ${valueBytesMax} bytes (--max-value-bytes, --maxmemory)`,
     );
   }
+  if (value instanceof PayloadOverLimit) return c.reply.error(`ERR DUMP payload ${value.message}`);
   if (value instanceof UnknownType) {
     return c.reply.error(
       `ERR DUMP payload contains ${value.name} (type ${value.type}), which is not supported`,

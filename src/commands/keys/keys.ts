@@ -90,7 +90,7 @@ function readCondition(c: CommandContext): Condition | null {
     else if (c.argIs(i, "GT")) condition.gt = true;
     else if (c.argIs(i, "LT")) condition.lt = true;
     else {
-      c.reply.error(`ERR Unsupported option ${c.argText(i)}`);
+      c.reply.error(`ERR Unsupported option ${c.argExcerpt(i)}`);
       return null;
     }
   }

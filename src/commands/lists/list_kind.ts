@@ -18,9 +18,9 @@ export const LIST_KIND: ValueKind = {
   },
   dump,
   restores: (value) => value instanceof RestoredElements,
-  countLive: (_c, value) => (value as RestoredElements).elements.length,
+  countLive: (_c, value) => (value as RestoredElements).count,
   restore: ({ list }, value, _live, expiresAtMs) =>
-    list.putWhole(1, (value as RestoredElements).elements, expiresAtMs),
+    list.putWhole(1, value as RestoredElements, expiresAtMs),
   copy: (c, _fromIndex, toIndex, expiresAtMs) => c.list.putCopy(toIndex, expiresAtMs),
   logBytes: (c) => c.list.logBytes(),
 };

@@ -11,7 +11,9 @@ import { killScripts } from "./script_commands.ts";
 /** FUNCTION LOAD [REPLACE] code */
 function load(c: CommandContext): void {
   for (let i = 2; i < c.argCount - 1; i++) {
-    if (!c.argIs(i, "REPLACE")) return c.reply.error(`ERR Unknown option given: ${c.argText(i)}`);
+    if (!c.argIs(i, "REPLACE")) {
+      return c.reply.error(`ERR Unknown option given: ${c.argExcerpt(i)}`);
+    }
   }
   const policy = c.argCount > 3 ? "replaces" : "keeps";
   const name = c.runners.scripts.addLibraries(c, [c.argBytes(c.argCount - 1).slice()], policy);
@@ -38,7 +40,7 @@ function list(c: CommandContext): void {
   for (let i = 2; i < c.argCount; i++) {
     if (!withCode && c.argIs(i, "WITHCODE")) withCode = true;
     else if (pattern !== null || !c.argIs(i, "LIBRARYNAME")) {
-      return c.reply.error(`ERR Unknown argument ${c.argText(i)}`);
+      return c.reply.error(`ERR Unknown argument ${c.argExcerpt(i)}`);
     } else if (++i === c.argCount) {
       return c.reply.error("ERR library name argument was not given");
     } else pattern = c.argBytes(i);

@@ -7,6 +7,7 @@ import { type DenialEntry, merged } from "../../users/denial_log.ts";
 import { denialMessage } from "../../users/denial_text.ts";
 import type { Selector } from "../../users/selector.ts";
 import { DEFAULT_USER } from "../../users/users.ts";
+import { ACL_RULES_BYTES_MAX } from "../../limits.ts";
 
 const ENTRIES_TOLD = 10;
 const PASSWORD_BITS = 256;
@@ -57,6 +58,11 @@ function hasChannels(c: CommandContext): boolean {
 
 /** ACL SETUSER username [rule [rule ...]] */
 function setUser(c: CommandContext): void {
+  let bytes = 0;
+  for (let i = 2; i < c.argCount; i++) bytes += c.argLength(i) + 1;
+  if (bytes > ACL_RULES_BYTES_MAX) {
+    return c.reply.error(`ERR the ACL rules are longer than ${ACL_RULES_BYTES_MAX} bytes`);
+  }
   const texts = textsFrom(c, 2);
   if (texts === null) return;
   const problem = c.services.users.set(texts[0], texts.slice(1), hasChannels(c));
@@ -131,7 +137,7 @@ function dryRun(c: CommandContext): void {
   if (user === undefined) return reply.error(`ERR User '${name}' not found`);
   const argCount = c.argCount - 3,
     command = users.names().commands.resolve(batch, c.first + 3, argCount);
-  if (command === null) return reply.error(`ERR Command '${c.argText(3)}' not found`);
+  if (command === null) return reply.error(`ERR Command '${c.argExcerpt(3)}' not found`);
   if (!command.hasArity(argCount)) return reply.error(wrongArity(command.name));
   const denial = users.rightsOf(name)?.denial(command, batch, c.first + 3, argCount) ?? null;
   if (denial === null) reply.ok();

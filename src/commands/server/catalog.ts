@@ -13,6 +13,7 @@ import { SYNTAX } from "../../protocol/error_replies.ts";
 import { writeDocs } from "./command_docs.ts";
 import { listedKeySpecs, writeInfo, writeStatuses } from "./command_info.ts";
 import type { CommandTable } from "../command_table.ts";
+import { failReplyTooLarge, isReplyTooLarge } from "../context/reply_limit.ts";
 
 const encoder = new TextEncoder();
 
@@ -69,6 +70,7 @@ function info(c: CommandContext, table: CommandTable): void {
   if (c.argCount === 2) return replyAll(c, table);
   c.reply.array(c.argCount - 2);
   for (const command of namedCommands(c, table)) {
+    if (isReplyTooLarge(c)) return failReplyTooLarge(c);
     if (command === null) c.reply.nil();
     else writeInfo(c.reply, command);
   }
@@ -77,7 +79,8 @@ function info(c: CommandContext, table: CommandTable): void {
 /** COMMAND DOCS [name ...]. Unknown names are skipped, as in Redis. */
 function docs(c: CommandContext, table: CommandTable): void {
   const named = namedCommands(c, table).filter((command) => command !== null);
-  writeDocs(c.reply, c.argCount === 2 ? table.topLevel : named);
+  writeDocs(c.reply, c.argCount === 2 ? table.topLevel : named, () => isReplyTooLarge(c));
+  if (isReplyTooLarge(c)) failReplyTooLarge(c);
 }
 
 function namedCommands(c: CommandContext, table: CommandTable): (Command | null)[] {

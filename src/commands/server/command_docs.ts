@@ -7,9 +7,14 @@ import { writeStatuses } from "./command_info.ts";
 /** A field of a map: a string, a function that writes it, or undefined to omit it. */
 type Field = string | (() => void) | undefined;
 
-export function writeDocs(reply: ReplyWriter, commands: readonly Command[]): void {
+export function writeDocs(
+  reply: ReplyWriter,
+  commands: readonly Command[],
+  mustStop: () => boolean = () => false,
+): void {
   reply.map(commands.length);
   for (const command of commands) {
+    if (mustStop()) return;
     const { summary, since, group, complexity, deprecated, syntax } = command.definition;
     const subcommands = listedSubcommands(command);
     reply.bulkText(command.name);

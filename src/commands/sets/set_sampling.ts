@@ -14,6 +14,7 @@ import { NameList } from "../../keyspace/name_list.ts";
 import { isAskedFor, LOOKS_MAX, readScanOptions, replyStep } from "../keys/element_scan.ts";
 import { readCursor } from "../keys/scan.ts";
 import { replyMember } from "../../keyspace/set_access.ts";
+import { failReadTooLarge, isReplyTooLarge } from "../context/reply_limit.ts";
 
 /**
  * To pick a third of the members or more, a full scan is cheaper than sampling until all differ.
@@ -100,11 +101,11 @@ function readCount(c: CommandContext): number {
 
 /** Replies with `count` random members, which may repeat. */
 function replyWithRepeats(c: CommandContext, count: number): void {
-  const { members: { set }, reply } = c, bytesMax = c.services.settings.clientOutputBytesMax;
+  const { members: { set }, reply } = c;
   reply.array(count);
   for (let i = 0; i < count; i++) {
-    // Beyond the output limit the client will be closed, so write nils instead of gigabytes.
-    if (reply.out.segmentBytes <= bytesMax && set.random()) replyMember(c, set);
+    if (isReplyTooLarge(c)) return failReadTooLarge(c);
+    if (set.random()) replyMember(c, set);
     else reply.nil();
   }
 }

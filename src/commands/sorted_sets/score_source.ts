@@ -11,6 +11,8 @@ import type { CommandContext } from "../context/context.ts";
 import { WRONG_TYPE } from "../../protocol/error_replies.ts";
 import type { MemberRefs } from "../../keyspace/member_refs.ts";
 import { LOG_BYTES_PER_MEMBER } from "../../keyspace/sorted_set_access.ts";
+import { KEPT_CURSORS, SourceCursors } from "../../keyspace/source_cursors.ts";
+import { REPEATED_MEMBERS_MAX } from "../../limits.ts";
 
 /** Memory that holds members. It must be readable for 3 bytes past the end of each. */
 interface Memory {
@@ -115,17 +117,28 @@ export function openSources(
     c.needsLock = true;
     return null;
   }
+  const open = (): ScoreSource => {
+    if (c.type === TYPE_SORTED_SET) {
+      const set = c.sortedSet.source(found.length);
+      set.open(c.shard, c.ref);
+      return new SortedSource(set);
+    }
+    const set = c.store.createSet();
+    set.open(c.shard, c.ref, c.nowMs);
+    return new SetSource(set);
+  };
+  const cursors = to - from < KEPT_CURSORS ? null : new SourceCursors(c, open);
+  let repeatedMembers = 0;
   for (let index = from; index <= to; index++) {
-    const ref = c.find(index);
-    if (ref === 0) found.push(null);
-    else if (c.type === TYPE_SORTED_SET) {
-      const set = c.sortedSet.source(index - from);
-      set.open(c.shard, ref);
-      found.push(new SortedSource(set));
-    } else if (c.type === TYPE_SET) {
-      const set = c.store.createSet();
-      set.open(c.shard, ref, c.nowMs);
-      found.push(new SetSource(set));
+    if (c.find(index) === 0) found.push(null);
+    else if (c.type === TYPE_SORTED_SET || c.type === TYPE_SET) {
+      const source = cursors === null ? open() : cursors.open();
+      if (source === undefined) return null;
+      if (cursors?.isRepeated && (repeatedMembers += source.count) > REPEATED_MEMBERS_MAX) {
+        c.reply.error(`ERR repeated source keys have more than ${REPEATED_MEMBERS_MAX} members`);
+        return null;
+      }
+      found.push(source);
     } else {
       c.reply.error(WRONG_TYPE);
       return null;

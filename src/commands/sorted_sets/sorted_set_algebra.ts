@@ -55,7 +55,7 @@ function readKeyCount(c: CommandContext, at: number): number {
   let error = "";
   if (keys !== keys) error = NOT_AN_INTEGER;
   else if (keys < 1) {
-    error = `ERR at least 1 input key is needed for '${c.argText(0).toLowerCase()}' command`;
+    error = `ERR at least 1 input key is needed for '${c.argExcerpt(0).toLowerCase()}' command`;
   } else if (keys > c.argCount - at - 1) error = SYNTAX;
   else return keys;
   c.reply.error(error);

@@ -22,6 +22,7 @@ import { readCursor } from "../keys/scan.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 import { ScoredMembers } from "../../keyspace/scored_members.ts";
 import { NameReader } from "../../store/store.ts";
+import { failReadTooLarge, isReplyTooLarge } from "../context/reply_limit.ts";
 
 const names = new NameReader();
 
@@ -165,14 +166,10 @@ function zrandmember(c: CommandContext): void {
     sortedSet.replyMember();
     if (hasScores) reply.double(set.score);
   };
-  const bytesMax = c.services.settings.clientOutputBytesMax;
   if (wanted < 0) {
-    // Beyond the output limit the client will be closed, so write nils instead of buffering more
-    // while the shard may be locked.
     for (let i = 0; i < replies; i++) {
-      if (reply.out.segmentBytes <= bytesMax) replyAt(randomRank(count));
-      else if (hasScores) reply.pair(), reply.nil(), reply.nil();
-      else reply.nil();
+      if (isReplyTooLarge(c)) return failReadTooLarge(c);
+      replyAt(randomRank(count));
     }
   } else if (wanted * FULL_SCAN_RATIO < count) {
     const taken = new Set<number>();

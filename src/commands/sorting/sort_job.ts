@@ -5,6 +5,7 @@ import { SortReader } from "./sort_reader.ts";
 import type { SortRequest } from "./sort_request.ts";
 import { Sorter } from "./sorter.ts";
 import { ValueLookup } from "./value_lookup.ts";
+import { SORTED_BYTES_MAX, SORTED_VALUES_BYTES_MIN } from "../../limits.ts";
 
 /** A short list takes no more: one to read, to weigh and to order, one or two for what GET names, and those that say so. */
 const STEPS_AT_ONCE = 8;
@@ -14,9 +15,15 @@ export class SortJob {
   problem: string | null = null;
   readonly reader: SortReader;
   readonly lookup: ValueLookup;
+  readonly #valuesBytesMax: number;
   #sorter: Sorter | null = null;
 
   constructor(c: CommandContext, readonly request: SortRequest) {
+    const { maxmemoryBytes } = c.services.settings;
+    this.#valuesBytesMax = Math.min(
+      SORTED_BYTES_MAX,
+      Math.max(SORTED_VALUES_BYTES_MIN, maxmemoryBytes),
+    );
     this.reader = new SortReader(c, request);
     this.lookup = new ValueLookup(c.store, c.session.database, c.nowMs, c.readClock);
   }
@@ -37,7 +44,7 @@ export class SortJob {
       if (!this.reader.step()) return false;
       const { result } = this.reader;
       if (typeof result === "string") this.problem = result;
-      else this.#sorter = new Sorter(this.request, result, this.lookup);
+      else this.#sorter = new Sorter(this.request, result, this.lookup, this.#valuesBytesMax);
       return false;
     }
     const isDone = this.#sorter.step();

@@ -1,6 +1,5 @@
 // Sorts what SORT has read, in short steps and without lock: weighs the elements, orders them, and gathers what GET names.
 import { parseDouble } from "../../bytes/double_text.ts";
-import { SORTED_BYTES_MAX } from "../../limits.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import { NOT_SORTABLE, replyTooLarge, sortTooLarge } from "../../protocol/error_replies.ts";
 import type { SortRequest } from "./sort_request.ts";
@@ -11,6 +10,8 @@ import { ValueTexts } from "./value_texts.ts";
 
 /** Elements that are looked at in one step: each takes a look-up at most, of about a microsecond. */
 const LOOKED_AT_PER_STEP = 256;
+/** The offset and the flag that each value takes, even a missing one. */
+const BYTES_PER_TEXT = 5;
 
 export class Sorter {
   /** Why there is no result; null: there is one, once `step()` gives true. */
@@ -29,6 +30,7 @@ export class Sorter {
     readonly request: SortRequest,
     readonly source: SortSource,
     readonly lookup: ValueLookup,
+    readonly valuesBytesMax: number,
   ) {
     const { elements, isSorted, isAlphabetic, to } = source, { count } = elements;
     const isByValue = request.by !== null && request.isSorted;
@@ -72,14 +74,17 @@ export class Sorter {
     if (gets.length === 0) return true;
     for (let left = LOOKED_AT_PER_STEP; left > 0 && this.#gathered < to; left -= gets.length) {
       const element = this.#elementAt(this.#gathered++);
-      for (const pattern of gets) lookup.add(pattern, elements, element, this.#values);
-      if (this.#isTooLarge(this.#values)) return true;
+      for (const pattern of gets) {
+        lookup.add(pattern, elements, element, this.#values);
+        if (this.#isTooLarge(this.#values)) return true;
+      }
     }
     return this.#gathered >= to;
   }
 
-  #isTooLarge({ lengthBytes }: ValueTexts): boolean {
-    if (lengthBytes > SORTED_BYTES_MAX) this.problem = sortTooLarge(SORTED_BYTES_MAX);
+  #isTooLarge({ lengthBytes, count }: ValueTexts): boolean {
+    const bytesMax = this.valuesBytesMax;
+    if (lengthBytes + count * BYTES_PER_TEXT > bytesMax) this.problem = sortTooLarge(bytesMax);
     return this.problem !== null;
   }
 
@@ -93,6 +98,7 @@ export class Sorter {
     const end = Math.min(elements.count, this.#weighed + LOOKED_AT_PER_STEP);
     for (let i = this.#weighed; i < end; i++) {
       if (by !== null) lookup.add(by, elements, i, values);
+      if (this.#isTooLarge(values)) return;
       if (texts !== null) continue;
       const from = by === null ? elements : values, index = by === null ? i : values.count - 1;
       if (from.isAbsent(index)) continue;
@@ -101,7 +107,6 @@ export class Sorter {
       this.#weights[i] = weight;
     }
     this.#weighed = end;
-    this.#isTooLarge(values);
   }
 
   // ---- the result -----------------------------------------------------------------------------------

@@ -18,6 +18,7 @@ import { replyEntry, replyId } from "../../keyspace/entry_content.ts";
 import { ROW_LOG_BYTES } from "../../keyspace/stream_access.ts";
 import { consumerName, readId, readIds, readRangeBound } from "./stream_arguments.ts";
 import * as errors from "./stream_errors.ts";
+import { failReplyTooLarge, isReplyTooLarge } from "../context/reply_limit.ts";
 
 /** XAUTOCLAIM's default COUNT. It examines up to ten pending entries per entry requested. */
 const COUNT_DEFAULT = 100;
@@ -44,10 +45,16 @@ function readMinIdle(c: CommandContext, command: string): number {
 }
 
 /** Replies with the claimed entries, or with only their IDs. */
-function replyClaimed(c: CommandContext, ids: readonly StreamId[], hasOnlyIds: boolean): void {
+function replyClaimed(
+  c: CommandContext,
+  ids: readonly StreamId[],
+  hasOnlyIds: boolean,
+  mayRepeat = false,
+): void {
   const { reply, stream: { stream } } = c;
   reply.array(ids.length);
   for (const id of ids) {
+    if (mayRepeat && isReplyTooLarge(c)) return failReplyTooLarge(c);
     if (hasOnlyIds) replyId(reply, id);
     else if (stream.has(id)) replyEntry(reply, stream);
   }
@@ -94,7 +101,7 @@ function readClaim(c: CommandContext): ClaimOptions | null {
       if (deliveries !== deliveries) return null;
     } else if (c.argIs(i, "LASTID") && hasMore) {
       if (!readId(c, ++i, lastId)) return null;
-    } else return reply.error(errors.unknownClaimOption(c.argText(i))), null;
+    } else return reply.error(errors.unknownClaimOption(c.argExcerpt(i))), null;
   }
   // As in Redis, an invalid time is not an error, because the client's clock may differ from ours.
   if (deliveredAtMs < 0 || deliveredAtMs > nowMs) deliveredAtMs = nowMs;
@@ -134,7 +141,7 @@ function xclaim(c: CommandContext): void {
     claimed.push(id);
   }
   access.end(1);
-  replyClaimed(c, claimed, hasOnlyIds);
+  replyClaimed(c, claimed, hasOnlyIds, true);
 }
 
 /** Whether the entry has been idle for `minIdleMs`. An entry released by XNACK always is. */
@@ -251,7 +258,7 @@ function xnack(c: CommandContext): void {
       if (retries !== retries) return c.failNotInteger();
       if (retries < 0) return reply.error("ERR Invalid RETRYCOUNT value, must be >= 0");
     } else if (c.argIs(i, "FORCE")) isForced = true;
-    else return reply.error(`ERR Unrecognized XNACK option '${c.argText(i)}'`);
+    else return reply.error(`ERR Unrecognized XNACK option '${c.argExcerpt(i)}'`);
   }
   if (first === 0) return reply.error("ERR syntax error, expected IDS keyword");
   const ids = readIds(c, first, first + count);

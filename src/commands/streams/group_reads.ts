@@ -18,7 +18,6 @@ import {
 } from "../define_command.ts";
 import type { CommandContext, WaitedKey } from "../context/context.ts";
 import { waitForKeys } from "../context/key_waits.ts";
-import { isSameKey } from "../keys/key_moves.ts";
 import { toWallMs } from "../../clock.ts";
 import { findOrAddConsumer, replyDeliveries } from "./consumers.ts";
 import { replyEntry, replyFields, replyId } from "../../keyspace/entry_content.ts";
@@ -33,6 +32,8 @@ import {
 import { ROW_LOG_BYTES } from "../../keyspace/stream_access.ts";
 import { consumerName, isCharacter, readId } from "./stream_arguments.ts";
 import * as errors from "./stream_errors.ts";
+import { failReplyTooLarge, isReplyTooLarge } from "../context/reply_limit.ts";
+import { latin1 } from "../../bytes/latin1.ts";
 
 const LAST = new StreamId().setMax();
 /** Positions in the command that runs for a blocked client. */
@@ -70,6 +71,9 @@ function findGroup(c: CommandContext, keyIndex: number, groupIndex: number): Gro
 /** Parses the IDs and plans the read of each stream. Returns null after replying with an error. */
 function planReads(c: CommandContext, given: ReadArguments): StreamRead[] | null {
   const { firstKey, streams, groupIndex, countMax, claimIdleMs } = given, all: StreamRead[] = [];
+  // A key may be repeated, and then continues after what it was given before.
+  const lastIds = new Map<string, StreamId>(), claimedKeys = new Set<string>();
+  let added = 0;
   for (let keyIndex = firstKey; keyIndex < firstKey + streams; keyIndex++) {
     const group = findGroup(c, keyIndex, groupIndex), at = keyIndex + streams;
     if (group === null) return null;
@@ -78,16 +82,14 @@ function planReads(c: CommandContext, given: ReadArguments): StreamRead[] | null
       return null;
     }
     if (isCharacter(c, at, ">")) {
-      const same = all.findLast((each) =>
-        each.ids.length > 0 && isSameKey(c, each.keyIndex, keyIndex)
-      );
-      const lastId = same === undefined ? group.lastId : same.ids.at(-1)!;
-      const isRepeated = claimIdleMs >= 0 &&
-        all.some((each) => each.idle.length > 0 && isSameKey(c, each.keyIndex, keyIndex));
-      const idle = claimIdleMs < 0 || isRepeated
+      const key = streams === 1 ? "" : latin1(c.argBytes(keyIndex));
+      const idle = claimIdleMs < 0 || claimedKeys.has(key)
         ? []
         : idleEntries(c, group, claimIdleMs, countMax);
-      const ids = newIds(c, lastId, countMax - idle.length);
+      const ids = newIds(c, lastIds.get(key) ?? group.lastId, countMax - idle.length);
+      if (ids.length > 0) lastIds.set(key, ids.at(-1)!);
+      if (idle.length > 0) claimedKeys.add(key);
+      added += ids.length + idle.length;
       all.push({ keyIndex, group, seen: null, idle, ids, repeatsMax: idle.length });
       continue;
     }
@@ -96,7 +98,6 @@ function planReads(c: CommandContext, given: ReadArguments): StreamRead[] | null
     const { groups } = c.stream.stream, name = groupIndex + 1;
     const consumer = groups.findConsumer(group.number, c.bytes, c.argStart(name), c.argEnd(name));
     // The same key may come earlier in this command, and add pending entries.
-    const added = all.reduce((sum, { ids, idle }) => sum + ids.length + idle.length, 0);
     const pending = added + (consumer === null ? 0 : groups.pendingCount(consumer.number));
     all.push({ keyIndex, group, seen, idle: [], ids: [], repeatsMax: Math.min(countMax, pending) });
   }
@@ -160,6 +161,7 @@ function xreadgroup(c: CommandContext): void {
   if (served > 0) replyStreams(c, served);
   for (const read of all) {
     const { keyIndex, seen, idle, ids } = read;
+    if (seen !== null && isReplyTooLarge(c)) return failReplyTooLarge(c);
     let { group } = read;
     if (all.length > 1) {
       c.stream.findForChange(keyIndex);

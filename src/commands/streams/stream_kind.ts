@@ -4,12 +4,18 @@ import { fromWallMs, toWallMs } from "../../clock.ts";
 import { RDB_VERSION, sealed } from "../../rdb/payload.ts";
 import { RELEASED, RestoredStream, type StreamEntry, writeStream } from "../../rdb/stream.ts";
 import { RdbWriter } from "../../rdb/writer.ts";
-import { NEVER_ACTIVE, NO_CONSUMER, type Stream } from "../../store/store.ts";
+import {
+  NEVER_ACTIVE,
+  NO_CONSUMER,
+  type Stream,
+  STREAM_NAME_BYTES_MAX,
+} from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
 import type { ValueKind } from "../value_kind.ts";
 import { ContentReader } from "../../keyspace/entry_content.ts";
 import { ROW_LOG_BYTES } from "../../keyspace/stream_access.ts";
 import { dumpProducers, restoreProducers } from "./deduplication.ts";
+import { nameTooLong } from "../../protocol/error_replies.ts";
 
 const START = new StreamId();
 
@@ -35,8 +41,8 @@ function dump(c: CommandContext): Uint8Array | undefined {
   return sealed(writer, writeStream(writer, recordOf(c, access.stream)) || RDB_VERSION);
 }
 
-function recordOf(c: CommandContext, stream: Stream): RestoredStream {
-  const entries: StreamEntry[] = [], reader = new ContentReader();
+function* entriesOf(stream: Stream): Generator<StreamEntry, void> {
+  const reader = new ContentReader();
   for (let hasEntry = stream.length > 0 && stream.seek(START); hasEntry; hasEntry = stream.next()) {
     const strings: Uint8Array[] = [], id = stream.id.clone();
     stream.readEntry();
@@ -45,8 +51,11 @@ function recordOf(c: CommandContext, stream: Stream): RestoredStream {
       reader.next();
       strings.push(reader.bytes.slice(reader.start, reader.end));
     }
-    entries.push({ id, strings });
+    yield { id, strings };
   }
+}
+
+function recordOf(c: CommandContext, stream: Stream): RestoredStream {
   const groups = stream.groups.all().map((group) => {
     const consumers = stream.groups.consumers(group.number);
     const indexes = new Map(consumers.map(({ number }, index) => [number, index]));
@@ -65,7 +74,7 @@ function recordOf(c: CommandContext, stream: Stream): RestoredStream {
   const lastId = stream.readLastId(new StreamId());
   const deletedId = stream.readMaxDeletedId(new StreamId());
   return new RestoredStream(
-    entries,
+    entriesOf(stream),
     lastId,
     deletedId,
     stream.entriesAdded,
@@ -74,9 +83,20 @@ function recordOf(c: CommandContext, stream: Stream): RestoredStream {
   );
 }
 
-/** Returns false if memory or WAL space is short, in which case the handler must not reply. */
+/**
+ * Returns false after an error reply, or if the command has to run again with more memory or WAL
+ * space.
+ */
 function restore(c: CommandContext, value: RestoredStream, expiresAtMs: number): boolean {
   const { stream: access } = c, { stream, content } = access;
+  const tooLong = value.groups.flatMap((group) => [group, ...group.consumers])
+    .find(({ name }) => name.length > STREAM_NAME_BYTES_MAX);
+  if (tooLong !== undefined) {
+    c.reply.error(
+      nameTooLong("group or consumer name", tooLong.name.length, STREAM_NAME_BYTES_MAX),
+    );
+    return false;
+  }
   let bytes = 0, rows = 1;
   for (const { strings } of value.entries) {
     bytes += strings.reduce((sum, { length }) => sum + length + 5, 0);

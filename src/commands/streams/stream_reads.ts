@@ -14,6 +14,7 @@ import {
 import { isCharacter, readId } from "./stream_arguments.ts";
 import * as errors from "./stream_errors.ts";
 import { replyEntries } from "./stream_ranges.ts";
+import { failReplyTooLarge, isReplyTooLarge } from "../context/reply_limit.ts";
 
 const LAST = new StreamId().setMax();
 const encoder = new TextEncoder();
@@ -65,6 +66,7 @@ function xread(c: CommandContext): void {
     replyStreams(c, served);
     for (const [i, count] of counts.entries()) {
       if (count === 0) continue;
+      if (isReplyTooLarge(c)) return failReplyTooLarge(c);
       access.find(firstKey + i);
       first.copy(ids[i]).increment();
       replyStreamKey(c, firstKey + i);

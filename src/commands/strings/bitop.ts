@@ -15,6 +15,8 @@ import {
 import { CHANGE_ALL, type Command, defineCommand, keyAt, keyRange } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { FlatBytes } from "./string_scan.ts";
+import { latin1 } from "../../bytes/latin1.ts";
+import { REPEATED_BYTES_MAX } from "../../limits.ts";
 
 const OPERATIONS = ["AND", "OR", "XOR", "NOT", "DIFF", "DIFF1", "ANDOR", "ONE"] as const;
 type Operation = typeof OPERATIONS[number];
@@ -56,11 +58,18 @@ function bitop(c: CommandContext): void {
     if (c.findForChange(index) !== 0 && (!c.requireString() || c.openRead() < 0)) return;
     sources.push(currentSource(c));
   }
+  const totalBytes = sources.reduce((sum, { value }) => sum + value.lengthBytes, 0);
+  // Distinct keys cannot exceed the used memory.
+  if (
+    totalBytes > REPEATED_BYTES_MAX && totalBytes - c.store.account.usedBytes > REPEATED_BYTES_MAX
+  ) {
+    return c.reply.error(`ERR repeated source keys have more than ${REPEATED_BYTES_MAX} bytes`);
+  }
   c.findForChange(DESTINATION);
   const lengthBytes = longest(sources), staged = c.staging.of(DESTINATION);
   if (lengthBytes === 0) {
     if (c.ref !== 0) c.remove(DESTINATION);
-  } else if (sources.reduce((sum, { value }) => sum + value.lengthBytes, 0) <= LOCKED_BYTES_MAX) {
+  } else if (totalBytes <= LOCKED_BYTES_MAX) {
     const result = new Uint8Array(lengthBytes);
     combine(c, operation, sources, 0, result);
     if (!c.string.putBytes(DESTINATION, result, c.defaultExpiry(DESTINATION))) return;
@@ -68,6 +77,7 @@ function bitop(c: CommandContext): void {
   } else if (staged !== null && staged.block.lengthBytes === lengthBytes) {
     // If a source has changed, recompute under the locks. Retrying might never end for a hot key.
     if (!areUnchanged(sources, stagedSources)) fillResult(c, staged.block, operation, sources);
+    stagedSources = [];
     if (!c.string.putFresh(DESTINATION, c.defaultExpiry(DESTINATION))) return;
     c.notify("set", DESTINATION);
   } else {
@@ -90,8 +100,14 @@ function currentSource(c: CommandContext): Source {
 
 /** Computes the result without locks. The sources stay pinned until it is stored or discarded. */
 function stageResult(c: CommandContext, operation: Operation): boolean {
-  const sources: Source[] = [], pins: PinnedBlock[] = [];
+  const sources: Source[] = [], pins: PinnedBlock[] = [], byKey = new Map<string, Source>();
   for (let index = FIRST_SOURCE; index < c.argCount; index++) {
+    // A repeated key is copied once.
+    const key = latin1(c.argBytes(index)), earlier = byKey.get(key);
+    if (earlier !== undefined) {
+      sources.push(earlier);
+      continue;
+    }
     const shard = c.lockReading(index), pin = c.pinFound();
     if (pin !== null) {
       pins.push(pin);
@@ -100,6 +116,7 @@ function stageResult(c: CommandContext, operation: Operation): boolean {
       sources.push(c.ref === 0 ? ABSENT : { value: new FlatBytes(c.valueCopy()), page: -1 });
     }
     c.unlockReading(shard);
+    byKey.set(key, sources.at(-1)!);
   }
   const lengthBytes = longest(sources);
   // Stage at least one byte. If the sources have shrunk, the retry combines them under the locks.

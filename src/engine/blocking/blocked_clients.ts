@@ -18,6 +18,8 @@ import { COUNTER, type WorkerMetrics } from "../../telemetry/metrics.ts";
 const TIMER_MS_MAX = 2 ** 31 - 1;
 /** Types whose deletion also wakes clients: leases are strings, and consumers read streams. */
 const HEARD_TO_GO: readonly number[] = [TYPE_STRING, TYPE_STREAM];
+/** The heap that a blocked client takes for each key, in addition to two copies of its name. */
+const KEY_BYTES = 768;
 const encoder = new TextEncoder();
 
 /** A client's entry in the queue of one key. */
@@ -34,6 +36,7 @@ interface Wait {
   readonly databaseNumber: number;
   database: number;
   readonly keys: readonly Uint8Array[];
+  readonly bytes: number;
   places: readonly Place[];
   readonly end: (finish: Finish) => void;
   timer: ReturnType<typeof setTimeout> | undefined;
@@ -44,6 +47,8 @@ export class BlockedClients {
   readonly #metrics: WorkerMetrics;
   readonly #byTicket = new Map<number, Wait>();
   readonly #bySession = new Map<number, Wait>();
+  /** The memory of all waits. */
+  #bytes = 0;
 
   constructor(store: Store, metrics: WorkerMetrics) {
     this.#store = store;
@@ -53,6 +58,11 @@ export class BlockedClients {
   /** See `Waits`. */
   begin(c: CommandContext, request: WaitRequest): void {
     const { session, batch, first } = c, { keys } = request;
+    const { settings, config } = c.services;
+    const bytes = keys.reduce((sum, { index }) => sum + KEY_BYTES + c.argLength(index) * 2, 0);
+    if (this.#bytes + bytes > settings.clientStateBytesMax(config.workerCount)) {
+      return c.reply.error(TOO_MANY_WAIT);
+    }
     const names = keys.map(({ index }) => c.argBytes(index).slice());
     const awaited = keys.map(({ index }, i): AwaitedKey => ({
       hash: batch.argHash[first + index],
@@ -72,10 +82,12 @@ export class BlockedClients {
           databaseNumber: session.databaseNumber,
           database: session.database,
           keys: names,
+          bytes,
           places,
           end,
           timer: undefined,
         };
+        this.#bytes += bytes;
         this.#byTicket.set(ticket, wait);
         this.#bySession.set(session.id, wait);
         session.isWaiting = true;
@@ -225,6 +237,7 @@ export class BlockedClients {
   #end(wait: Wait, finish: Finish): void {
     clearTimeout(wait.timer);
     this.#leave(wait);
+    this.#bytes -= wait.bytes;
     this.#byTicket.delete(wait.ticket);
     this.#bySession.delete(wait.session.id);
     wait.session.isWaiting = false;

@@ -4,6 +4,7 @@ import type { FunctionLibrary } from "../../commands/context/context.ts";
 import type { Interpreter } from "../../scripts/interpreter.ts";
 import type { RegisteredFunction } from "../../scripts/function_loader.ts";
 import { ShelfCursor, type TextShelf } from "../../store/store.ts";
+import { SHEBANG_BYTES_MAX } from "../../limits.ts";
 
 const NEWLINE = 10;
 const NAME = /^\w+$/;
@@ -42,12 +43,7 @@ export class FunctionCatalog {
   begin(interpreter: Interpreter): void {
     const { changes } = this.#shelf;
     if (this.#interpreter === interpreter && this.#changes === changes) return;
-    if (this.#interpreter !== interpreter) {
-      this.#interpreter = interpreter;
-      this.#cursor = new ShelfCursor();
-      this.#libraries.clear();
-      this.#functions.clear();
-    }
+    if (this.#interpreter !== interpreter) this.reset(interpreter);
     this.#changes = changes;
     const { names, isComplete } = this.#shelf.changedNames(this.#cursor);
     for (const name of this.#failed.splice(0)) names.add(name);
@@ -69,6 +65,14 @@ export class FunctionCatalog {
     }
   }
 
+  /** Forgets the libraries of the previous interpreter. */
+  reset(interpreter: Interpreter | null): void {
+    this.#interpreter = interpreter;
+    this.#cursor = new ShelfCursor();
+    this.#libraries.clear();
+    this.#functions.clear();
+  }
+
   #unload(name: string): void {
     const library = this.#libraries.get(name);
     if (library === undefined) return;
@@ -85,6 +89,7 @@ export class FunctionCatalog {
     const headEnd = code.indexOf(NEWLINE);
     if (code[0] !== 35 || code[1] !== 33) return "Missing library metadata";
     if (headEnd < 0) return "Invalid library metadata";
+    if (headEnd > SHEBANG_BYTES_MAX) return `The shebang is longer than ${SHEBANG_BYTES_MAX} bytes`;
     const [engine, ...options] = decoder.decode(code.subarray(2, headEnd)).trim().split(/\s+/);
     let name: string | null = null;
     for (const option of options) {

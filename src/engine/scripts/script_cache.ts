@@ -1,7 +1,7 @@
 // The scripts that a worker has compiled, found by their text or by their SHA-1. All scripts are in the store's shelf, which
 // the workers share; what is here can be lost at any time.
 import { sha1Hex } from "../../bytes/digest.ts";
-import { SCRIPTS_COMPILED_MAX } from "../../limits.ts";
+import { SCRIPTS_COMPILED_BYTES_MAX, SCRIPTS_COMPILED_MAX } from "../../limits.ts";
 import type { RequestBatch } from "../../protocol/request_batch.ts";
 import type { Interpreter } from "../../scripts/interpreter.ts";
 import { readScriptFlags, type ScriptFlags } from "../../scripts/script_flags.ts";
@@ -37,6 +37,7 @@ export class ScriptCache {
   readonly #bySha1 = new Map<number, CachedScript[]>();
   readonly #byText = new Map<number, CachedScript[]>();
   #count = 0;
+  #textBytes = 0;
   #generation = 0;
   #interpreter: Interpreter | null = null;
 
@@ -50,7 +51,7 @@ export class ScriptCache {
   begin(interpreter: Interpreter): void {
     const { generation } = this.#shelf;
     if (this.#interpreter === interpreter && this.#generation === generation) return;
-    this.#forget(interpreter);
+    this.reset(interpreter);
     this.#generation = generation;
   }
 
@@ -99,7 +100,9 @@ export class ScriptCache {
     const flags = readScriptFlags(text);
     if (typeof flags === "string") return flags;
     const interpreter = this.#interpreter!;
-    if (this.#count >= SCRIPTS_COMPILED_MAX) this.#forget(interpreter);
+    if (this.#count >= SCRIPTS_COMPILED_MAX || this.#textBytes > SCRIPTS_COMPILED_BYTES_MAX) {
+      this.reset(interpreter);
+    }
     const compiled = interpreter.compile(text.subarray(flags.codeStart));
     if (typeof compiled === "string") {
       return `Error compiling script (new function): ${compiled}`;
@@ -123,11 +126,13 @@ export class ScriptCache {
     new Uint8Array(view.buffer).set(text);
     add(this.#byText, hashText(view, 0, text.length), script);
     this.#count++;
+    this.#textBytes += text.length;
     return script;
   }
 
-  #forget(interpreter: Interpreter): void {
-    if (this.#interpreter === interpreter) {
+  /** Drops all compiled scripts, and continues with this interpreter. */
+  reset(interpreter: Interpreter | null): void {
+    if (interpreter !== null && this.#interpreter === interpreter) {
       for (const among of this.#bySha1.values()) {
         for (const { compiled } of among) interpreter.drop(compiled);
       }
@@ -135,7 +140,7 @@ export class ScriptCache {
     this.#interpreter = interpreter;
     this.#bySha1.clear();
     this.#byText.clear();
-    this.#count = 0;
+    this.#count = this.#textBytes = 0;
   }
 }
 

@@ -274,6 +274,14 @@ export class ScriptRunner implements Scripts, ScriptHost {
     return this.#interpreter;
   }
 
+  /** Frees an interpreter that has grown large, without waiting for the next script. */
+  #releaseSpent(): void {
+    if (this.#interpreter?.isSpent !== true) return;
+    this.#interpreter = null;
+    this.#cache.reset(null);
+    this.#catalog.reset(null);
+  }
+
   /** Whether the script that has just run was certainly fast. Resets the answer. */
   takeShort(): boolean {
     const isShort = this.#isShort;
@@ -329,6 +337,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     this.#kind = RUNNING_SCRIPT;
     this.#outer.restore(c);
     this.#accounts.endScript(c, this.#errorsBefore);
+    this.#releaseSpent();
     if (session.databaseNumber !== this.#databaseNumber) {
       selectDatabase(session, c.services.settings, this.#databaseNumber);
     }

@@ -1,6 +1,6 @@
 // A transaction before EXEC: MULTI, queueing, WATCH and DISCARD.
 import * as errors from "../../protocol/error_replies.ts";
-import { TRANSACTION_BYTES_MAX } from "../../limits.ts";
+import { TRANSACTION_BYTES_MAX, WATCH_BYTES } from "../../limits.ts";
 import type { Session } from "../../session.ts";
 import type { KeyRange, Store } from "../../store/store.ts";
 import { COUNTER } from "../../telemetry/metrics.ts";
@@ -18,6 +18,8 @@ export class TransactionQueue {
   readonly #counters: Float64Array;
   /** The memory of all queues. */
   #queuedBytes = 0;
+  /** The memory of all watched keys. */
+  #watchedBytes = 0;
 
   constructor(store: Store, counters: Float64Array) {
     this.#counters = counters;
@@ -74,8 +76,15 @@ export class TransactionQueue {
     return true;
   }
 
-  /** WATCH. All arguments are keys, and are already hashed. */
-  watch(c: CommandContext): void {
+  /**
+   * WATCH. All arguments are keys, and are already hashed. Returns false, having watched none, at
+   * the memory limit.
+   */
+  watch(c: CommandContext): boolean {
+    const { settings, config } = c.services;
+    let bytesAfter = this.#watchedBytes;
+    for (let i = 1; i < c.argCount; i++) bytesAfter += c.argLength(i) + WATCH_BYTES;
+    if (bytesAfter > settings.clientStateBytesMax(config.workerCount)) return false;
     const transaction = this.#of(c.session), { batch } = c;
     for (let i = 1; i < c.argCount; i++) {
       const at = c.first + i, start = batch.argStart[at], end = batch.argEnd[at];
@@ -88,13 +97,18 @@ export class TransactionQueue {
       const watch = this.#store.watch(this.#store.shardOf(key.hash), key, c.nowMs);
       if (transaction.watchCount === 0) this.#counters[COUNTER.clientsWatchingNow]++;
       transaction.addWatch({ bytes, databaseNumber, key, watch });
+      this.#watchedBytes += key.end + WATCH_BYTES;
     }
+    return true;
   }
 
   unwatch(session: Session): void {
     const transaction = session.transaction as Transaction | null;
     if (transaction === null) return;
-    for (const { watch } of transaction.watches) this.#store.unwatch(watch);
+    for (const { key, watch } of transaction.watches) {
+      this.#store.unwatch(watch);
+      this.#watchedBytes -= key.end + WATCH_BYTES;
+    }
     if (transaction.watchCount > 0) this.#counters[COUNTER.clientsWatchingNow]--;
     transaction.forgetWatches();
     if (!transaction.isOpen) session.transaction = null;

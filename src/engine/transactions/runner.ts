@@ -51,8 +51,8 @@ export class TransactionRunner implements Transactions {
     this.queue.open(c);
   }
 
-  watch(c: CommandContext): void {
-    this.queue.watch(c);
+  watch(c: CommandContext): boolean {
+    return this.queue.watch(c);
   }
 
   unwatch(session: Session): void {

@@ -1,6 +1,6 @@
 // Extracts what an index needs from a document: terms, numbers, positions on earth and vectors.
 import { JsonError, type JsonNode } from "../../json/json_node.ts";
-import { SEARCH_TEXT_LENGTH_MAX } from "../../limits.ts";
+import { JSON_PATH_MATCHES_MAX, SEARCH_TEXT_LENGTH_MAX } from "../../limits.ts";
 import {
   hasOption,
   type IndexDefinition,
@@ -150,20 +150,28 @@ function hashTexts(source: DocumentSource, field: IndexField): string[] | null {
 function jsonTexts(matches: readonly JsonNode[], field: IndexField): string[] | null {
   const present = matches.filter((node) => !isNull(node));
   if (present.length === 0) return null;
-  return present.flatMap((node) => node.isArray ? node.children() : node)
+  return present.values().flatMap((node) => node.isArray ? node.children() : [node])
     .filter((node) => !isNull(node))
-    .map((node) => {
+    .map((node, i) => {
+      if (i === JSON_PATH_MATCHES_MAX) fail(field, `more than ${JSON_PATH_MATCHES_MAX} values`);
       if (field.type === "NUMERIC" ? node.isNumber : node.isString) {
         return node.isString ? node.string : node.source;
       }
       if (field.type === "TAG" && node.type === "boolean") return node.source;
       return fail(field, `a JSON ${node.type} cannot be indexed as ${field.type}`);
-    });
+    }).toArray();
 }
+
+/** A float64 as JSON, with its comma. */
+const SHORT_ELEMENT_BYTES = 26;
 
 function jsonVectors(matches: readonly JsonNode[], field: VectorField): Uint8Array[] {
   return matches.filter((node) => !isNull(node)).map((node) => {
-    const values: unknown[] = node.isArray ? JSON.parse(node.source) : [];
+    // Parsing anything else could create millions of objects.
+    const isShort = node.end - node.start <= field.dimensions * SHORT_ELEMENT_BYTES;
+    const mayBeVector = node.isArray && (isShort ||
+      node.length === field.dimensions && node.children().every(({ isNumber }) => isNumber));
+    const values: unknown[] = mayBeVector ? JSON.parse(node.source) : [];
     if (values.length !== field.dimensions || !values.every((value) => typeof value === "number")) {
       return fail(field, `expected an array of ${field.dimensions} numbers`);
     }

@@ -3,7 +3,7 @@ import { copyPiece } from "../../bytes/piecewise_bytes.ts";
 import { copyFromShared } from "../../bytes/shared_copy.ts";
 import { expandValue } from "../../bytes/value_codec.ts";
 import { JsonError, JsonNode } from "../../json/json_node.ts";
-import { type PatternCompiler, select } from "../../json/path_selection.ts";
+import { type PatternMatcher, select } from "../../json/path_selection.ts";
 import {
   compressed,
   type Hash,
@@ -61,8 +61,8 @@ export class DocumentSource {
     return this.#root ??= JsonNode.root(this.#text());
   }
 
-  select({ path }: Attribute, compile?: PatternCompiler): JsonNode[] {
-    return path === undefined ? [] : select(this.root, path, compile);
+  select({ path }: Attribute, matcher?: PatternMatcher): JsonNode[] {
+    return path === undefined ? [] : select(this.root, path, matcher);
   }
 
   #text(): Uint8Array {

@@ -1,6 +1,6 @@
 // The values of a document, as replies have them.
 import { arrayOf } from "../../json/compact_json.ts";
-import { compilePattern } from "../../json/path_parser.ts";
+import { matchesPattern } from "../../json/patterns.ts";
 import type { Attribute, IndexField } from "../definition.ts";
 import type { DocumentSource } from "../documents/document_source.ts";
 
@@ -14,7 +14,7 @@ export function readValue(
   isArray: boolean,
 ): Uint8Array | null {
   if (!source.isJson) return source.peek(attribute)?.slice() ?? null;
-  const matches = source.select(attribute, compilePattern), [first] = matches;
+  const matches = source.select(attribute, matchesPattern), [first] = matches;
   if (first === undefined) return null;
   if (isArray) return arrayOf(matches.map(({ bytes }) => bytes));
   return first.isString

@@ -6,10 +6,12 @@ import type { Shard } from "../shard.ts";
 
 // A local copy is compiled as a constant; an import is loaded at each use.
 const INLINE_BYTES_MAX = INLINE_NAME_BYTES_MAX;
+/** The buffer starts small, because a command may have a cursor for each of many keys. */
+const SHORT_BYTES_MAX = 56;
 
 export class Member {
   /** Its bytes, padded with zeros to whole words. Of an outside member, only as many as an inline one can have. */
-  readonly words = new Int32Array(((INLINE_BYTES_MAX + 3) >>> 2) + 2);
+  words = new Int32Array((SHORT_BYTES_MAX >>> 2) + 2);
   bytes = 0;
   /** Valid after `keyedHash()`. */
   hash = 0;
@@ -20,7 +22,7 @@ export class Member {
   /** Where all of its bytes are: in `words`, or in the caller's buffer for an outside member. */
   view: DataView;
   start = 0;
-  readonly #wordsView = new DataView(this.words.buffer);
+  #wordsView = new DataView(this.words.buffer);
   #isHashed = false;
 
   constructor() {
@@ -46,12 +48,16 @@ export class Member {
 
   /** `set()` for an inline member of a segment. */
   copy(i32: Int32Array, from: number, bytes: number): void {
-    const { words } = this;
     this.#begin(bytes);
+    const { words } = this;
     for (let i = 0; i < bytes; i += 4) words[i >>> 2] = i32[from++];
   }
 
   #begin(bytes: number): void {
+    if (bytes > SHORT_BYTES_MAX && this.words.length * 4 < INLINE_BYTES_MAX) {
+      this.words = new Int32Array(((INLINE_BYTES_MAX + 3) >>> 2) + 2);
+      this.view = this.#wordsView = new DataView(this.words.buffer);
+    }
     if (this.bytes > INLINE_BYTES_MAX) {
       this.view = this.#wordsView;
       this.start = 0;

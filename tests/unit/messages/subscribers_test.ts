@@ -116,3 +116,21 @@ Deno.test("messages of all lengths arrive whole in RESP, whatever was before the
     assert.equal(one.pushes.pop(), expected.join(""));
   }
 });
+
+Deno.test("Subscribers disconnects a client whose patterns multiply a message beyond its limit", () => {
+  const subscribers = new Subscribers(), writer = new MessageWriter(), events: string[] = [];
+  const listen = (name: string, patterns: readonly string[]) => {
+    const session = {
+      push: () => void events.push(`${name} receives`),
+      kill: () => void events.push(`${name} is disconnected`),
+    } as unknown as Session;
+    const subscriber = new Subscriber(session, true);
+    for (const each of patterns) subscribers.add(PATTERN, each, encoder.encode(each), subscriber);
+  };
+  listen("greedy", Array.from({ length: 20_000 }, (_, i) => `[n${i}]*`));
+  listen("modest", ["n*"]);
+  add(writer, "news", "x".repeat(2 ** 20));
+  writer.lend((bytes, end) => subscribers.deliver(bytes, 0, end, 2 ** 21, { take: () => false }));
+  assert.deepEqual(events, ["greedy is disconnected", "modest receives"]);
+  assert.equal(subscribers.takeDropped(), 1);
+});

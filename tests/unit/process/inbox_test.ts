@@ -4,7 +4,6 @@ import assert from "node:assert/strict";
 import { createInboxMemory, Inbox } from "../../../src/process/inbox.ts";
 import { InboxReader } from "../../../src/process/inbox_reader.ts";
 import { Outbox } from "../../../src/process/outbox.ts";
-import { MESSAGE_BYTES_MAX } from "../../../src/limits.ts";
 
 const TOPIC = 1;
 
@@ -73,13 +72,6 @@ Deno.test("Outbox.withdraw() of a long message that was begun leaves the next on
   assert.equal(await prepared, true);
   assert.deepEqual(received[1], ["b".repeat(2001)]);
   readers[1].close();
-});
-
-Deno.test("Outbox.send() refuses a message past the bound before it sends any of it", async () => {
-  const { outbox, inboxes } = open(2);
-  const bytes = { length: MESSAGE_BYTES_MAX + 1 } as Uint8Array;
-  await assert.rejects(outbox.send([1], TOPIC, bytes, 0), /longer than 536870912 bytes/);
-  assert.equal(inboxes[1].take(new Uint8Array(1024)), 0);
 });
 
 Deno.test("InboxReader yields after a short time, however many messages there are", async () => {

@@ -26,6 +26,11 @@ function written(stream: RestoredStream): Uint8Array {
   return sealed(writer, RDB_VERSION);
 }
 
+function readBack(stream: RestoredStream): object {
+  const read = readPayload(written(stream), 1_000_000) as RestoredStream;
+  return { ...read, entries: [...read.entries] };
+}
+
 Deno.test("readPayload() gives the stream that writeStream() was given", () => {
   const entries: StreamEntry[] = Array.from({ length: 350 }, (_, i) => ({
     id: id(2 ** 32 - 20 + Math.floor(i / 3), (i % 3) * 2 ** 33),
@@ -51,9 +56,9 @@ Deno.test("readPayload() gives the stream that writeStream() was given", () => {
     { name: bytes("12"), lastId: id(0, 0), entriesRead: -1, consumers: [], pending: [] },
   ];
   const stream = new RestoredStream(entries, new StreamId().setMax(), id(3, 1), 5_000, groups);
-  assert.deepEqual(readPayload(written(stream), 1_000_000), stream);
+  assert.deepEqual(readBack(stream), { ...stream });
   const empty = new RestoredStream([], id(9, 9), id(0, 0), 3, []);
-  assert.deepEqual(readPayload(written(empty), 1_000_000), empty);
+  assert.deepEqual(readBack(empty), { ...empty });
 });
 
 Deno.test("readPayload() refuses streams that are cut off or changed, and takes no memory for lies", () => {
@@ -93,7 +98,7 @@ Deno.test("readPayload() takes streams of Redis 8.8, and released entries have n
   const stream = readPayload(Uint8Array.fromHex(OF_REDIS_8), 1_000);
   assert.ok(stream instanceof RestoredStream);
   const { entries, entriesAdded, lastId, groups: [{ consumers, pending, entriesRead }] } = stream;
-  assert.deepEqual(entries.map(({ id }) => id.text), ["1-1", "2-1", "3-1", lastId.text]);
+  assert.deepEqual(Array.from(entries, ({ id }) => id.text), ["1-1", "2-1", "3-1", lastId.text]);
   assert.deepEqual([entriesAdded, entriesRead], [4, 3]);
   assert.deepEqual(consumers.map(({ name }) => new TextDecoder().decode(name)), ["one"]);
   const owners = pending.map(({ id, consumer, deliveries }) => [id.text, consumer, deliveries]);
@@ -110,7 +115,7 @@ Deno.test("readPayload() takes streams of Redis 8.6, which name their producers"
     for (const byte of [26, ...body, ...producers]) writer.byte(byte);
     return readPayload(sealed(writer, 13), 1_000);
   };
-  assert.deepEqual((read(9, 9, 0, 0, 0) as RestoredStream).entries, entries);
+  assert.deepEqual([...(read(9, 9, 0, 0, 0) as RestoredStream).entries], entries);
   const { producers } = read(9, 8, 1, 1, 97, 2, 1, 98, 1, 1, 1, 99, 1, 1, 5, 4) as RestoredStream;
   const records = ["b", "c"].map((name) => ({
     producer: bytes("a"),

@@ -1,0 +1,26 @@
+// The reply limit, for handlers whose arguments can repeat a value any number of times. The engine
+// checks a reply only when it is complete, which is too late for those.
+import { momentTooLarge } from "../../protocol/error_replies.ts";
+import type { CommandContext } from "./context.ts";
+
+export function isReplyTooLarge({ reply: { out }, services }: CommandContext): boolean {
+  return out.segmentBytes > 0 && out.segmentBytes > services.settings.momentReplyBytesMax;
+}
+
+/**
+ * Replaces the running command's reply with `TOOLARGE`. Under a lock the reply must have no pinned
+ * values.
+ */
+export function failReplyTooLarge({ reply, services }: CommandContext): void {
+  reply.rewind();
+  reply.error(momentTooLarge(services.settings));
+}
+
+/**
+ * The same for a read. Without the lock its reply may be one of a group, so it first runs again on
+ * its own.
+ */
+export function failReadTooLarge(c: CommandContext): void {
+  if (c.isLocked) c.afterUnlock = () => failReplyTooLarge(c);
+  else c.needsLock = true;
+}
