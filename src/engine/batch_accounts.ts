@@ -247,9 +247,11 @@ export class BatchAccounts {
   }
 
   /** Counts a command of a transaction or script that was not allowed to run, and returns its error. */
-  rejectNested({ number }: Command, error: string): string {
-    this.metrics.commands.count(number, 1);
-    this.metrics.commands.reject(number);
+  rejectNested(command: Command | null, error: string): string {
+    if (command !== null) {
+      this.metrics.commands.count(command.number, 1);
+      this.metrics.commands.reject(command.number);
+    }
     this.metrics.countErrors([error]);
     return this.#scriptError = error;
   }
