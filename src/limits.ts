@@ -347,6 +347,8 @@ export const SLICE_MS_MAX = 100;
 /** Operations per submission to io_uring, and events per `epoll_wait()`. More take further system calls. */
 export const URING_ENTRIES = 512;
 export const EPOLL_EVENTS_MAX = 256;
+/** Clients that are served before their replies are sent. It is below REPLY_CHUNKS_KEPT_MAX, so that the pool suffices. */
+export const READS_PER_SUBMISSION_MAX = 56;
 /** Buffers and bytes of one vectored read or write. A value of 1 MiB fits with its header. */
 export const VECTOR_BUFFERS_MAX = 64;
 export const VECTOR_BYTES_MAX = 1_114_112;
@@ -464,8 +466,7 @@ export const SCRIPT_MEMORY_BYTES_MAX = 1_073_741_824;
 /** WebAssembly never gives memory back: an interpreter that has grown beyond this is replaced by a new one. */
 export const SCRIPT_MEMORY_BYTES_KEPT_MAX = 33_554_432;
 /**
- * The longest that any script runs: commands that need its shards wait meanwhile, and a worker that shows no life for 30 s
- * ends the process.
+ * The longest that any script runs: commands that need its shards wait meanwhile.
  */
 export const SCRIPT_MS_MAX = 20_000;
 /** Scripts that a worker has compiled at once; past it, it compiles those anew that are called. */

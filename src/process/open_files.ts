@@ -13,8 +13,8 @@ const DISK_FILES_KEPT = 16;
 /** What the runtime opens for each thread, and what a worker opens of the log. */
 const FILES_PER_THREAD = 8;
 const DISK_FILES_PER_WORKER = 2;
-/** The native event loop: an eventfd, a timer, a poller, and the copy of a descriptor that is being accepted. */
-const LOOP_FILES_PER_WORKER = 4;
+/** The native event loop: an eventfd, a timer, up to two pollers, and the copy of a descriptor that is being accepted. */
+const LOOP_FILES_PER_WORKER = 5;
 /** Of a limit that is too low, HTTP and the sockets that linger get these parts at most. */
 const HTTP_PART = 1 / 8;
 const LINGERING_PART = 1 / 16;

@@ -22,6 +22,7 @@ const SYMBOLS = {
   eventfd: { parameters: [INT, INT], result: INT },
   fcntl: { parameters: [INT, INT, INT], result: INT },
   madvise: { parameters: [BUFFER, SIZE, INT], result: INT },
+  poll: { parameters: [BUFFER, SIZE, INT], result: INT },
   recv: { parameters: [INT, BUFFER, SIZE, INT], result: INT },
   recvmsg: { parameters: [INT, BUFFER, INT], result: INT },
   send: { parameters: [INT, BUFFER, SIZE, INT], result: INT },
@@ -52,12 +53,11 @@ const SYMBOLS = {
 
 export type Libc = Deno.DynamicLibrary<typeof SYMBOLS>["symbols"];
 
-export const EINTR = 4, EAGAIN = 11, EBUSY = 16, EEXIST = 17, ECANCELED = 125;
+export const EINTR = 4, EAGAIN = 11, ENOMEM = 12, EBUSY = 16, EEXIST = 17, ECANCELED = 125;
 export const O_NONBLOCK = 0x800, O_CLOEXEC = 0x80000;
 
 const ERROR_NAMES: Readonly<Record<number, string>> = {
   1: "EPERM",
-  12: "ENOMEM",
   13: "EACCES",
   22: "EINVAL",
   23: "ENFILE",
@@ -67,6 +67,7 @@ const ERROR_NAMES: Readonly<Record<number, string>> = {
   104: "ECONNRESET",
   110: "ETIMEDOUT",
   [EAGAIN]: "EAGAIN",
+  [ENOMEM]: "ENOMEM",
   [ECANCELED]: "ECANCELED",
 };
 

@@ -2,6 +2,8 @@
 import { addressOf, type Libc } from "./libc.ts";
 
 const MADV_DONTNEED = 4, MADV_HUGEPAGE = 14, MADV_NOHUGEPAGE = 15;
+/** With larger base pages, as on some arm64 kernels, a huge page has 32 or 512 MiB instead of 2. */
+const HUGE_PAGES_BASE_BYTES = 4096;
 
 /** Each method applies only to the operating system's pages that lie wholly inside `bytes`. Failures are harmless. */
 export class MemoryAdvice {
@@ -19,7 +21,8 @@ export class MemoryAdvice {
   }
 
   useHugePages(bytes: Uint8Array, isOn: boolean): void {
-    this.#advise(bytes, isOn ? MADV_HUGEPAGE : MADV_NOHUGEPAGE);
+    const isWanted = isOn && this.#pageBytes === HUGE_PAGES_BASE_BYTES;
+    this.#advise(bytes, isWanted ? MADV_HUGEPAGE : MADV_NOHUGEPAGE);
   }
 
   /** Returns what the C library's allocator holds unused. */

@@ -1,11 +1,12 @@
 // What a native event loop must do. Run as a program with the name of a back end; prints a line per passed scenario.
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
+import { REPLY_CHUNKS_KEPT_MAX } from "../../src/limits.ts";
 import { EpollPoller } from "../../src/runtime/io/epoll_poller.ts";
 import { EventLoop } from "../../src/runtime/io/event_loop.ts";
 import { RuntimeLink } from "../../src/runtime/io/runtime_link.ts";
 import { UringPoller } from "../../src/runtime/io/uring_poller.ts";
-import { bindLibc, libc } from "../../src/runtime/libc.ts";
+import { bindLibc, type Libc, libc } from "../../src/runtime/libc.ts";
 import {
   awaitInRuntime,
   noteRuntimeWork,
@@ -23,6 +24,8 @@ interface Pair {
 
 /** Counts the rounds that were allowed to wait, and those that were not. */
 const rounds = { waiting: 0, other: 0 };
+/** Calls of `io_uring_enter()` that wait without IORING_ENTER_NO_IOWAIT. */
+let iowaits = 0;
 let listener: Deno.TcpListener;
 const connect = () => Deno.connect({ hostname: "127.0.0.1", port: listener.addr.port });
 
@@ -109,6 +112,63 @@ export const SCENARIOS: Readonly<Record<string, (loop: EventLoop) => Promise<voi
     for (let at = 0; at < bytes.length; writes++) at += await each.socket.write(bytes.subarray(at));
     assert.ok(writes > 1);
     assert.equal(Buffer.compare(await received, bytes), 0);
+    each.socket.close();
+    each.client.close();
+  },
+
+  async "a client that has half-closed and reads late gets everything, without spinning"(loop) {
+    const each = await pair(loop), bytes = new Uint8Array(32 << 20).fill(7);
+    await each.client.closeWrite();
+    const count = () => rounds.waiting + rounds.other;
+    const received = pause(100).then(async () => {
+      const before = count();
+      await pause(200);
+      assert.ok(count() - before < 50, `${count() - before} rounds`);
+      return fromClient(each, bytes.length);
+    });
+    for (let at = 0; at < bytes.length;) at += await each.socket.write(bytes.subarray(at));
+    assert.equal(Buffer.compare(await received, bytes), 0);
+    each.socket.close();
+    each.client.close();
+  },
+
+  async "a write to a half-closed client ends when either side closes"(loop) {
+    for (const side of ["client", "socket"] as const) {
+      const each = await pair(loop);
+      await each.client.closeWrite();
+      const write = assert.rejects(async () => {
+        for (const bytes = new Uint8Array(1 << 20);;) await each.socket.write(bytes);
+      });
+      await pause(50);
+      each[side].close();
+      await write;
+      each[side === "client" ? "socket" : "client"].close();
+    }
+  },
+
+  async "replies are sent before all ready clients have been served"(loop) {
+    const pairs: Pair[] = [];
+    for (let i = 0; i < 300; i++) pairs.push(await pair(loop));
+    await awaitInRuntime(Promise.all(pairs.map(({ client }) => client.write(Uint8Array.of(1)))));
+    let inFlight = 0, inFlightMax = 0;
+    await Promise.all(pairs.map(({ socket }) =>
+      socket.read(new Uint8Array(1), {
+        announce() {},
+        handle() {
+          inFlightMax = Math.max(inFlightMax, ++inFlight);
+          socket.send(Uint8Array.of(1), () => inFlight--, () => inFlight--);
+          return null;
+        },
+      })
+    ));
+    assert.ok(inFlightMax <= REPLY_CHUNKS_KEPT_MAX, `${inFlightMax} replies in flight`);
+    for (const { client, socket } of pairs) client.close(), socket.close();
+  },
+
+  async "a waiting loop does not count as waiting for a disk"(loop) {
+    const each = await pair(loop);
+    await makeBlocking(each);
+    assert.equal(iowaits, 0);
     each.socket.close();
     each.client.close();
   },
@@ -231,9 +291,14 @@ function openLoop(backend: string): EventLoop {
   const reason = bindLibc();
   if (reason !== null) throw new Error(reason);
   const link = new RuntimeLink(libc!);
-  const poller = backend === "uring"
-    ? new UringPoller(libc!, link.eventFd, URING_ENTRIES)
-    : new EpollPoller(libc!, link.eventFd);
+  const enter: Libc["io_uring_enter"] = (...args) => {
+    if (args[3] > 0 && (args[4] & 128) === 0) iowaits++;
+    return libc!.io_uring_enter(...args);
+  };
+  const options = { entryCount: URING_ENTRIES, lacksNoIowait: backend === "uring before 6.15" };
+  const poller = backend === "epoll"
+    ? new EpollPoller(libc!, link.eventFd)
+    : new UringPoller({ ...libc!, io_uring_enter: enter }, link.eventFd, options);
   const poll = poller.poll.bind(poller);
   poller.poll = (mayWait) => {
     rounds[mayWait ? "waiting" : "other"]++;

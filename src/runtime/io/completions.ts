@@ -1,4 +1,5 @@
 // The operations that one poll has finished. Their callbacks run afterwards, so they may start and close anything.
+import { READS_PER_SUBMISSION_MAX } from "../../limits.ts";
 
 export interface CompletedSocket {
   completeWrite(): void;
@@ -18,14 +19,35 @@ export class Completions {
     this.#reads.push(socket);
   }
 
-  /** Writes come first, so that the replies to the new requests find their output queues idle. */
-  run(): void {
-    const writes = this.#writes, reads = this.#reads;
+  get isEmpty(): boolean {
+    return this.#reads.length === 0 && this.#writes.length === 0;
+  }
+
+  /**
+   * Runs the callbacks. With many reads it calls `submit()` in between, which sends the replies so far and so frees their
+   * buffers for the next ones. Reads that finish meanwhile are left for the next run.
+   */
+  run(submit: () => void): void {
+    const reads = this.#reads, count = reads.length;
+    // First, so that the replies to the new requests find their output queues idle.
+    this.#runWrites();
+    for (let from = 0; from < count; from += READS_PER_SUBMISSION_MAX) {
+      if (from > 0) {
+        submit();
+        this.#runWrites();
+      }
+      const end = Math.min(count, from + READS_PER_SUBMISSION_MAX);
+      if (count > 1) { for (let i = from; i < end; i++) reads[i].announceRead(); }
+      for (let i = from; i < end; i++) reads[i].completeRead();
+    }
+    if (reads.length > count) reads.splice(0, count);
+    // Setting the length would free the array's storage.
+    else while (reads.length > 0) reads.pop();
+  }
+
+  #runWrites(): void {
+    const writes = this.#writes;
     for (let i = 0; i < writes.length; i++) writes[i].completeWrite();
-    if (reads.length > 1) { for (let i = 0; i < reads.length; i++) reads[i].announceRead(); }
-    for (let i = 0; i < reads.length; i++) reads[i].completeRead();
-    // Setting the length would free the arrays' storage.
     while (writes.length > 0) writes.pop();
-    while (reads.length > 0) reads.pop();
   }
 }

@@ -17,7 +17,7 @@ import {
 } from "./epoll_events.ts";
 import { EpollSignal } from "./epoll_signal.ts";
 import { MESSAGE_WORDS_MAX, writeMessageHeader } from "./message_header.ts";
-import { lengthOf, type PolledSocket, type Poller } from "./poller.ts";
+import { isRetryable, lengthOf, type PolledSocket, type Poller } from "./poller.ts";
 
 const MSG_NOSIGNAL = 0x4000;
 const INPUT_EVENTS = EPOLLIN | EPOLLRDHUP | EPOLLET;
@@ -141,6 +141,8 @@ export class EpollPoller implements Poller {
         ? this.#libc.recv(socket.fd, buffers as BufferSource, buffers.length, 0)
         : this.#libc.recvmsg(socket.fd, this.#headerOf(buffers), 0),
     );
+    // No new event would announce the input that an interrupted call has left.
+    if (result === -EINTR) return this.#read(entry);
     socket.mayHaveInput = entry.hasEnded || result === lengthOf(buffers);
     entry.awaitsInput = result === -EAGAIN;
     if (entry.awaitsInput) return;
@@ -150,18 +152,20 @@ export class EpollPoller implements Poller {
 
   #write(entry: Entry): void {
     const libc = this.#libc, { socket } = entry, { fd } = socket, buffers = socket.writing!;
-    const result = resultOf(
+    let result = resultOf(
       buffers instanceof Uint8Array
         ? libc.send(fd, buffers as BufferSource, buffers.length, MSG_NOSIGNAL)
         : libc.sendmsg(fd, this.#headerOf(buffers), MSG_NOSIGNAL),
     );
-    const isBlocked = result === -EAGAIN;
-    if (isBlocked !== entry.awaitsOutput) {
+    const isBlocked = isRetryable(result);
+    if (isBlocked !== entry.awaitsOutput || result === -EINTR) {
       // Only while it is needed: a Unix socket reports space each time its peer reads.
-      epollControl(libc, this.#fd, EPOLL_CTL_MOD, fd, INPUT_EVENTS | (isBlocked ? EPOLLOUT : 0));
-      entry.awaitsOutput = isBlocked;
+      const events = INPUT_EVENTS | (isBlocked ? EPOLLOUT : 0);
+      const isChanged = epollControl(libc, this.#fd, EPOLL_CTL_MOD, fd, events) === 0;
+      if (isBlocked && !isChanged) result = -errno();
+      entry.awaitsOutput = isBlocked && isChanged;
     }
-    if (isBlocked) return;
+    if (entry.awaitsOutput) return;
     this.#finishedCount++;
     socket.finishWrite(result);
   }

@@ -2,7 +2,7 @@
 //
 // The runtime can wait for an eventfd but not for an epoll descriptor. A poll request of Linux AIO (4.18 and later)
 // connects the two without a thread, and the default seccomp profiles of containers allow it.
-import { addressOf, checked, type Libc, storeLong } from "../libc.ts";
+import { addressOf, checked, type Libc, signalEventFd, storeLong, systemError } from "../libc.ts";
 
 const SYS = Deno.build.arch === "x86_64"
   ? { setup: 206, getEvents: 208, submit: 209 }
@@ -32,7 +32,7 @@ export class EpollSignal {
     request[IOCB.flags] = FLAG_RESFD;
     request[IOCB.resultFd] = eventFd;
     storeLong(this.#requests, 0, addressOf(request));
-    this.arm();
+    if (!this.#submit()) throw systemError("io_submit");
   }
 
   /** Requests one signal. It comes at once if there are events already. */
@@ -41,7 +41,12 @@ export class EpollSignal {
     if (this.#isSubmitted && libc.io_getevents(SYS.getEvents, context, 0, 1, this.#event, 0) < 1) {
       return;
     }
-    checked("io_submit", libc.io_submit(SYS.submit, context, 1, this.#requests));
-    this.#isSubmitted = true;
+    // The kernel is short of memory. An early signal has the loop poll the sockets and arm again.
+    if (!this.#submit()) signalEventFd(this.#request[IOCB.resultFd]);
+  }
+
+  #submit(): boolean {
+    this.#isSubmitted = this.#libc.io_submit(SYS.submit, this.#context, 1, this.#requests) === 1;
+    return this.#isSubmitted;
   }
 }

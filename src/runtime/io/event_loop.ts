@@ -107,7 +107,7 @@ export class EventLoop implements SocketLoop {
     if (turn !== null) {
       this.#dueTurn = null;
       // The replies go out before the long-running work continues.
-      if (this.poller.hasQueued) this.#poll(false);
+      if (this.#hasWork) this.#poll(false);
       this.#turnEndedAtMs = performance.now();
       turn.resolve();
       core.runNextTicks();
@@ -116,16 +116,25 @@ export class EventLoop implements SocketLoop {
   }
 
   #poll(mayWait: boolean): number {
-    const count = this.poller.poll(mayWait);
-    this.completions.run();
+    const { completions } = this, count = this.poller.poll(mayWait && completions.isEmpty);
+    completions.run(this.#submit);
     return count;
   }
 
+  readonly #submit = (): void => {
+    // Requests that are not handled in the callbacks run as microtasks.
+    this.#link.core.runNextTicks();
+    this.poller.poll(false);
+  };
+
+  get #hasWork(): boolean {
+    return this.poller.hasQueued || !this.completions.isEmpty;
+  }
+
   readonly #serve = (): void => {
-    const { poller } = this;
-    poller.disableSignal();
+    this.poller.disableSignal();
     let count = this.#round(false);
-    for (let i = 1; i < ROUNDS_PER_SIGNAL && poller.hasQueued; i++) count += this.#round(false);
+    for (let i = 1; i < ROUNDS_PER_SIGNAL && this.#hasWork; i++) count += this.#round(false);
     this.#isScheduled = false;
     if (this.#state !== RUNTIME) return;
     const nowMs = performance.now();
@@ -156,7 +165,8 @@ export class EventLoop implements SocketLoop {
     this.#isReleasing = false;
     if (this.#state !== RUNTIME || this.#isScheduled) return;
     this.poller.enableSignal();
-    if (this.#turn !== null || this.#dueTurn !== null) signalEventFd(this.#link.eventFd);
+    const isDue = this.#turn !== null || this.#dueTurn !== null || !this.completions.isEmpty;
+    if (isDue) signalEventFd(this.#link.eventFd);
   };
 
   readonly #drain = (): void => {
@@ -199,7 +209,7 @@ export class EventLoop implements SocketLoop {
       !poller.isWatchedReady && !runtimeWork.isNoted && runtimeWork.awaitedCount === 0 &&
       timers.earliestMs === endMs && core.getActiveImmediateCount() === immediateCount
     );
-    if (poller.hasQueued) count += this.#round(false);
+    if (this.#hasWork) count += this.#round(false);
     this.#isScheduled = false;
     return count;
   }

@@ -1,4 +1,5 @@
 // The interface between the native event loop and its two back ends, io_uring and epoll.
+import { EAGAIN, EINTR } from "../libc.ts";
 
 /** One buffer, or several for a vectored call. */
 export type Buffers = Uint8Array | readonly Uint8Array[];
@@ -35,6 +36,11 @@ export interface Poller {
   /** Signals the loop's eventfd as soon as `poll()` has something to do. */
   enableSignal(): void;
   disableSignal(): void;
+}
+
+/** Whether a receive or send with this result has transferred nothing and must be repeated. Any other error ends the connection. */
+export function isRetryable(result: number): boolean {
+  return result === -EAGAIN || result === -EINTR;
 }
 
 export function lengthOf(buffers: Buffers): number {

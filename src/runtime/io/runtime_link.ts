@@ -81,6 +81,8 @@ export class RuntimeLink {
     epollControl(libc, this.epollFd, EPOLL_CTL_DEL, fd, 0);
     // Closing `conn` shuts its socket down, so its descriptor is made to refer to something else first.
     libc.dup3(this.#timerFd, fd, O_CLOEXEC);
+    // The runtime frees its state for the socket only if it can remove the descriptor from its epoll instance.
+    epollControl(libc, this.epollFd, EPOLL_CTL_ADD, fd, 0);
     conn.close();
     return own;
   }

@@ -4,9 +4,10 @@
 // need a copy and a way to pause a client.
 import { URING_ENTRIES } from "../../limits.ts";
 import { addressOf, type Libc, signalEventFd } from "../libc.ts";
+import { BlockedWrites } from "./blocked_writes.ts";
 import { MESSAGE_WORDS_MAX, writeMessageHeader } from "./message_header.ts";
-import { type Buffers, lengthOf, type PolledSocket, type Poller } from "./poller.ts";
-import { UringQueues } from "./uring_queues.ts";
+import { type Buffers, isRetryable, lengthOf, type PolledSocket, type Poller } from "./poller.ts";
+import { type UringOptions, UringQueues } from "./uring_queues.ts";
 
 const OP_POLL_ADD = 6, OP_SENDMSG = 9, OP_RECVMSG = 10, OP_SEND = 26, OP_RECV = 27;
 /** Skips the first attempt to receive, which would find nothing. */
@@ -14,7 +15,9 @@ const POLL_FIRST = 1 << 16;
 const POLLIN = 1, MSG_NOSIGNAL = 0x4000;
 
 /** The user data of an operation is its descriptor times two, plus 1 for a write. */
-const WRITE = 1, WATCH = -1;
+const WRITE = 1;
+/** The user data of the polls for the watched descriptor, and for `BlockedWrites`. */
+const WATCH = -1, UNBLOCK = -2;
 /** Before Linux 6.10 each queue has to fit one page. */
 const ONE_PAGE_ENTRIES = 64;
 /** Room for the headers of vectored operations, which the kernel copies when they are submitted. */
@@ -30,15 +33,19 @@ export class UringPoller implements Poller {
   readonly #headers = new Uint32Array(HEADER_WORDS);
   #headersEnd = 0;
   #isWatching = false;
+  readonly #blocked: BlockedWrites;
+  #isPollingBlocked = false;
 
   /** Throws if the kernel lacks or forbids io_uring. */
-  constructor(libc: Libc, eventFd: number, entryCount: number = URING_ENTRIES) {
+  constructor(libc: Libc, eventFd: number, options: Partial<UringOptions> = {}) {
+    const open = (entryCount: number) => new UringQueues(libc, eventFd, { entryCount, ...options });
     try {
-      this.#queues = new UringQueues(libc, entryCount, eventFd);
+      this.#queues = open(URING_ENTRIES);
     } catch {
-      this.#queues = new UringQueues(libc, ONE_PAGE_ENTRIES, eventFd);
+      this.#queues = open(ONE_PAGE_ENTRIES);
     }
     this.#eventFd = eventFd;
+    this.#blocked = new BlockedWrites(libc);
   }
 
   get hasQueued(): boolean {
@@ -88,8 +95,12 @@ export class UringPoller implements Poller {
   watch(fd: number): void {
     if (this.#isWatching) return;
     this.#isWatching = true;
+    this.#startPoll(fd, WATCH);
+  }
+
+  #startPoll(fd: number, userData: number): void {
     while (this.#queues.isFull) this.#queues.enter(false);
-    this.#queues.push(OP_POLL_ADD, fd, 0, 0, POLLIN, WATCH);
+    this.#queues.push(OP_POLL_ADD, fd, 0, 0, POLLIN, userData);
   }
 
   poll(mayWait: boolean): number {
@@ -99,20 +110,37 @@ export class UringPoller implements Poller {
     let count = 0;
     while (queues.next()) {
       const { userData, result } = queues;
-      if (userData === WATCH) {
-        this.#isWatching = false;
-        this.isWatchedReady = true;
-        continue;
-      }
-      const socket = this.#sockets[userData >> 1]!;
-      if ((userData & WRITE) !== 0) socket.finishWrite(result);
-      else {
-        socket.mayHaveInput = result === lengthOf(socket.reading!);
-        socket.finishRead(result);
-      }
-      count++;
+      if (userData < 0) this.#finishPoll(userData);
+      else if (this.#finish(this.#sockets[userData >> 1]!, userData & WRITE, result)) count++;
+    }
+    if (this.#blocked.count > 0 && !this.#isPollingBlocked) {
+      this.#isPollingBlocked = true;
+      this.#startPoll(this.#blocked.fd, UNBLOCK);
     }
     return count;
+  }
+
+  /** Returns false if the operation has to be repeated, and so is still in flight. */
+  #finish(socket: PolledSocket, direction: number, result: number): boolean {
+    if (direction === WRITE) {
+      if (isRetryable(result) && (result = this.#blocked.add(socket.fd)) === 0) return false;
+      socket.finishWrite(result);
+      return true;
+    }
+    socket.mayHaveInput = result === lengthOf(socket.reading!);
+    if (isRetryable(result)) this.startRead(socket);
+    else socket.finishRead(result);
+    return !isRetryable(result);
+  }
+
+  #finishPoll(userData: number): void {
+    if (userData === WATCH) {
+      this.#isWatching = false;
+      this.isWatchedReady = true;
+      return;
+    }
+    this.#isPollingBlocked = false;
+    for (const fd of this.#blocked.takeReady()) this.startWrite(this.#sockets[fd]!);
   }
 
   enableSignal(): void {

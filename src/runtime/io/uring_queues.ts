@@ -5,11 +5,13 @@ import {
   EAGAIN,
   EBUSY,
   EINTR,
+  ENOMEM,
   errno,
   type Libc,
   storeLong,
   systemError,
 } from "../libc.ts";
+import { platform } from "../platform.ts";
 
 const SYS_SETUP = 425, SYS_ENTER = 426, SYS_REGISTER = 427;
 
@@ -22,6 +24,9 @@ const SETUP_COOP_TASKRUN = 1 << 8;
 /** The queues are in our own buffers, since without the pointer API no view of foreign memory can be made. Needs Linux 6.5. */
 const SETUP_NO_MMAP = 1 << 14;
 const ENTER_GETEVENTS = 1, ENTER_REGISTERED_RING = 16;
+/** Without it, Linux counts a thread that waits for its sockets as waiting for a disk. Needs Linux 6.15. */
+const FEATURE_NO_IOWAIT = 1 << 17, ENTER_NO_IOWAIT = 1 << 7;
+const POLLIN = 1;
 const REGISTER_EVENTFD = 4, REGISTER_RING_FDS = 20;
 const SQ_CQ_OVERFLOW = 2, SQ_TASKRUN = 4, CQ_EVENTFD_DISABLED = 1;
 
@@ -31,6 +36,7 @@ const PARAMS = {
   sqEntries: 0,
   cqEntries: 1,
   flags: 2,
+  features: 5,
   sqHead: 10,
   sqTail: 11,
   sqFlags: 14,
@@ -49,6 +55,15 @@ const RINGS_HEAD_WORDS = 256;
 /** The kernel writes to these for as long as the thread lives, so they are never freed. */
 const queueBuffers: ArrayBuffer[] = [];
 
+const { isWeaklyOrdered } = platform;
+
+export interface UringOptions {
+  /** A power of two. */
+  readonly entryCount: number;
+  /** For tests: waits as on a kernel before 6.15. */
+  readonly lacksNoIowait?: boolean;
+}
+
 export class UringQueues {
   /** Entries that the kernel has not consumed yet. */
   queuedCount = 0;
@@ -59,6 +74,9 @@ export class UringQueues {
   readonly #libc: Libc;
   /** The registered index of the ring, which saves a descriptor lookup in each call. */
   readonly #index: number;
+  readonly #enterFlags: number;
+  /** A `struct pollfd` for the ring, if waiting in `io_uring_enter()` would count as iowait. */
+  readonly #pollFd: Int32Array<ArrayBuffer> | null = null;
   readonly #rings: Int32Array;
   readonly #entries: Uint32Array;
   readonly #entryCount: number;
@@ -73,8 +91,8 @@ export class UringQueues {
   #sqTail = 0;
   #cqHead = 0;
 
-  /** `entryCount` is a power of two. Throws if the kernel lacks or forbids io_uring. */
-  constructor(libc: Libc, entryCount: number, eventFd: number) {
+  /** Throws if the kernel lacks or forbids io_uring. */
+  constructor(libc: Libc, eventFd: number, { entryCount, lacksNoIowait }: UringOptions) {
     const params = new Uint32Array(PARAMS.words);
     params[PARAMS.flags] = SETUP_SUBMIT_ALL | SETUP_TASKRUN_FLAG | SETUP_SINGLE_ISSUER |
       SETUP_COOP_TASKRUN | SETUP_NO_MMAP;
@@ -85,6 +103,9 @@ export class UringQueues {
     storeLong(params, PARAMS.ringsAddress, addressOf(rings));
     storeLong(params, PARAMS.entriesAddress, addressOf(this.#entries));
     const fd = checked("io_uring_setup", libc.io_uring_setup(SYS_SETUP, entryCount, params));
+    const hasNoIowait = !lacksNoIowait && (params[PARAMS.features] & FEATURE_NO_IOWAIT) !== 0;
+    this.#enterFlags = ENTER_GETEVENTS | ENTER_REGISTERED_RING |
+      (hasNoIowait ? ENTER_NO_IOWAIT : 0);
     try {
       const register = (what: number, argument: Int32Array<ArrayBuffer>) =>
         checked("io_uring_register", libc.io_uring_register(SYS_REGISTER, fd, what, argument, 1));
@@ -92,9 +113,10 @@ export class UringQueues {
       const update = Int32Array.of(-1, 0, fd, 0);
       register(REGISTER_RING_FDS, update);
       this.#index = update[0];
+      if (!hasNoIowait) this.#pollFd = Int32Array.of(fd, POLLIN);
     } finally {
       // The registration keeps the ring open.
-      libc.close(fd);
+      if (this.#pollFd === null) libc.close(fd);
     }
     this.#libc = libc;
     this.#entryCount = entryCount;
@@ -136,13 +158,21 @@ export class UringQueues {
 
   /** Submits the queued entries and collects completions. A signal or a lack of kernel memory may leave some queued. */
   enter(waits: boolean): void {
+    if (this.#pollFd === null || !waits) return this.#enter(waits);
+    this.#enter(false);
+    if (this.queuedCount > 0 || this.hasCompletions) return;
+    // If it fails, the caller finds no completion and comes again.
+    this.#libc.poll(this.#pollFd, 1, -1);
+  }
+
+  #enter(waits: boolean): void {
     this.#rings[this.#sqTailAt] = this.#sqTail;
     const submitted = this.#libc.io_uring_enter(
       SYS_ENTER,
       this.#index,
       this.queuedCount,
       waits ? 1 : 0,
-      ENTER_GETEVENTS | ENTER_REGISTERED_RING,
+      this.#enterFlags,
       0n,
       0n,
     );
@@ -151,7 +181,7 @@ export class UringQueues {
       return;
     }
     const error = errno();
-    if (error !== EINTR && error !== EAGAIN && error !== EBUSY) {
+    if (error !== EINTR && error !== EAGAIN && error !== EBUSY && error !== ENOMEM) {
       throw systemError("io_uring_enter", error);
     }
   }
@@ -159,16 +189,26 @@ export class UringQueues {
   /** Takes the next completion into `userData` and `result`. Returns false if there is none. */
   next(): boolean {
     const rings = this.#rings, head = this.#cqHead;
-    if (head === rings[this.#cqTailAt]) return false;
+    // The kernel's own threads may add completions too, so the tail is acquired and the head released.
+    const tail = isWeaklyOrdered ? Atomics.load(rings, this.#cqTailAt) : rings[this.#cqTailAt];
+    if (head === tail) return this.#takeOverflow();
     const at = this.#cqesAt + (head & this.#completionMask) * CQE_WORDS;
     this.userData = rings[at];
     this.result = rings[at + 2];
-    // Plain accesses suffice: the kernel adds completions only in this thread.
-    rings[this.#cqHeadAt] = this.#cqHead = (head + 1) | 0;
+    this.#cqHead = (head + 1) | 0;
+    if (isWeaklyOrdered) Atomics.store(rings, this.#cqHeadAt, this.#cqHead);
+    else rings[this.#cqHeadAt] = this.#cqHead;
     return true;
   }
 
-  /** Whether `enter()` or `next()` would find a completion. The kernel keeps those that overflowed the queue. */
+  /** The kernel keeps the completions that found the queue full, and adds them when it is entered. */
+  #takeOverflow(): boolean {
+    if ((this.#rings[this.#sqFlagsAt] & SQ_CQ_OVERFLOW) === 0) return false;
+    this.#enter(false);
+    return Atomics.load(this.#rings, this.#cqTailAt) !== this.#cqHead && this.next();
+  }
+
+  /** Whether `enter()` or `next()` would find a completion. */
   get hasCompletions(): boolean {
     const rings = this.#rings;
     return (Atomics.load(rings, this.#sqFlagsAt) & (SQ_TASKRUN | SQ_CQ_OVERFLOW)) !== 0 ||

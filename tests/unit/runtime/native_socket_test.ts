@@ -8,7 +8,7 @@ import { SCENARIOS } from "../../support/loop_scenarios.ts";
 const SCRIPT = fileURLToPath(new URL("../../support/loop_scenarios.ts", import.meta.url));
 
 // A loop lasts as long as its thread and wraps the timer functions, so each back end gets a process.
-for (const backend of ["uring", "epoll"]) {
+for (const backend of ["uring", "uring before 6.15", "epoll"]) {
   Deno.test(`the ${backend} back end`, needsLinux(backend), async (t) => {
     const { stdout, stderr } = await new Deno.Command(Deno.execPath(), {
       args: ["run", "-A", SCRIPT, backend],
@@ -20,7 +20,7 @@ for (const backend of ["uring", "epoll"]) {
       await t.step({
         name: unavailable === undefined ? name : `${name} (skipped: ${unavailable})`,
         // Containers often forbid io_uring.
-        ignore: unavailable !== undefined && backend === "uring",
+        ignore: unavailable !== undefined && backend !== "epoll",
         fn: () => assert.ok(lines.includes(`ok: ${name}`), `${lines}\n${decoder.decode(stderr)}`),
       });
     }
