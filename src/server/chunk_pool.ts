@@ -39,6 +39,11 @@ export class ReplyChunkPool implements QueuePool {
     return this.#short.pop() ?? createChunk(REPLY_CHUNK_BYTES, this.#nearShort-- > 0);
   }
 
+  /** Whether all pooled reply chunks are in use, so that `take()` would allocate one that is not kept. */
+  get isExhausted(): boolean {
+    return this.#short.length === 0 && this.#nearShort <= 0;
+  }
+
   /** A chunk of QUEUED_CHUNK_BYTES_MIN. */
   takeSmall(): Chunk {
     return this.#small.pop() ?? createChunk(QUEUED_CHUNK_BYTES_MIN);

@@ -12,6 +12,8 @@ export const V8_FLAGS: readonly string[] = [
   "--max-semi-space-size=1",
   // Otherwise each large reservation causes a full collection in every thread.
   "--incremental-marking-soft-trigger=90",
+  // Lets a quiet worker return its garbage; see src/runtime/heap_release.ts.
+  "--expose-gc",
   // More inlining saves CPU.
   "--max-inlined-bytecode-size=1500",
   "--max-inlined-bytecode-size-cumulative=4000",

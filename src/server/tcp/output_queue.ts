@@ -29,6 +29,7 @@ type ByteSink = Pick<Socket, "write" | "send">;
 
 /** Gives chunks for short replies that wait too: QUEUED_CHUNK_BYTES_MIN long. */
 export interface QueuePool extends ChunkPool {
+  readonly isExhausted: boolean;
   takeSmall(): Chunk;
   trim(): void;
 }
@@ -139,12 +140,12 @@ export class OutputQueue implements Sender {
    */
   take(out: ReplyBuffer, heldTo: number | null = null): void {
     if (this.#isClosed) {
-      for (const segment of out.takeSegments()) segment.source?.release();
+      out.discard();
       return;
     }
     if (!this.isWriting && heldTo === null && this.#queue === null && out.segments.length === 0) {
       this.#end = out.position;
-      this.#chunk = out.takeChunk();
+      this.#chunk = this.#takeChunk(out);
       this.#at = 0;
       this.bytes = this.#chunk.bytes.length;
       const { round } = this.#shared;
@@ -189,6 +190,14 @@ export class OutputQueue implements Sender {
     } else if (!this.isWriting) this.#next();
   }
 
+  /** Takes the only chunk of `out`. With thousands of replies in flight, short ones are copied instead. */
+  #takeChunk(out: ReplyBuffer): Chunk {
+    const count = out.position;
+    if (!this.#shared.pool.isExhausted || count * 2 > REPLY_CHUNK_BYTES) return out.takeChunk();
+    out.position = 0;
+    return this.#copy(out.bytes, count, 1);
+  }
+
   /**
    * Takes bytes that no reply goes with, and that never change. Many clients are sent the same at once: where nothing waits
    * they are sent from where they are, and else copied behind what does.
@@ -229,7 +238,10 @@ export class OutputQueue implements Sender {
   #endWriting(): void {
     this.isWriting = false;
     this.#letGo();
-    for (const { source } of this.#queue ?? []) source?.release();
+    for (const { chunk, source } of this.#queue ?? []) {
+      if (chunk !== null) this.#shared.pool.give(chunk);
+      source?.release();
+    }
     this.#queue = null;
   }
 
@@ -253,14 +265,19 @@ export class OutputQueue implements Sender {
       last.endBytes += count;
       return;
     }
+    const chunk = this.#copy(bytes, count, sizeBytesMin);
+    this.bytes += chunk.bytes.length;
+    this.#push({ heldTo, chunk, source: null, endBytes: count });
+  }
+
+  #copy(bytes: Uint8Array, count: number, sizeBytesMin: number): Chunk {
     const sizeBytes = Math.max(count, sizeBytesMin);
     const chunk = sizeBytesMin === 0 || sizeBytes > QUEUED_CHUNK_BYTES_MIN
       ? createChunk(sizeBytes)
       : this.#shared.pool.takeSmall();
     if (count < 32) { for (let i = 0; i < count; i++) chunk.bytes[i] = bytes[i]; }
     else chunk.bytes.set(bytes.subarray(0, count));
-    this.bytes += chunk.bytes.length;
-    this.#push({ heldTo, chunk, source: null, endBytes: count });
+    return chunk;
   }
 
   #push(queued: Queued): void {

@@ -91,6 +91,7 @@ Deno.test("every file that reaches into the runtime asks the switch, itself or b
     "seqlock.ts",
     "runtime_work.ts",
     "memory_advice.ts",
+    "heap_release.ts",
   ];
   for (const name of texts.keys()) {
     assert.ok(asks(name) || usePublicFunctionsOnly.includes(name), name);

@@ -126,7 +126,7 @@ Deno.test("where thousands are ready, the event loop has its turn between them, 
   assert.equal(sent.at(-1), 3001);
 });
 
-Deno.test("a client that goes before its round ends is sent nothing, and its buffer is given back", async () => {
+Deno.test("a client that goes before its round ends is sent nothing, and its buffers are returned", async () => {
   const pool = new ReplyChunkPool(), out = new ReplyBuffer(pool), round = new SendRound();
   let sent = 0, given = 0;
   pool.give = () => void given++;
@@ -146,6 +146,6 @@ Deno.test("a client that goes before its round ends is sent nothing, and its buf
   assert.deepEqual({ sent, isWriting: queue.isWriting, given }, {
     sent: 0,
     isWriting: false,
-    given: 1,
+    given: 2,
   });
 });

@@ -1,0 +1,41 @@
+// When a thread collects its garbage.
+import assert from "node:assert/strict";
+import { HeapRelease } from "../../../src/runtime/heap_release.ts";
+
+const MIB = 2 ** 20;
+
+function open() {
+  const state = { bytes: 10 * MIB, collections: 0, trims: 0, commands: 0 };
+  const release = new HeapRelease({
+    usedBytes: () => state.bytes,
+    collect: () => (state.collections++, state.bytes = 10 * MIB),
+    trimAllocator: () => state.trims++,
+  });
+  const pass = (seconds: number, commandsPerSecond: number, clients = 1) => {
+    for (let i = 0; i < seconds; i++) release.run(state.commands += commandsPerSecond, clients);
+  };
+  return { state, pass };
+}
+
+Deno.test("HeapRelease collects once after a burst, and never during one", () => {
+  const { state, pass } = open();
+  state.bytes = 100 * MIB;
+  pass(60, 10_000);
+  assert.deepEqual([state.collections, state.trims], [0, 0]);
+  pass(60, 0);
+  assert.deepEqual([state.collections, state.trims], [1, 1]);
+});
+
+Deno.test("HeapRelease collects when many clients have left", () => {
+  const { state, pass } = open();
+  pass(10, 0, 2000);
+  assert.equal(state.collections, 0);
+  pass(10, 0, 1);
+  assert.equal(state.collections, 1);
+});
+
+Deno.test("HeapRelease leaves a heap alone that has not grown", () => {
+  const { state, pass } = open();
+  pass(600, 5);
+  assert.equal(state.collections, 0);
+});
