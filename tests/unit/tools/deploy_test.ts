@@ -147,6 +147,13 @@ Deno.test({
   },
 });
 
+Deno.test("the unit finds its password with systemd 247, which lacks the specifier %d", () => {
+  const unit = read("deploy/mayfly.service");
+  assert.doesNotMatch(unit, /%d/);
+  assert.match(unit, /^ExecStart=.* --requirepass-file \$\{CREDENTIALS_DIRECTORY\}\/password$/m);
+  assert.match(unit, /^LoadCredential=password:/m);
+});
+
 Deno.test({
   name: "systemd takes the unit",
   ...needs("systemd-analyze"),
