@@ -31,6 +31,7 @@ import { FollowedLoader } from "./persistence/followed_loader.ts";
 import { StoreParts } from "./persistence/ring_parts.ts";
 import { ClusterBoard, hostAndPort } from "./process/cluster_board.ts";
 import { NODE_TOPIC, NodeInboxes } from "./process/node_inboxes.ts";
+import { captureConsole } from "./process/logger.ts";
 import { tellFailures } from "./process/thread_failure.ts";
 import type { LogThreadStart, MessageFromLog, MessageToKeeper } from "./process/wal_messages.ts";
 import { ReplicaIndexer } from "./search/replica_indexer.ts";
@@ -60,6 +61,7 @@ const fail = (error: string, environment: boolean) =>
   scope.postMessage({ type: "failed", error, environment });
 const say = (level: "info" | "warning" | "error", text: string) =>
   scope.postMessage({ type: "log", level, text });
+captureConsole((text) => say("warning", text));
 const errors = new NatsErrorLog((text) => say("warning", text));
 tellFailures((error) => fail(error, false), (error) => {
   // The NATS client removes its listeners from a socket that can still fail. It reconnects anyway.

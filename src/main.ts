@@ -29,6 +29,7 @@ import {
   readEnvironment,
   readHostFacts,
   writeStderr,
+  writeStderrAsync,
   writeStdout,
 } from "./process/host.ts";
 import {
@@ -44,7 +45,8 @@ import { openLogOutput } from "./process/log_output.ts";
 import { createClusterMemory } from "./process/cluster_board.ts";
 import { createNodeInboxes } from "./process/node_inboxes.ts";
 import { LogThreads } from "./process/wal_threads.ts";
-import { Logger, singleLine } from "./process/logger.ts";
+import { LogStream } from "./process/log_stream.ts";
+import { captureConsole, Logger, singleLine } from "./process/logger.ts";
 import { maxmemoryCeiling, type Reservation, reservationError } from "./config/reservation.ts";
 import { createMessagesMemory } from "./messages/messages_memory.ts";
 import { createMetricsMemory } from "./telemetry/metrics.ts";
@@ -74,19 +76,37 @@ const EXIT_USAGE = 2;
 /** Threads' entries are beside this one: `.ts` in the source, `.js` in the npm package. */
 const ENDING = import.meta.url.slice(import.meta.url.lastIndexOf("."));
 
+const logStream = new LogStream({ writeSync: writeStderr, write: writeStderrAsync });
+/** Set as soon as the flags ask for it, so that a failed start is logged as JSON too. */
+let isLogJson = false;
+
+function logFatal(text: string): void {
+  if (!isLogJson) return logStream.write(`mayfly: ${singleLine(text)}\n`);
+  const writeRecord = openLogOutput("json", (line) => logStream.write(line));
+  writeRecord({ level: "error", source: "main", message: text, fields: {}, atMs: Date.now() });
+}
+
 /** Refuses to start with one line on standard error. */
 function refuse(text: string, exitCode: number): never {
-  writeStderr(`mayfly: ${singleLine(text)}\n`);
+  logFatal(text);
   Deno.exit(exitCode);
+}
+
+/** Ends a running server after its last log lines. */
+function exit(exitCode: number): void {
+  void logStream.flush().then(() => Deno.exit(exitCode));
 }
 
 /** The configuration with its password read, or the end of the process. */
 async function readConfig(): Promise<Config> {
   const texts = readPlainLine(Deno.args) ?? await readOtherLine();
-  const parsed = parseConfig(texts, readEnvironment(), readHostFacts(), readConfigText);
+  const environment = readEnvironment();
+  isLogJson = (texts.get("log-format") ?? environment.MAYFLY_LOG_FORMAT) === "json";
+  const parsed = parseConfig(texts, environment, readHostFacts(), readConfigText);
   if ("error" in parsed) {
     refuse(parsed.error, parsed.isOfMachine === true ? EXIT_ENVIRONMENT : EXIT_USAGE);
   }
+  isLogJson = parsed.ok.logFormat === "json";
   if (parsed.ok.requirepassFile === null) return parsed.ok;
   const password = readPasswordFile(parsed.ok.requirepassFile);
   if ("error" in password) refuse(password.error, EXIT_ENVIRONMENT);
@@ -116,12 +136,15 @@ async function serve(): Promise<void> {
 
   const settingsMemory = createSettingsMemory(config);
   const settings = new Settings(settingsMemory);
-  const writeRecord = openLogOutput(config.logFormat, writeStderr);
+  const writeRecord = openLogOutput(config.logFormat, (line) => logStream.write(line));
   const logger = new Logger({
     source: "main",
     lowestLevel: () => settings.logLevel,
     emit: writeRecord,
   });
+  logStream.onDropped = (count) =>
+    logger.warning(`${counted(count, "log line")} dropped, because the log was not read`);
+  captureConsole((text) => logger.warning(text));
   const clients = limitClients(config, settings, logger);
   const rules = readUsers(config);
   const ring = openRing(config);
@@ -144,6 +167,7 @@ async function serve(): Promise<void> {
   for (const host of skipped) {
     logger.info(`not listening on ${host}: the machine lacks this address family`);
   }
+  logStream.writeInBackground();
   let log: LogThreads | null = null;
   const supervisor: Supervisor = new Supervisor({
     spawn: (name) => spawnThread("worker_thread", name),
@@ -163,7 +187,7 @@ async function serve(): Promise<void> {
     settings,
     logger,
     writeRecord,
-    end: Deno.exit,
+    end: exit,
     waitsForLoad: ring !== null,
     beforeEnd: () => log?.stop() ?? Promise.resolve(true),
     onListening: () => {
@@ -205,7 +229,9 @@ async function serve(): Promise<void> {
           : void runImport(dump, config, supervisor, log!, logger),
       onFailed: (text, environment) =>
         supervisor.fail(text, environment ? EXIT_ENVIRONMENT : EXIT_BROKEN_INVARIANT),
-      showProgress: isTerminal() ? (line) => writeStderr(`\r\x1b[K${line}`) : null,
+      showProgress: isTerminal() && !isLogJson
+        ? (line) => logStream.write(`\r\x1b[K${line}`)
+        : null,
     });
   }
   await supervisor.start();
@@ -446,10 +472,11 @@ function createRunId(): string {
 }
 
 /** A mistake of this program: one line, and the exit code that tells it from the user's. */
-function stopBroken(error: unknown): never {
+function stopBroken(error: unknown): void {
   const text = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
   const denied = error instanceof Deno.errors.NotCapable;
-  refuse(text, denied ? EXIT_ENVIRONMENT : EXIT_BROKEN_INVARIANT);
+  logFatal(text);
+  exit(denied ? EXIT_ENVIRONMENT : EXIT_BROKEN_INVARIANT);
 }
 
 addEventListener("unhandledrejection", (event) => {

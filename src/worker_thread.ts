@@ -21,10 +21,16 @@ import { cpuSeconds, processId, residentBytes, systemName } from "./process/host
 import { isLoopback } from "./config/loopback.ts";
 import { Messages } from "./messages/messages.ts";
 import type { MessagesMemory } from "./messages/messages_memory.ts";
-import { createWorkerLogger } from "./process/logger.ts";
+import { captureConsole, createWorkerLogger } from "./process/logger.ts";
 import { Ring } from "./wal/ring.ts";
 import { loopLagTask } from "./telemetry/loop_lag.ts";
-import { countDenial, Metrics, type MetricsMemory, WorkerMetrics } from "./telemetry/metrics.ts";
+import {
+  countDenial,
+  COUNTER,
+  Metrics,
+  type MetricsMemory,
+  WorkerMetrics,
+} from "./telemetry/metrics.ts";
 import { SilentWriter } from "./protocol/silent_writer.ts";
 import { PasswordBrake } from "./server/password_brake.ts";
 import { ReplyChunkPool } from "./server/chunk_pool.ts";
@@ -51,6 +57,7 @@ import { type Backend, openBackend } from "./runtime/io/backend.ts";
 import { ClientBalancer } from "./server/tcp/client_balancer.ts";
 import { awaitInRuntime } from "./runtime/runtime_work.ts";
 import { bindLibc, libc } from "./runtime/libc.ts";
+import { HeapRelease } from "./runtime/heap_release.ts";
 import { MemoryAdvice } from "./runtime/memory_advice.ts";
 import { InternalClient } from "./server/internal_client.ts";
 
@@ -103,6 +110,7 @@ async function start(message: StartMessage): Promise<void> {
     const reasons = io.reasons.length === 0 ? "" : ` (${io.reasons.join("; ")})`;
     parts.logger.info(`I/O back end: ${io.name}${reasons}`);
   }
+  captureConsole((text) => parts.logger.warning(text));
   bus = parts.bus;
   const log = await openLog(message, parts);
   const trouble = parts.users.renew();
@@ -449,6 +457,8 @@ function startChores(
     if (searches.memory !== null) advice.useHugePages(searches.memory.denseBytes, true);
     ticker.repeat(() => release.run());
   }
+  const heap = new HeapRelease();
+  ticker.repeat(() => heap.run(metrics.counters[COUNTER.commands], services.sessions.size));
   const endSampling = workerIndex === 0
     ? startSampling(services, store, () => clock.nowMs())
     : null;

@@ -34,7 +34,8 @@ const WIDE_SETTINGS = LIVE_SETTINGS.filter(({ live }) => live.isWide);
 //                  expired entries are removed in the background, whether a pause is for writes only,
 //                  float64 when it ends
 //   from the next  the cache rules, as text
-//   from the next  per worker: int32 heartbeat, int32 connections + 1 (0 while it takes none from others)
+//   from the next  a line per worker: int32 heartbeat, int32 1 while it runs commands, int32 connections + 1 (0 while it
+//                  takes none from others)
 //   at the end     int64 settings of Redis without effect here
 //
 // The float64 cells hold whole numbers and are read and written by plain, aligned, 8-byte moves,
@@ -57,6 +58,7 @@ const PAUSE_ENDS_AT = DATABASE_VERSION / 2 + 7;
 const RULES_BYTES_AT = DATABASES_BYTES_AT + LINE_BYTES;
 const HEARTBEATS_BYTES_AT = RULES_BYTES_AT + CACHE_RULES_BYTES_MAX;
 const HEARTBEATS = HEARTBEATS_BYTES_AT / 4;
+const IS_RUNNING = HEARTBEATS + 1, WORKER_CLIENTS = HEARTBEATS + 2, WORKER_WORDS = LINE_BYTES / 4;
 
 function inLines(bytes: number): number {
   return Math.ceil(bytes / LINE_BYTES) * LINE_BYTES;
@@ -73,7 +75,7 @@ export const LOG_LINES_PENDING_MAX = 10_000;
 /** Shared memory for `workerCount` workers, holding what `config` says, in the state STARTING. */
 export function createSettingsMemory(config: Config): SharedArrayBuffer {
   const memory = new SharedArrayBuffer(
-    HEARTBEATS_BYTES_AT + inLines(8 * config.workerCount) + 8 * REMEMBERED_START.length,
+    HEARTBEATS_BYTES_AT + LINE_BYTES * config.workerCount + 8 * REMEMBERED_START.length,
   );
   const settings = new Settings(memory);
   REMEMBERED_START.forEach((value, index) => settings.remember(index, value));
@@ -323,11 +325,21 @@ export class Settings {
    * machine looks like a dead worker. The count may wrap.
    */
   beat(workerIndex: number): void {
-    Atomics.add(this.#int32, HEARTBEATS + 2 * workerIndex, 1);
+    Atomics.add(this.#int32, HEARTBEATS + WORKER_WORDS * workerIndex, 1);
+  }
+
+  /** Marks the start or the end of a batch of commands. Both count as heartbeats. Plain stores, because every batch calls it. */
+  setRunning(workerIndex: number, isRunning: boolean): void {
+    this.#int32[HEARTBEATS + WORKER_WORDS * workerIndex]++;
+    this.#int32[IS_RUNNING + WORKER_WORDS * workerIndex] = isRunning ? 1 : 0;
+  }
+
+  isRunning(workerIndex: number): boolean {
+    return Atomics.load(this.#int32, IS_RUNNING + WORKER_WORDS * workerIndex) !== 0;
   }
 
   heartbeat(workerIndex: number): number {
-    return Atomics.load(this.#int32, HEARTBEATS + 2 * workerIndex);
+    return Atomics.load(this.#int32, HEARTBEATS + WORKER_WORDS * workerIndex);
   }
 
   /** From now on other workers may pass connections to this one. */
@@ -336,12 +348,12 @@ export class Settings {
   }
 
   addWorkerClients(workerIndex: number, change: number): void {
-    Atomics.add(this.#int32, HEARTBEATS + 2 * workerIndex + 1, change);
+    Atomics.add(this.#int32, WORKER_CLIENTS + WORKER_WORDS * workerIndex, change);
   }
 
   /** A worker's connections, including those on their way to it. Infinity before `joinBalancing()`. */
   workerClients(workerIndex: number): number {
-    const stored = Atomics.load(this.#int32, HEARTBEATS + 2 * workerIndex + 1);
+    const stored = Atomics.load(this.#int32, WORKER_CLIENTS + WORKER_WORDS * workerIndex);
     return stored === 0 ? Infinity : stored - 1;
   }
 }

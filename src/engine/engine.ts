@@ -281,6 +281,7 @@ export class Engine implements Runners {
       session.rightsVersion = users.version;
     }
     this.#ahead.pass(batch, from, session.database);
+    settings.setRunning(this.services.workerIndex, true);
     this.#admission.begin();
     this.#readRules.begin(this.#changes.rules.rules = settings.cacheRules);
   }
@@ -316,6 +317,7 @@ export class Engine implements Runners {
   ): void {
     const c = this.#context, accounts = this.#accounts, { counters } = this.metrics;
     this.#admission.end();
+    this.services.settings.setRunning(this.services.workerIndex, false);
     c.forgetPins();
     if (this.#effects !== null) this.#effects.settle();
     if (c.compressor.count !== 0) c.compressor.run();

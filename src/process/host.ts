@@ -103,6 +103,19 @@ export function writeStderr(text: string): void {
   writeAll(Deno.stderr, text);
 }
 
+/** `writeStderr()` from one of the runtime's threads. */
+export async function writeStderrAsync(text: string): Promise<void> {
+  try {
+    for (let rest = encoder.encode(text); rest.length > 0;) {
+      const written = await Deno.stderr.write(rest);
+      if (written <= 0) return;
+      rest = rest.subarray(written);
+    }
+  } catch {
+    // As in `writeAll()`.
+  }
+}
+
 const encoder = new TextEncoder();
 
 function writeAll(stream: { writeSync(bytes: Uint8Array): number }, text: string): void {

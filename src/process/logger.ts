@@ -78,6 +78,13 @@ export function createWorkerLogger(
   return new Logger({ source, lowestLevel, emit });
 }
 
+/** Logs what the runtime and libraries print in this thread, so that it has the log's format and blocks nobody. */
+export function captureConsole(log: (text: string) => void): void {
+  for (const method of ["debug", "log", "info", "warn", "error"] as const) {
+    console[method] = (...values: unknown[]) => log(singleLine(values.join(" ")));
+  }
+}
+
 /** `text` on one line: control characters as `\xNN`, bounded at 2,000 characters. */
 export function singleLine(text: string): string {
   const bounded = text.length > 2000 ? `${text.slice(0, 2000)}...` : text;

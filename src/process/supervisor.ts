@@ -61,6 +61,8 @@ export const SILENT_CHECKS_MAX = 30;
  * emulation or on overloaded cores, so the count also restarts whenever another worker begins to listen.
  */
 export const START_CHECKS_MAX = 600;
+/** The same while a worker runs commands. One that does not yield may be slow, but one that takes this long has hung. */
+export const RUNNING_CHECKS_MAX = 600;
 const CHECK_INTERVAL_MS = 1000;
 /** How long workers may take to answer what is in flight. */
 const STOP_MS_MAX = 5000;
@@ -226,7 +228,7 @@ export class Supervisor {
   }
 
   #watchHeartbeats(checkIntervalMs: number): void {
-    const { settings, waitsForDisk, onCheck } = this.#options;
+    const { settings, logger, waitsForDisk, onCheck } = this.#options;
     const last = new Int32Array(this.#workerCount);
     const silentChecks = new Int32Array(this.#workerCount);
     let listening = 0, wasStarting = true;
@@ -241,7 +243,13 @@ export class Supervisor {
         const isSilent = beat === last[i] && waitsForDisk?.(i) !== true;
         silentChecks[i] = isSilent ? silentChecks[i]! + 1 : 0;
         last[i] = beat;
-        if (silentChecks[i]! <= (isStarting ? START_CHECKS_MAX : SILENT_CHECKS_MAX)) continue;
+        const isRunning = settings.isRunning(i);
+        if (isRunning && silentChecks[i] === SILENT_CHECKS_MAX) {
+          const seconds = SILENT_CHECKS_MAX * checkIntervalMs / 1000;
+          logger.warning(`worker-${i} has been running one command for ${seconds} s`);
+        }
+        const readyMax = isRunning ? RUNNING_CHECKS_MAX : SILENT_CHECKS_MAX;
+        if (silentChecks[i]! <= (isStarting ? START_CHECKS_MAX : readyMax)) continue;
         const what = isStarting ? "did not finish starting" : "sent no heartbeat";
         this.fail(
           `worker-${i} ${what} in ${silentChecks[i]} checks, one every ` +

@@ -6,13 +6,13 @@ export type Task = () => number;
 
 export class Ticker {
   readonly #timer = setInterval(() => this.#tick(), TICK_MS);
-  /** Tasks that wait for a tick, with the number of ticks left. */
-  readonly #waiting = new Map<Task, number>();
+  /** When each task is due. Ticks are not counted, because a busy worker misses them. Infinity if it has its own timer. */
+  readonly #dueAtMs = new Map<Task, number>();
   readonly #timeouts = new Map<Task, ReturnType<typeof setTimeout>>();
 
   /** Runs `task` from the next tick on. A delay of a tick or more is rounded down to whole ticks; a shorter one is exact. */
   repeat(task: Task): void {
-    this.#waiting.set(task, 1);
+    this.#dueAtMs.set(task, 0);
   }
 
   stop(): void {
@@ -21,15 +21,16 @@ export class Ticker {
   }
 
   #tick(): void {
-    for (const [task, ticks] of this.#waiting) {
-      if (ticks === 1) this.#run(task);
-      else if (ticks > 1) this.#waiting.set(task, ticks - 1);
-    }
+    const nowMs = performance.now();
+    for (const [task, dueAtMs] of this.#dueAtMs) if (dueAtMs <= nowMs) this.#run(task, nowMs);
   }
 
-  #run(task: Task): void {
+  #run(task: Task, nowMs: number): void {
     const delayMs = task(), ticks = Math.floor(delayMs / TICK_MS);
-    this.#waiting.set(task, ticks);
-    if (ticks === 0) this.#timeouts.set(task, setTimeout(() => this.#run(task), delayMs));
+    if (ticks === 0) {
+      this.#dueAtMs.set(task, Infinity);
+      this.#timeouts.set(task, setTimeout(() => this.#run(task, performance.now()), delayMs));
+    } // Half a tick early, so that the timer's jitter does not add a tick.
+    else this.#dueAtMs.set(task, ticks === 1 ? 0 : nowMs + (ticks - 0.5) * TICK_MS);
   }
 }

@@ -42,6 +42,8 @@ export interface ServerOptions {
   readonly outputCharsMax?: number;
   /** The test makes a command handler throw. Otherwise such an exception fails the test. */
   readonly expectsExceptions?: boolean;
+  /** Nothing is read from standard error until the process has ended. */
+  readonly isLogUnread?: boolean;
 }
 
 export interface Output {
@@ -226,7 +228,8 @@ class MayflyProcess {
     this.password = options.env?.MAYFLY_REQUIREPASS;
     const drained = Promise.all([
       this.#collect(this.#child.stdout, "stdout"),
-      this.#collect(this.#child.stderr, "stderr"),
+      Promise.resolve(options.isLogUnread ? this.#child.status : null)
+        .then(() => this.#collect(this.#child.stderr, "stderr")),
     ]);
     this.exit = this.#child.status.then(async ({ code }) => {
       this.#ended = true;

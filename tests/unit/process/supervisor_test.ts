@@ -5,6 +5,7 @@ import { parseConfig } from "../../support/parsed_config.ts";
 import { Logger } from "../../../src/process/logger.ts";
 import { createSettingsMemory, ProcessState, Settings } from "../../../src/config/settings.ts";
 import {
+  RUNNING_CHECKS_MAX,
   SILENT_CHECKS_MAX,
   START_CHECKS_MAX,
   Supervisor,
@@ -156,6 +157,16 @@ Deno.test("Supervisor ends with 70 when one heartbeat stands still, and not befo
   } finally {
     clearInterval(beating);
   }
+});
+
+Deno.test("Supervisor warns of a slow command, and ends the process only if it hangs", async () => {
+  const { supervisor, settings, workers, lines, end } = open(1, (worker) => worker === 0);
+  settings.setRunning(1, true);
+  supervisor.start();
+  for (const worker of workers) worker.say({ type: "listening" });
+  assert.equal(await end, 70);
+  assert.match(lines[0]!, /^warning worker-1 has been running one command/);
+  assert.match(lines[1]!, new RegExp(`^error worker-1 .* ${RUNNING_CHECKS_MAX + 1} checks`));
 });
 
 Deno.test("Supervisor bears with a worker that waits for the disk, as long as it does", async () => {

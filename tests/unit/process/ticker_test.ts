@@ -6,21 +6,33 @@ import { Ticker } from "../../../src/process/ticker.ts";
 import { openStore } from "../../support/store_access.ts";
 
 Deno.test("Ticker runs long delays on shared ticks and short ones between them", async () => {
-  const ticker = new Ticker(), runs: string[] = [], done = Promise.withResolvers<void>();
+  const ticker = new Ticker(), done = Promise.withResolvers<void>();
+  const slowAtMs: number[] = [], delays = [0, 100 * TICK_MS];
+  let ticks = 0;
+  ticker.repeat(() => (ticks++, TICK_MS));
   ticker.repeat(() => {
-    if (runs.push("every") > 7) done.resolve();
-    return TICK_MS;
+    if (slowAtMs.push(performance.now()) === 2) done.resolve();
+    return 3.5 * TICK_MS;
   });
-  ticker.repeat(() => (runs.push("third"), 3.5 * TICK_MS));
-  const delays = [0, 100 * TICK_MS];
-  ticker.repeat(() => (runs.push("twice"), delays.shift()!));
+  ticker.repeat(() => delays.shift()!);
   await done.promise;
   ticker.stop();
-  assert.equal(runs.filter((name) => name === "twice").length, 2);
-  assert.deepEqual(
-    runs.filter((name) => name !== "twice"),
-    ["every", "third", "every", "every", "every", "third", "every"],
-  );
+  assert.deepEqual(delays, []);
+  assert.ok(ticks <= 4 && slowAtMs[1] - slowAtMs[0] > 2 * TICK_MS, `${ticks} ticks, ${slowAtMs}`);
+});
+
+Deno.test("Ticker goes by the clock when a busy thread misses ticks", async () => {
+  const ticker = new Ticker(), done = Promise.withResolvers<void>();
+  let ticks = 0, runs = 0;
+  ticker.repeat(() => (runs++, 3 * TICK_MS));
+  ticker.repeat(() => {
+    if (++ticks === 3) done.resolve();
+    else Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 3 * TICK_MS);
+    return TICK_MS;
+  });
+  await done.promise;
+  ticker.stop();
+  assert.equal(runs, 3);
 });
 
 Deno.test("evictionTask() looks seldom while the server is quiet, and at once when it is not", () => {
