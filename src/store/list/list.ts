@@ -1,6 +1,7 @@
-// A list as its thread changes it; see `list_reader.ts`. It tells neither log nor watches.
+// Writes to a list. The caller logs them and notifies listeners. See also `list_reader.ts`.
 //
-// Changes need the lock for changes, and are done as a whole or, for want of memory, not at all.
+// Every change requires the write lock, and either completes or, if memory runs out, changes
+// nothing.
 import { fillPieces } from "../../bytes/piecewise_bytes.ts";
 import { slotOfRef } from "../buckets/bucket_index.ts";
 import * as entries from "../entries.ts";
@@ -21,27 +22,31 @@ import { ListLayout, SMALL_BYTES_MAX, STEPS_MAX } from "./list_layout.ts";
 import * as P from "./list_parts.ts";
 import { entryBytes, HEAD_BYTES, ListSegment, writeElement } from "./segment.ts";
 
-/** Longer elements are stored outside. */
+/** Longer elements are stored outside their segment. */
 const INSIDE_BYTES_MAX = 1024;
-/** So many elements are in some leaves at least: one after the other, a million would take some milliseconds. */
+/**
+ * From this many elements on, whole subtrees are removed. Leaf by leaf, a million would take
+ * milliseconds.
+ */
 const MANY_ELEMENTS = 1_000;
 
 const copied = new ListSegment();
 const NO_BYTES = new Uint8Array(0);
 
 export class List extends ListLayout {
-  /** What the next change stores. */
+  /** The element that the next write stores. See `give()`. */
   #given: Uint8Array = NO_BYTES;
   #givenView: DataView = new DataView(NO_BYTES.buffer);
   #givenStart = 0;
   #givenEnd = 0;
   #givenBlock: StagedBlock | null = null;
 
-  // ---- making ---------------------------------------------------------------------------------------
+  // ---- creating ---------------------------------------------------------------------------------
 
   /**
-   * Makes a list without elements for a key, with room for so many bytes of them, and opens it for changes. Nothing refers to
-   * it before `link()`. False if there is no memory. `isFirst`: they will mostly be pushed before the first one.
+   * Creates an empty list with capacity for `bytes` of elements, and opens it for writing. It is
+   * invisible until `link()`. `isFirst` says that most pushes will be at the head. Returns false if
+   * out of memory.
    */
   prepare(
     shard: Shard,
@@ -60,7 +65,7 @@ export class List extends ListLayout {
     return true;
   }
 
-  /** `prepare()` for a copy of the list that `ref` is in another shard or the same. */
+  /** Like `prepare()`, but copies the list `ref` of shard `from`, which may be the same shard. */
   prepareCopy(from: Shard, ref: number, shard: Shard, key: KeyRange, expiresAtMs: number): boolean {
     this.open(from, ref);
     if (this.isLarge) return this.#copyLarge(from, ref, shard, key, expiresAtMs);
@@ -88,23 +93,23 @@ export class List extends ListLayout {
     return true;
   }
 
-  /** Gives the key the list that was prepared, in the place of whatever it had. */
+  /** Stores the prepared list under the key, replacing any old value. */
   link(key: KeyRange, stamp: number): void {
     const { shard, ref } = this;
     entries.linkPrepared(shard, key, ref, null, stamp);
     this.slot = slotOfRef(shard, key.hash >>> shard.addressShift, ref);
   }
 
-  /** Frees the list that was prepared. */
+  /** Frees a prepared list that was not linked. */
   discard(): void {
     entries.discardPrepared(this.shard, this.ref);
   }
 
-  // ---- adding ---------------------------------------------------------------------------------------
+  // ---- adding -----------------------------------------------------------------------------------
 
   /**
-   * The next change stores these bytes; both views see the same buffer. An element of more than LONG_VALUE_BYTES_MAX may come
-   * in a block, which becomes the list's with that change.
+   * Sets the element that the next write stores. `bytes` and `view` cover the same buffer. An
+   * element above LONG_VALUE_BYTES_MAX may be passed as a block, which that write takes over.
    */
   give(
     bytes: Uint8Array,
@@ -121,8 +126,8 @@ export class List extends ListLayout {
   }
 
   /**
-   * Adds the bytes `[start, end)` before the first element, or behind the last one, if there is room as it is: most pushes end
-   * here. False, and nothing is done, if not.
+   * The fast path of a push, at the head if `isFirst` and otherwise at the tail. Returns false and
+   * changes nothing unless the element fits in the segment as it is.
    */
   append(isFirst: boolean, bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
     const segment = this.segment, tree = this.tree, count = end - start;
@@ -137,7 +142,7 @@ export class List extends ListLayout {
     return true;
   }
 
-  /** Adds what was given before the first element, or behind the last one; false if there is no memory. */
+  /** Pushes the element from `give()` at the head or tail. Returns false if out of memory. */
   push(isFirst: boolean): boolean {
     const segment = this.segment;
     if (this.isLarge) {
@@ -150,13 +155,16 @@ export class List extends ListLayout {
     return this.#store(isFirst ? segment.numberOf(0) - 1 : segment.numberOf(count - 1) + 1);
   }
 
-  /** Stores what was given beside the element that it is at, with a number from `numberBeside()`; false if there is no memory. */
+  /**
+   * Inserts the element from `give()` before or after the current one. `number` comes from
+   * `numberBeside()`. Returns false if out of memory.
+   */
   insertBeside(isBehind: boolean, number: number): boolean {
     if (isBehind) this.index++;
     return this.#store(number);
   }
 
-  /** Gives all elements new numbers, 1 apart. */
+  /** Gives all elements consecutive numbers, starting at 0. */
   renumber(): void {
     const segment = this.segment, tree = this.tree;
     if (!this.isLarge) return segment.renumber(0);
@@ -169,7 +177,10 @@ export class List extends ListLayout {
     }
   }
 
-  /** Gives an element what was given: the one with this number, or a new one that has it. False if there is no memory. */
+  /**
+   * Stores the element from `give()` under this number, replacing any element that has it. Returns
+   * false if out of memory.
+   */
   put(number: number): boolean {
     if (this.seekNumber(number)) {
       if (this.number === number) return this.replace();
@@ -180,7 +191,7 @@ export class List extends ListLayout {
     return this.#store(number);
   }
 
-  /** Stores what was given as a new element with this number, at the place that it is at. */
+  /** Inserts the element from `give()` at the current position, with this number. */
   #store(number: number): boolean {
     const { shard } = this, segment = this.segment, lengthBytes = this.#givenLength;
     const isOutside = lengthBytes > INSIDE_BYTES_MAX;
@@ -205,7 +216,7 @@ export class List extends ListLayout {
     return this.#givenBlock?.lengthBytes ?? this.#givenEnd - this.#givenStart;
   }
 
-  /** Memory for what was given, with its bytes in it, and what refers to it; 0: there is none. */
+  /** Stores the element from `give()` outside. Returns its reference, or 0 if out of memory. */
   #makeOutside(lengthBytes: number): number {
     const { shard } = this, block = this.#givenBlock;
     if (block !== null && isBlockLength(lengthBytes)) return block.firstPage + 1;
@@ -216,7 +227,7 @@ export class List extends ListLayout {
     return value;
   }
 
-  /** Refers to it from byte `at` of the leaf. */
+  /** Writes the reference to an outside element at byte offset `at` of the leaf. */
   #linkOutside(at: number, lengthBytes: number, value: number): void {
     const { shard } = this;
     P.refer(this.segment, at, lengthBytes, value);
@@ -229,7 +240,7 @@ export class List extends ListLayout {
     if (units !== 0) this.shard.i32[P.topOf(this.shard, this.ref) + P.OUTSIDE_UNITS] += units;
   }
 
-  /** Gives the element that it is at the bytes that were given; false if there is no memory. */
+  /** Replaces the current element with the one from `give()`. Returns false if out of memory. */
   replace(): boolean {
     const { shard } = this, segment = this.segment, lengthBytes = this.#givenLength;
     const isOutside = lengthBytes > INSIDE_BYTES_MAX, { number } = this;
@@ -249,7 +260,7 @@ export class List extends ListLayout {
     return true;
   }
 
-  /** Makes sure that the element that it is at may have so many bytes. */
+  /** Ensures that the current element can be resized to `bytes`. Returns false if out of memory. */
   #makeRoomFor(bytes: number, isOutside: boolean, number: number): boolean {
     const segment = this.segment;
     if (isOutside && !this.isLarge && !this.becomeLarge()) return false;
@@ -264,11 +275,12 @@ export class List extends ListLayout {
     return false;
   }
 
-  // ---- removing -------------------------------------------------------------------------------------
+  // ---- removing ---------------------------------------------------------------------------------
 
   /**
-   * Removes the elements from a place on, so many, which are there. False: there is no memory for what this takes in the middle of
-   * a segment; some may have gone then. The last one leaves a list without elements.
+   * Removes `count` existing elements, starting at index `from`. The caller deletes an emptied
+   * list. Removing from the middle of a segment can need memory. If there is none, it returns
+   * false, and some elements may already be gone.
    */
   removeRange(from: number, count: number): boolean {
     while (count > 0) {
@@ -284,15 +296,18 @@ export class List extends ListLayout {
     return true;
   }
 
-  /** Removes leaves from the element on that it is at, in one piece, if that begins one; gives how many elements of `most` they had. */
+  /**
+   * Removes a whole subtree of at most `most` elements, if one starts at the current element.
+   * Returns how many elements it had.
+   */
   #removeLeaves(most: number): number {
     if (!this.isLarge || this.index !== 0 || most < MANY_ELEMENTS) return 0;
-    // Long elements are freed with what refers to them.
+    // Outside elements must be freed one by one, to keep their total size correct.
     if (this.shard.i32[P.topOf(this.shard, this.ref) + P.OUTSIDE_UNITS] !== 0) return 0;
     return this.tree.removeRun(most, L.TYPE_LIST);
   }
 
-  /** Removes the element that it is at: the first one, or the last one. */
+  /** Removes the current element, which must be the first or the last. */
   removeEnd(): void {
     const segment = this.segment;
     if (segment.count > 1 && !this.isOutside) {
@@ -302,7 +317,7 @@ export class List extends ListLayout {
     this.shrink();
   }
 
-  /** Removes the elements whose numbers are from `first` to `last`; false: as `removeRange()`. */
+  /** Removes the elements numbered `first` to `last`. Fails as `removeRange()` does. */
   removeNumbers(first: number, last: number): boolean {
     if (!this.seekNumber(first) || this.number > last) return true;
     const from = this.place;
@@ -311,7 +326,7 @@ export class List extends ListLayout {
     return this.removeRange(from, end - from);
   }
 
-  /** Removes so many elements from the one on that it is at. */
+  /** Removes `count` elements of the current segment, starting at the current one. */
   #removeHere(count: number): boolean {
     const segment = this.segment, tree = this.tree;
     if (!segment.mayRemove(this.index, count) && !this.makeNumbered()) return false;

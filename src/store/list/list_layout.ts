@@ -1,7 +1,7 @@
-// Where an element of a list finds room: in its segment, in one that is laid out anew, in a neighbour or in a new leaf.
+// Segment management for lists: making space for an element by repacking or growing its segment,
+// using a neighbour, splitting, or adding a leaf.
 //
-// Changes need the lock for changes, and are done as a whole or, for want of memory, not at all. It knows neither what elements
-// are stored nor how they are removed.
+// Every change requires the write lock. If memory runs out, the list keeps the same elements.
 import * as entries from "../entries.ts";
 import * as L from "../layout.ts";
 import { endGrant, grantPages } from "../memory/page.ts";
@@ -11,23 +11,26 @@ import * as P from "./list_parts.ts";
 import { ListReader } from "./list_reader.ts";
 import { entryBytes, HEAD_BYTES, ListSegment, writeElement } from "./segment.ts";
 
-/** A small list becomes a large one beyond this. */
+/** Above this size, a small list becomes a large one. */
 export const SMALL_BYTES_MAX = 8_000;
-/** Below this a large one becomes small again. */
+/** Below both of these, a large list is converted back to a small one. */
 const SMALL_AGAIN_BYTES = 1_024;
 const SMALL_AGAIN_ELEMENTS = 256;
-/** Eight slots of this length fill a page. */
+/** The largest leaf. Eight of them fill a page. */
 const LEAF_BYTES_MAX = L.PAGE_BYTES / 8 - PART_HEAD_BYTES;
-/** Leaves at the ends of a list grow from this. */
+/** The initial size of a new leaf at either end. */
 const LEAF_BYTES_MIN = 1_024;
-/** Two neighbours that come to less are put together, once one of them has less than half of it. */
+/** Adjacent leaves merge if they total at most this, once one of them is below half of it. */
 const JOINED_BYTES_MAX = LEAF_BYTES_MAX / 2;
-/** A record that is this many times as long as what it holds is made shorter. */
+/** A record shrinks when it is this many times as large as its contents. */
 const SHRINK_FACTOR = 4;
 const SHRINK_BYTES_MIN = 256;
-/** Segments that are looked at for one new element at most: the leaf, a neighbour, halves of either. */
+/** The most attempts to place one element: in its leaf, a neighbour, or a half of either. */
 export const STEPS_MAX = 8;
-/** Pages for this many times what is stored, and some for parts of other sizes while they grow. */
+/**
+ * `makeRoom()` reserves this many times the data's size, and if available some extra pages, because
+ * growing parts pass through many size classes.
+ */
 const ROOM_FACTOR = 3;
 const ROOM_PAGES_BESIDE = 16;
 
@@ -38,8 +41,8 @@ const made = new ListSegment();
 
 export class ListLayout extends ListReader {
   /**
-   * Makes sure of memory for so many more elements, which come to so many bytes, so that pushing them does not stop midway;
-   * false: there is none. `endRoom()` gives back what was not needed.
+   * Reserves memory so that pushing `elements` elements, of `bytes` in all, cannot fail midway.
+   * Returns false if out of memory. `endRoom()` releases what was not used.
    */
   makeRoom(isFirst: boolean, elements: number, bytes: number): boolean {
     const { shard } = this, segment = this.segment;
@@ -59,8 +62,8 @@ export class ListLayout extends ListReader {
   }
 
   /**
-   * Makes sure that the segment that it is at takes an element of so many bytes with this number, at the place that it is at:
-   * both may be others afterwards.
+   * Makes space for an element of `bytes` with this number at the current position, which may end
+   * up in another segment. Returns false if out of memory.
    */
   protected makePlace(number: number, bytes: number, isOutside: boolean): boolean {
     const segment = this.segment, tree = this.tree;
@@ -94,7 +97,9 @@ export class ListLayout extends ListReader {
     this.index = index;
   }
 
-  /** A leaf is full at the end that it is at: goes to the neighbour there, or a new one between the two. */
+  /**
+   * Moves past the end of a full leaf: to its neighbour if that has space, or else to a new leaf.
+   */
   #goBeside(index: number, number: number, bytes: number): boolean {
     const tree = this.tree, segment = this.segment, isFirst = index === 0;
     if (!(isFirst ? tree.previous() : tree.next())) return this.#addLeaf(number, bytes, !isFirst);
@@ -105,7 +110,9 @@ export class ListLayout extends ListReader {
     return this.#addLeaf(number, bytes, true);
   }
 
-  /** Whether the leaf has room for such an element at the place that it is at, or has it once it is laid anew; see `lay()`. */
+  /**
+   * Returns whether the leaf can take this element at the current position, perhaps after `lay()`.
+   */
   #mayTake(number: number, bytes: number): boolean {
     const segment = this.segment, index = this.index, capacity = segment.end - segment.base;
     const mayStay = segment.isNumbered || segment.goesOn(index, number);
@@ -114,7 +121,7 @@ export class ListLayout extends ListReader {
     return segment.bytesWith(1, bytes, true) <= most;
   }
 
-  /** Adds a leaf without elements behind the one that it is at, or before it, and goes there. */
+  /** Inserts an empty leaf after or before the current one, and moves to it. */
   #addLeaf(number: number, bytes: number, isBehind: boolean): boolean {
     const { shard } = this, tree = this.tree;
     const least = HEAD_BYTES + bytes + 2 * entryBytes(false);
@@ -133,9 +140,10 @@ export class ListLayout extends ListReader {
   }
 
   /**
-   * Lays the segment's elements anew, so that `need` bytes are had: where it is, if a quarter of it is then free, else in one of
-   * about `wanted` bytes. `against` from 0 on: the next one comes before the first slot, and has so many bytes. False: such a
-   * segment would be too long, or there is no memory.
+   * Repacks the segment so that it holds `need` bytes: in place if a quarter then stays free, and
+   * otherwise into a new one of about `wanted` bytes. If the next element goes before the first
+   * slot, `against` is its size; otherwise it is −1. Returns false if the segment would be too
+   * large, or if out of memory.
    */
   protected lay(need: number, wanted: number, isNumbered: boolean, against: number): boolean {
     const { shard } = this, segment = this.segment, { count } = segment;
@@ -182,7 +190,7 @@ export class ListLayout extends ListReader {
     this.index = index;
   }
 
-  /** Gives the elements of the leaf from `cut` on to a new one behind it; stays at this one. */
+  /** Moves the leaf's elements from `cut` on to a new leaf after it, and stays at this one. */
   protected split(cut: number): boolean {
     const { shard } = this, segment = this.segment, tree = this.tree, { count } = segment;
     if (cut === 0) return false;
@@ -206,7 +214,7 @@ export class ListLayout extends ListReader {
     return true;
   }
 
-  /** Makes a tree of one leaf of a small list. */
+  /** Converts a small list to a tree with one leaf. */
   protected becomeLarge(): boolean {
     const { shard } = this, segment = this.segment, tree = this.tree, { count } = segment;
     const record = entries.remakeRecord(shard, this.ref, L.FLAG_PARTS, P.LARGE_WORDS * 4);
@@ -229,7 +237,10 @@ export class ListLayout extends ListReader {
     return true;
   }
 
-  /** Gives each element its own number, or has the leaf end before the one that it is at, which begins the next one then. */
+  /**
+   * Allows a removal from the middle of the segment, by storing a number with each element. If they
+   * do not fit, splits the leaf before the current element instead.
+   */
   protected makeNumbered(): boolean {
     const segment = this.segment, need = segment.bytesWith(0, 0, true);
     if (this.lay(need, need + (need >>> 3), true, -1)) return true;
@@ -242,7 +253,7 @@ export class ListLayout extends ListReader {
     return true;
   }
 
-  /** Puts the leaf together with a neighbour if both have little. */
+  /** Merges the leaf with a neighbour if both are sparse. */
   protected join(): void {
     const { shard } = this, segment = this.segment, tree = this.tree;
     if (segment.bytesWith(0, 0, segment.isNumbered) > JOINED_BYTES_MAX / 2) return;
@@ -267,7 +278,7 @@ export class ListLayout extends ListReader {
     P.adoptOutside(shard, leaf);
   }
 
-  /** After removals: gives memory back that is no longer needed, if that can be done. */
+  /** Shrinks the list after removals, if possible. */
   protected shrink(): void {
     const { shard } = this, segment = this.segment, tree = this.tree;
     if (!this.isLarge) {
@@ -295,7 +306,9 @@ export class ListLayout extends ListReader {
   }
 }
 
-/** Slots to leave before the first one, of so many bytes each: for half of what is free. */
+/**
+ * Returns how many slots to leave before the first: half the free space, at `against` bytes each.
+ */
 function slotsBefore(freeBytes: number, against: number, isNumbered: boolean): number {
   return against < 0 ? 0 : 1 + Math.floor(freeBytes / 2 / (against + entryBytes(isNumbered)));
 }

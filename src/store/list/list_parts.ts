@@ -1,8 +1,9 @@
-// What the store asks of a list's memory outside its record: the leaves and nodes of its tree, and its long elements.
+// A list's memory outside its record: the leaves and nodes of its tree, and its outside elements.
 //
-// The record of a large list has the head of its tree, and then how many units of 8 bytes its long elements take. These are in
-// leaves only. A long element that is no block has, as the number of its first part, the leaf that refers to it.
-// Unless said otherwise, the caller holds the shard's lock for changes.
+// A large list's record holds the tree's header and the size of its outside elements in 8-byte
+// units. Only leaves have outside elements. Unless such an element is a block, the number of its
+// first part is the leaf that refers to it. The caller holds the write lock unless stated
+// otherwise.
 import { copyPieces } from "../../bytes/piecewise_bytes.ts";
 import {
   freeValue,
@@ -20,17 +21,17 @@ import { hasParts, typeOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { ListSegment } from "./segment.ts";
 
-/** Words of a large list's record. */
+/** The offset of the outside size in a large list's record, and the record's length, in words. */
 export const OUTSIDE_UNITS = T.TREE_WORDS;
 export const LARGE_WORDS = T.TREE_WORDS + 1;
-/** What a leaf has of an element that is stored outside: its length, and what refers to it. */
+/** What a leaf stores for an outside element: its length and its reference. */
 export const OUTSIDE_BYTES = 8;
 const REFERENCE = 4;
 
 const segment = new ListSegment();
 const copied = new ListSegment();
 
-/** First word of a record's value. */
+/** Returns the word index of a record's value. */
 export function topOf(shard: Shard, ref: number): number {
   return valueStartOf(shard, ref) >>> 2;
 }
@@ -41,12 +42,12 @@ export function clearLarge(shard: Shard, ref: number): void {
   shard.i32[top + OUTSIDE_UNITS] = 0;
 }
 
-/** Opens the segment that a leaf is; without lock too. */
+/** Opens a leaf as a segment. Safe without a lock. */
 export function openLeaf(into: ListSegment, shard: Shard, leaf: number): void {
   into.open(shard, partBase(shard, leaf) * 4, partWords(shard, leaf) * 4);
 }
 
-// ---- elements that are stored outside -----------------------------------------------------------------
+// ---- outside elements ---------------------------------------------------------------------------
 
 export function lengthAt(of: ListSegment, index: number): number {
   return of.view.getInt32(of.startOf(index), true) & 0x7fffffff;
@@ -61,7 +62,9 @@ export function refer(of: ListSegment, at: number, lengthBytes: number, value: n
   of.view.setInt32(at + REFERENCE, value, true);
 }
 
-/** Frees those of the elements `[from, end)`, which go next; gives the units that they took. */
+/**
+ * Frees the outside elements in `[from, end)`, before their removal. Returns their 8-byte units.
+ */
 export function freeOutside(shard: Shard, of: ListSegment, from: number, end: number): number {
   let units = 0;
   if (!of.hasOutside) return 0;
@@ -74,12 +77,12 @@ export function freeOutside(shard: Shard, of: ListSegment, from: number, end: nu
   return units;
 }
 
-/** A long element that is no block is referred to by this leaf. */
+/** Points an outside element, which must not be a block, back to its leaf. */
 export function adoptValue(shard: Shard, leaf: number, value: number): void {
   setPartNumber(shard, value, leaf);
 }
 
-/** The elements of this leaf came from elsewhere, or the leaf has moved: long ones are found by it. */
+/** Points the outside elements of a new or moved leaf back to that leaf. */
 export function adoptOutside(shard: Shard, leaf: number): void {
   openLeaf(segment, shard, leaf);
   if (!segment.hasOutside) return;
@@ -89,7 +92,7 @@ export function adoptOutside(shard: Shard, leaf: number): void {
   }
 }
 
-/** The place of the reference to a long element in its leaf, −1 if there is none. */
+/** Returns the byte offset of a leaf's reference to the outside element `value`, or −1. */
 function placeOf(shard: Shard, leaf: number, value: number): number {
   openLeaf(segment, shard, leaf);
   for (let index = 0; index < segment.count; index++) {
@@ -99,16 +102,16 @@ function placeOf(shard: Shard, leaf: number, value: number): number {
   return -1;
 }
 
-// ---- what the table of value types asks ---------------------------------------------------------------
+// ---- `ValueType` functions ----------------------------------------------------------------------
 
-/** Frees all that it has outside its record, or leaves it to be freed later. */
+/** Frees everything outside the record, or queues it for lazy freeing. */
 export function dropParts(shard: Shard, ref: number): void {
   if (!hasParts(shard, ref)) return;
   const top = topOf(shard, ref), outsideUnits = shard.i32[top + OUTSIDE_UNITS];
   leaveTree(shard, L.TYPE_LIST, top, outsideUnits, outsideUnits !== 0 ? dropLeaf : null);
 }
 
-/** Frees some of what is below a node that was left. */
+/** Frees about `partsMax` descendants of a node that is queued for lazy freeing. */
 export function dropBelow(shard: Shard, node: number, partsMax: number): number {
   return dropBelowNode(shard, L.TYPE_LIST, node, partsMax, dropLeaf);
 }
@@ -118,7 +121,7 @@ function dropLeaf(shard: Shard, leaf: number): number {
   return freeOutside(shard, segment, 0, segment.count);
 }
 
-/** Bytes that it takes there; without lock too. */
+/** Returns the list's memory outside its record. Safe without a lock. */
 export function partBytes(shard: Shard, ref: number): number {
   if (!hasParts(shard, ref)) return 0;
   const top = topOf(shard, ref);
@@ -129,7 +132,7 @@ export function ownsPart(shard: Shard, ref: number, part: number, at: number): b
   if (!hasParts(shard, ref)) return false;
   const top = topOf(shard, ref);
   if (!isOfValue(shard, at)) return T.ownsPart(shard, top, part, at);
-  // Another key may have the same hash, and other numbers on its parts.
+  // The part may belong to another key with the same hash, whose type numbers parts differently.
   const leaf = partNumber(shard, at);
   return leaf === (leaf & shard.unitMask) && typeOf(shard, leaf) === L.TYPE_PART &&
     ownerHashOf(shard, leaf) === ownerHashOf(shard, at) && T.ownsPart(shard, top, leaf, leaf) &&
@@ -145,15 +148,15 @@ export function relinkPart(shard: Shard, ref: number, from: number, to: number):
   if (!T.isNode(shard, to)) adoptOutside(shard, to);
 }
 
-/** Whether replaying the log has left a list without elements. */
+/** Returns whether the list is empty, which only WAL replay can cause. */
 export function isEmpty(shard: Shard, ref: number): boolean {
   const top = topOf(shard, ref);
   return (hasParts(shard, ref) ? shard.i32[top + T.COUNT] : shard.i32[top] & 0xffff) === 0;
 }
 
-// ---- copies -------------------------------------------------------------------------------------------
+// ---- copying ------------------------------------------------------------------------------------
 
-/** Copies a segment, and what its elements have outside, into one of another shard; false: there is no memory for that. */
+/** Copies a leaf and its outside elements to the part `made`. Returns false if out of memory. */
 export function copyLeaf(shard: Shard, leaf: number, target: Shard, made: number): boolean {
   openLeaf(segment, shard, leaf);
   openLeaf(copied, target, made);

@@ -1,14 +1,18 @@
-// A list as its thread reads it: an element is found by its place or by its number; it changes nothing.
+// A cursor over a list's elements, which can be positioned by index or by element number.
 //
-// A small list is one segment in its record. A large one is a tree of such segments. One object for all lists of a thread, one
-// after the other.
-// Each element has a number that never changes while it is in the list, and that is above those before it. So the log can say
-// "number 5 is x" and "nothing is left from 3 to 4", which may be applied twice or onto a newer state. A push takes the next
-// whole number; an element that comes between two others takes a number between theirs.
-// The tree has a number for each leaf that is at most that of the leaf's first element, and above those before it. For the first
-// leaf any will do, so pushes and pops leave it as it is.
-// Reading needs no lock, but for long walks: what is torn is cut to what lies in the view, and the caller confirms the shard's
-// sequence.
+// A small list is one segment in its record, and a large one is a tree of segments. A thread reuses
+// one object for all lists.
+//
+// Each element has a number, and numbers ascend from head to tail. They change only when the whole
+// list is renumbered. The WAL can therefore say "number 5 is x" or "numbers 3 to 4 are gone", which
+// can be replayed twice, or onto a newer state. A push takes the next integer, and an insertion a
+// number between those of its neighbours.
+//
+// A leaf's key in the tree is at most its first element's number, and above all numbers in earlier
+// leaves. The first leaf's key does not matter, so pushes and pops need not update it.
+//
+// Only long iterations need the lock. Otherwise torn words are clamped to the view, and the caller
+// validates the seqlock.
 import { isBlockLength, type OutsideValue, valueOf } from "../memory/outside_value.ts";
 import * as L from "../layout.ts";
 import { pinBlock, pinForLog, type PinnedBlock } from "../memory/block.ts";
@@ -20,24 +24,25 @@ import { ListSegment } from "./segment.ts";
 
 export class ListReader {
   shard!: Shard;
-  /** The record. */
+  /** The list's record. */
   ref = 0;
-  /** The entry of the index that refers to it, 0 while none does. */
+  /** The index slot that refers to the record, or 0 if the record is not linked. */
   slot = 0;
-  /** The element that `seek()` and its like came to: its bytes are at `start` of the shard, or outside. */
+  /**
+   * The current element's byte range in the arena. If `isOutside`, that range holds its reference.
+   */
   start = 0;
   bytes = 0;
   isOutside = false;
 
-  /** Whether it is a tree. */
+  /** Whether the list is a tree. */
   isLarge = false;
   protected readonly tree = new OrderedTree(0);
-  /** The segment that it is at, and the element's place in it. */
+  /** The current segment, and the current element's index in it. */
   protected readonly segment = new ListSegment();
   protected index = 0;
   protected ownerHash = 0;
 
-  /** Opens the list of a record. */
   open(shard: Shard, ref: number): void {
     this.shard = shard;
     this.ref = ref;
@@ -56,35 +61,35 @@ export class ListReader {
     this.segment.open(shard, start, Math.min(bytes, L.INLINE_VALUE_BYTES_MAX));
   }
 
-  /** Opens it for changes: `slot` refers to it, and its key has that hash. */
+  /** Opens a list for writing. `slot` is its index slot, and `ownerHash` its key's hash. */
   openForChange(shard: Shard, ref: number, slot: number, ownerHash: number): void {
     this.slot = slot;
     this.ownerHash = ownerHash;
     this.open(shard, ref);
   }
 
-  /** Elements. */
+  /** The number of elements. */
   get count(): number {
     return this.isLarge ? this.tree.count : this.segment.count;
   }
 
-  /** What all elements take at most, with `overhead` bytes more for each. */
+  /** Returns an upper bound of the size of all elements, plus `overhead` bytes for each. */
   bytesBound(overhead: number): number {
     const bytes = this.isLarge ? P.partBytes(this.shard, this.ref) : this.segment.elementBytes;
     return bytes + this.count * overhead;
   }
 
-  /** Goes to the element at a place below `count`. */
+  /** Moves to the element at `index`, which must be below `count`. */
   seek(index: number): void {
     if (this.isLarge) {
       index = this.tree.seekIndex(index);
       this.enterLeaf();
     }
-    // Without lock, what says how many there are may be torn.
+    // Without a lock, the tree's counts may disagree with the leaf.
     this.see(Math.min(index, Math.max(0, this.segment.count - 1)));
   }
 
-  /** Goes to the first element, or the last one, of a list that has any. */
+  /** Moves to the first or last element of a nonempty list. */
   seekEnd(isFirst: boolean): void {
     if (this.isLarge) {
       this.tree.seekEnd(!isFirst);
@@ -105,7 +110,7 @@ export class ListReader {
     this.isOutside = segment.isOutside(index);
   }
 
-  /** Goes on to the next element; false, and it stays: this is the last one. */
+  /** Moves to the next element. Returns false, without moving, at the last one. */
   next(): boolean {
     let index = this.index + 1;
     if (index >= this.segment.count) {
@@ -117,7 +122,7 @@ export class ListReader {
     return true;
   }
 
-  /** Goes back to the element before; false, and it stays: this is the first one. */
+  /** Moves to the previous element. Returns false, without moving, at the first one. */
   previous(): boolean {
     let index = this.index - 1;
     if (index < 0) {
@@ -129,7 +134,9 @@ export class ListReader {
     return true;
   }
 
-  /** Goes to the first element that has at least this number; false if there is none. */
+  /**
+   * Moves to the first element whose number is at least `number`. Returns false if there is none.
+   */
   seekNumber(number: number): boolean {
     if (this.isLarge) {
       if (!this.tree.seek(number, AFTER)) return false;
@@ -144,12 +151,15 @@ export class ListReader {
     return this.isLarge && this.next();
   }
 
-  /** Number of the element that it is at. */
+  /** The current element's number. */
   get number(): number {
     return this.segment.numberOf(this.index);
   }
 
-  /** The number of an element that comes before the one that it is at, or behind it; NaN: `renumber()` has to make one. */
+  /**
+   * Returns the number for a new element before or after the current one. Returns NaN if no number
+   * is left between the two neighbours, so that `renumber()` is needed.
+   */
   numberBeside(isBehind: boolean): number {
     const index = this.index, { number } = this;
     const hasOther = isBehind ? this.next() : this.previous();
@@ -162,32 +172,32 @@ export class ListReader {
     return isOne ? between : NaN;
   }
 
-  /** Place of the element that it is at. */
+  /** The current element's index in the list. */
   protected get place(): number {
     return this.isLarge ? this.tree.before + this.index : this.index;
   }
 
-  /** Length of the element, wherever its bytes are. */
+  /** The current element's length, wherever it is stored. */
   get lengthBytes(): number {
     return this.isOutside ? P.lengthAt(this.segment, this.index) : this.bytes;
   }
 
-  /** Whether its bytes are in a block, which is pinned to be read. */
+  /** Whether the current element is a block, which must be pinned to be read. */
   get isBlock(): boolean {
     return this.isOutside && isBlockLength(this.lengthBytes);
   }
 
-  /** The bytes of an element that is stored outside; without lock they may be torn, and a block is not to be read. */
+  /** The current outside element. Without a lock it may be torn, and a block must not be read. */
   get outsideValue(): OutsideValue {
     return valueOf(this.shard, this.lengthBytes, P.referenceAt(this.segment, this.index));
   }
 
-  /** Pins the element's block; under a lock. */
+  /** Pins the current element's block. Requires the read or write lock. */
   pinElement(): PinnedBlock {
     return pinBlock(this.shard, this.#blockPage, this.lengthBytes);
   }
 
-  /** The same for the log; gives the first page. */
+  /** Pins the current element's block for the WAL, and returns its first page. */
   pinForLog(): number {
     pinForLog(this.shard, this.#blockPage);
     return this.#blockPage;

@@ -1,18 +1,24 @@
-// Elements of a list in their order: the whole of a small list, or a leaf of a large one.
+// The list segment: a run of elements that is a whole small list, or one leaf of a large list.
 //
-//   bytes 0, 2   slots that are in use, and slots before them that elements have left
-//   byte 4       BACKWARDS | NUMBERED | OUTSIDE
-//   byte 8       number of slot 0 (float64)
-//   then the elements' bytes, one behind the other in the order of slots
-//   free bytes
-//   table, from the end on: where each slot's element begins, with OUTSIDE_BIT if its bytes are stored elsewhere, and last
-//                where the last one ends; NUMBERED: each with its own number behind it (float64)
-// So an element takes 2 bytes beside its own. Pushes go behind the last slot, whichever end of the list that is: a segment
-// that was begun at the list's first end is BACKWARDS. Pops at the other end only count slots as left.
-// Elements have ascending numbers, by which log and snapshots name them (see `list.ts`). Mostly these are consecutive.
-// Readers without lock see torn bytes: `open()` cuts counts to the segment, and places stay within the arena's slack.
+//   byte 0       number of slots in use (16 bits)
+//   byte 2       number of vacated slots before them (16 bits)
+//   byte 4       flags: BACKWARDS, NUMBERED, OUTSIDE
+//   byte 8       the element number of slot 0 (float64)
+//   elements     their bytes, packed in slot order
+//   free space
+//   slot table   growing downwards from the end: each element's offset (16 bits, with OUTSIDE_BIT),
+//                and then the end offset of the last one
+//
+// An element thus has 2 bytes of overhead. A push always goes after the last slot, so a segment
+// that was started at the list's head is BACKWARDS. A pop at the other end only marks slots as
+// vacated.
+//
+// The WAL and snapshots identify elements by ascending numbers (see `list_reader.ts`). These are
+// usually consecutive. If not, the segment is NUMBERED, and each offset is followed by a float64
+// number. Lock-free readers may see torn bytes, so `open()` checks the counts against the segment's
+// size, and offsets stay within the arena's slack.
 
-/** A memory seen in two ways. */
+/** Two views of the same memory. */
 export interface SegmentMemory {
   readonly u8: Uint8Array;
   readonly view: DataView;
@@ -29,7 +35,7 @@ const PLACE_MASK = 0x3fff;
 const OUTSIDE_BIT = 0x8000;
 const PLAIN_ENTRY_BYTES = 2;
 const NUMBERED_ENTRY_BYTES = 10;
-/** Below that many bytes, copying word by word is faster than a call of set(). */
+/** Up to this length, copying by words is faster than `set()`. */
 const WORD_COPY_BYTES_MAX = 96;
 
 export function entryBytes(isNumbered: boolean): number {
@@ -37,18 +43,18 @@ export function entryBytes(isNumbered: boolean): number {
 }
 
 export class ListSegment {
-  /** Elements. */
+  /** The number of elements. */
   count = 0;
   u8!: Uint8Array;
   view!: DataView;
-  /** The segment's first byte, and the one behind its last. */
+  /** The segment's byte range, `[base, end)`. */
   base = 0;
   end = 0;
   #first = 0;
   #flags = 0;
   #step = PLAIN_ENTRY_BYTES;
 
-  /** Opens the segment at byte `base` of a memory, `bytes` long. */
+  /** Opens the segment of `bytes` bytes at offset `base`. */
   open({ u8, view }: SegmentMemory, base: number, bytes: number): void {
     this.u8 = u8;
     this.view = view;
@@ -62,7 +68,7 @@ export class ListSegment {
     this.count = isSound ? count : 0;
   }
 
-  /** Makes it a segment without elements, to which they are added mostly at the list's first end, or at its last one. */
+  /** Empties the segment. `isFirst` lays it out for pushes at the list's head. */
   clear(isFirst: boolean): void {
     const { view, base } = this;
     this.count = this.#first = 0;
@@ -83,7 +89,7 @@ export class ListSegment {
     this.view.setInt32(this.base + FLAGS, flags, true);
   }
 
-  // ---- reading --------------------------------------------------------------------------------------
+  // ---- reading ----------------------------------------------------------------------------------
 
   get isBackwards(): boolean {
     return (this.#flags & BACKWARDS) !== 0;
@@ -93,7 +99,7 @@ export class ListSegment {
     return (this.#flags & NUMBERED) !== 0;
   }
 
-  /** Whether the bytes of any element may be stored elsewhere. */
+  /** Whether any element may be stored outside. */
   get hasOutside(): boolean {
     return (this.#flags & OUTSIDE) !== 0;
   }
@@ -102,7 +108,7 @@ export class ListSegment {
     return this.end - (slot + 1) * this.#step;
   }
 
-  /** Where a slot's element begins, counted from the first element's place. */
+  /** Returns the offset of a slot's element from the end of the header. */
   #place(slot: number): number {
     return this.view.getUint16(this.#entry(slot), true) & PLACE_MASK;
   }
@@ -111,12 +117,12 @@ export class ListSegment {
     return this.isBackwards ? this.#first + this.count - 1 - index : this.#first + index;
   }
 
-  /** First byte of the element at `index`. */
+  /** Returns the byte offset of the element at `index`. */
   startOf(index: number): number {
     return this.base + HEAD_BYTES + this.#place(this.#slotOf(index));
   }
 
-  /** Bytes that it has here. */
+  /** Returns the bytes that the element at `index` takes in the segment. */
   bytesOf(index: number): number {
     const slot = this.#slotOf(index);
     return (this.#place(slot + 1) - this.#place(slot)) & PLACE_MASK;
@@ -137,7 +143,7 @@ export class ListSegment {
     return this.isBackwards ? number - slot : number + slot;
   }
 
-  /** The first index whose element has at least this number; `count` if there is none. */
+  /** Returns the index of the first element whose number is at least `number`, or `count`. */
   indexOf(number: number): number {
     let low = 0, high = this.count;
     while (low < high) {
@@ -148,59 +154,61 @@ export class ListSegment {
     return low;
   }
 
-  // ---- room -----------------------------------------------------------------------------------------
+  // ---- free space -------------------------------------------------------------------------------
 
-  /** Bytes of all elements. */
+  /** The size of all elements. */
   get elementBytes(): number {
     return this.bytesBetween(0, this.count);
   }
 
-  /** Bytes that a segment needs for these elements and `more` of so many bytes, with numbers or without. */
+  /**
+   * Returns the size that the segment needs for `more` additional elements, of `moreBytes` in all.
+   */
   bytesWith(more: number, moreBytes: number, isNumbered: boolean): number {
     return HEAD_BYTES + this.elementBytes + moreBytes +
       (this.count + more + 1) * entryBytes(isNumbered);
   }
 
-  /** Bytes of the elements `[from, end)`. */
+  /** Returns the size of the elements `[from, end)`. */
   bytesBetween(from: number, end: number): number {
     const slot = this.isBackwards ? this.#first + this.count - end : this.#first + from;
     return this.#place(slot + end - from) - this.#place(slot);
   }
 
-  /** Whether one more element at `index` that has this number goes on with the next ones, as if they were consecutive. */
+  /** Returns whether inserting `number` at `index` extends either end with a consecutive number. */
   goesOn(index: number, number: number): boolean {
     if (this.count === 0) return true;
     if (index === 0) return number === this.numberOf(0) - 1;
     return index === this.count && number === this.numberOf(index - 1) + 1;
   }
 
-  /** Whether `insert()` finds room as it is, for an element whose number `goesOn()`, or in a segment that `isNumbered`. */
+  /** Returns whether `insert()` has space. It assumes that `goesOn()` or `isNumbered` is true. */
   hasRoom(index: number, bytes: number): boolean {
     return this.hasRoomBehind(1, bytes) ||
       this.#isBefore(index) && this.#first > 0 && this.#place(this.#first) >= bytes;
   }
 
-  /** Whether that many elements, which come to so many bytes, find room behind the last slot. */
+  /** Returns whether `elements` elements, of `bytes` in all, fit after the last slot. */
   hasRoomBehind(elements: number, bytes: number): boolean {
     const last = this.#first + this.count;
     const free = this.#entry(last) - (this.base + HEAD_BYTES + this.#place(last));
     return free >= bytes + elements * this.#step;
   }
 
-  /** Whether an element at `index` comes before the first slot. */
+  /** Returns whether an element inserted at `index` would come before the first slot. */
   #isBefore(index: number): boolean {
     return this.count > 0 && index === (this.isBackwards ? this.count : 0);
   }
 
-  // ---- changing -------------------------------------------------------------------------------------
+  // ---- writing ----------------------------------------------------------------------------------
 
-  /** Whether `append()` adds an element at that end of the list, so many bytes long. */
+  /** Returns whether `append()` can push an element of this size at that end of the list. */
   mayAppend(isFirst: boolean, bytes: number): boolean {
     return this.count > 0 && (this.#flags & (BACKWARDS | NUMBERED)) === (isFirst ? BACKWARDS : 0) &&
       this.hasRoomBehind(1, bytes);
   }
 
-  /** `insert()` of an element behind the last slot, whose number is the next one. */
+  /** The fast path of `insert()`: adds an element after the last slot, with the next number. */
   append(bytes: number): number {
     const { view } = this, slot = this.#first + this.count, place = this.#place(slot);
     view.setUint16(this.#entry(slot), place, true);
@@ -209,7 +217,9 @@ export class ListSegment {
     return this.base + HEAD_BYTES + place;
   }
 
-  /** Makes an element of so many bytes at `index`, for which there is room; gives its first byte, for the caller to fill. */
+  /**
+   * Inserts an element at `index`, which must fit. Returns its byte offset, for the caller to fill.
+   */
   insert(index: number, number: number, bytes: number, isOutside = false): number {
     const { view, count } = this, flag = isOutside ? OUTSIDE_BIT : 0;
     if (isOutside && !this.hasOutside) this.#setFlags(this.#flags | OUTSIDE);
@@ -233,25 +243,25 @@ export class ListSegment {
     return this.base + HEAD_BYTES + place;
   }
 
-  /** Moves the elements from a slot on one slot and so many bytes up. */
+  /** Opens a gap of one slot and `bytes` bytes at `slot`. */
   #open(slot: number, bytes: number): void {
     const { u8 } = this, last = this.#first + this.count, step = this.#step;
     this.#move(slot, bytes);
     u8.copyWithin(this.#entry(last + 1), this.#entry(last), this.#entry(slot) + step);
     this.#shift(slot + 1, last + 1, bytes);
-    // Each is one slot further on now, and keeps its number.
+    // The elements moved by one slot, so adjust the base number for them to keep theirs.
     const at = this.base + NUMBER, change = this.isBackwards ? 1 : -1;
     this.view.setFloat64(at, this.view.getFloat64(at, true) + change, true);
   }
 
-  /** Moves the bytes of the elements from a slot on. */
+  /** Moves the bytes of the elements from `slot` on by `change`. */
   #move(slot: number, change: number): void {
     const from = this.base + HEAD_BYTES, start = from + this.#place(slot);
     const end = from + this.#place(this.#first + this.count);
     if (start < end) this.u8.copyWithin(start + change, start, end);
   }
 
-  /** What slots `from` to `last` say of their places changes. */
+  /** Adds `change` to the offsets in slots `from` to `last`. */
   #shift(from: number, last: number, change: number): void {
     const { view } = this, step = this.#step;
     for (let slot = from, at = this.#entry(from); slot <= last; slot++, at -= step) {
@@ -259,7 +269,10 @@ export class ListSegment {
     }
   }
 
-  /** Gives the element at `index` other bytes, as many as there is room for; gives the first of them. */
+  /**
+   * Resizes the element at `index`, which must fit. Returns its byte offset, for the caller to
+   * fill.
+   */
   replace(index: number, bytes: number, isOutside = false): number {
     const slot = this.#slotOf(index), last = this.#first + this.count, place = this.#place(slot);
     const change = bytes - this.bytesOf(index);
@@ -272,18 +285,21 @@ export class ListSegment {
     return this.base + HEAD_BYTES + place;
   }
 
-  /** Whether `replace()` finds room as it is. */
+  /** Returns whether `replace()` has space. */
   hasRoomFor(index: number, bytes: number): boolean {
     const last = this.#first + this.count, change = bytes - this.bytesOf(index);
     return this.#entry(last) - (this.base + HEAD_BYTES + this.#place(last)) >= change;
   }
 
-  /** Whether `remove()` leaves the others their numbers: in the middle, only if each has its own. */
+  /**
+   * Returns whether `remove()` would preserve the other elements' numbers. In the middle of a
+   * segment, that requires NUMBERED.
+   */
   mayRemove(index: number, count: number): boolean {
     return this.isNumbered || index === 0 || index + count === this.count;
   }
 
-  /** Removes the elements from `index` on, so many, where it `mayRemove()`. */
+  /** Removes `count` elements from `index` on. `mayRemove()` must be true. */
   remove(index: number, count: number): void {
     const slot = this.isBackwards ? this.#first + this.count - index - count : this.#first + index;
     const last = this.#first + this.count;
@@ -296,14 +312,14 @@ export class ListSegment {
       this.#shift(slot, last - count, -bytes);
     }
     this.count -= count;
-    // Without elements, all of it is room again.
+    // An empty segment gets its vacated slots back.
     if (this.count === 0) this.clear(this.isBackwards);
     else this.#keepCounts();
   }
 
   /**
-   * Fills this segment, which has nothing yet, with the elements `[from, end)` of another one, whose way round it takes.
-   * `slots` before them, and so many `bytes` for each, are left free.
+   * Initializes this segment with the elements `[from, end)` of another, in the same direction.
+   * Leaves `slots` vacant slots before them, with `bytes` of space each.
    */
   take(
     of: ListSegment,
@@ -339,7 +355,7 @@ export class ListSegment {
     );
   }
 
-  /** Whether the elements `[from, end)` have consecutive numbers. */
+  /** Returns whether the elements `[from, end)` have consecutive numbers. */
   isRun(from: number, end: number): boolean {
     if (!this.isNumbered || end - from < 2) return true;
     const first = this.numberOf(from), last = end - 1;
@@ -350,7 +366,7 @@ export class ListSegment {
     return true;
   }
 
-  /** Gives all elements consecutive numbers, from `number` on. */
+  /** Gives all elements consecutive numbers, starting at `number`. */
   renumber(number: number): void {
     const { view, count } = this;
     if (this.isNumbered) {
@@ -364,7 +380,7 @@ export class ListSegment {
   }
 }
 
-/** Copies `from[start..end)` to byte `to` of a segment. */
+/** Copies `from[start..end)` to byte offset `to` of a segment's memory. */
 export function writeElement(
   { u8, view }: SegmentMemory,
   to: number,

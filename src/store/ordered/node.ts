@@ -1,21 +1,22 @@
-// A node of an ordered tree: its children in order, each with its first key, its elements and its part.
+// An inner node of the ordered tree: an array of children.
 //
-//   word 0        children
-//   word 1 ...    of each child: first key (float64) | elements below it | reference
-// Readers without lock see torn words: the number of children is cut to what a node may have.
+//   word 0       number of children
+//   each child   first key (float64) | number of elements below it | reference to its part
+//
+// Lock-free readers may see torn words, so the number of children is clamped.
 import { PART_WORDS_MAX, partBase, partWords } from "../memory/part.ts";
 import type { Shard } from "../shard.ts";
 
-/** A key is found among so many in 8 steps, and 4 levels of them hold more than a shard does. */
+/** A binary search of a node takes 8 steps, and 4 levels hold more than fits in a shard. */
 export const CHILDREN_MAX = 256;
 const HEAD_WORDS = 1;
 const CHILD_WORDS = 4;
 const COUNT = 2;
 const REF = 3;
-/** A node has room for an eighth more children than it has. */
+/** A node is allocated with space for an eighth more children. */
 const SLACK_SHIFT = 3;
 
-/** Words of a node that holds so many children, and has room for the next few. */
+/** Returns the size of a node with this many children and space for a few more. */
 export function nodeWords(children: number): number {
   const wanted = Math.min(CHILDREN_MAX, children + (children >>> SLACK_SHIFT) + 1);
   return Math.min(PART_WORDS_MAX, leastWords(wanted));
@@ -25,7 +26,7 @@ export function leastWords(children: number): number {
   return HEAD_WORDS + children * CHILD_WORDS;
 }
 
-/** Children that the part of a node has room for. */
+/** Returns how many children fit in a node's part. */
 export function nodeRoom(shard: Shard, node: number): number {
   const children = Math.floor((partWords(shard, node) - HEAD_WORDS) / CHILD_WORDS);
   return Math.min(CHILDREN_MAX, children);
@@ -36,7 +37,7 @@ export function childCount(shard: Shard, node: number): number {
   return count >>> 0 > CHILDREN_MAX ? CHILDREN_MAX : count;
 }
 
-/** First word of a child. */
+/** Returns the word index of a child's entry. */
 export function childWord(shard: Shard, node: number, index: number): number {
   return partBase(shard, node) + HEAD_WORDS + index * CHILD_WORDS;
 }
@@ -49,7 +50,7 @@ export function setKeyAt(shard: Shard, word: number, key: number): void {
   shard.view.setFloat64(word * 4, key, true);
 }
 
-/** Elements below the child at `word`. */
+/** Returns the number of elements below the child at `word`. */
 export function elementsAt(shard: Shard, word: number): number {
   return shard.i32[word + COUNT];
 }
@@ -58,7 +59,7 @@ export function addElementsAt(shard: Shard, word: number, count: number): void {
   shard.i32[word + COUNT] += count;
 }
 
-/** The part of the child at `word`. */
+/** Returns the part of the child at `word`. */
 export function partAt(shard: Shard, word: number): number {
   return shard.i32[word + REF] & shard.unitMask;
 }
@@ -67,7 +68,10 @@ export function setPartAt(shard: Shard, word: number, part: number): void {
   shard.i32[word + REF] = part;
 }
 
-/** Number of the last child whose first key is at most `key`, or below it if `isBelow`; −1 if there is none. */
+/**
+ * Returns the index of the last child whose first key is at most `key`, or less than `key` if
+ * `isBelow`. Returns −1 if there is none.
+ */
 export function lastChildTo(shard: Shard, node: number, key: number, isBelow: boolean): number {
   const first = childWord(shard, node, 0) * 4, view = shard.view;
   let low = 0, high = childCount(shard, node);
@@ -80,7 +84,7 @@ export function lastChildTo(shard: Shard, node: number, key: number, isBelow: bo
   return low - 1;
 }
 
-/** Elements of the children from `index` on, before `end`. */
+/** Returns the number of elements below the children `[index, end)`. */
 export function elementsOf(shard: Shard, node: number, index: number, end: number): number {
   let word = childWord(shard, node, index), children = end - index, sum = 0;
   for (; children >= 4; children -= 4, word += 4 * CHILD_WORDS) {
@@ -90,19 +94,19 @@ export function elementsOf(shard: Shard, node: number, index: number, end: numbe
   return sum;
 }
 
-/** Elements below the child at `word` and the three behind it: what a cache line has is added at once. */
+/** Returns the number of elements below four consecutive children, a cache line's worth. */
 export function elementsOfFour({ i32 }: Shard, word: number): number {
   const first = (i32[word + COUNT] + i32[word + CHILD_WORDS + COUNT]) | 0;
   const second = (i32[word + 2 * CHILD_WORDS + COUNT] + i32[word + 3 * CHILD_WORDS + COUNT]) | 0;
   return (first + second) | 0;
 }
 
-/** Makes an empty node of a new part. */
+/** Initializes a new part as an empty node. */
 export function clearNode(shard: Shard, node: number): void {
   shard.i32[partBase(shard, node)] = 0;
 }
 
-/** Puts a child at `index` before the others from there on. There has to be room for it. */
+/** Inserts a child at `index`. The node must have space. */
 export function insertChild(
   shard: Shard,
   node: number,
@@ -125,7 +129,7 @@ export function removeChild(shard: Shard, node: number, index: number): void {
   i32.copyWithin(word, word + CHILD_WORDS, base + HEAD_WORDS + count * CHILD_WORDS);
 }
 
-/** Moves the children of `from` from `index` on behind those of `to`, which has room for them. */
+/** Appends the children of `from`, starting at `index`, to `to`, which must have space. */
 export function moveChildren(shard: Shard, from: number, index: number, to: number): void {
   const i32 = shard.i32, fromBase = partBase(shard, from), toBase = partBase(shard, to);
   const start = fromBase + HEAD_WORDS + index * CHILD_WORDS;
@@ -135,7 +139,7 @@ export function moveChildren(shard: Shard, from: number, index: number, to: numb
   i32[fromBase] = index;
 }
 
-/** Number of the child that a part is, −1 if it is none. */
+/** Returns the index of the child `part`, or −1. */
 export function numberOfChild(shard: Shard, node: number, part: number): number {
   const i32 = shard.i32, base = partBase(shard, node) + HEAD_WORDS + REF;
   const count = childCount(shard, node);

@@ -1,12 +1,14 @@
-// A tree of leaves in order, for values whose elements have an order: found by key, by position, or one after the other.
+// A cursor over a counted B+ tree, which finds a leaf by key or by rank. Lists, sorted sets and
+// streams are built on it.
 //
-// A B+ tree. Nodes have the first key, the number of elements and the part of each child; what a leaf holds is the type's:
-// the tree only knows how many elements that are. It has as many levels as it needs, and nothing above leaves repeats an
-// element. One object per thread serves all trees of a kind, one after the other.
-// Reading needs no lock: what is torn is cut to what lies in the view, and the caller confirms the shard's sequence. No loop
-// ends by what it reads alone, but a walk by `next()` may go on for very long: it is the caller's to bound, or to lock.
-// Changes need the shard's lock for changes. Those that need memory are done as a whole, or give false and leave a tree
-// with the same leaves.
+// An inner node stores each child's first key, element count and part, and never a copy of an
+// element. The value's type defines the format of the leaves; the tree knows only their element
+// counts. A thread reuses one object for all trees of a kind.
+//
+// Reading needs no lock: torn words are clamped to the view, and the caller validates the seqlock.
+// Every loop here is bounded even then, but iterating with `next()` may take very long, so the
+// caller must bound it or take the lock. Changes require the write lock. If memory runs out, they
+// return false and the tree keeps the same leaves.
 import { freeSlot, slotUnits } from "../memory/arena.ts";
 import { makePart } from "../memory/part.ts";
 import { leavePart } from "../memory/remnants.ts";
@@ -14,37 +16,39 @@ import type { Shard } from "../shard.ts";
 import * as N from "./node.ts";
 import * as T from "./tree_parts.ts";
 
-/** Nodes with fewer children are put together with a neighbour, where both then have room for as many more. */
+/** A node with fewer children is merged with a sibling, if the result is at most half full. */
 const CHILDREN_MIN = N.CHILDREN_MAX >>> 3;
 const CHILDREN_JOINED_MAX = N.CHILDREN_MAX >>> 1;
 
-/** Decides between leaves that begin with the key that is sought. */
+/** The tie-breaker for leaves that start with the key being sought. */
 export interface Ties {
-  /** Whether the first element of `leaf`, whose key is the one sought, is at or before what is sought. */
+  /** Returns whether the first element of `leaf` sorts at or before the target. */
   isReached(leaf: number): boolean;
 }
 
-/** No element with the key is before what is sought: `seek()` finds the leaf of the first one. */
+/** Makes `seek()` find the position before all elements with the key. */
 export const BEFORE: Ties = { isReached: () => false };
-/** And all are: it finds that of the last one. */
+/** Makes `seek()` find the position after all elements with the key. */
 export const AFTER: Ties = { isReached: () => true };
 
 export class OrderedTree {
   shard!: Shard;
-  /** The leaf that it is at, 0 for none. */
+  /** The current leaf, or 0 for none. */
   leaf = 0;
-  /** First word of the tree's head. */
+  /** The word index of the tree's header. */
   #head = 0;
   #ownerHash = 0;
   #height = 0;
-  /** The way to the leaf: from the node above it upwards, which child was taken of each node. */
+  /** The path to the current leaf: the node and child index at each level, lowest level first. */
   readonly #nodes = new Int32Array(T.HEIGHT_MAX + 1);
   readonly #indexes = new Int32Array(T.HEIGHT_MAX + 1);
 
-  /** `number`: which of the trees of a value this is. */
+  /** `number` distinguishes the trees of one value. */
   constructor(readonly number: number) {}
 
-  /** Opens the tree whose head begins at a word of a record; `ownerHash`, that of the key, only counts for changes. */
+  /**
+   * Opens the tree whose header is at word `head`. Only writes need `ownerHash`, the key's hash.
+   */
   open(shard: Shard, head: number, ownerHash: number): void {
     this.shard = shard;
     this.#head = head;
@@ -53,16 +57,16 @@ export class OrderedTree {
     this.leaf = 0;
   }
 
-  /** Elements of all leaves. */
+  /** The number of elements in all leaves. */
   get count(): number {
     return this.shard.i32[this.#head + T.COUNT];
   }
 
-  // ---- finding a leaf -------------------------------------------------------------------------------
+  // ---- seeking ----------------------------------------------------------------------------------
 
   /**
-   * Goes to the leaf in which an element with this key is, or would be: the last one that begins at or before it. Where
-   * leaves begin with the same key, `ties` decides. False: the tree is empty.
+   * Moves to the leaf where `key` belongs: the last one that starts at or before it. `ties` decides
+   * among leaves that start with the same key. Returns false if the tree is empty.
    */
   seek(key: number, ties: Ties): boolean {
     const { shard } = this, isBelow = ties === BEFORE;
@@ -80,7 +84,7 @@ export class OrderedTree {
     return part !== 0;
   }
 
-  /** Goes to the last leaf that is reached, whatever its key is, or to the first one; false: the tree is empty. */
+  /** Like `seek()`, but ignores keys and uses only `ties`. Returns false if the tree is empty. */
   seekBy(ties: Ties): boolean {
     let part = this.#root();
     for (let level = this.#height - 1; level >= 0; level--) {
@@ -91,12 +95,15 @@ export class OrderedTree {
     return part !== 0;
   }
 
-  /** Of the children up to `last` that begin with `key`, the last one that is reached, or the one before them all. */
+  /**
+   * Breaks the tie among the children up to `last` that start with `key`. May return their
+   * predecessor.
+   */
   #decide(node: number, key: number, last: number, level: number, ties: Ties): number {
     return this.#lastReached(node, N.lastChildTo(this.shard, node, key, true), last, level, ties);
   }
 
-  /** The last child from `low` to `high` that is reached; `low` is, or is before them all. */
+  /** Returns the last child in `(low, high]` that `ties` accepts, or else `low`. */
   #lastReached(node: number, low: number, high: number, level: number, ties: Ties): number {
     while (low < high) {
       const middle = (low + high + 1) >>> 1;
@@ -113,7 +120,9 @@ export class OrderedTree {
     return part;
   }
 
-  /** Goes to the leaf of the element at a position, from 0 on; gives its position in there. It has to be below `count`. */
+  /**
+   * Moves to the leaf of the element at `index` (below `count`), and returns its index in the leaf.
+   */
   seekIndex(index: number): number {
     const { shard } = this;
     let part = this.#root();
@@ -136,7 +145,7 @@ export class OrderedTree {
     return index;
   }
 
-  /** Goes to the first leaf, or the last one; false: the tree is empty. */
+  /** Moves to the first or last leaf. Returns false if the tree is empty. */
   seekEnd(isLast: boolean): boolean {
     this.leaf = this.#descend(this.#root(), this.#height - 1, isLast);
     return this.leaf !== 0;
@@ -146,14 +155,14 @@ export class OrderedTree {
     return this.shard.i32[this.#head + T.ROOT] & this.shard.unitMask;
   }
 
-  /** Takes a child of a node on the way down; gives its part. */
+  /** Records a step in the path, and returns the child's part. */
   #enter(level: number, node: number, index: number): number {
     this.#nodes[level] = node;
     this.#indexes[level] = index;
     return N.partAt(this.shard, N.childWord(this.shard, node, index));
   }
 
-  /** Goes down from a part to the first leaf below it, or the last one. */
+  /** Descends from `part` to its first or last leaf. */
   #descend(part: number, level: number, isLast: boolean): number {
     for (; level >= 0; level--) {
       part = this.#enter(level, part, isLast ? Math.max(0, N.childCount(this.shard, part) - 1) : 0);
@@ -161,7 +170,7 @@ export class OrderedTree {
     return part;
   }
 
-  /** Goes on to the next leaf; false, and it stays: this is the last one. */
+  /** Moves to the next leaf. Returns false, without moving, at the last one. */
   next(): boolean {
     for (let level = 0; level < this.#height; level++) {
       const node = this.#nodes[level], index = this.#indexes[level] + 1;
@@ -172,7 +181,7 @@ export class OrderedTree {
     return false;
   }
 
-  /** Goes back to the leaf before; false, and it stays: this is the first one. */
+  /** Moves to the previous leaf. Returns false, without moving, at the first one. */
   previous(): boolean {
     for (let level = 0; level < this.#height; level++) {
       const index = this.#indexes[level] - 1;
@@ -184,9 +193,9 @@ export class OrderedTree {
     return false;
   }
 
-  // ---- what the nodes say of the leaf ---------------------------------------------------------------
+  // ---- counts -----------------------------------------------------------------------------------
 
-  /** Elements of the leaves before this one. */
+  /** The number of elements before the current leaf. */
   get before(): number {
     const { shard } = this;
     let sum = 0;
@@ -195,7 +204,7 @@ export class OrderedTree {
       const count = N.childCount(shard, node);
       if (index <= count >>> 1) sum += N.elementsOf(shard, node, 0, index);
       else {
-        // The children from this one on are fewer.
+        // Sum the shorter side, and subtract it from the total.
         const isRoot = level + 1 === this.#height;
         const all = isRoot ? this.count : N.elementsAt(shard, this.#word(level + 1));
         sum += all - N.elementsOf(shard, node, index, count);
@@ -204,19 +213,19 @@ export class OrderedTree {
     return sum;
   }
 
-  /** Elements of this leaf. */
+  /** The number of elements in the current leaf. */
   get leafCount(): number {
     return this.#height === 0 ? this.count : N.elementsAt(this.shard, this.#word(0));
   }
 
-  /** Word of the child that was taken of the node at a level. */
+  /** Returns the word index of the path's child entry at a level. */
   #word(level: number): number {
     return N.childWord(this.shard, this.#nodes[level], this.#indexes[level]);
   }
 
-  // ---- changing -------------------------------------------------------------------------------------
+  // ---- writing ----------------------------------------------------------------------------------
 
-  /** The leaf has so many elements more than before, below 0: fewer. */
+  /** Adds `change`, which may be negative, to the current leaf's element count. */
   changeCount(change: number): void {
     const { shard } = this;
     for (let level = 0; level < this.#height; level++) {
@@ -225,12 +234,12 @@ export class OrderedTree {
     shard.i32[this.#head + T.COUNT] += change;
   }
 
-  /** The leaf begins with another key. */
+  /** Sets the current leaf's first key. */
   changeKey(key: number): void {
     this.#changeKey(0, key);
   }
 
-  /** What the node at a level and the child that was taken of it lead to begins with another key. */
+  /** Sets the first key of the path's child at `level`, and of the ancestors that start with it. */
   #changeKey(level: number, key: number): void {
     for (; level < this.#height; level++) {
       N.setKeyAt(this.shard, this.#word(level), key);
@@ -240,8 +249,8 @@ export class OrderedTree {
   }
 
   /**
-   * Makes a leaf of about so many words, at least `leastWords`, which the caller fills, and then gives to `addLeaf()`,
-   * `replaceLeaf()` or `discardLeaf()`. 0 if there is no memory.
+   * Allocates a leaf of about `words`, and at least `leastWords`. The caller fills it and passes it
+   * to `addLeaf()`, `replaceLeaf()` or `discardLeaf()`. Returns 0 if out of memory.
    */
   makeLeaf(words: number, leastWords: number): number {
     return makePart(this.shard, this.#ownerHash, this.number * 2, words, leastWords);
@@ -252,9 +261,9 @@ export class OrderedTree {
   }
 
   /**
-   * Adds a leaf with so many elements, of which the first has `key`, behind this one or before it, and goes there. False if
-   * there is no memory: the leaf is still the caller's, and this one stays. To split a leaf, take from `changeCount()` what
-   * the new one gets.
+   * Inserts a leaf, whose first key is `key`, after or before the current one, and moves to it.
+   * Returns false if out of memory; the caller then still owns the leaf. To split a leaf, first
+   * subtract the moved elements with `changeCount()`.
    */
   addLeaf(made: number, key: number, elements: number, isBehind = true): boolean {
     const { shard } = this, i32 = shard.i32, head = this.#head;
@@ -277,7 +286,7 @@ export class OrderedTree {
     return true;
   }
 
-  /** Puts a leaf with the same elements in the place of this one, which is freed. */
+  /** Replaces the current leaf with one that has the same elements, and frees the old one. */
   replaceLeaf(made: number): void {
     const { shard } = this, i32 = shard.i32, old = this.leaf;
     if (this.#height === 0) i32[this.#head + T.ROOT] = made;
@@ -288,7 +297,7 @@ export class OrderedTree {
     this.#free(old);
   }
 
-  /** Removes this leaf with what is in it; it is at none then. */
+  /** Removes the current leaf and its elements. There is no current leaf afterwards. */
   removeLeaf(): void {
     this.changeCount(-this.leafCount);
     this.#free(this.leaf);
@@ -296,8 +305,9 @@ export class OrderedTree {
   }
 
   /**
-   * Removes the leaf that it is at, or the highest node that begins with it, of at most `most` elements; gives how many it had, 0 if
-   * none is so short. What is below a node is left to be freed later by the row of `type`. It is at no leaf then.
+   * Removes the largest subtree that starts at the current leaf and has at most `most` elements.
+   * Returns their number, or 0 if even the leaf has more. An inner node is queued for lazy freeing
+   * as a part of `type`. After a removal there is no current leaf.
    */
   removeRun(most: number, type: number): number {
     const { shard } = this, i32 = shard.i32, head = this.#head, height = this.#height;
@@ -320,7 +330,10 @@ export class OrderedTree {
     return elements;
   }
 
-  /** The child that was taken of the node at a level has gone, and with it nodes that have no other. It is at no leaf then. */
+  /**
+   * Unlinks the path's child at `level`, and frees nodes that become empty. Clears the current
+   * leaf.
+   */
   #removeChild(level: number): void {
     const { shard } = this;
     this.leaf = 0;
@@ -337,7 +350,7 @@ export class OrderedTree {
     this.#setHeight(0);
   }
 
-  /** The leaf behind this one under the same node, 0 if there is none: the two may become one. */
+  /** The next leaf under the same parent, with which the current one can merge, or 0. */
   get neighbour(): number {
     if (this.#height === 0) return 0;
     const node = this.#nodes[0], index = this.#indexes[0] + 1;
@@ -345,12 +358,12 @@ export class OrderedTree {
     return N.partAt(this.shard, N.childWord(this.shard, node, index));
   }
 
-  /** Goes to the leaf before this one under the same node; false, and it stays, if there is none. */
+  /** Moves to the previous leaf under the same parent. Returns false if there is none. */
   toNeighbourBefore(): boolean {
     return this.#height > 0 && this.#indexes[0] > 0 && this.previous();
   }
 
-  /** What the neighbour held is in this leaf now: its elements count here, and it is freed. */
+  /** Completes a merge: counts the elements of `neighbour` in the current leaf, and frees it. */
   joinNeighbour(): void {
     const { shard } = this, node = this.#nodes[0], index = this.#indexes[0] + 1;
     const word = N.childWord(shard, node, index), part = N.partAt(shard, word);
@@ -380,7 +393,9 @@ export class OrderedTree {
     return made;
   }
 
-  /** Makes sure that the node at a level takes one more child. */
+  /**
+   * Ensures that the path's node at `level` can take another child. Returns false if out of memory.
+   */
   #makeRoom(level: number): boolean {
     if (level === this.#height) return this.#raise();
     const { shard } = this, node = this.#nodes[level], count = N.childCount(shard, node);
@@ -389,7 +404,7 @@ export class OrderedTree {
     return this.#makeRoom(level + 1) && this.#splitNode(level);
   }
 
-  /** Puts a node above the root. */
+  /** Adds a new root above the current one. */
   #raise(): boolean {
     const { shard } = this, height = this.#height, root = this.#root();
     if (height === T.HEIGHT_MAX) return false;
@@ -405,7 +420,7 @@ export class OrderedTree {
     return true;
   }
 
-  /** Puts a longer node in the place of the one at a level. */
+  /** Replaces the path's node at `level` with a larger one. */
   #growNode(level: number): boolean {
     const { shard } = this, node = this.#nodes[level];
     const made = this.#makeNode(N.childCount(shard, node));
@@ -420,7 +435,7 @@ export class OrderedTree {
     return true;
   }
 
-  /** Gives half of a node's children to a new one behind it, for which there is room above. */
+  /** Moves half of a node's children to a new right sibling. The parent must have space. */
   #splitNode(level: number): boolean {
     const { shard } = this, node = this.#nodes[level], count = N.childCount(shard, node);
     const half = count >>> 1, made = this.#makeNode(count - half);
@@ -441,7 +456,7 @@ export class OrderedTree {
     return true;
   }
 
-  /** After a child has gone from the node at a level: puts nodes together that have few, and removes roots with one. */
+  /** Rebalances after a removal at `level`: merges sparse nodes, and drops roots with one child. */
   #tidy(level: number): void {
     const { shard } = this;
     while (level + 1 < this.#height && this.#joinNode(level)) level++;
@@ -456,7 +471,7 @@ export class OrderedTree {
     }
   }
 
-  /** Puts the node at a level together with a neighbour if both have few children; the way stays right. */
+  /** Merges the path's node at `level` with a sibling if both are sparse. The path stays valid. */
   #joinNode(level: number): boolean {
     const { shard } = this, node = this.#nodes[level], above = this.#nodes[level + 1];
     const at = this.#indexes[level + 1], count = N.childCount(shard, node);

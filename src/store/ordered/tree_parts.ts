@@ -1,15 +1,17 @@
-// The parts of an ordered tree as the store sees them: counted, freed, found again when they move, and copied.
+// Memory management of an ordered tree: measuring, freeing, relinking and copying its parts.
 //
-// The tree's head is in the record of its value:
-//   word 0   the root: a node, or the only leaf; 0: the tree is empty
-//   word 1   levels of nodes above the leaves
-//   word 2   elements
-//   word 3   units of 8 bytes that all parts take
-//   words 4,5 the first element's key (float64)
-// Each part has the reference of its parent where other types chain parts (see `part.ts`), 0 for the root. So a part that
-// has moved finds the way up by itself, whatever the type has in its leaves. Parts are numbered by their tree, since a value
-// may have two: 2 * tree for a leaf, and 1 more for a node.
-// Unless said otherwise, the caller holds the shard's lock for changes.
+// The tree's header is in the value's record:
+//
+//   word 0       the root: a node, the only leaf, or 0 if the tree is empty
+//   word 1       number of levels above the leaves
+//   word 2       number of elements
+//   word 3       size of all parts, in 8-byte units
+//   words 4, 5   the first element's key (float64)
+//
+// Each part uses its next link (see `part.ts`) to refer to its parent, or 0 in the root. A moved
+// part can thus be relinked without knowing the format of the leaves. A value may have two trees,
+// so a leaf of tree n has the part number 2n, and a node 2n + 1. The caller holds the shard's write
+// lock unless stated otherwise.
 import { freeSlot, slotUnits } from "../memory/arena.ts";
 import { makePart, nextPart, partNumber, partWords, setNextPart } from "../memory/part.ts";
 import type { Shard } from "../shard.ts";
@@ -21,14 +23,14 @@ export const HEIGHT = 1;
 export const COUNT = 2;
 export const UNITS = 3;
 export const FIRST_KEY = 4;
-/** A reader without lock cuts a torn height to this. */
+/** A lock-free reader masks a torn height with this. */
 export const HEIGHT_MAX = 7;
 
-/** The node whose child a part is, 0 for the root. */
+/** Returns a part's parent node, or 0 for the root. */
 export const parentOf = nextPart;
 export const setParent = setNextPart;
 
-/** Which of the value's trees a part belongs to. */
+/** Returns which of the value's trees a part belongs to. */
 export function treeNumber(shard: Shard, part: number): number {
   return partNumber(shard, part) >> 1;
 }
@@ -37,17 +39,17 @@ export function isNode(shard: Shard, part: number): boolean {
   return (partNumber(shard, part) & 1) !== 0;
 }
 
-/** Makes an empty tree of the words at `head`. */
+/** Initializes the header of an empty tree. */
 export function clearTree(shard: Shard, head: number): void {
   shard.i32.fill(0, head, head + TREE_WORDS);
 }
 
-/** Bytes that all parts take; without lock too. */
+/** Returns the size of all parts. Safe without a lock. */
 export function treeBytes(shard: Shard, head: number): number {
   return shard.i32[head + UNITS] * 8;
 }
 
-/** Units that a part takes with all below it, which are so many levels. */
+/** Returns the size of the subtree at `part`, which has `height` levels above its leaves. */
 export function unitsBelow(shard: Shard, part: number, height: number): number {
   let units = slotUnits(shard, part);
   if (height === 0) return units;
@@ -58,7 +60,7 @@ export function unitsBelow(shard: Shard, part: number, height: number): number {
   return units;
 }
 
-/** Frees all parts; `dropLeaf` is called with each leaf before. The head is left as it is. */
+/** Frees all parts, calling `dropLeaf` first for each leaf. Does not reset the header. */
 export function dropTree(
   shard: Shard,
   head: number,
@@ -83,7 +85,7 @@ function dropBelow(
   freeSlot(shard, part);
 }
 
-/** Whether the tree refers to `part`, whose words are read at `at`, where it may have been moved to. */
+/** Returns whether the tree refers to `part`. It is read at `at`, in case it has moved. */
 export function ownsPart(shard: Shard, head: number, part: number, at: number): boolean {
   let top = part;
   for (let parent = parentOf(shard, at); parent !== 0; parent = parentOf(shard, parent)) {
@@ -93,7 +95,7 @@ export function ownsPart(shard: Shard, head: number, part: number, at: number): 
   return shard.i32[head + ROOT] === top;
 }
 
-/** A part of the tree has moved: makes what refers to `from` refer to `to`. */
+/** Updates the references to a part that has moved from `from` to `to`. */
 export function relinkPart(shard: Shard, head: number, from: number, to: number): void {
   const parent = parentOf(shard, to);
   if (parent === 0) shard.i32[head + ROOT] = to;
@@ -104,7 +106,7 @@ export function relinkPart(shard: Shard, head: number, from: number, to: number)
   if (isNode(shard, to)) adoptChildren(shard, to, 0);
 }
 
-/** Makes the children of a node from `index` on refer to it. */
+/** Sets the parent of a node's children, starting at `index`. */
 export function adoptChildren(shard: Shard, node: number, index: number): void {
   const count = N.childCount(shard, node);
   for (let word = N.childWord(shard, node, index); index < count; index++, word += 4) {
@@ -113,14 +115,14 @@ export function adoptChildren(shard: Shard, node: number, index: number): void {
 }
 
 /**
- * Copies what a leaf holds into a part that is at least as long; false if there is no memory for what it has elsewhere: the
- * copy then has nothing there.
+ * Copies a leaf into a part that is at least as large. Returns false if there is no memory for its
+ * outside values; the copy then has none.
  */
 export type CopyLeaf = (from: Shard, leaf: number, to: Shard, made: number) => boolean;
 
 /**
- * Makes a copy of a tree at `toHead`, whose words are empty, for a value with another key. False if there is no memory: what
- * was made until then is a whole tree, and the caller's to drop.
+ * Copies a tree to the header `toHead` of another key's record. Returns false if out of memory,
+ * leaving a valid partial tree for the caller to free.
  */
 export function copyTree(
   from: Shard,
@@ -153,7 +155,7 @@ class TreeCopier {
     readonly copyLeaf: CopyLeaf,
   ) {}
 
-  /** Gives the copy of a part with all that is below it; 0 if there was no memory for the part itself. */
+  /** Copies a subtree and returns its root, or 0 if even that could not be allocated. */
   copy(part: number, height: number): number {
     const { from, to } = this, words = partWords(from, part);
     const made = makePart(to, this.ownerHash, partNumber(from, part), words, words);

@@ -1,4 +1,4 @@
-// Frees the tree of a value that was removed, in slices; see `remnants.ts`. The caller holds the shard's lock for changes.
+// Lazy freeing of a deleted value's tree; see `remnants.ts`. The caller holds the write lock.
 import { freeSlot } from "../memory/arena.ts";
 import { partBase } from "../memory/part.ts";
 import { leavePart } from "../memory/remnants.ts";
@@ -6,15 +6,15 @@ import type { Shard } from "../shard.ts";
 import * as N from "./node.ts";
 import { dropTree, HEIGHT, isNode, ROOT, UNITS } from "./tree_parts.ts";
 
-/** A tree that takes no more is freed at once: some hundred parts. */
+/** A tree up to this size, a few hundred parts, is freed immediately. */
 const AT_ONCE_UNITS_MAX = 16_384;
-/** Units of the parts that a long element is in. */
+/** Converts 8-byte units of outside values to a number of 8 KiB parts. */
 const UNITS_PER_PART_SHIFT = 10;
 
-/** Frees what a leaf has elsewhere; gives the units that it took. */
+/** Frees a leaf's outside values, and returns their size in 8-byte units. */
 type DropLeaf = (shard: Shard, leaf: number) => number;
 
-/** `dropTree()`, but a large one, with `outsideUnits` elsewhere, is left to be freed later by the row of `type`. */
+/** Frees a tree, or queues it for lazy freeing if it is large with its `outsideUnits` included. */
 export function leaveTree(
   shard: Shard,
   type: number,
@@ -28,8 +28,8 @@ export function leaveTree(
 }
 
 /**
- * Frees about `partsMax` of the parts below a node that was left, and gives how many. If that are fewer, none is below it any
- * more, or a node from there was left by itself.
+ * Frees about `partsMax` descendants of a queued node, and returns how many. A lower result means
+ * that none is left, or that a child node was queued ahead of this one.
  */
 export function dropBelowNode(
   shard: Shard,

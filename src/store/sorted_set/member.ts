@@ -10,7 +10,7 @@ const INLINE_BYTES_MAX = INLINE_NAME_BYTES_MAX;
 const SHORT_BYTES_MAX = 56;
 
 export class Member {
-  /** Its bytes, padded with zeros to whole words. Of an outside member, only as many as an inline one can have. */
+  /** The member's bytes, padded with zeros to whole words. An outside member is truncated here. */
   words = new Int32Array((SHORT_BYTES_MAX >>> 2) + 2);
   bytes = 0;
   /** Valid after `keyedHash()`. */
@@ -19,7 +19,7 @@ export class Member {
   shard: Shard | null = null;
   /** For an outside member: the reference to its stored bytes, 0 while there are none. */
   reference = 0;
-  /** Where all of its bytes are: in `words`, or in the caller's buffer for an outside member. */
+  /** The complete bytes: in `words`, or in the caller's buffer for an outside member. */
   view: DataView;
   start = 0;
   #wordsView = new DataView(this.words.buffer);
@@ -29,7 +29,7 @@ export class Member {
     this.view = this.#wordsView;
   }
 
-  /** `view` is readable to 3 bytes past `end`. */
+  /** `view` must be readable for 3 bytes past `end`. */
   set(view: DataView, start: number, end: number): void {
     this.#begin(end - start);
     if (end - start > INLINE_BYTES_MAX) {
@@ -46,7 +46,7 @@ export class Member {
     }
   }
 
-  /** `set()` for an inline member of a segment. */
+  /** Like `set()`, for an inline member of a segment. */
   copy(i32: Int32Array, from: number, bytes: number): void {
     this.#begin(bytes);
     const { words } = this;
@@ -66,7 +66,7 @@ export class Member {
     this.#isHashed = false;
   }
 
-  /** Its hash under the store's key, computed once. */
+  /** Returns the member's keyed hash, which is computed once. */
   keyedHash(k0: number, k1: number): number {
     if (!this.#isHashed) {
       this.hash = this.bytes > INLINE_BYTES_MAX
@@ -77,7 +77,9 @@ export class Member {
     return this.hash;
   }
 
-  /** Negative if the outside member with this stub sorts before this member, 0 if they are equal. */
+  /**
+   * Compares the outside member at `stub` with this one. Negative if the stored one sorts first.
+   */
   compareStub(stub: number): number {
     return compareOutside(this.shard!, stub, this.view, this.start, this.start + this.bytes);
   }

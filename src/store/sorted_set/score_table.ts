@@ -1,39 +1,43 @@
-// From a member of a large sorted set to its score: hashes of members with their scores, in a tree by hash.
+// The score table of a large sorted set, which maps a member's hash to its score.
 //
-//   word 0      entries (16) | 1 if scores are float64, and not whole numbers of 32 bits
-//   then of each entry its hash and its score, 2 or 3 words
-// Two members may have the same hash, rarely, so a score that is found has to be confirmed where the member is. Entries of one
-// hash are never in two leaves. Without lock too: what is torn is cut to what lies in the view.
+// It is a tree ordered by hash, with leaves of this layout:
+//
+//   word 0       number of entries (16 bits) | FLOATS if scores are float64 and not int32
+//   each entry   hash, then score: 2 or 3 words
+//
+// Hashes can collide, so the caller confirms a score by finding the member in the member tree.
+// Entries with the same hash are always in one leaf. Reading is safe without a lock, because torn
+// counts are clamped.
 import { AFTER, OrderedTree } from "../ordered/tree.ts";
 import { PART_WORDS_MAX, partBase, partWords } from "../memory/part.ts";
 import type { Shard } from "../shard.ts";
 import { FLOAT_WIDTH, type OrderedMembers, storedScoreOf, widthFor } from "./segment.ts";
 
-/** Leaves are split beyond this many entries. */
+/** A leaf is split when it has this many entries. */
 const ENTRIES_FULL = 128;
-/** So many are in each where many are added at once. */
+/** Entries per leaf in a bulk load. */
 const ENTRIES_FILLED = 112;
-/** Two neighbours with fewer become one. */
+/** Adjacent leaves merge if they have at most this many entries together. */
 const ENTRIES_JOINED_MAX = 80;
 const ENTRIES_MAX = Math.floor((PART_WORDS_MAX - 1) / 3);
 const COUNT_MASK = 0xffff;
 const FLOATS = 1 << 16;
-/** A leaf has room for an eighth more entries than it has. */
+/** A leaf is allocated with space for an eighth more entries. */
 const SLACK_SHIFT = 3;
 
 const float = new Float64Array(1);
 const halves = new Int32Array(float.buffer);
 
 export class ScoreTable {
-  /** Of the entry that was found last. */
+  /** The current entry's score. */
   score = 0;
   readonly #tree = new OrderedTree(1);
   #shard!: Shard;
   #hash = 0;
-  /** The leaf's first word, and the number of the entry. */
+  /** The current leaf's first word, and the current entry's index in it. */
   #base = 0;
   #index = 0;
-  /** Whether it is where `find()` has looked for that hash. */
+  /** Whether the cursor is still where `find()` left it for `#hash`. */
   #isAtHash = false;
 
   open(shard: Shard, head: number, ownerHash: number): void {
@@ -42,7 +46,7 @@ export class ScoreTable {
     this.#tree.open(shard, head, ownerHash);
   }
 
-  /** Finds the first entry with a hash; false if there is none. */
+  /** Moves to the first entry with this hash. Returns false if there is none. */
   find(hash: number): boolean {
     this.#hash = hash;
     this.#isAtHash = this.#tree.seek(hash >>> 0, AFTER);
@@ -52,7 +56,7 @@ export class ScoreTable {
     return this.next();
   }
 
-  /** Finds the next entry with the same hash. */
+  /** Moves to the next entry with the same hash. Returns false if there is none. */
   next(): boolean {
     const { i32 } = this.#shard, base = this.#base, index = ++this.#index;
     if (index >= this.#count()) return false;
@@ -62,7 +66,10 @@ export class ScoreTable {
     return true;
   }
 
-  /** Calls `visit()` with entries from a hash on, so many, and those with the hash of the last one; gives the next hash, 0 at the end. */
+  /**
+   * Visits `countMin` entries, starting at the hash `from`, and any more that share the last one's
+   * hash. Returns the hash at which to resume, or 0 at the end.
+   */
   walk(from: number, countMin: number, visit: (hash: number, score: number) => void): number {
     const tree = this.#tree, shard = this.#shard;
     this.#isAtHash = false;
@@ -87,7 +94,7 @@ export class ScoreTable {
     return count > ENTRIES_MAX ? ENTRIES_MAX : count;
   }
 
-  /** Words of an entry. */
+  /** Returns the size of an entry in the current leaf, in words. */
   #step(): number {
     return (this.#shard.i32[this.#base] & FLOATS) === 0 ? 2 : 3;
   }
@@ -100,7 +107,7 @@ export class ScoreTable {
     return float[0];
   }
 
-  /** Entries of the leaf with a lower hash. */
+  /** Returns how many of the leaf's entries have a lower hash. */
   #placeOf(hash: number): number {
     const { i32 } = this.#shard, first = this.#base + 1, step = this.#step();
     let low = 0, high = this.#count();
@@ -112,7 +119,7 @@ export class ScoreTable {
     return low;
   }
 
-  /** Adds an entry; false if there is no memory. */
+  /** Adds an entry. Returns false if out of memory. */
   add(hash: number, score: number): boolean {
     const tree = this.#tree, shard = this.#shard, key = hash >>> 0;
     const isFloat = widthFor(score) === FLOAT_WIDTH,
@@ -140,8 +147,8 @@ export class ScoreTable {
   }
 
   /**
-   * Adds an entry for each member to an empty table; `order` has their numbers by hash. False if there is no memory: what was made
-   * until then is whole.
+   * Bulk-loads an empty table. `order` holds the members' indexes, sorted by hash. Returns false if
+   * out of memory, leaving a valid partial table.
    */
   fill(order: Int32Array, hashes: Int32Array, members: OrderedMembers): boolean {
     const tree = this.#tree, shard = this.#shard, { i32 } = shard;
@@ -178,7 +185,7 @@ export class ScoreTable {
     }
   }
 
-  /** Makes sure that the leaf takes one more entry, with a float64 if need be. */
+  /** Ensures that the leaf can take another entry, and widens its scores if `isFloat`. */
   #makeRoom(isFloat: boolean): boolean {
     const shard = this.#shard, tree = this.#tree, step = isFloat ? 3 : this.#step();
     const count = this.#count(), need = 1 + (count + 1) * step;
@@ -193,14 +200,14 @@ export class ScoreTable {
     return true;
   }
 
-  /** Makes a leaf of the entries `[from, end)` of this one. */
+  /** Fills the leaf `made` with the entries `[from, end)` of the current leaf. */
   #copy(from: number, end: number, made: number, isFloat: boolean): void {
     const to = partBase(this.#shard, made), isWide = isFloat || this.#step() === 3;
     this.#shard.i32[to] = (end - from) | (isWide ? FLOATS : 0);
     this.#copyEntries(from, end, to + 1, isWide);
   }
 
-  /** Copies entries to a word and those behind it; gives the word after them. */
+  /** Copies the entries `[from, end)` to word `to`, and returns the word after them. */
   #copyEntries(from: number, end: number, to: number, isWide: boolean): number {
     const { i32 } = this.#shard, step = this.#step(), last = this.#base + 1 + end * step;
     const first = this.#base + 1 + from * step;
@@ -217,7 +224,10 @@ export class ScoreTable {
     return to;
   }
 
-  /** Gives half of the entries to a new leaf, where two hashes differ; false: nothing has changed. */
+  /**
+   * Moves half of the entries to a new leaf, keeping equal hashes together. Returns false if it
+   * cannot.
+   */
   #split(): boolean {
     const tree = this.#tree, shard = this.#shard, { i32 } = shard, step = this.#step();
     const count = this.#count(), first = this.#base + 1;
@@ -238,7 +248,7 @@ export class ScoreTable {
     return true;
   }
 
-  /** Removes an entry with this hash and score; which one, if there are several, is the same. */
+  /** Removes one entry with this hash and score. Duplicates are interchangeable. */
   remove(hash: number, score: number): void {
     if (!this.#findScore(hash, score)) throw new Error("a member without an entry for its score");
     const tree = this.#tree, { i32 } = this.#shard, base = this.#base, step = this.#step();
@@ -260,7 +270,7 @@ export class ScoreTable {
     return false;
   }
 
-  /** Puts the leaf together with a neighbour if both have few entries. */
+  /** Merges the leaf with a neighbour if both are sparse. */
   #join(): void {
     const tree = this.#tree, shard = this.#shard, { i32 } = shard;
     if (tree.neighbour === 0 && !tree.toNeighbourBefore()) return;
@@ -281,7 +291,7 @@ export class ScoreTable {
     tree.joinNeighbour();
   }
 
-  /** Gives the entry that was found another score; false if there is no memory for it. */
+  /** Changes the current entry's score. Returns false if out of memory. */
   changeFound(score: number): boolean {
     if (!this.#isAtHash) throw new Error("no entry of a member was found");
     if (widthFor(score) === FLOAT_WIDTH && this.#step() === 2 && !this.#makeRoom(true)) {

@@ -1,20 +1,25 @@
-// Members of a sorted set in order, with their scores: the whole of a small set, or a leaf of a large one.
+// The sorted set segment: members and scores in order. It is a whole small set, or one leaf of a
+// large set.
 //
-//   word 0      members (8) | width of the scores (2) | words of the heap (11) | dead ones among them (11)
-//   then of each member 1, 2 or 3 words: place (11) and length (5), and the score
-//                width 0: in the same word, a whole number of 16 bits; 1: of 32 bits, in the next word; 2: a float64
-//   free words
-//   heap, from the end on: members, padded with zeros to whole words
-// A place counts words from the end. Length 31 is that of a longer member, whose first word has its length; if it is also
-// at place 0, it is alone in its segment, and begins where the heap could begin at most. A member that is stored outside
-// (see `outside_name.ts`) is always alone, and its length is the first word of its stub.
-// With members of 8 bytes and scores below 32,768 a member takes 12 bytes, as in Redis's listpack.
-// Readers without lock see torn words: counts, lengths and places are cut to what lies in the view.
+//   word 0       members (8 bits) | score width (2) | heap words (11) | dead heap words (11)
+//   slots        one per member: offset in words from the end (11) | length (5), and the score
+//   free space
+//   heap         the members, padded with zeros to whole words, growing downwards from the end
+//
+// With width 0, a score is an int16 in the slot's word. With width 1 it is an int32 in the next
+// word, and with width 2 a float64 in the next two.
+//
+// A length of 31 (LONG) means that the member's first word holds its length. If the offset is also
+// 0, the member is alone in its segment, and directly follows its slot. An outside member (see
+// `outside_name.ts`) is always alone, and its length is the first word of its stub.
+//
+// An 8-byte member with a score below 32,768 takes 12 bytes, as in Redis's listpack. Lock-free
+// readers may see torn words, so counts, lengths and offsets are clamped to the view.
 import { INLINE_NAME_BYTES_MAX } from "../../limits.ts";
 import { STUB_WORDS, writeStub } from "../memory/outside_name.ts";
 import type { Member } from "./member.ts";
 
-/** Members of a segment. */
+/** The most members in one segment. */
 export const MEMBERS_MAX = 128;
 const HEAP_WORDS_MAX = 2047;
 export const HEAD_WORDS = 1;
@@ -28,37 +33,37 @@ export const PLACE_MASK = 0x7ff;
 const LENGTH_SHIFT = 11;
 const LENGTH_MASK = 31;
 const LONG = 31;
-/** Longer entries are alone in a segment. */
+/** A longer member gets a segment of its own. */
 const SHARED_WORDS_MAX = 1024;
 /** A local copy is compiled as a constant; an import is loaded at each use. */
 const INLINE_BYTES_MAX = INLINE_NAME_BYTES_MAX;
-/** The widest a segment may be: all entries in scratch. */
+/** The largest segment, and thus the size of the scratch space. */
 const SEGMENT_WORDS_MAX = 4096;
 
 const INT16_WIDTH = 0;
 const INT32_WIDTH = 1;
 export const FLOAT_WIDTH = 2;
 
-/** A float64 and its two words. */
+/** Converts between a float64 and its two words. */
 const float = new Float64Array(1);
 const halves = new Int32Array(float.buffer);
 
-/** Members by score, then by their bytes, all different. */
+/** Distinct members, sorted by score and then by their bytes. */
 export interface OrderedMembers {
   readonly count: number;
-  /** Holds the member, and is readable to 3 bytes past it. Valid until the next call. */
+  /** Returns the view that holds the member, with 3 bytes of slack. Valid until the next call. */
   viewOf(index: number): DataView;
   startOf(index: number): number;
   endOf(index: number): number;
   scoreOf(index: number): number;
 }
 
-/** Turns −0 into 0, as adding a single member does. */
+/** Returns a member's score with −0 turned into 0, as when a single member is added. */
 export function storedScoreOf(members: OrderedMembers, index: number): number {
   return members.scoreOf(index) + 0;
 }
 
-/** Narrowest width that holds a score. */
+/** Returns the narrowest width that holds a score. */
 export function widthFor(score: number): number {
   const whole = score | 0;
   if (whole !== score || (whole === 0 && 1 / score < 0)) return FLOAT_WIDTH;
@@ -85,33 +90,33 @@ function headOf(count: number, width: number, heap: number, dead: number): numbe
   return count | (width << WIDTH_SHIFT) | (heap << HEAP_SHIFT) | (dead << DEAD_SHIFT);
 }
 
-/** Makes a segment without members. */
+/** Initializes an empty segment. */
 export function clearSegment(i32: Int32Array, base: number): void {
   i32[base] = 0;
 }
 
-/** Makes one whose scores have that width. */
+/** Initializes an empty segment for scores of this width. */
 export function beginSegment(i32: Int32Array, base: number, width: number): void {
   i32[base] = headOf(0, width, 0, 0);
 }
 
-/** Words of a member in the heap. */
+/** Returns the words that a member takes in the heap. */
 export function heapWordsFor(memberBytes: number): number {
   if (memberBytes > INLINE_BYTES_MAX) return STUB_WORDS;
   return ((memberBytes + 3) >>> 2) + (memberBytes >= LONG ? 1 : 0);
 }
 
-/** Whether such a member has to be alone in its segment. */
+/** Returns whether a member of this length needs a segment of its own. */
 export function isAlone(memberBytes: number): boolean {
   return memberBytes > SHARED_WORDS_MAX * 4;
 }
 
-/** Words of a segment with one member. */
+/** Returns the size of a segment with only this member. */
 export function wordsForOne(memberBytes: number, width: number): number {
   return HEAD_WORDS + width + 1 + heapWordsFor(memberBytes);
 }
 
-/** Words that are in use and not dead. */
+/** Returns the size of a segment without its free and dead words. */
 export function usedWords(i32: Int32Array, base: number): number {
   const count = countOf(i32, base), width = widthOf(i32, base);
   if (holdsLong(i32, base)) {
@@ -120,30 +125,30 @@ export function usedWords(i32: Int32Array, base: number): number {
   return HEAD_WORDS + count * (width + 1) + heapWords(i32, base) - deadWords(i32, base);
 }
 
-/** Whether its only member is a very long one. */
+/** Returns whether the segment holds one member that needs a segment of its own. */
 export function holdsLong(i32: Int32Array, base: number): boolean {
   return countOf(i32, base) === 1 && (i32[base + HEAD_WORDS] & 0xffff) === LONG << LENGTH_SHIFT;
 }
 
-/** The stub of the segment's member if that is stored outside, else 0. */
+/** Returns the word index of the stub if the segment holds an outside member, and otherwise 0. */
 export function stubOf(i32: Int32Array, base: number): number {
   const word = base + HEAD_WORDS + widthOf(i32, base) + 1;
   return holdsLong(i32, base) && i32[word] > INLINE_BYTES_MAX ? word : 0;
 }
 
-/** Words that the members of a segment take once scores have at least such a width. */
+/** Returns what `usedWords()` would be if the scores had at least this width. */
 export function wordsAt(i32: Int32Array, base: number, width: number): number {
   const wider = Math.max(0, width - widthOf(i32, base));
   return usedWords(i32, base) + countOf(i32, base) * wider;
 }
 
-/** Whether a segment can have one more member of that length, however long its part is. */
+/** Returns whether the format allows another member of this length, given a large enough part. */
 export function canTake(i32: Int32Array, base: number, memberBytes: number): boolean {
   return countOf(i32, base) < MEMBERS_MAX && !isAlone(memberBytes) && !holdsLong(i32, base) &&
     heapWords(i32, base) - deadWords(i32, base) + heapWordsFor(memberBytes) <= HEAP_WORDS_MAX;
 }
 
-/** Whether it has room for that now, as it is. */
+/** Returns whether the segment has space for another member without being repacked. */
 export function hasRoom(
   i32: Int32Array,
   base: number,
@@ -157,7 +162,7 @@ export function hasRoom(
     HEAD_WORDS + (count + 1) * (own + 1) + heap + words <= capacity;
 }
 
-// ---- reading ----------------------------------------------------------------------------------------
+// ---- reading ------------------------------------------------------------------------------------
 
 export function scoreAt(i32: Int32Array, base: number, index: number): number {
   const width = widthOf(i32, base), word = base + HEAD_WORDS + index * (width + 1);
@@ -168,9 +173,9 @@ export function scoreAt(i32: Int32Array, base: number, index: number): number {
   return float[0];
 }
 
-/** What `readMember()` fills. */
+/** A member's location, as filled in by `readMember()`. */
 export class MemberPlace {
-  /** First word and length. If `isOutsideName(bytes)`, `word` is the stub. */
+  /** Its first word and its length. If `isOutsideName(bytes)`, `word` is the stub. */
   word = 0;
   bytes = 0;
 }
@@ -197,13 +202,13 @@ export function readMember(
 
 function entryWord(base: number, capacity: number, width: number, slot: number): number {
   const place = slot & PLACE_MASK;
-  // Torn places may be beyond the segment's beginning.
+  // A torn offset may point before the start of the segment.
   if (place !== 0) return base + (place < capacity ? capacity - place : 0);
   const isLong = ((slot >>> LENGTH_SHIFT) & LENGTH_MASK) === LONG;
   return isLong ? base + HEAD_WORDS + width + 1 : base;
 }
 
-/** Below 0: the member at `index` is before this one, 0: it is the same, above 0: after it. */
+/** Compares the member at `index` with `member`. Negative if the stored one sorts first. */
 export function compareMember(
   i32: Int32Array,
   base: number,
@@ -227,12 +232,15 @@ export function compareMember(
   return bytes - member.bytes;
 }
 
-/** The bytes of a word as a number that has their order. */
+/** Converts a word to big-endian, so that numeric order is byte order. */
 function inOrder(word: number): number {
   return ((word << 24) | ((word & 0xff00) << 8) | ((word >>> 8) & 0xff00) | (word >>> 24)) >>> 0;
 }
 
-/** Number of the members before this one with this score; −1 as `member`: before all with the score, +1: behind them. */
+/**
+ * Returns how many members sort before (`score`, `member`). A `member` of −1 sorts before all
+ * members with that score, and +1 after them.
+ */
 export function placeOf(
   i32: Int32Array,
   base: number,
@@ -255,7 +263,7 @@ export function placeOf(
   return low;
 }
 
-/** The same by members alone, whatever their scores are. */
+/** Returns how many members sort before `member`, or equal it if `isWithin`, ignoring scores. */
 export function placeByName(
   i32: Int32Array,
   base: number,
@@ -273,7 +281,7 @@ export function placeByName(
   return low;
 }
 
-/** Number of a member, whatever its score; −1 if it is not there. */
+/** Returns the index of a member by linear search, or −1. */
 export function indexOf(
   i32: Int32Array,
   base: number,
@@ -302,7 +310,7 @@ export function indexOf(
   return -1;
 }
 
-// ---- changing ---------------------------------------------------------------------------------------
+// ---- writing ------------------------------------------------------------------------------------
 
 function writeScore(i32: Int32Array, word: number, width: number, slot: number, score: number) {
   if (width === INT16_WIDTH) {
@@ -318,13 +326,13 @@ function writeScore(i32: Int32Array, word: number, width: number, slot: number, 
   }
 }
 
-/** Moves words to another place of the same array, where they may overlap; most of all they are few. */
+/** Moves a range of words, which may overlap its target. A loop, because it is usually short. */
 function moveWords(i32: Int32Array, to: number, from: number, end: number): void {
   if (to > from) { for (let i = end - 1; i >= from; i--) i32[i + to - from] = i32[i]; }
   else for (let i = from; i < end; i++) i32[i + to - from] = i32[i];
 }
 
-/** Puts a member at `index`; it has room, see `hasRoom()`. */
+/** Inserts a member at `index`. `hasRoom()` must be true. */
 export function insertAt(
   i32: Int32Array,
   base: number,
@@ -349,7 +357,7 @@ function writeMember(i32: Int32Array, word: number, member: Member): void {
   for (let i = 0; i < bytes; i += 4) i32[word++] = words[i >>> 2];
 }
 
-/** Makes a segment of one member, however long; the part has `wordsForOne()`. */
+/** Initializes a segment with one member of any length. It needs `wordsForOne()` words. */
 export function writeOne(
   i32: Int32Array,
   base: number,
@@ -365,7 +373,7 @@ export function writeOne(
   writeMember(i32, base + HEAD_WORDS + width + 1, member);
 }
 
-/** Words that a segment of the members `[from, end)` alone takes. */
+/** Returns the size of a segment with only the members `[from, end)`. */
 export function rangeWords(
   i32: Int32Array,
   base: number,
@@ -412,8 +420,8 @@ export function removeRange(
 }
 
 /**
- * Gives the member at `from` another score, with which it is at `to` once it is gone from its old place. The segment's width
- * holds the score.
+ * Changes the score of the member at index `from`, and moves it to index `to`. The score must fit
+ * the segment's width.
  */
 export function moveMember(
   i32: Int32Array,
@@ -435,8 +443,8 @@ export function moveMember(
 const scratch = new Int32Array(SEGMENT_WORDS_MAX);
 
 /**
- * Makes a segment at `to` of the members `[from, end)` of another, which may be in the same place, with scores of the least
- * width that holds them all and is at least `widthMin`. There has to be room.
+ * Packs the members `[from, end)` into a segment at `to`, which must be large enough and may be the
+ * same one. Scores get the narrowest width that holds them all, but at least `widthMin`.
  */
 export function copyMembers(
   i32: Int32Array,
@@ -473,8 +481,8 @@ export function copyMembers(
 }
 
 /**
- * Copies a segment as it is, holes included, to one with room for that; false, and nothing is done, if it has none. Ten times
- * as fast as `copyMembers()`.
+ * Copies a segment verbatim, with its dead words. This is ten times as fast as `copyMembers()`.
+ * Returns false and does nothing if it does not fit, or if its member needs a segment of its own.
  */
 export function copyWords(
   i32: Int32Array,

@@ -1,6 +1,8 @@
-// A sorted set as its thread changes it; see `sorted_set_reader.ts`. It tells neither log nor watches.
+// Writes to a sorted set. The caller logs them and notifies listeners. See also
+// `sorted_set_reader.ts`.
 //
-// Changes need the lock for changes, and are done as a whole or, for want of memory, not at all.
+// Every change requires the write lock, and either completes or, if memory runs out, changes
+// nothing.
 import { slotOfRef } from "../buckets/bucket_index.ts";
 import * as entries from "../entries.ts";
 import type { KeyRange } from "../entries.ts";
@@ -16,14 +18,14 @@ import { JOINED_MEMBERS_MAX, SMALL_WORDS_MAX, SortedSetLayout } from "./sorted_s
 import * as P from "./sorted_set_parts.ts";
 
 export class SortedSet extends SortedSetLayout {
-  /** Takes the way to a second place of the same tree. */
+  /** A second cursor in the member tree, for moving a member. */
   #otherTree = new OrderedTree(0);
 
-  // ---- making ---------------------------------------------------------------------------------------
+  // ---- creating ---------------------------------------------------------------------------------
 
   /**
-   * Makes a sorted set without members for a key, with room for so many, of so many words, and opens it for changes. Nothing
-   * refers to it before `link()`. False if there is no memory.
+   * Creates an empty sorted set with capacity for `members` members, of `words` in all, and opens
+   * it for writing. It is invisible until `link()`. Returns false if out of memory.
    */
   prepare(
     shard: Shard,
@@ -41,40 +43,40 @@ export class SortedSet extends SortedSetLayout {
     return true;
   }
 
-  /** `prepare()` for a copy of the sorted set that `ref` is in another shard or the same. */
+  /** Like `prepare()`, but copies the set `ref` of shard `from`, which may be the same shard. */
   prepareCopy(from: Shard, ref: number, shard: Shard, key: KeyRange, expiresAtMs: number): boolean {
     const made = prepareCopy(from, ref, shard, key, expiresAtMs);
     if (made !== 0) this.openForChange(shard, made, 0, key.hash);
     return made !== 0;
   }
 
-  /** Gives the key the sorted set that was prepared, in the place of whatever it had. */
+  /** Stores the prepared sorted set under the key, replacing any old value. */
   link(key: KeyRange, stamp: number): void {
     const { shard, ref } = this;
     entries.linkPrepared(shard, key, ref, null, stamp);
     this.slot = slotOfRef(shard, key.hash >>> shard.addressShift, ref);
   }
 
-  /** Frees the sorted set that was prepared. */
+  /** Frees a prepared sorted set that was not linked. */
   discard(): void {
     entries.discardPrepared(this.shard, this.ref);
   }
 
-  // ---- changing -------------------------------------------------------------------------------------
+  // ---- writing ----------------------------------------------------------------------------------
 
-  /** Words that a member takes beside others whose scores are as wide. */
+  /** Returns the words that a member takes in a segment of this score width. */
   wordsFor(memberBytes: number, width: number): number {
     return S.wordsForOne(memberBytes, width) - S.HEAD_WORDS;
   }
 
-  /** How wide a score is: the widest one of a segment is that of all. */
+  /** Returns the width that a score needs. All scores in a segment have the widest one's width. */
   widthFor(score: number): number {
     return S.widthFor(score);
   }
 
-  /** Adds the member that `find()` did not find; false if there is no memory. */
+  /** Adds the member that the last `find()` missed. Returns false if out of memory. */
   add(score: number): boolean {
-    // −0 is 0, which needs no float64.
+    // Turn −0 into 0, which needs no float64.
     score += 0;
     const member = this.member, { bytes } = member, width = S.widthFor(score);
     if (!this.isLarge) {
@@ -94,8 +96,8 @@ export class SortedSet extends SortedSetLayout {
   }
 
   /**
-   * Adds these members, which are many, to the sorted set that was prepared, which has none. False if there is no memory: it is to
-   * be discarded then.
+   * Bulk-loads an empty, prepared sorted set. Returns false if out of memory, and the caller must
+   * then discard the set.
    */
   fill(members: S.OrderedMembers): boolean {
     if (!this.isLarge && !this.becomeLarge()) return false;
@@ -113,17 +115,18 @@ export class SortedSet extends SortedSetLayout {
     this.score = score;
   }
 
-  /** Puts the member where its score says; false if there is no memory. */
+  /** Inserts the member into the member tree. Returns false if out of memory. */
   #addToTree(score: number, width: number): boolean {
     return this.seekScore(score) ? this.#addHere(score, width) : this.addLeaf(score, true);
   }
 
-  /** The same once that place was sought. */
+  /** Inserts the member at the position that `seekScore()` found. */
   #addHere(score: number, width: number): boolean {
     const tree = this.tree, { i32 } = this.shard, { bytes } = this.member;
     if (!S.canTake(i32, this.base, bytes)) {
       const count = S.countOf(i32, this.base), index = this.index;
-      // One more at either end begins a leaf: so those that come in order are filled.
+      // At either end, start a new leaf instead of splitting, so that sorted input fills its
+      // leaves.
       if (index === count || index === 0) return this.addLeaf(score, index !== 0);
       const cut = S.isAlone(bytes) ? index : count >>> 1;
       return this.split(cut) && this.#addToTree(score, width);
@@ -135,7 +138,10 @@ export class SortedSet extends SortedSetLayout {
     return true;
   }
 
-  /** Gives the member that `find()` found another score; false if there is no memory. It is at no member then. */
+  /**
+   * Changes the score of the member that `find()` found, which invalidates the cursor. Returns
+   * false if out of memory.
+   */
   setScore(score: number): boolean {
     score += 0;
     const before = this.score, { i32 } = this.shard, width = S.widthFor(score);
@@ -166,7 +172,7 @@ export class SortedSet extends SortedSetLayout {
       this.tree.changeKey(S.scoreAt(i32, this.base, 0));
       return true;
     }
-    // Nothing but this leaf changes then, so the way to the old place is as it was.
+    // If only the target leaf changes, the path to the old position stays valid.
     const isSimple = this.tree.leaf !== leaf &&
       S.canTake(i32, this.base, this.member.bytes) &&
       S.hasRoom(i32, this.base, this.capacity, this.member.bytes, width);
@@ -186,7 +192,9 @@ export class SortedSet extends SortedSetLayout {
     return true;
   }
 
-  /** The member at `from` of this segment goes to the place that was found for its new score. */
+  /**
+   * Moves the member at index `from` to the position found for its new score in the same segment.
+   */
   #moveWithin(from: number, score: number): void {
     const to = this.index > from ? this.index - 1 : this.index;
     S.moveMember(this.shard.i32, this.base, from, to, score);
@@ -194,7 +202,7 @@ export class SortedSet extends SortedSetLayout {
     this.score = score;
   }
 
-  /** Removes the member that `find()` found. The last one leaves a sorted set without members. */
+  /** Removes the member that `find()` found. The caller deletes an emptied set. */
   remove(): void {
     if (this.isLarge) {
       this.table.remove(this.memberHash(), this.score);
@@ -204,7 +212,7 @@ export class SortedSet extends SortedSetLayout {
     this.shrink();
   }
 
-  /** Removes the members from place `from` on, so many of them, which are there. */
+  /** Removes `count` existing members, starting at rank `from`. */
   removeRange(from: number, count: number): void {
     const { i32 } = this.shard;
     while (count > 0) {
@@ -221,7 +229,7 @@ export class SortedSet extends SortedSetLayout {
     this.shrink();
   }
 
-  /** Removes members of the leaf from the table of scores, and frees what they store outside. */
+  /** Removes the leaf's members `[from, end)` from the score table, and frees an outside member. */
   #forget(from: number, end: number): void {
     const { i32 } = this.shard, { place } = this;
     for (let index = from; index < end; index++) {
@@ -232,7 +240,10 @@ export class SortedSet extends SortedSetLayout {
     this.#dropOutside();
   }
 
-  /** Frees the bytes of the current leaf's member if they are stored outside. The leaf is removed next. */
+  /**
+   * Frees the bytes of the current leaf's member if they are stored outside. The leaf is removed
+   * next.
+   */
   #dropOutside(): void {
     const { shard } = this, stub = S.stubOf(shard.i32, this.base);
     if (stub !== 0) shard.i32[this.top + P.OUTSIDE_UNITS] -= freeName(shard, stub);

@@ -1,4 +1,4 @@
-// Copies a whole sorted set under another key, perhaps into another shard; both shards' locks for changes are held.
+// Copying a sorted set to another key, possibly in another shard. Requires both write locks.
 import { copyPieces } from "../../bytes/piecewise_bytes.ts";
 import { discardPrepared, type KeyRange, prepareRecord } from "../entries.ts";
 import * as L from "../layout.ts";
@@ -11,7 +11,7 @@ import type { Shard } from "../shard.ts";
 import * as S from "./segment.ts";
 import * as P from "./sorted_set_parts.ts";
 
-/** Makes a copy of a sorted set for another key, to which nothing refers; gives its record, 0 if there is no memory. */
+/** Creates an unlinked copy. Returns its record, or 0 if out of memory. */
 export function prepareCopy(
   shard: Shard,
   ref: number,

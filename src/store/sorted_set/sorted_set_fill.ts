@@ -1,7 +1,7 @@
-// Fills a large sorted set without members with many at once, which come in their order.
+// Bulk loading of an empty large sorted set from members that are already sorted.
 //
-// Its leaves are made one after the other, each as long as it has to be: adding one member after the other would look for each
-// place, and move a leaf each time that it grows. The shard's lock for changes is held.
+// Leaves are built in order, each at its final size. Adding members one by one would search for
+// each position, and reallocate a leaf each time it grows. The caller holds the write lock.
 import { partBase, partWords } from "../memory/part.ts";
 import type { OrderedTree } from "../ordered/tree.ts";
 import type { Shard } from "../shard.ts";
@@ -9,18 +9,18 @@ import { Member } from "./member.ts";
 import type { ScoreTable } from "./score_table.ts";
 import * as S from "./segment.ts";
 
-/** So many, or so many words of them, leave room for the next few in a leaf. */
+/** The fill limits of a leaf, in members and heap words. They leave space for a few more. */
 const LEAF_MEMBERS = 112;
 const LEAF_HEAP_WORDS_MAX = 1_800;
-/** A member's number, of 27 bits, and above it as much of its hash as a float64 holds. */
+/** A sort key is a float64 with a member's index in the low 27 bits and its hash's top 26 above. */
 const NUMBERS = 2 ** 27;
 const HASH_SHIFT = 6;
 
 const member = new Member();
 
 /**
- * Appends the members to the tree; `addAlone()` appends one that needs its own leaf. If memory runs out, it returns false and
- * leaves a valid tree for the caller to drop.
+ * Appends the members to the tree; `addAlone()` appends one that needs its own leaf. If memory runs
+ * out, it returns false and leaves a valid tree for the caller to drop.
  */
 export function fillTree(
   tree: OrderedTree,
@@ -37,7 +37,7 @@ export function fillTree(
   return true;
 }
 
-/** The leaf that begins with member `from` ends before this one. */
+/** Returns the end index, exclusive, of the leaf that starts with member `from`. */
 function endOfLeaf(members: S.OrderedMembers, from: number): number {
   const last = Math.min(members.count, from + LEAF_MEMBERS);
   let end = from;
@@ -80,7 +80,7 @@ function addLeaf(
   return false;
 }
 
-/** Puts their scores into the table, which is empty; k0 and k1 are the key of the store's hash. False: as `fillTree()`. */
+/** Fills the empty score table. `k0` and `k1` key the hash function. Fails as `fillTree()` does. */
 export function fillTable(
   table: ScoreTable,
   members: S.OrderedMembers,
@@ -98,7 +98,8 @@ export function fillTable(
   const numbers = new Int32Array(count);
   for (let i = 0; i < count; i++) {
     const number = order[i] % NUMBERS, hash = hashes[number] >>> 0;
-    // Hashes whose lowest bits alone differ are few, and beside each other.
+    // The sort ignored the low hash bits. Such ties are rare and adjacent, so insertion sort fixes
+    // them.
     let at = i;
     for (; at > 0 && hashes[numbers[at - 1]] >>> 0 > hash; at--) numbers[at] = numbers[at - 1];
     numbers[at] = number;

@@ -1,7 +1,7 @@
-// Where a member of a sorted set finds room: in its segment, in a longer one, in halves of it or in a new leaf.
+// Segment management for sorted sets: making space for a member by repacking, growing or splitting
+// its segment, or by adding a leaf.
 //
-// Changes need the lock for changes, and are done as a whole or, for want of memory, not at all. It does not know which member
-// gets which score.
+// Every change requires the write lock. If memory runs out, the set keeps the same members.
 import * as entries from "../entries.ts";
 import { hashKeyWords } from "../key_hash.ts";
 import * as L from "../layout.ts";
@@ -15,19 +15,22 @@ import * as S from "./segment.ts";
 import * as P from "./sorted_set_parts.ts";
 import { SortedSetReader } from "./sorted_set_reader.ts";
 
-/** A small set becomes a large one beyond this, or with more than `MEMBERS_MAX` members. */
+/** Above this size, or `MEMBERS_MAX` members, a small set becomes a large one. */
 export const SMALL_WORDS_MAX = 2048;
-/** Below this a large one becomes small again. */
+/** Below both of these, a large set is converted back to a small one. */
 const SMALL_AGAIN_MEMBERS = 48;
 const SMALL_AGAIN_WORDS = 768;
-/** A segment has room for an eighth more than it holds; it is made shorter where a third of it or more is not used. */
+/** A segment is allocated with an eighth of extra space, and shrinks when a third is unused. */
 const SLACK_SHIFT = 3;
 const SHRINK_PART = 2 / 3;
 const SHRINK_WORDS_MIN = 32;
-/** Two neighbours that come to less are put together. */
+/** Adjacent leaves merge if they are within these limits together. */
 export const JOINED_MEMBERS_MAX = 80;
 const JOINED_WORDS_MAX = 1200;
-/** Pages for this many times what is stored, and some for parts of other sizes while they grow. */
+/**
+ * `makeRoom()` reserves this many times the data's size, and if available some extra pages, because
+ * growing parts pass through many size classes.
+ */
 const ROOM_FACTOR = 3;
 const ROOM_PAGES_BESIDE = 16;
 
@@ -35,9 +38,9 @@ const moved = new Member();
 
 export class SortedSetLayout extends SortedSetReader {
   /**
-   * Makes sure of memory for so many more members, whose words are `words` at scores of that width, so that adding them does not
-   * stop midway; false: there is none. `endRoom()` gives back what was not needed. `namePages`: what the members
-   * that are stored outside take.
+   * Reserves memory so that adding `members` members cannot fail midway. They take `words` at this
+   * score width, and their outside names take `namePages`. Returns false if out of memory.
+   * `endRoom()` releases what was not used.
    */
   makeRoom(words: number, members: number, width: number, namePages = 0): boolean {
     const { shard } = this, { i32 } = shard;
@@ -55,7 +58,10 @@ export class SortedSetLayout extends SortedSetReader {
     endGrant(this.shard);
   }
 
-  /** Makes sure that a small set takes one more member; false: it has to become a large one, or there is no memory. */
+  /**
+   * Makes space for a member in a small set. Returns false if it must become large, or if out of
+   * memory.
+   */
   protected makeSmallRoom(memberBytes: number, width: number): boolean {
     const { i32 } = this.shard, base = this.base;
     if (S.hasRoom(i32, base, this.capacity, memberBytes, width)) {
@@ -67,7 +73,7 @@ export class SortedSetLayout extends SortedSetReader {
     return wanted <= SMALL_WORDS_MAX && this.resize(wanted, wide);
   }
 
-  /** Gives a small set a record with so many words, or closes its holes if that is enough. */
+  /** Resizes a small set's record to `words`, or compacts it in place if that is enough. */
   protected resize(words: number, width: number): boolean {
     const { shard, ref } = this, { i32 } = shard, base = this.base, capacity = this.capacity;
     const count = S.countOf(i32, base);
@@ -89,7 +95,7 @@ export class SortedSetLayout extends SortedSetReader {
     this.openRecord();
   }
 
-  /** Adds a leaf with the member alone, behind the one that it is at or before it. */
+  /** Inserts a leaf with only the current member, after or before the current leaf. */
   protected addLeaf(score: number, isBehind: boolean): boolean {
     const { shard, member } = this;
     if (!isOutsideName(member.bytes)) return this.#addLeaf(score, isBehind);
@@ -124,7 +130,7 @@ export class SortedSetLayout extends SortedSetReader {
     return true;
   }
 
-  /** Gives the members of the leaf from `cut` on to a new one. */
+  /** Moves the leaf's members from `cut` on to a new leaf. */
   protected split(cut: number): boolean {
     const { shard } = this, { i32 } = shard, tree = this.tree;
     const base = this.base, capacity = this.capacity, count = S.countOf(i32, base);
@@ -147,7 +153,7 @@ export class SortedSetLayout extends SortedSetReader {
     return true;
   }
 
-  /** Makes sure that the leaf takes one more member, as long as one may be. */
+  /** Makes space in the leaf for another member. `canTake()` must be true. */
   protected makeLeafRoom(memberBytes: number, width: number): boolean {
     const { i32 } = this.shard, base = this.base;
     if (S.hasRoom(i32, base, this.capacity, memberBytes, width)) return true;
@@ -156,7 +162,10 @@ export class SortedSetLayout extends SortedSetReader {
     return this.#remakeLeaf(wanted, wanted + (wanted >>> SLACK_SHIFT), wide);
   }
 
-  /** Gives the leaf a part of about `wanted` words, at least `least`, or closes its holes if that is enough. */
+  /**
+   * Moves the leaf to a part of about `wanted` words, and at least `least`, or compacts it in place
+   * if that is enough.
+   */
   #remakeLeaf(least: number, wanted: number, width: number): boolean {
     const { shard } = this, { i32 } = shard, base = this.base, capacity = this.capacity;
     const count = S.countOf(i32, base);
@@ -173,14 +182,14 @@ export class SortedSetLayout extends SortedSetReader {
     return true;
   }
 
-  /** After removals: a leaf that is much too long is made shorter, if there is memory for that. */
+  /** Shrinks a leaf that removals have left too large, if memory is available. */
   protected shrinkLeaf(): void {
     const used = S.usedWords(this.shard.i32, this.base);
     if (this.capacity <= SHRINK_WORDS_MIN || used >= this.capacity * SHRINK_PART) return;
     this.#remakeLeaf(used, used + (used >>> SLACK_SHIFT), 0);
   }
 
-  /** Puts the leaf together with a neighbour if both are short. */
+  /** Merges the leaf with a neighbour if both are sparse. */
   protected join(): void {
     const { shard } = this, { i32 } = shard, tree = this.tree;
     if (tree.neighbour === 0 && !tree.toNeighbourBefore()) return;
@@ -201,7 +210,7 @@ export class SortedSetLayout extends SortedSetReader {
     tree.joinNeighbour();
   }
 
-  /** After removals: gives memory back that is no longer needed, if that can be done. */
+  /** Shrinks the set after removals, if possible. */
   protected shrink(): void {
     const { i32 } = this.shard;
     if (this.isLarge) {
@@ -245,7 +254,7 @@ export class SortedSetLayout extends SortedSetReader {
     return isMade;
   }
 
-  /** Puts all members into the record again, if they are short enough. */
+  /** Converts a large set back to a small one, if its members are short enough. */
   #becomeSmall(): void {
     const { shard, ref } = this, { i32 } = shard, tree = this.tree;
     let words = S.HEAD_WORDS, width = 0;

@@ -1,8 +1,9 @@
-// The memory of a sorted set outside its record: the leaves and nodes of its two trees, and its outside members.
+// The memory of a sorted set outside its record: the leaves and nodes of its two trees, and its
+// outside members.
 //
-// The record of a large set holds the header of the member tree, that of the score table, and the 8-byte units that outside
-// members take. An outside member's first part is numbered by the leaf that refers to it. The caller holds the write lock
-// unless stated otherwise.
+// The record of a large set holds the header of the member tree, that of the score table, and the
+// 8-byte units that outside members take. An outside member's first part is numbered by the leaf
+// that refers to it. The caller holds the write lock unless stated otherwise.
 import { TYPE_PART, TYPE_SORTED_SET } from "../layout.ts";
 import { isOfValue } from "../memory/long_value.ts";
 import { freeName, referenceOf, setReference } from "../memory/outside_name.ts";
@@ -14,13 +15,13 @@ import { hasParts, typeOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { countOf, stubOf } from "./segment.ts";
 
-/** Where the trees' heads are in the record of a large set. */
+/** Word offsets in a large set's record. */
 export const MEMBERS = 0;
 export const SCORES = T.TREE_WORDS;
 export const OUTSIDE_UNITS = 2 * T.TREE_WORDS;
 export const LARGE_WORDS = OUTSIDE_UNITS + 1;
 
-/** First word of a record's value. */
+/** Returns the word index of a record's value. */
 export function topOf(shard: Shard, ref: number): number {
   return valueStartOf(shard, ref) >>> 2;
 }
@@ -31,7 +32,7 @@ export function clearLarge(shard: Shard, ref: number): void {
   shard.i32[topOf(shard, ref) + OUTSIDE_UNITS] = 0;
 }
 
-/** Whether it has no member; without lock too. */
+/** Returns whether the set has no members. Safe without a lock. */
 export function isEmpty(shard: Shard, ref: number): boolean {
   const top = topOf(shard, ref);
   return hasParts(shard, ref)
@@ -39,7 +40,7 @@ export function isEmpty(shard: Shard, ref: number): boolean {
     : countOf(shard.i32, top) === 0;
 }
 
-/** Frees all that it has outside its record, or leaves it to be freed later. */
+/** Frees everything outside the record, or queues it for lazy freeing. */
 export function dropParts(shard: Shard, ref: number): void {
   if (!hasParts(shard, ref)) return;
   const top = topOf(shard, ref), outsideUnits = shard.i32[top + OUTSIDE_UNITS];
@@ -47,7 +48,7 @@ export function dropParts(shard: Shard, ref: number): void {
   leaveTree(shard, TYPE_SORTED_SET, top + SCORES, 0);
 }
 
-/** The stub in a part of either tree, 0 if it has none. */
+/** Returns the stub in a part of either tree, or 0 if it has none. */
 function stubIn(shard: Shard, part: number): number {
   const isMemberLeaf = T.treeNumber(shard, part) === 0 && !T.isNode(shard, part);
   return isMemberLeaf ? stubOf(shard.i32, partBase(shard, part)) : 0;
@@ -59,7 +60,7 @@ function dropLeaf(shard: Shard, leaf: number): number {
   return stub === 0 ? 0 : freeName(shard, stub);
 }
 
-/** The first part of a leaf's outside member; 0 if there is none, or if it is a block. */
+/** Returns the first part of a leaf's outside member, or 0 if there is none or it is a block. */
 function chainOf(shard: Shard, leaf: number): number {
   const { i32 } = shard, stub = stubIn(shard, leaf);
   return stub === 0 || isBlockLength(i32[stub]) ? 0 : referenceOf(i32, stub);
@@ -71,12 +72,12 @@ export function adoptOutside(shard: Shard, leaf: number): void {
   if (first !== 0) setPartNumber(shard, first, leaf);
 }
 
-/** Frees some of what is below a node that was left. */
+/** Frees about `partsMax` descendants of a node that is queued for lazy freeing. */
 export function dropBelow(shard: Shard, node: number, partsMax: number): number {
   return dropBelowNode(shard, TYPE_SORTED_SET, node, partsMax, dropLeaf);
 }
 
-/** Bytes that it takes there; without lock too. */
+/** Returns the set's memory outside its record. Safe without a lock. */
 export function partBytes(shard: Shard, ref: number): number {
   if (!hasParts(shard, ref)) return 0;
   const top = topOf(shard, ref);
@@ -84,7 +85,7 @@ export function partBytes(shard: Shard, ref: number): number {
     shard.i32[top + OUTSIDE_UNITS] * 8;
 }
 
-/** Head of the tree that a part belongs to, whose words are read at `at`. */
+/** Returns the header of the tree that the part at `at` belongs to. */
 function headFor(shard: Shard, ref: number, at: number): number {
   return topOf(shard, ref) + (T.treeNumber(shard, at) === 0 ? MEMBERS : SCORES);
 }
@@ -92,7 +93,8 @@ function headFor(shard: Shard, ref: number, at: number): number {
 export function ownsPart(shard: Shard, ref: number, part: number, at: number): boolean {
   if (!hasParts(shard, ref)) return false;
   if (!isOfValue(shard, at)) return T.ownsPart(shard, headFor(shard, ref, at), part, at);
-  // The part may belong to another key with the same hash, whose type numbers its parts differently.
+  // The part may belong to another key with the same hash, whose type numbers its parts
+  // differently.
   const leaf = partNumber(shard, at);
   return leaf === (leaf & shard.unitMask) && typeOf(shard, leaf) === TYPE_PART &&
     ownerHashOf(shard, leaf) === ownerHashOf(shard, at) &&

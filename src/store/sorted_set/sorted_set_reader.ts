@@ -1,9 +1,9 @@
-// A sorted set as its thread reads it: a member is found by its bytes, by score or by rank; it changes nothing.
+// A cursor over a sorted set's members, which can be positioned by member, score or rank.
 //
-// A small one is one segment in its record. A large one has its members in a tree of such segments, and beside it a table that
-// leads from a member to its score. One object for all sorted sets of a thread, one after the other.
-// Reading needs no lock, but for long walks: what is torn is cut to what lies in the view, and the caller confirms the shard's
-// sequence.
+// A small set is one segment in its record. A large one has a tree of segments, and a score table
+// that maps each member to its score. A thread reuses one object for all sorted sets. Only long
+// iterations need the lock. Otherwise torn words are clamped to the view, and the caller validates
+// the seqlock.
 import * as L from "../layout.ts";
 import { storedNameHash } from "../memory/outside_name.ts";
 import { partBase, partWords } from "../memory/part.ts";
@@ -15,38 +15,37 @@ import { ScoreTable } from "./score_table.ts";
 import * as S from "./segment.ts";
 import * as P from "./sorted_set_parts.ts";
 
-/** A step of a scan has at least one in so many of the members that have one score. */
+/** A scan step must search all members with the same score, so it returns at least 1/64 of them. */
 const TIES_SHIFT = 6;
 
 export class SortedSetReader implements Ties {
   shard!: Shard;
-  /** The record. */
+  /** The set's record. */
   ref = 0;
-  /** The entry of the index that refers to it, 0 while none does. */
+  /** The index slot that refers to the record, or 0 if the record is not linked. */
   slot = 0;
-  /** The member that `find()`, `seekRank()`, `next()` or `previous()` came to: its bytes are at `place`. */
+  /** The current member's location and score. */
   readonly place = new S.MemberPlace();
   score = 0;
 
-  /** Whether its members are in a tree. */
+  /** Whether the members are in a tree. */
   isLarge = false;
   protected tree = new OrderedTree(0);
   protected readonly table = new ScoreTable();
-  /** First word of the record's value. */
+  /** The word index of the record's value. */
   protected top = 0;
   protected ownerHash = 0;
-  /** The segment that it is at, its length, and the member's number there. */
+  /** The current segment, its size in words, and the current member's index in it. */
   protected base = 0;
   protected capacity = 0;
   protected index = 0;
-  /** The member that is looked for. */
+  /** The member being looked up or inserted. */
   protected readonly member = new Member();
   #soughtScore = 0;
 
-  /** The two words of the key of the store's hash, for members. */
+  /** `k0` and `k1` are the key of the store's hash function, which also hashes members. */
   constructor(protected readonly k0: number, protected readonly k1: number) {}
 
-  /** Opens the sorted set of a record. */
   open(shard: Shard, ref: number): void {
     this.shard = this.member.shard = shard;
     this.ref = ref;
@@ -66,26 +65,26 @@ export class SortedSetReader implements Ties {
     }
   }
 
-  /** Opens it for changes: `slot` refers to it, and its key has that hash. */
+  /** Opens a set for writing. `slot` is its index slot, and `ownerHash` its key's hash. */
   openForChange(shard: Shard, ref: number, slot: number, ownerHash: number): void {
     this.slot = slot;
     this.ownerHash = ownerHash;
     this.open(shard, ref);
   }
 
-  /** Members. */
+  /** The number of members. */
   get count(): number {
     return this.isLarge ? this.tree.count : S.countOf(this.shard.i32, this.top);
   }
 
-  /** Bytes that the members and scores of all take at most, with `overhead` more for each. */
+  /** Returns an upper bound of the size of all members and scores, plus `overhead` for each. */
   bytesBound(overhead: number): number {
     const { shard } = this,
       bytes = this.isLarge ? P.partBytes(shard, this.ref) : this.capacity * 4;
     return bytes + this.count * overhead;
   }
 
-  /** Finds a member; false if it is not there. */
+  /** Moves to a member. Returns false if it is missing. */
   find(view: DataView, start: number, end: number): boolean {
     this.member.set(view, start, end);
     return this.findMember();
@@ -114,7 +113,7 @@ export class SortedSetReader implements Ties {
     return this.member.keyedHash(this.k0, this.k1);
   }
 
-  /** Goes to where the member with that score is, or would be; false: a large set without members. */
+  /** Moves to where `member` belongs with this score. Returns false if the tree is empty. */
   protected seekScore(score: number): boolean {
     const { shard } = this;
     if (this.isLarge) {
@@ -138,10 +137,10 @@ export class SortedSetReader implements Ties {
     this.capacity = partWords(shard, leaf);
   }
 
-  /** Whether the members alone decide, and no scores. */
+  /** Whether `isReached()` ignores scores and compares only members. */
   #isByName = false;
 
-  /** Whether a leaf begins at or before the member that is looked for, with its score. */
+  /** Returns whether a leaf starts at or before the score and member being sought. */
   isReached(leaf: number): boolean {
     const { shard } = this, { i32 } = shard, base = partBase(shard, leaf);
     if (!this.#isByName) {
@@ -151,12 +150,12 @@ export class SortedSetReader implements Ties {
     return S.compareMember(i32, base, partWords(shard, leaf), 0, this.member) <= 0;
   }
 
-  /** Place of the member that was found, from 0 on. */
+  /** The current member's rank, starting at 0. */
   get rank(): number {
     return this.isLarge ? this.tree.before + this.index : this.index;
   }
 
-  /** How many members have a score below this one, or at most it. */
+  /** Returns how many members have a score below `score`, or equal to it if `isWithin`. */
   countTo(score: number, isWithin: boolean): number {
     const { i32 } = this.shard;
     if (this.isLarge) {
@@ -167,7 +166,10 @@ export class SortedSetReader implements Ties {
     return this.rank;
   }
 
-  /** How many members are before this one in the order of bytes, or at most it, if all have the same score. */
+  /**
+   * Returns how many members sort before this one in byte order, or equal it if `isWithin`. All
+   * members must have the same score.
+   */
   countToMember(view: DataView, start: number, end: number, isWithin: boolean): number {
     this.member.set(view, start, end);
     if (this.isLarge) {
@@ -182,20 +184,23 @@ export class SortedSetReader implements Ties {
     return this.rank;
   }
 
-  /** Goes to the member at a place, which has to be below `count`. */
+  /** Moves to the member at `rank`, which must be below `count`. */
   seekRank(rank: number): void {
     this.index = rank;
     if (this.isLarge) {
       this.index = this.tree.seekIndex(rank);
       this.enterLeaf();
     }
-    // Without lock, what says how many there are may be torn.
+    // Without a lock, the tree's counts may disagree with the leaf.
     const count = S.countOf(this.shard.i32, this.base);
     if (this.index >= count) this.index = Math.max(0, count - 1);
     this.#read();
   }
 
-  /** Goes to the first member behind this one with this score, which need not be there; false: there is none. */
+  /**
+   * Moves to the first member after this score and member, which need not exist. Returns false if
+   * there is none.
+   */
   seekBehind(view: DataView, start: number, end: number, score: number): boolean {
     this.member.set(view, start, end);
     if (!this.seekScore(score)) return false;
@@ -203,7 +208,7 @@ export class SortedSetReader implements Ties {
     return this.next();
   }
 
-  /** Goes on to the next member; false: there is none. */
+  /** Moves to the next member. Returns false at the end. */
   next(): boolean {
     const { i32 } = this.shard;
     if (this.index + 1 < S.countOf(i32, this.base)) this.index++;
@@ -216,7 +221,7 @@ export class SortedSetReader implements Ties {
     return true;
   }
 
-  /** Goes back to the member before; false: there is none. */
+  /** Moves to the previous member. Returns false at the start. */
   previous(): boolean {
     if (this.index > 0) this.index--;
     else {
@@ -235,9 +240,10 @@ export class SortedSetReader implements Ties {
   }
 
   /**
-   * A step of a scan: calls `visit()` with the sorted set at each of at least `countMin` members, if there are so many, from
-   * `cursor` on. Gives the next cursor, 0 at the end. What is there from start to end is met at least once, whatever its score
-   * comes to meanwhile; a small set is met as a whole. A large one under the lock only.
+   * Does one step of ZSCAN: calls `visit()` at about `countMin` members from `cursor` on. Returns
+   * the next cursor, or 0 at the end. A member that exists throughout the scan is visited at least
+   * once, even if its score changes. A small set is visited in one step, and a large one requires
+   * the lock.
    */
   scan(cursor: number, countMin: number, visit: () => void): number {
     if (this.count === 0 || cursor > 0xffffffff) return 0;
@@ -246,7 +252,8 @@ export class SortedSetReader implements Ties {
       do visit(); while (this.next());
       return 0;
     }
-    // By the hashes of members: their order stays. Where many have one score, all of them are looked through for a step.
+    // Scan in hash order, which score changes do not affect. Finding a member by its hash means
+    // searching all members with its score.
     const wanted = new Map<number, Set<number>>();
     const note = (hash: number, score: number) => {
       const hashes = wanted.get(score);
@@ -262,7 +269,7 @@ export class SortedSetReader implements Ties {
     return next;
   }
 
-  /** Calls `visit()` at the members with this score whose hashes are among these. */
+  /** Calls `visit()` at each member with this score whose hash is in `hashes`. */
   #visitScore(score: number, hashes: ReadonlySet<number>, visit: () => void): void {
     const { i32 } = this.shard, from = this.countTo(score, false);
     if (from === this.count) return;

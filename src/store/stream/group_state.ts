@@ -22,7 +22,7 @@ export interface Group extends Named {
 }
 
 export interface Consumer extends Named {
-  /** Its last attempt to read or claim, and its last successful one. */
+  /** The times of its last attempt to read or claim, and of its last successful one. */
   readonly seenAtMs: number;
   readonly activeAtMs: number;
 }

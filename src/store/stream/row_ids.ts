@@ -1,4 +1,4 @@
-// IDs as four words of a stream's record, or of a row's content.
+// Reading and writing a stream ID as four words of a record or row.
 import type { StreamId } from "../../bytes/stream_id.ts";
 
 export function readId(into: StreamId, i32: Int32Array, word: number): StreamId {

@@ -1,16 +1,16 @@
-// The name of a row of a stream: which kind of row it is, the ID that it is about, and which piece of its content it has.
+// The key of a row in a stream's tree.
 import { StreamId } from "../../bytes/stream_id.ts";
 
 const WORD = 2 ** 32;
 
-/** Rows are in the order of their space, their ID and their piece. */
+/** Rows are ordered by space, then ID, then piece. */
 export class RowKey extends StreamId {
-  /** Rows of one space are one behind the other; below 2^32. */
+  /** The kind of row, such as entries or groups. Below 2^32. */
   space = 0;
-  /** 0 for the first piece of a row's content, and for most rows the only one. */
+  /** Content too long for one row is split into pieces, numbered from 0. Most has only one. */
   piece = 0;
 
-  /** The first piece of the row that `id` has in a space. */
+  /** Sets this key to the first piece of `id` in a space. */
   at(space: number, id: StreamId): this {
     this.space = space;
     this.piece = 0;
@@ -28,7 +28,7 @@ export class RowKey extends StreamId {
     return this.space - other.space || this.compare(other) || this.piece - other.piece;
   }
 
-  /** A number for the tree: never above that of a later row, and often the same for neighbours. */
+  /** The tree's float64 key. It never decreases in row order, but adjacent rows often share it. */
   get order(): number {
     return (this.space * WORD + this.msHigh) * WORD + this.msLow;
   }

@@ -1,14 +1,15 @@
-// Rows of a stream in their order: a leaf of its tree, looked up and changed word by word; it knows no tree.
+// The stream segment: a leaf of a stream's tree, with its rows in order.
 //
-//   word 0       rows
-//   word 1       where the contents begin that were added last: there is room before them
-//   word 2       words of contents that are in use; the others were left by rows that have gone
-//   words 3..6   what the rows have in common: space, high words of both numbers of their IDs, piece
-//   then         of each row: low words of both numbers | place (16), bytes (16) of its content
-//   room
-//   contents, from the end on, each a multiple of a word
-// So a row takes 12 bytes beside its content. Rows that have less in common are in other leaves.
-// Readers without lock see torn words: counts and places are cut to what a leaf may have.
+//   word 0       number of rows
+//   word 1       offset of the lowest content, where the free space ends
+//   word 2       words of live content; the rest of the content area is dead
+//   words 3..6   the rows' common prefix: space, high words of the ID's two numbers, piece
+//   slots        one per row: low words of the ID's two numbers, content offset (16) | length (16)
+//   free space
+//   contents     padded to whole words, growing downwards from the end
+//
+// A row thus has 12 bytes of overhead. Rows with a different prefix go in another leaf. Lock-free
+// readers may see torn words, so counts and offsets are clamped.
 import type { RowKey } from "./row_key.ts";
 
 const ROWS = 0;
@@ -24,7 +25,7 @@ const PLACE_SHIFT = 16;
 const PLACE_MASK = 0xfff;
 const BYTES_MASK = 0x3fff;
 
-/** Words of a leaf with so many rows, whose contents take `contentWords`. */
+/** Returns the size of a leaf with this many rows, whose contents take `contentWords`. */
 export function segmentWords(rows: number, contentWords: number): number {
   return HEAD_WORDS + rows * SLOT_WORDS + contentWords;
 }
@@ -35,7 +36,7 @@ export class RowSegment {
   base = 0;
   words = 0;
 
-  /** Opens the leaf whose first word is `base`, `words` long. */
+  /** Opens the leaf of `words` words at word index `base`. */
   open(i32: Int32Array, base: number, words: number): void {
     this.i32 = i32;
     this.base = base;
@@ -44,7 +45,7 @@ export class RowSegment {
     this.count = count >= 0 && HEAD_WORDS + count * SLOT_WORDS <= words ? count : 0;
   }
 
-  /** Makes it a leaf without rows, for such as this one. */
+  /** Initializes an empty leaf with the prefix of `key`. */
   clear(key: RowKey): void {
     this.#clear(key.space, key.msHigh, key.seqHigh, key.piece);
   }
@@ -60,14 +61,14 @@ export class RowSegment {
     i32[base + PIECE] = piece;
   }
 
-  /** Whether the row may be in a leaf with these. */
+  /** Returns whether `key` has this leaf's prefix. */
   takes(key: RowKey): boolean {
     const { i32, base } = this;
     return i32[base + SPACE] === (key.space | 0) && i32[base + MS_HIGH] === (key.msHigh | 0) &&
       i32[base + SEQ_HIGH] === (key.seqHigh | 0) && i32[base + PIECE] === (key.piece | 0);
   }
 
-  /** Whether those of another leaf may be. */
+  /** Returns whether another leaf has the same prefix. */
   takesAllOf({ i32: from, base: other }: RowSegment): boolean {
     const { i32, base } = this;
     for (let word = SPACE; word <= PIECE; word++) {
@@ -76,13 +77,13 @@ export class RowSegment {
     return true;
   }
 
-  // ---- reading --------------------------------------------------------------------------------------
+  // ---- reading ----------------------------------------------------------------------------------
 
   #slot(index: number): number {
     return this.base + HEAD_WORDS + index * SLOT_WORDS;
   }
 
-  /** Below 0: the row at `index` comes before `key`; 0: it is the one. */
+  /** Compares the row at `index` with `key`. Negative if the row sorts first. */
   compare(index: number, key: RowKey): number {
     const { i32, base } = this, slot = this.#slot(index);
     return (i32[base + SPACE] >>> 0) - key.space || (i32[base + MS_HIGH] >>> 0) - key.msHigh ||
@@ -90,7 +91,7 @@ export class RowSegment {
       (i32[slot + 1] >>> 0) - key.seqLow || (i32[base + PIECE] >>> 0) - key.piece;
   }
 
-  /** How many rows come before `key`, or are it if `isWithin`. */
+  /** Returns how many rows sort before `key`, or equal it if `isWithin`. */
   rowsTo(key: RowKey, isWithin: boolean): number {
     let low = 0, high = this.count;
     while (low < high) {
@@ -113,7 +114,7 @@ export class RowSegment {
     );
   }
 
-  /** First word of a row's content. */
+  /** Returns the word index of a row's content. */
   contentWord(index: number): number {
     return this.base + (this.i32[this.#slot(index) + 2] >>> PLACE_SHIFT & PLACE_MASK);
   }
@@ -122,27 +123,27 @@ export class RowSegment {
     return this.i32[this.#slot(index) + 2] & BYTES_MASK;
   }
 
-  // ---- room -----------------------------------------------------------------------------------------
+  // ---- free space -------------------------------------------------------------------------------
 
-  /** Words that the leaf needs for its rows and one more with so many words of content. */
+  /** Returns the size that the leaf needs for one more row with `contentWords` of content. */
   wordsWith(contentWords: number): number {
     return segmentWords(this.count + 1, this.i32[this.base + USED] + contentWords);
   }
 
-  /** Words that it needs for what it has. */
+  /** The leaf's size without its free and dead words. */
   get usedWords(): number {
     return segmentWords(this.count, this.i32[this.base + USED]);
   }
 
-  /** Whether `insert()` finds room as it is. */
+  /** Returns whether `insert()` has space without repacking. */
   hasRoom(contentWords: number): boolean {
     const end = HEAD_WORDS + (this.count + 1) * SLOT_WORDS;
     return end + contentWords <= this.i32[this.base + LOW];
   }
 
-  // ---- changing -------------------------------------------------------------------------------------
+  // ---- writing ----------------------------------------------------------------------------------
 
-  /** Makes a row at `index`, for which there is room; its content is at `contentWord()`, for the caller to fill. */
+  /** Inserts a row at `index`, which must fit. The caller writes its content at `contentWord()`. */
   insert(index: number, key: RowKey, bytes: number): void {
     assertRowBytes(bytes);
     const { i32 } = this, slot = this.#slot(index);
@@ -153,7 +154,7 @@ export class RowSegment {
     i32[this.base + ROWS] = ++this.count;
   }
 
-  /** Gives a row room for other content, as many bytes as there is room for; false: there is too little. */
+  /** Resizes a row's content, for the caller to rewrite. Returns false if it does not fit. */
   replace(index: number, bytes: number): boolean {
     assertRowBytes(bytes);
     const { i32, base } = this, slot = this.#slot(index), words = (bytes + 3) >>> 2;
@@ -182,7 +183,7 @@ export class RowSegment {
     if (this.count === 0) i32[base + LOW] = this.words;
   }
 
-  /** Takes the place of what it had: rows `[from, end)` of another leaf, with their contents one behind the other. */
+  /** Initializes this leaf with the rows `[from, end)` of another, packing their contents. */
   take(of: RowSegment, from: number, end: number): void {
     const { i32, base } = of;
     this.#clear(i32[base + SPACE], i32[base + MS_HIGH], i32[base + SEQ_HIGH], i32[base + PIECE]);
@@ -191,7 +192,9 @@ export class RowSegment {
     else this.append(of, from, end);
   }
 
-  /** All rows of a leaf, between whose contents nothing is free: in two pieces, as where a leaf grows. */
+  /**
+   * Copies a whole leaf without dead words in two ranges. This is the usual case when a leaf grows.
+   */
   #takeAll(of: RowSegment, used: number): void {
     const { i32, base } = this, first = this.#slot(0), low = this.words - used;
     const end = first + of.count * SLOT_WORDS, moved = (this.words - of.words) << PLACE_SHIFT;
@@ -204,7 +207,7 @@ export class RowSegment {
     i32[base + ROWS] = this.count = of.count;
   }
 
-  /** Adds rows `[from, end)` of another leaf behind its own. */
+  /** Appends the rows `[from, end)` of another leaf. */
   append(of: RowSegment, from: number, end: number): void {
     const { i32 } = this;
     for (let i = from; i < end; i++) {
@@ -219,7 +222,7 @@ export class RowSegment {
   }
 }
 
-/** A longer content would overflow its length field, and be written past its place. */
+/** Throws if the content would overflow its length field and overwrite other rows. */
 function assertRowBytes(bytes: number): void {
   if (bytes > BYTES_MASK) {
     throw new RangeError(`Cannot store a stream row: ${bytes} bytes, at most ${BYTES_MASK}`);

@@ -1,13 +1,18 @@
-// Rows of a stream as log and snapshots have them: names and values of text, so that `wal dump` can be read.
+// The text form of stream rows in the WAL and snapshots, which keeps `wal dump` readable.
 //
-//   stream                 last ID, greatest deleted ID, entries ever added, next number
-//   1526919030474-55       the content of that entry
-//   group 3                last delivered ID, entries read (−1: unknown), name
-//   consumer 3 4 1526      of group 3, last active then (−1: never; absent: when seen): when it was seen, name
-//   pending 3 1526-0       in group 3: number of the consumer or `none`, deliveries, time of the last one
-//   idmp                   seconds and records per producer to remember (0: default), messages added, duplicates
-//   idmp 7                 the 7th message: its entry's ID, length of the producer, producer and message ID
-// Words are parted by one blank, and a name may have any bytes. Times are those of the machine's clock.
+//   name                value
+//   stream              last ID, greatest deleted ID, entries ever added, next number
+//   1526919030474-55    the content of that entry
+//   group 3             last delivered ID, entries read (−1 if unknown), name
+//   consumer 3 4 1526   time last seen, name
+//   pending 3 1526-0    consumer's number or `none`, delivery count, time of the last delivery
+//   idmp                seconds and records per producer to keep (0 for the default), messages
+//                       added, duplicates
+//   idmp 7              the 7th message: its entry's ID, producer's length, producer, message ID
+//
+// A consumer's row name has its group, its number and the time it was last active. That time is −1
+// for never, and defaults to the time last seen. A pending entry's row name has its group and ID.
+// Fields are separated by one space, and names may contain any bytes. Times are wall-clock times.
 import { readStreamId, StreamId } from "../../bytes/stream_id.ts";
 import { fromWallMs, toWallMs } from "../../clock.ts";
 import {
@@ -24,14 +29,14 @@ const BLANK = 32;
 const LETTER_N = 110;
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 
-/** What a row has beside its name: `bytes[0..end)`. */
+/** A row's name, and its value in `bytes[0..end)`. */
 export interface StreamRow {
   readonly name: string;
   readonly bytes: Uint8Array;
   readonly end: number;
 }
 
-/** What is said of a stream as a whole. */
+/** A stream's metadata. */
 export interface StreamHead {
   readonly entriesAdded: number;
   readonly nextNumber: number;
@@ -55,7 +60,7 @@ export function groupName(number: number): string {
 
 export function consumerRow(group: number, consumer: Consumer): StreamRow {
   const { number, seenAtMs, activeAtMs, name } = consumer;
-  // In the row's name, where the first release ignores it.
+  // The active time goes in the row's name, where the first release ignores it.
   const active = activeAtMs === NEVER_ACTIVE ? -1 : toWallMs(activeAtMs);
   return row(`${consumerName(group, number)} ${active}`, `${toWallMs(seenAtMs)} `, name);
 }
@@ -96,7 +101,7 @@ function row(name: string, text: string, rest: Uint8Array = NO_BYTES): StreamRow
   return { name, bytes, end: bytes.length };
 }
 
-/** Reads words one behind the other; what is none gives NaN, or an ID that `isSound` then tells of. */
+/** A parser for a row's space-separated fields. A missing or malformed field clears `isSound`. */
 export class RowWords {
   isSound = true;
   #bytes = NO_BYTES;
@@ -111,7 +116,7 @@ export class RowWords {
     return this;
   }
 
-  /** The first byte of the next word, −1 at the end. */
+  /** The first byte of the next field, or −1 at the end. */
   get first(): number {
     return this.#at < this.#end ? this.#bytes[this.#at] : -1;
   }
@@ -143,14 +148,14 @@ export class RowWords {
     return fromWallMs(this.number());
   }
 
-  /** A consumer's number, or `none`. */
+  /** Reads a consumer's number, or `none`. */
   owner(): number {
     if (this.first !== LETTER_N) return this.number();
     this.skip();
     return NO_CONSUMER;
   }
 
-  /** A consumer's time of last activity. */
+  /** Reads a consumer's time of last activity. */
   activeTime(): number {
     const wallMs = this.number();
     return wallMs === -1 ? NEVER_ACTIVE : fromWallMs(wallMs);
@@ -162,7 +167,7 @@ export class RowWords {
     return id;
   }
 
-  /** What is left. */
+  /** Returns a copy of the remaining bytes. */
   rest(): Uint8Array {
     return this.#bytes.slice(this.#at, this.#end);
   }

@@ -1,8 +1,9 @@
-// All rows of one stream in their order, on a tree of leaves: found by their keys, added and removed; it knows no kind of row.
+// A cursor over the ordered rows of one stream, which finds, adds and removes rows by key.
 //
-// One object is at one row of one stream. After a change through another object it has to seek anew.
-// Reading needs no lock: what is torn is cut to what lies in the view, and the caller confirms the shard's sequence; walks are the
-// caller's to bound. Changes need the shard's lock for changes, and are done as a whole or, for want of memory, not at all.
+// A change through another cursor invalidates this one, which must then seek again. Reading needs
+// no lock: torn words are clamped to the view, and the caller bounds its iterations and validates
+// the seqlock. Every change requires the write lock, and either completes or, if memory runs out,
+// changes nothing.
 import * as L from "../layout.ts";
 import { OrderedTree, type Ties } from "../ordered/tree.ts";
 import { PART_HEAD_BYTES, partBase, partWords } from "../memory/part.ts";
@@ -10,18 +11,18 @@ import type { Shard } from "../shard.ts";
 import { RowKey } from "./row_key.ts";
 import { RowSegment, segmentWords } from "./row_segment.ts";
 
-/** Eight slots of this length fill a page. */
+/** The largest leaf. Eight of them fill a page. */
 const LEAF_WORDS_MAX = (L.PAGE_BYTES / 8 - PART_HEAD_BYTES) >>> 2;
-/** A leaf behind a full one with rows of its kind begins with this, since more rows are likely to follow. */
+/** The initial size of a leaf that continues a full one, since more rows are likely to follow. */
 const LEAF_WORDS_NEXT = LEAF_WORDS_MAX >>> 2;
-/** Leaves that use less than this part of their words are made shorter, or put together with a neighbour. */
+/** A leaf shrinks, or merges with a neighbour, when less than a quarter of it is used. */
 const SHRINK_FACTOR = 4;
 const SHRINK_WORDS_MIN = 64;
-/** The longest content of a row: it fills a leaf. Longer ones have several pieces. */
+/** The longest content of a row, which fills a leaf. Longer content is split into pieces. */
 export const ROW_BYTES_MAX = (LEAF_WORDS_MAX - segmentWords(1, 0)) * 4;
-/** So many rows are in some leaves at least: one after the other, a million would take some 10 ms. */
+/** From this many rows on, whole subtrees are removed. Leaf by leaf, a million take about 10 ms. */
 const MANY_ROWS = 1_000;
-/** Steps that one new row takes at most: its leaf is laid anew, split, or has another one beside it. */
+/** The most attempts to place one row. Each repacks a leaf, splits it or adds one. */
 const STEPS_MAX = 6;
 
 const scratch = new Int32Array(L.INLINE_VALUE_BYTES_MAX / 4);
@@ -34,9 +35,9 @@ function openLeaf(into: RowSegment, shard: Shard, leaf: number): void {
 }
 
 export class RowTree implements Ties {
-  /** The row that it is at, as `seek()` and its like found it. */
+  /** The current row's key. */
   readonly key: RowKey = new RowKey();
-  /** First word and length of the content of that row. */
+  /** The word index and length of the current row's content. */
   word = 0;
   bytes = 0;
 
@@ -49,19 +50,19 @@ export class RowTree implements Ties {
     return this.#tree.shard;
   }
 
-  /** Opens the tree whose head begins at a word of a record; see `OrderedTree.open()`. */
+  /** Opens the tree whose header is at word `head`. See `OrderedTree.open()`. */
   open(shard: Shard, head: number, ownerHash: number): void {
     this.#tree.open(shard, head, ownerHash);
   }
 
-  // ---- finding; without lock too --------------------------------------------------------------------
+  // ---- seeking; safe without a lock -------------------------------------------------------------
 
   isReached(leaf: number): boolean {
     openLeaf(first, this.shard, leaf);
     return first.compare(0, this.#sought) <= 0;
   }
 
-  /** Goes to the leaf that has the row, or would have it; false: there is none at all. */
+  /** Moves to the leaf where `key` belongs. Returns false if the tree is empty. */
   #seekLeaf(key: RowKey): boolean {
     this.#sought = key;
     if (!this.#tree.seek(key.order, this)) return false;
@@ -81,7 +82,10 @@ export class RowTree implements Ties {
     this.bytes = segment.contentBytes(index);
   }
 
-  /** Goes to the first row that is not before `key`, which is not `this.key`; false: there is none. */
+  /**
+   * Moves to the first row at or after `key`, which must not be the object `this.key`. Returns
+   * false if there is none.
+   */
   seek(key: RowKey): boolean {
     if (!this.#seekLeaf(key)) return false;
     const index = this.#segment.rowsTo(key, false);
@@ -93,7 +97,7 @@ export class RowTree implements Ties {
     return this.next();
   }
 
-  /** Goes to the last row that is not behind `key`; false: there is none. */
+  /** Moves to the last row at or before `key`. Returns false if there is none. */
   seekLast(key: RowKey): boolean {
     if (!this.#seekLeaf(key)) return false;
     const index = this.#segment.rowsTo(key, true) - 1;
@@ -102,7 +106,7 @@ export class RowTree implements Ties {
     return true;
   }
 
-  /** Goes to the row with this key; false: there is none. */
+  /** Moves to the row with this key. Returns false if there is none. */
   find(key: RowKey): boolean {
     if (!this.#seekLeaf(key)) return false;
     const index = this.#segment.rowsTo(key, false);
@@ -111,7 +115,7 @@ export class RowTree implements Ties {
     return true;
   }
 
-  /** Goes on to the next row; false, and it stays: this is the last one. */
+  /** Moves to the next row. Returns false, without moving, at the last one. */
   next(): boolean {
     let index = this.#index + 1;
     if (index >= this.#segment.count) {
@@ -123,7 +127,7 @@ export class RowTree implements Ties {
     return true;
   }
 
-  /** Goes back to the row before; false, and it stays: this is the first one. */
+  /** Moves to the previous row. Returns false, without moving, at the first one. */
   previous(): boolean {
     let index = this.#index - 1;
     if (index < 0) {
@@ -135,24 +139,25 @@ export class RowTree implements Ties {
     return true;
   }
 
-  /** How many rows there are before `key`. */
+  /** Returns the number of rows before `key`. */
   countTo(key: RowKey): number {
     if (!this.#seekLeaf(key)) return 0;
     return this.#tree.before + this.#segment.rowsTo(key, false);
   }
 
-  /** Goes to the row at a place, from 0 on, which is below the number of rows. */
+  /** Moves to the row with this rank, which must be below the number of rows. */
   seekPlace(place: number): void {
     const index = this.#tree.seekIndex(place);
     this.#enterLeaf();
     this.#see(index);
   }
 
-  // ---- adding ---------------------------------------------------------------------------------------
+  // ---- adding -----------------------------------------------------------------------------------
 
   /**
-   * Makes a row with room for so many bytes, at most ROW_BYTES_MAX, in the place of what has its key, and goes there: the caller
-   * fills them from `word` on. False: there is no memory, and what was there still is.
+   * Inserts or replaces the row `key` with `bytes` of content, at most ROW_BYTES_MAX, and moves to
+   * it. The caller writes the content at `word`. Returns false and changes nothing if out of
+   * memory.
    */
   put(key: RowKey, bytes: number): boolean {
     const words = (bytes + 3) >>> 2, segment = this.#segment;
@@ -165,7 +170,7 @@ export class RowTree implements Ties {
           this.#see(index);
           return true;
         }
-        // Contents grow only where the log is replayed onto a later state.
+        // A row's content grows only when the WAL is replayed onto a newer state.
         if (!this.#lay(words)) this.remove(key, key);
         continue;
       }
@@ -185,7 +190,9 @@ export class RowTree implements Ties {
     return false;
   }
 
-  /** Whether all rows come before `key`, as for most entries that are added; it is at the last leaf then. */
+  /**
+   * Moves to the last leaf, and returns whether `key` sorts after all rows, as most new entries do.
+   */
   #isBehindAll(key: RowKey): boolean {
     if (!this.#tree.seekEnd(true)) return false;
     this.#enterLeaf();
@@ -199,7 +206,9 @@ export class RowTree implements Ties {
     this.#see(index);
   }
 
-  /** Adds a row before the first one of the next leaf, if it may be there; if not, it stays at this one. */
+  /**
+   * Inserts a row at the start of the next leaf, if it fits. Otherwise stays at the current leaf.
+   */
   #insertInNext(key: RowKey, bytes: number): boolean {
     const tree = this.#tree, segment = this.#segment, words = (bytes + 3) >>> 2;
     if (!tree.next()) return false;
@@ -213,7 +222,9 @@ export class RowTree implements Ties {
     return false;
   }
 
-  /** Adds a leaf with this row alone behind the one that it is at, or before it. `wanted`: words that it has at least. */
+  /**
+   * Inserts a leaf of about `wanted` words with only this row, after or before the current leaf.
+   */
   #addLeaf(key: RowKey, bytes: number, wanted: number, isBehind: boolean): boolean {
     const { shard } = this, tree = this.#tree, least = segmentWords(1, (bytes + 3) >>> 2);
     const leaf = tree.makeLeaf(Math.max(wanted, least), least);
@@ -231,8 +242,9 @@ export class RowTree implements Ties {
   }
 
   /**
-   * Lays the leaf's rows anew, so that there is room for one more with so many words of content: where it is, if a quarter of it
-   * is then free, else in a longer one. False: such a leaf would be too long, or there is no memory.
+   * Repacks the leaf to fit another row with `words` of content: in place if a quarter then stays
+   * free, and otherwise into a larger leaf. Returns false if that would be too large, or if out of
+   * memory.
    */
   #lay(words: number): boolean {
     const segment = this.#segment, need = segment.wordsWith(words), capacity = segment.words;
@@ -246,7 +258,7 @@ export class RowTree implements Ties {
     return this.#replaceLeaf(Math.min(LEAF_WORDS_MAX, need + (need >>> 1)), need);
   }
 
-  /** Puts a leaf with the same rows and about so many words in the place of this one. */
+  /** Replaces the leaf with one of about `words` that has the same rows. */
   #replaceLeaf(words: number, leastWords: number): boolean {
     const tree = this.#tree, segment = this.#segment, leaf = tree.makeLeaf(words, leastWords);
     if (leaf === 0) return false;
@@ -257,7 +269,7 @@ export class RowTree implements Ties {
     return true;
   }
 
-  /** Gives the rows from `cut` on to a new leaf behind this one, at which it stays. */
+  /** Moves the leaf's rows from `cut` on to a new leaf after it, and stays at this one. */
   #split(cut: number): boolean {
     const tree = this.#tree, segment = this.#segment, { count } = segment, moved = count - cut;
     if (moved <= 0) return false;
@@ -280,9 +292,12 @@ export class RowTree implements Ties {
     return true;
   }
 
-  // ---- removing -------------------------------------------------------------------------------------
+  // ---- removing ---------------------------------------------------------------------------------
 
-  /** Removes the rows from one key to another, both within; gives how many first pieces there were. It is at none then. */
+  /**
+   * Removes the rows from `from` to `to` inclusive, and invalidates the cursor. Returns how many of
+   * them were first pieces.
+   */
   remove(from: RowKey, to: RowKey): number {
     let removed = 0;
     while (this.seek(from) && this.key.compareRow(to) <= 0) {
@@ -293,7 +308,7 @@ export class RowTree implements Ties {
     return removed;
   }
 
-  /** `remove()` where each row has one piece: leaves between the first and the last one go many at once. */
+  /** Like `remove()`, but removes whole subtrees at once. Every row must have a single piece. */
   removeMany(from: RowKey, to: RowKey): number {
     const tree = this.#tree, place = this.countTo(from);
     let left = this.countTo(to) - place, removed = 0;
@@ -307,14 +322,14 @@ export class RowTree implements Ties {
     return removed + this.remove(from, to);
   }
 
-  /** Removes the row with this key; false: there is none. It is at none then. */
+  /** Removes the row with this key and invalidates the cursor. Returns false if there is none. */
   removeOne(key: RowKey): boolean {
     if (!this.find(key)) return false;
     this.#removeHere(this.#index, this.#index + 1);
     return true;
   }
 
-  /** Goes `rows` rows on, or to the last one of its leaf; gives how many rows that were. */
+  /** Skips up to `rows` rows within the current leaf, and returns how many it skipped. */
   skip(rows: number): number {
     const skipped = Math.min(rows, this.#segment.count - 1 - this.#index);
     this.#see(this.#index + skipped);
@@ -334,7 +349,7 @@ export class RowTree implements Ties {
     if (words > SHRINK_WORDS_MIN && segment.usedWords * SHRINK_FACTOR < words) this.#shrink();
   }
 
-  /** Puts the leaf together with a neighbour, or makes it shorter, if there is memory for that. */
+  /** Merges the leaf with a neighbour, or shrinks it, if memory is available. */
   #shrink(): void {
     const { shard } = this, tree = this.#tree, segment = this.#segment;
     if (tree.neighbour !== 0 || tree.toNeighbourBefore()) {

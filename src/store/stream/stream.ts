@@ -1,11 +1,14 @@
-// A stream as its thread reads and changes it: its entries, and what is said of it as a whole; it tells neither log nor watches.
+// Reads and writes of a stream's entries and metadata. The caller logs changes and notifies
+// listeners.
 //
-// All of it are rows of one tree. Entries are space 0, by their ID, and the content of a long one goes on in further pieces; behind
-// them are the rows of groups (see `stream_groups.ts`). The record has the tree's head, and then: entries · the next number of a
-// group or consumer · last ID · greatest ID that was deleted by name · entries ever added (float64).
-// One object for all streams of a thread, one after the other.
-// Reading needs no lock, but for long walks: the caller confirms the shard's sequence. Changes need the lock for changes, and are
-// done as a whole or, for want of memory, not at all.
+// A stream is one tree of rows. Entries are in space 0, keyed by ID, and a long entry continues in
+// further pieces. The rows of groups follow (see `stream_groups.ts`). The record holds the tree's
+// header, the number of entries, the next group or consumer number, the last ID, the greatest
+// explicitly deleted ID, and the number of entries ever added (float64).
+//
+// A thread reuses one object for all streams. Only long iterations need the lock; otherwise the
+// caller validates the seqlock. Every change requires the write lock, and either completes or, if
+// memory runs out, changes nothing.
 import { StreamId } from "../../bytes/stream_id.ts";
 import { slotOfRef } from "../buckets/bucket_index.ts";
 import * as entries from "../entries.ts";
@@ -31,10 +34,10 @@ const RECORD_WORDS = TREE_WORDS + 12;
 const ENTRIES = 0;
 const PIECE_MAX = 2 ** 32 - 1;
 const START = new StreamId();
-/** Below that many bytes, copying word by word is faster than a call of set(). */
+/** Up to this length, copying by words is faster than `set()`. */
 const WORD_COPY_BYTES_MAX = 256;
 
-/** So many entries are not walked over where their places tell as much. */
+/** From this many entries on, the tree's counts are used instead of iterating, where possible. */
 const MANY_ENTRIES = 1_000;
 
 const from = new RowKey();
@@ -42,11 +45,11 @@ const to = new RowKey();
 
 export class Stream {
   shard!: Shard;
-  /** The record. */
+  /** The stream's record. */
   ref = 0;
-  /** The entry of the index that refers to it, 0 while none does. */
+  /** The index slot that refers to the record, or 0 if the record is not linked. */
   slot = 0;
-  /** Where `readEntry()` has found the content of the entry that it is at. */
+  /** The current entry's content, `bytes[start..end)`, as set by `readEntry()`. */
   bytes: Uint8Array = new Uint8Array(0);
   start = 0;
   end = 0;
@@ -56,7 +59,7 @@ export class Stream {
   readonly dedup: StreamDedup = new StreamDedup(this.#rows);
   #top = 0;
 
-  // ---- opening --------------------------------------------------------------------------------------
+  // ---- opening ----------------------------------------------------------------------------------
 
   open(shard: Shard, ref: number): void {
     this.#open(shard, ref, 0);
@@ -71,13 +74,15 @@ export class Stream {
     this.dedup.open(shard);
   }
 
-  /** Opens it for changes: `slot` refers to it, and its key has that hash. */
+  /** Opens a stream for writing. `slot` is its index slot, and `ownerHash` its key's hash. */
   openForChange(shard: Shard, ref: number, slot: number, ownerHash: number): void {
     this.slot = slot;
     this.#open(shard, ref, ownerHash);
   }
 
-  /** Makes an empty stream for a key, to which nothing refers before `link()`, and opens it. False: there is no memory. */
+  /**
+   * Creates and opens an empty stream, invisible until `link()`. Returns false if out of memory.
+   */
   prepare(shard: Shard, key: KeyRange, expiresAtMs: number): boolean {
     const kind = L.TYPE_STREAM | L.FLAG_PARTS;
     const record = entries.prepareRecord(shard, key, kind, RECORD_WORDS * 4, expiresAtMs);
@@ -90,7 +95,7 @@ export class Stream {
     return true;
   }
 
-  /** `prepare()` for a copy of the stream that `ref` is in another shard or the same. */
+  /** Like `prepare()`, but copies the stream `ref` of shard `of`, which may be the same shard. */
   prepareCopy(of: Shard, ref: number, shard: Shard, key: KeyRange, expiresAtMs: number): boolean {
     if (!this.prepare(shard, key, expiresAtMs)) return false;
     const top = topOf(of, ref);
@@ -102,26 +107,26 @@ export class Stream {
     return isWhole;
   }
 
-  /** Gives the key the stream that was prepared, in the place of whatever it had. */
+  /** Stores the prepared stream under the key, replacing any old value. */
   link(key: KeyRange, stamp: number): void {
     const { shard, ref } = this;
     entries.linkPrepared(shard, key, ref, null, stamp);
     this.slot = slotOfRef(shard, key.hash >>> shard.addressShift, ref);
   }
 
-  /** Frees the stream that was prepared. */
+  /** Frees a prepared stream that was not linked. */
   discard(): void {
     entries.discardPrepared(this.shard, this.ref);
   }
 
-  // ---- the stream as a whole ------------------------------------------------------------------------
+  // ---- metadata ---------------------------------------------------------------------------------
 
-  /** Entries. */
+  /** The number of entries. */
   get length(): number {
     return this.shard.i32[this.#top + LENGTH];
   }
 
-  /** Entries that were ever added. */
+  /** The number of entries ever added. */
   get entriesAdded(): number {
     return this.shard.view.getFloat64((this.#top + ADDED) * 4, true);
   }
@@ -138,7 +143,7 @@ export class Stream {
     writeId(id, this.shard.i32, this.#top + LAST_ID);
   }
 
-  /** The greatest ID that was deleted by name; 0-0: none. */
+  /** Reads the greatest ID that was deleted explicitly, as by XDEL, or 0-0 if there is none. */
   readMaxDeletedId(into: StreamId): StreamId {
     return readId(into, this.shard.i32, this.#top + MAX_DELETED);
   }
@@ -147,31 +152,34 @@ export class Stream {
     writeId(id, this.shard.i32, this.#top + MAX_DELETED);
   }
 
-  /** The number of a new group or consumer. */
+  /** Allocates the number for a new group or consumer. */
   takeNumber(): number {
     const number = this.nextNumber;
     this.raiseNextNumber(number + 1);
     return number;
   }
 
-  /** Above those of all groups and consumers that it ever had. */
+  /** A number above those of all groups and consumers that the stream has ever had. */
   get nextNumber(): number {
     return this.shard.i32[this.#top + NEXT_NUMBER] >>> 0;
   }
 
-  /** Numbers below are taken. */
+  /** Marks all numbers below `number` as used. */
   raiseNextNumber(number: number): void {
     if (number > this.nextNumber) this.shard.i32[this.#top + NEXT_NUMBER] = number;
   }
 
-  /** Bytes that all rows take. */
+  /** The memory of all rows. */
   get rowBytes(): number {
     return treeBytes(this.shard, this.#top);
   }
 
-  // ---- rows, for log and snapshots --------------------------------------------------------------------
+  // ---- rows, for the WAL and snapshots ----------------------------------------------------------
 
-  /** Goes to the first row behind the one with this key, or to the first of all (null); false: there is none. */
+  /**
+   * Moves to the first row after `behind`, or to the first of all if that is null. Returns false if
+   * there is none.
+   */
   seekRow(behind: RowKey | null): boolean {
     const rows = this.#rows;
     if (behind === null) return rows.seek(from.at(ENTRIES, START));
@@ -182,12 +190,12 @@ export class Stream {
     return this.#rows.next();
   }
 
-  /** Key of the row that it is at. */
+  /** The current row's key. */
   get rowKey(): RowKey {
     return this.#rows.key;
   }
 
-  /** That row as the log has it; null: it follows from others. */
+  /** Returns the current row as it is logged, or null if it can be derived from other rows. */
   readRow(): StreamRow | null {
     const { key } = this.#rows;
     if (this.dedup.isAtRow) return this.dedup.readRow();
@@ -197,24 +205,27 @@ export class Stream {
     return { name: key.text, bytes: this.bytes.subarray(this.start), end: this.end - this.start };
   }
 
-  // ---- entries --------------------------------------------------------------------------------------
+  // ---- entries ----------------------------------------------------------------------------------
 
-  /** The ID of the entry that it is at. */
+  /** The current entry's ID. */
   get id(): StreamId {
     return this.#rows.key;
   }
 
-  /** Bytes of the entry that it is at; of a long one only those of its first piece. */
+  /** The size of the current entry, or only of its first piece if it has several. */
   get pieceBytes(): number {
     return this.#rows.bytes;
   }
 
-  /** Goes to the first entry from `id` on, which is not `this.id`; false: there is none. */
+  /**
+   * Moves to the first entry at or after `id`, which must not be the object `this.id`. Returns
+   * false if there is none.
+   */
   seek(id: StreamId): boolean {
     return this.#rows.seek(from.at(ENTRIES, id)) && this.#rows.key.space === ENTRIES;
   }
 
-  /** Goes to the last entry up to `id`; false: there is none. */
+  /** Moves to the last entry at or before `id`. Returns false if there is none. */
   seekLast(id: StreamId): boolean {
     const rows = this.#rows;
     from.at(ENTRIES, id).piece = PIECE_MAX;
@@ -238,12 +249,12 @@ export class Stream {
     return this.#rows.previous() && this.#toFirstPiece();
   }
 
-  /** Whether each entry is one row. */
+  /** Whether every entry is a single row. */
   get #areRows(): boolean {
     return this.#rows.countTo(from.at(ENTRIES + 1, START)) === this.length;
   }
 
-  /** Goes to the entry at a place, from 0 on; false: there are fewer. */
+  /** Moves to the entry with this rank, starting at 0. Returns false if there is none. */
   seekPlace(place: number): boolean {
     const rows = this.#rows;
     if (place >= MANY_ENTRIES && place < this.length && this.#areRows) {
@@ -258,7 +269,10 @@ export class Stream {
     return false;
   }
 
-  /** How many entries there are from one ID to another, both within; at most about `countMax` are walked over. */
+  /**
+   * Returns the number of entries from `first` to `last` inclusive. If it has to iterate, it stops
+   * at `countMax`.
+   */
   countRange(first: StreamId, last: StreamId, countMax = Infinity): number {
     const rows = this.#rows, { length } = this;
     if (length === 0 || first.compare(last) > 0) return 0;
@@ -276,7 +290,9 @@ export class Stream {
     return this.#rows.find(from.at(ENTRIES, id));
   }
 
-  /** Finds the content of the entry that it is at; that of a long one is copied together. It stays there. */
+  /**
+   * Loads the current entry's content into `bytes`, joining its pieces. Does not move the cursor.
+   */
   readEntry(): void {
     const rows = this.#rows, { shard } = this;
     this.bytes = shard.u8;
@@ -302,8 +318,9 @@ export class Stream {
   }
 
   /**
-   * Stores `content[0..end)` as a new entry. False: there is no memory, and nothing has changed. The last ID and the count of what
-   * was ever added are the caller's. `words`: the same memory, from its beginning on, for short contents.
+   * Adds an entry with `content[0..end)`. Returns false and changes nothing if out of memory. The
+   * caller updates the last ID and `entriesAdded`. `words` is an optional view of `content`, with
+   * which short entries are copied faster.
    */
   add(id: StreamId, content: Uint8Array, end: number, words: Int32Array | null = null): boolean {
     const rows = this.#rows, { shard } = this;
@@ -332,7 +349,10 @@ export class Stream {
     return areMany ? rows.removeMany(from, to) : rows.remove(from, to);
   }
 
-  /** Removes the entries from one ID to another, both within; gives how many. `count`: at most so many are there. */
+  /**
+   * Removes the entries from `first` to `last` inclusive, and returns how many. `count` is an upper
+   * bound of that number.
+   */
   remove(first: StreamId, last: StreamId, count = first === last ? 1 : Infinity): number {
     const removed = this.#removeRows(first, last, count);
     this.shard.i32[this.#top + LENGTH] -= removed;

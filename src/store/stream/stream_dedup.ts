@@ -1,11 +1,13 @@
 // The messages that producers have recently added to a stream, for XADD IDMP.
 //
-// They are rows of the stream's tree, in the space of the groups and after them. The first word of a row's ID selects:
+// They are rows of the stream's tree, in the space of the groups and after them. The first word of
+// a row's ID selects its kind:
 //   1               the settings and counters
-//   2               by sequence: a record, with the entry's ID, the producer's length, producer and message
+//   2               by sequence: the entry's ID, the producer's length, producer and message
 //   2^30 + digest   by a 126-bit digest of producer and message: the record's sequence
 //   2^31 + digest   by a 63-bit digest of the producer, then by sequence: no content
-// The last two are indexes and are not logged. Producers whose digests collide only share their limit of records.
+// The last two are indexes and are not logged. Producers whose digests collide only share their
+// limit of records.
 import { sha256Hex } from "../../bytes/digest.ts";
 import { StreamId } from "../../bytes/stream_id.ts";
 import type { Shard } from "../shard.ts";
@@ -59,7 +61,7 @@ export class StreamDedup {
     return { durationS: i32[word], recordsMax: i32[word + 1], added, duplicates };
   }
 
-  /** The record of a message, however old it is, or null. */
+  /** Returns the record of a message, however old it is, or null. */
   find(producer: Uint8Array, message: Uint8Array): DedupRecord | null {
     return this.rows.find(messageKey(producer, message)) ? this.at(this.#readSequence()) : null;
   }
@@ -68,7 +70,7 @@ export class StreamDedup {
     return this.rows.find(keyOf(RECORDS, 0, sequence)) ? this.#readRecord() : null;
   }
 
-  /** Up to `countMax` records, oldest first. */
+  /** Returns up to `countMax` records, oldest first. */
   oldest(countMax: number = Infinity): DedupRecord[] {
     const { rows } = this, found: DedupRecord[] = [];
     for (
@@ -82,7 +84,7 @@ export class StreamDedup {
     return found;
   }
 
-  /** The producer's oldest record if it has more than `recordsMax`, otherwise null. */
+  /** Returns the producer's oldest record if it has more than `recordsMax`, and otherwise null. */
   excess(producer: Uint8Array, recordsMax: number): DedupRecord | null {
     const { rows } = this, first = producerKey(producer, 0);
     const count = rows.countTo(first.cloneRow().setLastOfMs()) - rows.countTo(first);
@@ -122,12 +124,12 @@ export class StreamDedup {
     }
   }
 
-  /** Whether the current row is one of this class. */
+  /** Whether the current row is a deduplication row. */
   get isAtRow(): boolean {
     return this.rows.key.space === SPACE && this.rows.key.msHigh !== 0;
   }
 
-  /** The current row as it is logged, or null for an index row. */
+  /** Returns the current row as it is logged, or null for an index row. */
   readRow(): StreamRow | null {
     const { msHigh } = this.rows.key;
     if (msHigh === STATE) return dedupStateRow(this.#readState());

@@ -1,15 +1,18 @@
-// Consumer groups of a stream: their state, their consumers, and which entries were delivered and not acknowledged yet.
+// A stream's consumer groups, with their consumers and pending entries.
 //
 // They are rows of the stream's tree:
-//   space 1       groups, by a hash of their name and their number: last delivered ID, entries read, name
-//                 after them, the rows of `stream_dedup.ts`
-//   space 2       consumers, by the number of their group, a hash of their name, and their own number: when seen and active, name
-//                 under group 0, which does not exist: the hash of each consumer's name, by the consumer's number
-//   space 2 + n   of group n: what is pending, by ID: consumer's number, deliveries, time of the last one
-//                 of consumer n: the IDs of what is pending for it, without content
-// Groups and consumers have numbers that no other one of the stream has had. So names are stored once, and a count of what is
-// pending is the difference between two places of the tree.
-// Reading needs no lock but for long walks, changes need the lock for changes; see `stream.ts`.
+//
+//   space    key                                   content
+//   1        name hash, group number               last delivered ID, entries read, name
+//   2        0, consumer number                    the hash of the consumer's name
+//   2        group, name hash, consumer number     times last seen and last active, name
+//   2 + g    pending ID of group g                 consumer number, delivery count and time
+//   2 + c    pending ID of consumer c              none
+//
+// The rows of `stream_dedup.ts` follow the groups in space 1. Groups and consumers get their
+// numbers from one counter, which starts at 1 and never reuses any. Names are thus stored once, and
+// a count of pending entries is the difference of two ranks in the tree. The locking rules of
+// `stream.ts` apply.
 import { StreamId } from "../../bytes/stream_id.ts";
 import type { Shard } from "../shard.ts";
 import {
@@ -30,11 +33,11 @@ const CONSUMERS = 2;
 const PENDING = 2;
 const BY_NUMBER = 0;
 const WORD_MAX = 2 ** 32 - 1;
-/** Words before the name: last delivered ID and entries read of a group; when a consumer was seen and active. */
+/** The words that precede the name in a group's row and in a consumer's row. */
 const GROUP_WORDS = 6;
 const CONSUMER_WORDS = 4;
 const PENDING_BYTES = 16;
-/** The longest name of a group or a consumer: it shares one row with the words before it. */
+/** The longest name of a group or consumer, which must fit in one row with those words. */
 export const STREAM_NAME_BYTES_MAX = ROW_BYTES_MAX - GROUP_WORDS * 4;
 const FIRST = new StreamId();
 const LAST = new StreamId().setMax();
@@ -42,44 +45,44 @@ const LAST = new StreamId().setMax();
 const from = new RowKey();
 const to = new RowKey();
 
-/** What `pending()` is to find. */
+/** The filter for `pending()`. */
 export interface PendingRange {
   readonly first?: StreamId;
   readonly last?: StreamId;
   readonly countMax?: number;
-  /** Only entries that were last delivered up to this time, or are released. */
+  /** Selects only entries last delivered at or before this time, and released ones. */
   readonly untilMs?: number;
 }
 
 export class StreamGroups {
   #shard!: Shard;
   #head = 0;
-  /** Looks at what is pending of an entry, while the other one is at a consumer's row. */
+  /** A second cursor, which reads the group's pending row while `rows` is at the consumer's. */
   readonly #details = new RowTree();
 
   constructor(readonly rows: RowTree) {}
 
-  /** The stream's rows were opened. */
+  /** Called after `rows` has been opened on a stream. */
   open(shard: Shard, head: number): void {
     this.#shard = shard;
     this.#head = head;
   }
 
-  // ---- groups and consumers -------------------------------------------------------------------------
+  // ---- groups and consumers ---------------------------------------------------------------------
 
-  /** The group with the name `bytes[start..end)`, null if there is none. */
+  /** Returns the group named `bytes[start..end)`, or null. */
   find(bytes: Uint8Array, start: number, end: number): Group | null {
     const isThere = this.#find(GROUPS, 0, GROUP_WORDS, bytes, start, end);
     return isThere ? this.#readGroup() : null;
   }
 
-  /** The same of a consumer of a group. */
+  /** Returns the group's consumer named `bytes[start..end)`, or null. */
   findConsumer(group: number, bytes: Uint8Array, start: number, end: number): Consumer | null {
     const isThere = this.#find(CONSUMERS, group, CONSUMER_WORDS, bytes, start, end);
     return isThere ? this.#readConsumer() : null;
   }
 
-  /** The group's consumer with this number, or null. */
+  /** Returns the group's consumer with this number, or null. */
   numberedConsumer(group: number, number: number): Consumer | null {
     const { rows } = this;
     if (!rows.find(numberRow(number))) return null;
@@ -132,12 +135,12 @@ export class StreamGroups {
     return this.#shard.u8.slice((word + words) * 4, word * 4 + bytes);
   }
 
-  /** All groups, in the order of their names. */
+  /** Returns all groups, sorted by name. */
   all(): Group[] {
     return this.#all(GROUPS, 0, () => this.#readGroup());
   }
 
-  /** All consumers of a group, likewise. */
+  /** Returns all consumers of a group, sorted by name. */
   consumers(group: number): Consumer[] {
     return this.#all(CONSUMERS, group, () => this.#readConsumer());
   }
@@ -164,7 +167,7 @@ export class StreamGroups {
     return behind - this.rows.countTo(named(from, space, group, 0, 0));
   }
 
-  /** Stores a group in the place of what has its number and name. False: there is no memory. */
+  /** Inserts or updates a group. Returns false if out of memory. */
   put({ number, name, lastId, entriesRead }: Group): boolean {
     if (!this.#put(GROUPS, 0, number, name, GROUP_WORDS)) return false;
     const { word } = this.rows, { i32, view } = this.#shard;
@@ -173,7 +176,7 @@ export class StreamGroups {
     return true;
   }
 
-  /** The same of a consumer. */
+  /** Inserts or updates a consumer. Returns false if out of memory. */
   putConsumer(group: number, consumer: Consumer): boolean {
     const { rows } = this, { number, name } = consumer, isNew = !rows.find(numberRow(number));
     if (isNew && !rows.put(numberRow(number), 4)) return false;
@@ -193,7 +196,7 @@ export class StreamGroups {
     return true;
   }
 
-  /** Removes a group with its consumers and all that is pending. */
+  /** Removes a group with its consumers and pending entries. */
   remove(group: Named): void {
     const { rows } = this, { number } = group;
     for (const consumer of this.consumers(number)) {
@@ -206,13 +209,13 @@ export class StreamGroups {
     this.#remove(GROUPS, 0, group);
   }
 
-  /** Removes a consumer with what is pending for it. */
+  /** Removes a consumer with its pending entries. */
   removeConsumer(group: number, consumer: Named): void {
     this.#settleAll(group, [consumer]);
     this.#remove(CONSUMERS, group, consumer);
   }
 
-  /** Nothing is pending any more for these consumers, all or some of the group's. */
+  /** Removes the pending entries of these consumers, which may be all or some of the group's. */
   #settleAll(group: number, consumers: readonly Named[]): void {
     const counts = consumers.map(({ number }) => this.pendingCount(number));
     const areAll = counts.reduce((sum, count) => sum + count, 0) === this.pendingCount(group);
@@ -233,7 +236,7 @@ export class StreamGroups {
     this.rows.removeMany(from.at(PENDING + number, FIRST), to.at(PENDING + number, LAST));
   }
 
-  /** The same of a group of which only the number is known, and perhaps no more than what is pending is there. */
+  /** Like `remove()`, by number. It also works if the group's own row is missing. */
   removeNumbered(number: number): void {
     const consumers = this.consumers(number);
     this.#settleAll(number, consumers);
@@ -243,7 +246,7 @@ export class StreamGroups {
     if (group !== undefined) this.#remove(GROUPS, 0, group);
   }
 
-  /** The row that `rows` is at as the log has it; null: it follows from others. */
+  /** Returns the current row as it is logged, or null if it can be derived from other rows. */
   readRow(): StreamRow | null {
     const { rows } = this, { space, msHigh } = rows.key;
     if (space === GROUPS) return groupRow(this.#readGroup());
@@ -253,21 +256,21 @@ export class StreamGroups {
     return rows.bytes === 0 ? null : pendingRow(space - PENDING, this.#readPending(rows));
   }
 
-  // ---- pending entries ------------------------------------------------------------------------------
+  // ---- pending entries --------------------------------------------------------------------------
 
-  /** How many entries are pending in the group with this number, or for the consumer that has it. */
+  /** Returns the number of pending entries of the group or consumer with this number. */
   pendingCount(number: number): number {
     const behind = this.rows.countTo(to.at(PENDING + number + 1, FIRST));
     return behind - this.rows.countTo(from.at(PENDING + number, FIRST));
   }
 
-  /** The last ID that is pending in a group; null: there is none. */
+  /** Returns a group's greatest pending ID, or null. */
   lastPending(group: number): StreamId | null {
     const { rows } = this, isThere = rows.seekLast(to.at(PENDING + group, LAST));
     return isThere && rows.key.space === PENDING + group ? rows.key.clone() : null;
   }
 
-  /** What is pending of one entry, null: nothing. */
+  /** Returns a group's pending entry with this ID, or null. */
   findPending(group: number, id: StreamId): Pending | null {
     const { rows } = this;
     return rows.find(from.at(PENDING + group, id)) ? this.#readPending(rows) : null;
@@ -283,7 +286,7 @@ export class StreamGroups {
     };
   }
 
-  /** What is pending in a group, in the order of IDs; `consumer`: only for the one with this number, 0: for any. */
+  /** Returns a group's pending entries in ID order, or only those of `consumer` if it is not 0. */
   pending(
     group: number,
     consumer = 0,
@@ -304,7 +307,7 @@ export class StreamGroups {
     return found;
   }
 
-  /** Notes that an entry was delivered, in the place of what was noted of it. False: there is no memory, and nothing has changed. */
+  /** Inserts or updates a pending entry. Returns false and changes nothing if out of memory. */
   putPending(group: number, { id, consumer, deliveries, deliveredAtMs }: Pending): boolean {
     const { rows } = this, before = this.findPending(group, id);
     const isOther = before === null || before.consumer !== consumer;
@@ -322,7 +325,7 @@ export class StreamGroups {
     return true;
   }
 
-  /** An entry was acknowledged; false: it was not pending. */
+  /** Removes a pending entry. Returns false if it was not pending. */
   removePending(group: number, id: StreamId): boolean {
     const before = this.findPending(group, id), { rows } = this;
     if (before === null) return false;
@@ -336,7 +339,7 @@ export class StreamGroups {
   }
 }
 
-/** The row of a group, or of a group's consumer. */
+/** Sets `key` to the row of a group or consumer. */
 function named(key: RowKey, space: number, group: number, hash: number, number: number): RowKey {
   key.space = space;
   key.piece = 0;
@@ -344,12 +347,12 @@ function named(key: RowKey, space: number, group: number, hash: number, number: 
   return key;
 }
 
-/** The row that leads from a consumer's number to its name. Overwrites `from`. */
+/** Returns the key of the row that maps a consumer's number to its name hash. Overwrites `from`. */
 function numberRow(number: number): RowKey {
   return named(from, CONSUMERS, BY_NUMBER, number, 0);
 }
 
-/** FNV-1a. Names that share a hash are one behind the other. */
+/** FNV-1a. Names with the same hash are in adjacent rows. */
 function hashName(bytes: Uint8Array, start: number, end: number): number {
   let hash = 0x811c9dc5;
   for (let at = start; at < end; at++) hash = Math.imul(hash ^ bytes[at], 0x01000193);

@@ -1,8 +1,7 @@
-// What the store asks of a stream's memory outside its record: the leaves and nodes of its tree.
+// The `ValueType` functions for a stream's memory outside its record: its tree's leaves and nodes.
 //
-// The record has the head of the tree, and then what is said of the stream as a whole (see `stream.ts`). A stream without rows
-// stays: its last ID still counts.
-// Unless said otherwise, the caller holds the shard's lock for changes.
+// The record holds the tree's header and the stream's metadata (see `stream.ts`). The caller holds
+// the shard's write lock unless stated otherwise.
 import * as L from "../layout.ts";
 import * as T from "../ordered/tree_parts.ts";
 import { dropBelowNode, leaveTree } from "../ordered/tree_remnant.ts";
@@ -14,7 +13,7 @@ import { RowSegment } from "./row_segment.ts";
 const segment = new RowSegment();
 const copied = new RowSegment();
 
-/** First word of a record's value. */
+/** Returns the word index of a record's value. */
 export function topOf(shard: Shard, ref: number): number {
   return valueStartOf(shard, ref) >>> 2;
 }
@@ -23,12 +22,12 @@ export function dropParts(shard: Shard, ref: number): void {
   leaveTree(shard, L.TYPE_STREAM, topOf(shard, ref), 0);
 }
 
-/** Frees some of what is below a node that was left. */
+/** Frees about `partsMax` descendants of a node that is queued for lazy freeing. */
 export function dropBelow(shard: Shard, node: number, partsMax: number): number {
   return dropBelowNode(shard, L.TYPE_STREAM, node, partsMax);
 }
 
-/** Without lock too. */
+/** Safe without a lock. */
 export function partBytes(shard: Shard, ref: number): number {
   return T.treeBytes(shard, topOf(shard, ref));
 }
