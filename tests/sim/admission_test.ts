@@ -1,4 +1,5 @@
-// Admission by TinyLFU: the store against an exact W-TinyLFU on the same traces, and what it does when it is switched.
+// TinyLFU admission: the store compared with an exact W-TinyLFU on the same traces, and switching
+// the filter on and off.
 import assert from "node:assert/strict";
 import { EVICTION_POLICIES, type EvictionPolicy } from "../../src/config/eviction_policies.ts";
 import { accessStamp, Evictor } from "../../src/store/store.ts";
@@ -16,7 +17,7 @@ const TRACES = {
   "Zipf 0.8 that shifts": shiftingTrace(0.8, OPTIONS),
 };
 
-Deno.test("Evictor with admission comes within 1 point of an exact W-TinyLFU under allkeys-lru and volatile-lru, or is better", () => {
+Deno.test("admission is at most 1 point below an exact W-TinyLFU under the LRU policies", () => {
   for (const [policy, capacity] of [["allkeys-lru", 3000], ["volatile-lru", 300]] as const) {
     for (const [name, trace] of Object.entries(TRACES)) {
       const { use, access } = storeCache(policy, capacity, true);
@@ -28,7 +29,7 @@ Deno.test("Evictor with admission comes within 1 point of an exact W-TinyLFU und
   }
 });
 
-Deno.test("Evictor with admission keeps more than without it where many keys are used once, under every policy by use", () => {
+Deno.test("admission raises the hit ratio of every allkeys policy when many keys are used once", () => {
   const trace = TRACES["Zipf 1.0 with scans"].subarray(0, 60_000);
   for (const policy of ["allkeys-lru", "allkeys-lfu", "allkeys-sieve", "allkeys-random"] as const) {
     const { use, access } = storeCache(policy, 1000, true);
@@ -40,7 +41,10 @@ Deno.test("Evictor with admission keeps more than without it where many keys are
   }
 });
 
-/** A full store of one shard, and what stores a key in it and lets entries go for that. */
+/**
+ * Returns a one-shard store of 2,000 keys, with functions that store a key, evicting one, and read
+ * it.
+ */
 function fullStore(policy: EvictionPolicy, expiresAtMs: (key: number) => number) {
   const access = openStore({ shardCount: 1 }), { store } = access, shard = store.shards[0];
   const evictor = new Evictor(store, null), number = EVICTION_POLICIES.indexOf(policy);
@@ -60,7 +64,7 @@ function fullStore(policy: EvictionPolicy, expiresAtMs: (key: number) => number)
   return { access, store, shard, put, use };
 }
 
-Deno.test("contest() lets keys that expire go alone under volatile policies, and what has expired first", () => {
+Deno.test("admission under a volatile policy evicts only keys with a TTL", () => {
   const { access, store, put } = fullStore("volatile-lru", (key) => key % 2 === 0 ? 0 : 1e6);
   for (let key = 0; key < 6000; key++) put(key, true);
   for (let key = 0; key < 6000; key += 2) {
@@ -69,7 +73,7 @@ Deno.test("contest() lets keys that expire go alone under volatile policies, and
   checkInvariants(store);
 });
 
-Deno.test("setAdmitting() begins and ends the counting of uses while the store is full, and nothing else changes", () => {
+Deno.test("admission can be switched on and off while the store is full", () => {
   const { access, store, put, use } = fullStore("allkeys-lru", () => 0);
   for (let key = 0; key < 3000; key++) put(key, false);
   assert.equal(store.totals().rejected, 0);
@@ -79,7 +83,7 @@ Deno.test("setAdmitting() begins and ends the counting of uses while the store i
   );
   for (let round = 0; round < 4; round++) {
     for (const key of kept) use(key);
-    // Time goes on with what is added: uses within one tick count once.
+    // Insertions advance the clock, and accesses within one tick count once.
     for (let key = 0; key < 40; key++) put(100_000 + round * 40 + key, true);
   }
   for (let key = 10_000; key < 20_000; key++) put(key, true);
@@ -93,7 +97,7 @@ Deno.test("setAdmitting() begins and ends the counting of uses while the store i
   const stayed = kept.filter((key) => access.get(`k${key}`, 1000) !== null).length;
   assert.ok(stayed < kept.length * 0.1, `${stayed} are left after a turnover without admission`);
   checkInvariants(store);
-  // FLUSHALL leaves hashes of entries in the window that are gone.
+  // FLUSHALL leaves the hashes of deleted keys in the admission window.
   for (let key = 0; key < 3000; key++) put(key, true);
   store.flush(-1);
   for (let key = 0; key < 5000; key++) put(key, true);

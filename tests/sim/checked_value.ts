@@ -1,14 +1,14 @@
-// Values that tell by themselves whether they are whole: each carries its key, a counter and a checksum.
-// Pure; it knows no store.
+// Self-checking values. Each carries its key, a counter and a checksum, so that a torn one is
+// detected.
 
-/** Shorter values have no room for a header: all of their bytes follow from key and length. */
+/** Shorter values have no header; their bytes depend only on the key and length. */
 export const HEADER_BYTES = 16;
-/** A record of a value that is appended to: key, writer, number, checksum. */
+/** One chunk of a value built by appends: key, writer, sequence number and checksum. */
 export const CHUNK_BYTES = 16;
 
 const COUNTER_NONE = -1;
 
-/** Writes `length` bytes of the value that key and counter name to the start of `target`. */
+/** Writes the value of `length` bytes for this key and counter to the start of `target`. */
 export function writeValue(target: Uint8Array, key: number, counter: number, length: number): void {
   if (length < HEADER_BYTES) {
     target.fill(shortByte(key, length), 0, length);
@@ -27,7 +27,7 @@ export function writeValue(target: Uint8Array, key: number, counter: number, len
   words[3] = checksum(target, words, length);
 }
 
-/** The counter of a whole value, −1 of a short one; or what is wrong with it. */
+/** Returns an intact value's counter (−1 for a short value), or a description of the corruption. */
 export function readValue(value: Uint8Array, key: number, length: number): number | string {
   if (length < HEADER_BYTES) {
     for (let at = 0; at < length; at++) {
@@ -42,7 +42,7 @@ export function readValue(value: Uint8Array, key: number, length: number): numbe
   return words[1];
 }
 
-/** Writes one record of an appended value at `at`. */
+/** Writes one chunk at `at`. */
 export function writeChunk(
   target: DataView,
   at: number,
@@ -56,7 +56,7 @@ export function writeChunk(
   target.setInt32(at + 12, chunkCheck(key, writer, number), true);
 }
 
-/** Whether all records are whole and each writer's follow each other; else what is wrong. */
+/** Returns null if all chunks are intact and each writer's are consecutive, or else the problem. */
 export function checkChunks(value: Uint8Array, length: number, key: number): string | null {
   if (length % CHUNK_BYTES !== 0) return `${length} bytes are no whole records`;
   const view = new DataView(value.buffer, value.byteOffset);

@@ -1,6 +1,7 @@
-// Cycles of filling, churning with values of ever other sizes, and expiring: memory for each live byte must not grow.
+// Fragmentation over cycles of filling, overwriting with changing sizes, and expiry. The memory per
+// live byte must not grow.
 //
-// MAYFLY_SIM_CYCLES=24 makes it long; the ratios are printed.
+// MAYFLY_SIM_CYCLES=24 runs it for longer. The ratios are printed.
 import assert from "node:assert/strict";
 import { openStore, randomFrom } from "../support/store_access.ts";
 import { checkInvariants } from "../support/store_invariants.ts";
@@ -8,18 +9,18 @@ import { SEED } from "../support/seed.ts";
 
 const CYCLES = Number(Deno.env.get("MAYFLY_SIM_CYCLES") ?? 5);
 const KEYS = 20_000, CHANGES_PER_PHASE = 20_000;
-/** Each phase of a cycle writes values of about so many bytes; all cycles have the same phases. */
+/** The mean value size in each phase of a cycle. */
 const PHASE_BYTES = [300, 40, 1500, 120, 4000, 20, 700, 300];
-/** What the background has time for within 15 seconds. */
+/** The number of background compaction steps in 15 seconds. */
 const TURNS = 300;
 const CYCLE_MS = 1_000_000;
-/** The issue's bound for the last cycle against the first. */
+/** The allowed growth from the first cycle to the last. */
 const GROWTH_MAX = 1.15;
 
-Deno.test("memory for each live byte stays what it was over cycles of fill, churn and expiry", () => {
+Deno.test("memory per live byte is stable over cycles of fill, churn and expiry", () => {
   console.log(`seed ${SEED}, ${CYCLES} cycles`);
   const access = openStore({ maxmemoryBytes: 128 * 2 ** 20, shardCount: 1 }), { store } = access;
-  // One shard: with few bytes in many, pages of size classes that hold a record or two would be all there is to see.
+  // Use one shard. With many, their nearly empty pages would dominate the measurement.
   const random = randomFrom(SEED), live = new Map<number, number>();
   const perByte: number[] = [], reserved: number[] = [];
   const put = (key: number, bytes: number, expiresAtMs: number) => {
@@ -43,7 +44,7 @@ Deno.test("memory for each live byte stays what it was over cycles of fill, chur
         } else put(key, 1 + random.below(bytes * 2), endMs);
       }
     }
-    // As the background does, twenty times a second.
+    // Compact as the background task does, twenty times a second.
     for (let turn = 0; turn < TURNS; turn++) {
       store.shards.forEach((each) => store.compactAhead(each, endMs - 1));
     }

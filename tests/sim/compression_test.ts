@@ -1,7 +1,8 @@
-// Values that lie compressed behave as plain ones: the same random commands to two stores, one of which compresses.
+// Compressed values behave like plain ones. The same random commands go to two stores, one of which
+// compresses.
 //
-// Replies are compared byte by byte, states now and then, with every count and slot of the compressing one checked; and
-// what its log leads to, loaded plain and loaded compressed.
+// Replies are compared byte by byte. Periodically the test also compares the states, checks the
+// compressing store's invariants, and replays its WAL with and without compression.
 import assert from "node:assert/strict";
 import { recover } from "../../src/wal/recovery/recovery.ts";
 import { EntryLoader } from "../../src/persistence/entry_loader.ts";
@@ -22,7 +23,7 @@ const COMMANDS = 500;
 const FLAGS = ["--compress-min-bytes", "512", "--maxmemory", "32mb"];
 const RING_BYTES = 2 ** 22;
 
-/** A path that compresses. */
+/** An engine with a WAL and with compression enabled. */
 class CompressingPath extends LoggedPath {
   constructor(flags: readonly string[] = FLAGS) {
     super(flags, RING_BYTES);
@@ -38,7 +39,7 @@ class CompressingPath extends LoggedPath {
     return replies;
   }
 
-  /** What the log leads to in another store, whose values from that length on are compressed. */
+  /** Returns the state after replaying the WAL into a store with this compression threshold. */
   replayed(compressMinBytes: number): string {
     this.sync();
     return loaded(this.disk, compressMinBytes);
@@ -140,12 +141,12 @@ function joined(commands: readonly (readonly (string | Uint8Array)[])[]): Uint8A
   return bytes;
 }
 
-Deno.test("random commands give the same replies, states and logs where values lie compressed", () => {
+Deno.test("random commands give the same replies, state and WAL with compression", () => {
   const random = randomFrom(SEED), label = `MAYFLY_TEST_SEED=${SEED}`;
   const compressing = new CompressingPath(), plain = new EnginePath(null, FLAGS.slice(2));
   const both = (commands: (string | Uint8Array)[][]) => {
     const request = joined(commands);
-    // What a read buffer holds.
+    // The request must fit in a read buffer.
     if (request.length > 65_000) return;
     const words = commands.map((words) => words.map((word) => String(word).slice(0, 30)).join(" "));
     const expected = plain.longReplies(request), found = compressing.run(request);
@@ -180,7 +181,7 @@ Deno.test("random commands give the same replies, states and logs where values l
   assert.equal(compressing.store.totals().compressedSavedBytes, 0);
 });
 
-Deno.test("a snapshot of compressed values holds plain ones, for servers with and without compression", () => {
+Deno.test("a snapshot of compressed values loads with and without compression", () => {
   const random = randomFrom(SEED),
     compressing = new CompressingPath(),
     { path, store } = compressing;
@@ -209,7 +210,7 @@ Deno.test("a snapshot of compressed values holds plain ones, for servers with an
   assert.equal(loaded(disk, 512), noTable);
 });
 
-Deno.test("a compressed value that is damaged in memory gives errors, and can be written over", () => {
+Deno.test("a corrupt compressed value causes errors, and can be overwritten", () => {
   const { path, store } = new CompressingPath();
   const run = (...words: string[]) => path.longReplies(joined([words]));
   run("SET", "k", sentence(randomFrom(SEED), 3000));

@@ -1,4 +1,4 @@
-// A cache that few large values fill: each policy's order holds across shards.
+// Eviction order across shards, in a cache that a few large values fill.
 import assert from "node:assert/strict";
 import {
   clockKindOf,
@@ -10,10 +10,10 @@ import { openStore } from "../support/store_access.ts";
 import { checkInvariants } from "../support/store_invariants.ts";
 
 const NOW_MS = 1_700_000_000_000, MAXMEMORY_BYTES = 32 * 2 ** 20;
-/** One is stored in whole pages, the other in slots. */
+/** The first is stored as a block, the second in parts. */
 const VALUE_BYTES = [1_000_000, 300_000];
 
-/** Writes and reads as commands do, with a clock that stands still. */
+/** Writes and reads as commands do, with a frozen clock. */
 class Cache {
   readonly access = openStore({ shardCount: 16, maxmemoryBytes: MAXMEMORY_BYTES });
   readonly #evictor = new Evictor(this.access.store, null);
@@ -57,7 +57,7 @@ class Cache {
 
 const ORDERED = EVICTION_POLICIES.filter((policy) => !/noeviction|random/.test(policy));
 
-Deno.test("the newest large values and their small companions stay, under every policy with an order", () => {
+Deno.test("every non-random policy keeps the newest large values and the small keys beside them", () => {
   for (const policy of ORDERED) {
     for (const valueBytes of VALUE_BYTES) {
       const cache = new Cache(policy), value = new Uint8Array(valueBytes);
@@ -66,7 +66,7 @@ Deno.test("the newest large values and their small companions stay, under every 
       for (let i = 0; i < 4 * capacity; i++) {
         cache.put(`block:${i}`, value);
         cache.put(`about:${i}`, value.subarray(0, 10));
-        // Keys of the first fill share a few ticks of the clock.
+        // The keys of the first fill share a few clock ticks, so they have no order.
         if (i < 2 * capacity) continue;
         if (!cache.has(`block:${i - back}`) || !cache.has(`about:${i - back}`)) lost++;
       }
@@ -76,7 +76,7 @@ Deno.test("the newest large values and their small companions stay, under every 
   }
 });
 
-Deno.test("large values that are read outlast those that are not, under every policy by use", () => {
+Deno.test("access-based policies keep the large values that are read", () => {
   for (const policy of ORDERED.filter((each) => each !== "volatile-ttl")) {
     const cache = new Cache(policy), value = new Uint8Array(VALUE_BYTES[0]);
     const hot = Array.from({ length: 8 }, (_, i) => `hot:${i}`);

@@ -1,4 +1,5 @@
-// Eviction against caches written plainly, by the same traces; and what a shard is like after it.
+// Eviction policies compared with reference caches on the same traces, and the store's invariants
+// after eviction.
 import assert from "node:assert/strict";
 import { EVICTION_POLICIES, type EvictionPolicy } from "../../src/config/eviction_policies.ts";
 import { Evictor } from "../../src/store/store.ts";
@@ -17,7 +18,7 @@ const TRACES = {
 };
 const CAPACITY = 3000;
 
-/** Hit ratios in points, of the store and of the plain cache, by trace. */
+/** Returns the hit ratios in percent of the store and of the reference cache, for each trace. */
 function compare(policy: EvictionPolicy, plain: typeof plainLru): [string, number, number][] {
   return Object.entries(TRACES).map(([name, trace]) => {
     const { use, access } = storeCache(policy, CAPACITY);
@@ -35,9 +36,10 @@ Deno.test("Evictor comes within 1 point of an exact LRU under allkeys-lru and vo
   }
 });
 
-Deno.test("Evictor under allkeys-lru has the hit ratios that O'Neil and others print of LRU for their 80-20 trace", () => {
+Deno.test("allkeys-lru matches the LRU hit ratios that O'Neil et al. report for their 80-20 trace", () => {
   const trace = pagesTrace({ keys: 1000, length: 60_000, seed: 1 });
-  // "The LRU-K Page Replacement Algorithm", SIGMOD 1993, section 4.2: buffers and hit ratio of LRU-1.
+  // "The LRU-K Page Replacement Algorithm", SIGMOD 1993, section 4.2: buffers and hit ratio of
+  // LRU-1.
   for (const [buffers, printed] of [[40, 0.53], [100, 0.63], [200, 0.72]] as const) {
     const exact = hitRatio(plainLru(buffers), trace);
     assert.ok(Math.abs(exact - printed) < 0.015, `plain LRU of ${buffers}: ${exact}`);
@@ -46,19 +48,19 @@ Deno.test("Evictor under allkeys-lru has the hit ratios that O'Neil and others p
   }
 });
 
-Deno.test("Evictor comes within 1 point of a plain SIEVE under allkeys-sieve, or is better", () => {
+Deno.test("allkeys-sieve is at most 1 point below a reference SIEVE", () => {
   for (const [name, ratio, exact] of compare("allkeys-sieve", plainSieve)) {
     assert.ok(ratio >= exact - 1, `${name}: ${ratio}, exact ${exact}`);
   }
 });
 
-Deno.test("Evictor comes within 2.5 points of exact counts under allkeys-lfu, or is better", () => {
+Deno.test("allkeys-lfu is at most 2.5 points below an LFU with exact counts", () => {
   for (const [name, ratio, exact] of compare("allkeys-lfu", plainLfu)) {
     assert.ok(ratio >= exact - 2.5, `${name}: ${ratio}, exact ${exact}`);
   }
 });
 
-Deno.test("Evictor lets the entry go that expires next under volatile-ttl", () => {
+Deno.test("volatile-ttl evicts the key that expires next", () => {
   const access = openStore({ shardCount: 1 }), random = randomFrom(7), nowMs = 1_700_000_000_000;
   const { store } = access, shard = store.shards[0], evictor = new Evictor(store, null);
   const left = new Map<string, number>();
@@ -66,7 +68,7 @@ Deno.test("Evictor lets the entry go that expires next under volatile-ttl", () =
     const expiresAtMs = i % 3 === 0 ? 0 : nowMs + 1 + random.below(1_000_000);
     access.put(`k${i}`, new Uint8Array(10), { expiresAtMs });
     if (expiresAtMs !== 0) left.set(`k${i}`, expiresAtMs);
-    // Bounds that are too early: the index of expiry is not told of later moments.
+    // Extending a TTL leaves the bound in the expiry index too early.
     if (expiresAtMs !== 0 && i % 5 === 0) {
       access.expire(`k${i}`, expiresAtMs + 500_000, nowMs);
       left.set(`k${i}`, expiresAtMs + 500_000);
@@ -91,7 +93,7 @@ Deno.test("Evictor lets the entry go that expires next under volatile-ttl", () =
   assert.equal(store.entryCounts(0).entries, 5000 - order.length);
 });
 
-Deno.test("Evictor makes room under every policy whatever sizes come, and the store stays whole", () => {
+Deno.test("every policy frees memory for values of any size, and keeps the invariants", () => {
   for (const policy of EVICTION_POLICIES) {
     if (policy === "noeviction") continue;
     const access = openStore({ shardCount: 4, maxmemoryBytes: 16 * 2 ** 20 });
@@ -125,13 +127,13 @@ Deno.test("Evictor makes room under every policy whatever sizes come, and the st
       assert.deepEqual(stored, value, `${policy}: ${name}`);
       found++;
     }
-    // The last values are large: 256 of them fill the store, and smaller ones went for their pages.
+    // The last values are large: 256 of them fill the store, and smaller ones were evicted.
     assert.ok(found > 100 && found < last.size, `${policy}: ${found} of ${last.size}`);
     assert.ok(store.totals().evicted > 0);
   }
 });
 
-Deno.test("Evictor lets no more go than a long value needs, nor ahead of need, however long the others are", () => {
+Deno.test("Evictor evicts little more than a large value needs, also in the background", () => {
   for (const policy of EVICTION_POLICIES) {
     if (policy === "noeviction") continue;
     for (const valueBytes of [15_000, 100_000, 1_000_000]) {
@@ -150,14 +152,14 @@ Deno.test("Evictor lets no more go than a long value needs, nor ahead of need, h
         for (const shard of store.shards) evictor.runAhead(shard);
         least = Math.min(least, store.entryCounts(0).entries);
       }
-      // A tenth, for what is made ahead and of whole pages.
+      // Allow a tenth for background eviction and for rounding to pages.
       const kept: string = `${policy}: ${least} of ${stored} entries of ${valueBytes} bytes stay`;
       assert.ok(least >= stored * 0.9 - 2, kept);
     }
   }
 });
 
-Deno.test("Evictor lets nothing go under noeviction, or for what can never fit", () => {
+Deno.test("Evictor evicts nothing under noeviction, or for a value that can never fit", () => {
   const access = openStore({ shardCount: 1, maxmemoryBytes: 2 ** 20 }), { store } = access;
   const evictor = new Evictor(store, null), shard = store.shards[0];
   let stored = 0;

@@ -1,4 +1,4 @@
-// A full cache whose values change their size: how much of its memory holds their bytes, and which of them stay.
+// A full cache with values of varying size: its memory efficiency, and which values it keeps.
 import assert from "node:assert/strict";
 import { clockKindOf, EVICTION_POLICIES } from "../../src/config/eviction_policies.ts";
 import * as L from "../../src/store/layout.ts";
@@ -7,10 +7,10 @@ import { openStore, randomFrom, type StoreAccess } from "../support/store_access
 import { checkInvariants } from "../support/store_invariants.ts";
 
 const MIB = 2 ** 20, NOW_MS = 1_700_000_000_000, POLICY = EVICTION_POLICIES.indexOf("allkeys-lru");
-/** In the own shard, and then in all of them. */
+/** Eviction attempts in the key's own shard, and then across all shards. */
 const TRIES_MAX = 8, RECLAIMS_MAX = 20;
 
-/** Stores new values by `allkeys-lru`, as commands do, until there were so many bytes of them. */
+/** Writes new keys under `allkeys-lru`, as commands do, until their values total `bytes`. */
 function write(access: StoreAccess, prefix: string, bytes: number, sizeOf: () => number): void {
   const { store } = access, evictor = new Evictor(store, null);
   evictor.begin(POLICY, NOW_MS, false);
@@ -32,7 +32,7 @@ function write(access: StoreAccess, prefix: string, bytes: number, sizeOf: () =>
   }
 }
 
-/** The lengths of all values, and with their keys. */
+/** Returns the lengths of all values, and the total size of values and keys. */
 function storedBytes({ store }: StoreAccess): { lengths: number[]; bytes: number } {
   const lengths: number[] = [];
   let bytes = 0;
@@ -49,7 +49,7 @@ function storedBytes({ store }: StoreAccess): { lengths: number[]; bytes: number
   return { lengths, bytes };
 }
 
-Deno.test("a full cache takes little more than the bytes of its values, whatever their sizes", () => {
+Deno.test("a full cache uses little more than the size of its values, whatever their sizes", () => {
   const seed = 71, random = randomFrom(seed);
   const cases = [
     { mib: 32, workerCount: 1, least: 1024, most: 8024, timesMax: 1.15 },
@@ -60,14 +60,14 @@ Deno.test("a full cache takes little more than the bytes of its values, whatever
     const access = openStore({ maxmemoryBytes: mib * MIB, workerCount });
     write(access, "key:", 2 * mib * MIB, () => least + random.below(most - least));
     checkInvariants(access.store);
-    // Of the limit, not of what is in use: memory that no entry can have is lost, too.
+    // Divide the limit, not the used memory, so that unusable memory counts as waste too.
     const times = mib * MIB / storedBytes(access).bytes;
     const what = `${mib} MiB with ${workerCount} workers`;
     assert.ok(times <= timesMax, `${what}: ${times.toFixed(3)} times their bytes, seed ${seed}`);
   }
 });
 
-Deno.test("large values that come into a cache of small ones stay, and the small ones go", () => {
+Deno.test("large values displace the small ones in a full cache", () => {
   const access = openStore({ maxmemoryBytes: 16 * MIB, workerCount: 1 });
   write(access, "small:", 16 * MIB, () => 100);
   write(access, "large:", 24 * MIB, () => 500_000);

@@ -1,4 +1,5 @@
-// Four real threads on one store that is full: no torn value, no write refused, invariants afterwards.
+// Four threads on one full store. No value may be torn and no write rejected, and the invariants
+// must hold afterwards.
 import assert from "node:assert/strict";
 import { createStoreMemory } from "../../src/store/store.ts";
 import { StoreAccess } from "../support/store_access.ts";
@@ -8,7 +9,7 @@ import { SEED } from "../support/seed.ts";
 
 const THREADS = 4, DURATION_MS = 4000, HANG_MS = 60_000;
 
-Deno.test("four threads write to a full store and let entries go by every policy, and it stays whole", async () => {
+Deno.test("four threads write to a full store under every policy without corrupting it", async () => {
   console.log(`seed ${SEED}`);
   const memory = createStoreMemory({
     maxmemoryBytes: 16 * 2 ** 20,
@@ -43,7 +44,7 @@ Deno.test("four threads write to a full store and let entries go by every policy
     assert.equal(sum(({ refused }) => refused), 0, "refused");
     const { evicted, usedBytes, limitBytes } = store.totals();
     assert.ok(evicted > 1000);
-    // The index grows past the limit where it must.
+    // Index growth may exceed the limit.
     assert.ok(usedBytes <= limitBytes * 1.05, `${usedBytes} of ${limitBytes}`);
   } finally {
     timers.forEach((timer) => clearTimeout(timer));

@@ -1,4 +1,5 @@
-// A thread of the simulation of a store that is full: writes whatever sizes, reads without lock, lets entries go.
+// A thread of the eviction simulation. It writes values of any size, reads without a lock, and
+// evicts.
 import {
   clockKindOf,
   EVICTION_POLICIES,
@@ -24,7 +25,7 @@ export interface EvictionReport {
 
 const KEYS = 30_000, VALUE_BYTES_MAX = 60_000, OFFENCES_MAX = 5;
 const NOW_MS = Date.now(), LATER_MS = NOW_MS + 1e9;
-/** Letting go in the write's own shard, then in all of them. */
+/** Eviction attempts in the key's own shard, and then across all shards. */
 const TRIES_MAX = 8, RECLAIMS_MAX = 20;
 const EVICTED_MIN = 1000;
 const SIZES = [20, 200, 1000, 8000, VALUE_BYTES_MAX];
@@ -41,10 +42,10 @@ scope.onmessage = ({ data: { memory, seed, durationMs } }) => {
   const value = new Uint8Array(VALUE_BYTES_MAX + 8), offences: string[] = [];
   let written = 0, hits = 0, refused = 0;
   const endMs = performance.now() + durationMs;
-  // On a busy machine the store may only be full by then.
+  // On a busy machine, the store may take longer than that to fill.
   const isOver = () => performance.now() >= endMs && store.totals().evicted > EVICTED_MIN;
   for (let step = 0; step % 64 !== 0 || !isOver(); step++) {
-    // Policy and admission change while the threads run, and with them what the clocks mean.
+    // Policy and admission change during the run, and with them the meaning of the access bits.
     const policy = 1 + Math.floor(step / 5000) % (EVICTION_POLICIES.length - 1);
     const isAdmitting = isAdmissionOf(policy, Math.floor(step / 9000) % 2);
     evictor.begin(policy, NOW_MS, isAdmitting);

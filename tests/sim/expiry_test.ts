@@ -1,5 +1,6 @@
-// Four threads give keys times and sweep each other's: nothing is gone early, nothing stays, and the index of expiry
-// is sound afterwards. MAYFLY_SIM_SECONDS and MAYFLY_TEST_SEED set duration and seed.
+// Four threads set TTLs and sweep each other's keys. No key may expire early or outlive its TTL,
+// and the expiry index must be consistent afterwards. MAYFLY_SIM_SECONDS and MAYFLY_TEST_SEED set
+// the duration and seed.
 import assert from "node:assert/strict";
 import { createStoreMemory } from "../../src/store/store.ts";
 import { StoreAccess } from "../support/store_access.ts";
@@ -37,7 +38,7 @@ async function simulate(task: Omit<ExpiryTask, "thread">): Promise<ExpiryReport[
 }
 
 Deno.test("four threads that sweep each other's keys lose none early and keep none late", async () => {
-  // Few shards, so that threads meet; locks start just below a wrap of their count.
+  // Few shards, so that threads contend. The sequence numbers start just before they wrap.
   const memory = createStoreMemory({
     maxmemoryBytes: 2 ** 25,
     maxValueBytes: 2 ** 20,

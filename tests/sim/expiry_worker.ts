@@ -1,6 +1,7 @@
-// A thread of the simulation of expiry: gives its own keys times, changes and reads them, and sweeps all shards.
+// A thread of the expiry simulation. It sets, changes and checks its own keys' TTLs, and sweeps all
+// shards.
 //
-// A key belongs to one thread, which so knows when it has to be there; the sweep takes those of all threads.
+// Only one thread writes each key, so it knows when the key must exist. Any thread may sweep it.
 import { type StoreMemory } from "../../src/store/store.ts";
 import { randomFrom, StoreAccess } from "../support/store_access.ts";
 
@@ -17,7 +18,7 @@ export interface ExpiryReport {
   readonly swept: number;
   readonly found: number;
   readonly gone: number;
-  /** What was wrong, at most a few. */
+  /** The first few violations. */
   readonly offences: readonly string[];
 }
 
@@ -35,14 +36,14 @@ scope.onmessage = ({ data }) => scope.postMessage(run(data));
 function run({ memory, durationMs, seed, thread }: ExpiryTask): ExpiryReport {
   const access = new StoreAccess(memory), { store } = access, random = randomFrom(seed + thread);
   const keys = Array.from({ length: OWN_KEYS }, (_, i) => access.key(`${thread}-${i}`));
-  /** The moment of each key, 0 for never, −1 where it was removed. */
+  /** Each key's expiry time: 0 for none, and −1 if the key was deleted. */
   const model = new Float64Array(OWN_KEYS).fill(-1), value = new Uint8Array(40);
   const offences: string[] = [];
   let swept = 0, found = 0, gone = 0;
   const offend = (what: string) => {
     if (offences.length < OFFENCES_MAX) offences.push(`thread ${thread}: ${what}`);
   };
-  /** Another thread's sweep may go by a later moment than this one's step. */
+  /** Another thread's sweep may use a later time than the start of this step. */
   const check = (i: number, atMs: number, beforeMs: number, isThere: boolean) => {
     const afterMs = Date.now();
     if (isThere && atMs !== 0 && atMs <= beforeMs) offend(`key ${i}: there when expired`);
@@ -61,7 +62,7 @@ function run({ memory, durationMs, seed, thread }: ExpiryTask): ExpiryReport {
       const beforeMs = Date.now(), atMs = model[i];
       if (kind < 45) {
         const expiresAtMs = kind < 4 ? 0 : beforeMs + ttlMs();
-        // Two sizes, so that some are written in place and some are moved.
+        // Two sizes, so that some writes are in place and others move the record.
         const bytes = value.subarray(0, kind & 1 ? 8 : 40);
         if (access.putKey(key, bytes, { expiresAtMs })) model[i] = expiresAtMs;
         else offend("no memory");

@@ -1,5 +1,6 @@
-// A disk that holds the data a few times, workers that write as fast as they can, and threads that come late by any
-// amount: the log never takes the space that its next snapshot needs, and nobody waits for ever.
+// The WAL on a disk of a few times the data's size, with workers that write flat out and threads
+// that lag arbitrarily. The WAL must never take the space that the next snapshot needs, and no
+// writer may wait forever.
 import assert from "node:assert/strict";
 import { Clock } from "../../src/clock.ts";
 import { EffectRecorder } from "../../src/persistence/effect_recorder.ts";
@@ -18,12 +19,12 @@ import { SEED } from "../support/seed.ts";
 
 const MIB = 2 ** 20;
 const RUNS = 8, STEPS = 100_000;
-/** How often each run writes as much as it keeps. */
+/** Each run writes this many times the size of its data. */
 const LAPS = 12;
-/** Looks of the keeper, each with the log's thread behind it, in which somebody has to be admitted. */
+/** A write must be admitted within this many turns of the WAL thread and the snapshot thread. */
 const PATIENCE = 40;
 
-/** One server whose threads take turns as the random numbers say. */
+/** A simulated server whose threads are scheduled by the random numbers. */
 class CrampedServer {
   readonly ring = new Ring(createRingMemory(2 ** 20));
   readonly lines: string[] = [];
@@ -34,11 +35,11 @@ class CrampedServer {
   readonly #keeper: LogKeeper;
   readonly #sizes: readonly number[];
   readonly #random: Random;
-  /** How many steps others make for one of the log's thread, on average. */
+  /** The mean number of writes per turn of the WAL thread. */
   readonly #logLag: number;
-  /** Steps that others make in each rest of a snapshot, below this: 1 has them all come once it is written. */
+  /** The exclusive limit of writes in each pause of a snapshot. With 1, they all come after it. */
   readonly #restSteps: number;
-  /** How many steps others make between two looks of the keeper, at most. */
+  /** The most writes between two turns of the snapshot thread. */
   readonly #keeperLag: number;
   #nowMs = 0;
   written = 0;
@@ -74,7 +75,8 @@ class CrampedServer {
     const log = (_level: string, text: string) => void this.lines.push(text);
     const waiting = { gather: () => {}, rest: () => {}, sleep: () => {} };
     this.#loop = new WriterLoop({ ring, writer, waiting, clock, nowMs, log });
-    // Once the snapshot has its name, and before what it covers is removed, others may write all that they are allowed.
+    // Between a snapshot's rename and the deletion of the files it covers, workers may write all
+    // that they are allowed to.
     const syncDirectory = () => {
       for (let i = random.below(this.#keeperLag); i > 0; i--) this.#others();
     };
@@ -98,7 +100,7 @@ class CrampedServer {
     });
   }
 
-  /** The keeper looks, after others had their turns for any time. */
+  /** Runs a random number of writes, and then one turn of the snapshot thread. */
   round(): void {
     for (let i = this.#random.below(this.#keeperLag); i > 0; i--) this.#others();
     this.look();
@@ -113,11 +115,11 @@ class CrampedServer {
     this.#loop.turn();
   }
 
-  /** A SET, if there is space for it. */
+  /** Runs a SET. Returns false if it is not admitted for lack of space. */
   write(): boolean {
     const random = this.#random, key = random.below(this.#sizes.length);
     const worker = this.#workers[random.below(this.#workers.length)];
-    // Of its own length, or of any below.
+    // Use the key's full size, or sometimes a smaller one.
     const bytes = random.below(4) === 0 ? random.below(this.#sizes[key]) : this.#sizes[key];
     if (!worker.admit(bytes + 1000, 0, bytes > INLINE_VALUE_BYTES_MAX ? bytes : 0)) {
       this.refusedInARow++;
@@ -139,7 +141,7 @@ class CrampedServer {
   }
 }
 
-/** Writes `laps` times as much as the values take; nothing may fail, and nobody wait for ever. */
+/** Writes `laps` times the size of the data. Nothing may fail, and no writer may wait forever. */
 function live(server: CrampedServer, dataBytes: number, laps: number, label: string): void {
   const { ring } = server;
   const isWell = () => {
@@ -160,7 +162,7 @@ function live(server: CrampedServer, dataBytes: number, laps: number, label: str
   assert.ok(ring.number("snapshots") > 1, label);
 }
 
-Deno.test("a disk of three times the data takes any number of writes, however late its keeper looks", () => {
+Deno.test("a disk of three times the data takes any number of writes, however late snapshots start", () => {
   console.log(`seed ${SEED}`);
   for (let run = 0; run < RUNS; run++) {
     const random = randomFrom(SEED + run), label = `MAYFLY_TEST_SEED=${SEED + run}`;
@@ -173,9 +175,10 @@ Deno.test("a disk of three times the data takes any number of writes, however la
   }
 });
 
-Deno.test("a snapshot's reserve is no space beside that snapshot, whenever the log uses what it may", () => {
+Deno.test("the space reserved for a snapshot is not also given to the WAL", () => {
   const random = randomFrom(SEED), label = `MAYFLY_TEST_SEED=${SEED}`, dataBytes = 80 * MIB;
-  // So much that the log's own reserve does not make up for space that is reckoned twice; and all writes come late.
+  // The data is so large that the WAL's own reserve cannot hide space that is counted twice. All
+  // writes come after the snapshot.
   const sizes = Array.from({ length: dataBytes / 100_000 }, () => 100_000);
   live(new CrampedServer(random, sizes, dataBytes * 2.56, 300, 1), dataBytes, 4, label);
 });

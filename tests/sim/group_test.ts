@@ -1,4 +1,5 @@
-// One group in thousands of histories: nodes that crash, pause and are cut off, on a log that does everything a log may do.
+// Random histories of one shard group, whose nodes crash, pause and are partitioned, on a
+// replication log with every kind of fault.
 import assert from "node:assert/strict";
 import { type LogFaults, NO_FAULTS } from "../support/simulated_group_log.ts";
 import { SimulatedGroup } from "../support/simulated_group.ts";
@@ -10,7 +11,7 @@ const NODES = 3;
 const STEPS = 60;
 const STEP_MS = 250;
 const PAUSE_MS_MAX = 6000;
-/** A log that is stuck, nodes that wait for each other and late repetitions are over by then. */
+/** Long enough for a stuck log, mutual waits and late duplicates to resolve. */
 const HEAL_MS = 60_000;
 const HEAL_STEP_MS = 1000;
 const FAULTS: LogFaults = {
@@ -21,17 +22,17 @@ const FAULTS: LogFaults = {
   behind: 0.05,
 };
 
-/** What a history has beside the faults of the log; each number is a share of steps in thirty. */
+/** The faults of a history. The numbers of events are per thirty steps. */
 interface Disturbances {
   readonly faults: LogFaults;
   readonly ofNodes: number;
   readonly lostEnds: number;
-  /** Nodes that held something before there was a group. */
+  /** The number of nodes that had data before the group was formed. */
   readonly directories?: number;
-  /** Single records that are lost, and losses of the whole log. */
+  /** Losses of single records, and of the whole log. */
   readonly gaps?: number;
   readonly wipes?: number;
-  /** Whether an operator steps in when the group is stuck. */
+  /** Whether an operator intervenes when the group is stuck. */
   readonly hasOperator?: boolean;
 }
 
@@ -67,7 +68,7 @@ function joinAll({ nodes }: SimulatedGroup): void {
   for (const { link } of nodes) if (link.isCut) link.isCut = false;
 }
 
-/** The log is lost, and a replica restarts. The others may be unreachable until that one leads. */
+/** Erases the log and restarts a replica. The other nodes may be unreachable until it leads. */
 function wipe(group: SimulatedGroup): void {
   const { nodes, random, time } = group, replica = nodes.findIndex(({ leads }) => !leads);
   group.log.wipe();
@@ -85,11 +86,11 @@ async function settle(group: SimulatedGroup): Promise<void> {
   } while (!group.isSettled && (ms += HEAL_STEP_MS) < HEAL_MS);
 }
 
-/** Runs one history to its end, when nothing is disturbed any more; gives the group and who leads it. */
+/** Runs one history and lets the group heal. Returns the acknowledged and the surviving changes. */
 async function runHistory(seed: number, disturbances: Disturbances) {
   const { faults, ofNodes, lostEnds, directories, gaps = 0, wipes = 0, hasOperator } = disturbances;
   const random = randomFrom(seed), group = new SimulatedGroup(random, NODES), { log } = group;
-  // Two servers that held something before: the group takes over what one of them had, or nothing.
+  // Servers with earlier data. The group adopts the data of one of them, or none.
   for (let i = 0; i < (directories ?? 0); i++) {
     group.directories.set(i, [group.newChange(), group.newChange()]);
   }
@@ -105,7 +106,7 @@ async function runHistory(seed: number, disturbances: Disturbances) {
       if (random.below(3) > 0 && node.link.pausedToMs * wipes <= group.time.nowMs * wipes) {
         node.change();
       }
-      // Nobody answers an old value: who may answer holds everything that was acknowledged.
+      // No stale reads: a node that may answer has every acknowledged change.
       if (!node.canAnswer || lostEnds > 0) continue;
       for (const change of group.acknowledged.slice(-5)) {
         assert.ok(node.changes.includes(change), `${node.node} may answer without ${change}`);
@@ -161,27 +162,27 @@ function histories(what: string, disturbances: Disturbances, isAllKept: boolean)
 }
 
 histories(
-  "a group loses nothing that was acknowledged, whatever happens to its nodes",
+  "a group loses no acknowledged change, whatever happens to its nodes",
   { faults: FAULTS, ofNodes: 9, lostEnds: 0 },
   true,
 );
 histories(
-  "a group gives back to its log what that has lost, while a node still has it",
+  "a group restores the lost end of its log from a node that still has it",
   { faults: { ...NO_FAULTS, lost: 0.02 }, ofNodes: 0, lostEnds: 1 },
   true,
 );
 histories(
-  "a group ends in one state where its log loses its end and grows again without some nodes",
+  "a group converges after its log is truncated and grows again without some nodes",
   { faults: FAULTS, ofNodes: 8, lostEnds: 2, hasOperator: true },
   false,
 );
 histories(
-  "a group begins with what a server held by itself",
+  "a new group adopts the data of a standalone server",
   { faults: { ...NO_FAULTS, late: 0.01 }, ofNodes: 0, lostEnds: 0, directories: 1 },
   true,
 );
 histories(
-  "a group begins with the entries of one server, or none, whoever starts and falls",
+  "a new group adopts the data of at most one server, whichever nodes start and fail",
   { faults: FAULTS, ofNodes: 9, lostEnds: 0, directories: 2 },
   true,
 );

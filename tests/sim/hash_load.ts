@@ -1,6 +1,6 @@
-// What one thread of the simulation does to hashes that all threads share, and to some that are its own.
+// One thread's workload in the hash simulation, on shared hashes and on some of its own.
 //
-// A broken promise is counted and told, not thrown.
+// Violations are counted and reported, not thrown.
 import {
   entries,
   type Hash,
@@ -14,7 +14,9 @@ import { bytesOf, HashModel } from "../support/hash_model.ts";
 import { type Random, randomFrom, StoreAccess, valueRange } from "../support/store_access.ts";
 import { readValue, writeValue } from "./checked_value.ts";
 
-/** What a thread is told; `skipsConfirm` leaves out the reader's check, to show that its absence is found. */
+/**
+ * A thread's parameters. `skipsConfirm` omits read validation, to show that the test detects it.
+ */
 export interface HashTask {
   readonly memory: StoreMemory;
   readonly seed: number;
@@ -25,18 +27,18 @@ export interface HashTask {
 
 export interface HashReport {
   offences: number;
-  /** The first few, in words. */
+  /** Descriptions of the first few violations. */
   examples: string[];
   counts: Record<string, number>;
 }
 
 const SHARED_HASHES = 4, OWN_HASHES = 3;
-/** Of a shared hash: half of the fields are written in pairs, both of one moment. */
+/** The sizes of the shared hashes. Their fields are written in pairs, atomically. */
 const SMALL_FIELDS = 16, LARGE_FIELDS = 2_000;
 const READ_TRIES_MAX = 20;
 const EXAMPLES_MAX = 5;
 const BYTES_MAX = 400;
-/** One value in so many is a long one, which is stored outside the segment of its field. */
+/** One in this many values is long, and so is stored outside its segment. */
 const LONG_PART = 12;
 const LONG_BYTES_MAX = 16_000;
 
@@ -73,7 +75,7 @@ export class HashLoad {
   #step(): void {
     const random = this.#random;
     if (this.task.skipsConfirm) {
-      // One hash for all, and nothing else: a torn read is met often enough to be met in any run.
+      // Use a single hash, so that torn reads are frequent enough to occur in every run.
       if (random.below(2) === 0) this.#readPair(0);
       else this.#writePair(0);
       return;
@@ -92,13 +94,13 @@ export class HashLoad {
     return number % 2 === 0 ? SMALL_FIELDS : LARGE_FIELDS;
   }
 
-  // ---- shared: fields 2i and 2i + 1 are written together, with one counter ----------------------------
+  // ---- shared hashes: fields 2i and 2i + 1 are written together, with one counter ---------------
 
   #writePair(number: number): void {
     const key = this.#keys[number], shard = this.#store.shardOf(key.hash), hash = this.#hash;
     const pair = this.#random.below(this.#fieldsOf(number) / 2) * 2, counter = ++this.#counter;
     this.#store.lockChange(shard);
-    // Later than the moment at which the hash is opened: what has expired by then is not removed by its name.
+    // Expire only after `nowMs`, because `remove()` does not delete a field that has expired.
     const nowMs = Date.now();
     const expiresAtMs = this.#random.below(4) === 0 ? nowMs + 1 + this.#random.below(200) : 0;
     const isNew = !this.#open(shard, key, nowMs);
@@ -111,7 +113,7 @@ export class HashLoad {
       writeValue(bytes, number * 100_000 + pair, counter, bytes.length);
       isStored = this.#set(hash, `field:${field}`, bytes, expiresAtMs);
     }
-    // Half a pair, for want of memory, is none.
+    // If memory ran out after half of the pair, remove both fields.
     if (!isStored && !isMade && !isNew) this.#removeBoth(hash, pair);
     if (isMade) {
       if (isStored) hash.link(key, 0);
@@ -148,7 +150,9 @@ export class HashLoad {
     this.#store.unlockChange(shard);
   }
 
-  /** Opens a shared hash for changes, its expired fields removed; false if there is none. */
+  /**
+   * Opens a shared hash for writing and deletes its expired fields. Returns false if it is missing.
+   */
   #open(shard: Shard, key: KeyRange, nowMs: number): boolean {
     const hash = this.#hash, ref = this.#store.findForChange(shard, key, nowMs);
     if (ref === 0) return false;
@@ -175,11 +179,11 @@ export class HashLoad {
     return result >= 0;
   }
 
-  /** Both fields as of one moment, without lock: both are there with the same counter, or neither is. */
+  /** Reads a pair without a lock. Both fields must have the same counter, or both be missing. */
   #readPair(number: number): void {
     const key = this.#keys[number], { shard, begun } = this.#begin(key);
     const pair = this.#random.below(this.#fieldsOf(number) / 2) * 2;
-    // A moment before all that expires in this run, or after it: both fields of a pair expire together.
+    // Read as of a time before every expiry time, so that no field of a pair is hidden.
     for (let tries = 0, at = begun; tries < READ_TRIES_MAX; tries++) {
       const first = this.#copy(shard, key, pair, this.#first);
       const second = this.#copy(shard, key, pair + 1, this.#second);
@@ -205,7 +209,7 @@ export class HashLoad {
     return { shard, begun: this.#store.beginRead(shard) };
   }
 
-  /** Length of the field's value, −1 if it is absent. What it gives is worth nothing before it is confirmed. */
+  /** Copies a field's value and returns its length, or −1. The caller must validate the read. */
   #copy(shard: Shard, key: KeyRange, field: number, target: Uint8Array): number {
     const hash = this.#hash, ref = this.#store.find(shard, key, 1, 1);
     if (ref === 0) return -1;
@@ -215,7 +219,7 @@ export class HashLoad {
     return copyValue(hash, target);
   }
 
-  /** All fields under the lock for reading: as many as are counted, each with a whole value. */
+  /** Scans all fields under the read lock, and checks their number and their values. */
   #walk(number: number): void {
     const key = this.#keys[number], shard = this.#store.shardOf(key.hash), hash = this.#hash;
     this.#store.lockReading(shard);
@@ -237,13 +241,13 @@ export class HashLoad {
     this.#store.unlockReading(shard);
   }
 
-  // ---- own -------------------------------------------------------------------------------------------
+  // ---- the thread's own hashes ------------------------------------------------------------------
 
-  /** Some grow large and shrink, as fields are drawn from few or from many. */
+  /** Makes a random change. Field names come from a small or a large range. */
   #changeOwn(model: HashModel): void {
     const random = this.#random, isLarge = random.below(40) !== 0;
     const field = bytesOf(`field:${random.below(isLarge ? 3_000 : 40)}`), kind = random.below(10);
-    // In turns of a few thousand changes there is more added than removed, and the other way round.
+    // Alternate between a few thousand mostly adding and mostly deleting changes.
     const removes = (this.#report.counts.own ?? 0) % 8_000 < 4_000 ? 3 : 7;
     if (kind < removes) model.remove(field);
     else if (kind === 9) model.expire(field, Date.now() + 1e9);
@@ -271,7 +275,7 @@ export class HashLoad {
   }
 }
 
-/** Copies the value found, and gives its length; without lock both may be torn. */
+/** Copies the current value and returns its length. Without a lock, both may be torn. */
 function copyValue(hash: Hash, target: Uint8Array): number {
   const { shard: { u8 }, place: { isOutside, valueWord, valueBytes } } = hash;
   const value = isOutside ? hash.longValue() : null;

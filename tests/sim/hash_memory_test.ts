@@ -1,4 +1,5 @@
-// Hashes in a store that is full of strings of other sizes: they grow into what eviction gives back, and stay.
+// Hashes in a store that is full of strings of other sizes. They must grow into the memory that
+// eviction frees, and not be evicted themselves.
 import assert from "node:assert/strict";
 import { EnginePath } from "../support/engine_path.ts";
 import { checkInvariants } from "../support/store_invariants.ts";
@@ -10,7 +11,7 @@ function command(...words: readonly string[]): string {
 }
 
 for (const valueBytes of [40, 500]) {
-  Deno.test(`HSET of many pairs finds room among strings of ${valueBytes} bytes, and counts each as new`, () => {
+  Deno.test(`HSET of many fields succeeds in a store full of ${valueBytes}-byte strings`, () => {
     const flags = ["--maxmemory", String(MAXMEMORY_BYTES), "--maxmemory-policy", "allkeys-lru"];
     const path = new EnginePath(null, flags), value = "v".repeat(valueBytes);
     for (let i = 0; i < MAXMEMORY_BYTES / (valueBytes + 30) * 1.1; i++) {

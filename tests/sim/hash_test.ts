@@ -1,5 +1,6 @@
-// Four real threads on the hashes of one store: no torn field, no half of a pair, each thread's own hashes equal to its
-// model, invariants afterwards. MAYFLY_SIM_SECONDS and MAYFLY_TEST_SEED set duration and seed.
+// Four threads on the hashes of one store. No field may be torn, no pair half written, each
+// thread's own hashes must match its model, and the invariants must hold afterwards.
+// MAYFLY_SIM_SECONDS and MAYFLY_TEST_SEED set the duration and seed.
 import assert from "node:assert/strict";
 import { createStoreMemory, type StoreMemory } from "../../src/store/store.ts";
 import { StoreAccess } from "../support/store_access.ts";
@@ -8,7 +9,7 @@ import type { HashReport, HashTask } from "./hash_load.ts";
 import { SEED } from "../support/seed.ts";
 
 const THREADS = 4;
-/** A thread that is this late goes in circles. */
+/** A thread that is this late is considered hung. */
 const HANG_MS = 30_000;
 const SECONDS = Number(Deno.env.get("MAYFLY_SIM_SECONDS") ?? 5);
 
@@ -65,7 +66,7 @@ for (
     [1, ["reads", "writes", "own", "refused"]],
   ] as const
 ) {
-  Deno.test(`four threads tear and lose no field of a hash (${maxmemoryMib} MiB)`, async () => {
+  Deno.test(`four threads neither tear nor lose hash fields (${maxmemoryMib} MiB)`, async () => {
     const memory = newMemory(maxmemoryMib * 2 ** 20), { store } = new StoreAccess(memory);
     const label = `MAYFLY_TEST_SEED=${SEED}, ${maxmemoryMib} MiB`;
     const reports = await simulate(memory, SECONDS * 500, false), counts = countsOf(reports);
@@ -78,7 +79,7 @@ for (
   });
 }
 
-Deno.test("the simulation with hashes turns red when readers skip their check", async () => {
+Deno.test("the hash simulation detects readers that skip validation", async () => {
   const reports = await simulate(newMemory(16 * 2 ** 20), 1_500, true);
   const offences = reports.reduce((total, report) => total + report.offences, 0);
   assert.ok(offences > 0, `MAYFLY_TEST_SEED=${SEED}: ${JSON.stringify(countsOf(reports))}`);

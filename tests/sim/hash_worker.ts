@@ -1,4 +1,4 @@
-// A thread of the simulation with hashes: runs the load it is sent and posts the report.
+// A thread of the hash simulation. It runs the workload it is sent, and posts the report.
 import { HashLoad, type HashTask } from "./hash_load.ts";
 
 const scope = self as unknown as {

@@ -1,6 +1,7 @@
-// Real threads send to each other's inboxes across every wrap, while some readers are busy: nothing is lost, doubled or
-// torn, each connection's messages keep their order, and what is sent under one lock has one order for all readers.
-// MAYFLY_TEST_SEED sets the seed, MAYFLY_SIM_MESSAGES how long it runs.
+// Threads send to each other's inboxes across every wraparound, while some readers stall. No
+// message may be lost, duplicated or torn. Each connection's messages keep their order, and
+// messages sent under one lock have the same order for all readers. MAYFLY_TEST_SEED sets the seed,
+// and MAYFLY_SIM_MESSAGES the length of the run.
 import assert from "node:assert/strict";
 import { createInboxMemory } from "../../src/process/inbox.ts";
 import { type InboxTask, LOG_WORDS } from "./inbox_worker.ts";
@@ -10,7 +11,7 @@ const MESSAGES = Number(Deno.env.get("MAYFLY_SIM_MESSAGES") ?? 1000);
 const WORKERS = 3;
 const CONNECTIONS = 3;
 const LOCKS = 2;
-/** Small, so that it fills and wraps hundreds of times; some messages are longer. */
+/** Small, so that it fills and wraps hundreds of times. Some messages exceed it. */
 const INBOX_BYTES = 4096;
 const LENGTH_MAX = 6000;
 const HANG_MS = 60_000;
@@ -20,7 +21,7 @@ interface Report {
   readonly log?: readonly number[];
 }
 
-/** The next report of each worker; rejects on an error in any of them, or after HANG_MS. */
+/** Returns each worker's next report. Rejects if any of them fails, or after HANG_MS. */
 function reportsOf(workers: readonly Worker[]): Promise<Report[]> {
   return new Promise((resolve, reject) => {
     const timer = setTimeout(() => reject(new Error(`hangs, seed ${SEED}`)), HANG_MS);
@@ -73,7 +74,7 @@ for (const cursorStart of [0, 2 ** 31 - 64, 2 ** 32 - 64]) {
   });
 }
 
-/** Both numbers only ever go up: so nothing came twice either, and the count was right. */
+/** Checks that both sequence numbers strictly ascend, which also rules out duplicates. */
 function checkOrder(log: readonly number[]): void {
   const places = new Map<number, number>(), numbers = new Map<number, number>();
   for (let at = 0; at < log.length; at += LOG_WORDS) {

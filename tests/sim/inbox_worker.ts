@@ -1,5 +1,5 @@
-// A thread of the inboxes' simulation: its connections send messages of random length to random workers, in the order of
-// a lock that they take to post; and it logs what its own inbox hands out.
+// A thread of the inbox simulation. Its connections post messages of random length to random
+// workers, under a lock that orders them. It also logs the messages that it receives.
 import { Inbox } from "../../src/process/inbox.ts";
 import { InboxReader } from "../../src/process/inbox_reader.ts";
 import { Outbox } from "../../src/process/outbox.ts";
@@ -16,10 +16,10 @@ export interface InboxTask {
   readonly seed: number;
 }
 
-/** What lies in front of a message's bytes; its place in the lock's order lies behind them. */
+/** The size of a message's header. Its sequence number under the lock is in its last word. */
 const HEAD_BYTES = 12;
 const TOPIC_OF_TEST = 9;
-/** Words of one message in a log: lock, place under it, connection, number there. */
+/** The words of a log entry: lock, sequence number under it, connection, sequence number there. */
 export const LOG_WORDS = 4;
 
 const scope = self as unknown as {
@@ -73,7 +73,7 @@ async function send(
 ): Promise<void> {
   const random = randomFrom(seed + connection);
   for (let number = 0; number < messages; number++) {
-    // One in eight is long. The place in the order must not lie across two parts.
+    // One in eight is long. The trailing sequence number must not span two frames.
     let length = HEAD_BYTES + 4 + random.below(random.below(8) === 0 ? lengthMax : 100);
     if (length % frameBytesMax < 4) length += 4;
     const bytes = new Uint8Array(length), view = new DataView(bytes.buffer);

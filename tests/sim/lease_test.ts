@@ -1,5 +1,6 @@
-// Clients of three workers that miss the same keys, and that give up, leave or come late: nobody computes a value while there
-// is one, and nobody waits for ever. MAYFLY_SIM_SECONDS and MAYFLY_TEST_SEED set duration and seed.
+// Clients of three workers miss the same keys, and some give up, disconnect or finish late. No
+// client may compute a value that exists or is being computed, and none may wait forever.
+// MAYFLY_SIM_SECONDS and MAYFLY_TEST_SEED set the duration and seed.
 import assert from "node:assert/strict";
 import { createStoreMemory } from "../../src/store/store.ts";
 import { runEngineWorkers } from "../support/engine_workers.ts";
@@ -9,15 +10,15 @@ import type { LeaseReport, LeaseTask } from "./lease_worker.ts";
 import { SEED } from "../support/seed.ts";
 
 const SECONDS = Number(Deno.env.get("MAYFLY_SIM_SECONDS") ?? 2);
-/** A thread that is this late waits for something that never comes. */
+/** A thread that is this late is considered hung. */
 const HANG_MS = 30_000;
 const TTL_MS = 40;
-/** A busy machine may keep a thread from its timers for so long. */
+/** A busy machine may delay a thread's timers by this much. */
 const LATE_MS_MAX = 3_000;
-/** Threads look at the clock a little apart. */
+/** The tolerance for clock readings of different threads. */
 const APART_MS = 5;
 
-Deno.test("clients of several workers compute each value once, whoever gives up or leaves", async () => {
+Deno.test("clients of several workers compute each value once, even if some give up or disconnect", async () => {
   const label = `MAYFLY_TEST_SEED=${SEED}`,
     store = createStoreMemory({
       maxmemoryBytes: 2 ** 26,
@@ -46,7 +47,7 @@ Deno.test("clients of several workers compute each value once, whoever gives up 
   assert.ok(lateMs < LATE_MS_MAX, `${label}: a client waited ${lateMs} ms longer than asked`);
   for (const key of task.calmKeys) {
     const notes = reports.flatMap((report) => report.notes.filter((note) => note.key === key));
-    // A lease that was asked for after another's reply, and given before that one's end.
+    // No lease may be requested and granted while another client had the key to itself.
     for (const lease of notes.filter((note) => !note.isStored)) {
       const before = notes.find((note) =>
         lease.askedAtMs > note.endedAtMs + APART_MS &&

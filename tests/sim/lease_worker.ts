@@ -1,10 +1,11 @@
-// A worker of the simulation with clients that take leases: they compute, give up, leave, come late, and delete.
+// A worker of the lease simulation. Its clients compute values, give up, disconnect, finish late
+// and delete keys.
 import { EnginePath } from "../support/engine_path.ts";
 import type { EngineTask } from "../support/engine_workers.ts";
 import { ParkingClient } from "../support/parking_client.ts";
 
 export interface LeaseTask {
-  /** Values of the first ones expire; of the others, in a database of their own, they are deleted and flushed, too. */
+  /** Calm keys only expire. Wild keys are in another database, and are also deleted and flushed. */
   readonly calmKeys: readonly string[];
   readonly wildKeys: readonly string[];
   readonly ttlMs: number;
@@ -13,20 +14,20 @@ export interface LeaseTask {
   readonly seed: number;
 }
 
-/** A lease that a client got, or a value that it stored under one: when it asked, and had the reply, in ms since 1970. */
+/** A granted lease, or a value stored under one, with the Unix times in ms of request and reply. */
 export interface LeaseNote {
   readonly key: string;
   readonly isStored: boolean;
   readonly askedAtMs: number;
   readonly endedAtMs: number;
-  /** Nobody else may have computed it from the reply until then. */
+  /** From the reply until this time, no other client may compute the value. */
   readonly aloneUntilMs: number;
 }
 
 export interface LeaseReport {
   readonly notes: readonly LeaseNote[];
   readonly states: Readonly<Record<string, number>>;
-  /** By how much the worst wait was longer than asked. */
+  /** The most by which a wait exceeded its timeout. */
   readonly lateMsMax: number;
 }
 
@@ -45,7 +46,7 @@ scope.onmessage = async ({ data: { shared, task } }) => {
   };
   const rest = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
-  /** One request: gives whether the connection is still there. */
+  /** Runs one request, and returns whether the client is still connected. */
   const ask = async (client: ParkingClient): Promise<boolean> => {
     const isWild = draw(4) === 0, keys = isWild ? task.wildKeys : task.calmKeys;
     const key = keys[draw(keys.length)], waitMs = draw(30);
@@ -90,7 +91,7 @@ scope.onmessage = async ({ data: { shared, task } }) => {
     }
   };
   await Promise.all(Array.from({ length: task.clientCount }, serve));
-  // Others may still wait for what this worker's clients hold.
+  // Other workers' clients may still be waiting for this worker's leases.
   await rest(100);
   scope.postMessage({ notes, states, lateMsMax });
 };

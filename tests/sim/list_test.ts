@@ -1,5 +1,5 @@
-// Lists of the store against a model, while segments split and join, forms change and parts are moved by compaction.
-// MAYFLY_TEST_SEED repeats a run.
+// Lists compared with a model, while segments split and merge, forms change and compaction moves
+// parts. MAYFLY_TEST_SEED repeats a run.
 import assert from "node:assert/strict";
 import { joinPieces } from "../../src/bytes/piecewise_bytes.ts";
 import { hasRemnants } from "../../src/store/memory/remnants.ts";
@@ -26,7 +26,9 @@ class ListUnderTest {
     this.key = access.key(name);
   }
 
-  /** Runs `change` with the list open, made if need be, and removes it if it is empty then. */
+  /**
+   * Runs `change` on the open list. Creates the list if needed, and deletes it if it ends up empty.
+   */
   change(change: (list: List) => void, isFirst = false): void {
     const { access: { store }, list, key } = this, shard = this.access.shardOf(key);
     store.lockChange(shard);
@@ -132,7 +134,7 @@ const LENGTHS: Record<string, (random: Random) => number> = {
 };
 
 for (const [what, lengthOf] of Object.entries(LENGTHS)) {
-  Deno.test(`a list has what a model has (${what})`, () => {
+  Deno.test(`a list matches its model (${what})`, () => {
     const access = openStore({ shardCount: 1, maxmemoryBytes: 64 * 2 ** 20 });
     const random = randomFrom(SEED), list = new ListUnderTest(access, "list");
     const shard = access.store.shards[0], { model } = list;
@@ -158,7 +160,7 @@ for (const [what, lengthOf] of Object.entries(LENGTHS)) {
   });
 }
 
-Deno.test("an element finds a place between any two, also where both are in full leaves", () => {
+Deno.test("an element can be inserted between any two, even if both are in full leaves", () => {
   const access = openStore({ shardCount: 1 }), count = 50;
   for (const bytes of [500, 700, 850]) {
     for (let at = 1; at < count; at++) {
@@ -171,7 +173,7 @@ Deno.test("an element finds a place between any two, also where both are in full
   checkInvariants(access.store);
 });
 
-Deno.test("a long range of a list goes in one piece, and is freed later", () => {
+Deno.test("a long range of a list is unlinked at once, and freed lazily", () => {
   const access = openStore({ shardCount: 1, maxmemoryBytes: 64 * 2 ** 20 });
   const random = randomFrom(SEED), list = new ListUnderTest(access, "list");
   const [shard] = access.store.shards, { model } = list;
@@ -227,14 +229,14 @@ function sortedTexts(numbers: Map<number, string>): string[] {
   return [...numbers].sort((a, b) => a[0] - b[0]).map(([, text]) => text);
 }
 
-Deno.test("many elements before one: the numbers between two run out, and are made anew", () => {
+Deno.test("a list is renumbered when no number is left between two elements", () => {
   const access = openStore({ shardCount: 1 }), list = new ListUnderTest(access, "list");
   for (let i = 0; i < 1_000; i++) list.push(`${i}`, false);
   for (let i = 0; i < 1_500; i++) list.insert(500 + i, `before ${i}`, false);
   list.compare(randomFrom(SEED));
 });
 
-Deno.test("copies of lists are whole, and their own", () => {
+Deno.test("a copy of a list is complete and independent", () => {
   const access = openStore({ shardCount: 1 }), { store } = access;
   const list = new ListUnderTest(access, "list"), copy = new ListUnderTest(access, "copy");
   for (const text of ["x", "x".repeat(3_000), "x".repeat(500_000)]) {
@@ -249,7 +251,7 @@ Deno.test("copies of lists are whole, and their own", () => {
   }
 });
 
-Deno.test("a list without memory for a change stays as it was", () => {
+Deno.test("a list is unchanged if a write runs out of memory", () => {
   const access = openStore({ shardCount: 1, maxmemoryBytes: 2 ** 20 }), random = randomFrom(SEED);
   const list = new ListUnderTest(access, "list"), { store } = access;
   let refused = 0;

@@ -1,4 +1,5 @@
-// The log of values of every type as lines of JSON and back: the same lines come from what was loaded of them, and the same entries.
+// A WAL with values of every type, dumped as JSON lines and loaded again. The result must have the
+// same dump and the same keys.
 import assert from "node:assert/strict";
 import { EntryLoader } from "../../src/persistence/entry_loader.ts";
 import { createStoreMemory } from "../../src/store/store.ts";
@@ -12,7 +13,7 @@ import { runHere } from "../support/tool_run.ts";
 const MANY = Array.from({ length: 2_000 }, (_, i) => `element ${i}`);
 const LONG = "long ".repeat(4_000);
 
-/** Each type as a whole and in large, and then changes of parts. */
+/** Creates small and large values of each type, and then changes parts of them. */
 const COMMANDS: readonly (readonly (string | number)[])[] = [
   ["SET", "text", "a", "PXAT", 2 ** 42],
   ["HSET", "hash", "name", "value", "long", LONG],
@@ -40,7 +41,7 @@ const COMMANDS: readonly (readonly (string | number)[])[] = [
   ["RENAME", "set", "renamed"],
 ];
 
-/** What `mayfly wal dump` writes to its standard output. */
+/** Returns the standard output of `mayfly wal dump`. */
 async function dump(path: string): Promise<string> {
   const { stdout } = Deno, { writeSync } = stdout, decoder = new TextDecoder();
   let lines = "";
@@ -53,12 +54,12 @@ async function dump(path: string): Promise<string> {
   return lines;
 }
 
-/** Groups behind a snapshot are numbered anew. */
+/** Removes the sequence numbers, because records after a snapshot are renumbered. */
 function withoutNumbers(lines: string): string {
   return lines.replaceAll(/^\{"sequence":\d+,/gm, "");
 }
 
-Deno.test("values of every type are the same once `mayfly wal` has dumped and loaded them", async () => {
+Deno.test("values of every type survive `mayfly wal dump` and `mayfly wal load`", async () => {
   const folder = Deno.makeTempDirSync(), data = `${folder}/data`, loaded = `${folder}/loaded`;
   for (const hasSnapshot of [false, true]) {
     const logged = new ReplayedPath();

@@ -1,4 +1,5 @@
-// Commands through the engine, the recorder and the log's writer: a replay of what was written leads to the same state.
+// Hash and set commands through the engine, the recorder and the WAL writer. Replaying the WAL must
+// restore the same state.
 import assert from "node:assert/strict";
 import { command, ReplayedPath } from "../support/replayed_path.ts";
 import { type Random, randomFrom } from "../support/store_access.ts";
@@ -12,7 +13,7 @@ function randomCommand(random: Random): string {
   const names = () => Array.from({ length: 1 + random.below(4) }, name);
   const pairs = () => names().flatMap((each) => [each, value()]);
   const momentMs = 2 ** 42 + random.below(10_000);
-  // Numbers and names, for sets of both kinds.
+  // Integers and strings, so that sets take both forms.
   const member = () => random.below(4) > 0 ? random.below(40) : `m${random.below(20)}`;
   const members = () => Array.from({ length: 1 + random.below(6) }, member);
   const choices: (() => string)[] = [
@@ -71,12 +72,12 @@ function randomCommand(random: Random): string {
   return choices[random.below(choices.length)]();
 }
 
-Deno.test("the log of random commands on hashes and sets leads to their state, replayed once or twice", () => {
+Deno.test("replaying the WAL once or twice restores the state of random hash and set commands", () => {
   const random = randomFrom(SEED), label = `MAYFLY_TEST_SEED=${SEED}`, logged = new ReplayedPath();
   for (let i = 0; i < COMMANDS; i++) {
     const isGroup = random.below(10) === 0, count = isGroup ? 1 + random.below(5) : 1;
     const commands = Array.from({ length: count }, () => randomCommand(random)).join("");
-    // Large ones among them: a directory, which shrinks again as its fields are removed.
+    // Add some large values, which shrink again as their fields are deleted.
     const many = random.below(60) === 0
       ? command("HSET", `h${random.below(6)}`, ...manyFields(400)) +
         command("SADD", `h${random.below(6)}`, ...manyFields(400))
@@ -91,7 +92,7 @@ function manyFields(count: number): string[] {
   return Array.from({ length: count }, (_, i) => [`m${i}`, `value ${i}`]).flat();
 }
 
-/** Beyond what the ring holds of one group: it is carried in memory of its own. */
+/** Enough fields for a WAL record that exceeds the ring's limit and spills into a block. */
 const LARGE_FIELDS = 12_000;
 
 function putLarge(logged: ReplayedPath, key: string): void {
@@ -104,7 +105,7 @@ function putLarge(logged: ReplayedPath, key: string): void {
   }
 }
 
-Deno.test("RENAME, COPY and MOVE of a hash that is longer than a group in the ring are logged whole", () => {
+Deno.test("RENAME, COPY and MOVE log a whole hash that is too large for the WAL ring", () => {
   const logged = new ReplayedPath();
   putLarge(logged, "large");
   const cases = [
@@ -112,7 +113,7 @@ Deno.test("RENAME, COPY and MOVE of a hash that is longer than a group in the ri
     [command("COPY", "renamed", "copied"), ":1\r\n"],
     [command("COPY", "renamed", "copied", "DB", 3), ":1\r\n"],
     [command("MOVE", "copied", 5), ":1\r\n"],
-    // Two of them in one batch, and what is smaller first.
+    // Two commands in one batch, with the smaller record first.
     [command("COPY", "renamed", "again") + command("HDEL", "again", "field:1"), ":1\r\n:1\r\n"],
     [
       command("COPY", "again", "less") + command("COPY", "renamed", "more"),
@@ -125,7 +126,7 @@ Deno.test("RENAME, COPY and MOVE of a hash that is longer than a group in the ri
   assert.equal(logged.replayed(1), logged.state);
 });
 
-Deno.test("EXEC logs copies of large hashes, those too that its own commands have made longer", () => {
+Deno.test("EXEC logs copies of large hashes, including ones that the transaction has grown", () => {
   const logged = new ReplayedPath();
   putLarge(logged, "large");
   const commands = [
@@ -143,10 +144,10 @@ Deno.test("EXEC logs copies of large hashes, those too that its own commands hav
   assert.equal(logged.replayed(1), logged.state);
 });
 
-Deno.test("a copy of a large hash for which there is no memory is refused, and nothing of it is logged", () => {
+Deno.test("a copy of a large hash that runs out of memory is rejected and not logged", () => {
   const logged = new ReplayedPath(["--maxmemory", "16mb", "--maxmemory-policy", "noeviction"]);
   putLarge(logged, "large");
-  // All of memory but what is less than another such hash takes.
+  // Fill memory until another such hash no longer fits.
   const filler = "x".repeat(8000);
   for (let i = 0, reply = "+OK\r\n"; reply === "+OK\r\n"; i++) {
     reply = logged.path.replies(command("SET", `filler:${i}`, filler));

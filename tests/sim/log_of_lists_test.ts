@@ -1,5 +1,5 @@
-// Random commands on lists through the engine, the recorder and the log's writer: what was written leads to the same lists,
-// also replayed twice, and onto snapshots that were made while the lists changed.
+// Random list commands through the engine, the recorder and the WAL writer. Replaying the WAL must
+// restore the same lists, also twice, and onto snapshots taken while the lists changed.
 import assert from "node:assert/strict";
 import { joinPieces } from "../../src/bytes/piecewise_bytes.ts";
 import { EntryLoader } from "../../src/persistence/entry_loader.ts";
@@ -28,12 +28,12 @@ class Lists extends LoggedPath {
     this.write();
   }
 
-  /** Each list with its elements, and when it expires. */
+  /** All lists as text, with their elements and expiry times. */
   get lists(): string {
     return listsOf(this.path.engine.store);
   }
 
-  /** The lists that log and snapshots lead to, replayed so many times. */
+  /** Returns the lists after loading the snapshot and WAL `times` times. */
   replayed(times: number): string {
     this.sync();
     const options = { maxmemoryBytes: 2 ** 26, maxValueBytes: 2 ** 20, shardCount: 2 };
@@ -48,7 +48,10 @@ class Lists extends LoggedPath {
     return listsOf(store);
   }
 
-  /** `between` runs whenever no lock is held. The log is replayed from its beginning onto the snapshot. */
+  /**
+   * Takes a snapshot, calling `between` whenever no lock is held. Replay then starts at the
+   * beginning of the WAL.
+   */
   snapshot(between: () => void): void {
     const table = Uint8Array.from({ length: 16 }, (_, i) => i), { store } = this.path.engine;
     const options = { disk: this.disk, store, serverId: SERVER_ID, sequence: 1, nowMs: 1, table };
@@ -127,14 +130,14 @@ function randomRequest(random: Random): string {
   return command("MULTI") + commands.join("") + command("EXEC");
 }
 
-Deno.test("the log of random commands on lists leads to their elements, replayed once or twice", () => {
+Deno.test("replaying the WAL once or twice restores the state of random list commands", () => {
   const random = randomFrom(SEED), lists = new Lists();
   for (let i = 0; i < COMMANDS; i++) lists.run(randomRequest(random));
   assert.equal(lists.replayed(1), lists.lists, LABEL);
   assert.equal(lists.replayed(2), lists.lists, LABEL);
 });
 
-Deno.test("snapshots of lists that change meanwhile, with the log from its beginning on, lead to them", () => {
+Deno.test("a snapshot of changing lists and the whole WAL restore their state", () => {
   const random = randomFrom(SEED + 1), lists = new Lists();
   for (let round = 0; round < 2; round++) {
     for (let i = 0; i < 200; i++) lists.run(randomRequest(random));

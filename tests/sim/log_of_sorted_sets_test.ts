@@ -1,4 +1,5 @@
-// Commands on sorted sets through the engine, the recorder and the log's writer: a replay leads to the same state.
+// Sorted set commands through the engine, the recorder and the WAL writer. Replaying the WAL must
+// restore the same state.
 import assert from "node:assert/strict";
 import { command, ReplayedPath } from "../support/replayed_path.ts";
 import { type Random, randomFrom } from "../support/store_access.ts";
@@ -44,12 +45,12 @@ function many(count: number): (string | number)[] {
   return Array.from({ length: count }, (_, i) => [i % 40, `m${i}`]).flat();
 }
 
-Deno.test("the log of random commands on sorted sets leads to their state, replayed once or twice", () => {
+Deno.test("replaying the WAL once or twice restores the state of random sorted set commands", () => {
   const random = randomFrom(SEED), label = `MAYFLY_TEST_SEED=${SEED}`, logged = new ReplayedPath();
   for (let i = 0; i < COMMANDS; i++) {
     const isGroup = random.below(10) === 0, count = isGroup ? 1 + random.below(5) : 1;
     const commands = Array.from({ length: count }, () => randomCommand(random)).join("");
-    // Large ones among them, which shrink again as members are removed.
+    // Add some large sets, which shrink again as members are removed.
     const large = random.below(60) === 0
       ? command("ZADD", `z${random.below(5)}`, ...many(500))
       : "";
@@ -59,7 +60,7 @@ Deno.test("the log of random commands on sorted sets leads to their state, repla
   assert.equal(logged.replayed(2), logged.state, label);
 });
 
-Deno.test("copies of a sorted set that is longer than a group in the ring are logged whole", () => {
+Deno.test("copies of a sorted set that is too large for the WAL ring are logged whole", () => {
   const logged = new ReplayedPath(), count = 12_000;
   for (let from = 0; from < count; from += 1000) {
     const pairs = Array.from({ length: 1000 }, (_, i) => [from + i, `a longer member ${from + i}`]);
@@ -73,7 +74,7 @@ Deno.test("copies of a sorted set that is longer than a group in the ring are lo
   assert.equal(logged.replayed(1), logged.state);
 });
 
-Deno.test("snapshots of sorted sets and sets that change meanwhile lead to them, with the log behind them", () => {
+Deno.test("a snapshot of changing sets and sorted sets and the WAL restore their state", () => {
   const random = randomFrom(SEED + 1), logged = new ReplayedPath(), count = 4_000;
   const names = Array.from({ length: count }, (_, i) => `member ${i}`);
   const one = () => names[random.below(count)];
@@ -92,7 +93,7 @@ Deno.test("snapshots of sorted sets and sets that change meanwhile lead to them,
         command("ZREMRANGEBYRANK", "board", ranks[0], ranks[0] + 20),
       ];
       logged.run(changes[random.below(changes.length)]);
-      // Nearly all go at once, with what the snapshot has seen of them and what not.
+      // Remove nearly all members at once, both those that the snapshot has seen and the rest.
       if (++pauses === 40) logged.run(command("ZREMRANGEBYRANK", "board", 5, -6));
       if (random.below(3) === 0) logged.run(randomCommand(random));
     });

@@ -1,5 +1,5 @@
-// Commands on streams through the engine, the recorder and the log's writer: a replay leads to the same state, also onto snapshots
-// that were made while the streams changed.
+// Stream commands through the engine, the recorder and the WAL writer. Replaying the WAL must
+// restore the same state, also onto snapshots taken while the streams changed.
 import assert from "node:assert/strict";
 import { EntryLoader } from "../../src/persistence/entry_loader.ts";
 import { writeSnapshot } from "../../src/persistence/snapshot_writer.ts";
@@ -17,7 +17,7 @@ function randomCommand(random: Random, count: number): string {
   const one = <T>(from: readonly T[]) => from[random.below(from.length)];
   const key = () => `s${random.below(3)}`, group = () => `g${random.below(3)}`;
   const consumer = () => `c${random.below(4)}`;
-  // Mostly one that is there, since IDs are numbered by the commands so far.
+  // Often an existing ID, since IDs are derived from the number of commands so far.
   const id = () => `${random.below(count + 1)}-${random.below(3)}`;
   const ids = () => Array.from({ length: 1 + random.below(4) }, id);
   const fields = () => Array.from({ length: 2 + 2 * random.below(3) }, () => random.below(9_999));
@@ -55,7 +55,7 @@ function randomCommand(random: Random, count: number): string {
   return one(random.below(12) === 0 ? rare : choices)();
 }
 
-Deno.test("the log of random commands on streams leads to their state, replayed once or twice", () => {
+Deno.test("replaying the WAL once or twice restores the state of random stream commands", () => {
   const random = randomFrom(SEED), label = `MAYFLY_TEST_SEED=${SEED}`, logged = new ReplayedPath();
   for (let i = 1; i <= COMMANDS; i++) {
     const isGroup = random.below(10) === 0, count = isGroup ? 1 + random.below(5) : 1;
@@ -73,7 +73,7 @@ function nextSequence(logged: ReplayedPath): number {
   return result.ok.nextSequence;
 }
 
-/** What the newest snapshot and the log's groups from a sequence on lead to. */
+/** Returns the state after loading the newest snapshot and the WAL from sequence `first` on. */
 function replayedFrom(logged: ReplayedPath, first: number): string {
   logged.sync();
   const options = { maxmemoryBytes: 2 ** 26, maxValueBytes: 2 ** 20, shardCount: 2 };
@@ -88,7 +88,7 @@ function replayedFrom(logged: ReplayedPath, first: number): string {
   return stateOf(access, null);
 }
 
-Deno.test("snapshots of streams that change meanwhile lead to them, with the log behind them", () => {
+Deno.test("a snapshot of changing streams and the WAL restore their state", () => {
   const random = randomFrom(SEED + 1), label = `MAYFLY_TEST_SEED=${SEED}`;
   const logged = new ReplayedPath(), { disk, path: { engine: { store } } } = logged;
   const table = Uint8Array.from({ length: 16 }, (_, i) => i);
@@ -122,7 +122,7 @@ Deno.test("snapshots of streams that change meanwhile lead to them, with the log
   }
 });
 
-Deno.test("the log has when a consumer was last seen, and every repeated delivery", async () => {
+Deno.test("the WAL records when a consumer was last seen, and every repeated delivery", async () => {
   const logged = new ReplayedPath();
   logged.run(command("XGROUP", "CREATE", "s", "g", "0", "MKSTREAM"));
   logged.run(command("XGROUP", "CREATECONSUMER", "s", "g", "c"));

@@ -1,4 +1,4 @@
-// Values of fields of any length, by commands: the replies, the memory, and what log and snapshot lead to.
+// Hash field values of any length: replies, memory, and what the WAL and snapshots restore.
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { EntryLoader } from "../../src/persistence/entry_loader.ts";
@@ -15,20 +15,20 @@ import { SEED } from "../support/seed.ts";
 
 const RING_BYTES = 2 ** 20;
 const COMMANDS = 500;
-/** Where a value is stored in another way: inside its segment, in one part, in two, in a block; and both sides of that. */
+/** The lengths at which a value's form changes: in its segment, in one part, in two, in a block. */
 const EDGES = [0, 127, 1024, 8168, 16_336, 458_752];
-/** In ms since 1970: later than any test. */
+/** A Unix time in ms that no test reaches. */
 const LATE_MS = 2 ** 42;
 
 type Word = string | number;
 
-/** A path whose replies are compared, with a log. */
+/** An engine with a WAL. */
 class LongFields extends LoggedPath {
   constructor(flags: readonly string[] = []) {
     super(["--maxmemory", "64mb", "--max-value-bytes", "1mb", ...flags], RING_BYTES);
   }
 
-  /** Runs a command; words and reply as Latin-1. */
+  /** Runs a command. Its arguments and reply are Latin-1. */
   run(...words: readonly Word[]): string {
     return this.runAll([words]);
   }
@@ -43,13 +43,13 @@ class LongFields extends LoggedPath {
     checkInvariants(this.path.engine.store);
   }
 
-  /** The state that the log leads to. */
+  /** The state after replaying the WAL. */
   get replayed(): string {
     this.sync();
     return loaded(this.disk);
   }
 
-  /** The state that a snapshot leads to. */
+  /** The state after loading a snapshot. */
   get restored(): string {
     const disk = new ByteDisk(), table = Uint8Array.from({ length: 16 }, (_, i) => i);
     const { store } = this.path.engine, pause = () => {};
@@ -82,7 +82,7 @@ function bulk(text: string | undefined): string {
   return text === undefined ? "$-1\r\n" : `$${text.length}\r\n${text}\r\n`;
 }
 
-/** Bytes that tell where they belong: no part of a value can be taken for another. */
+/** Returns a value whose bytes depend on their offset, so that a misplaced piece is detected. */
 function valueOf(length: number, number: number): string {
   const line = `${number}:${length};`, step = line.repeat(100);
   let text = "v".slice(0, length);
@@ -90,7 +90,7 @@ function valueOf(length: number, number: number): string {
   return text.slice(0, length);
 }
 
-Deno.test("fields take values of every length at which they are stored in another way", () => {
+Deno.test("hash commands handle values at each length where the stored form changes", () => {
   const logged = new LongFields(), { path } = logged;
   const lengths = EDGES.flatMap((edge) => [Math.max(0, edge - 1), edge, edge + 1]);
   for (const [number, length] of [...new Set(lengths)].entries()) {
@@ -132,18 +132,18 @@ Deno.test("fields take values of every length at which they are stored in anothe
   logged.check();
 });
 
-/** Mostly short, now and then of each way in which values are stored. */
+/** Returns a value that is usually short, and sometimes of each longer form. */
 function randomValue(random: Random, number: number): string {
   const kind = random.below(40);
   const lengthMax = kind === 0 ? 500_000 : kind < 8 ? 20_000 : kind < 20 ? 3_000 : 40;
   return valueOf(random.below(lengthMax), number);
 }
 
-Deno.test("fields of any length are as a Map has them, and as the log leads to, whatever is done with them", () => {
+Deno.test("fields of any length match a Map and survive replay, under random commands", () => {
   const random = randomFrom(SEED), label = `MAYFLY_TEST_SEED=${SEED}`, logged = new LongFields();
   const keys = ["a", "b", "c"],
     model = new Map(keys.map((key) => [key, new Map<string, string>()]));
-  // Names of a few lengths: a value of some bytes may find no room beside the longest.
+  // With the longest name, even a short value may not fit in the segment.
   const names = Array.from({ length: 12 }, (_, i) => `f${i}`).concat("n".repeat(15_300));
   for (let number = 0; number < COMMANDS; number++) {
     const key = keys[random.below(keys.length)], other = keys[random.below(keys.length)];
@@ -172,7 +172,7 @@ Deno.test("fields of any length are as a Map has them, and as the log leads to, 
       fields.set(name, value);
       fields.delete("f1");
     } else if (kind === 11 && random.below(8) === 0) {
-      // Many short ones: the hash is stored in parts, and in one again after DEL.
+      // Many short fields make the hash large, until DEL resets it.
       const many = Array.from({ length: 200 }, (_, i) => [`m${i}`, String(i)]);
       commands.push(["HSET", key, ...many.flat()]);
       for (const [each, value] of many) fields.set(each, value);

@@ -1,7 +1,8 @@
 // suite: long
 // Field names and members of any length: replies, memory, and what the WAL and snapshots restore.
 //
-// The reference is a second engine that runs the same commands with short aliases, which sort like the names.
+// The reference is a second engine that runs the same commands with short aliases, which sort like
+// the names.
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { RECORDS_MOVED } from "../../src/store/layout.ts";
@@ -18,7 +19,7 @@ const LATE_MS = 2 ** 42;
 /** Around each change of representation: inline, a chain with a full last part, a block. */
 const LENGTHS = [3, 40, 5_000, 15_360, 15_361, 15_362, 16_336, 16_337, 40_000, 458_752, 458_753];
 
-/** Texts of one number are prefixes of each other. */
+/** Texts with the same number are prefixes of each other. */
 function textOf(length: number, number = 0): string {
   return `<${number}>`.padEnd(length, "0123456789abcdefghijklmnopq").slice(0, length);
 }
@@ -53,7 +54,9 @@ class Logged extends ReplayedPath {
   }
 }
 
-/** The lines of a reply without the lengths of strings, with aliases for names. */
+/**
+ * Returns a reply's lines without the length prefixes, and with names replaced by their aliases.
+ */
 function linesOf(reply: string): string[] {
   return reply.split("\r\n").filter((line) => !/^\$\d/.test(line))
     .map((line) => ALIASES[NAMES.indexOf(line)] ?? line);

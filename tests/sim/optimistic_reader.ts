@@ -1,5 +1,5 @@
-// Reads as the engine does them: without lock, confirmed, repeated, under the lock after many tries; blocks are
-// pinned and read in pieces. It knows nothing of what the values mean.
+// Reads as the engine does them: lock-free, validated and retried, and under the lock after many
+// attempts. Blocks are pinned and read in pieces.
 import {
   type KeyRange,
   PLAIN_VALUE_BYTES_MAX,
@@ -10,7 +10,7 @@ import {
 } from "../../src/store/store.ts";
 import type { Random } from "../support/store_access.ts";
 
-/** A check that the reader leaves out, to show that its absence is found. */
+/** A check that the reader omits, to show that the test detects it. */
 export type ReaderFault = "" | "confirm";
 
 export interface Placed {
@@ -19,7 +19,7 @@ export interface Placed {
 }
 
 const READ_TRIES_MAX = 20;
-/** Length of a value that has to be pinned. */
+/** Returned instead of a length for a value that must be pinned. */
 const BLOCK = -2;
 
 export class OptimisticReader {
@@ -30,7 +30,7 @@ export class OptimisticReader {
     readonly count: (what: string) => void,
   ) {}
 
-  /** Copies a value to `target`; gives its length, −1 if there is none. */
+  /** Copies a value to `target`. Returns its length, or −1 if it is missing. */
   read(key: KeyRange, target: Uint8Array): number {
     const { store } = this, shard = store.shardOf(key.hash);
     for (let tries = 0; tries < READ_TRIES_MAX; tries++) {
@@ -61,7 +61,7 @@ export class OptimisticReader {
     return block.lengthBytes;
   }
 
-  /** Both values as of one moment; their lengths, −1 for what is not there. */
+  /** Reads two values atomically. Returns their lengths, with −1 for a missing one. */
   readPair(pair: readonly [Placed, Placed], first: Uint8Array, second: Uint8Array): number[] {
     const { store } = this, [left, right] = pair;
     for (let tries = 0; tries < READ_TRIES_MAX; tries++) {
@@ -86,7 +86,7 @@ export class OptimisticReader {
     return lengths;
   }
 
-  /** May meet anything when no lock is held: what it gives is worth nothing before it is confirmed. */
+  /** Without a lock this may see torn data, so the caller must validate the read. */
   #copy(key: KeyRange, shard: Shard, target: Uint8Array): number {
     const ref = this.store.find(shard, key, Date.now(), this.random.below(65_536));
     if (ref === 0) return -1;

@@ -1,5 +1,6 @@
-// Ordered trees against a sorted array, while their leaves split, join and are moved by compaction; then with readers without
-// lock on other threads. MAYFLY_SIM_SECONDS and MAYFLY_TEST_SEED set duration and seed.
+// Ordered trees compared with a sorted array while their leaves split, merge and are moved by
+// compaction, and then with lock-free readers on other threads. MAYFLY_SIM_SECONDS and
+// MAYFLY_TEST_SEED set the duration and seed.
 import assert from "node:assert/strict";
 import { copyTree, HEIGHT, TREE_WORDS } from "../../src/store/ordered/tree_parts.ts";
 import * as L from "../../src/store/layout.ts";
@@ -18,7 +19,7 @@ const LABEL = `MAYFLY_TEST_SEED=${SEED}`;
 
 knowNumbers();
 
-/** Elements in order, as the tree is to have them. */
+/** The sorted elements that the tree should have. */
 class Model {
   readonly elements: Numbered[] = [];
 
@@ -38,7 +39,7 @@ class Model {
   }
 }
 
-/** Strings as long as leaves, which come and go, so that pages have holes and leaves move. */
+/** Adds and deletes strings of the leaves' size class, so that pages get sparse and leaves move. */
 class Churn {
   readonly #value = new Uint8Array(100);
 
@@ -62,7 +63,7 @@ for (
     ["equal keys", 3, 4_000],
   ] as const
 ) {
-  Deno.test(`an ordered tree has what a sorted array has (${what})`, () => {
+  Deno.test(`an ordered tree matches a sorted array (${what})`, () => {
     const access = openStore({ shardCount: 1 }),
       trees = new NumberTrees(access),
       model = new Model();
@@ -108,7 +109,7 @@ for (
   });
 }
 
-Deno.test("an ordered tree is copied to another shard, or given up whole for want of memory", () => {
+Deno.test("an ordered tree is copied to another shard, or freed if memory runs out", () => {
   const access = openStore({ shardCount: 2 }), trees = new NumberTrees(access), { store } = access;
   const names = Array.from({ length: 20 }, (_, i) => access.key(`tree ${i}`));
   const from = names[0], to = names.find(({ hash }) => (hash & 1) !== (from.hash & 1))!;
@@ -141,7 +142,7 @@ Deno.test("an ordered tree is copied to another shard, or given up whole for wan
   assert.equal(store.account.usedBytes, usedBytes);
 });
 
-Deno.test("readers without lock see whole ordered trees", async () => {
+Deno.test("lock-free readers see consistent ordered trees", async () => {
   const memory = createStoreMemory({
     maxmemoryBytes: 16 * 2 ** 20,
     maxValueBytes: 2 ** 20,

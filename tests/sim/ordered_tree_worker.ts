@@ -1,4 +1,5 @@
-// A thread that reads ordered trees without lock while another one changes them, and compares what one look says twice.
+// A thread that reads ordered trees without a lock while another changes them. It checks that the
+// ranks and counts within each validated read agree.
 import type { StoreMemory } from "../../src/store/store.ts";
 import { NumberTrees } from "../support/number_trees.ts";
 import { randomFrom, StoreAccess } from "../support/store_access.ts";
@@ -11,7 +12,7 @@ export interface TreeTask {
 
 export interface TreeReport {
   reads: number;
-  /** The first few, in words. */
+  /** Descriptions of the first few violations. */
   offences: string[];
 }
 

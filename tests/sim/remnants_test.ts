@@ -1,4 +1,5 @@
-// Large collections that are removed: their memory comes back in slices, whatever happens in the shard meanwhile.
+// Lazy freeing of large collections. Their memory must come back in steps, whatever else happens in
+// the shard.
 import assert from "node:assert/strict";
 import { StreamId } from "../../src/bytes/stream_id.ts";
 import { ALLKEYS_LRU } from "../../src/config/eviction_policies.ts";
@@ -10,7 +11,7 @@ const MEMBERS = 60_000;
 
 type Fill = (access: StoreAccess, name: string) => void;
 
-/** Members of different lengths, so that parts have different classes. */
+/** Members of different lengths, so that parts have different size classes. */
 const memberOf = (i: number) => `member:${i}`.padEnd(10 + i % 23, "x");
 
 const KINDS: Record<string, Fill> = {
@@ -83,15 +84,15 @@ function remove(access: StoreAccess, name: string): void {
 }
 
 for (const [kind, fill] of Object.entries(KINDS)) {
-  Deno.test(`a large ${kind} that is removed is freed in slices, beside another life of its key`, () => {
+  Deno.test(`a deleted large ${kind} is freed lazily, even if its key is created again`, () => {
     const access = openStore({ shardCount: 1, maxmemoryBytes: 2 ** 26 }), { store } = access;
     const shard = store.shards[0], empty = store.account.usedBytes;
     fill(access, "large");
     const full = store.account.usedBytes;
     remove(access, "large");
-    // Only what fits into one change has been freed.
+    // Only one write's share has been freed.
     assert.ok(store.account.usedBytes > (empty + full) / 2, "it was freed at once");
-    // The key lives again, and grows while parts of the first one are freed by its changes.
+    // Create the key again. Its writes free parts of the old value meanwhile.
     fill(access, "large");
     for (let i = 0; i < 300; i++) access.put(`key ${i}`, new Uint8Array(100));
     checkInvariants(store);
@@ -103,7 +104,7 @@ for (const [kind, fill] of Object.entries(KINDS)) {
   });
 }
 
-Deno.test("eviction of a large set frees it before anything else goes", () => {
+Deno.test("an evicted large set is freed before any other key is evicted", () => {
   const access = openStore({ shardCount: 1, maxmemoryBytes: 2 ** 26 }), { store } = access;
   KINDS.set(access, "large");
   for (let i = 0; i < 1000; i++) access.put(`key ${i}`, new Uint8Array(100));
@@ -112,7 +113,7 @@ Deno.test("eviction of a large set frees it before anything else goes", () => {
   store.lockChange(shard);
   while (entries.findKey(shard, large) !== 0) assert.equal(evictor.evict(shard, 1), 1);
   const left = store.shardNumbers()[0].entries, wantedUnits = 16_384;
-  // As much as is wanted each time, and no entry for it.
+  // Each call frees the requested amount from the set, and evicts no key.
   for (let i = 0; i < 2; i++) assert.equal(evictor.evict(shard, 1000, wantedUnits), 1);
   assert.equal(store.shardNumbers()[0].entries, left);
   store.unlockChange(shard);

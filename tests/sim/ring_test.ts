@@ -1,5 +1,6 @@
-// Real threads append to one ring while another takes from it, across every wrap: nothing is lost, doubled or torn,
-// and each producer's groups keep their order. MAYFLY_TEST_SEED sets the seed, MAYFLY_SIM_GROUPS how long it runs.
+// Threads append to one WAL ring while another consumes it, across every wraparound. No record may
+// be lost, duplicated or torn, and each producer's records keep their order. MAYFLY_TEST_SEED sets
+// the seed, and MAYFLY_SIM_GROUPS the length of the run.
 import assert from "node:assert/strict";
 import { createRingMemory, Ring, unitsOf } from "../../src/wal/ring.ts";
 import { groupOf } from "./checked_group.ts";
@@ -15,7 +16,7 @@ const HANG_MS = 60_000;
 
 interface Producers {
   readonly done: Promise<number[]>;
-  /** What a thread threw, to be seen while this one takes from the ring. */
+  /** Whether all producers have finished. */
   readonly isOver: () => boolean;
   end(): void;
 }
@@ -53,7 +54,7 @@ function startProducers(memory: SharedArrayBuffer): Producers {
   };
 }
 
-/** Takes what is published, in batches as the log's writer does; gives the groups taken. */
+/** Consumes and checks the published records, as the WAL writer does. Returns their number. */
 function takeBatch(ring: Ring, next: number[], label: string): number {
   const head = ring.head;
   let cursor = head, groups = 0;
@@ -71,7 +72,7 @@ function takeBatch(ring: Ring, next: number[], label: string): number {
     for (let i = 0; i < lengthBytes; i++) {
       if (bytes[8 + i] !== expected[i]) assert.fail(`${place}: byte ${i} of ${lengthBytes}`);
     }
-    // Any library skips what pads a group.
+    // Padding is MessagePack nil, which any decoder can skip.
     for (let i = 8 + lengthBytes; i < bytes.length; i++) assert.equal(bytes[i], 0xc0, place);
     cursor = (cursor + units) | 0;
     groups++;
@@ -80,14 +81,14 @@ function takeBatch(ring: Ring, next: number[], label: string): number {
   return groups;
 }
 
-/** Where the cursors begin, in units of 8 bytes. */
+/** The initial cursor positions, in 8-byte units. */
 const STARTS: readonly { readonly name: string; readonly cursorStart: number }[] = [
   { name: "just below 2^31 units", cursorStart: 2 ** 31 - 64 },
   { name: "just below 2^32 units", cursorStart: 2 ** 32 - 64 },
 ];
 
 for (const { name, cursorStart } of STARTS) {
-  Deno.test(`Ring loses, doubles and tears nothing between threads from cursors ${name}`, async () => {
+  Deno.test(`Ring loses, duplicates and tears no record, with cursors ${name}`, async () => {
     const memory = createRingMemory(RING_BYTES, cursorStart), ring = new Ring(memory);
     const label = `MAYFLY_TEST_SEED=${SEED}`, next = Array.from({ length: PRODUCERS }, () => 0);
     const producers = startProducers(memory), endMs = performance.now() + HANG_MS;
@@ -100,14 +101,14 @@ for (const { name, cursorStart } of STARTS) {
         const groups = takeBatch(ring, next, label);
         taken += groups;
         if (groups > 0) batches++;
-        // The messages of the threads come while this one waits.
+        // Yield, so that the producers' messages are delivered.
         if (groups === 0 || batches % 64 === 0) await new Promise((resolve) => setTimeout(resolve));
       }
       const waits = await producers.done;
       assert.deepEqual(next, next.map(() => GROUPS), label);
       assert.ok(ring.isEmpty, label);
       assert.ok(ring.bytes.every((byte) => byte === 0), "what was consumed is zero");
-      // All credit came back: the ring takes as much as at its start, and no more.
+      // All credit was returned, and no more than that.
       assert.ok(ring.takeCredit(ring.capacityUnits), label);
       assert.ok(!ring.takeCredit(1), label);
       const wrapped = ((ring.head - (cursorStart | 0)) | 0) / ring.capacityUnits;

@@ -1,4 +1,5 @@
-// A thread of the ring's simulation: appends groups of random length that say who made them and in what order.
+// A thread of the ring simulation. It appends records of random length that identify their producer
+// and order.
 import { Ring, unitsOf } from "../../src/wal/ring.ts";
 import { randomFrom } from "../support/store_access.ts";
 import { GROUP_BYTES_MIN, groupOf } from "./checked_group.ts";
@@ -22,7 +23,7 @@ scope.onmessage = ({ data }) => {
   let waited = 0;
   for (let number = 0; number < groups; number++) {
     const lengthBytes = GROUP_BYTES_MIN + random.below(groupBytesMax - GROUP_BYTES_MIN + 1);
-    // As commands do: credit for an upper bound, and the rest given back.
+    // As commands do, take credit for an upper bound and return the rest.
     const bound = unitsOf(lengthBytes + random.below(64));
     while (!ring.takeCredit(bound)) {
       waited++;

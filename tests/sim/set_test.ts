@@ -1,5 +1,5 @@
-// Sets of the store against a model, while they are numbers, then names, in one piece and in parts that compaction moves.
-// MAYFLY_TEST_SEED repeats a run.
+// Sets compared with a model, as integer arrays, as small hashes, and in parts that compaction
+// moves. MAYFLY_TEST_SEED repeats a run.
 import assert from "node:assert/strict";
 import { entries, type KeyRange, type MemberSet } from "../../src/store/store.ts";
 import { openStore, type Random, randomFrom, type StoreAccess } from "../support/store_access.ts";
@@ -18,7 +18,9 @@ class SetUnderTest {
     this.key = access.key(name);
   }
 
-  /** Runs `change` with the set open, made if need be, and removes it if it is empty then. */
+  /**
+   * Runs `change` on the open set. Creates the set if needed, and deletes it if it ends up empty.
+   */
   change(change: (set: MemberSet) => void): void {
     const { access: { store }, set, key } = this, shard = this.access.shardOf(key);
     store.lockChange(shard);
@@ -85,7 +87,7 @@ const MEMBERS: Record<string, (random: Random) => string> = {
 };
 
 for (const [what, memberOf] of Object.entries(MEMBERS)) {
-  Deno.test(`a set has what a model has (${what})`, () => {
+  Deno.test(`a set matches its model (${what})`, () => {
     const access = openStore({ shardCount: 1 }), random = randomFrom(SEED);
     const set = new SetUnderTest(access, "set"), copy = new SetUnderTest(access, "copy");
     const { store } = access, shard = store.shards[0];
@@ -112,7 +114,7 @@ for (const [what, memberOf] of Object.entries(MEMBERS)) {
   });
 }
 
-Deno.test("a set without memory for a member stays as it was", () => {
+Deno.test("a set is unchanged if adding a member runs out of memory", () => {
   const access = openStore({ shardCount: 1, maxmemoryBytes: 2 ** 20 }), random = randomFrom(SEED);
   const set = new SetUnderTest(access, "set"), { store } = access;
   for (let refused = 0; refused < 50;) {

@@ -1,6 +1,6 @@
-// What one thread of the simulation does to the shared store, and what it knows to be true of it.
+// One thread's workload in the shared memory simulation, with the checks of what it reads.
 //
-// A broken promise is counted and told, not thrown.
+// Violations are counted and reported, not thrown.
 import type { KeyRange, Store, StoreMemory } from "../../src/store/store.ts";
 import { entries, record } from "../../src/store/store.ts";
 import { OptimisticReader, type Placed, type ReaderFault } from "./optimistic_reader.ts";
@@ -8,32 +8,36 @@ import { type Random, randomFrom, StoreAccess, valueRange } from "../support/sto
 import { checkChunks, CHUNK_BYTES, readValue, writeChunk, writeValue } from "./checked_value.ts";
 
 /**
- * `all`: everything the store can do. `hot`: every second thread writes two large values, the others read
- * them; `blocks`: the same with blocks, and values in parts in their place. `churn`: all of them make and remove entries of every size, so that
- * pages are taken, emptied and given back all the time.
+ * - `all`: every operation of the store.
+ * - `hot`: half of the threads write two large values, and the others read them.
+ * - `blocks`: like `hot`, with values that alternate between blocks and parts.
+ * - `churn`: all threads add and delete keys, so that pages are constantly allocated, evacuated and
+ *   freed.
  */
 export type LoadMix = "all" | "hot" | "blocks" | "churn";
 
-/** What a thread is told. */
+/** A thread's parameters. */
 export interface LoadTask {
   readonly memory: StoreMemory;
   readonly seed: number;
   readonly thread: number;
   readonly threads: number;
   readonly durationMs: number;
-  /** Leaves out one of the reader's checks, to show that its absence is found. */
+  /** A check that the reader omits, to show that the test detects it. */
   readonly broken: ReaderFault;
   readonly mix: LoadMix;
 }
 
-/** What a thread gives back. */
+/** A thread's results. */
 export interface LoadReport {
   offences: number;
-  /** The first few, in words. */
+  /** Descriptions of the first few violations. */
   examples: string[];
-  /** Of each counter key, what this thread added in all. */
+  /** The total that this thread added to each counter key. */
   added: number[];
-  /** Of each key that only this thread writes: counter and length, or null if it was removed. */
+  /**
+   * For each key that only this thread writes: its counter and length, or null if it was deleted.
+   */
   own: [name: string, key: number, state: { counter: number; length: number } | null][];
   counts: Record<string, number>;
 }
@@ -43,7 +47,7 @@ const OWN_KEYS = 150, BULK_KEYS = 3_000;
 const EXAMPLES_MAX = 5;
 const CHUNKED_BYTES_MAX = 200_000;
 const VALUE_BYTES_MAX = 600_000;
-/** So that numbers of keys never meet. */
+/** Offsets that keep the key numbers of each kind distinct. */
 const SHARED = 1_000_000, PAIR = 2_000_000, CHUNKED = 3_000_000, OWN = 4_000_000;
 
 export class SharedMemoryLoad {
@@ -112,7 +116,7 @@ export class SharedMemoryLoad {
     else this.#writeLarge();
   }
 
-  // ---- operations -----------------------------------------------------------------------------------
+  // ---- operations -------------------------------------------------------------------------------
 
   #readShared(number: number): void {
     const length = this.#reader.read(this.#key(`shared-${number}`), this.#value);
@@ -127,13 +131,13 @@ export class SharedMemoryLoad {
       this.#access.removeKey(key, Date.now());
       return;
     }
-    // Half of them hot and long, so that a reader who does not check meets them half written.
+    // Make half of them long, so that a reader without validation sees them half written.
     const length = random.below(2) === 0 ? 1_500 + random.below(500) : random.below(2_001);
     const expiresAtMs = random.below(6) === 0 ? Date.now() + random.below(20) : 0;
     this.#put(key, SHARED + number, ++this.#counter, length, expiresAtMs);
   }
 
-  /** Reads, adds, writes, all in one change: nothing may be lost. The text's length varies. */
+  /** Increments a counter under one lock, so that no update may be lost. Its text length varies. */
   #increment(number: number): void {
     const store = this.#store,
       key = this.#key(`counter-${number}`),
@@ -157,7 +161,7 @@ export class SharedMemoryLoad {
     this.#count("increments");
   }
 
-  /** Two keys of different shards that always carry the same counter. */
+  /** Writes two keys in different shards, which must always have the same counter. */
   #writePair(number: number): void {
     const store = this.#store,
       [left, right] = this.#pair(number),
@@ -171,7 +175,7 @@ export class SharedMemoryLoad {
     const counter = ref === 0 ? 0 : low.i32[(record.valueStartOf(low, ref) >> 2) + 1] + 1;
     writeValue(this.#value, key, counter, lengths[0]);
     writeValue(this.#second, key, counter, lengths[1]);
-    // Both are prepared before either is seen, as MSET does it: all or nothing.
+    // Prepare both before linking either, as MSET does, so that it is all or nothing.
     const first = valueRange(this.#value.subarray(0, lengths[0]));
     const second = valueRange(this.#second.subarray(0, lengths[1]));
     const madeLeft = entries.prepareString(low, left.key, first, 0);
@@ -215,7 +219,7 @@ export class SharedMemoryLoad {
     this.#own.set(name, [name, 0, null]);
   }
 
-  /** Somebody's own key: whole, and never older than it was seen before. */
+  /** Reads any thread's own key. It must be intact, and never older than at the last read. */
   #readOwn(): void {
     const thread = this.#random.below(this.task.threads);
     const isLarge = this.#random.below(8) === 0;
@@ -234,14 +238,14 @@ export class SharedMemoryLoad {
     this.#count("ownReads");
   }
 
-  /** Up to 500 KB: in parts, or in a block. */
+  /** Writes up to 500 KB, so that the value is in parts or in a block. */
   #writeLarge(): void {
     const name = `large-${this.task.thread}-${this.#random.below(6)}`;
     if (this.#random.below(3) === 0) this.#writeOwn(name, 200);
     else this.#writeOwn(name, this.#random.below(2) === 0 ? 500_000 : 40_000);
   }
 
-  /** Fills thousands of keys and removes them, with another size each time. */
+  /** Adds and deletes thousands of keys in phases, with another size each time. */
   #bulk(): void {
     const phase = this.#bulkPhase++, sizes = [40, 100, 64, 200, 30];
     const count = 500;
@@ -263,13 +267,13 @@ export class SharedMemoryLoad {
     this.#count("bulkPhases");
   }
 
-  /** Mostly filling for some thousand steps, then mostly removing: sparse pages come about. */
+  /** Alternates between mostly adding and mostly deleting, to create sparse pages. */
   #churn(kind: number): void {
     const name = `own-${this.task.thread}-${this.#random.below(4_000)}`;
     if (kind < 30) this.#writeLarge();
     else if (kind < 100) this.#readOwn();
     else if (this.#steps++ % 12_000 < 6_000 || kind < 300) {
-      const length = 100 + (kind & 1) * 100; // two classes only: many pages of each
+      const length = 100 + (kind & 1) * 100; // only two size classes, each with many pages
       this.#writeOwn(name, length, length - 8);
     } else if (this.#own.get(name)?.[2] != null) this.#removeOwn(name);
   }
@@ -303,7 +307,7 @@ export class SharedMemoryLoad {
     this.#count("chunkReads");
   }
 
-  // ---- little things ----------------------------------------------------------------------------------
+  // ---- helpers ----------------------------------------------------------------------------------
 
   #lengthOf(key: KeyRange): number {
     const store = this.#store, shard = store.shardOf(key.hash);
@@ -333,7 +337,7 @@ export class SharedMemoryLoad {
     return key;
   }
 
-  /** Two keys of different shards, the lower shard first, the same for all threads. */
+  /** Returns two keys in different shards, the lower shard first. All threads get the same pair. */
   #pair(number: number): [Placed, Placed] {
     const left = this.#key(`pair-${number}`), shard = this.#store.shardOf(left.hash);
     for (let i = 0; i < 100; i++) {
@@ -356,7 +360,7 @@ export class SharedMemoryLoad {
   }
 
   #notBackwards(number: number, counter: number): void {
-    if (counter === Number.MAX_SAFE_INTEGER) return; // told already
+    if (counter === Number.MAX_SAFE_INTEGER) return; // already reported
     if (counter < (this.#seen.get(number) ?? -1)) {
       this.#offend(`key ${number}: ${counter} after ${this.#seen.get(number)}`);
     }

@@ -1,6 +1,7 @@
-// Four real threads on one store: no torn value, no lost update, final state equal to each writer's model,
-// invariants afterwards. MAYFLY_SIM_SECONDS and MAYFLY_TEST_SEED set duration and seed; with
-// MAYFLY_SIM_BREAK=confirm readers skip their check, and the simulation must turn red.
+// Four threads on one store. No value may be torn and no update lost, the final state must match
+// each writer's model, and the invariants must hold. MAYFLY_SIM_SECONDS and MAYFLY_TEST_SEED set
+// the duration and seed. With MAYFLY_SIM_BREAK=confirm, readers skip validation and the test must
+// fail.
 import assert from "node:assert/strict";
 import { createStoreMemory, type StoreMemory } from "../../src/store/store.ts";
 import { StoreAccess } from "../support/store_access.ts";
@@ -15,7 +16,7 @@ import {
 import { SEED } from "../support/seed.ts";
 
 const THREADS = 4;
-/** A thread that is this late goes in circles. */
+/** A thread that is this late is considered hung. */
 const HANG_MS = 30_000;
 const ANYWHERE = [
   "reads",
@@ -59,7 +60,7 @@ async function simulate(memory: StoreMemory, plan: Plan): Promise<LoadReport[]> 
 }
 
 function newMemory(maxmemoryBytes: number, shardCount = 4): StoreMemory {
-  // Few shards, so that threads meet; locks start just below a wrap of their count.
+  // Few shards, so that threads contend. The sequence numbers start just before they wrap.
   return createStoreMemory({
     isServing: true,
     maxmemoryBytes,
@@ -94,7 +95,7 @@ function checkEnd(access: StoreAccess, reports: LoadReport[], label: string): vo
   assert.equal(census.stagedBlocks + census.deadBlocks + store.totals().pinnedBlocks, 0, label);
 }
 
-/** Runs, each with its part of the time and what must have happened in it. */
+/** Each run's share of the time, and the events that must occur in it. */
 const RUNS: readonly {
   mix: LoadMix;
   maxmemoryMib: number;
@@ -116,12 +117,11 @@ const RUNS: readonly {
 ];
 
 for (const { mix, maxmemoryMib, shardCount, part, happened } of RUNS) {
-  const name = `four threads (${mix}, ${maxmemoryMib} MiB) lose and tear nothing: ` +
-    "readers store into clocks alone";
+  const name = `four threads (${mix}, ${maxmemoryMib} MiB) lose and tear nothing`;
   Deno.test(name, async () => {
     const all: LoadReport[] = [];
     let moved = 0, missing: string[] = [];
-    // On cores that others use, the rare parts of the mix may not happen in one round: the next is twice as long.
+    // On a busy machine, rare operations may not occur in one round. The next is twice as long.
     for (let round = 0; round < ROUNDS_MAX && (round === 0 || missing.length > 0); round++) {
       const memory = newMemory(maxmemoryMib * 2 ** 20, shardCount);
       const access = new StoreAccess(memory), seed = SEED + round;
@@ -148,7 +148,7 @@ for (const { mix, maxmemoryMib, shardCount, part, happened } of RUNS) {
 }
 
 for (const broken of ["", "confirm"] as const) {
-  const what = broken === "" ? "finds nothing" : "turns red";
+  const what = broken === "" ? "finds nothing" : "finds torn reads";
   Deno.test(`the simulation ${what} on hot keys when readers skip ${broken || "no"} check`, async () => {
     const memory = newMemory(64 * 2 ** 20), label = `MAYFLY_TEST_SEED=${SEED}`;
     const reports = await simulate(memory, { durationMs: 1_000, broken, mix: "hot", seed: SEED });

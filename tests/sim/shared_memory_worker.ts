@@ -1,4 +1,4 @@
-// A thread of the simulation: runs the load it is sent and posts the report.
+// A thread of the shared memory simulation. It runs the workload it is sent, and posts the report.
 import { type LoadTask, SharedMemoryLoad } from "./shared_memory_load.ts";
 
 const scope = self as unknown as {

@@ -1,4 +1,5 @@
-// Slots that move between groups while clients write, primaries fall, and messages are lost or come again.
+// Slot migration between shard groups while clients write, primaries fail, and messages are lost or
+// duplicated.
 import assert from "node:assert/strict";
 import { SLOT_ABSENT, SLOT_OWNED } from "../../src/cluster/migration/slot_table.ts";
 import { SimulatedSlots } from "../support/simulated_slots.ts";
@@ -12,7 +13,7 @@ const STEPS = 300;
 const STEP_MS = 20;
 const HEAL_MS = 30_000;
 
-/** A person has some slots moved; the log refuses what does not fit. */
+/** Requests a random migration, as an operator would. The replication log rejects invalid ones. */
 function offer(all: SimulatedSlots): void {
   const { random, groups } = all,
     first = random.below(SLOTS_USED),

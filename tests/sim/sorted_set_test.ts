@@ -1,5 +1,5 @@
-// Sorted sets of the store against a model, while segments split and join, forms change and parts are moved by compaction.
-// MAYFLY_TEST_SEED repeats a run.
+// Sorted sets compared with a model, while segments split and merge, forms change and compaction
+// moves parts. MAYFLY_TEST_SEED repeats a run.
 import assert from "node:assert/strict";
 import { entries, type KeyRange, type SortedSet } from "../../src/store/store.ts";
 import { openStore, type Random, randomFrom, type StoreAccess } from "../support/store_access.ts";
@@ -11,7 +11,7 @@ const LABEL = `MAYFLY_TEST_SEED=${SEED}`;
 
 type Scored = readonly [member: string, score: number];
 
-/** Members as text of one byte each. */
+/** Members are Latin-1. */
 const encode = (text: string) => Uint8Array.from(text, (char) => char.charCodeAt(0));
 const decode = (bytes: Uint8Array) => String.fromCharCode(...bytes);
 
@@ -25,7 +25,9 @@ class SetUnderTest {
     this.key = access.key(name);
   }
 
-  /** Runs `change` with the set open, made if need be, and removes it if it is empty then. */
+  /**
+   * Runs `change` on the open set. Creates the set if needed, and deletes it if it ends up empty.
+   */
   change(change: (set: SortedSet) => void): void {
     const { access: { store }, set, key } = this, shard = this.access.shardOf(key);
     store.lockChange(shard);
@@ -48,7 +50,7 @@ class SetUnderTest {
       if (isThere) assert.equal(set.score, this.model.get(member), LABEL);
       assert.ok(isThere ? set.setScore(score) : set.add(score), LABEL);
     });
-    // 0 in the place of −0 is no change.
+    // −0 is stored as 0.
     if (this.model.get(member) !== score) this.model.set(member, score + 0);
   }
 
@@ -117,7 +119,7 @@ const SCORES: Record<string, (random: Random) => number> = {
 };
 
 for (const [what, scoreOf] of Object.entries(SCORES)) {
-  Deno.test(`a sorted set has what a model has (${what})`, () => {
+  Deno.test(`a sorted set matches its model (${what})`, () => {
     const access = openStore({ shardCount: 1 }), random = randomFrom(SEED);
     const set = new SetUnderTest(access, "set"), shard = access.store.shards[0];
     const memberOf = () => {
@@ -142,7 +144,7 @@ for (const [what, scoreOf] of Object.entries(SCORES)) {
   });
 }
 
-Deno.test("ranges are removed from sorted sets, and copies are whole", () => {
+Deno.test("ranges are removed from sorted sets, and copies are complete", () => {
   const access = openStore({ shardCount: 1 }), random = randomFrom(SEED), { store } = access;
   const set = new SetUnderTest(access, "set"), copy = new SetUnderTest(access, "copy");
   for (let turn = 0; turn < 12; turn++) {
@@ -163,7 +165,7 @@ Deno.test("ranges are removed from sorted sets, and copies are whole", () => {
   }
 });
 
-Deno.test("a sorted set without memory for a change stays as it was", () => {
+Deno.test("a sorted set is unchanged if a write runs out of memory", () => {
   const access = openStore({ shardCount: 1, maxmemoryBytes: 2 ** 20 }), random = randomFrom(SEED);
   const set = new SetUnderTest(access, "set"), { store } = access;
   let refused = 0;

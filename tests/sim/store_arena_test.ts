@@ -1,5 +1,5 @@
-// The arena: memory moves between size classes, nothing is stranded, the limit is the limit.
-// Touched memory is never returned to the system, so pages that are touched count as much as those in use.
+// The arena: memory moves between size classes, none is stranded, and the limit holds. Nothing here
+// returns memory to the system, so free resident pages count as well as used ones.
 import assert from "node:assert/strict";
 import * as L from "../../src/store/layout.ts";
 import { openStore, randomFrom, type StoreAccess } from "../support/store_access.ts";
@@ -12,7 +12,7 @@ function fill(access: StoreAccess, count: number, bytes: number, prefix: string)
   for (let i = 0; i < count; i++) assert.ok(access.put(prefix + i, value), `${prefix}${i}`);
 }
 
-/** Puts until refused; gives how many. */
+/** Adds keys until one is rejected, and returns how many were stored. */
 function fillToLimit(access: StoreAccess, bytes: number, prefix: string): number {
   const value = new Uint8Array(bytes).fill(0x62);
   for (let i = 0; i < 1_000_000; i++) if (!access.put(prefix + i, value)) return i;
@@ -23,7 +23,10 @@ function removeAll(access: StoreAccess, count: number, prefix: string): void {
   for (let i = 0; i < count; i++) assert.ok(access.remove(prefix + i));
 }
 
-/** Fills with one size, removes a random half, refills with another: pages used, against a fresh fill. */
+/**
+ * Fills a store, deletes a random half, and refills it with another size. Returns its memory
+ * relative to a fresh store with the same keys.
+ */
 function refillRatio(count: number, before: number, after: number): number {
   const options = { shardCount: 1, maxmemoryBytes: 128 * MIB };
   const changed = openStore(options), fresh = openStore(options), random = randomFrom(before);
@@ -55,14 +58,14 @@ Deno.test("pages move between classes for other pairs of sizes", () => {
   }
 });
 
-Deno.test("the account strands nothing when all values change their size", () => {
+Deno.test("no memory is stranded when all values change their size", () => {
   const options = { shardCount: 2, maxmemoryBytes: 8 * MIB };
   const sizes = [64, 1_000, 16_384, 100, 40_000, 300];
   const access = openStore(options);
   for (const bytes of sizes) {
     const stored = fillToLimit(access, bytes, "key-");
     const fresh = fillToLimit(openStore(options), bytes, "key-");
-    // What the index took for the shortest is idle now, and counts where it is more than a sixteenth of the limit.
+    // The index memory of the smallest keys is idle now, and counts above 1/16 of the limit.
     assert.ok(stored >= fresh * 0.88, `${bytes} bytes: ${stored} entries, ${fresh} when fresh`);
     checkInvariants(access.store);
     removeAll(access, stored, "key-");
@@ -72,7 +75,7 @@ Deno.test("the account strands nothing when all values change their size", () =>
   }
 });
 
-Deno.test("a put that is refused changes nothing, and removing one makes room for one", () => {
+Deno.test("a rejected write changes nothing, and one deletion makes room for one key", () => {
   const access = openStore({ shardCount: 1, maxmemoryBytes: 4 * MIB });
   const stored = fillToLimit(access, 1_000, "key-"), used = access.store.account.usedBytes;
   assert.ok(used <= 4 * MIB, `${used} bytes used`);
@@ -91,7 +94,7 @@ Deno.test("a put that is refused changes nothing, and removing one makes room fo
   checkInvariants(access.store);
 });
 
-Deno.test("a lower limit refuses and a higher one lets go on", () => {
+Deno.test("lowering the limit rejects writes, and raising it allows them again", () => {
   const access = openStore({ shardCount: 1, maxmemoryBytes: 4 * MIB });
   const stored = fillToLimit(access, 500, "a-");
   access.store.account.limitBytes = 2 * MIB;
@@ -103,7 +106,7 @@ Deno.test("a lower limit refuses and a higher one lets go on", () => {
   checkInvariants(access.store);
 });
 
-Deno.test("no more memory is touched than was in use at once, whichever shards used it and for what sizes", () => {
+Deno.test("resident memory never exceeds the peak usage, across shards and sizes", () => {
   const access = openStore({ maxmemoryBytes: 16 * MIB, maxValueBytes: 8 * MIB }),
     { store } = access;
   const touchedBytes = () => {
@@ -125,7 +128,7 @@ Deno.test("no more memory is touched than was in use at once, whichever shards u
   assert.ok(touchedBytes() <= 16 * MIB, `${touchedBytes()} bytes touched`);
 });
 
-Deno.test("what is loaded fits, however low the limit is", () => {
+Deno.test("loaded data fits, however low the limit is", () => {
   const options = { maxmemoryBytes: 4 * MIB, maxValueBytes: 0, loadBytes: 60 * MIB };
   const access = openStore(options);
   access.store.account.limitBytes = 1024 * MIB;
@@ -133,13 +136,13 @@ Deno.test("what is loaded fits, however low the limit is", () => {
   checkInvariants(access.store);
 });
 
-Deno.test("every slot of the arena's last page can be found again", () => {
-  // Slots of 24 and 32 bytes reach to the page's end, where references leave the mask's power of two.
+Deno.test("every slot of the arena's last page is reachable", () => {
+  // Slots of 24 and 32 bytes reach the page's end, where references could exceed the mask.
   for (const valueBytes of [0, 8]) {
     const access = openStore({ shardCount: 1, maxmemoryBytes: 4 * MIB, maxValueBytes: 0 });
     access.store.account.limitBytes = 64 * MIB;
     const { banks } = access.store.shards[0];
-    const name = valueBytes === 0 ? "b" : "block"; // its record lies in a slot of the same class
+    const name = valueBytes === 0 ? "b" : "block"; // so that its record has the same size class
     assert.ok(access.put(name, new Uint8Array((banks.pageMask - 1) * L.PAGE_BYTES)));
     const stored = fillToLimit(access, valueBytes, "");
     assert.equal(banks.usedOf(0), banks.pageMask, "the bank itself is full");
@@ -151,11 +154,11 @@ Deno.test("every slot of the arena's last page can be found again", () => {
   }
 });
 
-Deno.test("a page is emptied to the end although most of its slots are looked at in vain", () => {
+Deno.test("a page is evacuated completely although most of its slots are free", () => {
   const access = openStore({ shardCount: 1, maxmemoryBytes: 32 * MIB });
   const count = 60_000;
   fill(access, count, 4, "");
-  // One in ten stays: pages of 24-byte slots with long runs of free ones.
+  // Keep one in ten, which leaves pages of 24-byte slots with long runs of free ones.
   for (let i = 0; i < count; i++) if (i % 10 !== 0) access.remove(`${i}`);
   const sparse = checkInvariants(access.store).slabPages;
   fill(access, 20_000, 100, "new-");
@@ -166,7 +169,7 @@ Deno.test("a page is emptied to the end although most of its slots are looked at
   for (let i = 0; i < count; i += 10) assert.equal(access.get(`${i}`)?.length, 4);
 });
 
-Deno.test("evacuation ends well when the other pages of the class fill up meanwhile", () => {
+Deno.test("evacuation stops cleanly if the other pages of the class fill up meanwhile", () => {
   const access = openStore({ shardCount: 1, maxmemoryBytes: 8 * MIB });
   const random = randomFrom(31), live: string[] = [];
   let made = 0;
@@ -183,7 +186,7 @@ Deno.test("evacuation ends well when the other pages of the class fill up meanwh
       live[at] = live[live.length - 1];
       live.pop();
     }
-    // New pages of another class begin evacuations, then every hole of the first one is filled.
+    // New pages of another class start evacuations. Then every free slot of the first is filled.
     add(60, 700 + round * 20);
     checkInvariants(access.store);
     add(2_900, 200);
@@ -194,7 +197,7 @@ Deno.test("evacuation ends well when the other pages of the class fill up meanwh
   for (const name of live) assert.ok(access.get(name) !== null, name);
 });
 
-Deno.test("reclaim() closes holes until values of another size fit as in a fresh store", () => {
+Deno.test("reclaim() compacts until values of another size fit almost as in a fresh store", () => {
   const options = { shardCount: 2, maxmemoryBytes: 8 * MIB };
   for (const [before, after] of [[64, 100], [4_000, 700], [200, 3_000], [100, 30_000]]) {
     const access = openStore(options), fresh = openStore(options), random = randomFrom(after);

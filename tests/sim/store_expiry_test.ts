@@ -1,5 +1,5 @@
-// The index of expiry against a model, a Map of moments: random entries, changes of TTL, deletions and leaps in
-// time. After each leap everything that has expired is gone, and nothing else is. It looks at no bound by itself.
+// The expiry index compared with a Map of expiry times, under random writes, TTL changes, deletions
+// and jumps in time. After each jump, exactly the expired keys must be gone.
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import * as L from "../../src/store/layout.ts";
@@ -8,7 +8,7 @@ import { checkInvariants } from "../support/store_invariants.ts";
 
 const START_MS = 1_700_000_000_000;
 
-/** Sweeps in steps of `entriesMax` until nothing is due; gives the number removed and the worst lateness. */
+/** Sweeps until nothing is due. Returns the number of deleted keys and the worst delay. */
 function sweepAll(access: StoreAccess, nowMs: number, entriesMax = 64) {
   let removed = 0, lateMs = 0;
   for (const shard of access.store.shards) {
@@ -60,7 +60,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   { weight: 1, arbitrary: fc.constant({ kind: "flush" as const }) },
 );
 
-Deno.test("sweep() removes all that has expired and nothing else, whatever was done before", () => {
+Deno.test("sweep() deletes exactly the expired keys, after any sequence of operations", () => {
   fc.assert(
     fc.property(
       fc.array(step, { minLength: 50, maxLength: 1500, size: "max" }),
@@ -119,7 +119,7 @@ Deno.test("sweep() removes all that has expired and nothing else, whatever was d
   );
 });
 
-Deno.test("sweep() takes each of 20,000 keys once its moment has come, and not before", () => {
+Deno.test("sweep() deletes each of 20,000 keys at its expiry time, and not before", () => {
   const access = openStore({ shardCount: 2, maxmemoryBytes: 2 ** 24 }), value = new Uint8Array(3);
   const count = 20_000;
   for (let i = 0; i < count; i++) access.put(`${i}`, value, { expiresAtMs: START_MS + i * 7 + 1 });
@@ -132,19 +132,19 @@ Deno.test("sweep() takes each of 20,000 keys once its moment has come, and not b
   assert.equal(checkInvariants(access.store).entries, 0);
 });
 
-Deno.test("sweep() looks at buckets that are due and not at those beside them", () => {
+Deno.test("sweep() examines only the buckets that are due", () => {
   const access = openStore({ shardCount: 1, maxmemoryBytes: 2 ** 24 }), value = new Uint8Array(3);
   for (let i = 0; i < 50_000; i++) access.put(`${i}`, value, { expiresAtMs: START_MS + 3_600_000 });
   for (let i = 0; i < 50; i++) access.put(`soon ${i}`, value, { expiresAtMs: START_MS + 1000 });
   const shard = access.store.shards[0];
   assert.equal(access.store.sweep(shard, 64, START_MS + 999), 0);
   assert.ok(!access.store.isDue(shard, START_MS + 999));
-  // 50 keys lie in at most 50 of 11,000 buckets, with some five entries each.
+  // The 50 keys are in at most 50 of 11,000 buckets, with about five keys each.
   assert.equal(access.store.sweep(shard, 500, START_MS + 1000), 50);
   assert.ok(access.store.duePart(START_MS + 1000) === 0);
 });
 
-Deno.test("sweep() does not come back for a bound that turned out too early", () => {
+Deno.test("sweep() raises a bound that was too early, and does not revisit it", () => {
   const access = openStore({ shardCount: 1, maxmemoryBytes: 2 ** 24 }), value = new Uint8Array(3);
   for (let i = 0; i < 10_000; i++) access.put(`${i}`, value, { expiresAtMs: START_MS + 10 });
   for (let i = 0; i < 10_000; i++) access.expire(`${i}`, START_MS + 1_000_000, START_MS);
@@ -156,7 +156,7 @@ Deno.test("sweep() does not come back for a bound that turned out too early", ()
   checkInvariants(access.store);
 });
 
-Deno.test("duePart() tells which part has expired and waits to be removed", () => {
+Deno.test("duePart() estimates the fraction of buckets with expired keys", () => {
   const access = openStore({ shardCount: 1, maxmemoryBytes: 2 ** 25 }), value = new Uint8Array(3);
   for (let i = 0; i < 60_000; i++) access.put(`${i}`, value, { expiresAtMs: START_MS + 1 });
   assert.equal(access.store.duePart(START_MS), 0);
@@ -165,7 +165,7 @@ Deno.test("duePart() tells which part has expired and waits to be removed", () =
   assert.equal(access.store.duePart(START_MS + 1), 0);
 });
 
-Deno.test("the index of expiry takes no memory before something has a TTL, then 2 bytes per entry", () => {
+Deno.test("the expiry index takes no memory without TTLs, and 2 bytes per key with them", () => {
   const access = openStore({ shardCount: 1, maxmemoryBytes: 2 ** 26 }), value = new Uint8Array(3);
   const count = 200_000, indexBytes = () => access.store.totals().indexBytes;
   for (let i = 0; i < count; i++) access.put(`${i}`, value);
@@ -180,7 +180,7 @@ Deno.test("the index of expiry takes no memory before something has a TTL, then 
   assert.ok(shard.bounds.every((bound) => bound === 0));
 });
 
-Deno.test("a first time to live finds its 8 bytes in the slot or in another one, in full memory too", () => {
+Deno.test("a key's first TTL gets its 8 bytes in place or in a new slot, even at full memory", () => {
   const access = openStore({ shardCount: 1, maxmemoryBytes: 2 ** 21 });
   const shard = access.store.shards[0], names: string[] = [];
   const contentOf = (i: number) => new Uint8Array(i % 120).fill(i);
@@ -196,7 +196,7 @@ Deno.test("a first time to live finds its 8 bytes in the slot or in another one,
   }
   assert.equal(access.store.entryCounts(0).expiring, names.length);
   assert.ok(access.store.totals().usedBytes < usedBytes * 1.2);
-  // Without one again, the room stays; a moment of 0 is no expiry.
+  // Removing the TTL keeps the field, with 0 for no expiry.
   access.expire(names[0], 0);
   assert.equal(access.store.entryCounts(0).expiring, names.length - 1);
   sweepAll(access, START_MS + 9_999);
@@ -208,7 +208,7 @@ Deno.test("a first time to live finds its 8 bytes in the slot or in another one,
   checkInvariants(access.store);
 });
 
-Deno.test("an entry that never expires costs 8 bytes less than one that does", () => {
+Deno.test("a key without a TTL takes 8 bytes less than one with a TTL", () => {
   const value = new Uint8Array(64),
     bytes = [0, START_MS].map((expiresAtMs) => {
       const access = openStore({ shardCount: 1, maxmemoryBytes: 2 ** 26 });
@@ -219,7 +219,7 @@ Deno.test("an entry that never expires costs 8 bytes less than one that does", (
   assert.ok(bytes[0] < 90, `${bytes}`);
 });
 
-Deno.test("compactAhead() leaves records where they are while much has expired, and moves them afterwards", () => {
+Deno.test("compactAhead() pauses during mass expiry, and resumes afterwards", () => {
   const access = openStore({ shardCount: 1, maxmemoryBytes: 2 ** 24 }), { store } = access;
   const shard = store.shards[0], value = new Uint8Array(64), stormMs = START_MS + 1;
   const count = 12_000;

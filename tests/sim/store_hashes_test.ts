@@ -1,4 +1,5 @@
-// Hashes against a model: random operations, small to large and back, invariants of the whole store after each phase.
+// Hashes compared with a model under random operations, from small to large and back. The store's
+// invariants are checked after each phase.
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { entries, Evictor } from "../../src/store/store.ts";
@@ -10,7 +11,7 @@ import { checkInvariants } from "../support/store_invariants.ts";
 
 const SMALL_STORE = { maxmemoryBytes: 7 * 2 ** 20, shardCount: 1 };
 
-/** An entry of no words is the first of its heap, by itself and after the heap was closed up. */
+/** An empty entry is the first in its heap, both initially and after compaction. */
 const EMPTY_FIRST: [Uint8Array, Uint8Array, string][] = [
   [new Uint8Array(0), new Uint8Array(0), "set"],
   [bytesOf("field:1"), new Uint8Array(900), "set"],
@@ -19,7 +20,7 @@ const EMPTY_FIRST: [Uint8Array, Uint8Array, string][] = [
   [bytesOf("field:1"), new Uint8Array(9), "set"],
 ];
 
-/** Large for a moment: the order in which its fields came is not known afterwards. */
+/** The hash is briefly large, which loses its insertion order. */
 const LARGE_THEN_SMALL: [Uint8Array, Uint8Array, string][] = [
   [new Uint8Array(1), new Uint8Array(0), "set"],
   [bytesOf("field:4"), new Uint8Array(8_020), "set"],
@@ -27,7 +28,7 @@ const LARGE_THEN_SMALL: [Uint8Array, Uint8Array, string][] = [
   [bytesOf("field:4"), new Uint8Array(0), "remove"],
 ];
 
-Deno.test("set() keeps any names and values, and the order of a small hash", () => {
+Deno.test("set() stores any names and values, and keeps a small hash's order", () => {
   const access = openStore(SMALL_STORE);
   let number = 0;
   fc.assert(
@@ -76,7 +77,7 @@ Deno.test("set() and remove() make a small hash large, larger and small again", 
     model.compare(0);
     const census = checkInvariants(access.store);
     assert.equal(census.fields, count);
-    // Overwritten with values of other lengths, so that entries move within segments and out of them.
+    // Overwrite with other lengths, so that entries move within and between parts.
     for (let i = 0; i < count; i++) {
       assert.ok(
         model.set(bytesOf(`field:${random.below(count)}`), random.bytes(random.below(300)), 0),
@@ -96,7 +97,7 @@ Deno.test("set() and remove() make a small hash large, larger and small again", 
   }
 });
 
-Deno.test("set() keeps many fields of the largest size", () => {
+Deno.test("set() stores many fields of the largest size", () => {
   const access = openStore(SMALL_STORE),
     model = new HashModel(access, "hash"),
     random = randomFrom(3);
@@ -115,7 +116,7 @@ Deno.test("set() keeps many fields of the largest size", () => {
   checkInvariants(access.store);
 });
 
-Deno.test("fields expire by a clock, swept or met by a change, and the key goes with the last", () => {
+Deno.test("fields expire in a sweep or on a write, and the key is deleted with the last one", () => {
   for (const count of [10, 100, 2_000]) {
     const access = openStore(SMALL_STORE), model = new HashModel(access, "hash");
     const random = randomFrom(count);
@@ -144,7 +145,7 @@ Deno.test("fields expire by a clock, swept or met by a change, and the key goes 
   }
 });
 
-Deno.test("fields that were to expire, and are not any more, expire again in whatever form the hash is by then", () => {
+Deno.test("a field whose TTL was removed can get a new one, after any change of form", () => {
   const access = openStore(SMALL_STORE), random = randomFrom(11);
   for (const [few, many] of [[20, 200], [200, 900], [300, 60], [100, 20]]) {
     const model = new HashModel(access, `from ${few} to ${many}`), value = () => random.bytes(9);
@@ -152,7 +153,7 @@ Deno.test("fields that were to expire, and are not any more, expire again in wha
       model.compare(0);
       checkInvariants(access.store);
     };
-    // Their entries keep the room for a moment, and none of the others has it.
+    // These entries keep their words for an expiry time, which later entries lack.
     for (let i = 0; i < few; i++) assert.ok(model.set(bytesOf(`field:${i}`), value(), 5_000));
     for (let i = 0; i < few; i++) model.expire(bytesOf(`field:${i}`), 0);
     check();
@@ -167,7 +168,7 @@ Deno.test("fields that were to expire, and are not any more, expire again in wha
   }
 });
 
-Deno.test("a hash whose fields have expired is made anew by the next change", () => {
+Deno.test("a write to a hash whose fields have all expired starts a new hash", () => {
   const access = openStore(SMALL_STORE), model = new HashModel(access, "hash");
   model.set(bytesOf("a"), bytesOf("1"), 1_000);
   model.set(bytesOf("b"), bytesOf("2"), 1_000);
@@ -177,7 +178,7 @@ Deno.test("a hash whose fields have expired is made anew by the next change", ()
   assert.equal(checkInvariants(access.store).fields, 1);
 });
 
-Deno.test("scan() meets all fields that stay, while others come and go", () => {
+Deno.test("scan() visits every lasting field while others are added and deleted", () => {
   const access = openStore(SMALL_STORE),
     model = new HashModel(access, "hash"),
     random = randomFrom(5);
@@ -208,14 +209,14 @@ Deno.test("scan() meets all fields that stay, while others come and go", () => {
   checkInvariants(store);
 });
 
-Deno.test("parts are moved out of sparse pages, and their owners find them", () => {
+Deno.test("compaction moves parts out of sparse pages and relinks them", () => {
   const access = openStore({ maxmemoryBytes: 7 * 2 ** 20, shardCount: 1 }),
     random = randomFrom(11);
   const models: HashModel[] = [];
   for (let i = 0; i < 160; i++) {
     models.push(new HashModel(access, `hash:${i}`));
   }
-  // In turns, so that their parts lie side by side.
+  // Interleave the writes, so that the hashes' parts share pages.
   for (let field = 0; field < 300; field++) {
     for (const model of models) {
       assert.ok(model.set(bytesOf(`field:${field}`), new Uint8Array(24), 0));
@@ -236,17 +237,17 @@ Deno.test("parts are moved out of sparse pages, and their owners find them", () 
   checkInvariants(access.store);
 });
 
-Deno.test("leaves of a large hash are moved, and all of it is freed when it goes", () => {
+Deno.test("compaction moves a large hash's leaves, and deleting it frees everything", () => {
   const access = openStore({ maxmemoryBytes: 2 ** 24, shardCount: 1 }), { store } = access;
   const [shard] = store.shards, model = new HashModel(access, "large");
   const leaves = () => {
     const key = access.key("large"), top = shard.i32.subarray(entries.findKey(shard, key) * 2);
-    // Header and the key's 5 bytes come first, then ten words of the directory.
+    // Skip the header, the 5-byte key and the first ten words of the directory.
     return Array.from(top.subarray(14, 14 + LEAVES));
   };
   const LEAVES = 5;
   let strings = 0;
-  // Of the size of leaves, which come one by one between them.
+  // Interleave strings of the leaves' size class, so that the leaves end up on sparse pages.
   for (let field = 0; field < 10_500; field++) {
     assert.ok(model.set(bytesOf(`field:${field}`), new Uint8Array(4), 0));
     if (field % 4 === 0) access.put(`string:${strings++}`, new Uint8Array(260));
@@ -262,7 +263,7 @@ Deno.test("leaves of a large hash are moved, and all of it is freed when it goes
   checkInvariants(store);
 });
 
-Deno.test("DEL, a string in its place, flush and eviction free all of a hash", () => {
+Deno.test("deletion, overwrite, flush and eviction each free a whole hash", () => {
   const access = openStore({ maxmemoryBytes: 2 ** 21, shardCount: 2 }), { store } = access;
   const empty = checkInvariants(store).liveSlotBytes;
   const fill = (name: string, database = 0, fields = 1_500) => {
@@ -297,7 +298,7 @@ Deno.test("DEL, a string in its place, flush and eviction free all of a hash", (
         evictor.makeRoom(shard, tries);
         store.unlockChange(shard);
       }
-      // What was made of it before memory ran out may be evicted or not.
+      // The partly built hash may or may not have been evicted.
       access.remove(`hash:${i}`);
     }
   }
@@ -307,7 +308,7 @@ Deno.test("DEL, a string in its place, flush and eviction free all of a hash", (
   nothing();
 });
 
-Deno.test("a change that finds no memory leaves the hash as it was", () => {
+Deno.test("a hash is unchanged if a write runs out of memory", () => {
   const access = openStore({ maxmemoryBytes: 3 * 2 ** 20, shardCount: 1 }), { store } = access;
   const random = randomFrom(2), models = [new HashModel(access, "a"), new HashModel(access, "b")];
   for (let i = 0; models[0].refused + models[1].refused < 300; i++) {
@@ -322,7 +323,7 @@ Deno.test("a change that finds no memory leaves the hash as it was", () => {
   for (const model of models) model.compare(0);
 });
 
-Deno.test("makeRoom() keeps memory for many fields, whatever other threads take before they are set", () => {
+Deno.test("makeRoom() reserves memory that other threads cannot take", () => {
   const access = openStore(SMALL_STORE), { store } = access, random = randomFrom(11);
   const model = new HashModel(access, "large"), key = access.key("large"), { hash } = model;
   for (let i = 0; i < 2_000; i++) assert.ok(model.set(bytesOf(`field:${i}`), random.bytes(20), 0));

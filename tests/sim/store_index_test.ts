@@ -1,5 +1,5 @@
-// The index: growth and shrinking by single buckets, its memory per key, and the guarantee of SCAN while
-// it grows and shrinks between the steps, seen from several stores on the same memory.
+// The index: resizing bucket by bucket, its memory per key, and SCAN's guarantee while it resizes
+// between steps, which different threads may serve.
 import assert from "node:assert/strict";
 import * as L from "../../src/store/layout.ts";
 import { Store } from "../../src/store/store.ts";
@@ -12,7 +12,7 @@ function sum(access: StoreAccess, word: number): number {
   return access.store.shards.reduce((total, shard) => total + shard.words[word], 0);
 }
 
-/** Bytes of buckets in use per entry, the access clocks in them included. */
+/** Returns the bucket memory per key, including the access clocks. */
 function bucketBytesPerEntry(access: StoreAccess): number {
   return (sum(access, L.BUCKETS) + sum(access, L.OVERFLOW_USED)) * 64 / sum(access, L.ENTRIES);
 }
@@ -66,7 +66,7 @@ Deno.test("split and merge keep every entry under random puts and removes around
   assert.equal(top >= 5_300, true);
 });
 
-Deno.test("clearIndex() on flush leaves a table that grows again", () => {
+Deno.test("the index grows again after a flush", () => {
   const access = openStore({ shardCount: 2 });
   for (let round = 0; round < 3; round++) {
     for (let i = 0; i < 20_000; i++) assert.ok(access.put(`${round}-${i}`, new Uint8Array(3)));
@@ -76,7 +76,7 @@ Deno.test("clearIndex() on flush leaves a table that grows again", () => {
   }
 });
 
-/** Scans to the end, `change` between the steps; gives how often each key was seen. */
+/** Scans to the end, calling `change` between steps. Returns how often each key was seen. */
 function scanAll(
   stores: readonly Store[],
   countMin: number,
@@ -99,7 +99,7 @@ function scanAll(
   return seen;
 }
 
-Deno.test("scan() gives every key exactly once when nothing changes", () => {
+Deno.test("scan() returns every key exactly once when nothing changes", () => {
   for (const shardCount of [1, 4, 16]) {
     const access = openStore({ shardCount });
     assert.equal(scanAll([access.store], 10, 0, () => {}).size, 0, "empty");
@@ -119,7 +119,7 @@ Deno.test("scan() gives every key exactly once when nothing changes", () => {
   }
 });
 
-Deno.test("scan() misses no key that stays while the table grows and shrinks, from several stores", () => {
+Deno.test("scan() misses no lasting key while the index resizes, across threads' views", () => {
   for (let seed = 1; seed <= 4; seed++) {
     const random = randomFrom(seed),
       access = openStore({ shardCount: 4, maxmemoryBytes: 32 * MIB });
@@ -145,7 +145,7 @@ Deno.test("scan() misses no key that stays while the table grows and shrinks, fr
   }
 });
 
-Deno.test("scan() takes any cursor a client may send", () => {
+Deno.test("scan() accepts any cursor that a client may send", () => {
   const access = openStore({ shardCount: 4 });
   for (let i = 0; i < 500; i++) access.put(`${i}`, new Uint8Array(1));
   for (const cursor of [1, 3, 4_097, 2 ** 31, 2 ** 32 + 7, 2 ** 34 - 1, 2 ** 52 + 3, 2 ** 53 - 1]) {
@@ -154,11 +154,11 @@ Deno.test("scan() takes any cursor a client may send", () => {
   }
 });
 
-Deno.test("hash() parts shards and buckets by different bits", () => {
+Deno.test("shards and buckets are selected by different hash bits", () => {
   const access = openStore({ shardCount: 16 });
   for (let i = 0; i < 40_000; i++) assert.ok(access.put(`user:${i}`, new Uint8Array(1)));
   const perShard = access.store.shards.map((shard) => shard.words[L.ENTRIES]);
   for (const count of perShard) assert.ok(Math.abs(count - 2_500) < 300, `${perShard}`);
-  // Were the shard's bits used again, 15 of 16 buckets would be empty and chains long.
+  // If buckets reused the shard's bits, 15 of 16 would be empty and chains would be long.
   assert.ok(checkInvariants(access.store).chainBucketsMax <= 4);
 });

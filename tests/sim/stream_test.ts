@@ -1,4 +1,5 @@
-// Streams of the store against a model, while leaves split, join and are moved by compaction. MAYFLY_TEST_SEED repeats a run.
+// Streams compared with a model, while leaves split, merge and are moved by compaction.
+// MAYFLY_TEST_SEED repeats a run.
 import assert from "node:assert/strict";
 import { readStreamId, StreamId } from "../../src/bytes/stream_id.ts";
 import { hasRemnants } from "../../src/store/memory/remnants.ts";
@@ -16,13 +17,13 @@ function idOf(text: string): StreamId {
   return id;
 }
 
-/** What is pending in a group, by ID: the consumer's name and the deliveries. */
+/** A group's pending entries by ID, with the consumer's name and the delivery count. */
 type PendingModel = Map<string, readonly [consumer: string, deliveries: number]>;
 
 class StreamUnderTest {
   readonly stream: Stream;
   readonly key: KeyRange;
-  /** In order, since each ID is above all before it. */
+  /** In ID order, since IDs are added in ascending order. */
   readonly entries = new Map<string, Uint8Array>();
   readonly groups = new Map<string, PendingModel>();
   #ms = 2 ** 32 - 5;
@@ -50,7 +51,7 @@ class StreamUnderTest {
   add(random: Random, bytes: number): void {
     const isNext = random.below(3) === 0;
     this.#ms += isNext ? 1 + random.below(3) : 0;
-    // Numbers within an ms may be of any size.
+    // Use sequence numbers beyond 32 bits too.
     this.#seq = isNext ? random.below(3) * 0x7fffffff : this.#seq + 1 + random.below(2) * 2 ** 31;
     const text = `${this.#ms}-${this.#seq}`, content = random.bytes(bytes);
     assert.ok(this.change((stream) => stream.add(idOf(text), content, bytes)), LABEL);
@@ -148,7 +149,7 @@ class StreamUnderTest {
   }
 }
 
-Deno.test("a stream is its model while leaves split, join and are moved", () => {
+Deno.test("a stream matches its model while leaves split, merge and move", () => {
   const random = randomFrom(SEED), access = openStore();
   const streams = ["a", "b", "c"].map((name) => new StreamUnderTest(access, name));
   for (let round = 0; round < 2_400; round++) {
@@ -171,7 +172,7 @@ Deno.test("a stream is its model while leaves split, join and are moved", () => 
   checkInvariants(access.store);
 });
 
-Deno.test("remove() of a group and of a consumer leaves nothing of what was pending", () => {
+Deno.test("removing a group or consumer removes its pending entries", () => {
   const access = openStore(), each = new StreamUnderTest(access, "stream");
   for (const group of ["one", "two"]) {
     for (let i = 0; i < 500; i++) each.deliver(group, `consumer ${i % 3}`, `${i}-1`, 1);
@@ -188,7 +189,7 @@ Deno.test("remove() of a group and of a consumer leaves nothing of what was pend
   checkInvariants(access.store);
 });
 
-Deno.test("a group or consumer with much that is pending goes in one piece, and is freed later", () => {
+Deno.test("a long pending list is unlinked at once with its group or consumer, and freed lazily", () => {
   const access = openStore({ shardCount: 1, maxmemoryBytes: 64 * 2 ** 20 });
   const each = new StreamUnderTest(access, "stream"), [shard] = access.store.shards;
   const id = new StreamId();

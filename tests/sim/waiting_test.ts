@@ -1,5 +1,6 @@
-// Clients of three workers that wait for the same keys, while all workers bring values: each value is taken once, none is
-// lost, and nothing of a wait is left. MAYFLY_SIM_SECONDS and MAYFLY_TEST_SEED set duration and seed.
+// Clients of three workers block on the same keys, while all workers write values. Each value must
+// be taken exactly once, and no wait may be left behind. MAYFLY_SIM_SECONDS and MAYFLY_TEST_SEED
+// set the duration and seed.
 import assert from "node:assert/strict";
 import { createInboxMemory } from "../../src/process/inbox.ts";
 import { createStoreMemory } from "../../src/store/store.ts";
@@ -9,11 +10,11 @@ import { SEED } from "../support/seed.ts";
 
 const WORKERS = 3;
 const KEYS = Array.from({ length: 12 }, (_, i) => `queue:${i}`);
-/** A thread that is this late waits for something that never comes. */
+/** A thread that is this late is considered hung. */
 const HANG_MS = 30_000;
 const SECONDS = Number(Deno.env.get("MAYFLY_SIM_SECONDS") ?? 2);
 
-Deno.test("clients that wait on several workers get each value once", async () => {
+Deno.test("blocked clients on several workers receive each value exactly once", async () => {
   const inboxes = Array.from({ length: WORKERS }, () => createInboxMemory());
   const store = createStoreMemory({
     maxmemoryBytes: 2 ** 26,

@@ -1,4 +1,4 @@
-// A worker of the simulation with clients that wait: some take values from keys, and its producer brings new ones.
+// A worker of the blocking simulation. Its clients block on keys, and its producer writes values.
 import { EnginePath, type SharedMemories } from "../support/engine_path.ts";
 import { WaitingClient } from "../support/waiting_client.ts";
 
@@ -51,7 +51,7 @@ scope.onmessage = async ({ data: task }) => {
           : `SET ${key} ${value} NX\r\n`,
       );
       if (isMulti ? reply.includes("*2\r\n+OK") : reply === "+OK\r\n") made.push(value);
-      // What came while nobody waited for it goes to those who came since, with any change.
+      // The key still has an untaken value. Any change offers it to clients that blocked since.
       else path.replies(`EXPIRE ${key} 1000\r\n`);
       if (draw(8) === 0) await new Promise((resolve) => setTimeout(resolve, 0));
     }

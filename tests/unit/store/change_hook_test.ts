@@ -1,11 +1,11 @@
-// What a thread's listeners hear of keys that go by themselves: expired on access or in a sweep, evicted, emptied.
+// The events that listeners receive for keys that expire, are evicted or become empty.
 import assert from "node:assert/strict";
 import { ALLKEYS_RANDOM } from "../../../src/config/eviction_policies.ts";
 import { type ChangeListener, Evictor } from "../../../src/store/store.ts";
 import { openStore } from "../../support/store_access.ts";
 import { StoreHashes } from "../../support/store_hashes.ts";
 
-Deno.test("listen() hears what expires and what is evicted, unlisten() ends it", () => {
+Deno.test("listen() reports expired and evicted keys until unlisten()", () => {
   const access = openStore({ shardCount: 1 }), { store } = access, [shard] = store.shards;
   const hashes = new StoreHashes(access), value = new Uint8Array(1);
   const heard: string[] = [];
@@ -49,7 +49,7 @@ Deno.test("listen() hears what expires and what is evicted, unlisten() ends it",
   assert.deepEqual(take(), []);
 });
 
-Deno.test("tellChange() tells of the keys that somebody waits for, computes or watches, and of few others", () => {
+Deno.test("tellChange() reports keys with a blocked client, lease or watch, and few others", () => {
   const access = openStore({ shardCount: 1 }), { store } = access, [shard] = store.shards;
   const own = access.key("own"), { hash, database } = own, bytes = new TextEncoder().encode("own");
   const heard: string[] = [];
@@ -77,7 +77,7 @@ Deno.test("tellChange() tells of the keys that somebody waits for, computes or w
   for (const [name, begin] of Object.entries(interests)) {
     const end = begin();
     assert.equal(store.isObserved(shard), true, name);
-    // Its own change comes after those of others: it ends the lease.
+    // Change the other keys first, because a change of the key itself ends the lease.
     for (let i = 0; i < 1000; i++) store.tellChange(shard, "set", access.key(`other${i}`));
     assert.ok(heard.splice(0).length < 30, name);
     access.put("gone", new Uint8Array(1), { expiresAtMs: 10 });

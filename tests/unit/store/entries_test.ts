@@ -1,6 +1,6 @@
 // suite: long
-// Entries against a model: random operations on small stores, a Map beside them, invariants after each
-// phase. It must not know how anything is laid out.
+// The store compared with a Map under random operations, with its invariants checked after each
+// phase. These tests do not depend on the memory layout.
 import assert from "node:assert/strict";
 import { DATABASE_COUNT } from "../../../src/limits.ts";
 import { CLASS_UNITS } from "../../../src/store/memory/arena.ts";
@@ -17,7 +17,7 @@ interface Modelled {
   expiresAtMs: number;
 }
 
-/** A store and what should be in it; every operation is done to both and compared. */
+/** A store and its model. Every operation is applied to both, and the results are compared. */
 class Pair {
   readonly model: Map<string, Modelled>[] = Array.from({ length: DATABASE_COUNT }, () => new Map());
   nowMs = 1_000;
@@ -79,7 +79,7 @@ class Pair {
     }
   }
 
-  /** Removes what has expired from both and compares every count and value. */
+  /** Deletes the expired keys of both, and compares every count and value. */
   compareAll(): void {
     const { store } = this.access;
     checkInvariants(store);
@@ -118,7 +118,7 @@ function runModel(seed: number, shardCount: number, maxmemoryBytes: number, step
     const kind = random.below(100);
     if (kind < 70) return random.below(400);
     if (kind < 90) return random.below(INLINE_VALUE_BYTES_MAX + 1);
-    // Around the longest value in parts, or in a block.
+    // Up to the longest value in parts, and beyond it into blocks.
     return random.below(kind < 97 ? 150_000 : 550_000);
   };
   for (let step = 1; step <= steps; step++) {
@@ -154,7 +154,7 @@ Deno.test("Store agrees with a Map while memory keeps running out", () => {
   assert.ok(pair.access.put("after", new Uint8Array(3_000_000)));
 });
 
-Deno.test("Store keeps values at every class's edge, through overwrites in both directions", () => {
+Deno.test("Store keeps values at every size class boundary, growing and shrinking", () => {
   const pair = new Pair(
     openStore({ shardCount: 1, maxmemoryBytes: 8e6, maxValueBytes: 0 }),
     "edges",
@@ -190,7 +190,7 @@ Deno.test("Store keeps records of the longest key with the longest value in a sl
   pair.compareAll();
 });
 
-Deno.test("Store parts equal keys of different databases", () => {
+Deno.test("Store keeps equal keys of different databases apart", () => {
   const pair = new Pair(openStore({ shardCount: 2 }), "databases");
   for (let database = 0; database < DATABASE_COUNT; database++) {
     pair.put("same", database, new Uint8Array([database]), database % 2 === 0 ? 5_000 : 0);
@@ -203,7 +203,7 @@ Deno.test("Store parts equal keys of different databases", () => {
   assert.equal(pair.access.store.totals().expired, 8);
 });
 
-Deno.test("findForChange() removes an expired entry and find() hides it, exactly at its moment", () => {
+Deno.test("findForChange() deletes a key and find() hides it, exactly at its expiry time", () => {
   const { access } = new Pair(openStore({ shardCount: 1 }), "moment");
   access.put("k", new Uint8Array(10), { expiresAtMs: 500 });
   assert.equal(access.get("k", 499)?.length, 10);
@@ -214,7 +214,7 @@ Deno.test("findForChange() removes an expired entry and find() hides it, exactly
   checkInvariants(access.store);
 });
 
-Deno.test("reclaim() frees what has expired when memory ran out", () => {
+Deno.test("reclaim() frees expired keys when memory has run out", () => {
   const { access } = new Pair(openStore({ shardCount: 1, maxmemoryBytes: 2 ** 22 }), "reclaim");
   let stored = 0;
   while (
@@ -232,7 +232,7 @@ Deno.test("reclaim() frees what has expired when memory ran out", () => {
   assert.ok(access.put("again", new Uint8Array(200)));
 });
 
-Deno.test("find() stores the access clock and an overwrite in place keeps to the new one", () => {
+Deno.test("find() and an overwrite in place both update the access clock", () => {
   const access = openStore({ shardCount: 1 }), key = access.key("k"), shard = access.shardOf(key);
   access.put("k", new Uint8Array(8), { clock: 7 });
   const clocks = () => [...shard.clocks].filter((clock, at) => clock !== 0 && isClock(at >> 1));

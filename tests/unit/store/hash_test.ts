@@ -1,11 +1,14 @@
-// HalfSipHash-1-3: known answers, an independent byte-wise computation, and keys that break other hashes.
+// HalfSipHash-1-3: test vectors, an independent implementation, and keys that break other hashes.
 import assert from "node:assert/strict";
 import { hashKey, hashKeyWords } from "../../../src/store/key_hash.ts";
 import * as L from "../../../src/store/layout.ts";
 import { openStore, randomFrom } from "../../support/store_access.ts";
 import { checkInvariants } from "../../support/store_invariants.ts";
 
-/** Outputs for the inputs 00, 00 01, ... under the key 00 01 ... 07, as published with Linux (hsiphash, 32 bits). */
+/**
+ * Outputs for the inputs 00, 00 01, ... under the key 00 01 ... 07, as published with Linux
+ * (hsiphash, 32 bits).
+ */
 const KNOWN: ReadonlyMap<number, number> = new Map([
   [0, 0x5814c896],
   [1, 0xe7e864ca],
@@ -22,7 +25,7 @@ const KNOWN: ReadonlyMap<number, number> = new Map([
   [63, 0x87178304],
 ]);
 
-/** From the paper's description, with integers of any size, byte by byte. */
+/** A byte-wise implementation with BigInt, from the paper's description. */
 function plainHalfSipHash(bytes: Uint8Array, k0: number, k1: number): number {
   const mask = 0xffffffffn;
   const rotate = (value: bigint, by: bigint) => ((value << by) | (value >> (32n - by))) & mask;
@@ -55,7 +58,7 @@ function plainHalfSipHash(bytes: Uint8Array, k0: number, k1: number): number {
   return Number(v[1] ^ v[3]) | 0;
 }
 
-/** Both forms of the hash, the first one with garbage around the key. */
+/** Returns the results of both hash functions. For the first, the key is surrounded by garbage. */
 function hashes(bytes: Uint8Array, k0: number, k1: number, database = 0): [number, number] {
   const view = new DataView(new ArrayBuffer(bytes.length + 8));
   new Uint8Array(view.buffer).fill(0xc3).set(bytes, 3);
@@ -67,7 +70,7 @@ function hashes(bytes: Uint8Array, k0: number, k1: number, database = 0): [numbe
   ];
 }
 
-Deno.test("hashKey() and hashKeyWords() give the known answers of HalfSipHash-1-3", () => {
+Deno.test("hashKey() and hashKeyWords() match the test vectors of HalfSipHash-1-3", () => {
   for (const [length, expected] of KNOWN) {
     const input = Uint8Array.from({ length }, (_, i) => i);
     const found = hashes(input, 0x03020100, 0x07060504).map((hash) => hash >>> 0);
@@ -88,7 +91,7 @@ Deno.test("hashKey() and hashKeyWords() agree with a plain computation for rando
   }
 });
 
-Deno.test("hashKey() takes lengths of 32,768 bytes and more by their lowest byte, as the paper says", () => {
+Deno.test("hashKey() mixes in only the lowest byte of the length, as the paper specifies", () => {
   for (const length of [255, 256, 257, 32_768, 65_535]) {
     const input = randomFrom(length).bytes(length);
     const expected = plainHalfSipHash(input, 1, 2);
@@ -96,7 +99,7 @@ Deno.test("hashKey() takes lengths of 32,768 bytes and more by their lowest byte
   }
 });
 
-// ---- keys that collide under MurmurHash3 whatever its seed --------------------------------------------
+// ---- keys that collide under MurmurHash3 with any seed ------------------------------------------
 
 const C1 = 0xcc9e2d51, C2 = 0x1b873593;
 
@@ -118,21 +121,22 @@ function murmur3(bytes: Uint8Array, seed: number): number {
   return h ^ (h >>> 16);
 }
 
-/** The inverse of an odd number modulo 2^32, by Newton's iteration. */
+/** Returns the inverse of an odd number modulo 2^32, by Newton's iteration. */
 function inverse(odd: number): number {
   let found = odd;
   for (let i = 0; i < 5; i++) found = Math.imul(found, 2 - Math.imul(odd, found));
   return found;
 }
 
-/** The word that murmur mixes into `mixed` before it meets the state. */
+/** Returns the input word that MurmurHash3's word mixing turns into `mixed`. */
 function unmixed(mixed: number): number {
   return Math.imul(rotate(Math.imul(mixed, inverse(C2)), 17), inverse(C1));
 }
 
 /**
- * 2^pairs keys with one murmur hash under every seed. A difference in bit 18 of a mixed word becomes bit 31
- * of the state by the rotation, passes the multiplication by 5 as it is, and the next word takes it back.
+ * Returns 2^pairs keys that have the same MurmurHash3 under every seed. The rotation turns a
+ * difference in bit 18 of a mixed word into bit 31 of the state. That survives the multiplication
+ * by 5, and the next word cancels it.
  */
 function murmurCollisions(pairs: number): Uint8Array[] {
   const random = randomFrom(99);
@@ -148,7 +152,7 @@ function murmurCollisions(pairs: number): Uint8Array[] {
   });
 }
 
-Deno.test("a store spreads 16,384 keys that murmur cannot tell apart under any seed", () => {
+Deno.test("a store spreads 16,384 keys that collide under MurmurHash3 with any seed", () => {
   const keys = murmurCollisions(14);
   for (const seed of [0, 1, 0x9747b28c, -5]) {
     const hash = murmur3(keys[0], seed);
@@ -163,7 +167,7 @@ Deno.test("a store spreads 16,384 keys that murmur cannot tell apart under any s
     const perShard = access.store.shards.map((shard) => shard.words[L.ENTRIES]);
     const mean = keys.length / shardCount;
     for (const count of perShard) {
-      // Six standard deviations of a fair spread.
+      // Allow six standard deviations of a uniform distribution.
       assert.ok(Math.abs(count - mean) <= 6 * Math.sqrt(mean), `entries per shard: ${perShard}`);
     }
   }

@@ -1,5 +1,5 @@
 // suite: test
-// The checker of invariants itself: each kind of damage, done by hand, must turn it red.
+// The invariant checker itself. It must detect each kind of deliberate corruption.
 import assert from "node:assert/strict";
 import * as L from "../../../src/store/layout.ts";
 import type { Shard } from "../../../src/store/store.ts";
@@ -19,14 +19,14 @@ function filled(): StoreAccess {
   return access;
 }
 
-/** Word of the first entry in the index. */
+/** Returns the word index of the first entry in the index. */
 function firstSlot(shard: Shard): number {
   let slot = L.BUCKET_BASE;
   while (shard.buckets[slot + L.BUCKET_REFS] === 0) slot += L.BUCKET_WORDS;
   return slot;
 }
 
-/** First part of a long value. */
+/** Returns the first part of a long value. */
 function firstPart(shard: Shard): number {
   for (let unit = L.ARENA_BASE_UNITS;; unit += L.PAGE_UNITS) {
     const isPart = shard.i32[unit * 2] === (L.TYPE_PART | L.FLAG_OF_VALUE);
@@ -38,7 +38,11 @@ const DAMAGE: readonly [string, (shard: Shard) => void, RegExp][] = [
   ["a held lock", (shard) => shard.words[L.LOCK] |= 1, /lock/],
   ["a counter of entries", (shard) => shard.words[L.ENTRIES]++, /entries: /],
   ["a database's count", (shard) => shard.words[L.DB_ENTRIES + 2]--, /database 2/],
-  ["a database's expiring", (shard) => shard.words[L.DB_EXPIRING]++, /expiring of database 0/],
+  [
+    "a database's count of keys with a TTL",
+    (shard) => shard.words[L.DB_EXPIRING]++,
+    /expiring of database 0/,
+  ],
   ["slab pages", (shard) => shard.words[L.SLAB_PAGES]++, /slab pages/],
   ["free slot units", (shard) => shard.words[L.FREE_SLOT_UNITS]--, /free slot units/],
   ["pages used", (shard) => shard.words[L.PAGES_USED]++, /pages used/],
@@ -73,7 +77,7 @@ const DAMAGE: readonly [string, (shard: Shard) => void, RegExp][] = [
     const bucket = shard.bounds.findIndex((bound) => bound !== 0);
     shard.bounds[bucket] = shard.bounds[bucket] * 2;
   }, /with bound/],
-  ["a bound that is later than what lies below it", (shard) => {
+  ["a bound that is later than its children", (shard) => {
     shard.bounds[shard.boundsSecond] = 2;
   }, /over/],
   ["a hole in a chain", (shard) => {
@@ -91,7 +95,7 @@ const DAMAGE: readonly [string, (shard: Shard) => void, RegExp][] = [
     shard.i32[ref * 2 + 1] += 8_000;
   }, /class for/],
   ["a pin", (shard) => shard.words[L.PINNED]++, /pinned/],
-  ["the round of a block", (shard) => {
+  ["a block's page count", (shard) => {
     let page = 0;
     while (shard.pages[page * L.PAGE_WORDS] !== L.KIND_BLOCK) page++;
     shard.pages[page * L.PAGE_WORDS + L.PAGE_LIVE]++;
@@ -107,11 +111,11 @@ const DAMAGE: readonly [string, (shard: Shard) => void, RegExp][] = [
   ["a part of another key", (shard) => {
     shard.i32[firstPart(shard) * 2 + 2]++;
   }, /another key/],
-  ["a part that does not know the one before", (shard) => {
+  ["a part with a wrong previous link", (shard) => {
     const second = shard.i32[firstPart(shard) * 2 + 4];
     shard.i32[second * 2 + 5] = second;
   }, /is before it/],
-  ["a page used before its time", (shard) => {
+  ["a used page above the high-water mark", (shard) => {
     shard.pages[shard.banks.touchedOf(0) * L.PAGE_WORDS] = 1;
   }, /kind of free page/],
 ];
@@ -123,7 +127,7 @@ Deno.test("checkInvariants() accepts a store that was filled and thinned out", (
 });
 
 for (const [what, damage, expected] of DAMAGE) {
-  Deno.test(`checkInvariants() throws over ${what}`, () => {
+  Deno.test(`checkInvariants() detects corruption: ${what}`, () => {
     const { store } = filled();
     checkInvariants(store);
     damage(store.shards[0]);

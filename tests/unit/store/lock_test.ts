@@ -1,5 +1,5 @@
 // suite: test
-// The shard's lock and the sequence in it: wraps, readers' checks, waiters, exactness under real threads.
+// A shard's seqlock: wraparound, read validation, waiters, and mutual exclusion between threads.
 import assert from "node:assert/strict";
 import * as L from "../../../src/store/layout.ts";
 import {
@@ -22,7 +22,7 @@ function header(start: number): Int32Array<SharedArrayBuffer> {
   return words;
 }
 
-/** Runs the task on `threads` workers; gives how often a holder was disturbed. */
+/** Runs the task on `threads` workers. Returns how often a lock holder saw interference. */
 async function runThreads(threads: number, task: LockTask): Promise<number> {
   const timers: ReturnType<typeof setTimeout>[] = [];
   const url = new URL("./lock_worker.ts", import.meta.url);
@@ -48,10 +48,10 @@ async function runThreads(threads: number, task: LockTask): Promise<number> {
   }
 }
 
-/** Just below, at and past each wrap of the count. */
+/** Initial lock words just before, at and after each wraparound of the count. */
 const STARTS = [0, -4, -8, 2 ** 31 - 4, 2 ** 31 - 8, -(2 ** 31)];
 
-Deno.test("confirmRead() tells changes apart across the wraps of the count", () => {
+Deno.test("confirmRead() detects changes across wraparounds of the count", () => {
   for (const start of STARTS) {
     const words = header(start);
     for (let change = 1; change <= 5; change++) {
@@ -69,7 +69,7 @@ Deno.test("confirmRead() tells changes apart across the wraps of the count", () 
   }
 });
 
-Deno.test("lockReading() leaves reads without lock undisturbed, on either side of it", () => {
+Deno.test("lockReading() does not invalidate lock-free reads", () => {
   for (const start of STARTS) {
     const words = header(start), before = beginRead(words);
     lockReading(words);
@@ -144,7 +144,7 @@ for (
   });
 }
 
-Deno.test("lockChange() waits for all of many waiters in turn", async () => {
+Deno.test("lockChange() serves all of several waiters in turn", async () => {
   const words = header(0), counter = new SharedArrayBuffer(64);
   lockChange(words);
   const isDone = runThreads(3, { words: words.buffer, counter, rounds: 2_000, readingEvery: 2 });
@@ -159,12 +159,12 @@ Deno.test("lockChange() waits for all of many waiters in turn", async () => {
   assert.equal(words[L.WAITERS], 0);
 });
 
-Deno.test("lockChange() bears being woken in vain again and again", async () => {
-  // As when others are quicker each time: only a lock that nobody releases may stop a thread.
+Deno.test("lockChange() tolerates any number of spurious wake-ups", async () => {
+  // This is what losing every race looks like. Only a lock that is never released may time out.
   const words = header(0), counter = new SharedArrayBuffer(64);
   lockChange(words);
   const isDone = runThreads(1, { words: words.buffer, counter, rounds: 1, readingEvery: 2 });
-  isDone.catch(() => {}); // met below; it must not end the test before that
+  isDone.catch(() => {}); // awaited below; a rejection must not end the test earlier
   let woken = 0;
   for (let polls = 0; woken < 100; polls++) {
     assert.ok(polls < 10_000, `woken ${woken} times only`);
@@ -176,7 +176,7 @@ Deno.test("lockChange() bears being woken in vain again and again", async () => 
   assert.equal(new Int32Array(counter)[0], 1);
 });
 
-Deno.test("whileWaiting() is heard of, again and again, while another thread holds the lock", async () => {
+Deno.test("the whileWaiting() heartbeat repeats while another thread holds the lock", async () => {
   const words = header(0), counter = new SharedArrayBuffer(64), counts = new Int32Array(counter);
   lockChange(words);
   const isDone = runThreads(1, { words: words.buffer, counter, rounds: 1, readingEvery: 2 });

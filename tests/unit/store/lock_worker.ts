@@ -1,4 +1,4 @@
-// A thread of the lock's tests: does what one message asks and says that it is done.
+// A thread for the lock tests. It runs the task in one message, and reports when it is done.
 import {
   lockChange,
   lockReading,
@@ -7,16 +7,16 @@ import {
   whileWaiting,
 } from "../../../src/store/shard_lock.ts";
 
-/** `words`: a shard's header; `counter`: plain words that only holders of the lock may touch. */
+/** `words` is a shard's header, and `counter` holds plain words that the lock protects. */
 export interface LockTask {
   readonly words: SharedArrayBuffer;
   readonly counter: SharedArrayBuffer;
   readonly rounds: number;
-  /** Every so many rounds the lock is taken for reading instead. */
+  /** Every this many rounds, the read lock is taken instead. */
   readonly readingEvery: number;
 }
 
-/** Of `counter`: how often the thread showed that it lives while it waited. */
+/** The word of `counter` that counts the thread's heartbeats while it waits. */
 export const SIGNS = 2;
 
 const scope = self as unknown as {

@@ -1,4 +1,4 @@
-// Memory that is reserved costs nothing until it is used, also where a process has used and freed some before.
+// Reserved memory is not resident until it is used, even if the process has freed memory before.
 import assert from "node:assert/strict";
 
 const STORES = 12, MIB_MAX = 500;
@@ -12,7 +12,7 @@ const PROGRAM = `
   console.log((Deno.memoryUsage().rss - before) / 2 ** 20, kept.length);
 `;
 
-Deno.test("stores without entries take hardly any memory, whatever maxmemory is", async () => {
+Deno.test("empty stores take hardly any memory, whatever maxmemory is", async () => {
   const path = await Deno.makeTempFile({ suffix: ".ts" });
   try {
     await Deno.writeTextFile(path, PROGRAM);

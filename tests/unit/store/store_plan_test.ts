@@ -1,4 +1,4 @@
-// The sizes of a store: shards by workers, address space by maxmemory, and compact plans that still hold their limit.
+// Store sizing: shards per worker, address space per maxmemory, and the capacity of compact plans.
 import assert from "node:assert/strict";
 import { messagesReservationBytes } from "../../../src/messages/messages_memory.ts";
 import { storeReservationBytes } from "../../../src/store/store_memory.ts";

@@ -1,6 +1,6 @@
 // suite: long
-// A read without lock over memory that is torn in every way: it ends, stays within the views and stores
-// into nothing but the clock array.
+// Lock-free reads of arbitrarily torn memory. They must terminate, stay within the views, and write
+// nothing but access clocks.
 import assert from "node:assert/strict";
 import { StreamId } from "../../../src/bytes/stream_id.ts";
 import { COPIED_RANGE_BYTES_MAX } from "../../../src/limits.ts";
@@ -31,7 +31,9 @@ function read(access: StoreAccess, name: string): void {
   assert.ok(start >= 0 && start + length <= shard.u8.length, `value at ${start}, ${length} bytes`);
 }
 
-/** Reads a block as if it were whole: the first bytes that are copied of it, and its last. */
+/**
+ * Reads a block as if it were intact: the leading bytes that a reader copies, and its last byte.
+ */
 function readBlock({ store }: StoreAccess, shard: Shard, ref: number): void {
   const length = record.valueBytesOf(shard, ref), end = Math.min(length, COPIED_RANGE_BYTES_MAX);
   const page = record.blockPageOf(shard, ref), last = Math.max(0, length - 1);
@@ -43,7 +45,7 @@ function readBlock({ store }: StoreAccess, shard: Shard, ref: number): void {
   assert.equal(store.blockAt(shard, page, last + 1).piece(last, 1).length, 1);
 }
 
-Deno.test("a block over torn memory is read to its end, within the views, and nothing is stored", () => {
+Deno.test("reading a torn block terminates, stays in bounds and writes nothing", () => {
   const seed = 91, random = randomFrom(seed);
   const access = openStore({ shardCount: 1, maxmemoryBytes: 2 ** 25, maxValueBytes: 2 ** 20 });
   const [shard] = access.store.shards, names = Array.from({ length: 30 }, (_, i) => `block-${i}`);
@@ -68,7 +70,7 @@ Deno.test("a block over torn memory is read to its end, within the views, and no
   }
 });
 
-Deno.test("a long string over torn memory is read to its end, within the views, and nothing is stored", () => {
+Deno.test("reading a torn long string terminates, stays in bounds and writes nothing", () => {
   const seed = 92, random = randomFrom(seed);
   const access = openStore({ shardCount: 1, maxmemoryBytes: 2 ** 23, maxValueBytes: 2 ** 20 });
   const [shard] = access.store.shards, names = Array.from({ length: 30 }, (_, i) => `long-${i}`);
@@ -83,7 +85,7 @@ Deno.test("a long string over torn memory is read to its end, within the views, 
     const wild = () => [-1, 0, 2 ** 31 - 1, -(2 ** 31), random.below(2 ** 32) | 0][random.below(5)];
     raw.set(arena);
     for (let word = 0; word < used; word++) {
-      // Heads of parts are as if a part began at any unit.
+      // Corrupt any word, since a torn reference may take any unit for the start of a part.
       if (random.below(3) === 0) raw[word] = wild();
     }
     for (const ref of refs) {
@@ -99,7 +101,7 @@ Deno.test("a long string over torn memory is read to its end, within the views, 
   }
 });
 
-Deno.test("a stream over torn memory is read to an end, within the views, and nothing is stored", () => {
+Deno.test("reading a torn stream terminates, stays in bounds and writes nothing", () => {
   const seed = 93, random = randomFrom(seed);
   const access = openStore({ shardCount: 1, maxmemoryBytes: 2 ** 23, maxValueBytes: 2 ** 20 });
   const { store } = access, [shard] = store.shards, key = access.key("stream");
@@ -133,17 +135,19 @@ Deno.test("a stream over torn memory is read to an end, within the views, and no
   }
 });
 
-/** Looks for the fields of a hash as look-ahead does, and by its hints and others; gives how many it found. */
+/**
+ * Looks up a hash's fields with the prefetch's hints and with wrong ones. Returns the number found.
+ */
 function readHinted(access: StoreAccess, name: string): number {
   const { store } = access, { hash, database, view, start, end } = access.key(name);
   const shard = store.shardOf(hash), loader = store.createLoader(1);
-  // An argument that is the key, and one that names a field.
+  // Two arguments: the key and a field name.
   const argHash = Int32Array.of(hash, 0), slots = new Int32Array(2), at = Int32Array.of(0);
   loader.loadRecords(argHash, slots, at, 1);
   loader.loadHash(hash, slots[0]);
   let found = 0;
   for (let field = 0; field < 20; field++) {
-    // Key and name of the field lie in one buffer, as in a request.
+    // The key and the field name are in one buffer, as in a request.
     const text = bytesOf(`field:${field}`), from = end + 8, to = from + text.length;
     const both = new Uint8Array(to + 8);
     both.set(new Uint8Array(view.buffer, 0, end));
@@ -173,7 +177,7 @@ function readHinted(access: StoreAccess, name: string): number {
   return found;
 }
 
-Deno.test("find() over torn memory ends, stays within its views and stores into clocks alone", () => {
+Deno.test("find() in torn memory terminates, stays in bounds and writes only access clocks", () => {
   const seed = 404, random = randomFrom(seed);
   const access = openStore({ shardCount: 1, maxmemoryBytes: 2 ** 22, maxValueBytes: 0 });
   const [shard] = access.store.shards;
@@ -188,16 +192,16 @@ Deno.test("find() over torn memory ends, stays within its views and stores into 
     const wild = () => [-1, 0, 2 ** 31 - 1, -(2 ** 31), random.below(2 ** 32) | 0][random.below(5)];
     if (round % 3 !== 1) {
       for (let i = 0; i < 8_000; i++) {
-        // Hashes stay, so that the torn references beside them are followed.
+        // Keep the hashes, so that their torn references are followed.
         const base = L.BUCKET_BASE + random.below(header[L.BUCKETS]) * L.BUCKET_WORDS;
         const word = base + L.BUCKET_OVERFLOW + random.below(1 + L.BUCKET_SLOTS);
-        // Some are right but for their highest bits: the key is found there.
+        // Some differ only in their highest bits, so the key is still found after masking.
         rawBuckets[word] = i % 2 === 0 ? wild() : rawBuckets[word] | (1 << (22 + random.below(10)));
       }
     }
     if (round % 3 !== 0) {
       words[L.BUCKETS] = wild(), words[L.HIGH_MASK] = wild();
-      // Names stay in some words, lengths and the like do not.
+      // Random corruption leaves some keys intact, but not their lengths or flags.
       for (let i = 0; i < 20_000; i++) rawArena[random.below(200_000)] = wild();
     }
     const before = [words.slice(), rawBuckets.slice(), rawArena.slice()];
@@ -215,7 +219,7 @@ Deno.test("find() over torn memory ends, stays within its views and stores into 
   assert.ok(found > 0);
 });
 
-Deno.test("a hash over torn memory is read to an end, within its views, and nothing is stored", () => {
+Deno.test("reading a torn hash terminates, stays in bounds and writes nothing", () => {
   const seed = 77, random = randomFrom(seed);
   const access = openStore({ shardCount: 1, maxmemoryBytes: 2 ** 22, maxValueBytes: 0 });
   const [shard] = access.store.shards, names: string[] = [];
@@ -239,7 +243,7 @@ Deno.test("a hash over torn memory is read to an end, within its views, and noth
     const wild = () => [-1, 0, 2 ** 31 - 1, -(2 ** 31), random.below(2 ** 32) | 0][random.below(5)];
     for (let i = 0; i < 30_000; i++) {
       const word = random.below(used);
-      // Keys stay in most records: what is torn is mostly what they lead to.
+      // Most records keep their keys, so mostly their values are torn.
       raw[word] = random.below(2) === 0 ? wild() : raw[word] ^ (1 << random.below(32));
     }
     if (round % 4 === 3) zeroPages(raw, used, (n) => random.below(n));
@@ -268,7 +272,7 @@ Deno.test("a hash over torn memory is read to an end, within its views, and noth
   assert.ok(hinted > 30, `${hinted} fields were found by hints`);
 });
 
-Deno.test("find() ends on a chain that is a ring", () => {
+Deno.test("find() terminates on a cyclic chain", () => {
   const access = openStore({ shardCount: 1 }), [shard] = access.store.shards;
   for (let bucket = 0; bucket <= shard.bucketMask; bucket++) {
     const base = L.BUCKET_BASE + bucket * L.BUCKET_WORDS;
@@ -280,7 +284,7 @@ Deno.test("find() ends on a chain that is a ring", () => {
   }
 });
 
-Deno.test("the last reference with the longest torn lengths lies within the arena's view", () => {
+Deno.test("the highest reference with the longest torn lengths stays within the arena's view", () => {
   for (const maxmemoryBytes of [2 ** 22, 2 ** 25]) {
     const [shard] = openStore({ shardCount: 1, maxmemoryBytes }).store.shards;
     const longest = shard.unitMask * 8 + L.RECORD_HEADER_BYTES + L.EXPIRY_BYTES + 65_536 +

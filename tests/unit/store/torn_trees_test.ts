@@ -1,6 +1,6 @@
 // suite: test
-// Lists, sets and sorted sets that are read without lock while their memory is torn in every way: each look ends, and stays within the
-// views. Streams and hashes are in `torn_read_test.ts`.
+// Lock-free reads of arbitrarily torn lists, sets and sorted sets. Each must terminate and stay
+// within the views. Streams and hashes are in `torn_read_test.ts`.
 import assert from "node:assert/strict";
 import * as L from "../../../src/store/layout.ts";
 import {
@@ -22,10 +22,10 @@ import {
 const SEED = 94;
 const ELEMENTS = 4_000;
 const ROUNDS = 40;
-/** As commands do it without lock. */
+/** The most elements that a command iterates over without a lock. */
 const WALK_MAX = 256;
 
-/** Makes a value in a store of its own, and has it read again and again, each time with other words torn. */
+/** Creates a value in its own store, and reads it repeatedly with different words corrupted. */
 function readTorn(
   make: (access: StoreAccess, shard: Shard, random: Random) => number,
   read: (shard: Shard, ref: number, random: Random) => void,
@@ -66,7 +66,7 @@ function makeList(shard: Shard, random: Random, list: List, access: StoreAccess)
   return list.ref;
 }
 
-Deno.test("a list over torn memory is read to an end, within the views, and nothing is stored", () => {
+Deno.test("reading a torn list terminates, stays in bounds and writes nothing", () => {
   let list: List;
   readTorn((access, shard, random) => {
     list = access.store.createList();
@@ -92,7 +92,7 @@ Deno.test("a list over torn memory is read to an end, within the views, and noth
   });
 });
 
-Deno.test("a sorted set over torn memory is read to an end, within the views, and nothing is stored", () => {
+Deno.test("reading a torn sorted set terminates, stays in bounds and writes nothing", () => {
   let set: SortedSet, found = 0;
   const member = (i: number) =>
     valueRange(new TextEncoder().encode(`member:${i}`.padEnd(lengthOf(i), "x")));
@@ -131,7 +131,7 @@ Deno.test("a sorted set over torn memory is read to an end, within the views, an
   assert.ok(found > 0);
 });
 
-Deno.test("long members of a set over torn memory are read within the views, and in limited memory", () => {
+Deno.test("reading torn long members of a set stays in bounds and uses limited memory", () => {
   let set: MemberSet;
   const members = Array.from(
     { length: 20 },

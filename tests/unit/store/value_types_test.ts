@@ -1,7 +1,8 @@
-// The table of value types: a type that only this file knows is stored, counted, moved, evicted, expired and freed by it.
+// The table of value types. One row is enough for the store to count, move, evict, expire and free
+// a new type.
 //
-// Its values are bags of numbers, each in a part of its own, with the time at which it expires. In the record: the first
-// part, the number of parts, and the earliest of these times.
+// The test's type is a bag of numbers, each in its own part with its expiry time. The record holds
+// the first part, the number of parts, and the earliest expiry time.
 import assert from "node:assert/strict";
 import { ALLKEYS_RANDOM, VOLATILE_TTL } from "../../../src/config/eviction_policies.ts";
 import { freeSlot, slotUnits } from "../../../src/store/memory/arena.ts";
@@ -15,10 +16,10 @@ import { checkInvariants, VALUE_CHECKS } from "../../support/store_invariants.ts
 const TYPE_BAG = 15;
 const FIRST = 0, COUNT = 1, EARLIEST = 2, RECORD_WORDS = 3;
 const NUMBER = 0, EXPIRES_AT = 1;
-/** Words of a part: long enough for some hundred parts to fill pages. */
+/** The size of a part, chosen so that a few hundred parts fill several pages. */
 const PART_WORDS = 60;
 
-/** Word of the record's value. */
+/** Returns the word index of the record's value. */
 const top = (shard: Shard, ref: number) => record.valueStartOf(shard, ref) >>> 2;
 
 function partsOf(shard: Shard, ref: number): number[] {
@@ -29,7 +30,7 @@ function partsOf(shard: Shard, ref: number): number[] {
   return parts;
 }
 
-/** Makes these the parts of a bag, which has others. */
+/** Replaces a bag's list of parts. */
 function setParts(shard: Shard, ref: number, parts: readonly number[]): void {
   const word = top(shard, ref), i32 = shard.i32;
   i32[word + FIRST] = parts[0] ?? 0;
@@ -62,7 +63,7 @@ const BAG: ValueType = {
   isEmpty: (shard, ref) => shard.i32[top(shard, ref) + COUNT] === 0,
 };
 
-/** Runs `use` with the type in the table, and with what the checker of invariants has to know of it. */
+/** Runs `use` with the type registered in the table and in the invariant checker. */
 function withBags(use: (access: StoreAccess, bags: Bags) => void): void {
   const before = VALUE_TYPES[TYPE_BAG];
   VALUE_TYPES[TYPE_BAG] = BAG;
@@ -88,7 +89,7 @@ class Bags {
     this.shard = access.store.shards[0];
   }
 
-  /** Stores numbers with the times at which they expire; false if there is no memory. */
+  /** Stores numbers with their expiry times. Returns false if out of memory. */
   put(name: string, numbers: readonly (readonly [number, number])[], expiresAtMs = 0): boolean {
     const { shard, access: { store } } = this, key = this.access.key(name);
     store.lockChange(shard);
@@ -120,7 +121,7 @@ class Bags {
     return true;
   }
 
-  /** The numbers of a bag, null if there is none. */
+  /** Returns a bag's numbers, or null if the key is missing. */
   get(name: string): number[] | null {
     const { shard } = this, ref = entries.findKey(shard, this.access.key(name));
     if (ref === 0) return null;
@@ -130,17 +131,17 @@ class Bags {
 
 const THREE = [[1, 0], [2, 0], [3, 0]] as const;
 
-Deno.test("VALUE_TYPES has a row for whatever four bits say, and no number twice", () => {
+Deno.test("VALUE_TYPES has a row for every 4-bit value, and type numbers are unique", () => {
   const numbers = Object.entries(L)
     .filter(([name]) => name.startsWith("TYPE_") && name !== "TYPE_MASK")
     .map(([, number]) => Number(number));
   assert.equal(new Set(numbers).size, numbers.length);
   assert.ok(numbers.every((number) => number > 0 && number <= L.TYPE_MASK));
-  // A reader without lock may take any word for a record's first.
+  // A lock-free reader may mistake any word for a record's header.
   for (let type = 0; type <= L.TYPE_MASK; type++) assert.ok(VALUE_TYPES[type], `type ${type}`);
 });
 
-Deno.test("a type of its own is stored, counted, replaced and freed with its parts", () => {
+Deno.test("a new type is stored, counted, replaced and freed with its parts", () => {
   withBags((access, bags) => {
     const { store } = access, { shard } = bags, usedBytes = store.account.usedBytes;
     const isGone = (what: string) => {
@@ -168,7 +169,7 @@ Deno.test("a type of its own is stored, counted, replaced and freed with its par
   });
 });
 
-Deno.test("elements of a type of its own expire, and the entry with the last of them", () => {
+Deno.test("elements of a new type expire, and the key is deleted with the last one", () => {
   withBags((access, bags) => {
     const { store } = access;
     bags.put("some", [[1, 1_000], [2, 5_000], [3, 0], [4, 1_500]]);
@@ -182,7 +183,7 @@ Deno.test("elements of a type of its own expire, and the entry with the last of 
   });
 });
 
-Deno.test("entries of a type of its own are evicted where memory is short", () => {
+Deno.test("keys of a new type are evicted when memory is full", () => {
   withBags((access, bags) => {
     const evictor = new Evictor(access.store, null), { shard } = bags;
     evictor.begin(ALLKEYS_RANDOM, 0, false);
@@ -195,7 +196,7 @@ Deno.test("entries of a type of its own are evicted where memory is short", () =
       assert.deepEqual(bags.get(`bag-${i}`), [1, 2, 3]);
     }
     assert.ok(access.store.totals().evicted > 500);
-    // The last resort goes by pages, and from a part that is stored there to the entry that owns it.
+    // The last resort empties whole pages, and must find the key that owns each part.
     const before = access.store.entryCounts(0).entries;
     access.store.lockChange(shard);
     evictor.makeRoom(shard, 100);
@@ -204,7 +205,7 @@ Deno.test("entries of a type of its own are evicted where memory is short", () =
   });
 });
 
-Deno.test("volatile-ttl passes elements that expire before any key does", () => {
+Deno.test("volatile-ttl skips elements that expire before any key does", () => {
   withBags((access, bags) => {
     const evictor = new Evictor(access.store, null), { shard } = bags;
     bags.put("elements", [[1, 1_000]]);
@@ -216,12 +217,12 @@ Deno.test("volatile-ttl passes elements that expire before any key does", () => 
     access.store.unlockChange(shard);
     assert.equal(bags.get("sooner"), null);
     assert.deepEqual(bags.get("elements"), [1]);
-    // What was passed still expires in time.
+    // The skipped element still expires on time.
     assert.equal(access.store.earliestExpiryMs(shard), 1_000);
   });
 });
 
-Deno.test("compaction moves parts of a type of its own, and its values stay whole", () => {
+Deno.test("compaction moves the parts of a new type without corrupting its values", () => {
   withBags((access, bags) => {
     for (let i = 0; i < 600; i++) assert.ok(bags.put(`bag-${i}`, [[i, 0], [i + 1, 0], [i + 2, 0]]));
     for (let i = 0; i < 600; i++) if (i % 4 !== 0) access.remove(`bag-${i}`);

@@ -1,5 +1,5 @@
 // suite: test
-// Walks over a small database beside a large one, and a random key of it.
+// Scans and random keys of a small database that shares its shards with a large one.
 import assert from "node:assert/strict";
 import * as L from "../../../src/store/layout.ts";
 import { entries, record, type Shard } from "../../../src/store/store.ts";
@@ -9,7 +9,7 @@ import { checkInvariants } from "../../support/store_invariants.ts";
 
 const MANY = 20_000, FEW = 3;
 
-Deno.test("randomKey() finds each of a few keys beside many, and looks for them only where some are", () => {
+Deno.test("randomKey() finds each key of a small database, and searches only shards that have any", () => {
   const access = openStore({ shardCount: 16, maxmemoryBytes: 2 ** 26, maxValueBytes: 1000 });
   const value = new Uint8Array(8), names = Array.from({ length: FEW }, (_, i) => `few:${i}`);
   for (let i = 0; i < MANY; i++) assert.ok(access.put(`many:${i}`, value));
@@ -29,14 +29,16 @@ Deno.test("randomKey() finds each of a few keys beside many, and looks for them 
   assert.equal(randomKey(shards, 2, 0), null);
 });
 
-Deno.test("randomKey() gives no key that has expired", () => {
+Deno.test("randomKey() never returns an expired key", () => {
   const access = openStore({ shardCount: 4, maxmemoryBytes: 2 ** 24, maxValueBytes: 1000 });
   assert.ok(access.put("gone", new Uint8Array(8), { expiresAtMs: 100 }));
   assert.equal(randomKey(access.store.shards, 0, 100), null);
   assert.equal(randomKey(access.store.shards, 0, 99)?.length, 4);
 });
 
-/** The names that a walk over database 1 gives, and how many entries it looked at; `between` is called after each step. */
+/**
+ * Scans database 1, calling `between` after each step. Returns its keys and how many were examined.
+ */
 function walkSmall({ store }: StoreAccess, chains: number, between = () => {}) {
   const names = new Set<string>();
   let looked = 0;
@@ -63,12 +65,12 @@ function openMixed(many: number, few: readonly string[]): StoreAccess {
   return access;
 }
 
-Deno.test("walkDatabase() gives a few keys beside many, and looks at few others", () => {
+Deno.test("walkDatabase() finds the keys of a small database, and examines few others", () => {
   const few = ["a", "b", "c"], access = openMixed(MANY, few);
   const { names, looked } = walkSmall(access, 100);
   assert.deepEqual(names, few);
   assert.ok(looked < MANY / 20, `looked at ${looked} of ${MANY}`);
-  // What has gone is remembered until a walk has found nothing in its place.
+  // A database's bit stays set after deletions, until a scan finds its group empty.
   for (let i = 0; i < 2000; i++) {
     access.put(`gone:${i}`, new Uint8Array(8), { database: 1 });
     access.remove(`gone:${i}`, 0, 1);
@@ -95,7 +97,7 @@ Deno.test("walkDatabase() misses no key while the index grows and shrinks", () =
   checkInvariants(access.store);
 });
 
-Deno.test("removeDatabase() looks for a few entries only where some are", () => {
+Deno.test("removeDatabase() searches only the parts of the index that have the database's keys", () => {
   const access = openMixed(MANY, ["a", "b", "c"]), { store } = access;
   for (const database of [1, 2]) {
     for (const shard of store.shards) {
@@ -117,7 +119,7 @@ Deno.test("removeDatabase() looks for a few entries only where some are", () => 
   checkInvariants(store);
 });
 
-Deno.test("removeDatabase() removes most of a shard while its index shrinks, and nothing else", () => {
+Deno.test("removeDatabase() deletes most of a shard while its index shrinks, and nothing else", () => {
   const few = ["a", "b", "c"], access = openMixed(MANY, few), { store } = access;
   store.flush(0);
   assert.deepEqual(walkSmall(access, 100).names, few);

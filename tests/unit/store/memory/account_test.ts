@@ -1,4 +1,4 @@
-// The account of memory as two threads see it.
+// The memory account, as two threads see it.
 import assert from "node:assert/strict";
 import { LOG_HELD_BYTES_MIN } from "../../../../src/limits.ts";
 import { Account } from "../../../../src/store/memory/account.ts";
@@ -25,7 +25,7 @@ Deno.test("reserve() keeps memory for its thread until endReserve()", () => {
   assert.equal(other.usedBytes, 100 * ACCOUNT_UNIT_BYTES);
 });
 
-Deno.test("the log's ring takes its part of what may be beside entries, and no more", () => {
+Deno.test("the WAL ring reduces only the allowance for memory without a key", () => {
   const usableOf = (ringUnits: number, clientUnits: number) => {
     const account = new Account(new SharedArrayBuffer(ACCOUNT_BYTES));
     account.ringBytes = ringUnits * ACCOUNT_UNIT_BYTES;
@@ -41,11 +41,11 @@ Deno.test("the log's ring takes its part of what may be beside entries, and no m
   assert.equal(usableOf(500, 50), 1550);
 });
 
-Deno.test("logCaughtUp() resolves once the log has written what it was behind with, for whatever reason", async () => {
+Deno.test("logCaughtUp() resolves once the WAL has cleared either kind of backlog", async () => {
   const account = new Account(new SharedArrayBuffer(ACCOUNT_BYTES));
   account.limitBytes = LOG_HELD_BYTES_MIN;
   const units = LOG_HELD_BYTES_MIN / ACCOUNT_UNIT_BYTES;
-  // A wait for a word of shared memory does not keep the event loop alive.
+  // Atomics.waitAsync() does not keep the event loop alive.
   const alive = setInterval(() => {}, 1000);
   for (const add of ["addForLog", "addUnwritten"] as const) {
     account[add](units - 1);

@@ -1,5 +1,5 @@
 // suite: test
-// Blocks: what is pinned stays as it was, whatever becomes of its key; every page comes back.
+// Blocks: a pinned block never changes, whatever happens to its key, and every page is freed.
 import assert from "node:assert/strict";
 import * as L from "../../../../src/store/layout.ts";
 import type { PinnedBlock } from "../../../../src/store/store.ts";
@@ -64,7 +64,7 @@ Deno.test("a pinned block keeps its bytes through overwrite, removal, append and
   }
 });
 
-Deno.test("piece() gives every byte once, backwards too, over pages that are not neighbours", () => {
+Deno.test("piece() returns every byte, also backwards and over pages that are not adjacent", () => {
   const access = openStore({ shardCount: 1 });
   for (let i = 0; i < 12; i++) assert.ok(access.put(`gap-${i}`, new Uint8Array(60_000)));
   for (let i = 0; i < 12; i += 2) assert.ok(access.remove(`gap-${i}`));
@@ -86,13 +86,13 @@ Deno.test("piece() gives every byte once, backwards too, over pages that are not
   checkInvariants(access.store);
 });
 
-Deno.test("stage() and discard() leave nothing behind, nor does a stage that is refused", () => {
+Deno.test("neither a discarded block nor a failed stage() leaks memory", () => {
   const access = openStore({ shardCount: 1, maxmemoryBytes: 4 * 2 ** 20 });
   const [shard] = access.store.shards;
   const staged = access.store.stage(shard, 1_000_000);
   assert.ok(staged);
   assert.equal(checkInvariants(access.store).stagedBlocks, 1);
-  access.store.flush(-1); // what is being filled stays with its owner
+  access.store.flush(-1); // a staged block stays with its owner
   assert.equal(checkInvariants(access.store).stagedBlocks, 1);
   assert.equal(access.store.stage(shard, 3_500_000), null);
   assert.equal(usedPages(access), 16);
@@ -103,7 +103,7 @@ Deno.test("stage() and discard() leave nothing behind, nor does a stage that is 
   assert.ok(access.put("k", new Uint8Array(3_500_000)));
 });
 
-Deno.test("append() grows a block page by page, and a refused one leaves its value alone", () => {
+Deno.test("append() grows a block page by page, and changes nothing if it fails", () => {
   const access = openStore({ shardCount: 1, maxmemoryBytes: 4 * 2 ** 20 });
   const random = randomFrom(8);
   let value = random.bytes(16_000);
@@ -129,7 +129,7 @@ Deno.test("append() grows a block page by page, and a refused one leaves its val
   assert.equal(usedPages(access), 0);
 });
 
-Deno.test("discardPrepared() takes the record back and leaves the block to its owner", () => {
+Deno.test("discardPrepared() frees the record and leaves the block to its owner", () => {
   const access = openStore({ shardCount: 1 }), { store } = access;
   const key = access.key("k"), shard = access.shardOf(key);
   const block = store.stage(shard, 500_000);
@@ -147,7 +147,7 @@ Deno.test("discardPrepared() takes the record back and leaves the block to its o
   checkInvariants(store);
 });
 
-Deno.test("what was replaced and is held for the log or a reader counts beside the cache's memory, as theirs", () => {
+Deno.test("a dead block is accounted to the WAL or its reader, not as used memory", () => {
   const access = openStore({ shardCount: 1 }), { store } = access, { account } = store;
   const [shard] = store.shards, empty = account.usedBytes, pages = 8 * L.PAGE_BYTES;
   assert.ok(access.put("k", new Uint8Array(pages)));
@@ -169,7 +169,7 @@ Deno.test("what was replaced and is held for the log or a reader counts beside t
   assert.equal(store.totals().pageBytes, 0);
 });
 
-Deno.test("charge() makes what was received the cache's, or leaves it to its client where there is no room", () => {
+Deno.test("charge() counts a received block as used, or leaves it to its client if memory is full", () => {
   const access = openStore({ shardCount: 1, maxmemoryBytes: 4 * 2 ** 20 });
   const { store } = access, { account } = store, [shard] = store.shards, refuse = () => false;
   assert.ok(access.put("k", new Uint8Array(3_000_000)));
@@ -193,7 +193,7 @@ Deno.test("charge() makes what was received the cache's, or leaves it to its cli
   checkInvariants(store);
 });
 
-Deno.test("what clients hold takes from entries beyond a sixteenth of the limit, and never all at once", () => {
+Deno.test("client memory beyond a sixteenth of the limit gradually reduces the memory for keys", () => {
   const { account } = openStore({ maxmemoryBytes: 4096 * 1000 }).store;
   account.force(-account.usedBytes / 4096);
   const left = (clients: number) => {

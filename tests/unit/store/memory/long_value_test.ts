@@ -1,4 +1,4 @@
-// Long values: chains of parts that give back what was put in, move, and leave nothing behind.
+// Long values: chains of parts that keep their bytes, can be moved, and leak no memory.
 import assert from "node:assert/strict";
 import { fillPieces, joinPieces } from "../../../../src/bytes/piecewise_bytes.ts";
 import * as L from "../../../../src/store/layout.ts";
@@ -25,7 +25,7 @@ const LENGTHS = [
   L.LONG_VALUE_BYTES_MAX,
 ];
 
-Deno.test("a long value has the bytes that were put into it, whatever its length", () => {
+Deno.test("a long value of any length returns the bytes that were stored", () => {
   const { store } = openStore({ shardCount: 1 }), [shard] = store.shards;
   const values = LENGTHS.map((length, i) => {
     const bytes = randomFrom(i).bytes(length), part = makeLong(shard, i, 0, length);
@@ -47,7 +47,7 @@ Deno.test("a long value has the bytes that were put into it, whatever its length
   assert.equal(store.totals().pageBytes, 0);
 });
 
-Deno.test("a part that has moved is found by its neighbours", () => {
+Deno.test("relinkNeighbours() keeps a chain intact when its parts move", () => {
   const { store } = openStore({ shardCount: 1 }), [shard] = store.shards;
   const bytes = randomFrom(1).bytes(40_000);
   let first = makeLong(shard, 1, 0, bytes.length);
@@ -63,7 +63,7 @@ Deno.test("a part that has moved is found by its neighbours", () => {
   assert.deepEqual(joinPieces(new LongValue(shard, first, bytes.length), 0, bytes.length), bytes);
 });
 
-Deno.test("a long value for which there is no memory leaves nothing behind", () => {
+Deno.test("a long value that runs out of memory leaks nothing", () => {
   const { store } = openStore({ shardCount: 1, maxmemoryBytes: 300_000 }), [shard] = store.shards;
   assert.equal(makeLong(shard, 1, 0, L.LONG_VALUE_BYTES_MAX), 0);
   assert.equal(store.totals().pageBytes, 0);

@@ -1,5 +1,5 @@
 // suite: test
-// What the 16 bits beside each entry tell when their clock has gone round, and how counts of uses grow and decay.
+// A key's 16 access bits: their meaning after the clock wraps, and how LFU counts grow and decay.
 import assert from "node:assert/strict";
 import {
   BY_FREQUENCY,
@@ -18,7 +18,7 @@ import { checkInvariants } from "../../../support/store_invariants.ts";
 const NOW_MS = 1_700_000_000_000, MINUTE_MS = 60_000;
 const TICKS = 65_536, OLD = 200, NEW = 1000;
 
-/** Runs with counts by these settings, and sets them back. */
+/** Calls `run` with these LFU settings, and then restores the defaults. */
 function counting(factor: number, minutes: number, run: () => void): void {
   setCounting(factor, minutes, NOW_MS);
   try {
@@ -28,7 +28,9 @@ function counting(factor: number, minutes: number, run: () => void): void {
   }
 }
 
-/** A store whose clock stands before its end, with a way to let it tick and to use keys. */
+/**
+ * Opens a store whose clock starts at `tickStart`, with functions to advance it and to use keys.
+ */
 function openClocked(policy: EvictionPolicy, tickStart: number, isAdmitting: boolean) {
   const access = openStore({ shardCount: 1, tickStart }), { store } = access;
   const evictor = new Evictor(store, null), number = EVICTION_POLICIES.indexOf(policy);
@@ -42,7 +44,7 @@ function openClocked(policy: EvictionPolicy, tickStart: number, isAdmitting: boo
     tick: (count: number) => {
       for (let i = 0; i < count; i++) store.accessClock.noteAdded(0);
     },
-    /** A turn of the work in the background. */
+    /** One step of background work. */
     turn: () => evictor.runAhead(shard),
     put: (name: string) => assert.ok(access.put(name, new Uint8Array(8), { clock: stamp() })),
     use: (name: string) =>
@@ -55,7 +57,7 @@ function openClocked(policy: EvictionPolicy, tickStart: number, isAdmitting: boo
   };
 }
 
-Deno.test("rejuvenateClocks() keeps what was used a lap of the clock ago from looking new, under every policy by use", () => {
+Deno.test("rejuvenateClocks() keeps old keys from looking new after the clock wraps", () => {
   const cases: [EvictionPolicy, boolean][] = [
     ["allkeys-lru", false],
     ["allkeys-lru", true],
@@ -69,11 +71,11 @@ Deno.test("rejuvenateClocks() keeps what was used a lap of the clock ago from lo
       isAdmitting,
     );
     for (let i = 0; i < OLD; i++) put(`old:${i}`);
-    // Used until the counts are well above those of new entries.
+    // Access them until their counts are well above those of new keys.
     if (policy === "allkeys-lfu") {
       for (let use8 = 0; use8 < 8; use8++) for (let i = 0; i < OLD; i++) use(`old:${i}`);
     }
-    // A lap, and as far that by their bits the old ones would be the newest of all.
+    // Advance by almost a full cycle, after which the old keys' bits would look the newest.
     for (let ticks = 0; ticks < TICKS - 256; ticks += 128) {
       tick(128);
       turn();
@@ -86,7 +88,7 @@ Deno.test("rejuvenateClocks() keeps what was used a lap of the clock ago from lo
     evict(OLD);
     let left = 0;
     for (let i = 0; i < OLD; i++) if (access.get(`old:${i}`, NOW_MS) !== null) left++;
-    // The sample of 16 may miss an old one while there are some: a few of the new ones go for that.
+    // A sample of 16 may contain no old key, so a few new ones are evicted too.
     assert.ok(
       left < OLD * 0.5,
       `${policy}, ${isAdmitting}: ${left} of ${OLD} old entries are left`,
@@ -94,7 +96,7 @@ Deno.test("rejuvenateClocks() keeps what was used a lap of the clock ago from lo
   }
 });
 
-Deno.test("rejuvenated() never changes the order of ages that are told apart, nor what has not come yet", () => {
+Deno.test("rejuvenated() preserves the order of distinguishable ages, and future ticks", () => {
   for (const policy of ["allkeys-lru", "allkeys-sieve"] as const) {
     const kind = clockKindOf(EVICTION_POLICIES.indexOf(policy), false);
     for (const tick of [0, 1, 300, 32_768, TICKS - 2]) {
@@ -111,7 +113,7 @@ Deno.test("rejuvenated() never changes the order of ages that are told apart, no
   assert.ok(staleness(rejuvenated(101, stamp), stamp) < staleness(rejuvenated(100, stamp), stamp));
 });
 
-Deno.test("rejuvenated() leaves the count of a cell by frequency as it would be", () => {
+Deno.test("rejuvenated() preserves the decayed LFU count", () => {
   for (const minutes of [LFU_DECAY_BY_TURNOVER, 1, 7]) {
     counting(1, minutes, () => {
       for (let periods = 0; periods < 240; periods++) {
@@ -126,7 +128,7 @@ Deno.test("rejuvenated() leaves the count of a cell by frequency as it would be"
   }
 });
 
-Deno.test("setCounting() makes counts grow as Redis's documentation tells of lfu-log-factor", () => {
+Deno.test("LFU counts grow as Redis documents for lfu-log-factor", () => {
   // Counts after 100 and 1000 uses, by factor.
   const told: [number, number, number][] = [[0, 104, 255], [1, 18, 49], [10, 10, 18], [100, 8, 11]];
   for (const [factor, after100, after1000] of told) {
@@ -152,7 +154,7 @@ Deno.test("setCounting() makes counts grow as Redis's documentation tells of lfu
   }
 });
 
-Deno.test("setCounting() makes counts lose one for each so many minutes, or none, and a change keeps them", () => {
+Deno.test("LFU counts decay by one per lfu-decay-time, and survive a change of it", () => {
   counting(1, 3, () => {
     const cell = accessStamp(BY_FREQUENCY, 0, false) & 0xff00 | 100;
     const after = (minutes: number) => {

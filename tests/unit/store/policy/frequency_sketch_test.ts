@@ -1,4 +1,4 @@
-// The sketch of how often keys are used, against exact counts: what it may say too much, and when it forgets.
+// The frequency sketch compared with exact counts: how much it overestimates, and when it ages.
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import {
@@ -24,7 +24,7 @@ function makeSketch(entries: number): SketchView {
   return view;
 }
 
-/** Hashes as a keyed hash gives them: numbers that have nothing in common. */
+/** Returns well-mixed hashes, like those of the keyed hash function. */
 function hashOf(key: number): number {
   let mixed = Math.imul(key + 1, 0x9e3779b1);
   mixed = Math.imul(mixed ^ (mixed >>> 16), 0x85ebca6b);
@@ -39,7 +39,7 @@ function ageOnce({ sketch }: SketchView, entries: number): number {
   return slices;
 }
 
-Deno.test("estimateUses() never says less than there were before counts are halved, nor more than 15", () => {
+Deno.test("estimateUses() never underestimates before halving, and never exceeds 15", () => {
   fc.assert(fc.property(
     fc.array(fc.integer({ min: 0, max: 400 }), { maxLength: 2000 }),
     fc.integer({ min: 1, max: 300 }),
@@ -58,9 +58,9 @@ Deno.test("estimateUses() never says less than there were before counts are halv
   ));
 });
 
-Deno.test("estimateUses() tells keys that were never used from others by less than 1 on average", () => {
+Deno.test("estimateUses() gives unused keys less than 1 on average", () => {
   const entries = 5000, view = makeSketch(entries);
-  // As many uses as there are before the counts are halved, of ten times as many keys as entries.
+  // Almost enough accesses to trigger halving, over ten times as many keys as the cache holds.
   for (const key of zipfTrace(0.9, { keys: 50_000, length: 9 * entries, seed: 3 })) {
     countUse(view, hashOf(key));
   }
@@ -70,7 +70,7 @@ Deno.test("estimateUses() tells keys that were never used from others by less th
   for (let key = 0; key < 50_000; key++) assert.ok(estimateUses(view, hashOf(key)) <= 15);
 });
 
-Deno.test("tendSketch() halves every count after ten uses per entry, and in each slice all are of one age", () => {
+Deno.test("tendSketch() halves all counts after ten accesses per key, consistently between slices", () => {
   const entries = 40_000, view = makeSketch(entries), { sketch } = view;
   const before = new Map<number, number>();
   for (let key = 0; key < entries; key++) {
@@ -80,7 +80,7 @@ Deno.test("tendSketch() halves every count after ten uses per entry, and in each
   for (let key = 0; key < 5000; key++) {
     before.set(key, estimateUses(view, hashOf(key)));
   }
-  // Uses of one key, whose counters are full, until it is time.
+  // Access one key, whose counters saturate, until halving is due.
   let uses = 0;
   while (!isSketchDue(sketch, entries, BLOCKS_MAX)) {
     countUse(view, hashOf(999_999_999));
@@ -98,7 +98,7 @@ Deno.test("tendSketch() halves every count after ten uses per entry, and in each
   assert.ok(slices > 1, "the sketch is too small to be halved in slices");
 });
 
-Deno.test("tendSketch() grows the sketch with the entries, and every count is found again", () => {
+Deno.test("tendSketch() grows the sketch with the cache, and preserves every count", () => {
   const view = makeSketch(0), { sketch } = view, random = randomFrom(5);
   const bytes = sketchBytes(sketch), counts = new Map<number, number>();
   for (let i = 0; i < 400; i++) {
@@ -110,7 +110,7 @@ Deno.test("tendSketch() grows the sketch with the entries, and every count is fo
   ageOnce(view, 60_000);
   assert.ok(sketchBytes(sketch) > bytes * 30, `${bytes}, then ${sketchBytes(sketch)}`);
   [...counts].forEach(([key], i) => assert.equal(estimateUses(view, hashOf(key)), found[i]));
-  // It stops at what was reserved.
+  // Growth stops at the reserved size.
   ageOnce(view, 1e9);
   assert.ok(sketchBytes(sketch) <= sketchEnd(ARENA_BYTES) * 4);
   clearSketch(sketch, 0, BLOCKS_MAX);

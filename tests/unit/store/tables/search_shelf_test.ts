@@ -1,8 +1,8 @@
-// Definitions of search indexes in shared memory: by database, and changes are told while there is one.
+// Search index definitions in shared memory. Changes of keys are reported while any exists.
 import assert from "node:assert/strict";
 import { createStoreMemory, Store } from "../../../../src/store/store.ts";
 
-Deno.test("SearchShelf has definitions by database, for all threads, and counts an interest while there are any", () => {
+Deno.test("search definitions are shared per database, and count an interest while any exists", () => {
   const memory = createStoreMemory({ maxmemoryBytes: 2 ** 24, maxValueBytes: 2 ** 20 });
   const store = new Store(memory), other = new Store(memory).searches, { searches } = store;
   const text = new TextEncoder().encode("{}"), none = store.watchCount();

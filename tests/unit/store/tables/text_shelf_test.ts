@@ -1,4 +1,4 @@
-// Texts that all threads share: found by every view, moved together, and thrown out in favour of others.
+// The shared table of texts: lookup from any thread, compaction and eviction.
 import assert from "node:assert/strict";
 import {
   createShelfMemory,
@@ -35,7 +35,7 @@ Deno.test("another view finds texts that were put, replaced and removed", () => 
   assert.equal(one.usedBytes, 0);
 });
 
-Deno.test("a full shelf forgets what may go, and refuses what has no room even then", () => {
+Deno.test("a full table evicts evictable texts, and rejects one that still does not fit", () => {
   const shelf = new TextShelf(createShelfMemory(1024)), text = new Uint8Array(300);
   assert.equal(shelf.put("stays", text), true);
   assert.equal(shelf.put("goes", text, true), true);
