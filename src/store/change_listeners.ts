@@ -120,9 +120,9 @@ export class ChangeListeners {
 
   /** Returns whether the listener was registered. */
   delete(listener: ChangeListener): boolean {
-    const isThere = this.#all.delete(listener);
+    const exists = this.#all.delete(listener);
     this.#list = [...this.#all];
-    return isThere;
+    return exists;
   }
 
   /** Returns whether any listener may want changes of keys with this hash. */

@@ -34,11 +34,11 @@ import {
   visitCursor,
 } from "./buckets/bucket_index.ts";
 import { countCompressed } from "./string/compressed.ts";
-import { cursorWith, forgetDatabase, noteDatabase } from "./buckets/database_groups.ts";
+import { clearDatabaseBit, setDatabaseBit, skipToDatabase } from "./buckets/database_groups.ts";
 import { lowerBound } from "./buckets/expiry_index.ts";
 import { hashKeyWords } from "./key_hash.ts";
 import * as L from "./layout.ts";
-import { dropLong, growLong, longBytes, makeLong } from "./memory/long_value.ts";
+import { allocateLong, dropLong, growLong, longBytes } from "./memory/long_value.ts";
 import { relinkPart } from "./memory/part_owner.ts";
 import {
   blockPageOf,
@@ -48,7 +48,7 @@ import {
   findHinted,
   hasExpiry,
   hintedRecord,
-  insideBytesOf,
+  inlineBytesOf,
   isBlock,
   isLong,
   keyBytesOf,
@@ -56,8 +56,8 @@ import {
   longPartOf,
   mayHaveParts,
   recordUnits,
-  softEndBytesOf,
   softEndsAtMsOf,
+  softTtlBytesOf,
   typeOf,
   valueBytesOf,
   valueStartOf,
@@ -69,7 +69,7 @@ import { valueTypeOf } from "./value_types.ts";
 import { KEY_BYTES_BOUND } from "../config/flags.ts";
 
 // Local copies are compiled as constants; an import is loaded at each use.
-const { FLAGS_ELSEWHERE, FLAGS_MARKED, TYPE_MASK, TYPE_STRING } = L;
+const { FLAGS_INDIRECT, FLAGS_CACHE_RULE, TYPE_MASK, TYPE_STRING } = L;
 
 /** Up to this length, copying by words is faster than `set()`: three times as fast at 64 bytes. */
 const WORD_COPY_BYTES_MAX = 320;
@@ -112,18 +112,18 @@ export function putString(
 ): boolean {
   const ref = findKey(shard, key);
   const valueBytes = value.end - value.start;
-  if (ref !== 0 && isInPlace(shard, ref, expiresAtMs, valueBytes, softEndsAtMs !== 0)) {
+  if (ref !== 0 && fitsInPlace(shard, ref, expiresAtMs, valueBytes, softEndsAtMs !== 0)) {
     shard.i32[ref * 2] = (shard.i32[ref * 2] & ~L.TYPE_MASK) | L.TYPE_STRING;
     shard.i32[ref * 2 + 1] = valueBytes;
     setExpiry(shard, ref, expiresAtMs);
-    if (softEndsAtMs !== 0) writeSoftEnd(shard, ref, softEndsAtMs);
+    if (softEndsAtMs !== 0) writeSoftTtl(shard, ref, softEndsAtMs);
     fill(shard, ref, value);
     noteAccess(shard, shard.slot, stamp);
     return true;
   }
-  const made = prepareString(shard, key, value, expiresAtMs, softEndsAtMs);
-  if (made === 0) return false;
-  link(shard, key, ref, made, stamp);
+  const created = prepareString(shard, key, value, expiresAtMs, softEndsAtMs);
+  if (created === 0) return false;
+  link(shard, key, ref, created, stamp);
   return true;
 }
 
@@ -169,15 +169,15 @@ export function overwriteFound(
   expiresAtMs: number,
   stamp: number,
 ): boolean {
-  const kind = shard.i32[ref * 2] & (TYPE_MASK | FLAGS_ELSEWHERE);
+  const kind = shard.i32[ref * 2] & (TYPE_MASK | FLAGS_INDIRECT);
   if (kind !== TYPE_STRING) return false;
   const i32 = shard.i32, oldBytes = i32[ref * 2 + 1], valueBytes = valueEnd - valueStart;
   if (oldBytes !== valueBytes) {
-    const isSoft = softEndBytesOf(shard, ref) !== 0;
-    if (!isInPlace(shard, ref, expiresAtMs, valueBytes, isSoft)) return false;
+    const hasSoftTtl = softTtlBytesOf(shard, ref) !== 0;
+    if (!fitsInPlace(shard, ref, expiresAtMs, valueBytes, hasSoftTtl)) return false;
     i32[ref * 2 + 1] = valueBytes;
   }
-  if (hasExpiry(shard, ref)) setMoment(shard, ref, expiresAtMs);
+  if (hasExpiry(shard, ref)) writeExpiry(shard, ref, expiresAtMs);
   else if (expiresAtMs !== 0) return false;
   copyShort(valueView, valueStart, valueEnd, shard.view, valueStartOf(shard, ref));
   noteAccess(shard, shard.slot, stamp);
@@ -192,7 +192,7 @@ export function prepareString(
   expiresAtMs: number,
   softEndsAtMs = 0,
 ): number {
-  const ref = makeString(shard, key, value.end - value.start, expiresAtMs, softEndsAtMs);
+  const ref = allocateString(shard, key, value.end - value.start, expiresAtMs, softEndsAtMs);
   if (ref !== 0) fill(shard, ref, value);
   return ref;
 }
@@ -201,7 +201,7 @@ export function prepareString(
  * Allocates the record for a string of at most LONG_VALUE_BYTES_MAX, whose bytes the caller fills
  * in. Returns 0 if out of memory.
  */
-function makeString(
+function allocateString(
   shard: Shard,
   key: KeyRange,
   valueBytes: number,
@@ -209,15 +209,15 @@ function makeString(
   softEndsAtMs: number,
 ): number {
   const keyBytes = key.end - key.start, expires = expiresAtMs !== 0;
-  const softEndBytes = softEndsAtMs === 0 ? 0 : L.SOFT_END_BYTES;
+  const softTtlBytes = softEndsAtMs === 0 ? 0 : L.SOFT_TTL_BYTES;
   if (valueBytes <= L.PLAIN_VALUE_BYTES_MAX) {
-    const ref = allocateSlot(shard, recordUnits(keyBytes, softEndBytes + valueBytes, expires));
+    const ref = allocateSlot(shard, recordUnits(keyBytes, softTtlBytes + valueBytes, expires));
     if (ref !== 0) writeHeader(shard, ref, key, 0, valueBytes, expiresAtMs, softEndsAtMs);
     return ref;
   }
-  const part = makeLong(shard, key.hash, 0, valueBytes);
+  const part = allocateLong(shard, key.hash, 0, valueBytes);
   if (part === 0) return 0;
-  const units = recordUnits(keyBytes, softEndBytes + L.REFERENCE_BYTES, expires);
+  const units = recordUnits(keyBytes, softTtlBytes + L.REFERENCE_BYTES, expires);
   const ref = allocateSlot(shard, units);
   if (ref === 0) {
     dropLong(shard, part);
@@ -241,13 +241,13 @@ export function prepareStaged(
   softEndsAtMs = 0,
 ): number {
   if (block.lengthBytes <= L.LONG_VALUE_BYTES_MAX) {
-    const made = makeString(shard, key, block.lengthBytes, expiresAtMs, softEndsAtMs);
-    if (made !== 0) copyPieces(block, stringValue(shard, made), 0, block.lengthBytes);
-    return made;
+    const created = allocateString(shard, key, block.lengthBytes, expiresAtMs, softEndsAtMs);
+    if (created !== 0) copyPieces(block, stringValue(shard, created), 0, block.lengthBytes);
+    return created;
   }
-  demandOwnBlock(shard, block);
-  const insideBytes = L.REFERENCE_BYTES + (softEndsAtMs === 0 ? 0 : L.SOFT_END_BYTES);
-  const units = recordUnits(key.end - key.start, insideBytes, expiresAtMs !== 0);
+  assertOwnBlock(shard, block);
+  const storedBytes = L.REFERENCE_BYTES + (softEndsAtMs === 0 ? 0 : L.SOFT_TTL_BYTES);
+  const units = recordUnits(key.end - key.start, storedBytes, expiresAtMs !== 0);
   const ref = allocateSlot(shard, units);
   if (ref === 0) return 0;
   writeHeader(shard, ref, key, L.FLAG_BLOCK, block.lengthBytes, expiresAtMs, softEndsAtMs);
@@ -260,7 +260,7 @@ export function prepareStaged(
  * store its block's shard, so it would free another shard's pages. An uncharged block would be
  * counted nowhere.
  */
-function demandOwnBlock(shard: Shard, { shard: { number }, firstPage }: StagedBlock): void {
+function assertOwnBlock(shard: Shard, { shard: { number }, firstPage }: StagedBlock): void {
   if (number !== shard.number) {
     throw new Error(`a block of shard ${number} for a record of shard ${shard.number}`);
   }
@@ -280,7 +280,7 @@ export function prepareRecord(
   expiresAtMs: number,
 ): number {
   const units = recordUnits(key.end - key.start, valueBytes, expiresAtMs !== 0);
-  const ref = allocateRoomy(shard, units);
+  const ref = allocateOrReuse(shard, units);
   if (ref === 0) return 0;
   writeHeader(shard, ref, key, kind & ~L.TYPE_MASK, valueBytes, expiresAtMs, 0);
   shard.i32[ref * 2] = (shard.i32[ref * 2] & ~L.TYPE_MASK) | (kind & L.TYPE_MASK);
@@ -292,18 +292,23 @@ export function prepareRecord(
  * Allocates a record with the header and key of `ref`, new `flags`, and at least `valueBytes` for
  * the caller to fill. Returns 0 if out of memory.
  */
-export function remakeRecord(shard: Shard, ref: number, flags: number, valueBytes: number): number {
-  const i32 = shard.i32, headBytes = valueStartOf(shard, ref) - ref * 8;
-  const units = (headBytes + valueBytes + 7) >>> 3, made = allocateRoomy(shard, units);
-  if (made === 0) return 0;
-  i32.copyWithin(made * 2, ref * 2, valueStartOf(shard, ref) >>> 2);
-  i32[made * 2] = (i32[made * 2] & ~L.FLAGS_ELSEWHERE) | flags;
-  takeWholeSlot(shard, made);
-  return made;
+export function reallocateRecord(
+  shard: Shard,
+  ref: number,
+  flags: number,
+  valueBytes: number,
+): number {
+  const i32 = shard.i32, headerBytes = valueStartOf(shard, ref) - ref * 8;
+  const units = (headerBytes + valueBytes + 7) >>> 3, created = allocateOrReuse(shard, units);
+  if (created === 0) return 0;
+  i32.copyWithin(created * 2, ref * 2, valueStartOf(shard, ref) >>> 2);
+  i32[created * 2] = (i32[created * 2] & ~L.FLAGS_INDIRECT) | flags;
+  takeWholeSlot(shard, created);
+  return created;
 }
 
 /** Allocates a slot. If no page is available, reuses a free slot of up to twice the size. */
-function allocateRoomy(shard: Shard, units: number): number {
+function allocateOrReuse(shard: Shard, units: number): number {
   const ref = allocateSlot(shard, units);
   if (ref !== 0) return ref;
   return reuseSlot(shard, units, units, Math.min(units * 2, L.INLINE_VALUE_BYTES_MAX >>> 3));
@@ -316,11 +321,11 @@ function takeWholeSlot(shard: Shard, ref: number): void {
 }
 
 /**
- * Replaces `old` with the result of `remakeRecord()`, which takes over its parts. `slot` is the
+ * Replaces `old` with the result of `reallocateRecord()`, which takes over its parts. `slot` is the
  * index slot of `old`, or 0 if it is not linked.
  */
-export function replaceRecord(shard: Shard, slot: number, old: number, made: number): void {
-  if (slot !== 0) shard.buckets[slot + L.BUCKET_REFS] = made;
+export function replaceRecord(shard: Shard, slot: number, old: number, created: number): void {
+  if (slot !== 0) shard.buckets[slot + L.BUCKET_REFS] = created;
   freeSlot(shard, old);
 }
 
@@ -334,19 +339,19 @@ export function findKey(shard: Shard, key: KeyRange): number {
 export function linkPrepared(
   shard: Shard,
   key: KeyRange,
-  made: number,
+  created: number,
   block: StagedBlock | null,
   stamp: number,
 ): void {
   const ref = findKey(shard, key);
-  if (block !== null && isBlock(shard, made)) linkBlock(block);
-  link(shard, key, ref, made, stamp);
+  if (block !== null && isBlock(shard, created)) linkBlock(block);
+  link(shard, key, ref, created, stamp);
 }
 
 /** Frees a prepared record that was not linked. The caller keeps its block, if any. */
-export function discardPrepared(shard: Shard, made: number): void {
-  if (mayHaveParts(shard, made)) valueTypeOf(shard, made).dropParts(shard, made);
-  freeSlot(shard, made);
+export function discardPrepared(shard: Shard, created: number): void {
+  if (mayHaveParts(shard, created)) valueTypeOf(shard, created).dropParts(shard, created);
+  freeSlot(shard, created);
 }
 
 /**
@@ -363,10 +368,10 @@ export function appendString(
   const oldBytes = valueBytesOf(shard, ref), addedBytes = value.end - value.start;
   const softEndsAtMs = softEndsAtMsOf(shard, ref);
   if (block !== null) {
-    const made = prepareStaged(shard, key, block, expiresAtMsOf(shard, ref), softEndsAtMs);
-    if (made === 0) return false;
-    if (isBlock(shard, made)) linkBlock(block);
-    link(shard, key, ref, made, NO_STAMP);
+    const created = prepareStaged(shard, key, block, expiresAtMsOf(shard, ref), softEndsAtMs);
+    if (created === 0) return false;
+    if (isBlock(shard, created)) linkBlock(block);
+    link(shard, key, ref, created, NO_STAMP);
     return true;
   }
   const newBytes = oldBytes + addedBytes, added = value.bytes.subarray(value.start, value.end);
@@ -384,17 +389,17 @@ export function appendString(
     return true;
   }
   const expiresAtMs = expiresAtMsOf(shard, ref);
-  if (isInPlace(shard, ref, expiresAtMs, newBytes, softEndsAtMs !== 0)) {
+  if (fitsInPlace(shard, ref, expiresAtMs, newBytes, softEndsAtMs !== 0)) {
     shard.i32[ref * 2 + 1] = newBytes;
     shard.u8.set(added, valueStartOf(shard, ref) + oldBytes);
     return true;
   }
-  const made = makeString(shard, key, newBytes, expiresAtMs, softEndsAtMs);
-  if (made === 0) return false;
-  const to = stringValue(shard, made);
+  const created = allocateString(shard, key, newBytes, expiresAtMs, softEndsAtMs);
+  if (created === 0) return false;
+  const to = stringValue(shard, created);
   copyPieces(stringValue(shard, ref), to, 0, oldBytes);
   fillPieces(to, oldBytes, added);
-  link(shard, key, ref, made, NO_STAMP);
+  link(shard, key, ref, created, NO_STAMP);
   return true;
 }
 
@@ -410,41 +415,41 @@ export function removeFound(shard: Shard, ref: number): void {
 export function setExpiry(shard: Shard, ref: number, expiresAtMs: number): number {
   if (!hasExpiry(shard, ref)) {
     if (expiresAtMs === 0) return ref;
-    ref = makeExpiring(shard, ref);
+    ref = addExpiryField(shard, ref);
     if (ref === 0) return 0;
   }
-  setMoment(shard, ref, expiresAtMs);
+  writeExpiry(shard, ref, expiresAtMs);
   return ref;
 }
 
 /** Adds an expiry field to the record found last. Returns 0 if the address space is exhausted. */
-function makeExpiring(shard: Shard, ref: number): number {
-  const head = shard.i32[ref * 2], keyBytes = keyBytesOf(shard, ref);
-  const inlineBytes = insideBytesOf(shard, ref),
+function addExpiryField(shard: Shard, ref: number): number {
+  const header = shard.i32[ref * 2], keyBytes = keyBytesOf(shard, ref);
+  const inlineBytes = inlineBytesOf(shard, ref),
     restBytes = deadlineBytesOf(shard, ref) + inlineBytes;
   const units = recordUnits(keyBytes, restBytes, true);
   const isSameClass = classOfUnits(units) === classOfUnits(recordUnits(keyBytes, restBytes, false));
   // Ignore `maxmemory`: when the key expires, it frees more than this takes.
-  const made = isSameClass ? ref : allocateSlot(shard, units, true);
-  if (made === 0) return 0;
+  const created = isSameClass ? ref : allocateSlot(shard, units, true);
+  if (created === 0) return 0;
   const from = keyStartOf(shard, ref), contentBytes = valueStartOf(shard, ref) - from + inlineBytes;
-  shard.i32[made * 2 + 1] = shard.i32[ref * 2 + 1];
+  shard.i32[created * 2 + 1] = shard.i32[ref * 2 + 1];
   shard.u8.copyWithin(
-    made * 8 + L.RECORD_HEADER_BYTES + L.EXPIRY_BYTES,
+    created * 8 + L.RECORD_HEADER_BYTES + L.EXPIRY_BYTES,
     from,
     from + contentBytes,
   );
-  shard.i32[made * 2] = head | L.FLAG_EXPIRY;
-  shard.f64[made + 1] = 0;
-  if (made !== ref) {
-    shard.buckets[shard.slot + L.BUCKET_REFS] = made;
+  shard.i32[created * 2] = header | L.FLAG_EXPIRY;
+  shard.f64[created + 1] = 0;
+  if (created !== ref) {
+    shard.buckets[shard.slot + L.BUCKET_REFS] = created;
     freeSlot(shard, ref);
   }
-  return made;
+  return created;
 }
 
 /** Sets the expiry time of a record that has an expiry field. */
-function setMoment(shard: Shard, ref: number, expiresAtMs: number): void {
+function writeExpiry(shard: Shard, ref: number, expiresAtMs: number): void {
   const before = shard.f64[ref + 1];
   if ((before !== 0) !== (expiresAtMs !== 0)) {
     shard.words[L.DB_EXPIRING + databaseOf(shard, ref)] += expiresAtMs !== 0 ? 1 : -1;
@@ -472,7 +477,7 @@ function lowerBoundAndCharge(shard: Shard, bucket: number, expiresAtMs: number):
 export function removeDatabase(shard: Shard, database: number): void {
   const { buckets, words, addressShift } = shard, found: number[] = [];
   for (let cursor = 0; words[L.DB_ENTRIES + database] > 0; cursor = nextCursor(shard, cursor)) {
-    cursor = cursorWith(shard, cursor, database);
+    cursor = skipToDatabase(shard, cursor, database);
     if (cursor < 0) throw new Error(`shard ${shard.number}: database ${database} is not all there`);
     visitCursor(shard, cursor, (slot) => {
       const ref = buckets[slot + L.BUCKET_REFS];
@@ -483,7 +488,7 @@ export function removeDatabase(shard: Shard, database: number): void {
       removeAt(shard, slotOfRef(shard, hash >>> addressShift, ref), ref);
     }
   }
-  forgetDatabase(shard, database);
+  clearDatabaseBit(shard, database);
 }
 
 /**
@@ -491,21 +496,21 @@ export function removeDatabase(shard: Shard, database: number): void {
  * is being evacuated. Returns the number of slots examined.
  */
 export function moveRecords(shard: Shard, k0: number, k1: number, movesMax: number): number {
-  if (shard.words[L.REMNANTS] !== 0) return freeRemnants(shard, movesMax * FREED_PER_MOVE);
-  return evacuate(shard, movesMax, (of, from, to) => {
-    if (typeOf(of, to) === L.TYPE_PART) return relinkPart(of, from, to);
-    const database = databaseOf(of, to);
+  if (shard.words[L.LAZY_FREE_HEAD] !== 0) return freeRemnants(shard, movesMax * FREED_PER_MOVE);
+  return evacuate(shard, movesMax, (owner, from, to) => {
+    if (typeOf(owner, to) === L.TYPE_PART) return relinkPart(owner, from, to);
+    const database = databaseOf(owner, to);
     const hash = hashKeyWords(
-      of.i32,
-      keyStartOf(of, to) >>> 2,
-      keyBytesOf(of, to),
+      owner.i32,
+      keyStartOf(owner, to) >>> 2,
+      keyBytesOf(owner, to),
       k0,
       k1,
       database,
     );
-    const slot = slotOfRef(of, hash >>> of.addressShift, from);
-    if (slot === 0) throw new Error(`shard ${of.number}: no entry refers to record ${from}`);
-    of.buckets[slot + L.BUCKET_REFS] = to;
+    const slot = slotOfRef(owner, hash >>> owner.addressShift, from);
+    if (slot === 0) throw new Error(`shard ${owner.number}: no entry refers to record ${from}`);
+    owner.buckets[slot + L.BUCKET_REFS] = to;
   });
 }
 
@@ -518,14 +523,14 @@ export function removeAt(shard: Shard, slot: number, ref: number): void {
   freeRecord(shard, ref);
 }
 
-/** Links `made` in place of `old`, the result of the last lookup (0 if the key is new). */
-function link(shard: Shard, key: KeyRange, old: number, made: number, stamp: number): void {
-  const words = shard.words, expiresAtMs = expiresAtMsOf(shard, made);
+/** Links `created` in place of `old`, the result of the last lookup (0 if the key is new). */
+function link(shard: Shard, key: KeyRange, old: number, created: number, stamp: number): void {
+  const words = shard.words, expiresAtMs = expiresAtMsOf(shard, created);
   if (expiresAtMs !== 0) words[L.DB_EXPIRING + key.database]++;
   if (old === 0) {
     words[L.DB_ENTRIES + key.database]++;
-    noteDatabase(shard, key.hash >>> shard.addressShift, key.database);
-    insertEntry(shard, key.hash, made, stamp);
+    setDatabaseBit(shard, key.hash >>> shard.addressShift, key.database);
+    insertEntry(shard, key.hash, created, stamp);
     if (expiresAtMs !== 0) noteExpiry(shard, key.hash, expiresAtMs);
     if (words[L.LISTENERS] !== 0) {
       shard.listeners.added(key.database, key.view, key.start, key.end);
@@ -533,7 +538,7 @@ function link(shard: Shard, key: KeyRange, old: number, made: number, stamp: num
     return;
   }
   if (expiresAtMsOf(shard, old) !== 0) words[L.DB_EXPIRING + key.database]--;
-  shard.buckets[shard.slot + L.BUCKET_REFS] = made;
+  shard.buckets[shard.slot + L.BUCKET_REFS] = created;
   noteAccess(shard, shard.slot, stamp);
   if (expiresAtMs !== 0) noteExpiry(shard, key.hash, expiresAtMs);
   freeRecord(shard, old);
@@ -555,29 +560,29 @@ export function reformString(
   bytes: Uint8Array,
   isCompressed: boolean,
 ): boolean {
-  const i32 = shard.i32, headWords = (valueStartOf(shard, ref) >>> 2) - ref * 2;
+  const i32 = shard.i32, headerWords = (valueStartOf(shard, ref) >>> 2) - ref * 2;
   const isInParts = !isCompressed && bytes.length > L.PLAIN_VALUE_BYTES_MAX;
-  const part = isInParts ? makeLong(shard, shard.buckets[shard.slot], 0, bytes.length) : 0;
+  const part = isInParts ? allocateLong(shard, shard.buckets[shard.slot], 0, bytes.length) : 0;
   if (isInParts && part === 0) return false;
-  const insideBytes = isInParts ? L.REFERENCE_BYTES : bytes.length;
-  const made = allocateSlot(shard, (headWords * 4 + insideBytes + 7) >>> 3);
-  if (made === 0) {
+  const storedBytes = isInParts ? L.REFERENCE_BYTES : bytes.length;
+  const created = allocateSlot(shard, (headerWords * 4 + storedBytes + 7) >>> 3);
+  if (created === 0) {
     if (part !== 0) dropLong(shard, part);
     return false;
   }
-  i32.copyWithin(made * 2, ref * 2, ref * 2 + headWords);
-  i32[made * 2] &= ~L.FLAGS_ELSEWHERE;
-  i32[made * 2 + 1] = bytes.length;
+  i32.copyWithin(created * 2, ref * 2, ref * 2 + headerWords);
+  i32[created * 2] &= ~L.FLAGS_INDIRECT;
+  i32[created * 2 + 1] = bytes.length;
   if (isInParts) {
-    i32[made * 2] |= L.FLAG_PARTS;
-    i32[made * 2 + headWords] = part;
+    i32[created * 2] |= L.FLAG_PARTS;
+    i32[created * 2 + headerWords] = part;
   }
-  fillPieces(stringValue(shard, made), 0, bytes);
+  fillPieces(stringValue(shard, created), 0, bytes);
   if (isCompressed) {
-    i32[made * 2] |= L.FLAG_COMPRESSED;
-    countCompressed(shard, made, 1);
+    i32[created * 2] |= L.FLAG_COMPRESSED;
+    countCompressed(shard, created, 1);
   }
-  shard.buckets[shard.slot + L.BUCKET_REFS] = made;
+  shard.buckets[shard.slot + L.BUCKET_REFS] = created;
   freeRecord(shard, ref);
   return true;
 }
@@ -607,28 +612,28 @@ function writeHeader(
     word += L.EXPIRY_BYTES / 4;
   }
   let at = key.start;
-  const whole = key.end - 3;
-  for (; at < whole; at += 4) i32[word++] = view.getInt32(at, true);
+  const wholeWordsEnd = key.end - 3;
+  for (; at < wholeWordsEnd; at += 4) i32[word++] = view.getInt32(at, true);
   if (at < key.end) i32[word] = view.getInt32(at, true) & ((1 << ((key.end - at) << 3)) - 1);
   if (softEndsAtMs === 0) return;
-  i32[ref * 2] |= L.FLAG_SOFT_END;
-  writeSoftEnd(shard, ref, softEndsAtMs);
+  i32[ref * 2] |= L.FLAG_SOFT_TTL;
+  writeSoftTtl(shard, ref, softEndsAtMs);
 }
 
-function writeSoftEnd(shard: Shard, ref: number, softEndsAtMs: number): void {
-  shard.view.setFloat64(valueStartOf(shard, ref) - L.SOFT_END_BYTES, softEndsAtMs, true);
+function writeSoftTtl(shard: Shard, ref: number, softEndsAtMs: number): void {
+  shard.view.setFloat64(valueStartOf(shard, ref) - L.SOFT_TTL_BYTES, softEndsAtMs, true);
 }
 
 /** Returns whether a string with this length and these deadlines can overwrite `ref` in place. */
-function isInPlace(
+function fitsInPlace(
   shard: Shard,
   ref: number,
   expiresAtMs: number,
   valueBytes: number,
-  hasSoftEnd: boolean,
+  hasSoftTtl: boolean,
 ): boolean {
-  const softEndBytes = softEndBytesOf(shard, ref);
-  if (hasSoftEnd !== (softEndBytes !== 0) || (shard.i32[ref * 2] & FLAGS_MARKED) !== 0) {
+  const softTtlBytes = softTtlBytesOf(shard, ref);
+  if (hasSoftTtl !== (softTtlBytes !== 0) || (shard.i32[ref * 2] & FLAGS_CACHE_RULE) !== 0) {
     return false;
   }
   const expires = hasExpiry(shard, ref), oldBytes = valueBytesOf(shard, ref);
@@ -636,11 +641,11 @@ function isInPlace(
   if (valueBytes > L.PLAIN_VALUE_BYTES_MAX) {
     return isLong(shard, ref) && longBytes(valueBytes) === longBytes(oldBytes);
   }
-  if ((shard.i32[ref * 2] & L.FLAGS_ELSEWHERE) !== 0) return false;
+  if ((shard.i32[ref * 2] & L.FLAGS_INDIRECT) !== 0) return false;
   const keyBytes = keyBytesOf(shard, ref);
   return valueBytes === oldBytes ||
-    classOfUnits(recordUnits(keyBytes, softEndBytes + valueBytes, expires)) ===
-      classOfUnits(recordUnits(keyBytes, softEndBytes + oldBytes, expires));
+    classOfUnits(recordUnits(keyBytes, softTtlBytes + valueBytes, expires)) ===
+      classOfUnits(recordUnits(keyBytes, softTtlBytes + oldBytes, expires));
 }
 
 /**

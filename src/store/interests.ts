@@ -16,15 +16,15 @@ export function countListener({ words }: Shard, count: 1 | -1): void {
 
 /** Adds or removes an interest in the keys with this hash. Requires the read or write lock. */
 export function countInterest(shard: Shard, hash: number, count: 1 | -1): void {
-  shard.watches[placeOf(shard, hash)] += count;
+  shard.watches[counterIndexOf(shard, hash)] += count;
   Atomics.add(shard.words, L.WATCHES, count);
 }
 
 /** Returns whether anything may be interested in keys with this hash. Requires the lock. */
 export function isWanted(shard: Shard, hash: number): boolean {
-  return shard.words[L.LISTENERS] !== 0 || shard.watches[placeOf(shard, hash)] !== 0;
+  return shard.words[L.LISTENERS] !== 0 || shard.watches[counterIndexOf(shard, hash)] !== 0;
 }
 
-function placeOf(shard: Shard, hash: number): number {
+function counterIndexOf(shard: Shard, hash: number): number {
   return L.KEY_INTERESTS + ((hash >>> shard.addressShift) & (L.WATCH_BUCKETS - 1));
 }

@@ -37,13 +37,13 @@ export const LISTENERS = 11;
 export const COMPRESSED = 12;
 export const COMPRESSED_UNITS = 13;
 /** Pages of blocks that only the WAL or clients hold. They are not included in PAGES_USED. */
-export const PAGES_ASIDE = 14;
-/** Head of the list of parts that await lazy freeing, or 0. See `remnants.ts`. */
-export const REMNANTS = 15;
+export const PAGES_UNKEYED = 14;
+/** Head of the list of parts that await lazy freeing, or 0. See `lazy_free.ts`. */
+export const LAZY_FREE_HEAD = 15;
 /** Head of the list of the shard's slab pages and blocks, as page number + 1. */
 export const OWN_PAGES = 16;
 /** The resident index memory: the peak of INDEX_UNITS since unused memory was last released. */
-export const INDEX_UNITS_MOST = 17;
+export const INDEX_UNITS_PEAK = 17;
 /** Pages that hold keys and values, including staged blocks. */
 export const PAGES_USED = 18;
 export const SLAB_PAGES = 19;
@@ -102,7 +102,7 @@ export const BUCKET_CLOCKS = 26;
  * cache line.
  */
 export const BUCKET_BASE = HEADER_WORDS + ALIGN_BYTES / 4;
-export const BUCKETS_AT_START = 16;
+export const INITIAL_BUCKETS = 16;
 
 // ---- pages -------------------------------------------------------------------------------------
 // Each 64 KiB page has a descriptor with the words below. A descriptor fills a cache line, because
@@ -113,7 +113,7 @@ export const PAGE_WORDS = 16;
 /** The size class + 1 of a slab page, one of the KIND_ values, or 0 for a free page. */
 export const PAGE_KIND = 0;
 export const KIND_BLOCK = -1;
-export const KIND_BLOCK_MORE = -2;
+export const KIND_BLOCK_CONTINUATION = -2;
 /** In a slab page, the number of live slots. In a block's first page, the number of its pages. */
 export const PAGE_LIVE = 1;
 /** In a slab page, the first free slot or 0. In a block's first page, its BLOCK_ state. */
@@ -121,7 +121,7 @@ export const PAGE_SLOTS = 2;
 /** In a slab page, the offset in units from which no slot has been allocated yet. */
 export const PAGE_FILLED = 3;
 /** In a block's first page, how many of its pins belong to the WAL. */
-export const PAGE_LOG_PINS = 3;
+export const PAGE_WAL_PINS = 3;
 /**
  * The next and previous page in the size class's list or the block's chain, as page number + 1. The
  * head of a list has the last page as its previous one.
@@ -145,7 +145,7 @@ export const BLOCK_STAGED = 1;
 export const BLOCK_LINKED = 2;
 export const BLOCK_DEAD = 3;
 /** The block holds a WAL record. */
-export const BLOCK_OF_LOG = 4;
+export const BLOCK_WAL_RECORD = 4;
 /** The block holds a value from a client whose command has not run yet. */
 export const BLOCK_RECEIVED = 5;
 
@@ -158,7 +158,7 @@ export const ARENA_BASE_UNITS = ALIGN_BYTES / 8;
 //   if FLAG_EXPIRY      float64: the expiry time in Unix ms, or 0 for none
 //   key                 padded with zeros to whole words
 //   if FLAG_MAX_AGE     float64: the time beyond which no TTL extends
-//   if FLAG_SOFT_END    float64: the time at which the value becomes stale
+//   if FLAG_SOFT_TTL    float64: the time at which the value becomes stale
 //   value               or one word: a block's first page + 1, or a long string's first part
 //
 // In a free slot, word 0 is 0 and word 1 refers to the next free slot. The expiry time is optional
@@ -182,17 +182,17 @@ export const DATABASE_SHIFT = 4;
 export const FLAG_BLOCK = 1 << 8;
 export const FLAG_EXPIRY = 1 << 15;
 /** The record has a soft TTL: the time at which its value becomes stale. */
-export const FLAG_SOFT_END = 1 << 14;
-export const SOFT_END_BYTES = 8;
-/** `(header & FLAG_SOFT_END) >> SOFT_END_TO_BYTES` is the size of that field: 8 or 0. */
-export const SOFT_END_TO_BYTES = 11;
+export const FLAG_SOFT_TTL = 1 << 14;
+export const SOFT_TTL_BYTES = 8;
+/** `(header & FLAG_SOFT_TTL) >> SOFT_TTL_TO_BYTES` is the size of that field: 8 or 0. */
+export const SOFT_TTL_TO_BYTES = 11;
 /** The record has a maximum age. Shifting the flag by MAX_AGE_TO_BYTES gives that field's size. */
 export const FLAG_MAX_AGE = 1 << 13;
 export const MAX_AGE_TO_BYTES = 10;
 /** The key is in neither the WAL nor snapshots. */
 export const FLAG_TRANSIENT = 1 << 10;
 /** The flags that only cache rules set. */
-export const FLAGS_MARKED = FLAG_MAX_AGE | FLAG_TRANSIENT;
+export const FLAGS_CACHE_RULE = FLAG_MAX_AGE | FLAG_TRANSIENT;
 /** Shifting FLAG_EXPIRY by these gives the size of the expiry field, in bytes or in words. */
 export const EXPIRY_TO_BYTES = 12;
 export const EXPIRY_TO_WORDS = 14;
@@ -205,9 +205,9 @@ export const FLAG_COMPRESSED = 1 << 9;
 /**
  * Set on a part that belongs to a long value (`long_value.ts`), not to a collection's structure.
  */
-export const FLAG_OF_VALUE = 1 << 8;
+export const FLAG_VALUE_PART = 1 << 8;
 /** With any of these flags, the record does not hold its value as plain inline bytes. */
-export const FLAGS_ELSEWHERE = FLAG_BLOCK | FLAG_PARTS | FLAG_COMPRESSED;
+export const FLAGS_INDIRECT = FLAG_BLOCK | FLAG_PARTS | FLAG_COMPRESSED;
 export const KEY_SHIFT = 16;
 /** The bits of word 0 that help identify a key: its length and database. */
 export const KEY_NAME_MASK = 0xffff00f0 | 0;
@@ -242,12 +242,12 @@ export const BOUND_FAN_OUT = 1 << BOUND_FAN_OUT_BITS;
 
 /** Returns the offsets of the three levels above the leaves, and the total number of nodes. */
 export function boundLevels(bucketCount: number): readonly [number, number, number, number] {
-  const cells = (count: number) =>
+  const nodes = (count: number) =>
     Math.ceil(Math.max(count, BOUND_FAN_OUT) / BOUND_FAN_OUT) * BOUND_FAN_OUT;
-  const first = cells(bucketCount);
-  const second = first + cells(bucketCount >>> BOUND_FAN_OUT_BITS);
-  const third = second + cells(bucketCount >>> (2 * BOUND_FAN_OUT_BITS));
-  return [first, second, third, third + cells(bucketCount >>> (3 * BOUND_FAN_OUT_BITS))];
+  const first = nodes(bucketCount);
+  const second = first + nodes(bucketCount >>> BOUND_FAN_OUT_BITS);
+  const third = second + nodes(bucketCount >>> (2 * BOUND_FAN_OUT_BITS));
+  return [first, second, third, third + nodes(bucketCount >>> (3 * BOUND_FAN_OUT_BITS))];
 }
 
 // ---- memory account: shared by all shards, in units of 4 KiB ------------------------------------

@@ -16,13 +16,13 @@ const {
   EXPIRY_TO_WORDS,
   FLAG_EXPIRY,
   FLAG_MAX_AGE,
-  FLAG_SOFT_END,
+  FLAG_SOFT_TTL,
   MAX_AGE_TO_BYTES,
   KEY_NAME_MASK,
   KEY_SHIFT,
   RECORD_HEADER_BYTES,
   RECORD_HEADER_WORDS,
-  SOFT_END_TO_BYTES,
+  SOFT_TTL_TO_BYTES,
 } = L;
 
 /** Bit set of the types that are stored like strings. */
@@ -51,7 +51,7 @@ function findRecord(
         shard.lastBucket = base;
         return 0;
       }
-      if (buckets[slot] === hash && isNamed(shard, ref, name, view, start, end)) {
+      if (buckets[slot] === hash && hasKey(shard, ref, name, view, start, end)) {
         shard.slot = slot;
         return ref & shard.unitMask;
       }
@@ -82,7 +82,7 @@ export function findHinted(
   if (slotHint !== 0 && shard.buckets[slotHint] === hash) {
     const ref = shard.buckets[slotHint + BUCKET_REFS] & shard.unitMask;
     const name = ((end - start) << KEY_SHIFT) | (database << DATABASE_SHIFT);
-    if (ref !== 0 && isNamed(shard, ref, name, view, start, end)) {
+    if (ref !== 0 && hasKey(shard, ref, name, view, start, end)) {
       shard.slot = slotHint;
       return ref;
     }
@@ -110,16 +110,16 @@ export function hintedRecord(
   const i32 = shard.i32, ref = buckets[slotHint + BUCKET_REFS] & shard.unitMask;
   let word = ref * 2;
   // One comparison checks the key's length, database, type and flags.
-  const head = ((end - start) << KEY_SHIFT) | (database << DATABASE_SHIFT) | type;
+  const header = ((end - start) << KEY_SHIFT) | (database << DATABASE_SHIFT) | type;
   const found = i32[word];
-  if (found !== head) {
-    if (found !== (head | FLAG_EXPIRY)) return 0;
+  if (found !== header) {
+    if (found !== (header | FLAG_EXPIRY)) return 0;
     word += EXPIRY_BYTES / 4;
   }
   word += RECORD_HEADER_WORDS;
-  const whole = end - 3;
+  const wholeWordsEnd = end - 3;
   // `| 0` removes the overflow checks from the additions.
-  for (; start < whole; start = (start + 4) | 0, word = (word + 1) | 0) {
+  for (; start < wholeWordsEnd; start = (start + 4) | 0, word = (word + 1) | 0) {
     if (i32[word] !== view.getInt32(start, true)) return 0;
   }
   if (start !== end) {
@@ -131,7 +131,7 @@ export function hintedRecord(
 }
 
 /** Returns whether the record has this key. `name` is its length and database, as in word 0. */
-function isNamed(
+function hasKey(
   shard: Shard,
   ref: number,
   name: number,
@@ -141,26 +141,30 @@ function isNamed(
 ): boolean {
   const i32 = shard.i32;
   let word = (ref & shard.unitMask) * 2;
-  const head = i32[word];
-  if ((head & KEY_NAME_MASK) !== name) return false;
-  word += RECORD_HEADER_WORDS + expiryWords(head);
-  const whole = end - 3;
-  for (; start < whole; start += 4, word++) {
+  const header = i32[word];
+  if ((header & KEY_NAME_MASK) !== name) return false;
+  word += RECORD_HEADER_WORDS + expiryWords(header);
+  const wholeWordsEnd = end - 3;
+  for (; start < wholeWordsEnd; start += 4, word++) {
     if (i32[word] !== view.getInt32(start, true)) return false;
   }
   if (start === end) return true;
   return i32[word] === (view.getInt32(start, true) & ((1 << ((end - start) << 3)) - 1));
 }
 
-/** Returns the record with this hash that `isIt` accepts, or 0. Requires the lock. */
-export function recordOfHash(shard: Shard, hash: number, isIt: (ref: number) => boolean): number {
+/** Returns the record with this hash that `matches` accepts, or 0. Requires the lock. */
+export function recordOfHash(
+  shard: Shard,
+  hash: number,
+  matches: (ref: number) => boolean,
+): number {
   const buckets = shard.buckets;
   let base = bucketWord(shard, hash >>> shard.addressShift);
   for (; base !== 0; base = nextBucketWord(shard, base)) {
     for (let slot = base; slot < base + L.BUCKET_SLOTS; slot++) {
       const ref = buckets[slot + L.BUCKET_REFS];
       if (ref === 0) return 0;
-      if (buckets[slot] === hash && isIt(ref)) return ref;
+      if (buckets[slot] === hash && matches(ref)) return ref;
     }
   }
   return 0;
@@ -190,8 +194,8 @@ export function hasParts(shard: Shard, ref: number): boolean {
  * names and values in its segment, not with FLAG_PARTS, so that its lookup stays on the fast path.
  */
 export function mayHaveParts(shard: Shard, ref: number): boolean {
-  const head = shard.i32[ref * 2], type = head & L.TYPE_MASK;
-  return (head & L.FLAG_PARTS) !== 0 || type === L.TYPE_HASH || type === L.TYPE_SET;
+  const header = shard.i32[ref * 2], type = header & L.TYPE_MASK;
+  return (header & L.FLAG_PARTS) !== 0 || type === L.TYPE_HASH || type === L.TYPE_SET;
 }
 
 /** Returns whether the value is a string or a JSON document. */
@@ -206,7 +210,7 @@ export function isLong(shard: Shard, ref: number): boolean {
 
 /** Returns whether the value is in a block, in parts or compressed. */
 export function isElsewhere(shard: Shard, ref: number): boolean {
-  return (shard.i32[ref * 2] & L.FLAGS_ELSEWHERE) !== 0;
+  return (shard.i32[ref * 2] & L.FLAGS_INDIRECT) !== 0;
 }
 
 /** Returns the expiry time in Unix ms, or 0 for none. */
@@ -226,8 +230,8 @@ export function isExpired(shard: Shard, ref: number, nowMs: number): boolean {
 }
 
 /** Returns the size of the expiry field in words, given the record's first word. */
-function expiryWords(head: number): number {
-  return (head & FLAG_EXPIRY) >> EXPIRY_TO_WORDS;
+function expiryWords(header: number): number {
+  return (header & FLAG_EXPIRY) >> EXPIRY_TO_WORDS;
 }
 
 /** Returns the offset of the key in the record. */
@@ -242,26 +246,26 @@ export function valueBytesOf(shard: Shard, ref: number): number {
 
 /** Returns the arena offset of the inline value, in bytes. It is a multiple of 4. */
 export function valueStartOf(shard: Shard, ref: number): number {
-  const head = shard.i32[ref * 2], keyBytes = head >>> KEY_SHIFT;
-  return ref * 8 + RECORD_HEADER_BYTES + ((head & FLAG_EXPIRY) >> EXPIRY_TO_BYTES) +
-    ((keyBytes + 3) & ~3) + ((head & FLAG_SOFT_END) >> SOFT_END_TO_BYTES) +
-    ((head & FLAG_MAX_AGE) >> MAX_AGE_TO_BYTES);
+  const header = shard.i32[ref * 2], keyBytes = header >>> KEY_SHIFT;
+  return ref * 8 + RECORD_HEADER_BYTES + ((header & FLAG_EXPIRY) >> EXPIRY_TO_BYTES) +
+    ((keyBytes + 3) & ~3) + ((header & FLAG_SOFT_TTL) >> SOFT_TTL_TO_BYTES) +
+    ((header & FLAG_MAX_AGE) >> MAX_AGE_TO_BYTES);
 }
 
 /** Returns the time at which the value becomes stale, in Unix ms, or 0 for none. */
 export function softEndsAtMsOf(shard: Shard, ref: number): number {
-  if ((shard.i32[ref * 2] & L.FLAG_SOFT_END) === 0) return 0;
-  return shard.view.getFloat64(valueStartOf(shard, ref) - L.SOFT_END_BYTES, true);
+  if ((shard.i32[ref * 2] & L.FLAG_SOFT_TTL) === 0) return 0;
+  return shard.view.getFloat64(valueStartOf(shard, ref) - L.SOFT_TTL_BYTES, true);
 }
 
 /** Returns the size of the record's soft TTL field: 8 or 0. */
-export function softEndBytesOf(shard: Shard, ref: number): number {
-  return (shard.i32[ref * 2] & FLAG_SOFT_END) >> SOFT_END_TO_BYTES;
+export function softTtlBytesOf(shard: Shard, ref: number): number {
+  return (shard.i32[ref * 2] & FLAG_SOFT_TTL) >> SOFT_TTL_TO_BYTES;
 }
 
 /** Returns the size of the fields between the key and the value. */
 export function deadlineBytesOf(shard: Shard, ref: number): number {
-  return softEndBytesOf(shard, ref) + ((shard.i32[ref * 2] & FLAG_MAX_AGE) >> MAX_AGE_TO_BYTES);
+  return softTtlBytesOf(shard, ref) + ((shard.i32[ref * 2] & FLAG_MAX_AGE) >> MAX_AGE_TO_BYTES);
 }
 
 /** Absolute times. 0 means none. */
@@ -285,8 +289,8 @@ export function deadlinesOf(shard: Shard, ref: number): Deadlines {
 
 /** Returns whether the record has deadlines that a put effect cannot express. */
 export function needsDeadlines(shard: Shard, ref: number): boolean {
-  const head = shard.i32[ref * 2];
-  return (head & FLAG_MAX_AGE) !== 0 || (head & FLAG_SOFT_END) !== 0 && !isText(shard, ref);
+  const header = shard.i32[ref * 2];
+  return (header & FLAG_MAX_AGE) !== 0 || (header & FLAG_SOFT_TTL) !== 0 && !isText(shard, ref);
 }
 
 export function isTransient(shard: Shard, ref: number): boolean {
@@ -295,7 +299,7 @@ export function isTransient(shard: Shard, ref: number): boolean {
 
 /** Returns whether the key is transient or has a maximum age. */
 export function isMarked(shard: Shard, ref: number): boolean {
-  return (shard.i32[ref * 2] & L.FLAGS_MARKED) !== 0;
+  return (shard.i32[ref * 2] & L.FLAGS_CACHE_RULE) !== 0;
 }
 
 /** Returns the arena offset of the key, in bytes. */
@@ -322,7 +326,7 @@ export function longPartOf(shard: Shard, ref: number): number {
 }
 
 /** Returns how many bytes the value takes in its record: one word if it is stored outside. */
-export function insideBytesOf(shard: Shard, ref: number): number {
+export function inlineBytesOf(shard: Shard, ref: number): number {
   return isBlock(shard, ref) || isLong(shard, ref) ? L.REFERENCE_BYTES : valueBytesOf(shard, ref);
 }
 

@@ -59,8 +59,8 @@ export function createShardMemories(count: number, reachBytes: number): ShardMem
     const buffer = new SharedArrayBuffer(Math.max(countHere * bytes, MAPPED_BYTES_MIN));
     for (let start = 0; start < countHere * bytes; start += bytes) {
       const header = new Int32Array(buffer, start, L.HEADER_WORDS);
-      header[L.BUCKETS] = L.BUCKETS_AT_START;
-      header[L.HIGH_MASK] = L.BUCKETS_AT_START * 2 - 1;
+      header[L.BUCKETS] = L.INITIAL_BUCKETS;
+      header[L.HIGH_MASK] = L.INITIAL_BUCKETS * 2 - 1;
       header[L.OVERFLOW_LOW] = bucketCount;
       header[L.ADDED_MASK] = ADDED_AT_ONCE - 1;
       shards.push({ bucketCount, buffer, start });
@@ -110,12 +110,12 @@ export class Shard {
   /** Set by `sweepExpired()`: how overdue the oldest deleted key was, in ms. */
   lateMs = 0;
   /** Whether this thread has write-locked the shard through the `Store`. */
-  isLockedHere = false;
+  isWriteLocked = false;
   /** Set by `hintedRecord()`: the byte offset of the value. */
   valueStart = 0;
   /** Set by `hintedField()`: the word index of the field's slot. */
   fieldSlot = 0;
-  /** Set by `seenField()`: the word index of the field's probable entry, or 0. */
+  /** Set by `predictField()`: the word index of the field's probable entry, or 0. */
   entryWord = 0;
   /** Account units that this thread has reserved for its next write. See `grantPages()`. */
   grantedUnits = 0;

@@ -46,24 +46,24 @@ export function unlockChange(words: Int32Array): void {
 }
 
 /** The shards that this thread has read-locked. */
-const readHere: Int32Array[] = [];
+const readLocked: Int32Array[] = [];
 
 /** Releases all of this thread's read locks, after an exception. */
 export function unlockAllReading(): void {
-  while (readHere.length > 0) unlockReading(readHere.at(-1)!);
+  while (readLocked.length > 0) unlockReading(readLocked.at(-1)!);
 }
 
 /** Takes the read lock, which excludes other lock holders but not lock-free readers. */
 export function lockReading(words: Int32Array): void {
-  if (heldHere.length > 0 && heldHere.includes(words)) return;
+  if (heldShards.length > 0 && heldShards.includes(words)) return;
   acquire(words, READING);
-  readHere.push(words);
+  readLocked.push(words);
 }
 
 export function unlockReading(words: Int32Array): void {
-  if (heldHere.length > 0 && heldHere.includes(words)) return;
-  const last = readHere.pop()!;
-  if (last !== words) readHere[readHere.indexOf(words)] = last;
+  if (heldShards.length > 0 && heldShards.includes(words)) return;
+  const last = readLocked.pop()!;
+  if (last !== words) readLocked[readLocked.indexOf(words)] = last;
   Atomics.store(words, LOCK, Atomics.load(words, LOCK) & ~READING);
   if (Atomics.load(words, WAITERS) !== 0) Atomics.notify(words, LOCK, 1);
 }
@@ -99,12 +99,12 @@ export function confirmReadAfter(words: Int32Array, begun: number): boolean {
  * their own locking. It is an array because a script holds few shards, and a Set cost as much as
  * the lock.
  */
-const heldHere: Int32Array[] = [];
+const heldShards: Int32Array[] = [];
 
 /** Takes the write lock and makes it reentrant until `release()`, except for `lockChange()`. */
 export function hold(words: Int32Array): void {
   lockChange(words);
-  heldHere.push(words);
+  heldShards.push(words);
 }
 
 /** Like `hold()`, but returns false instead of waiting. For a caller that holds other shards. */
@@ -113,18 +113,18 @@ export function tryHold(words: Int32Array): boolean {
   if ((value & (CHANGING | READING)) !== 0) return false;
   if (Atomics.compareExchange(words, LOCK, value, value | CHANGING) !== value) return false;
   afterMark(words, LOCK);
-  heldHere.push(words);
+  heldShards.push(words);
   return true;
 }
 
 /** Makes a write lock that this thread already has reentrant, as `hold()` does. */
 export function keep(words: Int32Array): void {
-  heldHere.push(words);
+  heldShards.push(words);
 }
 
 /** Calls `use()` with this thread's write lock on the shard made reentrant. */
 export function whileKept<T>(words: Int32Array, use: () => T): T {
-  if (heldHere.includes(words)) return use();
+  if (heldShards.includes(words)) return use();
   keep(words);
   try {
     return use();
@@ -136,30 +136,30 @@ export function whileKept<T>(words: Int32Array, use: () => T): T {
 /** Ends `keep()` or `hold()`. After `hold()`, the caller must still call `unlockChange()`. */
 export function release(words: Int32Array): void {
   // Usually it is the last one.
-  const last = heldHere.pop();
-  if (last !== words && last !== undefined) heldHere[heldHere.indexOf(words)] = last;
+  const last = heldShards.pop();
+  if (last !== words && last !== undefined) heldShards[heldShards.indexOf(words)] = last;
 }
 
 /** Returns whether this thread holds any shard. If so, it must not wait for another. */
 export function isHolding(): boolean {
-  return heldHere.length > 0;
+  return heldShards.length > 0;
 }
 
 /** Returns whether this thread holds the shard through `hold()` or `keep()`. */
 export function isHeld(words: Int32Array): boolean {
-  return heldHere.includes(words);
+  return heldShards.includes(words);
 }
 
 /** Takes the write lock, unless this thread already holds the shard, and begins a mutation. */
 export function enterChange(words: Int32Array): void {
-  if (!heldHere.includes(words)) lockChange(words);
+  if (!heldShards.includes(words)) lockChange(words);
   beginMutation();
 }
 
 /** Ends what `enterChange()` began. */
 export function leaveChange(words: Int32Array): void {
   endMutation();
-  if (!heldHere.includes(words)) unlockChange(words);
+  if (!heldShards.includes(words)) unlockChange(words);
 }
 
 let onWait = () => {};
@@ -167,8 +167,8 @@ let onWait = () => {};
 /**
  * Sets this thread's heartbeat, which is called at least once a second while it waits for a lock.
  */
-export function whileWaiting(sign: () => void): void {
-  onWait = sign;
+export function whileWaiting(heartbeat: () => void): void {
+  onWait = heartbeat;
 }
 
 function acquire(words: Int32Array, bit: number): void {

@@ -48,11 +48,11 @@ import { Hash, KEEP_EXPIRY } from "./hash/hash.ts";
 import * as hashes from "./hash/hinted_field.ts";
 import { MemberSet, NUMBERS_MAX } from "./set/member_set.ts";
 import { hashKey, hashKeyWords } from "./key_hash.ts";
-import { KeyLoader } from "./key_loader.ts";
+import { KeyLoader } from "./key_prefetcher.ts";
 import * as L from "./layout.ts";
 import { List } from "./list/list.ts";
 import * as record from "./record.ts";
-import { hasRemnants } from "./memory/remnants.ts";
+import { hasRemnants } from "./memory/lazy_free.ts";
 import { SearchShelf } from "./tables/search_shelf.ts";
 import type { Shard } from "./shard.ts";
 import * as lock from "./shard_lock.ts";
@@ -65,9 +65,9 @@ import {
 } from "./tables/script_board.ts";
 import { createStoreMemory, openShards, type StoreMemory } from "./store_memory.ts";
 import { ShelfCursor, TextShelf } from "./tables/text_shelf.ts";
-import * as numbers from "./totals.ts";
+import * as statistics from "./totals.ts";
 import type { ShardNumbers, StoreTotals } from "./totals.ts";
-import * as walks from "./walks.ts";
+import * as scans from "./scans.ts";
 import { slotValue, type StringValue, stringValue } from "./string/string_value.ts";
 import { type LeasedKey, LeaseTable } from "./tables/lease_table.ts";
 import { entryBytes, freeRemnants } from "./memory/value_memory.ts";
@@ -145,7 +145,7 @@ export const TYPE_LIST = L.TYPE_LIST;
 export const TYPE_STREAM = L.TYPE_STREAM;
 
 // Local copies are compiled as constants; an import is loaded at each use.
-const { EVACUATING, REMNANTS, WATCHES } = L;
+const { EVACUATING, LAZY_FREE_HEAD, WATCHES } = L;
 const { beginMutation, beginUnloggedChange, endMutation, endUnloggedChange, mutating } = mutation;
 const { beginRead, confirmRead, confirmReadAfter, lockChange, unlockChange } = lock;
 
@@ -158,12 +158,12 @@ const MOVES_PER_RECLAIM = 4096;
  * Records moved per lock acquisition in the background, where the lock delays clients. Examining
  * SLOTS_SEEN_PER_MOVE slots costs as much as one move.
  */
-const MOVES_AHEAD = 64;
+const BACKGROUND_MOVES = 64;
 const SLOTS_SEEN_PER_MOVE = 8;
 /** Parts that background lazy freeing frees per lock acquisition. */
-const FREED_AHEAD = 256;
+const BACKGROUND_FREES = 256;
 /** A key that is still present this long after its expiry time indicates mass expiry. */
-const SWEEP_WAIT_MS = 200;
+const MASS_EXPIRY_LAG_MS = 200;
 
 export class Store {
   /** Called under the lock when this thread evicts a list, stream or sorted set that has no TTL. */
@@ -240,24 +240,24 @@ export class Store {
   /** Validates `count` lock-free reads at once, given their shards and initial sequence numbers. */
   confirmReads(shardNumbers: Int32Array, begun: Int32Array, count: number): boolean {
     const shards = this.shards;
-    let isWhole = confirmRead(shards[shardNumbers[0]].words, begun[0]);
+    let isValid = confirmRead(shards[shardNumbers[0]].words, begun[0]);
     for (let i = 1; i < count; i++) {
-      if (!confirmReadAfter(shards[shardNumbers[i]].words, begun[i])) isWhole = false;
+      if (!confirmReadAfter(shards[shardNumbers[i]].words, begun[i])) isValid = false;
     }
-    return isWhole;
+    return isValid;
   }
 
   lockChange(shard: Shard): void {
     lockChange(shard.words);
-    shard.isLockedHere = true;
+    shard.isWriteLocked = true;
   }
 
   /** Releases the write lock, after a small step of pending lazy freeing or compaction. */
   unlockChange(shard: Shard): void {
-    if ((shard.words[EVACUATING] | shard.words[REMNANTS]) !== 0) {
+    if ((shard.words[EVACUATING] | shard.words[LAZY_FREE_HEAD]) !== 0) {
       this.moveRecords(shard, MOVES_PER_CHANGE);
     }
-    shard.isLockedHere = false;
+    shard.isWriteLocked = false;
     unlockChange(shard.words);
   }
 
@@ -289,7 +289,7 @@ export class Store {
    */
   hold(shard: Shard): void {
     lock.hold(shard.words);
-    shard.isLockedHere = true;
+    shard.isWriteLocked = true;
   }
 
   /** Ends `hold()` and releases the write lock. */
@@ -328,7 +328,7 @@ export class Store {
    */
   tryHold(shard: Shard): boolean {
     if (!lock.tryHold(shard.words)) return false;
-    return shard.isLockedHere = true;
+    return shard.isWriteLocked = true;
   }
 
   /** Whether this thread holds shards for a transaction. If so, it must not lock other shards. */
@@ -357,7 +357,7 @@ export class Store {
 
   /** Whether this thread has a shard locked through `lockChange()` or `hold()`. */
   get hasChangeLocks(): boolean {
-    return this.shards.some((shard) => shard.isLockedHere);
+    return this.shards.some((shard) => shard.isWriteLocked);
   }
 
   releaseReadLocks(): void {
@@ -368,7 +368,7 @@ export class Store {
   releaseChangeLocks(): void {
     for (const shard of this.shards) {
       while (lock.isHeld(shard.words)) lock.release(shard.words);
-      if (shard.isLockedHere) this.unlockChange(shard);
+      if (shard.isWriteLocked) this.unlockChange(shard);
     }
   }
 
@@ -571,25 +571,25 @@ export class Store {
    * before it is linked. Returns null if out of memory, if clients already hold too much, or if the
    * value could never be stored.
    *
-   * If the block reduces the memory available to keys, `makeSure()` is first called with that
+   * If the block reduces the memory available to keys, `reservePages()` is first called with that
    * number of pages.
    */
   stageReceived(
     shard: Shard,
     lengthBytes: number,
-    makeSure: (pages: number) => void = () => {},
+    reservePages: (pages: number) => void = () => {},
   ): StagedBlock | null {
     const { account } = this;
     if (!account.hasRoomForClients || lengthBytes > account.limitBytes) return null;
     const units = Math.ceil(lengthBytes / L.PAGE_BYTES) * L.PAGE_ACCOUNT_UNITS;
     const taken = account.takenByClients(units);
-    if (taken > 0) makeSure(Math.ceil(taken / L.PAGE_ACCOUNT_UNITS));
+    if (taken > 0) reservePages(Math.ceil(taken / L.PAGE_ACCOUNT_UNITS));
     return mutating(() => stageBlock(shard, lengthBytes, L.BLOCK_RECEIVED));
   }
 
   /** Stages a block for a large WAL record. The WAL frees it. */
   stageForLog(shard: Shard, lengthBytes: number): StagedBlock | null {
-    return mutating(() => stageBlock(shard, lengthBytes, L.BLOCK_OF_LOG));
+    return mutating(() => stageBlock(shard, lengthBytes, L.BLOCK_WAL_RECORD));
   }
 
   /**
@@ -625,10 +625,10 @@ export class Store {
    * pages will become empty anyway.
    */
   compactAhead(shard: Shard, nowMs: number): void {
-    if (hasRemnants(shard)) return this.#freeRemnants(shard);
-    if (!isFragmented(shard) || this.isDue(shard, nowMs - SWEEP_WAIT_MS)) return;
+    if (hasRemnants(shard)) return this.#lazyFreeStep(shard);
+    if (!isFragmented(shard) || this.isDue(shard, nowMs - MASS_EXPIRY_LAG_MS)) return;
     lock.lockChange(shard.words);
-    this.#compact(shard, MOVES_AHEAD);
+    this.#compact(shard, BACKGROUND_MOVES);
     lock.unlockChange(shard.words);
   }
 
@@ -640,16 +640,16 @@ export class Store {
     for (let isMore = true; isMore;) {
       const before = shard.words[L.PAGES_USED], hadRemnants = hasRemnants(shard);
       lock.enterChange(shard.words);
-      if (hadRemnants) freeRemnants(shard, FREED_AHEAD);
+      if (hadRemnants) freeRemnants(shard, BACKGROUND_FREES);
       else this.#compact(shard, MOVES_PER_RECLAIM);
       isMore = hadRemnants || shard.words[L.PAGES_USED] < before && this.account.overdraftBytes > 0;
       lock.leaveChange(shard.words);
     }
   }
 
-  #freeRemnants(shard: Shard): void {
+  #lazyFreeStep(shard: Shard): void {
     lock.lockChange(shard.words);
-    freeRemnants(shard, FREED_AHEAD);
+    freeRemnants(shard, BACKGROUND_FREES);
     lock.unlockChange(shard.words);
   }
 
@@ -733,7 +733,7 @@ export class Store {
     nowMs: number,
     visit: (key: Uint8Array<ArrayBuffer>, shard: Shard, ref: number) => void,
   ): number {
-    return walks.scan(this.shards, cursor, countMin, database, nowMs, visit);
+    return scans.scan(this.shards, cursor, countMin, database, nowMs, visit);
   }
 
   /**
@@ -746,7 +746,7 @@ export class Store {
     chains: number,
     visit: (shard: Shard, ref: number) => void,
   ): number {
-    return walks.walk(shard, cursor, chains, visit);
+    return scans.walk(shard, cursor, chains, visit);
   }
 
   /**
@@ -760,7 +760,7 @@ export class Store {
     database: number,
     visit: (shard: Shard, ref: number) => void,
   ): number {
-    return walks.walkDatabase(shard, cursor, chains, database, visit);
+    return scans.walkDatabase(shard, cursor, chains, database, visit);
   }
 
   /**
@@ -776,7 +776,7 @@ export class Store {
     entriesMax: number,
     visit: (shard: Shard, ref: number, expiresAtMs: number) => void,
   ): number {
-    return walks.walkExpiring(shard, from, end, untilMs, entriesMax, visit);
+    return scans.walkExpiring(shard, from, end, untilMs, entriesMax, visit);
   }
 
   /** Like `walkExpiring()`, for all keys that have a TTL or a field with one. */
@@ -787,12 +787,12 @@ export class Store {
     entriesMax: number,
     visit: (database: number, expiresAtMs: number, hasFieldTtls: boolean) => void,
   ): number {
-    return walks.scanTtls(shard, from, end, entriesMax, visit);
+    return scans.scanTtls(shard, from, end, entriesMax, visit);
   }
 
   /** Returns an unexpired key of `database`, chosen about uniformly, or null if there is none. */
   randomKey(database: number, nowMs: number): Uint8Array<ArrayBuffer> | null {
-    return walks.randomKey(this.shards, database, nowMs);
+    return scans.randomKey(this.shards, database, nowMs);
   }
 
   /** Returns the shard's number of buckets, which is the range for `walkExpiring()`. */
@@ -820,19 +820,19 @@ export class Store {
 
   /** Returns the number of keys in a database, and how many of them have a TTL. */
   entryCounts(database: number): { entries: number; expiring: number } {
-    return numbers.entryCounts(this.shards, database);
+    return statistics.entryCounts(this.shards, database);
   }
 
   /**
    * Returns each shard's keys, memory and lock contention. The contention counters wrap at 2^32.
    */
   shardNumbers(): ShardNumbers[] {
-    return numbers.shardNumbers(this.shards);
+    return statistics.shardNumbers(this.shards);
   }
 
   /** Returns the statistics summed over all shards. */
   totals(): StoreTotals {
-    return numbers.totals(this.shards, this.account, this.eviction);
+    return statistics.totals(this.shards, this.account, this.eviction);
   }
 
   /** Returns the memory that all keys would use without compression. No snapshot is larger. */

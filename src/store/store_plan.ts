@@ -32,9 +32,9 @@ export interface StorePlan {
 }
 
 /** Enough shards to keep lock contention low for a few workers. With more, each adds 4. */
-const SHARDS_FOR_FEW = 16;
+const BASE_SHARDS = 16;
 const SHARDS_PER_WORKER = 4;
-/** Up to SHARDS_FOR_FEW, each worker after the first adds this many shards. */
+/** Up to BASE_SHARDS, each worker after the first adds this many shards. */
 const SHARDS_PER_FURTHER_WORKER = 8;
 /**
  * Each shard has a half-empty page for each of the 23 size classes from 1 to 8 KiB. With 16 shards
@@ -49,11 +49,11 @@ const BANK_BYTES_MIN = 2 ** 22;
 /** Half a bank, so that the limit can be doubled later. */
 const LIMIT_PER_BANK = 2 ** 29;
 /** The smallest keys take twice as much in memory as on disk. */
-const LOADED_TIMES = 2;
+const LOADED_SIZE_FACTOR = 2;
 /** The banks hold the doubled limit, and the limit once more for buffers of clients and the WAL. */
-const RESERVED_TIMES = 3;
+const RESERVE_FACTOR = 3;
 /** The index of a shard covers twice the shard's share of the home banks. */
-const SHARE_TIMES = 2;
+const INDEX_SHARE_FACTOR = 2;
 /**
  * With the smallest records, of 16 bytes, the buckets take 55 % of the limit. A bucket is half of
  * its reach.
@@ -68,19 +68,19 @@ const SHARDS_PER_COMPACT_BANK = 4;
  * The fraction by which scripts and transactions may exceed the limit, since they cannot stop
  * halfway.
  */
-const OVERDRAFT_PART = 1 / 4;
+const OVERDRAFT_FRACTION = 1 / 4;
 const OVERDRAFT_BYTES_MAX = 2 ** 30;
 /**
  * The fraction of the limit added for values that only clients or the WAL hold, and for unevenly
  * filled banks.
  */
-const SLACK_PART = 1 / 8;
+const SLACK_FRACTION = 1 / 8;
 
 /**
  * Returns how far keys can exceed `maxmemoryBytes`, in any plan, before the reservation is full.
  */
 export function overdraftBytes(maxmemoryBytes: number): number {
-  return Math.min(OVERDRAFT_BYTES_MAX, maxmemoryBytes * OVERDRAFT_PART);
+  return Math.min(OVERDRAFT_BYTES_MAX, maxmemoryBytes * OVERDRAFT_FRACTION);
 }
 
 export function planStore(sizing: StoreSizing): StorePlan {
@@ -89,8 +89,8 @@ export function planStore(sizing: StoreSizing): StorePlan {
   const { maxmemoryBytes, loadBytes = 0 } = sizing;
   return compactPlan(
     sizing,
-    Math.max(maxmemoryBytes + overdraftBytes(maxmemoryBytes), loadBytes * LOADED_TIMES),
-    maxmemoryBytes * SLACK_PART + largestValueBytes(sizing),
+    Math.max(maxmemoryBytes + overdraftBytes(maxmemoryBytes), loadBytes * LOADED_SIZE_FACTOR),
+    maxmemoryBytes * SLACK_FRACTION + largestValueBytes(sizing),
   );
 }
 
@@ -99,8 +99,8 @@ export function keyCapacity(sizing: StoreSizing): { plannedBytes: number; capaci
   const { maxmemoryBytes, loadBytes = 0, isCompact } = sizing,
     { homeCount, bankBytes } = planStore(sizing);
   const capacityBytes = isCompact
-    ? Math.max(maxmemoryBytes + overdraftBytes(maxmemoryBytes), loadBytes * LOADED_TIMES)
-    : homeCount * bankBytes * (1 - SLACK_PART);
+    ? Math.max(maxmemoryBytes + overdraftBytes(maxmemoryBytes), loadBytes * LOADED_SIZE_FACTOR)
+    : homeCount * bankBytes * (1 - SLACK_FRACTION);
   return {
     plannedBytes: Math.max(maxmemoryBytes, Math.min(loadBytes, capacityBytes / 2)),
     capacityBytes,
@@ -109,19 +109,19 @@ export function keyCapacity(sizing: StoreSizing): { plannedBytes: number; capaci
 
 /** Plans enough address space for the limit to be doubled. */
 function growablePlan(sizing: StoreSizing): StorePlan {
-  const { maxmemoryBytes, loadBytes = 0 } = sizing, loadedBytes = loadBytes * LOADED_TIMES;
+  const { maxmemoryBytes, loadBytes = 0 } = sizing, loadedBytes = loadBytes * LOADED_SIZE_FACTOR;
   const shardCount = sizing.shardCount ?? shardCountFor(sizing);
   const banksWanted = Math.max(maxmemoryBytes / LIMIT_PER_BANK, loadedBytes / BANK_BYTES_MAX, 1);
   const homeCount = Math.min(shardCount, powerOfTwo(banksWanted));
   // One value being received, and its copy in the WAL.
-  const wanted = maxmemoryBytes * RESERVED_TIMES + largestValueBytes(sizing) * 2;
+  const wanted = maxmemoryBytes * RESERVE_FACTOR + largestValueBytes(sizing) * 2;
   const bankBytes = bankBytesFor(Math.max(wanted, loadedBytes));
   const forLargeValues = Math.min(
     homeCount,
     Math.max(1, Math.ceil(wanted / bankBytes) - homeCount),
   );
   const bankCount = homeCount + (bankBytes === BANK_BYTES_MAX ? forLargeValues : 0);
-  const share = bankBytes * homeCount * SHARE_TIMES / shardCount;
+  const share = bankBytes * homeCount * INDEX_SHARE_FACTOR / shardCount;
   const reachBytes = Math.min(bankBytes, bankBytesFor(share));
   return { shardCount, bankBytes, bankCount, homeCount, reachBytes };
 }
@@ -140,15 +140,15 @@ function compactPlan(sizing: StoreSizing, keyBytes: number, slackBytes: number):
 function shardCountFor({ maxmemoryBytes, loadBytes = 0, workerCount = 4 }: StoreSizing): number {
   const forWorkers = Math.min(
     (workerCount - 1) * SHARDS_PER_FURTHER_WORKER,
-    Math.max(SHARDS_FOR_FEW, workerCount * SHARDS_PER_WORKER),
+    Math.max(BASE_SHARDS, workerCount * SHARDS_PER_WORKER),
     maxmemoryBytes / LIMIT_PER_SHARD_SHARED,
   );
   const forData = Math.max(
     maxmemoryBytes / LIMIT_PER_SHARD,
-    loadBytes * LOADED_TIMES / BANK_BYTES_MAX,
+    loadBytes * LOADED_SIZE_FACTOR / BANK_BYTES_MAX,
   );
   const forBanks = Math.floor(maxmemoryBytes / LIMIT_PER_BANK) + 1;
-  return powerOfTwo(Math.max(forWorkers, Math.min(SHARDS_FOR_FEW, forData), forBanks));
+  return powerOfTwo(Math.max(forWorkers, Math.min(BASE_SHARDS, forData), forBanks));
 }
 
 /** Returns the size of the largest value that could be stored. */

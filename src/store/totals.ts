@@ -86,7 +86,7 @@ export function totals(
   const sum = (word: number) => shards.reduce((total, s) => total + Atomics.load(s.words, word), 0);
   const lazyFreed = shards.reduce(
     (total, { words }) =>
-      total + words[words[L.REMNANTS] === 0 ? L.LAZY_VALUES : L.LAZY_VALUES_FREED],
+      total + words[words[L.LAZY_FREE_HEAD] === 0 ? L.LAZY_VALUES : L.LAZY_VALUES_FREED],
     0,
   );
   return {
@@ -94,7 +94,7 @@ export function totals(
     limitBytes: account.limitBytes,
     indexBytes: sum(L.INDEX_UNITS) * L.ACCOUNT_UNIT_BYTES,
     pageBytes: sum(L.PAGES_USED) * L.PAGE_BYTES,
-    freePageBytes: (residentPages - sum(L.PAGES_USED) - sum(L.PAGES_ASIDE)) * L.PAGE_BYTES,
+    freePageBytes: (residentPages - sum(L.PAGES_USED) - sum(L.PAGES_UNKEYED)) * L.PAGE_BYTES,
     logWaitingBytes: account.logBytes,
     logWaitingBytesMax: account.logBytesMax,
     clientValueBytes: account.clientBytes,

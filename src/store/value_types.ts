@@ -22,11 +22,11 @@ export interface ValueType {
    */
   dropParts(shard: Shard, ref: number): void;
   /**
-   * Frees about `partsMax` descendants of a part queued for lazy freeing (see `remnants.ts`), and
+   * Frees about `partsMax` descendants of a part queued for lazy freeing (see `lazy_free.ts`), and
    * returns how many. A lower result means that none is left. The caller then frees `part` itself,
    * unless this call has queued another part ahead of it.
    */
-  dropBelow(shard: Shard, part: number, partsMax: number): number;
+  freeDescendants(shard: Shard, part: number, partsMax: number): number;
   /** Returns the size of the parts. Safe without a lock. */
   partBytes(shard: Shard, ref: number): number;
   /**
@@ -49,7 +49,7 @@ export interface ValueType {
 /** A value without parts or expiring elements. */
 const PLAIN: ValueType = {
   dropParts: () => {},
-  dropBelow: () => 0,
+  freeDescendants: () => 0,
   partBytes: () => 0,
   ownsPart: () => false,
   relinkPart: () => {},
@@ -68,7 +68,7 @@ const STRING: ValueType = {
 
 const HASH: ValueType = {
   dropParts: hashParts.dropParts,
-  dropBelow: hashParts.dropBelow,
+  freeDescendants: hashParts.freeDescendants,
   partBytes: hashParts.partBytes,
   ownsPart: hashParts.ownsPart,
   relinkPart: hashParts.relinkPart,
@@ -83,7 +83,7 @@ const LONG_AGO_MS = 1;
 const SORTED_SET: ValueType = {
   ...PLAIN,
   dropParts: sortedSets.dropParts,
-  dropBelow: sortedSets.dropBelow,
+  freeDescendants: sortedSets.freeDescendants,
   partBytes: sortedSets.partBytes,
   ownsPart: sortedSets.ownsPart,
   relinkPart: sortedSets.relinkPart,
@@ -94,7 +94,7 @@ const SORTED_SET: ValueType = {
 const LIST: ValueType = {
   ...PLAIN,
   dropParts: lists.dropParts,
-  dropBelow: lists.dropBelow,
+  freeDescendants: lists.freeDescendants,
   partBytes: lists.partBytes,
   ownsPart: lists.ownsPart,
   relinkPart: lists.relinkPart,
@@ -106,7 +106,7 @@ const LIST: ValueType = {
 const STREAM: ValueType = {
   ...PLAIN,
   dropParts: streams.dropParts,
-  dropBelow: streams.dropBelow,
+  freeDescendants: streams.freeDescendants,
   partBytes: streams.partBytes,
   ownsPart: streams.ownsPart,
   relinkPart: streams.relinkPart,

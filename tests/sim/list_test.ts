@@ -2,7 +2,7 @@
 // parts. MAYFLY_TEST_SEED repeats a run.
 import assert from "node:assert/strict";
 import { joinPieces } from "../../src/bytes/piecewise_bytes.ts";
-import { hasRemnants } from "../../src/store/memory/remnants.ts";
+import { hasRemnants } from "../../src/store/memory/lazy_free.ts";
 import { entries, type KeyRange, type List } from "../../src/store/store.ts";
 import {
   openStore,

@@ -2,7 +2,7 @@
 // MAYFLY_TEST_SEED repeats a run.
 import assert from "node:assert/strict";
 import { readStreamId, StreamId } from "../../src/bytes/stream_id.ts";
-import { hasRemnants } from "../../src/store/memory/remnants.ts";
+import { hasRemnants } from "../../src/store/memory/lazy_free.ts";
 import { entries, type KeyRange, type Stream } from "../../src/store/store.ts";
 import { openStore, type Random, randomFrom, type StoreAccess } from "../support/store_access.ts";
 import { checkInvariants } from "../support/store_invariants.ts";

@@ -48,7 +48,7 @@ function readNumbers(
 function keyOf(shard: Shard, head: number, leaf: number): number {
   const node = T.parentOf(shard, leaf);
   if (node === 0) return N.keyAt(shard, head + T.FIRST_KEY);
-  return N.keyAt(shard, N.childWord(shard, node, N.numberOfChild(shard, node, leaf)));
+  return N.keyAt(shard, N.childWord(shard, node, N.indexOfChild(shard, node, leaf)));
 }
 
 export function checkList(

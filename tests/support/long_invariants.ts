@@ -30,7 +30,7 @@ export function checkLongValue(
       throw new Error(`${where}: part ${part} of a value of ${lengthBytes} bytes: ${what}`);
     };
     claim(part);
-    if (i32[part * 2] !== (L.TYPE_PART | L.FLAG_OF_VALUE)) {
+    if (i32[part * 2] !== (L.TYPE_PART | L.FLAG_VALUE_PART)) {
       fail(`its first word is ${i32[part * 2]}`);
     }
     if (i32[part * 2 + 2] !== keyHash) fail("another key's");

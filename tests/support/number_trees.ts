@@ -3,7 +3,7 @@
 // An element is two words, its key and its id; where keys are the same, ids decide. A leaf has its number of elements first.
 import { fail } from "node:assert/strict";
 import * as L from "../../src/store/layout.ts";
-import { AFTER, BEFORE, OrderedTree, type Ties } from "../../src/store/ordered/tree.ts";
+import { AFTER, BEFORE, OrderedTree, type TieBreaker } from "../../src/store/ordered/tree.ts";
 import * as T from "../../src/store/ordered/tree_parts.ts";
 import { partBase } from "../../src/store/memory/part.ts";
 import { entries, type KeyRange, record, type Shard } from "../../src/store/store.ts";
@@ -24,7 +24,7 @@ const headOf = (shard: Shard, ref: number) => record.valueStartOf(shard, ref) >>
 /** Makes the type known to this thread's store, and to the checks of invariants. */
 export function knowNumbers(): void {
   VALUE_TYPES[TYPE_NUMBERS] = {
-    dropBelow: () => 0,
+    freeDescendants: () => 0,
     dropParts: (shard, ref) => T.dropTree(shard, headOf(shard, ref)),
     partBytes: (shard, ref) => T.treeBytes(shard, headOf(shard, ref)),
     ownsPart: (shard, ref, part, at) => T.ownsPart(shard, headOf(shard, ref), part, at),
@@ -42,7 +42,7 @@ export function knowNumbers(): void {
   });
 }
 
-export class NumberTrees implements Ties {
+export class NumberTrees implements TieBreaker {
   readonly tree = new OrderedTree(0);
   #id = 0;
 
@@ -99,14 +99,14 @@ export class NumberTrees implements Ties {
   #add(number: number, id: number): boolean {
     const { tree } = this, { shard } = tree, i32 = shard.i32;
     if (!this.#seek(number, id)) {
-      const made = tree.makeLeaf(LEAF_WORDS, LEAF_WORDS);
+      const made = tree.allocateLeaf(LEAF_WORDS, LEAF_WORDS);
       if (made === 0) return false;
       i32.set([1, number, id], partBase(shard, made));
       return tree.addLeaf(made, number, 1);
     }
     let base = partBase(shard, tree.leaf), at = this.#placeOf(number, id);
     if (i32[base] === LEAF_MAX) {
-      const made = tree.makeLeaf(LEAF_WORDS, LEAF_WORDS), half = LEAF_MAX / 2;
+      const made = tree.allocateLeaf(LEAF_WORDS, LEAF_WORDS), half = LEAF_MAX / 2;
       if (made === 0) return false;
       const to = partBase(shard, made), key = i32[base + 1 + half * 2], left = tree.leaf;
       i32.copyWithin(to + 1, base + 1 + half * 2, base + 1 + LEAF_MAX * 2);
@@ -157,13 +157,13 @@ export class NumberTrees implements Ties {
     i32[base]--;
     tree.changeCount(-1);
     if (at === 0) tree.changeKey(i32[base + 1]);
-    if (i32[base] > LEAF_FEW || (tree.neighbour === 0 && !tree.toNeighbourBefore())) return true;
+    if (i32[base] > LEAF_FEW || (tree.neighbour === 0 && !tree.toLeftNeighbour())) return true;
     base = partBase(shard, tree.leaf);
     const next = partBase(shard, tree.neighbour), sum = i32[base] + i32[next];
     if (sum > LEAF_MAX) return true;
     i32.copyWithin(base + 1 + i32[base] * 2, next + 1, next + 1 + i32[next] * 2);
     i32[base] = sum;
-    tree.joinNeighbour();
+    tree.mergeNeighbour();
     return true;
   }
 

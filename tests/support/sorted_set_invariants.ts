@@ -34,14 +34,14 @@ export function readSegment(
   for (let index = 0; index < count; index++) {
     const word = base + 1 + index * (width + 1), slot = i32[word], place = slot & HEAP_MASK;
     let bytes = (slot >>> 11) & 31, at = place === 0 ? word + width + 1 : base + capacity - place;
-    const isAlone = place === 0 && bytes === 31, first = at;
-    if (isAlone && count > 1) fail(`${where}: a long member is not alone`);
+    const needsOwnSegment = place === 0 && bytes === 31, first = at;
+    if (needsOwnSegment && count > 1) fail(`${where}: a long member is not alone`);
     if (bytes === 31) bytes = i32[at++];
     const isStub = bytes > INLINE_NAME_BYTES;
-    if (isStub && !isAlone) fail(`${where}: an outside member is in the heap`);
+    if (isStub && !needsOwnSegment) fail(`${where}: an outside member is in the heap`);
     if (isStub) bytes = 8;
     const words = at - first + Math.ceil(bytes / 4);
-    if (!isAlone) {
+    if (!needsOwnSegment) {
       if (place > heap) fail(`${where}: member ${index} at ${place} of ${heap}`);
       live += words;
       for (let i = 0; i < words; i++) {

@@ -97,7 +97,7 @@ export function checkInvariants(store: Store): StoreCensus {
     );
   }
   const idle = store.shards.reduce(
-    (sum, { words }) => sum + words[L.INDEX_UNITS_MOST] - words[L.INDEX_UNITS],
+    (sum, { words }) => sum + words[L.INDEX_UNITS_PEAK] - words[L.INDEX_UNITS],
     0,
   );
   if (store.account.idleBytes !== idle * L.ACCOUNT_UNIT_BYTES) {
@@ -260,7 +260,7 @@ class ShardCheck {
     if (first !== 0) {
       this.#same("the last page", this.#meta(first - 1, L.PAGE_OWN_PREVIOUS), previous);
     }
-    this.#same("pages used", this.#words[L.PAGES_USED] + this.#words[L.PAGES_ASIDE], count);
+    this.#same("pages used", this.#words[L.PAGES_USED] + this.#words[L.PAGES_UNKEYED], count);
     this.#same("slab pages", this.#words[L.SLAB_PAGES], this.#slabs.length);
     this.#same("free slot units", this.#words[L.FREE_SLOT_UNITS], freeUnits);
     this.#same("pinned", this.#words[L.PINNED], pins);
@@ -304,12 +304,12 @@ class ShardCheck {
     const i32 = this.shard.i32, word = i32[ref * 2], valueBytes = i32[ref * 2 + 1];
     const where = `record ${ref}`, keyBytes = word >>> L.KEY_SHIFT, type = word & L.TYPE_MASK;
     if (type !== L.TYPE_PART && !VALUE_CHECKS.has(type)) this.#fail(`${where}: type ${type}`);
-    if (type === L.TYPE_PART && (word & ~L.FLAG_OF_VALUE) !== L.TYPE_PART) {
+    if (type === L.TYPE_PART && (word & ~L.FLAG_VALUE_PART) !== L.TYPE_PART) {
       this.#fail(`${where}: a part with ${word}`);
     }
     const isString = type === L.TYPE_STRING || type === L.TYPE_JSON;
     const deadlineBytes = deadlineBytesOf(word);
-    const flags = word & 0xff00 & ~(L.FLAG_EXPIRY | L.FLAG_SOFT_END | L.FLAGS_MARKED);
+    const flags = word & 0xff00 & ~(L.FLAG_EXPIRY | L.FLAG_SOFT_TTL | L.FLAGS_CACHE_RULE);
     const isCompressed = isString && flags === L.FLAG_COMPRESSED;
     const isBlock = isString && flags === L.FLAG_BLOCK;
     const isReferring = isBlock || isString && flags === L.FLAG_PARTS;
@@ -359,11 +359,11 @@ class ShardCheck {
   /** Gives the pins. */
   #checkBlock(first: number): number {
     const where = `block of page ${first}`, state = this.#meta(first, L.PAGE_SLOTS);
-    const pins = this.#meta(first, L.PAGE_PINS), logPins = this.#meta(first, L.PAGE_LOG_PINS);
+    const pins = this.#meta(first, L.PAGE_PINS), logPins = this.#meta(first, L.PAGE_WAL_PINS);
     let count = 0, last = first;
     for (let page = first; page >= 0; page = this.#meta(page, L.PAGE_NEXT) - 1, count++) {
       this.#own(page, BLOCK, where);
-      const kind = page === first ? L.KIND_BLOCK : L.KIND_BLOCK_MORE;
+      const kind = page === first ? L.KIND_BLOCK : L.KIND_BLOCK_CONTINUATION;
       this.#same(`${where}: kind of page ${page}`, this.#meta(page, L.PAGE_KIND), kind);
       last = page;
     }
@@ -374,10 +374,10 @@ class ShardCheck {
     if (state === L.BLOCK_STAGED) {
       this.#same(`${where}: pins while staged`, pins, 0);
       this.census.stagedBlocks++;
-    } else if (state === L.BLOCK_RECEIVED || state === L.BLOCK_OF_LOG) {
+    } else if (state === L.BLOCK_RECEIVED || state === L.BLOCK_WAL_RECORD) {
       this.#same(`${where}: pins while it is filled`, pins, 0);
       this.census.stagedBlocks++;
-      if (state === L.BLOCK_OF_LOG) this.census.logBytes += count * L.PAGE_BYTES;
+      if (state === L.BLOCK_WAL_RECORD) this.census.logBytes += count * L.PAGE_BYTES;
       else this.census.clientBytes += count * L.PAGE_BYTES;
     } else if (state === L.BLOCK_DEAD) {
       if (pins === 0) this.#fail(`${where}: dead and not pinned, yet not free`);
@@ -592,5 +592,5 @@ export function isClock(word: number): boolean {
 }
 
 function deadlineBytesOf(head: number): number {
-  return 8 * [L.FLAG_SOFT_END, L.FLAG_MAX_AGE].filter((flag) => (head & flag) !== 0).length;
+  return 8 * [L.FLAG_SOFT_TTL, L.FLAG_MAX_AGE].filter((flag) => (head & flag) !== 0).length;
 }

@@ -24,7 +24,7 @@ export function checkTree(
     if (T.isNode(shard, part) !== height > 0) fail(`${where}: a node or none`);
     if (height === 0) return leaf(part);
     const count = N.childCount(shard, part);
-    if (count < 1 || count > N.nodeRoom(shard, part)) fail(`${where}: ${count} children`);
+    if (count < 1 || count > N.nodeCapacity(shard, part)) fail(`${where}: ${count} children`);
     let elements = 0, firstKey = 0, before = -Infinity;
     for (let index = 0; index < count; index++) {
       const word = N.childWord(shard, part, index), key = N.keyAt(shard, word);

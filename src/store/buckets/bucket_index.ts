@@ -15,12 +15,12 @@ import type { Shard } from "../shard.ts";
 const { BUCKETS, BUCKET_BASE, BUCKET_CLOCKS, BUCKET_OVERFLOW, BUCKET_WORDS, HIGH_MASK } = L;
 
 /** The load factors at which the table grows and shrinks, in eighths of an entry per bucket. */
-const GROW_EIGHTHS = 36;
-const SHRINK_EIGHTHS = 16;
+const GROW_LOAD_EIGHTHS = 36;
+const SHRINK_LOAD_EIGHTHS = 16;
 /** A lock-free reader gives up after this many buckets, because a torn chain may be a cycle. */
 export const CHAIN_READ_MAX = 256;
 /** Longer chains are counted in the statistics. With a keyed hash they do not occur by chance. */
-const CHAIN_LONG = 64;
+const LONG_CHAIN_BUCKETS = 64;
 const UNITS_PER_STEP = 4;
 const BUCKETS_PER_STEP = 256;
 /** The expiry index takes 8 bytes per bucket, plus 1/63 of that for its upper levels. */
@@ -51,7 +51,7 @@ export function nextBucketWord(shard: Shard, base: number): number {
  * Returns the 1-based position of a hash in a bucket, or 0. The result is unreliable if two slots
  * match. It avoids branches, because the matching slot is unpredictable.
  */
-export function placeInBucket(buckets: Int32Array, base: number, hash: number): number {
+export function positionInBucket(buckets: Int32Array, base: number, hash: number): number {
   const a = buckets[base] ^ hash, b = buckets[base + 1] ^ hash, c = buckets[base + 2] ^ hash;
   const d = buckets[base + 3] ^ hash, e = buckets[base + 4] ^ hash, f = buckets[base + 5] ^ hash;
   return (1 & (((a - 1) & ~a) >> 31)) | (2 & (((b - 1) & ~b) >> 31)) |
@@ -79,7 +79,7 @@ export function insertEntry(
   const words = shard.words;
   words[L.ENTRIES]++;
   if ((++words[L.ADDED] & words[L.ADDED_MASK]) === 0) noteAdded(shard, hash);
-  if (words[L.ENTRIES] * 8 > words[L.BUCKETS] * GROW_EIGHTHS) split(shard);
+  if (words[L.ENTRIES] * 8 > words[L.BUCKETS] * GROW_LOAD_EIGHTHS) split(shard);
 }
 
 /** Reports an insertion to the admission window, if enabled, and in batches to the access clock. */
@@ -114,8 +114,8 @@ export function removeEntry(shard: Shard, slot: number): void {
   const words = shard.words;
   words[L.ENTRIES]--;
   if (
-    words[L.BUCKETS] > L.BUCKETS_AT_START &&
-    words[L.ENTRIES] * 8 < words[L.BUCKETS] * SHRINK_EIGHTHS
+    words[L.BUCKETS] > L.INITIAL_BUCKETS &&
+    words[L.ENTRIES] * 8 < words[L.BUCKETS] * SHRINK_LOAD_EIGHTHS
   ) merge(shard);
 }
 
@@ -148,8 +148,8 @@ export function clearIndex(shard: Shard): void {
   clearBounds(shard);
   buckets.fill(0, L.BUCKET_BASE, L.BUCKET_BASE + words[L.BUCKETS] * L.BUCKET_WORDS);
   buckets.fill(0, L.BUCKET_BASE + words[L.OVERFLOW_LOW] * L.BUCKET_WORDS);
-  words[L.BUCKETS] = L.BUCKETS_AT_START;
-  words[L.HIGH_MASK] = L.BUCKETS_AT_START * 2 - 1;
+  words[L.BUCKETS] = L.INITIAL_BUCKETS;
+  words[L.HIGH_MASK] = L.INITIAL_BUCKETS * 2 - 1;
   words[L.OVERFLOW_LOW] = shard.bucketMask + 1;
   words[L.OVERFLOW_FREE] = 0;
   words[L.OVERFLOW_USED] = 0;
@@ -164,12 +164,12 @@ export function chargeIndex(shard: Shard): void {
   const primarySteps = Math.ceil(words[L.BUCKETS] / BUCKETS_PER_STEP);
   const units = (primarySteps + Math.ceil(overflow / BUCKETS_PER_STEP)) * UNITS_PER_STEP +
     (words[L.BOUNDS_USED] === 0 ? 0 : Math.ceil(primarySteps * BOUND_UNITS_PER_STEP));
-  const before = words[L.INDEX_UNITS], most = words[L.INDEX_UNITS_MOST];
+  const before = words[L.INDEX_UNITS], peak = words[L.INDEX_UNITS_PEAK];
   if (units === before) return;
   shard.account.force(units - before);
   words[L.INDEX_UNITS] = units;
-  if (units > most) words[L.INDEX_UNITS_MOST] = units;
-  shard.account.addIdle(Math.max(0, most - units) - (most - before));
+  if (units > peak) words[L.INDEX_UNITS_PEAK] = units;
+  shard.account.addIdle(Math.max(0, peak - units) - (peak - before));
 }
 
 // The cursor is reverse-binary, as in Redis's SCAN (Noordhuis): it is incremented from the highest
@@ -229,13 +229,13 @@ function split(shard: Shard): void {
   const added = words[L.BUCKETS];
   if (added + 1 >= words[L.OVERFLOW_LOW]) return; // The region is full, so chains grow instead.
   const from = added & (words[L.HIGH_MASK] >>> 1);
-  const count = takeChain(shard, from);
+  const count = drainChain(shard, from);
   // Write to the bucket first. A page that is read first faults twice, and the second fault flushes
   // the TLBs of all cores, which took an eighth of the loading time.
   shard.buckets[L.BUCKET_BASE + added * L.BUCKET_WORDS] = 0;
   words[L.BUCKETS] = added + 1;
   if (added === words[L.HIGH_MASK]) words[L.HIGH_MASK] = added * 2 + 1;
-  putChains(shard, count);
+  reinsertDrained(shard, count);
   splitBound(shard, from, added);
   if (added % BUCKETS_PER_STEP === 0) chargeIndex(shard);
 }
@@ -244,9 +244,9 @@ function merge(shard: Shard): void {
   const words = shard.words;
   const removed = words[L.BUCKETS] - 1;
   if (removed === words[L.HIGH_MASK] >>> 1) words[L.HIGH_MASK] = removed;
-  const count = takeChain(shard, removed);
+  const count = drainChain(shard, removed);
   words[L.BUCKETS] = removed;
-  putChains(shard, count);
+  reinsertDrained(shard, count);
   mergeBound(shard, removed, removed & (words[L.HIGH_MASK] >>> 1));
   if (removed % BUCKETS_PER_STEP === 0) chargeIndex(shard);
 }
@@ -259,7 +259,7 @@ let movedClock = new Uint16Array(64);
 /**
  * Moves a chain's entries to the scratch space and frees its overflow buckets. Returns the count.
  */
-function takeChain(shard: Shard, bucket: number): number {
+function drainChain(shard: Shard, bucket: number): number {
   const buckets = shard.buckets;
   const first = L.BUCKET_BASE + bucket * L.BUCKET_WORDS;
   let count = 0, length = 0;
@@ -277,11 +277,11 @@ function takeChain(shard: Shard, bucket: number): number {
     if (base !== first) freeOverflow(shard, base);
     base = next;
   }
-  if (length > CHAIN_LONG) shard.words[L.LONG_CHAINS]++;
+  if (length > LONG_CHAIN_BUCKETS) shard.words[L.LONG_CHAINS]++;
   return count;
 }
 
-function putChains(shard: Shard, count: number): void {
+function reinsertDrained(shard: Shard, count: number): void {
   for (let i = 0; i < count; i++) {
     let base = bucketWord(shard, movedHash[i] >>> shard.addressShift);
     for (let next = nextBucketWord(shard, base); next !== 0; next = nextBucketWord(shard, base)) {

@@ -14,19 +14,19 @@ const { DATABASE_GROUPS, GROUP_COUNT } = L;
 const GROUP_MASK = GROUP_COUNT - 1;
 
 /** Sets the database's bit for a new key's group. Usually it is set, and this costs one load. */
-export function noteDatabase(shard: Shard, address: number, database: number): void {
+export function setDatabaseBit(shard: Shard, address: number, database: number): void {
   const words = shard.words, word = DATABASE_GROUPS + (address & GROUP_MASK), bit = 1 << database;
   if ((words[word] & bit) === 0) words[word] |= bit;
 }
 
 /** Clears the database's bit in one group, or by default in all groups. */
-export function forgetDatabase(shard: Shard, database: number, group = -1): void {
+export function clearDatabaseBit(shard: Shard, database: number, group = -1): void {
   const first = group < 0 ? 0 : group, end = group < 0 ? GROUP_COUNT : group + 1;
   for (let i = first; i < end; i++) shard.words[DATABASE_GROUPS + i] &= ~(1 << database);
 }
 
 /** Returns the groups that may have keys of the database, in ascending order. */
-export function groupsWith(shard: Shard, database: number): number[] {
+export function groupsOfDatabase(shard: Shard, database: number): number[] {
   const found: number[] = [];
   for (let group = 0; group < GROUP_COUNT; group++) {
     if ((shard.words[DATABASE_GROUPS + group] & (1 << database)) !== 0) found.push(group);
@@ -35,7 +35,7 @@ export function groupsWith(shard: Shard, database: number): number[] {
 }
 
 /** Returns whether each bucket belongs to a single group. A smaller index is scanned in full. */
-export function isInGroups(shard: Shard): boolean {
+export function hasWholeGroups(shard: Shard): boolean {
   return shard.words[L.BUCKETS] >= GROUP_COUNT;
 }
 
@@ -47,8 +47,8 @@ export function groupOf(cursor: number): number {
 /**
  * Returns the first cursor from `cursor` on whose buckets may have a key of the database, or −1.
  */
-export function cursorWith(shard: Shard, cursor: number, database: number): number {
-  if (!isInGroups(shard)) return cursor;
+export function skipToDatabase(shard: Shard, cursor: number, database: number): number {
+  if (!hasWholeGroups(shard)) return cursor;
   while ((shard.words[DATABASE_GROUPS + (cursor & GROUP_MASK)] & (1 << database)) === 0) {
     cursor = cursorAfter(cursor, GROUP_MASK);
     if (cursor === 0) return -1;

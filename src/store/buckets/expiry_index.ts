@@ -20,7 +20,7 @@ import type { Shard } from "../shard.ts";
 
 const FAN_OUT_BITS = L.BOUND_FAN_OUT_BITS;
 const FAN_OUT = L.BOUND_FAN_OUT;
-const TOP_CELL_BUCKETS = FAN_OUT ** 3;
+const BUCKETS_PER_TOP_NODE = FAN_OUT ** 3;
 
 /** Lowers a bucket's bound to `expiresAtMs` (Unix ms, not 0), unless it is already that early. */
 export function lowerBound(shard: Shard, bucket: number, expiresAtMs: number): void {
@@ -32,10 +32,10 @@ export function lowerBound(shard: Shard, bucket: number, expiresAtMs: number): v
   lower(bounds, shard.boundsThird + (bucket >>> (3 * FAN_OUT_BITS)), expiresAtMs);
 }
 
-function lower(bounds: Float64Array, cell: number, expiresAtMs: number): boolean {
-  const bound = bounds[cell];
+function lower(bounds: Float64Array, node: number, expiresAtMs: number): boolean {
+  const bound = bounds[node];
   if (bound !== 0 && bound <= expiresAtMs) return false;
-  bounds[cell] = expiresAtMs;
+  bounds[node] = expiresAtMs;
   return true;
 }
 
@@ -45,16 +45,16 @@ function lower(bounds: Float64Array, cell: number, expiresAtMs: number): boolean
  */
 export function takeDueBucket(shard: Shard, nowMs: number): number {
   const bounds = shard.bounds, { boundsFirst, boundsSecond, boundsThird } = shard;
-  const topCount = topCells(shard);
+  const topCount = topLevelNodes(shard);
   // Each unsuccessful iteration raises a bound that was too early, so the loop terminates.
   for (;;) {
     const third = firstDue(bounds, boundsThird, topCount, nowMs);
     if (third < 0) return -1;
-    const second = dueBelow(bounds, boundsThird + third, boundsSecond, third, nowMs);
+    const second = findDueChild(bounds, boundsThird + third, boundsSecond, third, nowMs);
     if (second < 0) continue;
-    const first = dueBelow(bounds, boundsSecond + second, boundsFirst, second, nowMs);
+    const first = findDueChild(bounds, boundsSecond + second, boundsFirst, second, nowMs);
     if (first < 0) continue;
-    const bucket = dueBelow(bounds, boundsFirst + first, 0, first, nowMs);
+    const bucket = findDueChild(bounds, boundsFirst + first, 0, first, nowMs);
     if (bucket < 0) continue;
     bounds[bucket] = 0;
     return bucket;
@@ -65,9 +65,9 @@ export function takeDueBucket(shard: Shard, nowMs: number): number {
  * Returns the index within its level of a child whose bound has passed. If there is none, raises
  * the parent's bound and returns −1.
  */
-function dueBelow(
+function findDueChild(
   bounds: Float64Array,
-  cell: number,
+  node: number,
   levelBelow: number,
   number: number,
   nowMs: number,
@@ -75,7 +75,7 @@ function dueBelow(
   const from = levelBelow + number * FAN_OUT;
   const found = firstDue(bounds, from, FAN_OUT, nowMs);
   if (found >= 0) return number * FAN_OUT + found;
-  bounds[cell] = earliest(bounds, from, FAN_OUT);
+  bounds[node] = earliest(bounds, from, FAN_OUT);
   return -1;
 }
 
@@ -98,7 +98,7 @@ function earliest(bounds: Float64Array, from: number, count: number): number {
 
 /** Returns a lower bound of the shard's expiry times in Unix ms, or 0 for none. Needs no lock. */
 export function earliestExpiryMs(shard: Shard): number {
-  return earliest(shard.bounds, shard.boundsThird, topCells(shard));
+  return earliest(shard.bounds, shard.boundsThird, topLevelNodes(shard));
 }
 
 /**
@@ -129,7 +129,7 @@ export function nextBucketUntil(
  * Estimates the fraction of buckets whose bound has passed, from about 64 groups. Needs no lock.
  */
 export function duePart(shard: Shard, nowMs: number): number {
-  const { bounds, boundsFirst } = shard, groups = cellsAbove(shard.words[L.BOUNDS_USED], 1);
+  const { bounds, boundsFirst } = shard, groups = nodesAbove(shard.words[L.BOUNDS_USED], 1);
   if (groups === 0) return 0;
   const step = Math.max(1, Math.floor(groups / FAN_OUT));
   let due = 0, seen = 0;
@@ -165,17 +165,17 @@ export function clearBounds(shard: Shard): void {
   const { bounds, boundsFirst, boundsSecond, boundsThird } = shard;
   const used = shard.words[L.BOUNDS_USED];
   bounds.fill(0, 0, used);
-  bounds.fill(0, boundsFirst, boundsFirst + cellsAbove(used, 1));
-  bounds.fill(0, boundsSecond, boundsSecond + cellsAbove(used, 2));
-  bounds.fill(0, boundsThird, boundsThird + cellsAbove(used, 3));
+  bounds.fill(0, boundsFirst, boundsFirst + nodesAbove(used, 1));
+  bounds.fill(0, boundsSecond, boundsSecond + nodesAbove(used, 2));
+  bounds.fill(0, boundsThird, boundsThird + nodesAbove(used, 3));
   shard.words[L.BOUNDS_USED] = 0;
 }
 
-function cellsAbove(cells: number, levels: number): number {
-  return Math.ceil(cells / FAN_OUT ** levels);
+function nodesAbove(nodes: number, levels: number): number {
+  return Math.ceil(nodes / FAN_OUT ** levels);
 }
 
 /** Returns the number of nodes in the top level, at most 32. */
-function topCells(shard: Shard): number {
-  return (shard.words[L.BOUNDS_USED] + TOP_CELL_BUCKETS - 1) >>> (3 * FAN_OUT_BITS);
+function topLevelNodes(shard: Shard): number {
+  return (shard.words[L.BOUNDS_USED] + BUCKETS_PER_TOP_NODE - 1) >>> (3 * FAN_OUT_BITS);
 }

@@ -34,11 +34,11 @@ export function sweepExpired(shard: Shard, entriesMax: number, nowMs: number): n
     const hash = dueHash[i], ref = dueRef[i], expiresAtMs = expiresAtMsOf(shard, ref);
     const isLate = expiresAtMs !== 0 && expiresAtMs <= nowMs;
     if (!isLate) {
-      if (expiresAtMs !== 0) keepBound(shard, hash, expiresAtMs);
+      if (expiresAtMs !== 0) restoreBound(shard, hash, expiresAtMs);
       const type = valueTypeOf(shard, ref), elementMs = type.earliestElementMs(shard, ref);
       if (elementMs === 0) continue;
       if (elementMs > nowMs) {
-        keepBound(shard, hash, elementMs);
+        restoreBound(shard, hash, elementMs);
         continue;
       }
       if (elementMs < earliestMs) earliestMs = elementMs;
@@ -74,7 +74,7 @@ function sweepElements(
 ): number {
   const removed = type.sweepElements(shard, ref, hash, nowMs);
   const earliestMs = type.earliestElementMs(shard, ref);
-  if (earliestMs !== 0) keepBound(shard, hash, earliestMs);
+  if (earliestMs !== 0) restoreBound(shard, hash, earliestMs);
   if (removed > 0 && shard.words[L.WATCHES] !== 0) {
     noteChange(shard, hash);
     tellRecord(shard, "hexpired", ref);
@@ -83,7 +83,7 @@ function sweepElements(
 }
 
 /** Restores the bound that `takeDueBucket()` cleared, for a key that remains. */
-function keepBound(shard: Shard, hash: number, expiresAtMs: number): void {
+function restoreBound(shard: Shard, hash: number, expiresAtMs: number): void {
   lowerBound(shard, bucketNumber(shard, hash >>> shard.addressShift), expiresAtMs);
 }
 

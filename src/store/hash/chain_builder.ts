@@ -5,7 +5,7 @@
 import { freeSlot } from "../memory/arena.ts";
 import type { Shard } from "../shard.ts";
 import {
-  makePart,
+  allocatePart,
   nextPart,
   PART_WORDS_MAX,
   partBase,
@@ -45,28 +45,28 @@ export class ChainBuilder {
   /**
    * Adds a copy of the entry at `place`, with its slot's `bits`. Returns false if out of memory.
    */
-  add(shard: Shard, ownerHash: number, bits: number, place: S.FieldPlace): boolean {
+  add(shard: Shard, ownerHash: number, bits: number, place: S.FieldLocation): boolean {
     const i32 = shard.i32, words = place.entryWords;
     if (this.head === 0 || S.freeWords(i32, this.#base, this.#capacity) < this.#need(i32, place)) {
-      const wanted = this.#wordsLeft + (this.#wordsLeft >>> SLACK_SHIFT) + S.HEAD_WORDS +
+      const wanted = this.#wordsLeft + (this.#wordsLeft >>> SLACK_SHIFT) + S.HEADER_WORDS +
         S.EXPIRY_WORDS;
-      const least = words + 1 + S.HEAD_WORDS + S.EXPIRY_WORDS;
-      const made = makePart(
+      const least = words + 1 + S.HEADER_WORDS + S.EXPIRY_WORDS;
+      const created = allocatePart(
         shard,
         ownerHash,
         this.#number,
         Math.max(least, Math.min(wanted, PART_WORDS_MAX)),
         least,
       );
-      if (made === 0) return false;
-      setNextPart(shard, made, this.head);
-      this.head = made;
-      this.#base = partBase(shard, made);
-      this.#capacity = partWords(shard, made);
+      if (created === 0) return false;
+      setNextPart(shard, created, this.head);
+      this.head = created;
+      this.#base = partBase(shard, created);
+      this.#capacity = partWords(shard, created);
       S.clearSegment(i32, this.#base);
     }
     const { expiresAtMs } = place;
-    if (place.hasExpiry) S.giveExpiryWords(i32, this.#base);
+    if (place.hasExpiry) S.addExpiryWords(i32, this.#base);
     if (expiresAtMs !== 0) {
       S.lowerEarliest(i32, this.#base, expiresAtMs);
       if (this.earliestMs === 0 || expiresAtMs < this.earliestMs) this.earliestMs = expiresAtMs;
@@ -87,7 +87,7 @@ export class ChainBuilder {
     }
   }
 
-  #need(i32: Int32Array, place: S.FieldPlace): number {
-    return place.entryWords + 1 + S.missingWords(i32, this.#base, place.hasExpiry);
+  #need(i32: Int32Array, place: S.FieldLocation): number {
+    return place.entryWords + 1 + S.extraHeaderWords(i32, this.#base, place.hasExpiry);
   }
 }

@@ -2,7 +2,7 @@
 //
 // It uses linear hashing (Litwin, 1980), like the shard's index: one segment is split or merged at
 // a time, and HSCAN cursors stay valid. A segment is a chain of parts, usually just one. The
-// directory is the value of the key's record, and `top` is the index of its first word:
+// directory is the value of the key's record, and `header` is the index of its first word:
 //
 //   word 0      number of fields
 //   word 1      number of segments
@@ -20,10 +20,10 @@
 import { freeSlot, slotUnits } from "../memory/arena.ts";
 import { TYPE_HASH } from "../layout.ts";
 import { valueStartOf } from "../record.ts";
-import { leaveChain } from "../memory/remnants.ts";
+import { freeChainLazily } from "../memory/lazy_free.ts";
 import type { Shard } from "../shard.ts";
-import { makePart, nextPart, partBase, partNumber, setNextPart } from "../memory/part.ts";
-import { momentAt, setMoment } from "./segment.ts";
+import { allocatePart, nextPart, partBase, partNumber, setNextPart } from "../memory/part.ts";
+import { readTime, writeTime } from "./segment.ts";
 
 export const FIELDS = 0;
 export const SEGMENTS = 1;
@@ -44,22 +44,27 @@ export const SEGMENTS_MAX = LEAVES_MAX * LEAF_REFS;
 const CHAIN_READ_MAX = 1024;
 
 /** Returns the word index of a record's directory. */
-export function topOf(shard: Shard, ref: number): number {
+export function headerOf(shard: Shard, ref: number): number {
   return valueStartOf(shard, ref) >>> 2;
 }
 
 /** Returns the size of a directory with this many segments. */
-export function topBytes(segments: number): number {
+export function directoryBytes(segments: number): number {
   return (LEAVES + Math.ceil(segments / LEAF_REFS)) * 4;
 }
 
 /** Initializes a record's directory with empty segments. Returns false if out of memory. */
-export function beginTop(shard: Shard, ref: number, ownerHash: number, segments: number): boolean {
-  const top = topOf(shard, ref), i32 = shard.i32;
-  i32.fill(0, top, top + (topBytes(segments) >>> 2));
+export function initDirectory(
+  shard: Shard,
+  ref: number,
+  ownerHash: number,
+  segments: number,
+): boolean {
+  const header = headerOf(shard, ref), i32 = shard.i32;
+  i32.fill(0, header, header + (directoryBytes(segments) >>> 2));
   for (let number = 0; number < segments; number += LEAF_REFS) {
-    if (!addLeaf(shard, top, ownerHash, number)) return false;
-    i32[top + SEGMENTS] = Math.min(segments, number + LEAF_REFS);
+    if (!addLeaf(shard, header, ownerHash, number)) return false;
+    i32[header + SEGMENTS] = Math.min(segments, number + LEAF_REFS);
   }
   return true;
 }
@@ -74,18 +79,18 @@ export function segmentNumber(hash: number, segments: number): number {
  * Returns the index of the word that refers to a segment's first part. In a torn read it may be any
  * word of the arena.
  */
-function segmentWord(shard: Shard, top: number, number: number): number {
-  const leaf = shard.i32[top + LEAVES + ((number >>> LEAF_SHIFT) & 4095)] & shard.unitMask;
+function segmentWord(shard: Shard, header: number, number: number): number {
+  const leaf = shard.i32[header + LEAVES + ((number >>> LEAF_SHIFT) & 4095)] & shard.unitMask;
   return partBase(shard, leaf) + (number & (LEAF_REFS - 1));
 }
 
 /** Returns a segment's first part, or 0 if it is empty. Safe without a lock. */
-export function firstPart(shard: Shard, top: number, number: number): number {
-  return shard.i32[segmentWord(shard, top, number)] & shard.unitMask;
+export function firstPart(shard: Shard, header: number, number: number): number {
+  return shard.i32[segmentWord(shard, header, number)] & shard.unitMask;
 }
 
 /** Returns whether a lock-free reader should keep following a chain after this many parts. */
-export function mayGoOn(parts: number): boolean {
+export function isWithinChainLimit(parts: number): boolean {
   return parts < CHAIN_READ_MAX;
 }
 
@@ -93,15 +98,15 @@ export function mayGoOn(parts: number): boolean {
  * Allocates the leaf that starts with segment `number`. The directory must have space for its
  * reference. Returns false if out of memory.
  */
-export function addLeaf(shard: Shard, top: number, ownerHash: number, number: number): boolean {
+export function addLeaf(shard: Shard, header: number, ownerHash: number, number: number): boolean {
   const leaf = number >>> LEAF_SHIFT,
-    ref = makePart(shard, ownerHash, -1 - leaf, LEAF_REFS, LEAF_REFS);
+    ref = allocatePart(shard, ownerHash, -1 - leaf, LEAF_REFS, LEAF_REFS);
   if (ref === 0) return false;
   const base = partBase(shard, ref);
   shard.i32.fill(0, base, base + LEAF_REFS);
-  if (leaf > 0) setNextPart(shard, ref, shard.i32[top + LEAVES + leaf - 1]);
-  shard.i32[top + LEAVES + leaf] = ref;
-  shard.i32[top + UNITS] += slotUnits(shard, ref);
+  if (leaf > 0) setNextPart(shard, ref, shard.i32[header + LEAVES + leaf - 1]);
+  shard.i32[header + LEAVES + leaf] = ref;
+  shard.i32[header + UNITS] += slotUnits(shard, ref);
   return true;
 }
 
@@ -111,69 +116,71 @@ export function needsLeaf(number: number): boolean {
 }
 
 /** Frees the leaf that started with segment `number`, after that segment was removed. */
-export function dropLeaf(shard: Shard, top: number, number: number): void {
-  const word = top + LEAVES + (number >>> LEAF_SHIFT), ref = shard.i32[word];
-  shard.i32[top + UNITS] -= slotUnits(shard, ref);
+export function dropLeaf(shard: Shard, header: number, number: number): void {
+  const word = header + LEAVES + (number >>> LEAF_SHIFT), ref = shard.i32[word];
+  shard.i32[header + UNITS] -= slotUnits(shard, ref);
   shard.i32[word] = 0;
   freeSlot(shard, ref);
 }
 
 /** Prepends a part to a segment's chain. */
-export function addPart(shard: Shard, top: number, number: number, ref: number): void {
-  const word = segmentWord(shard, top, number);
+export function addPart(shard: Shard, header: number, number: number, ref: number): void {
+  const word = segmentWord(shard, header, number);
   setNextPart(shard, ref, shard.i32[word]);
   shard.i32[word] = ref;
-  shard.i32[top + UNITS] += slotUnits(shard, ref);
+  shard.i32[header + UNITS] += slotUnits(shard, ref);
 }
 
-/** Replaces the part `old` of segment `number` with `made`, or with nothing if 0, and frees it. */
+/**
+ * Replaces the part `old` of segment `number` with `created`, or with nothing if 0, and frees it.
+ */
 export function replacePart(
   shard: Shard,
-  top: number,
+  header: number,
   number: number,
   old: number,
-  made: number,
+  created: number,
 ): void {
   const next = nextPart(shard, old);
-  if (made !== 0) {
-    setNextPart(shard, made, next);
-    shard.i32[top + UNITS] += slotUnits(shard, made);
+  if (created !== 0) {
+    setNextPart(shard, created, next);
+    shard.i32[header + UNITS] += slotUnits(shard, created);
   }
-  referFrom(shard, top, number, old, made !== 0 ? made : next);
-  shard.i32[top + UNITS] -= slotUnits(shard, old);
+  replaceReference(shard, header, number, old, created !== 0 ? created : next);
+  shard.i32[header + UNITS] -= slotUnits(shard, old);
   freeSlot(shard, old);
 }
 
 /** Frees all parts of a segment, leaving it empty. */
-export function dropChain(shard: Shard, top: number, number: number): void {
-  const word = segmentWord(shard, top, number);
+export function dropChain(shard: Shard, header: number, number: number): void {
+  const word = segmentWord(shard, header, number);
   let ref = shard.i32[word];
   shard.i32[word] = 0;
   while (ref !== 0) {
     const next = nextPart(shard, ref);
-    shard.i32[top + UNITS] -= slotUnits(shard, ref);
+    shard.i32[header + UNITS] -= slotUnits(shard, ref);
     freeSlot(shard, ref);
     ref = next;
   }
 }
 
 /** Makes the chain at `head` the contents of an empty segment. */
-export function linkChain(shard: Shard, top: number, number: number, head: number): void {
-  shard.i32[segmentWord(shard, top, number)] = head;
+export function linkChain(shard: Shard, header: number, number: number, head: number): void {
+  shard.i32[segmentWord(shard, header, number)] = head;
   for (let part = head; part !== 0; part = nextPart(shard, part)) {
-    shard.i32[top + UNITS] += slotUnits(shard, part);
+    shard.i32[header + UNITS] += slotUnits(shard, part);
   }
 }
 
 /** Prepends the chain of segment `from`, which ends with `last`, to that of segment `into`. */
 export function moveChain(
   shard: Shard,
-  top: number,
+  header: number,
   from: number,
   into: number,
   last: number,
 ): void {
-  const fromWord = segmentWord(shard, top, from), intoWord = segmentWord(shard, top, into);
+  const fromWord = segmentWord(shard, header, from), intoWord = segmentWord(shard, header, into);
   if (last !== 0) {
     setNextPart(shard, last, shard.i32[intoWord]);
     shard.i32[intoWord] = shard.i32[fromWord];
@@ -183,24 +190,24 @@ export function moveChain(
 
 /** Frees all segments and leaves, but not outside names and values. The record is freed next. */
 export function dropSegments(shard: Shard, ref: number): void {
-  const top = topOf(shard, ref), segments = shard.i32[top + SEGMENTS];
-  for (let number = 0; number < segments; number++) dropChain(shard, top, number);
-  for (let number = 0; number < segments; number += LEAF_REFS) dropLeaf(shard, top, number);
+  const header = headerOf(shard, ref), segments = shard.i32[header + SEGMENTS];
+  for (let number = 0; number < segments; number++) dropChain(shard, header, number);
+  for (let number = 0; number < segments; number += LEAF_REFS) dropLeaf(shard, header, number);
 }
 
 /** Queues all leaves and their segments for lazy freeing. The record is freed next. */
-export function leaveLeaves(shard: Shard, ref: number): void {
-  const first = topOf(shard, ref) + LEAVES, last = lastLeaf(shard, ref);
+export function freeLeavesLazily(shard: Shard, ref: number): void {
+  const first = headerOf(shard, ref) + LEAVES, last = lastLeaf(shard, ref);
   // A set's parts have the same format as a hash's.
-  leaveChain(shard, TYPE_HASH, shard.i32[first + last], shard.i32[first]);
+  freeChainLazily(shard, TYPE_HASH, shard.i32[first + last], shard.i32[first]);
 }
 
 function lastLeaf(shard: Shard, ref: number): number {
-  return ((shard.i32[topOf(shard, ref) + SEGMENTS] + LEAF_REFS - 1) >>> LEAF_SHIFT) - 1;
+  return ((shard.i32[headerOf(shard, ref) + SEGMENTS] + LEAF_REFS - 1) >>> LEAF_SHIFT) - 1;
 }
 
 /** Unlinks the parts below a queued leaf and passes each to `free()`, until that returns false. */
-export function takeChains(shard: Shard, leaf: number, free: (part: number) => boolean): void {
+export function drainLeaf(shard: Shard, leaf: number, free: (part: number) => boolean): void {
   const { i32 } = shard, base = partBase(shard, leaf);
   for (let word = base; word < base + LEAF_REFS; word++) {
     while (i32[word] !== 0) {
@@ -213,34 +220,34 @@ export function takeChains(shard: Shard, leaf: number, free: (part: number) => b
 
 /** Returns the size of all segments and leaves. Safe without a lock. */
 export function segmentBytes(shard: Shard, ref: number): number {
-  return shard.i32[topOf(shard, ref) + UNITS] * 8;
+  return shard.i32[headerOf(shard, ref) + UNITS] * 8;
 }
 
 /** Lowers the hash's expiry bound, and that of the current expiry pass, to `expiresAtMs`. */
-export function lowerTop(shard: Shard, top: number, expiresAtMs: number): void {
-  lower(shard, top + EARLIEST, expiresAtMs);
-  lower(shard, top + REAP_EARLIEST, expiresAtMs);
+export function lowerExpiryBound(shard: Shard, header: number, expiresAtMs: number): void {
+  lower(shard, header + EARLIEST, expiresAtMs);
+  lower(shard, header + REAP_EARLIEST, expiresAtMs);
 }
 
 /** Notes the expiry time of a field in a segment that the current expiry pass has visited. */
-export function lowerReaped(shard: Shard, top: number, expiresAtMs: number): void {
-  lower(shard, top + REAP_EARLIEST, expiresAtMs);
+export function lowerPassBound(shard: Shard, header: number, expiresAtMs: number): void {
+  lower(shard, header + REAP_EARLIEST, expiresAtMs);
 }
 
 function lower(shard: Shard, word: number, expiresAtMs: number): void {
-  const earliestMs = momentAt(shard.i32, word);
-  if (earliestMs === 0 || earliestMs > expiresAtMs) setMoment(shard.i32, word, expiresAtMs);
+  const earliestMs = readTime(shard.i32, word);
+  if (earliestMs === 0 || earliestMs > expiresAtMs) writeTime(shard.i32, word, expiresAtMs);
 }
 
 /** Returns whether the directory refers to `part`. It is read at `at`, in case it has moved. */
 export function ownsPart(shard: Shard, ref: number, part: number, at: number): boolean {
-  const top = topOf(shard, ref), number = partNumber(shard, at);
-  const segments = shard.i32[top + SEGMENTS];
+  const header = headerOf(shard, ref), number = partNumber(shard, at);
+  const segments = shard.i32[header + SEGMENTS];
   if (number < 0) {
-    return (-1 - number) * LEAF_REFS < segments && shard.i32[top + LEAVES - 1 - number] === part;
+    return (-1 - number) * LEAF_REFS < segments && shard.i32[header + LEAVES - 1 - number] === part;
   }
   if (number >= segments) return false;
-  for (let each = firstPart(shard, top, number); each !== 0; each = nextPart(shard, each)) {
+  for (let each = firstPart(shard, header, number); each !== 0; each = nextPart(shard, each)) {
     if (each === part) return true;
   }
   return false;
@@ -248,21 +255,27 @@ export function ownsPart(shard: Shard, ref: number, part: number, at: number): b
 
 /** Updates the reference to a part that has moved from `from` to `to`. */
 export function relinkPart(shard: Shard, ref: number, from: number, to: number): void {
-  const top = topOf(shard, ref), number = partNumber(shard, to);
-  if (number >= 0) return referFrom(shard, top, number, from, to);
+  const header = headerOf(shard, ref), number = partNumber(shard, to);
+  if (number >= 0) return replaceReference(shard, header, number, from, to);
   const leaf = -1 - number;
-  shard.i32[top + LEAVES + leaf] = to;
-  if (leaf < lastLeaf(shard, ref)) setNextPart(shard, shard.i32[top + LEAVES + leaf + 1], to);
+  shard.i32[header + LEAVES + leaf] = to;
+  if (leaf < lastLeaf(shard, ref)) setNextPart(shard, shard.i32[header + LEAVES + leaf + 1], to);
 }
 
-/** Replaces the reference to `old` in a segment's chain with `made`. */
-function referFrom(shard: Shard, top: number, number: number, old: number, made: number): void {
-  const word = segmentWord(shard, top, number);
+/** Replaces the reference to `old` in a segment's chain with `created`. */
+function replaceReference(
+  shard: Shard,
+  header: number,
+  number: number,
+  old: number,
+  created: number,
+): void {
+  const word = segmentWord(shard, header, number);
   if (shard.i32[word] === old) {
-    shard.i32[word] = made;
+    shard.i32[word] = created;
     return;
   }
   let part = shard.i32[word];
   while (nextPart(shard, part) !== old) part = nextPart(shard, part);
-  setNextPart(shard, part, made);
+  setNextPart(shard, part, created);
 }

@@ -12,7 +12,7 @@ import * as S from "./segment.ts";
 /** Segments of a large hash per sweep: about 100 µs if all their fields have expired. */
 const SEGMENTS_PER_SWEEP = 64;
 
-const place = new S.FieldPlace();
+const place = new S.FieldLocation();
 /** What the last `reapSegment()` freed: words of entries and slots, and 8-byte units outside. */
 let reapedWords = 0;
 let reapedUnits = 0;
@@ -52,42 +52,47 @@ export function reapSegment(
  * last call ended, and returns how many. The hash's expiry bound is updated only when a pass over
  * all segments is complete.
  */
-export function reapLarge(shard: Shard, top: number, nowMs: number, segmentsMax: number): number {
-  const i32 = shard.i32, segments = i32[top + D.SEGMENTS];
+export function reapLarge(
+  shard: Shard,
+  header: number,
+  nowMs: number,
+  segmentsMax: number,
+): number {
+  const i32 = shard.i32, segments = i32[header + D.SEGMENTS];
   // A call that covers all segments starts a new pass.
-  let number = segmentsMax >= segments ? 0 : i32[top + D.REAP_AT], removed = 0;
-  if (number === 0) S.setMoment(i32, top + D.REAP_EARLIEST, 0);
+  let number = segmentsMax >= segments ? 0 : i32[header + D.REAP_AT], removed = 0;
+  if (number === 0) S.writeTime(i32, header + D.REAP_EARLIEST, 0);
   for (let seen = 0; seen < segmentsMax && number < segments; seen++, number++) {
-    for (let part = D.firstPart(shard, top, number); part !== 0;) {
+    for (let part = D.firstPart(shard, header, number); part !== 0;) {
       const base = partBase(shard, part), next = nextPart(shard, part);
       let earliestMs = S.earliestOf(i32, base);
       if (earliestMs !== 0 && earliestMs <= nowMs) {
         const count = reapSegment(shard, base, partWords(shard, part), nowMs);
-        i32[top + D.FIELDS] -= count;
-        i32[top + D.WORDS] -= reapedWords;
-        i32[top + D.OUTSIDE] -= reapedUnits;
+        i32[header + D.FIELDS] -= count;
+        i32[header + D.WORDS] -= reapedWords;
+        i32[header + D.OUTSIDE] -= reapedUnits;
         removed += count;
         earliestMs = S.earliestOf(i32, base);
-        if (S.countOf(i32, base) === 0) D.replacePart(shard, top, number, part, 0);
+        if (S.countOf(i32, base) === 0) D.replacePart(shard, header, number, part, 0);
       }
-      if (earliestMs !== 0) D.lowerReaped(shard, top, earliestMs);
+      if (earliestMs !== 0) D.lowerPassBound(shard, header, earliestMs);
       part = next;
     }
   }
   if (number >= segments) {
-    S.setMoment(i32, top + D.EARLIEST, S.momentAt(i32, top + D.REAP_EARLIEST));
+    S.writeTime(i32, header + D.EARLIEST, S.readTime(i32, header + D.REAP_EARLIEST));
     number = 0;
   }
-  i32[top + D.REAP_AT] = number;
+  i32[header + D.REAP_AT] = number;
   return removed;
 }
 
 /** Returns a lower bound of the fields' expiry times, or 0 for none. Safe without a lock. */
 export function earliestFieldMs(shard: Shard, ref: number): number {
-  const top = valueStartOf(shard, ref) >>> 2;
+  const header = valueStartOf(shard, ref) >>> 2;
   return hasParts(shard, ref)
-    ? S.momentAt(shard.i32, top + D.EARLIEST)
-    : S.earliestOf(shard.i32, top);
+    ? S.readTime(shard.i32, header + D.EARLIEST)
+    : S.earliestOf(shard.i32, header);
 }
 
 /**
@@ -95,18 +100,18 @@ export function earliestFieldMs(shard: Shard, ref: number): number {
  * remain, `earliestFieldMs()` still returns a time in the past.
  */
 export function sweepFields(shard: Shard, ref: number, ownerHash: number, nowMs: number): number {
-  const top = valueStartOf(shard, ref) >>> 2;
+  const header = valueStartOf(shard, ref) >>> 2;
   if (!hasParts(shard, ref)) {
-    return reapSegment(shard, top, valueBytesOf(shard, ref) >>> 2, nowMs);
+    return reapSegment(shard, header, valueBytesOf(shard, ref) >>> 2, nowMs);
   }
-  const removed = reapLarge(shard, top, nowMs, SEGMENTS_PER_SWEEP);
-  for (let steps = 0; steps < SEGMENTS_PER_SWEEP && isSparse(shard, top); steps++) {
-    merge(shard, top, ownerHash);
+  const removed = reapLarge(shard, header, nowMs, SEGMENTS_PER_SWEEP);
+  for (let steps = 0; steps < SEGMENTS_PER_SWEEP && isSparse(shard, header); steps++) {
+    merge(shard, header, ownerHash);
   }
   return removed;
 }
 
 export function isEmpty(shard: Shard, ref: number): boolean {
-  const top = valueStartOf(shard, ref) >>> 2, i32 = shard.i32;
-  return (hasParts(shard, ref) ? i32[top + D.FIELDS] : S.countOf(i32, top)) === 0;
+  const header = valueStartOf(shard, ref) >>> 2, i32 = shard.i32;
+  return (hasParts(shard, ref) ? i32[header + D.FIELDS] : S.countOf(i32, header)) === 0;
 }

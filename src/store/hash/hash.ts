@@ -13,15 +13,15 @@ import * as L from "../layout.ts";
 import { endGrant, grantPages } from "../memory/page.ts";
 import { valueBytesOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
-import { closeUp } from "./close_up.ts";
+import { compactSegment } from "./segment_compaction.ts";
 import * as D from "./directory.ts";
 import { reapLarge, reapSegment } from "./field_expiry.ts";
 import { prepareCopy } from "./hash_copy.ts";
-import { makeLarge, makeSmall } from "./hash_forms.ts";
+import { convertToLarge, convertToSmall } from "./hash_forms.ts";
 import { HashReader } from "./hash_reader.ts";
 import * as large from "./large_hash.ts";
 import { hasFreeParts } from "../memory/part.ts";
-import { freeValue, isSameForm, makeValue, valueAt, valueUnits } from "../memory/outside_value.ts";
+import { fitsInPlace, freeValue, makeValue, valueAt, valueUnits } from "../memory/outside_value.ts";
 import { isOutsideName, storeName } from "../memory/outside_name.ts";
 import { dropField } from "./outside_fields.ts";
 import * as S from "./segment.ts";
@@ -33,21 +33,21 @@ import * as S from "./segment.ts";
 const SMALL_FIELDS_MAX = 128;
 const SMALL_WORDS_MAX = 2048;
 /** Below both of these, a large hash is converted back to a small one. */
-const SMALL_AGAIN_FIELDS = 48;
-const SMALL_AGAIN_WORDS = 768;
+const TO_SMALL_FIELDS = 48;
+const TO_SMALL_WORDS = 768;
 /** The most segments that one change splits or merges. The largest values need three. */
 const STEPS_PER_CHANGE = 4;
 /** A segment shrinks when less than a quarter of it is used, unless it is small anyway. */
 const SHRINK_SHIFT = 2;
 const SHRINK_WORDS_MIN = 64;
 /** `makeRoom()` reserves this many times the data's size, to allow for segment splits. */
-const ROOM_FACTOR = 3;
+const RESERVE_FACTOR = 3;
 /**
  * Extra pages to reserve if available, because growing parts pass through many size classes.
  * Without pages, extra free slots are required instead.
  */
-const ROOM_PAGES_BESIDE = 16;
-const SLOTS_BESIDE = 8;
+const RESERVE_EXTRA_PAGES = 16;
+const RESERVE_EXTRA_SLOTS = 8;
 /** Up to this length, copying by words is faster than `set()`. */
 const WORD_COPY_BYTES_MAX = 320;
 /** An `expiresAtMs` argument that keeps the field's current expiry time. */
@@ -92,11 +92,11 @@ export class Hash extends HashReader {
     if (fields > SMALL_FIELDS_MAX || fields > 1 && words > SMALL_WORDS_MAX) {
       return this.#prepareLarge(shard, key, words, expiresAtMs, nowMs, fields);
     }
-    const bytes = (Math.min(words, SMALL_WORDS_MAX) + S.HEAD_WORDS) * 4;
-    const made = entries.prepareRecord(shard, key, this.type, bytes, expiresAtMs);
-    if (made === 0) return false;
-    S.clearSegment(shard.i32, valueStartOf(shard, made) >>> 2);
-    this.openForChange(shard, made, 0, key.hash, nowMs);
+    const bytes = (Math.min(words, SMALL_WORDS_MAX) + S.HEADER_WORDS) * 4;
+    const created = entries.prepareRecord(shard, key, this.type, bytes, expiresAtMs);
+    if (created === 0) return false;
+    S.clearSegment(shard.i32, valueStartOf(shard, created) >>> 2);
+    this.openForChange(shard, created, 0, key.hash, nowMs);
     return true;
   }
 
@@ -109,13 +109,19 @@ export class Hash extends HashReader {
     fields: number,
   ): boolean {
     const segments = large.segmentsFor(fields, words), kind = this.type | L.FLAG_PARTS;
-    const made = entries.prepareRecord(shard, key, kind, D.topBytes(segments), expiresAtMs);
-    if (made === 0) return false;
-    if (!D.beginTop(shard, made, key.hash, segments)) {
-      entries.discardPrepared(shard, made);
+    const created = entries.prepareRecord(
+      shard,
+      key,
+      kind,
+      D.directoryBytes(segments),
+      expiresAtMs,
+    );
+    if (created === 0) return false;
+    if (!D.initDirectory(shard, created, key.hash, segments)) {
+      entries.discardPrepared(shard, created);
       return false;
     }
-    this.openForChange(shard, made, 0, key.hash, nowMs);
+    this.openForChange(shard, created, 0, key.hash, nowMs);
     this.#partWords = Math.ceil(words / segments);
     return true;
   }
@@ -129,9 +135,9 @@ export class Hash extends HashReader {
     expiresAtMs: number,
     nowMs: number,
   ): boolean {
-    const made = prepareCopy(from, ref, shard, key, expiresAtMs);
-    if (made !== 0) this.openForChange(shard, made, 0, key.hash, nowMs);
-    return made !== 0;
+    const created = prepareCopy(from, ref, shard, key, expiresAtMs);
+    if (created !== 0) this.openForChange(shard, created, 0, key.hash, nowMs);
+    return created !== 0;
   }
 
   /** Stores the prepared hash under the key, replacing any old value. */
@@ -159,8 +165,8 @@ export class Hash extends HashReader {
    * new, 0 if it existed, and −1 if out of memory, with nothing changed.
    *
    * Views must be readable for 3 bytes past the end, and `bytes` and `valueView` cover the same
-   * buffer. `made` is the value's memory from `makeValue()`, or a block that holds the value. The
-   * caller owns it until the call succeeds.
+   * buffer. `created` is the value's memory from `makeValue()`, or a block that holds the value.
+   * The caller owns it until the call succeeds.
    */
   set(
     view: DataView,
@@ -171,18 +177,18 @@ export class Hash extends HashReader {
     valueStart: number,
     valueEnd: number,
     expiresAtMs: number,
-    made: number | StagedBlock = 0,
+    created: number | StagedBlock = 0,
   ): number {
     const { shard, place } = this, i32 = shard.i32, valueBytes = valueEnd - valueStart;
     this.name.set(view, start, end);
-    const isThere = this.locate();
-    if (expiresAtMs === KEEP_EXPIRY) expiresAtMs = isThere ? place.expiresAtMs : 0;
-    const oldWord = isThere && place.isOutside ? place.valueWord : 0;
+    const exists = this.locate();
+    if (expiresAtMs === KEEP_EXPIRY) expiresAtMs = exists ? place.expiresAtMs : 0;
+    const oldWord = exists && place.isOutside ? place.valueWord : 0;
     if (oldWord !== 0 || S.isOutside(end - start, valueBytes)) {
       const value = bytes.subarray(valueStart, valueEnd);
-      if (!this.#setOutside(isThere, oldWord, value, expiresAtMs, made)) return -1;
+      if (!this.#setOutside(exists, oldWord, value, expiresAtMs, created)) return -1;
     } else {
-      if (!this.#makeEntry(isThere, valueBytes, expiresAtMs)) return -1;
+      if (!this.#makeEntry(exists, valueBytes, expiresAtMs)) return -1;
       let word = place.valueWord;
       if (valueBytes > WORD_COPY_BYTES_MAX) {
         shard.u8.set(bytes.subarray(valueStart, valueEnd), word * 4);
@@ -194,7 +200,7 @@ export class Hash extends HashReader {
     }
     if (expiresAtMs !== 0) this.#noteExpiry(expiresAtMs);
     if (this.isInParts) this.#grow();
-    return isThere ? 0 : 1;
+    return exists ? 0 : 1;
   }
 
   /** Adds a field without a value or TTL, such as a set member. Returns the same as `set()`. */
@@ -213,22 +219,22 @@ export class Hash extends HashReader {
    * Creates or resizes the current field's entry for a value of `valueBytes`. Returns false and
    * changes nothing if out of memory.
    */
-  #makeEntry(isThere: boolean, valueBytes: number, expiresAtMs: number): boolean {
+  #makeEntry(exists: boolean, valueBytes: number, expiresAtMs: number): boolean {
     const { shard, place } = this, i32 = shard.i32;
-    if (isThere) {
+    if (exists) {
       const before = place.entryWords;
       if (!S.rewriteInPlace(i32, this.base, this.index, valueBytes, expiresAtMs, place)) {
         if (!this.#replace(valueBytes, expiresAtMs)) return false;
       }
-      if (this.isInParts) i32[this.top + D.WORDS] += place.entryWords - before;
+      if (this.isInParts) i32[this.header + D.WORDS] += place.entryWords - before;
     } else {
       const isAdded = isOutsideName(this.name.bytes)
         ? this.#addOutsideName(valueBytes, expiresAtMs)
         : this.#add(valueBytes, expiresAtMs);
       if (!isAdded) return false;
       if (this.isInParts) {
-        i32[this.top + D.FIELDS]++;
-        i32[this.top + D.WORDS] += place.entryWords + 1;
+        i32[this.header + D.FIELDS]++;
+        i32[this.header + D.WORDS] += place.entryWords + 1;
       }
     }
     return true;
@@ -239,7 +245,7 @@ export class Hash extends HashReader {
    * value's reference, or is 0 if that value is not outside.
    */
   #setOutside(
-    isThere: boolean,
+    exists: boolean,
     oldWord: number,
     value: Uint8Array,
     expiresAtMs: number,
@@ -248,20 +254,20 @@ export class Hash extends HashReader {
     const { shard, name, place } = this, i32 = shard.i32, lengthBytes = value.length;
     const oldBytes = oldWord === 0 ? 0 : i32[oldWord], old = oldWord === 0 ? 0 : i32[oldWord + 1];
     const isOutside = S.isOutside(name.bytes, lengthBytes);
-    const isKept = isOutside && old !== 0 && given === 0 && isSameForm(oldBytes, lengthBytes);
-    let made = 0;
-    if (typeof given !== "number") made = given.firstPage + 1;
-    else if (isOutside) made = isKept ? old : given !== 0 ? given : this.#makeValue(lengthBytes);
-    if (isOutside && made === 0) return false;
-    if (!this.#makeEntry(isThere, lengthBytes, expiresAtMs)) {
-      if (isOutside && !isKept && given === 0) freeValue(shard, lengthBytes, made);
+    const isKept = isOutside && old !== 0 && given === 0 && fitsInPlace(oldBytes, lengthBytes);
+    let created = 0;
+    if (typeof given !== "number") created = given.firstPage + 1;
+    else if (isOutside) created = isKept ? old : given !== 0 ? given : this.#makeValue(lengthBytes);
+    if (isOutside && created === 0) return false;
+    if (!this.#makeEntry(exists, lengthBytes, expiresAtMs)) {
+      if (isOutside && !isKept && given === 0) freeValue(shard, lengthBytes, created);
       return false;
     }
     const word = place.valueWord;
     if (!isOutside) shard.u8.set(value, word * 4);
     else {
       i32[word] = lengthBytes;
-      i32[word + 1] = made;
+      i32[word + 1] = created;
       if (typeof given !== "number") linkBlock(given);
       else fillPieces(valueAt(shard, word), 0, value);
     }
@@ -278,7 +284,7 @@ export class Hash extends HashReader {
   }
 
   #countOutside(units: number): void {
-    if (this.isInParts) this.shard.i32[this.top + D.OUTSIDE] += units;
+    if (this.isInParts) this.shard.i32[this.header + D.OUTSIDE] += units;
   }
 
   /**
@@ -288,11 +294,11 @@ export class Hash extends HashReader {
   makeValue(view: DataView, start: number, end: number, lengthBytes: number): number {
     if (!S.isOutside(end - start, lengthBytes)) return 0;
     if (this.find(view, start, end) && this.place.isOutside) {
-      if (isSameForm(this.lengthBytes, lengthBytes)) return 0;
+      if (fitsInPlace(this.lengthBytes, lengthBytes)) return 0;
     }
     this.name.set(view, start, end);
-    const made = this.#makeValue(lengthBytes);
-    return made === 0 ? -1 : made;
+    const created = this.#makeValue(lengthBytes);
+    return created === 0 ? -1 : created;
   }
 
   /** Returns whether a value of this length is stored outside its segment. */
@@ -301,8 +307,8 @@ export class Hash extends HashReader {
   }
 
   /** Frees a result of `makeValue()` that `set()` did not use. */
-  freeValue(lengthBytes: number, made: number): void {
-    freeValue(this.shard, lengthBytes, made);
+  freeValue(lengthBytes: number, created: number): void {
+    freeValue(this.shard, lengthBytes, created);
   }
 
   /** Returns whether a value of this length can overwrite the one that `seeNext()` found. */
@@ -316,7 +322,7 @@ export class Hash extends HashReader {
    * must be readable for 3 bytes past `end`.
    */
   overwriteSeen(view: DataView, start: number, end: number): void {
-    const i32 = this.shard.i32, at = this.base + S.HEAD_WORDS + this.predicted - 1;
+    const i32 = this.shard.i32, at = this.base + S.HEADER_WORDS + this.predicted - 1;
     i32[at] = S.withValueBytes(i32[at], end - start);
     let word = this.place.valueWord;
     for (let from = start; from < end; from += 4) i32[word++] = view.getInt32(from, true);
@@ -360,10 +366,10 @@ export class Hash extends HashReader {
     if (place.isLong) this.#countOutside(-dropField(shard, place));
     S.removeField(i32, this.base, this.capacity, this.index, place);
     if (this.isInParts) {
-      i32[this.top + D.FIELDS]--;
-      i32[this.top + D.WORDS] -= place.entryWords + 1;
+      i32[this.header + D.FIELDS]--;
+      i32[this.header + D.WORDS] -= place.entryWords + 1;
       if (S.countOf(i32, this.base) === 0) {
-        D.replacePart(shard, this.top, this.number, this.part, 0);
+        D.replacePart(shard, this.header, this.number, this.part, 0);
       }
     }
     this.predicted = this.index;
@@ -376,7 +382,7 @@ export class Hash extends HashReader {
     if (!this.isDue) return 0;
     const { shard } = this;
     const removed = this.isInParts
-      ? reapLarge(shard, this.top, this.nowMs, Infinity)
+      ? reapLarge(shard, this.header, this.nowMs, Infinity)
       : reapSegment(shard, this.base, this.capacity, this.nowMs);
     if (removed > 0) this.shrink();
     this.openRecord();
@@ -400,7 +406,7 @@ export class Hash extends HashReader {
     if (!this.find(view, start, end)) return words;
     const { place } = this;
     if (!expires || place.hasExpiry) {
-      const inside = S.bytesInside(end - start, valueBytes);
+      const inside = S.inlineValueBytes(end - start, valueBytes);
       if ((inside + 3) >>> 2 <= (place.valueBytes + 3) >>> 2 && (place.isLong || inside < 128)) {
         return 0;
       }
@@ -432,11 +438,11 @@ export class Hash extends HashReader {
         return this.#resize(wanted, -1);
       }
     }
-    const pages = Math.ceil(words * 4 * ROOM_FACTOR / L.PAGE_BYTES) + 1 + namePages;
-    if (grantPages(shard, pages + ROOM_PAGES_BESIDE) || grantPages(shard, pages)) return true;
+    const pages = Math.ceil(words * 4 * RESERVE_FACTOR / L.PAGE_BYTES) + 1 + namePages;
+    if (grantPages(shard, pages + RESERVE_EXTRA_PAGES) || grantPages(shard, pages)) return true;
     if (namePages > 0) return false;
-    const slots = fields + (fields >>> 2) + SLOTS_BESIDE;
-    return hasFreeParts(shard, wordsEach + S.HEAD_WORDS + S.EXPIRY_WORDS, slots);
+    const slots = fields + (fields >>> 2) + RESERVE_EXTRA_SLOTS;
+    return hasFreeParts(shard, wordsEach + S.HEADER_WORDS + S.EXPIRY_WORDS, slots);
   }
 
   /** Releases what is left of the reservation of `makeRoom()`. */
@@ -454,11 +460,11 @@ export class Hash extends HashReader {
       }
       return;
     }
-    const top = this.top;
-    for (let steps = 0; steps < STEPS_PER_CHANGE && large.isSparse(shard, top); steps++) {
-      large.merge(shard, top, this.#ownerHash);
+    const header = this.header;
+    for (let steps = 0; steps < STEPS_PER_CHANGE && large.isSparse(shard, header); steps++) {
+      large.merge(shard, header, this.#ownerHash);
     }
-    if (i32[top + D.FIELDS] < SMALL_AGAIN_FIELDS && i32[top + D.WORDS] < SMALL_AGAIN_WORDS) {
+    if (i32[header + D.FIELDS] < TO_SMALL_FIELDS && i32[header + D.WORDS] < TO_SMALL_WORDS) {
       this.#becomeSmall();
     }
   }
@@ -481,19 +487,19 @@ export class Hash extends HashReader {
     const { shard, name, place, isInParts } = this, i32 = shard.i32, expires = expiresAtMs !== 0;
     const words = S.entryWordsFor(name.bytes, valueBytes, expires) + 1;
     if (!this.isInParts) {
-      const need = words + S.missingWords(i32, this.base, expires);
+      const need = words + S.extraHeaderWords(i32, this.base, expires);
       if (S.countOf(i32, this.base) >= SMALL_FIELDS_MAX) {
         if (!this.#becomeLarge()) return false;
-      } else if (!this.#makeSmallRoom(need, -1)) return false;
+      } else if (!this.#ensureSmallSpace(need, -1)) return false;
     }
     if (this.isInParts) {
       const number = isInParts ? this.number : D.segmentNumber(
         hashKey(name.view, name.start, name.bytes, this.k0, this.k1, 0),
-        i32[this.top + D.SEGMENTS],
+        i32[this.header + D.SEGMENTS],
       );
-      const part = large.partWithRoom(
+      const part = large.partWithSpace(
         shard,
-        this.top,
+        this.header,
         this.#ownerHash,
         number,
         words,
@@ -502,7 +508,7 @@ export class Hash extends HashReader {
       );
       if (part === 0) return false;
       this.enter(number, part);
-    } else if (expires) S.giveExpiryWords(i32, this.base);
+    } else if (expires) S.addExpiryWords(i32, this.base);
     S.addField(i32, this.base, this.capacity, name, valueBytes, expiresAtMs, place);
     this.index = S.countOf(i32, this.base) - 1;
     this.predicted = this.index + 1;
@@ -513,17 +519,17 @@ export class Hash extends HashReader {
   #replace(valueBytes: number, expiresAtMs: number): boolean {
     const { shard, name, place } = this, i32 = shard.i32, expires = expiresAtMs !== 0;
     const words = S.entryWordsFor(name.bytes, valueBytes, expires);
-    const need = words + S.missingWords(i32, this.base, expires);
+    const need = words + S.extraHeaderWords(i32, this.base, expires);
     if (S.freeWords(i32, this.base, this.capacity) >= need) {
       S.dropEntry(i32, this.base, place);
     } else if (!this.isInParts) {
-      if (!this.#makeSmallRoom(need, this.index)) return false;
+      if (!this.#ensureSmallSpace(need, this.index)) return false;
       // The hash has become large, so the field has moved.
       if (this.isInParts) return this.locate() && this.#replace(valueBytes, expiresAtMs);
-    } else if (!this.#makePartRoom(words, need, expires)) {
-      return this.#moveOut(valueBytes, expiresAtMs);
+    } else if (!this.#ensurePartSpace(words, need, expires)) {
+      return this.#moveToNewPart(valueBytes, expiresAtMs);
     }
-    if (expires) S.giveExpiryWords(i32, this.base);
+    if (expires) S.addExpiryWords(i32, this.base);
     S.writeEntry(
       i32,
       this.base,
@@ -541,16 +547,16 @@ export class Hash extends HashReader {
    * Drops the current field's entry, and compacts or grows its part to fit the new one. Returns
    * false and changes nothing if it cannot.
    */
-  #makePartRoom(words: number, need: number, expires: boolean): boolean {
+  #ensurePartSpace(words: number, need: number, expires: boolean): boolean {
     const { shard, place } = this, i32 = shard.i32;
     const free = S.freeWords(i32, this.base, this.capacity);
     if (free + S.deadWords(i32, this.base) + place.entryWords >= need) {
-      closeUp(i32, this.base, this.capacity, this.base, this.capacity, this.index);
+      compactSegment(i32, this.base, this.capacity, this.base, this.capacity, this.index);
       return true;
     }
-    const made = large.growPart(
+    const created = large.growPart(
       shard,
-      this.top,
+      this.header,
       this.#ownerHash,
       this.number,
       this.part,
@@ -558,24 +564,31 @@ export class Hash extends HashReader {
       this.index,
       expires,
     );
-    if (made === 0) return false;
+    if (created === 0) return false;
     const index = this.index;
-    this.enter(this.number, made);
+    this.enter(this.number, created);
     this.index = index;
     return true;
   }
 
   /** Moves the current field to a new part of its segment, because its own part is full. */
-  #moveOut(valueBytes: number, expiresAtMs: number): boolean {
+  #moveToNewPart(valueBytes: number, expiresAtMs: number): boolean {
     const { shard, name, place } = this, i32 = shard.i32;
     const part = this.part, index = this.index, expires = expiresAtMs !== 0;
     const words = S.entryWordsFor(name.bytes, valueBytes, expires) + 1;
-    const made = large.partBeside(shard, this.top, this.#ownerHash, this.number, words, expires);
-    if (made === 0) return false;
+    const created = large.prependPart(
+      shard,
+      this.header,
+      this.#ownerHash,
+      this.number,
+      words,
+      expires,
+    );
+    if (created === 0) return false;
     const base = this.base, capacity = this.capacity;
     S.removeField(i32, base, capacity, index, place);
-    if (S.countOf(i32, base) === 0) D.replacePart(shard, this.top, this.number, part, 0);
-    this.enter(this.number, made);
+    if (S.countOf(i32, base) === 0) D.replacePart(shard, this.header, this.number, part, 0);
+    this.enter(this.number, created);
     S.addField(i32, this.base, this.capacity, name, valueBytes, expiresAtMs, place);
     this.index = S.countOf(i32, this.base) - 1;
     return true;
@@ -583,21 +596,21 @@ export class Hash extends HashReader {
 
   /**
    * Frees `need` words in a small hash, which may turn it into a large one. The entry of slot
-   * `without` (−1 for none) may be dropped. Returns false and changes nothing if out of memory.
+   * `omitSlot` (−1 for none) may be dropped. Returns false and changes nothing if out of memory.
    */
-  #makeSmallRoom(need: number, without: number): boolean {
+  #ensureSmallSpace(need: number, omitSlot: number): boolean {
     const { shard, place } = this, i32 = shard.i32;
     const free = S.freeWords(i32, this.base, this.capacity);
     if (free >= need) return true;
-    const gone = without < 0 ? 0 : place.entryWords;
-    if (free + S.deadWords(i32, this.base) + gone >= need) {
-      closeUp(i32, this.base, this.capacity, this.base, this.capacity, without);
+    const droppedWords = omitSlot < 0 ? 0 : place.entryWords;
+    if (free + S.deadWords(i32, this.base) + droppedWords >= need) {
+      compactSegment(i32, this.base, this.capacity, this.base, this.capacity, omitSlot);
       return true;
     }
-    const wanted = this.#usedWords() - gone + need;
-    const isAlone = S.countOf(i32, this.base) === (without < 0 ? 0 : 1);
+    const wanted = this.#usedWords() - droppedWords + need;
+    const isAlone = S.countOf(i32, this.base) === (omitSlot < 0 ? 0 : 1);
     if (wanted > SMALL_WORDS_MAX && !isAlone) return this.#becomeLarge();
-    return this.#resize(wanted, without);
+    return this.#resize(wanted, omitSlot);
   }
 
   /** Returns the number of words in use in a small hash. */
@@ -606,36 +619,39 @@ export class Hash extends HashReader {
     return S.slotsAt(i32, base) - base + S.countOf(i32, base) + S.liveWords(i32, base);
   }
 
-  #resize(words: number, without: number): boolean {
+  #resize(words: number, omitSlot: number): boolean {
     const { shard, ref } = this, i32 = shard.i32;
-    const made = entries.remakeRecord(shard, ref, 0, words * 4);
-    if (made === 0) return false;
-    const to = valueStartOf(shard, made) >>> 2, capacity = valueBytesOf(shard, made) >>> 2;
-    closeUp(i32, this.base, this.capacity, to, capacity, without);
-    entries.replaceRecord(shard, this.slot, ref, made);
-    this.ref = made;
-    this.base = this.top = to;
+    const created = entries.reallocateRecord(shard, ref, 0, words * 4);
+    if (created === 0) return false;
+    const to = valueStartOf(shard, created) >>> 2, capacity = valueBytesOf(shard, created) >>> 2;
+    compactSegment(i32, this.base, this.capacity, to, capacity, omitSlot);
+    entries.replaceRecord(shard, this.slot, ref, created);
+    this.ref = created;
+    this.base = this.header = to;
     this.capacity = capacity;
     return true;
   }
 
   #becomeLarge(): boolean {
-    return this.#changeTo(makeLarge(this.shard, this.ref, this.#ownerHash, this.k0, this.k1));
+    return this.#replaceRecord(
+      convertToLarge(this.shard, this.ref, this.#ownerHash, this.k0, this.k1),
+    );
   }
 
   #becomeSmall(): boolean {
-    const { shard, ref } = this, made = makeSmall(shard, ref);
-    if (made !== 0) D.dropSegments(shard, ref);
-    return this.#changeTo(made);
+    const { shard, ref } = this, created = convertToSmall(shard, ref);
+    if (created !== 0) D.dropSegments(shard, ref);
+    return this.#replaceRecord(created);
   }
 
   /**
-   * Replaces the record with `made`, the same hash in another form. Returns false if `made` is 0.
+   * Replaces the record with `created`, the same hash in another form. Returns false if `created`
+   * is 0.
    */
-  #changeTo(made: number): boolean {
-    if (made === 0) return false;
-    entries.replaceRecord(this.shard, this.slot, this.ref, made);
-    this.ref = made;
+  #replaceRecord(created: number): boolean {
+    if (created === 0) return false;
+    entries.replaceRecord(this.shard, this.slot, this.ref, created);
+    this.ref = created;
     this.openRecord();
     return true;
   }
@@ -643,26 +659,27 @@ export class Hash extends HashReader {
   /** Splits segments while they are too full on average. Stops if out of memory. */
   #grow(): void {
     const { shard } = this, i32 = shard.i32;
-    for (let steps = 0; steps < STEPS_PER_CHANGE && large.isCrowded(shard, this.top); steps++) {
-      const segments = i32[this.top + D.SEGMENTS];
+    for (let steps = 0; steps < STEPS_PER_CHANGE && large.isCrowded(shard, this.header); steps++) {
+      const segments = i32[this.header + D.SEGMENTS];
       if (
-        D.topBytes(segments + 1) > valueBytesOf(shard, this.ref) && !this.#growTop(segments + 1)
+        D.directoryBytes(segments + 1) > valueBytesOf(shard, this.ref) &&
+        !this.#growDirectory(segments + 1)
       ) {
         return;
       }
-      if (!large.split(shard, this.top, this.#ownerHash, this.k0, this.k1)) return;
+      if (!large.split(shard, this.header, this.#ownerHash, this.k0, this.k1)) return;
     }
   }
 
-  #growTop(segments: number): boolean {
-    const { shard, ref } = this, bytes = D.topBytes(segments);
-    const made = entries.remakeRecord(shard, ref, L.FLAG_PARTS, bytes);
-    if (made === 0) return false;
-    const from = this.top, to = D.topOf(shard, made);
-    shard.i32.copyWithin(to, from, from + (D.topBytes(segments - 1) >>> 2));
-    entries.replaceRecord(shard, this.slot, ref, made);
-    this.ref = made;
-    this.top = to;
+  #growDirectory(segments: number): boolean {
+    const { shard, ref } = this, bytes = D.directoryBytes(segments);
+    const created = entries.reallocateRecord(shard, ref, L.FLAG_PARTS, bytes);
+    if (created === 0) return false;
+    const from = this.header, to = D.headerOf(shard, created);
+    shard.i32.copyWithin(to, from, from + (D.directoryBytes(segments - 1) >>> 2));
+    entries.replaceRecord(shard, this.slot, ref, created);
+    this.ref = created;
+    this.header = to;
     return true;
   }
 
@@ -670,7 +687,7 @@ export class Hash extends HashReader {
   #noteExpiry(expiresAtMs: number): void {
     const { shard } = this;
     S.lowerEarliest(shard.i32, this.base, expiresAtMs);
-    if (this.isInParts) D.lowerTop(shard, this.top, expiresAtMs);
+    if (this.isInParts) D.lowerExpiryBound(shard, this.header, expiresAtMs);
     if (this.isLinked) entries.noteExpiry(shard, this.#ownerHash, expiresAtMs);
   }
 }

@@ -6,7 +6,7 @@ import { hasParts, typeOf, valueBytesOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import * as D from "./directory.ts";
 import {
-  makePart,
+  allocatePart,
   nextPart,
   PART_WORDS_MAX,
   partBase,
@@ -39,13 +39,13 @@ function copySmall(
 ): number {
   const base = valueStartOf(shard, ref) >>> 2, capacity = valueBytesOf(shard, ref) >>> 2;
   const bytes = usedWords(shard.i32, base) * 4;
-  const made = prepareRecord(target, key, typeOf(shard, ref), bytes, expiresAtMs);
-  if (made === 0) return 0;
-  const to = valueStartOf(target, made) >>> 2;
-  const toCapacity = valueBytesOf(target, made) >>> 2;
+  const created = prepareRecord(target, key, typeOf(shard, ref), bytes, expiresAtMs);
+  if (created === 0) return 0;
+  const to = valueStartOf(target, created) >>> 2;
+  const toCapacity = valueBytesOf(target, created) >>> 2;
   copySegment(shard.i32, base, capacity, target.i32, to, toCapacity);
-  if (copyValues(shard, target, key.hash, to, toCapacity)) return made;
-  freeSlot(target, made);
+  if (copyValues(shard, target, key.hash, to, toCapacity)) return created;
+  freeSlot(target, created);
   return 0;
 }
 
@@ -56,32 +56,32 @@ function copyLarge(
   key: KeyRange,
   expiresAtMs: number,
 ): number {
-  const from = D.topOf(shard, ref), segments = shard.i32[from + D.SEGMENTS];
-  const kind = typeOf(shard, ref) | L.FLAG_PARTS, bytes = D.topBytes(segments);
-  const made = prepareRecord(target, key, kind, bytes, expiresAtMs);
-  if (made === 0) return 0;
-  const top = D.topOf(target, made);
-  let isMade = D.beginTop(target, made, key.hash, segments);
-  target.i32[top + D.OUTSIDE] = shard.i32[from + D.OUTSIDE];
-  for (let number = 0; number < segments && isMade; number++) {
-    isMade = copyChain(shard, from, target, top, key.hash, number);
+  const from = D.headerOf(shard, ref), segments = shard.i32[from + D.SEGMENTS];
+  const kind = typeOf(shard, ref) | L.FLAG_PARTS, bytes = D.directoryBytes(segments);
+  const created = prepareRecord(target, key, kind, bytes, expiresAtMs);
+  if (created === 0) return 0;
+  const header = D.headerOf(target, created);
+  let isComplete = D.initDirectory(target, created, key.hash, segments);
+  target.i32[header + D.OUTSIDE] = shard.i32[from + D.OUTSIDE];
+  for (let number = 0; number < segments && isComplete; number++) {
+    isComplete = copyChain(shard, from, target, header, key.hash, number);
   }
-  if (!isMade) {
-    dropParts(target, made);
-    freeSlot(target, made);
+  if (!isComplete) {
+    dropParts(target, created);
+    freeSlot(target, created);
     return 0;
   }
-  target.i32[top + D.FIELDS] = shard.i32[from + D.FIELDS];
-  target.i32[top + D.WORDS] = shard.i32[from + D.WORDS];
-  S.setMoment(target.i32, top + D.EARLIEST, S.momentAt(shard.i32, from + D.EARLIEST));
-  return made;
+  target.i32[header + D.FIELDS] = shard.i32[from + D.FIELDS];
+  target.i32[header + D.WORDS] = shard.i32[from + D.WORDS];
+  S.writeTime(target.i32, header + D.EARLIEST, S.readTime(shard.i32, from + D.EARLIEST));
+  return created;
 }
 
 function copyChain(
   shard: Shard,
   from: number,
   target: Shard,
-  top: number,
+  header: number,
   ownerHash: number,
   number: number,
 ): boolean {
@@ -90,21 +90,21 @@ function copyChain(
     const base = partBase(shard, part), words = usedWords(shard.i32, base);
     // Leave space for a few more fields.
     const wanted = Math.min(PART_WORDS_MAX, words + (words >>> 3));
-    const made = makePart(target, ownerHash, number, wanted, words);
-    if (made === 0) {
-      D.linkChain(target, top, number, head);
+    const created = allocatePart(target, ownerHash, number, wanted, words);
+    if (created === 0) {
+      D.linkChain(target, header, number, head);
       return false;
     }
-    const to = partBase(target, made), toCapacity = partWords(target, made);
+    const to = partBase(target, created), toCapacity = partWords(target, created);
     copySegment(shard.i32, base, partWords(shard, part), target.i32, to, toCapacity);
-    setNextPart(target, made, head);
-    head = made;
+    setNextPart(target, created, head);
+    head = created;
     if (!copyValues(shard, target, ownerHash, to, toCapacity)) {
-      D.linkChain(target, top, number, head);
+      D.linkChain(target, header, number, head);
       return false;
     }
   }
-  D.linkChain(target, top, number, head);
+  D.linkChain(target, header, number, head);
   return true;
 }
 

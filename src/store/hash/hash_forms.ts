@@ -4,23 +4,23 @@
 // The new form is complete before it is linked, so running out of memory changes nothing. Outside
 // values are not copied; both forms briefly refer to them.
 import { freeSlot } from "../memory/arena.ts";
-import { remakeRecord } from "../entries.ts";
+import { reallocateRecord } from "../entries.ts";
 import { storedNameHash } from "../memory/outside_name.ts";
 import * as L from "../layout.ts";
 import { valueBytesOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import * as D from "./directory.ts";
-import { partWithRoom, segmentsFor } from "./large_hash.ts";
+import { partWithSpace, segmentsFor } from "./large_hash.ts";
 import { nextPart, partBase, partWords } from "../memory/part.ts";
 import { fieldUnits } from "./outside_fields.ts";
 import * as S from "./segment.ts";
 
-const place = new S.FieldPlace();
+const place = new S.FieldLocation();
 
 /**
  * Creates a large hash with the fields of a small one. Returns its record, or 0 if out of memory.
  */
-export function makeLarge(
+export function convertToLarge(
   shard: Shard,
   ref: number,
   ownerHash: number,
@@ -30,45 +30,45 @@ export function makeLarge(
   const i32 = shard.i32, base = valueStartOf(shard, ref) >>> 2;
   const capacity = valueBytesOf(shard, ref) >>> 2, count = S.countOf(i32, base);
   const words = S.liveWords(i32, base) + count, segments = segmentsFor(count, words);
-  const made = remakeRecord(shard, ref, L.FLAG_PARTS, D.topBytes(segments));
-  if (made === 0) return 0;
-  const top = D.topOf(shard, made);
-  let isMade = D.beginTop(shard, made, ownerHash, segments), units = 0;
-  for (let index = 0; index < count && isMade; index++) {
+  const created = reallocateRecord(shard, ref, L.FLAG_PARTS, D.directoryBytes(segments));
+  if (created === 0) return 0;
+  const header = D.headerOf(shard, created);
+  let isComplete = D.initDirectory(shard, created, ownerHash, segments), units = 0;
+  for (let index = 0; index < count && isComplete; index++) {
     S.readEntry(i32, base, capacity, index, place);
     const hash = storedNameHash(i32, place.nameWord, place.nameBytes, k0, k1);
     const number = D.segmentNumber(hash, segments), needed = place.entryWords + 1;
-    const part = partWithRoom(shard, top, ownerHash, number, needed, place.hasExpiry);
-    isMade = part !== 0;
-    if (isMade) {
+    const part = partWithSpace(shard, header, ownerHash, number, needed, place.hasExpiry);
+    isComplete = part !== 0;
+    if (isComplete) {
       const bits = S.slotBits(i32, base, index);
       addCopy(i32, partBase(shard, part), partWords(shard, part), bits);
       units += fieldUnits(shard, place);
     }
   }
-  if (!isMade) {
-    D.dropSegments(shard, made);
-    freeSlot(shard, made);
+  if (!isComplete) {
+    D.dropSegments(shard, created);
+    freeSlot(shard, created);
     return 0;
   }
-  i32[top + D.FIELDS] = count;
-  i32[top + D.WORDS] = words;
-  i32[top + D.OUTSIDE] = units;
+  i32[header + D.FIELDS] = count;
+  i32[header + D.WORDS] = words;
+  i32[header + D.OUTSIDE] = units;
   const earliestMs = S.earliestOf(i32, base);
-  if (earliestMs !== 0) D.lowerTop(shard, top, earliestMs);
-  return made;
+  if (earliestMs !== 0) D.lowerExpiryBound(shard, header, earliestMs);
+  return created;
 }
 
 /** Creates a small hash with the few fields of a large one. Returns 0 if out of memory. */
-export function makeSmall(shard: Shard, ref: number): number {
-  const i32 = shard.i32, top = D.topOf(shard, ref), segments = i32[top + D.SEGMENTS];
-  const wanted = i32[top + D.WORDS] + S.HEAD_WORDS + S.EXPIRY_WORDS;
-  const made = remakeRecord(shard, ref, 0, wanted * 4);
-  if (made === 0) return 0;
-  const to = valueStartOf(shard, made) >>> 2, toCapacity = valueBytesOf(shard, made) >>> 2;
+export function convertToSmall(shard: Shard, ref: number): number {
+  const i32 = shard.i32, header = D.headerOf(shard, ref), segments = i32[header + D.SEGMENTS];
+  const wanted = i32[header + D.WORDS] + S.HEADER_WORDS + S.EXPIRY_WORDS;
+  const created = reallocateRecord(shard, ref, 0, wanted * 4);
+  if (created === 0) return 0;
+  const to = valueStartOf(shard, created) >>> 2, toCapacity = valueBytesOf(shard, created) >>> 2;
   S.clearSegment(i32, to);
   for (let number = 0; number < segments; number++) {
-    for (let part = D.firstPart(shard, top, number); part !== 0; part = nextPart(shard, part)) {
+    for (let part = D.firstPart(shard, header, number); part !== 0; part = nextPart(shard, part)) {
       const base = partBase(shard, part), capacity = partWords(shard, part);
       const count = S.countOf(i32, base);
       for (let index = 0; index < count; index++) {
@@ -77,12 +77,12 @@ export function makeSmall(shard: Shard, ref: number): number {
       }
     }
   }
-  return made;
+  return created;
 }
 
 /** Copies the entry at `place` into a segment that has space for it. */
 function addCopy(i32: Int32Array, to: number, capacity: number, bits: number): void {
-  if (place.hasExpiry) S.giveExpiryWords(i32, to);
+  if (place.hasExpiry) S.addExpiryWords(i32, to);
   if (place.expiresAtMs !== 0) S.lowerEarliest(i32, to, place.expiresAtMs);
   S.addCopy(i32, to, capacity, bits, i32, place.entryWord, place.entryWords);
 }

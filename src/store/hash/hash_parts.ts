@@ -3,7 +3,7 @@
 //
 // The caller holds the shard's write lock unless stated otherwise.
 import { freeSlot } from "../memory/arena.ts";
-import { isOfValue } from "../memory/long_value.ts";
+import { isValuePart } from "../memory/long_value.ts";
 import { nextPart, partBase, partNumber, partWords } from "../memory/part.ts";
 import { hasParts, valueBytesOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
@@ -11,22 +11,26 @@ import * as D from "./directory.ts";
 import { dropValues, unitsOutside, wordOfPart } from "./outside_fields.ts";
 
 /** Larger hashes are freed lazily. This many segments, or 1 MiB outside them, take about 50 µs. */
-const AT_ONCE_SEGMENTS_MAX = 256;
-const AT_ONCE_OUTSIDE_UNITS_MAX = 131_072;
+const SYNC_FREE_SEGMENTS_MAX = 256;
+const SYNC_FREE_OUTSIDE_UNITS_MAX = 131_072;
 /** Converts 8-byte units of outside values to a number of 8 KiB parts. */
 const UNITS_PER_PART_SHIFT = 10;
 
 /** Frees everything outside the record, or queues it for lazy freeing. The record is freed next. */
 export function dropParts(shard: Shard, ref: number): void {
-  const top = D.topOf(shard, ref);
-  if (!hasParts(shard, ref)) return dropValues(shard, top, valueBytesOf(shard, ref) >>> 2);
-  const isSmall = shard.i32[top + D.SEGMENTS] <= AT_ONCE_SEGMENTS_MAX &&
-    shard.i32[top + D.OUTSIDE] <= AT_ONCE_OUTSIDE_UNITS_MAX;
-  if (!isSmall) return D.leaveLeaves(shard, ref);
-  if (shard.i32[top + D.OUTSIDE] !== 0) {
-    const segments = shard.i32[top + D.SEGMENTS];
+  const header = D.headerOf(shard, ref);
+  if (!hasParts(shard, ref)) return dropValues(shard, header, valueBytesOf(shard, ref) >>> 2);
+  const isSmall = shard.i32[header + D.SEGMENTS] <= SYNC_FREE_SEGMENTS_MAX &&
+    shard.i32[header + D.OUTSIDE] <= SYNC_FREE_OUTSIDE_UNITS_MAX;
+  if (!isSmall) return D.freeLeavesLazily(shard, ref);
+  if (shard.i32[header + D.OUTSIDE] !== 0) {
+    const segments = shard.i32[header + D.SEGMENTS];
     for (let number = 0; number < segments; number++) {
-      for (let part = D.firstPart(shard, top, number); part !== 0; part = nextPart(shard, part)) {
+      for (
+        let part = D.firstPart(shard, header, number);
+        part !== 0;
+        part = nextPart(shard, part)
+      ) {
         dropValues(shard, partBase(shard, part), partWords(shard, part));
       }
     }
@@ -35,9 +39,9 @@ export function dropParts(shard: Shard, ref: number): void {
 }
 
 /** Frees segments of a queued leaf. Returns about how many parts they and their values had. */
-export function dropBelow(shard: Shard, leaf: number, partsMax: number): number {
+export function freeDescendants(shard: Shard, leaf: number, partsMax: number): number {
   let freed = 0;
-  D.takeChains(shard, leaf, (part) => {
+  D.drainLeaf(shard, leaf, (part) => {
     const base = partBase(shard, part), words = partWords(shard, part);
     freed += 1 + (unitsOutside(shard, base, words) >>> UNITS_PER_PART_SHIFT);
     dropValues(shard, base, words);
@@ -49,30 +53,30 @@ export function dropBelow(shard: Shard, leaf: number, partsMax: number): number 
 
 /** Returns the hash's memory outside its record. Safe without a lock. */
 export function partBytes(shard: Shard, ref: number): number {
-  const top = D.topOf(shard, ref);
+  const header = D.headerOf(shard, ref);
   return hasParts(shard, ref)
-    ? D.segmentBytes(shard, ref) + shard.i32[top + D.OUTSIDE] * 8
-    : unitsOutside(shard, top, valueBytesOf(shard, ref) >>> 2) * 8;
+    ? D.segmentBytes(shard, ref) + shard.i32[header + D.OUTSIDE] * 8
+    : unitsOutside(shard, header, valueBytesOf(shard, ref) >>> 2) * 8;
 }
 
 /** Returns whether the hash refers to `part`. It is read at `at`, in case it has moved. */
 export function ownsPart(shard: Shard, ref: number, part: number, at: number): boolean {
-  if (isOfValue(shard, at)) return valueWord(shard, ref, part, at) !== 0;
+  if (isValuePart(shard, at)) return valueWord(shard, ref, part, at) !== 0;
   return hasParts(shard, ref) && D.ownsPart(shard, ref, part, at);
 }
 
 /** Updates the reference to a part that has moved from `from` to `to`. */
 export function relinkPart(shard: Shard, ref: number, from: number, to: number): void {
-  if (isOfValue(shard, to)) shard.i32[valueWord(shard, ref, from, to)] = to;
+  if (isValuePart(shard, to)) shard.i32[valueWord(shard, ref, from, to)] = to;
   else D.relinkPart(shard, ref, from, to);
 }
 
 /** Returns the word that refers to `part`, the first of an outside value, or 0 if there is none. */
 function valueWord(shard: Shard, ref: number, part: number, at: number): number {
-  const top = D.topOf(shard, ref);
-  if (!hasParts(shard, ref)) return wordOfPart(shard, top, valueBytesOf(shard, ref) >>> 2, part);
-  const number = D.segmentNumber(partNumber(shard, at), shard.i32[top + D.SEGMENTS]);
-  for (let each = D.firstPart(shard, top, number); each !== 0; each = nextPart(shard, each)) {
+  const header = D.headerOf(shard, ref);
+  if (!hasParts(shard, ref)) return wordOfPart(shard, header, valueBytesOf(shard, ref) >>> 2, part);
+  const number = D.segmentNumber(partNumber(shard, at), shard.i32[header + D.SEGMENTS]);
+  for (let each = D.firstPart(shard, header, number); each !== 0; each = nextPart(shard, each)) {
     const word = wordOfPart(shard, partBase(shard, each), partWords(shard, each), part);
     if (word !== 0) return word;
   }

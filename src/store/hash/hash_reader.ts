@@ -37,13 +37,13 @@ export class HashReader {
   ref = 0;
   shard!: Shard;
   /** The current field. */
-  readonly place = new S.FieldPlace();
+  readonly place = new S.FieldLocation();
   readonly name = new FieldName();
 
   protected nowMs = 0;
   protected isInParts = false;
   /** The word index of the directory, or of a small hash's only segment. */
-  protected top = 0;
+  protected header = 0;
   /** The current segment: its part (0 for the record), first word, size in words, and number. */
   protected part = 0;
   protected base = 0;
@@ -71,7 +71,7 @@ export class HashReader {
   protected openRecord(): void {
     const { shard, ref } = this;
     this.isInParts = hasParts(shard, ref);
-    this.base = this.top = valueStartOf(shard, ref) >>> 2;
+    this.base = this.header = valueStartOf(shard, ref) >>> 2;
     this.capacity = Math.min(valueBytesOf(shard, ref) >>> 2, S.SEGMENT_WORDS_MAX);
     this.part = 0;
     this.number = 0;
@@ -89,18 +89,18 @@ export class HashReader {
   /** The number of fields, including expired ones that have not been deleted yet. */
   get fieldCount(): number {
     const i32 = this.shard.i32;
-    return this.isInParts ? i32[this.top + D.FIELDS] : S.countOf(i32, this.top);
+    return this.isInParts ? i32[this.header + D.FIELDS] : S.countOf(i32, this.header);
   }
 
   /** A lower bound of the fields' expiry times, or 0 if none has a TTL. */
   get earliestMs(): number {
-    const i32 = this.shard.i32, top = this.top;
-    return this.isInParts ? S.momentAt(i32, top + D.EARLIEST) : S.earliestOf(i32, top);
+    const i32 = this.shard.i32, header = this.header;
+    return this.isInParts ? S.readTime(i32, header + D.EARLIEST) : S.earliestOf(i32, header);
   }
 
   /** Whether the hash may contain expired fields. */
   get isDue(): boolean {
-    if (this.isInParts && !S.hasMoment(this.shard.i32, this.top + D.EARLIEST)) return false;
+    if (this.isInParts && !S.hasTime(this.shard.i32, this.header + D.EARLIEST)) return false;
     const earliestMs = this.earliestMs;
     return earliestMs !== 0 && earliestMs <= this.nowMs;
   }
@@ -118,14 +118,16 @@ export class HashReader {
    */
   bytesBound(overhead: number): number {
     const i32 = this.shard.i32, count = this.fieldCount;
-    const words = this.isInParts ? i32[this.top + D.WORDS] : S.liveWords(i32, this.top);
+    const words = this.isInParts ? i32[this.header + D.WORDS] : S.liveWords(i32, this.header);
     return words * 4 + count * overhead + this.unitsOutside * 8;
   }
 
   /** The size of the names and values outside the segments, in 8-byte units. */
   protected get unitsOutside(): number {
-    const { shard, top } = this;
-    return this.isInParts ? shard.i32[top + D.OUTSIDE] : unitsOutside(shard, top, this.capacity);
+    const { shard, header } = this;
+    return this.isInParts
+      ? shard.i32[header + D.OUTSIDE]
+      : unitsOutside(shard, header, this.capacity);
   }
 
   /** The length of the current field's value, wherever it is stored. */
@@ -198,7 +200,7 @@ export class HashReader {
     this.predicted = index + 1;
     this.#isFirst = false;
     this.place.valueWord = word;
-    this.place.valueBytes = plain.shortValueBytes(i32[base + S.HEAD_WORDS + index]);
+    this.place.valueBytes = plain.shortValueBytes(i32[base + S.HEADER_WORDS + index]);
     return true;
   }
 
@@ -215,13 +217,13 @@ export class HashReader {
   /** Sets only the name and value in `place`, for field `index`, which is below `plainCount`. */
   seeSlot(index: number): void {
     const { shard: { i32 }, place, base, capacity } = this;
-    const slot = i32[base + S.HEAD_WORDS + index];
+    const slot = i32[base + S.HEADER_WORDS + index];
     const word = plain.entryWord(i32, base, capacity, index);
     if (plain.isLong(slot)) {
-      const head = i32[word];
-      place.valueWord = S.readLongName(i32, head, word + 1, place);
-      place.valueBytes = plain.longValueBytes(head);
-      place.isOutside = plain.isOutside(head);
+      const header = i32[word];
+      place.valueWord = S.readLongName(i32, header, word + 1, place);
+      place.valueBytes = plain.longValueBytes(header);
+      place.isOutside = plain.isOutside(header);
     } else {
       place.nameWord = word;
       place.nameBytes = plain.shortNameBytes(slot);
@@ -259,10 +261,10 @@ export class HashReader {
         this.#predictedFirst = index;
       }
     } else {
-      const number = D.segmentNumber(name.hash, i32[this.top + D.SEGMENTS]);
+      const number = D.segmentNumber(name.hash, i32[this.header + D.SEGMENTS]);
       this.number = number;
-      let part = D.firstPart(shard, this.top, number), base = 0, capacity = 0;
-      for (let parts = 0; part !== 0 && D.mayGoOn(parts); parts++) {
+      let part = D.firstPart(shard, this.header, number), base = 0, capacity = 0;
+      for (let parts = 0; part !== 0 && D.isWithinChainLimit(parts); parts++) {
         base = partBase(shard, part);
         capacity = partWords(shard, part);
         index = S.findSlot(i32, base, capacity, name, 0);
@@ -280,7 +282,7 @@ export class HashReader {
 
   /** The number of segments of a large hash. */
   get segmentCount(): number {
-    return this.shard.i32[this.top + D.SEGMENTS];
+    return this.shard.i32[this.header + D.SEGMENTS];
   }
 
   /**
@@ -290,7 +292,7 @@ export class HashReader {
   rewind(from = 0, end = Infinity): void {
     this.openRecord();
     this.#walkEnd = end;
-    if (this.isInParts) this.enter(from, D.firstPart(this.shard, this.top, from));
+    if (this.isInParts) this.enter(from, D.firstPart(this.shard, this.header, from));
   }
 
   /**
@@ -326,7 +328,7 @@ export class HashReader {
     const segments = Math.min(this.segmentCount, this.#walkEnd);
     while (part === 0) {
       if (++number >= segments) return false;
-      part = D.firstPart(shard, this.top, number);
+      part = D.firstPart(shard, this.header, number);
     }
     this.enter(number, part);
     return true;
@@ -345,16 +347,16 @@ export class HashReader {
       while (this.next()) visit(this);
       return 0;
     }
-    const segments = shard.i32[this.top + D.SEGMENTS];
+    const segments = shard.i32[this.header + D.SEGMENTS];
     const low = (1 << (31 - Math.clz32(segments))) - 1;
-    let met = 0, at = cursor | 0;
+    let visited = 0, at = cursor | 0;
     // Empty segments count too, so that a step stays short.
     do {
-      met += 1 + this.#visitSegment(at & low, visit);
+      visited += 1 + this.#visitSegment(at & low, visit);
       const upper = (at & low) + low + 1;
-      if (upper < segments) met += this.#visitSegment(upper, visit);
+      if (upper < segments) visited += this.#visitSegment(upper, visit);
       at = cursorAfter(at, low);
-    } while (at !== 0 && met < countMin);
+    } while (at !== 0 && visited < countMin);
     return at >>> 0;
   }
 
@@ -369,7 +371,8 @@ export class HashReader {
     bytesMax: number,
     visit: (hash: this) => void,
   ): number {
-    const { shard, place } = this, segments = this.isInParts ? shard.i32[this.top + D.SEGMENTS] : 1;
+    const { shard, place } = this,
+      segments = this.isInParts ? shard.i32[this.header + D.SEGMENTS] : 1;
     const steps = Math.ceil(this.bytesBound(0) / bytesMax);
     if (steps <= segments) return this.scan(cursor, countMin, visit);
     const mask = 2 ** Math.ceil(Math.log2(steps)) - 1, part = cursor & mask;
@@ -384,18 +387,18 @@ export class HashReader {
 
   #visitSegment(number: number, visit: (hash: this) => void): number {
     const { shard, place } = this, i32 = shard.i32;
-    let met = 0;
-    for (let part = D.firstPart(shard, this.top, number); part !== 0;) {
+    let visited = 0;
+    for (let part = D.firstPart(shard, this.header, number); part !== 0;) {
       this.enter(number, part);
       const count = S.countOf(i32, this.base);
-      for (let index = 0; index < count; index++, met++) {
+      for (let index = 0; index < count; index++, visited++) {
         this.index = index;
         S.readEntry(i32, this.base, this.capacity, index, place);
         if (place.expiresAtMs === 0 || place.expiresAtMs > this.nowMs) visit(this);
       }
       part = nextPart(shard, part);
     }
-    return met;
+    return visited;
   }
 
   /**
@@ -408,8 +411,8 @@ export class HashReader {
     for (let tries = 0; count > 0 && tries < RANDOM_TRIES_MAX; tries++) {
       let index = Math.floor(Math.random() * (this.isInParts ? RANDOM_SLOTS : count));
       if (this.isInParts) {
-        const number = Math.floor(Math.random() * i32[this.top + D.SEGMENTS]);
-        let part = D.firstPart(shard, this.top, number);
+        const number = Math.floor(Math.random() * i32[this.header + D.SEGMENTS]);
+        let part = D.firstPart(shard, this.header, number);
         while (part !== 0 && index >= S.countOf(i32, partBase(shard, part))) {
           index -= S.countOf(i32, partBase(shard, part));
           part = nextPart(shard, part);

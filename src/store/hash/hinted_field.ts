@@ -18,14 +18,14 @@ const {
   EXPIRY_TO_WORDS,
   FLAG_EXPIRY,
   FLAG_MAX_AGE,
-  FLAG_SOFT_END,
+  FLAG_SOFT_TTL,
   FLAG_PARTS,
   KEY_SHIFT,
   RECORD_HEADER_WORDS,
   TYPE_HASH,
   TYPE_MASK,
 } = L;
-const { HEAD_WORDS, SEGMENT_WORDS_MAX, SHORT_VALUE_MAX } = S;
+const { HEADER_WORDS, SEGMENT_WORDS_MAX, SHORT_VALUE_MAX } = S;
 
 const name = new FieldName();
 /** The slot of the last field found. Similar hashes have their fields in the same order. */
@@ -35,7 +35,7 @@ let predicted = 0;
  * Guesses a field's slot in the prefetched record at `slotHint`. Returns the slot number + 1 as a
  * hint, and sets `shard.entryWord` to its entry. Both are 0 if there is no guess.
  */
-export function seenField(
+export function predictField(
   shard: Shard,
   slotHint: number,
   view: DataView,
@@ -44,10 +44,10 @@ export function seenField(
 ): number {
   shard.entryWord = 0;
   const i32 = shard.i32, ref = shard.buckets[slotHint + BUCKET_REFS] & shard.unitMask;
-  const head = i32[ref * 2];
-  if ((head & (TYPE_MASK | FLAG_PARTS | FLAG_SOFT_END | FLAG_MAX_AGE)) !== TYPE_HASH) return 0;
-  const base = ref * 2 + RECORD_HEADER_WORDS + ((head & FLAG_EXPIRY) >> EXPIRY_TO_WORDS) +
-    (((head >>> KEY_SHIFT) + 3) >>> 2);
+  const header = i32[ref * 2];
+  if ((header & (TYPE_MASK | FLAG_PARTS | FLAG_SOFT_TTL | FLAG_MAX_AGE)) !== TYPE_HASH) return 0;
+  const base = ref * 2 + RECORD_HEADER_WORDS + ((header & FLAG_EXPIRY) >> EXPIRY_TO_WORDS) +
+    (((header >>> KEY_SHIFT) + 3) >>> 2);
   const capacity = Math.min((i32[ref * 2 + 1] & 0x7fffffff) >>> 2, SEGMENT_WORDS_MAX);
   name.set(view, start, end);
   const index = likelySlot(i32, base, capacity, name, predicted);
@@ -80,7 +80,7 @@ export function hintedField(
   const index = fieldHint - 1;
   const value = plainValueWord(i32, word, capacity, index, view, fieldStart, fieldEnd);
   if (value === 0) return 0;
-  shard.fieldSlot = word + HEAD_WORDS + index;
+  shard.fieldSlot = word + HEADER_WORDS + index;
   shard.valueStart = value * 4;
   return ref;
 }

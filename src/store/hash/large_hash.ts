@@ -4,10 +4,10 @@
 import { storedNameHash } from "../memory/outside_name.ts";
 import type { Shard } from "../shard.ts";
 import { ChainBuilder } from "./chain_builder.ts";
-import { closeUp } from "./close_up.ts";
+import { compactSegment } from "./segment_compaction.ts";
 import * as D from "./directory.ts";
 import {
-  makePart,
+  allocatePart,
   nextPart,
   PART_WORDS_MAX,
   partBase,
@@ -19,14 +19,14 @@ import * as S from "./segment.ts";
 /** Segments are split above this average size, and merged below a third of it. */
 const FIELDS_PER_SEGMENT = 32;
 const WORDS_PER_SEGMENT = 1024;
-const MERGE_PART = 3;
+const MERGE_DIVISOR = 3;
 /**
  * The longest chain of a segment that cannot be split for lack of memory. It then rejects new
  * fields. Lock-free readers follow twice as many parts.
  */
 const CHAIN_PARTS_MAX = 512;
 
-const place = new S.FieldPlace();
+const place = new S.FieldLocation();
 const kept = new ChainBuilder();
 const moved = new ChainBuilder();
 
@@ -36,16 +36,16 @@ export function segmentsFor(fields: number, words: number): number {
   return Math.min(D.SEGMENTS_MAX, Math.max(1, Math.ceil(segments)));
 }
 
-export function isCrowded(shard: Shard, top: number): boolean {
-  const i32 = shard.i32, segments = i32[top + D.SEGMENTS];
-  return segments < D.SEGMENTS_MAX && (i32[top + D.FIELDS] > segments * FIELDS_PER_SEGMENT ||
-    i32[top + D.WORDS] > segments * WORDS_PER_SEGMENT);
+export function isCrowded(shard: Shard, header: number): boolean {
+  const i32 = shard.i32, segments = i32[header + D.SEGMENTS];
+  return segments < D.SEGMENTS_MAX && (i32[header + D.FIELDS] > segments * FIELDS_PER_SEGMENT ||
+    i32[header + D.WORDS] > segments * WORDS_PER_SEGMENT);
 }
 
-export function isSparse(shard: Shard, top: number): boolean {
-  const i32 = shard.i32, segments = i32[top + D.SEGMENTS] * (1 / MERGE_PART);
-  return i32[top + D.SEGMENTS] > 1 && i32[top + D.FIELDS] < segments * FIELDS_PER_SEGMENT &&
-    i32[top + D.WORDS] < segments * WORDS_PER_SEGMENT;
+export function isSparse(shard: Shard, header: number): boolean {
+  const i32 = shard.i32, segments = i32[header + D.SEGMENTS] * (1 / MERGE_DIVISOR);
+  return i32[header + D.SEGMENTS] > 1 && i32[header + D.FIELDS] < segments * FIELDS_PER_SEGMENT &&
+    i32[header + D.WORDS] < segments * WORDS_PER_SEGMENT;
 }
 
 /**
@@ -53,91 +53,99 @@ export function isSparse(shard: Shard, top: number): boolean {
  * expiry bound if `expires`. Compacts, grows or adds a part if necessary; a segment's first part
  * gets at least `firstWords`. Returns 0 if out of memory.
  */
-export function partWithRoom(
+export function partWithSpace(
   shard: Shard,
-  top: number,
+  header: number,
   ownerHash: number,
   number: number,
   words: number,
   expires: boolean,
   firstWords = 0,
 ): number {
-  const i32 = shard.i32, first = D.firstPart(shard, top, number);
+  const i32 = shard.i32, first = D.firstPart(shard, header, number);
   let parts = 0;
   for (let part = first; part !== 0; part = nextPart(shard, part), parts++) {
     const base = partBase(shard, part), capacity = partWords(shard, part);
-    const need = words + S.missingWords(i32, base, expires);
+    const need = words + S.extraHeaderWords(i32, base, expires);
     const free = S.freeWords(i32, base, capacity);
     if (free < need) {
       if (free + S.deadWords(i32, base) < need) continue;
-      closeUp(i32, base, capacity, base, capacity, -1);
+      compactSegment(i32, base, capacity, base, capacity, -1);
     }
-    if (expires) S.giveExpiryWords(i32, base);
+    if (expires) S.addExpiryWords(i32, base);
     return part;
   }
   if (first !== 0) {
-    const grown = growPart(shard, top, ownerHash, number, first, words, -1, expires);
+    const grown = growPart(shard, header, ownerHash, number, first, words, -1, expires);
     if (grown !== 0) return grown;
     if (parts >= CHAIN_PARTS_MAX) return 0;
   }
-  return partBeside(shard, top, ownerHash, number, words, expires, first === 0 ? firstWords : 0);
+  return prependPart(
+    shard,
+    header,
+    ownerHash,
+    number,
+    words,
+    expires,
+    first === 0 ? firstWords : 0,
+  );
 }
 
 /**
  * Prepends a new part to a segment, with space for `words`, or of `wanted` words if that is more.
  * Returns 0 if out of memory.
  */
-export function partBeside(
+export function prependPart(
   shard: Shard,
-  top: number,
+  header: number,
   ownerHash: number,
   number: number,
   words: number,
   expires: boolean,
   wanted = 0,
 ): number {
-  const least = words + S.HEAD_WORDS + S.EXPIRY_WORDS;
+  const least = words + S.HEADER_WORDS + S.EXPIRY_WORDS;
   const most = Math.min(PART_WORDS_MAX, Math.max(least, wanted));
-  const made = makePart(shard, ownerHash, number, most, least);
-  if (made === 0) return 0;
-  const base = partBase(shard, made);
+  const created = allocatePart(shard, ownerHash, number, most, least);
+  if (created === 0) return 0;
+  const base = partBase(shard, created);
   S.clearSegment(shard.i32, base);
-  if (expires) S.giveExpiryWords(shard.i32, base);
-  D.addPart(shard, top, number, made);
-  return made;
+  if (expires) S.addExpiryWords(shard.i32, base);
+  D.addPart(shard, header, number, created);
+  return created;
 }
 
 /**
- * Replaces `part` with a larger one that has `words` free, dropping the entry of slot `without` (−1
- * for none). Returns 0 if that would exceed the largest part, or if out of memory.
+ * Replaces `part` with a larger one that has `words` free, dropping the entry of slot `omitSlot`
+ * (−1 for none). Returns 0 if that would exceed the largest part, or if out of memory.
  */
 export function growPart(
   shard: Shard,
-  top: number,
+  header: number,
   ownerHash: number,
   number: number,
   part: number,
   words: number,
-  without: number,
+  omitSlot: number,
   expires: boolean,
 ): number {
   const i32 = shard.i32, base = partBase(shard, part), capacity = partWords(shard, part);
-  let goneWords = 0;
-  if (without >= 0) {
-    S.readEntry(i32, base, capacity, without, place);
-    goneWords = place.entryWords;
+  let droppedWords = 0;
+  if (omitSlot >= 0) {
+    S.readEntry(i32, base, capacity, omitSlot, place);
+    droppedWords = place.entryWords;
   }
   const used = S.slotsAt(i32, base) - base + S.countOf(i32, base) + S.liveWords(i32, base);
-  const least = used - goneWords + words + S.missingWords(i32, base, expires);
+  const least = used - droppedWords + words + S.extraHeaderWords(i32, base, expires);
   if (least > PART_WORDS_MAX) return 0;
   const wanted = Math.min(PART_WORDS_MAX, Math.max(least, used + (used >>> 2)));
-  const made = makePart(shard, ownerHash, number, wanted, least);
-  if (made === 0) return 0;
-  const to = partBase(shard, made);
-  closeUp(i32, base, capacity, to, partWords(shard, made), without);
-  if (expires) S.giveExpiryWords(i32, to);
-  D.replacePart(shard, top, number, part, made);
-  return made;
+  const created = allocatePart(shard, ownerHash, number, wanted, least);
+  if (created === 0) return 0;
+  const to = partBase(shard, created);
+  compactSegment(i32, base, capacity, to, partWords(shard, created), omitSlot);
+  if (expires) S.addExpiryWords(i32, to);
+  D.replacePart(shard, header, number, part, created);
+  return created;
 }
 
 /**
@@ -146,63 +154,63 @@ export function growPart(
  */
 export function split(
   shard: Shard,
-  top: number,
+  header: number,
   ownerHash: number,
   k0: number,
   k1: number,
 ): boolean {
-  const i32 = shard.i32, added = i32[top + D.SEGMENTS];
+  const i32 = shard.i32, added = i32[header + D.SEGMENTS];
   const from = added - (1 << (31 - Math.clz32(added)));
-  const first = D.firstPart(shard, top, from);
-  choose(shard, first, added, k0, k1);
+  const first = D.firstPart(shard, header, from);
+  partitionFields(shard, first, added, k0, k1);
   kept.begin(from, keptWords);
   moved.begin(added, movedWords);
-  let isMade = true, at = 0;
-  for (let part = first; part !== 0 && isMade; part = nextPart(shard, part)) {
+  let isComplete = true, at = 0;
+  for (let part = first; part !== 0 && isComplete; part = nextPart(shard, part)) {
     const base = partBase(shard, part), capacity = partWords(shard, part);
     const count = S.countOf(i32, base);
-    for (let index = 0; index < count && isMade; index++) {
+    for (let index = 0; index < count && isComplete; index++) {
       S.readEntry(i32, base, capacity, index, place);
-      const chain = goes[at++] !== 0 ? moved : kept;
-      isMade = chain.add(shard, ownerHash, S.slotBits(i32, base, index), place);
+      const chain = isMoving[at++] !== 0 ? moved : kept;
+      isComplete = chain.add(shard, ownerHash, S.slotBits(i32, base, index), place);
     }
   }
-  if (isMade && D.needsLeaf(added)) isMade = D.addLeaf(shard, top, ownerHash, added);
-  if (!isMade) {
+  if (isComplete && D.needsLeaf(added)) isComplete = D.addLeaf(shard, header, ownerHash, added);
+  if (!isComplete) {
     kept.discard(shard);
     moved.discard(shard);
     return false;
   }
-  D.dropChain(shard, top, from);
-  i32[top + D.SEGMENTS] = added + 1;
-  D.linkChain(shard, top, from, kept.head);
-  D.linkChain(shard, top, added, moved.head);
+  D.dropChain(shard, header, from);
+  i32[header + D.SEGMENTS] = added + 1;
+  D.linkChain(shard, header, from, kept.head);
+  D.linkChain(shard, header, added, moved.head);
   return true;
 }
 
 // Which fields a split moves, and the size of each half. They are computed first, so that each half
 // can be allocated as one part.
-let goes = new Uint8Array(256);
+let isMoving = new Uint8Array(256);
 let keptWords = 0;
 let movedWords = 0;
 
-function choose(shard: Shard, first: number, added: number, k0: number, k1: number): void {
+function partitionFields(shard: Shard, first: number, added: number, k0: number, k1: number): void {
   const i32 = shard.i32;
   let at = 0;
   keptWords = movedWords = 0;
   for (let part = first; part !== 0; part = nextPart(shard, part)) {
     const base = partBase(shard, part), capacity = partWords(shard, part);
     const count = S.countOf(i32, base);
-    if (at + count > goes.length) {
+    if (at + count > isMoving.length) {
       const longer = new Uint8Array((at + count) * 2);
-      longer.set(goes);
-      goes = longer;
+      longer.set(isMoving);
+      isMoving = longer;
     }
     for (let index = 0; index < count; index++) {
       S.readEntry(i32, base, capacity, index, place);
       const hash = storedNameHash(i32, place.nameWord, place.nameBytes, k0, k1);
       const isMoved = D.segmentNumber(hash, added + 1) === added;
-      goes[at++] = isMoved ? 1 : 0;
+      isMoving[at++] = isMoved ? 1 : 0;
       if (isMoved) movedWords += place.entryWords + 1;
       else keptWords += place.entryWords + 1;
     }
@@ -210,30 +218,30 @@ function choose(shard: Shard, first: number, added: number, k0: number, k1: numb
 }
 
 /** Merges the last segment into the one that it was split from. */
-export function merge(shard: Shard, top: number, ownerHash: number): void {
-  const i32 = shard.i32, removed = i32[top + D.SEGMENTS] - 1;
+export function merge(shard: Shard, header: number, ownerHash: number): void {
+  const i32 = shard.i32, removed = i32[header + D.SEGMENTS] - 1;
   const into = removed - (1 << (31 - Math.clz32(removed)));
   let last = 0;
-  const head = D.firstPart(shard, top, removed);
+  const head = D.firstPart(shard, header, removed);
   for (let part = head; part !== 0; part = nextPart(shard, part)) {
     setPartNumber(shard, part, into);
     last = part;
     // The current expiry pass may already have passed the target segment.
     const earliestMs = S.earliestOf(i32, partBase(shard, part));
-    if (earliestMs !== 0) D.lowerTop(shard, top, earliestMs);
+    if (earliestMs !== 0) D.lowerExpiryBound(shard, header, earliestMs);
   }
-  D.moveChain(shard, top, removed, into, last);
-  if (D.needsLeaf(removed)) D.dropLeaf(shard, top, removed);
-  i32[top + D.SEGMENTS] = removed;
-  tidy(shard, top, ownerHash, into);
+  D.moveChain(shard, header, removed, into, last);
+  if (D.needsLeaf(removed)) D.dropLeaf(shard, header, removed);
+  i32[header + D.SEGMENTS] = removed;
+  coalesceParts(shard, header, ownerHash, into);
 }
 
 /** Combines a segment's parts into one, if they fit and memory is available. */
-function tidy(shard: Shard, top: number, ownerHash: number, number: number): void {
-  const i32 = shard.i32, first = D.firstPart(shard, top, number);
+function coalesceParts(shard: Shard, header: number, ownerHash: number, number: number): void {
+  const i32 = shard.i32, first = D.firstPart(shard, header, number);
   if (first === 0 || nextPart(shard, first) === 0) return;
   const words = chainWords(shard, first);
-  if (words > PART_WORDS_MAX - S.HEAD_WORDS - 2) return;
+  if (words > PART_WORDS_MAX - S.HEADER_WORDS - 2) return;
   kept.begin(number, words);
   for (let part = first; part !== 0; part = nextPart(shard, part)) {
     const base = partBase(shard, part), capacity = partWords(shard, part);
@@ -245,8 +253,8 @@ function tidy(shard: Shard, top: number, ownerHash: number, number: number): voi
       }
     }
   }
-  D.dropChain(shard, top, number);
-  D.linkChain(shard, top, number, kept.head);
+  D.dropChain(shard, header, number);
+  D.linkChain(shard, header, number, kept.head);
 }
 
 /** Returns the size of a chain's live entries and slots. */

@@ -16,7 +16,7 @@ import { partNumber } from "../memory/part.ts";
 import type { Shard } from "../shard.ts";
 import * as S from "./segment.ts";
 
-const place = new S.FieldPlace();
+const place = new S.FieldLocation();
 const NONE: readonly number[] = [];
 
 /**
@@ -35,13 +35,13 @@ function outsideWords(shard: Shard, base: number, capacity: number): readonly nu
 }
 
 /** Returns the 8-byte units that a field takes outside its segment. */
-export function fieldUnits(shard: Shard, field: S.FieldPlace): number {
+export function fieldUnits(shard: Shard, field: S.FieldLocation): number {
   return (isOutsideName(field.nameBytes) ? valueUnits(field.nameBytes) : 0) +
     (field.isOutside ? valueUnits(lengthAt(shard, field.valueWord)) : 0);
 }
 
 /** Frees what a field that is about to be removed stores outside. Returns `fieldUnits()`. */
-export function dropField(shard: Shard, field: S.FieldPlace): number {
+export function dropField(shard: Shard, field: S.FieldLocation): number {
   const units = fieldUnits(shard, field);
   if (isOutsideName(field.nameBytes)) dropAt(shard, field.nameWord);
   if (field.isOutside) dropAt(shard, field.valueWord);

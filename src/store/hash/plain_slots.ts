@@ -1,7 +1,7 @@
 // Fast accessors for plain segments, those without field TTLs, which most segments are.
 //
-// They read slot words directly, without filling a `FieldPlace`, and serve most commands of a warm
-// cache. They are safe without a lock: offsets are clamped to the view for any slot number.
+// They read slot words directly, without filling a `FieldLocation`, and serve most commands of a
+// warm cache. They are safe without a lock: offsets are clamped to the view for any slot number.
 import { type FieldName, LONG, NAME_SHIFT } from "./field_name.ts";
 import * as S from "./segment.ts";
 
@@ -9,12 +9,12 @@ import * as S from "./segment.ts";
 const {
   COUNT_MASK,
   FLAG_EXPIRES,
-  HEAD_WORDS,
+  HEADER_WORDS,
   LENGTH_MASK,
   LONG_VALUE_SHIFT,
   NAME_MASK,
   PATTERN_MASK,
-  PLACE_MASK,
+  OFFSET_MASK,
   VALUE_SHIFT,
 } = S;
 
@@ -36,7 +36,7 @@ export function likelySlot(
   predicted: number,
 ): number {
   const count = plainCount(i32, base, capacity), pattern = name.pattern;
-  const slots = base + HEAD_WORDS;
+  const slots = base + HEADER_WORDS;
   if (predicted < count && (i32[slots + predicted] & PATTERN_MASK) === pattern) return predicted;
   for (let index = 0; index < count; index++) {
     if ((i32[slots + index] & PATTERN_MASK) === pattern) return index;
@@ -51,7 +51,7 @@ export function entryWord(
   capacity: number,
   index: number,
 ): number {
-  return base + ((capacity - (i32[base + HEAD_WORDS + index] & PLACE_MASK)) & PLACE_MASK);
+  return base + ((capacity - (i32[base + HEADER_WORDS + index] & OFFSET_MASK)) & OFFSET_MASK);
 }
 
 /**
@@ -68,10 +68,10 @@ export function plainValueWord(
   end: number,
 ): number {
   if (index >>> 0 >= plainCount(i32, base, capacity)) return 0;
-  const slot = i32[base + HEAD_WORDS + index], bytes = end - start;
+  const slot = i32[base + HEADER_WORDS + index], bytes = end - start;
   if (((slot >>> NAME_SHIFT) & NAME_MASK) !== bytes || bytes >= LONG) return 0;
-  let word = base + ((capacity - (slot & PLACE_MASK)) & PLACE_MASK);
-  for (const whole = end - 3; start < whole; start += 4, word++) {
+  let word = base + ((capacity - (slot & OFFSET_MASK)) & OFFSET_MASK);
+  for (const wholeWordsEnd = end - 3; start < wholeWordsEnd; start += 4, word++) {
     if (i32[word] !== view.getInt32(start, true)) return 0;
   }
   if (start === end) return word;
@@ -90,13 +90,13 @@ export function shortNameBytes(slot: number): number {
 }
 
 /** Returns the value length of a long entry, given its header word. */
-export function longValueBytes(head: number): number {
-  return (head >>> LONG_VALUE_SHIFT) & LENGTH_MASK;
+export function longValueBytes(header: number): number {
+  return (header >>> LONG_VALUE_SHIFT) & LENGTH_MASK;
 }
 
 /** Returns whether a long entry's value is stored outside the segment, given its header word. */
-export function isOutside(head: number): boolean {
-  return S.isOutsideHead(head);
+export function isOutside(header: number): boolean {
+  return S.isOutsideHeader(header);
 }
 
 /** Returns the value length of a short entry, given its slot. */

@@ -29,14 +29,14 @@ import { STUB_WORDS, writeStub } from "../memory/outside_name.ts";
 import { type FieldName, LONG, NAME_SHIFT } from "./field_name.ts";
 
 export const SEGMENT_WORDS_MAX = 4096;
-export const HEAD_WORDS = 2;
+export const HEADER_WORDS = 2;
 export const EXPIRY_WORDS = 2;
 export const COUNT_MASK = 0xffff;
 export const HEAP_SHIFT = 16;
 export const FLAG_EXPIRES = 1 << 16;
 export const FLAG_OUTSIDE = 1 << 17;
 
-export const PLACE_MASK = 0xfff;
+export const OFFSET_MASK = 0xfff;
 export const NAME_MASK = 31;
 export const VALUE_SHIFT = 25;
 export const SHORT_VALUE_MAX = 127;
@@ -58,7 +58,7 @@ const OUTSIDE_NAME = 0x3fff;
 const HIGH = 2 ** 32;
 
 /** A decoded field entry, as filled in by `readEntry()`. */
-export class FieldPlace {
+export class FieldLocation {
   /** Word indexes in the arena. If `isOutsideName(nameBytes)`, `nameWord` is the name's stub. */
   nameWord = 0;
   nameBytes = 0;
@@ -82,7 +82,7 @@ export function countOf(i32: Int32Array, base: number): number {
 
 /** Returns the word index of the first slot. */
 export function slotsAt(i32: Int32Array, base: number): number {
-  return base + HEAD_WORDS + ((i32[base + 1] & FLAG_EXPIRES) === 0 ? 0 : EXPIRY_WORDS);
+  return base + HEADER_WORDS + ((i32[base + 1] & FLAG_EXPIRES) === 0 ? 0 : EXPIRY_WORDS);
 }
 
 /** Returns the size of the heap, including dead words. */
@@ -100,8 +100,8 @@ export function deadWords(i32: Int32Array, base: number): number {
 
 /** Returns the free space between the slots and the heap. */
 export function freeWords(i32: Int32Array, base: number, capacity: number): number {
-  const head = i32[base];
-  return capacity - (slotsAt(i32, base) - base) - (head & COUNT_MASK) - (head >>> HEAP_SHIFT);
+  const header = i32[base];
+  return capacity - (slotsAt(i32, base) - base) - (header & COUNT_MASK) - (header >>> HEAP_SHIFT);
 }
 
 function hasExpiryWords(i32: Int32Array, base: number): boolean {
@@ -110,7 +110,7 @@ function hasExpiryWords(i32: Int32Array, base: number): boolean {
 
 /** Returns a lower bound of the fields' expiry times, or 0 for none. */
 export function earliestOf(i32: Int32Array, base: number): number {
-  return hasExpiryWords(i32, base) ? momentAt(i32, base + HEAD_WORDS) : 0;
+  return hasExpiryWords(i32, base) ? readTime(i32, base + HEADER_WORDS) : 0;
 }
 
 /** Initializes an empty segment. */
@@ -133,18 +133,18 @@ function nameWords(nameBytes: number): number {
 /** Decodes the name of a long entry, which starts at `word`. Returns the value's word index. */
 export function readLongName(
   i32: Int32Array,
-  head: number,
+  header: number,
   word: number,
-  place: FieldPlace,
+  place: FieldLocation,
 ): number {
-  const bytes = head & LENGTH_MASK;
+  const bytes = header & LENGTH_MASK;
   place.nameWord = word;
   place.nameBytes = bytes > NAME_BYTES_MAX ? i32[word] & 0x7fffffff : bytes;
   return word + nameWords(bytes);
 }
 
 /** Returns the bytes that a value takes in its entry, without padding. */
-export function bytesInside(nameBytes: number, valueBytes: number): number {
+export function inlineValueBytes(nameBytes: number, valueBytes: number): number {
   return isOutside(nameBytes, valueBytes) ? OUTSIDE_BYTES : valueBytes;
 }
 
@@ -174,13 +174,13 @@ export function findSlot(
   if (count > capacity) count = capacity;
   if (predicted < count) {
     const slot = i32[slots + predicted];
-    if ((slot & PATTERN_MASK) === pattern && isNamed(i32, base, capacity, slot, name)) {
+    if ((slot & PATTERN_MASK) === pattern && hasName(i32, base, capacity, slot, name)) {
       return predicted;
     }
   }
   const end = slots + count, tag = name.longPattern & TAG_MASK;
   let at = nextTagged(i32, slots, end, tag);
-  while (at < end && !isNamed(i32, base, capacity, i32[at], name)) {
+  while (at < end && !hasName(i32, base, capacity, i32[at], name)) {
     at = nextTagged(i32, at + 1, end, tag);
   }
   return at < end ? at - slots : -1;
@@ -208,7 +208,7 @@ export function withValueBytes(slot: number, valueBytes: number): number {
 }
 
 /** Returns whether the entry of a slot has this name. The tag already matches. */
-function isNamed(
+function hasName(
   i32: Int32Array,
   base: number,
   capacity: number,
@@ -216,20 +216,20 @@ function isNamed(
   name: FieldName,
 ): boolean {
   const nameBytes = (slot >>> NAME_SHIFT) & NAME_MASK;
-  let word = base + ((capacity - (slot & PLACE_MASK)) & PLACE_MASK);
+  let word = base + ((capacity - (slot & OFFSET_MASK)) & OFFSET_MASK);
   if (nameBytes !== LONG) {
     if (nameBytes !== name.bytes) return false;
   } else {
-    const head = i32[word];
-    word += (head & LONG_EXPIRES) === 0 ? 1 : 1 + EXPIRY_WORDS;
+    const header = i32[word];
+    word += (header & LONG_EXPIRES) === 0 ? 1 : 1 + EXPIRY_WORDS;
     if (name.bytes > NAME_BYTES_MAX) {
-      return (head & LENGTH_MASK) === OUTSIDE_NAME && name.matchesStub(word);
+      return (header & LENGTH_MASK) === OUTSIDE_NAME && name.matchesStub(word);
     }
-    if ((head & LENGTH_MASK) !== name.bytes) return false;
+    if ((header & LENGTH_MASK) !== name.bytes) return false;
   }
-  const view = name.view, end = name.end, whole = end - 3;
+  const view = name.view, end = name.end, wholeWordsEnd = end - 3;
   let at = name.start;
-  for (; at < whole; at += 4, word++) {
+  for (; at < wholeWordsEnd; at += 4, word++) {
     if (i32[word] !== view.getInt32(at, true)) return false;
   }
   return at === end || i32[word] === (view.getInt32(at, true) & ((1 << ((end - at) << 3)) - 1));
@@ -241,10 +241,10 @@ export function readEntry(
   base: number,
   capacity: number,
   index: number,
-  place: FieldPlace,
+  place: FieldLocation,
 ): void {
   const slot = i32[slotsAt(i32, base) + index];
-  let word = base + ((capacity - (slot & PLACE_MASK)) & PLACE_MASK);
+  let word = base + ((capacity - (slot & OFFSET_MASK)) & OFFSET_MASK);
   const nameBytes = (slot >>> NAME_SHIFT) & NAME_MASK;
   let valueBytes = slot >>> VALUE_SHIFT;
   place.entryWord = word;
@@ -253,15 +253,15 @@ export function readEntry(
   place.hasExpiry = false;
   place.isOutside = false;
   if (nameBytes === LONG) {
-    const head = i32[word++];
-    valueBytes = (head >>> LONG_VALUE_SHIFT) & LENGTH_MASK;
-    place.isOutside = (head & LONG_OUTSIDE) !== 0;
-    if ((head & LONG_EXPIRES) !== 0) {
+    const header = i32[word++];
+    valueBytes = (header >>> LONG_VALUE_SHIFT) & LENGTH_MASK;
+    place.isOutside = (header & LONG_OUTSIDE) !== 0;
+    if ((header & LONG_EXPIRES) !== 0) {
       place.hasExpiry = true;
-      place.expiresAtMs = momentAt(i32, word);
+      place.expiresAtMs = readTime(i32, word);
       word += EXPIRY_WORDS;
     }
-    word = readLongName(i32, head, word, place);
+    word = readLongName(i32, header, word, place);
   } else {
     place.nameWord = word;
     place.nameBytes = nameBytes;
@@ -274,12 +274,12 @@ export function readEntry(
 
 /** Returns a slot without its entry offset, for `addCopy()`. */
 export function slotBits(i32: Int32Array, base: number, index: number): number {
-  return i32[slotsAt(i32, base) + index] & ~PLACE_MASK;
+  return i32[slotsAt(i32, base) + index] & ~OFFSET_MASK;
 }
 
 /**
  * Appends a field and writes its name. The caller writes the value at `place.valueWord`. The
- * segment must have space; see `freeWords()` and `giveExpiryWords()`.
+ * segment must have space; see `freeWords()` and `addExpiryWords()`.
  */
 export function addField(
   i32: Int32Array,
@@ -288,7 +288,7 @@ export function addField(
   name: FieldName,
   valueBytes: number,
   expiresAtMs: number,
-  place: FieldPlace,
+  place: FieldLocation,
 ): void {
   const index = i32[base] & COUNT_MASK;
   i32[base]++;
@@ -304,7 +304,7 @@ export function writeEntry(
   name: FieldName,
   valueBytes: number,
   expiresAtMs: number,
-  place: FieldPlace,
+  place: FieldLocation,
 ): void {
   const words = entryWordsFor(name.bytes, valueBytes, expiresAtMs !== 0);
   const heap = (i32[base] >>> HEAP_SHIFT) + words;
@@ -324,9 +324,9 @@ export function writeEntry(
       valueBytes = OUTSIDE_BYTES;
       i32[base + 1] |= FLAG_OUTSIDE;
     }
-    i32[word++] = longHead(name.bytes, valueBytes, expiresAtMs !== 0, place.isOutside);
+    i32[word++] = longHeader(name.bytes, valueBytes, expiresAtMs !== 0, place.isOutside);
     if (expiresAtMs !== 0) {
-      setMoment(i32, word, expiresAtMs);
+      writeTime(i32, word, expiresAtMs);
       word += EXPIRY_WORDS;
     }
   }
@@ -337,16 +337,16 @@ export function writeEntry(
     word += STUB_WORDS;
     i32[base + 1] |= FLAG_OUTSIDE;
   } else {
-    const view = name.view, end = name.end, whole = end - 3;
+    const view = name.view, end = name.end, wholeWordsEnd = end - 3;
     let at = name.start;
-    for (; at < whole; at += 4) i32[word++] = view.getInt32(at, true);
+    for (; at < wholeWordsEnd; at += 4) i32[word++] = view.getInt32(at, true);
     if (at < end) i32[word++] = view.getInt32(at, true) & ((1 << ((end - at) << 3)) - 1);
   }
   place.valueWord = word;
   place.valueBytes = valueBytes;
 }
 
-function longHead(
+function longHeader(
   nameBytes: number,
   valueBytes: number,
   hasExpiry: boolean,
@@ -367,7 +367,7 @@ export function rewriteInPlace(
   index: number,
   valueBytes: number,
   expiresAtMs: number,
-  place: FieldPlace,
+  place: FieldLocation,
 ): boolean {
   if (expiresAtMs !== 0 && !place.hasExpiry) return false;
   if (!place.isLong && valueBytes > SHORT_VALUE_MAX) return false;
@@ -379,8 +379,8 @@ export function rewriteInPlace(
   const oldWords = (place.valueBytes + 3) >>> 2, words = (valueBytes + 3) >>> 2;
   if (words > oldWords) return false;
   if (place.isLong) {
-    i32[place.entryWord] = longHead(place.nameBytes, valueBytes, place.hasExpiry, isOut);
-    if (place.hasExpiry) setMoment(i32, place.entryWord + 1, expiresAtMs);
+    i32[place.entryWord] = longHeader(place.nameBytes, valueBytes, place.hasExpiry, isOut);
+    if (place.hasExpiry) writeTime(i32, place.entryWord + 1, expiresAtMs);
   } else {
     const at = slotsAt(i32, base) + index;
     i32[at] = withValueBytes(i32[at], valueBytes);
@@ -395,7 +395,7 @@ export function rewriteInPlace(
 }
 
 /** Marks the entry at `place` as dead, and keeps its slot. */
-export function dropEntry(i32: Int32Array, base: number, place: FieldPlace): void {
+export function dropEntry(i32: Int32Array, base: number, place: FieldLocation): void {
   i32[base + 1] += place.entryWords;
 }
 
@@ -405,7 +405,7 @@ export function removeField(
   base: number,
   capacity: number,
   index: number,
-  place: FieldPlace,
+  place: FieldLocation,
 ): void {
   const count = (i32[base] & COUNT_MASK) - 1, slots = slotsAt(i32, base);
   if (count === 0) {
@@ -423,27 +423,29 @@ export function removeField(
 }
 
 /** Returns how much the segment's header must grow before it can take such an entry. */
-export function missingWords(i32: Int32Array, base: number, hasExpiry: boolean): number {
+export function extraHeaderWords(i32: Int32Array, base: number, hasExpiry: boolean): number {
   return hasExpiry && !hasExpiryWords(i32, base) ? EXPIRY_WORDS : 0;
 }
 
 /** Adds the expiry bound to the segment's header, if it is missing. Takes two free words. */
-export function giveExpiryWords(i32: Int32Array, base: number): void {
+export function addExpiryWords(i32: Int32Array, base: number): void {
   if (hasExpiryWords(i32, base)) return;
   const slots = slotsAt(i32, base);
   i32.copyWithin(slots + EXPIRY_WORDS, slots, slots + countOf(i32, base));
   i32[base + 1] |= FLAG_EXPIRES;
-  setMoment(i32, slots, 0);
+  writeTime(i32, slots, 0);
 }
 
 /** Lowers the segment's expiry bound to `expiresAtMs`. The segment must have FLAG_EXPIRES. */
 export function lowerEarliest(i32: Int32Array, base: number, expiresAtMs: number): void {
-  const earliestMs = momentAt(i32, base + HEAD_WORDS);
-  if (earliestMs === 0 || earliestMs > expiresAtMs) setMoment(i32, base + HEAD_WORDS, expiresAtMs);
+  const earliestMs = readTime(i32, base + HEADER_WORDS);
+  if (earliestMs === 0 || earliestMs > expiresAtMs) {
+    writeTime(i32, base + HEADER_WORDS, expiresAtMs);
+  }
 }
 
 export function setEarliest(i32: Int32Array, base: number, expiresAtMs: number): void {
-  if (hasExpiryWords(i32, base)) setMoment(i32, base + HEAD_WORDS, expiresAtMs);
+  if (hasExpiryWords(i32, base)) writeTime(i32, base + HEADER_WORDS, expiresAtMs);
 }
 
 /** Appends a copy of the entry at `fromWord`, whose `slotBits()` are `bits`. It must fit. */
@@ -456,7 +458,7 @@ export function addCopy(
   fromWord: number,
   words: number,
 ): void {
-  const head = i32[base], index = head & COUNT_MASK, heap = (head >>> HEAP_SHIFT) + words;
+  const header = i32[base], index = header & COUNT_MASK, heap = (header >>> HEAP_SHIFT) + words;
   i32[slotsAt(i32, base) + index] = bits | heap;
   i32[base] = (index + 1) | (heap << HEAP_SHIFT);
   const to = base + capacity - heap;
@@ -468,8 +470,8 @@ export function addCopy(
 }
 
 /** Returns whether a long entry's header word marks an outside value. */
-export function isOutsideHead(head: number): boolean {
-  return (head & LONG_OUTSIDE) !== 0;
+export function isOutsideHeader(header: number): boolean {
+  return (header & LONG_OUTSIDE) !== 0;
 }
 
 /** Returns whether the segment may have outside names or values. Safe without a lock. */
@@ -478,16 +480,16 @@ export function hasOutside(i32: Int32Array, base: number): boolean {
 }
 
 /** Returns whether the time in the two words at `word` is nonzero. */
-export function hasMoment(i32: Int32Array, word: number): boolean {
+export function hasTime(i32: Int32Array, word: number): boolean {
   return (i32[word] | i32[word + 1]) !== 0;
 }
 
 /** Reads a time that is stored in two words as an unsigned 64-bit integer. */
-export function momentAt(i32: Int32Array, word: number): number {
+export function readTime(i32: Int32Array, word: number): number {
   return (i32[word + 1] >>> 0) * HIGH + (i32[word] >>> 0);
 }
 
-export function setMoment(i32: Int32Array, word: number, moment: number): void {
-  i32[word] = moment | 0;
-  i32[word + 1] = Math.floor(moment / HIGH) | 0;
+export function writeTime(i32: Int32Array, word: number, timeMs: number): void {
+  i32[word] = timeMs | 0;
+  i32[word + 1] = Math.floor(timeMs / HIGH) | 0;
 }

@@ -20,10 +20,10 @@ import { valueBytesOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { ListLayout, SMALL_BYTES_MAX, STEPS_MAX } from "./list_layout.ts";
 import * as P from "./list_parts.ts";
-import { entryBytes, HEAD_BYTES, ListSegment, writeElement } from "./segment.ts";
+import { entryBytes, HEADER_BYTES, ListSegment, writeElement } from "./segment.ts";
 
 /** Longer elements are stored outside their segment. */
-const INSIDE_BYTES_MAX = 1024;
+const INLINE_BYTES_MAX = 1024;
 /**
  * From this many elements on, whole subtrees are removed. Leaf by leaf, a million would take
  * milliseconds.
@@ -35,11 +35,11 @@ const NO_BYTES = new Uint8Array(0);
 
 export class List extends ListLayout {
   /** The element that the next write stores. See `give()`. */
-  #given: Uint8Array = NO_BYTES;
-  #givenView: DataView = new DataView(NO_BYTES.buffer);
-  #givenStart = 0;
-  #givenEnd = 0;
-  #givenBlock: StagedBlock | null = null;
+  #element: Uint8Array = NO_BYTES;
+  #elementView: DataView = new DataView(NO_BYTES.buffer);
+  #elementStart = 0;
+  #elementEnd = 0;
+  #elementBlock: StagedBlock | null = null;
 
   // ---- creating ---------------------------------------------------------------------------------
 
@@ -55,8 +55,8 @@ export class List extends ListLayout {
     expiresAtMs: number,
     isFirst: boolean,
   ): boolean {
-    const room = HEAD_BYTES + entryBytes(false) + Math.min(bytes, SMALL_BYTES_MAX);
-    const record = entries.prepareRecord(shard, key, L.TYPE_LIST, room, expiresAtMs);
+    const capacity = HEADER_BYTES + entryBytes(false) + Math.min(bytes, SMALL_BYTES_MAX);
+    const record = entries.prepareRecord(shard, key, L.TYPE_LIST, capacity, expiresAtMs);
     if (record === 0) return false;
     const segment = this.segment;
     segment.open(shard, valueStartOf(shard, record), valueBytesOf(shard, record));
@@ -73,7 +73,7 @@ export class List extends ListLayout {
     const record = entries.prepareRecord(shard, key, L.TYPE_LIST, bytes, expiresAtMs);
     if (record === 0) return false;
     copied.open(shard, valueStartOf(shard, record), valueBytesOf(shard, record));
-    copied.take(this.segment, 0, this.segment.count, this.segment.isNumbered);
+    copied.copyFrom(this.segment, 0, this.segment.count, this.segment.isNumbered);
     this.openForChange(shard, record, 0, key.hash);
     return true;
   }
@@ -83,9 +83,9 @@ export class List extends ListLayout {
     const record = entries.prepareRecord(shard, key, kind, P.LARGE_WORDS * 4, expiresAtMs);
     if (record === 0) return false;
     P.clearLarge(shard, record);
-    const top = P.topOf(from, ref), to = P.topOf(shard, record);
-    shard.i32[to + P.OUTSIDE_UNITS] = from.i32[top + P.OUTSIDE_UNITS];
-    if (!copyTree(from, top, shard, to, key.hash, P.copyLeaf)) {
+    const header = P.headerOf(from, ref), to = P.headerOf(shard, record);
+    shard.i32[to + P.OUTSIDE_UNITS] = from.i32[header + P.OUTSIDE_UNITS];
+    if (!copyTree(from, header, shard, to, key.hash, P.copyLeaf)) {
       entries.discardPrepared(shard, record);
       return false;
     }
@@ -118,11 +118,11 @@ export class List extends ListLayout {
     end: number,
     block: StagedBlock | null = null,
   ): void {
-    this.#given = bytes;
-    this.#givenView = view;
-    this.#givenStart = start;
-    this.#givenEnd = end;
-    this.#givenBlock = block;
+    this.#element = bytes;
+    this.#elementView = view;
+    this.#elementStart = start;
+    this.#elementEnd = end;
+    this.#elementBlock = block;
   }
 
   /**
@@ -131,7 +131,7 @@ export class List extends ListLayout {
    */
   append(isFirst: boolean, bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
     const segment = this.segment, tree = this.tree, count = end - start;
-    if (count > INSIDE_BYTES_MAX) return false;
+    if (count > INLINE_BYTES_MAX) return false;
     if (this.isLarge) {
       if (!tree.seekEnd(!isFirst)) return false;
       this.enterLeaf();
@@ -159,8 +159,8 @@ export class List extends ListLayout {
    * Inserts the element from `give()` before or after the current one. `number` comes from
    * `numberBeside()`. Returns false if out of memory.
    */
-  insertBeside(isBehind: boolean, number: number): boolean {
-    if (isBehind) this.index++;
+  insertBeside(isAfter: boolean, number: number): boolean {
+    if (isAfter) this.index++;
     return this.#store(number);
   }
 
@@ -169,7 +169,7 @@ export class List extends ListLayout {
     const segment = this.segment, tree = this.tree;
     if (!this.isLarge) return segment.renumber(0);
     let number = 0;
-    for (let isThere = tree.seekEnd(false); isThere; isThere = tree.next()) {
+    for (let exists = tree.seekEnd(false); exists; exists = tree.next()) {
       this.enterLeaf();
       segment.renumber(number);
       tree.changeKey(number);
@@ -193,18 +193,25 @@ export class List extends ListLayout {
 
   /** Inserts the element from `give()` at the current position, with this number. */
   #store(number: number): boolean {
-    const { shard } = this, segment = this.segment, lengthBytes = this.#givenLength;
-    const isOutside = lengthBytes > INSIDE_BYTES_MAX;
+    const { shard } = this, segment = this.segment, lengthBytes = this.#elementLength;
+    const isOutside = lengthBytes > INLINE_BYTES_MAX;
     const bytes = isOutside ? P.OUTSIDE_BYTES : lengthBytes;
     const value = isOutside ? this.#makeOutside(lengthBytes) : 0;
     if (isOutside && value === 0) return false;
-    if (!this.makePlace(number, bytes, isOutside)) {
-      if (isOutside && this.#givenBlock === null) freeValue(shard, lengthBytes, value);
+    if (!this.ensureSpace(number, bytes, isOutside)) {
+      if (isOutside && this.#elementBlock === null) freeValue(shard, lengthBytes, value);
       return false;
     }
     const index = this.index, at = segment.insert(index, number, bytes, isOutside);
     if (isOutside) this.#linkOutside(at, lengthBytes, value);
-    else writeElement(shard, at, this.#given, this.#givenView, this.#givenStart, this.#givenEnd);
+    else {writeElement(
+        shard,
+        at,
+        this.#element,
+        this.#elementView,
+        this.#elementStart,
+        this.#elementEnd,
+      );}
     if (this.isLarge) {
       this.tree.changeCount(1);
       if (index === 0) this.tree.changeKey(number);
@@ -212,18 +219,18 @@ export class List extends ListLayout {
     return true;
   }
 
-  get #givenLength(): number {
-    return this.#givenBlock?.lengthBytes ?? this.#givenEnd - this.#givenStart;
+  get #elementLength(): number {
+    return this.#elementBlock?.lengthBytes ?? this.#elementEnd - this.#elementStart;
   }
 
   /** Stores the element from `give()` outside. Returns its reference, or 0 if out of memory. */
   #makeOutside(lengthBytes: number): number {
-    const { shard } = this, block = this.#givenBlock;
+    const { shard } = this, block = this.#elementBlock;
     if (block !== null && isBlockLength(lengthBytes)) return block.firstPage + 1;
     const value = makeValue(shard, this.ownerHash, 0, lengthBytes);
     if (value === 0) return 0;
     const to = valueOf(shard, lengthBytes, value);
-    fillPieces(to, 0, this.#given.subarray(this.#givenStart, this.#givenEnd));
+    fillPieces(to, 0, this.#element.subarray(this.#elementStart, this.#elementEnd));
     return value;
   }
 
@@ -232,43 +239,50 @@ export class List extends ListLayout {
     const { shard } = this;
     P.refer(this.segment, at, lengthBytes, value);
     if (!isBlockLength(lengthBytes)) P.adoptValue(shard, this.tree.leaf, value);
-    else if (this.#givenBlock !== null) linkBlock(this.#givenBlock);
+    else if (this.#elementBlock !== null) linkBlock(this.#elementBlock);
     this.#countOutside(valueUnits(lengthBytes));
   }
 
   #countOutside(units: number): void {
-    if (units !== 0) this.shard.i32[P.topOf(this.shard, this.ref) + P.OUTSIDE_UNITS] += units;
+    if (units !== 0) this.shard.i32[P.headerOf(this.shard, this.ref) + P.OUTSIDE_UNITS] += units;
   }
 
   /** Replaces the current element with the one from `give()`. Returns false if out of memory. */
   replace(): boolean {
-    const { shard } = this, segment = this.segment, lengthBytes = this.#givenLength;
-    const isOutside = lengthBytes > INSIDE_BYTES_MAX, { number } = this;
+    const { shard } = this, segment = this.segment, lengthBytes = this.#elementLength;
+    const isOutside = lengthBytes > INLINE_BYTES_MAX, { number } = this;
     const bytes = isOutside ? P.OUTSIDE_BYTES : lengthBytes;
     const value = isOutside ? this.#makeOutside(lengthBytes) : 0;
     if (isOutside && value === 0) return false;
-    if (!this.#makeRoomFor(bytes, isOutside, number)) {
-      if (isOutside && this.#givenBlock === null) freeValue(shard, lengthBytes, value);
+    if (!this.#ensureSpaceFor(bytes, isOutside, number)) {
+      if (isOutside && this.#elementBlock === null) freeValue(shard, lengthBytes, value);
       return false;
     }
     const index = this.index;
     this.#countOutside(-P.freeOutside(shard, segment, index, index + 1));
     const at = segment.replace(index, bytes, isOutside);
     if (isOutside) this.#linkOutside(at, lengthBytes, value);
-    else writeElement(shard, at, this.#given, this.#givenView, this.#givenStart, this.#givenEnd);
-    this.see(index);
+    else {writeElement(
+        shard,
+        at,
+        this.#element,
+        this.#elementView,
+        this.#elementStart,
+        this.#elementEnd,
+      );}
+    this.loadElement(index);
     return true;
   }
 
   /** Ensures that the current element can be resized to `bytes`. Returns false if out of memory. */
-  #makeRoomFor(bytes: number, isOutside: boolean, number: number): boolean {
+  #ensureSpaceFor(bytes: number, isOutside: boolean, number: number): boolean {
     const segment = this.segment;
     if (isOutside && !this.isLarge && !this.becomeLarge()) return false;
     for (let steps = 0; steps < STEPS_MAX; steps++) {
       if (segment.hasRoomFor(this.index, bytes)) return true;
       const more = Math.max(0, bytes - segment.bytesOf(this.index));
       const need = segment.bytesWith(0, more, segment.isNumbered);
-      if (this.lay(need, need + (need >>> 3), segment.isNumbered, 0)) continue;
+      if (this.repack(need, need + (need >>> 3), segment.isNumbered, 0)) continue;
       if (this.isLarge ? !this.split(segment.count >>> 1) : !this.becomeLarge()) return false;
       this.seekNumber(number);
     }
@@ -303,8 +317,8 @@ export class List extends ListLayout {
   #removeLeaves(most: number): number {
     if (!this.isLarge || this.index !== 0 || most < MANY_ELEMENTS) return 0;
     // Outside elements must be freed one by one, to keep their total size correct.
-    if (this.shard.i32[P.topOf(this.shard, this.ref) + P.OUTSIDE_UNITS] !== 0) return 0;
-    return this.tree.removeRun(most, L.TYPE_LIST);
+    if (this.shard.i32[P.headerOf(this.shard, this.ref) + P.OUTSIDE_UNITS] !== 0) return 0;
+    return this.tree.removeSubtree(most, L.TYPE_LIST);
   }
 
   /** Removes the current element, which must be the first or the last. */
@@ -320,9 +334,9 @@ export class List extends ListLayout {
   /** Removes the elements numbered `first` to `last`. Fails as `removeRange()` does. */
   removeNumbers(first: number, last: number): boolean {
     if (!this.seekNumber(first) || this.number > last) return true;
-    const from = this.place;
+    const from = this.rank;
     let end = this.count;
-    if (this.seekNumber(last)) end = this.number === last ? this.place + 1 : this.place;
+    if (this.seekNumber(last)) end = this.number === last ? this.rank + 1 : this.rank;
     return this.removeRange(from, end - from);
   }
 
@@ -341,7 +355,7 @@ export class List extends ListLayout {
     if (!this.isLarge) return true;
     tree.changeCount(-count);
     if (index === 0) tree.changeKey(segment.numberOf(0));
-    if (isInside) this.join();
+    if (isInside) this.merge();
     return true;
   }
 }

@@ -5,23 +5,23 @@
 import * as entries from "../entries.ts";
 import * as L from "../layout.ts";
 import { endGrant, grantPages } from "../memory/page.ts";
-import { hasFreeParts, PART_HEAD_BYTES } from "../memory/part.ts";
+import { hasFreeParts, PART_HEADER_BYTES } from "../memory/part.ts";
 import { valueBytesOf, valueStartOf } from "../record.ts";
 import * as P from "./list_parts.ts";
 import { ListReader } from "./list_reader.ts";
-import { entryBytes, HEAD_BYTES, ListSegment, writeElement } from "./segment.ts";
+import { entryBytes, HEADER_BYTES, ListSegment, writeElement } from "./segment.ts";
 
 /** Above this size, a small list becomes a large one. */
 export const SMALL_BYTES_MAX = 8_000;
 /** Below both of these, a large list is converted back to a small one. */
-const SMALL_AGAIN_BYTES = 1_024;
-const SMALL_AGAIN_ELEMENTS = 256;
+const TO_SMALL_BYTES = 1_024;
+const TO_SMALL_ELEMENTS = 256;
 /** The largest leaf. Eight of them fill a page. */
-const LEAF_BYTES_MAX = L.PAGE_BYTES / 8 - PART_HEAD_BYTES;
+const LEAF_BYTES_MAX = L.PAGE_BYTES / 8 - PART_HEADER_BYTES;
 /** The initial size of a new leaf at either end. */
 const LEAF_BYTES_MIN = 1_024;
 /** Adjacent leaves merge if they total at most this, once one of them is below half of it. */
-const JOINED_BYTES_MAX = LEAF_BYTES_MAX / 2;
+const MERGED_BYTES_MAX = LEAF_BYTES_MAX / 2;
 /** A record shrinks when it is this many times as large as its contents. */
 const SHRINK_FACTOR = 4;
 const SHRINK_BYTES_MIN = 256;
@@ -31,13 +31,13 @@ export const STEPS_MAX = 8;
  * `makeRoom()` reserves this many times the data's size, and if available some extra pages, because
  * growing parts pass through many size classes.
  */
-const ROOM_FACTOR = 3;
-const ROOM_PAGES_BESIDE = 16;
+const RESERVE_FACTOR = 3;
+const RESERVE_EXTRA_PAGES = 16;
 
 const scratchBytes = new Uint8Array(L.INLINE_VALUE_BYTES_MAX);
 const scratch = { u8: scratchBytes, view: new DataView(scratchBytes.buffer) };
-const laidBefore = new ListSegment();
-const made = new ListSegment();
+const sourceSegment = new ListSegment();
+const target = new ListSegment();
 
 export class ListLayout extends ListReader {
   /**
@@ -47,13 +47,13 @@ export class ListLayout extends ListReader {
   makeRoom(isFirst: boolean, elements: number, bytes: number): boolean {
     const { shard } = this, segment = this.segment;
     if (!this.isLarge && segment.isBackwards === isFirst && bytes <= SMALL_BYTES_MAX) {
-      if (segment.hasRoomBehind(elements, bytes)) return true;
+      if (segment.hasSpaceAtEnd(elements, bytes)) return true;
       const need = segment.bytesWith(elements, bytes, segment.isNumbered);
-      if (this.lay(need, need + (need >>> 3), segment.isNumbered, -1)) return true;
+      if (this.repack(need, need + (need >>> 3), segment.isNumbered, -1)) return true;
     }
     const all = bytes + elements * entryBytes(false);
-    const pages = Math.ceil(all * ROOM_FACTOR / L.PAGE_BYTES) + 1;
-    if (grantPages(shard, pages + ROOM_PAGES_BESIDE) || grantPages(shard, pages)) return true;
+    const pages = Math.ceil(all * RESERVE_FACTOR / L.PAGE_BYTES) + 1;
+    if (grantPages(shard, pages + RESERVE_EXTRA_PAGES) || grantPages(shard, pages)) return true;
     return hasFreeParts(shard, LEAF_BYTES_MAX >>> 2, Math.ceil(all / LEAF_BYTES_MAX) + 2);
   }
 
@@ -65,28 +65,30 @@ export class ListLayout extends ListReader {
    * Makes space for an element of `bytes` with this number at the current position, which may end
    * up in another segment. Returns false if out of memory.
    */
-  protected makePlace(number: number, bytes: number, isOutside: boolean): boolean {
+  protected ensureSpace(number: number, bytes: number, isOutside: boolean): boolean {
     const segment = this.segment, tree = this.tree;
     if (isOutside && !this.isLarge && !this.becomeLarge()) return false;
     for (let steps = 0; steps < STEPS_MAX; steps++) {
       if (this.isLarge && tree.leaf === 0) {
         if (!this.#addLeaf(number, bytes, true)) return false;
       }
-      const index = this.index, { count } = segment, goesOn = segment.goesOn(index, number);
-      if ((goesOn || segment.isNumbered) && segment.hasRoom(index, bytes)) return true;
-      const isNumbered = !goesOn || !segment.isRun(0, count);
+      const index = this.index,
+        { count } = segment,
+        isConsecutive = segment.isConsecutive(index, number);
+      if ((isConsecutive || segment.isNumbered) && segment.hasRoom(index, bytes)) return true;
+      const isNumbered = !isConsecutive || !segment.isRun(0, count);
       const need = segment.bytesWith(1, bytes, isNumbered),
         isAtEnd = index === 0 || index === count;
       const wanted = this.isLarge && isAtEnd ? need * 2 : need + (need >>> 3);
-      const isAgainst = count > 0 && index === (segment.isBackwards ? count : 0);
-      if (this.lay(need, wanted, isNumbered, isAgainst ? bytes : -1)) continue;
+      const isPrepend = count > 0 && index === (segment.isBackwards ? count : 0);
+      if (this.repack(need, wanted, isNumbered, isPrepend ? bytes : -1)) continue;
       if (!this.isLarge) {
         if (!this.becomeLarge()) return false;
       } else if (!isAtEnd) {
         if (!this.split(count >>> 1)) return false;
         if (index > this.segment.count) this.goToNextLeaf(index - this.segment.count);
         else this.index = index;
-      } else if (!this.#goBeside(index, number, bytes)) return false;
+      } else if (!this.#moveToNeighbour(index, number, bytes)) return false;
     }
     return false;
   }
@@ -100,37 +102,38 @@ export class ListLayout extends ListReader {
   /**
    * Moves past the end of a full leaf: to its neighbour if that has space, or else to a new leaf.
    */
-  #goBeside(index: number, number: number, bytes: number): boolean {
+  #moveToNeighbour(index: number, number: number, bytes: number): boolean {
     const tree = this.tree, segment = this.segment, isFirst = index === 0;
     if (!(isFirst ? tree.previous() : tree.next())) return this.#addLeaf(number, bytes, !isFirst);
     this.enterLeaf();
     this.index = isFirst ? segment.count : 0;
-    if (this.#mayTake(number, bytes)) return true;
+    if (this.#canFit(number, bytes)) return true;
     if (!isFirst) tree.previous();
     return this.#addLeaf(number, bytes, true);
   }
 
   /**
-   * Returns whether the leaf can take this element at the current position, perhaps after `lay()`.
+   * Returns whether the leaf can take this element at the current position, perhaps after
+   * `repack()`.
    */
-  #mayTake(number: number, bytes: number): boolean {
+  #canFit(number: number, bytes: number): boolean {
     const segment = this.segment, index = this.index, capacity = segment.end - segment.base;
-    const mayStay = segment.isNumbered || segment.goesOn(index, number);
+    const mayStay = segment.isNumbered || segment.isConsecutive(index, number);
     if (mayStay && segment.hasRoom(index, bytes)) return true;
     const most = capacity < LEAF_BYTES_MAX ? LEAF_BYTES_MAX : capacity - (capacity >>> 2);
     return segment.bytesWith(1, bytes, true) <= most;
   }
 
   /** Inserts an empty leaf after or before the current one, and moves to it. */
-  #addLeaf(number: number, bytes: number, isBehind: boolean): boolean {
+  #addLeaf(number: number, bytes: number, isAfter: boolean): boolean {
     const { shard } = this, tree = this.tree;
-    const least = HEAD_BYTES + bytes + 2 * entryBytes(false);
-    if (!isBehind) tree.changeKey(this.segment.numberOf(0));
-    const leaf = tree.makeLeaf(Math.max(LEAF_BYTES_MIN, least) >>> 2, (least + 3) >>> 2);
+    const least = HEADER_BYTES + bytes + 2 * entryBytes(false);
+    if (!isAfter) tree.changeKey(this.segment.numberOf(0));
+    const leaf = tree.allocateLeaf(Math.max(LEAF_BYTES_MIN, least) >>> 2, (least + 3) >>> 2);
     if (leaf === 0) return false;
-    P.openLeaf(made, shard, leaf);
-    made.clear(!isBehind);
-    if (!tree.addLeaf(leaf, number, 0, isBehind)) {
+    P.openLeaf(target, shard, leaf);
+    target.clear(!isAfter);
+    if (!tree.addLeaf(leaf, number, 0, isAfter)) {
       tree.discardLeaf(leaf);
       return false;
     }
@@ -142,44 +145,49 @@ export class ListLayout extends ListReader {
   /**
    * Repacks the segment so that it holds `need` bytes: in place if a quarter then stays free, and
    * otherwise into a new one of about `wanted` bytes. If the next element goes before the first
-   * slot, `against` is its size; otherwise it is −1. Returns false if the segment would be too
+   * slot, `prependBytes` is its size; otherwise it is −1. Returns false if the segment would be too
    * large, or if out of memory.
    */
-  protected lay(need: number, wanted: number, isNumbered: boolean, against: number): boolean {
+  protected repack(
+    need: number,
+    wanted: number,
+    isNumbered: boolean,
+    prependBytes: number,
+  ): boolean {
     const { shard } = this, segment = this.segment, { count } = segment;
     const capacity = segment.end - segment.base;
     const bytesMax = this.isLarge ? LEAF_BYTES_MAX : SMALL_BYTES_MAX;
     if (need <= capacity - (capacity >>> 2)) {
       scratchBytes.set(segment.u8.subarray(segment.base, segment.end));
-      laidBefore.open(scratch, 0, capacity);
-      const slots = slotsBefore(capacity - need, against, isNumbered);
-      segment.take(laidBefore, 0, count, isNumbered, slots, against);
+      sourceSegment.open(scratch, 0, capacity);
+      const slots = slotsBefore(capacity - need, prependBytes, isNumbered);
+      segment.copyFrom(sourceSegment, 0, count, isNumbered, slots, prependBytes);
       return true;
     }
     if (need > bytesMax || capacity >= bytesMax) return false;
     wanted = Math.min(wanted, bytesMax);
     if (this.isLarge) {
-      const tree = this.tree, leaf = tree.makeLeaf((wanted + 3) >>> 2, (need + 3) >>> 2);
+      const tree = this.tree, leaf = tree.allocateLeaf((wanted + 3) >>> 2, (need + 3) >>> 2);
       if (leaf === 0) return false;
-      P.openLeaf(made, shard, leaf);
-      this.#layInto(need, isNumbered, against);
+      P.openLeaf(target, shard, leaf);
+      this.#repackInto(need, isNumbered, prependBytes);
       tree.replaceLeaf(leaf);
       this.enterLeaf();
       P.adoptOutside(shard, leaf);
       return true;
     }
-    const record = entries.remakeRecord(shard, this.ref, 0, wanted);
+    const record = entries.reallocateRecord(shard, this.ref, 0, wanted);
     if (record === 0) return false;
-    made.open(shard, valueStartOf(shard, record), valueBytesOf(shard, record));
-    this.#layInto(need, isNumbered, against);
+    target.open(shard, valueStartOf(shard, record), valueBytesOf(shard, record));
+    this.#repackInto(need, isNumbered, prependBytes);
     this.replaceRecord(record);
     return true;
   }
 
-  #layInto(need: number, isNumbered: boolean, against: number): void {
-    const segment = this.segment, free = made.end - made.base - need;
-    const slots = slotsBefore(free, against, isNumbered);
-    made.take(segment, 0, segment.count, isNumbered, slots, against);
+  #repackInto(need: number, isNumbered: boolean, prependBytes: number): void {
+    const segment = this.segment, free = target.end - target.base - need;
+    const slots = slotsBefore(free, prependBytes, isNumbered);
+    target.copyFrom(segment, 0, segment.count, isNumbered, slots, prependBytes);
   }
 
   protected replaceRecord(record: number): void {
@@ -195,12 +203,12 @@ export class ListLayout extends ListReader {
     const { shard } = this, segment = this.segment, tree = this.tree, { count } = segment;
     if (cut === 0) return false;
     const isNumbered = !segment.isRun(cut, count), key = segment.numberOf(cut);
-    const bytes = HEAD_BYTES + segment.bytesBetween(cut, count) +
+    const bytes = HEADER_BYTES + segment.bytesBetween(cut, count) +
       (count - cut + 1) * entryBytes(isNumbered);
-    const leaf = tree.makeLeaf((bytes + (bytes >>> 2) + 3) >>> 2, (bytes + 3) >>> 2);
+    const leaf = tree.allocateLeaf((bytes + (bytes >>> 2) + 3) >>> 2, (bytes + 3) >>> 2);
     if (leaf === 0) return false;
-    P.openLeaf(made, shard, leaf);
-    made.take(segment, cut, count, isNumbered);
+    P.openLeaf(target, shard, leaf);
+    target.copyFrom(segment, cut, count, isNumbered);
     tree.changeCount(cut - count);
     if (!tree.addLeaf(leaf, key, count - cut)) {
       tree.changeCount(count - cut);
@@ -217,19 +225,19 @@ export class ListLayout extends ListReader {
   /** Converts a small list to a tree with one leaf. */
   protected becomeLarge(): boolean {
     const { shard } = this, segment = this.segment, tree = this.tree, { count } = segment;
-    const record = entries.remakeRecord(shard, this.ref, L.FLAG_PARTS, P.LARGE_WORDS * 4);
+    const record = entries.reallocateRecord(shard, this.ref, L.FLAG_PARTS, P.LARGE_WORDS * 4);
     if (record === 0) return false;
     P.clearLarge(shard, record);
-    tree.open(shard, P.topOf(shard, record), this.ownerHash);
+    tree.open(shard, P.headerOf(shard, record), this.ownerHash);
     if (count > 0) {
       const bytes = segment.bytesWith(0, 0, segment.isNumbered);
-      const leaf = tree.makeLeaf((bytes + (bytes >>> 3) + 3) >>> 2, (bytes + 3) >>> 2);
+      const leaf = tree.allocateLeaf((bytes + (bytes >>> 3) + 3) >>> 2, (bytes + 3) >>> 2);
       if (leaf === 0) {
         entries.discardPrepared(shard, record);
         return false;
       }
-      P.openLeaf(made, shard, leaf);
-      made.take(segment, 0, count, segment.isNumbered);
+      P.openLeaf(target, shard, leaf);
+      target.copyFrom(segment, 0, count, segment.isNumbered);
       tree.addLeaf(leaf, segment.numberOf(0), count);
     }
     this.replaceRecord(record);
@@ -243,10 +251,10 @@ export class ListLayout extends ListReader {
    */
   protected makeNumbered(): boolean {
     const segment = this.segment, need = segment.bytesWith(0, 0, true);
-    if (this.lay(need, need + (need >>> 3), true, -1)) return true;
+    if (this.repack(need, need + (need >>> 3), true, -1)) return true;
     if (!this.isLarge) {
       if (!this.becomeLarge()) return false;
-      if (this.lay(need, need + (need >>> 3), true, -1)) return true;
+      if (this.repack(need, need + (need >>> 3), true, -1)) return true;
     }
     if (!this.split(this.index)) return false;
     this.goToNextLeaf(0);
@@ -254,26 +262,26 @@ export class ListLayout extends ListReader {
   }
 
   /** Merges the leaf with a neighbour if both are sparse. */
-  protected join(): void {
+  protected merge(): void {
     const { shard } = this, segment = this.segment, tree = this.tree;
-    if (segment.bytesWith(0, 0, segment.isNumbered) > JOINED_BYTES_MAX / 2) return;
-    if (tree.neighbour === 0 && !tree.toNeighbourBefore()) return;
+    if (segment.bytesWith(0, 0, segment.isNumbered) > MERGED_BYTES_MAX / 2) return;
+    if (tree.neighbour === 0 && !tree.toLeftNeighbour()) return;
     this.enterLeaf();
-    P.openLeaf(laidBefore, shard, tree.neighbour);
-    const bytes = segment.bytesWith(laidBefore.count, laidBefore.elementBytes, true);
-    if (bytes > JOINED_BYTES_MAX) return;
-    const leaf = tree.makeLeaf((bytes + 3) >>> 2, (bytes + 3) >>> 2);
+    P.openLeaf(sourceSegment, shard, tree.neighbour);
+    const bytes = segment.bytesWith(sourceSegment.count, sourceSegment.elementBytes, true);
+    if (bytes > MERGED_BYTES_MAX) return;
+    const leaf = tree.allocateLeaf((bytes + 3) >>> 2, (bytes + 3) >>> 2);
     if (leaf === 0) return;
-    P.openLeaf(made, shard, leaf);
-    made.take(segment, 0, segment.count, true);
-    for (let index = 0; index < laidBefore.count; index++) {
-      const start = laidBefore.startOf(index), end = start + laidBefore.bytesOf(index);
-      const isOutside = laidBefore.isOutside(index), { u8, view } = laidBefore;
-      const at = made.insert(made.count, laidBefore.numberOf(index), end - start, isOutside);
+    P.openLeaf(target, shard, leaf);
+    target.copyFrom(segment, 0, segment.count, true);
+    for (let index = 0; index < sourceSegment.count; index++) {
+      const start = sourceSegment.startOf(index), end = start + sourceSegment.bytesOf(index);
+      const isOutside = sourceSegment.isOutside(index), { u8, view } = sourceSegment;
+      const at = target.insert(target.count, sourceSegment.numberOf(index), end - start, isOutside);
       writeElement(shard, at, u8, view, start, end);
     }
     tree.replaceLeaf(leaf);
-    tree.joinNeighbour();
+    tree.mergeNeighbour();
     this.enterLeaf();
     P.adoptOutside(shard, leaf);
   }
@@ -286,29 +294,32 @@ export class ListLayout extends ListReader {
       if (capacity <= SHRINK_BYTES_MIN || segment.count === 0) return;
       const used = segment.bytesWith(0, 0, segment.isNumbered);
       if (used * SHRINK_FACTOR > capacity) return;
-      const record = entries.remakeRecord(shard, this.ref, 0, used + (used >>> 1));
+      const record = entries.reallocateRecord(shard, this.ref, 0, used + (used >>> 1));
       if (record === 0) return;
-      made.open(shard, valueStartOf(shard, record), valueBytesOf(shard, record));
-      made.take(segment, 0, segment.count, segment.isNumbered);
+      target.open(shard, valueStartOf(shard, record), valueBytesOf(shard, record));
+      target.copyFrom(segment, 0, segment.count, segment.isNumbered);
       return this.replaceRecord(record);
     }
     const { count } = tree;
-    if (count > SMALL_AGAIN_ELEMENTS || count === 0 || !tree.seekEnd(false)) return;
+    if (count > TO_SMALL_ELEMENTS || count === 0 || !tree.seekEnd(false)) return;
     this.enterLeaf();
     const bytes = segment.bytesWith(0, 0, segment.isNumbered);
-    if (segment.count !== count || segment.hasOutside || bytes > SMALL_AGAIN_BYTES) return;
-    const record = entries.remakeRecord(shard, this.ref, 0, bytes + (bytes >>> 1));
+    if (segment.count !== count || segment.hasOutside || bytes > TO_SMALL_BYTES) return;
+    const record = entries.reallocateRecord(shard, this.ref, 0, bytes + (bytes >>> 1));
     if (record === 0) return;
-    made.open(shard, valueStartOf(shard, record), valueBytesOf(shard, record));
-    made.take(segment, 0, count, segment.isNumbered);
+    target.open(shard, valueStartOf(shard, record), valueBytesOf(shard, record));
+    target.copyFrom(segment, 0, count, segment.isNumbered);
     P.dropParts(shard, this.ref);
     this.replaceRecord(record);
   }
 }
 
 /**
- * Returns how many slots to leave before the first: half the free space, at `against` bytes each.
+ * Returns how many slots to leave before the first: half the free space, at `prependBytes` bytes
+ * each.
  */
-function slotsBefore(freeBytes: number, against: number, isNumbered: boolean): number {
-  return against < 0 ? 0 : 1 + Math.floor(freeBytes / 2 / (against + entryBytes(isNumbered)));
+function slotsBefore(freeBytes: number, prependBytes: number, isNumbered: boolean): number {
+  return prependBytes < 0
+    ? 0
+    : 1 + Math.floor(freeBytes / 2 / (prependBytes + entryBytes(isNumbered)));
 }

@@ -13,9 +13,9 @@ import {
   valueUnits,
 } from "../memory/outside_value.ts";
 import * as L from "../layout.ts";
-import { isOfValue } from "../memory/long_value.ts";
+import { isValuePart } from "../memory/long_value.ts";
 import * as T from "../ordered/tree_parts.ts";
-import { dropBelowNode, leaveTree } from "../ordered/tree_remnant.ts";
+import { freeNodeDescendants, freeOrQueueTree } from "../ordered/tree_lazy_free.ts";
 import { ownerHashOf, partBase, partNumber, partWords, setPartNumber } from "../memory/part.ts";
 import { hasParts, typeOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
@@ -32,14 +32,14 @@ const segment = new ListSegment();
 const copied = new ListSegment();
 
 /** Returns the word index of a record's value. */
-export function topOf(shard: Shard, ref: number): number {
+export function headerOf(shard: Shard, ref: number): number {
   return valueStartOf(shard, ref) >>> 2;
 }
 
 export function clearLarge(shard: Shard, ref: number): void {
-  const top = topOf(shard, ref);
-  T.clearTree(shard, top);
-  shard.i32[top + OUTSIDE_UNITS] = 0;
+  const header = headerOf(shard, ref);
+  T.clearTree(shard, header);
+  shard.i32[header + OUTSIDE_UNITS] = 0;
 }
 
 /** Opens a leaf as a segment. Safe without a lock. */
@@ -49,29 +49,39 @@ export function openLeaf(into: ListSegment, shard: Shard, leaf: number): void {
 
 // ---- outside elements ---------------------------------------------------------------------------
 
-export function lengthAt(of: ListSegment, index: number): number {
-  return of.view.getInt32(of.startOf(index), true) & 0x7fffffff;
+export function lengthAt(leafSegment: ListSegment, index: number): number {
+  return leafSegment.view.getInt32(leafSegment.startOf(index), true) & 0x7fffffff;
 }
 
-export function referenceAt(of: ListSegment, index: number): number {
-  return of.view.getInt32(of.startOf(index) + REFERENCE, true);
+export function referenceAt(leafSegment: ListSegment, index: number): number {
+  return leafSegment.view.getInt32(leafSegment.startOf(index) + REFERENCE, true);
 }
 
-export function refer(of: ListSegment, at: number, lengthBytes: number, value: number): void {
-  of.view.setInt32(at, lengthBytes, true);
-  of.view.setInt32(at + REFERENCE, value, true);
+export function refer(
+  leafSegment: ListSegment,
+  at: number,
+  lengthBytes: number,
+  value: number,
+): void {
+  leafSegment.view.setInt32(at, lengthBytes, true);
+  leafSegment.view.setInt32(at + REFERENCE, value, true);
 }
 
 /**
  * Frees the outside elements in `[from, end)`, before their removal. Returns their 8-byte units.
  */
-export function freeOutside(shard: Shard, of: ListSegment, from: number, end: number): number {
+export function freeOutside(
+  shard: Shard,
+  leafSegment: ListSegment,
+  from: number,
+  end: number,
+): number {
   let units = 0;
-  if (!of.hasOutside) return 0;
+  if (!leafSegment.hasOutside) return 0;
   for (let index = from; index < end; index++) {
-    if (!of.isOutside(index)) continue;
-    const lengthBytes = lengthAt(of, index);
-    freeValue(shard, lengthBytes, referenceAt(of, index));
+    if (!leafSegment.isOutside(index)) continue;
+    const lengthBytes = lengthAt(leafSegment, index);
+    freeValue(shard, lengthBytes, referenceAt(leafSegment, index));
     units += valueUnits(lengthBytes);
   }
   return units;
@@ -93,7 +103,7 @@ export function adoptOutside(shard: Shard, leaf: number): void {
 }
 
 /** Returns the byte offset of a leaf's reference to the outside element `value`, or −1. */
-function placeOf(shard: Shard, leaf: number, value: number): number {
+function referenceOffsetOf(shard: Shard, leaf: number, value: number): number {
   openLeaf(segment, shard, leaf);
   for (let index = 0; index < segment.count; index++) {
     if (!segment.isOutside(index) || referenceAt(segment, index) !== value) continue;
@@ -107,13 +117,13 @@ function placeOf(shard: Shard, leaf: number, value: number): number {
 /** Frees everything outside the record, or queues it for lazy freeing. */
 export function dropParts(shard: Shard, ref: number): void {
   if (!hasParts(shard, ref)) return;
-  const top = topOf(shard, ref), outsideUnits = shard.i32[top + OUTSIDE_UNITS];
-  leaveTree(shard, L.TYPE_LIST, top, outsideUnits, outsideUnits !== 0 ? dropLeaf : null);
+  const header = headerOf(shard, ref), outsideUnits = shard.i32[header + OUTSIDE_UNITS];
+  freeOrQueueTree(shard, L.TYPE_LIST, header, outsideUnits, outsideUnits !== 0 ? dropLeaf : null);
 }
 
 /** Frees about `partsMax` descendants of a node that is queued for lazy freeing. */
-export function dropBelow(shard: Shard, node: number, partsMax: number): number {
-  return dropBelowNode(shard, L.TYPE_LIST, node, partsMax, dropLeaf);
+export function freeDescendants(shard: Shard, node: number, partsMax: number): number {
+  return freeNodeDescendants(shard, L.TYPE_LIST, node, partsMax, dropLeaf);
 }
 
 function dropLeaf(shard: Shard, leaf: number): number {
@@ -124,48 +134,48 @@ function dropLeaf(shard: Shard, leaf: number): number {
 /** Returns the list's memory outside its record. Safe without a lock. */
 export function partBytes(shard: Shard, ref: number): number {
   if (!hasParts(shard, ref)) return 0;
-  const top = topOf(shard, ref);
-  return T.treeBytes(shard, top) + shard.i32[top + OUTSIDE_UNITS] * 8;
+  const header = headerOf(shard, ref);
+  return T.treeBytes(shard, header) + shard.i32[header + OUTSIDE_UNITS] * 8;
 }
 
 export function ownsPart(shard: Shard, ref: number, part: number, at: number): boolean {
   if (!hasParts(shard, ref)) return false;
-  const top = topOf(shard, ref);
-  if (!isOfValue(shard, at)) return T.ownsPart(shard, top, part, at);
+  const header = headerOf(shard, ref);
+  if (!isValuePart(shard, at)) return T.ownsPart(shard, header, part, at);
   // The part may belong to another key with the same hash, whose type numbers parts differently.
   const leaf = partNumber(shard, at);
   return leaf === (leaf & shard.unitMask) && typeOf(shard, leaf) === L.TYPE_PART &&
-    ownerHashOf(shard, leaf) === ownerHashOf(shard, at) && T.ownsPart(shard, top, leaf, leaf) &&
-    placeOf(shard, leaf, part) >= 0;
+    ownerHashOf(shard, leaf) === ownerHashOf(shard, at) && T.ownsPart(shard, header, leaf, leaf) &&
+    referenceOffsetOf(shard, leaf, part) >= 0;
 }
 
 export function relinkPart(shard: Shard, ref: number, from: number, to: number): void {
-  if (isOfValue(shard, to)) {
-    shard.view.setInt32(placeOf(shard, partNumber(shard, to), from), to, true);
+  if (isValuePart(shard, to)) {
+    shard.view.setInt32(referenceOffsetOf(shard, partNumber(shard, to), from), to, true);
     return;
   }
-  T.relinkPart(shard, topOf(shard, ref), from, to);
+  T.relinkPart(shard, headerOf(shard, ref), from, to);
   if (!T.isNode(shard, to)) adoptOutside(shard, to);
 }
 
 /** Returns whether the list is empty, which only WAL replay can cause. */
 export function isEmpty(shard: Shard, ref: number): boolean {
-  const top = topOf(shard, ref);
-  return (hasParts(shard, ref) ? shard.i32[top + T.COUNT] : shard.i32[top] & 0xffff) === 0;
+  const header = headerOf(shard, ref);
+  return (hasParts(shard, ref) ? shard.i32[header + T.COUNT] : shard.i32[header] & 0xffff) === 0;
 }
 
 // ---- copying ------------------------------------------------------------------------------------
 
-/** Copies a leaf and its outside elements to the part `made`. Returns false if out of memory. */
-export function copyLeaf(shard: Shard, leaf: number, target: Shard, made: number): boolean {
+/** Copies a leaf and its outside elements to the part `created`. Returns false if out of memory. */
+export function copyLeaf(shard: Shard, leaf: number, target: Shard, created: number): boolean {
   openLeaf(segment, shard, leaf);
-  openLeaf(copied, target, made);
-  copied.take(segment, 0, segment.count, segment.isNumbered);
+  openLeaf(copied, target, created);
+  copied.copyFrom(segment, 0, segment.count, segment.isNumbered);
   if (!segment.hasOutside) return true;
   for (let index = 0; index < segment.count; index++) {
     if (!segment.isOutside(index)) continue;
     const lengthBytes = lengthAt(segment, index);
-    const value = makeValue(target, ownerHashOf(target, made), made, lengthBytes);
+    const value = makeValue(target, ownerHashOf(target, created), created, lengthBytes);
     if (value === 0) {
       freeOutside(target, copied, 0, index);
       copied.clear(false);

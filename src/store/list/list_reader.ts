@@ -86,7 +86,7 @@ export class ListReader {
       this.enterLeaf();
     }
     // Without a lock, the tree's counts may disagree with the leaf.
-    this.see(Math.min(index, Math.max(0, this.segment.count - 1)));
+    this.loadElement(Math.min(index, Math.max(0, this.segment.count - 1)));
   }
 
   /** Moves to the first or last element of a nonempty list. */
@@ -95,14 +95,14 @@ export class ListReader {
       this.tree.seekEnd(!isFirst);
       this.enterLeaf();
     }
-    this.see(isFirst ? 0 : this.segment.count - 1);
+    this.loadElement(isFirst ? 0 : this.segment.count - 1);
   }
 
   protected enterLeaf(): void {
     P.openLeaf(this.segment, this.shard, this.tree.leaf);
   }
 
-  protected see(index: number): void {
+  protected loadElement(index: number): void {
     const segment = this.segment;
     this.index = index;
     this.start = segment.startOf(index);
@@ -118,7 +118,7 @@ export class ListReader {
       this.enterLeaf();
       index = 0;
     }
-    this.see(index);
+    this.loadElement(index);
     return true;
   }
 
@@ -130,7 +130,7 @@ export class ListReader {
       this.enterLeaf();
       index = this.segment.count - 1;
     }
-    this.see(index);
+    this.loadElement(index);
     return true;
   }
 
@@ -144,7 +144,7 @@ export class ListReader {
     }
     const index = this.segment.indexOf(number);
     if (index < this.segment.count) {
-      this.see(index);
+      this.loadElement(index);
       return true;
     }
     this.index = index - 1;
@@ -160,20 +160,20 @@ export class ListReader {
    * Returns the number for a new element before or after the current one. Returns NaN if no number
    * is left between the two neighbours, so that `renumber()` is needed.
    */
-  numberBeside(isBehind: boolean): number {
+  numberBeside(isAfter: boolean): number {
     const index = this.index, { number } = this;
-    const hasOther = isBehind ? this.next() : this.previous();
-    if (!hasOther) return isBehind ? number + 1 : number - 1;
+    const hasOther = isAfter ? this.next() : this.previous();
+    if (!hasOther) return isAfter ? number + 1 : number - 1;
     const between = (number + this.number) / 2,
-      isOne = between !== number && between !== this.number;
-    if (isBehind) this.previous();
+      isDistinct = between !== number && between !== this.number;
+    if (isAfter) this.previous();
     else this.next();
     this.index = index;
-    return isOne ? between : NaN;
+    return isDistinct ? between : NaN;
   }
 
   /** The current element's index in the list. */
-  protected get place(): number {
+  protected get rank(): number {
     return this.isLarge ? this.tree.before + this.index : this.index;
   }
 

@@ -24,14 +24,14 @@ export interface SegmentMemory {
   readonly view: DataView;
 }
 
-export const HEAD_BYTES = 16;
+export const HEADER_BYTES = 16;
 const FIRST = 2;
 const FLAGS = 4;
 const NUMBER = 8;
 const BACKWARDS = 1;
 const NUMBERED = 2;
 const OUTSIDE = 4;
-const PLACE_MASK = 0x3fff;
+const OFFSET_MASK = 0x3fff;
 const OUTSIDE_BIT = 0x8000;
 const PLAIN_ENTRY_BYTES = 2;
 const NUMBERED_ENTRY_BYTES = 10;
@@ -63,9 +63,9 @@ export class ListSegment {
     const flags = this.#flags = view.getInt32(base + FLAGS, true);
     const step = this.#step = (flags & NUMBERED) === 0 ? PLAIN_ENTRY_BYTES : NUMBERED_ENTRY_BYTES;
     const first = view.getUint16(base + FIRST, true), count = view.getUint16(base, true);
-    const isSound = (first + count + 1) * step <= bytes - HEAD_BYTES;
-    this.#first = isSound ? first : 0;
-    this.count = isSound ? count : 0;
+    const isValid = (first + count + 1) * step <= bytes - HEADER_BYTES;
+    this.#first = isValid ? first : 0;
+    this.count = isValid ? count : 0;
   }
 
   /** Empties the segment. `isFirst` lays it out for pushes at the list's head. */
@@ -74,12 +74,12 @@ export class ListSegment {
     this.count = this.#first = 0;
     this.#flags = isFirst ? BACKWARDS : 0;
     this.#step = PLAIN_ENTRY_BYTES;
-    this.#keepCounts();
+    this.#storeCounts();
     view.setInt32(base + FLAGS, this.#flags, true);
     view.setUint16(this.#entry(0), 0, true);
   }
 
-  #keepCounts(): void {
+  #storeCounts(): void {
     this.view.setUint16(this.base, this.count, true);
     this.view.setUint16(this.base + FIRST, this.#first, true);
   }
@@ -109,8 +109,8 @@ export class ListSegment {
   }
 
   /** Returns the offset of a slot's element from the end of the header. */
-  #place(slot: number): number {
-    return this.view.getUint16(this.#entry(slot), true) & PLACE_MASK;
+  #offsetOf(slot: number): number {
+    return this.view.getUint16(this.#entry(slot), true) & OFFSET_MASK;
   }
 
   #slotOf(index: number): number {
@@ -119,13 +119,13 @@ export class ListSegment {
 
   /** Returns the byte offset of the element at `index`. */
   startOf(index: number): number {
-    return this.base + HEAD_BYTES + this.#place(this.#slotOf(index));
+    return this.base + HEADER_BYTES + this.#offsetOf(this.#slotOf(index));
   }
 
   /** Returns the bytes that the element at `index` takes in the segment. */
   bytesOf(index: number): number {
     const slot = this.#slotOf(index);
-    return (this.#place(slot + 1) - this.#place(slot)) & PLACE_MASK;
+    return (this.#offsetOf(slot + 1) - this.#offsetOf(slot)) & OFFSET_MASK;
   }
 
   isOutside(index: number): boolean {
@@ -165,33 +165,36 @@ export class ListSegment {
    * Returns the size that the segment needs for `more` additional elements, of `moreBytes` in all.
    */
   bytesWith(more: number, moreBytes: number, isNumbered: boolean): number {
-    return HEAD_BYTES + this.elementBytes + moreBytes +
+    return HEADER_BYTES + this.elementBytes + moreBytes +
       (this.count + more + 1) * entryBytes(isNumbered);
   }
 
   /** Returns the size of the elements `[from, end)`. */
   bytesBetween(from: number, end: number): number {
     const slot = this.isBackwards ? this.#first + this.count - end : this.#first + from;
-    return this.#place(slot + end - from) - this.#place(slot);
+    return this.#offsetOf(slot + end - from) - this.#offsetOf(slot);
   }
 
   /** Returns whether inserting `number` at `index` extends either end with a consecutive number. */
-  goesOn(index: number, number: number): boolean {
+  isConsecutive(index: number, number: number): boolean {
     if (this.count === 0) return true;
     if (index === 0) return number === this.numberOf(0) - 1;
     return index === this.count && number === this.numberOf(index - 1) + 1;
   }
 
-  /** Returns whether `insert()` has space. It assumes that `goesOn()` or `isNumbered` is true. */
+  /**
+   * Returns whether `insert()` has space. It assumes that `isConsecutive()` or `isNumbered` is
+   * true.
+   */
   hasRoom(index: number, bytes: number): boolean {
-    return this.hasRoomBehind(1, bytes) ||
-      this.#isBefore(index) && this.#first > 0 && this.#place(this.#first) >= bytes;
+    return this.hasSpaceAtEnd(1, bytes) ||
+      this.#isBefore(index) && this.#first > 0 && this.#offsetOf(this.#first) >= bytes;
   }
 
   /** Returns whether `elements` elements, of `bytes` in all, fit after the last slot. */
-  hasRoomBehind(elements: number, bytes: number): boolean {
+  hasSpaceAtEnd(elements: number, bytes: number): boolean {
     const last = this.#first + this.count;
-    const free = this.#entry(last) - (this.base + HEAD_BYTES + this.#place(last));
+    const free = this.#entry(last) - (this.base + HEADER_BYTES + this.#offsetOf(last));
     return free >= bytes + elements * this.#step;
   }
 
@@ -205,16 +208,16 @@ export class ListSegment {
   /** Returns whether `append()` can push an element of this size at that end of the list. */
   mayAppend(isFirst: boolean, bytes: number): boolean {
     return this.count > 0 && (this.#flags & (BACKWARDS | NUMBERED)) === (isFirst ? BACKWARDS : 0) &&
-      this.hasRoomBehind(1, bytes);
+      this.hasSpaceAtEnd(1, bytes);
   }
 
   /** The fast path of `insert()`: adds an element after the last slot, with the next number. */
   append(bytes: number): number {
-    const { view } = this, slot = this.#first + this.count, place = this.#place(slot);
-    view.setUint16(this.#entry(slot), place, true);
-    view.setUint16(this.#entry(slot + 1), place + bytes, true);
+    const { view } = this, slot = this.#first + this.count, offset = this.#offsetOf(slot);
+    view.setUint16(this.#entry(slot), offset, true);
+    view.setUint16(this.#entry(slot + 1), offset + bytes, true);
     view.setUint16(this.base, ++this.count, true);
-    return this.base + HEAD_BYTES + place;
+    return this.base + HEADER_BYTES + offset;
   }
 
   /**
@@ -227,20 +230,20 @@ export class ListSegment {
       const slot = this.#first;
       view.setFloat64(this.base + NUMBER, this.isBackwards ? number + slot : number - slot, true);
     }
-    let slot = this.isBackwards ? this.#first + count - index : this.#first + index, place = 0;
-    if (this.#isBefore(index) && this.#first > 0 && this.#place(this.#first) >= bytes) {
+    let slot = this.isBackwards ? this.#first + count - index : this.#first + index, offset = 0;
+    if (this.#isBefore(index) && this.#first > 0 && this.#offsetOf(this.#first) >= bytes) {
       slot = --this.#first;
-      place = this.#place(slot + 1) - bytes;
+      offset = this.#offsetOf(slot + 1) - bytes;
     } else {
-      place = this.#place(slot);
+      offset = this.#offsetOf(slot);
       if (slot < this.#first + count) this.#open(slot, bytes);
-      else view.setUint16(this.#entry(slot + 1), place + bytes, true);
+      else view.setUint16(this.#entry(slot + 1), offset + bytes, true);
     }
-    view.setUint16(this.#entry(slot), place | flag, true);
+    view.setUint16(this.#entry(slot), offset | flag, true);
     if (this.isNumbered) view.setFloat64(this.#entry(slot) + 2, number, true);
     this.count = count + 1;
-    this.#keepCounts();
-    return this.base + HEAD_BYTES + place;
+    this.#storeCounts();
+    return this.base + HEADER_BYTES + offset;
   }
 
   /** Opens a gap of one slot and `bytes` bytes at `slot`. */
@@ -256,8 +259,8 @@ export class ListSegment {
 
   /** Moves the bytes of the elements from `slot` on by `change`. */
   #move(slot: number, change: number): void {
-    const from = this.base + HEAD_BYTES, start = from + this.#place(slot);
-    const end = from + this.#place(this.#first + this.count);
+    const from = this.base + HEADER_BYTES, start = from + this.#offsetOf(slot);
+    const end = from + this.#offsetOf(this.#first + this.count);
     if (start < end) this.u8.copyWithin(start + change, start, end);
   }
 
@@ -274,21 +277,23 @@ export class ListSegment {
    * fill.
    */
   replace(index: number, bytes: number, isOutside = false): number {
-    const slot = this.#slotOf(index), last = this.#first + this.count, place = this.#place(slot);
+    const slot = this.#slotOf(index),
+      last = this.#first + this.count,
+      offset = this.#offsetOf(slot);
     const change = bytes - this.bytesOf(index);
     if (isOutside && !this.hasOutside) this.#setFlags(this.#flags | OUTSIDE);
     if (change !== 0) {
       this.#move(slot + 1, change);
       this.#shift(slot + 1, last, change);
     }
-    this.view.setUint16(this.#entry(slot), place | (isOutside ? OUTSIDE_BIT : 0), true);
-    return this.base + HEAD_BYTES + place;
+    this.view.setUint16(this.#entry(slot), offset | (isOutside ? OUTSIDE_BIT : 0), true);
+    return this.base + HEADER_BYTES + offset;
   }
 
   /** Returns whether `replace()` has space. */
   hasRoomFor(index: number, bytes: number): boolean {
     const last = this.#first + this.count, change = bytes - this.bytesOf(index);
-    return this.#entry(last) - (this.base + HEAD_BYTES + this.#place(last)) >= change;
+    return this.#entry(last) - (this.base + HEADER_BYTES + this.#offsetOf(last)) >= change;
   }
 
   /**
@@ -305,7 +310,7 @@ export class ListSegment {
     const last = this.#first + this.count;
     if (slot === this.#first) this.#first += count;
     else if (slot + count < last) {
-      const { u8 } = this, bytes = this.#place(slot + count) - this.#place(slot);
+      const { u8 } = this, bytes = this.#offsetOf(slot + count) - this.#offsetOf(slot);
       this.#move(slot + count, -bytes);
       const from = this.#entry(last), to = from + count * this.#step;
       u8.copyWithin(to, from, this.#entry(slot + count) + this.#step);
@@ -314,15 +319,15 @@ export class ListSegment {
     this.count -= count;
     // An empty segment gets its vacated slots back.
     if (this.count === 0) this.clear(this.isBackwards);
-    else this.#keepCounts();
+    else this.#storeCounts();
   }
 
   /**
    * Initializes this segment with the elements `[from, end)` of another, in the same direction.
    * Leaves `slots` vacant slots before them, with `bytes` of space each.
    */
-  take(
-    of: ListSegment,
+  copyFrom(
+    source: ListSegment,
     from: number,
     end: number,
     isNumbered: boolean,
@@ -333,23 +338,26 @@ export class ListSegment {
     this.count = count;
     this.#first = slots;
     this.#step = entryBytes(isNumbered);
-    this.#keepCounts();
-    this.#setFlags((of.#flags & ~NUMBERED) | (isNumbered ? NUMBERED : 0));
-    const firstSlot = of.isBackwards ? of.#first + of.count - end : of.#first + from;
-    const start = of.#place(firstSlot), stop = of.#place(firstSlot + count);
-    const change = slots * bytes - start, to = this.base + HEAD_BYTES;
+    this.#storeCounts();
+    this.#setFlags((source.#flags & ~NUMBERED) | (isNumbered ? NUMBERED : 0));
+    const firstSlot = source.isBackwards
+      ? source.#first + source.count - end
+      : source.#first + from;
+    const start = source.#offsetOf(firstSlot), stop = source.#offsetOf(firstSlot + count);
+    const change = slots * bytes - start, to = this.base + HEADER_BYTES;
     if (stop > start) {
-      const all = of.base + HEAD_BYTES;
-      this.u8.set(of.u8.subarray(all + start, all + stop), to + start + change);
+      const all = source.base + HEADER_BYTES;
+      this.u8.set(source.u8.subarray(all + start, all + stop), to + start + change);
     }
     for (let i = 0; i <= count; i++) {
-      const at = this.#entry(slots + i), entry = of.view.getUint16(of.#entry(firstSlot + i), true);
+      const at = this.#entry(slots + i),
+        entry = source.view.getUint16(source.#entry(firstSlot + i), true);
       view.setUint16(at, entry + change, true);
-      if (isNumbered && i < count) view.setFloat64(at + 2, of.#numberAt(firstSlot + i), true);
+      if (isNumbered && i < count) view.setFloat64(at + 2, source.#numberAt(firstSlot + i), true);
     }
-    const number = count === 0 ? 0 : of.#numberAt(firstSlot);
+    const number = count === 0 ? 0 : source.#numberAt(firstSlot);
     view.setFloat64(
-      to - HEAD_BYTES + NUMBER,
+      to - HEADER_BYTES + NUMBER,
       this.isBackwards ? number + slots : number - slots,
       true,
     );

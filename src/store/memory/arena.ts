@@ -5,7 +5,7 @@
 // page is evacuated: after each write, a few of its records move to other pages of the class, until
 // it is empty. The caller holds the shard's write lock.
 import * as L from "../layout.ts";
-import { addToList, dropBlock, giveSlabPage, removeFromList, takeSlabPage } from "./page.ts";
+import { addToList, dropBlock, freeSlabPage, removeFromList, takeSlabPage } from "./page.ts";
 import type { Shard } from "../shard.ts";
 import { beginMutation, endMutation } from "../mutation.ts";
 
@@ -22,9 +22,9 @@ const CLASS_OF_UNITS: Uint8Array = classTable(CLASS_UNITS);
  * is therefore preferred to a new page.
  */
 const FEW_PAGES = 512;
-const NEARBY_TIMES = 1.25;
+const NEARBY_SIZE_FACTOR = 1.25;
 /** Compaction starts when free slots exceed this fraction of the slab pages. */
-const HOLES_PART = 1 / 8;
+const FRAGMENTED_FRACTION = 1 / 8;
 /** Pages examined when choosing one to evacuate. Each costs a cache miss. */
 const SEARCH_PAGES = 64;
 const PAGES_RANKED_MAX = 1024;
@@ -54,10 +54,10 @@ function takeSlot(shard: Shard, units: number, isForced: boolean): number {
   let page = words[L.CLASS_HEADS + sizeClass] - 1;
   if (page < 0) {
     if (words[L.SLAB_PAGES] < FEW_PAGES) {
-      const nearby = slotNearby(shard, sizeClass);
+      const nearby = allocateNearbySlot(shard, sizeClass);
       if (nearby !== 0) return nearby;
     }
-    closeHoles(shard);
+    evacuateIfFragmented(shard);
     page = takeSlabPage(shard, isForced);
     if (page < 0) return 0;
     const meta = page * L.PAGE_WORDS;
@@ -83,8 +83,8 @@ function takeSlot(shard: Shard, units: number, isForced: boolean): number {
 }
 
 /** Allocates a free slot of a slightly larger class. Returns 0 if there is none. */
-function slotNearby(shard: Shard, sizeClass: number): number {
-  const most = CLASS_UNITS[sizeClass] * NEARBY_TIMES;
+function allocateNearbySlot(shard: Shard, sizeClass: number): number {
+  const most = CLASS_UNITS[sizeClass] * NEARBY_SIZE_FACTOR;
   for (let each = sizeClass + 1; CLASS_UNITS[each] <= most; each++) {
     if (shard.words[L.CLASS_HEADS + each] !== 0) return allocateSlot(shard, CLASS_UNITS[each]);
   }
@@ -143,7 +143,7 @@ export function freeSlot(shard: Shard, ref: number): void {
     if (words[L.EVACUATING] === page + 1) words[L.EVACUATING] = 0;
     words[L.FREE_SLOT_UNITS] -= Math.trunc(pages[meta + L.PAGE_FILLED] / size) * size;
     words[L.SLAB_PAGES]--;
-    giveSlabPage(shard, page);
+    freeSlabPage(shard, page);
   } else if (!listed && words[L.EVACUATING] !== page + 1) link(shard, page, sizeClass);
   endMutation();
 }
@@ -159,8 +159,8 @@ export function startOfPage(shard: Shard, page: number): number {
 }
 
 /** Starts evacuating a page if the shard is fragmented. Called before a new page is taken. */
-export function closeHoles(shard: Shard): void {
-  if (shard.words[L.EVACUATING] === 0 && hasHoles(shard.words)) beginEvacuation(shard);
+export function evacuateIfFragmented(shard: Shard): void {
+  if (shard.words[L.EVACUATING] === 0 && hasManyFreeSlots(shard.words)) beginEvacuation(shard);
 }
 
 /**
@@ -219,7 +219,7 @@ export function beginEvacuation(shard: Shard): boolean {
       page = pages[meta + L.PAGE_NEXT];
     }
     // Rotate the examined pages to the end of the list.
-    beginListBehind(shard, last - 1, sizeClass);
+    rotateListAfter(shard, last - 1, sizeClass);
   }
   words[L.EVACUATE_SEARCH] = sizeClass;
   if (best < 0) return false;
@@ -263,10 +263,10 @@ export function clearArena(shard: Shard): void {
   words[L.FREE_SLOT_UNITS] = 0;
   words[L.SLAB_PAGES] = 0;
   words[L.EVACUATING] = 0;
-  words[L.REMNANTS] = 0;
+  words[L.LAZY_FREE_HEAD] = 0;
   for (let page = words[L.OWN_PAGES] - 1; page >= 0;) {
     const meta = page * L.PAGE_WORDS, next = pages[meta + L.PAGE_OWN_NEXT] - 1;
-    if (pages[meta + L.PAGE_KIND] > 0) giveSlabPage(shard, page);
+    if (pages[meta + L.PAGE_KIND] > 0) freeSlabPage(shard, page);
     else if (pages[meta + L.PAGE_SLOTS] === L.BLOCK_LINKED) dropBlock(shard, page);
     page = next;
   }
@@ -274,11 +274,11 @@ export function clearArena(shard: Shard): void {
 
 /** Returns whether the shard has enough free slots to need compaction. Safe without a lock. */
 export function isFragmented(shard: Shard): boolean {
-  return hasHoles(shard.words);
+  return hasManyFreeSlots(shard.words);
 }
 
-function hasHoles(words: Int32Array): boolean {
-  return words[L.FREE_SLOT_UNITS] > words[L.SLAB_PAGES] * L.PAGE_UNITS * HOLES_PART;
+function hasManyFreeSlots(words: Int32Array): boolean {
+  return words[L.FREE_SLOT_UNITS] > words[L.SLAB_PAGES] * L.PAGE_UNITS * FRAGMENTED_FRACTION;
 }
 
 function isFull(pages: Int32Array, meta: number, size: number): boolean {
@@ -300,7 +300,7 @@ function unlink(shard: Shard, page: number, sizeClass: number): void {
 }
 
 /** Rotates the class's list so that `page` becomes its last page. */
-function beginListBehind({ words, pages }: Shard, page: number, sizeClass: number): void {
+function rotateListAfter({ words, pages }: Shard, page: number, sizeClass: number): void {
   const head = words[L.CLASS_HEADS + sizeClass], next = pages[page * L.PAGE_WORDS + L.PAGE_NEXT];
   if (next === 0) return;
   const last = pages[(head - 1) * L.PAGE_WORDS + L.PAGE_PREVIOUS];

@@ -33,7 +33,7 @@ const RELEASED = 2;
 const LINE_WORDS = 16;
 const BITS = LINE_WORDS;
 /** Blocks go elsewhere once a home bank is this full, because slots cannot use another bank. */
-const BLOCKS_PART = 3 / 4;
+const HOME_BLOCKS_FRACTION = 3 / 4;
 
 /**
  * Reserves `bankCount` banks of `bankBytes`, a power of two of at most 1 GiB. `isQuick` is passed
@@ -114,30 +114,30 @@ export class Banks {
 
   /** Allocates the lowest free page of a bank. Returns −1 if it is full. */
   take(bank: number): number {
-    const taken = this.#taken, head = bank * this.#words;
-    const end = head + BITS + (1 << this.pageShift >>> 5);
+    const taken = this.#taken, header = bank * this.#words;
+    const end = header + BITS + (1 << this.pageShift >>> 5);
     // Plain loads find a candidate word: at most a few hundred, or 0.3 µs per 64 KiB page. The
     // atomic OR decides whether the page was really free.
-    for (let at = head + BITS; at < end; at++) {
+    for (let at = header + BITS; at < end; at++) {
       for (let word = taken[at]; word !== -1;) {
         const bit = ~word & (word + 1), before = Atomics.or(taken, at, bit);
-        if ((before & bit) === 0) return this.#note(bank, head, at, bit);
+        if ((before & bit) === 0) return this.#note(bank, header, at, bit);
         word = before | bit;
       }
     }
     return -1;
   }
 
-  #note(bank: number, head: number, at: number, bit: number): number {
-    const taken = this.#taken, page = ((at - head - BITS) << 5) + 31 - Math.clz32(bit);
-    Atomics.add(taken, head + USED, 1);
+  #note(bank: number, header: number, at: number, bit: number): number {
+    const taken = this.#taken, page = ((at - header - BITS) << 5) + 31 - Math.clz32(bit);
+    Atomics.add(taken, header + USED, 1);
     const released = ((bank << this.pageShift) + page) * L.PAGE_WORDS + L.PAGE_RELEASED;
     if (this.pages[released] !== 0) {
       this.pages[released] = 0;
-      Atomics.sub(taken, head + RELEASED, 1);
+      Atomics.sub(taken, header + RELEASED, 1);
     }
-    for (let touched = taken[head + TOUCHED]; touched <= page;) {
-      const before = Atomics.compareExchange(taken, head + TOUCHED, touched, page + 1);
+    for (let touched = taken[header + TOUCHED]; touched <= page;) {
+      const before = Atomics.compareExchange(taken, header + TOUCHED, touched, page + 1);
       if (before === touched) break;
       touched = before;
     }
@@ -146,14 +146,14 @@ export class Banks {
 
   /** Frees a page. Its descriptor must already be cleared. */
   give(page: number): void {
-    const head = (page >>> this.pageShift) * this.#words, own = page & this.pageMask;
-    Atomics.sub(this.#taken, head + USED, 1);
-    Atomics.and(this.#taken, head + BITS + (own >>> 5), ~(1 << (own & 31)));
+    const header = (page >>> this.pageShift) * this.#words, own = page & this.pageMask;
+    Atomics.sub(this.#taken, header + USED, 1);
+    Atomics.and(this.#taken, header + BITS + (own >>> 5), ~(1 << (own & 31)));
   }
 
   /**
    * Claims a free page that has been used before, without counting it as used. Returns false if it
-   * is not available. The caller then calls `giveReleased()`.
+   * is not available. The caller then calls `freeReleased()`.
    */
   claim(page: number): boolean {
     const bank = page >>> this.pageShift, own = page & this.pageMask, bit = 1 << (own & 31);
@@ -162,12 +162,12 @@ export class Banks {
   }
 
   /** Frees a claimed page whose memory was returned to the operating system. */
-  giveReleased(page: number): void {
-    const head = (page >>> this.pageShift) * this.#words, own = page & this.pageMask;
+  freeReleased(page: number): void {
+    const header = (page >>> this.pageShift) * this.#words, own = page & this.pageMask;
     const released = page * L.PAGE_WORDS + L.PAGE_RELEASED;
-    if (this.pages[released] === 0) Atomics.add(this.#taken, head + RELEASED, 1);
+    if (this.pages[released] === 0) Atomics.add(this.#taken, header + RELEASED, 1);
     this.pages[released] = 1;
-    Atomics.and(this.#taken, head + BITS + (own >>> 5), ~(1 << (own & 31)));
+    Atomics.and(this.#taken, header + BITS + (own >>> 5), ~(1 << (own & 31)));
   }
 
   /** Returns the memory of consecutive pages of one bank. */
@@ -186,7 +186,7 @@ export class Banks {
   bankForBlock(): number {
     const home = this.#emptiest(0, this.homeCount);
     if (this.count === this.homeCount) return home;
-    if (this.usedOf(home) < (1 << this.pageShift) * BLOCKS_PART) return home;
+    if (this.usedOf(home) < (1 << this.pageShift) * HOME_BLOCKS_FRACTION) return home;
     const other = this.#emptiest(this.homeCount, this.count);
     return this.usedOf(other) < this.usedOf(home) ? other : home;
   }

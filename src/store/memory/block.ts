@@ -8,9 +8,9 @@
 // Bytes are changed in place only under the lock, and only if the block is not pinned. Appending is
 // always allowed, because each pin remembers its own length.
 import { fillPieces, type PiecewiseBytes } from "../../bytes/piecewise_bytes.ts";
-import { closeHoles } from "./arena.ts";
+import { evacuateIfFragmented } from "./arena.ts";
 import * as L from "../layout.ts";
-import { freeBlockPages, list, takeBlockPage, takePageAside } from "./page.ts";
+import { addOwnPage, freeBlockPages, takeBlockPage, takeUnkeyedPage } from "./page.ts";
 import { lockReading, unlockReading } from "../shard_lock.ts";
 import type { Shard } from "../shard.ts";
 
@@ -92,11 +92,11 @@ export function releaseForLog(shard: Shard, firstPage: number): void {
   const { words, pages, account } = shard, meta = firstPage * L.PAGE_WORDS;
   lockReading(words);
   words[L.PINNED]--;
-  const pins = --pages[meta + L.PAGE_PINS], logPins = --pages[meta + L.PAGE_LOG_PINS];
-  if (logPins === 0) account.addUnwritten(-pages[meta + L.PAGE_LIVE] * L.PAGE_ACCOUNT_UNITS);
-  if (logPins === 0 && pages[meta + L.PAGE_SLOTS] === L.BLOCK_DEAD) {
+  const pins = --pages[meta + L.PAGE_PINS], walPins = --pages[meta + L.PAGE_WAL_PINS];
+  if (walPins === 0) account.addUnwritten(-pages[meta + L.PAGE_LIVE] * L.PAGE_ACCOUNT_UNITS);
+  if (walPins === 0 && pages[meta + L.PAGE_SLOTS] === L.BLOCK_DEAD) {
     if (pins === 0) {
-      pages[meta + L.PAGE_SLOTS] = L.BLOCK_OF_LOG;
+      pages[meta + L.PAGE_SLOTS] = L.BLOCK_WAL_RECORD;
       freeBlockPages(shard, firstPage);
     } else {
       // Only readers hold the block now.
@@ -139,22 +139,22 @@ export function stageBlock(
   lengthBytes: number,
   state: number = L.BLOCK_STAGED,
 ): StagedBlock | null {
-  const { words, account } = shard, isAside = state !== L.BLOCK_STAGED;
+  const { words, account } = shard, isUnkeyed = state !== L.BLOCK_STAGED;
   const count = Math.ceil(lengthBytes / L.PAGE_BYTES);
   let first = -1, last = -1;
   for (let taken = 0; taken < count;) {
     const bank = shard.banks.bankForBlock();
     lockReading(words);
-    if (!isAside) closeHoles(shard);
+    if (!isUnkeyed) evacuateIfFragmented(shard);
     for (let i = 0; i < PAGES_PER_HOLD && taken < count; i++, taken++) {
-      const page = isAside ? takePageAside(shard, bank) : takeBlockPage(shard, bank);
+      const page = isUnkeyed ? takeUnkeyedPage(shard, bank) : takeBlockPage(shard, bank);
       if (page < 0) {
         if (first >= 0) freeBlockPages(shard, first);
         unlockReading(words);
         return null;
       }
-      if (state === L.BLOCK_OF_LOG) account.addForLog(L.PAGE_ACCOUNT_UNITS);
-      else if (isAside) account.addForClients(L.PAGE_ACCOUNT_UNITS);
+      if (state === L.BLOCK_WAL_RECORD) account.addForLog(L.PAGE_ACCOUNT_UNITS);
+      else if (isUnkeyed) account.addForClients(L.PAGE_ACCOUNT_UNITS);
       if (first < 0) first = startChain(shard, page, state);
       else addToChain(shard, first, last, page);
       last = page;
@@ -182,7 +182,7 @@ export function chargeBlock({ shard, firstPage }: StagedBlock, makeRoom: () => b
   }
   lockReading(words);
   pages[meta + L.PAGE_SLOTS] = L.BLOCK_STAGED;
-  words[L.PAGES_ASIDE] -= count;
+  words[L.PAGES_UNKEYED] -= count;
   words[L.PAGES_USED] += count;
   unlockReading(words);
   return true;
@@ -199,7 +199,7 @@ export function pinBlock(shard: Shard, firstPage: number, lengthBytes: number): 
 export function pinForLog(shard: Shard, firstPage: number): void {
   const { pages, account } = shard, meta = firstPage * L.PAGE_WORDS;
   pages[meta + L.PAGE_PINS]++;
-  if (pages[meta + L.PAGE_LOG_PINS]++ === 0) {
+  if (pages[meta + L.PAGE_WAL_PINS]++ === 0) {
     account.addUnwritten(pages[meta + L.PAGE_LIVE] * L.PAGE_ACCOUNT_UNITS);
   }
   shard.words[L.PINNED]++;
@@ -229,12 +229,12 @@ export function appendToBlock(
   const meta = firstPage * L.PAGE_WORDS;
   const needed = Math.ceil((lengthBytes + bytes.length) / L.PAGE_BYTES);
   const bank = shard.banks.bankForBlock();
-  if (shard.pages[meta + L.PAGE_LIVE] < needed) closeHoles(shard);
+  if (shard.pages[meta + L.PAGE_LIVE] < needed) evacuateIfFragmented(shard);
   while (shard.pages[meta + L.PAGE_LIVE] < needed) {
     const page = takeBlockPage(shard, bank);
     // Pages already added stay in the chain, and the next append uses them.
     if (page < 0) return false;
-    if (shard.pages[meta + L.PAGE_LOG_PINS] > 0) shard.account.addUnwritten(L.PAGE_ACCOUNT_UNITS);
+    if (shard.pages[meta + L.PAGE_WAL_PINS] > 0) shard.account.addUnwritten(L.PAGE_ACCOUNT_UNITS);
     addToChain(shard, firstPage, shard.pages[meta + L.PAGE_LAST] - 1, page);
   }
   const target = new Block(shard, firstPage, lengthBytes + bytes.length);
@@ -249,15 +249,15 @@ function startChain(shard: Shard, page: number, state: number): number {
   pages[meta + L.PAGE_SLOTS] = state;
   pages[meta + L.PAGE_NEXT] = 0;
   pages[meta + L.PAGE_PINS] = 0;
-  pages[meta + L.PAGE_LOG_PINS] = 0;
+  pages[meta + L.PAGE_WAL_PINS] = 0;
   pages[meta + L.PAGE_LAST] = page + 1;
-  list(shard, page);
+  addOwnPage(shard, page);
   return page;
 }
 
 function addToChain(shard: Shard, first: number, last: number, page: number): void {
   const pages = shard.pages;
-  pages[page * L.PAGE_WORDS + L.PAGE_KIND] = L.KIND_BLOCK_MORE;
+  pages[page * L.PAGE_WORDS + L.PAGE_KIND] = L.KIND_BLOCK_CONTINUATION;
   pages[page * L.PAGE_WORDS + L.PAGE_NEXT] = 0;
   pages[last * L.PAGE_WORDS + L.PAGE_NEXT] = page + 1;
   pages[first * L.PAGE_WORDS + L.PAGE_LIVE]++;

@@ -8,10 +8,10 @@ import type { PiecePlaces, PiecewiseBytes } from "../../bytes/piecewise_bytes.ts
 import { CLASS_UNITS, classOfUnits, freeSlot, slotUnits } from "./arena.ts";
 import * as L from "../layout.ts";
 import {
-  makePart,
+  allocatePart,
   nextPart,
   ownerHashOf,
-  PART_HEAD_BYTES,
+  PART_HEADER_BYTES,
   partNumber,
   setNextPart,
 } from "./part.ts";
@@ -19,10 +19,10 @@ import type { Shard } from "../shard.ts";
 
 /** These parts have one more header word: the previous part, or 0 in the first. */
 const PREVIOUS_BYTES = 4;
-const HEAD_BYTES = PART_HEAD_BYTES + PREVIOUS_BYTES;
+const HEADER_BYTES = PART_HEADER_BYTES + PREVIOUS_BYTES;
 const PART_SLOT_BYTES = L.PAGE_BYTES / 8;
 /** Bytes of the value in each part but the last. */
-export const PART_VALUE_BYTES = PART_SLOT_BYTES - HEAD_BYTES;
+export const PART_VALUE_BYTES = PART_SLOT_BYTES - HEADER_BYTES;
 
 /**
  * A cursor over a long value's bytes, for which sequential access is cheap. Even in a torn read,
@@ -60,7 +60,7 @@ export class LongValue implements PiecewiseBytes, PiecePlaces {
       this.#partStart += PART_VALUE_BYTES;
     }
     const inPart = offset - this.#partStart;
-    this.start = this.#part * 8 + HEAD_BYTES + inPart;
+    this.start = this.#part * 8 + HEADER_BYTES + inPart;
     return Math.min(bytesMax, this.lengthBytes - offset, PART_VALUE_BYTES - inPart);
   }
 }
@@ -70,7 +70,7 @@ export class LongValue implements PiecewiseBytes, PiecePlaces {
  * if out of memory. `ownerHash` is the key's hash. `number` lets the key's type find this value
  * among its others when a part moves.
  */
-export function makeLong(
+export function allocateLong(
   shard: Shard,
   ownerHash: number,
   number: number,
@@ -79,12 +79,12 @@ export function makeLong(
   let first = 0, last = 0;
   for (let left = lengthBytes; left > 0; left -= PART_VALUE_BYTES) {
     const words = (Math.min(left, PART_VALUE_BYTES) + PREVIOUS_BYTES + 3) >>> 2;
-    const part = makePart(shard, ownerHash, number, words, words);
+    const part = allocatePart(shard, ownerHash, number, words, words);
     if (part === 0) {
       if (first !== 0) dropLong(shard, first);
       return 0;
     }
-    shard.i32[part * 2] |= L.FLAG_OF_VALUE;
+    shard.i32[part * 2] |= L.FLAG_VALUE_PART;
     setPrevious(shard, part, last);
     if (first === 0) first = part;
     else setNextPart(shard, last, part);
@@ -106,18 +106,22 @@ export function growLong(
   let last = firstPart;
   for (let next = nextPart(shard, last); next !== 0; next = nextPart(shard, last)) last = next;
   const whole = Math.floor((oldBytes - 1) / PART_VALUE_BYTES) * PART_VALUE_BYTES;
-  const slotBytes = slotUnits(shard, last) * 8 - HEAD_BYTES;
+  const slotBytes = slotUnits(shard, last) * 8 - HEADER_BYTES;
   const capacity = Math.min(slotBytes, PART_VALUE_BYTES), wanted = newBytes - whole;
   const isKept = wanted <= capacity || capacity === PART_VALUE_BYTES;
   const keptBytes = isKept ? whole + capacity : whole;
   if (newBytes <= keptBytes) return firstPart;
   const hash = ownerHashOf(shard, last), number = partNumber(shard, last);
-  const tail = makeLong(shard, hash, number, newBytes - keptBytes);
+  const tail = allocateLong(shard, hash, number, newBytes - keptBytes);
   if (tail === 0) return 0;
   const before = isKept ? last : previousOf(shard, last);
   if (!isKept) {
-    const from = last * 2, to = tail * 2, head = HEAD_BYTES / 4;
-    shard.i32.copyWithin(to + head, from + head, from + head + ((oldBytes - whole + 3) >>> 2));
+    const from = last * 2, to = tail * 2, header = HEADER_BYTES / 4;
+    shard.i32.copyWithin(
+      to + header,
+      from + header,
+      from + header + ((oldBytes - whole + 3) >>> 2),
+    );
     freeSlot(shard, last);
   }
   if (before === 0) return tail;
@@ -138,17 +142,17 @@ export function dropLong(shard: Shard, firstPart: number): void {
 /** Returns the memory that the parts of a value of this length take. */
 export function longBytes(lengthBytes: number): number {
   const whole = Math.floor(lengthBytes / PART_VALUE_BYTES), rest = lengthBytes % PART_VALUE_BYTES;
-  const restUnits = rest === 0 ? 0 : CLASS_UNITS[classOfUnits((HEAD_BYTES + rest + 7) >>> 3)];
+  const restUnits = rest === 0 ? 0 : CLASS_UNITS[classOfUnits((HEADER_BYTES + rest + 7) >>> 3)];
   return whole * PART_SLOT_BYTES + restUnits * 8;
 }
 
 /** Returns whether a part belongs to a long value, and not to a collection's own structure. */
-export function isOfValue(shard: Shard, part: number): boolean {
-  return (shard.i32[part * 2] & L.FLAG_OF_VALUE) !== 0;
+export function isValuePart(shard: Shard, part: number): boolean {
+  return (shard.i32[part * 2] & L.FLAG_VALUE_PART) !== 0;
 }
 
 /** Returns the first part of the value that `part` belongs to. */
-export function firstOfValue(shard: Shard, part: number): number {
+export function firstValuePart(shard: Shard, part: number): number {
   for (let previous = previousOf(shard, part); previous !== 0;) {
     part = previous;
     previous = previousOf(shard, part);
@@ -169,9 +173,9 @@ export function relinkNeighbours(shard: Shard, to: number): boolean {
 }
 
 function previousOf(shard: Shard, part: number): number {
-  return shard.i32[part * 2 + PART_HEAD_BYTES / 4];
+  return shard.i32[part * 2 + PART_HEADER_BYTES / 4];
 }
 
 function setPrevious(shard: Shard, part: number, previous: number): void {
-  shard.i32[part * 2 + PART_HEAD_BYTES / 4] = previous;
+  shard.i32[part * 2 + PART_HEADER_BYTES / 4] = previous;
 }

@@ -37,7 +37,7 @@ export function isOutsideName(nameBytes: number): boolean {
 
 /**
  * Stores `view[start..end)` and returns the reference for its stub, or 0 if out of memory.
- * `number`: as in `makeLong()`.
+ * `number`: as in `allocateLong()`.
  */
 export function storeName(
   shard: Shard,

@@ -8,7 +8,7 @@ import type { PiecewiseBytes } from "../../bytes/piecewise_bytes.ts";
 import { dropBlock } from "./page.ts";
 import { Block, linkBlock, pinBlock, type PinnedBlock, stageBlock } from "./block.ts";
 import * as L from "../layout.ts";
-import { dropLong, longBytes, LongValue, makeLong, PART_VALUE_BYTES } from "./long_value.ts";
+import { allocateLong, dropLong, longBytes, LongValue, PART_VALUE_BYTES } from "./long_value.ts";
 import type { Shard } from "../shard.ts";
 import { whileKept } from "../shard_lock.ts";
 
@@ -34,7 +34,7 @@ export function makeValue(
   number: number,
   lengthBytes: number,
 ): number {
-  if (!isBlockLength(lengthBytes)) return makeLong(shard, ownerHash, number, lengthBytes);
+  if (!isBlockLength(lengthBytes)) return allocateLong(shard, ownerHash, number, lengthBytes);
   const block = whileKept(shard.words, () => stageBlock(shard, lengthBytes));
   if (block === null) return 0;
   linkBlock(block);
@@ -53,7 +53,7 @@ export function valueUnits(lengthBytes: number): number {
 }
 
 /** Returns whether a value of `lengthBytes` can overwrite one of `oldBytes` in place. */
-export function isSameForm(oldBytes: number, lengthBytes: number): boolean {
+export function fitsInPlace(oldBytes: number, lengthBytes: number): boolean {
   return !isBlockLength(oldBytes) && !isBlockLength(lengthBytes) &&
     Math.ceil(oldBytes / PART_VALUE_BYTES) === Math.ceil(lengthBytes / PART_VALUE_BYTES) &&
     longBytes(oldBytes) === longBytes(lengthBytes);

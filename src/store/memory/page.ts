@@ -11,20 +11,20 @@ import { beginMutation, endMutation } from "../mutation.ts";
 export function takeSlabPage(shard: Shard, isForced: boolean): number {
   if (isForced) shard.account.force(L.PAGE_ACCOUNT_UNITS);
   else if (!charge(shard)) return -1;
-  const page = charged(shard, shard.banks.take(shard.bank));
-  if (page >= 0) list(shard, page);
+  const page = countCharged(shard, shard.banks.take(shard.bank));
+  if (page >= 0) addOwnPage(shard, page);
   return page;
 }
 
 /** Allocates a page for a key's block, preferably in `bank`. Returns −1 if out of memory. */
 export function takeBlockPage(shard: Shard, bank: number): number {
-  return charge(shard) ? charged(shard, shard.banks.takeForBlock(bank)) : -1;
+  return charge(shard) ? countCharged(shard, shard.banks.takeForBlock(bank)) : -1;
 }
 
 /** Allocates a page for a block without a key. The caller accounts for it. */
-export function takePageAside(shard: Shard, bank: number): number {
-  const page = owned(shard, shard.banks.takeForBlock(bank));
-  if (page >= 0) shard.words[L.PAGES_ASIDE]++;
+export function takeUnkeyedPage(shard: Shard, bank: number): number {
+  const page = setOwner(shard, shard.banks.takeForBlock(bank));
+  if (page >= 0) shard.words[L.PAGES_UNKEYED]++;
   return page;
 }
 
@@ -34,19 +34,19 @@ function charge(shard: Shard): boolean {
   return true;
 }
 
-function charged(shard: Shard, page: number): number {
+function countCharged(shard: Shard, page: number): number {
   if (page < 0) shard.account.give(L.PAGE_ACCOUNT_UNITS);
   else shard.words[L.PAGES_USED]++;
-  return owned(shard, page);
+  return setOwner(shard, page);
 }
 
-function owned({ pages, number }: Shard, page: number): number {
+function setOwner({ pages, number }: Shard, page: number): number {
   if (page >= 0) pages[page * L.PAGE_WORDS + L.PAGE_OWNER] = number + 1;
   return page;
 }
 
-export function giveSlabPage(shard: Shard, page: number): void {
-  unlist(shard, page);
+export function freeSlabPage(shard: Shard, page: number): void {
+  removeOwnPage(shard, page);
   give(shard, page);
   shard.words[L.PAGES_USED]--;
   shard.account.give(L.PAGE_ACCOUNT_UNITS);
@@ -115,11 +115,11 @@ export function removeFromList(
 }
 
 /** Adds a slab page, or a block's first page, to the shard's list of its pages. */
-export function list(shard: Shard, page: number): void {
+export function addOwnPage(shard: Shard, page: number): void {
   addToList(shard, L.OWN_PAGES, L.PAGE_OWN_NEXT, page);
 }
 
-function unlist(shard: Shard, page: number): void {
+function removeOwnPage(shard: Shard, page: number): void {
   removeFromList(shard, L.OWN_PAGES, L.PAGE_OWN_NEXT, page);
 }
 
@@ -135,9 +135,9 @@ export function dropBlock(shard: Shard, firstPage: number): void {
   const count = pages[meta + L.PAGE_LIVE], units = count * L.PAGE_ACCOUNT_UNITS;
   pages[meta + L.PAGE_SLOTS] = L.BLOCK_DEAD;
   words[L.PAGES_USED] -= count;
-  words[L.PAGES_ASIDE] += count;
+  words[L.PAGES_UNKEYED] += count;
   account.give(units);
-  if (pages[meta + L.PAGE_LOG_PINS] > 0) account.addForLog(units);
+  if (pages[meta + L.PAGE_WAL_PINS] > 0) account.addForLog(units);
   else account.addForClients(units);
 }
 
@@ -151,7 +151,7 @@ export function freeBlockPages(shard: Shard, firstPage: number): void {
   }
   const state = pages[meta + L.PAGE_SLOTS], count = pages[meta + L.PAGE_LIVE];
   const units = count * L.PAGE_ACCOUNT_UNITS;
-  unlist(shard, firstPage);
+  removeOwnPage(shard, firstPage);
   for (let page = firstPage; page >= 0;) {
     const next = pages[page * L.PAGE_WORDS + L.PAGE_NEXT] - 1;
     give(shard, page);
@@ -161,8 +161,8 @@ export function freeBlockPages(shard: Shard, firstPage: number): void {
     words[L.PAGES_USED] -= count;
     account.give(units);
   } else {
-    words[L.PAGES_ASIDE] -= count;
-    if (state === L.BLOCK_OF_LOG) account.addForLog(-units);
+    words[L.PAGES_UNKEYED] -= count;
+    if (state === L.BLOCK_WAL_RECORD) account.addForLog(-units);
     else account.addForClients(-units);
   }
   endMutation();

@@ -26,7 +26,7 @@ const SLICE_MS = 0.5, PAUSE_MS = 2;
  * Free memory that the banks, or the indexes, keep for reuse: at least this size, or this fraction
  * of their used memory.
  */
-const SPARE_BYTES_MIN = 4 * 2 ** 20, SPARE_PART = 1 / 8;
+const SPARE_BYTES_MIN = 4 * 2 ** 20, SPARE_FRACTION = 1 / 8;
 /** Pages claimed at once, and index bytes released per lock acquisition. */
 const STEP_PAGES = 32, STEP_BYTES = 2 * 2 ** 20;
 /**
@@ -69,7 +69,7 @@ export class PageRelease {
     for (let bank = 0; bank < banks.count; bank++) {
       hasSpare ||= this.#sparePages(bank) > 0;
       const hugeFrom = this.#hugeFrom[bank];
-      if (hugeFrom > SMALL_PAGES && banks.usedOf(bank) >= hugeFrom * (1 - SPARE_PART)) {
+      if (hugeFrom > SMALL_PAGES && banks.usedOf(bank) >= hugeFrom * (1 - SPARE_FRACTION)) {
         this.#useHugePages(bank, SMALL_PAGES);
       }
     }
@@ -95,7 +95,7 @@ export class PageRelease {
   #sparePages(bank: number): number {
     const used = this.#banks.usedOf(bank);
     return this.#banks.residentOf(bank) - used -
-      Math.max(SPARE_BYTES_MIN / L.PAGE_BYTES / this.#banks.homeCount, used * SPARE_PART);
+      Math.max(SPARE_BYTES_MIN / L.PAGE_BYTES / this.#banks.homeCount, used * SPARE_FRACTION);
   }
 
   /** Releases from the top down, since the lowest free pages are reused first. */
@@ -121,7 +121,7 @@ export class PageRelease {
       while (page < end && banks.claim(page)) page++;
       if (page === start) continue;
       this.#advice.release(banks.bytesOf(start, page - start));
-      for (let each = start; each < page; each++) banks.giveReleased(each);
+      for (let each = start; each < page; each++) banks.freeReleased(each);
     }
   }
 
@@ -137,7 +137,7 @@ export class PageRelease {
     const { idleBytes } = this.#shards[0].account;
     if (idleBytes <= SPARE_BYTES_MIN) return false;
     const units = this.#shards.reduce((sum, { words }) => sum + words[L.INDEX_UNITS], 0);
-    return idleBytes > units * L.ACCOUNT_UNIT_BYTES * SPARE_PART;
+    return idleBytes > units * L.ACCOUNT_UNIT_BYTES * SPARE_FRACTION;
   }
 
   /**
@@ -157,8 +157,8 @@ export class PageRelease {
       () => [words[L.BOUNDS_USED] * 8, shard.boundsFirst * 8],
     );
     lockReading(words);
-    shard.account.addIdle(words[L.INDEX_UNITS] - words[L.INDEX_UNITS_MOST]);
-    words[L.INDEX_UNITS_MOST] = words[L.INDEX_UNITS];
+    shard.account.addIdle(words[L.INDEX_UNITS] - words[L.INDEX_UNITS_PEAK]);
+    words[L.INDEX_UNITS_PEAK] = words[L.INDEX_UNITS];
     unlockReading(words);
   }
 

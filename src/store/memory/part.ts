@@ -15,11 +15,11 @@ import type { Shard } from "../shard.ts";
 const OWNER = 0;
 const NUMBER = 1;
 const NEXT = 2;
-const PART_HEAD_WORDS = 3;
+const PART_HEADER_WORDS = 3;
 /** Bytes of a slot before the part's payload. */
-export const PART_HEAD_BYTES = L.RECORD_HEADER_BYTES + PART_HEAD_WORDS * 4;
+export const PART_HEADER_BYTES = L.RECORD_HEADER_BYTES + PART_HEADER_WORDS * 4;
 /** The largest payload of a part. */
-export const PART_WORDS_MAX = L.INLINE_VALUE_BYTES_MAX / 4 - PART_HEAD_WORDS;
+export const PART_WORDS_MAX = L.INLINE_VALUE_BYTES_MAX / 4 - PART_HEADER_WORDS;
 
 /** The largest slot of a part. */
 const PART_UNITS_MAX = (L.RECORD_HEADER_BYTES + L.INLINE_VALUE_BYTES_MAX) >>> 3;
@@ -29,7 +29,7 @@ const PART_UNITS_MAX = (L.RECORD_HEADER_BYTES + L.INLINE_VALUE_BYTES_MAX) >>> 3;
  * available, it reuses any free slot of at least `leastWords`; the excess serves later elements.
  * Returns 0 if out of memory.
  */
-export function makePart(
+export function allocatePart(
   shard: Shard,
   ownerHash: number,
   number: number,
@@ -52,7 +52,7 @@ export function makePart(
 }
 
 function unitsFor(words: number): number {
-  return recordUnits(0, (PART_HEAD_WORDS + words) * 4, false);
+  return recordUnits(0, (PART_HEADER_WORDS + words) * 4, false);
 }
 
 /** Returns whether `count` parts of at least `words` fit in slots that are already free. */
@@ -62,37 +62,37 @@ export function hasFreeParts(shard: Shard, words: number, count: number): boolea
 
 /** Returns the word index of a part's payload. Safe without a lock. */
 export function partBase(_shard: Shard, ref: number): number {
-  return headOf(ref) + PART_HEAD_WORDS;
+  return headerOf(ref) + PART_HEADER_WORDS;
 }
 
 /** Returns the word index of a part's header. A part has no key or expiry time. */
-function headOf(ref: number): number {
+function headerOf(ref: number): number {
   return ref * 2 + L.RECORD_HEADER_WORDS;
 }
 
 /** Returns the size of a part's payload. Safe without a lock: a torn size is clamped. */
 export function partWords(shard: Shard, ref: number): number {
-  const words = (valueBytesOf(shard, ref) >>> 2) - PART_HEAD_WORDS;
+  const words = (valueBytesOf(shard, ref) >>> 2) - PART_HEADER_WORDS;
   return words > PART_WORDS_MAX || words < 0 ? PART_WORDS_MAX : words;
 }
 
 /** Returns the next part, or 0. Safe without a lock. */
 export function nextPart(shard: Shard, ref: number): number {
-  return shard.i32[headOf(ref) + NEXT] & shard.unitMask;
+  return shard.i32[headerOf(ref) + NEXT] & shard.unitMask;
 }
 
 export function setNextPart(shard: Shard, ref: number, next: number): void {
-  shard.i32[headOf(ref) + NEXT] = next;
+  shard.i32[headerOf(ref) + NEXT] = next;
 }
 
 export function ownerHashOf(shard: Shard, ref: number): number {
-  return shard.i32[headOf(ref) + OWNER];
+  return shard.i32[headerOf(ref) + OWNER];
 }
 
 export function partNumber(shard: Shard, ref: number): number {
-  return shard.i32[headOf(ref) + NUMBER];
+  return shard.i32[headerOf(ref) + NUMBER];
 }
 
 export function setPartNumber(shard: Shard, ref: number, number: number): void {
-  shard.i32[headOf(ref) + NUMBER] = number;
+  shard.i32[headerOf(ref) + NUMBER] = number;
 }

@@ -3,7 +3,7 @@
 // The caller holds the shard's write lock.
 import { bucketWord, nextBucketWord } from "../buckets/bucket_index.ts";
 import * as L from "../layout.ts";
-import { firstOfValue, isOfValue, relinkNeighbours } from "./long_value.ts";
+import { firstValuePart, isValuePart, relinkNeighbours } from "./long_value.ts";
 import { ownerHashOf } from "./part.ts";
 import { mayHaveParts } from "../record.ts";
 import type { Shard } from "../shard.ts";
@@ -14,9 +14,9 @@ import { valueTypeOf } from "../value_types.ts";
  * part's contents are read at `at`, in case it has moved.
  */
 export function ownerSlot(shard: Shard, part: number, at: number): number {
-  if (isOfValue(shard, at)) {
+  if (isValuePart(shard, at)) {
     // The owner refers only to the first part of a long value.
-    const first = firstOfValue(shard, at);
+    const first = firstValuePart(shard, at);
     if (first !== at) part = at = first;
   }
   const buckets = shard.buckets, hash = ownerHashOf(shard, at);
@@ -37,7 +37,7 @@ export function ownerSlot(shard: Shard, part: number, at: number): number {
 
 /** Updates the references to a part that has moved from one arena slot to another. */
 export function relinkPart(shard: Shard, from: number, to: number): void {
-  if (isOfValue(shard, to) && !relinkNeighbours(shard, to)) return;
+  if (isValuePart(shard, to) && !relinkNeighbours(shard, to)) return;
   const slot = ownerSlot(shard, from, to);
   if (slot === 0) throw new Error(`shard ${shard.number}: no value refers to part ${from}`);
   const owner = shard.buckets[slot + L.BUCKET_REFS];

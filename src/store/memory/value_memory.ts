@@ -7,7 +7,7 @@ import {
   blockPageOf,
   deadlineBytesOf,
   hasExpiry,
-  insideBytesOf,
+  inlineBytesOf,
   isBlock,
   isElsewhere,
   keyBytesOf,
@@ -15,7 +15,7 @@ import {
   recordUnits,
   valueBytesOf,
 } from "../record.ts";
-import { takeFirst, typeOfRemnant } from "./remnants.ts";
+import { dequeueLazyFree, queuedTypeOf } from "./lazy_free.ts";
 import type { Shard } from "../shard.ts";
 import { VALUE_TYPES, valueTypeOf } from "../value_types.ts";
 
@@ -31,9 +31,9 @@ export function dropOutside(shard: Shard, ref: number): void {
 }
 
 function dropParts(shard: Shard, ref: number): void {
-  const { words } = shard, first = words[L.REMNANTS];
+  const { words } = shard, first = words[L.LAZY_FREE_HEAD];
   valueTypeOf(shard, ref).dropParts(shard, ref);
-  if (words[L.REMNANTS] === first) return;
+  if (words[L.LAZY_FREE_HEAD] === first) return;
   if (first === 0) words[L.LAZY_VALUES_FREED] = words[L.LAZY_VALUES];
   words[L.LAZY_VALUES]++;
 }
@@ -42,11 +42,11 @@ function dropParts(shard: Shard, ref: number): void {
 export function freeRemnants(shard: Shard, partsMax: number): number {
   const { words } = shard;
   let freed = 0;
-  while (words[L.REMNANTS] !== 0 && freed < partsMax) {
-    const part = words[L.REMNANTS], type = VALUE_TYPES[typeOfRemnant(shard, part)];
-    freed += type.dropBelow(shard, part, partsMax - freed);
-    if (freed >= partsMax || words[L.REMNANTS] !== part) continue;
-    takeFirst(shard);
+  while (words[L.LAZY_FREE_HEAD] !== 0 && freed < partsMax) {
+    const part = words[L.LAZY_FREE_HEAD], type = VALUE_TYPES[queuedTypeOf(shard, part)];
+    freed += type.freeDescendants(shard, part, partsMax - freed);
+    if (freed >= partsMax || words[L.LAZY_FREE_HEAD] !== part) continue;
+    dequeueLazyFree(shard);
     freeSlot(shard, part);
     freed++;
   }
@@ -55,8 +55,8 @@ export function freeRemnants(shard: Shard, partsMax: number): number {
 
 /** Returns a key's memory in the arena: its slot, and its parts or block. Safe without a lock. */
 export function entryBytes(shard: Shard, ref: number): number {
-  const insideBytes = Math.min(insideBytesOf(shard, ref), L.INLINE_VALUE_BYTES_MAX);
-  const restBytes = deadlineBytesOf(shard, ref) + insideBytes;
+  const inlineBytes = Math.min(inlineBytesOf(shard, ref), L.INLINE_VALUE_BYTES_MAX);
+  const restBytes = deadlineBytesOf(shard, ref) + inlineBytes;
   const units = recordUnits(keyBytesOf(shard, ref), restBytes, hasExpiry(shard, ref));
   const recordBytes = CLASS_UNITS[classOfUnits(units)] * 8;
   if (isBlock(shard, ref)) {

@@ -9,7 +9,7 @@ import type { Shard } from "../shard.ts";
 
 /** A binary search of a node takes 8 steps, and 4 levels hold more than fits in a shard. */
 export const CHILDREN_MAX = 256;
-const HEAD_WORDS = 1;
+const HEADER_WORDS = 1;
 const CHILD_WORDS = 4;
 const COUNT = 2;
 const REF = 3;
@@ -23,12 +23,12 @@ export function nodeWords(children: number): number {
 }
 
 export function leastWords(children: number): number {
-  return HEAD_WORDS + children * CHILD_WORDS;
+  return HEADER_WORDS + children * CHILD_WORDS;
 }
 
 /** Returns how many children fit in a node's part. */
-export function nodeRoom(shard: Shard, node: number): number {
-  const children = Math.floor((partWords(shard, node) - HEAD_WORDS) / CHILD_WORDS);
+export function nodeCapacity(shard: Shard, node: number): number {
+  const children = Math.floor((partWords(shard, node) - HEADER_WORDS) / CHILD_WORDS);
   return Math.min(CHILDREN_MAX, children);
 }
 
@@ -39,7 +39,7 @@ export function childCount(shard: Shard, node: number): number {
 
 /** Returns the word index of a child's entry. */
 export function childWord(shard: Shard, node: number, index: number): number {
-  return partBase(shard, node) + HEAD_WORDS + index * CHILD_WORDS;
+  return partBase(shard, node) + HEADER_WORDS + index * CHILD_WORDS;
 }
 
 export function keyAt(shard: Shard, word: number): number {
@@ -72,7 +72,7 @@ export function setPartAt(shard: Shard, word: number, part: number): void {
  * Returns the index of the last child whose first key is at most `key`, or less than `key` if
  * `isBelow`. Returns −1 if there is none.
  */
-export function lastChildTo(shard: Shard, node: number, key: number, isBelow: boolean): number {
+export function lastChildAtMost(shard: Shard, node: number, key: number, isBelow: boolean): number {
   const first = childWord(shard, node, 0) * 4, view = shard.view;
   let low = 0, high = childCount(shard, node);
   while (low < high) {
@@ -116,8 +116,8 @@ export function insertChild(
   part: number,
 ): void {
   const i32 = shard.i32, base = partBase(shard, node), count = i32[base]++;
-  const word = base + HEAD_WORDS + index * CHILD_WORDS;
-  i32.copyWithin(word + CHILD_WORDS, word, base + HEAD_WORDS + count * CHILD_WORDS);
+  const word = base + HEADER_WORDS + index * CHILD_WORDS;
+  i32.copyWithin(word + CHILD_WORDS, word, base + HEADER_WORDS + count * CHILD_WORDS);
   setKeyAt(shard, word, key);
   i32[word + COUNT] = elements;
   i32[word + REF] = part;
@@ -125,23 +125,23 @@ export function insertChild(
 
 export function removeChild(shard: Shard, node: number, index: number): void {
   const i32 = shard.i32, base = partBase(shard, node), count = i32[base]--;
-  const word = base + HEAD_WORDS + index * CHILD_WORDS;
-  i32.copyWithin(word, word + CHILD_WORDS, base + HEAD_WORDS + count * CHILD_WORDS);
+  const word = base + HEADER_WORDS + index * CHILD_WORDS;
+  i32.copyWithin(word, word + CHILD_WORDS, base + HEADER_WORDS + count * CHILD_WORDS);
 }
 
 /** Appends the children of `from`, starting at `index`, to `to`, which must have space. */
 export function moveChildren(shard: Shard, from: number, index: number, to: number): void {
   const i32 = shard.i32, fromBase = partBase(shard, from), toBase = partBase(shard, to);
-  const start = fromBase + HEAD_WORDS + index * CHILD_WORDS;
-  const end = fromBase + HEAD_WORDS + i32[fromBase] * CHILD_WORDS;
-  i32.copyWithin(toBase + HEAD_WORDS + i32[toBase] * CHILD_WORDS, start, end);
+  const start = fromBase + HEADER_WORDS + index * CHILD_WORDS;
+  const end = fromBase + HEADER_WORDS + i32[fromBase] * CHILD_WORDS;
+  i32.copyWithin(toBase + HEADER_WORDS + i32[toBase] * CHILD_WORDS, start, end);
   i32[toBase] += i32[fromBase] - index;
   i32[fromBase] = index;
 }
 
 /** Returns the index of the child `part`, or −1. */
-export function numberOfChild(shard: Shard, node: number, part: number): number {
-  const i32 = shard.i32, base = partBase(shard, node) + HEAD_WORDS + REF;
+export function indexOfChild(shard: Shard, node: number, part: number): number {
+  const i32 = shard.i32, base = partBase(shard, node) + HEADER_WORDS + REF;
   const count = childCount(shard, node);
   for (let index = 0; index < count; index++) {
     if (i32[base + index * CHILD_WORDS] === part) return index;

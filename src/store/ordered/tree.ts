@@ -10,33 +10,33 @@
 // caller must bound it or take the lock. Changes require the write lock. If memory runs out, they
 // return false and the tree keeps the same leaves.
 import { freeSlot, slotUnits } from "../memory/arena.ts";
-import { makePart } from "../memory/part.ts";
-import { leavePart } from "../memory/remnants.ts";
+import { allocatePart } from "../memory/part.ts";
+import { freePartLazily } from "../memory/lazy_free.ts";
 import type { Shard } from "../shard.ts";
 import * as N from "./node.ts";
 import * as T from "./tree_parts.ts";
 
 /** A node with fewer children is merged with a sibling, if the result is at most half full. */
 const CHILDREN_MIN = N.CHILDREN_MAX >>> 3;
-const CHILDREN_JOINED_MAX = N.CHILDREN_MAX >>> 1;
+const MERGED_CHILDREN_MAX = N.CHILDREN_MAX >>> 1;
 
 /** The tie-breaker for leaves that start with the key being sought. */
-export interface Ties {
+export interface TieBreaker {
   /** Returns whether the first element of `leaf` sorts at or before the target. */
   isReached(leaf: number): boolean;
 }
 
 /** Makes `seek()` find the position before all elements with the key. */
-export const BEFORE: Ties = { isReached: () => false };
+export const BEFORE: TieBreaker = { isReached: () => false };
 /** Makes `seek()` find the position after all elements with the key. */
-export const AFTER: Ties = { isReached: () => true };
+export const AFTER: TieBreaker = { isReached: () => true };
 
 export class OrderedTree {
   shard!: Shard;
   /** The current leaf, or 0 for none. */
   leaf = 0;
   /** The word index of the tree's header. */
-  #head = 0;
+  #header = 0;
   #ownerHash = 0;
   #height = 0;
   /** The path to the current leaf: the node and child index at each level, lowest level first. */
@@ -47,19 +47,19 @@ export class OrderedTree {
   constructor(readonly number: number) {}
 
   /**
-   * Opens the tree whose header is at word `head`. Only writes need `ownerHash`, the key's hash.
+   * Opens the tree whose header is at word `header`. Only writes need `ownerHash`, the key's hash.
    */
-  open(shard: Shard, head: number, ownerHash: number): void {
+  open(shard: Shard, header: number, ownerHash: number): void {
     this.shard = shard;
-    this.#head = head;
+    this.#header = header;
     this.#ownerHash = ownerHash;
-    this.#height = shard.i32[head + T.HEIGHT] & T.HEIGHT_MAX;
+    this.#height = shard.i32[header + T.HEIGHT] & T.HEIGHT_MAX;
     this.leaf = 0;
   }
 
   /** The number of elements in all leaves. */
   get count(): number {
-    return this.shard.i32[this.#head + T.COUNT];
+    return this.shard.i32[this.#header + T.COUNT];
   }
 
   // ---- seeking ----------------------------------------------------------------------------------
@@ -68,14 +68,14 @@ export class OrderedTree {
    * Moves to the leaf where `key` belongs: the last one that starts at or before it. `ties` decides
    * among leaves that start with the same key. Returns false if the tree is empty.
    */
-  seek(key: number, ties: Ties): boolean {
+  seek(key: number, ties: TieBreaker): boolean {
     const { shard } = this, isBelow = ties === BEFORE;
     let part = this.#root();
     for (let level = this.#height - 1; level >= 0; level--) {
-      let index = N.lastChildTo(shard, part, key, isBelow);
+      let index = N.lastChildAtMost(shard, part, key, isBelow);
       if (index >= 0 && !isBelow && ties !== AFTER) {
         if (N.keyAt(shard, N.childWord(shard, part, index)) === key) {
-          index = this.#decide(part, key, index, level, ties);
+          index = this.#breakTie(part, key, index, level, ties);
         }
       }
       part = this.#enter(level, part, index < 0 ? 0 : index);
@@ -85,7 +85,7 @@ export class OrderedTree {
   }
 
   /** Like `seek()`, but ignores keys and uses only `ties`. Returns false if the tree is empty. */
-  seekBy(ties: Ties): boolean {
+  seekBy(ties: TieBreaker): boolean {
     let part = this.#root();
     for (let level = this.#height - 1; level >= 0; level--) {
       const last = N.childCount(this.shard, part) - 1;
@@ -99,12 +99,18 @@ export class OrderedTree {
    * Breaks the tie among the children up to `last` that start with `key`. May return their
    * predecessor.
    */
-  #decide(node: number, key: number, last: number, level: number, ties: Ties): number {
-    return this.#lastReached(node, N.lastChildTo(this.shard, node, key, true), last, level, ties);
+  #breakTie(node: number, key: number, last: number, level: number, ties: TieBreaker): number {
+    return this.#lastReached(
+      node,
+      N.lastChildAtMost(this.shard, node, key, true),
+      last,
+      level,
+      ties,
+    );
   }
 
   /** Returns the last child in `(low, high]` that `ties` accepts, or else `low`. */
-  #lastReached(node: number, low: number, high: number, level: number, ties: Ties): number {
+  #lastReached(node: number, low: number, high: number, level: number, ties: TieBreaker): number {
     while (low < high) {
       const middle = (low + high + 1) >>> 1;
       if (ties.isReached(this.#firstLeaf(node, middle, level))) low = middle;
@@ -152,7 +158,7 @@ export class OrderedTree {
   }
 
   #root(): number {
-    return this.shard.i32[this.#head + T.ROOT] & this.shard.unitMask;
+    return this.shard.i32[this.#header + T.ROOT] & this.shard.unitMask;
   }
 
   /** Records a step in the path, and returns the child's part. */
@@ -231,7 +237,7 @@ export class OrderedTree {
     for (let level = 0; level < this.#height; level++) {
       N.addElementsAt(shard, this.#word(level), change);
     }
-    shard.i32[this.#head + T.COUNT] += change;
+    shard.i32[this.#header + T.COUNT] += change;
   }
 
   /** Sets the current leaf's first key. */
@@ -245,19 +251,19 @@ export class OrderedTree {
       N.setKeyAt(this.shard, this.#word(level), key);
       if (this.#indexes[level] !== 0) return;
     }
-    N.setKeyAt(this.shard, this.#head + T.FIRST_KEY, key);
+    N.setKeyAt(this.shard, this.#header + T.FIRST_KEY, key);
   }
 
   /**
    * Allocates a leaf of about `words`, and at least `leastWords`. The caller fills it and passes it
    * to `addLeaf()`, `replaceLeaf()` or `discardLeaf()`. Returns 0 if out of memory.
    */
-  makeLeaf(words: number, leastWords: number): number {
-    return makePart(this.shard, this.#ownerHash, this.number * 2, words, leastWords);
+  allocateLeaf(words: number, leastWords: number): number {
+    return allocatePart(this.shard, this.#ownerHash, this.number * 2, words, leastWords);
   }
 
-  discardLeaf(made: number): void {
-    freeSlot(this.shard, made);
+  discardLeaf(created: number): void {
+    freeSlot(this.shard, created);
   }
 
   /**
@@ -265,35 +271,35 @@ export class OrderedTree {
    * Returns false if out of memory; the caller then still owns the leaf. To split a leaf, first
    * subtract the moved elements with `changeCount()`.
    */
-  addLeaf(made: number, key: number, elements: number, isBehind = true): boolean {
-    const { shard } = this, i32 = shard.i32, head = this.#head;
+  addLeaf(created: number, key: number, elements: number, isAfter = true): boolean {
+    const { shard } = this, i32 = shard.i32, header = this.#header;
     if (this.#root() === 0) {
-      i32[head + T.ROOT] = made;
-      T.setParent(shard, made, 0);
-      this.leaf = made;
+      i32[header + T.ROOT] = created;
+      T.setParent(shard, created, 0);
+      this.leaf = created;
       this.changeKey(key);
     } else {
-      if (!this.#makeRoom(0)) return false;
-      const node = this.#nodes[0], index = this.#indexes[0] + (isBehind ? 1 : 0);
-      N.insertChild(shard, node, index, key, 0, made);
-      T.setParent(shard, made, node);
+      if (!this.#ensureSpace(0)) return false;
+      const node = this.#nodes[0], index = this.#indexes[0] + (isAfter ? 1 : 0);
+      N.insertChild(shard, node, index, key, 0, created);
+      T.setParent(shard, created, node);
       this.#indexes[0] = index;
-      this.leaf = made;
+      this.leaf = created;
       if (index === 0) this.changeKey(key);
     }
-    i32[head + T.UNITS] += slotUnits(shard, made);
+    i32[header + T.UNITS] += slotUnits(shard, created);
     this.changeCount(elements);
     return true;
   }
 
   /** Replaces the current leaf with one that has the same elements, and frees the old one. */
-  replaceLeaf(made: number): void {
+  replaceLeaf(created: number): void {
     const { shard } = this, i32 = shard.i32, old = this.leaf;
-    if (this.#height === 0) i32[this.#head + T.ROOT] = made;
-    else N.setPartAt(shard, this.#word(0), made);
-    T.setParent(shard, made, T.parentOf(shard, old));
-    i32[this.#head + T.UNITS] += slotUnits(shard, made);
-    this.leaf = made;
+    if (this.#height === 0) i32[this.#header + T.ROOT] = created;
+    else N.setPartAt(shard, this.#word(0), created);
+    T.setParent(shard, created, T.parentOf(shard, old));
+    i32[this.#header + T.UNITS] += slotUnits(shard, created);
+    this.leaf = created;
     this.#free(old);
   }
 
@@ -309,8 +315,8 @@ export class OrderedTree {
    * Returns their number, or 0 if even the leaf has more. An inner node is queued for lazy freeing
    * as a part of `type`. After a removal there is no current leaf.
    */
-  removeRun(most: number, type: number): number {
-    const { shard } = this, i32 = shard.i32, head = this.#head, height = this.#height;
+  removeSubtree(most: number, type: number): number {
+    const { shard } = this, i32 = shard.i32, header = this.#header, height = this.#height;
     if (height === 0 || N.elementsAt(shard, this.#word(0)) > most) return 0;
     let level = 0;
     while (
@@ -322,10 +328,10 @@ export class OrderedTree {
     for (let above = level; above < this.#height; above++) {
       N.addElementsAt(shard, this.#word(above), -elements);
     }
-    i32[head + T.COUNT] -= elements;
-    i32[head + T.UNITS] -= T.unitsBelow(shard, part, level);
+    i32[header + T.COUNT] -= elements;
+    i32[header + T.UNITS] -= T.unitsBelow(shard, part, level);
     if (level === 0) freeSlot(shard, part);
-    else leavePart(shard, type, part);
+    else freePartLazily(shard, type, part);
     this.#removeChild(level);
     return elements;
   }
@@ -342,11 +348,11 @@ export class OrderedTree {
       N.removeChild(shard, node, index);
       if (N.childCount(shard, node) > 0) {
         if (index === 0) this.#changeKey(level + 1, N.keyAt(shard, N.childWord(shard, node, 0)));
-        return this.#tidy(level);
+        return this.#rebalance(level);
       }
       this.#free(node);
     }
-    shard.i32[this.#head + T.ROOT] = 0;
+    shard.i32[this.#header + T.ROOT] = 0;
     this.#setHeight(0);
   }
 
@@ -359,63 +365,63 @@ export class OrderedTree {
   }
 
   /** Moves to the previous leaf under the same parent. Returns false if there is none. */
-  toNeighbourBefore(): boolean {
+  toLeftNeighbour(): boolean {
     return this.#height > 0 && this.#indexes[0] > 0 && this.previous();
   }
 
   /** Completes a merge: counts the elements of `neighbour` in the current leaf, and frees it. */
-  joinNeighbour(): void {
+  mergeNeighbour(): void {
     const { shard } = this, node = this.#nodes[0], index = this.#indexes[0] + 1;
     const word = N.childWord(shard, node, index), part = N.partAt(shard, word);
     N.addElementsAt(shard, this.#word(0), N.elementsAt(shard, word));
     N.removeChild(shard, node, index);
     this.#free(part);
-    this.#tidy(0);
+    this.#rebalance(0);
   }
 
   #free(part: number): void {
-    this.shard.i32[this.#head + T.UNITS] -= slotUnits(this.shard, part);
+    this.shard.i32[this.#header + T.UNITS] -= slotUnits(this.shard, part);
     freeSlot(this.shard, part);
   }
 
   #setHeight(height: number): void {
     this.#height = height;
-    this.shard.i32[this.#head + T.HEIGHT] = height;
+    this.shard.i32[this.#header + T.HEIGHT] = height;
   }
 
-  #makeNode(children: number): number {
+  #allocateNode(children: number): number {
     const { shard } = this, least = N.leastWords(Math.min(N.CHILDREN_MAX, children + 1));
     const number = this.number * 2 + 1, words = N.nodeWords(children);
-    const made = makePart(shard, this.#ownerHash, number, words, least);
-    if (made === 0) return 0;
-    N.clearNode(shard, made);
-    shard.i32[this.#head + T.UNITS] += slotUnits(shard, made);
-    return made;
+    const created = allocatePart(shard, this.#ownerHash, number, words, least);
+    if (created === 0) return 0;
+    N.clearNode(shard, created);
+    shard.i32[this.#header + T.UNITS] += slotUnits(shard, created);
+    return created;
   }
 
   /**
    * Ensures that the path's node at `level` can take another child. Returns false if out of memory.
    */
-  #makeRoom(level: number): boolean {
-    if (level === this.#height) return this.#raise();
+  #ensureSpace(level: number): boolean {
+    if (level === this.#height) return this.#addRoot();
     const { shard } = this, node = this.#nodes[level], count = N.childCount(shard, node);
-    if (count < N.nodeRoom(shard, node)) return true;
+    if (count < N.nodeCapacity(shard, node)) return true;
     if (count < N.CHILDREN_MAX) return this.#growNode(level);
-    return this.#makeRoom(level + 1) && this.#splitNode(level);
+    return this.#ensureSpace(level + 1) && this.#splitNode(level);
   }
 
   /** Adds a new root above the current one. */
-  #raise(): boolean {
+  #addRoot(): boolean {
     const { shard } = this, height = this.#height, root = this.#root();
     if (height === T.HEIGHT_MAX) return false;
-    const made = this.#makeNode(1);
-    if (made === 0) return false;
-    const key = N.keyAt(shard, this.#head + T.FIRST_KEY);
-    N.insertChild(shard, made, 0, key, this.count, root);
-    T.setParent(shard, root, made);
-    shard.i32[this.#head + T.ROOT] = made;
+    const created = this.#allocateNode(1);
+    if (created === 0) return false;
+    const key = N.keyAt(shard, this.#header + T.FIRST_KEY);
+    N.insertChild(shard, created, 0, key, this.count, root);
+    T.setParent(shard, root, created);
+    shard.i32[this.#header + T.ROOT] = created;
     this.#setHeight(height + 1);
-    this.#nodes[height] = made;
+    this.#nodes[height] = created;
     this.#indexes[height] = 0;
     return true;
   }
@@ -423,14 +429,14 @@ export class OrderedTree {
   /** Replaces the path's node at `level` with a larger one. */
   #growNode(level: number): boolean {
     const { shard } = this, node = this.#nodes[level];
-    const made = this.#makeNode(N.childCount(shard, node));
-    if (made === 0) return false;
-    N.moveChildren(shard, node, 0, made);
-    T.adoptChildren(shard, made, 0);
-    T.setParent(shard, made, T.parentOf(shard, node));
-    if (level + 1 === this.#height) shard.i32[this.#head + T.ROOT] = made;
-    else N.setPartAt(shard, this.#word(level + 1), made);
-    this.#nodes[level] = made;
+    const created = this.#allocateNode(N.childCount(shard, node));
+    if (created === 0) return false;
+    N.moveChildren(shard, node, 0, created);
+    T.adoptChildren(shard, created, 0);
+    T.setParent(shard, created, T.parentOf(shard, node));
+    if (level + 1 === this.#height) shard.i32[this.#header + T.ROOT] = created;
+    else N.setPartAt(shard, this.#word(level + 1), created);
+    this.#nodes[level] = created;
     this.#free(node);
     return true;
   }
@@ -438,18 +444,18 @@ export class OrderedTree {
   /** Moves half of a node's children to a new right sibling. The parent must have space. */
   #splitNode(level: number): boolean {
     const { shard } = this, node = this.#nodes[level], count = N.childCount(shard, node);
-    const half = count >>> 1, made = this.#makeNode(count - half);
-    if (made === 0) return false;
+    const half = count >>> 1, created = this.#allocateNode(count - half);
+    if (created === 0) return false;
     const above = this.#nodes[level + 1], at = this.#indexes[level + 1];
-    N.moveChildren(shard, node, half, made);
-    T.adoptChildren(shard, made, 0);
-    const elements = N.elementsOf(shard, made, 0, count - half);
+    N.moveChildren(shard, node, half, created);
+    T.adoptChildren(shard, created, 0);
+    const elements = N.elementsOf(shard, created, 0, count - half);
     N.addElementsAt(shard, this.#word(level + 1), -elements);
-    const key = N.keyAt(shard, N.childWord(shard, made, 0));
-    N.insertChild(shard, above, at + 1, key, elements, made);
-    T.setParent(shard, made, above);
+    const key = N.keyAt(shard, N.childWord(shard, created, 0));
+    N.insertChild(shard, above, at + 1, key, elements, created);
+    T.setParent(shard, created, above);
     if (this.#indexes[level] >= half) {
-      this.#nodes[level] = made;
+      this.#nodes[level] = created;
       this.#indexes[level] -= half;
       this.#indexes[level + 1] = at + 1;
     }
@@ -457,14 +463,14 @@ export class OrderedTree {
   }
 
   /** Rebalances after a removal at `level`: merges sparse nodes, and drops roots with one child. */
-  #tidy(level: number): void {
+  #rebalance(level: number): void {
     const { shard } = this;
-    while (level + 1 < this.#height && this.#joinNode(level)) level++;
+    while (level + 1 < this.#height && this.#mergeNode(level)) level++;
     while (this.#height > 0) {
       const root = this.#root();
       if (N.childCount(shard, root) > 1) return;
       const child = N.partAt(shard, N.childWord(shard, root, 0));
-      shard.i32[this.#head + T.ROOT] = child;
+      shard.i32[this.#header + T.ROOT] = child;
       T.setParent(shard, child, 0);
       this.#setHeight(this.#height - 1);
       this.#free(root);
@@ -472,7 +478,7 @@ export class OrderedTree {
   }
 
   /** Merges the path's node at `level` with a sibling if both are sparse. The path stays valid. */
-  #joinNode(level: number): boolean {
+  #mergeNode(level: number): boolean {
     const { shard } = this, node = this.#nodes[level], above = this.#nodes[level + 1];
     const at = this.#indexes[level + 1], count = N.childCount(shard, node);
     if (count >= CHILDREN_MIN) return false;
@@ -482,7 +488,7 @@ export class OrderedTree {
     const left = N.partAt(shard, N.childWord(shard, above, leftAt));
     const rightWord = N.childWord(shard, above, leftAt + 1), right = N.partAt(shard, rightWord);
     const leftCount = N.childCount(shard, left), sum = leftCount + N.childCount(shard, right);
-    if (sum > CHILDREN_JOINED_MAX || sum > N.nodeRoom(shard, left)) return false;
+    if (sum > MERGED_CHILDREN_MAX || sum > N.nodeCapacity(shard, left)) return false;
     N.moveChildren(shard, right, 0, left);
     T.adoptChildren(shard, left, leftCount);
     N.addElementsAt(shard, N.childWord(shard, above, leftAt), N.elementsAt(shard, rightWord));

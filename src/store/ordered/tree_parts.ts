@@ -13,7 +13,7 @@
 // so a leaf of tree n has the part number 2n, and a node 2n + 1. The caller holds the shard's write
 // lock unless stated otherwise.
 import { freeSlot, slotUnits } from "../memory/arena.ts";
-import { makePart, nextPart, partNumber, partWords, setNextPart } from "../memory/part.ts";
+import { allocatePart, nextPart, partNumber, partWords, setNextPart } from "../memory/part.ts";
 import type { Shard } from "../shard.ts";
 import * as N from "./node.ts";
 
@@ -40,13 +40,13 @@ export function isNode(shard: Shard, part: number): boolean {
 }
 
 /** Initializes the header of an empty tree. */
-export function clearTree(shard: Shard, head: number): void {
-  shard.i32.fill(0, head, head + TREE_WORDS);
+export function clearTree(shard: Shard, header: number): void {
+  shard.i32.fill(0, header, header + TREE_WORDS);
 }
 
 /** Returns the size of all parts. Safe without a lock. */
-export function treeBytes(shard: Shard, head: number): number {
-  return shard.i32[head + UNITS] * 8;
+export function treeBytes(shard: Shard, header: number): number {
+  return shard.i32[header + UNITS] * 8;
 }
 
 /** Returns the size of the subtree at `part`, which has `height` levels above its leaves. */
@@ -63,14 +63,14 @@ export function unitsBelow(shard: Shard, part: number, height: number): number {
 /** Frees all parts, calling `dropLeaf` first for each leaf. Does not reset the header. */
 export function dropTree(
   shard: Shard,
-  head: number,
+  header: number,
   dropLeaf: ((shard: Shard, leaf: number) => void) | null = null,
 ): void {
-  const root = shard.i32[head + ROOT];
-  if (root !== 0) dropBelow(shard, root, shard.i32[head + HEIGHT], dropLeaf);
+  const root = shard.i32[header + ROOT];
+  if (root !== 0) dropSubtree(shard, root, shard.i32[header + HEIGHT], dropLeaf);
 }
 
-function dropBelow(
+function dropSubtree(
   shard: Shard,
   part: number,
   height: number,
@@ -79,28 +79,28 @@ function dropBelow(
   if (height > 0) {
     const count = N.childCount(shard, part);
     for (let index = 0, word = N.childWord(shard, part, 0); index < count; index++, word += 4) {
-      dropBelow(shard, N.partAt(shard, word), height - 1, dropLeaf);
+      dropSubtree(shard, N.partAt(shard, word), height - 1, dropLeaf);
     }
   } else if (dropLeaf !== null) dropLeaf(shard, part);
   freeSlot(shard, part);
 }
 
 /** Returns whether the tree refers to `part`. It is read at `at`, in case it has moved. */
-export function ownsPart(shard: Shard, head: number, part: number, at: number): boolean {
-  let top = part;
+export function ownsPart(shard: Shard, header: number, part: number, at: number): boolean {
+  let ancestor = part;
   for (let parent = parentOf(shard, at); parent !== 0; parent = parentOf(shard, parent)) {
-    if (top === part && N.numberOfChild(shard, parent, part) < 0) return false;
-    top = parent;
+    if (ancestor === part && N.indexOfChild(shard, parent, part) < 0) return false;
+    ancestor = parent;
   }
-  return shard.i32[head + ROOT] === top;
+  return shard.i32[header + ROOT] === ancestor;
 }
 
 /** Updates the references to a part that has moved from `from` to `to`. */
-export function relinkPart(shard: Shard, head: number, from: number, to: number): void {
+export function relinkPart(shard: Shard, header: number, from: number, to: number): void {
   const parent = parentOf(shard, to);
-  if (parent === 0) shard.i32[head + ROOT] = to;
+  if (parent === 0) shard.i32[header + ROOT] = to;
   else {
-    const index = N.numberOfChild(shard, parent, from);
+    const index = N.indexOfChild(shard, parent, from);
     N.setPartAt(shard, N.childWord(shard, parent, index), to);
   }
   if (isNode(shard, to)) adoptChildren(shard, to, 0);
@@ -118,39 +118,39 @@ export function adoptChildren(shard: Shard, node: number, index: number): void {
  * Copies a leaf into a part that is at least as large. Returns false if there is no memory for its
  * outside values; the copy then has none.
  */
-export type CopyLeaf = (from: Shard, leaf: number, to: Shard, made: number) => boolean;
+export type CopyLeaf = (from: Shard, leaf: number, to: Shard, created: number) => boolean;
 
 /**
- * Copies a tree to the header `toHead` of another key's record. Returns false if out of memory,
+ * Copies a tree to the header `toHeader` of another key's record. Returns false if out of memory,
  * leaving a valid partial tree for the caller to free.
  */
 export function copyTree(
   from: Shard,
-  head: number,
+  header: number,
   to: Shard,
-  toHead: number,
+  toHeader: number,
   ownerHash: number,
   copyLeaf: CopyLeaf,
 ): boolean {
-  const root = from.i32[head + ROOT], height = from.i32[head + HEIGHT];
-  clearTree(to, toHead);
+  const root = from.i32[header + ROOT], height = from.i32[header + HEIGHT];
+  clearTree(to, toHeader);
   if (root === 0) return true;
-  const copier = new TreeCopier(from, to, toHead, ownerHash, copyLeaf);
-  const made = copier.copy(root, height);
-  to.i32[toHead + ROOT] = made;
-  to.i32[toHead + HEIGHT] = height;
-  to.i32[toHead + COUNT] = from.i32[head + COUNT];
-  N.setKeyAt(to, toHead + FIRST_KEY, N.keyAt(from, head + FIRST_KEY));
-  return copier.isWhole;
+  const copier = new TreeCopier(from, to, toHeader, ownerHash, copyLeaf);
+  const created = copier.copy(root, height);
+  to.i32[toHeader + ROOT] = created;
+  to.i32[toHeader + HEIGHT] = height;
+  to.i32[toHeader + COUNT] = from.i32[header + COUNT];
+  N.setKeyAt(to, toHeader + FIRST_KEY, N.keyAt(from, header + FIRST_KEY));
+  return copier.isComplete;
 }
 
 class TreeCopier {
-  isWhole = true;
+  isComplete = true;
 
   constructor(
     readonly from: Shard,
     readonly to: Shard,
-    readonly toHead: number,
+    readonly toHeader: number,
     readonly ownerHash: number,
     readonly copyLeaf: CopyLeaf,
   ) {}
@@ -158,25 +158,25 @@ class TreeCopier {
   /** Copies a subtree and returns its root, or 0 if even that could not be allocated. */
   copy(part: number, height: number): number {
     const { from, to } = this, words = partWords(from, part);
-    const made = makePart(to, this.ownerHash, partNumber(from, part), words, words);
-    if (made === 0) {
-      this.isWhole = false;
+    const created = allocatePart(to, this.ownerHash, partNumber(from, part), words, words);
+    if (created === 0) {
+      this.isComplete = false;
       return 0;
     }
-    to.i32[this.toHead + UNITS] += slotUnits(to, made);
+    to.i32[this.toHeader + UNITS] += slotUnits(to, created);
     if (height === 0) {
-      if (!this.copyLeaf(from, part, to, made)) this.isWhole = false;
-      return made;
+      if (!this.copyLeaf(from, part, to, created)) this.isComplete = false;
+      return created;
     }
-    N.clearNode(to, made);
+    N.clearNode(to, created);
     const count = N.childCount(from, part);
-    for (let index = 0; index < count && this.isWhole; index++) {
+    for (let index = 0; index < count && this.isComplete; index++) {
       const word = N.childWord(from, part, index);
       const child = this.copy(N.partAt(from, word), height - 1);
       if (child === 0) break;
-      N.insertChild(to, made, index, N.keyAt(from, word), N.elementsAt(from, word), child);
-      setParent(to, child, made);
+      N.insertChild(to, created, index, N.keyAt(from, word), N.elementsAt(from, word), child);
+      setParent(to, child, created);
     }
-    return made;
+    return created;
   }
 }

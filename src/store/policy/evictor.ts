@@ -36,7 +36,7 @@ import {
   mayHaveParts,
   typeOf,
 } from "../record.ts";
-import { hasRemnants } from "../memory/remnants.ts";
+import { hasRemnants } from "../memory/lazy_free.ts";
 import type { Shard } from "../shard.ts";
 import { isHeld, isHolding } from "../shard_lock.ts";
 import type { AccessClock } from "./access_clock.ts";

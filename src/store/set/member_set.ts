@@ -13,14 +13,14 @@ import { isOutsideName, NameReader, outsideName } from "../memory/outside_name.t
 import type { OutsideValue } from "../memory/outside_value.ts";
 import { valueBytesOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
-import * as N from "./whole_numbers.ts";
+import * as N from "./integer_set.ts";
 
 /** Redis's default for `set-max-intset-entries`. */
 export const NUMBERS_MAX = 512;
 /** The buffer size for an integer as text, including the slack that is read past its end. */
-const NUMBER_TEXT_WORDS = 7;
+const INTEGER_TEXT_WORDS = 7;
 /** The size of a hash entry and its slot for a short integer as text. */
-const WORDS_PER_NUMBER = 5;
+const WORDS_PER_INTEGER = 5;
 const SMALL_WORDS = 2048;
 /** An integer array moves to a smaller record when it uses less than a quarter of its own. */
 const SHRINK_SHIFT = 2;
@@ -42,11 +42,11 @@ export class MemberSet {
   areNumbers = false;
 
   readonly #hash: Hash;
-  readonly #text: WordMemory = createWordMemory(NUMBER_TEXT_WORDS);
+  readonly #text: WordMemory = createWordMemory(INTEGER_TEXT_WORDS);
   /** Null while the current member is an outside one. */
   #memory: WordMemory | null = this.#text;
   readonly #names = new NameReader();
-  readonly #number = new N.WholeNumber();
+  readonly #number = new N.Int64();
   #ownerHash = 0;
   #nowMs = 0;
   /**
@@ -57,7 +57,7 @@ export class MemberSet {
   #index = -1;
   #visit: () => void = () => {};
   readonly #visitName = (): void => {
-    this.#seeName();
+    this.#loadName();
     this.#visit();
   };
 
@@ -89,7 +89,7 @@ export class MemberSet {
 
   open(shard: Shard, ref: number, nowMs: number): void {
     this.#hash.open(shard, ref, nowMs);
-    this.#look();
+    this.#detectForm();
   }
 
   /** Opens a set for writing. `slot` is its index slot, and `ownerHash` its key's hash. */
@@ -97,10 +97,10 @@ export class MemberSet {
     this.#ownerHash = ownerHash;
     this.#nowMs = nowMs;
     this.#hash.openForChange(shard, ref, slot, ownerHash, nowMs);
-    this.#look();
+    this.#detectForm();
   }
 
-  #look(): void {
+  #detectForm(): void {
     const { shard, ref, isLarge } = this.#hash;
     this.areNumbers = false;
     if (isLarge) return;
@@ -129,14 +129,14 @@ export class MemberSet {
       if (!this.#hash.prepare(shard, key, words, expiresAtMs, nowMs, members)) return false;
     } else {
       const bytes = N.wordsFor(members, false) * 4;
-      const made = entries.prepareRecord(shard, key, L.TYPE_SET, bytes, expiresAtMs);
-      if (made === 0) return false;
-      N.clearNumbers(shard.i32, valueStartOf(shard, made) >>> 2);
-      this.#hash.openForChange(shard, made, 0, key.hash, nowMs);
+      const created = entries.prepareRecord(shard, key, L.TYPE_SET, bytes, expiresAtMs);
+      if (created === 0) return false;
+      N.clearIntegers(shard.i32, valueStartOf(shard, created) >>> 2);
+      this.#hash.openForChange(shard, created, 0, key.hash, nowMs);
     }
     this.#ownerHash = key.hash;
     this.#nowMs = nowMs;
-    this.#look();
+    this.#detectForm();
     return true;
   }
 
@@ -152,7 +152,7 @@ export class MemberSet {
     if (!this.#hash.prepareCopy(from, ref, shard, key, expiresAtMs, nowMs)) return false;
     this.#ownerHash = key.hash;
     this.#nowMs = nowMs;
-    this.#look();
+    this.#detectForm();
     return true;
   }
 
@@ -213,13 +213,13 @@ export class MemberSet {
   /** Deletes expired members. */
   reap(): void {
     this.#hash.reap();
-    this.#look();
+    this.#detectForm();
   }
 
   /** Returns an upper bound of the size of all members, plus `overhead` for each. */
   bytesBound(overhead: number): number {
     return this.areNumbers
-      ? this.count * (NUMBER_TEXT_WORDS * 4 + overhead)
+      ? this.count * (INTEGER_TEXT_WORDS * 4 + overhead)
       : this.#hash.bytesBound(overhead);
   }
 
@@ -233,7 +233,7 @@ export class MemberSet {
   }
 
   #find(): number {
-    return N.findNumber(this.shard.i32, this.#base, this.#capacity, this.#number);
+    return N.findInteger(this.shard.i32, this.#base, this.#capacity, this.#number);
   }
 
   /** Moves before the first member, for `next()`. A large set requires the lock. */
@@ -246,11 +246,11 @@ export class MemberSet {
   next(): boolean {
     if (!this.areNumbers) {
       if (!this.#hash.next()) return false;
-      this.#seeName();
+      this.#loadName();
       return true;
     }
-    if (++this.#index >= N.countNumbers(this.shard.i32, this.#base, this.#capacity)) return false;
-    this.#seeNumber(this.#index);
+    if (++this.#index >= N.countIntegers(this.shard.i32, this.#base, this.#capacity)) return false;
+    this.#loadInteger(this.#index);
     return true;
   }
 
@@ -261,11 +261,11 @@ export class MemberSet {
   random(): boolean {
     if (!this.areNumbers) {
       if (!this.#hash.random()) return false;
-      this.#seeName();
+      this.#loadName();
       return true;
     }
-    const count = N.countNumbers(this.shard.i32, this.#base, this.#capacity);
-    if (count > 0) this.#seeNumber(Math.floor(Math.random() * count));
+    const count = N.countIntegers(this.shard.i32, this.#base, this.#capacity);
+    if (count > 0) this.#loadInteger(Math.floor(Math.random() * count));
     return count > 0;
   }
 
@@ -285,7 +285,7 @@ export class MemberSet {
       : this.#hash.scanPart(cursor, countMin, bytesMax, this.#visitName);
   }
 
-  #seeName(): void {
+  #loadName(): void {
     const { shard, place } = this.#hash;
     if (isOutsideName(place.nameBytes)) {
       this.outside = outsideName(shard, place.nameWord);
@@ -300,8 +300,8 @@ export class MemberSet {
     this.end = this.start + place.nameBytes;
   }
 
-  #seeNumber(index: number): void {
-    N.readNumber(this.shard.i32, this.#base, this.#capacity, index, this.#number);
+  #loadInteger(index: number): void {
+    N.readInteger(this.shard.i32, this.#base, this.#capacity, index, this.#number);
     this.outside = null;
     this.#memory = this.#text;
     this.start = 0;
@@ -318,7 +318,7 @@ export class MemberSet {
         if (index >= 0) return 0;
         if (this.count < NUMBERS_MAX) return this.#insert(-1 - index) ? 1 : -1;
       }
-      if (!this.#becomeNames()) return -1;
+      if (!this.#convertToHash()) return -1;
     }
     return this.#hash.setName(view, start, end);
   }
@@ -328,7 +328,7 @@ export class MemberSet {
     if (!this.areNumbers) return this.#hash.remove(view, start, end);
     const index = this.#number.parse(bytes, start, end) ? this.#find() : -1;
     if (index < 0) return false;
-    N.removeNumber(this.shard.i32, this.#base, this.#capacity, index);
+    N.removeInteger(this.shard.i32, this.#base, this.#capacity, index);
     const words = N.wordsFor(this.count, N.isWide(this.shard.i32, this.#base));
     if (this.#capacity > SHRINK_WORDS_MIN && words < this.#capacity >>> SHRINK_SHIFT) {
       this.#resize(words + (words >>> 1));
@@ -338,7 +338,7 @@ export class MemberSet {
 
   /** Sets the expiry time of an existing member. Returns false if out of memory. */
   expire(view: DataView, start: number, end: number, expiresAtMs: number): boolean {
-    if (this.areNumbers && !this.#becomeNames()) return false;
+    if (this.areNumbers && !this.#convertToHash()) return false;
     return this.#hash.setExpiry(view, start, end, expiresAtMs) >= 0;
   }
 
@@ -364,7 +364,7 @@ export class MemberSet {
         const least = N.wordsFor(wanted, true);
         return least <= this.#capacity || this.#resize(least);
       }
-      if (!this.#becomeNames()) return false;
+      if (!this.#convertToHash()) return false;
     }
     if (namePages === 0 && this.#hash.hasRoom(words)) return true;
     return this.#hash.makeRoom(words, wordsEach, members, namePages);
@@ -380,33 +380,33 @@ export class MemberSet {
     const hasHigh = hadHigh || this.#number.isWide, words = N.wordsFor(this.count + 1, hasHigh);
     if (words > this.#capacity && !this.#resize(words)) return false;
     if (hasHigh && !hadHigh) N.widen(i32, this.#base, this.#capacity);
-    N.insertNumber(i32, this.#base, this.#capacity, index, this.#number, hasHigh);
+    N.insertInteger(i32, this.#base, this.#capacity, index, this.#number, hasHigh);
     return true;
   }
 
   /** Moves the integer array to a record of about `words`. Returns false if out of memory. */
   #resize(words: number): boolean {
-    const { shard, ref, slot } = this, made = entries.remakeRecord(shard, ref, 0, words * 4);
-    if (made === 0) return false;
-    const to = valueStartOf(shard, made) >>> 2, toCapacity = valueBytesOf(shard, made) >>> 2;
-    N.copyNumbers(shard.i32, this.#base, this.#capacity, to, toCapacity);
-    entries.replaceRecord(shard, slot, ref, made);
-    this.#hash.openForChange(shard, made, slot, this.#ownerHash, this.#nowMs);
-    this.#look();
+    const { shard, ref, slot } = this, created = entries.reallocateRecord(shard, ref, 0, words * 4);
+    if (created === 0) return false;
+    const to = valueStartOf(shard, created) >>> 2, toCapacity = valueBytesOf(shard, created) >>> 2;
+    N.copyIntegers(shard.i32, this.#base, this.#capacity, to, toCapacity);
+    entries.replaceRecord(shard, slot, ref, created);
+    this.#hash.openForChange(shard, created, slot, this.#ownerHash, this.#nowMs);
+    this.#detectForm();
     return true;
   }
 
   /** Converts the integer array to a hash. Returns false and changes nothing if out of memory. */
-  #becomeNames(): boolean {
+  #convertToHash(): boolean {
     const { shard, ref, slot } = this, hash = this.#hash, count = countOf(shard.i32, this.#base);
-    const words = Math.min(count * WORDS_PER_NUMBER, SMALL_WORDS);
-    const made = entries.remakeRecord(shard, ref, 0, words * 4);
-    if (made === 0) return false;
-    clearSegment(shard.i32, valueStartOf(shard, made) >>> 2);
-    hash.openForChange(shard, made, 0, this.#ownerHash, this.#nowMs);
+    const words = Math.min(count * WORDS_PER_INTEGER, SMALL_WORDS);
+    const created = entries.reallocateRecord(shard, ref, 0, words * 4);
+    if (created === 0) return false;
+    clearSegment(shard.i32, valueStartOf(shard, created) >>> 2);
+    hash.openForChange(shard, created, 0, this.#ownerHash, this.#nowMs);
     const { view } = this.#text, { low, high } = this.#number;
     for (let index = 0; index < count; index++) {
-      this.#seeNumber(index);
+      this.#loadInteger(index);
       if (hash.setName(view, 0, this.end) >= 0) continue;
       entries.discardPrepared(shard, hash.ref);
       hash.openForChange(shard, ref, slot, this.#ownerHash, this.#nowMs);
@@ -416,7 +416,7 @@ export class MemberSet {
     hash.slot = slot;
     this.#number.low = low;
     this.#number.high = high;
-    this.#look();
+    this.#detectForm();
     return true;
   }
 }

@@ -38,9 +38,9 @@ export class Member {
       this.reference = 0;
       end = start + INLINE_BYTES_MAX;
     }
-    const { words } = this, whole = end - 3;
+    const { words } = this, wholeWordsEnd = end - 3;
     let word = 0;
-    for (; start < whole; start += 4) words[word++] = view.getInt32(start, true);
+    for (; start < wholeWordsEnd; start += 4) words[word++] = view.getInt32(start, true);
     if (start < end) {
       words[word] = view.getInt32(start, true) & ((1 << ((end - start) << 3)) - 1);
     }

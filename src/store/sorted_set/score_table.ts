@@ -14,11 +14,11 @@ import type { Shard } from "../shard.ts";
 import { FLOAT_WIDTH, type OrderedMembers, storedScoreOf, widthFor } from "./segment.ts";
 
 /** A leaf is split when it has this many entries. */
-const ENTRIES_FULL = 128;
+const SPLIT_ENTRIES = 128;
 /** Entries per leaf in a bulk load. */
-const ENTRIES_FILLED = 112;
+const BULK_LOAD_ENTRIES = 112;
 /** Adjacent leaves merge if they have at most this many entries together. */
-const ENTRIES_JOINED_MAX = 80;
+const MERGED_ENTRIES_MAX = 80;
 const ENTRIES_MAX = Math.floor((PART_WORDS_MAX - 1) / 3);
 const COUNT_MASK = 0xffff;
 const FLOATS = 1 << 16;
@@ -40,10 +40,10 @@ export class ScoreTable {
   /** Whether the cursor is still where `find()` left it for `#hash`. */
   #isAtHash = false;
 
-  open(shard: Shard, head: number, ownerHash: number): void {
+  open(shard: Shard, header: number, ownerHash: number): void {
     this.#shard = shard;
     this.#isAtHash = false;
-    this.#tree.open(shard, head, ownerHash);
+    this.#tree.open(shard, header, ownerHash);
   }
 
   /** Moves to the first entry with this hash. Returns false if there is none. */
@@ -52,7 +52,7 @@ export class ScoreTable {
     this.#isAtHash = this.#tree.seek(hash >>> 0, AFTER);
     if (!this.#isAtHash) return false;
     this.#base = partBase(this.#shard, this.#tree.leaf);
-    this.#index = this.#placeOf(hash) - 1;
+    this.#index = this.#indexOf(hash) - 1;
     return this.next();
   }
 
@@ -78,7 +78,7 @@ export class ScoreTable {
     do {
       this.#base = partBase(shard, tree.leaf);
       const count = this.#count(), step = this.#step();
-      for (let index = this.#placeOf(from); index < count; index++) {
+      for (let index = this.#indexOf(from); index < count; index++) {
         const word = this.#base + 1 + index * step, hash = shard.i32[word] >>> 0;
         if (seen >= countMin && hash !== last) return last + 1;
         visit(hash, this.#scoreAt(word));
@@ -108,7 +108,7 @@ export class ScoreTable {
   }
 
   /** Returns how many of the leaf's entries have a lower hash. */
-  #placeOf(hash: number): number {
+  #indexOf(hash: number): number {
     const { i32 } = this.#shard, first = this.#base + 1, step = this.#step();
     let low = 0, high = this.#count();
     while (low < high) {
@@ -123,20 +123,20 @@ export class ScoreTable {
   add(hash: number, score: number): boolean {
     const tree = this.#tree, shard = this.#shard, key = hash >>> 0;
     const isFloat = widthFor(score) === FLOAT_WIDTH,
-      isThere = this.#isAtHash && this.#hash === hash;
+      exists = this.#isAtHash && this.#hash === hash;
     this.#isAtHash = false;
-    if (!isThere && !tree.seek(key, AFTER)) {
-      const made = tree.makeLeaf(4, 4);
-      if (made === 0) return false;
-      shard.i32[partBase(shard, made)] = isFloat ? FLOATS : 0;
-      if (!tree.addLeaf(made, key, 0)) return false;
+    if (!exists && !tree.seek(key, AFTER)) {
+      const created = tree.allocateLeaf(4, 4);
+      if (created === 0) return false;
+      shard.i32[partBase(shard, created)] = isFloat ? FLOATS : 0;
+      if (!tree.addLeaf(created, key, 0)) return false;
     }
     this.#base = partBase(shard, tree.leaf);
-    if (this.#count() >= ENTRIES_FULL && this.#split() && !tree.seek(key, AFTER)) return false;
+    if (this.#count() >= SPLIT_ENTRIES && this.#split() && !tree.seek(key, AFTER)) return false;
     this.#base = partBase(shard, tree.leaf);
-    if (!this.#makeRoom(isFloat)) return false;
+    if (!this.#ensureSpace(isFloat)) return false;
     const { i32 } = shard, base = this.#base, step = this.#step(), count = this.#count();
-    const index = this.#placeOf(hash), word = base + 1 + index * step;
+    const index = this.#indexOf(hash), word = base + 1 + index * step;
     for (let i = base + count * step; i >= word; i--) i32[i + step] = i32[i];
     i32[base]++;
     i32[word] = hash;
@@ -156,10 +156,10 @@ export class ScoreTable {
     for (let from = 0, end = 0; from < order.length; from = end) {
       let isFloat = false;
       const isSame = () => hashes[order[end]] === hashes[order[end - 1]];
-      for (; end < order.length && (end - from < ENTRIES_FILLED || isSame()); end++) {
+      for (; end < order.length && (end - from < BULK_LOAD_ENTRIES || isSame()); end++) {
         isFloat ||= widthFor(storedScoreOf(members, order[end])) === FLOAT_WIDTH;
       }
-      const words = 1 + (end - from) * (isFloat ? 3 : 2), leaf = tree.makeLeaf(words, words);
+      const words = 1 + (end - from) * (isFloat ? 3 : 2), leaf = tree.allocateLeaf(words, words);
       if (leaf === 0) return false;
       const base = this.#base = partBase(shard, leaf), step = isFloat ? 3 : 2;
       i32[base] = (end - from) | (isFloat ? FLOATS : 0);
@@ -186,23 +186,23 @@ export class ScoreTable {
   }
 
   /** Ensures that the leaf can take another entry, and widens its scores if `isFloat`. */
-  #makeRoom(isFloat: boolean): boolean {
+  #ensureSpace(isFloat: boolean): boolean {
     const shard = this.#shard, tree = this.#tree, step = isFloat ? 3 : this.#step();
     const count = this.#count(), need = 1 + (count + 1) * step;
     if (step === this.#step() && need <= partWords(shard, tree.leaf)) return true;
     if (need > PART_WORDS_MAX) return false;
     const wanted = Math.min(PART_WORDS_MAX, need + (need >>> SLACK_SHIFT));
-    const made = tree.makeLeaf(wanted, need);
-    if (made === 0) return false;
-    this.#copy(0, count, made, isFloat);
-    tree.replaceLeaf(made);
-    this.#base = partBase(shard, made);
+    const created = tree.allocateLeaf(wanted, need);
+    if (created === 0) return false;
+    this.#copy(0, count, created, isFloat);
+    tree.replaceLeaf(created);
+    this.#base = partBase(shard, created);
     return true;
   }
 
-  /** Fills the leaf `made` with the entries `[from, end)` of the current leaf. */
-  #copy(from: number, end: number, made: number, isFloat: boolean): void {
-    const to = partBase(this.#shard, made), isWide = isFloat || this.#step() === 3;
+  /** Fills the leaf `created` with the entries `[from, end)` of the current leaf. */
+  #copy(from: number, end: number, created: number, isFloat: boolean): void {
+    const to = partBase(this.#shard, created), isWide = isFloat || this.#step() === 3;
     this.#shard.i32[to] = (end - from) | (isWide ? FLOATS : 0);
     this.#copyEntries(from, end, to + 1, isWide);
   }
@@ -234,14 +234,14 @@ export class ScoreTable {
     let half = count >>> 1;
     while (half < count && i32[first + half * step] === i32[first + (half - 1) * step]) half++;
     if (half === count) return false;
-    const words = 1 + (count - half) * step, made = tree.makeLeaf(words, words);
-    if (made === 0) return false;
-    this.#copy(half, count, made, false);
+    const words = 1 + (count - half) * step, created = tree.allocateLeaf(words, words);
+    if (created === 0) return false;
+    this.#copy(half, count, created, false);
     const base = this.#base, key = i32[first + half * step] >>> 0;
     tree.changeCount(half - count);
-    if (!tree.addLeaf(made, key, count - half)) {
+    if (!tree.addLeaf(created, key, count - half)) {
       tree.changeCount(count - half);
-      tree.discardLeaf(made);
+      tree.discardLeaf(created);
       return false;
     }
     i32[base] -= count - half;
@@ -260,7 +260,7 @@ export class ScoreTable {
     i32[base]--;
     tree.changeCount(-1);
     if (index === 0) tree.changeKey(i32[base + 1] >>> 0);
-    if (count <= ENTRIES_JOINED_MAX >>> 1) this.#join();
+    if (count <= MERGED_ENTRIES_MAX >>> 1) this.#merge();
   }
 
   #findScore(hash: number, score: number): boolean {
@@ -271,30 +271,30 @@ export class ScoreTable {
   }
 
   /** Merges the leaf with a neighbour if both are sparse. */
-  #join(): void {
+  #merge(): void {
     const tree = this.#tree, shard = this.#shard, { i32 } = shard;
-    if (tree.neighbour === 0 && !tree.toNeighbourBefore()) return;
+    if (tree.neighbour === 0 && !tree.toLeftNeighbour()) return;
     const left = partBase(shard, tree.leaf), right = partBase(shard, tree.neighbour);
     const leftCount = i32[left] & COUNT_MASK, rightCount = i32[right] & COUNT_MASK;
-    if (leftCount + rightCount > ENTRIES_JOINED_MAX) return;
+    if (leftCount + rightCount > MERGED_ENTRIES_MAX) return;
     const isFloat = ((i32[left] | i32[right]) & FLOATS) !== 0, step = isFloat ? 3 : 2;
     const words = 1 + (leftCount + rightCount) * step;
-    const made = tree.makeLeaf(words + (words >>> SLACK_SHIFT), words);
-    if (made === 0) return;
-    const to = partBase(shard, made);
+    const created = tree.allocateLeaf(words + (words >>> SLACK_SHIFT), words);
+    if (created === 0) return;
+    const to = partBase(shard, created);
     i32[to] = (leftCount + rightCount) | (isFloat ? FLOATS : 0);
     this.#base = left;
     const beside = this.#copyEntries(0, leftCount, to + 1, isFloat);
     this.#base = right;
     this.#copyEntries(0, rightCount, beside, isFloat);
-    tree.replaceLeaf(made);
-    tree.joinNeighbour();
+    tree.replaceLeaf(created);
+    tree.mergeNeighbour();
   }
 
   /** Changes the current entry's score. Returns false if out of memory. */
   changeFound(score: number): boolean {
     if (!this.#isAtHash) throw new Error("no entry of a member was found");
-    if (widthFor(score) === FLOAT_WIDTH && this.#step() === 2 && !this.#makeRoom(true)) {
+    if (widthFor(score) === FLOAT_WIDTH && this.#step() === 2 && !this.#ensureSpace(true)) {
       return false;
     }
     this.#write(this.#base + 1 + this.#index * this.#step(), score);

@@ -22,14 +22,14 @@ import type { Member } from "./member.ts";
 /** The most members in one segment. */
 export const MEMBERS_MAX = 128;
 const HEAP_WORDS_MAX = 2047;
-export const HEAD_WORDS = 1;
+export const HEADER_WORDS = 1;
 const COUNT_MASK = 0xff;
 const WIDTH_SHIFT = 8;
 const HEAP_SHIFT = 10;
 const DEAD_SHIFT = 21;
 const HEAP_MASK = 0x7ff;
 
-export const PLACE_MASK = 0x7ff;
+export const OFFSET_MASK = 0x7ff;
 const LENGTH_SHIFT = 11;
 const LENGTH_MASK = 31;
 const LONG = 31;
@@ -65,9 +65,9 @@ export function storedScoreOf(members: OrderedMembers, index: number): number {
 
 /** Returns the narrowest width that holds a score. */
 export function widthFor(score: number): number {
-  const whole = score | 0;
-  if (whole !== score || (whole === 0 && 1 / score < 0)) return FLOAT_WIDTH;
-  return whole << 16 >> 16 === whole ? INT16_WIDTH : INT32_WIDTH;
+  const integer = score | 0;
+  if (integer !== score || (integer === 0 && 1 / score < 0)) return FLOAT_WIDTH;
+  return integer << 16 >> 16 === integer ? INT16_WIDTH : INT32_WIDTH;
 }
 
 export function countOf(i32: Int32Array, base: number): number {
@@ -86,7 +86,7 @@ function deadWords(i32: Int32Array, base: number): number {
   return i32[base] >>> DEAD_SHIFT;
 }
 
-function headOf(count: number, width: number, heap: number, dead: number): number {
+function headerOf(count: number, width: number, heap: number, dead: number): number {
   return count | (width << WIDTH_SHIFT) | (heap << HEAP_SHIFT) | (dead << DEAD_SHIFT);
 }
 
@@ -97,7 +97,7 @@ export function clearSegment(i32: Int32Array, base: number): void {
 
 /** Initializes an empty segment for scores of this width. */
 export function beginSegment(i32: Int32Array, base: number, width: number): void {
-  i32[base] = headOf(0, width, 0, 0);
+  i32[base] = headerOf(0, width, 0, 0);
 }
 
 /** Returns the words that a member takes in the heap. */
@@ -107,44 +107,45 @@ export function heapWordsFor(memberBytes: number): number {
 }
 
 /** Returns whether a member of this length needs a segment of its own. */
-export function isAlone(memberBytes: number): boolean {
+export function needsOwnSegment(memberBytes: number): boolean {
   return memberBytes > SHARED_WORDS_MAX * 4;
 }
 
 /** Returns the size of a segment with only this member. */
 export function wordsForOne(memberBytes: number, width: number): number {
-  return HEAD_WORDS + width + 1 + heapWordsFor(memberBytes);
+  return HEADER_WORDS + width + 1 + heapWordsFor(memberBytes);
 }
 
 /** Returns the size of a segment without its free and dead words. */
 export function usedWords(i32: Int32Array, base: number): number {
   const count = countOf(i32, base), width = widthOf(i32, base);
-  if (holdsLong(i32, base)) {
-    return HEAD_WORDS + width + 1 + heapWordsFor(i32[base + HEAD_WORDS + width + 1]);
+  if (holdsOversized(i32, base)) {
+    return HEADER_WORDS + width + 1 + heapWordsFor(i32[base + HEADER_WORDS + width + 1]);
   }
-  return HEAD_WORDS + count * (width + 1) + heapWords(i32, base) - deadWords(i32, base);
+  return HEADER_WORDS + count * (width + 1) + heapWords(i32, base) - deadWords(i32, base);
 }
 
 /** Returns whether the segment holds one member that needs a segment of its own. */
-export function holdsLong(i32: Int32Array, base: number): boolean {
-  return countOf(i32, base) === 1 && (i32[base + HEAD_WORDS] & 0xffff) === LONG << LENGTH_SHIFT;
+export function holdsOversized(i32: Int32Array, base: number): boolean {
+  return countOf(i32, base) === 1 && (i32[base + HEADER_WORDS] & 0xffff) === LONG << LENGTH_SHIFT;
 }
 
 /** Returns the word index of the stub if the segment holds an outside member, and otherwise 0. */
 export function stubOf(i32: Int32Array, base: number): number {
-  const word = base + HEAD_WORDS + widthOf(i32, base) + 1;
-  return holdsLong(i32, base) && i32[word] > INLINE_BYTES_MAX ? word : 0;
+  const word = base + HEADER_WORDS + widthOf(i32, base) + 1;
+  return holdsOversized(i32, base) && i32[word] > INLINE_BYTES_MAX ? word : 0;
 }
 
 /** Returns what `usedWords()` would be if the scores had at least this width. */
-export function wordsAt(i32: Int32Array, base: number, width: number): number {
+export function usedWordsAtWidth(i32: Int32Array, base: number, width: number): number {
   const wider = Math.max(0, width - widthOf(i32, base));
   return usedWords(i32, base) + countOf(i32, base) * wider;
 }
 
 /** Returns whether the format allows another member of this length, given a large enough part. */
 export function canTake(i32: Int32Array, base: number, memberBytes: number): boolean {
-  return countOf(i32, base) < MEMBERS_MAX && !isAlone(memberBytes) && !holdsLong(i32, base) &&
+  return countOf(i32, base) < MEMBERS_MAX && !needsOwnSegment(memberBytes) &&
+    !holdsOversized(i32, base) &&
     heapWords(i32, base) - deadWords(i32, base) + heapWordsFor(memberBytes) <= HEAP_WORDS_MAX;
 }
 
@@ -159,13 +160,13 @@ export function hasRoom(
   const own = widthOf(i32, base), count = countOf(i32, base), heap = heapWords(i32, base);
   const words = heapWordsFor(memberBytes);
   return width <= own && memberBytes <= INLINE_BYTES_MAX && heap + words <= HEAP_WORDS_MAX &&
-    HEAD_WORDS + (count + 1) * (own + 1) + heap + words <= capacity;
+    HEADER_WORDS + (count + 1) * (own + 1) + heap + words <= capacity;
 }
 
 // ---- reading ------------------------------------------------------------------------------------
 
 export function scoreAt(i32: Int32Array, base: number, index: number): number {
-  const width = widthOf(i32, base), word = base + HEAD_WORDS + index * (width + 1);
+  const width = widthOf(i32, base), word = base + HEADER_WORDS + index * (width + 1);
   if (width === INT16_WIDTH) return i32[word] >> 16;
   if (width === INT32_WIDTH) return i32[word + 1];
   halves[0] = i32[word + 1];
@@ -174,7 +175,7 @@ export function scoreAt(i32: Int32Array, base: number, index: number): number {
 }
 
 /** A member's location, as filled in by `readMember()`. */
-export class MemberPlace {
+export class MemberLocation {
   /** Its first word and its length. If `isOutsideName(bytes)`, `word` is the stub. */
   word = 0;
   bytes = 0;
@@ -185,9 +186,9 @@ export function readMember(
   base: number,
   capacity: number,
   index: number,
-  place: MemberPlace,
+  place: MemberLocation,
 ): void {
-  const width = widthOf(i32, base), slot = i32[base + HEAD_WORDS + index * (width + 1)];
+  const width = widthOf(i32, base), slot = i32[base + HEADER_WORDS + index * (width + 1)];
   const word = entryWord(base, capacity, width, slot);
   const bytes = (slot >>> LENGTH_SHIFT) & LENGTH_MASK;
   if (bytes !== LONG) {
@@ -201,11 +202,11 @@ export function readMember(
 }
 
 function entryWord(base: number, capacity: number, width: number, slot: number): number {
-  const place = slot & PLACE_MASK;
+  const place = slot & OFFSET_MASK;
   // A torn offset may point before the start of the segment.
   if (place !== 0) return base + (place < capacity ? capacity - place : 0);
   const isLong = ((slot >>> LENGTH_SHIFT) & LENGTH_MASK) === LONG;
-  return isLong ? base + HEAD_WORDS + width + 1 : base;
+  return isLong ? base + HEADER_WORDS + width + 1 : base;
 }
 
 /** Compares the member at `index` with `member`. Negative if the stored one sorts first. */
@@ -216,7 +217,7 @@ export function compareMember(
   index: number,
   member: Member,
 ): number {
-  const width = widthOf(i32, base), slot = i32[base + HEAD_WORDS + index * (width + 1)];
+  const width = widthOf(i32, base), slot = i32[base + HEADER_WORDS + index * (width + 1)];
   let word = entryWord(base, capacity, width, slot);
   let bytes = (slot >>> LENGTH_SHIFT) & LENGTH_MASK;
   if (bytes === LONG) {
@@ -227,13 +228,13 @@ export function compareMember(
   const { words } = member, shorter = bytes < member.bytes ? bytes : member.bytes;
   for (let i = 0; i < shorter; i += 4, word++) {
     const own = i32[word], other = words[i >>> 2];
-    if (own !== other) return inOrder(own) < inOrder(other) ? -1 : 1;
+    if (own !== other) return toBigEndian(own) < toBigEndian(other) ? -1 : 1;
   }
   return bytes - member.bytes;
 }
 
 /** Converts a word to big-endian, so that numeric order is byte order. */
-function inOrder(word: number): number {
+function toBigEndian(word: number): number {
   return ((word << 24) | ((word & 0xff00) << 8) | ((word >>> 8) & 0xff00) | (word >>> 24)) >>> 0;
 }
 
@@ -241,7 +242,7 @@ function inOrder(word: number): number {
  * Returns how many members sort before (`score`, `member`). A `member` of −1 sorts before all
  * members with that score, and +1 after them.
  */
-export function placeOf(
+export function rankOf(
   i32: Int32Array,
   base: number,
   capacity: number,
@@ -263,15 +264,15 @@ export function placeOf(
   return low;
 }
 
-/** Returns how many members sort before `member`, or equal it if `isWithin`, ignoring scores. */
-export function placeByName(
+/** Returns how many members sort before `member`, or equal it if `isInclusive`, ignoring scores. */
+export function rankByName(
   i32: Int32Array,
   base: number,
   capacity: number,
   member: Member,
-  isWithin: boolean,
+  isInclusive: boolean,
 ): number {
-  const bound = isWithin ? 1 : 0;
+  const bound = isInclusive ? 1 : 0;
   let low = 0, high = Math.min(countOf(i32, base), MEMBERS_MAX);
   while (low < high) {
     const middle = (low + high) >>> 1;
@@ -296,11 +297,11 @@ export function indexOf(
     }
     return -1;
   }
-  const length = bytes << LENGTH_SHIFT, end = base + HEAD_WORDS + count * step;
-  for (let at = base + HEAD_WORDS, index = 0; at < end; at += step, index++) {
+  const length = bytes << LENGTH_SHIFT, end = base + HEADER_WORDS + count * step;
+  for (let at = base + HEADER_WORDS, index = 0; at < end; at += step, index++) {
     const slot = i32[at];
     if ((slot & (LENGTH_MASK << LENGTH_SHIFT)) !== length) continue;
-    const place = slot & PLACE_MASK;
+    const place = slot & OFFSET_MASK;
     let word = base + (place < capacity ? capacity - place : 0);
     if (i32[word] !== first) continue;
     let i = 4;
@@ -341,11 +342,14 @@ export function insertAt(
   member: Member,
   score: number,
 ): void {
-  const head = i32[base], count = head & COUNT_MASK, width = widthOf(i32, base), step = width + 1;
+  const header = i32[base],
+    count = header & COUNT_MASK,
+    width = widthOf(i32, base),
+    step = width + 1;
   const words = heapWordsFor(member.bytes), heap = heapWords(i32, base) + words;
-  const at = base + HEAD_WORDS + index * step;
-  moveWords(i32, at + step, at, base + HEAD_WORDS + count * step);
-  i32[base] = headOf(count + 1, width, heap, deadWords(i32, base));
+  const at = base + HEADER_WORDS + index * step;
+  moveWords(i32, at + step, at, base + HEADER_WORDS + count * step);
+  i32[base] = headerOf(count + 1, width, heap, deadWords(i32, base));
   writeMember(i32, base + capacity - heap, member);
   writeScore(i32, at, width, heap | (Math.min(member.bytes, LONG) << LENGTH_SHIFT), score);
 }
@@ -366,11 +370,11 @@ export function writeOne(
   score: number,
 ): void {
   const width = widthFor(score);
-  i32[base] = headOf(0, width, 0, 0);
-  if (!isAlone(member.bytes)) return insertAt(i32, base, capacity, 0, member, score);
-  i32[base] = headOf(1, width, 0, 0);
-  writeScore(i32, base + HEAD_WORDS, width, LONG << LENGTH_SHIFT, score);
-  writeMember(i32, base + HEAD_WORDS + width + 1, member);
+  i32[base] = headerOf(0, width, 0, 0);
+  if (!needsOwnSegment(member.bytes)) return insertAt(i32, base, capacity, 0, member, score);
+  i32[base] = headerOf(1, width, 0, 0);
+  writeScore(i32, base + HEADER_WORDS, width, LONG << LENGTH_SHIFT, score);
+  writeMember(i32, base + HEADER_WORDS + width + 1, member);
 }
 
 /** Returns the size of a segment with only the members `[from, end)`. */
@@ -382,7 +386,7 @@ export function rangeWords(
   end: number,
 ): number {
   const step = widthOf(i32, base) + 1;
-  return HEAD_WORDS + (end - from) * step + heapWordsOf(i32, base, capacity, from, end);
+  return HEADER_WORDS + (end - from) * step + heapWordsOf(i32, base, capacity, from, end);
 }
 
 function heapWordsOf(
@@ -395,7 +399,7 @@ function heapWordsOf(
   const width = widthOf(i32, base);
   let words = 0;
   for (let index = from; index < end; index++) {
-    const slot = i32[base + HEAD_WORDS + index * (width + 1)];
+    const slot = i32[base + HEADER_WORDS + index * (width + 1)];
     const length = (slot >>> LENGTH_SHIFT) & LENGTH_MASK;
     words += heapWordsFor(length === LONG ? i32[entryWord(base, capacity, width, slot)] : length);
   }
@@ -414,9 +418,9 @@ export function removeRange(
   let heap = heapWords(i32, base);
   let dead = deadWords(i32, base) + heapWordsOf(i32, base, capacity, from, to);
   if (count === to - from) heap = dead = 0;
-  const at = base + HEAD_WORDS;
+  const at = base + HEADER_WORDS;
   moveWords(i32, at + from * step, at + to * step, at + count * step);
-  i32[base] = headOf(count - (to - from), width, heap, dead);
+  i32[base] = headerOf(count - (to - from), width, heap, dead);
 }
 
 /**
@@ -430,7 +434,7 @@ export function moveMember(
   to: number,
   score: number,
 ): void {
-  const width = widthOf(i32, base), step = width + 1, first = base + HEAD_WORDS;
+  const width = widthOf(i32, base), step = width + 1, first = base + HEADER_WORDS;
   const slot = i32[first + from * step] & 0xffff;
   if (from < to) {
     moveWords(i32, first + from * step, first + (from + 1) * step, first + (to + 1) * step);
@@ -462,22 +466,22 @@ export function copyMembers(
   for (let index = from; index < end && wide < width; index++) {
     wide = Math.max(wide, widthFor(scoreAt(i32, base, index)));
   }
-  if (holdsLong(i32, base)) return copyLong(i32, base, into, to, wide);
+  if (holdsOversized(i32, base)) return copyLong(i32, base, into, to, wide);
   const toStep = wide + 1, count = end - from;
   let heap = 0;
   for (let index = from; index < end; index++) {
-    const slot = i32[base + HEAD_WORDS + index * step], length = (slot >>> LENGTH_SHIFT) & 31;
+    const slot = i32[base + HEADER_WORDS + index * step], length = (slot >>> LENGTH_SHIFT) & 31;
     const word = entryWord(base, capacity, width, slot);
     const words = heapWordsFor(length === LONG ? i32[word] : length);
     heap += words;
     for (let i = 0, at = SEGMENT_WORDS_MAX - heap; i < words; i++) scratch[at + i] = i32[word + i];
-    const score = scoreAt(i32, base, index), at = HEAD_WORDS + (index - from) * toStep;
+    const score = scoreAt(i32, base, index), at = HEADER_WORDS + (index - from) * toStep;
     writeScore(scratch, at, wide, heap | (length << LENGTH_SHIFT), score);
   }
   const slots = count * toStep, shift = to + toCapacity - SEGMENT_WORDS_MAX;
-  for (let i = HEAD_WORDS; i < HEAD_WORDS + slots; i++) into[to + i] = scratch[i];
+  for (let i = HEADER_WORDS; i < HEADER_WORDS + slots; i++) into[to + i] = scratch[i];
   for (let i = SEGMENT_WORDS_MAX - heap; i < SEGMENT_WORDS_MAX; i++) into[shift + i] = scratch[i];
-  into[to] = headOf(count, wide, heap, 0);
+  into[to] = headerOf(count, wide, heap, 0);
 }
 
 /**
@@ -492,9 +496,9 @@ export function copyWords(
   to: number,
   toCapacity: number,
 ): boolean {
-  const front = HEAD_WORDS + countOf(i32, base) * (widthOf(i32, base) + 1);
+  const front = HEADER_WORDS + countOf(i32, base) * (widthOf(i32, base) + 1);
   const heap = heapWords(i32, base);
-  if (front + heap > toCapacity || holdsLong(i32, base)) return false;
+  if (front + heap > toCapacity || holdsOversized(i32, base)) return false;
   into.set(i32.subarray(base, base + front), to);
   into.set(i32.subarray(base + capacity - heap, base + capacity), to + toCapacity - heap);
   return true;
@@ -507,10 +511,10 @@ function copyLong(
   to: number,
   width: number,
 ): void {
-  const score = scoreAt(i32, base, 0), from = base + HEAD_WORDS + widthOf(i32, base) + 1;
+  const score = scoreAt(i32, base, 0), from = base + HEADER_WORDS + widthOf(i32, base) + 1;
   const words = heapWordsFor(i32[from]);
   for (let i = 0; i < words; i++) scratch[i] = i32[from + i];
-  into[to] = headOf(1, width, 0, 0);
-  writeScore(into, to + HEAD_WORDS, width, LONG << LENGTH_SHIFT, score);
-  for (let i = 0; i < words; i++) into[to + HEAD_WORDS + width + 1 + i] = scratch[i];
+  into[to] = headerOf(1, width, 0, 0);
+  writeScore(into, to + HEADER_WORDS, width, LONG << LENGTH_SHIFT, score);
+  for (let i = 0; i < words; i++) into[to + HEADER_WORDS + width + 1 + i] = scratch[i];
 }

@@ -14,7 +14,7 @@ import type { Shard } from "../shard.ts";
 import * as S from "./segment.ts";
 import { prepareCopy } from "./sorted_set_copy.ts";
 import { fillTable, fillTree } from "./sorted_set_fill.ts";
-import { JOINED_MEMBERS_MAX, SMALL_WORDS_MAX, SortedSetLayout } from "./sorted_set_layout.ts";
+import { MERGED_MEMBERS_MAX, SMALL_WORDS_MAX, SortedSetLayout } from "./sorted_set_layout.ts";
 import * as P from "./sorted_set_parts.ts";
 
 export class SortedSet extends SortedSetLayout {
@@ -35,19 +35,19 @@ export class SortedSet extends SortedSetLayout {
     expiresAtMs: number,
   ): boolean {
     const isSmall = members <= S.MEMBERS_MAX && words <= SMALL_WORDS_MAX;
-    const bytes = ((isSmall ? words : 0) + S.HEAD_WORDS) * 4;
-    const made = entries.prepareRecord(shard, key, L.TYPE_SORTED_SET, bytes, expiresAtMs);
-    if (made === 0) return false;
-    S.clearSegment(shard.i32, valueStartOf(shard, made) >>> 2);
-    this.openForChange(shard, made, 0, key.hash);
+    const bytes = ((isSmall ? words : 0) + S.HEADER_WORDS) * 4;
+    const created = entries.prepareRecord(shard, key, L.TYPE_SORTED_SET, bytes, expiresAtMs);
+    if (created === 0) return false;
+    S.clearSegment(shard.i32, valueStartOf(shard, created) >>> 2);
+    this.openForChange(shard, created, 0, key.hash);
     return true;
   }
 
   /** Like `prepare()`, but copies the set `ref` of shard `from`, which may be the same shard. */
   prepareCopy(from: Shard, ref: number, shard: Shard, key: KeyRange, expiresAtMs: number): boolean {
-    const made = prepareCopy(from, ref, shard, key, expiresAtMs);
-    if (made !== 0) this.openForChange(shard, made, 0, key.hash);
-    return made !== 0;
+    const created = prepareCopy(from, ref, shard, key, expiresAtMs);
+    if (created !== 0) this.openForChange(shard, created, 0, key.hash);
+    return created !== 0;
   }
 
   /** Stores the prepared sorted set under the key, replacing any old value. */
@@ -66,7 +66,7 @@ export class SortedSet extends SortedSetLayout {
 
   /** Returns the words that a member takes in a segment of this score width. */
   wordsFor(memberBytes: number, width: number): number {
-    return S.wordsForOne(memberBytes, width) - S.HEAD_WORDS;
+    return S.wordsForOne(memberBytes, width) - S.HEADER_WORDS;
   }
 
   /** Returns the width that a score needs. All scores in a segment have the widest one's width. */
@@ -80,7 +80,7 @@ export class SortedSet extends SortedSetLayout {
     score += 0;
     const member = this.member, { bytes } = member, width = S.widthFor(score);
     if (!this.isLarge) {
-      if (!this.makeSmallRoom(bytes, width)) {
+      if (!this.ensureSmallSpace(bytes, width)) {
         if (!this.becomeLarge()) return false;
       } else {
         this.seekScore(score);
@@ -128,10 +128,10 @@ export class SortedSet extends SortedSetLayout {
       // At either end, start a new leaf instead of splitting, so that sorted input fills its
       // leaves.
       if (index === count || index === 0) return this.addLeaf(score, index !== 0);
-      const cut = S.isAlone(bytes) ? index : count >>> 1;
+      const cut = S.needsOwnSegment(bytes) ? index : count >>> 1;
       return this.split(cut) && this.#addToTree(score, width);
     }
-    if (!this.makeLeafRoom(bytes, width)) return false;
+    if (!this.ensureLeafSpace(bytes, width)) return false;
     this.#insert(score);
     tree.changeCount(1);
     if (this.index === 0) tree.changeKey(score);
@@ -149,7 +149,7 @@ export class SortedSet extends SortedSetLayout {
     const index = this.index;
     if (!this.isLarge) {
       if (width > S.widthOf(i32, this.base)) {
-        const words = S.wordsAt(i32, this.base, width);
+        const words = S.usedWordsAtWidth(i32, this.base, width);
         if (words > SMALL_WORDS_MAX) {
           return this.becomeLarge() && this.findMember() && this.setScore(score);
         }
@@ -165,7 +165,7 @@ export class SortedSet extends SortedSetLayout {
     if (stub !== 0) this.member.reference = referenceOf(i32, stub);
     this.tree = this.#otherTree;
     this.#otherTree = tree;
-    this.tree.open(this.shard, this.top + P.MEMBERS, this.ownerHash);
+    this.tree.open(this.shard, this.header + P.MEMBERS, this.ownerHash);
     this.seekScore(score);
     if (this.tree.leaf === leaf && width <= S.widthOf(i32, this.base)) {
       this.#moveWithin(index, score);
@@ -222,7 +222,7 @@ export class SortedSet extends SortedSetLayout {
         this.enterLeaf();
       }
       const end = Math.min(index + count, S.countOf(i32, this.base));
-      if (this.isLarge) this.#forget(index, end);
+      if (this.isLarge) this.#removeScores(index, end);
       this.#removeFromLeaf(index, end);
       count -= end - index;
     }
@@ -230,7 +230,7 @@ export class SortedSet extends SortedSetLayout {
   }
 
   /** Removes the leaf's members `[from, end)` from the score table, and frees an outside member. */
-  #forget(from: number, end: number): void {
+  #removeScores(from: number, end: number): void {
     const { i32 } = this.shard, { place } = this;
     for (let index = from; index < end; index++) {
       S.readMember(i32, this.base, this.capacity, index, place);
@@ -246,7 +246,7 @@ export class SortedSet extends SortedSetLayout {
    */
   #dropOutside(): void {
     const { shard } = this, stub = S.stubOf(shard.i32, this.base);
-    if (stub !== 0) shard.i32[this.top + P.OUTSIDE_UNITS] -= freeName(shard, stub);
+    if (stub !== 0) shard.i32[this.header + P.OUTSIDE_UNITS] -= freeName(shard, stub);
   }
 
   #removeFromLeaf(from: number, end: number): void {
@@ -257,6 +257,6 @@ export class SortedSet extends SortedSetLayout {
     tree.changeCount(from - end);
     if (from === 0) tree.changeKey(S.scoreAt(i32, base, 0));
     this.shrinkLeaf();
-    if (S.countOf(i32, this.base) < JOINED_MEMBERS_MAX >>> 1) this.join();
+    if (S.countOf(i32, this.base) < MERGED_MEMBERS_MAX >>> 1) this.merge();
   }
 }

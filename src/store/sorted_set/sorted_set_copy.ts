@@ -19,36 +19,37 @@ export function prepareCopy(
   key: KeyRange,
   expiresAtMs: number,
 ): number {
-  const from = P.topOf(shard, ref);
+  const from = P.headerOf(shard, ref);
   if (!hasParts(shard, ref)) {
     const bytes = S.usedWords(shard.i32, from) * 4;
-    const made = prepareRecord(target, key, L.TYPE_SORTED_SET, bytes, expiresAtMs);
-    if (made === 0) return 0;
-    const capacity = valueBytesOf(shard, ref) >>> 2, toCapacity = valueBytesOf(target, made) >>> 2;
-    copySegment(shard, from, capacity, target, P.topOf(target, made), toCapacity);
-    return made;
+    const created = prepareRecord(target, key, L.TYPE_SORTED_SET, bytes, expiresAtMs);
+    if (created === 0) return 0;
+    const capacity = valueBytesOf(shard, ref) >>> 2,
+      toCapacity = valueBytesOf(target, created) >>> 2;
+    copySegment(shard, from, capacity, target, P.headerOf(target, created), toCapacity);
+    return created;
   }
   const kind = L.TYPE_SORTED_SET | L.FLAG_PARTS;
-  const made = prepareRecord(target, key, kind, P.LARGE_WORDS * 4, expiresAtMs);
-  if (made === 0) return 0;
-  P.clearLarge(target, made);
-  const to = P.topOf(target, made);
+  const created = prepareRecord(target, key, kind, P.LARGE_WORDS * 4, expiresAtMs);
+  if (created === 0) return 0;
+  P.clearLarge(target, created);
+  const to = P.headerOf(target, created);
   target.i32[to + P.OUTSIDE_UNITS] = shard.i32[from + P.OUTSIDE_UNITS];
-  const isMade =
+  const isComplete =
     T.copyTree(shard, from + P.MEMBERS, target, to + P.MEMBERS, key.hash, copyMembers) &&
     T.copyTree(shard, from + P.SCORES, target, to + P.SCORES, key.hash, copyScores);
-  if (isMade) return made;
-  discardPrepared(target, made);
+  if (isComplete) return created;
+  discardPrepared(target, created);
   return 0;
 }
 
-function copyMembers(shard: Shard, leaf: number, target: Shard, made: number): boolean {
-  const base = partBase(shard, leaf), to = partBase(target, made);
-  copySegment(shard, base, partWords(shard, leaf), target, to, partWords(target, made));
+function copyMembers(shard: Shard, leaf: number, target: Shard, created: number): boolean {
+  const base = partBase(shard, leaf), to = partBase(target, created);
+  copySegment(shard, base, partWords(shard, leaf), target, to, partWords(target, created));
   const stub = S.stubOf(target.i32, to);
   if (stub === 0) return true;
   const name = outsideName(shard, S.stubOf(shard.i32, base)), { lengthBytes } = name;
-  const reference = makeValue(target, ownerHashOf(target, made), made, lengthBytes);
+  const reference = makeValue(target, ownerHashOf(target, created), created, lengthBytes);
   if (reference === 0) {
     S.clearSegment(target.i32, to);
     return false;
@@ -71,9 +72,9 @@ function copySegment(
   S.copyMembers(i32, base, capacity, 0, S.countOf(i32, base), target.i32, to, toCapacity, 0);
 }
 
-function copyScores(shard: Shard, leaf: number, target: Shard, made: number): boolean {
+function copyScores(shard: Shard, leaf: number, target: Shard, created: number): boolean {
   const base = partBase(shard, leaf),
     words = shard.i32.subarray(base, base + partWords(shard, leaf));
-  target.i32.set(words, partBase(target, made));
+  target.i32.set(words, partBase(target, created));
   return true;
 }

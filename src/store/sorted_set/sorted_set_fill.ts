@@ -13,7 +13,7 @@ import * as S from "./segment.ts";
 const LEAF_MEMBERS = 112;
 const LEAF_HEAP_WORDS_MAX = 1_800;
 /** A sort key is a float64 with a member's index in the low 27 bits and its hash's top 26 above. */
-const NUMBERS = 2 ** 27;
+const INDEX_RANGE = 2 ** 27;
 const HASH_SHIFT = 6;
 
 const member = new Member();
@@ -30,8 +30,10 @@ export function fillTree(
 ): boolean {
   for (let from = 0; from < members.count;) {
     const end = endOfLeaf(members, from);
-    const isAlone = S.isAlone(bytesOf(members, from));
-    if (!(isAlone ? addAlone(from) : addLeaf(tree, shard, members, from, end))) return false;
+    const needsOwnSegment = S.needsOwnSegment(bytesOf(members, from));
+    if (!(needsOwnSegment ? addAlone(from) : addLeaf(tree, shard, members, from, end))) {
+      return false;
+    }
     from = end;
   }
   return true;
@@ -44,7 +46,7 @@ function endOfLeaf(members: S.OrderedMembers, from: number): number {
   for (let heap = 0; end < last; end++) {
     const bytes = bytesOf(members, end);
     heap += S.heapWordsFor(bytes);
-    if (S.isAlone(bytes) || heap > LEAF_HEAP_WORDS_MAX) return Math.max(end, from + 1);
+    if (S.needsOwnSegment(bytes) || heap > LEAF_HEAP_WORDS_MAX) return Math.max(end, from + 1);
   }
   return end;
 }
@@ -61,13 +63,13 @@ function addLeaf(
   end: number,
 ): boolean {
   const { i32 } = shard;
-  let width = 0, words = S.HEAD_WORDS;
+  let width = 0, words = S.HEADER_WORDS;
   for (let index = from; index < end; index++) {
     width = Math.max(width, S.widthFor(S.storedScoreOf(members, index)));
     words += S.heapWordsFor(bytesOf(members, index));
   }
   words += (end - from) * (width + 1);
-  const leaf = tree.makeLeaf(words, words);
+  const leaf = tree.allocateLeaf(words, words);
   if (leaf === 0) return false;
   const base = partBase(shard, leaf), capacity = partWords(shard, leaf);
   S.beginSegment(i32, base, width);
@@ -92,12 +94,12 @@ export function fillTable(
     member.set(members.viewOf(index), members.startOf(index), members.endOf(index));
     const hash = member.keyedHash(k0, k1);
     hashes[index] = hash;
-    order[index] = (hash >>> HASH_SHIFT) * NUMBERS + index;
+    order[index] = (hash >>> HASH_SHIFT) * INDEX_RANGE + index;
   }
   order.sort();
   const numbers = new Int32Array(count);
   for (let i = 0; i < count; i++) {
-    const number = order[i] % NUMBERS, hash = hashes[number] >>> 0;
+    const number = order[i] % INDEX_RANGE, hash = hashes[number] >>> 0;
     // The sort ignored the low hash bits. Such ties are rare and adjacent, so insertion sort fixes
     // them.
     let at = i;

@@ -18,21 +18,21 @@ import { SortedSetReader } from "./sorted_set_reader.ts";
 /** Above this size, or `MEMBERS_MAX` members, a small set becomes a large one. */
 export const SMALL_WORDS_MAX = 2048;
 /** Below both of these, a large set is converted back to a small one. */
-const SMALL_AGAIN_MEMBERS = 48;
-const SMALL_AGAIN_WORDS = 768;
+const TO_SMALL_MEMBERS = 48;
+const TO_SMALL_WORDS = 768;
 /** A segment is allocated with an eighth of extra space, and shrinks when a third is unused. */
 const SLACK_SHIFT = 3;
-const SHRINK_PART = 2 / 3;
+const SHRINK_FRACTION = 2 / 3;
 const SHRINK_WORDS_MIN = 32;
 /** Adjacent leaves merge if they are within these limits together. */
-export const JOINED_MEMBERS_MAX = 80;
-const JOINED_WORDS_MAX = 1200;
+export const MERGED_MEMBERS_MAX = 80;
+const MERGED_WORDS_MAX = 1200;
 /**
  * `makeRoom()` reserves this many times the data's size, and if available some extra pages, because
  * growing parts pass through many size classes.
  */
-const ROOM_FACTOR = 3;
-const ROOM_PAGES_BESIDE = 16;
+const RESERVE_FACTOR = 3;
+const RESERVE_EXTRA_PAGES = 16;
 
 const moved = new Member();
 
@@ -45,13 +45,13 @@ export class SortedSetLayout extends SortedSetReader {
   makeRoom(words: number, members: number, width: number, namePages = 0): boolean {
     const { shard } = this, { i32 } = shard;
     if (!this.isLarge && namePages === 0) {
-      const wanted = S.wordsAt(i32, this.base, width) + words;
+      const wanted = S.usedWordsAtWidth(i32, this.base, width) + words;
       if (this.count + members <= S.MEMBERS_MAX && wanted <= SMALL_WORDS_MAX) {
         return this.resize(wanted, width);
       }
     }
-    const pages = Math.ceil(words * 4 * ROOM_FACTOR / L.PAGE_BYTES) + 1 + namePages;
-    return grantPages(shard, pages + ROOM_PAGES_BESIDE) || grantPages(shard, pages);
+    const pages = Math.ceil(words * 4 * RESERVE_FACTOR / L.PAGE_BYTES) + 1 + namePages;
+    return grantPages(shard, pages + RESERVE_EXTRA_PAGES) || grantPages(shard, pages);
   }
 
   endRoom(): void {
@@ -62,14 +62,14 @@ export class SortedSetLayout extends SortedSetReader {
    * Makes space for a member in a small set. Returns false if it must become large, or if out of
    * memory.
    */
-  protected makeSmallRoom(memberBytes: number, width: number): boolean {
+  protected ensureSmallSpace(memberBytes: number, width: number): boolean {
     const { i32 } = this.shard, base = this.base;
     if (S.hasRoom(i32, base, this.capacity, memberBytes, width)) {
       return S.countOf(i32, base) < S.MEMBERS_MAX;
     }
     if (!S.canTake(i32, base, memberBytes)) return false;
     const wide = Math.max(width, S.widthOf(i32, base));
-    const wanted = S.wordsAt(i32, base, wide) + wide + 1 + S.heapWordsFor(memberBytes);
+    const wanted = S.usedWordsAtWidth(i32, base, wide) + wide + 1 + S.heapWordsFor(memberBytes);
     return wanted <= SMALL_WORDS_MAX && this.resize(wanted, wide);
   }
 
@@ -77,51 +77,51 @@ export class SortedSetLayout extends SortedSetReader {
   protected resize(words: number, width: number): boolean {
     const { shard, ref } = this, { i32 } = shard, base = this.base, capacity = this.capacity;
     const count = S.countOf(i32, base);
-    if (words <= capacity && words > capacity * SHRINK_PART) {
+    if (words <= capacity && words > capacity * SHRINK_FRACTION) {
       S.copyMembers(i32, base, capacity, 0, count, i32, base, capacity, width);
       return true;
     }
-    const made = entries.remakeRecord(shard, ref, 0, words * 4);
-    if (made === 0) return false;
-    const to = valueStartOf(shard, made) >>> 2, toCapacity = valueBytesOf(shard, made) >>> 2;
+    const created = entries.reallocateRecord(shard, ref, 0, words * 4);
+    if (created === 0) return false;
+    const to = valueStartOf(shard, created) >>> 2, toCapacity = valueBytesOf(shard, created) >>> 2;
     S.copyMembers(i32, base, capacity, 0, count, i32, to, toCapacity, width);
-    this.#replaceRecord(made);
+    this.#replaceRecord(created);
     return true;
   }
 
-  #replaceRecord(made: number): void {
-    entries.replaceRecord(this.shard, this.slot, this.ref, made);
-    this.ref = made;
+  #replaceRecord(created: number): void {
+    entries.replaceRecord(this.shard, this.slot, this.ref, created);
+    this.ref = created;
     this.openRecord();
   }
 
   /** Inserts a leaf with only the current member, after or before the current leaf. */
-  protected addLeaf(score: number, isBehind: boolean): boolean {
+  protected addLeaf(score: number, isAfter: boolean): boolean {
     const { shard, member } = this;
-    if (!isOutsideName(member.bytes)) return this.#addLeaf(score, isBehind);
+    if (!isOutsideName(member.bytes)) return this.#addLeaf(score, isAfter);
     // A member whose score changes keeps its stored bytes.
     const { view, start, bytes } = member, isNew = member.reference === 0;
     if (isNew) member.reference = storeName(shard, this.ownerHash, 0, view, start, start + bytes);
     if (member.reference === 0) return false;
     // The stub holds the hash.
     this.memberHash();
-    if (!this.#addLeaf(score, isBehind)) {
+    if (!this.#addLeaf(score, isAfter)) {
       if (isNew) freeValue(shard, bytes, member.reference);
       return false;
     }
     P.adoptOutside(shard, this.tree.leaf);
-    if (isNew) shard.i32[this.top + P.OUTSIDE_UNITS] += valueUnits(bytes);
+    if (isNew) shard.i32[this.header + P.OUTSIDE_UNITS] += valueUnits(bytes);
     return true;
   }
 
-  #addLeaf(score: number, isBehind: boolean): boolean {
+  #addLeaf(score: number, isAfter: boolean): boolean {
     const { shard } = this, tree = this.tree, member = this.member;
     const words = S.wordsForOne(member.bytes, S.widthFor(score));
-    const made = tree.makeLeaf(words, words);
-    if (made === 0) return false;
-    S.writeOne(shard.i32, partBase(shard, made), partWords(shard, made), member, score);
-    if (!tree.addLeaf(made, score, 1, isBehind)) {
-      tree.discardLeaf(made);
+    const created = tree.allocateLeaf(words, words);
+    if (created === 0) return false;
+    S.writeOne(shard.i32, partBase(shard, created), partWords(shard, created), member, score);
+    if (!tree.addLeaf(created, score, 1, isAfter)) {
+      tree.discardLeaf(created);
       return false;
     }
     this.enterLeaf();
@@ -135,15 +135,15 @@ export class SortedSetLayout extends SortedSetReader {
     const { shard } = this, { i32 } = shard, tree = this.tree;
     const base = this.base, capacity = this.capacity, count = S.countOf(i32, base);
     const words = S.rangeWords(i32, base, capacity, cut, count);
-    const made = tree.makeLeaf(words + (words >>> SLACK_SHIFT), words);
-    if (made === 0) return false;
-    const to = partBase(shard, made), toCapacity = partWords(shard, made);
+    const created = tree.allocateLeaf(words + (words >>> SLACK_SHIFT), words);
+    if (created === 0) return false;
+    const to = partBase(shard, created), toCapacity = partWords(shard, created);
     S.copyMembers(i32, base, capacity, cut, count, i32, to, toCapacity, 0);
     const key = S.scoreAt(i32, base, cut);
     tree.changeCount(cut - count);
-    if (!tree.addLeaf(made, key, count - cut)) {
+    if (!tree.addLeaf(created, key, count - cut)) {
       tree.changeCount(count - cut);
-      tree.discardLeaf(made);
+      tree.discardLeaf(created);
       return false;
     }
     tree.previous();
@@ -154,11 +154,11 @@ export class SortedSetLayout extends SortedSetReader {
   }
 
   /** Makes space in the leaf for another member. `canTake()` must be true. */
-  protected makeLeafRoom(memberBytes: number, width: number): boolean {
+  protected ensureLeafSpace(memberBytes: number, width: number): boolean {
     const { i32 } = this.shard, base = this.base;
     if (S.hasRoom(i32, base, this.capacity, memberBytes, width)) return true;
     const wide = Math.max(width, S.widthOf(i32, base));
-    const wanted = S.wordsAt(i32, base, wide) + wide + 1 + S.heapWordsFor(memberBytes);
+    const wanted = S.usedWordsAtWidth(i32, base, wide) + wide + 1 + S.heapWordsFor(memberBytes);
     return this.#remakeLeaf(wanted, wanted + (wanted >>> SLACK_SHIFT), wide);
   }
 
@@ -169,15 +169,15 @@ export class SortedSetLayout extends SortedSetReader {
   #remakeLeaf(least: number, wanted: number, width: number): boolean {
     const { shard } = this, { i32 } = shard, base = this.base, capacity = this.capacity;
     const count = S.countOf(i32, base);
-    if (least <= capacity && wanted > capacity * SHRINK_PART) {
+    if (least <= capacity && wanted > capacity * SHRINK_FRACTION) {
       S.copyMembers(i32, base, capacity, 0, count, i32, base, capacity, width);
       return true;
     }
-    const made = this.tree.makeLeaf(wanted, least);
-    if (made === 0) return false;
-    const to = partBase(shard, made), toCapacity = partWords(shard, made);
+    const created = this.tree.allocateLeaf(wanted, least);
+    if (created === 0) return false;
+    const to = partBase(shard, created), toCapacity = partWords(shard, created);
     S.copyMembers(i32, base, capacity, 0, count, i32, to, toCapacity, width);
-    this.tree.replaceLeaf(made);
+    this.tree.replaceLeaf(created);
     this.enterLeaf();
     return true;
   }
@@ -185,29 +185,29 @@ export class SortedSetLayout extends SortedSetReader {
   /** Shrinks a leaf that removals have left too large, if memory is available. */
   protected shrinkLeaf(): void {
     const used = S.usedWords(this.shard.i32, this.base);
-    if (this.capacity <= SHRINK_WORDS_MIN || used >= this.capacity * SHRINK_PART) return;
+    if (this.capacity <= SHRINK_WORDS_MIN || used >= this.capacity * SHRINK_FRACTION) return;
     this.#remakeLeaf(used, used + (used >>> SLACK_SHIFT), 0);
   }
 
   /** Merges the leaf with a neighbour if both are sparse. */
-  protected join(): void {
+  protected merge(): void {
     const { shard } = this, { i32 } = shard, tree = this.tree;
-    if (tree.neighbour === 0 && !tree.toNeighbourBefore()) return;
+    if (tree.neighbour === 0 && !tree.toLeftNeighbour()) return;
     this.enterLeaf();
     const { neighbour } = tree, right = partBase(shard, neighbour), left = this.base;
     const rightWords = partWords(shard, neighbour), count = S.countOf(i32, right);
-    if (S.countOf(i32, left) + count > JOINED_MEMBERS_MAX) return;
-    if (S.holdsLong(i32, left) || S.holdsLong(i32, right)) return;
+    if (S.countOf(i32, left) + count > MERGED_MEMBERS_MAX) return;
+    if (S.holdsOversized(i32, left) || S.holdsOversized(i32, right)) return;
     const width = Math.max(S.widthOf(i32, left), S.widthOf(i32, right));
-    const words = S.wordsAt(i32, left, width) + S.wordsAt(i32, right, width);
-    if (words > JOINED_WORDS_MAX || !this.#remakeLeaf(words, words, width)) return;
+    const words = S.usedWordsAtWidth(i32, left, width) + S.usedWordsAtWidth(i32, right, width);
+    if (words > MERGED_WORDS_MAX || !this.#remakeLeaf(words, words, width)) return;
     for (let index = 0; index < count; index++) {
       S.readMember(i32, right, rightWords, index, this.place);
       moved.copy(i32, this.place.word, this.place.bytes);
       const score = S.scoreAt(i32, right, index), at = S.countOf(i32, this.base);
       S.insertAt(i32, this.base, this.capacity, at, moved, score);
     }
-    tree.joinNeighbour();
+    tree.mergeNeighbour();
   }
 
   /** Shrinks the set after removals, if possible. */
@@ -215,63 +215,63 @@ export class SortedSetLayout extends SortedSetReader {
     const { i32 } = this.shard;
     if (this.isLarge) {
       const { count } = this;
-      if (count < SMALL_AGAIN_MEMBERS && count > 0) this.#becomeSmall();
+      if (count < TO_SMALL_MEMBERS && count > 0) this.#becomeSmall();
       return;
     }
     const used = S.usedWords(i32, this.base);
-    if (this.capacity > SHRINK_WORDS_MIN && used < this.capacity * SHRINK_PART) {
+    if (this.capacity > SHRINK_WORDS_MIN && used < this.capacity * SHRINK_FRACTION) {
       this.resize(used, 0);
     }
   }
 
   protected becomeLarge(): boolean {
     const { shard } = this, { i32 } = shard, base = this.base, capacity = this.capacity;
-    const made = entries.remakeRecord(shard, this.ref, L.FLAG_PARTS, P.LARGE_WORDS * 4);
-    if (made === 0) return false;
-    const top = valueStartOf(shard, made) >>> 2, count = S.countOf(i32, base);
-    P.clearLarge(shard, made);
+    const created = entries.reallocateRecord(shard, this.ref, L.FLAG_PARTS, P.LARGE_WORDS * 4);
+    if (created === 0) return false;
+    const header = valueStartOf(shard, created) >>> 2, count = S.countOf(i32, base);
+    P.clearLarge(shard, created);
     const tree = this.tree, table = this.table;
-    tree.open(shard, top + P.MEMBERS, this.ownerHash);
-    table.open(shard, top + P.SCORES, this.ownerHash);
-    let isMade = count === 0;
+    tree.open(shard, header + P.MEMBERS, this.ownerHash);
+    table.open(shard, header + P.SCORES, this.ownerHash);
+    let isComplete = count === 0;
     if (count > 0) {
-      const words = S.usedWords(i32, base), leaf = tree.makeLeaf(words, words);
-      isMade = leaf !== 0;
-      if (isMade) {
+      const words = S.usedWords(i32, base), leaf = tree.allocateLeaf(words, words);
+      isComplete = leaf !== 0;
+      if (isComplete) {
         const to = partBase(shard, leaf), toCapacity = partWords(shard, leaf);
         S.copyMembers(i32, base, capacity, 0, count, i32, to, toCapacity, 0);
         tree.addLeaf(leaf, S.scoreAt(i32, base, 0), count);
       }
-      for (let index = 0; index < count && isMade; index++) {
+      for (let index = 0; index < count && isComplete; index++) {
         S.readMember(i32, base, capacity, index, this.place);
         const { word, bytes } = this.place;
         const hash = hashKeyWords(i32, word, bytes, this.k0, this.k1, 0);
-        isMade = table.add(hash, S.scoreAt(i32, base, index));
+        isComplete = table.add(hash, S.scoreAt(i32, base, index));
       }
     }
-    if (isMade) this.#replaceRecord(made);
-    else entries.discardPrepared(shard, made);
-    return isMade;
+    if (isComplete) this.#replaceRecord(created);
+    else entries.discardPrepared(shard, created);
+    return isComplete;
   }
 
   /** Converts a large set back to a small one, if its members are short enough. */
   #becomeSmall(): void {
     const { shard, ref } = this, { i32 } = shard, tree = this.tree;
-    let words = S.HEAD_WORDS, width = 0;
-    for (let isThere = tree.seekEnd(false); isThere; isThere = tree.next()) {
+    let words = S.HEADER_WORDS, width = 0;
+    for (let exists = tree.seekEnd(false); exists; exists = tree.next()) {
       const base = partBase(shard, tree.leaf);
-      if (S.holdsLong(i32, base)) return;
+      if (S.holdsOversized(i32, base)) return;
       width = Math.max(width, S.widthOf(i32, base));
-      words += S.wordsAt(i32, base, S.FLOAT_WIDTH);
+      words += S.usedWordsAtWidth(i32, base, S.FLOAT_WIDTH);
     }
-    if (words > SMALL_AGAIN_WORDS) return;
-    const made = entries.remakeRecord(shard, ref, 0, words * 4);
-    if (made === 0) return;
-    const to = valueStartOf(shard, made) >>> 2, toCapacity = valueBytesOf(shard, made) >>> 2;
+    if (words > TO_SMALL_WORDS) return;
+    const created = entries.reallocateRecord(shard, ref, 0, words * 4);
+    if (created === 0) return;
+    const to = valueStartOf(shard, created) >>> 2, toCapacity = valueBytesOf(shard, created) >>> 2;
     S.clearSegment(i32, to);
     S.copyMembers(i32, to, toCapacity, 0, 0, i32, to, toCapacity, width);
     let count = 0;
-    for (let isThere = tree.seekEnd(false); isThere; isThere = tree.next()) {
+    for (let exists = tree.seekEnd(false); exists; exists = tree.next()) {
       this.enterLeaf();
       for (let index = 0; index < S.countOf(i32, this.base); index++) {
         S.readMember(i32, this.base, this.capacity, index, this.place);
@@ -281,6 +281,6 @@ export class SortedSetLayout extends SortedSetReader {
       }
     }
     P.dropParts(shard, ref);
-    this.#replaceRecord(made);
+    this.#replaceRecord(created);
   }
 }

@@ -5,12 +5,12 @@
 // 8-byte units that outside members take. An outside member's first part is numbered by the leaf
 // that refers to it. The caller holds the write lock unless stated otherwise.
 import { TYPE_PART, TYPE_SORTED_SET } from "../layout.ts";
-import { isOfValue } from "../memory/long_value.ts";
+import { isValuePart } from "../memory/long_value.ts";
 import { freeName, referenceOf, setReference } from "../memory/outside_name.ts";
 import { isBlockLength } from "../memory/outside_value.ts";
 import { ownerHashOf, partBase, partNumber, setPartNumber } from "../memory/part.ts";
 import * as T from "../ordered/tree_parts.ts";
-import { dropBelowNode, leaveTree } from "../ordered/tree_remnant.ts";
+import { freeNodeDescendants, freeOrQueueTree } from "../ordered/tree_lazy_free.ts";
 import { hasParts, typeOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { countOf, stubOf } from "./segment.ts";
@@ -22,30 +22,30 @@ export const OUTSIDE_UNITS = 2 * T.TREE_WORDS;
 export const LARGE_WORDS = OUTSIDE_UNITS + 1;
 
 /** Returns the word index of a record's value. */
-export function topOf(shard: Shard, ref: number): number {
+export function headerOf(shard: Shard, ref: number): number {
   return valueStartOf(shard, ref) >>> 2;
 }
 
 export function clearLarge(shard: Shard, ref: number): void {
-  T.clearTree(shard, topOf(shard, ref) + MEMBERS);
-  T.clearTree(shard, topOf(shard, ref) + SCORES);
-  shard.i32[topOf(shard, ref) + OUTSIDE_UNITS] = 0;
+  T.clearTree(shard, headerOf(shard, ref) + MEMBERS);
+  T.clearTree(shard, headerOf(shard, ref) + SCORES);
+  shard.i32[headerOf(shard, ref) + OUTSIDE_UNITS] = 0;
 }
 
 /** Returns whether the set has no members. Safe without a lock. */
 export function isEmpty(shard: Shard, ref: number): boolean {
-  const top = topOf(shard, ref);
+  const header = headerOf(shard, ref);
   return hasParts(shard, ref)
-    ? shard.i32[top + MEMBERS + T.COUNT] === 0
-    : countOf(shard.i32, top) === 0;
+    ? shard.i32[header + MEMBERS + T.COUNT] === 0
+    : countOf(shard.i32, header) === 0;
 }
 
 /** Frees everything outside the record, or queues it for lazy freeing. */
 export function dropParts(shard: Shard, ref: number): void {
   if (!hasParts(shard, ref)) return;
-  const top = topOf(shard, ref), outsideUnits = shard.i32[top + OUTSIDE_UNITS];
-  leaveTree(shard, TYPE_SORTED_SET, top + MEMBERS, outsideUnits, dropLeaf);
-  leaveTree(shard, TYPE_SORTED_SET, top + SCORES, 0);
+  const header = headerOf(shard, ref), outsideUnits = shard.i32[header + OUTSIDE_UNITS];
+  freeOrQueueTree(shard, TYPE_SORTED_SET, header + MEMBERS, outsideUnits, dropLeaf);
+  freeOrQueueTree(shard, TYPE_SORTED_SET, header + SCORES, 0);
 }
 
 /** Returns the stub in a part of either tree, or 0 if it has none. */
@@ -73,38 +73,38 @@ export function adoptOutside(shard: Shard, leaf: number): void {
 }
 
 /** Frees about `partsMax` descendants of a node that is queued for lazy freeing. */
-export function dropBelow(shard: Shard, node: number, partsMax: number): number {
-  return dropBelowNode(shard, TYPE_SORTED_SET, node, partsMax, dropLeaf);
+export function freeDescendants(shard: Shard, node: number, partsMax: number): number {
+  return freeNodeDescendants(shard, TYPE_SORTED_SET, node, partsMax, dropLeaf);
 }
 
 /** Returns the set's memory outside its record. Safe without a lock. */
 export function partBytes(shard: Shard, ref: number): number {
   if (!hasParts(shard, ref)) return 0;
-  const top = topOf(shard, ref);
-  return T.treeBytes(shard, top + MEMBERS) + T.treeBytes(shard, top + SCORES) +
-    shard.i32[top + OUTSIDE_UNITS] * 8;
+  const header = headerOf(shard, ref);
+  return T.treeBytes(shard, header + MEMBERS) + T.treeBytes(shard, header + SCORES) +
+    shard.i32[header + OUTSIDE_UNITS] * 8;
 }
 
 /** Returns the header of the tree that the part at `at` belongs to. */
-function headFor(shard: Shard, ref: number, at: number): number {
-  return topOf(shard, ref) + (T.treeNumber(shard, at) === 0 ? MEMBERS : SCORES);
+function treeHeaderOf(shard: Shard, ref: number, at: number): number {
+  return headerOf(shard, ref) + (T.treeNumber(shard, at) === 0 ? MEMBERS : SCORES);
 }
 
 export function ownsPart(shard: Shard, ref: number, part: number, at: number): boolean {
   if (!hasParts(shard, ref)) return false;
-  if (!isOfValue(shard, at)) return T.ownsPart(shard, headFor(shard, ref, at), part, at);
+  if (!isValuePart(shard, at)) return T.ownsPart(shard, treeHeaderOf(shard, ref, at), part, at);
   // The part may belong to another key with the same hash, whose type numbers its parts
   // differently.
   const leaf = partNumber(shard, at);
   return leaf === (leaf & shard.unitMask) && typeOf(shard, leaf) === TYPE_PART &&
     ownerHashOf(shard, leaf) === ownerHashOf(shard, at) &&
-    T.ownsPart(shard, topOf(shard, ref) + MEMBERS, leaf, leaf) && chainOf(shard, leaf) === part;
+    T.ownsPart(shard, headerOf(shard, ref) + MEMBERS, leaf, leaf) && chainOf(shard, leaf) === part;
 }
 
 export function relinkPart(shard: Shard, ref: number, from: number, to: number): void {
-  if (isOfValue(shard, to)) {
+  if (isValuePart(shard, to)) {
     return setReference(shard.i32, stubIn(shard, partNumber(shard, to)), to);
   }
-  T.relinkPart(shard, headFor(shard, ref, to), from, to);
+  T.relinkPart(shard, treeHeaderOf(shard, ref, to), from, to);
   adoptOutside(shard, to);
 }

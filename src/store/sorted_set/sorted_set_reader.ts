@@ -7,7 +7,7 @@
 import * as L from "../layout.ts";
 import { storedNameHash } from "../memory/outside_name.ts";
 import { partBase, partWords } from "../memory/part.ts";
-import { AFTER, BEFORE, OrderedTree, type Ties } from "../ordered/tree.ts";
+import { AFTER, BEFORE, OrderedTree, type TieBreaker } from "../ordered/tree.ts";
 import { hasParts, valueBytesOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { Member } from "./member.ts";
@@ -18,14 +18,14 @@ import * as P from "./sorted_set_parts.ts";
 /** A scan step must search all members with the same score, so it returns at least 1/64 of them. */
 const TIES_SHIFT = 6;
 
-export class SortedSetReader implements Ties {
+export class SortedSetReader implements TieBreaker {
   shard!: Shard;
   /** The set's record. */
   ref = 0;
   /** The index slot that refers to the record, or 0 if the record is not linked. */
   slot = 0;
   /** The current member's location and score. */
-  readonly place = new S.MemberPlace();
+  readonly place = new S.MemberLocation();
   score = 0;
 
   /** Whether the members are in a tree. */
@@ -33,7 +33,7 @@ export class SortedSetReader implements Ties {
   protected tree = new OrderedTree(0);
   protected readonly table = new ScoreTable();
   /** The word index of the record's value. */
-  protected top = 0;
+  protected header = 0;
   protected ownerHash = 0;
   /** The current segment, its size in words, and the current member's index in it. */
   protected base = 0;
@@ -53,13 +53,13 @@ export class SortedSetReader implements Ties {
   }
 
   protected openRecord(): void {
-    const { shard, ref } = this, top = valueStartOf(shard, ref) >>> 2;
+    const { shard, ref } = this, header = valueStartOf(shard, ref) >>> 2;
     this.isLarge = hasParts(shard, ref);
-    this.base = this.top = top;
+    this.base = this.header = header;
     this.index = -1;
     if (this.isLarge) {
-      this.tree.open(shard, top + P.MEMBERS, this.ownerHash);
-      this.table.open(shard, top + P.SCORES, this.ownerHash);
+      this.tree.open(shard, header + P.MEMBERS, this.ownerHash);
+      this.table.open(shard, header + P.SCORES, this.ownerHash);
     } else {
       this.capacity = Math.min(valueBytesOf(shard, ref), L.INLINE_VALUE_BYTES_MAX) >>> 2;
     }
@@ -74,7 +74,7 @@ export class SortedSetReader implements Ties {
 
   /** The number of members. */
   get count(): number {
-    return this.isLarge ? this.tree.count : S.countOf(this.shard.i32, this.top);
+    return this.isLarge ? this.tree.count : S.countOf(this.shard.i32, this.header);
   }
 
   /** Returns an upper bound of the size of all members and scores, plus `overhead` for each. */
@@ -121,7 +121,7 @@ export class SortedSetReader implements Ties {
       if (!this.tree.seek(score, this)) return false;
       this.enterLeaf();
     }
-    this.index = S.placeOf(shard.i32, this.base, this.capacity, score, this.member);
+    this.index = S.rankOf(shard.i32, this.base, this.capacity, score, this.member);
     return true;
   }
 
@@ -155,32 +155,32 @@ export class SortedSetReader implements Ties {
     return this.isLarge ? this.tree.before + this.index : this.index;
   }
 
-  /** Returns how many members have a score below `score`, or equal to it if `isWithin`. */
-  countTo(score: number, isWithin: boolean): number {
+  /** Returns how many members have a score below `score`, or equal to it if `isInclusive`. */
+  countTo(score: number, isInclusive: boolean): number {
     const { i32 } = this.shard;
     if (this.isLarge) {
-      if (!this.tree.seek(score, isWithin ? AFTER : BEFORE)) return 0;
+      if (!this.tree.seek(score, isInclusive ? AFTER : BEFORE)) return 0;
       this.enterLeaf();
     }
-    this.index = S.placeOf(i32, this.base, this.capacity, score, isWithin ? 1 : -1);
+    this.index = S.rankOf(i32, this.base, this.capacity, score, isInclusive ? 1 : -1);
     return this.rank;
   }
 
   /**
-   * Returns how many members sort before this one in byte order, or equal it if `isWithin`. All
+   * Returns how many members sort before this one in byte order, or equal it if `isInclusive`. All
    * members must have the same score.
    */
-  countToMember(view: DataView, start: number, end: number, isWithin: boolean): number {
+  countToMember(view: DataView, start: number, end: number, isInclusive: boolean): number {
     this.member.set(view, start, end);
     if (this.isLarge) {
       this.#isByName = true;
-      const isThere = this.tree.seekBy(this);
+      const exists = this.tree.seekBy(this);
       this.#isByName = false;
-      if (!isThere) return 0;
+      if (!exists) return 0;
       this.enterLeaf();
     }
     const { i32 } = this.shard;
-    this.index = S.placeByName(i32, this.base, this.capacity, this.member, isWithin);
+    this.index = S.rankByName(i32, this.base, this.capacity, this.member, isInclusive);
     return this.rank;
   }
 

@@ -19,15 +19,15 @@ const SPACE = 3;
 const MS_HIGH = 4;
 const SEQ_HIGH = 5;
 const PIECE = 6;
-const HEAD_WORDS = 7;
+const HEADER_WORDS = 7;
 const SLOT_WORDS = 3;
-const PLACE_SHIFT = 16;
-const PLACE_MASK = 0xfff;
+const OFFSET_SHIFT = 16;
+const OFFSET_MASK = 0xfff;
 const BYTES_MASK = 0x3fff;
 
 /** Returns the size of a leaf with this many rows, whose contents take `contentWords`. */
 export function segmentWords(rows: number, contentWords: number): number {
-  return HEAD_WORDS + rows * SLOT_WORDS + contentWords;
+  return HEADER_WORDS + rows * SLOT_WORDS + contentWords;
 }
 
 export class RowSegment {
@@ -42,7 +42,7 @@ export class RowSegment {
     this.base = base;
     this.words = words;
     const count = i32[base + ROWS];
-    this.count = count >= 0 && HEAD_WORDS + count * SLOT_WORDS <= words ? count : 0;
+    this.count = count >= 0 && HEADER_WORDS + count * SLOT_WORDS <= words ? count : 0;
   }
 
   /** Initializes an empty leaf with the prefix of `key`. */
@@ -62,14 +62,14 @@ export class RowSegment {
   }
 
   /** Returns whether `key` has this leaf's prefix. */
-  takes(key: RowKey): boolean {
+  hasPrefixOf(key: RowKey): boolean {
     const { i32, base } = this;
     return i32[base + SPACE] === (key.space | 0) && i32[base + MS_HIGH] === (key.msHigh | 0) &&
       i32[base + SEQ_HIGH] === (key.seqHigh | 0) && i32[base + PIECE] === (key.piece | 0);
   }
 
   /** Returns whether another leaf has the same prefix. */
-  takesAllOf({ i32: from, base: other }: RowSegment): boolean {
+  hasSamePrefix({ i32: from, base: other }: RowSegment): boolean {
     const { i32, base } = this;
     for (let word = SPACE; word <= PIECE; word++) {
       if (i32[base + word] !== from[other + word]) return false;
@@ -80,7 +80,7 @@ export class RowSegment {
   // ---- reading ----------------------------------------------------------------------------------
 
   #slot(index: number): number {
-    return this.base + HEAD_WORDS + index * SLOT_WORDS;
+    return this.base + HEADER_WORDS + index * SLOT_WORDS;
   }
 
   /** Compares the row at `index` with `key`. Negative if the row sorts first. */
@@ -91,12 +91,12 @@ export class RowSegment {
       (i32[slot + 1] >>> 0) - key.seqLow || (i32[base + PIECE] >>> 0) - key.piece;
   }
 
-  /** Returns how many rows sort before `key`, or equal it if `isWithin`. */
-  rowsTo(key: RowKey, isWithin: boolean): number {
+  /** Returns how many rows sort before `key`, or equal it if `isInclusive`. */
+  countRowsTo(key: RowKey, isInclusive: boolean): number {
     let low = 0, high = this.count;
     while (low < high) {
       const middle = (low + high) >>> 1, order = this.compare(middle, key);
-      if (order < 0 || (order === 0 && isWithin)) low = middle + 1;
+      if (order < 0 || (order === 0 && isInclusive)) low = middle + 1;
       else high = middle;
     }
     return low;
@@ -116,7 +116,7 @@ export class RowSegment {
 
   /** Returns the word index of a row's content. */
   contentWord(index: number): number {
-    return this.base + (this.i32[this.#slot(index) + 2] >>> PLACE_SHIFT & PLACE_MASK);
+    return this.base + (this.i32[this.#slot(index) + 2] >>> OFFSET_SHIFT & OFFSET_MASK);
   }
 
   contentBytes(index: number): number {
@@ -137,7 +137,7 @@ export class RowSegment {
 
   /** Returns whether `insert()` has space without repacking. */
   hasRoom(contentWords: number): boolean {
-    const end = HEAD_WORDS + (this.count + 1) * SLOT_WORDS;
+    const end = HEADER_WORDS + (this.count + 1) * SLOT_WORDS;
     return end + contentWords <= this.i32[this.base + LOW];
   }
 
@@ -150,7 +150,7 @@ export class RowSegment {
     if (index < this.count) i32.copyWithin(slot + SLOT_WORDS, slot, this.#slot(this.count));
     i32[slot] = key.msLow;
     i32[slot + 1] = key.seqLow;
-    i32[slot + 2] = this.#takeContent((bytes + 3) >>> 2) << PLACE_SHIFT | bytes;
+    i32[slot + 2] = this.#allocateContent((bytes + 3) >>> 2) << OFFSET_SHIFT | bytes;
     i32[this.base + ROWS] = ++this.count;
   }
 
@@ -159,17 +159,17 @@ export class RowSegment {
     assertRowBytes(bytes);
     const { i32, base } = this, slot = this.#slot(index), words = (bytes + 3) >>> 2;
     const oldWords = (this.contentBytes(index) + 3) >>> 2;
-    let place = i32[slot + 2] >>> PLACE_SHIFT;
+    let offset = i32[slot + 2] >>> OFFSET_SHIFT;
     if (words > oldWords) {
-      if (HEAD_WORDS + this.count * SLOT_WORDS + words > i32[base + LOW]) return false;
-      place = this.#takeContent(words);
+      if (HEADER_WORDS + this.count * SLOT_WORDS + words > i32[base + LOW]) return false;
+      offset = this.#allocateContent(words);
       i32[base + USED] -= oldWords;
     } else i32[base + USED] += words - oldWords;
-    i32[slot + 2] = place << PLACE_SHIFT | bytes;
+    i32[slot + 2] = offset << OFFSET_SHIFT | bytes;
     return true;
   }
 
-  #takeContent(words: number): number {
+  #allocateContent(words: number): number {
     this.i32[this.base + USED] += words;
     return this.i32[this.base + LOW] -= words;
   }
@@ -184,39 +184,47 @@ export class RowSegment {
   }
 
   /** Initializes this leaf with the rows `[from, end)` of another, packing their contents. */
-  take(of: RowSegment, from: number, end: number): void {
-    const { i32, base } = of;
+  copyFrom(source: RowSegment, from: number, end: number): void {
+    const { i32, base } = source;
     this.#clear(i32[base + SPACE], i32[base + MS_HIGH], i32[base + SEQ_HIGH], i32[base + PIECE]);
     const used = i32[base + USED];
-    if (end - from === of.count && used === of.words - i32[base + LOW]) this.#takeAll(of, used);
-    else this.append(of, from, end);
+    if (end - from === source.count && used === source.words - i32[base + LOW]) {
+      this.#copyAll(source, used);
+    } else this.append(source, from, end);
   }
 
   /**
    * Copies a whole leaf without dead words in two ranges. This is the usual case when a leaf grows.
    */
-  #takeAll(of: RowSegment, used: number): void {
+  #copyAll(source: RowSegment, used: number): void {
     const { i32, base } = this, first = this.#slot(0), low = this.words - used;
-    const end = first + of.count * SLOT_WORDS, moved = (this.words - of.words) << PLACE_SHIFT;
-    const last = of.base + of.words;
-    i32.set(of.i32.subarray(of.#slot(0), of.#slot(of.count)), first);
-    i32.set(of.i32.subarray(last - used, last), base + low);
+    const end = first + source.count * SLOT_WORDS,
+      moved = (this.words - source.words) << OFFSET_SHIFT;
+    const last = source.base + source.words;
+    i32.set(source.i32.subarray(source.#slot(0), source.#slot(source.count)), first);
+    i32.set(source.i32.subarray(last - used, last), base + low);
     for (let word = first + 2; word < end; word += SLOT_WORDS) i32[word] += moved;
     i32[base + LOW] = low;
     i32[base + USED] = used;
-    i32[base + ROWS] = this.count = of.count;
+    i32[base + ROWS] = this.count = source.count;
   }
 
   /** Appends the rows `[from, end)` of another leaf. */
-  append(of: RowSegment, from: number, end: number): void {
+  append(source: RowSegment, from: number, end: number): void {
     const { i32 } = this;
     for (let i = from; i < end; i++) {
-      const slot = this.#slot(this.count++), other = of.#slot(i), bytes = of.contentBytes(i);
-      const words = (bytes + 3) >>> 2, place = this.#takeContent(words), at = of.contentWord(i);
-      i32[slot] = of.i32[other];
-      i32[slot + 1] = of.i32[other + 1];
-      i32[slot + 2] = place << PLACE_SHIFT | bytes;
-      for (let word = 0; word < words; word++) i32[this.base + place + word] = of.i32[at + word];
+      const slot = this.#slot(this.count++),
+        other = source.#slot(i),
+        bytes = source.contentBytes(i);
+      const words = (bytes + 3) >>> 2,
+        offset = this.#allocateContent(words),
+        at = source.contentWord(i);
+      i32[slot] = source.i32[other];
+      i32[slot + 1] = source.i32[other + 1];
+      i32[slot + 2] = offset << OFFSET_SHIFT | bytes;
+      for (let word = 0; word < words; word++) {
+        i32[this.base + offset + word] = source.i32[at + word];
+      }
     }
     i32[this.base + ROWS] = this.count;
   }

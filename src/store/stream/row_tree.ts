@@ -5,14 +5,14 @@
 // the seqlock. Every change requires the write lock, and either completes or, if memory runs out,
 // changes nothing.
 import * as L from "../layout.ts";
-import { OrderedTree, type Ties } from "../ordered/tree.ts";
-import { PART_HEAD_BYTES, partBase, partWords } from "../memory/part.ts";
+import { OrderedTree, type TieBreaker } from "../ordered/tree.ts";
+import { PART_HEADER_BYTES, partBase, partWords } from "../memory/part.ts";
 import type { Shard } from "../shard.ts";
 import { RowKey } from "./row_key.ts";
 import { RowSegment, segmentWords } from "./row_segment.ts";
 
 /** The largest leaf. Eight of them fill a page. */
-const LEAF_WORDS_MAX = (L.PAGE_BYTES / 8 - PART_HEAD_BYTES) >>> 2;
+const LEAF_WORDS_MAX = (L.PAGE_BYTES / 8 - PART_HEADER_BYTES) >>> 2;
 /** The initial size of a leaf that continues a full one, since more rows are likely to follow. */
 const LEAF_WORDS_NEXT = LEAF_WORDS_MAX >>> 2;
 /** A leaf shrinks, or merges with a neighbour, when less than a quarter of it is used. */
@@ -27,14 +27,14 @@ const STEPS_MAX = 6;
 
 const scratch = new Int32Array(L.INLINE_VALUE_BYTES_MAX / 4);
 const before = new RowSegment();
-const made = new RowSegment();
+const target = new RowSegment();
 const first = new RowSegment();
 
 function openLeaf(into: RowSegment, shard: Shard, leaf: number): void {
   into.open(shard.i32, partBase(shard, leaf), partWords(shard, leaf));
 }
 
-export class RowTree implements Ties {
+export class RowTree implements TieBreaker {
   /** The current row's key. */
   readonly key: RowKey = new RowKey();
   /** The word index and length of the current row's content. */
@@ -50,9 +50,9 @@ export class RowTree implements Ties {
     return this.#tree.shard;
   }
 
-  /** Opens the tree whose header is at word `head`. See `OrderedTree.open()`. */
-  open(shard: Shard, head: number, ownerHash: number): void {
-    this.#tree.open(shard, head, ownerHash);
+  /** Opens the tree whose header is at word `header`. See `OrderedTree.open()`. */
+  open(shard: Shard, header: number, ownerHash: number): void {
+    this.#tree.open(shard, header, ownerHash);
   }
 
   // ---- seeking; safe without a lock -------------------------------------------------------------
@@ -74,7 +74,7 @@ export class RowTree implements Ties {
     openLeaf(this.#segment, this.shard, this.#tree.leaf);
   }
 
-  #see(index: number): void {
+  #loadRow(index: number): void {
     const segment = this.#segment;
     this.#index = index;
     segment.readKey(index, this.key);
@@ -88,9 +88,9 @@ export class RowTree implements Ties {
    */
   seek(key: RowKey): boolean {
     if (!this.#seekLeaf(key)) return false;
-    const index = this.#segment.rowsTo(key, false);
+    const index = this.#segment.countRowsTo(key, false);
     if (index < this.#segment.count) {
-      this.#see(index);
+      this.#loadRow(index);
       return true;
     }
     this.#index = index - 1;
@@ -100,18 +100,18 @@ export class RowTree implements Ties {
   /** Moves to the last row at or before `key`. Returns false if there is none. */
   seekLast(key: RowKey): boolean {
     if (!this.#seekLeaf(key)) return false;
-    const index = this.#segment.rowsTo(key, true) - 1;
+    const index = this.#segment.countRowsTo(key, true) - 1;
     if (index < 0) return false;
-    this.#see(index);
+    this.#loadRow(index);
     return true;
   }
 
   /** Moves to the row with this key. Returns false if there is none. */
   find(key: RowKey): boolean {
     if (!this.#seekLeaf(key)) return false;
-    const index = this.#segment.rowsTo(key, false);
+    const index = this.#segment.countRowsTo(key, false);
     if (index >= this.#segment.count || this.#segment.compare(index, key) !== 0) return false;
-    this.#see(index);
+    this.#loadRow(index);
     return true;
   }
 
@@ -123,7 +123,7 @@ export class RowTree implements Ties {
       this.#enterLeaf();
       index = 0;
     }
-    this.#see(index);
+    this.#loadRow(index);
     return true;
   }
 
@@ -135,21 +135,21 @@ export class RowTree implements Ties {
       this.#enterLeaf();
       index = this.#segment.count - 1;
     }
-    this.#see(Math.max(0, index));
+    this.#loadRow(Math.max(0, index));
     return true;
   }
 
   /** Returns the number of rows before `key`. */
   countTo(key: RowKey): number {
     if (!this.#seekLeaf(key)) return 0;
-    return this.#tree.before + this.#segment.rowsTo(key, false);
+    return this.#tree.before + this.#segment.countRowsTo(key, false);
   }
 
   /** Moves to the row with this rank, which must be below the number of rows. */
-  seekPlace(place: number): void {
-    const index = this.#tree.seekIndex(place);
+  seekPlace(rank: number): void {
+    const index = this.#tree.seekIndex(rank);
     this.#enterLeaf();
-    this.#see(index);
+    this.#loadRow(index);
   }
 
   // ---- adding -----------------------------------------------------------------------------------
@@ -162,30 +162,30 @@ export class RowTree implements Ties {
   put(key: RowKey, bytes: number): boolean {
     const words = (bytes + 3) >>> 2, segment = this.#segment;
     for (let steps = 0; steps < STEPS_MAX; steps++) {
-      const isLast = this.#isBehindAll(key);
+      const isLast = this.#isAfterLast(key);
       if (!isLast && !this.#seekLeaf(key)) return this.#addLeaf(key, bytes, 0, true);
-      const { count } = segment, index = isLast ? count : segment.rowsTo(key, false);
+      const { count } = segment, index = isLast ? count : segment.countRowsTo(key, false);
       if (index < count && segment.compare(index, key) === 0) {
         if (segment.replace(index, bytes)) {
-          this.#see(index);
+          this.#loadRow(index);
           return true;
         }
         // A row's content grows only when the WAL is replayed onto a newer state.
-        if (!this.#lay(words)) this.remove(key, key);
+        if (!this.#repack(words)) this.remove(key, key);
         continue;
       }
-      const isTaken = segment.takes(key);
-      if (isTaken && (segment.hasRoom(words) || this.#lay(words))) {
+      const hasPrefix = segment.hasPrefixOf(key);
+      if (hasPrefix && (segment.hasRoom(words) || this.#repack(words))) {
         this.#insert(index, key, bytes);
         return true;
       }
       if (index === 0) return this.#addLeaf(key, bytes, 0, false);
       if (index === count) {
-        if (!isTaken && this.#insertInNext(key, bytes)) return true;
-        return this.#addLeaf(key, bytes, isTaken ? LEAF_WORDS_NEXT : 0, true);
+        if (!hasPrefix && this.#insertInNext(key, bytes)) return true;
+        return this.#addLeaf(key, bytes, hasPrefix ? LEAF_WORDS_NEXT : 0, true);
       }
       const isLong = words > LEAF_WORDS_NEXT;
-      if (!this.#split(isTaken && !isLong ? count >>> 1 : index)) return false;
+      if (!this.#split(hasPrefix && !isLong ? count >>> 1 : index)) return false;
     }
     return false;
   }
@@ -193,7 +193,7 @@ export class RowTree implements Ties {
   /**
    * Moves to the last leaf, and returns whether `key` sorts after all rows, as most new entries do.
    */
-  #isBehindAll(key: RowKey): boolean {
+  #isAfterLast(key: RowKey): boolean {
     if (!this.#tree.seekEnd(true)) return false;
     this.#enterLeaf();
     return this.#segment.compare(this.#segment.count - 1, key) < 0;
@@ -203,7 +203,7 @@ export class RowTree implements Ties {
     this.#segment.insert(index, key, bytes);
     this.#tree.changeCount(1);
     if (index === 0) this.#tree.changeKey(key.order);
-    this.#see(index);
+    this.#loadRow(index);
   }
 
   /**
@@ -213,7 +213,7 @@ export class RowTree implements Ties {
     const tree = this.#tree, segment = this.#segment, words = (bytes + 3) >>> 2;
     if (!tree.next()) return false;
     this.#enterLeaf();
-    if (segment.takes(key) && (segment.hasRoom(words) || this.#lay(words))) {
+    if (segment.hasPrefixOf(key) && (segment.hasRoom(words) || this.#repack(words))) {
       this.#insert(0, key, bytes);
       return true;
     }
@@ -225,19 +225,19 @@ export class RowTree implements Ties {
   /**
    * Inserts a leaf of about `wanted` words with only this row, after or before the current leaf.
    */
-  #addLeaf(key: RowKey, bytes: number, wanted: number, isBehind: boolean): boolean {
+  #addLeaf(key: RowKey, bytes: number, wanted: number, isAfter: boolean): boolean {
     const { shard } = this, tree = this.#tree, least = segmentWords(1, (bytes + 3) >>> 2);
-    const leaf = tree.makeLeaf(Math.max(wanted, least), least);
+    const leaf = tree.allocateLeaf(Math.max(wanted, least), least);
     if (leaf === 0) return false;
-    openLeaf(made, shard, leaf);
-    made.clear(key);
-    made.insert(0, key, bytes);
-    if (!tree.addLeaf(leaf, key.order, 1, isBehind)) {
+    openLeaf(target, shard, leaf);
+    target.clear(key);
+    target.insert(0, key, bytes);
+    if (!tree.addLeaf(leaf, key.order, 1, isAfter)) {
       tree.discardLeaf(leaf);
       return false;
     }
     this.#enterLeaf();
-    this.#see(0);
+    this.#loadRow(0);
     return true;
   }
 
@@ -246,12 +246,12 @@ export class RowTree implements Ties {
    * free, and otherwise into a larger leaf. Returns false if that would be too large, or if out of
    * memory.
    */
-  #lay(words: number): boolean {
+  #repack(words: number): boolean {
     const segment = this.#segment, need = segment.wordsWith(words), capacity = segment.words;
     if (need <= capacity - (capacity >>> 2)) {
       scratch.set(segment.i32.subarray(segment.base, segment.base + capacity));
       before.open(scratch, 0, capacity);
-      segment.take(before, 0, before.count);
+      segment.copyFrom(before, 0, before.count);
       return true;
     }
     if (need > LEAF_WORDS_MAX || capacity >= LEAF_WORDS_MAX) return false;
@@ -260,10 +260,10 @@ export class RowTree implements Ties {
 
   /** Replaces the leaf with one of about `words` that has the same rows. */
   #replaceLeaf(words: number, leastWords: number): boolean {
-    const tree = this.#tree, segment = this.#segment, leaf = tree.makeLeaf(words, leastWords);
+    const tree = this.#tree, segment = this.#segment, leaf = tree.allocateLeaf(words, leastWords);
     if (leaf === 0) return false;
-    openLeaf(made, this.shard, leaf);
-    made.take(segment, 0, segment.count);
+    openLeaf(target, this.shard, leaf);
+    target.copyFrom(segment, 0, segment.count);
     tree.replaceLeaf(leaf);
     this.#enterLeaf();
     return true;
@@ -275,11 +275,11 @@ export class RowTree implements Ties {
     if (moved <= 0) return false;
     let words = segmentWords(moved, 0);
     for (let i = cut; i < count; i++) words += (segment.contentBytes(i) + 3) >>> 2;
-    const leaf = tree.makeLeaf(Math.min(LEAF_WORDS_MAX, words + (words >>> 2)), words);
+    const leaf = tree.allocateLeaf(Math.min(LEAF_WORDS_MAX, words + (words >>> 2)), words);
     if (leaf === 0) return false;
-    openLeaf(made, this.shard, leaf);
-    made.take(segment, cut, count);
-    made.readKey(0, this.key);
+    openLeaf(target, this.shard, leaf);
+    target.copyFrom(segment, cut, count);
+    target.readKey(0, this.key);
     tree.changeCount(-moved);
     if (!tree.addLeaf(leaf, this.key.order, moved)) {
       tree.changeCount(moved);
@@ -301,7 +301,7 @@ export class RowTree implements Ties {
   remove(from: RowKey, to: RowKey): number {
     let removed = 0;
     while (this.seek(from) && this.key.compareRow(to) <= 0) {
-      const end = this.#segment.rowsTo(to, true);
+      const end = this.#segment.countRowsTo(to, true);
       if (this.key.piece === 0) removed += end - this.#index;
       this.#removeHere(this.#index, end);
     }
@@ -310,14 +310,14 @@ export class RowTree implements Ties {
 
   /** Like `remove()`, but removes whole subtrees at once. Every row must have a single piece. */
   removeMany(from: RowKey, to: RowKey): number {
-    const tree = this.#tree, place = this.countTo(from);
-    let left = this.countTo(to) - place, removed = 0;
+    const tree = this.#tree, rank = this.countTo(from);
+    let left = this.countTo(to) - rank, removed = 0;
     if (left < MANY_ROWS) return this.remove(from, to);
-    const index = tree.seekIndex(place), kept = index === 0 ? 0 : tree.leafCount - index;
+    const index = tree.seekIndex(rank), kept = index === 0 ? 0 : tree.leafCount - index;
     left -= kept;
     for (let more = 1; more > 0 && left > 0; left -= more) {
-      tree.seekIndex(place + kept);
-      removed += more = tree.removeRun(left, L.TYPE_STREAM);
+      tree.seekIndex(rank + kept);
+      removed += more = tree.removeSubtree(left, L.TYPE_STREAM);
     }
     return removed + this.remove(from, to);
   }
@@ -332,7 +332,7 @@ export class RowTree implements Ties {
   /** Skips up to `rows` rows within the current leaf, and returns how many it skipped. */
   skip(rows: number): number {
     const skipped = Math.min(rows, this.#segment.count - 1 - this.#index);
-    this.#see(this.#index + skipped);
+    this.#loadRow(this.#index + skipped);
     return skipped;
   }
 
@@ -352,18 +352,18 @@ export class RowTree implements Ties {
   /** Merges the leaf with a neighbour, or shrinks it, if memory is available. */
   #shrink(): void {
     const { shard } = this, tree = this.#tree, segment = this.#segment;
-    if (tree.neighbour !== 0 || tree.toNeighbourBefore()) {
+    if (tree.neighbour !== 0 || tree.toLeftNeighbour()) {
       this.#enterLeaf();
       openLeaf(before, shard, tree.neighbour);
       const words = segment.usedWords + before.usedWords;
-      if (words <= LEAF_WORDS_MAX >>> 1 && segment.takesAllOf(before)) {
-        const leaf = tree.makeLeaf(words, words);
+      if (words <= LEAF_WORDS_MAX >>> 1 && segment.hasSamePrefix(before)) {
+        const leaf = tree.allocateLeaf(words, words);
         if (leaf === 0) return;
-        openLeaf(made, shard, leaf);
-        made.take(segment, 0, segment.count);
-        made.append(before, 0, before.count);
+        openLeaf(target, shard, leaf);
+        target.copyFrom(segment, 0, segment.count);
+        target.append(before, 0, before.count);
         tree.replaceLeaf(leaf);
-        return tree.joinNeighbour();
+        return tree.mergeNeighbour();
       }
     }
     const used = segment.usedWords;

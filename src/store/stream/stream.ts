@@ -22,7 +22,7 @@ import type { StreamRow } from "./row_text.ts";
 import { ROW_BYTES_MAX, RowTree } from "./row_tree.ts";
 import { StreamDedup } from "./stream_dedup.ts";
 import { StreamGroups } from "./stream_groups.ts";
-import { copyLeaf, topOf } from "./stream_parts.ts";
+import { copyLeaf, headerOf } from "./stream_parts.ts";
 
 const LENGTH = TREE_WORDS;
 const NEXT_NUMBER = TREE_WORDS + 1;
@@ -57,7 +57,7 @@ export class Stream {
   readonly #rows = new RowTree();
   readonly groups: StreamGroups = new StreamGroups(this.#rows);
   readonly dedup: StreamDedup = new StreamDedup(this.#rows);
-  #top = 0;
+  #header = 0;
 
   // ---- opening ----------------------------------------------------------------------------------
 
@@ -68,9 +68,9 @@ export class Stream {
   #open(shard: Shard, ref: number, ownerHash: number): void {
     this.shard = shard;
     this.ref = ref;
-    this.#top = topOf(shard, ref);
-    this.#rows.open(shard, this.#top, ownerHash);
-    this.groups.open(shard, this.#top);
+    this.#header = headerOf(shard, ref);
+    this.#rows.open(shard, this.#header, ownerHash);
+    this.groups.open(shard, this.#header);
     this.dedup.open(shard);
   }
 
@@ -87,24 +87,32 @@ export class Stream {
     const kind = L.TYPE_STREAM | L.FLAG_PARTS;
     const record = entries.prepareRecord(shard, key, kind, RECORD_WORDS * 4, expiresAtMs);
     if (record === 0) return false;
-    const top = topOf(shard, record);
-    clearTree(shard, top);
-    shard.i32.fill(0, top + TREE_WORDS, top + RECORD_WORDS);
-    shard.i32[top + NEXT_NUMBER] = 1;
+    const header = headerOf(shard, record);
+    clearTree(shard, header);
+    shard.i32.fill(0, header + TREE_WORDS, header + RECORD_WORDS);
+    shard.i32[header + NEXT_NUMBER] = 1;
     this.openForChange(shard, record, 0, key.hash);
     return true;
   }
 
-  /** Like `prepare()`, but copies the stream `ref` of shard `of`, which may be the same shard. */
-  prepareCopy(of: Shard, ref: number, shard: Shard, key: KeyRange, expiresAtMs: number): boolean {
+  /**
+   * Like `prepare()`, but copies the stream `ref` of shard `source`, which may be the same shard.
+   */
+  prepareCopy(
+    source: Shard,
+    ref: number,
+    shard: Shard,
+    key: KeyRange,
+    expiresAtMs: number,
+  ): boolean {
     if (!this.prepare(shard, key, expiresAtMs)) return false;
-    const top = topOf(of, ref);
-    const said = of.i32.subarray(top + TREE_WORDS, top + RECORD_WORDS);
-    shard.i32.set(said, this.#top + TREE_WORDS);
-    const isWhole = copyTree(of, top, shard, this.#top, key.hash, copyLeaf);
-    if (isWhole) this.#open(shard, this.ref, key.hash);
+    const header = headerOf(source, ref);
+    const metadata = source.i32.subarray(header + TREE_WORDS, header + RECORD_WORDS);
+    shard.i32.set(metadata, this.#header + TREE_WORDS);
+    const isComplete = copyTree(source, header, shard, this.#header, key.hash, copyLeaf);
+    if (isComplete) this.#open(shard, this.ref, key.hash);
     else this.discard();
-    return isWhole;
+    return isComplete;
   }
 
   /** Stores the prepared stream under the key, replacing any old value. */
@@ -123,33 +131,33 @@ export class Stream {
 
   /** The number of entries. */
   get length(): number {
-    return this.shard.i32[this.#top + LENGTH];
+    return this.shard.i32[this.#header + LENGTH];
   }
 
   /** The number of entries ever added. */
   get entriesAdded(): number {
-    return this.shard.view.getFloat64((this.#top + ADDED) * 4, true);
+    return this.shard.view.getFloat64((this.#header + ADDED) * 4, true);
   }
 
   set entriesAdded(count: number) {
-    this.shard.view.setFloat64((this.#top + ADDED) * 4, count, true);
+    this.shard.view.setFloat64((this.#header + ADDED) * 4, count, true);
   }
 
   readLastId(into: StreamId): StreamId {
-    return readId(into, this.shard.i32, this.#top + LAST_ID);
+    return readId(into, this.shard.i32, this.#header + LAST_ID);
   }
 
   setLastId(id: StreamId): void {
-    writeId(id, this.shard.i32, this.#top + LAST_ID);
+    writeId(id, this.shard.i32, this.#header + LAST_ID);
   }
 
   /** Reads the greatest ID that was deleted explicitly, as by XDEL, or 0-0 if there is none. */
   readMaxDeletedId(into: StreamId): StreamId {
-    return readId(into, this.shard.i32, this.#top + MAX_DELETED);
+    return readId(into, this.shard.i32, this.#header + MAX_DELETED);
   }
 
   setMaxDeletedId(id: StreamId): void {
-    writeId(id, this.shard.i32, this.#top + MAX_DELETED);
+    writeId(id, this.shard.i32, this.#header + MAX_DELETED);
   }
 
   /** Allocates the number for a new group or consumer. */
@@ -161,29 +169,29 @@ export class Stream {
 
   /** A number above those of all groups and consumers that the stream has ever had. */
   get nextNumber(): number {
-    return this.shard.i32[this.#top + NEXT_NUMBER] >>> 0;
+    return this.shard.i32[this.#header + NEXT_NUMBER] >>> 0;
   }
 
   /** Marks all numbers below `number` as used. */
   raiseNextNumber(number: number): void {
-    if (number > this.nextNumber) this.shard.i32[this.#top + NEXT_NUMBER] = number;
+    if (number > this.nextNumber) this.shard.i32[this.#header + NEXT_NUMBER] = number;
   }
 
   /** The memory of all rows. */
   get rowBytes(): number {
-    return treeBytes(this.shard, this.#top);
+    return treeBytes(this.shard, this.#header);
   }
 
   // ---- rows, for the WAL and snapshots ----------------------------------------------------------
 
   /**
-   * Moves to the first row after `behind`, or to the first of all if that is null. Returns false if
+   * Moves to the first row after `after`, or to the first of all if that is null. Returns false if
    * there is none.
    */
-  seekRow(behind: RowKey | null): boolean {
+  seekRow(after: RowKey | null): boolean {
     const rows = this.#rows;
-    if (behind === null) return rows.seek(from.at(ENTRIES, START));
-    return rows.seek(behind) && (rows.key.compareRow(behind) !== 0 || rows.next());
+    if (after === null) return rows.seek(from.at(ENTRIES, START));
+    return rows.seek(after) && (rows.key.compareRow(after) !== 0 || rows.next());
   }
 
   nextRow(): boolean {
@@ -250,21 +258,21 @@ export class Stream {
   }
 
   /** Whether every entry is a single row. */
-  get #areRows(): boolean {
+  get #isOneRowPerEntry(): boolean {
     return this.#rows.countTo(from.at(ENTRIES + 1, START)) === this.length;
   }
 
   /** Moves to the entry with this rank, starting at 0. Returns false if there is none. */
-  seekPlace(place: number): boolean {
+  seekPlace(rank: number): boolean {
     const rows = this.#rows;
-    if (place >= MANY_ENTRIES && place < this.length && this.#areRows) {
-      rows.seekPlace(place);
+    if (rank >= MANY_ENTRIES && rank < this.length && this.#isOneRowPerEntry) {
+      rows.seekPlace(rank);
       return true;
     }
-    let isThere = this.seek(START);
-    for (let at = 0; isThere; at++, isThere = this.next()) {
-      at += rows.skip(place - at);
-      if (at === place) return true;
+    let exists = this.seek(START);
+    for (let at = 0; exists; at++, exists = this.next()) {
+      at += rows.skip(rank - at);
+      if (at === rank) return true;
     }
     return false;
   }
@@ -278,10 +286,10 @@ export class Stream {
     if (length === 0 || first.compare(last) > 0) return 0;
     to.at(ENTRIES, last).piece = PIECE_MAX;
     const found = rows.countTo(to) - rows.countTo(from.at(ENTRIES, first));
-    if (this.#areRows) return Math.min(found, length);
-    let count = 0, isThere = this.seek(first);
-    for (; isThere && count < countMax && this.id.compare(last) <= 0; count++) {
-      isThere = this.next();
+    if (this.#isOneRowPerEntry) return Math.min(found, length);
+    let count = 0, exists = this.seek(first);
+    for (; exists && count < countMax && this.id.compare(last) <= 0; count++) {
+      exists = this.next();
     }
     return count;
   }
@@ -338,12 +346,12 @@ export class Stream {
       at += bytes;
       to.piece++;
     } while (at < end);
-    shard.i32[this.#top + LENGTH]++;
+    shard.i32[this.#header + LENGTH]++;
     return true;
   }
 
   #removeRows(first: StreamId, last: StreamId, count = 1): number {
-    const rows = this.#rows, areMany = count >= MANY_ENTRIES && this.#areRows;
+    const rows = this.#rows, areMany = count >= MANY_ENTRIES && this.#isOneRowPerEntry;
     to.at(ENTRIES, last).piece = PIECE_MAX;
     from.at(ENTRIES, first);
     return areMany ? rows.removeMany(from, to) : rows.remove(from, to);
@@ -355,7 +363,7 @@ export class Stream {
    */
   remove(first: StreamId, last: StreamId, count = first === last ? 1 : Infinity): number {
     const removed = this.#removeRows(first, last, count);
-    this.shard.i32[this.#top + LENGTH] -= removed;
+    this.shard.i32[this.#header + LENGTH] -= removed;
     return removed;
   }
 }

@@ -56,30 +56,30 @@ export interface PendingRange {
 
 export class StreamGroups {
   #shard!: Shard;
-  #head = 0;
+  #header = 0;
   /** A second cursor, which reads the group's pending row while `rows` is at the consumer's. */
   readonly #details = new RowTree();
 
   constructor(readonly rows: RowTree) {}
 
   /** Called after `rows` has been opened on a stream. */
-  open(shard: Shard, head: number): void {
+  open(shard: Shard, header: number): void {
     this.#shard = shard;
-    this.#head = head;
+    this.#header = header;
   }
 
   // ---- groups and consumers ---------------------------------------------------------------------
 
   /** Returns the group named `bytes[start..end)`, or null. */
   find(bytes: Uint8Array, start: number, end: number): Group | null {
-    const isThere = this.#find(GROUPS, 0, GROUP_WORDS, bytes, start, end);
-    return isThere ? this.#readGroup() : null;
+    const exists = this.#find(GROUPS, 0, GROUP_WORDS, bytes, start, end);
+    return exists ? this.#readGroup() : null;
   }
 
   /** Returns the group's consumer named `bytes[start..end)`, or null. */
   findConsumer(group: number, bytes: Uint8Array, start: number, end: number): Consumer | null {
-    const isThere = this.#find(CONSUMERS, group, CONSUMER_WORDS, bytes, start, end);
-    return isThere ? this.#readConsumer() : null;
+    const exists = this.#find(CONSUMERS, group, CONSUMER_WORDS, bytes, start, end);
+    return exists ? this.#readConsumer() : null;
   }
 
   /** Returns the group's consumer with this number, or null. */
@@ -105,8 +105,8 @@ export class StreamGroups {
     end: number,
   ): boolean {
     const { rows } = this, { key } = rows, hash = hashName(bytes, start, end);
-    let isThere = rows.seek(named(from, space, group, hash, 0));
-    for (; isThere; isThere = rows.next()) {
+    let exists = rows.seek(named(from, space, group, hash, 0));
+    for (; exists; exists = rows.next()) {
       if (key.space !== space || key.msHigh !== group || key.msLow !== hash) return false;
       if (rows.bytes !== words * 4 + end - start) continue;
       if (isSame(this.#shard.u8, (rows.word + words) * 4, bytes, start, end)) return true;
@@ -147,8 +147,8 @@ export class StreamGroups {
 
   #all<T extends Named>(space: number, group: number, read: () => T): T[] {
     const { rows } = this, { key } = rows, found: T[] = [];
-    let isThere = rows.seek(named(from, space, group, 0, 0));
-    for (; isThere && key.space === space && key.msHigh === group; isThere = rows.next()) {
+    let exists = rows.seek(named(from, space, group, 0, 0));
+    for (; exists && key.space === space && key.msHigh === group; exists = rows.next()) {
       found.push(read());
     }
     return found.sort((a, b) => compareNames(a.name, b.name));
@@ -163,8 +163,8 @@ export class StreamGroups {
   }
 
   #countOf(space: number, group: number): number {
-    const behind = this.rows.countTo(named(to, space, group + 1, 0, 0));
-    return behind - this.rows.countTo(named(from, space, group, 0, 0));
+    const after = this.rows.countTo(named(to, space, group + 1, 0, 0));
+    return after - this.rows.countTo(named(from, space, group, 0, 0));
   }
 
   /** Inserts or updates a group. Returns false if out of memory. */
@@ -211,12 +211,12 @@ export class StreamGroups {
 
   /** Removes a consumer with its pending entries. */
   removeConsumer(group: number, consumer: Named): void {
-    this.#settleAll(group, [consumer]);
+    this.#removePendingOfAll(group, [consumer]);
     this.#remove(CONSUMERS, group, consumer);
   }
 
   /** Removes the pending entries of these consumers, which may be all or some of the group's. */
-  #settleAll(group: number, consumers: readonly Named[]): void {
+  #removePendingOfAll(group: number, consumers: readonly Named[]): void {
     const counts = consumers.map(({ number }) => this.pendingCount(number));
     const areAll = counts.reduce((sum, count) => sum + count, 0) === this.pendingCount(group);
     for (const { number } of consumers) {
@@ -239,7 +239,7 @@ export class StreamGroups {
   /** Like `remove()`, by number. It also works if the group's own row is missing. */
   removeNumbered(number: number): void {
     const consumers = this.consumers(number);
-    this.#settleAll(number, consumers);
+    this.#removePendingOfAll(number, consumers);
     for (const { id } of this.pending(number)) this.removePending(number, id);
     for (const consumer of consumers) this.#remove(CONSUMERS, number, consumer);
     const group = this.all().find((each) => each.number === number);
@@ -260,14 +260,14 @@ export class StreamGroups {
 
   /** Returns the number of pending entries of the group or consumer with this number. */
   pendingCount(number: number): number {
-    const behind = this.rows.countTo(to.at(PENDING + number + 1, FIRST));
-    return behind - this.rows.countTo(from.at(PENDING + number, FIRST));
+    const after = this.rows.countTo(to.at(PENDING + number + 1, FIRST));
+    return after - this.rows.countTo(from.at(PENDING + number, FIRST));
   }
 
   /** Returns a group's greatest pending ID, or null. */
   lastPending(group: number): StreamId | null {
-    const { rows } = this, isThere = rows.seekLast(to.at(PENDING + group, LAST));
-    return isThere && rows.key.space === PENDING + group ? rows.key.clone() : null;
+    const { rows } = this, exists = rows.seekLast(to.at(PENDING + group, LAST));
+    return exists && rows.key.space === PENDING + group ? rows.key.clone() : null;
   }
 
   /** Returns a group's pending entry with this ID, or null. */
@@ -294,9 +294,9 @@ export class StreamGroups {
   ): Pending[] {
     const { rows } = this, { key } = rows, details = this.#details, found: Pending[] = [];
     const space = PENDING + (consumer === 0 ? group : consumer);
-    if (consumer !== 0) details.open(this.#shard, this.#head, 0);
-    let isThere = countMax > 0 && rows.seek(from.at(space, first));
-    for (; isThere; isThere = rows.next()) {
+    if (consumer !== 0) details.open(this.#shard, this.#header, 0);
+    let exists = countMax > 0 && rows.seek(from.at(space, first));
+    for (; exists; exists = rows.next()) {
       if (key.space !== space || key.compare(last) > 0) break;
       if (consumer !== 0 && !details.find(from.at(PENDING + group, key))) continue;
       const at = consumer === 0 ? rows : details, { i32, view } = this.#shard;

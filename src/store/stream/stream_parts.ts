@@ -4,7 +4,7 @@
 // the shard's write lock unless stated otherwise.
 import * as L from "../layout.ts";
 import * as T from "../ordered/tree_parts.ts";
-import { dropBelowNode, leaveTree } from "../ordered/tree_remnant.ts";
+import { freeNodeDescendants, freeOrQueueTree } from "../ordered/tree_lazy_free.ts";
 import { partBase, partWords } from "../memory/part.ts";
 import { valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
@@ -14,35 +14,35 @@ const segment = new RowSegment();
 const copied = new RowSegment();
 
 /** Returns the word index of a record's value. */
-export function topOf(shard: Shard, ref: number): number {
+export function headerOf(shard: Shard, ref: number): number {
   return valueStartOf(shard, ref) >>> 2;
 }
 
 export function dropParts(shard: Shard, ref: number): void {
-  leaveTree(shard, L.TYPE_STREAM, topOf(shard, ref), 0);
+  freeOrQueueTree(shard, L.TYPE_STREAM, headerOf(shard, ref), 0);
 }
 
 /** Frees about `partsMax` descendants of a node that is queued for lazy freeing. */
-export function dropBelow(shard: Shard, node: number, partsMax: number): number {
-  return dropBelowNode(shard, L.TYPE_STREAM, node, partsMax);
+export function freeDescendants(shard: Shard, node: number, partsMax: number): number {
+  return freeNodeDescendants(shard, L.TYPE_STREAM, node, partsMax);
 }
 
 /** Safe without a lock. */
 export function partBytes(shard: Shard, ref: number): number {
-  return T.treeBytes(shard, topOf(shard, ref));
+  return T.treeBytes(shard, headerOf(shard, ref));
 }
 
 export function ownsPart(shard: Shard, ref: number, part: number, at: number): boolean {
-  return T.ownsPart(shard, topOf(shard, ref), part, at);
+  return T.ownsPart(shard, headerOf(shard, ref), part, at);
 }
 
 export function relinkPart(shard: Shard, ref: number, from: number, to: number): void {
-  T.relinkPart(shard, topOf(shard, ref), from, to);
+  T.relinkPart(shard, headerOf(shard, ref), from, to);
 }
 
-export function copyLeaf(shard: Shard, leaf: number, target: Shard, made: number): boolean {
+export function copyLeaf(shard: Shard, leaf: number, target: Shard, created: number): boolean {
   segment.open(shard.i32, partBase(shard, leaf), partWords(shard, leaf));
-  copied.open(target.i32, partBase(target, made), partWords(target, made));
-  copied.take(segment, 0, segment.count);
+  copied.open(target.i32, partBase(target, created), partWords(target, created));
+  copied.copyFrom(segment, 0, segment.count);
   return true;
 }

@@ -29,7 +29,7 @@ function firstSlot(shard: Shard): number {
 /** Returns the first part of a long value. */
 function firstPart(shard: Shard): number {
   for (let unit = L.ARENA_BASE_UNITS;; unit += L.PAGE_UNITS) {
-    const isPart = shard.i32[unit * 2] === (L.TYPE_PART | L.FLAG_OF_VALUE);
+    const isPart = shard.i32[unit * 2] === (L.TYPE_PART | L.FLAG_VALUE_PART);
     if (isPart && shard.i32[unit * 2 + 5] === 0 && shard.i32[unit * 2 + 4] !== 0) return unit;
   }
 }

@@ -7,7 +7,7 @@ import assert from "node:assert/strict";
 import { ALLKEYS_RANDOM, VOLATILE_TTL } from "../../../src/config/eviction_policies.ts";
 import { freeSlot, slotUnits } from "../../../src/store/memory/arena.ts";
 import * as L from "../../../src/store/layout.ts";
-import { makePart, nextPart, partBase, setNextPart } from "../../../src/store/memory/part.ts";
+import { allocatePart, nextPart, partBase, setNextPart } from "../../../src/store/memory/part.ts";
 import { entries, Evictor, type KeyRange, record, type Shard } from "../../../src/store/store.ts";
 import { VALUE_TYPES, type ValueType } from "../../../src/store/value_types.ts";
 import { openStore, type StoreAccess } from "../../support/store_access.ts";
@@ -41,7 +41,7 @@ function setParts(shard: Shard, ref: number, parts: readonly number[]): void {
 }
 
 const BAG: ValueType = {
-  dropBelow: () => 0,
+  freeDescendants: () => 0,
   dropParts: (shard, ref) => partsOf(shard, ref).forEach((part) => freeSlot(shard, part)),
   partBytes: (shard, ref) =>
     partsOf(shard, ref).reduce((bytes, part) => bytes + slotUnits(shard, part) * 8, 0),
@@ -105,7 +105,7 @@ class Bags {
     const parts: number[] = [];
     setParts(shard, made, parts);
     for (const [number, expiresAtMs] of numbers) {
-      const part = makePart(shard, key.hash, 0, PART_WORDS, PART_WORDS);
+      const part = allocatePart(shard, key.hash, 0, PART_WORDS, PART_WORDS);
       if (part === 0) {
         entries.discardPrepared(shard, made);
         return false;

@@ -3,10 +3,10 @@ import assert from "node:assert/strict";
 import { fillPieces, joinPieces } from "../../../../src/bytes/piecewise_bytes.ts";
 import * as L from "../../../../src/store/layout.ts";
 import {
+  allocateLong,
   dropLong,
   longBytes,
   LongValue,
-  makeLong,
   PART_VALUE_BYTES,
   relinkNeighbours,
 } from "../../../../src/store/memory/long_value.ts";
@@ -28,7 +28,7 @@ const LENGTHS = [
 Deno.test("a long value of any length returns the bytes that were stored", () => {
   const { store } = openStore({ shardCount: 1 }), [shard] = store.shards;
   const values = LENGTHS.map((length, i) => {
-    const bytes = randomFrom(i).bytes(length), part = makeLong(shard, i, 0, length);
+    const bytes = randomFrom(i).bytes(length), part = allocateLong(shard, i, 0, length);
     assert.notEqual(part, 0);
     fillPieces(new LongValue(shard, part, length), 0, bytes);
     return { bytes, part };
@@ -50,7 +50,7 @@ Deno.test("a long value of any length returns the bytes that were stored", () =>
 Deno.test("relinkNeighbours() keeps a chain intact when its parts move", () => {
   const { store } = openStore({ shardCount: 1 }), [shard] = store.shards;
   const bytes = randomFrom(1).bytes(40_000);
-  let first = makeLong(shard, 1, 0, bytes.length);
+  let first = allocateLong(shard, 1, 0, bytes.length);
   fillPieces(new LongValue(shard, first, bytes.length), 0, bytes);
   for (let number = 0, part = first; part !== 0; number++) {
     const units = slotUnits(shard, part), to = allocateSlot(shard, units);
@@ -65,6 +65,6 @@ Deno.test("relinkNeighbours() keeps a chain intact when its parts move", () => {
 
 Deno.test("a long value that runs out of memory leaks nothing", () => {
   const { store } = openStore({ shardCount: 1, maxmemoryBytes: 300_000 }), [shard] = store.shards;
-  assert.equal(makeLong(shard, 1, 0, L.LONG_VALUE_BYTES_MAX), 0);
+  assert.equal(allocateLong(shard, 1, 0, L.LONG_VALUE_BYTES_MAX), 0);
   assert.equal(store.totals().pageBytes, 0);
 });

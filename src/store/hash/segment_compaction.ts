@@ -2,19 +2,19 @@
 import * as S from "./segment.ts";
 
 const scratch = new Int32Array(S.SEGMENT_WORDS_MAX);
-const scratchPlace = new S.FieldPlace();
+const scratchPlace = new S.FieldLocation();
 
 /**
  * Rewrites a segment at `to`, which may equal `base`, with its live entries packed in slot order.
- * The entry of slot `without` (−1 for none) is dropped; the caller refills it with `writeEntry()`.
+ * The entry of slot `omitSlot` (−1 for none) is dropped; the caller refills it with `writeEntry()`.
  */
-export function closeUp(
+export function compactSegment(
   i32: Int32Array,
   base: number,
   capacity: number,
   to: number,
   toCapacity: number,
-  without: number,
+  omitSlot: number,
 ): void {
   const count = S.countOf(i32, base),
     slots = S.slotsAt(i32, base),
@@ -23,7 +23,7 @@ export function closeUp(
   if (to !== base) i32.copyWithin(to, base, base + slotWords);
   const toSlots = to + slots - base;
   for (let index = 0; index < count; index++) {
-    if (index === without) continue;
+    if (index === omitSlot) continue;
     const slot = i32[slots + index];
     S.readEntry(i32, base, capacity, index, scratchPlace);
     const { entryWord, entryWords } = scratchPlace;
@@ -32,7 +32,7 @@ export function closeUp(
       scratch[at] = i32[entryWord + i];
     }
     // This is safe in place: later slots still refer to the old heap, which is not overwritten yet.
-    i32[toSlots + index] = (slot & ~S.PLACE_MASK) | heap;
+    i32[toSlots + index] = (slot & ~S.OFFSET_MASK) | heap;
   }
   const from = S.SEGMENT_WORDS_MAX - heap, target = to + toCapacity - heap;
   for (let i = 0; i < heap; i++) i32[target + i] = scratch[from + i];

@@ -1,7 +1,7 @@
 // The integer set: a sorted array of 32-bit or 64-bit integers, like Redis's intset.
 //
 //   word 0       number of members (16 bits) | number of high words (16): the same, or 0
-//   word 1       FLAG_NUMBERS
+//   word 1       FLAG_INTEGERS
 //   low words    one per member, in ascending order of the members
 //   free space
 //   high words   in the same order, at the end
@@ -10,13 +10,13 @@
 // slots and heap of a hash segment, so the same code copies both. Lock-free readers may see torn
 // words, so counts are clamped to the view.
 import { parseBigInteger, parseInteger, writeInteger } from "../../bytes/number_format.ts";
-import { COUNT_MASK, HEAD_WORDS, HEAP_SHIFT } from "../hash/segment.ts";
+import { COUNT_MASK, HEADER_WORDS, HEAP_SHIFT } from "../hash/segment.ts";
 
-const FLAG_NUMBERS = 1 << 18;
+const FLAG_INTEGERS = 1 << 18;
 const HIGH = 2 ** 32;
 
 /** A signed 64-bit integer in two words. */
-export class WholeNumber {
+export class Int64 {
   low = 0;
   high = 0;
 
@@ -53,16 +53,16 @@ export class WholeNumber {
 
 /** Returns whether the words at `base` are an integer set and not a hash segment. */
 export function areNumbers(i32: Int32Array, base: number): boolean {
-  return (i32[base + 1] & FLAG_NUMBERS) !== 0;
+  return (i32[base + 1] & FLAG_INTEGERS) !== 0;
 }
 
-export function clearNumbers(i32: Int32Array, base: number): void {
+export function clearIntegers(i32: Int32Array, base: number): void {
   i32[base] = 0;
-  i32[base + 1] = FLAG_NUMBERS;
+  i32[base + 1] = FLAG_INTEGERS;
 }
 
 /** Returns the number of members, clamped to `capacity`. */
-export function countNumbers(i32: Int32Array, base: number, capacity: number): number {
+export function countIntegers(i32: Int32Array, base: number, capacity: number): number {
   return Math.min(i32[base] & COUNT_MASK, capacity);
 }
 
@@ -72,30 +72,30 @@ export function isWide(i32: Int32Array, base: number): boolean {
 }
 
 export function wordsFor(count: number, isWide: boolean): number {
-  return HEAD_WORDS + (isWide ? count * 2 : count);
+  return HEADER_WORDS + (isWide ? count * 2 : count);
 }
 
-export function readNumber(
+export function readInteger(
   i32: Int32Array,
   base: number,
   capacity: number,
   index: number,
-  number: WholeNumber,
+  number: Int64,
 ): void {
-  const low = i32[base + HEAD_WORDS + index], count = countNumbers(i32, base, capacity);
+  const low = i32[base + HEADER_WORDS + index], count = countIntegers(i32, base, capacity);
   number.low = low;
   number.high = isWide(i32, base) ? i32[base + capacity - count + index] : low >> 31;
 }
 
 /** Returns the index of an integer, or −1 − its insertion point if it is missing. */
-export function findNumber(
+export function findInteger(
   i32: Int32Array,
   base: number,
   capacity: number,
-  { low, high }: WholeNumber,
+  { low, high }: Int64,
 ): number {
-  const count = countNumbers(i32, base, capacity), hasHigh = isWide(i32, base);
-  const lows = base + HEAD_WORDS, highs = base + capacity - count, unsigned = low >>> 0;
+  const count = countIntegers(i32, base, capacity), hasHigh = isWide(i32, base);
+  const lows = base + HEADER_WORDS, highs = base + capacity - count, unsigned = low >>> 0;
   let from = 0, to = count;
   while (from < to) {
     const middle = (from + to) >>> 1, seen = i32[lows + middle];
@@ -110,7 +110,7 @@ export function findNumber(
 /** Adds a high word for each member. The set must have space for them. */
 export function widen(i32: Int32Array, base: number, capacity: number): void {
   const count = i32[base] & COUNT_MASK, highs = base + capacity - count;
-  for (let i = 0; i < count; i++) i32[highs + i] = i32[base + HEAD_WORDS + i] >> 31;
+  for (let i = 0; i < count; i++) i32[highs + i] = i32[base + HEADER_WORDS + i] >> 31;
   i32[base] = count | (count << HEAP_SHIFT);
 }
 
@@ -118,16 +118,16 @@ export function widen(i32: Int32Array, base: number, capacity: number): void {
  * Inserts an integer at `index`. The set must have space. If `hasHigh`, its high word is stored
  * too, and all other members must already have one.
  */
-export function insertNumber(
+export function insertInteger(
   i32: Int32Array,
   base: number,
   capacity: number,
   index: number,
-  { low, high }: WholeNumber,
+  { low, high }: Int64,
   hasHigh: boolean,
 ): void {
-  const count = i32[base] & COUNT_MASK, at = base + HEAD_WORDS + index;
-  i32.copyWithin(at + 1, at, base + HEAD_WORDS + count);
+  const count = i32[base] & COUNT_MASK, at = base + HEADER_WORDS + index;
+  i32.copyWithin(at + 1, at, base + HEADER_WORDS + count);
   i32[at] = low;
   if (hasHigh) {
     const highs = base + capacity - count;
@@ -137,14 +137,16 @@ export function insertNumber(
   i32[base] = (count + 1) | (hasHigh ? (count + 1) << HEAP_SHIFT : 0);
 }
 
-export function removeNumber(
+export function removeInteger(
   i32: Int32Array,
   base: number,
   capacity: number,
   index: number,
 ): void {
-  const count = i32[base] & COUNT_MASK, at = base + HEAD_WORDS + index, hasHigh = isWide(i32, base);
-  i32.copyWithin(at, at + 1, base + HEAD_WORDS + count);
+  const count = i32[base] & COUNT_MASK,
+    at = base + HEADER_WORDS + index,
+    hasHigh = isWide(i32, base);
+  i32.copyWithin(at, at + 1, base + HEADER_WORDS + count);
   if (hasHigh) {
     const highs = base + capacity - count;
     i32.copyWithin(highs + 1, highs, highs + index);
@@ -153,14 +155,14 @@ export function removeNumber(
 }
 
 /** Copies the set to `to`, which must have enough capacity. */
-export function copyNumbers(
+export function copyIntegers(
   i32: Int32Array,
   base: number,
   capacity: number,
   to: number,
   toCapacity: number,
 ): void {
-  const head = i32[base], high = head >>> HEAP_SHIFT, end = base + capacity;
-  i32.copyWithin(to, base, base + HEAD_WORDS + (head & COUNT_MASK));
+  const header = i32[base], high = header >>> HEAP_SHIFT, end = base + capacity;
+  i32.copyWithin(to, base, base + HEADER_WORDS + (header & COUNT_MASK));
   i32.copyWithin(to + toCapacity - high, end - high, end);
 }

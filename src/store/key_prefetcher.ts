@@ -4,13 +4,13 @@
 // has only a few hundred instructions in flight, and a cache miss stalls those after it. With a
 // single loop, GET and SET in pipelines of 16 took a fifth longer, and HGET and HSET a third.
 // Prefetching takes no lock, so its results are only hints.
-import { bucketWord, nextBucketWord, placeInBucket } from "./buckets/bucket_index.ts";
-import { seenField } from "./hash/hinted_field.ts";
+import { bucketWord, nextBucketWord, positionInBucket } from "./buckets/bucket_index.ts";
+import { predictField } from "./hash/hinted_field.ts";
 import * as L from "./layout.ts";
 import type { Shard } from "./shard.ts";
 
 // Local copies are compiled as constants; an import is loaded at each use.
-const { BUCKET_REFS, FLAGS_ELSEWHERE } = L;
+const { BUCKET_REFS, FLAGS_INDIRECT } = L;
 
 /** A cache line, in words. */
 const LINE_WORDS = 16;
@@ -81,7 +81,7 @@ export class KeyLoader {
     const mask = this.#shardMask, shards = this.#shards, words = this.#words;
     for (let i = 0; i < keys; i++) {
       const key = at[i], field = key + 1, slot = slots[key], shard = shards[hashes[key] & mask];
-      slots[field] = slot === 0 ? 0 : seenField(shard, slot, view, starts[field], ends[field]);
+      slots[field] = slot === 0 ? 0 : predictField(shard, slot, view, starts[field], ends[field]);
       words[i] = slots[field] === 0 ? 0 : shard.entryWord;
     }
     const arenas = this.#arenas;
@@ -98,7 +98,7 @@ export class KeyLoader {
     if (slot === 0) return;
     const shard = this.#shards[hash & this.#shardMask], i32 = shard.i32;
     const word = (shard.buckets[slot + BUCKET_REFS] & shard.unitMask) * 2;
-    if ((i32[word] & FLAGS_ELSEWHERE) !== 0) return;
+    if ((i32[word] & FLAGS_INDIRECT) !== 0) return;
     const lines = ((i32[word + 1] & 0x7fffffff) >>> 6) + 2;
     const end = word + Math.min(lines, VALUE_LINES_MAX) * LINE_WORDS;
     let loaded = 0;
@@ -112,11 +112,11 @@ export class KeyLoader {
  * compared without branches, because the matching one is unpredictable.
  */
 function slotOf(shard: Shard, hash: number, base: number): number {
-  let place = placeInBucket(shard.buckets, base, hash);
+  let place = positionInBucket(shard.buckets, base, hash);
   if (place === 0) {
     base = nextBucketWord(shard, base);
     if (base === 0) return 0;
-    place = placeInBucket(shard.buckets, base, hash);
+    place = positionInBucket(shard.buckets, base, hash);
     if (place === 0) return 0;
   }
   return base + place - 1;

@@ -10,28 +10,28 @@ import type { Shard } from "../shard.ts";
 
 const TYPE_BITS = L.TYPE_MASK << L.DATABASE_SHIFT;
 /** Types are numbered from 1. */
-const NOT_NOTED = 0;
+const NO_TYPE = 0;
 
 /** Queues a part and its descendants for lazy freeing. `type` is the type of their value. */
-export function leavePart(shard: Shard, type: number, part: number): void {
-  leaveChain(shard, type, part, part);
+export function freePartLazily(shard: Shard, type: number, part: number): void {
+  freeChainLazily(shard, type, part, part);
 }
 
 /** Queues the linked parts from `first` to `last` for lazy freeing, in constant time. */
-export function leaveChain(shard: Shard, type: number, first: number, last: number): void {
+export function freeChainLazily(shard: Shard, type: number, first: number, last: number): void {
   setType(shard, first, type);
-  setNextPart(shard, last, shard.words[L.REMNANTS]);
-  shard.words[L.REMNANTS] = first;
+  setNextPart(shard, last, shard.words[L.LAZY_FREE_HEAD]);
+  shard.words[L.LAZY_FREE_HEAD] = first;
 }
 
 /** Removes the first part from the list. The caller frees it. */
-export function takeFirst(shard: Shard): void {
-  const part = shard.words[L.REMNANTS], next = nextPart(shard, part);
+export function dequeueLazyFree(shard: Shard): void {
+  const part = shard.words[L.LAZY_FREE_HEAD], next = nextPart(shard, part);
   // Only the first part of a chain has the type, so pass it on.
-  if (next !== 0 && typeOfRemnant(shard, next) === NOT_NOTED) {
-    setType(shard, next, typeOfRemnant(shard, part));
+  if (next !== 0 && queuedTypeOf(shard, next) === NO_TYPE) {
+    setType(shard, next, queuedTypeOf(shard, part));
   }
-  shard.words[L.REMNANTS] = next;
+  shard.words[L.LAZY_FREE_HEAD] = next;
 }
 
 /** Stores the type in the bits where a record has its database. */
@@ -40,10 +40,10 @@ function setType(shard: Shard, part: number, type: number): void {
 }
 
 /** Returns the type of the value that a queued part belonged to. */
-export function typeOfRemnant(shard: Shard, part: number): number {
+export function queuedTypeOf(shard: Shard, part: number): number {
   return (shard.i32[part * 2] & TYPE_BITS) >>> L.DATABASE_SHIFT;
 }
 
 export function hasRemnants(shard: Shard): boolean {
-  return shard.words[L.REMNANTS] !== 0;
+  return shard.words[L.LAZY_FREE_HEAD] !== 0;
 }

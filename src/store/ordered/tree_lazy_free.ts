@@ -1,13 +1,13 @@
-// Lazy freeing of a deleted value's tree; see `remnants.ts`. The caller holds the write lock.
+// Lazy freeing of a deleted value's tree; see `lazy_free.ts`. The caller holds the write lock.
 import { freeSlot } from "../memory/arena.ts";
 import { partBase } from "../memory/part.ts";
-import { leavePart } from "../memory/remnants.ts";
+import { freePartLazily } from "../memory/lazy_free.ts";
 import type { Shard } from "../shard.ts";
 import * as N from "./node.ts";
 import { dropTree, HEIGHT, isNode, ROOT, UNITS } from "./tree_parts.ts";
 
 /** A tree up to this size, a few hundred parts, is freed immediately. */
-const AT_ONCE_UNITS_MAX = 16_384;
+const SYNC_FREE_UNITS_MAX = 16_384;
 /** Converts 8-byte units of outside values to a number of 8 KiB parts. */
 const UNITS_PER_PART_SHIFT = 10;
 
@@ -15,23 +15,23 @@ const UNITS_PER_PART_SHIFT = 10;
 type DropLeaf = (shard: Shard, leaf: number) => number;
 
 /** Frees a tree, or queues it for lazy freeing if it is large with its `outsideUnits` included. */
-export function leaveTree(
+export function freeOrQueueTree(
   shard: Shard,
   type: number,
-  head: number,
+  header: number,
   outsideUnits: number,
   dropLeaf: DropLeaf | null = null,
 ): void {
-  const { i32 } = shard, isSmall = i32[head + UNITS] + outsideUnits <= AT_ONCE_UNITS_MAX;
-  if (isSmall || i32[head + HEIGHT] === 0) dropTree(shard, head, dropLeaf);
-  else leavePart(shard, type, i32[head + ROOT]);
+  const { i32 } = shard, isSmall = i32[header + UNITS] + outsideUnits <= SYNC_FREE_UNITS_MAX;
+  if (isSmall || i32[header + HEIGHT] === 0) dropTree(shard, header, dropLeaf);
+  else freePartLazily(shard, type, i32[header + ROOT]);
 }
 
 /**
  * Frees about `partsMax` descendants of a queued node, and returns how many. A lower result means
  * that none is left, or that a child node was queued ahead of this one.
  */
-export function dropBelowNode(
+export function freeNodeDescendants(
   shard: Shard,
   type: number,
   node: number,
@@ -43,7 +43,7 @@ export function dropBelowNode(
     const child = N.partAt(shard, N.childWord(shard, node, --count));
     shard.i32[partBase(shard, node)] = count;
     if (isNode(shard, child)) {
-      leavePart(shard, type, child);
+      freePartLazily(shard, type, child);
       return freed;
     }
     if (dropLeaf !== null) freed += dropLeaf(shard, child) >>> UNITS_PER_PART_SHIFT;

@@ -4,11 +4,11 @@
 // The functions are documented in `store.ts`, through which they are called.
 import { nextCursor, visitChain, visitCursor } from "./buckets/bucket_index.ts";
 import {
-  cursorWith,
-  forgetDatabase,
+  clearDatabaseBit,
   groupOf,
-  groupsWith,
-  isInGroups,
+  groupsOfDatabase,
+  hasWholeGroups,
+  skipToDatabase,
 } from "./buckets/database_groups.ts";
 import { nextBucketUntil } from "./buckets/expiry_index.ts";
 import * as L from "./layout.ts";
@@ -88,14 +88,14 @@ export function walkDatabase(
   lock.lockReading(shard.words);
   let isOver = shard.words[L.DB_ENTRIES + database] === 0;
   for (let i = 0; i < chains && !isOver; i++) {
-    cursor = cursorWith(shard, cursor, database);
+    cursor = skipToDatabase(shard, cursor, database);
     if (cursor < 0) break;
     const group = groupOf(cursor);
-    if (cursor === group) isEmpty = isInGroups(shard);
+    if (cursor === group) isEmpty = hasWholeGroups(shard);
     visitCursor(shard, cursor, visitSlot);
     cursor = nextCursor(shard, cursor);
     isOver = cursor === 0;
-    if (isEmpty && (isOver || groupOf(cursor) !== group)) forgetDatabase(shard, database, group);
+    if (isEmpty && (isOver || groupOf(cursor) !== group)) clearDatabaseBit(shard, database, group);
   }
   lock.unlockReading(shard.words);
   return isOver ? 0 : Math.max(0, cursor);
@@ -171,7 +171,7 @@ export function randomKey(
   // one, and then from the start.
   const first = shards.indexOf(randomShard(shards, database, count));
   for (let i = 0; i < shards.length; i++) {
-    const shard = shards[(first + i) % shards.length], groups = groupsWith(shard, database);
+    const shard = shards[(first + i) % shards.length], groups = groupsOfDatabase(shard, database);
     for (const from of [groups[Math.floor(Math.random() * groups.length)] ?? 0, 0]) {
       let cursor = from;
       do {
