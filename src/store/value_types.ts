@@ -7,7 +7,8 @@ import * as fields from "./hash/field_expiry.ts";
 import * as hashParts from "./hash/hash_parts.ts";
 import * as L from "./layout.ts";
 import * as lists from "./list/list_parts.ts";
-import * as strings from "./string/long_string.ts";
+import { dropLong, longBytes } from "./memory/long_value.ts";
+import { longPartOf, valueBytesOf, valueStartOf } from "./record.ts";
 import type { Shard } from "./shard.ts";
 import * as sortedSets from "./sorted_set/sorted_set_parts.ts";
 import * as streams from "./stream/stream_parts.ts";
@@ -58,12 +59,15 @@ const PLAIN: ValueType = {
   isEmpty: () => false,
 };
 
+/** Only a long string has parts. Its record refers to the first one. */
 const STRING: ValueType = {
   ...PLAIN,
-  dropParts: strings.dropParts,
-  partBytes: strings.partBytes,
-  ownsPart: strings.ownsPart,
-  relinkPart: strings.relinkPart,
+  dropParts: (shard, ref) => dropLong(shard, longPartOf(shard, ref)),
+  partBytes: (shard, ref) => longBytes(valueBytesOf(shard, ref)),
+  ownsPart: (shard, ref, part) => part === longPartOf(shard, ref),
+  relinkPart: (shard, ref, _from, to) => {
+    shard.i32[valueStartOf(shard, ref) >>> 2] = to;
+  },
 };
 
 const HASH: ValueType = {

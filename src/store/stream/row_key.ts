@@ -1,4 +1,4 @@
-// The key of a row in a stream's tree.
+// The key of a row in a stream's tree, and the stored form of stream IDs.
 import { StreamId } from "../../bytes/stream_id.ts";
 
 const WORD = 2 ** 32;
@@ -32,4 +32,16 @@ export class RowKey extends StreamId {
   get order(): number {
     return (this.space * WORD + this.msHigh) * WORD + this.msLow;
   }
+}
+
+/** Reads an ID from four words of a record or row. */
+export function readId(into: StreamId, i32: Int32Array, word: number): StreamId {
+  return into.set(i32[word] >>> 0, i32[word + 1] >>> 0, i32[word + 2] >>> 0, i32[word + 3] >>> 0);
+}
+
+export function writeId(id: StreamId, i32: Int32Array, word: number): void {
+  i32[word] = id.msHigh;
+  i32[word + 1] = id.msLow;
+  i32[word + 2] = id.seqHigh;
+  i32[word + 3] = id.seqLow;
 }

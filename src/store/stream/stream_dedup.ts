@@ -12,8 +12,7 @@ import { sha256Hex } from "../../bytes/digest.ts";
 import { StreamId } from "../../bytes/stream_id.ts";
 import type { Shard } from "../shard.ts";
 import type { DedupRecord, DedupState } from "./group_state.ts";
-import { readId, writeId } from "./row_ids.ts";
-import { RowKey } from "./row_key.ts";
+import { readId, RowKey, writeId } from "./row_key.ts";
 import { dedupRecordRow, dedupStateRow, type StreamRow } from "./row_text.ts";
 import { ROW_BYTES_MAX, type RowTree } from "./row_tree.ts";
 

@@ -23,8 +23,7 @@ import {
   NO_CONSUMER,
   type Pending,
 } from "./group_state.ts";
-import { readId, writeId } from "./row_ids.ts";
-import { RowKey } from "./row_key.ts";
+import { readId, RowKey, writeId } from "./row_key.ts";
 import { consumerRow, groupRow, pendingRow, type StreamRow } from "./row_text.ts";
 import { ROW_BYTES_MAX, RowTree } from "./row_tree.ts";
 
