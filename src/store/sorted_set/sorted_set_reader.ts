@@ -254,11 +254,11 @@ export class SortedSetReader implements TieBreaker {
     }
     // Scan in hash order, which score changes do not affect. Finding a member by its hash means
     // searching all members with its score.
-    const wanted = new Map<number, Set<number>>();
+    const wanted = new Map<number, number[]>();
     const note = (hash: number, score: number) => {
       const hashes = wanted.get(score);
-      if (hashes === undefined) wanted.set(score, new Set([hash]));
-      else hashes.add(hash);
+      if (hashes === undefined) wanted.set(score, [hash]);
+      else hashes.push(hash);
     };
     let next = this.table.walk(cursor, 1, note);
     if (next !== 0) {
@@ -269,14 +269,18 @@ export class SortedSetReader implements TieBreaker {
     return next;
   }
 
-  /** Calls `visit()` at each member with this score whose hash is in `hashes`. */
-  #visitScore(score: number, hashes: ReadonlySet<number>, visit: () => void): void {
+  /**
+   * Calls `visit()` at each member with this score whose hash is in `hashes`. That has one element
+   * per member, so a hash appears twice if two members collide.
+   */
+  #visitScore(score: number, hashes: readonly number[], visit: () => void): void {
     const { i32 } = this.shard, from = this.countTo(score, false);
     if (from === this.count) return;
+    const wanted = new Set(hashes);
     this.seekRank(from);
-    for (let left = hashes.size; left > 0 && this.score === score;) {
+    for (let left = hashes.length; left > 0 && this.score === score;) {
       const hash = storedNameHash(i32, this.place.word, this.place.bytes, this.k0, this.k1) >>> 0;
-      if (hashes.has(hash)) {
+      if (wanted.has(hash)) {
         visit();
         left--;
       }
