@@ -108,6 +108,8 @@ export const SENT_VALUE_BYTES = 512;
 export const READ_AHEAD_PIECE_BYTES = 65_536;
 /** The first piece for a client that waits for a key, which sends nothing as a rule: thousands may wait. */
 export const WAITING_PIECE_BYTES = 256;
+/** A waiting client's socket is read until this much is buffered, even under memory pressure, to notice its end. */
+export const WATCHED_INPUT_BYTES = 65_536;
 /** Replies that wait behind a write in flight start with a buffer of this size, and double up to the pool's. */
 export const QUEUED_CHUNK_BYTES_MIN = 1024;
 export const QUEUED_CHUNKS_KEPT_MAX = 1024;
@@ -158,8 +160,8 @@ export const FORECAST_ENTRIES_PER_PART = 32;
 export const ERROR_CODES_MAX = 128;
 export const ERROR_CODE_BYTES_MAX = 32;
 
-/** Between two looks of a held-back command at whether CLIENT PAUSE is over. */
-export const PAUSE_LOOK_MS = 20;
+/** How much longer WAIT and WAITAOF wait for a client that sends no more, and may or may not still read. */
+export const HALF_CLOSED_WAIT_MS = 1000;
 
 /** A body that has to be understood as JSON, or a message of WebSocket: parsing holds the worker up, 16 MiB for 0.1 s. */
 export const HTTP_JSON_BYTES_MAX = 16_777_216;

@@ -7,8 +7,9 @@ export const REPLY_SKIP = 2;
 
 /** How cache rules treat a client's plain reads: they may wait for a lease, never wait, or are exempt. */
 export const READ_MAY_WAIT = 0;
-export const READ_NO_WAIT = -1;
-export const READ_PLAIN = -2;
+export const READ_NO_WAIT = 1;
+export const READ_PLAIN = 2;
+export type ReadMode = typeof READ_MAY_WAIT | typeof READ_NO_WAIT | typeof READ_PLAIN;
 
 /**
  * What a reply waits for in a cluster, as bits: the group's log, an append that is sent after the command has run, and all
@@ -118,10 +119,13 @@ export interface Session {
   isNoEvict: boolean;
   /** Set by QUIT and CLIENT KILL: the connection closes once its replies are sent. */
   isClosing: boolean;
-  /** A command of it waits for a key to have something; set by `engine/waiters` alone. */
+  /** Whether it counts in `blocked_clients`. Set by `WaitingSessions`. */
   isWaiting: boolean;
-  /** One of the `READ_` constants, or the deadline that the first wait of a pipeline has set. */
-  readWait: number;
+  /** The client has disconnected or half-closed its socket during a wait. Set by `WaitingSessions`. */
+  hasInputEnded: boolean;
+  readonly readMode: ReadMode;
+  /** When the coalesced reads of the current pipeline stop waiting. 0 before the first wait, −1 if none may wait. */
+  readDeadlineMs: number;
   /** Whether it gets every command that is run; set by `services.monitor` alone. */
   isMonitor: boolean;
   /** Null while it listens to nothing; set by `services.messages` alone. */
@@ -132,6 +136,8 @@ export interface Session {
   readonly speaksJson: boolean;
   /** True where another node of the cluster asks for its client: keys of several slots may go together. */
   readonly isNode?: boolean;
+  /** True if the client's next command has another session, as with HTTP and forwarded commands. */
+  readonly isOneRequest?: boolean;
   /** True for the session that imports data before the server is ready. */
   readonly isLoader?: boolean;
   /** Set by CLUSTER STRAYKEYS READ: read-only commands on slots with stray keys run on this node. */

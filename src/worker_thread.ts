@@ -59,7 +59,7 @@ import { awaitInRuntime } from "./runtime/runtime_work.ts";
 import { bindLibc, libc } from "./runtime/libc.ts";
 import { HeapRelease } from "./runtime/heap_release.ts";
 import { MemoryAdvice } from "./runtime/memory_advice.ts";
-import { InternalClient } from "./server/internal_client.ts";
+import { createLoaderClient } from "./server/loader_client.ts";
 
 const HEARTBEAT_MS = 1000;
 
@@ -128,13 +128,8 @@ async function start(message: StartMessage): Promise<void> {
     const { importDump } = await import(
       "./cli/transfer/dump_import.ts"
     );
-    const client = new InternalClient(engine), { signOfLife, othersTurn } = services;
-    const host = {
-      settings,
-      signOfLife,
-      othersTurn,
-      run: (requests: Uint8Array) => client.run(requests),
-    };
+    const { signOfLife, othersTurn } = services;
+    const host = { settings, signOfLife, othersTurn, run: createLoaderClient(engine, reportError) };
     scope.postMessage(await importDump(host, path));
   };
   warnOfEvictedQueues(parts);

@@ -89,6 +89,8 @@ export type EngineFlag =
   | "while_subscribed"
   /** CLIENT PAUSE ALL does not delay it. */
   | "while_paused"
+  /** CLIENT PAUSE WRITE delays it although it changes no key, as Redis does for commands that it replicates. */
+  | "paused_as_write"
   /** It is rejected unless `enable-debug-command` allows it. */
   | "protected"
   /** It depends on the client's connection, so it is never forwarded to another node. */
@@ -193,6 +195,8 @@ export interface CommandDefinition {
   /** A proxying node may split it by slot, and then merges the replies in this way. */
   readonly mergeReplies?: "concatenate" | "sum" | "ok";
   readonly prefetch?: typeof ONE_FIELD | typeof ALL_FIELDS;
+  /** For a read that `coalesce` and `soft-ttl` apply to: the type that it reads, and the commands that store one. */
+  readonly cachedRead?: { readonly type: number; readonly writers: readonly string[] };
   /** For READ_EACH: the number of replies per key, if it is not one. */
   readonly repliesPerKey?: number;
 

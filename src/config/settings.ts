@@ -31,8 +31,8 @@ const WIDE_SETTINGS = LIVE_SETTINGS.filter(({ live }) => live.isWide);
 //   from the next  float64 maxmemory as it was asked for, then a cell for each of WIDE_SETTINGS
 //   a line         int64 last client id, int32 connected clients, int32 log lines on their way to main
 //   a line         int32 database version, then the table of databases, one byte by number; int32 whether
-//                  expired entries are removed in the background, whether a pause is for writes only,
-//                  float64 when it ends
+//                  expired entries are removed in the background, the next pause ticket and the one whose turn it is,
+//                  float64 when the pause of all commands ends, and when that of writes does
 //   from the next  the cache rules, as text
 //   from the next  a line per worker: int32 heartbeat, int32 1 while it runs commands, int32 connections + 1 (0 while it
 //                  takes none from others)
@@ -52,8 +52,10 @@ const LOG_LINES_PENDING = CONNECTED_CLIENTS + 1;
 const DATABASES_BYTES_AT = COUNTS_BYTES_AT + LINE_BYTES;
 const DATABASE_VERSION = DATABASES_BYTES_AT / 4;
 const DATABASE_TABLE = DATABASES_BYTES_AT + 4;
-const ACTIVE_EXPIRE = DATABASE_VERSION + 12;
-const PAUSE_WRITES = DATABASE_VERSION + 13;
+const ACTIVE_EXPIRE = DATABASE_VERSION + 9;
+const PAUSE_TICKET = DATABASE_VERSION + 10;
+const PAUSE_TURN = DATABASE_VERSION + 11;
+const PAUSE_OF_ALL_ENDS_AT = DATABASE_VERSION / 2 + 6;
 const PAUSE_ENDS_AT = DATABASE_VERSION / 2 + 7;
 const RULES_BYTES_AT = DATABASES_BYTES_AT + LINE_BYTES;
 const HEARTBEATS_BYTES_AT = RULES_BYTES_AT + CACHE_RULES_BYTES_MAX;
@@ -245,18 +247,46 @@ export class Settings {
     Atomics.store(this.#int32, ACTIVE_EXPIRE, isOn ? 1 : 0);
   }
 
-  /** When the pause of clients ends, in ms since 1970; read once per batch. */
+  /** When CLIENT PAUSE ends for writes, and thereby for all commands, in ms since 1970. Read once per batch. */
   get pauseEndsAtMs(): number {
     return loadFloat(this.#float64, PAUSE_ENDS_AT);
   }
-  get pausesOnlyWrites(): boolean {
-    return Atomics.load(this.#int32, PAUSE_WRITES) !== 0;
+  /** When it ends for the other commands, which is never later. */
+  get pauseOfAllEndsAtMs(): number {
+    return loadFloat(this.#float64, PAUSE_OF_ALL_ENDS_AT);
   }
 
-  /** Holds back all commands, or only those that write, until then; 0 ends it. */
+  /** Pauses writes, or all commands. As in Redis, no pause is shortened, and ALL lasts as long as the longest. */
   pause(endsAtMs: number, onlyWrites: boolean): void {
-    Atomics.store(this.#int32, PAUSE_WRITES, onlyWrites ? 1 : 0);
-    storeFloat(this.#float64, PAUSE_ENDS_AT, endsAtMs);
+    this.#raise(PAUSE_ENDS_AT, endsAtMs);
+    if (!onlyWrites) this.#raise(PAUSE_OF_ALL_ENDS_AT, this.pauseEndsAtMs);
+  }
+
+  unpause(): void {
+    storeFloat(this.#float64, PAUSE_OF_ALL_ENDS_AT, 0);
+    storeFloat(this.#float64, PAUSE_ENDS_AT, 0);
+  }
+
+  /** An atomic maximum for a float64 cell. Positive floats have the same order as their bits. */
+  #raise(cell: number, value: number): void {
+    const [bits] = new BigInt64Array(Float64Array.of(value).buffer);
+    for (let seen = 0n; seen < bits;) {
+      const found = Atomics.compareExchange(this.#int64, cell, seen, bits);
+      seen = found === seen ? bits : found;
+    }
+  }
+
+  takePauseTicket(): number {
+    return Atomics.add(this.#int32, PAUSE_TICKET, 1);
+  }
+  /** The oldest ticket that has not been released. */
+  get pauseTurn(): number {
+    return Atomics.load(this.#int32, PAUSE_TURN);
+  }
+  /** Returns whether a command has that ticket. */
+  passPauseTurn(ticket: number): boolean {
+    Atomics.store(this.#int32, PAUSE_TURN, ticket);
+    return Atomics.load(this.#int32, PAUSE_TICKET) !== ticket;
   }
 
   /** Changes whenever the table of databases does; read once per batch. */

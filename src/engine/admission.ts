@@ -3,11 +3,12 @@
 // changes and runs nothing.
 import { usualLevel } from "../commands/cluster/consistency_choice.ts";
 import type { Command } from "../commands/command.ts";
-import type { CommandContext, Finish } from "../commands/context/context.ts";
+import type { CommandContext } from "../commands/context/context.ts";
+import { KEYS, RESOURCE, Wait, WORK } from "../commands/context/wait.ts";
 import * as errors from "../protocol/error_replies.ts";
 import { COMMANDS } from "../commands/table.ts";
 import { ProcessState } from "../config/settings.ts";
-import { HLD_TEXT_BYTES_MAX, PAUSE_LOOK_MS } from "../limits.ts";
+import { HLD_TEXT_BYTES_MAX } from "../limits.ts";
 import { LOG_FULL, LOG_NEARLY_FULL, LOG_OK, NODE_PRIMARY } from "../process/cluster_board.ts";
 import { findArguments } from "../protocol/key_spec.ts";
 import { CONSISTENCY_ONE, CONSISTENCY_QUORUM } from "../session.ts";
@@ -20,13 +21,15 @@ import {
 import type { Denial, Rights } from "../users/rights.ts";
 import type { EffectLog } from "../wal/effects.ts";
 import { ALONE_FROM } from "./command_numbers.ts";
-import { type MemoryReservation, roomMade } from "./memory_reservation.ts";
+import { type MemoryReservation, waitForLogSpace } from "./memory_reservation.ts";
 import { effectBytes, referredBytes, scatteredEffectBytes } from "./effect_bytes.ts";
 import * as paths from "./entry_path.ts";
 import type { EntryPath } from "./entry_path.ts";
-import type { Decision, Deferral, Router } from "./router.ts";
+import type { Decision, Router } from "./router.ts";
 import type { Transaction } from "./transactions/transaction.ts";
 import { MemoryAdmission } from "./memory_admission.ts";
+import { ClientPause } from "./waits/client_pause.ts";
+import { isBlockingPop } from "./waits/waiting_sessions.ts";
 import type { WorkerMetrics } from "../telemetry/metrics.ts";
 
 // Local copies, which V8 treats as constants. Imported bindings are looked up on each use.
@@ -49,6 +52,7 @@ export class Admission {
   unblockingLogBytes = 0;
   /** Scripts and transactions ask it again before their first write. */
   readonly memory: MemoryAdmission;
+  readonly pause: ClientPause;
 
   readonly #context: CommandContext;
   readonly #effects: EffectLog | null;
@@ -61,8 +65,7 @@ export class Admission {
   #isLoading = false;
   #isReplica = false;
   #logState = LOG_OK;
-  /** The remaining time of CLIENT PAUSE when the batch began. */
-  #pausedMs = 0;
+  #isPaused = false;
 
   constructor(
     context: CommandContext,
@@ -76,6 +79,7 @@ export class Admission {
     this.#effects = effects;
     this.#room = room;
     this.memory = new MemoryAdmission(context, room, metrics);
+    this.pause = new ClientPause(context);
     this.#router = router;
     this.#keyBytesMax = config.keyBytesMax;
     this.#defaultLevel = usualLevel(config);
@@ -84,12 +88,18 @@ export class Admission {
 
   /** Reads the server's state once for the commands up to `end()`. */
   begin(): void {
-    const { services: { settings, cluster }, nowMs } = this.#context;
+    const { settings, cluster } = this.#context.services;
     this.#isLoading = settings.state === ProcessState.STARTING;
     this.#isReplica = cluster !== null && cluster.role !== NODE_PRIMARY;
     if (cluster !== null) this.#logState = cluster.logState;
-    this.#pausedMs = settings.pauseEndsAtMs - nowMs;
+    this.readPause();
     if (this.#router !== null) this.#router.enter();
+  }
+
+  /** Applies a change of CLIENT PAUSE to the rest of the batch. */
+  readPause(): void {
+    const { services: { settings }, nowMs } = this.#context;
+    this.#isPaused = settings.pauseEndsAtMs > nowMs;
   }
 
   end(): void {
@@ -144,22 +154,29 @@ export class Admission {
     if (!mayRead) return errors.ONLY_PRIMARY;
     if (command.load !== undefined) {
       const loading = command.load(c);
-      if (loading !== null) return isSent ? wait(loading.then(() => () => {})) : SCRIPT_NOT_LOADED;
+      if (loading !== null) return isSent ? Wait.toRetry(WORK, loading) : SCRIPT_NOT_LOADED;
     }
-    if (isSent && this.#pausedMs > 0 && this.#isPaused(command)) return this.#waitForPause();
+    if (this.#isPaused && path !== IN_SCRIPT) {
+      const wait = this.#checkPause(command, path);
+      if (wait !== null) return wait;
+    }
     if (!command.mayWrite) return command === EXEC ? this.#beginExec() : null;
+    // The engine cancels this wait at once, and closes the connection.
+    if (session.hasInputEnded && path === FROM_CLIENT && isBlockingPop(command)) {
+      return Wait.toRetry(KEYS);
+    }
     if (failure === null || this.#isRescue(command, path)) {
       const decision = this.#checkMemory(command, path);
       return decision ?? (effects === null ? null : this.#reserveLogSpace(effects, command, path));
     }
-    if (path === UNBLOCKING) return wait(roomMade(effects!));
+    if (path === UNBLOCKING) return waitForLogSpace(effects!);
     // A script that only reads still runs.
     return command.isWrite ? errors.logFailed(failure) : null;
   }
 
   /** Whether the command needs no check of its own after `admitNext()` has accepted the one before it. */
   get allowsGroups(): boolean {
-    return !this.#context.isText || this.#textBytesMax === 0;
+    return !this.#isPaused && (!this.#context.isText || this.#textBytesMax === 0);
   }
 
   /**
@@ -270,8 +287,8 @@ export class Admission {
     return this.memory.beginAtomic(this.#storageError()) ? null : this.#waitForEviction();
   }
 
-  #waitForEviction(): Deferral {
-    return wait(this.#context.services.othersTurn().then(() => () => {}));
+  #waitForEviction(): Wait {
+    return Wait.toRetry(RESOURCE, this.#context.services.othersTurn());
   }
 
   #reserveLogSpace(effects: EffectLog, command: Command, path: EntryPath): Decision {
@@ -291,27 +308,22 @@ export class Admission {
     if (path === FROM_CLIENT) {
       if (!effects.admit(bytes, c.nowMs, referredBytes(batch, first, argCount))) {
         const isRescued = this.#isRescue(command, path) && effects.admitHeld(bytes);
-        return isRescued ? null : wait(roomMade(effects));
+        return isRescued ? null : waitForLogSpace(effects);
       }
       return command.isWrite && effects.isTooLong(ownBytes) ? errors.OUT_OF_MEMORY : null;
     }
     this.unblockingLogBytes = bytes;
     // What no record can hold is rejected by the command itself.
-    if (!effects.admitHeld(bytes) && !effects.isTooLong(bytes)) return wait(roomMade(effects));
+    if (!effects.admitHeld(bytes) && !effects.isTooLong(bytes)) return waitForLogSpace(effects);
     this.#room.evictionLog!.keptBytes = bytes;
     return null;
   }
 
-  #isPaused(command: Command): boolean {
-    const { session, services } = this.#context;
-    if (command === EXEC && (session.transaction as Transaction | null)?.hasWrites) return true;
-    return services.settings.pausesOnlyWrites ? command.mayWrite : !command.has("while_paused");
-  }
-
-  /** The pause is polled, because another client may end or change it. */
-  #waitForPause(): Deferral {
-    const delayMs = Math.min(this.#pausedMs, PAUSE_LOOK_MS);
-    return wait(new Promise((resolve) => setTimeout(() => resolve(() => {}), delayMs)));
+  #checkPause(command: Command, path: EntryPath): Wait | null {
+    if (path === UNBLOCKING && !command.isWrite) return null;
+    // Only the interpreter knows the flags of a function.
+    const loading = command.needsLua ? this.#context.runners.scripts.prepare() : null;
+    return loading === null ? this.pause.check(command) : Wait.toRetry(WORK, loading);
   }
 
   #deny(denial: Denial, path: EntryPath): string {
@@ -344,8 +356,4 @@ export class Admission {
     for (let i = 1; i < Math.min(c.argCount, QUOTED_ARGUMENTS_MAX); i++) args.push(c.argExcerpt(i));
     return errors.unknownCommand(c.argExcerpt(0), args);
   }
-}
-
-export function wait(task: Promise<Finish>): Deferral {
-  return { task, isReply: false };
 }

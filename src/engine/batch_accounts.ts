@@ -12,7 +12,7 @@ import type { ReplyWriter } from "../protocol/reply_writer.ts";
 import { BATCH_COMMANDS_MAX, type RequestBatch } from "../protocol/request_batch.ts";
 import type { Session } from "../session.ts";
 import type { Command } from "../commands/command.ts";
-import type { CommandContext, Finish } from "../commands/context/context.ts";
+import type { CommandContext } from "../commands/context/context.ts";
 import type { Services } from "../commands/services.ts";
 import { keepCommands } from "../telemetry/kept_commands.ts";
 import { COMMANDS } from "../commands/table.ts";
@@ -268,13 +268,9 @@ export class BatchAccounts {
     }
   }
 
-  /** For a command that parks: its end, which counts the error that it replies as the command's. */
-  countingLate(parked: Promise<Finish>, number: number): Promise<Finish> {
-    return parked.then((finish) => (reply) => {
-      const { errors } = reply.out, before = errors.length;
-      finish(reply);
-      this.#countErrorsOf(number, reply, before);
-    });
+  /** Counts the errors that a command has written after its wait, from index `before` on. */
+  countLateErrors(number: number, reply: ReplyWriter, before: number): void {
+    this.#countErrorsOf(number, reply, before);
   }
 
   /** The time that such a command took, alone in `batch`, beside what was noted when it parked. */

@@ -23,7 +23,7 @@ import { COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";
 import type { EffectLog } from "../wal/effects.ts";
 import type { Admission } from "./admission.ts";
 import { keyHashesOf, keysOf } from "./command_keys.ts";
-import type { MemoryReservation } from "./memory_reservation.ts";
+import { type MemoryReservation, waitForLogSpace } from "./memory_reservation.ts";
 import { effectBytes } from "./effect_bytes.ts";
 import type { HeldShards } from "./held_shards.ts";
 import { WriteRules } from "./rules/write_rules.ts";
@@ -46,11 +46,6 @@ export interface KeyService {
 export class ChangeRunner {
   /** Set by the engine, because it runs commands through this runner. */
   keys!: KeyService;
-  /**
-   * Set by `run()` and `runAll()` if the WAL has no space for the evictions that the command may need. Nothing has
-   * changed; the command must wait and run again.
-   */
-  isStarved = false;
 
   readonly rules: WriteRules;
 
@@ -281,9 +276,11 @@ export class ChangeRunner {
     return !hasFailed;
   }
 
-  /** Call it before keys of any shard may be evicted. */
+  /** Call it before keys of any shard may be evicted. Starts a wait if the WAL has no space for the evictions. */
   #isToWait(): boolean {
-    return this.isStarved = !this.#room.admitsRemovals(this.#room.logBytes);
+    if (this.#room.admitsRemovals(this.#room.logBytes)) return false;
+    this.#context.wait = waitForLogSpace(this.#effects!);
+    return true;
   }
 
   #end(): void {

@@ -5,6 +5,7 @@
 import type { CommandContext, Finish } from "../commands/context/context.ts";
 import { INTERNAL_ERROR } from "../protocol/error_replies.ts";
 import { failureText } from "../process/thread_failure.ts";
+import type { ReplyWriter } from "../protocol/reply_writer.ts";
 import type { Session } from "../session.ts";
 import { COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";
 
@@ -46,21 +47,18 @@ export class CommandFailures {
     c.targetIndex = 0;
   }
 
-  /** Protects a command that replies later: an exception while it runs, or while it replies, becomes its reply. */
-  guard(task: Promise<Finish>, name: string, session: Session): Promise<Finish> {
-    const finishGuarded = (finish: Finish): Finish => (reply) => {
-      reply.mark();
-      const start = reply.out.markedAt;
-      try {
-        finish(reply);
-      } catch (error) {
-        this.report(error, name);
-        reply.rewind();
-        if (reply.out.markedAt === start) reply.error(INTERNAL_ERROR);
-        else session.isClosing = true;
-      }
-    };
-    return task.then(finishGuarded, (error) => this.reportLate(error, name));
+  /** Writes the reply of a command that has waited. An exception meanwhile becomes its reply. */
+  guard(finish: Finish, reply: ReplyWriter, name: string, session: Session): void {
+    reply.mark();
+    const start = reply.out.markedAt;
+    try {
+      finish(reply);
+    } catch (error) {
+      this.report(error, name);
+      reply.rewind();
+      if (reply.out.markedAt === start) reply.error(INTERNAL_ERROR);
+      else session.isClosing = true;
+    }
   }
 
   /** `report()` between two batches, where a shard that is still locked means an interrupted change. */

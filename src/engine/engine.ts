@@ -1,20 +1,21 @@
 // Runs every command of every protocol, in the order in which its client sent it.
 //
 // The loop loads a command, admits it, and passes it to the runner for its kind, which takes the locks. Nothing is
-// awaited under a lock: a command that has to wait parks its connection. The file is long because the steps of this one
-// loop share its state.
+// awaited under a lock: `run()` returns a `Wait` instead, and its caller continues the batch later. The file is long
+// because the steps of this one loop share its state.
 import { BatchAccounts } from "./batch_accounts.ts";
 import { ALONE_FROM, QUEUED } from "./command_numbers.ts";
 import { ChangeRunner } from "./change_runner.ts";
-import { Admission, wait } from "./admission.ts";
+import { Admission } from "./admission.ts";
 import { CommandFailures } from "./command_failures.ts";
 import { lastKeyOf } from "./command_keys.ts";
-import { MemoryReservation, roomMade } from "./memory_reservation.ts";
+import { MemoryReservation } from "./memory_reservation.ts";
 import * as paths from "./entry_path.ts";
 import type { Decision, Router } from "./router.ts";
 import type { Command } from "../commands/command.ts";
 import * as K from "../commands/command_definition.ts";
-import { CommandContext, type Finish, type Runners } from "../commands/context/context.ts";
+import { CommandContext, type Runners } from "../commands/context/context.ts";
+import { COALESCED, Wait, WORK } from "../commands/context/wait.ts";
 import type { UnblockQuestion } from "../commands/connection/client_modes.ts";
 import { selectDatabase } from "../commands/databases.ts";
 import { INTERNAL_ERROR, isElsewhere } from "../protocol/error_replies.ts";
@@ -34,6 +35,7 @@ import { ReadRunner } from "./read_runner.ts";
 import { SingleReader } from "./single_read.ts";
 import { Unblocker } from "./blocking/unblocker.ts";
 import { BlockedClients } from "./blocking/blocked_clients.ts";
+import type { CacheRules } from "../config/cache_rules.ts";
 import type { Clock } from "../clock.ts";
 import type { EffectLog } from "../wal/effects.ts";
 import { BATCH_TURN_MS, KEYS_PER_GROUP } from "../limits.ts";
@@ -43,40 +45,23 @@ import { RequestBatch, STYLE_TEXT } from "../protocol/request_batch.ts";
 import { REPLY_ON, REPLY_SKIP, type Session } from "../session.ts";
 import type { Rights } from "../users/rights.ts";
 import { NOT_NOTED, type Shard, type StagedBlock, type Store } from "../store/store.ts";
-import type { ReadWait } from "./rules/lease_waits.ts";
+import { TOPIC } from "../process/topics.ts";
+import * as results from "./run_result.ts";
+import { WaitingSessions } from "./waits/waiting_sessions.ts";
 import { ReadRules } from "./rules/read_rules.ts";
 
 // Local copies, which V8 treats as constants. Imported bindings are looked up on each use.
 const { CHANGE, READ, UNLOCKED } = K, { FROM_CLIENT, QUEUEING } = paths;
+const { CLOSE, DONE, FULL, WAIT } = results;
 const EXEC = COMMANDS.get("exec");
 const TEXT = STYLE_TEXT, ON = REPLY_ON, SKIP = REPLY_SKIP, TABLE = COMMANDS.all, ALONE = ALONE_FROM;
 
-/**
- * Why `run()` returned: the batch is done, a command waits, the connection must close, or the output buffer is full.
- */
-export const DONE = 0;
-export const PARKED = 1;
-export const CLOSE = 2;
-export const FULL = 3;
-export type Outcome = typeof DONE | typeof PARKED | typeof CLOSE | typeof FULL;
-
 export class Engine implements Runners {
-  /** Set by `run()`: its outcome, and the task for which a parked connection waits. */
-  outcome: Outcome = DONE;
-  parked: Promise<Finish> | null = null;
-
-  /** Whether the reply of the parked command is to be discarded. */
-  isParkedSilent = false;
-
-  /** After PARKED: set if the next command is a read that waits under a cache rule. */
-  parkedRead: ReadWait | null = null;
-
-  /** After FULL: the remaining keys of a paused MGET, for `resume()`. */
-  remainingKeys: RemainingKeys | null = null;
-
   /** The fast path for reading one key without a batch. */
   readonly single: SingleReader;
 
+  readonly #result = new results.RunResult();
+  readonly #waiting: WaitingSessions;
   readonly #context: CommandContext;
   readonly #effects: EffectLog | null;
   readonly #ahead: LookAhead;
@@ -96,11 +81,12 @@ export class Engine implements Runners {
   readonly #readRules: ReadRules;
   /** Blocked clients. */
   readonly waits: Unblocker;
-  /** Holds one group of `remainingKeys`. Allocated lazily. */
+  /** Holds one group of the remaining keys of an MGET. Allocated lazily. */
   #batchLeft: RequestBatch | null = null;
   /** Where the reply of the running command starts, and how many elements of its array are missing; for `#recover()`. */
   #replyStart = 0;
   #repliesOwed = 0;
+  #followedRules: CacheRules;
 
   constructor(
     readonly store: Store,
@@ -112,6 +98,7 @@ export class Engine implements Runners {
     router: Router | null = null,
   ) {
     this.#effects = effects;
+    this.#followedRules = services.settings.cacheRules;
     this.#ahead = new LookAhead(store);
     this.#numberOf = this.#ahead.numberOf;
     this.#accounts = new BatchAccounts(services, metrics);
@@ -139,7 +126,15 @@ export class Engine implements Runners {
       metrics,
       shards,
     );
-    this.#readRules = new ReadRules(this.#context, effects, this.#numberOf, metrics.namespaces);
+    const blocked = new BlockedClients(store, metrics.workerIndex);
+    this.#waiting = new WaitingSessions(metrics);
+    this.#readRules = new ReadRules(
+      this.#context,
+      effects,
+      this.#numberOf,
+      metrics.namespaces,
+      blocked,
+    );
     const held = new HeldCommands(this.#context, this.#changes, this.#failures);
     this.transactions = new TransactionRunner(
       effects,
@@ -170,15 +165,17 @@ export class Engine implements Runners {
     services.messages.listenTo(store, () => this.#context.session);
     services.bus.answer("client-unblock", (asked) => {
       const { id, isError } = asked as UnblockQuestion;
-      return this.waits.clients.unblock(id, isError);
+      return this.#waiting.unblock(id, isError);
     });
+    services.bus.answer("client-pause", () => true);
+    services.bus.reader.listen(TOPIC.settings, () => this.#followSettings());
     this.waits = this.#changes.keys = new Unblocker(
       this.#context,
       effects,
       this.#room,
       held,
       this.#admission,
-      new BlockedClients(store, metrics),
+      blocked,
       silent,
       () => this.#prepareAlone(),
     );
@@ -202,20 +199,38 @@ export class Engine implements Runners {
     counters[COUNTER.misses] += misses;
   }
 
-  /**
-   * Runs the batch from command `from` on, and returns the index at which to continue. `outcome` says why it stopped.
-   */
+  announceSettings(): void {
+    const { outbox } = this.services.bus;
+    this.#admission.readPause();
+    void outbox.send(outbox.others, TOPIC.settings, new Uint8Array(0), Infinity);
+    // A transaction may hold locks now.
+    queueMicrotask(() => this.#followSettings());
+  }
+
+  whenWritable(): Promise<void> {
+    return this.#admission.pause.whenWritable();
+  }
+
+  #followSettings(): void {
+    const { cacheRules } = this.services.settings;
+    this.#admission.pause.release();
+    if (cacheRules === this.#followedRules) return;
+    this.#followedRules = cacheRules;
+    this.#waiting.retry(({ kind }) => kind === COALESCED);
+  }
+
+  /** Runs the batch from command `from` on. The result is valid until the next call. */
   run(
     session: Session,
     batch: RequestBatch,
     from: number,
     resp: ReplyWriter,
     text: ReplyWriter,
-  ): number {
-    const c = this.#context, count = batch.commandCount;
+  ): results.RunResult {
+    const c = this.#context, count = batch.commandCount, result = this.#result;
     this.#begin(session, batch, from, resp);
     let next = from;
-    while (next < count && this.outcome === DONE) {
+    while (next < count && result.outcome === DONE) {
       const number = this.#numberOf[next];
       c.first = batch.commandArg[next];
       c.argCount = batch.commandArg[next + 1] - c.first;
@@ -227,10 +242,11 @@ export class Engine implements Runners {
       } catch (error) {
         next = this.#recover(error, session, batch, next, resp, text);
       }
-      if (resp.out.isFull && this.outcome === DONE && next < count) this.outcome = FULL;
+      if (resp.out.isFull && result.outcome === DONE && next < count) result.outcome = FULL;
     }
     this.#end(session, batch, from, next, resp);
-    return next;
+    result.next = next;
+    return result;
   }
 
   /** Continues a paused MGET until it is done or the output buffer is full again. */
@@ -269,9 +285,8 @@ export class Engine implements Runners {
     resp.out.errors.running = c;
     this.silent.out.errors.running = c;
     this.#enter(session, batch, resp, nowMs);
-    this.isParkedSilent = false;
     session.lastCommandAtMs = nowMs;
-    this.outcome = DONE;
+    this.#result.outcome = DONE;
     if (session.databaseVersion !== settings.databaseVersion) {
       selectDatabase(session, settings, session.databaseNumber);
     }
@@ -341,12 +356,11 @@ export class Engine implements Runners {
     const path = isQueueing && command?.isQueued ? QUEUEING : FROM_CLIENT;
     const decision = this.#admission.admit(command, path);
     if (decision !== null || command!.kind !== UNLOCKED) return decision;
-    const task = command!.needsLua
-      ? this.#loadForScripts()?.then(() => () => {})
-      : isQueueing && command === EXEC
-      ? this.transactions.prepare(this.#context)
-      : null;
-    return task == null ? null : wait(task);
+    if (!command!.needsLua) {
+      return isQueueing && command === EXEC ? this.transactions.prepare(this.#context) : null;
+    }
+    const loading = this.#loadForScripts();
+    return loading === null ? null : Wait.toRetry(WORK, loading);
   }
 
   /** A script cannot wait for the code of the commands that it calls. */
@@ -362,26 +376,18 @@ export class Engine implements Runners {
   #runLoaded(command: Command | null, index: number, from: number): number {
     const c = this.#context, { session } = c, { replyMode, transaction } = session;
     const isQueueing = transaction !== null && transaction.isOpen;
-    const decision = this.#admit(command, isQueueing);
-    if (decision !== null && typeof decision !== "string" && !decision.isReply) {
-      this.#park(decision.task);
-      return index;
-    }
-    const readWait = this.#readRules.isActive && decision === null
-      ? this.#readRules.check(command!, index)
-      : null;
-    if (readWait !== null) {
-      this.#park(readWait.done.then(() => () => {}), readWait);
+    let decision = this.#admit(command, isQueueing);
+    if (this.#readRules.isActive) decision ??= this.#readRules.check(command!, index);
+    if (decision !== null && typeof decision !== "string" && decision.isRetry) {
+      this.#startWait(decision, command!);
       return index;
     }
     const isSameLevel = session.consistency === null || session.consistency.step();
     if (replyMode === SKIP) session.replyMode = ON;
     let next = index + 1;
     if (typeof decision === "string") this.#reject(command, index, decision, isQueueing);
-    else if (decision !== null) {
-      c.parked = decision.task;
-      this.#parkRun(command!, replyMode !== ON);
-    } else if (isQueueing && command!.isQueued) this.#queue(command!, index);
+    else if (decision !== null) this.#startWait(decision, command!);
+    else if (isQueueing && command!.isQueued) this.#queue(command!, index);
     else next = this.#runAdmitted(command!, index, from, replyMode, isSameLevel);
     if (session.tracking !== null && next > index) endCaching(c, command);
     return next;
@@ -407,30 +413,26 @@ export class Engine implements Runners {
       : this.#readRules.isActive
       ? this.#readRules.groupEnd(next)
       : c.batch.commandCount;
-    if (kind === READ) {
-      next = this.#reads.run(command, next, groupEnd);
-      if (c.parked !== null) this.#parkRun(TABLE[this.#numberOf[next - 1]], replyMode !== ON);
-    } else if (kind === CHANGE) next = this.#changes.run(command, next, groupEnd);
+    if (kind === READ) next = this.#reads.run(command, next, groupEnd);
+    else if (kind === CHANGE) next = this.#changes.run(command, next, groupEnd);
     else {
       reply.mark();
       this.#replyStart = reply.out.markedAt;
       this.#repliesOwed = 0;
       if (kind === UNLOCKED) this.#runUnlocked(command, index);
       else this.#runSeveralKeys(command);
-      if (c.isParkedBefore) {
-        c.isParkedBefore = false;
-        session.replyMode = replyMode;
-        this.#parkBefore(command);
-        return index;
-      }
-      if (c.parked !== null) this.#parkRun(command, replyMode !== ON);
-      if (session.isClosing && kind === UNLOCKED) this.outcome = CLOSE;
+      if (session.isClosing && kind === UNLOCKED) this.#result.outcome = CLOSE;
     }
-    if (this.#changes.isStarved) {
-      this.#changes.isStarved = false;
-      session.replyMode = replyMode;
-      this.#park(roomMade(this.#effects!));
-      return kind === CHANGE ? next : index;
+    const { wait } = c;
+    if (wait !== null) {
+      if (!wait.isRetry) this.#startWait(wait, TABLE[this.#numberOf[next - 1]]);
+      else {
+        // A group of writes has stopped at the one that waits.
+        if (kind !== CHANGE) next = index;
+        session.replyMode = replyMode;
+        this.#startWait(wait, TABLE[this.#numberOf[next]]);
+        return next;
+      }
     }
     if (isAlone) {
       const isShort = command.needsLua && this.scripts.takeShort();
@@ -439,8 +441,10 @@ export class Engine implements Runners {
       }
       if (c.misses > misses) tellMisses(c, command);
       if (accounts.isMonitored) accounts.noteMonitored(c, next - 1, command.number);
-      const isOver = this.outcome !== DONE || next === c.batch.commandCount;
-      if (!isOver && this.#hasHadItsTurn(reply)) this.#park(this.othersTurn());
+      const isOver = this.#result.outcome !== DONE || next === c.batch.commandCount;
+      if (!isOver && this.#hasHadItsTurn(reply)) {
+        this.#startWait(Wait.forReply(WORK, this.services.othersTurn()), command);
+      }
     }
     return next;
   }
@@ -477,9 +481,8 @@ export class Engine implements Runners {
     c.session = session;
     c.batch = batch;
     c.first = batch.commandArg[index];
-    c.isLocked = c.isInTransaction = c.isParkedBefore = false;
-    const isSilent = c.reply === this.silent;
-    const reply = c.reply = isSilent
+    c.isLocked = c.isInTransaction = false;
+    const reply = c.reply = c.reply === this.silent
       ? this.silent
       : batch.commandStyle[index] === TEXT
       ? text
@@ -487,34 +490,39 @@ export class Engine implements Runners {
     this.#failures.clearContext();
     if (command === EXEC) this.transactions.queue.end(session);
     const isSingle = command?.kind === READ || command?.kind === CHANGE;
-    if (c.parked !== null) this.#parkRun(command!, isSilent);
+    if (c.wait?.isRetry) c.wait = null;
+    if (c.wait !== null) this.#startWait(c.wait, command!);
     else if (isSingle || reply.out.markedAt === this.#replyStart) reply.error(INTERNAL_ERROR);
     else if (this.#repliesOwed > 0) {
       for (let i = 0; i < this.#repliesOwed; i++) reply.error(INTERNAL_ERROR);
     } else {
       // The start of the reply cannot be taken back, and the client could not parse what follows.
       session.isClosing = true;
-      this.outcome = CLOSE;
+      this.#result.outcome = CLOSE;
     }
     return index + 1;
   }
 
-  /** The command has run, and replies later. */
-  #parkRun(command: Command, isSilent: boolean): void {
-    const c = this.#context, task = this.#failures.guard(c.parked!, command.name, c.session);
-    this.isParkedSilent = isSilent;
-    this.#park(this.#accounts.countingLate(task, command.number));
-    c.parked = null;
-  }
-
-  /** The command runs again after its preparation. If that fails, the connection closes, since it would fail again. */
-  #parkBefore(command: Command): void {
-    const c = this.#context, { session } = c;
-    this.#park(c.parked!.catch((error): Finish => {
-      session.isClosing = true;
+  /** Stops the batch, because the loaded command waits. */
+  #startWait(wait: Wait, command: Command): void {
+    const c = this.#context, { session, reply } = c, result = this.#result;
+    c.wait = null;
+    wait.onFailure = (error) => {
+      // A retry would fail again.
+      if (wait.isRetry) session.isClosing = true;
       return this.#failures.reportLate(error, command.name);
-    }));
-    c.parked = null;
+    };
+    result.outcome = WAIT;
+    result.wait = wait;
+    result.writeReply = () => {
+      if (wait.finish === null) return;
+      const errorsBefore = reply.out.errors.length;
+      reply.useVersion(session.protocolVersion);
+      this.#failures.guard(wait.finish, reply, command.name, session);
+      this.#accounts.countLateErrors(command.number, reply, errorsBefore);
+      this.silent.drop();
+    };
+    this.#waiting.add(session, wait, command);
   }
 
   #queue(command: Command, index: number): void {
@@ -538,24 +546,12 @@ export class Engine implements Runners {
     else if (isQueueing) queue.abort(c.session);
   }
 
-  /** A task that resolves after this worker's other clients have been served. */
-  othersTurn(): Promise<Finish> {
-    return this.services.othersTurn().then(() => () => {});
-  }
-
   /**
    * Whether the rest of the batch must wait, because its time slice is used up or its replies exceed the output limit.
    */
   #hasHadItsTurn({ out }: ReplyWriter): boolean {
     return this.#accounts.aloneMs >= BATCH_TURN_MS ||
       out.segmentBytes > this.services.settings.clientOutputBytesMax;
-  }
-
-  /** The next command waits for this task, and is then admitted again. */
-  #park(task: Promise<Finish>, read: ReadWait | null = null): void {
-    this.parkedRead = read;
-    this.parked = task;
-    this.outcome = PARKED;
   }
 
   /**
@@ -574,18 +570,29 @@ export class Engine implements Runners {
     const shard = this.store.shardOf(
       this.store.hash(batch.view, keyStart, keyEnd, session.database),
     );
-    const canEvict = () => this.#room.admitsRemovals(0);
+    const canEvict = () => !this.#isPaused && this.#room.admitsRemovals(0);
     return this.#context.staging.receive(shard, batch.openBulkBytes, canEvict);
   }
 
-  /** Call once a second. Redirects clients after a failover or a slot migration. */
-  followCluster(): void {
-    this.#router?.redirectClients(this.waits.clients);
+  /** Whether CLIENT PAUSE forbids any change to the data. */
+  get #isPaused(): boolean {
+    return this.services.settings.pauseEndsAtMs > this.clock.nowMs();
   }
 
-  /** Releases the transaction, watches, subscriptions and leases of a closed session. */
+  /** Ends the waits that a failover or a slot migration has made pointless. */
+  followCluster(): void {
+    if (!this.#router?.redirectClients(this.waits.clients)) return;
+    this.#waiting.retry(({ kind }) => kind.isBlocked);
+  }
+
+  /** Call when a waiting client has disconnected or half-closed its socket. The session may be closing afterwards. */
+  endInput(session: Session): void {
+    this.#waiting.endInput(session);
+  }
+
+  /** Cancels the wait of a closed session, and releases its transaction, watches, subscriptions and leases. */
   forget(session: Session): void {
-    this.waits.clients.forget(session);
+    this.#waiting.cancel(session);
     this.#context.leases.forget(session);
     this.services.messages.forget(session);
     this.transactions.queue.end(session);
@@ -600,7 +607,7 @@ export class Engine implements Runners {
   /** Background eviction on one shard, between batches. Returns whether there is more to do. */
   makeRoomAhead(shard: Shard): boolean {
     this.#room.begin(this.clock.nowMs());
-    if (this.#effects?.refusal() != null) return false;
+    if (this.#effects?.refusal() != null || this.#isPaused) return false;
     const isMore = this.#room.evictor.runAhead(shard);
     this.#effects?.settle();
     if (this.store.listeners.isWaiting) this.store.listeners.unlocked();
@@ -639,8 +646,8 @@ export class Engine implements Runners {
       else this.#changes.runGroup(command, from, to);
       // Only MGET replies before its last key, so only it can fill the output buffer here.
       if (c.reply.out.isFull && to < last) {
-        this.remainingKeys = new RemainingKeys(c, command, from + step, last);
-        this.outcome = FULL;
+        this.#result.remainingKeys = new RemainingKeys(c, command, from + step, last);
+        this.#result.outcome = FULL;
         c.reply.continueArray?.(0);
         return;
       }

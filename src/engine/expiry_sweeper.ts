@@ -31,7 +31,10 @@ const LATE_WINDOW_MS = 1000;
 
 export interface SweeperParts {
   readonly store: Store;
-  readonly settings: Pick<Settings, "isActiveExpire" | "activeExpireEffort" | "state">;
+  readonly settings: Pick<
+    Settings,
+    "isActiveExpire" | "activeExpireEffort" | "state" | "pauseEndsAtMs"
+  >;
   /** The worker's own; those of expiry are written. */
   readonly counters: Float64Array;
   readonly workerIndex: number;
@@ -116,10 +119,11 @@ export class ExpirySweeper {
     return isIdle ? 0 : EXPIRY_REST_MS;
   }
 
-  /** While the log is loaded nothing may go: a later effect may say that it lives on. */
+  /** Nothing expires during CLIENT PAUSE, or while the WAL is loaded, where a later effect may extend a TTL. */
   get #isOn(): boolean {
-    const { settings } = this.#parts;
-    return settings.isActiveExpire && settings.state !== ProcessState.STARTING;
+    const { settings, nowMs } = this.#parts;
+    return settings.isActiveExpire && settings.state !== ProcessState.STARTING &&
+      !(settings.pauseEndsAtMs > nowMs());
   }
 
   /** One slice; gives whether something is left. */

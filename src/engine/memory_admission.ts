@@ -47,7 +47,9 @@ export class MemoryAdmission {
     this.#storageError = storageError;
     this.#isFull = false;
     this.#hasHeadroom = true;
-    if (!account.isOverdrawn) return true;
+    const { services: { settings }, nowMs } = this.#context;
+    // Nothing is evicted during CLIENT PAUSE, which admits only scripts that do not write.
+    if (!account.isOverdrawn || settings.pauseEndsAtMs > nowMs) return true;
     if (!this.#room.admitsRemovals(0)) return false;
     const hasEvicted = this.#catchUp();
     this.#isFull = account.isOverdrawn && !hasEvicted;

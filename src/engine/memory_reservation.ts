@@ -14,7 +14,8 @@ import {
   setCounting,
 } from "../store/store.ts";
 import type { Command } from "../commands/command.ts";
-import type { CommandContext, Finish } from "../commands/context/context.ts";
+import type { CommandContext } from "../commands/context/context.ts";
+import { RESOURCE, Wait } from "../commands/context/wait.ts";
 import { effectBytes, scatteredEffectBytes } from "./effect_bytes.ts";
 import { EvictionLog } from "./eviction_log.ts";
 import { keyHashesOf, keysOf } from "./command_keys.ts";
@@ -218,7 +219,7 @@ export class MemoryReservation {
   }
 }
 
-/** Resolves when the WAL may have space again. The caller must check. */
-export function roomMade(effects: EffectLog): Promise<Finish> {
-  return effects.whenRoom().then(() => () => {});
+/** The command is admitted again when the WAL may have space. */
+export function waitForLogSpace(effects: EffectLog): Wait {
+  return Wait.toRetry(RESOURCE, effects.whenRoom());
 }

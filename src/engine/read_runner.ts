@@ -61,7 +61,7 @@ export class ReadRunner {
 
   /**
    * Runs a read and the reads that follow it, and validates them all with one Atomics operation at the end. Returns the
-   * index at which to continue. The last command may have parked.
+   * index at which to continue. The last command may wait.
    */
   run(command: Command, next: number, count: number): number {
     const c = this.#context, store = this.#store, batch = c.batch, shards = this.#groupShard;
@@ -116,13 +116,13 @@ export class ReadRunner {
   }
 
   /**
-   * Runs commands `[first, next)` separately after their group failed validation. Stops after one that parks, and
+   * Runs commands `[first, next)` separately after their group failed validation. Stops after one that waits, and
    * returns the index at which to continue.
    */
   #runOneByOne(first: number, next: number): number {
     const c = this.#context, { batch } = c;
     let index = first;
-    while (index < next && c.parked === null) {
+    while (index < next && c.wait === null) {
       c.first = batch.commandArg[index];
       c.argCount = batch.commandArg[index + 1] - c.first;
       this.#read(COMMANDS.all[this.#ahead.numberOf[index]]);

@@ -1,18 +1,12 @@
 // What the engine asks of a cluster node about each command. A standalone server has no router.
 import type { Command } from "../commands/command.ts";
-import type { CommandContext, Finish } from "../commands/context/context.ts";
+import type { CommandContext } from "../commands/context/context.ts";
+import type { Wait } from "../commands/context/wait.ts";
 import type { RequestBatch } from "../protocol/request_batch.ts";
 import type { EntryPath } from "./entry_path.ts";
 
-/** The command does not run now. */
-export interface Deferral {
-  readonly task: Promise<Finish>;
-  /** True: `task` writes the command's reply. False: the command is admitted again when `task` resolves. */
-  readonly isReply: boolean;
-}
-
 /** Null: the command runs here and now. A string: it is rejected with this error, which may be a redirection. */
-export type Decision = null | string | Deferral;
+export type Decision = null | string | Wait;
 
 /** What this node may do for the client with the keys of its own shard group. Only the primary has "write". */
 export type Access = "none" | "read" | "write";
@@ -33,6 +27,6 @@ export interface Router {
   route(c: CommandContext, command: Command, path: EntryPath, access: Access): Decision;
   /** Whether the key at argument `at` of the batch belongs to this node's shard group. */
   owns(batch: RequestBatch, at: number): boolean;
-  /** Call once a second. Redirects clients after a failover or a slot migration. */
-  redirectClients(blocked: BlockedClientList): void;
+  /** Redirects blocked clients after a failover or a slot migration. Returns false if neither has happened. */
+  redirectClients(blocked: BlockedClientList): boolean;
 }

@@ -125,14 +125,17 @@ export class LeaseMonitor {
   /** Passes on the leases of a client that has disconnected. */
   forget({ id }: Session): void {
     if (this.#tied.size === 0) return;
-    const tied = this.#tied.get(id) ?? [], store = this.#store;
+    const tied = this.#tied.get(id) ?? [];
     this.#tied.delete(id);
-    for (const { key, token } of tied) {
-      const shard = store.shardOf(key.hash);
-      store.lockReading(shard);
-      const isHeld = store.leases.renew(shard, key, token, 0);
-      store.unlockReading(shard);
-      if (isHeld) this.#look(key);
-    }
+    for (const { key, token } of tied) this.release(key, token);
+  }
+
+  /** Ends the lease if it still has this token, and passes it on. */
+  release(key: LeasedKey, token: number): void {
+    const store = this.#store, shard = store.shardOf(key.hash);
+    store.lockReading(shard);
+    const isHeld = store.leases.renew(shard, key, token, 0);
+    store.unlockReading(shard);
+    if (isHeld) this.#look(key);
   }
 }

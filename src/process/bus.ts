@@ -16,6 +16,7 @@ export type BusKind =
   | "client-list"
   | "client-kill"
   | "client-unblock"
+  | "client-pause"
   | "reset-statistics"
   | "slow-log"
   | "users-changed"

@@ -138,7 +138,7 @@ export class ClusterBoard {
     return Atomics.load(this.#words, ROLE);
   }
   set role(role: number) {
-    Atomics.store(this.#words, ROLE, role);
+    if (Atomics.exchange(this.#words, ROLE, role) !== role) this.slots.noteChange();
   }
 
   /** Commands that read or write are refused: what is answered meanwhile tells of no key. */

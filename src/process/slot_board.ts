@@ -131,10 +131,14 @@ export class SlotBoard {
       isNew = true;
     }
     Atomics.store(words, IS_SHARED, isShared);
-    if (!isNew) return false;
-    Atomics.add(words, VERSION, 1);
-    Atomics.notify(words, VERSION);
-    return true;
+    if (isNew) this.noteChange();
+    return isNew;
+  }
+
+  /** Wakes the workers that wait in `changed()`. */
+  noteChange(): void {
+    Atomics.add(this.#words, VERSION, 1);
+    Atomics.notify(this.#words, VERSION);
   }
 
   /** What each worker is at; for `hasPassed()`. */

@@ -13,4 +13,6 @@ export const TOPIC = {
   databases: 6,
   /** A new connection that another worker passes on. */
   connection: 7,
+  /** CLIENT PAUSE or the cache rules have changed. */
+  settings: 8,
 } as const;

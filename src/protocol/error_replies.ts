@@ -75,6 +75,8 @@ export const NOT_AUTHENTICATED_HELLO =
   "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time";
 export const NO_SUCH_CLIENT = "ERR No such client";
 export const UNBLOCKED = "UNBLOCKED client unblocked via CLIENT UNBLOCK";
+export const UNBLOCKED_BY_ROLE =
+  "UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)";
 export const SOFT_TTL_TOO_LONG =
   "ERR invalid expire time in 'set' command: the soft TTL must be shorter than the TTL";
 export const LEASE_TIME =

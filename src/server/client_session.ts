@@ -1,6 +1,6 @@
 // What the server remembers of a client whatever it came over; knows neither socket nor request.
 import {
-  READ_NO_WAIT,
+  type ReadMode,
   REPLY_ON,
   type Session,
   type SessionConsistency,
@@ -41,7 +41,8 @@ export abstract class ClientSession implements Session {
   isMonitor = false;
   isClosing = false;
   isWaiting = false;
-  readWait = READ_NO_WAIT;
+  hasInputEnded = false;
+  readDeadlineMs = 0;
   transaction: SessionTransaction | null = null;
   subscriptions: SessionSubscriptions | null = null;
   tracking: SessionTracking | null = null;
@@ -57,6 +58,7 @@ export abstract class ClientSession implements Session {
   }
 
   abstract readonly id: number;
+  abstract readonly readMode: ReadMode;
   abstract push(bytes: Uint8Array, waitingBytesMax: number): void;
   abstract kill(): void;
   abstract bufferedBytes(): { input: number; output: number };

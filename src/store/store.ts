@@ -204,7 +204,7 @@ export class Store {
     const definitions = new TextShelf(memory.searches);
     this.searches = new SearchShelf(definitions, (count) => this.countInterest(count));
     this.waits = new WaitTable(memory.waits, memory.shards.length);
-    this.leases = new LeaseTable(memory.leases, this.shards);
+    this.leases = new LeaseTable(memory.leases, this.shards, this.waits);
     this.ruleState = new RuleState(memory.ruleState);
     // Added first, so that other listeners see leases already updated for the change.
     this.listeners.add(this.leases);

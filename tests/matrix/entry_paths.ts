@@ -19,6 +19,8 @@ export interface EntryPath {
   readonly startsEmpty?: boolean;
   /** Calls `enterState()` once, as late as the path allows, and runs the command. */
   send(call: Call, enterState: () => void): Promise<string | null>;
+  /** Disconnects the client during `send()`, which may then reject. The next call has a new connection. */
+  leave(): void;
 }
 
 const AUTHORIZATION = `Basic ${btoa(`${USER}:any`)}`;
@@ -38,19 +40,25 @@ export async function openEntryPaths(server: MatrixServer): Promise<EntryPaths> 
   const proxied = await login(server.proxy, "2"), node = new EngineClient(server.path.engine);
   node.session.isNode = true;
   const socket = await openSocket(server);
-  const direct = (name: string, send: (words: string[]) => Promise<string | null>): EntryPath => ({
+  let request = new AbortController();
+  const direct = (
+    name: string,
+    leave: () => void,
+    send: (words: string[]) => Promise<string | null>,
+  ): EntryPath => ({
     name,
+    leave,
     send: ({ words }, enterState) => (enterState(), send(words)),
   });
   const over = (client: EngineClient) => async (words: string[]) =>
     errorOf(await client.command(...words));
 
   const all: EntryPath[] = [
-    direct("RESP2", over(resp2)),
-    direct("RESP3", over(resp3)),
+    direct("RESP2", leaving(resp2), over(resp2)),
+    direct("RESP3", leaving(resp3), over(resp3)),
     {
       // Commands of one key take a shorter way when they follow another one.
-      ...direct("pipeline", async (words) => {
+      ...direct("pipeline", leaving(resp2), async (words) => {
         const before = ["GET {b}other", "PERSIST {b}other"].map((line) => line.split(" "));
         const replies = await resp2.pipeline(before.flatMap((first) => [first, words]));
         assert.equal(replies.length, 4);
@@ -59,18 +67,22 @@ export async function openEntryPaths(server: MatrixServer): Promise<EntryPaths> 
       }),
       applies: ({ hasOneKey }) => hasOneKey,
     },
-    direct("text", async (words) => {
+    direct("text", leaving(resp2), async (words) => {
       const line = Buffer.from(await resp2.send(`${words.join(" ")}\n`)).toString("latin1");
       return line.startsWith("ERROR: ") ? line.slice("ERROR: ".length).trimEnd() : null;
     }),
-    direct("HTTP", async (words) => {
-      const response = await server.http.post("/v1/command", words, {
-        authorization: AUTHORIZATION,
+    direct("HTTP", () => request.abort(), async (words) => {
+      request = new AbortController();
+      const response = await server.http.request("/v1/command", {
+        method: "POST",
+        body: JSON.stringify(words),
+        headers: { authorization: AUTHORIZATION, "content-type": "application/json" },
+        signal: request.signal,
       });
       const { error, detail } = await response.json();
       return error ?? detail ?? null;
     }),
-    direct("WebSocket", (words) => {
+    direct("WebSocket", socket.leave, (words) => {
       server.path.engine.followCluster();
       return socket.send(words);
     }),
@@ -81,6 +93,7 @@ export async function openEntryPaths(server: MatrixServer): Promise<EntryPaths> 
     {
       name: "blocked client",
       startsEmpty: true,
+      leave: leaving(resp2),
       // A primary that becomes a replica disconnects its clients.
       applies: (command, state) =>
         command.has("blocking") && command.keySpecs.length > 0 && state.name !== "replica",
@@ -89,9 +102,11 @@ export async function openEntryPaths(server: MatrixServer): Promise<EntryPaths> 
           await server.run(creationOf(type, name).slice(0, -1));
         }
         const reply = resp2.command(...words);
+        // It rejects if the client leaves.
+        reply.catch(() => {});
         enterState();
         server.path.engine.followCluster();
-        if (resp2.session.isWaiting) {
+        if (resp2.session.isWaiting || resp2.session.isClosing) {
           // The key under test first, so that it is the one that wakes the client.
           const ordered = keys.toSorted((a, b) => Number(b.isUnderTest) - Number(a.isUnderTest));
           await server.runAnyway(
@@ -102,7 +117,7 @@ export async function openEntryPaths(server: MatrixServer): Promise<EntryPaths> 
       },
     },
     {
-      ...direct("proxied", over(proxied)),
+      ...direct("proxied", leaving(proxied), over(proxied)),
       applies: ({ keySpecs }, state) => keySpecs.length > 0 && state.hasProxy,
       override(command, state, outcome) {
         if (outcome === "cross-slot" && command.definition.mergeReplies) return "runs";
@@ -117,16 +132,25 @@ export async function openEntryPaths(server: MatrixServer): Promise<EntryPaths> 
     },
     {
       // The node that forwards a command has checked the permissions.
-      ...direct("from another node", over(node)),
+      ...direct("from another node", leaving(node), over(node)),
       applies: (_, state) => !state.isRestricted,
     },
   ];
   return { all, [Symbol.asyncDispose]: socket.close };
 }
 
+function leaving(client: EngineClient): () => void {
+  return () => {
+    client.session.isClosing = true;
+    client.close();
+    setTimeout(() => client.session.isClosing = false, 0);
+  };
+}
+
 function transaction(name: string, client: EngineClient, isLate: boolean): EntryPath {
   return {
     name,
+    leave: leaving(client),
     applies: (command, state) => command.isQueued && (state.isNormal || !command.has("no_multi")),
     override: (command, _, outcome) => command.has("no_multi") ? "not allowed here" : outcome,
     async send({ words }, enterState) {
@@ -144,6 +168,7 @@ function script(name: string, client: EngineClient, declaresKeys: boolean): Entr
   const isAllowed = (command: Command) => command.runsInScripts && !command.has("no_multi");
   return {
     name,
+    leave: leaving(client),
     applies: (command, state) =>
       (state.isNormal || isAllowed(command)) && (!declaresKeys || command.keys.length > 0) &&
       // A replica redirects every script that declares keys and may write.
@@ -167,7 +192,7 @@ async function openSocket({ http }: MatrixServer) {
     { hostname: "127.0.0.1", port: 0, onListen: () => {} },
     (request, client) => http.service.handler.handle(request, client),
   );
-  let socket: WebSocket;
+  let socket: WebSocket, hasLeft = false;
   const connect = async () => {
     socket = new WebSocket(`ws://127.0.0.1:${listener.addr.port}/ws`);
     await new Promise((resolve) => socket.onopen = resolve);
@@ -177,9 +202,19 @@ async function openSocket({ http }: MatrixServer) {
     new Promise<string | null>((resolve) => {
       socket.onmessage = ({ data }) => resolve(JSON.parse(data).error ?? null);
       // A primary that becomes a replica disconnects its clients.
-      socket.onclose = () => resolve(connect().then(() => send(command)));
+      socket.onclose = () => resolve(reconnect(command));
       if (socket.readyState === WebSocket.OPEN) socket.send(JSON.stringify({ command }));
     });
+  const reconnect = async (command: string[]): Promise<string | null> => {
+    const isRepeated = !hasLeft;
+    hasLeft = false;
+    await connect();
+    return isRepeated ? send(command) : null;
+  };
+  const leave = () => {
+    hasLeft = true;
+    socket.close();
+  };
   await connect();
   const close = async () => {
     socket.close();
@@ -188,5 +223,5 @@ async function openSocket({ http }: MatrixServer) {
     await listener.shutdown();
     await turn();
   };
-  return { send, close };
+  return { send, leave, close };
 }

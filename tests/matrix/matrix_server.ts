@@ -1,11 +1,13 @@
 // The server on which the matrix runs: the primary of group 1 with a WAL and HTTP, and a proxying node of group 2.
+import assert from "node:assert/strict";
 import { slotOf, SLOTS } from "../../src/bytes/slots.ts";
 import { NODE_PRIMARY, NODE_REPLICA } from "../../src/process/cluster_board.ts";
 import { EngineClient, errorOf } from "../support/engine_client.ts";
 import { EnginePath } from "../support/engine_path.ts";
 import { HttpPath } from "../support/http_path.ts";
 import { LoggedPath } from "../support/logged_path.ts";
-import { connectNode, createBoard, isOfFirst, LocalPubSub } from "../support/node_pair.ts";
+import { COUNTER } from "../../src/telemetry/metrics.ts";
+import { connectNode, createBoard, isOfFirst, LocalPubSub, turn } from "../support/node_pair.ts";
 import { EVICTION_POLICIES } from "../../src/config/eviction_policies.ts";
 
 /** Hash tags whose slots belong to group 1, and one whose slot belongs to group 2. */
@@ -53,6 +55,7 @@ export class MatrixServer {
       this.#account.limitBytes = this.path.engine.services.settings.maxmemoryBytes;
       this.setRules();
     }
+    this.unpause();
     await this.run(keys.map((key) => ["DEL", key]));
     this.#logged.write();
   }
@@ -113,6 +116,40 @@ export class MatrixServer {
     return this.run(
       commands.map((words) => this.#account.isOverdrawn ? ["EVAL", script, "0", ...words] : words),
     );
+  }
+
+  /** Applies every cache rule to the keys under test. They are stale at once, and no read waits for long. */
+  setCacheRule(): void {
+    const rule =
+      `${OWN_TAG}* coalesce=2ms soft-ttl=1ms max-age=1h field-ttl=1h persist=no evict=no`;
+    const { settings } = this.path.engine.services;
+    if (settings.cacheRules.text !== rule) assert.equal(settings.setCacheRules(rule), null);
+  }
+
+  get isPaused(): boolean {
+    return this.path.engine.services.settings.pauseEndsAtMs > 0;
+  }
+
+  get blockedClients(): number {
+    return this.path.engine.metrics.counters[COUNTER.clientsWaitingNow];
+  }
+
+  /** Pauses writes until a client waits. If `leave` is given, it is called then, and the wait must end by that. */
+  async pauseUntilBlocked(leave?: () => void): Promise<void> {
+    this.path.engine.services.settings.pause(Date.now() + 3_600_000, true);
+    if (leave === undefined) await turn();
+    while (this.isPaused && this.blockedClients === 0) await turn();
+    if (leave !== undefined) {
+      leave();
+      while (this.blockedClients > 0) await turn();
+    }
+    this.unpause();
+  }
+
+  unpause(): void {
+    if (!this.isPaused) return;
+    this.path.engine.services.settings.unpause();
+    this.path.engine.announceSettings();
   }
 
   becomeReplica(): void {

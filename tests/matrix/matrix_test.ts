@@ -5,6 +5,7 @@ import type { Command } from "../../src/commands/command.ts";
 import { COMMANDS } from "../../src/commands/table.ts";
 import { findArguments } from "../../src/protocol/key_spec.ts";
 import { invocationOf } from "../support/invocation.ts";
+import { turn } from "../support/node_pair.ts";
 import { replaceHandlers } from "../support/replaced_handlers.ts";
 import { creationOf, sampleCall } from "../support/sample_calls.ts";
 import { type EntryPath, openEntryPaths } from "./entry_paths.ts";
@@ -24,15 +25,17 @@ const FAILURES_SHOWN_MAX = 40;
 /** Records whether the command's handler is reached. */
 class HandlerProbe implements Disposable {
   isReached = false;
+  isReachedInPause = false;
   readonly #replaced: Disposable;
 
-  constructor(command: Command, isOwnCall: () => boolean) {
+  constructor(command: Command, isOwnCall: () => boolean, server: MatrixServer) {
     const { run, begin, prepare } = command, { group } = command.definition;
     // WAIT needs a replication log, and is an error on a replica.
     const isRun = !NOT_RUN.test(group) && !command.has("asks_workers") && command.name !== "wait";
     const probed = <Handler>(handler: Handler): Handler =>
       (handler && ((c: Parameters<Command["run"]>[0], keys: number) => {
         if (isOwnCall()) this.isReached = true;
+        if (isOwnCall() && server.isPaused) this.isReachedInPause = true;
         if (isOwnCall() && !isRun) return c.reply.ok();
         return (handler as NonNullable<Command["begin"]>)(c, keys);
       })) as Handler;
@@ -64,12 +67,23 @@ async function checkCell(
   }
   // The script paths use EVAL themselves.
   let isOwnCall = !(command.name === "eval" && path.name.startsWith("script"));
-  using probe = new HandlerProbe(command, () => isOwnCall);
-  const error = await path.send(call, () => {
-    state.enter(server, command);
+  using probe = new HandlerProbe(command, () => isOwnCall, server);
+  let entered: void | Promise<void> = undefined;
+  const sent = path.send(call, () => {
+    entered = state.enter(server, command, path.leave);
     probe.isReached = false;
   });
+  if (expected === "never runs") {
+    await sent.catch(() => {});
+    await entered;
+    await turn();
+    return probe.isReached ? "the handler ran after the client had left" : null;
+  }
+  const error = await sent;
   isOwnCall = false;
+  server.unpause();
+  await entered;
+  if (probe.isReachedInPause) return "the handler ran during the pause";
   if (expected !== "runs") {
     if (error === null || !ERROR_PATTERNS[expected].test(error)) return `${error}, not ${expected}`;
     // A pipeline and a blocked client's writer may use the same command for other keys.

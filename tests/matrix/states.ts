@@ -19,10 +19,11 @@ export type Outcome =
   | "cross-slot"
   | "too long"
   | "out of memory"
-  | "not allowed here";
+  | "not allowed here"
+  | "never runs";
 
 /** A rejection has other words in a script or in EXEC, as in Redis. */
-export const ERROR_PATTERNS: Readonly<Record<Exclude<Outcome, "runs">, RegExp>> = {
+export const ERROR_PATTERNS: Readonly<Record<Exclude<Outcome, "runs" | "never runs">, RegExp>> = {
   "no key permission": /to access a key|specified keys/,
   "no command permission": /to run the '.*' command|run this command|execute the command/,
   "wrong node": /^MOVED |non local key|READONLY You can't write|owns the key but is unreachable/,
@@ -58,7 +59,7 @@ export interface State {
   /** Runs before the keys are created. */
   prepare(server: MatrixServer, command: Command): unknown;
   /** Runs as late as the entry path allows: for instance before EXEC, or while the client is blocked. */
-  enter(server: MatrixServer, command: Command): void;
+  enter(server: MatrixServer, command: Command, leave: () => void): void | Promise<void>;
 }
 
 /** The sample call, with key number `index` renamed by `rename`. All other keys are in one slot of this group. */
@@ -111,6 +112,8 @@ const isRouted = (command: Command) =>
   command.keySpecs.length > 0 && !command.has("any_slot") && !command.has("all_groups");
 
 const callIfWrite = (command: Command) => command.mayWrite ? [callOf(command, "runs")] : [];
+const callIfPaused = (outcome: Outcome) => (command: Command) =>
+  command.mayWrite || command.has("paused_as_write") ? [callOf(command, outcome)] : [];
 
 const USUAL = {
   isNormal: false,
@@ -194,6 +197,26 @@ export const STATES: readonly State[] = [
     enter: (server) => server.fillMemory("volatile-lru"),
   },
   { ...USUAL, name: "WAL ring full", calls: callIfWrite, enter: (server) => server.fillRing() },
+  {
+    ...USUAL,
+    name: "cache rule",
+    calls: (each) => each.keys.length === 0 ? [] : [callOf(each, "runs")],
+    prepare: (server) => server.setCacheRule(),
+  },
+  {
+    ...USUAL,
+    name: "paused",
+    calls: callIfPaused("runs"),
+    enter: (server) => server.pauseUntilBlocked(),
+  },
+  {
+    ...USUAL,
+    name: "client leaves while waiting",
+    // The owner of the key does not hear of a proxied client.
+    hasProxy: false,
+    calls: callIfPaused("never runs"),
+    enter: (server, _, leave) => server.pauseUntilBlocked(leave),
+  },
   { ...USUAL, name: "argument at its limit", calls: (each) => callsAtLimits(each, 0, "runs") },
   {
     ...USUAL,

@@ -1,6 +1,6 @@
 // A worker of the blocking simulation. Its clients block on keys, and its producer writes values.
 import { EnginePath, type SharedMemories } from "../support/engine_path.ts";
-import { WaitingClient } from "../support/waiting_client.ts";
+import { ParkingClient } from "../support/parking_client.ts";
 
 export interface WaitingTask {
   readonly shared: SharedMemories;
@@ -33,7 +33,7 @@ scope.onmessage = async ({ data: task }) => {
   };
 
   const serveClient = async (id: number) => {
-    const client = new WaitingClient(path.engine, id);
+    const client = new ParkingClient(path.engine, id);
     while (performance.now() < untilMs) {
       const wanted = Array.from({ length: 1 + draw(3) }, () => keys[draw(keys.length)]);
       const reply = await client.take([...new Set(wanted)], 1 + draw(8));

@@ -1,9 +1,11 @@
 // A client of an engine in this thread. It sends bytes through the real parser, and returns the bytes of the replies.
-import { type Engine, PARKED } from "../../src/engine/engine.ts";
+import type { Engine } from "../../src/engine/engine.ts";
+import { WAIT } from "../../src/engine/run_result.ts";
+import { READ_NO_WAIT, type ReadMode } from "../../src/session.ts";
 import { ARGUMENTS_MAX, INLINE_BYTES_MAX } from "../../src/limits.ts";
 import { JsonWriter, RESULT_FRAME } from "../../src/protocol/json_writer.ts";
 import { ReplyBuffer } from "../../src/protocol/reply_buffer.ts";
-import { type ParseLimits, RequestBatch, STYLE_TEXT } from "../../src/protocol/request_batch.ts";
+import { type ParseLimits, RequestBatch } from "../../src/protocol/request_batch.ts";
 import { INLINE_REPLY_AUTO, parseRequests } from "../../src/protocol/request_parser.ts";
 import { RespWriter } from "../../src/protocol/resp_writer.ts";
 import { TextWriter } from "../../src/protocol/text_writer.ts";
@@ -30,6 +32,7 @@ let lastId = 1000;
 class LocalSession extends ClientSession {
   readonly id = ++lastId;
   override speaksJson = false;
+  readMode: ReadMode = READ_NO_WAIT;
   isNode = false;
 
   push(): void {}
@@ -121,14 +124,16 @@ export class EngineClient {
       at = parseRequests(batch, at, request.length, LIMITS);
       if (batch.commandCount === 0) throw new Error(batch.error ?? "the request is incomplete");
       for (let next = 0; next < batch.commandCount && !session.isClosing;) {
-        next = engine.run(session, batch, next, writer, this.#text);
-        if (engine.outcome !== PARKED) continue;
-        const task = engine.parked!;
-        const isText = batch.commandStyle[Math.max(0, next - 1)] === STYLE_TEXT;
+        const result = engine.run(session, batch, next, writer, this.#text);
+        next = result.next;
+        if (result.outcome !== WAIT) continue;
+        const { wait, writeReply } = result;
         this.#beforeWaiting();
         // `Atomics.waitAsync()` does not keep the event loop alive.
         const timer = setInterval(() => this.#beforeWaiting(), 50);
-        (await task.finally(() => clearInterval(timer)))(isText ? this.#text : writer);
+        await wait.done;
+        clearInterval(timer);
+        writeReply();
       }
     }
     this.#out.errors.length = 0;

@@ -4,7 +4,8 @@ import { Bus } from "../../src/process/bus.ts";
 import { Clock } from "../../src/clock.ts";
 import { createObservers } from "../../src/engine/observers.ts";
 import type { Services } from "../../src/commands/services.ts";
-import { DONE, Engine, PARKED } from "../../src/engine/engine.ts";
+import { Engine } from "../../src/engine/engine.ts";
+import { DONE, type RunResult, WAIT } from "../../src/engine/run_result.ts";
 import {
   ARGUMENTS_MAX,
   INLINE_BYTES_MAX,
@@ -26,7 +27,7 @@ import { RespWriter } from "../../src/protocol/resp_writer.ts";
 import { TextWriter } from "../../src/protocol/text_writer.ts";
 import { ReplyChunkPool } from "../../src/server/chunk_pool.ts";
 import { ClientSession } from "../../src/server/client_session.ts";
-import type { Session, Sessions } from "../../src/session.ts";
+import { READ_NO_WAIT, type Session, type Sessions } from "../../src/session.ts";
 import { Messages } from "../../src/messages/messages.ts";
 import { createMessagesMemory } from "../../src/messages/messages_memory.ts";
 import { parseConfig } from "./parsed_config.ts";
@@ -79,6 +80,8 @@ export class EnginePath {
   readonly #session = new LoneSession(true, "", "", 0);
   readonly #limits: ParseLimits;
   #others: Promise<unknown> = Promise.resolve();
+  /** Resolves at the end of the wait that has last made a synchronous method throw. */
+  lastWait: Promise<void> = Promise.resolve();
   readonly engine: Engine;
   readonly memory: StoreMemory;
   /** Null, and empty, unless the worker belongs to a cluster node. */
@@ -168,9 +171,9 @@ export class EnginePath {
   async lateReplies(request: string): Promise<string> {
     const { engine } = this;
     const ran = this.#parse(new TextEncoder().encode(request));
-    engine.run(this.#session, this.#batch, 0, this.#resp, this.#text);
+    const result = engine.run(this.#session, this.#batch, 0, this.#resp, this.#text);
     if (ran !== request.length) throw new Error("the request is not whole");
-    if (engine.outcome === PARKED) (await engine.parked!)(this.#resp);
+    if (result.outcome === WAIT) await finishWait(result);
     this.#resp.useVersion(this.#session.protocolVersion);
     return new TextDecoder().decode(this.#out.takeBytes());
   }
@@ -195,9 +198,10 @@ export class EnginePath {
       at += this.#parse(request.subarray(at));
       if (batch.commandCount === 0) throw new Error("the last command is not whole");
       for (let ran = 0; ran < batch.commandCount;) {
-        ran = engine.run(this.#session, batch, ran, this.#resp, this.#text);
-        if (engine.outcome === PARKED) (await engine.parked!)(this.#resp);
-        else if (engine.outcome !== DONE) throw new Error(`${ran} commands ran`);
+        const result = engine.run(this.#session, batch, ran, this.#resp, this.#text);
+        ran = result.next;
+        if (result.outcome === WAIT) await finishWait(result);
+        else if (result.outcome !== DONE) throw new Error(`${ran} commands ran`);
       }
       replies += this.#takeReplies();
     }
@@ -244,17 +248,24 @@ export class EnginePath {
 
   #run(request: Uint8Array): number {
     const batch = this.#batch, end = this.#parse(request);
-    let ran = 0, before: number;
+    let ran = 0, before: number, result: RunResult;
     do {
       before = ran;
-      ran = this.engine.run(this.#session, batch, before, this.#resp, this.#text);
+      result = this.engine.run(this.#session, batch, before, this.#resp, this.#text);
+      ran = result.next;
       // Slow commands let others have their turn; one that waits for something else does not get any further.
-    } while (ran > before && ran < batch.commandCount && this.engine.outcome === PARKED);
-    if (ran !== batch.commandCount || this.engine.outcome !== DONE) {
+    } while (ran > before && ran < batch.commandCount && result.outcome === WAIT);
+    if (result.outcome === WAIT) this.lastWait = result.wait.done;
+    if (ran !== batch.commandCount || result.outcome !== DONE) {
       throw new Error(`${ran} of ${batch.commandCount} commands ran`);
     }
     return end;
   }
+}
+
+export async function finishWait({ wait, writeReply }: RunResult): Promise<void> {
+  await wait.done;
+  writeReply();
 }
 
 /** As Latin-1; what the language calls so is another table. */
@@ -326,6 +337,7 @@ function createServices(
 /** A client that nobody ends and nobody sends to. */
 class LoneSession extends ClientSession {
   readonly id = 1;
+  readonly readMode = READ_NO_WAIT;
 
   push(): void {}
 

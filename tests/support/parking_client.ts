@@ -1,20 +1,28 @@
-// A client of an engine without a socket, whose commands may wait: each gives its reply once there is one.
-import { RequestBatch } from "../../src/protocol/request_batch.ts";
+// A client of an engine without a socket, whose commands may wait.
+import { COMMANDS } from "../../src/commands/table.ts";
+import type { Engine } from "../../src/engine/engine.ts";
 import { ReplyBuffer } from "../../src/protocol/reply_buffer.ts";
 import { RespWriter } from "../../src/protocol/resp_writer.ts";
-import { DONE, type Engine, PARKED } from "../../src/engine/engine.ts";
 import { ReplyChunkPool } from "../../src/server/chunk_pool.ts";
 import { ClientSession } from "../../src/server/client_session.ts";
+import { CommandRunner } from "../../src/server/command_runner.ts";
+import { READ_MAY_WAIT } from "../../src/session.ts";
+import { TYPE_STRING } from "../../src/store/store.ts";
+import { replaceHandlers } from "./replaced_handlers.ts";
 import { linesOf } from "./reply_lines.ts";
 
-const SLACK_BYTES = 8;
-const encoder = new TextEncoder(), decoder = new TextDecoder();
+const decoder = new TextDecoder();
 
 class ParkingSession extends ClientSession {
+  readonly readMode = READ_MAY_WAIT;
+
   constructor(readonly id: number) {
     super(true, "", "", 0);
   }
 
+  abortSignal(): null {
+    return null;
+  }
   push(): void {}
   kill(): void {}
   bufferedBytes(): { input: number; output: number } {
@@ -23,51 +31,55 @@ class ParkingSession extends ClientSession {
 }
 
 export class ParkingClient {
-  readonly session: ClientSession;
+  readonly session: ParkingSession;
   readonly #engine: Engine;
+  readonly #runner: CommandRunner;
   readonly #writer = new RespWriter(new ReplyBuffer(new ReplyChunkPool()));
 
   constructor(engine: Engine, id: number) {
     this.#engine = engine;
+    this.#runner = new CommandRunner({
+      engine,
+      replyBytesMax: () => Infinity,
+      gate: null,
+      fail: () => {},
+    });
     this.session = new ParkingSession(id);
   }
 
-  /** Runs a line of words; gives the reply's lines in one, without marks of types. */
+  /** Runs a line of words. Returns the reply's lines joined by spaces, without type marks. */
   async run(line: string): Promise<string> {
     return linesOf(decoder.decode(await this.send(line.split(" ")))).join(" ");
   }
 
-  /** Runs a command of any bytes; gives the reply's. */
+  /** Runs a command, and returns its reply as RESP. */
   async send(words: readonly (string | Uint8Array)[]): Promise<Uint8Array> {
-    const engine = this.#engine, writer = this.#writer, batch = batchOf(words);
-    for (let next = 0; next < 1;) {
-      next = engine.run(this.session, batch, 0, writer, writer);
-      if (engine.outcome === PARKED) (await engine.parked!)(writer);
-      else if (engine.outcome !== DONE) throw new Error(`${words[0]}: outcome ${engine.outcome}`);
-    }
-    return writer.out.takeBytes();
+    const waiting = this.#runner.start(this.session, [words], this.#writer);
+    if (waiting !== null) await waiting;
+    return this.#writer.out.takeBytes();
   }
 
-  /** The connection closes. */
+  /** A blocking GETDEL, which takes the first string that any key gets from now on. Returns `*-1` after the timeout. */
+  take(keys: readonly string[], timeoutMs = 0): Promise<string> {
+    using _ = replaceHandlers(COMMANDS.get("blpop"), {
+      run: (c) =>
+        c.runners.waits.begin(c, {
+          timeoutMs,
+          type: TYPE_STRING,
+          command: "getdel",
+          keys: keys.map((_, i) => ({
+            index: i + 1,
+            args: [c.argBytes(i + 1).slice()],
+            keyArgument: 1,
+          })),
+          onTimeout: (reply) => reply.nilArray(),
+        }),
+    });
+    return this.send(["BLPOP", ...keys, "0"]).then((bytes) => decoder.decode(bytes));
+  }
+
+  /** Closes the connection. */
   leave(): void {
     this.#engine.forget(this.session);
   }
-}
-
-function batchOf(words: readonly (string | Uint8Array)[]): RequestBatch {
-  const batch = new RequestBatch();
-  const args = words.map((word) => typeof word === "string" ? encoder.encode(word) : word);
-  const bytes = new Uint8Array(args.reduce((sum, { length }) => sum + length, SLACK_BYTES));
-  batch.reset(bytes, new DataView(bytes.buffer));
-  batch.reserveArguments(args.length);
-  let at = 0;
-  for (const [i, arg] of args.entries()) {
-    bytes.set(arg, at);
-    batch.argStart[i] = at;
-    batch.argEnd[i] = at += arg.length;
-  }
-  batch.argCount = batch.commandArg[1] = args.length;
-  batch.commandArg[0] = 0;
-  batch.commandCount = 1;
-  return batch;
 }

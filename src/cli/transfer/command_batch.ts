@@ -32,6 +32,23 @@ export class CommandBatch {
     return this.#bytes.subarray(entry === 0 ? 0 : this.#starts[entry], this.length);
   }
 
+  /** The words of each command, as views that are valid until the batch changes. */
+  commands(): Uint8Array[][] {
+    const bytes = this.#bytes, commands: Uint8Array[][] = [];
+    for (let at = 0; at < this.length;) {
+      const isCommand = bytes[at++] === STAR;
+      let count = 0;
+      for (; bytes[at] >= 48; at++) count = count * 10 + bytes[at] - 48;
+      at += 2;
+      if (isCommand) commands.push([]);
+      else {
+        commands.at(-1)!.push(bytes.subarray(at, at + count));
+        at += count + 2;
+      }
+    }
+    return commands;
+  }
+
   get isFull(): boolean {
     return this.length >= BATCH_BYTES || this.count >= ENTRIES_MAX;
   }

@@ -12,8 +12,8 @@ const decoder = new TextDecoder();
 /** The worker that imports. */
 export interface ImportHost {
   readonly settings: Settings;
-  /** Runs RESP requests and returns their replies. */
-  run(requests: Uint8Array): Promise<Uint8Array>;
+  /** Runs commands and returns their replies in RESP2. */
+  run(commands: readonly Uint8Array[][]): Promise<Uint8Array>;
   signOfLife(): void;
   othersTurn(): Promise<void>;
 }
@@ -24,7 +24,7 @@ export async function importDump(host: ImportHost, path: string): Promise<Import
   const { evictionPolicy } = settings;
   /** Throws for the first error reply. Each command has one line as its reply. */
   const run = async (batch: CommandBatch): Promise<void> => {
-    const replies = decoder.decode(await host.run(batch.from(0))).split("\r\n");
+    const replies = decoder.decode(await host.run(batch.commands())).split("\r\n");
     const failed = replies.findIndex((reply) => reply[0] === "-");
     if (failed >= 0) {
       throw new Error(`${JSON.stringify(batch.keyTextOf(failed))}: ${replies[failed].slice(1)}`);

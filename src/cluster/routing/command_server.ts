@@ -1,13 +1,15 @@
 // Runs the commands that other nodes forward to this shard group, and sends the replies back.
 import { ConsistencyChoice } from "../../commands/cluster/consistency_choice.ts";
+import type { Wait } from "../../commands/context/wait.ts";
 import type { Engine } from "../../engine/engine.ts";
-import { HTTP_WRITERS_KEPT_MAX, NODE_DELIVERY_MS } from "../../limits.ts";
+import { FORWARD_ANSWER_MS, HTTP_WRITERS_KEPT_MAX, NODE_DELIVERY_MS } from "../../limits.ts";
 import { decodeCommand, encodeReply } from "../../cluster/node_command.ts";
 import { NODE_TOPIC, type NodeInboxes } from "../../process/node_inboxes.ts";
 import { ReplyBuffer } from "../../protocol/reply_buffer.ts";
 import { RespWriter } from "../../protocol/resp_writer.ts";
 import { ReplyChunkPool } from "../../server/chunk_pool.ts";
-import { type AnswerGate, CommandRunner } from "../../server/http/command_runner.ts";
+import { type AnswerGate, CommandRunner } from "../../server/command_runner.ts";
+import { READ_NO_WAIT } from "../../session.ts";
 import { HttpSession } from "../../server/http/http_session.ts";
 
 const UNKNOWN = "ERR the replication log failed during the command, so its outcome is unknown";
@@ -19,6 +21,14 @@ class NodeSession extends HttpSession {
   readonly isNode = true;
   override protocolVersion = 3;
   override rightsVersion = Infinity;
+  override readonly isOneRequest = true;
+  #signal: AbortSignal | null = null;
+
+  /** A paused or starved command is cancelled when the other node has stopped waiting for its reply. */
+  override abortSignal({ kind }: Wait): AbortSignal | null {
+    if (kind.atInputEnd === "unwatched") return null;
+    return this.#signal ??= AbortSignal.timeout(FORWARD_ANSWER_MS);
+  }
 }
 
 class NodeWriter extends RespWriter {
@@ -58,7 +68,7 @@ export class CommandServer {
 
   async #run(question: Uint8Array): Promise<Uint8Array> {
     const { level, database, args } = decodeCommand(question), { services, clock } = this.#engine;
-    const session = new NodeSession(services.settings, true, "", "", clock.nowMs())
+    const session = new NodeSession(services.settings, READ_NO_WAIT, true, "", "", clock.nowMs())
       .select(database);
     session.consistency = new ConsistencyChoice(level);
     const writer = this.#writers.pop() ?? new NodeWriter(new ReplyBuffer(this.#pool));
@@ -69,7 +79,7 @@ export class CommandServer {
       writer.discard();
       return errorReply(TOO_LARGE);
     } catch {
-      // A broken invariant has already ended the process.
+      // A broken invariant has already ended the process. After a cancellation nobody reads this.
       return errorReply(UNKNOWN);
     } finally {
       this.#runner.forget(session);

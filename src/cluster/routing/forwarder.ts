@@ -7,7 +7,7 @@ import type { ShardGroups } from "../../commands/services.ts";
 import type { Session } from "../../session.ts";
 import { usualLevel } from "../../commands/cluster/consistency_choice.ts";
 import { SLOT_NOT_SERVED, wrongArity } from "../../protocol/error_replies.ts";
-import type { Deferral } from "../../engine/router.ts";
+import { Wait, WORK } from "../../commands/context/wait.ts";
 import type { Config } from "../../config/config.ts";
 import { copyReply } from "../../engine/blocking/copied_reply.ts";
 import { FORWARD_ANSWER_MS, FORWARD_MS_MAX, FORWARD_RETRY_MS } from "../../limits.ts";
@@ -57,7 +57,7 @@ export class Forwarder implements ShardGroups {
   }
 
   /** Proxies the loaded command to the owner of `slot`, or to this group's primary. Null if it must not be proxied. */
-  toSlot(c: CommandContext, command: Command, slot: number | null): Deferral | null {
+  toSlot(c: CommandContext, command: Command, slot: number | null): Wait | null {
     if (command.definition.mergeReplies !== undefined) return this.split(c, command);
     if (!this.#mayForward(c, command)) return null;
     const args = argumentsOf(c);
@@ -66,23 +66,23 @@ export class Forwarder implements ShardGroups {
       ? c.store.scripts.find(c.argText(1).toLowerCase())
       : null;
     if (text !== null) args.splice(0, 2, encoder.encode(command.name.replace("sha", "")), text);
-    return deferral(c, this.#ask(slot, args, this.#question(c, command.has("readonly"))));
+    return waitForReply(c, this.#ask(slot, args, this.#question(c, command.has("readonly"))));
   }
 
   /** Proxies each key of the loaded command to its owner. Null if the command cannot be split. */
-  split(c: CommandContext, command: Command): Deferral | null {
+  split(c: CommandContext, command: Command): Wait | null {
     const { mergeReplies } = command.definition, step = command.keyStep;
     if (mergeReplies === undefined || !this.#mayForward(c, command)) return null;
     // Splitting would drop the key that has no value.
     if ((c.argCount - 1) % step !== 0) {
-      return deferral(c, Promise.resolve(errorReply(wrongArity(command.name))));
+      return waitForReply(c, Promise.resolve(errorReply(wrongArity(command.name))));
     }
     const question = this.#question(c, command.has("readonly"));
-    return deferral(c, this.#askEach(argumentsOf(c), step, mergeReplies, question));
+    return waitForReply(c, this.#askEach(argumentsOf(c), step, mergeReplies, question));
   }
 
-  toAllGroups(c: CommandContext): Deferral {
-    return deferral(c, this.#askAll(argumentsOf(c), this.#question(c, false)));
+  toAllGroups(c: CommandContext): Wait {
+    return waitForReply(c, this.#askAll(argumentsOf(c), this.#question(c, false)));
   }
 
   async ask(
@@ -186,13 +186,13 @@ export class Forwarder implements ShardGroups {
   }
 }
 
-function deferral({ session }: CommandContext, reply: Promise<Uint8Array>): Deferral {
+function waitForReply({ session }: CommandContext, reply: Promise<Uint8Array>): Wait {
   const task = reply.then((bytes) => (writer: ReplyWriter) => {
     // Client libraries treat a lost connection as an unknown outcome.
     if (bytes === NO_ANSWER && !session.speaksJson) session.kill();
     copyReply(bytes, 0, writer);
   });
-  return { task, isReply: true };
+  return Wait.forReply(WORK, task);
 }
 
 /** Copies: the batch is another client's once this command waits. */

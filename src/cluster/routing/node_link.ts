@@ -8,7 +8,7 @@ import type { Messages } from "../../messages/messages.ts";
 import type { ClusterBoard } from "../../process/cluster_board.ts";
 import { NODE_TOPIC, NodeInboxes } from "../../process/node_inboxes.ts";
 import type { Sessions } from "../../session.ts";
-import type { AnswerGate } from "../../server/http/command_runner.ts";
+import type { AnswerGate } from "../../server/command_runner.ts";
 import { CommandServer } from "./command_server.ts";
 import { Forwarder } from "./forwarder.ts";
 import { MessageRelay } from "./message_relay.ts";
@@ -35,6 +35,7 @@ export class NodeLink {
   readonly forwarder: Forwarder;
   readonly #inboxes: NodeInboxes;
   readonly #messages: Messages;
+  readonly #slots: ClusterBoard["slots"];
   readonly #channels: MovedChannels;
   /** Null except on one worker, which notifies the clients of all. */
   readonly #copies: MovedCopies | null;
@@ -50,6 +51,7 @@ export class NodeLink {
       await yieldTurn();
     });
     this.#messages = messages;
+    this.#slots = cluster.slots;
     const questions = new NodeQuestions(this.#inboxes, workerIndex);
     const forwarder = this.forwarder = new Forwarder(questions, cluster, config);
     this.router = new SlotRouter(cluster, workerIndex, sessions, forwarder);
@@ -87,6 +89,16 @@ export class NodeLink {
       }
     });
     void this.#inboxes.reader.run();
+    void this.#followCluster(engine);
+  }
+
+  /** Ends waits as soon as a slot moves or the node's role changes. */
+  async #followCluster(engine: Engine): Promise<void> {
+    for (;;) {
+      const { version } = this.#slots;
+      engine.followCluster();
+      await this.#slots.changed(version, Infinity);
+    }
   }
 
   /** Call between commands, with the store's clock. Returns the delay until the next call. */

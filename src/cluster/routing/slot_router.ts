@@ -3,6 +3,7 @@ import { slotOf } from "../../bytes/slots.ts";
 import { redirection, SEVERAL_SLOTS, slotOfPrefix } from "../../commands/cluster/slot_owner.ts";
 import type { Command } from "../../commands/command.ts";
 import type { CommandContext } from "../../commands/context/context.ts";
+import { RESOURCE, Wait } from "../../commands/context/wait.ts";
 import * as errors from "../../protocol/error_replies.ts";
 import { COMMANDS } from "../../commands/table.ts";
 import {
@@ -39,6 +40,8 @@ export class SlotRouter implements Router {
   /** Whether other shard groups owned slots at `enter()`. */
   #isShared = false;
   #wasPrimary = false;
+  /** Whether this node has stepped down since `redirectClients()`. */
+  #isDemoted = false;
   /** The slot of the running command. It stays here until `leave()`, even if its migration starts meanwhile. */
   #admittedSlot = NO_SLOT;
   /** The version of the slot map for which all blocked clients have been redirected. */
@@ -116,7 +119,7 @@ export class SlotRouter implements Router {
     if (owner === HELD) {
       // EXEC waits for a queued command.
       if (path === QUEUEING) return null;
-      return { task: slots.changed(version, POLL_MS).then(() => () => {}), isReply: false };
+      return Wait.toRetry(RESOURCE, slots.changed(version, POLL_MS));
     }
     const writes = command.mayWrite ||
       command === EXEC && (c.session.transaction as Transaction).hasWrites;
@@ -167,10 +170,13 @@ export class SlotRouter implements Router {
     return slot;
   }
 
-  redirectClients(blocked: BlockedClientList): void {
+  redirectClients(blocked: BlockedClientList): boolean {
     this.#checkRole();
-    const { version, isShared } = this.#slots;
-    if (version === this.#redirectedVersion || !isShared) return;
+    const { version, isShared } = this.#slots, isDemoted = this.#isDemoted;
+    this.#isDemoted = false;
+    // These are HTTP requests. Connections have been closed.
+    if (isDemoted) blocked.refuse(() => errors.UNBLOCKED_BY_ROLE);
+    if (version === this.#redirectedVersion || !isShared) return isDemoted;
     let isComplete = true;
     blocked.refuse((keys) => {
       const error = this.#errorForBlocked(keys);
@@ -180,6 +186,7 @@ export class SlotRouter implements Router {
       return null;
     });
     if (isComplete) this.#redirectedVersion = version;
+    return true;
   }
 
   /** The error for a client blocked on these keys, or null if they are here or still migrating. */
@@ -198,6 +205,7 @@ export class SlotRouter implements Router {
   #checkRole(): boolean {
     const isPrimary = this.#cluster.role === NODE_PRIMARY;
     if (this.#wasPrimary && !isPrimary) {
+      this.#isDemoted = true;
       for (const session of this.#sessions.values()) session.kill();
     }
     return this.#wasPrimary = isPrimary;

@@ -1,11 +1,12 @@
 // WAIT on a cluster node.
 import { type ClusterBoard, NODE_PRIMARY } from "../../process/cluster_board.ts";
-import type { CommandContext, Finish } from "../context/context.ts";
+import type { CommandContext } from "../context/context.ts";
+import { SYNC, Wait } from "../context/wait.ts";
 
 const ON_REPLICA =
   "ERR WAIT cannot be used with replica instances. Please also note that since Redis 4.0 if a replica is configured to be writable (which is not the default) writes to replicas are just local and are not propagated.";
-/** How often a waiting command checks that its client is still connected. */
-const POLL_MS = 1000;
+/** Bounds how long the thread listens for progress after the wait has been cancelled. */
+const LISTEN_MS_MAX = 1000;
 
 /** Waits until `wanted` replicas have applied all earlier writes. The timeout may be Infinity. */
 export function waitForReplicas(
@@ -15,23 +16,21 @@ export function waitForReplicas(
   timeoutMs: number,
 ): void {
   if (board.role !== NODE_PRIMARY) return c.reply.error(ON_REPLICA);
-  const { session, services: { sessions } } = c, ring = board.ring!, { tail } = ring;
-  const endMs = performance.now() + timeoutMs;
+  const ring = board.ring!, { tail } = ring;
   if (board.replicasAt(tail) >= wanted || c.isInTransaction) {
     return c.reply.integer(board.replicasAt(tail));
   }
   board.wantEverywhere();
   if (!ring.isSynced(tail)) board.noteWaitingReply();
   ring.wake();
-  c.park((async (): Promise<Finish> => {
-    for (;;) {
-      const { progress } = board,
-        count = board.replicasAt(tail),
-        leftMs = endMs - performance.now();
-      const isOver = leftMs <= 0 || board.role !== NODE_PRIMARY ||
-        timeoutMs === Infinity && !sessions.has(session.id);
-      if (count >= wanted || isOver) return (reply) => reply.integer(count);
-      await board.progressed(progress, Math.min(leftMs, POLL_MS));
+  const wait = c.wait = Wait.forReply(SYNC);
+  wait.onTimeout = (reply) => reply.integer(board.replicasAt(tail));
+  wait.limit(timeoutMs);
+  queueMicrotask(async () => {
+    while (!wait.isOver) {
+      const { progress } = board, count = board.replicasAt(tail);
+      if (count >= wanted || board.role !== NODE_PRIMARY) wait.end((reply) => reply.integer(count));
+      else await board.progressed(progress, LISTEN_MS_MAX);
     }
-  })());
+  });
 }

@@ -4,7 +4,7 @@ import { REPLY_OFF, REPLY_ON, REPLY_SKIP } from "../../session.ts";
 import { NOT_NOTED } from "../../store/store.ts";
 import { type Command, defineCommand, OWN_SINCE } from "../define_command.ts";
 import { ConsistencyChoice, levelNamed, usualLevel } from "../cluster/consistency_choice.ts";
-import type { CommandContext } from "../context/context.ts";
+import type { CommandContext, Finish } from "../context/context.ts";
 
 /** CLIENT REPLY ON | OFF | SKIP; only ON is answered. */
 function reply(c: CommandContext): void {
@@ -30,13 +30,21 @@ function pause(c: CommandContext): void {
     return c.reply.error("ERR timeout is not an integer or out of range");
   }
   if (timeoutMs < 0) return c.reply.error("ERR timeout is negative");
-  c.services.settings.pause(c.nowMs + timeoutMs, onlyWrites);
-  c.reply.ok();
+  const { settings, bus } = c.services;
+  // Redis would have delayed this command until the end of PAUSE ALL, except in a transaction.
+  const staysAll = c.isInTransaction && settings.pauseOfAllEndsAtMs > c.nowMs;
+  settings.pause(c.nowMs + timeoutMs, onlyWrites && !staysAll);
+  c.runners.announceSettings();
+  if (c.isInTransaction || bus.outbox.others.length === 0) return c.reply.ok();
+  // A worker answers between two batches, so no write is in progress when the client gets its reply.
+  const ok = (): Finish => (reply) => reply.ok();
+  c.park(bus.ask("client-pause", null).then(ok, ok));
 }
 
 /** CLIENT UNPAUSE */
 function unpause(c: CommandContext): void {
-  c.services.settings.pause(0, false);
+  c.services.settings.unpause();
+  c.runners.announceSettings();
   c.reply.ok();
 }
 

@@ -5,7 +5,7 @@ import type { CommandContext } from "./context.ts";
 
 /** The deletion stops if the WAL fails or the node stops being the primary. `writeFailure()` then has the reason. */
 export function createBulkDelete(c: CommandContext): BulkDelete {
-  const { store, services, runners: { clock } } = c;
+  const { store, services, runners } = c, { clock } = runners;
   return new BulkDelete({
     store,
     effects: c.effects as EffectLog | null,
@@ -13,6 +13,7 @@ export function createBulkDelete(c: CommandContext): BulkDelete {
     notifies: true,
     async yieldTurn() {
       await services.othersTurn();
+      await runners.whenWritable();
       services.signOfLife();
     },
     mayContinue: () => writeFailure(c) === null,

@@ -18,9 +18,10 @@ import { KeyAccess } from "../../keyspace/key_access.ts";
 import { StringAccess } from "../../keyspace/string_access.ts";
 import { TtlPolicy } from "../../keyspace/ttl_policy.ts";
 import type { RuledCommand } from "../../users/ruled_command.ts";
+import type { Invocation } from "../../protocol/key_spec.ts";
+import { type Finish, Wait, WORK } from "./wait.ts";
 
-/** Writes the reply of a parked command. */
-export type Finish = (reply: ReplyWriter) => void;
+export type { Finish };
 
 export interface Transactions {
   /** MULTI. */
@@ -54,12 +55,16 @@ export interface FunctionLibrary {
 export type LibraryPolicy = "keeps" | "replaces" | "clears";
 
 export interface Scripts {
+  /** Loads the interpreter. Returns null if it is ready. */
+  prepare(): Promise<void> | null;
   /** Runs the script in argument 1, with the keys and arguments that follow. */
   run(c: CommandContext, call: ScriptCall): void;
   /** SCRIPT LOAD. */
   load(c: CommandContext): void;
   /** Runs the function that argument 1 names. */
   callFunction(c: CommandContext, isReadOnly: boolean): void;
+  /** Whether this call of EVAL, EVALSHA or FCALL runs code with the flag `no-writes`. */
+  declaresNoWrites(commandName: string, call: Invocation): boolean;
   readonly libraries: readonly FunctionLibrary[];
   /** Adds all libraries or none. Returns the name of the last one, or null after replying with an error. */
   addLibraries(
@@ -142,6 +147,10 @@ export interface Runners {
   countLookups(hits: number, misses: number): void;
   /** Counts the commands that precede the running one now, instead of at the end of the batch. */
   flushCounts(): void;
+  /** Call after changing the pause or the cache rules. Every worker then checks the commands that wait for them. */
+  announceSettings(): void;
+  /** Resolves when no CLIENT PAUSE forbids changes. */
+  whenWritable(): Promise<void>;
 }
 
 export class CommandContext extends KeyAccess {
@@ -160,10 +169,8 @@ export class CommandContext extends KeyAccess {
   readonly list = new ListAccess(this, this.staging);
   readonly stream = new StreamAccess(this);
   readonly leases: LeaseMonitor;
-  /** Set by `park()` and `parkBefore()`. */
-  parked: Promise<Finish> | null = null;
-  /** Whether the command runs again after the parked task. */
-  isParkedBefore = false;
+  /** Set by a handler that cannot finish now. See `wait.ts`. */
+  wait: Wait | null = null;
 
   constructor(
     store: Store,
@@ -185,15 +192,14 @@ export class CommandContext extends KeyAccess {
 
   /** The command replies later. The connection's next command waits for that. */
   park(task: Promise<Finish>): void {
-    this.parked = task;
+    this.wait = Wait.forReply(WORK, task);
   }
 
   /**
    * For `prepare()`, which must then return false: the command runs again after the task. Not allowed in a transaction.
    */
   parkBefore(task: Promise<void>): void {
-    this.parked = task.then(() => () => {});
-    this.isParkedBefore = true;
+    this.wait = Wait.toRetry(WORK, task);
   }
 
   /** `ERR value is not an integer or out of range`. */

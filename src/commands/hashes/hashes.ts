@@ -1,4 +1,5 @@
 // HSET, HGET and the other basic hash commands.
+import { TYPE_HASH } from "../../store/store.ts";
 import { wrongArity } from "../../protocol/error_replies.ts";
 import {
   ALL_FIELDS,
@@ -230,6 +231,7 @@ export const HASH_COMMANDS: readonly Command[] = [
   }),
   defineCommand({
     name: "hgetall",
+    cachedRead: { type: TYPE_HASH, writers: ["hset", "hmset", "hsetex"] },
     syntax: "key",
     arity: 2,
     keys: [keyAt(1, "RO access")],

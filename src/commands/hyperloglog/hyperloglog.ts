@@ -146,7 +146,7 @@ export const HYPERLOGLOG_COMMANDS: readonly Command[] = [
     arity: -2,
     keys: [keyRange(1, -1, "RW access")],
     kind: READ_ALL,
-    flags: ["slow"],
+    flags: ["slow", "paused_as_write"],
     group: "hyperloglog",
     since: "2.8.9",
     complexity: "O(N)",

@@ -1,5 +1,6 @@
 // The definitions of the JSON commands. Their handlers and the JSONPath parser are loaded on first
 // use.
+import { TYPE_JSON } from "../../store/store.ts";
 import type { CommandDefinition } from "../command_definition.ts";
 import {
   CHANGE_ALL,
@@ -205,6 +206,7 @@ export const JSON_COMMANDS: readonly Command[] = [
   defineCommand({
     ...reading("get"),
     name: "json.get",
+    cachedRead: { type: TYPE_JSON, writers: ["json.set"] },
     syntax: "key [INDENT=indent] [NEWLINE=newline] [SPACE=space] [path...]",
     arity: -2,
     since: "1.0.0",

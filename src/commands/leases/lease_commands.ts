@@ -156,25 +156,26 @@ function wait(c: CommandContext, key: LeasedKey, endsAtMs: number): void {
     keys: [{ index: 1, args: [key.bytes, ...args], keyArgument: 1 }],
     onTimeout: replyBusy,
   });
-  const { parked } = c;
-  if (parked === null) return;
+  const { wait } = c;
+  if (wait === null) return;
   // It counts as a hit or a miss once it is known which.
   c.misses--;
   leases.watch(key, endsAtMs, 1);
   leases.noteWaiters(key.bytes, 1);
   if (isTied) leases.tie(session, key, token, Infinity);
   const { tracking } = c.services.messages, keepsCopies = session.tracking?.notesReads === true;
-  c.park(parked.then((finish) => {
+  wait.onEnd(() => {
     leases.unwatch(key);
     leases.noteWaiters(key.bytes, -1);
     if (isTied) leases.settle(session, key, token);
-    if (!keepsCopies) return finish;
-    return (reply) => {
+    const { finish } = wait;
+    if (!keepsCopies || finish === null) return;
+    wait.finish = (reply) => {
       finish(reply);
       // The change that has brought the value has also ended the note that the client reads the key.
       tracking.dropRead(session, key.bytes);
     };
-  }));
+  });
 }
 
 /** Whether a client that waits has its reply: the value, or the lease. */

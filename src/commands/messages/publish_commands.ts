@@ -125,7 +125,7 @@ export const PUBLISH_COMMANDS: readonly Command[] = [
     syntax: "channel message",
     arity: 3,
     channels: nameRange(1),
-    flags: ["pubsub", "loading", "stale", "fast"],
+    flags: ["pubsub", "loading", "stale", "fast", "paused_as_write"],
     group: "pubsub",
     since: "2.0.0",
     complexity:
@@ -139,7 +139,7 @@ export const PUBLISH_COMMANDS: readonly Command[] = [
     arity: 3,
     keys: [shardChannels(1, 1)],
     channels: nameRange(1),
-    flags: ["pubsub", "loading", "stale", "fast"],
+    flags: ["pubsub", "loading", "stale", "fast", "paused_as_write"],
     group: "pubsub",
     since: "7.0.0",
     complexity: "O(N) where N is the number of clients subscribed to the receiving shard channel.",

@@ -70,6 +70,7 @@ function set(c: CommandContext): void {
     c.store.account.limitBytes = settings.maxmemoryBytes;
   }
   c.services.messages.countInterest();
+  c.runners.announceSettings();
   if (!setsPassword) return c.reply.ok();
   if (c.session.transaction === null) return whenAllKnow(c, (reply) => reply.ok());
   c.services.cluster?.noteCatalogChange();

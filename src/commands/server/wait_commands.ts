@@ -4,6 +4,7 @@ import { ASK_SYNC } from "../../wal/log_board.ts";
 import type { Ring } from "../../wal/ring.ts";
 import { waitForReplicas } from "../cluster/replica_wait.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
+import { SYNC, Wait } from "../context/wait.ts";
 import { type Command, defineCommand } from "../define_command.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 
@@ -45,7 +46,11 @@ function waitaof(c: CommandContext): void {
   }
   // The writes of a running transaction or script are not in the WAL yet.
   if (ring === null || c.isInTransaction) return replySynced(false)(reply);
-  c.park(synced(ring, local === 1 ? timeoutMs : 0).then(replySynced));
+  const wait = c.wait = Wait.forReply(SYNC);
+  wait.onTimeout = replySynced(false);
+  wait.limit(timeoutMs);
+  // The batch publishes its last record when it ends.
+  queueMicrotask(() => endWhenSynced(wait, ring, local === 1));
 }
 
 function replySynced(isSynced: boolean): Finish {
@@ -56,19 +61,15 @@ function replySynced(isSynced: boolean): Finish {
   };
 }
 
-/** Requests an fsync, whatever the policy, and resolves to whether everything written so far is on disk in time. */
-async function synced(ring: Ring, timeoutMs: number): Promise<boolean> {
-  const { failures } = ring, endMs = performance.now() + timeoutMs;
-  // The batch publishes its last record when it ends.
-  await null;
-  const { tail } = ring, isIntact = () => !ring.isFailed && ring.failures === failures;
-  if (timeoutMs > 0 && !ring.isSynced(tail)) ring.ask(ASK_SYNC);
+/** Replies whether everything written so far is on disk. If `isWanted`, requests an fsync and waits for it. */
+async function endWhenSynced(wait: Wait, ring: Ring, isWanted: boolean): Promise<void> {
+  const { tail, failures } = ring, isIntact = () => !ring.isFailed && ring.failures === failures;
+  if (isWanted && !ring.isSynced(tail)) ring.ask(ASK_SYNC);
   for (let seen = ring.synced; isIntact() && !ring.isSynced(tail); seen = ring.synced) {
-    const leftMs = endMs - performance.now();
-    if (leftMs <= 0) return false;
-    await ring.syncedChanged(seen, Math.min(leftMs, LOOK_MS));
+    if (!isWanted || wait.isOver) return wait.end(replySynced(false));
+    await ring.syncedChanged(seen, LOOK_MS);
   }
-  return isIntact();
+  wait.end(replySynced(isIntact()));
 }
 
 export const WAIT_COMMANDS: readonly Command[] = [

@@ -246,9 +246,12 @@ function setKeyFlags({ batch, first, argCount }: Invocation): string {
   return "OW update";
 }
 
+const CACHED_READ = { type: TYPE_STRING, writers: ["set", "setex", "psetex"] };
+
 export const STRING_COMMANDS: readonly Command[] = [
   defineCommand({
     name: "get",
+    cachedRead: CACHED_READ,
     syntax: "key",
     arity: 2,
     keys: [keyAt(1, "RO access")],
@@ -415,6 +418,7 @@ export const STRING_COMMANDS: readonly Command[] = [
   }),
   defineCommand({
     name: "getex",
+    cachedRead: CACHED_READ,
     syntax: "key [expiration(EX=seconds:integer | PX=milliseconds:integer | " +
       "EXAT=unix-time-seconds:unix-time | PXAT=unix-time-milliseconds:unix-time | PERSIST)]",
     arity: -2,

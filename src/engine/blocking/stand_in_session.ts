@@ -27,7 +27,9 @@ export class StandInSession implements Session {
   isNoEvict = false;
   isClosing = false;
   isMonitor = false;
-  readWait = READ_PLAIN;
+  readonly readMode = READ_PLAIN;
+  readDeadlineMs = 0;
+  hasInputEnded = false;
   isWaiting = false;
   subscriptions = null;
   tracking = null;

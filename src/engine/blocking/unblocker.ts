@@ -5,6 +5,8 @@
 // key is served right afterwards with all shards held.
 import type { Command } from "../../commands/command.ts";
 import type { CommandContext, WaitRequest, Waits } from "../../commands/context/context.ts";
+import { Wait, WORK } from "../../commands/context/wait.ts";
+import { TOO_MANY_WAIT } from "../../protocol/error_replies.ts";
 import { COMMANDS } from "../../commands/table.ts";
 import { NODE_PRIMARY } from "../../process/cluster_board.ts";
 import { TOPIC } from "../../process/topics.ts";
@@ -30,7 +32,7 @@ import { HeldShards } from "../held_shards.ts";
 import { loadArguments } from "../loaded_arguments.ts";
 import { copyReply } from "./copied_reply.ts";
 import { StandInSession } from "./stand_in_session.ts";
-import type { BlockedClients } from "./blocked_clients.ts";
+import { type BlockedClients, COALESCED_READ } from "./blocked_clients.ts";
 
 /** The header of a message to another worker: the ticket, and the WAL's failure count. */
 const HEAD_BYTES = 8;
@@ -42,6 +44,9 @@ const UNSERVED_MAX = 32;
 
 /** How often clients are checked that the passing of time can unblock. Redis does so at the same rate. */
 const POLL_MS = 100;
+
+/** How long a lock is tried out of order. Its holder may be waiting for one of ours. */
+const LOCK_TRY_MS = 0.2;
 
 /** The first byte of a RESP3 map. */
 const MAP = 37;
@@ -127,8 +132,9 @@ export class Unblocker implements ChangeListener, Waits {
   }
 
   begin(c: CommandContext, request: WaitRequest): void {
-    this.clients.begin(c, request);
-    if (request.isPolled === true) this.#poll();
+    c.wait = this.clients.add(c, request);
+    if (c.wait === null) c.reply.error(TOO_MANY_WAIT);
+    else if (request.isPolled === true) this.#poll();
   }
 
   /** Checks the keys of polled clients periodically, for as long as there are any. */
@@ -216,7 +222,7 @@ export class Unblocker implements ChangeListener, Waits {
 
   /** Serves the changed keys. `shards` are locked for writing, and include theirs. */
   serve(shards: HeldShards): void {
-    const c = this.#context, { evictionLog } = this.#room;
+    const c = this.#context, { evictionLog } = this.#room, lateBefore = this.#late.length;
     this.#outer.save(c);
     const staged = c.staging.take(), keptBytes = evictionLog?.keptBytes ?? 0;
     c.session = this.#session;
@@ -225,7 +231,8 @@ export class Unblocker implements ChangeListener, Waits {
     shards.within(() => {
       // A served command may push to another key with blocked clients.
       for (let key = this.#due.shift(); key !== undefined; key = this.#due.shift()) {
-        if (!shards.has(key.hash) || this.#serveKey(key, shards) === LACKING) this.#late.push(key);
+        const isHeld = shards.has(key.hash) || this.#others.includes(c.store.shardOf(key.hash));
+        if (!isHeld || this.#serveKey(key, shards) === LACKING) this.#late.push(key);
       }
     });
     this.isDue = false;
@@ -234,7 +241,10 @@ export class Unblocker implements ChangeListener, Waits {
     c.staging.give(staged);
     this.#outer.restore(c);
     c.retry.clear();
-    if (this.#late.length > 0) this.#serveLate([]);
+    if (this.#late.length === lateBefore || shards === this.#allShards) return;
+    this.#serveLate([]);
+    // The writer's next commands must not overtake the postponed clients.
+    c.wait ??= Wait.forReply(WORK, c.services.othersTurn());
   }
 
   postpone(): void {
@@ -255,6 +265,7 @@ export class Unblocker implements ChangeListener, Waits {
       const ref = store.findForChange(shard, range, foundAtMs);
       return ref === 0 ? 0 : record.typeOf(shard, ref);
     };
+    this.#wakeReadsOfOtherTypes(shard, key, findType());
     for (let hasAskedReaders = false;;) {
       const found = findType(), isGone = found !== TYPE_STREAM && !hasAskedReaders;
       // XREADGROUP clients are told when their stream is deleted.
@@ -264,8 +275,10 @@ export class Unblocker implements ChangeListener, Waits {
       const unserved: number[] = [];
       while (entry !== 0) {
         const next = waits.next(entry, awaited);
-        const shared = COMMANDS.all[waits.rowOf(entry)].hasReplyArguments;
-        if (shared !== undefined && this.#sharesArgument(entry, unserved, shared)) {
+        const shared = COMMANDS.all[waits.rowOf(entry)]?.hasReplyArguments;
+        if (waits.rowOf(entry) === COALESCED_READ) {
+          outcome = this.#wakeRead(shard, entry, key, found !== 0);
+        } else if (shared !== undefined && this.#sharesArgument(entry, unserved, shared)) {
           outcome = NOTHING;
         } else {
           outcome = this.#serveClient(shard, entry, awaited, found !== 0, shards);
@@ -281,6 +294,31 @@ export class Unblocker implements ChangeListener, Waits {
       // The key has another type now, on which other clients may be blocked.
       if (entry === 0 || outcome !== NEXT) return outcome;
     }
+  }
+
+  /** Coalesced reads share the queue of GETLEASE, which waits for a string, but any value ends their wait. */
+  #wakeReadsOfOtherTypes(shard: Shard, key: AwaitedKey, type: number): void {
+    if (type === 0 || type === TYPE_STRING) return;
+    const { waits } = this.#context.store, awaited = { ...key, type: TYPE_STRING };
+    for (let entry = waits.first(shard, awaited), next; entry !== 0; entry = next) {
+      next = waits.next(entry, awaited);
+      if (waits.rowOf(entry) === COALESCED_READ) this.#wakeRead(shard, entry, key, true);
+    }
+  }
+
+  /** Wakes a coalesced read if its key exists, or if the lease is free. In that case the read gets the lease. */
+  #wakeRead(shard: Shard, entry: number, key: AwaitedKey, isThere: boolean): Outcome {
+    const c = this.#context, { waits, leases } = c.store, ticket = waits.ticketOf(entry);
+    if (!isThere && leases.findRunning(shard, key) !== 0) return NOTHING;
+    if (waits.claim(entry, ticket)) {
+      const [token, leaseMs] = new Float64Array(waits.argsOf(entry)[2].buffer);
+      if (!isThere && leaseMs > 0 && leases.takeImplicit(shard, key, token, leaseMs) !== 0) {
+        c.leases.watch(key, leases.nowMs() + leaseMs, 0);
+      }
+      this.#deliver(ticket, waits.workerOf(entry), new Uint8Array(0));
+    }
+    waits.unlink(shard, entry);
+    return NEXT;
   }
 
   #sharesArgument(entry: number, others: readonly number[], indexes: readonly number[]): boolean {
@@ -310,7 +348,7 @@ export class Unblocker implements ChangeListener, Waits {
     if (command.hasReply !== undefined && !command.hasReply(c)) return NOTHING;
     const decision = this.#admission.admit(command, UNBLOCKING);
     if (decision !== null && typeof decision !== "string") {
-      this.#lateTask = decision.task;
+      this.#lateTask = decision.done;
       return LACKING;
     }
     const ticket = waits.ticketOf(entry);
@@ -325,7 +363,8 @@ export class Unblocker implements ChangeListener, Waits {
     for (const hash of keyHashesOf(this.#context, command)) {
       const shard = store.shardOf(hash);
       if (shards.has(hash) || this.#others.includes(shard)) continue;
-      if (!store.tryHold(shard)) return false;
+      const untilMs = performance.now() + LOCK_TRY_MS;
+      while (!store.tryHold(shard)) if (performance.now() >= untilMs) return false;
       this.#others.push(shard);
     }
     return true;
@@ -343,16 +382,21 @@ export class Unblocker implements ChangeListener, Waits {
 
   /** Runs the command for the client, or replies with the error that rejects it. */
   #run(command: Command, rejection: string | null, ticket: number, worker: number): void {
-    const c = this.#context, { ring } = c.services;
+    const c = this.#context;
     const reply = c.reply = this.#replies ??= this.#silent.keeping();
     reply.useVersion(3);
     if (rejection === null) this.#held.run(command, null, Infinity);
     else reply.error(rejection);
     this.#held.end();
-    const bytes = reply.out.takeBytes(), message = new Uint8Array(HEAD_BYTES + bytes.length);
-    new Int32Array(message.buffer, 0, 2).set([ticket, ring?.failures ?? 0]);
-    message.set(bytes, HEAD_BYTES);
+    this.#deliver(ticket, worker, reply.out.takeBytes());
     reply.out.errors.length = 0;
+  }
+
+  /** Queues the reply for a claimed ticket, which is sent once the locks are released. */
+  #deliver(ticket: number, worker: number, bytes: Uint8Array): void {
+    const c = this.#context, message = new Uint8Array(HEAD_BYTES + bytes.length);
+    new Int32Array(message.buffer, 0, 2).set([ticket, c.services.ring?.failures ?? 0]);
+    message.set(bytes, HEAD_BYTES);
     this.#served.push({ worker, message });
     // Set explicitly, because the command may have changed no key: it may only have released a lease.
     c.store.listeners.isWaiting = true;

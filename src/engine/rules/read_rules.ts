@@ -1,36 +1,27 @@
 // Applies cache rules to plain reads: `coalesce` and `soft-ttl`.
 //
 // The first reader of a missing or stale key gets a miss and an implicit lease. Later readers wait for the missing key,
-// or get the stale value. The worst outcome for any client is a delayed miss.
+// or get the stale value. The worst outcome for any client is a delayed miss. Waiting reads are in the same queue as
+// those of GETLEASE. If a lease ends without a value, the worker that notices it gives the next one to the oldest.
 import type { Command } from "../../commands/command.ts";
 import type { CommandContext } from "../../commands/context/context.ts";
 import { COMMANDS } from "../../commands/table.ts";
 import { affectsReads, type CacheRule, CacheRules } from "../../config/cache_rules.ts";
-import { READ_MAY_WAIT, READ_NO_WAIT, READ_PLAIN, type Session } from "../../session.ts";
-import {
-  entries,
-  type KeyRange,
-  type LeasedKey,
-  record,
-  TYPE_HASH,
-  TYPE_JSON,
-  TYPE_STRING,
-} from "../../store/store.ts";
+import type { Wait } from "../../commands/context/wait.ts";
+import { READ_MAY_WAIT, READ_PLAIN, type Session } from "../../session.ts";
+import { entries, type LeasedKey, record, TYPE_STRING } from "../../store/store.ts";
 import type { WorkerNamespaceMetrics } from "../../telemetry/namespace_metrics.ts";
 import type { Rights } from "../../users/rights.ts";
 import type { EffectLog } from "../../wal/effects.ts";
-import { LeaseWaits, type ReadWait } from "./lease_waits.ts";
+import type { BlockedClients } from "../blocking/blocked_clients.ts";
+import { holderOf } from "./stale_keys.ts";
 
 /** How long one client may take to refresh a stale value, if the rule has no `coalesce` time. */
 const REFRESH_MS = 10_000;
 /** A bit of the key's hash that does not select its shard. */
 const HIDING_BIT = 1 << 30;
 
-/** A command that the rules apply to: the type that it reads, and the commands that would store a new value. */
-interface PlainRead {
-  readonly type: number;
-  readonly writers: readonly string[];
-}
+type PlainRead = NonNullable<Command["definition"]["cachedRead"]>;
 
 /** The implicit leases that a connection has taken. Those that have ended are dropped at the length `pruneAt`. */
 interface HeldLeases {
@@ -39,14 +30,7 @@ interface HeldLeases {
 }
 
 const HELD_PRUNED_MIN = 16;
-const STRING_READ = { type: TYPE_STRING, writers: ["set", "setex", "psetex"] };
-const PLAIN_READS: ReadonlyMap<string, PlainRead> = new Map([
-  ["get", STRING_READ],
-  ["getex", STRING_READ],
-  ["hgetall", { type: TYPE_HASH, writers: ["hset", "hmset", "hsetex"] }],
-  ["json.get", { type: TYPE_JSON, writers: ["json.set"] }],
-]);
-const TABLE = COMMANDS.all, READ_OF = TABLE.map(({ name }) => PLAIN_READS.get(name) ?? null);
+const TABLE = COMMANDS.all, READ_OF = TABLE.map(({ definition }) => definition.cachedRead ?? null);
 
 /** One per worker. */
 export class ReadRules {
@@ -58,8 +42,10 @@ export class ReadRules {
   /** The number of each command of the batch. */
   readonly #numbers: Int16Array;
   readonly #metrics: WorkerNamespaceMetrics;
-  readonly #waits: LeaseWaits;
+  readonly #blocked: BlockedClients;
   readonly #held = new WeakMap<Session, HeldLeases>();
+  /** The token of the lease that a session was given while it waited, until its read runs again. */
+  readonly #granted = new WeakMap<Session, number>();
   #rules: CacheRules = CacheRules.NONE;
   /** The index of the next read with a rule, as far as it is known. */
   #nextRuled = 0;
@@ -69,18 +55,14 @@ export class ReadRules {
     effects: EffectLog | null,
     numbers: Int16Array,
     metrics: WorkerNamespaceMetrics,
+    blocked: BlockedClients,
   ) {
-    const { leases } = context.store;
     this.#context = context;
     this.#effects = effects;
     this.#numbers = numbers;
     this.#metrics = metrics;
-    this.#waits = new LeaseWaits(leases);
-    leases.onWritten = (key, token, implicitMs) => {
-      if (implicitMs >= 0) metrics.noteComputed(key, 0, key.length, implicitMs);
-      // A shard is locked now.
-      queueMicrotask(() => this.#waits.wake(token));
-    };
+    this.#blocked = blocked;
+    context.store.leases.onFilled = (key, ms) => metrics.noteComputed(key, 0, key.length, ms);
   }
 
   /** A batch starts. */
@@ -102,9 +84,9 @@ export class ReadRules {
    * Prepares the admitted command number `index` of the batch. Returns null if it runs now; it may then miss a stale key.
    * Otherwise it is admitted again after the wait.
    */
-  check(command: Command, index: number): ReadWait | null {
+  check(command: Command, index: number): Wait | null {
     const c = this.#context, { store, session } = c, rule = this.#ruleOf(index);
-    if (rule === null || session.readWait === READ_PLAIN || session.transaction !== null) {
+    if (rule === null || session.readMode === READ_PLAIN || session.transaction !== null) {
       return null;
     }
     const read = READ_OF[command.number]!, shard = store.shardOf(c.batch.argHash[c.first + 1]);
@@ -138,20 +120,30 @@ export class ReadRules {
     return softEndsAtMs !== 0 && softEndsAtMs <= c.nowMs;
   }
 
-  #useLease(rule: CacheRule, read: PlainRead, index: number): ReadWait | null {
+  #useLease(rule: CacheRule, read: PlainRead, index: number): Wait | null {
     const c = this.#context, { leases } = c.store, { shard, session } = c, isStale = c.ref !== 0;
     const { hash, database } = c.key(1), key: LeasedKey = { hash, database, bytes: c.argBytes(1) };
     const running = leases.findRunning(shard, key);
-    if (running !== 0 && !isStale) return this.#wait(rule, running, index);
+    if (running !== 0 && !isStale) {
+      const isGranted = this.#granted.get(session) === leases.tokenOf(running);
+      this.#granted.delete(session);
+      if (!isGranted) return this.#wait(rule, read, index, leases.endsAtMs(shard, key));
+      this.#noteHeld(running);
+      return null;
+    }
     // A client-side cache would keep the miss, although the key exists.
-    const mayTake = running === 0 && this.#mayStore(read) &&
+    const mayTake = running === 0 && !session.hasInputEnded && this.#mayStore(read) &&
       !(isStale && session.tracking !== null);
-    const lease = mayTake ? leases.takeImplicit(shard, key, rule.coalesceMs || REFRESH_MS) : 0;
+    const lastsMs = rule.coalesceMs || REFRESH_MS;
+    const holder = isStale ? holderOf(session, rule) : undefined;
+    const lease = mayTake
+      ? leases.takeImplicit(shard, key, leases.takeToken(), lastsMs, holder)
+      : 0;
     if (lease !== 0) this.#noteHeld(lease);
     if (!isStale) return null;
+    if (lease === 0) this.#metrics.noteStaleHit(key.bytes);
     // The handler still checks its arguments, and replies and counts as it does for any miss.
-    if (lease !== 0) c.batch.argHash[c.first + 1] ^= HIDING_BIT;
-    else this.#metrics.noteStaleHit(key.bytes);
+    else c.batch.argHash[c.first + 1] ^= HIDING_BIT;
     return null;
   }
 
@@ -160,28 +152,45 @@ export class ReadRules {
     return rights === null || writers.some((name) => rights.mayChange(name, batch, first + 1));
   }
 
-  #wait(rule: CacheRule, lease: number, index: number): ReadWait | null {
-    const c = this.#context, { session } = c, nowMs = c.store.leases.nowMs();
-    if (session.readWait === READ_NO_WAIT) return null;
-    // The first wait sets the deadline for the whole pipeline.
-    if (session.readWait === READ_MAY_WAIT) session.readWait = nowMs + rule.coalesceMs;
-    if (session.readWait <= nowMs || !rule.isPooled && this.#holdsLease(nowMs)) return null;
+  #wait(rule: CacheRule, read: PlainRead, index: number, leaseEndsAtMs: number): Wait | null {
+    const c = this.#context, { session, store: { leases } } = c, nowMs = leases.nowMs();
+    if (session.readMode !== READ_MAY_WAIT || session.hasInputEnded) return null;
+    // The first wait sets the deadline for the whole pipeline. A changed rule may shorten it.
+    session.readDeadlineMs = Math.min(session.readDeadlineMs || Infinity, nowMs + rule.coalesceMs);
+    if (session.readDeadlineMs <= nowMs || !rule.isPooled && this.#holdsLease(nowMs)) return null;
     if (this.#hasWriteAfter(index)) return null;
     // Padded, because the store reads whole words.
-    const end = c.argLength(1), name = new Uint8Array(end + 4).subarray(0, end);
-    const key = { ...c.key(1), view: new DataView(name.buffer), start: 0, end, slotHint: 0 };
-    name.set(c.argBytes(1));
-    this.#metrics.noteWaiters(name, 1);
-    return this.#waits.add(lease, session.readWait, (hasLeaseEnded) => {
-      this.#metrics.noteWaiters(name, -1);
-      if (hasLeaseEnded && this.#exists(key)) this.#metrics.noteCoalesced(name);
+    const length = c.argLength(1), bytes = new Uint8Array(length + 4).subarray(0, length);
+    bytes.set(c.argBytes(1));
+    const { hash, database } = c.key(1),
+      key = { hash, database, bytes },
+      token = leases.takeToken();
+    const offer = Float64Array.of(token, this.#mayStore(read) ? rule.coalesceMs : 0);
+    const wait = this.#blocked.add(c, {
+      timeoutMs: session.readDeadlineMs - nowMs,
+      type: TYPE_STRING,
+      command: null,
+      keys: [{ index: 1, args: [bytes, new Uint8Array(offer.buffer)], keyArgument: 1 }],
+      onTimeout: null,
     });
+    if (wait === null) return null;
+    c.leases.watch(key, leaseEndsAtMs, 1);
+    this.#metrics.noteWaiters(bytes, 1);
+    wait.onEnd(() => {
+      c.leases.unwatch(key);
+      this.#metrics.noteWaiters(bytes, -1);
+      // The lease may have been granted while the client was leaving.
+      if (session.isClosing || session.hasInputEnded) return c.leases.release(key, token);
+      this.#granted.set(session, token | 0);
+      if (this.#exists(key)) this.#metrics.noteCoalesced(bytes);
+    });
+    return wait;
   }
 
-  #exists(key: KeyRange): boolean {
-    const { store } = this.#context, shard = store.shardOf(key.hash);
+  #exists({ hash, database, bytes }: LeasedKey): boolean {
+    const { store } = this.#context, shard = store.shardOf(hash), view = new DataView(bytes.buffer);
     store.lockReading(shard);
-    const ref = entries.findKey(shard, key);
+    const ref = entries.findKey(shard, { hash, database, view, start: 0, end: bytes.length });
     store.unlockReading(shard);
     return ref !== 0;
   }
@@ -197,7 +206,7 @@ export class ReadRules {
 
   #noteHeld(lease: number): void {
     const { session, store: { leases } } = this.#context;
-    // The requests of HTTP clients share their session.
+    // An HTTP request ends before its client can store the value.
     if (session.speaksJson) return;
     const held = this.#held.get(session) ?? { leases: [], pruneAt: HELD_PRUNED_MIN };
     if (held.leases.length >= held.pruneAt) {

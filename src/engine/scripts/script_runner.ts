@@ -34,8 +34,9 @@ import { IN_SCRIPT } from "../entry_path.ts";
 import type { HeldCommands } from "../held_commands.ts";
 import { HeldShards } from "../held_shards.ts";
 import { NestedCall } from "../nested_call.ts";
-import { COUNTED, RANGE } from "../../protocol/key_spec.ts";
+import { COUNTED, type Invocation, RANGE } from "../../protocol/key_spec.ts";
 import type { KeyRange } from "../../scripts/script_analysis.ts";
+import { readScriptFlags } from "../../scripts/script_flags.ts";
 import { FunctionCatalog, type LoadedLibrary } from "./function_catalog.ts";
 import { FunctionLibraries } from "./function_libraries.ts";
 import { type CachedScript, ScriptCache } from "./script_cache.ts";
@@ -52,6 +53,7 @@ const CALLS_PER_LOOK = 16;
 /** A call whose arguments and reply exceed this size is not fast. */
 const LONG_CALL_BYTES = 1_048_576;
 const FUNCTION_TRAITS = { mayMeddle: true, keepsArguments: false, isFunction: true };
+const decoder = new TextDecoder();
 
 export class ScriptRunner implements Scripts, ScriptHost {
   readonly #context: CommandContext;
@@ -183,6 +185,19 @@ export class ScriptRunner implements Scripts, ScriptHost {
       this.#abandon(c, error);
     }
     this.#end(c);
+  }
+
+  declaresNoWrites(commandName: string, { batch, first }: Invocation): boolean {
+    const argument = batch.bytes.slice(batch.argStart[first + 1], batch.argEnd[first + 1]);
+    if (commandName === "fcall") {
+      this.#openFunctions();
+      return this.#catalog.find(decoder.decode(argument))?.flags.includes("no-writes") === true;
+    }
+    const text = commandName === "eval"
+      ? argument
+      : this.#context.store.scripts.find(decoder.decode(argument).toLowerCase());
+    const flags = text === null ? "" : readScriptFlags(text);
+    return typeof flags !== "string" && flags.noWrites;
   }
 
   /** A script that declares flags is checked for memory before it starts, any other at its first write. */

@@ -5,7 +5,7 @@ import { RequestBatch, STYLE_TEXT } from "../../protocol/request_batch.ts";
 import { type KeyRange, LONG_VALUE_BYTES_MAX, type Store } from "../../store/store.ts";
 import type { Command } from "../../commands/command.ts";
 import { UNLOCKED } from "../../commands/command_definition.ts";
-import type { CommandContext, Finish } from "../../commands/context/context.ts";
+import type { CommandContext } from "../../commands/context/context.ts";
 import { stageLargeArguments } from "../../keyspace/large_arguments.ts";
 import type { MemoryReservation } from "../memory_reservation.ts";
 import { hashKeys } from "../command_keys.ts";
@@ -54,7 +54,7 @@ export class TransactionPlan {
   // ---- before the locks -----------------------------------------------------------------------------
 
   /** Starts the commands that query other threads, without replying. Returns null if there are none. */
-  ask(c: CommandContext, transaction: Transaction): Promise<Finish> | null {
+  ask(c: CommandContext, transaction: Transaction): Promise<unknown> | null {
     const outer = new NestedCall();
     outer.save(c);
     const asked: Promise<void>[] = [];
@@ -65,16 +65,16 @@ export class TransactionPlan {
       // It takes effect now, so it must be permitted now. EXEC reports a rejection.
       if (this.#admission.admit(queued.command, IN_EXEC) !== null) continue;
       queued.command.run(c);
-      if (c.parked === null) continue;
-      asked.push(c.parked.then((finish) => {
-        queued.finish = finish;
-      }));
-      c.parked = null;
+      const { wait } = c;
+      if (wait === null) continue;
+      wait.onEnd(() => queued.finish = wait.finish);
+      asked.push(wait.done);
+      c.wait = null;
     }
     this.#silent.out.errors.length = 0;
     this.#silent.drop();
     outer.restore(c);
-    return asked.length === 0 ? null : Promise.all(asked).then(() => () => {});
+    return asked.length === 0 ? null : Promise.all(asked);
   }
 
   /** Stages the large values of all commands. Returns false, with nothing staged, if out of memory. */

@@ -9,9 +9,10 @@ import { GROWTH_LOG_BYTES } from "../../limits.ts";
 import { COUNTER, type WorkerMetrics } from "../../telemetry/metrics.ts";
 import type { DroppingWriter } from "../../protocol/reply_writer.ts";
 import type { BatchAccounts } from "../batch_accounts.ts";
-import { type MemoryReservation, roomMade } from "../memory_reservation.ts";
+import { type MemoryReservation, waitForLogSpace } from "../memory_reservation.ts";
 import type { HeldCommands } from "../held_commands.ts";
-import type { CommandContext, Finish, Transactions } from "../../commands/context/context.ts";
+import type { CommandContext, Transactions } from "../../commands/context/context.ts";
+import { Wait, WORK } from "../../commands/context/wait.ts";
 import type { Session } from "../../session.ts";
 import { selectDatabase } from "../../commands/databases.ts";
 import type { Admission } from "../admission.ts";
@@ -64,19 +65,19 @@ export class TransactionRunner implements Transactions {
   }
 
   /** What EXEC must wait for, such as WAL space or other threads' answers, or null. It is called again afterwards. */
-  prepare(c: CommandContext): Promise<Finish> | null {
+  prepare(c: CommandContext): Wait | null {
     const transaction = c.session.transaction as Transaction, { effects } = this;
     if (transaction.isAborted) return null;
     if (transaction.hasAsks) {
       transaction.hasAsks = false;
       const answers = this.#plan.ask(c, transaction);
-      if (answers !== null) return answers;
+      if (answers !== null) return Wait.toRetry(WORK, answers);
     }
     if (effects === null || !transaction.hasWrites || effects.refusal() !== null) return null;
     const boundBytes = transaction.effectBytes + (transaction.mayGrow ? GROWTH_LOG_BYTES : 0);
     const isAdmitted = effects.admit(boundBytes, c.nowMs, transaction.referredBytes) &&
       this.room.admitsRemovals(boundBytes);
-    return isAdmitted ? null : roomMade(effects);
+    return isAdmitted ? null : waitForLogSpace(effects);
   }
 
   /** Runs the queue after `prepare()`, and writes the reply. */

@@ -181,7 +181,7 @@ function rows(tools: HttpTools, followed: FollowedRoutes, mget: MgetRoute): Row[
         200: json(S.FollowedResult, "the value, or `Key not found.`"),
         400: plain("`Key parameter is required`, or `Bad request` for one that is too long"),
       },
-    }, (request) => followed.get(request.url)],
+    }, (request) => followed.get(request)],
     [{
       method: "get",
       path: "/v1/keys",
@@ -247,7 +247,7 @@ function rows(tools: HttpTools, followed: FollowedRoutes, mget: MgetRoute): Row[
       tags: ["server"],
       summary: "Server statistics, as from the STATS command",
       responses: { 200: json(S.Stats, "counters, service times, memory") },
-    }, () => server.stats()],
+    }, (request) => server.stats(request)],
     [{
       method: "get",
       path: "/metrics",

@@ -3,7 +3,7 @@ import type { z } from "@hono/zod-openapi";
 import { HTTP_JSON_PIECE_ENTRIES } from "../../limits.ts";
 import { BARE_FRAME, type JsonFrame, RESULT_FRAME } from "../../protocol/json_writer.ts";
 import { ErrorValue } from "../../protocol/value_writer.ts";
-import type { Command } from "./command_runner.ts";
+import type { Command } from "../command_runner.ts";
 import { WRONG_DATABASE } from "./key_routes.ts";
 import type { HttpTools } from "./http_tools.ts";
 import { takeJsonText } from "./json/json_body.ts";
@@ -30,17 +30,17 @@ export class BulkRoutes {
   }
 
   /** POST /v1/mget, with this body. */
-  async values(text: string): Promise<Response> {
+  async values(request: Request, text: string): Promise<Response> {
     const body = await parsed(text, KeysBody, this.#turn);
     if (body instanceof Response) return body;
-    return this.#reply([["MGET", ...body.keys.map(argumentOf)]], VALUES_FRAME);
+    return this.#reply(request, [["MGET", ...body.keys.map(argumentOf)]], VALUES_FRAME);
   }
 
   /** POST /v1/delete */
   async delete(request: Request): Promise<Response> {
     const body = await this.#read(request, KeysBody);
     if (body instanceof Response) return body;
-    return this.#reply([["DEL", ...body.keys.map(argumentOf)]], DELETED_FRAME);
+    return this.#reply(request, [["DEL", ...body.keys.map(argumentOf)]], DELETED_FRAME);
   }
 
   /** POST /v1/mset: all at one moment, and kept together; those with an end of life as a transaction. */
@@ -55,7 +55,7 @@ export class BulkRoutes {
     const commands: Command[] = hasEnd
       ? isSplit ? entries.map(setCommand) : transaction(entries.map(setCommand))
       : [["MSET", ...entries.flatMap(({ key, value }) => [argumentOf(key), argumentOf(value)])]];
-    const failed = await this.#firstError(commands);
+    const failed = await this.#firstError(request, commands);
     if (failed !== null) return commandProblem(failed);
     return new Response(JSON.stringify({ stored: entries.length }), JSON_INIT);
   }
@@ -82,7 +82,7 @@ export class BulkRoutes {
     const database = databaseParameter(request.url);
     if (database === null) return problem("bad-request", WRONG_DATABASE);
     const { runner, writers } = this.#tools, writer = writers.takeJson(BARE_FRAME);
-    const session = this.#tools.createSession().select(database);
+    const session = this.#tools.createSession(request).select(database);
     const waiting = runner.run(session, [command], writer);
     if (waiting !== null) await waiting;
     const failed = writer.errorText;
@@ -101,36 +101,28 @@ export class BulkRoutes {
     if (text instanceof Response) return text;
     const body = await commandsOf(text, this.#turn);
     if (typeof body === "string") return problem("bad-request", body);
-    return this.#reply(body.commands, RESULT_FRAME, body.isList, request.signal);
+    return this.#reply(request, body.commands, RESULT_FRAME, body.isList);
   }
 
   async #reply(
+    request: Request,
     commands: readonly Command[],
     frame: JsonFrame,
     isList = false,
-    signal: AbortSignal | null = null,
   ): Promise<Response> {
     const { runner, writers } = this.#tools, writer = writers.takeJson(frame);
-    const session = this.#tools.createSession();
+    const session = this.#tools.createSession(request);
     if (isList) writer.raw("[");
     const waiting = runner.run(session, commands, writer);
-    if (waiting !== null) {
-      // Who has left waits for no key any more: what comes there is for others.
-      const leave = () => {
-        session.isClosing = true;
-        runner.forget(session);
-      };
-      signal?.addEventListener("abort", leave, { once: true });
-      await waiting;
-      signal?.removeEventListener("abort", leave);
-    }
+    if (waiting !== null) await waiting;
     return jsonReply(this.#tools, session, writer, isList);
   }
 
   /** Runs commands whose replies say nothing but whether they failed; all run, and the first error is given. */
-  async #firstError(commands: readonly Command[]): Promise<string | null> {
+  async #firstError(request: Request, commands: readonly Command[]): Promise<string | null> {
     const { runner, writers } = this.#tools, writer = writers.takeValues();
-    const session = this.#tools.createSession(), waiting = runner.run(session, commands, writer);
+    const session = this.#tools.createSession(request),
+      waiting = runner.run(session, commands, writer);
     if (waiting !== null) await waiting;
     runner.forget(session);
     const failed = writer.take().find((value) => value instanceof ErrorValue);

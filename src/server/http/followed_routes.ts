@@ -6,13 +6,13 @@ import { quotedBytes } from "../../bytes/json_text.ts";
 import { asciiText } from "../../runtime/byte_text.ts";
 import { strictText, withoutMark } from "./json/body_text.ts";
 import type { RawWriter } from "../../protocol/raw_writer.ts";
-import type { Command } from "./command_runner.ts";
+import type { Command, PlainPutter } from "../command_runner.ts";
 import type { HttpTools } from "./http_tools.ts";
 import { quotedSource, quotedText } from "./json/json_body.ts";
 import { JSON_INIT } from "./json/json_reply.ts";
 import { formDecode, queryParameter } from "./percent_decoding.ts";
 import { commandProblem } from "./problem.ts";
-import { type PlainPutter, putPlainEntry } from "./json/plain_bodies.ts";
+import { putPlainEntry } from "./json/plain_bodies.ts";
 import { parsePut, type PutBody } from "./json/put_body.ts";
 import { type Header, quickResponse } from "../../runtime/response_parts.ts";
 import { FRESH } from "./caching.ts";
@@ -86,16 +86,16 @@ export class FollowedRoutes {
   }
 
   /** GET /get?key= */
-  get(url: string): Response | Promise<Response> {
-    const text = queryParameter(url, "key");
+  get(request: Request): Response | Promise<Response> {
+    const text = queryParameter(request.url, "key");
     if (text === null || text === "") return keyRequired();
     // Letters and digits stand for themselves: no bytes are made of them, which cost as much as the look-up.
     const key = text.includes("%") || text.includes("+") ? formDecode(text) : text;
     if (key.length > Math.min(this.#textBytesMax, this.#tools.services.config.keyBytesMax)) {
       return badRequest();
     }
-    const { runner, writers, session } = this.#tools, writer = writers.takeRaw();
-    const waiting = runner.run(session, [["GET", key]], writer);
+    const { runner, writers, createSession } = this.#tools, writer = writers.takeRaw();
+    const waiting = runner.run(createSession(request), [["GET", key]], writer);
     return waiting === null
       ? this.#found(key, writer)
       : waiting.then(() => this.#found(key, writer));
@@ -124,16 +124,17 @@ export class FollowedRoutes {
   /** POST /put, PUT /put */
   put(request: Request): Response | Promise<Response> {
     const { uploads } = this.#tools, text = uploads.takeText(request);
-    if (text !== null) return this.#store(text);
+    if (text !== null) return this.#store(request, text);
     return uploads.read(request, HTTP_JSON_BYTES_MAX).then((bytes) =>
-      typeof bytes === "string" ? badRequest() : this.#store(strictText(bytes))
+      typeof bytes === "string" ? badRequest() : this.#store(request, strictText(bytes))
     );
   }
 
-  #store(body: string | null): Response | Promise<Response> {
+  #store(request: Request, body: string | null): Response | Promise<Response> {
     if (body === null) return badRequest();
     const text = withoutMark(body);
-    const { runner, writers, session } = this.#tools, writer = writers.takeRaw();
+    const { runner, writers } = this.#tools, writer = writers.takeRaw();
+    const session = this.#tools.createSession(request);
     let waiting = runner.runPlain(session, text, writer, this.#putPlain, plainCommandOf);
     if (waiting === undefined) {
       const entry = parsePut(text);

@@ -3,7 +3,7 @@
 // The short-cuts answer exactly as the application's routes do, by the same functions: Hono's way costs as much as
 // the rest of a look-up. The application, with schemas and document, is loaded with the first request that needs it.
 import { HTTP_REQUESTS_MAX } from "../../limits.ts";
-import { OutcomeUnknown } from "./command_runner.ts";
+import { OutcomeUnknown } from "../command_runner.ts";
 import { FollowedRoutes } from "./followed_routes.ts";
 import type { HttpTools } from "./http_tools.ts";
 import { KeyRoutes, KEYS_PATH } from "./key_routes.ts";
@@ -126,7 +126,9 @@ export class HttpHandler {
       });
     }
     if (pathStart > 0) {
-      if (method === "GET" && url.startsWith("/get?", pathStart)) return this.#followed.get(url);
+      if (method === "GET" && url.startsWith("/get?", pathStart)) {
+        return this.#followed.get(request);
+      }
       if (url.startsWith(KEYS_PATH, pathStart)) return this.#keys.answer(request, pathStart);
       if (method === "POST") {
         const length = url.length - pathStart;

@@ -1,6 +1,8 @@
 // Who a request of HTTP or a client of WebSocket is to the engine; knows no route and no syntax.
 import { selectDatabase } from "../../commands/databases.ts";
 import type { Settings } from "../../config/settings.ts";
+import type { Wait } from "../../commands/context/wait.ts";
+import type { ReadMode } from "../../session.ts";
 import { ClientSession } from "../client_session.ts";
 
 export class HttpSession extends ClientSession {
@@ -13,10 +15,14 @@ export class HttpSession extends ClientSession {
   /** Whether `kill()` was called: for one request, because its replies would take too much. */
   isKilled = false;
   override readonly speaksJson: boolean = true;
+  /** The HTTP request that this session serves. Its waits end when the client disconnects. */
+  request: Request | null = null;
+  isOneRequest = false;
   #id = 0;
 
   constructor(
     readonly settings: Settings,
+    public readMode: ReadMode,
     isAuthenticated: boolean,
     address: string,
     localAddress: string,
@@ -28,6 +34,10 @@ export class HttpSession extends ClientSession {
   /** Drawn when it is first asked for: most requests never are. */
   get id(): number {
     return this.#id ||= this.settings.nextClientId();
+  }
+
+  abortSignal(_wait: Wait): AbortSignal | null {
+    return this.request?.signal ?? null;
   }
 
   kill(): void {

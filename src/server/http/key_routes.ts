@@ -6,7 +6,7 @@ import type { RawWriter } from "../../protocol/raw_writer.ts";
 import type { ValueSource } from "../../protocol/reply_buffer.ts";
 import { ErrorValue, type ReplyValue, SourceValue } from "../../protocol/value_writer.ts";
 import { StagedBlock } from "../../store/store.ts";
-import type { Argument, Command } from "./command_runner.ts";
+import type { Argument, Command } from "../command_runner.ts";
 import { sourceBytes, sourcePieces } from "./downloads.ts";
 import {
   entityTag,
@@ -31,7 +31,7 @@ import {
   valueResponse,
   withheldResponse,
 } from "./value_response.ts";
-import { READ_MAY_WAIT, READ_PLAIN } from "../../session.ts";
+import { READ_PLAIN } from "../../session.ts";
 
 export const KEYS_PATH = "/v1/keys/";
 const ALLOW = { allow: "GET, HEAD, PUT, DELETE, OPTIONS" };
@@ -66,7 +66,7 @@ export class KeyRoutes {
     if (key === null) return problem("bad-request", "invalid percent-encoding");
     const database = queryStart < 0 ? 0 : databaseParameter(url);
     if (database === null) return problem("bad-request", WRONG_DATABASE);
-    const session = this.#tools.sessionOf(database);
+    const session = this.#tools.createSession(request).select(database);
     const lease = method === "GET" && queryStart >= 0 ? readLease(url.slice(queryStart + 1)) : null;
     if (typeof lease === "string") return problem("bad-request", lease);
     if (lease !== null) return this.#getLease(session, request, key, lease);
@@ -96,7 +96,8 @@ export class KeyRoutes {
       writers.giveValues(writer);
       return values;
     };
-    const waiting = runner.run(session, commands, writer, READ_PLAIN);
+    session.readMode = READ_PLAIN;
+    const waiting = runner.run(session, commands, writer);
     return waiting === null ? done() : waiting.then(done);
   }
 
@@ -124,7 +125,8 @@ export class KeyRoutes {
     const { runner, writers } = this.#tools, writer = writers.takeRaw();
     // Both look at one moment: a batch's reads are confirmed together. GET comes first, because it may wait.
     const commands = [["GET", key], ["PTTL", key]];
-    const waiting = runner.run(session, commands, writer, isHead ? READ_PLAIN : READ_MAY_WAIT);
+    if (isHead) session.readMode = READ_PLAIN;
+    const waiting = runner.run(session, commands, writer);
     return waiting === null
       ? this.#gotten(request, writer, isHead)
       : waiting.then(() => this.#gotten(request, writer, isHead));
@@ -155,23 +157,17 @@ export class KeyRoutes {
     return response;
   }
 
-  /** GET that may take a lease, or wait for a value: with a session of its own, which waits alone. */
+  /** GET that may take a lease, or wait for a value. */
   async #getLease(
-    { databaseNumber }: HttpSession,
+    session: HttpSession,
     request: Request,
     key: Key,
     options: readonly string[],
   ): Promise<Response> {
-    const { createSession, runner } = this.#tools, session = createSession().select(databaseNumber);
-    const end = () => runner.forget(session);
-    // What comes to a client that has left would be nobody's until the lease runs out.
-    request.signal.addEventListener("abort", end, { once: true });
     const [head, state, value, token, leftMs] = await this.#run(session, [
       ["GETLEASE", key, ...options],
     ]);
-    request.signal.removeEventListener("abort", end);
-    end();
-    if (head === undefined) return problem("bad-request", "the client has disconnected");
+    this.#tools.runner.forget(session);
     if (head instanceof ErrorValue) return commandProblem(head.text);
     const response = await this.#valueOf(request, value, Number(leftMs));
     return leasedResponse(response, STATE.decode(state as Uint8Array), Number(token));
@@ -297,12 +293,12 @@ export class KeyRoutes {
    * Changes a key whose value is too long to be compared under the lock, if it is wanted: it is watched while its tag is made, and changed only if nobody else did. Null, or why it is not.
    */
   async #changeLong(
-    { databaseNumber }: HttpSession,
+    session: HttpSession,
     key: Key,
     isWanted: Condition,
     change: Command,
   ): Promise<Response | null> {
-    const { createSession, runner } = this.#tools, session = createSession().select(databaseNumber);
+    const { runner } = this.#tools;
     try {
       const [, value] = await this.#run(session, [["WATCH", key], ["GET", key]]);
       if (value instanceof ErrorValue) return commandProblem(value.text);

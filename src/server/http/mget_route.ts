@@ -1,6 +1,6 @@
 // POST /v1/mget, and its short way: plain keys go from the body to the engine without a schema or a string of each.
 import type { BulkRoutes } from "./bulk_routes.ts";
-import type { Command } from "./command_runner.ts";
+import type { Command } from "../command_runner.ts";
 import type { HttpTools } from "./http_tools.ts";
 import { jsonReply, VALUES_FRAME } from "./json/json_reply.ts";
 import { jsonText } from "./json/json_request.ts";
@@ -21,13 +21,13 @@ export class MgetRoute {
   answer(request: Request): Response | Promise<Response> {
     const text = jsonText(request, this.#tools.uploads);
     return text instanceof Promise
-      ? text.then((came) => this.#valuesOf(came))
-      : this.#valuesOf(text);
+      ? text.then((came) => this.#valuesOf(request, came))
+      : this.#valuesOf(request, text);
   }
 
-  #valuesOf(text: string | Response): Response | Promise<Response> {
+  #valuesOf(request: Request, text: string | Response): Response | Promise<Response> {
     if (typeof text !== "string") return text;
-    const { runner, writers } = this.#tools, session = this.#tools.createSession();
+    const { runner, writers } = this.#tools, session = this.#tools.createSession(request);
     const writer = writers.takeJson(VALUES_FRAME);
     const waiting = runner.runPlain(session, text, writer, putPlainKeys, commandOf);
     if (waiting === null) return jsonReply(this.#tools, session, writer, false);
@@ -35,12 +35,12 @@ export class MgetRoute {
       return waiting.then(() => jsonReply(this.#tools, session, writer, false));
     }
     writers.giveJson(writer);
-    return this.#long(text);
+    return this.#long(request, text);
   }
 
   /** Keys that are escaped or no text, and bodies that are wrong: the schemas are loaded with the first of them. */
-  async #long(text: string): Promise<Response> {
+  async #long(request: Request, text: string): Promise<Response> {
     this.#bulk ??= import("./bulk_routes.ts").then(({ BulkRoutes }) => new BulkRoutes(this.#tools));
-    return (await this.#bulk).values(text);
+    return (await this.#bulk).values(request, text);
   }
 }

@@ -4,14 +4,14 @@ import { ConsistencyChoice, usualLevel } from "../../commands/cluster/consistenc
 import type { Services } from "../../commands/services.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { CONNECTION_SWEEP_MS, HTTP_STALL_MS_FULL, HTTP_STALL_MS_MAX } from "../../limits.ts";
-import { CONSISTENCY_QUORUM } from "../../session.ts";
+import { CONSISTENCY_QUORUM, READ_MAY_WAIT } from "../../session.ts";
 import { MetricSource } from "../../telemetry/metric_source.ts";
 import { COUNTER } from "../../telemetry/metrics.ts";
 import { type MetricsFormat, metricsText } from "../../telemetry/prometheus_text.ts";
 import { DEFAULT_USER } from "../../users/users.ts";
 import { ReplyChunkPool } from "../chunk_pool.ts";
 import type { Turns } from "../loop_turns.ts";
-import { type AnswerGate, CommandRunner } from "./command_runner.ts";
+import { type AnswerGate, CommandRunner } from "../command_runner.ts";
 import { Downloads } from "./downloads.ts";
 import { HttpHandler } from "./http_handler.ts";
 import { HttpSession } from "./http_session.ts";
@@ -22,7 +22,7 @@ import { ReplyWriters } from "./reply_writers.ts";
 import { RequestGuard } from "./request_guard.ts";
 import type { SocketClients } from "./sockets/socket_clients.ts";
 import { Uploads } from "./uploads.ts";
-import { createSessions, UserHandlers } from "./user_handlers.ts";
+import { UserHandlers } from "./user_handlers.ts";
 
 export interface RequestServiceOptions {
   readonly services: Services;
@@ -76,16 +76,20 @@ export class RequestService {
         metricsText(new MetricSource(services, engine.store, engine.clock.nowMs()), format),
       notReadyReason: options.notReadyReason,
     };
-    const toolsOf = (userName: string, level: number | null): HttpTools => ({
-      ...shared,
-      ...createSessions(() => {
-        const session = new HttpSession(settings, true, "http", "", engine.clock.nowMs());
+    const toolsOf = (userName: string, level: number | null): HttpTools => {
+      const createSession = (request: Request | null) => {
+        const nowMs = engine.clock.nowMs();
+        const session = new HttpSession(settings, READ_MAY_WAIT, true, "http", "", nowMs);
         if (level !== null) session.consistency = new ConsistencyChoice(level);
+        session.request = request;
+        session.isOneRequest = true;
         session.user = userName;
         session.rights = services.users.rightsOf(userName);
-        return session;
-      }),
-    });
+        session.rightsVersion = services.users.version;
+        return session.select(0);
+      };
+      return { ...shared, session: createSession(null), createSession };
+    };
     // The short-cuts are for levels at which a replica answers, too.
     const isStrict = services.cluster !== null && usualLevel(config) > CONSISTENCY_QUORUM;
     const usual = isStrict ? usualLevel(config) : null;

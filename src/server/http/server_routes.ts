@@ -48,9 +48,9 @@ export class ServerRoutes {
   }
 
   /** GET /stats: what STATS replies. */
-  async stats(): Promise<Response> {
-    const { runner, writers, session, counters } = this.#tools, writer = writers.takeValues();
-    const waiting = runner.run(session, [["STATS"]], writer);
+  async stats(request: Request): Promise<Response> {
+    const { runner, writers, createSession, counters } = this.#tools, writer = writers.takeValues();
+    const waiting = runner.run(createSession(request), [["STATS"]], writer);
     if (waiting !== null) await waiting;
     const [value] = writer.take();
     writers.giveValues(writer);

@@ -2,25 +2,6 @@
 import { HTTP_USERS_MAX } from "../../limits.ts";
 import { DEFAULT_USER, type Users } from "../../users/users.ts";
 import type { HttpHandler } from "./http_handler.ts";
-import type { HttpSession } from "./http_session.ts";
-import type { HttpTools } from "./http_tools.ts";
-
-/** The sessions of one user's requests. */
-export function createSessions(
-  createSession: () => HttpSession,
-): Pick<HttpTools, "session" | "sessionOf" | "createSession"> {
-  const session = createSession(), sessions = new Map([[0, session]]);
-  return {
-    session,
-    // One for each of the few databases.
-    sessionOf: (database) => {
-      const known = sessions.get(database) ?? createSession();
-      sessions.set(database, known);
-      return known.select(database);
-    },
-    createSession,
-  };
-}
 
 export class UserHandlers {
   readonly #users: Users;

@@ -5,7 +5,8 @@
 // engine's errors are not caught here: a broken invariant ends the process.
 //
 // The file is long because reading, running and writing share what is known of the client, and each waits for the others.
-import { DONE, type Engine, FULL, PARKED } from "../../engine/engine.ts";
+import type { Wait } from "../../commands/context/wait.ts";
+import { DONE, FULL, WAIT } from "../../engine/run_result.ts";
 import {
   COPIED_REPLY_BYTES_MAX,
   OUT_OF_LINE_BYTES_MIN,
@@ -15,6 +16,7 @@ import {
   UNREAD_VALUES_BYTES_MAX,
   VECTOR_BYTES_MAX,
   WAITING_PIECE_BYTES,
+  WATCHED_INPUT_BYTES,
 } from "../../limits.ts";
 import { COUNTER } from "../../telemetry/metrics.ts";
 import type { RemainingKeys } from "../../engine/remaining_keys.ts";
@@ -29,8 +31,7 @@ import type { ConnectionHost } from "./connection_host.ts";
 import { type OutputListener, OutputQueue } from "./output_queue.ts";
 import { ReadAhead } from "./read_ahead.ts";
 import { ReadBuffer } from "./read_buffer.ts";
-import type { ReadWait } from "../../engine/rules/lease_waits.ts";
-import { READ_MAY_WAIT, READ_NO_WAIT, type SessionTraffic } from "../../session.ts";
+import { READ_MAY_WAIT, type SessionTraffic } from "../../session.ts";
 
 /** Replies that are gathered before they are handed over, in chunks; one read can ask for hundreds of MiB. */
 const CHUNKS_GATHERED_MAX = 16;
@@ -40,6 +41,7 @@ const PARKED_INPUT_BYTES_MAX = 65_536;
 
 export class Connection extends ClientSession implements InputHandler, OutputListener {
   readonly id: number;
+  readonly readMode = READ_MAY_WAIT;
 
   readonly #host: ConnectionHost;
   readonly #socket: Socket;
@@ -55,8 +57,9 @@ export class Connection extends ClientSession implements InputHandler, OutputLis
   #isLast = false;
   /** What is no reply, and came while one was under way. */
   #pushed: Uint8Array[] = [];
-  /** The plain read that waits under a cache rule. */
-  #readWait: ReadWait | null = null;
+  /** The wait of the running command, and the function that writes its reply. */
+  #wait: Wait | null = null;
+  #writeReply: (() => void) | null = null;
   #neededBytes = 0;
   /** The last read filled the buffer. */
   #wasFull = false;
@@ -91,7 +94,6 @@ export class Connection extends ClientSession implements InputHandler, OutputLis
     this.#input = new ReadBuffer(host.largeBuffers);
     this.#output = new OutputQueue(socket, this, { pool, gate, round, turns: round && turns });
     this.id = start.id;
-    this.readWait = READ_MAY_WAIT;
   }
 
   // ---- reading --------------------------------------------------------------------------------------
@@ -127,8 +129,8 @@ export class Connection extends ClientSession implements InputHandler, OutputLis
       this.#isHandled = false;
       for (; this.#parked !== null; this.#parked = this.#process()) {
         await this.#parked;
-        if (this.#isClosed || this.isClosing) break;
-        if (this.#readWait !== null && this.#takesMoreInput()) break;
+        const needsInput = this.#wait !== null && this.#endWait();
+        if (needsInput || this.#isClosed || this.isClosing) break;
       }
       this.#parked = null;
       if (this.#isValueOpen && !(await this.#receive(this.#staged!))) break;
@@ -207,23 +209,20 @@ export class Connection extends ClientSession implements InputHandler, OutputLis
       limits.authenticated = this.isAuthenticated;
       const end = parseRequests(batch, from, input.filled, limits);
       const isStagedUsed = batch.stagedArg >= 0;
-      let next = 0;
       if (batch.commandCount > 0) {
         this.#boundReplies();
-        if (end < input.filled && !isLookedAtSoon(batch, input.filled)) {
-          this.readWait = READ_NO_WAIT;
-        }
-        next = engine.run(this, batch, 0, resp, text);
+        if (end < input.filled && !isLookedAtSoon(batch, input.filled)) this.readDeadlineMs = -1;
+        const result = engine.run(this, batch, 0, resp, text), { next, outcome } = result;
         // Held back, the value's command finds it when it runs; whether those behind it have run is no matter.
         if (isStagedUsed && batch.commandArg[next] > batch.stagedArg) this.#dropStaged();
-        if (engine.outcome !== DONE) {
+        if (outcome !== DONE) {
           // None ran if the first was held back: it is parsed again when it may run.
           if (next > 0) from = batch.commandEnd[next - 1];
           batch.restoreLines(from);
-          if (engine.outcome === PARKED) waitFor = this.#park(engine, batch, Math.max(0, next - 1));
-          else if (engine.outcome === FULL) {
-            this.#remainingKeys = engine.remainingKeys;
-            engine.remainingKeys = null;
+          if (outcome === WAIT) waitFor = this.#startWait(result.wait, result.writeReply);
+          else if (outcome === FULL) {
+            this.#remainingKeys = result.remainingKeys;
+            result.remainingKeys = null;
             this.#flush();
             waitFor = this.#hasMuchUnread() ? this.#untilRead() : this.#untilSent();
           }
@@ -244,7 +243,7 @@ export class Connection extends ClientSession implements InputHandler, OutputLis
         break;
       }
     }
-    if (from === input.filled) this.readWait = READ_MAY_WAIT;
+    if (from === input.filled) this.readDeadlineMs = 0;
     input.consume(from);
     if (this.#stagedAt > 0) this.#stagedAt -= from;
     this.#host.batch.shrink();
@@ -253,52 +252,48 @@ export class Connection extends ClientSession implements InputHandler, OutputLis
     return waitFor;
   }
 
-  #park(engine: Engine, batch: RequestBatch, command: number): Promise<void> {
-    if (engine.parkedRead !== null) return this.#parkRead(engine.parkedRead);
-    const reply = engine.isParkedSilent
-      ? engine.silent
-      : batch.commandStyle[command] === STYLE_TEXT
-      ? this.#host.text
-      : this.#host.resp;
-    if (this.isWaiting) this.#watchEnd();
-    // A blocked client is woken through the inbox or by a timer, which the event loop notices by itself.
-    return (this.isWaiting ? engine.parked! : awaitInRuntime(engine.parked!)).then((finish) => {
-      if (this.#isClosed) return;
-      this.#ahead?.stop();
-      reply.useVersion(this.protocolVersion);
-      finish(reply);
-      engine.silent.drop();
-      this.#flush();
-    });
-  }
-
-  /** The wait ends when more requests arrive. The read then waits again, unless one of them is a write. */
-  #parkRead(wait: ReadWait): Promise<void> {
-    const ahead = this.#ahead ??= new ReadAhead(this.#socket, () => this.#mayReadAhead());
-    this.#readWait = wait;
-    ahead.onData = wait.cancel;
-    if (ahead.filled > 0) wait.cancel();
-    else ahead.start(WAITING_PIECE_BYTES);
+  /** Keeps reading the socket during a long wait, because the end of its input is the only sign that a client has left. */
+  #startWait(wait: Wait, writeReply: () => void): Promise<void> {
+    this.#wait = wait;
+    this.#writeReply = writeReply;
+    // The command may have closed its own connection.
+    if (this.#isClosed) wait.cancel();
+    if (wait.kind.needsRuntime) void awaitInRuntime(wait.done);
+    if (wait.kind.atInputEnd !== "unwatched" && !wait.isOver) {
+      this.#readAhead().start(WAITING_PIECE_BYTES);
+      this.#onReadAhead();
+    }
     return wait.done;
   }
 
-  /** After a read has waited: whether requests have arrived behind it, which must be parsed together with it. */
-  #takesMoreInput(): boolean {
-    const ahead = this.#ahead!;
-    this.#readWait = ahead.onData = null;
-    ahead.stop();
-    if (ahead.filled === 0) return false;
-    this.#neededBytes = this.#input.filled + 1;
-    return true;
+  #readAhead(): ReadAhead {
+    return this.#ahead ??= new ReadAhead(
+      this.#socket,
+      () => this.#mayReadAhead(),
+      () => this.#onReadAhead(),
+    );
   }
 
-  /** A client that waits for a key may wait for hours: one that has gone must not get what comes. */
-  #watchEnd(): void {
-    const ahead = this.#ahead ??= new ReadAhead(this.#socket, () => this.#mayReadAhead());
-    ahead.onEnd = () => {
-      if (this.isWaiting) this.#close();
-    };
-    ahead.start(WAITING_PIECE_BYTES);
+  #onReadAhead(): void {
+    const wait = this.#wait, ahead = this.#ahead;
+    if (wait === null || ahead === null || wait.kind.atInputEnd === "unwatched") return;
+    if (ahead.hasFailed) this.#close();
+    else if (ahead.hasEnded) this.#host.engine.endInput(this);
+    // A coalesced read waits again, unless one of the new requests is a write.
+    else if (wait.kind.atInputEnd === "retry" && ahead.filled > 0) wait.cancel();
+  }
+
+  /** Sends the reply after a wait. Returns whether new requests must be parsed together with the waiting one. */
+  #endWait(): boolean {
+    const { kind } = this.#wait!, writeReply = this.#writeReply!;
+    this.#wait = this.#writeReply = null;
+    if (this.#isClosed) return false;
+    this.#ahead?.stop();
+    writeReply();
+    this.#flush();
+    if (kind.atInputEnd !== "retry" || !this.#ahead?.filled) return false;
+    this.#neededBytes = this.#input.filled + 1;
+    return true;
   }
 
   #protocolError(batch: RequestBatch): void {
@@ -406,7 +401,7 @@ export class Connection extends ClientSession implements InputHandler, OutputLis
   #untilRead(): Promise<void> {
     this.#flush();
     this.#countBuffers();
-    const ahead = this.#ahead ??= new ReadAhead(this.#socket, () => this.#mayReadAhead());
+    const ahead = this.#readAhead();
     return new Promise((resolve) => {
       if (this.#isClosed || this.#output.isIdle) return resolve();
       this.#output.roomBytes = this.#host.unread.unreadBytesMax / 2;
@@ -425,6 +420,11 @@ export class Connection extends ClientSession implements InputHandler, OutputLis
   #mayReadAhead(): boolean {
     const { counters, unread } = this.#host;
     this.#countBuffers();
+    if (this.#wait !== null) {
+      if (this.#ahead!.filled < WATCHED_INPUT_BYTES) return true;
+      // Later writes stay in the socket, which slows their client down.
+      if (this.#wait.kind.atInputEnd === "continue") return false;
+    }
     return this.#ahead!.bytes + this.#output.bytes < unread.clientBytesMax &&
       counters[COUNTER.inputBytesNow] < unread.allBytesMax / 2;
   }
@@ -514,7 +514,7 @@ export class Connection extends ClientSession implements InputHandler, OutputLis
     this.#countBuffers();
     if (this.#isClosed || this.#dropOverSoft(nowMs)) return;
     // There may be room again for what it sends.
-    if (this.#onRead !== null) this.#ahead!.start();
+    this.#ahead?.resume();
     if (output.isWriting || this.#isReceiving) this.#busyAtMs = nowMs;
     this.#isReceiving = false;
     if (this.#isLargeAwaited && nowMs - this.#busyAtMs >= writeTimeoutMs) {
@@ -527,8 +527,7 @@ export class Connection extends ClientSession implements InputHandler, OutputLis
         this.#drop(`no reply was read for ${writeTimeoutMs / 1000} s`);
       } else this.#dropOverShare();
     } else if (
-      idleTimeoutMs > 0 && this.subscriptions === null && !this.isWaiting &&
-      this.#readWait === null &&
+      idleTimeoutMs > 0 && this.subscriptions === null && this.#wait === null &&
       nowMs - Math.max(this.lastCommandAtMs, this.#busyAtMs) >= idleTimeoutMs
     ) {
       counters[COUNTER.connectionsDroppedIdle]++;
@@ -573,9 +572,9 @@ export class Connection extends ClientSession implements InputHandler, OutputLis
 
   /** Answers what has come, then ends. */
   stop(): void {
-    if (this.#readWait !== null) this.readWait = READ_NO_WAIT;
-    this.#readWait?.cancel();
-    if (!this.isWaiting && (this.#parked !== null || this.#ahead?.filled)) {
+    const atInputEnd = this.#wait?.kind.atInputEnd;
+    if (atInputEnd === "retry") this.#host.engine.endInput(this);
+    if (atInputEnd !== "close" && (this.#parked !== null || this.#ahead?.filled)) {
       this.#isLast = true;
       this.#ahead?.stop();
     } else this.#closeAfterReplies();
@@ -677,7 +676,6 @@ export class Connection extends ClientSession implements InputHandler, OutputLis
     else this.#socket.close();
     this.#output.close();
     this.#remainingKeys = null;
-    this.#readWait?.cancel();
     this.onRoom();
     const { counters } = this.#host;
     counters[COUNTER.inputBytesNow] -= this.#countedInput;

@@ -19,10 +19,8 @@ interface Piece {
 export class ReadAhead {
   /** Bytes of memory that it takes. */
   bytes = 0;
-  /** Called once the source has ended, or failed. */
-  onEnd: (() => void) | null = null;
-  /** Called when bytes have arrived. */
-  onData: (() => void) | null = null;
+  /** Called when bytes have arrived, or the source has ended or failed. */
+  readonly #onChange: () => void;
   readonly #source: ByteSource;
   /** Whether more may be read now. */
   readonly #mayGoOn: () => boolean;
@@ -34,7 +32,8 @@ export class ReadAhead {
   /** Wakes the reader that waits for what comes next. */
   #onCame: (() => void) | null = null;
 
-  constructor(source: ByteSource, mayGoOn: () => boolean) {
+  constructor(source: ByteSource, mayGoOn: () => boolean, onChange: () => void = () => {}) {
+    this.#onChange = onChange;
     this.#source = source;
     this.#mayGoOn = mayGoOn;
   }
@@ -42,6 +41,14 @@ export class ReadAhead {
   /** Whether there is nothing here that the next read has to have first. */
   get isIdle(): boolean {
     return !this.#isReading && this.#pieces.length === 0 && this.#ended === null;
+  }
+
+  get hasEnded(): boolean {
+    return this.#ended !== null;
+  }
+
+  get hasFailed(): boolean {
+    return this.#ended !== null && this.#ended.error !== null;
   }
 
   /** Bytes that have come and were not read from here. */
@@ -55,6 +62,11 @@ export class ReadAhead {
   start(firstBytes = READ_AHEAD_PIECE_BYTES): void {
     this.#isGathering = true;
     this.#goOn(firstBytes);
+  }
+
+  /** Continues reading if only the bound had stopped it. */
+  resume(): void {
+    this.#goOn();
   }
 
   /** What is being read still comes here. */
@@ -108,8 +120,7 @@ export class ReadAhead {
     const onCame = this.#onCame;
     this.#onCame = null;
     onCame?.();
-    if (ended !== null) this.onEnd?.();
-    else this.onData?.();
+    this.#onChange();
     this.#goOn();
   }
 

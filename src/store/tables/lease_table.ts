@@ -13,6 +13,7 @@ import { steadyMs } from "../../clock.ts";
 import type { ChangeEvent, ChangeListener } from "../change_listeners.ts";
 import { countInterest } from "../interests.ts";
 import type { Shard } from "../shard.ts";
+import type { WaitTable } from "./wait_table.ts";
 
 /** Of address space: memory is taken as leases are. With 16 shards 8,000 of each at once. */
 export const LEASE_TABLE_BYTES = 2 ** 24;
@@ -23,6 +24,8 @@ const HEADER_WORDS = 16;
 const END = 0;
 const FREE = 1;
 const COUNT = 2;
+/** Where the search for an implicit lease to drop continues. */
+const HAND = 3;
 const LISTS = 32;
 const LIST_COUNT = 256;
 const PART_HEADER_WORDS = LISTS + LIST_COUNT;
@@ -37,14 +40,17 @@ const TOKEN = 4;
 const KEY_BYTES = 5;
 const TAKEN_AT = 6;
 const ENDS_AT = 8;
-/** Whether a plain read has taken it under a cache rule. */
-const IS_IMPLICIT = 10;
+/** EXPLICIT, AFTER_MISS, or for a stale key the client that was told of a miss. */
+const HOLDER = 10;
 const KEY = 11;
 const LEASE_WORDS = 32;
 const KEY_BYTES_KEPT = (LEASE_WORDS - KEY) * 4;
 
-/** Expired leases are looked for at most this often while implicit leases find no space. */
-const PURGE_INTERVAL_MS = 100;
+/** Taken by GETLEASE. All other leases are implicit: a plain read has taken them under a cache rule. */
+const EXPLICIT = 0;
+const AFTER_MISS = -1;
+/** The number of leases that are examined to find one to drop. */
+const DROP_TRIES_MAX = 256;
 
 /** Events that leave the value as it is. */
 const WITHOUT_CHANGE: ReadonlySet<ChangeEvent> = new Set<ChangeEvent>([
@@ -72,25 +78,21 @@ export function createLeaseMemory(tableBytes: number): SharedArrayBuffer {
 export class LeaseTable implements ChangeListener {
   /** The time by which leases end; tests set their own. */
   nowMs: () => number = steadyMs;
-  /**
-   * Called under the lock when a change in this thread ends a lease. `implicitMs` is the age of an implicit lease whose
-   * key was stored, and otherwise −1.
-   */
-  onWritten: ((key: Uint8Array, token: number, implicitMs: number) => void) | null = null;
-  /** By shard. */
-  readonly #purgedAtMs: Float64Array;
+  /** Called under the lock when this thread stores the key of an implicit lease, with the lease's age. */
+  onFilled: ((key: Uint8Array, ageMs: number) => void) | null = null;
+  readonly #waits: WaitTable;
   readonly #words: Int32Array;
   readonly #moments: Float64Array;
   readonly #bytes: Uint8Array;
   readonly #shards: readonly Shard[];
   readonly #partWords: number;
 
-  constructor(memory: SharedArrayBuffer, shards: readonly Shard[]) {
+  constructor(memory: SharedArrayBuffer, shards: readonly Shard[], waits: WaitTable) {
     this.#words = new Int32Array(memory);
     this.#moments = new Float64Array(memory);
     this.#bytes = new Uint8Array(memory);
     this.#shards = shards;
-    this.#purgedAtMs = new Float64Array(shards.length).fill(-Infinity);
+    this.#waits = waits;
     this.#partWords = (this.#words.length - HEADER_WORDS) / shards.length;
   }
 
@@ -138,23 +140,49 @@ export class LeaseTable implements ChangeListener {
   }
 
   /**
-   * Takes a lease for a plain read and returns it, or 0 if there is no space. Many misses are never followed by a write,
-   * so these leases may fill only half of the table.
+   * Takes a lease for a plain read and returns it, or 0 if there is no space. `holder` is above 0 if the key is stale.
+   *
+   * Many misses are never followed by a write. Once the table is half full, each new lease therefore replaces an old one
+   * that no client waits for. Leases of stale keys cannot be dropped, so they leave a quarter to the others, and the last
+   * quarter is for GETLEASE.
    */
-  takeImplicit(shard: Shard, key: LeasedKey, lastsMs: number): number {
-    const isCrowded = () => this.countIn(shard) * LEASE_WORDS * 2 >= this.#partWords;
-    const nowMs = this.nowMs();
-    if (isCrowded() && nowMs - this.#purgedAtMs[shard.number] >= PURGE_INTERVAL_MS) {
-      this.#purgedAtMs[shard.number] = nowMs;
-      this.#removeEach(
-        shard,
-        (lease) => this.#words[lease + IS_IMPLICIT] !== 0 && this.#moment(lease, ENDS_AT) <= nowMs,
-      );
-    }
-    if (isCrowded() || !this.take(shard, key, this.takeToken(), lastsMs)) return 0;
+  takeImplicit(
+    shard: Shard,
+    key: LeasedKey,
+    token: number,
+    lastsMs: number,
+    holder = AFTER_MISS,
+  ): number {
+    const filled = this.countIn(shard) * LEASE_WORDS / this.#partWords;
+    const isFull = filled >= 1 / 2 && !this.#dropImplicit(shard) &&
+      (holder !== AFTER_MISS || filled >= 3 / 4);
+    if (isFull || !this.take(shard, key, token, lastsMs)) return 0;
     const lease = this.#find(shard, key);
-    this.#words[lease + IS_IMPLICIT] = 1;
+    this.#words[lease + HOLDER] = holder;
     return lease;
+  }
+
+  /** Drops the next implicit lease that has expired or has no use. The hand visits them roughly from the oldest. */
+  #dropImplicit(shard: Shard): boolean {
+    const words = this.#words, part = this.#partOf(shard), nowMs = this.nowMs();
+    for (let tries = 0; tries < DROP_TRIES_MAX; tries++) {
+      const next = words[part + HAND] + LEASE_WORDS;
+      const at = next < PART_HEADER_WORDS || next >= words[part + END] ? PART_HEADER_WORDS : next;
+      const lease = part + at, holder = words[lease + HOLDER], hash = words[lease + HASH];
+      words[part + HAND] = at;
+      if (words[lease + TOKEN] === 0 || holder === EXPLICIT) continue;
+      const isUnused = holder === AFTER_MISS && !this.#waits.mayAwait(shard, hash);
+      if (!isUnused && this.#moment(lease, ENDS_AT) > nowMs) continue;
+      this.#removeWhere(shard, this.#listOf(shard, hash), (each) => each === lease);
+      return true;
+    }
+    return false;
+  }
+
+  /** Whether this client was told that the stale key is missing, and its lease still runs. */
+  isRefreshedBy(shard: Shard, key: LeasedKey, holder: number): boolean {
+    const lease = this.findRunning(shard, key);
+    return lease !== 0 && this.#words[lease + HOLDER] === holder;
   }
 
   /** Gives a client the key for `lastsMs`, even if another had it; false: there is no space. */
@@ -164,7 +192,7 @@ export class LeaseTable implements ChangeListener {
     if (lease === 0) return false;
     if (found === 0) words[lease + FIRST_TOKEN] = token;
     words[lease + TOKEN] = token;
-    words[lease + IS_IMPLICIT] = 0;
+    words[lease + HOLDER] = EXPLICIT;
     this.#setMoment(lease, TAKEN_AT, nowMs);
     this.#setMoment(lease, ENDS_AT, nowMs + lastsMs);
     return true;
@@ -237,9 +265,9 @@ export class LeaseTable implements ChangeListener {
     const shard = this.#shards[hash & (this.#shards.length - 1)];
     const key = { hash, database, bytes }, lease = this.#find(shard, key);
     if (lease === 0) return;
-    const isFilled = this.#words[lease + IS_IMPLICIT] !== 0 && event !== "del";
-    const implicitMs = isFilled ? this.nowMs() - this.#moment(lease, TAKEN_AT) : -1;
-    this.onWritten?.(bytes, this.tokenOf(lease), implicitMs);
+    if (this.#words[lease + HOLDER] !== EXPLICIT && event !== "del") {
+      this.onFilled?.(bytes, this.nowMs() - this.#moment(lease, TAKEN_AT));
+    }
     this.end(shard, key);
   }
 

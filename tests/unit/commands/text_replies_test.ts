@@ -118,7 +118,9 @@ function session(id: number, changed: Partial<Session> = {}): TestSession {
     push: () => {},
     isClosing: false,
     isWaiting: false,
-    readWait: 0,
+    hasInputEnded: false,
+    readMode: 0,
+    readDeadlineMs: 0,
     killed: 0,
     kill() {
       this.killed++;

@@ -111,7 +111,7 @@ Deno.test("an exception in a command that replies later is its reply", async () 
   };
   for (const createTask of [() => Promise.resolve().then(fail), () => Promise.resolve(fail)]) {
     const { run, assertRecovered } = await createServer();
-    using _ = replaceHandlers(COMMANDS.get("time"), { run: (c) => void (c.parked = createTask()) });
+    using _ = replaceHandlers(COMMANDS.get("time"), { run: (c) => c.park(createTask()) });
     assert.deepEqual(await run("TIME", "PING"), [FAILED, "+PONG"]);
     await assertRecovered();
   }

@@ -24,6 +24,7 @@ function open(workerIndex = 0, workerCount = 1) {
   const settings = {
     isActiveExpire: true,
     activeExpireEffort: 1,
+    pauseEndsAtMs: 0,
     state: ProcessState.READY as ProcessState,
   };
   const counters = new Float64Array(COUNTERS.length), slices: number[] = [];

@@ -79,7 +79,7 @@ Deno.test("whoever waits for a slow log goes on once it has written, and is refu
     let i = 0;
     while (tryRun(logged, "SET", `large:${i}`, LARGE) !== null) assert.ok(++i < 10_000);
     // Longer than its timeout would let it wait: what ends it is the log.
-    return Promise.all([engine.parked!, engine.store.account.logCaughtUp(2 ** 30)]);
+    return Promise.all([logged.path.lastWait, engine.store.account.logCaughtUp(2 ** 30)]);
   };
   const written = untilBehind();
   logged.write();

@@ -1,7 +1,7 @@
 // Clients that wait for keys, on one worker: who gets what, and how a wait ends.
 import assert from "node:assert/strict";
 import { EnginePath } from "../../support/engine_path.ts";
-import { WaitingClient } from "../../support/waiting_client.ts";
+import { ParkingClient } from "../../support/parking_client.ts";
 
 /** What waits that have ended gave, by then. */
 async function settled(waits: readonly Promise<string>[]): Promise<(string | null)[]> {
@@ -15,7 +15,7 @@ const bulk = (text: string) => `$${text.length}\r\n${text}\r\n`;
 
 Deno.test("a key that clients wait for goes to the one that has waited longest", async () => {
   const path = new EnginePath(), { engine } = path;
-  const waits = [1, 2, 3].map((id) => new WaitingClient(engine, id).take(["queue"]));
+  const waits = [1, 2, 3].map((id) => new ParkingClient(engine, id).take(["queue"]));
   assert.deepEqual(await settled(waits), [null, null, null]);
   // Whoever asks next finds nothing, within the same batch too.
   assert.equal(
@@ -33,8 +33,8 @@ Deno.test("a key that clients wait for goes to the one that has waited longest",
 });
 
 Deno.test("a client that waits for several keys gets one, and waits under none any more", async () => {
-  const path = new EnginePath(), { engine } = path, client = new WaitingClient(engine, 1);
-  const first = client.take(["a", "b", "c"]), second = new WaitingClient(engine, 2).take(["c"]);
+  const path = new EnginePath(), { engine } = path, client = new ParkingClient(engine, 1);
+  const first = client.take(["a", "b", "c"]), second = new ParkingClient(engine, 2).take(["c"]);
   path.replies("SET b 1\r\n");
   assert.deepEqual(await settled([first, second]), [bulk("1"), null]);
   // At once it waits again, for another one.
@@ -48,14 +48,16 @@ Deno.test("a client that waits for several keys gets one, and waits under none a
 });
 
 Deno.test("a wait ends once: by its timeout, CLIENT UNBLOCK, or because the client left", async () => {
-  const path = new EnginePath(), { engine } = path, { waits: { clients: waits } } = engine;
-  const clients = [1, 2, 3, 4].map((id) => new WaitingClient(engine, id));
+  const path = new EnginePath(), { engine } = path;
+  const unblock = async (id: number, isError: boolean) =>
+    (await engine.services.bus.ask("client-unblock", { id, isError }))[0];
+  const clients = [1, 2, 3, 4].map((id) => new ParkingClient(engine, id));
   assert.equal(await clients[0].take(["queue"], 5), "*-1\r\n");
   const taken = clients.map((client) => client.take(["queue"]));
-  assert.equal(waits.unblock(1, true), true);
-  assert.equal(waits.unblock(1, true), false);
-  assert.equal(waits.unblock(2, false), true);
-  waits.forget(clients[2].session);
+  assert.equal(await unblock(1, true), true);
+  assert.equal(await unblock(1, true), false);
+  assert.equal(await unblock(2, false), true);
+  clients[2].leave();
   assert.equal(engine.metrics.counters.includes(1), true);
   path.replies("SET queue a\r\n");
   const unblocked = "-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n";
@@ -66,7 +68,7 @@ Deno.test("a wait ends once: by its timeout, CLIENT UNBLOCK, or because the clie
 Deno.test("a key can be served at any time, and is only where it has something", async () => {
   const path = new EnginePath(), { engine } = path;
   path.replies("SET queue a\r\n");
-  const taken = new WaitingClient(engine, 1).take(["queue"]);
+  const taken = new ParkingClient(engine, 1).take(["queue"]);
   assert.deepEqual(await settled([taken]), [null]);
   engine.waits.wake(new TextEncoder().encode("other"), 0);
   engine.waits.wake(new TextEncoder().encode("queue"), 0);
@@ -75,7 +77,7 @@ Deno.test("a key can be served at any time, and is only where it has something",
 
 Deno.test("SWAPDB brings what clients wait for in its place", async () => {
   const path = new EnginePath(), { engine } = path;
-  const client = new WaitingClient(engine, 1);
+  const client = new ParkingClient(engine, 1);
   path.replies("SELECT 1\r\nSET queue a\r\nSELECT 0\r\n");
   const taken = client.take(["queue"]);
   assert.deepEqual(await settled([taken]), [null]);
@@ -86,4 +88,18 @@ Deno.test("SWAPDB brings what clients wait for in its place", async () => {
   const next = client.take(["queue"]);
   path.replies("SWAPDB 0 1\r\nSET queue b\r\n");
   assert.equal(await next, bulk("b"));
+});
+
+Deno.test("an element that a blocked BLMOVE passes on goes to the client that waits for it", async () => {
+  const path = new EnginePath(),
+    [mover, worker] = [2, 3].map((id) => new ParkingClient(path.engine, id));
+  // Enough names that most pairs are in different shards.
+  for (let i = 0; i < 8; i++) {
+    const replies = [
+      mover.run(`BLMOVE in${i} out${i} LEFT RIGHT 0`),
+      worker.run(`BLPOP out${i} 0`),
+    ];
+    assert.equal(path.replies(`RPUSH in${i} job\r\nLPOP out${i}\r\n`), ":1\r\n$-1\r\n");
+    assert.deepEqual(await Promise.all(replies), ["job", `out${i} job`]);
+  }
 });

@@ -2,7 +2,7 @@
 //
 // The schemas say the same, but look at 700,000 commands for half a minute; they are asked for what is wrong alone.
 import { HTTP_JSON_PIECE_CHARS } from "../../../limits.ts";
-import type { Command } from "../command_runner.ts";
+import type { Command } from "../../command_runner.ts";
 import { parseExact } from "./exact_json.ts";
 import { argumentOf, CommandArgument, CommandWords, issueText } from "./json_schemas.ts";
 import { listPieces } from "./list_pieces.ts";

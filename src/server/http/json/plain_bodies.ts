@@ -4,9 +4,6 @@
 // of an mget, and 1 µs for a put; here the body becomes bytes once, and its strings stay where they are.
 import { type RequestBatch, STYLE_RESP } from "../../../protocol/request_batch.ts";
 
-/** Makes a body the only command of a batch that was reset; false where it is to be parsed instead. */
-export type PlainPutter = (batch: RequestBatch, text: string) => boolean;
-
 /** Where the body stands: behind the command's name. */
 const BODY_AT = 8;
 /** The engine loads whole words past the end of an argument, and the end of the text is marked. */

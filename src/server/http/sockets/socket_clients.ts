@@ -10,6 +10,7 @@ import type { Sessions } from "../../../session.ts";
 import type { Store } from "../../../store/store.ts";
 import { DashboardFeed } from "../dashboard/dashboard_feed.ts";
 import { DashboardSubscribers } from "../dashboard/dashboard_subscribers.ts";
+import { READ_NO_WAIT } from "../../../session.ts";
 import { HttpSession } from "../http_session.ts";
 import type { HttpTools } from "../http_tools.ts";
 import { problem } from "../problem.ts";
@@ -66,7 +67,14 @@ export class SocketClients {
       return problem("upgrade-required", (error as Error).message, { upgrade: "websocket" });
     }
     counters[COUNTER.connectionsNow]++;
-    const session = new HttpSession(settings, userName !== null, address, local, nowMs);
+    const session = new HttpSession(
+      settings,
+      READ_NO_WAIT,
+      userName !== null,
+      address,
+      local,
+      nowMs,
+    );
     if (userName !== null) session.user = userName;
     session.rights = tools.services.users.rightsOf(session.user);
     const client = new SocketClient(tools, upgraded.socket, session, {
@@ -150,7 +158,7 @@ export class SocketClients {
   async #sendStats(): Promise<void> {
     const { runner, writers, services } = this.#options.tools, writer = writers.takeValues();
     // Each subscriber's permission is checked instead.
-    const session = new HttpSession(services.settings, true, "http", "", 0);
+    const session = new HttpSession(services.settings, READ_NO_WAIT, true, "http", "", 0);
     session.rightsVersion = Infinity;
     try {
       await runner.run(session, [["STATS"]], writer);

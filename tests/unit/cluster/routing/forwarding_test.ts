@@ -2,7 +2,10 @@
 import assert from "node:assert/strict";
 import { slotOf, SLOTS } from "../../../../src/bytes/slots.ts";
 import { HELD } from "../../../../src/process/slot_board.ts";
+import { NODE_REPLICA } from "../../../../src/process/cluster_board.ts";
 import { EnginePath } from "../../../support/engine_path.ts";
+import { ParkingClient } from "../../../support/parking_client.ts";
+import { until } from "../../../support/server_numbers.ts";
 import {
   connectNode,
   createBoard,
@@ -132,4 +135,33 @@ Deno.test("what is published on one node reaches listeners of another", async ()
     await turn();
   }
   assert.deepEqual(pushed.join("").match(/hello|again/g), ["hello", "again"]);
+});
+
+const COALESCING = ["--cluster-forward", "yes", "--cache-rule", "k* coalesce=10m"];
+
+Deno.test("a forwarded read never waits for a lease", async () => {
+  const [first, second] = createPair(...COALESCING), [, key] = keysOf(2);
+  await second.ask(`get ${key}`);
+  assert.equal(await first.ask(`get ${key}`), "$-1\r\n");
+});
+
+Deno.test("blocked, coalesced and paused commands end when their slot moves or their node steps down", async () => {
+  const [key, , list] = keysOf(3);
+  for (const isDemoted of [false, true]) {
+    const [{ path, board, ask }] = createPair("--cache-rule", "k* coalesce=10m");
+    const run = (line: string, i: number) => new ParkingClient(path.engine, 10 + i).run(line);
+    await ask(`get ${key}`);
+    const waiting = [`BLPOP ${list} 0`, `GET ${key}`].map(run), replies: string[] = [];
+    await ask("client pause 600000 write");
+    waiting.push(run(`SET ${key} 1`, 2));
+    waiting.forEach((each, i) => void each.then((reply) => replies[i] = reply));
+    if (isDemoted) board.role = NODE_REPLICA;
+    else board.slots.tell(1, new Uint16Array(SLOTS).fill(2));
+    await until("the pop and the write end", () => replies, () => 0 in replies && 2 in replies);
+    assert.match(replies[0], isDemoted ? /UNBLOCKED / : /MOVED /);
+    assert.match(replies[2], /MOVED /);
+    await waiting[1];
+    await ask("client unpause");
+    await turn();
+  }
 });

@@ -10,7 +10,7 @@ import {
 } from "../../../../src/process/cluster_board.ts";
 import { HELD, NO_GROUP } from "../../../../src/process/slot_board.ts";
 import { EnginePath } from "../../../support/engine_path.ts";
-import { WaitingClient } from "../../../support/waiting_client.ts";
+import { ParkingClient } from "../../../support/parking_client.ts";
 
 const OWN = 1, OTHER = 2;
 const member = (node: string, role: "primary" | "replica"): MemberFacts => ({
@@ -173,7 +173,7 @@ Deno.test("who waits for a key whose slot goes to another group is sent there", 
   const { board, owners, path: { engine } } = createNode(() => true), facts = board.facts!;
   const replies: Record<string, string> = {};
   const wait = (id: number, ...keys: string[]) =>
-    void new WaitingClient(engine, id).take(keys).then((reply) => replies[keys.join()] = reply);
+    void new ParkingClient(engine, id).take(keys).then((reply) => replies[keys.join()] = reply);
   const follow = async () => {
     engine.followCluster();
     for (let i = 0; i < 5; i++) await Promise.resolve();

@@ -1,28 +1,37 @@
-// The one place where HTTP and WebSocket run commands: arguments in, replies into a writer; knows no route.
+// The in-process client. HTTP, WebSocket, forwarded commands and the import run their commands through it.
 //
-// The engine's errors are not caught as a request's are: a broken invariant ends the process.
-import type { Finish } from "../../commands/context/context.ts";
-import { type SingleReader, UNSURE } from "../../engine/single_read.ts";
-import { CLOSE, type Engine, PARKED } from "../../engine/engine.ts";
-import { HTTP_COMMANDS_PER_TURN, HTTP_SCRATCH_BYTES_KEPT } from "../../limits.ts";
+// It passes lists of arguments to the engine, continues after each wait, and cancels a wait whose client has left. A
+// session runs one list at a time. An exception from the engine is a broken invariant, and ends the process.
+import { Wait, WORK } from "../commands/context/wait.ts";
+import { type SingleReader, UNSURE } from "../engine/single_read.ts";
+import type { Engine } from "../engine/engine.ts";
+import { CLOSE, WAIT } from "../engine/run_result.ts";
+import { HTTP_COMMANDS_PER_TURN, HTTP_SCRATCH_BYTES_KEPT } from "../limits.ts";
 import {
   BATCH_ARGUMENTS_SOFT_MAX,
   BATCH_COMMANDS_MAX,
   RequestBatch,
   STYLE_RESP,
-} from "../../protocol/request_batch.ts";
-import type { ReplyWriter } from "../../protocol/reply_writer.ts";
-import { READ_MAY_WAIT, READ_NO_WAIT, READ_PLAIN, type Session } from "../../session.ts";
-import { StagedBlock } from "../../store/store.ts";
-import type { PlainPutter } from "./json/plain_bodies.ts";
-import { awaitInRuntime, noteRuntimeWork } from "../../runtime/runtime_work.ts";
+} from "../protocol/request_batch.ts";
+import type { ReplyWriter } from "../protocol/reply_writer.ts";
+import type { Session } from "../session.ts";
+import { StagedBlock } from "../store/store.ts";
+import { awaitInRuntime, noteRuntimeWork } from "../runtime/runtime_work.ts";
 
 /** Text goes as UTF-8; a block holds a value that was received straight into the store. */
 export type Argument = string | Uint8Array | StagedBlock;
 /** A command's name and its arguments. */
 export type Command = readonly Argument[];
 
-/** What the runner asks of the log; ReplyGate's part for whoever waits by promises. */
+/** Makes a request body the only command of an empty batch. Returns false if the body must be parsed instead. */
+export type PlainPutter = (batch: RequestBatch, text: string) => boolean;
+
+export interface RunnerSession extends Session {
+  /** Returns a signal that aborts when the client leaves. Called only if a command waits, because signals are costly. */
+  abortSignal(wait: Wait): AbortSignal | null;
+}
+
+/** The part of `ReplyGate` that holds replies back until the WAL has synced the changes they depend on. */
 export interface AnswerGate {
   begin(): void;
   /** What the session's answer waits for since `begin()`: a place in the log, null for nothing, NaN if it is lost. */
@@ -37,10 +46,12 @@ interface RunnerWriter extends ReplyWriter {
   discard(): void;
 }
 
-/** The log failed while commands ran: whether their changes are there after a crash is unknown, so nothing is said. */
+/** The WAL failed while commands ran, or their client left during a wait. Their replies must not be sent. */
 export class OutcomeUnknown extends Error {
-  constructor() {
-    super("the WAL failed during the request: its changes may or may not be durable");
+  constructor(
+    message = "the WAL failed during the request: its changes may or may not be durable",
+  ) {
+    super(message);
   }
 }
 
@@ -73,31 +84,26 @@ export class CommandRunner {
   }
 
   /**
-   * Runs the commands one after the other for the session. Null if all is done, else what to wait for; the writer
-   * then holds one reply for each, but for those that the session silenced or that came after its end. Rejects
-   * with OutcomeUnknown, and an empty writer, where nothing may be told. `readWait`: see `Session`.
+   * Runs the commands in order. Returns null if they are done, and otherwise a promise. The writer then holds one reply
+   * for each, except those that are silenced or follow the session's end. Rejects with `OutcomeUnknown` and an empty
+   * writer.
    */
   run(
-    session: Session,
+    session: RunnerSession,
     commands: readonly Command[],
     writer: RunnerWriter,
-    readWait: number = READ_MAY_WAIT,
   ): Promise<void> | null {
-    return orNothing(this.start(session, commands, writer, readWait), writer);
+    return orNothing(this.start(session, commands, writer), writer);
   }
 
-  /**
-   * The same, but where it rejects, the replies are still there: for who takes them before the log has what they
-   * tell of, which is allowed unless `isParked`.
-   */
+  /** Like `run()`, but a rejection leaves the replies. Unless `isParked`, the caller may take them at once. */
   start(
-    session: Session,
+    session: RunnerSession,
     commands: readonly Command[],
     writer: ReplyWriter,
-    readWait: number = READ_NO_WAIT,
   ): Promise<void> | null {
     this.isParked = false;
-    session.readWait = readWait;
+    session.readDeadlineMs = 0;
     try {
       return this.#run(session, commands, 0, writer);
     } catch (error) {
@@ -107,11 +113,11 @@ export class CommandRunner {
   }
 
   /**
-   * As `run()`, with the one command that `put` makes of a body; undefined, and nothing ran, where it makes none.
-   * `commandOf` gives the same command for one that has to wait before it runs.
+   * Like `run()`, for the one command that `put` builds from a body. Returns undefined, having run nothing, if it builds
+   * none. `commandOf` returns the same command, for a retry after a wait.
    */
   runPlain(
-    session: Session,
+    session: RunnerSession,
     text: string,
     writer: RunnerWriter,
     put: PlainPutter,
@@ -122,15 +128,16 @@ export class CommandRunner {
     if (!put(batch, text)) return undefined;
     gate?.begin();
     try {
-      engine.run(session, batch, 0, writer, writer);
+      const { outcome, next, wait, writeReply } = engine.run(session, batch, 0, writer, writer);
+      this.#limitReplies(session, writer);
+      const waiting = outcome === WAIT
+        ? this.#continueAfter(wait, writeReply, session, [commandOf(text)], next, writer)
+        : this.#synced(session);
+      return orNothing(waiting, writer);
     } catch (error) {
       fail(error);
       throw error;
     }
-    // It has not run, and comes again from strings, which stay while others use the batch.
-    if (engine.outcome === PARKED) return this.run(session, [commandOf(text)], writer);
-    if (writer.out.segmentBytes > this.#options.replyBytesMax()) session.kill();
-    return gate === null ? null : orNothing(this.#held(gate.judge(session)), writer);
   }
 
   /** GET of the key that a URL ends with: FOUND, and the value lies in `single`, or MISSING, or UNSURE. */
@@ -175,7 +182,7 @@ export class CommandRunner {
   }
 
   #run(
-    session: Session,
+    session: RunnerSession,
     commands: readonly Command[],
     from: number,
     writer: ReplyWriter,
@@ -184,67 +191,78 @@ export class CommandRunner {
     const begun = from;
     gate?.begin();
     while (from < commands.length && !session.isClosing) {
+      if (from - begun >= HTTP_COMMANDS_PER_TURN) {
+        const turn = Wait.forReply(WORK, engine.services.othersTurn());
+        return this.#continueAfter(turn, () => {}, session, commands, from, writer);
+      }
       this.#fill(commands, from);
       // A later batch may hold the write that a read would wait for.
-      const isLast = from + batch.commandCount === commands.length;
-      if (!isLast && session.readWait !== READ_PLAIN) session.readWait = READ_NO_WAIT;
-      const ran = engine.run(session, batch, 0, writer, writer);
-      from += ran;
+      if (from + batch.commandCount < commands.length) session.readDeadlineMs = -1;
+      const { outcome, next, wait, writeReply } = engine.run(session, batch, 0, writer, writer);
+      from += next;
       batch.stagedValue = null;
       if (batch.bytes !== this.#scratch) batch.reset(this.#scratch, this.#scratchView);
       batch.shrink();
-      if (writer.out.segmentBytes > this.#options.replyBytesMax()) session.kill();
-      if (engine.outcome === PARKED) {
-        this.isParked = true;
-        // What ran before it waits for its own part of the log.
-        const before = gate === null ? null : this.#held(gate.judge(session));
-        return this.#goOn(session, commands, from, writer, before, engine.parked!);
-      }
-      if (engine.outcome === CLOSE) break;
-      if (from - begun >= HTTP_COMMANDS_PER_TURN && from < commands.length) {
-        const before = gate === null ? null : this.#held(gate.judge(session));
-        this.isParked = true;
-        return this.#goOn(session, commands, from, writer, before, engine.othersTurn());
+      this.#limitReplies(session, writer);
+      if (outcome === CLOSE) break;
+      if (outcome === WAIT) {
+        return this.#continueAfter(wait, writeReply, session, commands, from, writer);
       }
     }
-    return gate === null ? null : this.#held(gate.judge(session));
+    return this.#synced(session);
   }
 
-  /** Waits until what the replies tell of is on disk; null if it is. */
-  #held(cursor: number | null): Promise<void> | null {
+  #limitReplies(session: Session, { out }: ReplyWriter): void {
+    if (out.segmentBytes > this.#options.replyBytesMax()) session.kill();
+  }
+
+  /** Resolves when the changes that the replies depend on are on disk. Null if they already are. */
+  #synced(session: Session): Promise<void> | null {
+    const { gate } = this.#options, cursor = gate === null ? null : gate.judge(session);
     if (cursor === null) return null;
     if (Number.isNaN(cursor)) return Promise.reject(new OutcomeUnknown());
-    return this.#options.gate!.until(cursor).then((isKept) => {
+    return gate!.until(cursor).then((isKept) => {
       if (!isKept) throw new OutcomeUnknown();
     });
   }
 
-  async #goOn(
-    session: Session,
+  async #continueAfter(
+    wait: Wait,
+    writeReply: () => void,
+    session: RunnerSession,
     commands: readonly Command[],
     from: number,
     writer: ReplyWriter,
-    before: Promise<void> | null,
-    parked: Promise<Finish>,
   ): Promise<void> {
-    const { engine, fail } = this.#options, { isParkedSilent } = engine;
-    // Other requests use the session meanwhile.
-    const { readWait } = session,
-      isTimed = session.isWaiting || engine.outcome === PARKED && engine.parkedRead !== null;
-    // Nothing is waited for where the outcome is unknown already; the command itself goes on.
-    if (before !== null) await before;
+    const signal = session.abortSignal(wait);
+    const leave = () => {
+      session.isClosing = true;
+      this.forget(session);
+    };
+    this.isParked = true;
+    if (signal?.aborted) leave();
+    signal?.addEventListener("abort", leave);
+    if (wait.kind.needsRuntime) void awaitInRuntime(wait.done);
+    try {
+      // The earlier commands wait for their own part of the WAL.
+      const before = this.#synced(session);
+      if (before !== null) await before;
+      await wait.done;
+    } catch (error) {
+      wait.cancel();
+      throw error;
+    } finally {
+      signal?.removeEventListener("abort", leave);
+    }
+    if (signal?.aborted) throw new OutcomeUnknown("the client has disconnected");
     let rest: Promise<void> | null;
     try {
-      // A command that was held back has not run: it comes again, and what it waited for writes nothing.
-      const finish = await (isTimed ? parked : awaitInRuntime(parked));
       noteRuntimeWork();
-      finish(isParkedSilent ? engine.silent : writer);
-      if (writer.out.segmentBytes > this.#options.replyBytesMax()) session.kill();
-      engine.silent.drop();
-      session.readWait = readWait;
+      writeReply();
+      this.#limitReplies(session, writer);
       rest = this.#run(session, commands, from, writer);
     } catch (error) {
-      fail(error);
+      this.#options.fail(error);
       throw error;
     }
     if (rest !== null) await rest;

@@ -1,0 +1,133 @@
+// A command that cannot finish now, and the kinds of things that it can wait for.
+//
+// A handler or admission creates a `Wait`, and `Engine.run()` returns it. The client's later commands stay unread until
+// `done` resolves. The creator calls `end()` when the awaited event happens. Everything else (a timeout, CLIENT UNBLOCK,
+// a disconnect, a slot migration) calls `cancel()`.
+//
+// To add a kind of wait:
+//   1. Choose a `WaitKind` below, or add one.
+//   2. Create the wait with `Wait.forReply()` or `Wait.toRetry()`. Assign it to `c.wait` in a handler, or return it
+//      from `Admission.admit()`. For a plain promise, `c.park()` and `c.parkBefore()` do this.
+//   3. Release resources in `onEnd()`, which runs exactly once however the wait ends.
+// Nothing may wait while `c.isInTransaction`, and the context serves other commands as soon as the handler returns.
+import type { ReplyWriter } from "../../protocol/reply_writer.ts";
+
+/** Writes the reply of a command that has waited. */
+export type Finish = (reply: ReplyWriter) => void;
+
+export interface WaitKind {
+  /** Whether the client counts in `blocked_clients`. */
+  readonly isBlocked: boolean;
+  /** Whether it may end by a promise that the native event loop does not notice, unlike a timer or an inbox message. */
+  readonly needsRuntime: boolean;
+  /**
+   * What happens when a TCP client stops sending, by a disconnect or a half-close, which look the same.
+   * - `unwatched`: the wait is short, so the socket is not read meanwhile.
+   * - `continue`: the command is still answered. A connection reset cancels it.
+   * - `time out`: the same, but `onTimeout` replies after a second.
+   * - `retry`: the command runs again at once. This also happens when more requests arrive.
+   * - `close`: the command is cancelled and the connection closes.
+   */
+  readonly atInputEnd: "unwatched" | "continue" | "time out" | "retry" | "close";
+}
+
+/** Work of this or another thread or node: a long scan, loading code, a forwarded command, other clients' turn. */
+export const WORK: WaitKind = { isBlocked: false, needsRuntime: true, atInputEnd: "unwatched" };
+/** Memory, WAL space, or the end of a slot's handover. */
+export const RESOURCE: WaitKind = { isBlocked: false, needsRuntime: true, atInputEnd: "continue" };
+/** The end of CLIENT PAUSE. */
+export const PAUSE: WaitKind = { isBlocked: true, needsRuntime: false, atInputEnd: "continue" };
+/** Replicas or the disk, for WAIT and WAITAOF. */
+export const SYNC: WaitKind = { isBlocked: true, needsRuntime: true, atInputEnd: "time out" };
+/** A value that another client computes under a `coalesce` rule. */
+export const COALESCED: WaitKind = { isBlocked: true, needsRuntime: false, atInputEnd: "retry" };
+/** A change of a key, for BLPOP, XREAD, GETLEASE and similar commands. */
+export const KEYS: WaitKind = { isBlocked: true, needsRuntime: false, atInputEnd: "close" };
+
+/** The longest delay of a timer. A longer timeout uses several. */
+const TIMER_MS_MAX = 2 ** 31 - 1;
+
+export class Wait {
+  /** Resolves when the wait has ended. Never rejects. */
+  readonly done: Promise<void>;
+  isOver = false;
+  /** After the end: writes the reply, or is null if there is none. */
+  finish: Finish | null = null;
+  /** The reply after a timeout. CLIENT UNBLOCK only ends waits that have one. */
+  onTimeout: Finish | null = null;
+  /** Called by `cancel()`. Returns false if another thread has already produced the result, which `end()` delivers. */
+  claim: (() => boolean) | null = null;
+  /** Turns a rejection of the task into the reply. */
+  onFailure = (error: unknown): Finish => () => {
+    throw error;
+  };
+
+  #resolve!: () => void;
+  readonly #listeners: (() => void)[] = [];
+  #timer: ReturnType<typeof setTimeout> | undefined;
+  #timesOutAtMs = Infinity;
+
+  private constructor(
+    readonly kind: WaitKind,
+    /** True if the command has not run, and is admitted again after the wait. */
+    readonly isRetry: boolean,
+  ) {
+    this.done = new Promise((resolve) => this.#resolve = resolve);
+  }
+
+  /** The command has run, and its reply comes from `task` or `end()`. */
+  static forReply(kind: WaitKind, task?: Promise<Finish | void>): Wait {
+    return new Wait(kind, false).#follow(task);
+  }
+
+  /** The command has changed nothing, and runs again after `task` or `end()`. */
+  static toRetry(kind: WaitKind, task?: Promise<unknown>): Wait {
+    return new Wait(kind, true).#follow(task);
+  }
+
+  #follow(task: Promise<unknown> | undefined): this {
+    task?.then(
+      (finish) => this.end(this.isRetry ? null : finish as Finish | undefined),
+      (error) => this.end(this.onFailure(error)),
+    );
+    return this;
+  }
+
+  /** Ends the wait with its result. Does nothing if it is over. */
+  end(finish: Finish | null = null): void {
+    if (this.isOver) return;
+    this.isOver = true;
+    this.finish = finish;
+    clearTimeout(this.#timer);
+    for (const listener of this.#listeners) listener();
+    this.#resolve();
+  }
+
+  /** Ends the wait early, optionally with a reply. Returns false if it is over, or its result is in flight. */
+  cancel(finish: Finish | null = null): boolean {
+    if (this.isOver || this.claim?.() === false) return false;
+    this.end(finish);
+    return true;
+  }
+
+  /** Calls `listener` when the wait ends, before the command continues. */
+  onEnd(listener: () => void): void {
+    this.#listeners.push(listener);
+  }
+
+  /** Cancels the wait with `onTimeout` after at most `ms`. */
+  limit(ms: number): void {
+    const atMs = performance.now() + ms;
+    if (this.isOver || atMs >= this.#timesOutAtMs) return;
+    this.#timesOutAtMs = atMs;
+    this.#startTimer();
+  }
+
+  #startTimer(): void {
+    const leftMs = this.#timesOutAtMs - performance.now();
+    clearTimeout(this.#timer);
+    this.#timer = leftMs > TIMER_MS_MAX
+      ? setTimeout(() => this.#startTimer(), TIMER_MS_MAX)
+      : setTimeout(() => this.cancel(this.onTimeout), Math.max(0, Math.ceil(leftMs)));
+  }
+}

@@ -1,0 +1,21 @@
+// Where and why `Engine.run()` has stopped.
+import type { Wait } from "../commands/context/wait.ts";
+import type { RemainingKeys } from "./remaining_keys.ts";
+
+/** The batch is done, a command waits, the connection must close, or the output buffer is full. */
+export const DONE = 0;
+export const WAIT = 1;
+export const CLOSE = 2;
+export const FULL = 3;
+
+/** One per worker, reused. Copy its fields before awaiting anything. */
+export class RunResult {
+  outcome: typeof DONE | typeof WAIT | typeof CLOSE | typeof FULL = DONE;
+  /** The index of the command to continue with. */
+  next = 0;
+  /** After WAIT: await `wait.done`, call `writeReply()`, which uses the writers passed to `run()`, and continue. */
+  wait!: Wait;
+  writeReply!: () => void;
+  /** After FULL: the remaining keys of an MGET, for `Engine.resume()`. The caller resets it to null. */
+  remainingKeys: RemainingKeys | null = null;
+}

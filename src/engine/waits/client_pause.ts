@@ -1,0 +1,99 @@
+// CLIENT PAUSE in one worker: which commands wait, and their release in order of arrival.
+//
+// Each paused command takes a ticket from a counter that all workers share. After the pause, the worker with the oldest
+// ticket releases its consecutive ones, lets them run, and passes the turn on.
+import type { Command } from "../../commands/command.ts";
+import type { CommandContext } from "../../commands/context/context.ts";
+import { PAUSE, Wait } from "../../commands/context/wait.ts";
+import { COMMANDS } from "../../commands/table.ts";
+import type { Invocation } from "../../protocol/key_spec.ts";
+import { RequestBatch } from "../../protocol/request_batch.ts";
+import type { Transaction } from "../transactions/transaction.ts";
+
+const EXEC = COMMANDS.get("exec");
+/** The longest delay of a timer. A longer pause uses several. */
+const TIMER_MS_MAX = 2 ** 31 - 1;
+
+interface PausedCommand {
+  readonly wait: Wait;
+  readonly isWrite: boolean;
+}
+
+export class ClientPause {
+  readonly #context: CommandContext;
+  /** By ticket. A wait that has ended early leaves null, because its turn must still be passed on. */
+  readonly #queue = new Map<number, PausedCommand | null>();
+  #timer: ReturnType<typeof setTimeout> | undefined;
+
+  constructor(context: CommandContext) {
+    this.#context = context;
+  }
+
+  /** Call it during a pause. Returns the wait of the loaded command, or null if that may run. */
+  check(command: Command): Wait | null {
+    const c = this.#context, { settings } = c.services;
+    const isWrite = command === EXEC ? this.#transactionWrites() : this.#writes(command, c);
+    const pausesAll = settings.pauseOfAllEndsAtMs > c.nowMs;
+    if (!isWrite && (!pausesAll || command.has("while_paused"))) return null;
+    return this.#enqueue(isWrite);
+  }
+
+  /** Resolves when keys may be changed. For work that writes in slices. */
+  async whenWritable(): Promise<void> {
+    const { services: { settings }, runners: { clock } } = this.#context;
+    while (settings.pauseEndsAtMs > clock.nowMs()) await this.#enqueue(true).done;
+  }
+
+  #enqueue(isWrite: boolean): Wait {
+    const wait = Wait.toRetry(PAUSE), ticket = this.#context.services.settings.takePauseTicket();
+    this.#queue.set(ticket, { wait, isWrite });
+    wait.onEnd(() => this.#queue.set(ticket, null));
+    this.#timer ??= setTimeout(() => this.release(), 0);
+    return wait;
+  }
+
+  #writes(command: Command, call: Invocation): boolean {
+    if (!command.mayWrite) return command.has("paused_as_write");
+    return command.isWrite || !this.#context.runners.scripts.declaresNoWrites(command.name, call);
+  }
+
+  #transactionWrites(): boolean {
+    const transaction = this.#context.session.transaction as Transaction | null;
+    if (transaction === null || transaction.commandCount === 0) return false;
+    const batch = new RequestBatch();
+    return transaction.commands.some((queued) => {
+      transaction.load(queued, batch);
+      return this.#writes(queued.command, { batch, first: 0, argCount: batch.argCount });
+    });
+  }
+
+  /** Ends the waits that are due. Call it when the pause or the turn has changed. */
+  release(): void {
+    const { services: { settings }, runners: { clock } } = this.#context, nowMs = clock.nowMs();
+    clearTimeout(this.#timer);
+    this.#timer = undefined;
+    if (this.#queue.size === 0) return;
+    const { pauseEndsAtMs, pauseOfAllEndsAtMs } = settings;
+    if (pauseEndsAtMs <= nowMs) return this.#takeTurn();
+    const pausesAll = pauseOfAllEndsAtMs > nowMs;
+    for (const paused of this.#queue.values()) {
+      if (!pausesAll && paused?.isWrite === false) paused.wait.end();
+    }
+    const leftMs = (pausesAll ? pauseOfAllEndsAtMs : pauseEndsAtMs) - nowMs;
+    this.#timer = setTimeout(() => this.release(), Math.min(leftMs, TIMER_MS_MAX));
+  }
+
+  #takeTurn(): void {
+    const { services: { settings, othersTurn }, runners } = this.#context;
+    const first = settings.pauseTurn;
+    let turn = first;
+    for (; this.#queue.has(turn); turn = (turn + 1) | 0) {
+      this.#queue.get(turn)?.wait.end();
+      this.#queue.delete(turn);
+    }
+    if (turn === first) return;
+    void othersTurn().then(() => {
+      if (settings.passPauseTurn(turn)) runners.announceSettings();
+    });
+  }
+}

@@ -1,0 +1,75 @@
+// The sessions of one worker whose command waits, and the events from outside that end any kind of wait.
+import type { Command } from "../../commands/command.ts";
+import type { Wait } from "../../commands/context/wait.ts";
+import { HALF_CLOSED_WAIT_MS } from "../../limits.ts";
+import { UNBLOCKED } from "../../protocol/error_replies.ts";
+import type { Session } from "../../session.ts";
+import { COUNTER, type WorkerMetrics } from "../../telemetry/metrics.ts";
+
+interface WaitingSession {
+  readonly session: Session;
+  readonly wait: Wait;
+  readonly command: Command;
+}
+
+export class WaitingSessions {
+  readonly #metrics: WorkerMetrics;
+  /** By session ID, in order of arrival. */
+  readonly #all = new Map<number, WaitingSession>();
+
+  constructor(metrics: WorkerMetrics) {
+    this.#metrics = metrics;
+  }
+
+  /** Registers the wait until it ends. A session has one at a time. */
+  add(session: Session, wait: Wait, command: Command): void {
+    const { counters } = this.#metrics, { isBlocked } = wait.kind, { id } = session;
+    this.#all.set(id, { session, wait, command });
+    session.isWaiting = isBlocked;
+    if (isBlocked) counters[COUNTER.clientsWaitingNow]++;
+    wait.onEnd(() => {
+      this.#all.delete(id);
+      session.isWaiting = false;
+      if (isBlocked) counters[COUNTER.clientsWaitingNow]--;
+    });
+    if (session.hasInputEnded) this.endInput(session);
+  }
+
+  /** The client has disconnected. A reply that is in flight is lost. */
+  cancel(session: Session): void {
+    // HTTP sessions allocate their ID on first use.
+    if (this.#all.size > 0) this.#all.get(session.id)?.wait.cancel();
+  }
+
+  /** The client sends no more: it has disconnected, or half-closed its socket and still reads. */
+  endInput(session: Session): void {
+    session.hasInputEnded = true;
+    const waiting = this.#all.get(session.id);
+    if (waiting === undefined) return;
+    const { wait, command } = waiting, { atInputEnd } = wait.kind;
+    if (atInputEnd === "retry") wait.cancel();
+    else if (atInputEnd === "time out") wait.limit(HALF_CLOSED_WAIT_MS);
+    else if (atInputEnd === "close" || atInputEnd === "continue" && isBlockingPop(command)) {
+      if (wait.cancel()) session.isClosing = true;
+    }
+  }
+
+  /** CLIENT UNBLOCK. Returns false unless the client is on this worker, and waits with a timeout reply. */
+  unblock(sessionId: number, isError: boolean): boolean {
+    const wait = this.#all.get(sessionId)?.wait;
+    if (wait?.onTimeout == null) return false;
+    return wait.cancel(isError ? (reply) => reply.error(UNBLOCKED) : wait.onTimeout);
+  }
+
+  /** Admits again the commands that have not run yet and whose wait `isOutdated`, oldest first. */
+  retry(isOutdated: (wait: Wait) => boolean): void {
+    for (const { wait } of [...this.#all.values()]) {
+      if (wait.isRetry && isOutdated(wait)) wait.cancel();
+    }
+  }
+}
+
+/** Whether the command takes an element that only its reply delivers, and must not run for a client that has left. */
+export function isBlockingPop(command: Command): boolean {
+  return command.isWrite && command.has("blocking");
+}

@@ -1,0 +1,28 @@
+// Runs the commands of an import on this worker's engine. They are not subject to ACL rules or LOADING.
+import type { Engine } from "../engine/engine.ts";
+import { ReplyBuffer } from "../protocol/reply_buffer.ts";
+import { RespWriter } from "../protocol/resp_writer.ts";
+import { READ_PLAIN } from "../session.ts";
+import { ReplyChunkPool } from "./chunk_pool.ts";
+import { type Command, CommandRunner } from "./command_runner.ts";
+import { HttpSession } from "./http/http_session.ts";
+
+class LoaderSession extends HttpSession {
+  readonly isLoader = true;
+  override readonly speaksJson = false;
+  override rightsVersion = Infinity;
+}
+
+/** Returns a function that runs commands and resolves to their replies in RESP2. */
+export function createLoaderClient(
+  engine: Engine,
+  fail: (error: unknown) => void,
+): (commands: readonly Command[]) => Promise<Uint8Array> {
+  const runner = new CommandRunner({ engine, replyBytesMax: () => Infinity, gate: null, fail });
+  const session = new LoaderSession(engine.services.settings, READ_PLAIN, true, "", "", 0);
+  const writer = new RespWriter(new ReplyBuffer(new ReplyChunkPool()));
+  return async (commands) => {
+    await runner.start(session, commands, writer);
+    return writer.out.takeBytes();
+  };
+}
