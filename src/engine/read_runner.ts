@@ -3,6 +3,7 @@
 // A handler runs between two loads of its shard's sequence number. If that has changed, the reply is discarded and the
 // handler runs again, eventually under the lock.
 import type { Command } from "../commands/command.ts";
+import * as K from "../commands/command_definition.ts";
 import type { CommandContext } from "../commands/context/context.ts";
 import { momentTooLarge } from "../protocol/error_replies.ts";
 import { get } from "../commands/strings/strings.ts";
@@ -23,7 +24,7 @@ import type { LookAhead } from "./look_ahead.ts";
 import { keysOf } from "./command_keys.ts";
 
 // Local copies, which V8 treats as constants. Imported bindings are looked up on each use.
-const runGet = get, GROUP_MAX = READS_PER_GROUP;
+const runGet = get, GROUP_MAX = READS_PER_GROUP, { READ, READ_ALL } = K;
 
 const pause: () => void = (Atomics as { pause?: () => void }).pause ?? (() => {});
 
@@ -134,14 +135,31 @@ export class ReadRunner {
   }
 
   #read(command: Command): void {
-    const c = this.#context, values = c.plainValues, hits = c.hits, misses = c.misses;
-    this.#readOnce(command);
-    for (let rounds = 1; values.isAsked; rounds++) {
-      this.#expandAsked(rounds, hits, misses);
-      this.#readOnce(command);
+    this.#readExpanding(command, 0, 0);
+    this.#limitReply();
+  }
+
+  /** Reads until the handler asks for no more compressed values. `from` and `to` are the keys of a READ_EACH command. */
+  #readExpanding(command: Command, from: number, to: number): void {
+    const c = this.#context, values = c.plainValues, { hits, misses, count } = c;
+    for (let rounds = 1;; rounds++) {
+      if (command.kind === READ) this.#readOnce(command);
+      else this.#readShards(command, from, to);
+      if (!values.isAsked) break;
+      values.expand();
+      c.reply.rewind();
+      c.hits = hits;
+      c.misses = misses;
+      c.count = count;
+      // Other threads keep changing the value.
+      if (rounds >= PLAIN_ROUNDS_MAX) values.isAtOnce = true;
     }
     values.isAtOnce = false;
+  }
+
+  #limitReply(): void {
     if (!this.#isTooLarge()) return;
+    const c = this.#context;
     c.reply.rewind();
     c.reply.error(momentTooLarge(c.services.settings));
   }
@@ -159,17 +177,6 @@ export class ReadRunner {
   #isTooLarge(): boolean {
     const c = this.#context, { out } = c.reply;
     return out.isFull && out.bytesSinceMark > c.services.settings.momentReplyBytesMax;
-  }
-
-  /** Decompresses the values that a read requested, and discards its reply so that it runs again. */
-  #expandAsked(rounds: number, hits: number, misses: number): void {
-    const c = this.#context;
-    c.plainValues.expand();
-    c.reply.rewind();
-    c.hits = hits;
-    c.misses = misses;
-    // Other threads keep changing the value.
-    if (rounds >= PLAIN_ROUNDS_MAX) c.plainValues.isAtOnce = true;
   }
 
   #readOnce(command: Command): void {
@@ -217,82 +224,37 @@ export class ReadRunner {
   runAll(command: Command): void {
     const c = this.#context, values = c.plainValues, hits = c.hits, misses = c.misses;
     this.#shards.setKeys(c, command);
-    this.#readAllOnce(command);
-    for (let rounds = 1; values.isAsked; rounds++) {
-      this.#expandAsked(rounds, hits, misses);
-      this.#readAllOnce(command);
-    }
-    values.isAtOnce = false;
+    this.#readExpanding(command, 0, 0);
     if (!values.isEmpty) values.forget();
-    if (this.#isTooLarge()) {
-      c.reply.rewind();
-      c.reply.error(momentTooLarge(c.services.settings));
-    }
+    this.#limitReply();
     if (!this.#notesLookups()) return;
     const { count, positions } = keysOf(c, command);
     if (count === 0) return;
     this.#accounts.noteLookup(c.batch, c.first + positions[0], c.hits - hits, c.misses - misses);
   }
 
-  #readAllOnce(command: Command): void {
-    const c = this.#context, shards = this.#shards, hits = c.hits, misses = c.misses;
-    c.reply.mark();
-    c.needsLock = false;
-    for (let tries = 0; tries < READ_GROUP_TRIES_MAX; tries++) {
-      if (shards.beginRead()) {
-        this.#runUnlocked(command);
-        const isWhole = shards.confirmRead();
-        if (isWhole && !c.needsLock) return;
-        if (c.plainValues.isAsked) c.plainValues.forgetAsked();
-        this.#metrics.counters[COUNTER.readRetries]++;
-        c.reply.rewind();
-        c.hits = hits;
-        c.misses = misses;
-        if (isWhole) break;
-        c.needsLock = false;
-      }
-      pause();
-    }
-    this.#metrics.counters[COUNTER.readLocks]++;
-    shards.lockReading();
-    c.isLocked = true;
-    c.needsLock = false;
-    command.run(c);
-    c.isLocked = false;
-    shards.unlockReading();
-    const rest = c.afterUnlock;
-    c.afterUnlock = null;
-    rest?.();
-  }
-
   /** Runs a READ_EACH command atomically for its keys `from` to `to`. */
   runGroup(command: Command, from: number, to: number): void {
-    const c = this.#context, values = c.plainValues;
-    const hits = c.hits, misses = c.misses, count = c.count;
-    this.#runGroupOnce(command, from, to);
-    for (let rounds = 1; values.isAsked; rounds++) {
-      this.#expandAsked(rounds, hits, misses);
-      c.count = count;
-      this.#runGroupOnce(command, from, to);
-    }
-    if (this.#notesLookups()) this.#lookups.countKeys(c, command, from, to, hits, misses);
-    if (!values.isEmpty) values.forget();
-  }
-
-  #runGroupOnce(command: Command, from: number, to: number): void {
-    const c = this.#context, shards = this.#shards;
-    const hits = c.hits, misses = c.misses, count = c.count;
+    const c = this.#context, values = c.plainValues, hits = c.hits, misses = c.misses;
     // Only the first keys of the batch were prefetched. Later groups are prefetched as they run.
     if (c.first + to > this.#ahead.loadedTo) {
       this.#ahead.loadGroup(c.batch, command, c.first, from, to);
     }
-    shards.setRange(c, command, from, to);
+    this.#shards.setRange(c, command, from, to);
+    this.#readExpanding(command, from, to);
+    if (this.#notesLookups()) this.#lookups.countKeys(c, command, from, to, hits, misses);
+    if (!values.isEmpty) values.forget();
+  }
+
+  /** Reads from all of `#shards` atomically: first without their locks, and then with them. */
+  #readShards(command: Command, from: number, to: number): void {
+    const c = this.#context, shards = this.#shards, { hits, misses, count } = c;
     c.reply.mark();
     c.needsLock = false;
     for (let tries = 0; tries < READ_GROUP_TRIES_MAX; tries++) {
       if (shards.beginRead()) {
         try {
-          this.#eachKey(command, from, to);
+          this.#runKeys(command, from, to);
         } catch {
           // See `#runUnlocked()`.
           c.needsLock = true;
@@ -315,9 +277,12 @@ export class ReadRunner {
     shards.lockReading();
     c.isLocked = true;
     c.needsLock = false;
-    this.#eachKey(command, from, to);
+    this.#runKeys(command, from, to);
     c.isLocked = false;
     shards.unlockReading();
+    const rest = c.afterUnlock;
+    c.afterUnlock = null;
+    rest?.();
   }
 
   /** Reads under CLIENT NO-TOUCH, such as the key browser's, must not count as saved model calls. */
@@ -325,8 +290,9 @@ export class ReadRunner {
     return this.#accounts.notesLookups && !this.#context.session.isNoTouch;
   }
 
-  #eachKey(command: Command, from: number, to: number): void {
+  #runKeys(command: Command, from: number, to: number): void {
     const c = this.#context, notesLookups = this.#notesLookups();
+    if (command.kind === READ_ALL) return command.run(c);
     let keys = 0;
     for (let key = from; key <= to && !c.needsLock; key += command.keyStep) {
       command.each!(c, key);

@@ -403,6 +403,16 @@ export function appendString(
   return true;
 }
 
+/**
+ * Hides the key from lookups, or shows it again, by flipping a bit of its hash in the index that selects no bucket.
+ * Returns the key under which it is found now. It must be shown or removed before the shard is unlocked.
+ */
+export function toggleHidden(shard: Shard, key: KeyRange): KeyRange {
+  const hash = key.hash ^ (shard.addressShift > 0 ? 1 : 1 << 30);
+  if (findKey(shard, key) !== 0) shard.buckets[shard.slot] = hash;
+  return { ...key, hash, slotHint: 0 };
+}
+
 /** Deletes the key found last. */
 export function removeFound(shard: Shard, ref: number): void {
   removeAt(shard, shard.slot, ref);

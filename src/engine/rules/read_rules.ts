@@ -9,12 +9,12 @@ import { COMMANDS } from "../../commands/table.ts";
 import { affectsReads, type CacheRule, CacheRules } from "../../config/cache_rules.ts";
 import type { Wait } from "../../commands/context/wait.ts";
 import { READ_MAY_WAIT, READ_PLAIN, type Session } from "../../session.ts";
-import { entries, type LeasedKey, record, TYPE_STRING } from "../../store/store.ts";
+import { entries, type LeasedKey, TYPE_STRING } from "../../store/store.ts";
 import type { WorkerNamespaceMetrics } from "../../telemetry/namespace_metrics.ts";
 import type { Rights } from "../../users/rights.ts";
 import type { EffectLog } from "../../wal/effects.ts";
 import type { BlockedClients } from "../blocking/blocked_clients.ts";
-import { holderOf } from "./stale_keys.ts";
+import { holderOf, isStale } from "./stale_keys.ts";
 
 /** How long one client may take to refresh a stale value, if the rule has no `coalesce` time. */
 const REFRESH_MS = 10_000;
@@ -115,16 +115,14 @@ export class ReadRules {
   #needsLease(rule: CacheRule, read: PlainRead): boolean {
     const c = this.#context;
     if (c.peek(1) === 0) return rule.coalesceMs > 0;
-    if (rule.softTtlMs === 0 || c.type !== read.type) return false;
-    const softEndsAtMs = record.softEndsAtMsOf(c.shard, c.ref);
-    return softEndsAtMs !== 0 && softEndsAtMs <= c.nowMs;
+    return rule.softTtlMs > 0 && c.type === read.type && isStale(c);
   }
 
   #useLease(rule: CacheRule, read: PlainRead, index: number): Wait | null {
-    const c = this.#context, { leases } = c.store, { shard, session } = c, isStale = c.ref !== 0;
+    const c = this.#context, { leases } = c.store, { shard, session } = c, exists = c.ref !== 0;
     const { hash, database } = c.key(1), key: LeasedKey = { hash, database, bytes: c.argBytes(1) };
     const running = leases.findRunning(shard, key);
-    if (running !== 0 && !isStale) {
+    if (running !== 0 && !exists) {
       const isGranted = this.#granted.get(session) === leases.tokenOf(running);
       this.#granted.delete(session);
       if (!isGranted) return this.#wait(rule, read, index, leases.endsAtMs(shard, key));
@@ -133,14 +131,14 @@ export class ReadRules {
     }
     // A client-side cache would keep the miss, although the key exists.
     const mayTake = running === 0 && !session.hasInputEnded && this.#mayStore(read) &&
-      !(isStale && session.tracking !== null);
+      !(exists && session.tracking !== null);
     const lastsMs = rule.coalesceMs || REFRESH_MS;
-    const holder = isStale ? holderOf(session, rule) : undefined;
+    const holder = exists ? holderOf(session, rule) : undefined;
     const lease = mayTake
       ? leases.takeImplicit(shard, key, leases.takeToken(), lastsMs, holder)
       : 0;
     if (lease !== 0) this.#noteHeld(lease);
-    if (!isStale) return null;
+    if (!exists) return null;
     if (lease === 0) this.#metrics.noteStaleHit(key.bytes);
     // The handler still checks its arguments, and replies and counts as it does for any miss.
     else c.batch.argHash[c.first + 1] ^= HIDING_BIT;

@@ -1,6 +1,11 @@
 // Makes a miss under `soft-ttl` real for the client that got it: its next write to the key starts from an absent key.
+//
+// The stale key is hidden while the handler runs, under the same lock. If the handler creates the key, it logs a whole
+// value, and the stale one is dropped. If it fails or stores nothing, other clients keep getting the stale value.
+import type { CommandContext } from "../../commands/context/context.ts";
 import type { CacheRule } from "../../config/cache_rules.ts";
 import type { Session } from "../../session.ts";
+import { entries, type KeyRange, record } from "../../store/store.ts";
 
 /** Holders from this number on stand for a user, and those below it for a connection. */
 const USERS_FROM = 2 ** 30;
@@ -13,4 +18,45 @@ export function holderOf(session: Session, rule: CacheRule): number {
     hash = Math.imul(hash ^ character.codePointAt(0)!, 0x01000193);
   }
   return USERS_FROM | hash >>> 2;
+}
+
+/** Whether the key that was found last is past its soft TTL. */
+export function isStale({ shard, ref, nowMs }: CommandContext): boolean {
+  const softEndsAtMs = record.softEndsAtMsOf(shard, ref);
+  return softEndsAtMs !== 0 && softEndsAtMs <= nowMs;
+}
+
+/** Whether the client was told that the key at argument `index`, which was found last, is missing. */
+export function isMissingForClient(c: CommandContext, index: number, rule: CacheRule): boolean {
+  if (rule.softTtlMs === 0 || !isStale(c)) return false;
+  const { hash, database, start, end } = c.key(index), bytes = c.batch.bytes.subarray(start, end);
+  return c.store.leases.isRefreshedBy(
+    c.shard,
+    { hash, database, bytes },
+    holderOf(c.session, rule),
+  );
+}
+
+/** A stale key during a write of the client that refreshes it. */
+export class HiddenKey {
+  readonly #hidden: KeyRange;
+
+  /** `deletes`: whether the command removes data from the key, which must then not stay visible to others. */
+  constructor(c: CommandContext, readonly index: number, readonly deletes: boolean) {
+    const key = c.key(index);
+    this.#hidden = entries.toggleHidden(c.store.shardOf(key.hash), key);
+  }
+
+  /** Call it after the handler, whatever its outcome. Returns whether the stale value is back. */
+  settle(c: CommandContext, hasSucceeded: boolean): boolean {
+    const shard = c.store.shardOf(c.key(this.index).hash);
+    if (entries.findKey(shard, c.key(this.index)) !== 0) {
+      const ref = entries.findKey(shard, this.#hidden);
+      if (ref !== 0) entries.removeFound(shard, ref);
+      return false;
+    }
+    entries.toggleHidden(shard, this.#hidden);
+    if (hasSucceeded && this.deletes && c.findForChange(this.index) !== 0) c.remove(this.index);
+    return true;
+  }
 }

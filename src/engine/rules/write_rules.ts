@@ -19,6 +19,7 @@ import type { EffectKey, EffectSink } from "../../wal/effects.ts";
 import { keysOf } from "../command_keys.ts";
 import type { MemoryReservation } from "../memory_reservation.ts";
 import { filterEffects } from "./effect_filter.ts";
+import { HiddenKey, isMissingForClient } from "./stale_keys.ts";
 import * as change from "./key_deadlines.ts";
 
 /** The WAL size of one removal and two sets of deadlines, without their keys. */
@@ -46,7 +47,11 @@ interface WrittenKey {
   /** Whether it has a rule, or state from an earlier one. */
   readonly isRuled: boolean;
   readonly isTransient: boolean;
-  readonly before: Deadlines;
+  /** Whether the client has got a miss for the stale key, and now refreshes it. */
+  readonly isRefreshed: boolean;
+  /** Whether the command's key specification says that it deletes data. */
+  readonly deletes: boolean;
+  before: Deadlines;
   change: number;
 }
 
@@ -83,7 +88,8 @@ export class WriteRules {
       if (this.#effects !== null && !this.#prepareLog(this.#effects, keys)) return;
       if (fieldTtlMs > 0) c.fieldExpiresAtMs = c.jitteredExpiry(c.nowMs + fieldTtlMs);
       c.onChange = this.#noteChange;
-      command.run(c);
+      if (keys.some((key) => key.isRefreshed)) this.#runRefresh(command, keys);
+      else command.run(c);
     } finally {
       c.effects = this.#effects;
       c.onChange = null;
@@ -95,25 +101,52 @@ export class WriteRules {
     c.store.endUnloggedChange();
   }
 
+  /** Runs the handler as if the stale keys that its client refreshes were absent. */
+  #runRefresh(command: Command, keys: readonly WrittenKey[]): void {
+    const c = this.#context, { errors } = c.reply.out, errorsBefore = errors.length;
+    const hidden = new Map<string, HiddenKey>();
+    for (const { index, isRefreshed, deletes } of keys) {
+      const name = isRefreshed ? nameOf(c.key(index)) : null;
+      if (name !== null && !hidden.has(name)) hidden.set(name, new HiddenKey(c, index, deletes));
+    }
+    let hasSucceeded = false;
+    try {
+      command.run(c);
+      hasSucceeded = errors.length === errorsBefore && !c.retry.isRequested;
+    } finally {
+      for (const [name, key] of hidden) if (key.settle(c, hasSucceeded)) hidden.delete(name);
+    }
+    for (const key of keys) {
+      if (hidden.has(nameOf(c.key(key.index)))) key.before = change.NO_DEADLINES;
+    }
+  }
+
   #inspect(command: Command): WrittenKey[] {
-    const c = this.#context, { count, positions } = keysOf(c, command), keys: WrittenKey[] = [];
+    const c = this.#context,
+      { count, positions, specs } = keysOf(c, command),
+      keys: WrittenKey[] = [];
     const { isMigrating } = this.#state;
     for (let i = 0; i < count; i++) {
       // COPY stores its second key in the target database only.
-      if (c.targetIndex === 0 || i === 0) keys.push(this.#inspectKey(positions[i], isMigrating));
+      if (c.targetIndex !== 0 && i > 0) continue;
+      keys.push(this.#inspectKey(positions[i], isMigrating, command.keys[specs[i]].flags));
     }
-    if (c.targetIndex !== 0) keys.push(this.#inspectKey(c.targetIndex, isMigrating));
+    if (c.targetIndex !== 0) keys.push(this.#inspectKey(c.targetIndex, isMigrating, "OW"));
     return keys.length > 1 ? keys.sort((a, b) => a.index - b.index) : keys;
   }
 
-  #inspectKey(index: number, isMigrating: boolean): WrittenKey {
+  #inspectKey(index: number, isMigrating: boolean, access: string): WrittenKey {
     const c = this.#context, { start, end } = c.key(index);
     const rule = this.rules.find(c.batch.bytes, start, end), ref = c.peek(index);
     const isRuled = (rule !== null && affectsWrites(rule)) ||
       (ref !== 0 && record.isMarked(c.shard, ref));
+    const isRefreshed = ref !== 0 && rule !== null && !access.startsWith("RO") &&
+      isMissingForClient(c, index, rule);
     return {
       index,
       rule,
+      isRefreshed,
+      deletes: isRefreshed && access.includes("delete"),
       isRuled,
       isTransient: this.#effects !== null && rule !== null && !rule.persists && !isMigrating,
       before: ref === 0 ? change.NO_DEADLINES : record.deadlinesOf(c.shard, ref),

@@ -6,16 +6,15 @@ import { UNBLOCKED } from "../../protocol/error_replies.ts";
 import type { Session } from "../../session.ts";
 import { COUNTER, type WorkerMetrics } from "../../telemetry/metrics.ts";
 
-interface WaitingSession {
-  readonly session: Session;
+interface WaitingCommand {
   readonly wait: Wait;
   readonly command: Command;
 }
 
 export class WaitingSessions {
   readonly #metrics: WorkerMetrics;
-  /** By session ID, in order of arrival. */
-  readonly #all = new Map<number, WaitingSession>();
+  /** In order of arrival. */
+  readonly #all = new Map<Session, WaitingCommand>();
 
   constructor(metrics: WorkerMetrics) {
     this.#metrics = metrics;
@@ -23,12 +22,12 @@ export class WaitingSessions {
 
   /** Registers the wait until it ends. A session has one at a time. */
   add(session: Session, wait: Wait, command: Command): void {
-    const { counters } = this.#metrics, { isBlocked } = wait.kind, { id } = session;
-    this.#all.set(id, { session, wait, command });
+    const { counters } = this.#metrics, { isBlocked } = wait.kind;
+    this.#all.set(session, { wait, command });
     session.isWaiting = isBlocked;
     if (isBlocked) counters[COUNTER.clientsWaitingNow]++;
     wait.onEnd(() => {
-      this.#all.delete(id);
+      this.#all.delete(session);
       session.isWaiting = false;
       if (isBlocked) counters[COUNTER.clientsWaitingNow]--;
     });
@@ -37,14 +36,13 @@ export class WaitingSessions {
 
   /** The client has disconnected. A reply that is in flight is lost. */
   cancel(session: Session): void {
-    // HTTP sessions allocate their ID on first use.
-    if (this.#all.size > 0) this.#all.get(session.id)?.wait.cancel();
+    this.#all.get(session)?.wait.cancel();
   }
 
   /** The client sends no more: it has disconnected, or half-closed its socket and still reads. */
   endInput(session: Session): void {
     session.hasInputEnded = true;
-    const waiting = this.#all.get(session.id);
+    const waiting = this.#all.get(session);
     if (waiting === undefined) return;
     const { wait, command } = waiting, { atInputEnd } = wait.kind;
     if (atInputEnd === "retry") wait.cancel();
@@ -56,9 +54,11 @@ export class WaitingSessions {
 
   /** CLIENT UNBLOCK. Returns false unless the client is on this worker, and waits with a timeout reply. */
   unblock(sessionId: number, isError: boolean): boolean {
-    const wait = this.#all.get(sessionId)?.wait;
-    if (wait?.onTimeout == null) return false;
-    return wait.cancel(isError ? (reply) => reply.error(UNBLOCKED) : wait.onTimeout);
+    for (const [session, { wait }] of this.#all) {
+      if (wait.onTimeout === null || session.id !== sessionId) continue;
+      return wait.cancel(isError ? (reply) => reply.error(UNBLOCKED) : wait.onTimeout);
+    }
+    return false;
   }
 
   /** Admits again the commands that have not run yet and whose wait `isOutdated`, oldest first. */

@@ -110,16 +110,6 @@ function smallSeqlocks(): void {
 function settings(): void {
   const parsed = parseConfig(new Map(), {}, { coreCount: 1, memoryBytes: 2 ** 30 });
   if ("error" in parsed) throw new Error(parsed.error);
-  const paused = new Settings(createSettingsMemory(parsed.ok));
-  label("flag", () => paused.pauseEndsAtMs);
-  label("data", () => paused.pausesOnlyWrites);
-  add(
-    "CLIENT PAUSE",
-    "publication",
-    () => paused.pause(1, true),
-    () => [paused.pauseEndsAtMs, paused.pausesOnlyWrites],
-  );
-
   const swapped = new Settings(createSettingsMemory(parsed.ok));
   label("flag", () => swapped.databaseVersion);
   label("data", () => swapped.databaseAt(0));

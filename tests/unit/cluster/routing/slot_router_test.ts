@@ -196,7 +196,7 @@ Deno.test("who waits for a key whose slot goes to another group is sent there", 
   board.tell(facts);
   assert.deepEqual(await follow(), ["a,here", "a"]);
   assert.equal(replies["a"], `-MOVED ${slot("a")} 10.0.0.1:7003\r\n`);
-  engine.waits.clients.unblock(2, false);
+  await engine.services.bus.ask("client-unblock", { id: 2, isError: false });
   assert.deepEqual(await follow(), ["a,here", "a", "here"]);
   assert.equal(engine.store.watchCount(), 0);
 });

@@ -212,7 +212,7 @@ Deno.test("what a parked command's list did before it waits for its own part of 
   const coming = http.post("/v1/command", commands).then((each) => answer = each);
   for (let i = 0; i < 5000 && gate.waits < 1; i++) await new Promise((r) => setTimeout(r, 1));
   gate.tell(true);
-  http.services.settings.pause(0, true);
+  http.path.replies("CLIENT UNPAUSE\r\n");
   for (let i = 0; i < 5000 && gate.waits < 2; i++) {
     await new Promise((r) => setTimeout(r, 1));
     if (gate.waits === 1) gate.tell(true);
