@@ -9,7 +9,7 @@ import * as errors from "../protocol/error_replies.ts";
 import { COMMANDS } from "../commands/table.ts";
 import { ProcessState } from "../config/settings.ts";
 import { HLD_TEXT_BYTES_MAX } from "../limits.ts";
-import { LOG_FULL, LOG_NEARLY_FULL, LOG_OK, NODE_PRIMARY } from "../process/cluster_board.ts";
+import { LOG_FULL, LOG_NEARLY_FULL, LOG_OK } from "../process/cluster_board.ts";
 import { findArguments } from "../protocol/key_spec.ts";
 import { CONSISTENCY_ONE, CONSISTENCY_QUORUM } from "../session.ts";
 import {
@@ -90,7 +90,7 @@ export class Admission {
   begin(): void {
     const { settings, cluster } = this.#context.services;
     this.#isLoading = settings.state === ProcessState.STARTING;
-    this.#isReplica = cluster !== null && cluster.role !== NODE_PRIMARY;
+    this.#isReplica = this.#router !== null && this.#router.isReplica;
     if (cluster !== null) this.#logState = cluster.logState;
     this.readPause();
     if (this.#router !== null) this.#router.enter();
@@ -146,7 +146,8 @@ export class Admission {
     const failure = effects !== null && command.mayWrite ? effects.refusal() : null;
     const mayRead = !this.#isReplica || !isSent || this.#mayReadFromReplica(command);
     if (router !== null && router.isActive) {
-      const isReadOnly = this.#isReplica || failure?.startsWith("READONLY ") === true;
+      // A demotion during the batch makes the WAL reject writes.
+      const isReadOnly = this.#isReplica || failure !== null && router.isReplica;
       const access = !mayRead ? "none" : isReadOnly ? "read" : "write";
       const decision = router.route(c, command, path, access);
       if (decision !== null) return decision;

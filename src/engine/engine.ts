@@ -199,6 +199,10 @@ export class Engine implements Runners {
     counters[COUNTER.misses] += misses;
   }
 
+  get isReplica(): boolean {
+    return this.#router !== null && this.#router.isReplica;
+  }
+
   announceSettings(): void {
     const { outbox } = this.services.bus;
     this.#admission.readPause();

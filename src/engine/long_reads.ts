@@ -9,7 +9,6 @@ import { withTurns } from "../commands/context/turns.ts";
 import { momentTooLarge } from "../protocol/error_replies.ts";
 import { COMMANDS } from "../commands/table.ts";
 import { LONG_READ_TRIES_MAX, LONG_READ_TURN_MS } from "../limits.ts";
-import { NODE_PRIMARY } from "../process/cluster_board.ts";
 import type { DroppingWriter, ReplyWriter } from "../protocol/reply_writer.ts";
 import { RequestBatch } from "../protocol/request_batch.ts";
 import type { Session } from "../session.ts";
@@ -209,8 +208,7 @@ export class LongReader implements LongReads {
 
   /** Changes that a replica applies from the group's log break no watch. */
   get #isFollowing(): boolean {
-    const { cluster } = this.#context.services;
-    return cluster !== null && cluster.role !== NODE_PRIMARY;
+    return this.#context.runners.isReplica;
   }
 
   #isTooLarge(reply: ReplyWriter): boolean {

@@ -18,6 +18,8 @@ export interface BlockedClientList {
 }
 
 export interface Router {
+  /** Whether this node is not its group's primary now. It then changes no key, expires none, and grants no lease. */
+  readonly isReplica: boolean;
   /** Whether `route()` and `owns()` have to be asked until `leave()`. */
   readonly isActive: boolean;
   /** Commands run between these two calls. A slot migration waits for `leave()` before it copies the last changes. */

@@ -56,6 +56,10 @@ export class SlotRouter implements Router {
     this.#forwarder = forwarder;
   }
 
+  get isReplica(): boolean {
+    return this.#cluster.role !== NODE_PRIMARY;
+  }
+
   enter(): void {
     this.#slots.enter(this.#worker);
     const isPrimary = this.#checkRole();
@@ -203,7 +207,7 @@ export class SlotRouter implements Router {
 
   /** Returns whether this node is the primary. A demoted primary disconnects its clients, so they find the new one. */
   #checkRole(): boolean {
-    const isPrimary = this.#cluster.role === NODE_PRIMARY;
+    const isPrimary = !this.isReplica;
     if (this.#wasPrimary && !isPrimary) {
       this.#isDemoted = true;
       for (const session of this.#sessions.values()) session.kill();

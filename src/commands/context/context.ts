@@ -143,6 +143,8 @@ export interface Runners {
   readonly longReads: LongReads;
   readonly waits: Waits;
   readonly clock: Clock;
+  /** Whether this is a cluster node other than its group's primary. */
+  readonly isReplica: boolean;
   /** Counts the hits and misses of a command that replies later. */
   countLookups(hits: number, misses: number): void;
   /** Counts the commands that precede the running one now, instead of at the end of the batch. */

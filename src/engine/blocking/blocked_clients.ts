@@ -43,7 +43,6 @@ interface BlockedClient {
   readonly databaseNumber: number;
   database: number;
   readonly keys: readonly Uint8Array[];
-  readonly bytes: number;
   places: readonly Place[];
 }
 
@@ -63,7 +62,10 @@ export class BlockedClients {
   add(c: CommandContext, request: BlockRequest): Wait | null {
     const { session, batch, first } = c, { database, databaseNumber } = session;
     const { settings, config } = c.services;
-    const bytes = request.keys.reduce((sum, { index }) => sum + KEY_BYTES + c.argLength(index) * 2, 0);
+    const bytes = request.keys.reduce(
+      (sum, { index }) => sum + KEY_BYTES + c.argLength(index) * 2,
+      0,
+    );
     if (this.#bytes + bytes > settings.clientStateBytesMax(config.workerCount)) return null;
     const keys = request.keys.map(({ index }) => c.argBytes(index).slice());
     const awaited = request.keys.map(({ index }, i): AwaitedKey => ({

@@ -8,7 +8,6 @@ import type { CommandContext, WaitRequest, Waits } from "../../commands/context/
 import { Wait, WORK } from "../../commands/context/wait.ts";
 import { TOO_MANY_WAIT } from "../../protocol/error_replies.ts";
 import { COMMANDS } from "../../commands/table.ts";
-import { NODE_PRIMARY } from "../../process/cluster_board.ts";
 import { TOPIC } from "../../process/topics.ts";
 import type { DroppingWriter, ReplyWriter } from "../../protocol/reply_writer.ts";
 import { RequestBatch } from "../../protocol/request_batch.ts";
@@ -216,8 +215,7 @@ export class Unblocker implements ChangeListener, Waits {
 
   /** On a replica, clients may block to read, but nothing is changed or expired. */
   get #isFollowing(): boolean {
-    const { cluster } = this.#context.services;
-    return cluster !== null && cluster.role !== NODE_PRIMARY;
+    return this.#context.runners.isReplica;
   }
 
   /** Serves the changed keys. `shards` are locked for writing, and include theirs. */

@@ -95,7 +95,7 @@ export class ReadRules {
       return null;
     }
     // On a replica, or while the WAL is failing, nobody could store the value.
-    if (this.#effects?.refusal() != null) return null;
+    if (c.runners.isReplica || this.#effects?.refusal() != null) return null;
     store.lockReading(shard);
     const wait = this.#needsLease(rule, read) ? this.#useLease(rule, read, index) : null;
     store.unlockReading(shard);
