@@ -146,6 +146,11 @@ export class Admission {
     const failure = effects !== null && command.mayWrite ? effects.refusal() : null;
     const mayRead = !this.#isReplica || !isSent || this.#mayReadFromReplica(command);
     if (router !== null && router.isActive) {
+      // A redirection comes before the pause, as in Redis, but forwarding would get around it.
+      const paused = this.#isPaused && isSent && router.mayForward(command)
+        ? this.#checkPause(command, path)
+        : null;
+      if (paused !== null) return paused;
       // A demotion during the batch makes the WAL reject writes.
       const isReadOnly = this.#isReplica || failure !== null && router.isReplica;
       const access = !mayRead ? "none" : isReadOnly ? "read" : "write";

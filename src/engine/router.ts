@@ -25,6 +25,8 @@ export interface Router {
   /** Commands run between these two calls. A slot migration waits for `leave()` before it copies the last changes. */
   enter(): void;
   leave(): void;
+  /** Whether `route()` may send the command to other nodes, instead of redirecting its client. */
+  mayForward(command: Command): boolean;
   /** Decides where the loaded command runs. */
   route(c: CommandContext, command: Command, path: EntryPath, access: Access): Decision;
   /** Whether the key at argument `at` of the batch belongs to this node's shard group. */

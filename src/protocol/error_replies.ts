@@ -75,6 +75,7 @@ export const NOT_AUTHENTICATED_HELLO =
   "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time";
 export const NO_SUCH_CLIENT = "ERR No such client";
 export const UNBLOCKED = "UNBLOCKED client unblocked via CLIENT UNBLOCK";
+export const READ_ONLY_REPLICA = "READONLY You can't write against a read only replica.";
 export const UNBLOCKED_BY_ROLE =
   "UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)";
 export const SOFT_TTL_TOO_LONG =

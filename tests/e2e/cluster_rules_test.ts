@@ -25,6 +25,7 @@ Deno.test(
       ]);
     }
     assert.equal(await ask(next, "GET", "kv:a"), null);
+    assert.match(String(await ask(next, "GETLEASE", "other")), /READONLY /);
 
     Deno.kill(old.pid, "SIGSTOP");
     try {

@@ -73,6 +73,10 @@ export class SlotRouter implements Router {
     this.#slots.leave(this.#worker);
   }
 
+  mayForward(command: Command): boolean {
+    return this.#forwarder.isEnabled || command.has("all_groups");
+  }
+
   route(c: CommandContext, command: Command, path: EntryPath, access: Access): Decision {
     const mayForward = path === FROM_CLIENT && c.session.isNode !== true;
     if (this.#isShared) {

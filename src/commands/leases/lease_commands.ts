@@ -2,6 +2,7 @@
 import {
   LEASE_TIME,
   NOT_AN_INTEGER,
+  READ_ONLY_REPLICA,
   SYNTAX,
   TOO_MANY_LEASES,
 } from "../../protocol/error_replies.ts";
@@ -12,8 +13,6 @@ import type { CommandContext } from "../context/context.ts";
 import { replyTtl } from "../keys/time_to_live.ts";
 
 const LEASE_MS = 10_000;
-/** Begins why a replica of a cluster takes no change. */
-const READ_ONLY = "READONLY ";
 const encoder = new TextEncoder();
 const HIT = encoder.encode("hit"), STALE = encoder.encode("stale");
 const LEASE = encoder.encode("lease"), BUSY = encoder.encode("busy");
@@ -93,11 +92,8 @@ function leasedKey(c: CommandContext): LeasedKey {
 }
 
 function takeLease(c: CommandContext, key: LeasedKey, isThere: boolean): void {
-  const { ring } = c.services;
-  // A replica could not store the value: leases are the primary's.
-  if (ring !== null && ring.isFailed && ring.reason.startsWith(READ_ONLY)) {
-    return c.reply.error(ring.reason);
-  }
+  // A replica could not store the value.
+  if (c.runners.isReplica) return c.reply.error(READ_ONLY_REPLICA);
   // A compressed value is not there yet: the command runs again.
   if (isThere && c.openRead() < 0) return;
   const { leases } = c.store, token = options.token || leases.takeToken(), { leaseMs } = options;

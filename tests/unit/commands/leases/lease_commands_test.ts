@@ -230,12 +230,9 @@ Deno.test("a replica gives values and no leases, which its primary would not kno
   await a.run("SET old v SOFTPX 1");
   age(3);
   const reason = "READONLY You can't write against a read only replica.";
-  Object.assign(path.engine.services, { ring: { isFailed: true, reason } });
+  Object.defineProperty(path.engine, "isReplica", { value: true });
   assert.equal(await a.run("GETLEASE fresh"), "hit v 0 -1");
   for (const key of ["old", "none"]) assert.equal(await a.run(`GETLEASE ${key}`), `-${reason}`);
-  // Where the disk is full the value is of use all the same.
-  Object.assign(path.engine.services, { ring: { isFailed: true, reason: "disk full" } });
-  tokenOf(await a.run("GETLEASE none"));
 });
 
 Deno.test("a client that keeps copies does not keep the value that it has waited for", async () => {
