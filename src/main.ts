@@ -11,6 +11,7 @@ import { readUserFile } from "./cli/user_file.ts";
 import { createUsersMemory, UserBoard } from "./users/user_board.ts";
 import {
   configuredRules,
+  digestOf,
   usersText,
   withAllChannels,
   withDefaultPassword,
@@ -18,7 +19,7 @@ import {
 import { freeUnixSocket } from "./cli/unix_socket.ts";
 import { terminalColumns } from "./cli/terminal.ts";
 import { type Config, parseConfig } from "./config/config.ts";
-import { rewriteConfigFile, rewriteUsers } from "./config/config_file.ts";
+import { rewriteConfigFile, rewriteParameters, rewriteUsers } from "./config/config_rewrite.ts";
 import type { FlagName } from "./config/flags.ts";
 import { TlsFiles } from "./server/tls/tls_files.ts";
 import { type LineTexts, readPlainLine } from "./config/plain_line.ts";
@@ -201,7 +202,15 @@ async function serve(): Promise<void> {
       waitsForDisk: (workerIndex: number) => ring.role === ROLE_OF_WORKERS + workerIndex,
     },
     askCluster: (request) => log?.askCluster(request),
-    rewriteConfig: (values) => rewriteFile(config, values, new UserBoard(usersMemory), logger),
+    rewriteConfig: (values) =>
+      rewriteFile(
+        config,
+        values,
+        settings,
+        config.cluster === null ? ring : null,
+        new UserBoard(usersMemory),
+        logger,
+      ),
   });
   stopOnSignals({ stop: (signal) => supervisor.stop(signal), end: Deno.exit, logger });
   if (ring !== null) {
@@ -317,6 +326,8 @@ function limitClients(
 function rewriteFile(
   config: Config,
   values: ReadonlyMap<FlagName, string>,
+  settings: Settings,
+  log: Ring | null,
   users: UserBoard,
   logger: Logger,
 ): void {
@@ -325,11 +336,13 @@ function rewriteFile(
   }
   const read = readConfigText(config.configPath);
   if ("error" in read) throw new Error(`Rewriting config file: ${read.error}`);
-  const text = rewriteConfigFile(read.ok, values, String(config.maxmemoryDefaultBytes));
+  const withFlags = rewriteConfigFile(read.ok, values, String(config.maxmemoryDefaultBytes));
+  const text = rewriteParameters(withFlags, config, settings, log);
+  const passwordHash = config.requirepass === "" ? null : digestOf(config.requirepass);
   const hasUsers = config.userFile === null && users.isChanged;
   writeConfigText(
     config.configPath,
-    hasUsers ? rewriteUsers(text, users.read().text.split("\n")) : text,
+    hasUsers ? rewriteUsers(text, users.read().text.split("\n"), passwordHash) : text,
   );
   logger.info("the config file was rewritten");
 }

@@ -30,6 +30,9 @@ export function readConfigText(
 export function writeConfigText(path: string, text: string): void {
   try {
     const target = Deno.realPathSync(path), bytes = encodeLike(Deno.readFileSync(target), text);
+    if (bytes.length > FILE_BYTES_MAX) {
+      throw new Error(`it would be longer than ${FILE_BYTES_MAX} bytes`);
+    }
     try {
       replaceFile(target, bytes);
     } catch (error) {

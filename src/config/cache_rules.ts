@@ -1,8 +1,11 @@
 // Cache rules: their syntax, and which one applies to a key.
 //
 // A rule is a prefix followed by options, as in `llm:* coalesce=3s max-age=1h`. Several rules simply follow each other.
+import { either } from "./flag_shapes.ts";
+import { spellingKey } from "./flag_spelling.ts";
 import { PREFIX_CHARACTERS_MAX, PREFIX_PATTERN, PrefixTable } from "./prefix_table.ts";
-import { quoted } from "./typed_text.ts";
+import { hiddenTrouble, plainWord, quoted } from "./typed_text.ts";
+import { parseTimeMs } from "./value_kinds.ts";
 
 /** A time of 0 means that the option is not set. */
 export interface CacheRule {
@@ -23,8 +26,7 @@ export const CACHE_RULES_MAX = 256;
 /** Enough for that many rules with the longest prefixes. */
 export const CACHE_RULES_BYTES_MAX = 262_144;
 
-const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1e3, m: 6e4, h: 3.6e6, d: 8.64e7 };
-const TIME = /^(\d{1,12}(?:\.\d{1,3})?)(ms|s|m|h|d)$/;
+const SWITCH = either(["yes", "no"], "yes");
 const PREFIX = new RegExp(`^${PREFIX_PATTERN}$`);
 const TIME_OPTIONS = new Map(
   [
@@ -39,7 +41,8 @@ const SWITCHES: ReadonlyMap<string, "persists" | "evicts" | "isPooled"> = new Ma
   ["evict", "evicts"],
   ["pooled", "isPooled"],
 ]);
-const OPTION_NAMES = [...TIME_OPTIONS.keys(), ...SWITCHES.keys()].join(", ");
+const OPTIONS = [...TIME_OPTIONS.keys(), ...SWITCHES.keys()];
+const OPTION_NAMES = OPTIONS.join(", ");
 
 /** The rules of one version of the setting. */
 export class CacheRules extends PrefixTable<CacheRule> {
@@ -80,13 +83,21 @@ export function affectsWrites(rule: CacheRule): boolean {
 
 /** Returns the rules, or what is wrong with them. */
 export function parseCacheRules(text: string): CacheRules | string {
+  if (
+    text.length > CACHE_RULES_BYTES_MAX ||
+    new TextEncoder().encode(text).length > CACHE_RULES_BYTES_MAX
+  ) {
+    return `the rules are longer than ${CACHE_RULES_BYTES_MAX} bytes`;
+  }
   const groups: string[][] = [];
   for (const word of text.split(/\s+/)) {
     if (word === "") continue;
+    const hidden = hiddenTrouble(word);
+    if (hidden !== null) return `${quoted(word)} ${hidden}`;
     if (groups.length === 0 || word.endsWith("*") || !word.includes("=")) groups.push([word]);
     else groups.at(-1)!.push(word);
+    if (groups.length > CACHE_RULES_MAX) return `more than ${CACHE_RULES_MAX} rules`;
   }
-  if (groups.length > CACHE_RULES_MAX) return `more than ${CACHE_RULES_MAX} rules`;
   const rules: CacheRule[] = [];
   for (const [pattern, ...options] of groups) {
     const prefix = PREFIX.exec(pattern)?.[1];
@@ -122,7 +133,8 @@ function parseRule(prefix: string, options: readonly string[]): CacheRule | stri
   };
   const seen = new Set<string>();
   for (const option of options) {
-    const at = option.indexOf("="), name = option.slice(0, at).toLowerCase();
+    const at = option.indexOf("="), typed = option.slice(0, at).toLowerCase();
+    const name = OPTIONS.find((each) => spellingKey(each) === spellingKey(typed)) ?? typed;
     if (seen.has(name)) return `${name} is given twice`;
     seen.add(name);
     const problem = setOption(rule, name, option.slice(at + 1));
@@ -134,23 +146,20 @@ function parseRule(prefix: string, options: readonly string[]): CacheRule | stri
 }
 
 function setOption(rule: CacheRule, name: string, value: string): string | null {
-  const time = TIME_OPTIONS.get(name), field = SWITCHES.get(name), word = value.toLowerCase();
+  const time = TIME_OPTIONS.get(name), field = SWITCHES.get(name), word = plainWord(value);
   if (time !== undefined) {
-    const ms = parseTime(value);
-    if (!(ms >= 1 && ms <= parseTime(time.longest))) {
+    const ms = parseTimeMs(word);
+    if (!(ms >= 1 && ms <= parseTimeMs(time.longest))) {
       return `${name} must be a time from 1ms to ${time.longest}, with the unit ms, s, m, h or d: ` +
         `received ${quoted(value)}`;
     }
     rule[time.field] = ms;
   } else if (field === undefined) {
     return `unknown option ${quoted(name)}: the options are ${OPTION_NAMES}`;
-  } else if (word === "yes" || word === "no") rule[field] = word === "yes";
-  else return `${name} must be yes or no: received ${quoted(value)}`;
+  } else {
+    const isOn = SWITCH.parse(word);
+    if (isOn === undefined) return `${name} must be ${SWITCH.accepts}: received ${quoted(value)}`;
+    rule[field] = isOn;
+  }
   return null;
-}
-
-/** Milliseconds, or NaN. */
-function parseTime(text: string): number {
-  const match = TIME.exec(text);
-  return match === null ? NaN : Math.round(Number(match[1]) * UNIT_MS[match[2]]);
 }

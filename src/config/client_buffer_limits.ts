@@ -1,7 +1,7 @@
 // client-output-buffer-limit: how much of its replies a client may leave unread, by the three classes of Redis. There are
 // no replicas here: their limits are remembered.
 import { CLIENT_OUTPUT_BYTES_MIN } from "./flags.ts";
-import { parseLong, parseMemory } from "./live_values.ts";
+import { LONG_MAX, parseLong, parseMemory } from "./value_kinds.ts";
 import type { Parameter } from "./parameter_kinds.ts";
 import { REPLICA_LIMITS_AT } from "./redis_parameters.ts";
 import type { Settings } from "./settings.ts";
@@ -12,12 +12,12 @@ const NO_LIMIT_BYTES = 1024 ** 4;
 const NORMAL = 0;
 const REPLICA = 1;
 const SUBSCRIBER = 2;
-const CLASSES: Readonly<Record<string, number>> = {
-  normal: NORMAL,
-  slave: REPLICA,
-  replica: REPLICA,
-  pubsub: SUBSCRIBER,
-};
+const CLASSES: ReadonlyMap<string, number> = new Map([
+  ["normal", NORMAL],
+  ["slave", REPLICA],
+  ["replica", REPLICA],
+  ["pubsub", SUBSCRIBER],
+]);
 const INVALID_NUMBER = "Error in hard, soft or soft_seconds setting in buffer limit configuration.";
 
 /** Hard limit, soft limit, and the seconds that a client may be past the soft one. */
@@ -40,7 +40,11 @@ export function clientBufferLimits(settings: Settings): Parameter {
         settings.clientOutputSoftBytes,
         settings.clientOutputSoftS,
       ];
-    return [BigInt(hard >= NO_LIMIT_BYTES ? 0 : hard), BigInt(soft), BigInt(softS)];
+    return [
+      BigInt(hard >= NO_LIMIT_BYTES ? 0 : hard),
+      soft >= LONG_MAX ? LONG_MAX : BigInt(soft),
+      BigInt(softS),
+    ];
   };
   const setLimit = (number: number, limit: Limit) => {
     if (number === REPLICA) {
@@ -59,10 +63,12 @@ export function clientBufferLimits(settings: Settings): Parameter {
       settings.clientOutputSoftS = softS;
     }
   };
+  const parts = () =>
+    ["normal", "slave", "pubsub"].map((name, i) => `${name} ${limitOf(i).join(" ")}`);
   return {
     name: "client-output-buffer-limit",
-    get: () =>
-      ["normal", "slave", "pubsub"].map((name, i) => `${name} ${limitOf(i).join(" ")}`).join(" "),
+    get: () => parts().join(" "),
+    parts,
     set: (text) => {
       const limits = parseLimits(text);
       if (typeof limits === "string") return limits;
@@ -77,13 +83,16 @@ function parseLimits(text: string): Map<number, Limit> | string {
   const words = text.trim().split(/\s+/), limits = new Map<number, Limit>();
   if (words.length % 4 !== 0) return "Wrong number of arguments in buffer limit configuration.";
   for (let i = 0; i < words.length; i += 4) {
-    const number = CLASSES[words[i].toLowerCase()];
+    const number = CLASSES.get(words[i].toLowerCase());
     if (number === undefined) {
       return "Invalid client class specified in buffer limit configuration.";
     }
     const hard = parseMemory(words[i + 1]), soft = parseMemory(words[i + 2]);
     const softS = parseLong(words[i + 3]);
-    if (hard === null || soft === null || softS === null || softS < 0n || softS >= 2n ** 31n) {
+    if (
+      hard === null || soft === null || hard > LONG_MAX || soft > LONG_MAX || softS === null ||
+      softS < 0n || softS >= 2n ** 31n
+    ) {
       return INVALID_NUMBER;
     }
     // Replies are looked at when this much was gathered, so that a smaller limit would not be kept.

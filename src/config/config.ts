@@ -136,6 +136,9 @@ export function parseConfig(
     const read = readValue(flag, text);
     if ("error" in read) return { error: `${source} ${read.error}` };
     values[flag.field] = read.ok;
+    if (flag.isRepeatable === true && fromFile !== undefined && (fromLine ?? fromEnvironment)) {
+      warnings.push(`${source} replaces all ${name} lines of ${quoted(path)}`);
+    }
     const doubt = flag.doubt?.(text) ?? null;
     if (doubt !== null) notices.push(`${source} ${doubt}`);
   }

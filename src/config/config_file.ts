@@ -1,15 +1,9 @@
 // The text of a configuration file: a line for each setting, `name value`, `#` for comments; pure, no file is read.
 import { type Flag, type FlagName, FLAGS } from "./flags.ts";
 import { type FileParameter, impliedSettings, meaningOf, nearestValue } from "./redis_file.ts";
-import {
-  hasOnlyPathEscapes,
-  QUOTED_VALUE,
-  quoteWord,
-  splitWords,
-  unquote,
-} from "./quoted_words.ts";
+import { hasOnlyPathEscapes, QUOTED_VALUE, splitWords, unquote } from "./quoted_words.ts";
 import { flagNamed } from "./setting_names.ts";
-import { hiddenCharacter, hiddenTrouble, plainWord, quoted } from "./typed_text.ts";
+import { hiddenCharacter, hiddenTrouble, quoted } from "./typed_text.ts";
 
 /** A setting of the file and the number of its line, from 1. */
 interface FileSetting {
@@ -38,7 +32,7 @@ interface FileTexts {
 const NOT_IN_FILE: readonly FlagName[] = ["config"];
 
 /** Every end of a line that editors write: Unix, Windows, and the carriage return alone of old ones. */
-const LINE_END = /(\r\n|\r|\n)/;
+export const LINE_END = /(\r\n|\r|\n)/;
 /** Programs differ in whether these end a line. */
 const MAYBE_LINE_END = /[\v\f\x85\u2028\u2029]/;
 
@@ -85,63 +79,6 @@ export function parseConfigFile(
   return { ok: settings, parameters, users, notices };
 }
 
-/**
- * The text with these settings in it: values that say otherwise are changed where they stand, names without a line come
- * at the end unless they are as by default; comments, order, line ends and all else stay. `maxmemoryDefault` is what a
- * maxmemory of 0 stands for on this machine.
- */
-export function rewriteConfigFile(
-  text: string,
-  values: ReadonlyMap<FlagName, string>,
-  maxmemoryDefault: string,
-): string {
-  const left = new Map(values), parts = text.split(LINE_END);
-  // From the end on, because there the last line of a name counts.
-  for (let i = parts.length - 1; i >= 0; i -= 2) {
-    const read = readLine(parts[i]);
-    if (read === null || !("name" in read)) continue;
-    const value = left.get(read.name);
-    if (value === undefined) continue;
-    if ((FLAGS[read.name] as Flag<unknown>).isRepeatable === true) {
-      // A line stays if its value is still there. The others are removed, and new values are appended.
-      const all = value.split("\n"), at = all.indexOf(read.value);
-      if (at >= 0) left.set(read.name, all.toSpliced(at, 1).join("\n"));
-      else parts.splice(i, 2, "", "");
-      continue;
-    }
-    left.delete(read.name);
-    if (isSame(read.name, value, nearestValue(read.name, read.value))) continue;
-    parts[i] = parts[i].slice(0, read.start) + value + parts[i].slice(read.end);
-  }
-  const lineEnd = parts[1] ?? "\n";
-  let rewritten = parts.join("");
-  for (const [name, value] of left) {
-    const byDefault = name === "maxmemory" ? maxmemoryDefault : FLAGS[name].fallback;
-    if (value === "" || byDefault !== null && isSame(name, value, byDefault)) continue;
-    if (rewritten !== "" && !/[\r\n]$/.test(rewritten)) rewritten += lineEnd;
-    for (const each of value.split("\n")) {
-      rewritten += `${name} ${/^['#]/.test(each) ? `"${each}"` : each}${lineEnd}`;
-    }
-  }
-  return rewritten;
-}
-
-/**
- * Replaces the `user` lines with `lines`, which are in the format of ACL LIST. A default user that differs at most in its
- * password is added only if the file defines it, so that `requirepass` stays in effect.
- */
-export function rewriteUsers(text: string, lines: readonly string[]): string {
-  const lineEnd = LINE_END.exec(text)?.[0] ?? "\n",
-    hasDefault = /^[ \t]*user[ \t]+default\s/im.test(text);
-  const kept = text.replace(/^[ \t]*user[ \t].*(?:\r\n|\r|\n|$)/gim, "");
-  const added = lines.filter((line) => hasDefault || !PLAIN_DEFAULT_USER.test(line))
-    .map((line) => line.split(" ").map(quoteWord).join(" ") + lineEnd).join("");
-  return added === "" || /(?:^|[\r\n])$/.test(kept) ? kept + added : kept + lineEnd + added;
-}
-
-const PLAIN_DEFAULT_USER =
-  /^user default on (?:nopass )?sanitize-payload (?:#\w+ )?~\* &\* \+@all$/;
-
 /** A line that sets something; its value is at `start..end`, without quotes. */
 interface SettingLine {
   readonly name: FlagName;
@@ -156,13 +93,14 @@ interface SettingLine {
 interface ParameterLine {
   readonly parameter: string;
   readonly value: string;
+  readonly start: number;
 }
 
 /**
  * Null for a blank line or a comment. Also read are `name=value`, `name: value` and a comment behind a value; where that
  * could as well belong to a path or a password, the line is refused. No error shows a value.
  */
-function readLine(
+export function readLine(
   line: string,
 ):
   | SettingLine
@@ -198,7 +136,7 @@ function readLine(
     const value = found === null ? "" : rest.slice(found.start, found.end);
     return value === "" && found?.start !== 1
       ? { error: `${meaning.parameter} has no value` }
-      : { parameter: meaning.parameter, value };
+      : { parameter: meaning.parameter, value, start: head.length + found!.start };
   }
   const name = meaning.flag;
   const isRenamed = own === null;
@@ -237,10 +175,4 @@ function valueOf(rest: string, isFree: boolean): { start: number; end: number } 
   const comment = /(?:^|\s+)#(?=\s|$)|\s+#/.exec(rest);
   if (!isFree) return { start: 0, end: comment?.index ?? rest.length };
   return comment !== null || /^["'“”„‘’‚]/.test(rest) ? null : { start: 0, end: rest.length };
-}
-
-/** Whether two texts set a flag to the same: `100mb` and `104857600`. */
-function isSame(name: FlagName, a: string, b: string): boolean {
-  const { parse } = FLAGS[name] as Flag<unknown>;
-  return a === b || String(parse(plainWord(a))) === String(parse(plainWord(b)));
 }

@@ -1,5 +1,5 @@
 // Classes of keyspace events by Redis's letters, as the bits of one number; it knows no event.
-import type { LiveValue } from "./live_values.ts";
+import type { LiveValue } from "./value_kinds.ts";
 
 /**
  * Bits by their place: what happens to keys, then where it is published, to a channel by key (K) or by event (E). New keys (n)
@@ -38,8 +38,8 @@ export const EVENT_CLASSES: LiveValue = {
     }
     return bits;
   },
-  write: (bits) => {
-    const isAll = (bits & ALL) === ALL, rest = isAll ? bits & ~ALL : bits;
+  write: (value) => {
+    const bits = Number(value), isAll = (bits & ALL) === ALL, rest = isAll ? bits & ~ALL : bits;
     return `${isAll ? "A" : ""}${
       [...LETTERS].filter((each) => (rest & bitOf(each)) !== 0).join("")
     }`;

@@ -1,16 +1,15 @@
 // Applies what a file of settings says by names that only CONFIG SET knows; it reads no file.
 import type { Config } from "./config.ts";
 import type { Parameter } from "./parameter_kinds.ts";
-import { listParameters, WITHOUT_LOG, withRedisParameters } from "./parameters.ts";
+import {
+  isSettled,
+  listParameters,
+  type LogSettings,
+  WITHOUT_LOG,
+  withRedisParameters,
+} from "./parameters.ts";
 import type { Settings } from "./settings.ts";
 import { plainWord } from "./typed_text.ts";
-
-/** Decided by other names, or Redis's own default, which nobody has chosen: normal clients have a limit here. */
-const SETTLED: ReadonlySet<string> = new Set([
-  "appendonly",
-  "client-output-buffer-limit normal 0 0 0",
-  "save",
-]);
 
 /** Settings that stop startup unless their value matches `harmless`, with the reason. */
 const NEEDED: ReadonlyMap<string, { readonly harmless: RegExp; readonly reason: string }> = new Map(
@@ -39,13 +38,13 @@ const NEEDED: ReadonlyMap<string, { readonly harmless: RegExp; readonly reason: 
 export function applyFileParameters(
   config: Config,
   settings: Settings,
-  log: Parameters<typeof listParameters>[3],
+  log: LogSettings | null,
 ): { readonly idle: readonly string[] } | { readonly error: string } {
   const own = listParameters(settings, config, config.maxmemoryBytes, log);
   const parameters = withRedisParameters(own, settings), idle = new Set<string>();
   for (const { name, text, line } of config.fileParameters) {
     const value = plainWord(text);
-    if (SETTLED.has(name) || SETTLED.has(`${name} ${value}`)) continue;
+    if (isSettled(name, value)) continue;
     const parameter = parameters.find((each) => each.name === name);
     const outcome = parameter === undefined ? false : apply(parameter, value);
     const needed = NEEDED.get(name);

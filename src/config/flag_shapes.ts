@@ -1,8 +1,7 @@
-// The kinds of values that flags take: what is accepted, and how its text is read; pure, and it knows no flag.
-// Words, numbers, sizes and lists come as `plainWord()` leaves them, free texts as they were typed.
+// The kinds of values that flags take, with their help texts and parsers.
+// Words, numbers, sizes and lists have passed through `plainWord()`. Free texts arrive as they were typed.
 
-import { liveChoice, liveMemory, liveNumber, type LiveValue } from "./live_values.ts";
-import { parseMemorySize } from "./memory_size.ts";
+import { liveChoice, liveMemory, liveNumber, type LiveValue } from "./value_kinds.ts";
 
 export interface Shape<Value> {
   /** What stands for the value in the help text. */
@@ -26,16 +25,17 @@ const ORIGINS_MAX = 64;
 /** The system's own bound is 107. */
 const UNIX_PATH_BYTES_MAX = 100;
 
-export function wholeNumber(placeholder: string, min: number, max: number): Shape<number> {
-  return {
-    placeholder,
-    accepts: `an integer from ${min} to ${max}`,
-    parse: (text) => {
-      const value = /^\d{1,15}$/.test(text) ? Number(text) : -1;
-      return value >= min && value <= max ? value : undefined;
-    },
-    live: liveNumber(min, max),
+/** Parses as CONFIG SET does, but also accepts leading zeros. */
+function numeric(placeholder: string, accepts: string, live: LiveValue): Shape<number> {
+  const parse = (text: string) => {
+    const value = live.read(text.replace(/^0+(?=\d)/, ""));
+    return typeof value === "number" ? value : undefined;
   };
+  return { placeholder, accepts, parse, live };
+}
+
+export function wholeNumber(placeholder: string, min: number, max: number): Shape<number> {
+  return numeric(placeholder, `an integer from ${min} to ${max}`, liveNumber(min, max));
 }
 
 export function memorySize(
@@ -44,17 +44,9 @@ export function memorySize(
   text: string,
   zeroIsDefault = false,
 ): Shape<number> {
-  return {
-    placeholder: "<size>",
-    accepts: `a size ${text}${zeroIsDefault ? ", or 0 for the default" : ""}` +
-      ` (bytes, or with a unit: 64mb or 64MiB is 67108864, 64m is 64000000)`,
-    parse: (size) => {
-      const bytes = parseMemorySize(size);
-      if (bytes === null) return undefined;
-      return (bytes >= min && bytes <= max) || (zeroIsDefault && bytes === 0) ? bytes : undefined;
-    },
-    live: liveMemory(min, max, zeroIsDefault),
-  };
+  const accepts = `a size ${text}${zeroIsDefault ? ", or 0 for the default" : ""}` +
+    ` (bytes, or with a unit: 64mb or 64MiB is 67108864, 64m is 64000000)`;
+  return numeric("<size>", accepts, liveMemory(min, max, zeroIsDefault));
 }
 
 /** Other words for a choice, as other programs have them. */

@@ -23,7 +23,7 @@ import {
   socketPath,
   wholeNumber,
 } from "./flag_shapes.ts";
-import { LIVE_SWITCH, liveChoice } from "./live_values.ts";
+import { LIVE_SWITCH, liveChoice } from "./value_kinds.ts";
 import { parseCacheRules } from "./cache_rules.ts";
 import { parseTtlRules, TTL_RULES_MAX, type TtlRule } from "./ttl_rules.ts";
 import { REDIS_VERSION } from "../version.ts";
@@ -88,8 +88,7 @@ const LFU_NUMBER_MAX = 2 ** 31 - 1;
 /** As Redis's `lfu-decay-time`, or the word for what it has not. */
 function parseDecayTime(text: string): number | undefined {
   if (text.toLowerCase() === LFU_DECAY_AUTO) return LFU_DECAY_BY_TURNOVER;
-  const minutes = /^\d{1,15}$/.test(text) ? Number(text) : -1;
-  return minutes >= 0 && minutes <= LFU_NUMBER_MAX ? minutes : undefined;
+  return wholeNumber("<minutes>", 0, LFU_NUMBER_MAX).parse(text);
 }
 
 const portOrOff = {
@@ -282,7 +281,7 @@ export const FLAGS = {
       read: (text: string) =>
         parseDecayTime(text) ??
           `argument must be between 0 and ${LFU_NUMBER_MAX} inclusive, or ${LFU_DECAY_AUTO}`,
-      write: (minutes: number) =>
+      write: (minutes: number | bigint) =>
         minutes === LFU_DECAY_BY_TURNOVER ? LFU_DECAY_AUTO : String(minutes),
     },
     field: "lfuDecayMinutes",

@@ -2,7 +2,7 @@
 // that only CONFIG knows. It holds no value.
 import type { Config } from "./config.ts";
 import { type Flag, FLAG_NAMES, type FlagName, type FlagRows, FLAGS } from "./flags.ts";
-import type { LiveValue } from "./live_values.ts";
+import type { LiveValue } from "./value_kinds.ts";
 import { WITHOUT_FLAG } from "./plain_parameters.ts";
 
 type LiveFlag = {

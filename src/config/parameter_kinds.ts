@@ -1,10 +1,14 @@
 // What CONFIG GET and CONFIG SET know of a parameter, and the kinds of them; it knows no parameter.
 import type { FlagName } from "./flags.ts";
-import type { LiveValue } from "./live_values.ts";
+import type { LiveValue } from "./value_kinds.ts";
 
 export interface Parameter {
   readonly name: string;
+  /** All names of the setting, if it may have several. */
+  readonly aliases?: readonly string[];
   readonly get: () => string;
+  /** The value as lines of the config file, if it has parts that are set separately. */
+  readonly parts?: () => string[];
   /** The value in the flag's own words, for CONFIG REWRITE, where they are not those of `get()`. A repeatable flag has one value per line. */
   readonly flagText?: () => string;
   /** The flag of the same setting, if it can change while the server runs. */
@@ -17,19 +21,29 @@ export interface Parameter {
   readonly hasOneValue?: true;
 }
 
-/** One whose value is a number that can be changed. Where `apply` does not take it, it gives the reason. */
+/** A numeric parameter. `apply` returns a reason if it rejects the value. */
 export function changeable(
   name: string,
-  { read, write }: LiveValue,
+  live: LiveValue,
   get: () => number,
   apply: (value: number) => string | void,
+): Parameter {
+  return exactlyChangeable(name, live, get, (value) => apply(Number(value)));
+}
+
+/** The same without rounding above 2^53. */
+export function exactlyChangeable(
+  name: string,
+  { read, write }: LiveValue,
+  get: () => number | bigint,
+  apply: (value: bigint) => string | void,
 ): Parameter {
   return {
     name,
     get: () => write(get()),
     set: (text) => {
       const value = read(text);
-      return typeof value === "string" ? value : apply(value) ?? null;
+      return typeof value === "string" ? value : apply(BigInt(value)) ?? null;
     },
   };
 }

@@ -5,9 +5,9 @@ import { COMPACT_BYTES_MIN, COMPACT_PERCENT, DATABASE_COUNT } from "../limits.ts
 import { clientBufferLimits } from "./client_buffer_limits.ts";
 import type { Config } from "./config.ts";
 import { EVENT_CLASSES } from "./event_classes.ts";
-import { FLAGS } from "./flags.ts";
+import { FLAGS, MAXMEMORY_BYTES_MAX } from "./flags.ts";
 import { LIVE_SETTINGS } from "./live_settings.ts";
-import { liveChoice, liveMemory, liveNumber, type LiveValue, LONG_MAX } from "./live_values.ts";
+import { liveChoice, liveMemory, liveNumber, type LiveValue, LONG_MAX } from "./value_kinds.ts";
 import { CACHE_BYTES_MIN } from "./memory_budget.ts";
 import { changeable, fixed, only, type Parameter } from "./parameter_kinds.ts";
 import { redisParameters } from "./redis_parameters.ts";
@@ -18,7 +18,7 @@ import { plainWord } from "./typed_text.ts";
 export const WITHOUT_LOG = "the server was started with --persistence off";
 
 /** What can be changed of the log while the server runs. */
-interface LogSettings {
+export interface LogSettings {
   fsync: number;
   intervalMs: number;
   compactBytesMin: number;
@@ -45,6 +45,7 @@ export function listParameters(
   const live = LIVE_SETTINGS.flatMap(({ cell, names, flag, live }) =>
     names.map((name): Parameter => ({
       ...changeable(name, live, () => settings[cell], (value) => void (settings[cell] = value)),
+      aliases: names,
       ...flag === undefined ? {} : { flag },
     }))
   );
@@ -120,7 +121,7 @@ export function listParameters(
 
 function maxmemory(settings: Settings, config: Config, ceilingBytes: number): Parameter {
   // A server that was started with next to nothing has the memory of a small one.
-  const bytesMax = Math.max(ceilingBytes, CACHE_BYTES_MIN);
+  const bytesMax = Math.min(MAXMEMORY_BYTES_MAX, Math.max(ceilingBytes, CACHE_BYTES_MIN));
   const set = (asked: number) => {
     // 0 is no limit in Redis; here it is the default, as on the command line.
     const bytes = Math.min(asked === 0 ? config.maxmemoryDefaultBytes : asked, bytesMax);
@@ -177,6 +178,15 @@ function logParameters(config: Config, log: LogSettings | null): Parameter[] {
   ];
 }
 
+/**
+ * Whether a line of the config file is not applied as a parameter. `appendonly` and `save` decide a flag. Redis's own config
+ * file gives normal clients no output limit, which nobody has chosen.
+ */
+export function isSettled(name: string, value: string): boolean {
+  return name === "appendonly" || name === "save" ||
+    name === "client-output-buffer-limit" && value === "normal 0 0 0";
+}
+
 /** With those that only clients of Redis ask for, as CONFIG GET and CONFIG SET know them. */
 export function withRedisParameters(
   parameters: readonly Parameter[],
@@ -213,6 +223,7 @@ export function setParameters(
   return null;
 }
 
-function failed(name: string, reason: string): string {
+/** Redis's error text for a rejected value, without `ERR`. */
+export function failed(name: string, reason: string): string {
   return `CONFIG SET failed (possibly related to argument '${name}') - ${reason}`;
 }

@@ -1,6 +1,6 @@
 // Settings that CONFIG SET changes for all threads, and that are no flags; it holds no value.
 import { SLOW_LOG_ENTRIES_MAX } from "../limits.ts";
-import { INT_MAX, liveChoice, liveMemory, liveNumber, LONG_MAX } from "./live_values.ts";
+import { INT_MAX, liveChoice, liveMemory, liveNumber, LONG_MAX } from "./value_kinds.ts";
 
 /** By the name in `Settings`: names for CONFIG, kind, and the value at the start, which is Redis's. */
 export const WITHOUT_FLAG = {

@@ -2,14 +2,14 @@
 // and told as it was set. One that would switch on what this server has not is refused.
 import {
   INT_MAX,
-  IS_NO_SWITCH,
+  LIVE_SWITCH,
+  liveChoice,
+  liveMemory,
+  liveNumber,
+  type LiveValue,
   LONG_MAX,
-  oneOf,
-  outside,
-  parseLong,
-  parseMemory,
-} from "./live_values.ts";
-import { fixed, only, type Parameter } from "./parameter_kinds.ts";
+} from "./value_kinds.ts";
+import { exactlyChangeable, fixed, only, type Parameter } from "./parameter_kinds.ts";
 
 /** Where the values are kept, by the row's place in ROWS: every thread sees them. */
 interface RememberedValues {
@@ -20,55 +20,41 @@ interface RememberedValues {
 interface Row {
   /** The name, and older ones for the same setting. */
   readonly names: string;
-  readonly start: bigint;
-  /** The value that `text` names, or why it is refused. */
-  readonly parse: (text: string) => bigint | string;
-  readonly write: (value: bigint) => string;
+  readonly start: number;
+  readonly live: LiveValue;
 }
 
 function number(names: string, start: number, min = 0, max: number | bigint = INT_MAX): Row {
-  const parse = (text: string) => {
-    const value = parseLong(text);
-    if (value === null) return "argument couldn't be parsed into an integer";
-    return outside(value, min, max) ?? value;
-  };
-  return { names, start: BigInt(start), parse, write: String };
+  return { names, start, live: liveNumber(min, max) };
 }
 
 function memory(names: string, start: number, min = 0): Row {
-  const parse = (text: string) => {
-    const bytes = parseMemory(text);
-    return bytes === null
-      ? "argument must be a memory value"
-      : outside(bytes, min, LONG_MAX) ?? bytes;
-  };
-  return { names, start: BigInt(start), parse, write: String };
+  return { names, start, live: liveMemory(min, LONG_MAX) };
 }
 
-/** The first choice is the value at the start. */
-function choice(names: string, choices: readonly string[], refusal = oneOf(choices)): Row {
-  const parse = (text: string) => {
-    const index = choices.indexOf(text.toLowerCase());
-    return index < 0 ? refusal : BigInt(index);
-  };
-  return { names, start: 0n, parse, write: (value) => choices[Number(value)] };
+/** The first choice is the default. */
+function choice(names: string, choices: readonly string[]): Row {
+  return { names, start: 0, live: liveChoice(choices) };
 }
 
-const yes = (names: string) => choice(names, ["yes", "no"], IS_NO_SWITCH);
-const no = (names: string) => choice(names, ["no", "yes"], IS_NO_SWITCH);
+const yes = (names: string): Row => ({ names, start: 1, live: LIVE_SWITCH });
+const no = (names: string): Row => ({ names, start: 0, live: LIVE_SWITCH });
+
+const ANY_COUNT = liveNumber(0, INT_MAX);
+/** Redis accepts any frequency, and clamps it. */
+const HERTZ: LiveValue = {
+  ...ANY_COUNT,
+  read: (text) => {
+    const value = ANY_COUNT.read(text);
+    return typeof value === "string" ? value : Math.min(500, Math.max(1, Number(value)));
+  },
+};
 
 const ROWS: readonly Row[] = [
   // Eviction, expiry and memory, which go by other rules here.
   number("maxmemory-samples", 5, 1, 64),
   number("maxmemory-eviction-tenacity", 10, 0, 100),
-  {
-    ...number("hz", 10),
-    // Redis takes any number and runs at 1 to 500.
-    parse: (text) => {
-      const value = number("hz", 10).parse(text);
-      return typeof value === "string" ? value : value < 1n ? 1n : value > 500n ? 500n : value;
-    },
-  },
+  { names: "hz", start: 10, live: HERTZ },
   yes("dynamic-hz"),
   yes("activerehashing"),
   no("lazyfree-lazy-eviction"),
@@ -162,7 +148,7 @@ export const REPLICA_LIMITS_AT: number = ROWS.length;
 
 /** What each remembered value is at the start. */
 export const REMEMBERED_START: readonly bigint[] = [
-  ...ROWS.map(({ start }) => start),
+  ...ROWS.map(({ start }) => BigInt(start)),
   ...REPLICA_LIMITS,
 ];
 
@@ -260,18 +246,14 @@ const FIXED: Readonly<Record<string, string>> = {
 /** All of them, each under every name that it has. */
 export function redisParameters(values: RememberedValues): readonly Parameter[] {
   return [
-    ...ROWS.flatMap(({ names, parse, write }, index) =>
-      names.split(" ").map((name): Parameter => ({
-        name,
-        get: () => write(values.remembered(index)),
-        set: (text) => {
-          const value = parse(text);
-          if (typeof value === "string") return value;
-          values.remember(index, value);
-          return null;
-        },
-      }))
-    ),
+    ...ROWS.flatMap(({ names, live }, index) => {
+      const aliases = names.split(" ");
+      const set = (value: bigint) => values.remember(index, value);
+      return aliases.map((name) => ({
+        ...exactlyChangeable(name, live, () => values.remembered(index), set),
+        aliases,
+      }));
+    }),
     ...EMPTY.flatMap(([refusal, names]) => names.split(" ").map((name) => only(name, "", refusal))),
     ...ONLY.map(([name, value, refusal]) => only(name, value, refusal)),
     ...Object.entries(FIXED).map(([name, value]) => fixed(name, value)),

@@ -5,7 +5,7 @@ import { DEFAULT_USER } from "./users.ts";
 
 const DEFAULT_LINE = /^[ \t]*user[ \t]+default(?:[ \t].*)?$/m;
 
-function digestOf(password: string): string {
+export function digestOf(password: string): string {
   return sha256Hex(new TextEncoder().encode(password));
 }
 

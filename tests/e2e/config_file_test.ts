@@ -120,3 +120,37 @@ Deno.test("server starts with a maxmemory that holds no entry, and is full until
     assert.equal(plain(await client.command("SET", "a", "b")), "+OK");
   });
 });
+
+Deno.test("CONFIG SET rejects huge input, and a restart after CONFIG REWRITE keeps the rest", async () => {
+  const path = await Deno.makeTempFile(), rule = '"llm:* coalesce=3S';
+  try {
+    {
+      await using server = await startServer({ workers: 1, flags: ["--config", path] });
+      using client = await connect(server.port);
+      const config = async (...words: string[]) =>
+        `${plain(await client.command("CONFIG", ...words))}`;
+      const huge = "a* ".repeat(1_000_000), many = Array(5000).fill("hz");
+      assert.match(
+        await config("SET", "cache-rule", huge),
+        /'cache-rule'.* longer than 262144 bytes$/,
+      );
+      assert.match(await config("SET", "hz", huge), /'hz'.* longer than 4096 bytes$/);
+      assert.match(await config("SET", huge, "1"), /name is longer than 4096 bytes$/);
+      for (const verb of ["GET", "SET"]) {
+        assert.match(await config(verb, ...many), /at most 4096 arguments$/);
+      }
+      const pairs = ["cache-rule", rule, "requirepass", "new"];
+      assert.equal(await config("SET", "slowlog-max-len", "7", ...pairs), "+OK");
+      assert.equal(await config("REWRITE"), "+OK");
+    }
+    await using server = await startServer({ workers: 1, flags: ["--config", path] });
+    using client = await connect(server.port);
+    assert.match(`${plain(await client.command("DBSIZE"))}`, /^-NOAUTH/);
+    assert.equal(plain(await client.command("AUTH", "new")), "+OK");
+    for (const pair of [["cache-rule", rule], ["slowlog-max-len", "7"]]) {
+      assert.deepEqual(plain(await client.command("CONFIG", "GET", pair[0])), pair);
+    }
+  } finally {
+    await Deno.remove(path);
+  }
+});

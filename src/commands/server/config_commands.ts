@@ -1,5 +1,6 @@
 // CONFIG and its subcommands: the parameters by Redis's names.
-import { setParameters, withRedisParameters } from "../../config/parameters.ts";
+import { CACHE_RULES_BYTES_MAX } from "../../config/cache_rules.ts";
+import { failed, setParameters, withRedisParameters } from "../../config/parameters.ts";
 import { MAXMEMORY_WHILE_LOADING, NO_CONFIG_FILE, SYNTAX } from "../../protocol/error_replies.ts";
 import { ProcessState } from "../../config/settings.ts";
 import {
@@ -22,10 +23,16 @@ const SECRET_PARAMETERS = [
   "TLS-KEY-FILE-PASS",
   "TLS-CLIENT-KEY-FILE-PASS",
 ];
+/** Several times the number of parameters. */
+const ARGUMENTS_MAX = 4096;
+const TOO_MANY_ARGUMENTS = `ERR CONFIG takes at most ${ARGUMENTS_MAX} arguments`;
+/** For names, and for all values except cache rules. The longest is a password of 512 characters. */
+const ARGUMENT_BYTES_MAX = 4096;
 const encoder = new TextEncoder();
 
 /** CONFIG GET pattern [pattern ...]; a plain name comes back as it was written. */
 function get(c: CommandContext): void {
+  if (c.argCount - 2 > ARGUMENTS_MAX) return c.reply.error(TOO_MANY_ARGUMENTS);
   const patterns: Uint8Array[] = [], plain = new Map<string, string>();
   for (let i = 2; i < c.argCount; i++) {
     if (c.argLength(i) > PATTERN_BYTES_MAX) continue;
@@ -48,6 +55,8 @@ function get(c: CommandContext): void {
 /** CONFIG SET parameter value [parameter value ...], all or none */
 function set(c: CommandContext): void {
   if ((c.argCount & 1) !== 0) return c.reply.error(SYNTAX);
+  const excess = excessOf(c);
+  if (excess !== null) return c.reply.error(excess);
   const pairs: [string, string][] = [];
   for (let i = 2; i < c.argCount; i += 2) pairs.push([c.argText(i), c.argText(i + 1)]);
   // Last, since the old password is not known any more if a later pair is refused.
@@ -77,6 +86,25 @@ function set(c: CommandContext): void {
   // EXEC waits for no other worker: they learn of it some milliseconds later.
   void c.services.bus.ask("users-changed", c.session.id).catch(() => {});
   c.reply.ok();
+}
+
+/** Checks the number and sizes of CONFIG SET's arguments before any is decoded. Returns the error, or null. */
+function excessOf(c: CommandContext): string | null {
+  if (c.argCount - 2 > ARGUMENTS_MAX) return TOO_MANY_ARGUMENTS;
+  let rulesBytesMax = CACHE_RULES_BYTES_MAX;
+  for (let i = 2; i < c.argCount; i += 2) {
+    if (c.argLength(i) > ARGUMENT_BYTES_MAX) {
+      return `ERR CONFIG SET failed - a parameter's name is longer than ${ARGUMENT_BYTES_MAX} bytes`;
+    }
+    const name = c.argText(i), isRules = name.toLowerCase() === "cache-rule";
+    const bytesMax = isRules ? rulesBytesMax : ARGUMENT_BYTES_MAX;
+    if (c.argLength(i + 1) > bytesMax) {
+      return `ERR ${failed(name, `the value is longer than ${bytesMax} bytes`)}`;
+    }
+    // A repetition is an error anyway.
+    if (isRules) rulesBytesMax = ARGUMENT_BYTES_MAX;
+  }
+  return null;
 }
 
 /** CONFIG RESETSTAT */

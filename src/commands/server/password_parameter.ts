@@ -9,7 +9,7 @@ export const PASSWORD_PARAMETER = "requirepass";
 
 const UNKEPT =
   "the password was changed by CONFIG SET, which lasts until the next restart: put it in " +
-  "--requirepass-file or MAYFLY_REQUIREPASS, or run ACL SAVE";
+  "--requirepass-file or MAYFLY_REQUIREPASS, or run ACL SAVE or CONFIG REWRITE";
 
 /** An empty text lets everybody in, as in Redis. It is never shown. */
 export function passwordParameter({ services }: CommandContext): Parameter {

@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { CacheRules, parseCacheRules } from "../../../src/config/cache_rules.ts";
-import { parseConfigFile, rewriteConfigFile } from "../../../src/config/config_file.ts";
+import { parseConfigFile } from "../../../src/config/config_file.ts";
+import { rewriteConfigFile } from "../../../src/config/config_rewrite.ts";
 
 function parsed(text: string): CacheRules {
   const rules = parseCacheRules(text);

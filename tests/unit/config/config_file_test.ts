@@ -1,7 +1,8 @@
 // The text of a file of settings: what a line means however it was saved, what is refused, and what a rewrite keeps.
 
 import assert from "node:assert/strict";
-import { parseConfigFile, rewriteConfigFile } from "../../../src/config/config_file.ts";
+import { parseConfigFile } from "../../../src/config/config_file.ts";
+import { rewriteConfigFile } from "../../../src/config/config_rewrite.ts";
 import type { FlagName } from "../../../src/config/flags.ts";
 
 function settingsOf(text: string): Record<string, string> {

@@ -1,0 +1,94 @@
+// The parsers of integers, sizes, choices and times, for all settings.
+//
+// CONFIG SET uses them as they are, with Redis's strict syntax and error texts. `flag_shapes.ts` adds the spellings that
+// flags, variables, the config file and cache rules also accept.
+import { parseMemorySize } from "./memory_size.ts";
+
+/** A kind of setting whose value is stored as a number in shared memory. */
+export interface LiveValue {
+  /** Whether the value may exceed an int32. */
+  readonly isWide: boolean;
+  /** Returns the value, as a bigint only above 2^53, or the reason for rejecting the text. */
+  readonly read: (text: string) => number | bigint | string;
+  readonly write: (value: number | bigint) => string;
+}
+
+/** The largest values of Redis's settings. */
+export const LONG_MAX = 2n ** 63n - 1n;
+export const INT_MAX = 2 ** 31 - 1;
+
+export function liveNumber(min: number, max: number | bigint): LiveValue {
+  return ranged(min, max, parseLong, "argument couldn't be parsed into an integer");
+}
+
+/** A size in bytes, with or without a unit. */
+export function liveMemory(min: number, max: number | bigint, allowsZero = false): LiveValue {
+  const kind = ranged(min, max, parseMemory, "argument must be a memory value");
+  return { ...kind, read: (text) => allowsZero && parseMemory(text) === 0n ? 0 : kind.read(text) };
+}
+
+function ranged(
+  min: number,
+  max: number | bigint,
+  parse: (text: string) => bigint | null,
+  malformed: string,
+): LiveValue {
+  return {
+    isWide: max > INT_MAX,
+    read: (text) => {
+      const value = parse(text);
+      if (value === null) return malformed;
+      if (value < min || value > max) return `argument must be between ${min} and ${max} inclusive`;
+      return value > Number.MAX_SAFE_INTEGER ? value : Number(value);
+    },
+    // A float64 rounds LONG_MAX up by one.
+    write: (value) => String(value > LONG_MAX ? LONG_MAX : BigInt(value)),
+  };
+}
+
+/** A word, stored as its index in `choices`. `aliases` are accepted too. The error lists `named`. */
+export function liveChoice(
+  choices: readonly string[],
+  aliases: Readonly<Record<string, string>> = {},
+  named: readonly string[] = choices,
+): LiveValue {
+  return {
+    isWide: false,
+    read: (text) => {
+      const word = text.toLowerCase(), index = choices.indexOf(aliases[word] ?? word);
+      return index < 0 ? `argument(s) must be one of the following: ${named.join(", ")}` : index;
+    },
+    write: (index) => choices[Number(index)],
+  };
+}
+
+const NO_OR_YES = liveChoice(["no", "yes"]);
+
+/** `yes` or `no`, stored as 1 and 0. */
+export const LIVE_SWITCH: LiveValue = {
+  ...NO_OR_YES,
+  read: (text) => {
+    const value = NO_OR_YES.read(text);
+    return typeof value === "string" ? "argument must be 'yes' or 'no'" : value;
+  },
+};
+
+/** Parses an integer as Redis does: without spaces, a plus sign or leading zeros. */
+export function parseLong(text: string): bigint | null {
+  return /^(?:0|-?[1-9]\d{0,18})$/.test(text) ? BigInt(text) : null;
+}
+
+/** Parses a size with or without a unit. */
+export function parseMemory(text: string): bigint | null {
+  const bytes = parseMemorySize(text);
+  if (bytes !== null) return BigInt(bytes);
+  return /^\d{16,19}$/.test(text) ? BigInt(text) : null;
+}
+
+const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1e3, m: 6e4, h: 3.6e6, d: 8.64e7 };
+
+/** Parses a time with a unit in any case, such as `1.5s` or `1H`. Returns milliseconds, or NaN. */
+export function parseTimeMs(text: string): number {
+  const match = /^(\d{1,12}(?:\.\d{1,3})?)(ms|s|m|h|d)$/.exec(text.toLowerCase());
+  return match === null ? NaN : Math.round(Number(match[1]) * UNIT_MS[match[2]]);
+}
