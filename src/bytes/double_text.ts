@@ -1,15 +1,16 @@
 // Reads numbers with a fraction as C's strtod() does, which is how Redis reads scores; knows no command.
 import { latin1 } from "./latin1.ts";
 
-const DECIMAL = /^[+-]?(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?$/;
-const HEXADECIMAL = /^([+-]?)0[xX]([0-9a-fA-F]*)\.?([0-9a-fA-F]*)(?:[pP]([+-]?\d+))?$/;
+const DECIMAL = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?/i;
+const HEXADECIMAL = /^[+-]?0x(?=\.?[\da-f])([\da-f]*)(?:\.([\da-f]*))?(?:p([+-]?\d+))?/i;
+const NAMED = /^[+-]?(?:inf(?:inity)?|(nan))/i;
 const NAMED_INFINITE = /^[+-]?inf(?:inity)?$/i;
 const BLANKS = /^[ \t\n\v\f\r]+/;
 const NOT_ZERO = /[1-9]/;
 /** No number that is written out takes more. */
 const TEXT_BYTES_MAX = 5_120;
 
-const ZERO = 48, POINT = 46, MINUS = 45;
+const ZERO = 48, POINT = 46, PLUS = 43, MINUS = 45;
 /** So many digits are a whole number that a float64 holds, and so is the power of ten that they are divided by. */
 const PLAIN_DIGITS_MAX = 15;
 const POWERS = Array.from({ length: PLAIN_DIGITS_MAX + 1 }, (_, digits) => 10 ** digits);
@@ -54,14 +55,44 @@ export function parseBound(bytes: Uint8Array, start: number, end: number): numbe
   return end === start ? 0 : read(text);
 }
 
+/** Returns the longest number that starts at `start`, and where it ends. Returns null if there is none. */
+export function readNumber(
+  bytes: Uint8Array,
+  start: number,
+): { value: number; end: number } | null {
+  const limit = Math.min(bytes.length, start + TEXT_BYTES_MAX);
+  let end = start;
+  while (end < limit && isPart(bytes[end])) end++;
+  const plain = parsePlain(bytes, start, end);
+  if (plain === plain) return { value: plain, end };
+  const found = readPrefix(latin1(bytes.slice(start, end)));
+  return found && { value: found.value, end: start + found.length };
+}
+
+/** Digits, letters, signs and the point. */
+function isPart(byte: number): boolean {
+  return byte >= ZERO && byte <= ZERO + 9 || (byte | 32) >= 97 && (byte | 32) <= 122 ||
+    byte === PLUS ||
+    byte === MINUS || byte === POINT;
+}
+
+/** Returns NaN unless the whole text is a number. */
 function read(text: string): number {
-  if (DECIMAL.test(text)) return Number(text);
-  if (NAMED_INFINITE.test(text)) return text[0] === "-" ? -Infinity : Infinity;
-  const match = HEXADECIMAL.exec(text);
-  if (match === null || match[2] + match[3] === "") return NaN;
-  const [, sign, whole, fraction, exponent] = match;
-  // Digits beyond 2^53 are rounded as Number() rounds them.
-  const value = Number(`0x${whole}${fraction}`) *
-    2 ** (Number(exponent ?? 0) - fraction.length * 4);
-  return sign === "-" ? -value : value;
+  const found = readPrefix(text);
+  return found?.length === text.length ? found.value : NaN;
+}
+
+function readPrefix(text: string): { value: number; length: number } | null {
+  const sign = text[0] === "-" ? -1 : 1, hexadecimal = HEXADECIMAL.exec(text);
+  if (hexadecimal !== null) {
+    const [{ length }, whole, fraction = "", exponent = "0"] = hexadecimal;
+    // Digits beyond 2^53 are rounded as Number() rounds them.
+    const value = Number(`0x${whole}${fraction}`) * 2 ** (Number(exponent) - fraction.length * 4);
+    return { value: sign * value, length };
+  }
+  const decimal = DECIMAL.exec(text)?.[0];
+  if (decimal !== undefined) return { value: Number(decimal), length: decimal.length };
+  const named = NAMED.exec(text);
+  return named &&
+    { value: named[1] === undefined ? sign * Infinity : NaN, length: named[0].length };
 }

@@ -24,12 +24,6 @@ export function loadAcquire(words: Int32Array, index: number): number {
   return IS_WEAK ? Atomics.load(words, index) : words[index];
 }
 
-/** Stores a word that announces other data: whoever sees it also sees the earlier stores. */
-export function storeRelease(words: Int32Array, index: number, value: number): void {
-  if (IS_WEAK) Atomics.store(words, index, value);
-  else words[index] = value;
-}
-
 /** Call after the read-modify-write that marks a sequence as changing: no later access passes the mark. */
 export function afterMark(words: Int32Array, index: number): void {
   if (IS_WEAK) Atomics.load(words, index);

@@ -1,5 +1,6 @@
 // Conversion of a command's RESP2 or RESP3 reply to Lua values, as in Redis.
 import { decodeLossless } from "../bytes/lossless_utf8.ts";
+import { ReplyCursor } from "../bytes/reply_cursor.ts";
 import type { ReplyWriter } from "../protocol/reply_writer.ts";
 import type { LuaState } from "./lua_api.ts";
 import type { LuaMachine } from "./lua_machine.ts";
@@ -17,7 +18,6 @@ const EQUALS = 61;
 const OPEN_PARENTHESIS = 40;
 const UNDERSCORE = 95;
 const HASH = 35;
-const CR = 13;
 const LETTER_T = 116;
 /** Stack slots needed to build one value. */
 const STACK_SLOTS = 5;
@@ -26,8 +26,7 @@ const FORMAT_BYTES = 4;
 
 export class ReplyToLua {
   readonly #lua: LuaMachine;
-  #bytes: Uint8Array = new Uint8Array(0);
-  #at = 0;
+  readonly #cursor = new ReplyCursor(new Uint8Array(0));
 
   constructor(lua: LuaMachine) {
     this.#lua = lua;
@@ -38,37 +37,37 @@ export class ReplyToLua {
    * error.
    */
   take(l: LuaState, { out }: ReplyWriter): boolean {
+    const cursor = this.#cursor;
     if (out.segments.length === 0) {
-      this.#bytes = out.bytes;
+      cursor.bytes = out.bytes;
       out.position = 0;
-    } else this.#bytes = out.takeBytes();
-    this.#at = 0;
-    const isError = this.#bytes[0] === MINUS;
+    } else cursor.bytes = out.takeBytes();
+    cursor.at = 0;
+    const isError = cursor.bytes[0] === MINUS;
     this.#value(l);
     return isError;
   }
 
   #value(l: LuaState): void {
-    const lua = this.#lua, { api } = lua, bytes = this.#bytes, type = bytes[this.#at++];
+    const lua = this.#lua, { api } = lua, cursor = this.#cursor, type = cursor.type();
     switch (type) {
       case DOLLAR: {
-        const count = this.#number();
+        const count = cursor.number();
         if (count < 0) return api.lua_pushboolean(l, 0);
-        const start = this.#at;
-        this.#at += count + 2;
-        return lua.push(l, bytes, start, start + count);
+        const start = cursor.skip(count);
+        return lua.push(l, cursor.bytes, start, start + count);
       }
       case COLON:
-        return api.lua_pushnumber(l, this.#number());
+        return api.lua_pushnumber(l, cursor.number());
     }
     if (api.lua_checkstack(l, STACK_SLOTS) === 0) lua.failRaw(l, "stack overflow");
     switch (type) {
       case PLUS:
         return this.#field(l, "ok");
       case MINUS:
-        return pushErrorTable(lua, l, decodeLossless(this.#line()), true);
+        return pushErrorTable(lua, l, decodeLossless(cursor.line()), true);
       case STAR: {
-        const count = this.#number();
+        const count = cursor.number();
         if (count < 0) return api.lua_pushboolean(l, 0);
         api.lua_createtable(l, 0, 0);
         for (let i = 1; i <= count; i++) {
@@ -81,20 +80,16 @@ export class ReplyToLua {
         return this.#collection(l, "map");
       case TILDE:
         return this.#collection(l, "set");
-      case COMMA: {
-        const text = decoder.decode(this.#line());
+      case COMMA:
         api.lua_createtable(l, 0, 0);
-        api.lua_pushnumber(l, text === "inf" ? Infinity : text === "-inf" ? -Infinity : +text);
+        api.lua_pushnumber(l, cursor.double());
         return api.lua_setfield(l, -2, lua.name("double"));
-      }
       case HASH:
-        api.lua_pushboolean(l, bytes[this.#at] === LETTER_T ? 1 : 0);
-        this.#line();
-        return;
+        return api.lua_pushboolean(l, cursor.bytes[cursor.skipLine()] === LETTER_T ? 1 : 0);
       case OPEN_PARENTHESIS:
         return this.#field(l, "big_number");
       case UNDERSCORE:
-        this.#line();
+        cursor.skipLine();
         return api.lua_pushnil(l);
       case EQUALS:
         return this.#verbatim(l);
@@ -105,17 +100,14 @@ export class ReplyToLua {
 
   /** Pushes a table whose field `name` is the rest of the line. */
   #field(l: LuaState, name: string): void {
-    const lua = this.#lua, bytes = this.#bytes, start = this.#at;
-    let end = start;
-    while (bytes[end] !== CR) end++;
-    this.#at = end + 2;
+    const lua = this.#lua, cursor = this.#cursor, start = cursor.skipLine();
     lua.api.lua_createtable(l, 0, 0);
-    lua.push(l, bytes, start, end);
+    lua.push(l, cursor.bytes, start, cursor.at - 2);
     lua.api.lua_setfield(l, -2, lua.name(name));
   }
 
   #collection(l: LuaState, name: "map" | "set"): void {
-    const { api } = this.#lua, count = this.#number();
+    const { api } = this.#lua, count = this.#cursor.number();
     api.lua_createtable(l, 0, 0);
     api.lua_createtable(l, 0, 0);
     for (let i = 0; i < count; i++) {
@@ -128,9 +120,8 @@ export class ReplyToLua {
   }
 
   #verbatim(l: LuaState): void {
-    const lua = this.#lua, { api } = lua, bytes = this.#bytes, count = this.#number();
-    const start = this.#at, end = start + count;
-    this.#at = end + 2;
+    const lua = this.#lua, { api } = lua, cursor = this.#cursor, { bytes } = cursor;
+    const start = cursor.skip(cursor.number()), end = cursor.at - 2;
     api.lua_createtable(l, 0, 0);
     api.lua_createtable(l, 0, 0);
     lua.push(l, bytes, start + FORMAT_BYTES, end);
@@ -139,26 +130,4 @@ export class ReplyToLua {
     api.lua_setfield(l, -2, lua.name("format"));
     api.lua_setfield(l, -2, lua.name("verbatim_string"));
   }
-
-  /** Reads an integer and its CRLF. Beyond 2^53, the result is the nearest double. */
-  #number(): number {
-    const bytes = this.#bytes;
-    let at = this.#at, value = 0;
-    const isNegative = bytes[at] === MINUS;
-    if (isNegative) at++;
-    const first = at;
-    for (; bytes[at] !== CR; at++) value = value * 10 + bytes[at] - 48;
-    this.#at = at + 2;
-    // With more digits, the loop above would round at every step.
-    if (at - first > 15) value = Number(decoder.decode(bytes.slice(first, at)));
-    return isNegative ? -value : value;
-  }
-
-  #line(): Uint8Array {
-    const start = this.#at, end = this.#bytes.indexOf(CR, start);
-    this.#at = end + 2;
-    return this.#bytes.slice(start, end);
-  }
 }
-
-const decoder = new TextDecoder();

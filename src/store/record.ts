@@ -152,24 +152,6 @@ function hasKey(
   return i32[word] === (view.getInt32(start, true) & ((1 << ((end - start) << 3)) - 1));
 }
 
-/** Returns the record with this hash that `matches` accepts, or 0. Requires the lock. */
-export function recordOfHash(
-  shard: Shard,
-  hash: number,
-  matches: (ref: number) => boolean,
-): number {
-  const buckets = shard.buckets;
-  let base = bucketWord(shard, hash >>> shard.addressShift);
-  for (; base !== 0; base = nextBucketWord(shard, base)) {
-    for (let slot = base; slot < base + L.BUCKET_SLOTS; slot++) {
-      const ref = buckets[slot + L.BUCKET_REFS];
-      if (ref === 0) return 0;
-      if (buckets[slot] === hash && matches(ref)) return ref;
-    }
-  }
-  return 0;
-}
-
 /** Returns the record's type. 0 means a free slot, so the reference to it was torn. */
 export function typeOf(shard: Shard, ref: number): number {
   return shard.i32[ref * 2] & L.TYPE_MASK;

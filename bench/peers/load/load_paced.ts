@@ -1,6 +1,11 @@
 // The load generator's open loop: requests leave by the clock, whether or not earlier replies have
 // come; knows no saturation.
-import { type LoadConnection, loadResult, openConnections } from "./load_connection.ts";
+import {
+  awaitLastReplies,
+  LAST_REPLIES_MS_MAX,
+  PacedConnection,
+} from "../../../src/cli/client/open_loop.ts";
+import { loadResult, openConnections } from "./load_connection.ts";
 import { LoadTicker } from "./load_ticker.ts";
 import type { LoadResult, LoadSpec } from "./load_generator.ts";
 import { keyPicker, RequestWriter } from "./requests.ts";
@@ -8,21 +13,6 @@ import { LatencyHistogram } from "../report/statistics.ts";
 
 const OUTSTANDING_MAX = 64;
 const BEHIND_MS_MAX = 200;
-const LAST_REPLIES_MS_MAX = 5000;
-
-/** A connection with the moments at which its unanswered requests left, oldest at `answered`. */
-interface PacedConnection extends LoadConnection {
-  readonly sentMs: Float64Array;
-  readonly request: Uint8Array;
-  sent: number;
-  answered: number;
-  writing: boolean;
-  /** Made once for a connection, not once for a request. */
-  readonly onRead: (bytes: number) => void;
-  /** For `request`, and for another buffer that was sent while that one was still being written. */
-  readonly onWritten: (bytes: number) => void;
-  readonly onOther: (bytes: number) => void;
-}
 
 /**
  * Sends `ratePerS` requests a second, round robin over the connections. Latency runs from the
@@ -44,65 +34,24 @@ export async function runPaced(spec: LoadSpec): Promise<LoadResult> {
   let stalled = 0;
   let late = 0;
   let failure: Error | null = null;
-  let done = false;
 
-  const fail = (error: unknown) => {
-    if (!done) failure ??= error instanceof Error ? error : new Error(String(error));
+  const onReply = (sentMs: number, nowMs: number) => {
+    operationsTotal++;
+    if (sentMs < warmFromMs) return;
+    (sentMs < recordFromMs ? warmHistogram : histogram).record((nowMs - sentMs) * 1000, 1);
   };
-  const read = (connection: PacedConnection) => {
-    connection.socket.read(connection.readBuffer).then(connection.onRead).catch(fail);
-  };
-  const received = (connection: PacedConnection, bytes: number) => {
-    if (done) return;
-    if (bytes === 0) throw new Error("the server closed a connection");
-    let replies = connection.scanner.feed(connection.readBuffer.subarray(0, bytes));
-    const nowMs = performance.now();
-    for (; replies > 0; replies--) {
-      const sentMs = connection.sentMs[connection.answered++ % OUTSTANDING_MAX];
-      operationsTotal++;
-      if (sentMs < warmFromMs) continue;
-      (sentMs < recordFromMs ? warmHistogram : histogram).record((nowMs - sentMs) * 1000, 1);
-    }
-    read(connection);
-  };
-  const written = (bytes: number, wanted: number) => {
-    if (bytes !== wanted) throw new Error(`a request was cut after ${bytes} of ${wanted} bytes`);
-  };
-  const paced = (opened: LoadConnection): PacedConnection => {
-    const request = new Uint8Array(writer.getBytes);
-    const connection: PacedConnection = {
-      ...opened,
-      sentMs: new Float64Array(OUTSTANDING_MAX),
-      request,
-      sent: 0,
-      answered: 0,
-      writing: false,
-      onRead: (bytes) => received(connection, bytes),
-      onWritten: (bytes) => {
-        connection.writing = false;
-        written(bytes, request.length);
-      },
-      onOther: (bytes) => written(bytes, request.length),
-    };
-    return connection;
-  };
-  const send = (connection: PacedConnection, nowMs: number) => {
-    const { request, sentMs, socket } = connection;
-    if (connection.sent - connection.answered >= OUTSTANDING_MAX) {
-      stalled++;
-      return;
-    }
-    sentMs[connection.sent++ % OUTSTANDING_MAX] = nowMs;
-    // The socket may still read the connection's own buffer; only then is another made.
-    const bytes = connection.writing ? new Uint8Array(request.length) : request;
+  const connections = open.map((each) => new PacedConnection(each, onReply));
+  for (const { ended } of connections) void ended.then((cause) => failure ??= cause);
+  const buffers = open.map(() => new Uint8Array(writer.getBytes));
+  const send = (index: number) => {
+    const connection = connections[index], { pendingCount } = connection;
+    if (pendingCount >= OUTSTANDING_MAX) return void stalled++;
+    // The socket may still be reading the buffer of an unanswered request.
+    const bytes = pendingCount === 0 ? buffers[index] : new Uint8Array(writer.getBytes);
     writer.writeGet(bytes, 0, nextKey());
-    connection.writing ||= bytes === request;
-    socket.write(bytes).then(bytes === request ? connection.onWritten : connection.onOther)
-      .catch(fail);
+    void connection.send(bytes, performance.now());
   };
 
-  const connections = open.map(paced);
-  connections.forEach(read);
   const ticker = new LoadTicker();
   let dueMs = startMs;
   let turn = 0;
@@ -113,24 +62,18 @@ export async function runPaced(spec: LoadSpec): Promise<LoadResult> {
       dueMs += skipped * gapMs;
     }
     for (; dueMs <= nowMs; dueMs += gapMs) {
-      send(connections[turn], performance.now());
+      send(turn);
       turn = turn + 1 < connections.length ? turn + 1 : 0;
     }
     await ticker.next();
   }
   ticker.stop();
-  const giveUpMs = performance.now() + LAST_REPLIES_MS_MAX;
-  const pending = () =>
-    connections.reduce((sum, connection) => sum + connection.sent - connection.answered, 0);
-  while (failure === null && pending() > 0 && performance.now() < giveUpMs) {
-    await new Promise((resolve) => setTimeout(resolve, 5));
-  }
+  const unanswered = failure === null ? await awaitLastReplies(connections) : 0;
   if (failure !== null) throw failure;
-  if (pending() > 0) {
-    throw new Error(`${pending()} requests got no reply within ${LAST_REPLIES_MS_MAX} ms`);
+  if (unanswered > 0) {
+    throw new Error(`${unanswered} requests got no reply within ${LAST_REPLIES_MS_MAX} ms`);
   }
-  done = true;
-  return loadResult(connections, histogram, {
+  return loadResult(open, histogram, {
     operationsTotal,
     seconds: spec.seconds,
     stalled,

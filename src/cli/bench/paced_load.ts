@@ -4,7 +4,8 @@
 // A time counts from when its request was due: one that a slow server holds back is not left out.
 import { bucketOf, BUCKETS, Latency } from "../../telemetry/histogram.ts";
 import type { ClientOptions } from "../client/client_options.ts";
-import { type ClientSocket, encodeRequest, writeAll } from "../client/socket.ts";
+import { type ClientSocket, encodeRequest } from "../client/socket.ts";
+import { awaitLastReplies, PacedConnection } from "../client/open_loop.ts";
 import { ReplyScanner } from "../client/reply_scanner.ts";
 
 export interface PacedOptions extends ClientOptions {
@@ -36,8 +37,6 @@ const INTERVALS_MAX = 60;
 const READ_BYTES = 1024;
 /** Every so many requests one writes. */
 const WRITE_EVERY = 5;
-/** How long replies may take that are under way at the end. */
-const LAST_REPLIES_MS = 5000;
 
 class Times {
   readonly #counts = new Float64Array(BUCKETS);
@@ -68,44 +67,33 @@ export async function runPacedLoad(
   onInterval: (interval: LoadInterval) => void,
 ): Promise<LoadInterval> {
   const { clients, arrivals, rate, seconds } = options, startMs = performance.now();
-  const all = new Times(), sockets = new Set<ClientSocket>();
-  let times = new Times(), isOver = false, opened = 0, underWay = 0;
+  const all = new Times(), connections = new Set<PacedConnection>(), sockets: ClientSocket[] = [];
+  let times = new Times(), isOver = false, opened = 0;
   const both = (note: (times: Times) => void) => [all, times].forEach(note);
 
   const run = async () => {
-    const socket = await open(), due: number[] = [], buffer = new Uint8Array(READ_BYTES);
-    const scanner = new ReplyScanner("resp", -1);
-    sockets.add(socket);
-    const send = async () => {
-      // Clients that came together do not ask together.
-      let atMs = performance.now() + Math.random() * 1000 / rate;
-      for (let count = 0; !isOver; count++, atMs += 1000 / rate) {
-        await until(atMs);
-        if (isOver) return;
-        due.push(atMs);
-        underWay++;
-        await writeAll(socket, requestOf(options, count));
-      }
-    };
-    const sending = send();
-    sending.catch(() => {});
-    try {
-      for (;;) {
-        const bytes = await socket.read(buffer);
-        if (bytes === null) throw new Error("the server closed the connection");
-        const before = scanner.errors;
-        for (let left = scanner.feed(buffer.subarray(0, bytes)); left > 0; left--) {
-          const ms = performance.now() - due.shift()!;
-          underWay--;
-          both((each) => each.add(ms));
-        }
-        if (scanner.errors > before) both((each) => each.errors += scanner.errors - before);
-      }
-    } catch {
-      // What it has not answered is lost with it.
-      if (!isOver) both((each) => each.errors += Math.max(1, due.length));
-      underWay -= due.length;
-      sockets.delete(socket);
+    const socket = await open(), scanner = new ReplyScanner("resp", -1);
+    const readBuffer = new Uint8Array(READ_BYTES);
+    const connection = new PacedConnection({ socket, scanner, readBuffer }, (dueAtMs, nowMs) => {
+      both((each) => each.add(nowMs - dueAtMs));
+      both((each) => each.errors += scanner.errors);
+      scanner.errors = 0;
+    });
+    sockets.push(socket);
+    connections.add(connection);
+    void connection.ended.then(() => {
+      // Its unanswered requests are lost.
+      if (!isOver) both((each) => each.errors += Math.max(1, connection.pendingCount));
+      connections.delete(connection);
+    });
+    // Clients that connected together must not send together.
+    for (
+      let count = 0, atMs = performance.now() + Math.random() * 1000 / rate;;
+      count++, atMs += 1000 / rate
+    ) {
+      await until(atMs);
+      if (isOver || !connections.has(connection)) return;
+      await connection.send(requestOf(options, count), atMs);
     }
   };
 
@@ -116,7 +104,7 @@ export async function runPacedLoad(
       void run().catch(() => both((each) => each.errors++));
     }
     if (passedS >= nextS) {
-      onInterval(times.end(nextS, sockets.size));
+      onInterval(times.end(nextS, connections.size));
       times = new Times();
       nextS += intervalS;
     }
@@ -124,12 +112,8 @@ export async function runPacedLoad(
     await new Promise((resolve) => setTimeout(resolve, TICK_MS));
   }
   isOver = true;
-  const endMs = performance.now() + LAST_REPLIES_MS;
-  while (underWay > 0 && performance.now() < endMs) {
-    await new Promise((resolve) => setTimeout(resolve, TICK_MS));
-  }
-  both((each) => each.errors += underWay);
-  const reached = sockets.size;
+  const unanswered = await awaitLastReplies(connections), reached = connections.size;
+  both((each) => each.errors += unanswered);
   for (const socket of sockets) socket.close();
   return all.end(seconds, reached);
 }

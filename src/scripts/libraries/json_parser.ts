@@ -2,7 +2,7 @@
 // ends the input, and numbers are whatever C's strtod() accepts.
 import type { LuaState } from "../lua_api.ts";
 import type { LuaMachine } from "../lua_machine.ts";
-import { readNumber } from "./c_number.ts";
+import { readNumber } from "../../bytes/double_text.ts";
 
 type Token =
   | "T_OBJ_BEGIN"

@@ -1,7 +1,7 @@
 // cjson's fast paths for parsing and formatting numbers must agree with the general ones.
 import assert from "node:assert/strict";
 import { formatGeneral } from "../../../src/bytes/general_format.ts";
-import { readNumber } from "../../../src/scripts/libraries/c_number.ts";
+import { readNumber } from "../../../src/bytes/double_text.ts";
 import { SEED } from "../../support/seed.ts";
 import { randomFrom } from "../../support/store_access.ts";
 
