@@ -16,6 +16,7 @@ import type { KeyWatch, Shard } from "../store/store.ts";
 import type { BatchAccounts } from "./batch_accounts.ts";
 import { hashKeys } from "./command_keys.ts";
 import { loadArguments } from "./loaded_arguments.ts";
+import { untilDone } from "../runtime/pacing.ts";
 
 /** A command that reads much, with its arguments copied: its request makes room for the next. */
 interface Reader {
@@ -92,7 +93,14 @@ export class LongReader implements LongReads {
       read = await this.#try(reader, reply, tries === LONG_READ_TRIES_MAX);
     }
     const end = read?.end?.bind(read);
-    if (end !== undefined) await withTurns(services, session, () => end(reply), LONG_READ_TURN_MS);
+    if (end !== undefined) {
+      await withTurns(
+        services,
+        session,
+        untilDone(() => end(reply)),
+        LONG_READ_TURN_MS,
+      );
+    }
     // Of a client that left before its turn nothing was read.
     if (reader.ms > 0) this.#accounts.noteLate(session, this.#batch, reader.command, reader.ms);
     if (session.isClosing) out.discard();

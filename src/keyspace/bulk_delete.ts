@@ -3,6 +3,7 @@
 import type { Clock } from "../clock.ts";
 import { entries, type KeyRange, record, type Shard, type Store } from "../store/store.ts";
 import type { EffectLog } from "../wal/effects.ts";
+import { runPaced } from "../runtime/pacing.ts";
 
 /** The number of index chains scanned per lock acquisition: a few hundred keys. */
 const CHAINS_PER_STEP = 64;
@@ -32,51 +33,50 @@ export interface BulkDeleteOptions {
  */
 export type RecordFilter = (shard: Shard, ref: number) => boolean;
 
+/** Work for `BulkDelete.run()`. It yields a promise to wait for WAL space, and returns false if it stopped early. */
+export type Deletion = Generator<Promise<unknown> | null, boolean>;
+
 export class BulkDelete {
   /** The number of keys deleted so far, not counting expired keys. */
   count = 0;
   readonly #options: BulkDeleteOptions;
-  #sliceEndsAtMs = 0;
 
   constructor(options: BulkDeleteOptions) {
     this.#options = options;
   }
 
-  /** Deletes every selected key of one database, or of all. Returns false if it stopped early. */
-  async deleteAll(isSelected: RecordFilter, database: number | null = null): Promise<boolean> {
-    const { store } = this.#options;
-    for (const shard of store.shards) {
-      let cursor = 0;
-      do {
-        const keys: KeyRange[] = [];
-        const visit = (_: Shard, ref: number) => {
-          const isInDatabase = database === null || record.databaseOf(shard, ref) === database;
-          if (isInDatabase && isSelected(shard, ref)) keys.push(copyKey(store, shard, ref));
-        };
-        cursor = database === null
-          ? store.walk(shard, cursor, CHAINS_PER_STEP, visit)
-          : store.walkDatabase(shard, cursor, CHAINS_PER_STEP, database, visit);
-        if (!await this.deleteKeys(shard, keys, isSelected)) return false;
-      } while (cursor !== 0);
+  /** Runs a deletion in time slices. It yields first. Resolves to false if the deletion stopped early. */
+  async run(work: Deletion): Promise<boolean> {
+    const pause = () => this.#options.yieldTurn();
+    await pause();
+    return await runPaced(work, { sliceMs: SLICE_MS, pause }) === true;
+  }
+
+  /** Deletes every selected key of one database, or of all. */
+  deleteAll(isSelected: RecordFilter, database: number | null = null): Promise<boolean> {
+    return this.run(this.#scanAndDelete(isSelected, database));
+  }
+
+  *#scanAndDelete(isSelected: RecordFilter, database: number | null): Deletion {
+    const { store } = this.#options, keys: KeyRange[] = [];
+    const visit = (shard: Shard, ref: number) => {
+      const isInDatabase = database === null || record.databaseOf(shard, ref) === database;
+      if (isInDatabase && isSelected(shard, ref)) keys.push(copyKey(store, shard, ref));
+    };
+    for (const shard of store.scanInSteps(CHAINS_PER_STEP, visit, database)) {
+      if (!(yield* this.deleteKeys(shard, keys.splice(0), isSelected))) return false;
     }
     return true;
   }
 
-  /** Deletes the given keys if the filter still selects them. Returns false if it stopped early. */
-  async deleteKeys(
-    shard: Shard,
-    keys: readonly KeyRange[],
-    isSelected: RecordFilter,
-  ): Promise<boolean> {
-    const { store, effects, clock, notifies, yieldTurn, mayContinue } = this.#options;
-    if (performance.now() >= this.#sliceEndsAtMs) {
-      await yieldTurn();
-      this.#sliceEndsAtMs = performance.now() + SLICE_MS;
-    }
+  /** Deletes the given keys if the filter still selects them. */
+  *deleteKeys(shard: Shard, keys: readonly KeyRange[], isSelected: RecordFilter): Deletion {
+    const { store, effects, clock, notifies, mayContinue } = this.#options;
+    yield null;
     if (keys.length === 0) return mayContinue();
     const bytes = keys.reduce((sum, { end }) => sum + end + EFFECT_BYTES, 0);
     while (effects !== null && mayContinue() && !effects.admit(bytes, clock.nowMs())) {
-      await effects.whenRoom();
+      yield effects.whenRoom();
     }
     if (!mayContinue()) return false;
     const nowMs = clock.nowMs();

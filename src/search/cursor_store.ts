@@ -6,7 +6,7 @@ import { SEARCH_CURSORS_MAX } from "../limits.ts";
 import { SearchError } from "./definition.ts";
 import { IndexOverflow } from "./memory/index_heap.ts";
 import { SLOT } from "./memory/index_memory.ts";
-import { isStepOver, type Work } from "./pacing.ts";
+import { isStepOver, type Work } from "../runtime/pacing.ts";
 import type { SearchIndex } from "./search_index.ts";
 
 const NEXT = 0, ID = 1, CHUNKS = 2, OFFSET = 3, EXPIRES_AT_MS = 4, IDLE_MS = 6, PAGE_ROWS = 8;

@@ -3,7 +3,7 @@
 import { CursorStore } from "./cursor_store.ts";
 import { SearchError } from "./definition.ts";
 import { SLOT } from "./memory/index_memory.ts";
-import { isStepOver, startStep, type Work } from "./pacing.ts";
+import { isStepOver, startStep, type Work } from "../runtime/pacing.ts";
 import type { IndexHost, SearchIndex } from "./search_index.ts";
 import { completeTerms, loadLanguage } from "./text/word_forms.ts";
 import { GraphBuilder } from "./vectors/graph_builder.ts";

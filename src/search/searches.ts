@@ -15,6 +15,7 @@ import type * as Maintenance from "./index_maintenance.ts";
 import { IndexHeap } from "./memory/index_heap.ts";
 import { IndexMemory, SLOT } from "./memory/index_memory.ts";
 import { type IndexHost, type IndexNumbers, releaseSlot, SearchIndex } from "./search_index.ts";
+import { runNow, runPaced, type Work } from "../runtime/pacing.ts";
 
 /** Hash chains that are scanned under one hold of a shard's lock. */
 const CHAINS_PER_HOLD = 4;
@@ -107,12 +108,7 @@ export class Searches implements ChangeListener, IndexHost {
   /** Scans the existing keys unless another worker does. Resolves when the index is complete, or dropped. */
   async fill(index: SearchIndex): Promise<void> {
     if (index.markScan(SLOT.scanning)) {
-      let turnEndsAtMs = performance.now() + SCAN_TURN_MS;
-      for (const _ of this.#scan(index)) {
-        if (performance.now() < turnEndsAtMs) continue;
-        await this.pause();
-        turnEndsAtMs = performance.now() + SCAN_TURN_MS;
-      }
+      await runPaced(this.#scan(index), { sliceMs: SCAN_TURN_MS, pause: () => this.pause() });
     }
     while (!index.isFilled && index.exists) {
       await new Promise((resolve) => setTimeout(resolve, POLL_MS));
@@ -123,10 +119,10 @@ export class Searches implements ChangeListener, IndexHost {
   fillNow(index: SearchIndex, signOfLife: () => void): void {
     if (index.isFilled) return;
     index.markScan(SLOT.scanning);
-    for (const _ of this.#scan(index)) signOfLife();
+    runNow(this.#scan(index), signOfLife);
   }
 
-  *#scan(index: SearchIndex): Generator<void> {
+  *#scan(index: SearchIndex): Work {
     const { store, source } = this;
     const visit = (shard: Shard, ref: number) => {
       const start = record.keyStartOf(shard, ref), nowMs = this.nowMs();
@@ -135,15 +131,10 @@ export class Searches implements ChangeListener, IndexHost {
       if (record.isExpired(shard, ref, nowMs) || !source.open(shard, ref, nowMs)) return;
       this.current(index).update(key, store.hashOfRecord(shard, ref), source);
     };
-    for (const shard of store.shards) {
-      let cursor = 0;
-      do {
-        if (index.isFilled || !index.exists) return;
-        cursor = store.walkDatabase(shard, cursor, CHAINS_PER_HOLD, index.database, visit);
-        yield;
-      } while (cursor !== 0);
+    const steps = store.scanInSteps(CHAINS_PER_HOLD, visit, index.database);
+    for (; !index.isFilled && index.exists; yield null) {
+      if (steps.next().done) return void index.markScan(SLOT.scanned);
     }
-    index.markScan(SLOT.scanned);
   }
 
   current(index: SearchIndex): SearchIndex {

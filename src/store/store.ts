@@ -764,6 +764,26 @@ export class Store {
   }
 
   /**
+   * Scans all shards with `walk()`, or with `walkDatabase()` if a database is given. Yields the shard after each step, with no
+   * lock held.
+   */
+  *scanInSteps(
+    chains: number,
+    visit: (shard: Shard, ref: number) => void,
+    database: number | null = null,
+  ): Generator<Shard, void> {
+    for (const shard of this.shards) {
+      let cursor = 0;
+      do {
+        cursor = database === null
+          ? this.walk(shard, cursor, chains, visit)
+          : this.walkDatabase(shard, cursor, chains, database, visit);
+        yield shard;
+      } while (cursor !== 0);
+    }
+  }
+
+  /**
    * Visits the keys in buckets `[from, end)` that expire by `untilMs`, examining about `entriesMax`
    * keys under the read lock. Returns the bucket at which to resume, or `end`. If the index grows
    * between steps, a key may be missed or visited twice.

@@ -7,14 +7,19 @@ import {
 } from "../limits.ts";
 import type { Shard, Store } from "../store/store.ts";
 import { ForecastCounts, HORIZONS_S } from "./expiry_forecast.ts";
+import { runPaced, type Work } from "../runtime/pacing.ts";
 
 /** Horizons up to here are looked at by themselves: entries so close are few, and all of them are found. */
 const NEAR_HORIZONS = 2;
 
-/** All entries that expire within the last horizon, counted in turns of FORECAST_TURN_MS. */
+/** Counts all keys that expire within the last horizon, in time slices. */
 export async function countForecast(store: Store, nowMs: number): Promise<ForecastCounts> {
+  const pause = () => new Promise((resolve) => setTimeout(resolve, 0));
+  return (await runPaced(countAll(store, nowMs), { sliceMs: FORECAST_TURN_MS, pause }))!;
+}
+
+function* countAll(store: Store, nowMs: number): Work<ForecastCounts> {
   const counts = new ForecastCounts(), untilMs = nowMs + HORIZONS_S.at(-1)! * 1000;
-  let turnEndsMs = performance.now() + FORECAST_TURN_MS;
   for (const shard of store.shards) {
     // Counted again in each round: the shard may have grown.
     for (let bucket = 0, end = 1; bucket < end; end = store.bucketCount(shard)) {
@@ -26,9 +31,7 @@ export async function countForecast(store: Store, nowMs: number): Promise<Foreca
         FORECAST_ENTRIES_PER_HOLD,
         (of, ref, expiresAtMs) => counts.add(expiresAtMs - nowMs, store.bytesOf(of, ref)),
       );
-      if (performance.now() < turnEndsMs) continue;
-      await new Promise((resolve) => setTimeout(resolve, 0));
-      turnEndsMs = performance.now() + FORECAST_TURN_MS;
+      yield null;
     }
   }
   return counts;

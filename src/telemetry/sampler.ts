@@ -28,6 +28,7 @@ import { namespaceBytes } from "./namespace_metrics.ts";
 import { type Store } from "../store/store.ts";
 import { forecastInSteps } from "./forecast_walk.ts";
 import type { ServerFacts } from "./server_facts.ts";
+import { runPaced } from "../runtime/pacing.ts";
 
 const ALL_DATABASES = -1;
 const NO_TIMES = new Float64Array(0);
@@ -49,18 +50,16 @@ export function startSampling(
     forecast.write(yield* forecastInSteps(store, nowMs(), Math.random()));
     yield* new TtlCensus(services.metrics.memory.ttls).update(store, nowMs(), Math.random());
   }
-  let steps: Generator<void> | null = null, turn: ReturnType<typeof setTimeout> | undefined;
-  const work = () => {
-    const endMs = performance.now() + SAMPLE_TURN_MS;
-    while (steps !== null && performance.now() < endMs) if (steps.next().done) steps = null;
-    if (steps !== null) turn = setTimeout(work, SAMPLE_REST_MS);
-  };
-  const timer = setInterval(() => {
+  let isEstimating = false, turn: ReturnType<typeof setTimeout> | undefined;
+  const pause = () => new Promise((resolve) => turn = setTimeout(resolve, SAMPLE_REST_MS));
+  const timer = setInterval(async () => {
     history.add(sampler.take(nowMs()));
-    // Where shards are many the estimate takes longer than that: then it is made less often.
-    if (steps !== null) return;
-    steps = estimate();
-    turn = setTimeout(work, SAMPLE_REST_MS);
+    // With many shards an estimate takes longer than the interval, and is then made less often.
+    if (isEstimating) return;
+    isEstimating = true;
+    await pause();
+    await runPaced(estimate(), { sliceMs: SAMPLE_TURN_MS, pause });
+    isEstimating = false;
   }, HISTORY_SAMPLE_MS);
   return () => {
     clearInterval(timer);

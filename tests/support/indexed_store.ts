@@ -6,7 +6,7 @@ import { planSearch } from "../../src/commands/search/search_plan.ts";
 import { encodeDefinition } from "../../src/search/definition.ts";
 import { pendingWork } from "../../src/search/index_maintenance.ts";
 import { createIndexMemory, SLOT } from "../../src/search/memory/index_memory.ts";
-import { startStep, type Work } from "../../src/search/pacing.ts";
+import { startStep, type Work } from "../../src/runtime/pacing.ts";
 import type { Hit } from "../../src/search/query/hit.ts";
 import { IndexSnapshot } from "../../src/search/query/index_snapshot.ts";
 import { SearchRun } from "../../src/search/query/search_run.ts";

@@ -121,8 +121,9 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
 const ROOT_LEAVES: readonly string[] = ["limits.ts", "clock.ts", "session.ts", "version.ts"]
   .map((name) => `src/${name}`);
 
-/** Platform differences, which every file may import, the root's leaves included. */
+/** Platform differences and the scheduler, which every file may import, the root's leaves included. */
 const PORTABILITY: readonly string[] = [
+  "pacing.ts",
   "platform.ts",
   "seqlock.ts",
   "runtime_work.ts",

@@ -9,6 +9,7 @@ import type { SlotBoard } from "../../process/slot_board.ts";
 import { record, type Shard, type Store } from "../../store/store.ts";
 import { sleep } from "../replication/sleep.ts";
 import type { SlotTable } from "./slot_table.ts";
+import { runPaced } from "../../runtime/pacing.ts";
 
 /** How long a scan runs before it yields to the event loop. */
 const SLICE_MS = 2;
@@ -95,24 +96,15 @@ export class StrayKeys {
 
   async #countInto(slots: Uint8Array, slotTable: SlotTable): Promise<number> {
     const { store, clock } = this.#options;
-    let count = 0, sliceEndMs = performance.now() + SLICE_MS;
-    for (const shard of store.shards) {
-      let cursor = 0;
-      do {
-        if (performance.now() >= sliceEndMs) {
-          await sleep(0);
-          sliceEndMs = performance.now() + SLICE_MS;
-        }
-        if (slotTable !== this.#slotTable) return count;
-        const nowMs = clock.nowMs();
-        cursor = store.walk(shard, cursor, SNAPSHOT_CHAINS_PER_HOLD, (_, ref) => {
-          const slot = slotOfRecord(shard, ref);
-          if (!slotTable.isForeign(slot) || record.isExpired(shard, ref, nowMs)) return;
-          slots[slot] = 1;
-          count++;
-        });
-      } while (cursor !== 0);
-    }
+    let count = 0;
+    const steps = store.scanInSteps(SNAPSHOT_CHAINS_PER_HOLD, (shard, ref) => {
+      const slot = slotOfRecord(shard, ref);
+      if (!slotTable.isForeign(slot) || record.isExpired(shard, ref, clock.nowMs())) return;
+      slots[slot] = 1;
+      count++;
+    });
+    const isCancelled = () => slotTable !== this.#slotTable;
+    await runPaced(steps, { sliceMs: SLICE_MS, pause: () => sleep(0), isCancelled });
     return count;
   }
 

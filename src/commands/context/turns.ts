@@ -1,82 +1,77 @@
-// Commands that walk much data: in pieces, between which the worker serves its other clients.
-import type { CommandContext, Finish } from "./context.ts";
-import type { Services } from "../services.ts";
+// Runs the long work of commands in time slices, between which the worker serves its other clients.
+import { runNow, runPaced, runSlice, type Work } from "../../runtime/pacing.ts";
 import type { Session } from "../../session.ts";
+import type { Services } from "../services.ts";
+import type { CommandContext, Finish } from "./context.ts";
 
-/** For so long a command goes on before others have their turn. */
 const TURN_MS = 2;
-/** Where others go on later already, a new command begins with this part of its time: many that come at once add up. */
-const BEGIN_PART = 1 / 8;
+/** While other commands are queued, a new one starts with this part of a slice, because many may arrive at once. */
+const FIRST_SLICE_PART = 1 / 8;
+export const DISCONNECTED = "ERR the client has disconnected";
 
-/** Commands of this worker that go on later, the one that has waited longest first. */
-const waiting: (() => void)[] = [];
-let isPassing = false;
+/** This worker's paused commands, oldest first. */
+const queue: (() => void)[] = [];
+let isServingQueue = false;
 
 /**
- * Runs `step`, each time for well below a millisecond, until it gives true, and then replies by `finish`. For commands that
- * hold no lock, as their last act: neither function may use the context, which serves other commands meanwhile. In a
- * transaction nobody has a turn. `release` is called after the last step, also where the client has gone before. Others wait
- * for `turnMs` at most.
+ * Runs `work` as the last act of a command that holds no lock, and replies with its result. The work must not use the
+ * context, which serves other commands meanwhile. It is cancelled if the client leaves. In a transaction it runs at once.
  */
-export function inTurns(
-  c: CommandContext,
-  step: () => boolean,
-  finish: Finish,
-  release: () => void = () => {},
-  turnMs = TURN_MS,
-): void {
-  const { services, session } = c;
-  if (c.isInTransaction) { while (!step()) services.signOfLife(); }
-  else if (!isDoneInTurn(services, step, isPassing ? turnMs * BEGIN_PART : turnMs)) {
-    return c.park(withTurns(services, session, step, turnMs).finally(release).then(() => finish));
-  }
-  release();
-  finish(c.reply);
+export function inTurns(c: CommandContext, work: Work<Finish>, turnMs = TURN_MS): void {
+  const first = begin(c, work, isServingQueue ? turnMs * FIRST_SLICE_PART : turnMs);
+  if (first.done) return first.value(c.reply);
+  c.park(
+    withTurns(c.services, c.session, work, turnMs)
+      .then((finish) => finish ?? ((reply) => reply.error(DISCONNECTED))),
+  );
 }
 
 /**
- * The same for what a command does before it takes its locks, in its row's `prepare()`. False: it is not done yet, and the command
- * runs anew once it is; `keep` is called then, to have the result found.
+ * The same for a command's `prepare()`. Returns false if the work continues later. When it ends, `keep` is called to save
+ * the result, and the command runs again.
  */
-export function inTurnsBefore(c: CommandContext, step: () => boolean, keep: () => void): boolean {
-  const { services, session } = c;
-  if (c.isInTransaction) { while (!step()) services.signOfLife(); }
-  else if (!isDoneInTurn(services, step, TURN_MS)) {
-    c.parkBefore(withTurns(services, session, step, TURN_MS).then(keep));
-    return false;
-  }
-  return true;
+export function inTurnsBefore(c: CommandContext, work: Work, keep: () => void): boolean {
+  if (begin(c, work, TURN_MS).done) return true;
+  c.parkBefore(withTurns(c.services, c.session, work, TURN_MS).then(keep));
+  return false;
 }
 
-/** The same for a command that is parked already: it yields first. A client that has gone needs no result. */
-export async function withTurns(
+/** The same for a command that is waiting already. It yields first. Resolves to undefined if the client has left. */
+export async function withTurns<Result>(
   services: Services,
   session: Session,
-  step: () => boolean,
-  turnMs: number,
-): Promise<void> {
-  do await ownTurn(services); while (!session.isClosing && !isDoneInTurn(services, step, turnMs));
+  work: Work<Result>,
+  sliceMs: number,
+): Promise<Result | undefined> {
+  const pause = () => ownTurn(services);
+  await pause();
+  return await runPaced(work, { sliceMs, pause, isCancelled: () => session.isClosing });
 }
 
-/** Resolves once other clients were served, for one command at a time: so they wait for one, however many go on later. */
+function begin<Result>(
+  { isInTransaction, services }: CommandContext,
+  work: Work<Result>,
+  sliceMs: number,
+): IteratorResult<unknown, Result> {
+  services.signOfLife();
+  return isInTransaction
+    ? { done: true, value: runNow(work, services.signOfLife) }
+    : runSlice(work, sliceMs);
+}
+
+/** Resolves for one command each time that other clients were served, so they wait for one slice however many are queued. */
 function ownTurn(services: Services): Promise<void> {
-  const turn = new Promise<void>((resolve) => waiting.push(resolve));
-  if (!isPassing) void passTurns(services);
+  const turn = new Promise<void>((resolve) => queue.push(resolve));
+  if (!isServingQueue) void serveQueue(services);
   return turn;
 }
 
-async function passTurns({ othersTurn }: Services): Promise<void> {
-  isPassing = true;
-  while (waiting.length > 0) {
+async function serveQueue({ othersTurn, signOfLife }: Services): Promise<void> {
+  isServingQueue = true;
+  while (queue.length > 0) {
     await othersTurn();
-    waiting.shift()!();
+    signOfLife();
+    queue.shift()!();
   }
-  isPassing = false;
-}
-
-function isDoneInTurn(services: Services, step: () => boolean, turnMs: number): boolean {
-  const endsAtMs = performance.now() + turnMs;
-  services.signOfLife();
-  while (!step()) if (performance.now() >= endsAtMs) return false;
-  return true;
+  isServingQueue = false;
 }

@@ -2,11 +2,12 @@
 // works on copies, so it needs no lock.
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import { ScoredMembers } from "../../keyspace/scored_members.ts";
-import { SlicedSort } from "../sorting/sliced_sort.ts";
+import { sortedIndexes } from "../sorting/merge_sort.ts";
 import { type Position, positionOf } from "./geohash.ts";
 import { replyDistance, replyPosition } from "./geo_arguments.ts";
 import type { SearchRequest } from "./geo_request.ts";
 import type { SearchArea } from "./search_area.ts";
+import type { Work } from "../../runtime/pacing.ts";
 
 /** One step takes about 0.3 ms. */
 const MEMBERS_PER_STEP = 1024;
@@ -19,7 +20,7 @@ export class GeoResults {
   readonly #indexes: number[] = [];
   readonly #distances: number[] = [];
   #tested = 0;
-  #sort: SlicedSort | null = null;
+  #order: Int32Array | null = null;
 
   constructor(readonly area: SearchArea, readonly request: SearchRequest) {}
 
@@ -36,20 +37,20 @@ export class GeoResults {
     return positionOf(this.members.scoreOf(number));
   }
 
-  /** Does one step of filtering or sorting. Returns true when finished. */
-  step(): boolean {
+  /** Filters the remaining candidates, and sorts the results. */
+  *filterAndSort(): Work {
     const { order } = this.request, distances = this.#distances;
-    if (this.#tested < this.members.count) {
-      const end = Math.min(this.members.count, this.#tested + MEMBERS_PER_STEP);
-      while (this.#tested < end) this.testNext();
-      return false;
+    while (this.#tested < this.members.count) {
+      this.testNext();
+      if (this.#tested % MEMBERS_PER_STEP === 0) yield null;
     }
-    if (order === "none") return true;
+    if (order === "none") return;
     const sign = order === "desc" ? -1 : 1;
-    this.#sort ??= new SlicedSort(distances.length, this.count, (a, b) => {
-      return (distances[a] - distances[b]) * sign;
-    });
-    return this.#sort.step();
+    this.#order = yield* sortedIndexes(
+      distances.length,
+      this.count,
+      (a, b) => (distances[a] - distances[b]) * sign,
+    );
   }
 
   /** The number of results, limited by COUNT. */
@@ -86,7 +87,7 @@ export class GeoResults {
   }
 
   #at(rank: number): number {
-    return this.#sort === null ? rank : this.#sort.order[rank];
+    return this.#order === null ? rank : this.#order[rank];
   }
 }
 

@@ -8,7 +8,7 @@ import {
   keyAt,
   READ,
 } from "../define_command.ts";
-import type { CommandContext } from "../context/context.ts";
+import type { CommandContext, Finish } from "../context/context.ts";
 import { inTurns } from "../context/turns.ts";
 import { replyTooLarge } from "../../protocol/error_replies.ts";
 import { runReading } from "../context/locked_read.ts";
@@ -17,6 +17,7 @@ import { type Cell, scoreEndOf, scoreOf } from "./geohash.ts";
 import { GeoResults } from "./geo_results.ts";
 import { readSearch, type SearchForm, type SearchRequest } from "./geo_request.ts";
 import type { SearchArea } from "./search_area.ts";
+import { runNow, type Work } from "../../runtime/pacing.ts";
 
 /** With more candidates than this, filtering runs after the unlock and yields to other clients. */
 const UNSLICED_MEMBERS_MAX = 1024;
@@ -56,23 +57,27 @@ function search(c: CommandContext, request: SearchRequest): void {
   if (found === null) return reply.array(0);
   if (found.members.count > UNSLICED_MEMBERS_MAX && c.isLocked) {
     const { clientOutputBytesMax } = c.services.settings;
-    c.afterUnlock = () =>
-      inTurns(c, () => found.step(), (late) => {
-        late.mark();
-        found.replyTo(late);
-        if (late.out.bytesSinceMark <= clientOutputBytesMax) return;
-        late.rewind();
-        late.error(replyTooLarge(clientOutputBytesMax));
-      });
+    c.afterUnlock = () => inTurns(c, replyInTurns(found, clientOutputBytesMax));
     return;
   }
-  while (!found.step());
+  runNow(found.filterAndSort());
   found.replyTo(reply);
+}
+
+function* replyInTurns(found: GeoResults, bytesMax: number): Work<Finish> {
+  yield* found.filterAndSort();
+  return (reply) => {
+    reply.mark();
+    found.replyTo(reply);
+    if (reply.out.bytesSinceMark <= bytesMax) return;
+    reply.rewind();
+    reply.error(replyTooLarge(bytesMax));
+  };
 }
 
 function store(c: CommandContext, storeIndex: number, found: GeoResults | null): void {
   const event = isSearchStore(c) ? "geosearchstore" : "georadiusstore";
-  while (found !== null && !found.step()) c.services.signOfLife();
+  if (found !== null) runNow(found.filterAndSort(), c.services.signOfLife);
   const stored = found?.chosen() ?? new ScoredMembers();
   if (c.sortedSet.storeResult(storeIndex, stored, event)) c.reply.integer(stored.count);
 }

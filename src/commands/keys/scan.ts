@@ -2,12 +2,13 @@
 import { keysTooLarge, NOT_AN_INTEGER, SYNTAX } from "../../protocol/error_replies.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import { type Command, defineCommand } from "../define_command.ts";
-import type { CommandContext } from "../context/context.ts";
+import type { CommandContext, Finish } from "../context/context.ts";
 import { PATTERN_BYTES_MAX } from "../../bytes/glob.ts";
 import type { NameList } from "../../keyspace/name_list.ts";
 import { KeyWalk } from "./key_walk.ts";
 import { inTurns } from "../context/turns.ts";
 import { VALUE_KINDS } from "../value_kinds.ts";
+import type { Work } from "../../runtime/pacing.ts";
 
 export const COUNT_DEFAULT = 10;
 /** For HSCAN, where COUNT is a hint: more than this at once would hold up a worker's other clients. */
@@ -51,20 +52,24 @@ function scan(c: CommandContext): void {
   const isOver = type < 0 || cursor > Number.MAX_SAFE_INTEGER ||
     c.store.entryCounts(database).entries === 0;
   const walk = new KeyWalk(c.store, database, c.nowMs, { pattern, type }, isOver ? 0 : cursor);
+  walk.isOver = isOver;
+  inTurns(c, scanSome(walk, count));
+}
+
+function* scanSome(walk: KeyWalk, count: number): Work<Finish> {
   const { found } = walk;
-  inTurns(c, () => {
-    if (isOver || walk.isOver || found.bytesTaken > SCAN_BYTES_MAX) return true;
+  for (; !walk.isOver && found.bytesTaken <= SCAN_BYTES_MAX; yield null) {
     const work = walk.looked + walk.chains;
-    // Many clients take an empty reply for the end, so there is none before much was looked at.
-    if (found.count === 0 ? work >= Math.max(count, LOOKS_MAX) : walk.looked >= count) return true;
-    if (found.count > 0 && work >= Math.max(count * 10, SPARSE_LOOKS)) return true;
+    // Many clients take an empty reply for the end, so one is sent only after much was examined.
+    if (found.count === 0 ? work >= Math.max(count, LOOKS_MAX) : walk.looked >= count) break;
+    if (found.count > 0 && work >= Math.max(count * 10, SPARSE_LOOKS)) break;
     walk.step(Math.max(1, count - walk.looked));
-    return false;
-  }, (reply) => {
+  }
+  return (reply) => {
     reply.array(2);
-    reply.bulkText(String(isOver ? 0 : walk.cursor));
+    reply.bulkText(String(walk.cursor));
     replyKeys(reply, found);
-  });
+  };
 }
 
 /** KEYS pattern; a walk in steps, so that nothing is locked for long. */
@@ -73,14 +78,18 @@ function keys(c: CommandContext): void {
   if (pattern.length > PATTERN_BYTES_MAX) return c.reply.error(PATTERN_TOO_LONG);
   const { clientOutputBytesMax } = c.services.settings;
   const filter = { pattern: takesAll(pattern) ? null : pattern.slice(), type: 0 };
-  const walk = new KeyWalk(c.store, c.session.database, c.nowMs, filter, 0), { found } = walk;
-  inTurns(c, () => {
+  inTurns(
+    c,
+    listKeys(new KeyWalk(c.store, c.session.database, c.nowMs, filter, 0), clientOutputBytesMax),
+  );
+}
+
+function* listKeys(walk: KeyWalk, bytesMax: number): Work<Finish> {
+  for (;; yield null) {
     walk.step(KEYS_STEP);
-    return walk.isOver || found.bytesTaken > clientOutputBytesMax;
-  }, (reply) => {
-    if (walk.isOver) replyKeys(reply, found);
-    else reply.error(keysTooLarge(clientOutputBytesMax));
-  });
+    if (walk.isOver) return (reply) => replyKeys(reply, walk.found);
+    if (walk.found.bytesTaken > bytesMax) return (reply) => reply.error(keysTooLarge(bytesMax));
+  }
 }
 
 /** −1 for a type that no key has. */

@@ -2,7 +2,7 @@
 import { ALL_FIELDS, bytesOf, DocumentColumns, SCORE } from "../../search/aggregate/columns.ts";
 import { type CursorOptions, CursorStore } from "../../search/cursor_store.ts";
 import type { IndexDefinition } from "../../search/definition.ts";
-import type { Work } from "../../search/pacing.ts";
+import type { Work } from "../../runtime/pacing.ts";
 import { parseQuery } from "../../search/query/query_parser.ts";
 import type { Finish } from "../context/context.ts";
 import { ArgumentReader, textOf } from "./argument_reader.ts";

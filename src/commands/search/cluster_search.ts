@@ -2,6 +2,7 @@
 //
 // The first group's definitions are authoritative: a change is made there and then copied. A query names the definition
 // that it expects, so a group that has missed a change, or has joined since, is brought up to date on demand.
+import { SearchError } from "../../search/definition.ts";
 import { SLOTS } from "../../bytes/slots.ts";
 import { FORWARD_MS_MAX, FORWARD_RETRY_MS } from "../../limits.ts";
 import type { Hits } from "../../search/query/hit.ts";
@@ -9,17 +10,11 @@ import type { SearchIndex } from "../../search/search_index.ts";
 import { loadLanguage } from "../../search/text/word_forms.ts";
 import type { Session } from "../../session.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
-import { withTurns } from "../context/turns.ts";
+import { DISCONNECTED, withTurns } from "../context/turns.ts";
 import type { Services } from "../services.ts";
 import { fail, textOf } from "./argument_reader.ts";
 import { isResp3, noSuchIndex } from "./index_access.ts";
-import {
-  MergedHits,
-  type Planner,
-  QUERY_TURN_MS,
-  type QueryPlan,
-  TimedWork,
-} from "./query_plan.ts";
+import { MergedHits, type Planner, QUERY_TURN_MS, type QueryPlan, timed } from "./query_plan.ts";
 import {
   decodeHit,
   type DefinitionList,
@@ -147,12 +142,13 @@ export class ClusterSearch {
       return new MergedHits(request, parts);
     });
     const summaries = results.map(({ summary }) => summary), { searches } = this.#services;
-    const timed = new TimedWork(
+    const work = timed(
       plan.finish({ hits, summaries, index, searches, isResp3: this.#isResp3 }),
       plan.timeoutMs,
     );
-    await withTurns(this.#services, this.#session, () => timed.step(), QUERY_TURN_MS);
-    return timed.result;
+    const finish = await withTurns(this.#services, this.#session, work, QUERY_TURN_MS);
+    if (finish === undefined) throw new SearchError(DISCONNECTED);
+    return finish;
   }
 }
 

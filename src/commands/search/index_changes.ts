@@ -1,5 +1,11 @@
 // The commands that create, change and drop indexes, as one shard group runs them.
-import { copyKey, keyOf, settleChanges } from "../../keyspace/bulk_delete.ts";
+import {
+  type BulkDelete,
+  copyKey,
+  type Deletion,
+  keyOf,
+  settleChanges,
+} from "../../keyspace/bulk_delete.ts";
 import { SEARCH_INDEXES_MAX } from "../../limits.ts";
 import { logFailed, OUT_OF_MEMORY, SYNTAX } from "../../protocol/error_replies.ts";
 import { encodeDefinition, type IndexDefinition } from "../../search/definition.ts";
@@ -7,7 +13,7 @@ import { viewOfKey } from "../../search/documents/document_source.ts";
 import { HASH } from "../../search/documents/document_view.ts";
 import { SLOT } from "../../search/memory/index_memory.ts";
 import type { SearchIndex } from "../../search/search_index.ts";
-import { record, type Shard, TYPE_HASH, TYPE_JSON } from "../../store/store.ts";
+import { record, type Shard, type Store, TYPE_HASH, TYPE_JSON } from "../../store/store.ts";
 import type { EffectLog } from "../../wal/effects.ts";
 import { createBulkDelete, writeFailure } from "../context/bulk_deletion.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
@@ -222,12 +228,16 @@ function publish(
 /** Returns false if it stopped early. */
 async function deleteDocuments(c: CommandContext, index: SearchIndex): Promise<boolean> {
   const { store, services: { searches } } = c, deletion = createBulkDelete(c);
+  await searches.fill(index);
+  return await deletion.run(deleteEach(store, index, deletion));
+}
+
+function* deleteEach(store: Store, index: SearchIndex, deletion: BulkDelete): Deletion {
   const { documents: { ids, keys }, memory: { words }, database } = index;
   const type = index.definition.isJson ? TYPE_JSON : TYPE_HASH;
   const isDocument = (shard: Shard, ref: number) =>
     record.typeOf(shard, ref) === type &&
     index.covers(record.databaseOf(shard, ref), keyOf(shard, ref));
-  await searches.fill(index);
   for (let id = 0; id < index.read(() => ids.size); id++) {
     const found = index.read(() => {
       const address = ids.get(id);
@@ -239,7 +249,7 @@ async function deleteDocuments(c: CommandContext, index: SearchIndex): Promise<b
     const ref = record.findHinted(shard, hash, database, viewOfKey(key), 0, key.length, 0);
     const doomed = ref === 0 ? [] : [copyKey(store, shard, ref)];
     store.unlockReading(shard);
-    if (!await deletion.deleteKeys(shard, doomed, isDocument)) return false;
+    if (!(yield* deletion.deleteKeys(shard, doomed, isDocument))) return false;
   }
   return true;
 }

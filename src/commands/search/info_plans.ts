@@ -3,7 +3,7 @@ import { CursorStore } from "../../search/cursor_store.ts";
 import { fieldCalled, type IndexDefinition, type IndexField } from "../../search/definition.ts";
 import { TERM_WORDS } from "../../search/documents/document_view.ts";
 import { SLOT } from "../../search/memory/index_memory.ts";
-import { isStepOver, type Work } from "../../search/pacing.ts";
+import { isStepOver, type Work } from "../../runtime/pacing.ts";
 import type { SearchIndex } from "../../search/search_index.ts";
 import { termKey } from "../../search/text/term_dictionary.ts";
 import { fail, textOf } from "./argument_reader.ts";

@@ -1,12 +1,12 @@
 // Runs a query plan on this node's index: as a whole, or as one shard group's share.
 import { rangesOf, SLOTS } from "../../bytes/slots.ts";
-import type { Work } from "../../search/pacing.ts";
+import type { Work } from "../../runtime/pacing.ts";
 import { IndexSnapshot } from "../../search/query/index_snapshot.ts";
 import { SearchRun } from "../../search/query/search_run.ts";
 import type { SearchIndex } from "../../search/search_index.ts";
 import type { Searches } from "../../search/searches.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
-import { inTurns, withTurns } from "../context/turns.ts";
+import { DISCONNECTED, inTurns, withTurns } from "../context/turns.ts";
 import type { Services } from "../services.ts";
 import { planAggregate } from "./aggregate_plan.ts";
 import { planHybrid } from "./hybrid_plan.ts";
@@ -18,7 +18,7 @@ import {
   type Planner,
   QUERY_TURN_MS,
   type QueryPlan,
-  TimedWork,
+  timed,
 } from "./query_plan.ts";
 import { planSearch } from "./search_plan.ts";
 import { encodeHit, type ShardResult } from "./shard_protocol.ts";
@@ -83,26 +83,25 @@ export function runWork(
   { timeoutMs, isInfo }: Pick<QueryPlan, "timeoutMs" | "isInfo">,
   work: Work<Finish>,
 ): void {
-  const { services, session } = c, { searches } = services, timed = new TimedWork(work, timeoutMs);
-  const step = () => timed.step();
-  const finish: Finish = (reply) => {
-    if (!isInfo && index.exists) index.countQuery(timed.busyMs);
-    let write;
-    try {
-      write = timed.result;
-    } catch (error) {
-      write = errorReply(error);
-    }
-    write(reply);
-  };
+  const { services, session } = c, { searches } = services;
+  const query = answer(work, timeoutMs, isInfo ? null : index);
   if (!isInfo && c.isInTransaction) searches.fillNow(index, services.signOfLife);
-  if (isInfo || index.isFilled || c.isInTransaction) {
-    return inTurns(c, step, finish, undefined, QUERY_TURN_MS);
-  }
+  if (isInfo || index.isFilled || c.isInTransaction) return inTurns(c, query, QUERY_TURN_MS);
   // A result from a partly scanned index would look complete.
   c.park(
-    searches.fill(index).then(() => withTurns(services, session, step, QUERY_TURN_MS)).then(
-      () => finish,
-    ),
+    searches.fill(index).then(() => withTurns(services, session, query, QUERY_TURN_MS))
+      .then((finish) => finish ?? ((reply) => reply.error(DISCONNECTED))),
   );
+}
+
+/** Turns errors of the work into replies, and counts it as a query of `index`. */
+function* answer(work: Work<Finish>, timeoutMs: number, index: SearchIndex | null): Work<Finish> {
+  let busyMs = 0;
+  try {
+    return yield* timed(work, timeoutMs, (tookMs) => busyMs += tookMs);
+  } catch (error) {
+    return (reply) => errorReply(error)(reply);
+  } finally {
+    if (index?.exists) index.countQuery(busyMs);
+  }
 }

@@ -1,6 +1,6 @@
 // A command that reads an index, split into what every shard group does and what is done with their results.
 import { type IndexDefinition, SearchError } from "../../search/definition.ts";
-import { isStepOver, startStep, type Work } from "../../search/pacing.ts";
+import { isStepOver, startStep, type Work } from "../../runtime/pacing.ts";
 import { FirstInOrder } from "../../search/query/first_in_order.ts";
 import {
   byDistance,
@@ -44,38 +44,20 @@ export interface QueryResults<Summary> {
 
 export type Planner = (args: readonly Uint8Array[], definition: IndexDefinition) => QueryPlan;
 
-/** Drives work step by step, and measures the time that it takes on this worker. */
-export class TimedWork<Result> {
-  busyMs = 0;
-  #chargedMs = 0;
-  #outcome: { value: Result } | { error: unknown } | null = null;
-
-  constructor(readonly work: Work<Result>, readonly timeoutMs: number) {}
-
-  /** Returns true once it has ended. */
-  step(): boolean {
+/** Runs the work, and throws once its steps have taken more than `timeoutMs`, unless that is 0. Reports each step's time. */
+export function* timed<Result>(
+  work: Work<Result>,
+  timeoutMs: number,
+  onStep: (tookMs: number) => void = () => {},
+): Work<Result> {
+  for (let chargedMs = 0;; yield null) {
     const startMs = performance.now();
     startStep(startMs);
-    try {
-      const { done, value } = this.work.next();
-      if (done) this.#outcome = { value };
-    } catch (error) {
-      this.#outcome = { error };
-    }
-    const tookMs = performance.now() - startMs;
-    this.busyMs += tookMs;
-    this.#chargedMs += Math.min(tookMs, CHARGED_STEP_MS_MAX);
-    if (this.timeoutMs > 0 && this.#chargedMs > this.timeoutMs) {
-      this.#outcome ??= { error: new SearchError("Timeout limit was reached") };
-    }
-    return this.#outcome !== null;
-  }
-
-  /** Throws what the work has thrown. */
-  get result(): Result {
-    if (this.#outcome === null) throw new SearchError("ERR the client has disconnected");
-    if ("error" in this.#outcome) throw this.#outcome.error;
-    return this.#outcome.value;
+    const step = work.next(), tookMs = performance.now() - startMs;
+    onStep(tookMs);
+    if (step.done) return step.value;
+    chargedMs += Math.min(tookMs, CHARGED_STEP_MS_MAX);
+    if (timeoutMs > 0 && chargedMs > timeoutMs) throw new SearchError("Timeout limit was reached");
   }
 }
 

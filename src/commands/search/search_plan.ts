@@ -2,7 +2,7 @@
 import { attributeCalled } from "../../search/aggregate/columns.ts";
 import { numberText } from "../../search/aggregate/value.ts";
 import { fieldCalled, type IndexDefinition } from "../../search/definition.ts";
-import type { Work } from "../../search/pacing.ts";
+import type { Work } from "../../runtime/pacing.ts";
 import type { Hit, Hits, Order, SearchRequest } from "../../search/query/hit.ts";
 import type { Query } from "../../search/query/query.ts";
 import { parseQuery } from "../../search/query/query_parser.ts";

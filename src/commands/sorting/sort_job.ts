@@ -1,22 +1,37 @@
-// One SORT at work, in short steps: first it reads, then it sorts. It holds a lock for a slice of reading at most.
-import type { ReplyWriter } from "../../protocol/reply_writer.ts";
-import type { CommandContext } from "../context/context.ts";
-import { SortReader } from "./sort_reader.ts";
-import type { SortRequest } from "./sort_request.ts";
-import { Sorter } from "./sorter.ts";
-import { ValueLookup } from "./value_lookup.ts";
+// One SORT as long work: it copies the elements, weighs and sorts them, and looks up the values that GET names.
+import { parseDouble } from "../../bytes/double_text.ts";
 import { SORTED_BYTES_MAX, SORTED_VALUES_BYTES_MIN } from "../../limits.ts";
+import { NOT_SORTABLE, sortTooLarge } from "../../protocol/error_replies.ts";
+import type { Work } from "../../runtime/pacing.ts";
+import type { CommandContext } from "../context/context.ts";
+import type { KeyPattern } from "./key_pattern.ts";
+import { sortedIndexes } from "./merge_sort.ts";
+import { SortReader, type SortSource } from "./sort_reader.ts";
+import type { SortRequest } from "./sort_request.ts";
+import { ValueLookup } from "./value_lookup.ts";
+import { ValueTexts } from "./value_texts.ts";
 
-/** A short list takes no more: one to read, to weigh and to order, one or two for what GET names, and those that say so. */
-const STEPS_AT_ONCE = 8;
+/** Each takes about a microsecond. */
+const LOOKUPS_PER_STEP = 256;
+/** The offset and the flag that each value takes, even a missing one. */
+const BYTES_PER_TEXT = 9;
+
+/** Item `i` of the result is number `indexAt(i)` of `texts`. */
+export interface Sorted {
+  readonly count: number;
+  readonly texts: ValueTexts;
+  readonly indexAt: (i: number) => number;
+}
+
+type Comparison = (a: number, b: number) => number;
 
 export class SortJob {
-  /** Why there is no result; null: `sorted` has it, once `step()` gives true. */
-  problem: string | null = null;
+  /** The result or an error reply, once `work` has ended. */
+  result: Sorted | string = "";
+  readonly work: Work = this.#run();
   readonly reader: SortReader;
   readonly lookup: ValueLookup;
   readonly #valuesBytesMax: number;
-  #sorter: Sorter | null = null;
 
   constructor(c: CommandContext, readonly request: SortRequest) {
     const { maxmemoryBytes } = c.services.settings;
@@ -28,32 +43,85 @@ export class SortJob {
     this.lookup = new ValueLookup(c.store, c.session.database, c.nowMs, c.readClock);
   }
 
-  /** Does all of the work of a short list: to wait for another turn would take longer. */
-  begin(): void {
-    for (let steps = 0; steps < STEPS_AT_ONCE && !this.step(); steps++);
+  *#run(): Work {
+    const source = yield* this.reader.read();
+    this.result = typeof source === "string" ? source : yield* this.#sort(source);
   }
 
-  get sorted(): Sorter {
-    return this.#sorter!;
-  }
-
-  /** Does a part of the work; true: it is done. */
-  step(): boolean {
-    if (this.problem !== null) return true;
-    if (this.#sorter === null) {
-      if (!this.reader.step()) return false;
-      const { result } = this.reader;
-      if (typeof result === "string") this.problem = result;
-      else this.#sorter = new Sorter(this.request, result, this.lookup, this.#valuesBytesMax);
-      return false;
+  *#sort(source: SortSource): Work<Sorted | string> {
+    const { elements, from, to } = source, { gets, isDescending } = this.request;
+    let indexAt = (i: number) => from + i;
+    if (source.isSorted) {
+      const by = this.request.isSorted ? this.request.by : null;
+      const compare = yield* source.isAlphabetic
+        ? this.#byText(elements, by)
+        : this.#byNumber(elements, by);
+      if (typeof compare === "string") return compare;
+      const order = yield* sortedIndexes(
+        elements.count,
+        to,
+        isDescending ? (a, b) => compare(b, a) : compare,
+      );
+      indexAt = (i) => order[from + i];
     }
-    const isDone = this.#sorter.step();
-    this.problem = this.#sorter.problem;
-    return isDone;
+    if (gets.length === 0) return { count: to - from, texts: elements, indexAt };
+    const texts = yield* this.#lookUp(gets, elements, to - from, indexAt);
+    return texts === null
+      ? sortTooLarge(this.#valuesBytesMax)
+      : { count: texts.count, texts, indexAt: (i) => i };
   }
 
-  replyTo(reply: ReplyWriter, bytesMax: number): void {
-    if (this.problem !== null) reply.error(this.problem);
-    else this.sorted.replyTo(reply, bytesMax);
+  /** Returns the value of each pattern for each of `count` elements, or null if they are too large. */
+  *#lookUp(
+    patterns: readonly KeyPattern[],
+    elements: ValueTexts,
+    count: number,
+    indexAt: (i: number) => number,
+  ): Work<ValueTexts | null> {
+    const texts = new ValueTexts();
+    for (let i = 0; i < count; i++) {
+      for (const pattern of patterns) {
+        this.lookup.add(pattern, elements, indexAt(i), texts);
+        if (texts.lengthBytes + texts.count * BYTES_PER_TEXT > this.#valuesBytesMax) return null;
+        if (texts.count % LOOKUPS_PER_STEP === 0) yield null;
+      }
+    }
+    return texts;
   }
+
+  /** A missing value comes first. */
+  *#byText(elements: ValueTexts, by: KeyPattern | null): Work<Comparison | string> {
+    if (by === null) return (a, b) => elements.compareBytes(a, b);
+    const texts = yield* this.#lookUp([by], elements, elements.count, (i) => i);
+    if (texts === null) return sortTooLarge(this.#valuesBytesMax);
+    return (a, b) =>
+      Number(texts.isAbsent(b)) - Number(texts.isAbsent(a)) || texts.compareBytes(a, b);
+  }
+
+  /** A missing value counts as 0. Equal weights are ordered by the elements' bytes. */
+  *#byNumber(elements: ValueTexts, by: KeyPattern | null): Work<Comparison | string> {
+    const weights = new Float64Array(elements.count),
+      values = by === null ? elements : new ValueTexts();
+    for (let i = 0; i < elements.count; i++) {
+      if (by !== null) {
+        values.clear();
+        this.lookup.add(by, elements, i, values);
+      }
+      const at = by === null ? i : 0;
+      if (!values.isAbsent(at)) {
+        weights[i] = parseDouble(values.bytes, values.startOf(at), values.endOf(at));
+      }
+      if (Number.isNaN(weights[i])) return NOT_SORTABLE;
+      if ((i + 1) % LOOKUPS_PER_STEP === 0) yield null;
+    }
+    return (a, b) =>
+      weights[a] === weights[b] ? elements.compareBytes(a, b) : weights[a] < weights[b] ? -1 : 1;
+  }
+}
+
+/** Returns the total length of the result's items. */
+export function lengthBytesOf({ count, texts, indexAt }: Sorted): number {
+  let bytes = 0;
+  for (let i = 0; i < count; i++) bytes += texts.endOf(indexAt(i)) - texts.startOf(indexAt(i));
+  return bytes;
 }

@@ -1,5 +1,5 @@
-// Copies the elements that SORT sorts out of a list, a set or a sorted set: in slices, each under the lock of the shard. If the
-// key has changed between two of them it begins anew, so that all elements are those of one moment.
+// Copies the elements of a list, set or sorted set for SORT, in slices that each hold the shard's read lock. If the key changes
+// between two slices it starts again, so the copy is consistent.
 import {
   type KeyRange,
   type KeyWatch,
@@ -20,6 +20,7 @@ import type { CommandContext } from "../context/context.ts";
 import { sortTooLarge, WRONG_TYPE } from "../../protocol/error_replies.ts";
 import type { SortRequest } from "./sort_request.ts";
 import { ValueTexts } from "./value_texts.ts";
+import type { Work } from "../../runtime/pacing.ts";
 
 /** Copied under one hold of the lock, which takes about 0.2 ms; and how many bytes of long ones. */
 const ELEMENTS_PER_SLICE = 1024;
@@ -47,13 +48,13 @@ interface Openers {
   readonly sortedSet: SortedSet;
 }
 
+/** The result of a slice: the elements, an error reply, or null if more slices follow. */
+type Outcome = SortSource | string | null;
+
 const names = new NameReader();
 const openersOf = new WeakMap<Store, Openers>();
 
 export class SortReader {
-  /** What was read, or the error to reply with, once `step()` gives true. */
-  result: SortSource | string = "";
-
   readonly #store: Store;
   readonly #shard: Shard;
   readonly #key: KeyRange;
@@ -64,7 +65,6 @@ export class SortReader {
   readonly #openers: Openers;
   #elements = new ValueTexts();
   #watch: KeyWatch | null = null;
-  #tries = 0;
   /** Whether a slice is all that there is. */
   #isAtOnce = false;
   /** Of a set: where its scan goes on. */
@@ -110,27 +110,29 @@ export class SortReader {
     this.#watch = null;
   }
 
-  /** Reads a slice; true: that was the last. */
-  step(): boolean {
+  /** Copies the elements, or returns an error reply. */
+  *read(): Work<SortSource | string> {
     const store = this.#store, shard = this.#shard;
-    this.#isAtOnce = this.#isHeld || this.#tries > TRIES_MAX;
-    // A first slice is often all, and short.
-    if (this.#elements.count > 0) this.#elements.reserve(ELEMENTS_PER_SLICE, RESERVED_BYTES);
-    store.lockReading(shard);
-    const isWhole = this.#isAtOnce || this.isCurrent(), isDone = isWhole && this.#readSlice();
-    store.unlockReading(shard);
-    if (isDone) return true;
-    if (isWhole && this.#watch !== null) return false;
-    // It takes more than one slice, or has changed: from the beginning, and watched.
-    this.release();
-    this.#tries++;
-    this.#elements = new ValueTexts();
-    this.#cursor = 0;
-    this.watch();
-    return false;
+    for (let tries = 0;; yield null) {
+      this.#isAtOnce = this.#isHeld || tries > TRIES_MAX;
+      // The first slice is often short, and the only one.
+      if (this.#elements.count > 0) this.#elements.reserve(ELEMENTS_PER_SLICE, RESERVED_BYTES);
+      store.lockReading(shard);
+      const isUnchanged = this.#isAtOnce || this.isCurrent();
+      const result = isUnchanged ? this.#readSlice() : null;
+      store.unlockReading(shard);
+      if (result !== null) return result;
+      if (isUnchanged && this.#watch !== null) continue;
+      // The key needs several slices, or has changed. Start again, and watch it.
+      this.release();
+      tries++;
+      this.#elements = new ValueTexts();
+      this.#cursor = 0;
+      this.watch();
+    }
   }
 
-  #readSlice(): boolean {
+  #readSlice(): Outcome {
     const store = this.#store, shard = this.#shard;
     const ref = store.find(shard, this.#key, this.#nowMs, NOT_NOTED);
     const type = ref === 0 ? 0 : record.typeOf(shard, ref);
@@ -148,22 +150,22 @@ export class SortReader {
       set.open(shard, ref, this.#nowMs);
       return this.#readSet(set, elementsMax);
     }
-    return type === 0 ? this.#end(0, 0) : this.#fail(WRONG_TYPE);
+    return type === 0 ? this.#end(0, 0) : WRONG_TYPE;
   }
 
-  #readSet(set: MemberSet, elementsMax: number): boolean {
+  #readSet(set: MemberSet, elementsMax: number): Outcome {
     const elements = this.#elements, { isSorted, storeIndex } = this.#request;
     this.#cursor = set.scan(this.#cursor, elementsMax, () => {
-      if (elements.lengthBytes <= SORTED_BYTES_MAX) elements.add(set.bytes, set.start, set.end);
+      if (elements.lengthBytes <= SORTED_BYTES_MAX) elements.append(set.bytes, set.start, set.end);
     });
-    if (elements.lengthBytes > SORTED_BYTES_MAX) return this.#fail(sortTooLarge(SORTED_BYTES_MAX));
+    if (elements.lengthBytes > SORTED_BYTES_MAX) return sortTooLarge(SORTED_BYTES_MAX);
     // It has no order that a list could keep, or a script rely on.
     const isOrdered = !isSorted && (storeIndex > 0 || this.#isHeld);
-    return this.#cursor === 0 && this.#end(elements.count, 0, isOrdered);
+    return this.#cursor === 0 ? this.#end(elements.count, 0, isOrdered) : null;
   }
 
   /** Where the order is known, no more is copied than is asked for. */
-  #readOrdered(count: number, elementsMax: number, value: List | SortedSet): boolean {
+  #readOrdered(count: number, elementsMax: number, value: List | SortedSet): Outcome {
     const elements = this.#elements, { isSorted, isDescending } = this.#request;
     const [from, to] = isSorted ? [0, count] : this.#places(count), wanted = to - from;
     const isBackwards = !isSorted && isDescending, next = from + elements.count;
@@ -173,8 +175,8 @@ export class SortReader {
       if ("seekRank" in value) this.#copyMembers(value, at, end, isBackwards);
       else this.#copyElements(value, at, end, isBackwards);
     }
-    if (elements.lengthBytes > SORTED_BYTES_MAX) return this.#fail(sortTooLarge(SORTED_BYTES_MAX));
-    return elements.count === wanted && this.#end(count, isSorted ? 0 : from);
+    if (elements.lengthBytes > SORTED_BYTES_MAX) return sortTooLarge(SORTED_BYTES_MAX);
+    return elements.count === wanted ? this.#end(count, isSorted ? 0 : from) : null;
   }
 
   #copyElements(list: List, at: number, end: number, isBackwards: boolean): void {
@@ -183,7 +185,7 @@ export class SortReader {
     list.seek(at);
     for (;;) {
       if (list.isOutside) elements.addPieces(list.outsideValue, list.lengthBytes);
-      else elements.add(list.shard.u8, list.start, list.start + list.bytes);
+      else elements.append(list.shard.u8, list.start, list.start + list.bytes);
       if (elements.count === end || elements.lengthBytes > bytesMax) return;
       if (isBackwards) list.previous();
       else list.next();
@@ -195,7 +197,7 @@ export class SortReader {
     const bytesMax = this.#isAtOnce ? SORTED_BYTES_MAX : elements.lengthBytes + BYTES_PER_SLICE;
     set.seekRank(at);
     for (;;) {
-      elements.add(names.read(set.shard, place.word, place.bytes).u8, names.start, names.end);
+      elements.append(names.read(set.shard, place.word, place.bytes).u8, names.start, names.end);
       if (elements.count === end || elements.lengthBytes > bytesMax) return;
       if (isBackwards) set.previous();
       else set.next();
@@ -209,20 +211,14 @@ export class SortReader {
   }
 
   /** All is read: of a value of `count` elements those from place `first` on. */
-  #end(count: number, first: number, isOrdered = false): true {
+  #end(count: number, first: number, isOrdered = false): SortSource {
     const [from, to] = this.#places(count), { isSorted, isAlphabetic } = this.#request;
-    this.result = {
+    return {
       elements: this.#elements,
       from: from - first,
       to: to - first,
       isSorted: isSorted || isOrdered,
       isAlphabetic: isAlphabetic || isOrdered,
     };
-    return true;
-  }
-
-  #fail(error: string): true {
-    this.result = error;
-    return true;
   }
 }

@@ -10,14 +10,15 @@ import {
   keyAt,
   READ,
 } from "../define_command.ts";
-import type { CommandContext } from "../context/context.ts";
+import type { CommandContext, Finish } from "../context/context.ts";
 import { inTurns, inTurnsBefore } from "../context/turns.ts";
-import { SORTED_MEANWHILE, WRONG_TYPE } from "../../protocol/error_replies.ts";
+import { replyTooLarge, SORTED_MEANWHILE, WRONG_TYPE } from "../../protocol/error_replies.ts";
 import { isSameKey } from "../keys/key_moves.ts";
 import { runReading } from "../context/locked_read.ts";
 import { keepSorted, takeSorted } from "./kept_jobs.ts";
-import { SortJob } from "./sort_job.ts";
+import { lengthBytesOf, SortJob } from "./sort_job.ts";
 import { readSortRequest, type SortRequest } from "./sort_request.ts";
+import { runNow, type Work } from "../../runtime/pacing.ts";
 
 /** The options that take values, for the key finder. */
 const SORT_OPTIONS = { BY: 1, LIMIT: 2, GET: 1, STORE: 1 };
@@ -33,18 +34,26 @@ function isSortable(c: CommandContext): boolean {
 }
 
 /** Sorts and replies, with no lock held but those of a transaction. */
-function replySorted(c: CommandContext, request: SortRequest): void {
+function* sortAndReply(c: CommandContext, request: SortRequest): Work<Finish> {
   const { runners, services: { settings } } = c, job = new SortJob(c, request);
-  job.begin();
-  inTurns(
-    c,
-    () => job.step(),
-    (reply) => {
-      runners.countLookups(job.lookup.hits, job.lookup.misses);
-      job.replyTo(reply, settings.clientOutputBytesMax);
-    },
-    () => job.reader.release(),
-  );
+  try {
+    yield* job.work;
+  } finally {
+    job.reader.release();
+  }
+  return (reply) => {
+    const { result, lookup } = job, bytesMax = settings.clientOutputBytesMax;
+    runners.countLookups(lookup.hits, lookup.misses);
+    if (typeof result === "string") return reply.error(result);
+    if (lengthBytesOf(result) > bytesMax) return reply.error(replyTooLarge(bytesMax));
+    const { count, texts, indexAt } = result;
+    reply.array(count);
+    for (let i = 0; i < count; i++) {
+      const index = indexAt(i);
+      if (texts.isAbsent(index)) reply.nil();
+      else reply.bulk(texts.bytes, texts.startOf(index), texts.endOf(index));
+    }
+  };
 }
 
 /** SORT_RO key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] [ALPHA] */
@@ -52,7 +61,7 @@ function sortReadOnly(c: CommandContext): void {
   const request = readSortRequest(c, false);
   if (request === null) return;
   if (!c.isLocked) c.needsLock = true;
-  else if (isSortable(c)) c.afterUnlock = () => replySorted(c, request);
+  else if (isSortable(c)) c.afterUnlock = () => inTurns(c, sortAndReply(c, request));
 }
 
 /** What the running SORT stores, and how often its key was read again. */
@@ -66,19 +75,18 @@ function prepareSort(c: CommandContext): boolean {
   const { storeIndex } = request, kept = storeIndex === 0 ? null : takeSorted(c);
   if (kept === null && !runReading(c, () => isSortable(c))) return false;
   if (storeIndex === 0) {
-    replySorted(c, request);
+    inTurns(c, sortAndReply(c, request));
     return false;
   }
   const job = stored = kept ?? new SortJob(c, request);
   if (isSameKey(c, 1, storeIndex)) job.reader.watch();
-  job.begin();
-  if (!inTurnsBefore(c, () => job.step(), keepSorted(c, job))) return false;
+  if (!inTurnsBefore(c, job.work, keepSorted(c, job))) return false;
   readAgain = 0;
   c.runners.countLookups(job.lookup.hits, job.lookup.misses);
   // Nothing is locked any more then, whatever becomes of the command.
   queueMicrotask(() => job.reader.release());
-  if (job.problem === null) return true;
-  c.reply.error(job.problem);
+  if (typeof job.result !== "string") return true;
+  c.reply.error(job.result);
   return false;
 }
 
@@ -86,12 +94,12 @@ function prepareSort(c: CommandContext): boolean {
 function storeSorted(c: CommandContext): void {
   const { storeIndex } = stored!.request;
   if (isSameKey(c, 1, storeIndex) && !stored!.reader.isCurrent() && !sortAnew(c)) return;
-  const { problem } = stored!;
-  if (problem !== null) return c.reply.error(problem);
-  const { sorted } = stored!, { count, texts } = sorted, { list } = c;
+  const sorted = stored!.result;
+  if (typeof sorted === "string") return c.reply.error(sorted);
+  const { count, texts } = sorted, { list } = c;
   if (count > 0) {
     const expiresAtMs = c.defaultExpiry(storeIndex);
-    const isStored = list.putEach(storeIndex, count, sorted.lengthBytes, expiresAtMs, (i) => {
+    const isStored = list.putEach(storeIndex, count, lengthBytesOf(sorted), expiresAtMs, (i) => {
       const index = sorted.indexAt(i), start = texts.startOf(index), end = texts.endOf(index);
       const { bytes, view } = texts;
       if (i > 0 && list.list.append(false, bytes, view, start, end)) return true;
@@ -115,7 +123,7 @@ function sortAnew(c: CommandContext): boolean {
       const job = stored = new SortJob(c, request);
       job.reader.watch();
       queueMicrotask(() => job.reader.release());
-      while (!job.step()) c.services.signOfLife();
+      runNow(job.work, c.services.signOfLife);
       return true;
     });
   }
@@ -123,11 +131,9 @@ function sortAnew(c: CommandContext): boolean {
   queueMicrotask(() => job.reader.release());
   // Keys of other shards cannot be read while this one is locked.
   const needsOthers = by?.key != null || gets.some(({ key }) => key !== null);
-  if (needsOthers) job.problem = SORTED_MEANWHILE;
   const shard = c.store.shardOf(c.key(1).hash);
-  c.store.withinChange(shard, () => {
-    while (!job.step()) c.services.signOfLife();
-  });
+  if (needsOthers) job.result = SORTED_MEANWHILE;
+  else c.store.withinChange(shard, () => runNow(job.work, c.services.signOfLife));
   return true;
 }
 

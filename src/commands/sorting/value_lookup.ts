@@ -37,7 +37,7 @@ export class ValueLookup {
   /** Adds to `found` what the pattern names for element `index`, or that there is none. */
   add(pattern: KeyPattern, elements: ValueTexts, index: number, found: ValueTexts): void {
     const { bytes } = elements, start = elements.startOf(index), end = elements.endOf(index);
-    if (pattern.isElement) return found.add(bytes, start, end);
+    if (pattern.isElement) return found.append(bytes, start, end);
     if (pattern.key === null) return found.addAbsent();
     const { prefix, suffix } = pattern.key, field = pattern.field ?? suffix.subarray(0, 0);
     // The field's name begins with a whole word, as names in a batch may not: so it is read either way.
@@ -75,7 +75,7 @@ export class ValueLookup {
       else if (values.place.isOutside) found.addPieces(values.outsideValue(), values.lengthBytes);
       else {
         const start = values.place.valueWord * 4;
-        found.add(shard.u8, start, start + values.lengthBytes);
+        found.append(shard.u8, start, start + values.lengthBytes);
       }
     } else if (ref === 0 || type !== TYPE_STRING) found.addAbsent();
     else if (record.isCompressed(shard, ref)) stored = compressed.storedCopy(shard, ref);
@@ -87,6 +87,6 @@ export class ValueLookup {
     if (stored === null) return;
     const plain = expandValue(stored);
     if (plain === null) found.addAbsent();
-    else found.add(plain, 0, plain.length);
+    else found.append(plain, 0, plain.length);
   }
 }

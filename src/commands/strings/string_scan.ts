@@ -3,6 +3,7 @@
 import { INLINE_VALUE_BYTES_MAX, record, type StringValue } from "../../store/store.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { inTurns } from "../context/turns.ts";
+import type { Work } from "../../runtime/pacing.ts";
 
 /** A `StringValue` backed by one contiguous array. */
 export class FlatBytes implements StringValue {
@@ -44,10 +45,16 @@ export function scanString(c: CommandContext, begin: (value: StringValue) => Str
     c.afterUnlock = () => scanNow(c, begin(copy));
     return;
   }
-  c.afterUnlock = () => {
-    const search = begin(pinned);
-    inTurns(c, () => search.step(), search.finish, () => pinned.release());
-  };
+  c.afterUnlock = () => inTurns(c, scanPinned(begin(pinned), pinned));
+}
+
+function* scanPinned(search: StringScan, pinned: { release(): void }): Work<Finish> {
+  try {
+    while (!search.step()) yield null;
+    return search.finish;
+  } finally {
+    pinned.release();
+  }
 }
 
 function scanNow(c: CommandContext, search: StringScan): void {

@@ -8,10 +8,11 @@ import {
   VECTOR_IDS,
 } from "../../protocol/error_replies.ts";
 import { type Command, defineCommand, keyPrefixes, OWN_SINCE } from "../define_command.ts";
-import type { CommandContext } from "../context/context.ts";
+import type { CommandContext, Finish } from "../context/context.ts";
 import { inTurns } from "../context/turns.ts";
 import { departure, slotOfPrefix } from "../cluster/slot_owner.ts";
 import { ID_BYTES, VectorReader } from "./vector_reader.ts";
+import type { Work } from "../../runtime/pacing.ts";
 
 const FLOAT_BYTES = 4;
 
@@ -31,7 +32,7 @@ function vecget(c: CommandContext): void {
   if (bytes > settings.clientOutputBytesMax) {
     return c.reply.error(replyTooLarge(settings.clientOutputBytesMax));
   }
-  const prefix = c.argBytes(4), { database } = c.session, { runners } = c;
+  const prefix = c.argBytes(4), { database } = c.session;
   if (prefix.length > config.keyBytesMax) return c.reply.error(SYNTAX);
   const reader = new VectorReader(
     c.store,
@@ -42,21 +43,28 @@ function vecget(c: CommandContext): void {
     c.nowMs,
     c.readClock,
   );
-  const { vectors, states } = reader, { cluster } = c.services, slot = slotOfPrefix(prefix);
-  let rejection: string | null = null;
-  const step = () => {
+  inTurns(c, readVectors(c, reader, slotOfPrefix(prefix)));
+}
+
+function* readVectors(
+  { runners, services }: CommandContext,
+  reader: VectorReader,
+  slot: number,
+): Work<Finish> {
+  for (;; yield null) {
     const isDone = reader.step();
     // Check after reading, because a migrating slot's keys are deleted only after it has moved.
-    rejection = departure(cluster, slot);
-    return isDone || rejection !== null;
-  };
-  inTurns(c, step, (reply) => {
-    if (rejection !== null) return reply.error(rejection);
-    runners.countLookups(reader.hits, states.length - reader.hits);
+    const rejection = departure(services.cluster, slot);
+    if (rejection !== null) return (reply) => reply.error(rejection);
+    if (isDone) break;
+  }
+  const { vectors, states, hits } = reader;
+  return (reply) => {
+    runners.countLookups(hits, states.length - hits);
     reply.array(2);
     reply.bulk(vectors, 0, vectors.length);
     reply.bulk(states, 0, states.length);
-  });
+  };
 }
 
 export const VECTOR_COMMANDS: readonly Command[] = [defineCommand({

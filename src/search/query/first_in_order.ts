@@ -1,5 +1,5 @@
 // Keeps the first items in an order, up to a count: a heap whose root is the last of them.
-import { isStepOver, type Work } from "../pacing.ts";
+import { isStepOver, type Work } from "../../runtime/pacing.ts";
 
 /** Fewer items are sorted in one step. */
 const SORTED_AT_ONCE_MAX = 1024;

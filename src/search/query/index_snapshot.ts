@@ -3,7 +3,7 @@
 import type { DocumentSource } from "../documents/document_source.ts";
 import { CLUSTER_SLOT, HASH } from "../documents/document_view.ts";
 import { SLOT } from "../memory/index_memory.ts";
-import { isStepOver, type Work } from "../pacing.ts";
+import { isStepOver, type Work } from "../../runtime/pacing.ts";
 import type { SearchIndex } from "../search_index.ts";
 import type { Searches } from "../searches.ts";
 import { Candidate } from "./candidate.ts";

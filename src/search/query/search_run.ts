@@ -3,7 +3,7 @@
 // Filtering and ranking use the index alone. Each hit is then loaded with its shard locked, and tested again if it has
 // changed, so a reply never mixes two versions of a document.
 import type { DocumentSource } from "../documents/document_source.ts";
-import { eachInSteps, isStepOver, type Work } from "../pacing.ts";
+import { eachInSteps, isStepOver, type Work } from "../../runtime/pacing.ts";
 import { completeTerms } from "../text/word_forms.ts";
 import { VectorCandidates } from "../vectors/vector_candidates.ts";
 import { reportedDistance } from "../vectors/vector_math.ts";

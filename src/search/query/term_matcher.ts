@@ -3,7 +3,7 @@
 // A document that is older than the query keeps its terms alive, so it is tested by their addresses. A newer one may
 // have terms that were created since, perhaps at a reused address, so it is tested by their texts.
 import { COUNT, TERM_WORDS } from "../documents/document_view.ts";
-import { isStepOver, type Work } from "../pacing.ts";
+import { isStepOver, type Work } from "../../runtime/pacing.ts";
 import type { SearchIndex } from "../search_index.ts";
 import { formPrefix, SOUND, STEM, termKey } from "../text/term_dictionary.ts";
 import { soundOf, stemOf } from "../text/word_forms.ts";

@@ -2,7 +2,7 @@
 import { doubleMetaphone } from "double-metaphone";
 import { stem as stemEnglish } from "porter2";
 import { isStemmed } from "../definition.ts";
-import { isStepOver, type Work } from "../pacing.ts";
+import { isStepOver, type Work } from "../../runtime/pacing.ts";
 import type { IndexHost, SearchIndex } from "../search_index.ts";
 import { SOUND, STEM } from "./term_dictionary.ts";
 

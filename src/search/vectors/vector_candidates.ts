@@ -1,7 +1,7 @@
 // Finds the documents that may be near a query vector, from the codes alone: by scanning, or through the graph. The
 // caller then compares their exact vectors, in the order of their lower bounds.
 import * as list from "../memory/shared_list.ts";
-import { isStepOver, type Work } from "../pacing.ts";
+import { isStepOver, type Work } from "../../runtime/pacing.ts";
 import type { IndexSnapshot } from "../query/index_snapshot.ts";
 import type { Matcher } from "../query/matchers.ts";
 import { GraphLinks } from "./graph_links.ts";

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { withTurns } from "../../../src/commands/context/turns.ts";
 import type { Services } from "../../../src/commands/services.ts";
+import { untilDone } from "../../../src/runtime/pacing.ts";
 import type { Session } from "../../../src/session.ts";
 
 Deno.test("withTurns() has one of several commands go on each time that others were served", async () => {
@@ -17,7 +18,7 @@ Deno.test("withTurns() has one of several commands go on each time that others w
       return --steps === 0;
     };
     // No time at all: each step is a turn.
-    return withTurns(services, session, step, 0);
+    return withTurns(services, session, untilDone(step), 0);
   };
   await Promise.all([run("a", 3), run("b", 1), run("-", 5, gone), run("c", 2)]);
   assert.equal(log.filter((each) => each !== "others").join(""), "abcaca");

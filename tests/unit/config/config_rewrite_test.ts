@@ -1,3 +1,4 @@
+// suite: test
 // Whatever CONFIG SET accepts loads again after CONFIG REWRITE.
 import assert from "node:assert/strict";
 import fc from "fast-check";

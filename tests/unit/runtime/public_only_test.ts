@@ -86,6 +86,7 @@ Deno.test("every file that reaches into the runtime asks the switch, itself or b
   };
   assert.ok(texts.size > 5);
   const usePublicFunctionsOnly = [
+    "pacing.ts",
     "shared_text.ts",
     "platform.ts",
     "seqlock.ts",

@@ -1,36 +1,35 @@
 // The merge sort of SORT beside the language's own, for all lengths around those of its runs.
 import assert from "node:assert/strict";
-import { SlicedSort } from "../../../../src/commands/sorting/sliced_sort.ts";
+import { sortedIndexes } from "../../../../src/commands/sorting/merge_sort.ts";
+import { runNow } from "../../../../src/runtime/pacing.ts";
 
-function sorted(values: readonly number[], wanted: number): { order: number[]; steps: number } {
-  const sort = new SlicedSort(values.length, wanted, (a, b) => values[a] - values[b]);
-  let steps = 1;
-  while (!sort.step()) steps++;
-  return { order: [...sort.order.subarray(0, wanted)], steps };
+function sorted(values: readonly number[], wanted: number): number[] {
+  const order = runNow(sortedIndexes(values.length, wanted, (a, b) => values[a] - values[b]));
+  return [...order.subarray(0, wanted)];
 }
 
-Deno.test("SlicedSort sorts as the language does, equal ones in the order that they had", () => {
+Deno.test("sortedIndexes() sorts as the language does, equal ones in the order that they had", () => {
   let seed = 12345;
   const random = () => (seed = Math.imul(seed, 1103515245) + 12345 & 0x7fffffff) / 0x80000000;
   for (const count of [0, 1, 2, 511, 512, 513, 1023, 1024, 1025, 1537, 4096, 5000, 20_000]) {
     const values = Array.from({ length: count }, () => Math.floor(random() * count / 3));
     const expected = values.map((_, i) => i).sort((a, b) => values[a] - values[b] || a - b);
     for (const wanted of new Set([count, 0, Math.min(count, 1), Math.min(count, 700)])) {
-      const { order } = sorted(values, wanted);
+      const order = sorted(values, wanted);
       assert.deepEqual(order, expected.slice(0, wanted), `${wanted} of ${count}`);
     }
   }
 });
 
-Deno.test("SlicedSort compares a few thousand times at most in one step", () => {
+Deno.test("sortedIndexes() compares a few thousand times at most in one step", () => {
   const values = Array.from({ length: 30_000 }, (_, i) => (i * 7919) % 30_011);
   let compared = 0, most = 0;
-  const sort = new SlicedSort(values.length, values.length, (a, b) => {
+  const sort = sortedIndexes(values.length, values.length, (a, b) => {
     compared++;
     return values[a] - values[b];
   });
   for (let isDone = false; !isDone; compared = 0) {
-    isDone = sort.step();
+    isDone = sort.next().done === true;
     most = Math.max(most, compared);
   }
   assert.ok(most > 0 && most <= 8192, `${most} comparisons`);

@@ -1,0 +1,72 @@
+// A growable list of byte strings in one buffer outside the store, for intermediate results.
+import { copyFromShared } from "../bytes/shared_copy.ts";
+
+const STRINGS_START = 16;
+const BYTES_START = 256;
+/** Padding, because strings are read in whole words. */
+const SLACK_BYTES = 8;
+/** Longer strings are copied faster by a call than by a loop. */
+const LOOP_BYTES_MAX = 48;
+/** `clear()` frees the buffer if it has grown beyond this size. */
+const KEPT_BYTES_MAX = 1_048_576;
+
+export class PackedStrings {
+  count = 0;
+  /** The concatenated strings. `view` covers the same bytes. */
+  bytes: Uint8Array<ArrayBuffer> = new Uint8Array(BYTES_START);
+  view: DataView<ArrayBuffer> = new DataView(this.bytes.buffer);
+  /** The end offset of each string. */
+  #ends: Float64Array = new Float64Array(STRINGS_START);
+
+  get lengthBytes(): number {
+    return this.startOf(this.count);
+  }
+
+  startOf(index: number): number {
+    return index === 0 ? 0 : this.#ends[index - 1];
+  }
+
+  endOf(index: number): number {
+    return this.#ends[index];
+  }
+
+  clear(): void {
+    this.count = 0;
+    if (this.bytes.length > KEPT_BYTES_MAX) this.#resize(BYTES_START);
+  }
+
+  append(from: Uint8Array, start: number, end: number): void {
+    this.reserve(1, end - start);
+    const { bytes } = this, at = this.lengthBytes;
+    if (end - start > LOOP_BYTES_MAX) copyFromShared(from.subarray(start, end), bytes, at);
+    else for (let i = start, into = at; i < end; i++) bytes[into++] = from[i];
+    this.#ends[this.count++] = at + end - start;
+  }
+
+  /** Allocates space for more strings, for example before a lock is taken. */
+  reserve(count: number, lengthBytes: number): void {
+    if (this.count + count > this.#ends.length) {
+      const ends = new Float64Array((this.count + count) * 2);
+      ends.set(this.#ends);
+      this.#ends = ends;
+    }
+    const neededBytes = this.lengthBytes + lengthBytes + SLACK_BYTES;
+    if (neededBytes > this.bytes.length) this.#resize(neededBytes * 2);
+  }
+
+  compareBytes(a: number, b: number): number {
+    const { bytes } = this, endA = this.#ends[a], endB = this.#ends[b];
+    let i = this.startOf(a), j = this.startOf(b);
+    for (; i < endA && j < endB; i++, j++) {
+      if (bytes[i] !== bytes[j]) return bytes[i] - bytes[j];
+    }
+    return (endA - i) - (endB - j);
+  }
+
+  #resize(capacityBytes: number): void {
+    const bytes = new Uint8Array(capacityBytes);
+    bytes.set(this.bytes.subarray(0, this.lengthBytes));
+    this.bytes = bytes;
+    this.view = new DataView(bytes.buffer);
+  }
+}

@@ -1,0 +1,83 @@
+// The scheduler of long work. Long commands, queries and background scans are generators that yield between short steps.
+// The scheduler runs steps for a time slice, and then lets the thread serve others. Cancelled work runs its `finally` blocks.
+//
+// Two idioms are avoided in code that runs for each query, because they fill V8's old heap: a `function*` inside another
+// function gets a new prototype each time, and a function literal that is assigned to a property is allocated there,
+// where it keeps all that it refers to alive until the next full collection.
+
+/** Yields null wherever it may be paused. It holds no lock at that point. */
+export type Work<Result = void> = Generator<null, Result>;
+
+/** Also the longest that a writer waits for an index's lock. */
+const STEP_MS = 0.25;
+let stepEndsAtMs = 0;
+
+/** Call it before resuming work. */
+export function startStep(nowMs: number = performance.now()): void {
+  stepEndsAtMs = nowMs + STEP_MS;
+}
+
+/** Reading the clock takes about 100 ns, so tight loops ask only now and then. */
+export function isStepOver(): boolean {
+  return performance.now() >= stepEndsAtMs;
+}
+
+export function* eachInSteps<Item>(items: Iterable<Item>, use: (item: Item) => void): Work {
+  for (const item of items) {
+    use(item);
+    if (isStepOver()) yield null;
+  }
+}
+
+/** Adapts an object that keeps its own position. `step` returns true when it has finished. */
+export function* untilDone(step: () => boolean): Work {
+  while (!step()) yield null;
+}
+
+/** Runs the work to its end without a pause. */
+export function runNow<Result>(work: Iterator<unknown, Result>, onStep?: () => void): Result {
+  for (;; onStep?.()) {
+    const step = work.next();
+    if (step.done) return step.value;
+  }
+}
+
+/** Runs steps until the work ends or yields a promise, or the time is up. Returns the result of the last step. */
+export function runSlice<Result>(
+  work: Iterator<unknown, Result>,
+  sliceMs: number,
+): IteratorResult<unknown, Result> {
+  const endsAtMs = performance.now() + sliceMs;
+  for (;;) {
+    const step = work.next();
+    if (step.done || step.value instanceof Promise || performance.now() >= endsAtMs) return step;
+  }
+}
+
+export interface Pace {
+  readonly sliceMs: number;
+  /** Resolves when others have been served. */
+  pause(): Promise<unknown>;
+  /** Checked before each slice. */
+  isCancelled?(): boolean;
+}
+
+/**
+ * Runs the work in slices, the first one immediately. A promise that it yields is awaited before the pause. Resolves to the
+ * result, or to undefined if the work was cancelled.
+ */
+export async function runPaced<Result>(
+  work: Generator<unknown, Result>,
+  pace: Pace,
+): Promise<Result | undefined> {
+  try {
+    while (pace.isCancelled?.() !== true) {
+      const step = runSlice(work, pace.sliceMs);
+      if (step.done) return step.value;
+      if (step.value instanceof Promise) await step.value;
+      await pace.pause();
+    }
+  } finally {
+    work.return(undefined as Result);
+  }
+}
