@@ -61,3 +61,9 @@ Deno.test("a clone with core.autocrlf has the same bytes as the repository", nee
     }
   });
 });
+
+Deno.test("a plain deno bench, which has no permissions, loads and runs the microbenchmarks", async () => {
+  const output = await run(Deno.execPath(), ["bench", "--no-check", "--filter=rare word"], ROOT);
+  assert.match(output, /^\| a rare word.* [nµm]s \|/m);
+  assert.equal(output.match(/_bench\.ts$/gm)?.length, 4, output);
+});
