@@ -144,7 +144,10 @@ Deno.test("a handler that throws within a long read leaves no shard locked, and 
   };
   for (const [where, run] of Object.entries(failing)) {
     Object.assign(row, { run });
-    await assert.rejects(client.run("HGETALL h"), /broken/, where);
+    const logged: string[] = [];
+    Object.assign(engine.services, { log: (_: string, text: string) => logged.push(text) });
+    assert.match(await client.run("HGETALL h"), /^-ERR /, where);
+    assert.match(logged.join(), /broken/, where);
     assert.ok(shards.every(({ words }) => words[LOCK] % 4 === 0), `locked: ${where}`);
     assert.ok(shards.every((shard) => !engine.store.isObserved(shard)), `watched yet: ${where}`);
   }
