@@ -1,5 +1,6 @@
-// Keyspace notifications: what happens to keys, as messages to the channels that Redis has for it. It hears of each change
-// that this worker makes, while the shard is locked, and sends once that has run.
+// Keyspace notifications: publishes changes to keys on Redis's `__keyspace@` and `__keyevent@`
+// channels. Each change that this worker makes is reported here while its shard is locked, and the
+// message is sent afterwards.
 import {
   BY_EVENT,
   BY_KEY,
@@ -101,7 +102,7 @@ const CLASSES: Readonly<Record<ChangeEvent, number>> = {
 };
 const encoder = new TextEncoder();
 
-/** Sends a message; must not wait, and must have copied both before it returns. */
+/** Queues a message. It must not block, and must copy both arguments before it returns. */
 export type EventSender = (channel: Uint8Array, data: Uint8Array) => void;
 
 export class KeyEvents implements ChangeListener {
@@ -118,19 +119,19 @@ export class KeyEvents implements ChangeListener {
 
   added(database: number, view: DataView, start: number, end: number): void {
     const { settings } = this;
-    // What a start loads is not new.
+    // Keys that are loaded at startup are not new.
     if ((settings.eventClasses & NEW_EVENTS) === 0 || settings.state === ProcessState.STARTING) {
       return;
     }
     this.#send("new", database, new Uint8Array(view.buffer, view.byteOffset + start, end - start));
   }
 
-  /** Whether `missed()` is to be called. */
+  /** Whether `missed()` should be called. */
   get wantsMisses(): boolean {
     return (this.settings.eventClasses & MISS_EVENTS) !== 0;
   }
 
-  /** A command that reads has not found this key. */
+  /** Reports that a read command did not find this key. */
   missed(database: number, key: Uint8Array): void {
     this.#send("keymiss", database, key);
   }
@@ -153,7 +154,7 @@ export class KeyEvents implements ChangeListener {
 
   unlocked(): void {}
 
-  /** As clients know the database. */
+  /** Returns the number by which clients select this database. */
   #numberOf(database: number): number {
     let number = 0;
     while (number < DATABASE_COUNT && this.settings.databaseAt(number) !== database) number++;

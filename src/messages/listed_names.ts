@@ -1,8 +1,8 @@
-// Patterns and tracking prefixes. Every message or changed key is compared with all of them, so each worker keeps a copy of
-// the shared table.
+// The table of patterns and tracking prefixes. Every message or changed key is matched against all
+// of them, so each worker keeps a local copy of the shared table.
 //
-// A ring in shared memory records which names have changed, and a worker updates only those. A worker that is more than one
-// lap behind copies the whole table.
+// A ring in shared memory records which names have changed, and a worker updates only those. A
+// worker that is more than one lap behind copies the whole table.
 //
 //   header   int32 lock · int32 version · float64 bytes written so far
 //   record   kind (1 byte) · length (4 bytes) · name
@@ -15,7 +15,7 @@ const VERSION = 1;
 const WRITTEN = 1;
 const HEADER_BYTES = 16;
 const RECORD_HEADER_BYTES = 5;
-/** `NameTable.look()` reads past the end of a name. */
+/** Padding, because `NameTable.look()` reads past the end of a name. */
 const SLACK_BYTES = 4;
 
 export class ListedNames {
@@ -28,7 +28,9 @@ export class ListedNames {
   #version = 0;
   #readBytes = 0;
 
-  /** `memory` holds the ring and is zero at first. `kinds` are the kinds of names in `table`. */
+  /**
+   * `memory` holds the ring, and must be zero initially. `kinds` are the kinds of names in `table`.
+   */
   constructor(table: NameTable, memory: SharedArrayBuffer, kinds: readonly number[]) {
     this.#table = table;
     this.#words = new Int32Array(memory, 0, 2);
@@ -38,7 +40,7 @@ export class ListedNames {
     this.#copies = new Map(kinds.map((kind) => [kind, new Map()]));
   }
 
-  /** As `NameTable.change()`. */
+  /** Like `NameTable.change()`, and also records the change for the workers' copies. */
   change(kind: number, name: Uint8Array, workerIndex: number, by: 1 | -1): boolean {
     if (!this.#table.change(kind, name, workerIndex, by)) return false;
     const record = new Uint8Array(RECORD_HEADER_BYTES + name.length), ring = this.#ring;
@@ -58,12 +60,14 @@ export class ListedNames {
     return true;
   }
 
-  /** How many names of a kind there are. */
+  /** Returns the number of names of this kind. */
   size(kind: number): number {
     return this.#table.size(kind);
   }
 
-  /** All names of a kind, including every change that has returned on any worker. */
+  /**
+   * Returns all names of this kind. It reflects every `change()` that has returned on any worker.
+   */
   current(kind: number): ReadonlyMap<string, ListedName> {
     if (Atomics.load(this.#words, VERSION) !== this.#version) this.#update();
     return this.#copies.get(kind)!;
@@ -82,7 +86,10 @@ export class ListedNames {
     }
   }
 
-  /** The records since the last call, followed by slack. Null if some were overwritten. */
+  /**
+   * Returns the records since the last call, followed by padding, or null if some have been
+   * overwritten.
+   */
   #takeRecords(): Uint8Array<ArrayBuffer> | null {
     const ring = this.#ring;
     let records: Uint8Array<ArrayBuffer> | null = null;

@@ -1,10 +1,10 @@
-// Messages as subscribers get them, in each protocol; knows no subscriber.
+// The encoding of Pub/Sub messages for subscribers, in each protocol.
 import { quotedBytes } from "../bytes/json_text.ts";
 import { INTEGER_BYTES_MAX, writeInteger } from "../bytes/number_format.ts";
 import { joinBytes } from "../bytes/piecewise_bytes.ts";
 import { copyShort } from "../bytes/short_copy.ts";
 
-/** How a client gets a message. */
+/** The formats in which a client can receive messages. */
 export const RESP2 = 0;
 export const RESP3 = 1;
 /** A line of text. */
@@ -18,32 +18,32 @@ const encoder = new TextEncoder();
 const SPACE = encoder.encode(" ");
 const CRLF = encoder.encode("\r\n");
 const LF = 10;
-/** The same two bytes as a little-endian word. */
+/** CRLF as a little-endian 16-bit word. */
 const CR_LF = 0x0a0d;
 const DOLLAR = 36;
-/** Up to here words are copied quicker by a loop than by a call. */
+/** Up to this length a word loop is faster than a native copy. */
 const WORDS_BYTES_MAX = 768;
-/** What is copied in words may end up to 3 bytes later. */
+/** A word-wise copy may overrun by up to 3 bytes. */
 const SLACK_BYTES = 3;
 const LENGTH_BYTES_MAX = INTEGER_BYTES_MAX + 3;
 
-/** Messages of one channel in their order: the data of each is at `ends[i]` back to `starts[i]` in `bytes`. */
+/** Consecutive messages of one channel. The data of message `i` is `bytes[starts[i]..ends[i])`. */
 export interface Run {
   readonly bytes: Uint8Array;
-  /** Sees the same. */
+  /** A view of `bytes`. */
   readonly view: DataView;
   readonly starts: readonly number[];
   readonly ends: readonly number[];
 }
 
-/** What the messages of one channel begin with, kept by form until those of another are written. */
+/** A cache, per format, of the encoded prefix of the most recent channel's messages. */
 export class MessageHeads {
   readonly #heads:
     ({ word: string; pattern: unknown; channel: unknown; bytes: Uint8Array } | null)[] = Array(
       FORM_COUNT,
     ).fill(null);
 
-  /** `pattern` and `channel` are told apart by their memory, which never changes. */
+  /** `pattern` and `channel` are compared by identity, so their contents must never change. */
   of(form: Form, word: string, pattern: Uint8Array | null, channel: Uint8Array): Uint8Array {
     const kept = this.#heads[form];
     if (kept?.channel === channel && kept.pattern === pattern && kept.word === word) {
@@ -57,7 +57,10 @@ export class MessageHeads {
   }
 }
 
-/** `word`: message, smessage or pmessage; the latter has its `pattern`, the others have null. */
+/**
+ * Encodes a run of messages. `word` is "message", "smessage" or "pmessage", and `pattern` is null
+ * except for "pmessage".
+ */
 export function formed(
   form: Form,
   heads: MessageHeads,
@@ -78,7 +81,7 @@ export function formed(
   for (let i = 0; i < starts.length; i++) {
     const start = starts[i], end = ends[i], length = end - start;
     if (length === lengthBefore && beforeBytes <= WORDS_BYTES_MAX) {
-      // What stands before the data is as it was.
+      // The length is unchanged, so the previous message's prefix can be copied.
       copyShort(to, beforeAt, beforeAt + beforeBytes, to, at);
       at += beforeBytes;
     } else {

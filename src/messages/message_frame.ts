@@ -1,26 +1,26 @@
-// How messages are written for the way to other workers, one behind the other; knows no client and no channel's meaning.
+// The format in which messages travel between workers, back to back in one buffer.
 //
-//   message   int32 kind · of the channel's length · of the data's | channel | data | to a multiple of 4
+//   int32 kind · int32 channel length · int32 data length · channel · data · padding to 4 bytes
 import { copyShort } from "../bytes/short_copy.ts";
 import { SENDING_BYTES_KEPT_MAX } from "../limits.ts";
 
 const HEAD_BYTES = 12;
 const BYTES_AT_START = 1024;
 
-/** Up to here a loop copies quicker than a call does: one over bytes, and one over words. */
+/** Up to these lengths a byte loop and a word loop are faster than a native copy. */
 const LOOP_BYTES_MAX = 96;
 const WORDS_BYTES_MAX = 768;
-/** Short texts are copied in whole words. */
+/** Padding, because short strings are copied in whole words. */
 const SLACK_BYTES = 3;
 
-/** Gathers messages; what it has is taken as a whole. */
+/** Collects messages in a buffer, which is then consumed as a whole. */
 export class MessageWriter {
   length = 0;
   #bytes = new Uint8Array(BYTES_AT_START);
   #view = new DataView(this.#bytes.buffer);
   #isLent = false;
 
-  /** What a message takes. */
+  /** Returns the encoded size of a message. */
   static sizeOf(channelBytes: number, dataBytes: number): number {
     return (HEAD_BYTES + channelBytes + dataBytes + 3) & ~3;
   }
@@ -30,8 +30,8 @@ export class MessageWriter {
   }
 
   /**
-   * As `add()`, of parts of `channelFrom` and `dataFrom`: a view of each would be garbage. Where both are the same `seen` sees
-   * it too, readable to 3 bytes past them.
+   * Like `add()`, but takes ranges, to avoid allocating subarrays. If `channelFrom` and `dataFrom`
+   * are the same array, `seen` may be a view of it that is readable up to 3 bytes past the ranges.
    */
   addFrom(
     kind: number,
@@ -63,7 +63,10 @@ export class MessageWriter {
     this.length = end;
   }
 
-  /** Has all messages so far read where they are; `read` may add others, which are not among them. */
+  /**
+   * Passes all messages to `read` without copying, and empties the writer. Messages that `read`
+   * adds go into a new buffer.
+   */
   lend(read: (bytes: Uint8Array<ArrayBuffer>, end: number) => void): void {
     const lent = this.#bytes, end = this.length;
     this.length = 0;
@@ -73,11 +76,11 @@ export class MessageWriter {
     if (this.#bytes === lent && lent.length > SENDING_BYTES_KEPT_MAX) this.#use(BYTES_AT_START);
   }
 
-  /** All messages so far, in a memory of their own. */
+  /** Returns a copy of all messages, and empties the writer. */
   take(): Uint8Array<ArrayBuffer> {
     const taken = this.#bytes.slice(0, this.length);
     this.length = 0;
-    // One long message does not keep its memory for good.
+    // Do not keep a large buffer just because of one long message.
     if (this.#bytes.length > SENDING_BYTES_KEPT_MAX) this.#use(BYTES_AT_START);
     return taken;
   }
@@ -100,13 +103,13 @@ function copy(from: Uint8Array, start: number, end: number, to: Uint8Array, at: 
   else for (let i = start; i < end; i++) to[at++] = from[i];
 }
 
-/** Reads messages one by one; each is there until the next one is read. */
+/** Reads messages one at a time. The fields describe the current message. */
 export class MessageReader {
   kind = 0;
   channelStart = 0;
   dataStart = 0;
   dataEnd = 0;
-  /** Sees `bytes`. */
+  /** A view of `bytes`. */
   readonly view: DataView;
   #next: number;
   #end: number;
@@ -117,13 +120,13 @@ export class MessageReader {
     this.#end = end;
   }
 
-  /** Begins anew, with the messages from `start` to before `end`. */
+  /** Restarts with the messages in `[start, end)`. */
   begin(start: number, end: number): void {
     this.#next = start;
     this.#end = end;
   }
 
-  /** False at the end. */
+  /** Reads the next message. Returns false at the end. */
   read(): boolean {
     const at = this.#next, view = this.view;
     if (at === this.#end) return false;
@@ -135,7 +138,7 @@ export class MessageReader {
     return true;
   }
 
-  /** Goes on to the next message if it is of the same kind and channel. */
+  /** Reads the next message only if it has the same kind and channel. */
   readSame(): boolean {
     const at = this.#next, { bytes, kind, channelStart, dataStart } = this, view = this.view;
     if (at === this.#end || view.getInt32(at, true) !== kind) return false;

@@ -1,4 +1,5 @@
-// Publish and subscribe, as one worker's commands see it: who subscribes to what, on all workers, and what is published.
+// Pub/Sub as one worker's commands see it: subscriptions across all workers, publishing, and
+// keyspace notifications.
 import { globMatches } from "../bytes/glob.ts";
 import { latin1 } from "../bytes/latin1.ts";
 import type { Settings } from "../config/settings.ts";
@@ -20,12 +21,14 @@ import { Tracking } from "./tracking.ts";
 
 export { CHANNEL, type NameKind, PATTERN, SHARD_CHANNEL };
 
-/** Word of the board: the lock of the order of messages. */
+/** The shared word for the lock that gives messages a global order. */
 const ORDER = 0;
-/** Of the names that are listed: beginnings of keys. */
+/** The kind of name for tracking prefixes, which share the table of patterns. */
 const PREFIX = 3;
 
-/** The lock of the next word, which is 1 while every shard counts an interest in all changes of keys. */
+/**
+ * A lock, and the flag that it guards: 1 while every shard is registered to report all key changes.
+ */
 const INTEREST_LOCK = 32;
 const HAS_INTEREST = 33;
 
@@ -53,11 +56,11 @@ export class Messages {
    */
   #heapBytes = 0;
 
-  /** Clients that keep copies of keys. */
+  /** Client-side caching. */
   readonly tracking: Tracking;
   /** Set by `listenTo()`. */
   keyEvents!: KeyEvents;
-  /** Whose keys they are, and who runs commands. */
+  /** The keyspace, and a function that returns the client whose command is running. */
   #store: Store | null = null;
   #writer: () => Session | null = () => null;
 
@@ -114,11 +117,11 @@ export class Messages {
     };
   }
 
-  // ---- subscribing ----------------------------------------------------------------------------------
+  // ---- subscribing ------------------------------------------------------------------------------
 
   /**
-   * From here on the client gets what is published to the name. `isText`: it speaks text. False: there is no
-   * memory for another name.
+   * Subscribes the client to a channel or pattern. `isText` is true for the text protocol. Returns
+   * false if there is no memory for another name.
    */
   subscribe(session: Session, kind: NameKind, name: Uint8Array, isText: boolean): boolean {
     const text = latin1(name);
@@ -140,19 +143,19 @@ export class Messages {
     }
   }
 
-  /** What the client subscribes to. */
+  /** Returns the client's subscriptions of this kind. */
   namesOf({ subscriptions }: Session, kind: NameKind): Uint8Array[] {
     const texts = [...(subscriptions as Subscriber | null)?.names[kind] ?? []];
     return texts.map((text) => Uint8Array.from(text, (character) => character.charCodeAt(0)));
   }
 
-  /** The client went away. */
+  /** Cleans up after a client that has disconnected. */
   forget(session: Session): void {
     this.end(session);
     if (this.trackerCount > 0) this.tracking.forget(session);
   }
 
-  /** For RESET. */
+  /** Ends the client's subscriptions and tracking, as RESET does. */
   end(session: Session): void {
     this.tracking.end(session);
     const subscriber = session.subscriptions as Subscriber | null;
@@ -185,11 +188,12 @@ export class Messages {
     return true;
   }
 
-  // ---- publishing -----------------------------------------------------------------------------------
+  // ---- publishing -------------------------------------------------------------------------------
 
   /**
-   * Sends a message to all who subscribe to the channel, once the commands of this turn have run; gives how many there
-   * are. The channel and the data are parts of `bytes`, which `view` sees too, and is readable to 3 bytes past them.
+   * Queues a message for the channel's subscribers, and returns their number. It is sent after the
+   * current batch of commands. The channel and the data are ranges of `bytes`. `view` covers the
+   * same bytes, and must be readable up to 3 bytes past the ranges.
    */
   publish(
     kind: typeof CHANNEL | typeof SHARD_CHANNEL,
@@ -234,17 +238,19 @@ export class Messages {
     return receivers;
   }
 
-  /** Whether messages wait for others to take them, so much that no more should come. */
+  /** Whether so many messages are queued for other workers that publishers should wait. */
   get isFull(): boolean {
     return this.#outgoing.isFull;
   }
 
-  /** Resolves once what was published has left. */
+  /** Resolves once all queued messages have been sent. */
   sent(): Promise<void> {
     return this.#outgoing.sent();
   }
 
-  /** Adds to `counts` who subscribes to patterns that match; gives how many they are. */
+  /**
+   * Adds the subscribers of matching patterns to the per-worker `counts`, and returns their number.
+   */
   #addMatching(from: Uint8Array, start: number, end: number, counts: Int32Array): number {
     const patterns = this.#patternNames.current(PATTERN);
     if (patterns.size === 0) return 0;
@@ -268,9 +274,12 @@ export class Messages {
     this.#metrics.counters[COUNTER.messagesDelivered] += count;
   }
 
-  // ---- keyspace notifications -----------------------------------------------------------------------
+  // ---- keyspace notifications -------------------------------------------------------------------
 
-  /** Tells of the changes of keys that this worker makes in the store; `writer` gives whose command runs. */
+  /**
+   * Starts reporting this worker's changes to the store. `writer` returns the client whose command
+   * is running.
+   */
   listenTo(store: Store, writer: () => Session | null): void {
     this.#store = store;
     this.#writer = writer;
@@ -281,7 +290,10 @@ export class Messages {
     this.countInterest();
   }
 
-  /** The settings or the clients may want other changes told than before: only shards that count an interest do it. */
+  /**
+   * Registers or unregisters all shards for change reports. Call it when `notify-keyspace-events`
+   * or the number of tracking clients changes.
+   */
   countInterest(): void {
     const board = this.#board, store = this.#store;
     if (store === null) return;
@@ -293,7 +305,10 @@ export class Messages {
     });
   }
 
-  /** Called with a shard locked, so nothing is waited for: what comes while others are far behind is left out. */
+  /**
+   * Publishes a keyspace event. A shard is locked, so it cannot wait, and drops the event if the
+   * queue is full.
+   */
   #tell(channel: Uint8Array, data: Uint8Array): void {
     if (this.isFull) {
       this.#metrics.counters[COUNTER.messagesLeftOut]++;
@@ -302,36 +317,42 @@ export class Messages {
     this.pass(CHANNEL, channel, data);
   }
 
-  /** Sends what no client of this server has published: of changes of keys, or from another node. */
+  /**
+   * Sends a message that no local client published: a keyspace event, or a message from another
+   * node.
+   */
   pass(kind: typeof CHANNEL | typeof SHARD_CHANNEL, channel: Uint8Array, data: Uint8Array): void {
     const padded = new Uint8Array(channel.length + 4), view = new DataView(padded.buffer);
     padded.set(channel);
     this.#send(kind, padded, view, 0, channel.length, data, 0, data.length);
   }
 
-  /** Clients of all workers that are told of changes because they keep copies. */
+  /** The number of tracking clients on all workers. */
   get trackerCount(): number {
     return Atomics.load(this.#board, TRACKERS);
   }
 
-  /** Prefixes that any of them listens to. */
+  /** The number of distinct tracking prefixes. */
   get prefixCount(): number {
     return this.#patternNames.size(PREFIX);
   }
 
-  // ---- questions ------------------------------------------------------------------------------------
+  // ---- introspection ----------------------------------------------------------------------------
 
-  /** How many names of a kind anybody subscribes to. */
+  /** Returns the number of channels or patterns that have subscribers. */
   nameCount(kind: NameKind): number {
     return (kind === PATTERN ? this.#patternNames : this.#channels).size(kind);
   }
 
-  /** Channels that anybody subscribes to, in no order. */
+  /** Returns the channels that have subscribers, in no particular order. */
   channels(kind: typeof CHANNEL | typeof SHARD_CHANNEL): Uint8Array[] {
     return this.#channels.list(kind).map(({ name }) => name);
   }
 
-  /** How many clients subscribe to a channel itself; `view` as for `publish()`. */
+  /**
+   * Returns the number of a channel's subscribers, not counting patterns. `view` is as for
+   * `publish()`.
+   */
   subscriberCount(
     kind: typeof CHANNEL | typeof SHARD_CHANNEL,
     view: DataView,

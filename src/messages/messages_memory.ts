@@ -1,5 +1,6 @@
-// The shared memory of channels, patterns and tracked keys: reserved once by the process, opened by each worker. It imports
-// nothing that uses it, since the main thread only reserves it.
+// The shared memory for channels, patterns and tracked keys. The main thread reserves it, and each
+// worker opens it. This is a separate module, so that the main thread need not load the code that
+// uses it.
 import { CHANNEL_NAMES_BYTES_MAX, TRACKED_BYTES_MAX } from "../limits.ts";
 import {
   createStoreMemory,
@@ -9,19 +10,22 @@ import {
 } from "../store/store_memory.ts";
 
 const CHANNEL_SHARDS = 16;
-/** Patterns are listed as a whole, so they have a table of their own. */
+/** Patterns are always listed in full, so they have their own table with a single shard. */
 const PATTERN_SHARDS = 1;
 const TRACKED_SHARDS = 16;
 /** A table is limited to the `maxmemory` at startup, but not to less than this. */
 const TABLE_BYTES_MIN = 2 ** 24;
-/** As many as `Messages` names. */
+/** Enough for the word indexes that `Messages` defines. */
 const BOARD_WORDS = 48;
-/** Some ten thousand changes of patterns; see `ListedNames`. */
+/** Enough for tens of thousands of pattern changes; see `ListedNames`. */
 const PATTERN_CHANGES_BYTES = 2 ** 20;
-/** Tracking clients share these counters by their number. A collision costs a needless invalidation at most. */
+/**
+ * Tracking clients are hashed onto these counters by their number. A collision causes at most a
+ * needless invalidation.
+ */
 const IN_TRANSIT_WORDS = 1024;
 
-/** What all workers share; can be posted to a thread. */
+/** The memory that all workers share. It can be sent to a thread with `postMessage`. */
 export interface MessagesMemory {
   readonly channels: StoreMemory;
   readonly patterns: StoreMemory;
@@ -32,10 +36,13 @@ export interface MessagesMemory {
   readonly board: SharedArrayBuffer;
 }
 
-/** Word of the board: clients that are told of changes because they keep copies. */
+/** The shared word that counts tracking clients. */
 export const TRACKERS = 34;
 
-/** Whether there are any, for threads that know nothing else of them. */
+/**
+ * Returns a function that checks whether any client uses tracking, for threads that have no
+ * `Messages`.
+ */
 export function trackerLook({ board }: MessagesMemory): () => boolean {
   const words = new Int32Array(board);
   return () => Atomics.load(words, TRACKERS) > 0;
@@ -58,7 +65,7 @@ export function messagesReservationBytes(maxmemoryBytes: number): number {
   return tablesFor(maxmemoryBytes).reduce((sum, table) => sum + storeReservationBytes(table), 0);
 }
 
-/** `shardCount`: a power of two; each is looked at by itself where all names are listed. */
+/** `shardCount` must be a power of two. Listing all names scans each shard separately. */
 export function createNameMemory(maxBytes: number, shardCount: number): StoreMemory {
   return createStoreMemory(nameTable(maxBytes, shardCount));
 }

@@ -1,8 +1,7 @@
-// Names in shared memory with a number for each worker: how many of its clients want what is published
-// under the name. It knows neither clients nor messages.
+// A shared table of channel or pattern names, with a subscriber count per worker.
 //
-// It is a small store, whose databases part kinds of names: looked at without a lock, and no object of the language for
-// each name.
+// It is a small store of its own, with one database per kind of name. Lookups are lock-free, and a
+// name needs no JavaScript object.
 import { latin1 } from "../bytes/latin1.ts";
 import {
   entries,
@@ -13,14 +12,14 @@ import {
   type StoreMemory,
 } from "../store/store.ts";
 
-/** Reads that others' changes spoiled, before the lock is taken. */
+/** The number of lock-free attempts before a lookup takes the lock. */
 const READS_MAX = 100;
-/** Index chains per hold of a lock: about 100 names. */
+/** The index chains scanned per lock hold: about 100 names. */
 const CHAINS_PER_STEP = 25;
 const NO_STAMP = -1;
 const EMPTY = new ArrayBuffer(0);
 
-/** A name, with how many want it by worker. */
+/** A name, with its subscriber count per worker. */
 export interface ListedName {
   readonly name: Uint8Array<ArrayBuffer>;
   readonly counts: Int32Array;
@@ -28,7 +27,7 @@ export interface ListedName {
 
 /** One thread's view of a table. */
 export class NameTable {
-  /** By worker, as `look()` has found them last. */
+  /** The subscriber count per worker, as of the last `look()`. */
   readonly counts: Int32Array;
   readonly #store: Store;
   readonly #key: KeyRange = { hash: 0, database: 0, view: new DataView(EMPTY), start: 0, end: 0 };
@@ -38,7 +37,10 @@ export class NameTable {
     this.counts = new Int32Array(workerCount);
   }
 
-  /** How many want the name; `view` is readable to 3 bytes past `end`. */
+  /**
+   * Returns the name's total subscriber count, and fills `counts`. `view` must be readable up to 3
+   * bytes past `end`.
+   */
   look(kind: number, view: DataView, start: number, end: number): number {
     const store = this.#store, shard = this.#find(kind, view, start, end);
     for (let tries = 0; tries < READS_MAX; tries++) {
@@ -51,7 +53,10 @@ export class NameTable {
     return sum;
   }
 
-  /** One client of the worker more or less wants the name. False, and nothing changed, if there is no memory. */
+  /**
+   * Adds or removes one subscriber for a worker. Returns false, and changes nothing, if out of
+   * memory.
+   */
   change(kind: number, name: Uint8Array, workerIndex: number, by: 1 | -1): boolean {
     const store = this.#store, padded = new Uint8Array(name.length + 4);
     padded.set(name);
@@ -62,12 +67,15 @@ export class NameTable {
     return isDone;
   }
 
-  /** How many names of a kind there are. */
+  /** Returns the number of names of this kind. */
   size(kind: number): number {
     return this.#store.entryCounts(kind).entries;
   }
 
-  /** All names of a kind that are there from the beginning to the end, each once. */
+  /**
+   * Returns the names of this kind, without duplicates. It includes every name that exists
+   * throughout the scan.
+   */
   list(kind: number): ListedName[] {
     const found = new Map<string, ListedName>();
     const visit = (shard: Shard, ref: number) => {
@@ -95,7 +103,7 @@ export class NameTable {
     return this.#store.shardOf(hash);
   }
 
-  /** What it reads may be torn; the caller finds out. */
+  /** The data may be torn, so the caller must validate the read. */
   #read(shard: Shard): number {
     const { counts } = this, ref = entries.findKey(shard, this.#key);
     if (ref === 0) {

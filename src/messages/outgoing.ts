@@ -1,15 +1,15 @@
-// Messages on the way from a worker's commands to the workers whose clients want them, itself among them; it does not know
-// what they say.
+// The queue of messages from one worker to the workers that have subscribers, including itself.
 //
-// They are gathered while a batch of commands runs, and leave together. Who appends to the inboxes holds a lock meanwhile,
-// which is the same for all: so all workers, and with them all subscribers, have them in one order.
+// Messages are collected while a batch of commands runs, and sent together. The sender holds one
+// global lock while it appends to the inboxes, so all workers, and therefore all subscribers, see
+// messages in the same order.
 import type { Outbox } from "../process/outbox.ts";
 import { TOPIC } from "../process/topics.ts";
 import { MESSAGES_WAITING_BYTES_MAX } from "../limits.ts";
 import { MessageWriter } from "./message_frame.ts";
 import type { SharedLock } from "./shared_lock.ts";
 
-/** Messages that leave together, and to whom. */
+/** Messages that are sent together, and their target workers. */
 interface Frame {
   readonly bytes: Uint8Array<ArrayBuffer>;
   readonly targets: readonly number[];
@@ -20,11 +20,11 @@ export class Outgoing {
   readonly #order: SharedLock;
   readonly #deliver: (bytes: Uint8Array<ArrayBuffer>, end: number) => void;
   readonly #writer = new MessageWriter();
-  /** By worker: whether it is to have what the writer has. */
+  /** For each worker, whether it is a target of the messages in `#writer`. */
   readonly #isWanted: Uint8Array;
   readonly #frames: Frame[] = [];
   #framesBytes = 0;
-  /** Frames that were begun and ended, and those of them that have left. */
+  /** The number of frames that have been completed, and the number that have been sent. */
   #framesClosed = 0;
   #framesLeft = 0;
   #isSending = false;
@@ -32,7 +32,10 @@ export class Outgoing {
   #sent: PromiseWithResolvers<void> | null = null;
   readonly #leave = () => this.#sendAll();
 
-  /** `deliver` takes those before `end`, where this worker is the only one; they are others' once it returns. */
+  /**
+   * `deliver` receives the messages directly if this is the only worker. The buffer is reused after
+   * it returns.
+   */
   constructor(
     outbox: Outbox,
     order: SharedLock,
@@ -44,30 +47,30 @@ export class Outgoing {
     this.#isWanted = new Uint8Array(outbox.others.length + 1);
   }
 
-  /** Whether so much waits that who may wait should. */
+  /** Whether the queue is so long that publishers should wait if they can. */
   get isFull(): boolean {
     return this.#writer.length + this.#framesBytes > MESSAGES_WAITING_BYTES_MAX;
   }
 
-  /** How many frames have left: a message whose frame has a lower number has left, too. */
+  /** The number of frames sent. A message has been sent if its frame number is lower than this. */
   get framesLeft(): number {
     return this.#framesLeft;
   }
 
-  /** Resolves once all messages that wait have left. */
+  /** Resolves once all queued messages have been sent. */
   sent(): Promise<void> {
     return (this.#sent ??= Promise.withResolvers()).promise;
   }
 
   /**
-   * Takes a message for the workers that `counts` has a number for. It leaves when the commands of this turn have run.
-   * Gives the number of its frame.
+   * Queues a message for the workers with a non-zero entry in `counts`. It is sent after the
+   * current batch of commands. Returns the number of its frame.
    */
   add(kind: number, channel: Uint8Array, data: Uint8Array, counts: Int32Array): number {
     return this.addFrom(kind, channel, 0, channel.length, data, 0, data.length, null, counts);
   }
 
-  /** As `add()`, of parts of `channelFrom` and `dataFrom`; `seen` as for `MessageWriter.addFrom()`. */
+  /** Like `add()`, but takes ranges. See `MessageWriter.addFrom()` for `seen`. */
   addFrom(
     kind: number,
     channelFrom: Uint8Array,
@@ -81,7 +84,7 @@ export class Outgoing {
   ): number {
     const writer = this.#writer;
     const size = MessageWriter.sizeOf(channelEnd - channelStart, dataEnd - dataStart);
-    // What fits one frame goes without waiting for its end.
+    // Close the frame before it becomes too long to be posted in one piece.
     if (writer.length > 0 && this.#outbox.isLong(writer.length + size)) this.#close();
     writer.addFrom(kind, channelFrom, channelStart, channelEnd, dataFrom, dataStart, dataEnd, seen);
     for (let i = 0; i < counts.length; i++) if (counts[i] !== 0) this.#isWanted[i] = 1;
@@ -95,7 +98,7 @@ export class Outgoing {
   #sendAll(): void {
     this.#isDue = false;
     if (this.#outbox.others.length === 0 && !this.#isSending && this.#frames.length === 0) {
-      // Nobody else has to take them, so they are read where they are.
+      // There are no other workers, so deliver the messages without copying them.
       this.#isWanted.fill(0);
       this.#framesClosed++;
       this.#writer.lend(this.#deliver);
@@ -116,7 +119,7 @@ export class Outgoing {
     this.#framesBytes += bytes.length;
   }
 
-  /** One frame after the other, so that they keep their order. */
+  /** Sends the frames one at a time, to keep their order. */
   async #send(): Promise<void> {
     const outbox = this.#outbox, frames = this.#frames;
     this.#isSending = true;

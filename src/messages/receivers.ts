@@ -1,30 +1,35 @@
-// A worker's clients that are told which keys have changed: how each of them is notified. It reads no key and asks nobody.
+// The clients of one worker that receive invalidations for client-side caching, and the encoding of
+// those messages.
 import { quotedBytes } from "../bytes/json_text.ts";
 import { joinBytes } from "../bytes/piecewise_bytes.ts";
 import type { Session } from "../session.ts";
 
-/** The channel that a client of RESP2 listens to for it. */
+/** The channel on which RESP2 clients receive invalidations. */
 const CHANNEL = "__redis__:invalidate";
 const encoder = new TextEncoder();
 const CRLF = encoder.encode("\r\n");
-/** A client that changes more keys than this in one batch is told that all keys have changed. */
+/**
+ * A client that changes more keys than this in one batch gets an invalidation of all keys instead.
+ */
 const OWN_KEYS_MAX = 65_536;
 
 export interface Receiver {
   readonly number: number;
-  /** Who is notified: the client that reads, or the one that it has named. */
+  /** The client that receives the invalidations: the tracking client, or its REDIRECT target. */
   readonly session: Session;
-  /** Whose keys they are. */
+  /** The ID of the tracking client. */
   readonly readerId: number;
-  /** Not told of its own changes. */
+  /** NOLOOP: the client's own changes are not reported. */
   isNoLoop: boolean;
-  /** Told of all keys that begin so, read or not; null: of those that it has read. */
+  /**
+   * The BCAST prefixes. Null in the default mode, which reports only keys that the client has read.
+   */
   prefixes: readonly Uint8Array[] | null;
 }
 
 export class Receivers {
   readonly #all = new Map<number, Receiver>();
-  /** What each of them is notified of together; null: that all keys may have changed. */
+  /** The pending invalidations of each receiver. A null key stands for all keys. */
   readonly #told = new Map<Receiver, (Uint8Array | null)[]>();
 
   add(receiver: Receiver): void {
@@ -39,12 +44,15 @@ export class Receivers {
     return this.#all.delete(number);
   }
 
-  /** Those that tell this client. */
+  /** Returns the receivers that deliver to this client. */
   of(session: Session): Receiver[] {
     return [...this.#all.values()].filter((receiver) => receiver.session === session);
   }
 
-  /** A key has changed that these have read. `writer`: whose change it was. A null key stands for all keys. */
+  /**
+   * Queues an invalidation for these receivers. `writer` is the receiver number of the client that
+   * made the change. A null key stands for all keys.
+   */
   tell(numbers: readonly number[], writer: number, key: Uint8Array | null): void {
     for (const number of numbers) {
       const receiver = this.#all.get(number);
@@ -52,7 +60,7 @@ export class Receivers {
     }
   }
 
-  /** Any key has changed: told to those who listen to its prefix. */
+  /** Queues an invalidation for the BCAST receivers that have a matching prefix. */
   tellByPrefix(writer: number, key: Uint8Array): void {
     for (const receiver of this.#all.values()) {
       const isToldAlready = receiver.number === writer && receiver.session.id === receiver.readerId;
@@ -60,21 +68,24 @@ export class Receivers {
     }
   }
 
-  /** All keys may have changed. */
+  /** Queues an invalidation of all keys for every receiver except `skipped`. */
   tellAllExcept(skipped: number): void {
     for (const receiver of this.#all.values()) {
       if (receiver.number !== skipped) this.#tell(receiver, 0, null);
     }
   }
 
-  /** The receiver's own command has changed a key, or all keys (null). The key is copied. */
+  /**
+   * Queues an invalidation for the receiver's own change to a key, or to all keys (null). The key
+   * is copied.
+   */
   tellOwn(receiver: Receiver, key: Uint8Array | null): void {
     if (key !== null && receiver.prefixes !== null && !follows(receiver, key)) return;
     if (this.#told.get(receiver)?.length === OWN_KEYS_MAX) this.#told.set(receiver, [null]);
     else this.#tell(receiver, 0, key?.slice() ?? null);
   }
 
-  /** Sends what was told. */
+  /** Sends all pending invalidations. */
   send(waitingBytesMax: number): void {
     if (this.#told.size === 0) return;
     for (const receiver of this.#told.keys()) {
@@ -83,13 +94,16 @@ export class Receivers {
     }
   }
 
-  /** Removes and encodes what one receiver was told. Null if there is nothing to send. */
+  /**
+   * Removes and encodes one receiver's pending invalidations. Returns null if there is nothing to
+   * send.
+   */
   take(receiver: Receiver): Uint8Array | null {
     const keys = this.#told.get(receiver);
     if (keys === undefined) return null;
     this.#told.delete(receiver);
     const { session, prefixes } = receiver, isRedirected = session.id !== receiver.readerId;
-    // Of all keys with a prefix many may have changed: one message has them all.
+    // In BCAST mode many keys may have changed, so they share one message.
     const together = prefixes !== null && !keys.includes(null) ? [keys] : keys.map((key) => [key]);
     const bytes = joinBytes(together.map((each) => written(session, isRedirected, each)));
     return bytes.length > 0 ? bytes : null;
@@ -109,7 +123,10 @@ function follows({ prefixes, session }: Receiver, key: Uint8Array): boolean {
     session.rights?.mayRead(key) !== false;
 }
 
-/** As the client's protocol has it; nothing for one of RESP2 that has no way to tell it from a reply. */
+/**
+ * Encodes an invalidation in the client's protocol. The result is empty for a RESP2 client that
+ * could not distinguish it from a reply.
+ */
 function written(
   session: Session,
   isRedirected: boolean,

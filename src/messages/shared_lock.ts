@@ -1,4 +1,4 @@
-// A lock that all workers share, for what takes some microseconds; knows nothing of what it guards.
+// A mutex in shared memory, for critical sections of a few microseconds.
 const SPINS_MAX = 1000;
 const WAIT_MS = 100;
 
@@ -13,7 +13,7 @@ export class SharedLock {
 
   locked(use: () => void): void {
     const words = this.#words, index = this.#index;
-    // To sleep and be woken takes longer than it is held.
+    // Spin first, because sleeping and being woken takes longer than the lock is held.
     for (let spins = 0; Atomics.compareExchange(words, index, 0, 1) !== 0; spins++) {
       if (spins > SPINS_MAX) Atomics.wait(words, index, 1, WAIT_MS);
     }

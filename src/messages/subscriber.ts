@@ -1,22 +1,22 @@
-// What one client subscribes to, and the messages that it is about to be sent; knows no other client.
+// One client's subscriptions, and the messages that are about to be sent to it.
 import { joinBytes } from "../bytes/piecewise_bytes.ts";
 import type { Session, SessionSubscriptions } from "../session.ts";
 import { type Form, JSON_LINE, RESP2, RESP3, TEXT } from "./message_forms.ts";
 
-/** Kinds of names that a client subscribes to. */
+/** The kinds of subscription. */
 export const CHANNEL = 0;
 export const SHARD_CHANNEL = 1;
 export const PATTERN = 2;
 export type NameKind = typeof CHANNEL | typeof SHARD_CHANNEL | typeof PATTERN;
 
 export class Subscriber implements SessionSubscriptions {
-  /** By kind; a character for each byte of a name. */
+  /** The subscribed names, indexed by kind, as Latin-1 strings. */
   readonly names: readonly [Set<string>, Set<string>, Set<string>] = [
     new Set(),
     new Set(),
     new Set(),
   ];
-  /** What it gets with the messages that are being handed out: mostly one part. */
+  /** The encoded messages of the current delivery. Usually there is only one buffer. */
   #first: Uint8Array<ArrayBuffer> | null = null;
   #others: Uint8Array<ArrayBuffer>[] | null = null;
   /**
@@ -46,13 +46,16 @@ export class Subscriber implements SessionSubscriptions {
     return this.isText ? TEXT : this.session.protocolVersion === 3 ? RESP3 : RESP2;
   }
 
-  /** Messages look like replies there, so the client must not ask for any. */
+  /**
+   * Whether messages look like replies in this protocol, so that the client may run only Pub/Sub
+   * commands.
+   */
   get isRestricted(): boolean {
     const { form } = this;
     return form === RESP2 || form === TEXT;
   }
 
-  /** True: it is the first since `send()`. */
+  /** Queues encoded messages. Returns true if they are the first since `send()`. */
   give(part: Uint8Array<ArrayBuffer>): boolean {
     this.givenBytes += part.length;
     if (this.#first !== null) {
@@ -63,7 +66,10 @@ export class Subscriber implements SessionSubscriptions {
     return true;
   }
 
-  /** Sends what it was given, past `waitingBytesMax` unread bytes its end. */
+  /**
+   * Sends the queued messages. The client is disconnected if its unread output exceeds
+   * `waitingBytesMax`.
+   */
   send(waitingBytesMax: number): void {
     const first = this.#first!, others = this.#others;
     const isComplete = this.givenBytes !== Infinity;

@@ -1,4 +1,4 @@
-// A worker's clients by what they subscribe to: hands them the messages that reach it; knows no other worker.
+// One worker's subscribers, indexed by channel and pattern, and the delivery of messages to them.
 import { globMatches } from "../bytes/glob.ts";
 import { latin1 } from "../bytes/latin1.ts";
 import { DELIVERY_BYTES_MAX, SENDING_BYTES_KEPT_MAX } from "../limits.ts";
@@ -11,7 +11,10 @@ interface Named {
   readonly subscribers: Set<Subscriber>;
 }
 
-/** Takes messages that are about no channel; false for the others. */
+/**
+ * A handler for messages that are not Pub/Sub, such as invalidations. `take()` returns false for
+ * any other.
+ */
 interface OtherMessages {
   take(reader: MessageReader): boolean;
 }
@@ -24,11 +27,11 @@ const NO_VIEW = new DataView(NOTHING.buffer);
 
 export class Subscribers {
   readonly #byName: readonly Map<string, Named>[] = [new Map(), new Map(), new Map()];
-  /** Those who are told something in the messages that are being handed out. */
+  /** The subscribers that have messages queued in the current delivery. */
   readonly #told: Subscriber[] = [];
-  /** Sees the memory in which messages came last: mostly the next ones come there too. */
+  /** Reused, because messages usually arrive in the same buffer as last time. */
   #reader = new MessageReader(new Uint8Array(0), 0, 0);
-  /** The channel that the last messages were about, and what its messages begin with. */
+  /** A cache of the most recent channel, and of the encoded prefix of its messages. */
   #last: Named | null = null;
   #lastKind: number = CHANNEL;
   readonly #heads = new MessageHeads();
@@ -38,7 +41,7 @@ export class Subscribers {
     starts: [] as number[],
     ends: [] as number[],
   };
-  /** By form: what has been written of the messages that are being handed out. */
+  /** The current messages in each format, encoded on first use. */
   readonly #written: (Uint8Array<ArrayBuffer> | null)[] = Array(FORM_COUNT).fill(null);
   /**
    * For the messages that are being delivered: the limit for one subscriber, and what may still be
@@ -68,7 +71,7 @@ export class Subscribers {
     else names.set(text, { name, subscribers: new Set([subscriber]) });
   }
 
-  /** Gives the name's bytes. */
+  /** Removes a subscription, and returns the name's bytes. */
   delete(kind: NameKind, text: string, subscriber: Subscriber): Uint8Array {
     const names = this.#byName[kind], { name, subscribers } = names.get(text)!;
     subscribers.delete(subscriber);
@@ -80,8 +83,8 @@ export class Subscribers {
   }
 
   /**
-   * Hands out messages, but for those that `others` takes, as `MessageWriter` wrote them; gives how many were sent, each
-   * client's counted.
+   * Delivers the messages that a `MessageWriter` wrote, except those that `others` takes. Returns
+   * the number of deliveries, counting each client separately.
    */
   deliver(
     bytes: Uint8Array<ArrayBuffer>,
@@ -110,7 +113,10 @@ export class Subscribers {
     return reader;
   }
 
-  /** The message that was read; with it those of the same channel behind it, which are written once for all. */
+  /**
+   * Delivers the current message and the following ones of the same channel. They are encoded once
+   * for all subscribers.
+   */
   #deliver(reader: MessageReader): number {
     const { bytes, kind, channelStart, dataStart } = reader, run = this.#run;
     const direct = this.#find(kind, bytes, channelStart, dataStart);
@@ -122,7 +128,8 @@ export class Subscribers {
     do {
       run.starts.push(reader.dataStart);
       run.ends.push(reader.dataEnd);
-      // Who has both gets each message in turn.
+      // If a pattern matches, deliver one at a time, so that a client with both subscriptions gets
+      // the messages in order.
     } while (patterns.length === 0 && reader.readSame());
     let count = 0;
     if (direct !== undefined) {
@@ -133,13 +140,13 @@ export class Subscribers {
       count += this.#tell(subscribers, "pmessage", name, channel, run);
     }
     count *= run.starts.length;
-    // Not kept any longer than they are read.
+    // Do not keep the buffer alive.
     run.bytes = NOTHING;
     run.view = NO_VIEW;
     return count;
   }
 
-  /** Who subscribes to the channel whose name is `bytes[start..end)`. */
+  /** Returns the subscribers of the channel `bytes[start..end)`. */
   #find(kind: number, bytes: Uint8Array, start: number, end: number): Named | undefined {
     const last = this.#last;
     if (last !== null && kind === this.#lastKind && isAt(last.name, bytes, start, end)) return last;

@@ -1,8 +1,8 @@
-// Keys that clients keep copies of, each with the numbers of those clients, in shared memory; it knows no client and no
-// message.
+// The tracking table for client-side caching: the keys that clients have cached, each with the
+// numbers of those clients.
 //
-// A small store: a key is there from its first read until it changes. Names are those of Redis's table: a key has one entry
-// for all databases.
+// It is a small store of its own in shared memory. A key is listed from its first read until it
+// changes. As in Redis, a key name has one entry for all databases.
 import {
   entries,
   type KeyRange,
@@ -16,11 +16,11 @@ import { TRACKED_CLIENTS_MAX } from "../limits.ts";
 const NO_STAMP = -1;
 const EMPTY = new ArrayBuffer(0);
 
-/** One thread's view. */
+/** One thread's view of the table. */
 export class TrackedKeys {
   readonly #store: Store;
   readonly #key: KeyRange = { hash: 0, database: 0, view: new DataView(EMPTY), start: 0, end: 0 };
-  /** What a key's clients are put together in. */
+  /** A scratch buffer for a key's client numbers. */
   readonly #numbers = new Int32Array(TRACKED_CLIENTS_MAX + 1);
   readonly #bytes = new Uint8Array(this.#numbers.buffer);
   readonly #view = new DataView(this.#numbers.buffer);
@@ -35,8 +35,8 @@ export class TrackedKeys {
   }
 
   /**
-   * Notes that a client is about to read the key; `view` is readable to 3 bytes past `end`. False: there is no place for
-   * it, and the client must not keep the key.
+   * Records that a client is about to read the key. `view` must be readable up to 3 bytes past
+   * `end`. Returns false if there is no space, in which case the client must not cache the key.
    */
   add(view: DataView, start: number, end: number, client: number): boolean {
     const store = this.#store, shard = this.#find(view, start, end), key = this.#key;
@@ -52,7 +52,10 @@ export class TrackedKeys {
     return isKept;
   }
 
-  /** Forgets the key; gives the clients that have it, null if nobody does: mostly, and then no lock is taken. */
+  /**
+   * Removes the key and returns its clients. Returns null if there are none, which is the common
+   * case and takes no lock.
+   */
   take(view: DataView, start: number, end: number): Int32Array | null {
     const store = this.#store, shard = this.#find(view, start, end);
     const begun = store.beginRead(shard), isThere = entries.findKey(shard, this.#key) !== 0;
@@ -64,7 +67,10 @@ export class TrackedKeys {
     return count === 0 ? null : this.#numbers.slice(0, count);
   }
 
-  /** Some of the keys, others each time: what has to go where there are too many. */
+  /**
+   * Returns some keys to evict from an overfull table. Each call continues where the last one
+   * stopped.
+   */
   some(countMin: number): Uint8Array<ArrayBuffer>[] {
     const found: Uint8Array<ArrayBuffer>[] = [];
     this.#cursor = this.#store.scan(this.#cursor, countMin, 0, 0, (key) => found.push(key));
@@ -84,7 +90,10 @@ export class TrackedKeys {
     return this.#store.shardOf(key.hash);
   }
 
-  /** Copies the clients of a record; gives how many they are. The lock is held. */
+  /**
+   * Copies a record's client numbers into `#numbers`, and returns their count. The lock must be
+   * held.
+   */
   #read(shard: Shard, ref: number): number {
     if (ref === 0) return 0;
     const first = record.valueStartOf(shard, ref) >>> 2;

@@ -1,11 +1,12 @@
-// Clients that keep copies of keys: notes what they read, and tells them when it changes, whichever worker they and the
-// change are on.
+// Client-side caching (CLIENT TRACKING): records which keys each client reads, and sends
+// invalidations when they change on any worker.
 //
-// A key is noted before it is read. So the worker that changes it later, with its shard locked, finds the note; and a
-// client that read while the change was under way reads again. Its number says which worker tells it.
+// A key is registered before it is read. A worker that changes it later therefore finds the
+// registration while it holds the shard's lock, and a read that overlapped the change is retried. A
+// client's tracking number identifies the worker that notifies it.
 //
-// A client's own change does not travel between workers: its invalidation is sent with the reply, or the client could read the old
-// value from its cache.
+// The invalidation for a client's own change does not travel between workers. It is sent with the
+// reply, or the client could read the old value from its cache.
 import type { Settings } from "../config/settings.ts";
 import { TRACKED_KEYS_PER_ROUND, TRACKED_READS_PER_LOOK } from "../limits.ts";
 import type { Bus } from "../process/bus.ts";
@@ -18,7 +19,10 @@ import type { Outgoing } from "./outgoing.ts";
 import { beginsWith, type Receiver, Receivers } from "./receivers.ts";
 import { TrackedKeys } from "./tracked_keys.ts";
 
-/** Kinds of messages: a key has changed that these clients have read; that anybody may listen to; all have. */
+/**
+ * The kinds of message: a key that the listed clients have read has changed, a key with a tracked
+ * prefix has changed, or all keys have changed.
+ */
 const CHANGED = 16;
 const PREFIX_CHANGED = 17;
 const ALL_CHANGED = 18;
@@ -27,29 +31,29 @@ const ALL_CHANGED = 18;
 const EVERYBODY = 0;
 
 const NOBODY = new Uint8Array(0);
-/** What happens to keys without any client's doing. */
+/** The events that no client causes. */
 const OF_NOBODY: ReadonlySet<ChangeEvent> = new Set(["expired", "evicted", "hexpired"]);
 
-/** What CLIENT TRACKING ON takes. */
+/** The options of CLIENT TRACKING ON. */
 export interface TrackingOptions {
   readonly isBroadcast: boolean;
   readonly isOptIn: boolean;
   readonly isOptOut: boolean;
   readonly isNoLoop: boolean;
-  /** Under `isBroadcast`: the beginnings of keys; none stands for all keys. */
+  /** The key prefixes for BCAST. An empty list means all keys. */
   readonly prefixes: readonly Uint8Array[];
 }
 
-/** What is kept of a client that reads. */
+/** The state of a tracking client. */
 export class Tracker implements SessionTracking {
   isCaching = false;
-  /** The client that it has named is gone. */
+  /** Whether its REDIRECT target has disconnected. */
   isBroken = false;
 
   constructor(
     readonly number: number,
     readonly options: TrackingOptions,
-    /** The client that is notified in its place; 0: itself. */
+    /** The ID of the REDIRECT target, or 0 if there is none. */
     readonly redirectId: number,
   ) {}
 
@@ -63,17 +67,20 @@ export class Tracker implements SessionTracking {
   }
 }
 
-/** What the worker of the client that is notified is asked for. */
+/** A request to the worker of the client that will receive the invalidations. */
 interface Redirection {
   readonly readerId: number;
   readonly targetId: number;
   readonly isNoLoop: boolean;
   readonly prefixes: readonly Uint8Array[] | null;
-  /** It has copies, and was told of them under another number. */
+  /**
+   * Whether the client may have cached keys under an earlier tracking number. They must all be
+   * invalidated.
+   */
   readonly hasCopies: boolean;
 }
 
-/** What tracking needs of the rest of messages. */
+/** What tracking needs from `Messages`. */
 export interface TrackingHost {
   readonly outgoing: Outgoing;
   readonly bus: Bus;
@@ -81,15 +88,15 @@ export interface TrackingHost {
   readonly settings: Settings;
   readonly workerIndex: number;
   readonly workerCount: number;
-  /** All prefixes that anybody listens to. */
+  /** Returns the BCAST prefixes of all clients. */
   prefixes(): Iterable<ListedName>;
-  /** This worker has one client more or less that listens to a prefix. False: there is no memory for it. */
+  /** Adds or removes one of this worker's clients for a prefix. Returns false if out of memory. */
   countPrefix(prefix: Uint8Array, by: 1 | -1): boolean;
-  /** Clients that are told of changes, of all workers. */
+  /** Returns the number of tracking clients on all workers. */
   trackerCount(): number;
-  /** Some client more or less is notified of changes. */
+  /** Adjusts the number of tracking clients. */
   countTracker(by: 1 | -1): void;
-  /** Who runs the command that changes a key. */
+  /** Returns the client whose command is running. */
   writer(): Session | null;
 }
 
@@ -103,7 +110,10 @@ export class Tracking implements ChangeListener {
   #isSendDue = false;
   #lastNumber = 0;
   #reads = 0;
-  /** The frame of messages with which all clients are told that all has changed; what changes before it leaves is in it. */
+  /**
+   * The frame that carries the latest invalidation of all keys. Until it is sent, it also covers
+   * further changes.
+   */
   #allChangedIn = -1;
 
   constructor(host: TrackingHost, memory: MessagesMemory) {
@@ -117,20 +127,20 @@ export class Tracking implements ChangeListener {
     bus.answer("tracking-broken", (readerId) => this.#break(readerId as number));
   }
 
-  // ---- clients --------------------------------------------------------------------------------------
+  // ---- clients ----------------------------------------------------------------------------------
 
-  /** Keys that any client has a copy of. */
+  /** The number of keys in the tracking table. */
   get keyCount(): number {
     return this.#keys.size;
   }
 
-  /** The client is notified itself. False: there is no memory for its prefixes. */
+  /** Turns tracking on without a redirect. Returns false if there is no memory for the prefixes. */
   begin(session: Session, options: TrackingOptions): boolean {
     const { isNoLoop, isBroadcast } = options, known = session.tracking as Tracker | null;
     const receiver = known?.redirectId === 0 ? this.#receivers.get(known.number) : undefined;
     const prefixes = isBroadcast ? this.#prefixesOf(known, options) : null;
     if (receiver !== undefined) {
-      // What it has read stays noted.
+      // Keep its number, so that the keys it has read stay tracked.
       if (!this.#countPrefixes(prefixes?.slice(receiver.prefixes?.length) ?? [])) return false;
       receiver.isNoLoop = isNoLoop;
       receiver.prefixes = prefixes;
@@ -152,7 +162,7 @@ export class Tracking implements ChangeListener {
     return true;
   }
 
-  /** Another client is notified in its place. Resolves with false if there is none of that number. */
+  /** Turns tracking on with REDIRECT. Resolves to false if there is no client with that ID. */
   async redirect(session: Session, options: TrackingOptions, targetId: number): Promise<boolean> {
     const { isNoLoop, isBroadcast } = options, { bus, sessions } = this.#host;
     const known = session.tracking as Tracker | null;
@@ -170,7 +180,7 @@ export class Tracking implements ChangeListener {
     return true;
   }
 
-  /** For CLIENT TRACKING OFF, RESET, and a client that went away. */
+  /** Turns tracking off, for CLIENT TRACKING OFF, RESET or a disconnect. */
   end(session: Session): void {
     const tracker = session.tracking as Tracker | null;
     if (tracker === null) return;
@@ -179,7 +189,7 @@ export class Tracking implements ChangeListener {
     else this.#endElsewhere(tracker.number);
   }
 
-  /** The client is gone, and nobody can be told through it any more. */
+  /** Cleans up after a disconnect, and notifies the clients that were redirecting to this one. */
   forget(session: Session): void {
     this.end(session);
     for (const { number, readerId } of this.#receivers.of(session)) {
@@ -188,14 +198,17 @@ export class Tracking implements ChangeListener {
     }
   }
 
-  /** Those that it had stay. */
+  /** Returns the client's existing prefixes followed by the new ones. */
   #prefixesOf(known: Tracker | null, { prefixes }: TrackingOptions): Uint8Array[] {
     const before = known?.options.prefixes ?? [];
     if (prefixes.length > 0) return [...before, ...prefixes];
     return before.some((prefix) => prefix.length === 0) ? [...before] : [...before, NOBODY];
   }
 
-  /** Gives the number under which this worker's client is notified, 0 if it is not here. */
+  /**
+   * Registers the target as a receiver and returns its tracking number. Returns 0 if it is not on
+   * this worker, or if there is no memory for the prefixes.
+   */
   #receive({ readerId, targetId, isNoLoop, prefixes, hasCopies }: Redirection): number {
     const { sessions, workerIndex, workerCount } = this.#host, session = sessions.get(targetId);
     if (session === undefined) return 0;
@@ -204,7 +217,7 @@ export class Tracking implements ChangeListener {
     this.#receivers.add({ number, session, readerId, isNoLoop, prefixes });
     this.#host.countTracker(1);
     if (hasCopies) {
-      // Once the command that asked for it has its reply.
+      // Deferred, so that the invalidation follows the command's reply.
       queueMicrotask(() => {
         this.#receivers.tell([number], 0, null);
         this.send();
@@ -213,7 +226,7 @@ export class Tracking implements ChangeListener {
     return number;
   }
 
-  /** One client more listens to all of them, or to none. */
+  /** Registers one more client for all of the prefixes, or for none on failure. */
   #countPrefixes(prefixes: readonly Uint8Array[]): boolean {
     for (const [i, prefix] of prefixes.entries()) {
       if (this.#host.countPrefix(prefix, 1)) continue;
@@ -235,7 +248,7 @@ export class Tracking implements ChangeListener {
     void this.#host.bus.ask("tracking-end", number).catch(() => {});
   }
 
-  /** Told by the worker of the client that was named, which is gone. */
+  /** Handles the notice that a client's REDIRECT target has disconnected. */
   #break(readerId: number): void {
     const session = this.#host.sessions.get(readerId);
     const tracker = session?.tracking as Tracker | null | undefined;
@@ -246,32 +259,40 @@ export class Tracking implements ChangeListener {
     session.push(new TextEncoder().encode(text), Infinity);
   }
 
-  // ---- reads ----------------------------------------------------------------------------------------
+  // ---- reads ------------------------------------------------------------------------------------
 
-  /** The client is about to read the key; `view` is readable to 3 bytes past `end`. */
+  /**
+   * Registers a key that the client is about to read. `view` must be readable up to 3 bytes past
+   * `end`.
+   */
   noteRead(session: Session, view: DataView, start: number, end: number): void {
     const { number } = session.tracking as Tracker;
     if (!this.#keys.add(view, start, end, number)) {
-      // It is notified once it has read, and keeps nothing.
+      // The key cannot be tracked, so invalidate it right after the reply.
       this.#send(new Uint8Array(view.buffer, view.byteOffset + start, end - start), 0, [number]);
     }
     if (this.#reads++ % TRACKED_READS_PER_LOOK === 0) this.#makeRoom();
   }
 
-  /** The client has a value that was read after its note was taken back: it is notified behind it, and keeps nothing. */
+  /**
+   * Invalidates a key right after the reply. For a value that was read after its registration had
+   * been removed.
+   */
   dropRead(session: Session, key: Uint8Array): void {
     const tracker = session.tracking as Tracker | null;
     if (tracker !== null) this.#send(key, 0, [tracker.number]);
   }
 
-  /** Where there are too many keys, some are given up, as if they had changed. */
+  /**
+   * If the table is over its limit, evicts some keys and invalidates them as if they had changed.
+   */
   #makeRoom(): void {
     const { trackedKeysMax } = this.#host.settings;
     if (trackedKeysMax === 0 || this.#keys.size <= trackedKeysMax) return;
     for (const key of this.#keys.some(TRACKED_KEYS_PER_ROUND)) this.#change(key, 0);
   }
 
-  // ---- changes --------------------------------------------------------------------------------------
+  // ---- changes ----------------------------------------------------------------------------------
 
   mayWant(): boolean {
     return this.#host.trackerCount() > 0;
@@ -283,11 +304,12 @@ export class Tracking implements ChangeListener {
     const number = (writer?.tracking as Tracker | null | undefined)?.number ?? 0;
     const own = this.#ownReceiver(writer), hadRead = this.#tell(key, number, own !== undefined);
     if (own === undefined || own.isNoLoop) return;
-    // Another client's change may have taken the note a moment ago, and its invalidation would arrive after this reply.
+    // Another client's change may have just removed the registration, and that invalidation would
+    // arrive after this reply.
     if (own.prefixes !== null || hadRead || this.#isInTransit(number)) this.#tellOwn(own, key);
   }
 
-  /** The receiver of a client that gets its invalidations on its own connection. */
+  /** Returns the client's receiver if it gets invalidations on its own connection. */
   #ownReceiver(session: Session | null): Receiver | undefined {
     const tracker = session?.tracking as Tracker | null | undefined;
     const receiver = tracker ? this.#receivers.get(tracker.number) : undefined;
@@ -305,13 +327,19 @@ export class Tracking implements ChangeListener {
     });
   }
 
-  /** The encoded invalidations for the client's own changes, to be written after its replies. Null if there are none. */
+  /**
+   * Returns the encoded invalidations for the client's own changes, to be written after its
+   * replies, or null if there are none.
+   */
   takeOwn(session: Session): Uint8Array | null {
     const receiver = this.#isSendDue ? this.#ownReceiver(session) : undefined;
     return receiver === undefined ? null : this.#receivers.take(receiver);
   }
 
-  /** Another worker has run a blocked client's write on these keys. Their invalidations must not follow its reply. */
+  /**
+   * Called after another worker has run a blocked client's write on these keys. Their invalidations
+   * must be sent with its reply, not later.
+   */
   catchUp(session: Session, keys: readonly Uint8Array[]): void {
     const own = this.#ownReceiver(session);
     if (
@@ -332,12 +360,15 @@ export class Tracking implements ChangeListener {
     return 1 + number % (this.#inTransit.length - 1);
   }
 
-  /** Another node's client has changed a key. */
+  /** Reports a change that was made on another cluster node. */
   changedElsewhere(key: Uint8Array): void {
     if (this.#host.trackerCount() > 0) this.#tell(key, 0);
   }
 
-  /** Notifies other clients of a change. Arguments and result as for `#change()`. */
+  /**
+   * Notifies the key's readers and BCAST clients. The arguments and the result are as for
+   * `#change()`.
+   */
   #tell(key: Uint8Array, number: number, skipsWriter = false): boolean {
     const hadRead = this.#change(key, number, skipsWriter);
     const counts = this.#counts.fill(0);
@@ -351,7 +382,10 @@ export class Tracking implements ChangeListener {
     return hadRead;
   }
 
-  /** All keys of a database are gone or others: which of them were read is not looked up. */
+  /**
+   * Called when a database is flushed or swapped. Invalidates all keys, without checking which were
+   * read.
+   */
   replaced(): void {
     if (this.#host.trackerCount() === 0) return;
     this.#keys.clear();
@@ -362,7 +396,10 @@ export class Tracking implements ChangeListener {
 
   unlocked(): void {}
 
-  /** Notifies the key's readers, except the writer if `skipsWriter`. Returns whether the writer was skipped. */
+  /**
+   * Notifies the key's readers, except the writer if `skipsWriter`. Returns whether the writer was
+   * skipped.
+   */
   #change(key: Uint8Array, writer: number, skipsWriter = false): boolean {
     const padded = new Uint8Array(key.length + 4);
     padded.set(key);
@@ -386,7 +423,10 @@ export class Tracking implements ChangeListener {
     }
   }
 
-  /** Cannot wait, since a shard may be locked. If other workers are far behind, it invalidates all keys instead and returns false. */
+  /**
+   * Queues an invalidation. It cannot wait, because a shard may be locked. If the queue is full, it
+   * invalidates all keys instead and returns false.
+   */
   #add(kind: number, key: Uint8Array, data: Int32Array, counts: Int32Array): boolean {
     const { outgoing } = this.#host, { isFull } = outgoing;
     if (!isFull) outgoing.add(kind, key, new Uint8Array(data.buffer), counts);
@@ -407,9 +447,12 @@ export class Tracking implements ChangeListener {
     if (skipped === 0) this.#allChangedIn = frame;
   }
 
-  // ---- telling --------------------------------------------------------------------------------------
+  // ---- delivery ---------------------------------------------------------------------------------
 
-  /** Takes what other workers, and this one, have found changed; false: the message is about something else. */
+  /**
+   * Handles an invalidation message from any worker. Returns false if the message is of another
+   * kind.
+   */
   take({ kind, bytes, channelStart, dataStart, dataEnd }: MessageReader): boolean {
     if (kind < CHANGED) return false;
     const key = bytes.subarray(channelStart, dataStart);
@@ -426,7 +469,9 @@ export class Tracking implements ChangeListener {
     return true;
   }
 
-  /** Sends what `take()` was given, behind all replies that these clients were sent before. */
+  /**
+   * Sends the invalidations that `take()` has queued, after all earlier replies to those clients.
+   */
   send(): void {
     this.#receivers.send(this.#host.settings.clientOutputBytesMax);
   }

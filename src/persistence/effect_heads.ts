@@ -1,9 +1,10 @@
-// What effects on a record begin with: its key, database and expiry time, for values that are made of elements.
+// The start of an effect on a collection: the database, key and expiry time, read from its record
+// in the store.
 import { record, type Shard } from "../store/store.ts";
 import type { EffectWriter } from "../wal/encoding/effect_writer.ts";
 import { EFFECT_OVERHEAD_BYTES } from "../wal/record.ts";
 
-/** Begins a put of the record's value, for `endPut()`. */
+/** Starts a put of the collection. Returns the offset for `endPut()`. */
 export function openPut(writer: EffectWriter, shard: Shard, ref: number, type: number): number {
   const keyBytes = record.keyBytesOf(shard, ref);
   writer.reserve(EFFECT_OVERHEAD_BYTES + keyBytes);
@@ -17,7 +18,7 @@ export function openPut(writer: EffectWriter, shard: Shard, ref: number, type: n
   );
 }
 
-/** Begins an effect of this kind with some of the record's elements, for `endList()`. */
+/** Starts a merge effect for part of the collection. Returns the offset for `endList()`. */
 export function openMerge(writer: EffectWriter, shard: Shard, ref: number, kind: number): number {
   const keyBytes = record.keyBytesOf(shard, ref);
   writer.reserve(EFFECT_OVERHEAD_BYTES + keyBytes);

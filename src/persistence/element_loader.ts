@@ -1,40 +1,45 @@
-// Applies logged effects on values that are made of elements to the store: finds the key's value or makes one, and has the loader of
-// its type change one element after the other. As for all entries, it asks no clock and drops nothing meanwhile.
+// The base class for replaying effects on collections. It finds or creates the key's value, and
+// lets the subclass for its type apply each element. Like all replay, it never reads the clock or
+// expires anything.
 //
-// A value that loses its last element here stays: where the log is replayed onto a newer state, the next effect may be an element of
-// the same one. Without elements it goes after the last effect, with all that has expired. (What takes a value's last element in
-// memory logs that the key is removed.)
+// A collection that loses its last element is kept for now. The WAL may be replayed onto a newer
+// snapshot, so a later effect may add elements to it again. If it is still empty after the last
+// effect, it is deleted with the expired keys. (A command that really empties a collection logs the
+// deletion of the key.)
 import { entries, type KeyRange, record, type Shard, type Store } from "../store/store.ts";
 import { PUT } from "../wal/effect_kinds.ts";
 import type { EffectReader } from "../wal/encoding/effect_reader.ts";
 import { ElementReader } from "../wal/encoding/element_reader.ts";
 
-/** Nothing expires before the last effect. */
+/** The current time during replay, at which nothing has expired. */
 export const NO_EXPIRY = 0;
-/** What is empty, or was removed, has expired then. */
+/**
+ * An expiry time in the past. It marks empty collections and removed elements for deletion after
+ * replay.
+ */
 export const LONG_AGO_MS = 1;
 
-/** The object that a thread has for all values of a type. */
+/** A thread's reusable cursor for the collections of one type. */
 export interface OpenValue {
-  /** The entry of the index that refers to it. */
+  /** The index slot of the open key. */
   readonly slot: number;
-  /** Elements; absent where a value without any stays, or where there is none. */
+  /** The number of elements. Absent for types that are never left empty, or that may stay empty. */
   readonly count?: number;
   openForChange(shard: Shard, ref: number, slot: number, ownerHash: number, nowMs: number): void;
-  /** Gives the key the value that was prepared. */
+  /** Links the prepared value to its key. */
   link(key: KeyRange, stamp: number): void;
-  /** Frees the value that was prepared. */
+  /** Frees the prepared value. */
   discard(): void;
 }
 
 export abstract class ElementLoader<V extends OpenValue> {
-  /** The buffer of the effects. */
+  /** The buffer that holds the effects. */
   protected bytes: Uint8Array = new Uint8Array(0);
   protected view: DataView = new DataView(new ArrayBuffer(0));
   protected readonly noMemory: string;
   #elements = new ElementReader(this.bytes);
 
-  /** `name`: of such a value, with its article. */
+  /** `name` is the type's name for error messages, such as "a hash". */
   constructor(
     readonly store: Store,
     readonly type: number,
@@ -44,20 +49,23 @@ export abstract class ElementLoader<V extends OpenValue> {
     this.noMemory = `no memory for ${name}: raise --maxmemory`;
   }
 
-  /** Makes an empty value for the key, which has the elements that are read; false: there is no memory. */
+  /** Creates an empty value, sized for the effect's elements. Returns false if out of memory. */
   protected abstract prepare(reader: EffectReader, shard: Shard, key: KeyRange): boolean;
 
-  /** Changes the open value by an element, as an effect of this kind says; gives why it cannot. */
+  /** Applies one element of an effect to the open value. Returns an error message, or null. */
   protected abstract apply(kind: number, element: ElementReader, key: KeyRange): string | null;
 
-  /** The buffer of the effects that follow, readable to 8 bytes past each. */
+  /** Sets the buffer for the following effects. It must be readable up to 8 bytes past each. */
   begin(bytes: Uint8Array, view: DataView): void {
     this.bytes = bytes;
     this.view = view;
     this.#elements = new ElementReader(bytes);
   }
 
-  /** Gives the key a value of the elements that were read, or adds these to the one it has. */
+  /**
+   * Applies a put or merge effect. A merge adds to the key's value if that has the same type.
+   * Otherwise a new value is created.
+   */
   make(reader: EffectReader, key: KeyRange, stamp: number): string | null {
     const { store, value } = this, shard = store.shardOf(key.hash);
     store.lockChange(shard);
@@ -74,7 +82,7 @@ export abstract class ElementLoader<V extends OpenValue> {
     return problem;
   }
 
-  /** Changes elements of the key's value, which was found at `ref` with its shard locked. */
+  /** Applies an effect to the existing value at `ref`. The shard must be locked. */
   change(
     reader: EffectReader,
     shard: Shard,
@@ -90,7 +98,7 @@ export abstract class ElementLoader<V extends OpenValue> {
     return problem;
   }
 
-  /** The elements that were read, from before the first one on. */
+  /** Returns a reader that is positioned before the effect's first element. */
   protected elementsOf(reader: EffectReader): ElementReader {
     const elements = this.#elements;
     elements.begin(reader.elements!, reader.valueStart, reader.valueEnd);

@@ -1,8 +1,9 @@
-// Applies logged effects to the store, in their order: asks neither clock nor policy, and drops nothing meanwhile.
+// Replay: applies logged effects to the store, in order. It never reads the clock, expires or
+// evicts.
 //
-// Effects are absolute, so applying one twice, or onto a newer state, ends in the same state. A partial effect on
-// an absent key is ignored and counted: a later one explains it. Puts are gathered in small groups, so that the
-// loads of their index lines and records overlap.
+// Effects are absolute, so applying one twice, or onto a newer state, gives the same result. A
+// partial effect on a missing key is skipped and counted, because a later effect deletes or
+// replaces that key. String puts are applied in small batches, so that their cache misses overlap.
 import { BY_RECENCY } from "../config/eviction_policies.ts";
 import { KEY_BYTES_BOUND } from "../config/flags.ts";
 import { LOAD_GROUP } from "../limits.ts";
@@ -44,16 +45,19 @@ import { compressValue, expandValue } from "../bytes/value_codec.ts";
 import { LongNames } from "./long_names.ts";
 import { createDecoders } from "./value_codecs.ts";
 
-/** Redis's longest: nothing that a command makes is longer. */
+/** Redis's maximum string length. No command creates a longer value. */
 const VALUE_BYTES_MAX = 512 * 1024 * 1024;
-/** Whole words are read past a value's end. */
+/** Padding, because values are read in whole words. */
 const VALUE_SLACK_BYTES = 8;
 
 const decoder = new TextDecoder();
 const IN_ORDER = Int32Array.from({ length: LOAD_GROUP }, (_, i) => i);
 
 export class EntryLoader implements GroupTarget {
-  /** Effects applied, partial ones that met no entry, and the last table of databases (null: none). */
+  /**
+   * The number of effects applied, the number skipped because their key was missing, and the last
+   * database map (null if there was none).
+   */
   effects = 0;
   ignored = 0;
   table: Uint8Array | null = null;
@@ -65,17 +69,20 @@ export class EntryLoader implements GroupTarget {
   readonly #keyBytesMax: number;
   readonly #clockKind: number;
   readonly #compressMinBytes: number;
-  /** The clock goes on as entries are added, so what was written later counts as used later. */
+  /**
+   * The access stamp for new keys. The clock advances as keys are added, so keys that were written
+   * later count as more recently used.
+   */
   #stamp = 0;
   #bytes: Uint8Array = new Uint8Array(0);
   #view: DataView = new DataView(this.#bytes.buffer);
   #reader = new EffectReader(this.#bytes);
   readonly #key: KeyRange = { hash: 0, database: 0, view: this.#view, start: 0, end: 0 };
   readonly #value: ValueRange = { bytes: this.#bytes, view: this.#view, start: 0, end: 0 };
-  /** Puts that are gathered: hash, database, type, key, value, and the moments from which each is gone, or stale. */
+  /** The batch of pending puts, as parallel arrays. */
   #count = 0;
   readonly #hash = new Int32Array(LOAD_GROUP);
-  /** Hints that nobody takes: each put looks for itself. */
+  /** Slot hints from the prefetch. They are unused, because each put does its own lookup. */
   readonly #slot = new Int32Array(LOAD_GROUP);
   readonly #database = new Uint8Array(LOAD_GROUP);
   readonly #type = new Uint8Array(LOAD_GROUP);
@@ -84,8 +91,8 @@ export class EntryLoader implements GroupTarget {
   readonly #softEndsAtMs = new Float64Array(LOAD_GROUP);
 
   /**
-   * `clockKind`: what the entries' clocks tell under the policy that will hold. Values from `compressMinBytes` on are
-   * compressed, 0: none.
+   * `clockKind` selects the access stamps that the eviction policy expects. Values of at least
+   * `compressMinBytes` are compressed; 0 disables that.
    */
   constructor(
     store: Store,
@@ -102,7 +109,10 @@ export class EntryLoader implements GroupTarget {
     this.#clockKind = clockKind;
   }
 
-  /** Applies the effects in `bytes[start..end)`, which is readable to 8 bytes past `end`; gives why it cannot. */
+  /**
+   * Applies the effects in `bytes[start..end)`, which must be readable up to 8 bytes past `end`.
+   * Returns an error message, or null.
+   */
   take(bytes: Uint8Array, view: DataView, start: number, end: number): string | null {
     if (this.#bytes !== bytes) {
       const problem = this.#storeGathered();
@@ -126,7 +136,7 @@ export class EntryLoader implements GroupTarget {
   /** Reports a key that this thread has deleted itself, without a keyspace event. */
   dropped(_key: KeyRange): void {}
 
-  /** What is gathered refers to the buffer, which is filled anew for the next frame. */
+  /** Applies the pending puts, which refer to the buffer that the next frame overwrites. */
   endFrame(): string | null {
     return this.#storeGathered();
   }
@@ -201,7 +211,10 @@ export class EntryLoader implements GroupTarget {
     return null;
   }
 
-  /** Stores a string whose key is shortened. Gathered puts need their keys in the frame's buffer. */
+  /**
+   * Stores a string under a shortened key. It cannot be batched, because a batch needs its keys in
+   * the frame's buffer.
+   */
   #putRenamed(reader: EffectReader): string | null {
     const { kind, type, expiresAtMs, valueStart: start, valueEnd: end } = reader;
     const value = { bytes: this.#bytes, view: this.#view, start, end };
@@ -232,12 +245,14 @@ export class EntryLoader implements GroupTarget {
     return null;
   }
 
-  /** Gives the key a value of elements, or adds elements to what it has. */
+  /** Applies a put or merge effect for a collection. */
   #make(reader: EffectReader, type: number): string | null {
     return this.#decoders[type]!.make(reader, this.keyOf(reader), this.#newStamp());
   }
 
-  /** Changes elements of the key's value, if that is of one of the types. */
+  /**
+   * Applies an effect to an existing collection. It is skipped unless the key has one of `types`.
+   */
   #changeElements(reader: EffectReader, types: readonly number[]): string | null {
     const store = this.#store, key = this.keyOf(reader), shard = store.shardOf(key.hash);
     let problem: string | null = null;
@@ -281,7 +296,7 @@ export class EntryLoader implements GroupTarget {
       whole.set(old ?? joinPieces(stringValue(shard, ref), 0, oldBytes));
       whole.set(bytes, offset);
       store.unlockChange(shard);
-      // It stays plain, as where it was changed first: there may be many changes.
+      // Leave it uncompressed, as the original command did, because more changes may follow.
       return this.#putPlain(key, valueOf(whole), expiresAtMs, TYPE_STRING, softEndsAtMs)
         ? null
         : noMemory(newBytes);
@@ -296,7 +311,7 @@ export class EntryLoader implements GroupTarget {
     return isGrown ? null : noMemory(newBytes);
   }
 
-  /** The key under which the effect's entry is stored; valid until the next call. */
+  /** Returns the key under which the effect is stored. The object is reused by the next call. */
   protected keyOf(reader: EffectReader): KeyRange {
     const key = this.#key;
     key.view = this.#view;
@@ -345,8 +360,8 @@ export class EntryLoader implements GroupTarget {
     const store = this.#store, shard = store.shardOf(key.hash);
     store.lockChange(shard);
     const ref = entries.findKey(shard, key);
-    // Another thread may have met the key of a later moment, as something else. Without memory for the shorter one it
-    // stays as it is.
+    // Another loading thread may have stored a later version of the key, with another type. If
+    // there is no memory for the compressed copy, the value stays uncompressed.
     if (ref !== 0 && record.isText(shard, ref)) {
       entries.reformString(shard, ref, stored, true);
     }
@@ -395,7 +410,7 @@ export class EntryLoader implements GroupTarget {
   }
 }
 
-/** All but the slack. */
+/** Returns the range of `bytes` without its padding. */
 function valueOf(bytes: Uint8Array): ValueRange {
   const view = new DataView(bytes.buffer);
   return { bytes, view, start: 0, end: bytes.length - VALUE_SLACK_BYTES };

@@ -1,29 +1,32 @@
-// Applies logged effects as `EntryLoader` does, and then tells which keys they were of: for a node that follows another, whose
-// search indexes go along with its entries, and whose clients may wait for some.
+// Replay on a replica: applies effects like `EntryLoader`, and then reports the changed keys, so
+// that search indexes are updated and waiting clients are notified.
 import type { KeyRange } from "../store/store.ts";
 import { EffectReader } from "../wal/encoding/effect_reader.ts";
 import { EFFECT_KINDS, KEY, LIBRARY, SEARCH_INDEX } from "../wal/effect_kinds.ts";
 import { EntryLoader } from "./entry_loader.ts";
 
 export interface KeyFollower {
-  /** False: nobody wants to know of keys. */
+  /** Returns false if the follower currently needs no notifications. */
   isWaiting(): boolean;
-  /** An entry with this key, `view[start..end)`, was changed, or is gone. `view` is readable to 8 bytes past `end`. */
+  /**
+   * Called for each key that was changed or deleted. The key is `view[start..end)`, and `view` is
+   * readable up to 8 bytes past `end`.
+   */
   changed(database: number, view: DataView, start: number, end: number): void;
-  /** The key was deleted because its slot is no longer this group's. */
+  /** Called for a key that was deleted because its slot has moved to another shard group. */
   dropped?(key: KeyRange): void;
 }
 
 export class FollowedLoader extends EntryLoader {
-  /** To be set before anything is loaded. */
+  /** Must be set before anything is loaded. */
   followers: readonly KeyFollower[] = [];
-  /** What was taken since the last end of a frame: start, end, and so on. */
+  /** The start and end offsets of each record applied in the current frame. */
   readonly #ranges: number[] = [];
   #bytesTaken: Uint8Array = new Uint8Array(0);
 
   override take(bytes: Uint8Array, view: DataView, start: number, end: number): string | null {
     const problem = super.take(bytes, view, start, end);
-    // Asked afterwards: the effects themselves may begin an index.
+    // Checked afterwards, because these effects may have created a search index.
     if (problem === null && this.followers.some((each) => each.isWaiting())) {
       this.#bytesTaken = bytes;
       this.#ranges.push(start, end);

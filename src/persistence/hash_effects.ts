@@ -1,4 +1,4 @@
-// Writes what a hash in memory holds as effects: the whole of it, or a step of a walk over its fields.
+// Encodes a stored hash as effects: all at once, or in steps for a snapshot.
 import { MERGE_FIELDS, VALUE_HASH } from "../wal/effect_kinds.ts";
 import { EFFECT_OVERHEAD_BYTES, FIELD_OVERHEAD_BYTES } from "../wal/record.ts";
 import { EffectWriter } from "../wal/encoding/effect_writer.ts";
@@ -8,30 +8,33 @@ import { openMerge, openPut } from "./effect_heads.ts";
 import type { BlockSink, PinnedElement } from "./pinned_element.ts";
 import { writeName, writeShared } from "./shared_bytes.ts";
 
-/** The caller holds the shard's lock in each function here. */
+/** Implements `ValueEncoder`. The caller must hold the shard's lock. */
 export class HashEffects {
   readonly #hash: Hash;
   #writer!: EffectWriter;
   #fields = 0;
-  /** What to do with values in blocks: in a put, and in a step of a walk. */
+  /** Where values in blocks go: `#refer` during a put, `#pinned` during a merge. */
   #refer: BlockSink | undefined = undefined;
   #referredBytes = 0;
   #pinned: PinnedElement[] | null = null;
   readonly #add = (hash: Hash): void => this.#addField(hash);
 
-  /** `hash`: to open hashes with, for nobody else. */
+  /** `hash` must be a cursor that nothing else uses. */
   constructor(hash: Hash) {
     this.#hash = hash;
   }
 
-  /** Whether the record's hash is more than is copied under one hold of the lock. */
+  /** Whether the hash is too large to copy in one lock hold. */
   isLarge(shard: Shard, ref: number): boolean {
     const hash = this.#hash;
     hash.open(shard, ref, 0);
     return hash.isLarge || hash.bytesBound(0) > SNAPSHOT_BYTES_PER_HOLD;
   }
 
-  /** A put of the hash, with the fields that have not expired by `nowMs`; false, and nothing written, if there is none. */
+  /**
+   * Writes a put with the fields that have not expired by `nowMs`. If there are none, writes
+   * nothing and returns false.
+   */
   put(
     writer: EffectWriter,
     shard: Shard,
@@ -49,8 +52,8 @@ export class HashEffects {
   }
 
   /**
-   * A merge of the fields of a step of `Hash.scanPart()` from `cursor` on; of those in blocks, which are added to `pinned`,
-   * there is one for each. Gives the next cursor, 0 at the end.
+   * Writes a merge effect for one step of `Hash.scanPart()`. Each field in a block gets its own
+   * effect, which is added to `pinned`. Returns the next cursor, or 0 at the end.
    */
   merge(
     writer: EffectWriter,
@@ -125,7 +128,7 @@ export class HashEffects {
   }
 }
 
-/** The field found, up to its value; makes room for `moreBytes` behind it. */
+/** Writes the current field except for its value, and reserves `moreBytes` after it. */
 function writeFieldHead(writer: EffectWriter, hash: Hash, moreBytes: number): void {
   const { shard, place: { nameWord, nameBytes, expiresAtMs }, lengthBytes } = hash;
   writer.reserve(FIELD_OVERHEAD_BYTES + nameBytes + moreBytes);
@@ -134,7 +137,7 @@ function writeFieldHead(writer: EffectWriter, hash: Hash, moreBytes: number): vo
   writer.binHead(lengthBytes);
 }
 
-/** A merge of the field found alone, up to its value. */
+/** Encodes a merge effect for only the current field, except for its value. */
 function mergeHead(hash: Hash): Uint8Array {
   const { shard, ref } = hash;
   const writer = new EffectWriter(EFFECT_OVERHEAD_BYTES + record.keyBytesOf(shard, ref));

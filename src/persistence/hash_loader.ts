@@ -1,4 +1,5 @@
-// Applies logged effects on hashes to the store. The last field that is removed stays as one that has expired long ago.
+// Replay of effects on hashes. A hash cannot be empty, so its last field is marked as expired
+// instead of being removed.
 import { type Hash, type KeyRange, type Shard, type Store, TYPE_HASH } from "../store/store.ts";
 import { EXPIRE_FIELDS, REMOVE_FIELDS } from "../wal/effect_kinds.ts";
 import type { EffectReader } from "../wal/encoding/effect_reader.ts";

@@ -1,4 +1,4 @@
-// Writes what a list in memory holds as effects: the whole of it, some elements, or a step of a walk over them.
+// Encodes a stored list as effects: all at once, a range of elements, or in steps for a snapshot.
 import { SNAPSHOT_BYTES_PER_HOLD, SNAPSHOT_FIELDS_PER_HOLD } from "../limits.ts";
 import { type List, record, type Shard } from "../store/store.ts";
 import { MERGE_ELEMENTS, VALUE_LIST } from "../wal/effect_kinds.ts";
@@ -8,29 +8,29 @@ import { openMerge, openPut } from "./effect_heads.ts";
 import type { BlockSink, PinnedElement } from "./pinned_element.ts";
 import { writeShared } from "./shared_bytes.ts";
 
-/** Elements are passed over more quickly than fields. */
+/** List elements are faster to iterate over than hash fields. */
 const ELEMENTS_PER_HOLD = SNAPSHOT_FIELDS_PER_HOLD * 8;
 
-/** The caller holds the shard's lock in each function here. */
+/** Implements `ValueEncoder`. The caller must hold the shard's lock. */
 export class ListEffects {
-  /** Number of the element at which the last step of a walk ended. */
+  /** The number of the element at which the previous merge ended. */
   #last = 0;
   #referredBytes = 0;
 
-  /** `list`: to open lists with, for nobody else. */
+  /** `list` must be a cursor that nothing else uses. */
   constructor(readonly list: List) {}
 
   open(shard: Shard, ref: number): void {
     this.list.open(shard, ref);
   }
 
-  /** Whether the record's list is more than is copied under one hold of the lock. */
+  /** Whether the list is too large to copy in one lock hold. */
   isLarge(shard: Shard, ref: number): boolean {
     this.list.open(shard, ref);
     return this.list.bytesBound(0) > SNAPSHOT_BYTES_PER_HOLD;
   }
 
-  /** A put of the list; false, and nothing written, if it has no element. */
+  /** Writes a put of the list. If it is empty, writes nothing and returns false. */
   put(writer: EffectWriter, shard: Shard, ref: number, _nowMs: number, refer?: BlockSink): boolean {
     const { list } = this;
     list.open(shard, ref);
@@ -42,7 +42,7 @@ export class ListEffects {
     return true;
   }
 
-  /** So many elements of the open list from place `from` on, one behind the other. */
+  /** Writes `count` elements of the open list, starting at index `from`. */
   elements(writer: EffectWriter, from: number, count: number, refer: BlockSink): void {
     const { list } = this;
     let usual = 0;
@@ -55,7 +55,7 @@ export class ListEffects {
     }
   }
 
-  /** The element that the list is at; `usual`: see `EffectWriter.number()`. */
+  /** Writes the current element. See `EffectWriter.number()` for `usual`. */
   #add(writer: EffectWriter, number: number, usual: number, refer: BlockSink): void {
     const { list } = this, { lengthBytes, shard } = list, isBlock = list.isBlock;
     writer.reserve(FIELD_OVERHEAD_BYTES + (isBlock ? 0 : lengthBytes));
@@ -68,8 +68,9 @@ export class ListEffects {
   }
 
   /**
-   * A merge of the elements behind those of the step before; of those in blocks, which are added to `pinned`, there is one for
-   * each. It goes on by number, since places change while others push and pop.
+   * Writes a merge effect for the elements after the previous step. Each element in a block gets
+   * its own effect, which is added to `pinned`. The scan resumes by element number, because indexes
+   * shift as clients push and pop.
    */
   merge(
     writer: EffectWriter,
@@ -108,7 +109,7 @@ const noBlock: BlockSink = () => {
   throw new Error("a block among elements that are copied");
 };
 
-/** A merge of the element found alone, up to its bytes. */
+/** Encodes a merge effect for only the current element, except for its bytes. */
 function mergeHead(list: List): Uint8Array {
   const { shard, ref } = list;
   const writer = new EffectWriter(EFFECT_OVERHEAD_BYTES + record.keyBytesOf(shard, ref));

@@ -1,4 +1,4 @@
-// Applies logged effects on lists to the store.
+// Replay of effects on lists.
 import { type KeyRange, type List, type Shard, type Store, TYPE_LIST } from "../store/store.ts";
 import { REMOVE_ELEMENTS } from "../wal/effect_kinds.ts";
 import type { EffectReader } from "../wal/encoding/effect_reader.ts";

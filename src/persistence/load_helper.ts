@@ -1,6 +1,7 @@
-// A worker's part in loading: takes turns at the snapshot's frames while the log's thread does the same.
+// A worker's share of loading a snapshot, in parallel with the WAL thread.
 //
-// One frame at a time, some milliseconds, so that it goes on answering its clients that the server loads.
+// It yields after each frame, which takes a few milliseconds, so that the worker keeps answering
+// its clients with -LOADING.
 import { isMistake } from "../wal/disk/disk_errors.ts";
 import type { Disk } from "../wal/disk/disk_seam.ts";
 import type { LoadTurns } from "../wal/recovery/load_turns.ts";
@@ -13,19 +14,22 @@ import { awaitInRuntime } from "../runtime/runtime_work.ts";
 export interface LoadHelperOptions {
   readonly disk: Disk;
   readonly turns: LoadTurns;
-  /** Asked once there are turns. */
+  /** Called once the load has opened. */
   readonly snapshotSequence: () => number;
   readonly store: Store;
   readonly keyBytesMax: number;
-  /** What the entries' clocks tell under the policy that will hold. */
+  /** The kind of access stamp that the eviction policy expects. */
   readonly clockKind: number;
-  /** Values from this length on are compressed, 0: none. */
+  /** Values of at least this length are compressed. 0 disables that. */
   readonly compressMinBytes: number;
-  /** Lets the thread do what else it has to. */
+  /** Yields to the event loop. */
   readonly pause: () => Promise<void>;
 }
 
-/** Resolves when the snapshot is loaded, or there is none. Trouble is left to the log's thread, which meets it too. */
+/**
+ * Resolves when the snapshot is loaded, or when no help is needed. Errors are only flagged: the WAL
+ * thread then hits them too, and reports them.
+ */
 export async function helpLoading(options: LoadHelperOptions): Promise<void> {
   const { disk, turns, store, pause } = options;
   if (!await awaitInRuntime(turns.join())) return;
@@ -45,7 +49,8 @@ export async function helpLoading(options: LoadHelperOptions): Promise<void> {
       if ("error" in decoded) return turns.trouble();
       const share = new SnapshotShare(file, decoded.ok.segmentId, loader, turns);
       while (share.step()) {
-        // Only the WAL thread reports: it reads the snapshot again when this frame is not counted.
+        // Only the WAL thread logs warnings. Leaving this frame uncounted makes it load the
+        // snapshot again.
         if (hasWarning) return turns.trouble();
         turns.told(share.groups - groups, loader.effects - effects);
         groups = share.groups;
@@ -56,7 +61,7 @@ export async function helpLoading(options: LoadHelperOptions): Promise<void> {
       file.close();
     }
   } catch (error) {
-    // The disk's errors; a mistake of this program must be seen.
+    // Disk errors are left to the WAL thread, but a bug must not be hidden.
     if (isMistake(error)) throw error;
     turns.trouble();
   } finally {

@@ -1,4 +1,5 @@
-// A start: reads the data directory into the store, and reports what it found; changes no file and knows no thread.
+// Loading at startup: replays the data directory into the store and logs the result. It changes no
+// file.
 import { DATABASE_COUNT } from "../limits.ts";
 import type { Clock } from "../clock.ts";
 import { counted } from "../config/counted.ts";
@@ -11,9 +12,9 @@ import type { LogBoard } from "../wal/log_board.ts";
 import { recover, type Recovered, type RecoveryResult } from "../wal/recovery/recovery.ts";
 import { EntryLoader } from "./entry_loader.ts";
 
-/** Between two messages about how far the loading is. */
+/** The interval between progress reports. */
 const PROGRESS_MS = 200;
-/** More than any arena holds: while loading only the arenas limit. */
+/** More than the reserved address space, which is thus the only limit during loading. */
 const LOAD_LIMIT_BYTES = 2 ** 42;
 
 export interface LoadProgress {
@@ -34,7 +35,10 @@ export interface LoadingOptions {
   readonly log: (level: "info" | "warning", text: string) => void;
 }
 
-/** Loads all entries, together with the workers that help; gives what it found, or why the start is refused. Throws what the disk throws. */
+/**
+ * Loads all keys, with help from the workers. Returns what was recovered, or the reason why the
+ * server cannot start. Throws on a disk error.
+ */
 export function load(options: LoadingOptions): RecoveryResult {
   const { disk, board, store, settings, clock, onProgress } = options;
   const startMs = performance.now(), wallMs = clock.readWallMs();
@@ -44,7 +48,8 @@ export function load(options: LoadingOptions): RecoveryResult {
   const loader = new EntryLoader(store, options.keyBytesMax, clockKind, compressMinBytes);
   loader.longNames.onWarning = (text) => options.log("warning", text);
   store.accessClock.at(wallMs);
-  // What has expired or is too much goes at the end: before, a later effect may say otherwise.
+  // Expiry and eviction must wait until the end, because a later effect may extend a TTL or delete
+  // a key.
   store.account.limitBytes = LOAD_LIMIT_BYTES;
   const turns = new LoadTurns(board.loadTurns);
   let toldAtMs = startMs;
@@ -56,7 +61,7 @@ export function load(options: LoadingOptions): RecoveryResult {
     const entries = loader.effects + turns.effects;
     onProgress({ doneBytes, allBytes, entries, tookMs: nowMs - startMs });
   }, { turns, begin: (sequence) => board.setNumber("snapshotSequence", sequence) });
-  // Workers that have not joined by now need not wait any longer.
+  // Release any workers that are still waiting to join.
   turns.close();
   store.account.limitBytes = settings.maxmemoryBytes;
   if ("error" in result) return result;
@@ -79,7 +84,7 @@ export function load(options: LoadingOptions): RecoveryResult {
   return result;
 }
 
-/** Logs how the log ended, unless it was closed in order. */
+/** Logs a torn write or an unclean shutdown, if there was one. */
 export function reportEnd(
   { cut, isClosed, segments }: Recovered["ok"],
   log: LoadingOptions["log"],

@@ -1,6 +1,8 @@
-// Keeps the log short and ready: decides when a snapshot is made, makes it, and fills segments ahead of need.
+// The work of the snapshot thread: decides when to compact the WAL, writes snapshots, and prefills
+// segments.
 //
-// The log's writer stays the only one that counts sequences. Disk, clocks and waiting are handed in; it knows no thread.
+// Sequence numbers are assigned only by the WAL writer. Disk, clocks and waiting are injected for
+// tests.
 import type { Clock } from "../clock.ts";
 import { SEGMENT_BYTES_MAX } from "../limits.ts";
 import type { Store } from "../store/store.ts";
@@ -16,30 +18,32 @@ import { filesOf } from "../wal/files/segment.ts";
 import { SnapshotKeeper } from "./snapshot_keeper.ts";
 import type { SnapshotWritten } from "./snapshot_writer.ts";
 
-/** After a snapshot that failed: at least so long, and so many times as long as it took. */
+/**
+ * The pause after a failed snapshot: a minimum, and a multiple of the time that the attempt took.
+ */
 const RETRY_PAUSE_MS = 1000;
 const RETRY_PAUSE_PART = 4;
-/** Smaller steps back of the clock are not worth a snapshot. */
+/** A smaller backward step of the system clock does not justify a snapshot. */
 const PUT_BACK_MS_MIN = 1000;
-/** No segment is filled ahead where there is not space for so many, and for so long it is not looked at again. */
+/** Prefilling needs free space for this many segments. Otherwise it is paused for this long. */
 const SPARE_ROOM = 4;
 const PREFILL_PAUSE_MS = 30_000;
 
 interface LogKeeperOptions {
   readonly disk: Disk;
-  /** What the file system tells of its space. */
+  /** Returns the space that the file system reports. */
   readonly room: () => DiskRoom;
   readonly ring: Ring;
   readonly store: Store;
   readonly serverId: Uint8Array;
   readonly table: () => Uint8Array;
-  /** The time by which entries expire. */
+  /** The server's clock, by which keys expire. */
   readonly clock: Clock;
-  /** For intervals: any clock that is never put back. */
+  /** A monotonic clock, for intervals. */
   readonly nowMs: () => number;
-  /** Waits until the log's writer has done what it was asked for; false if it does not. */
+  /** Blocks until the WAL thread has served a request. Returns false on timeout. */
   readonly waitDone: (what: number, number: number) => boolean;
-  /** Runs between two holds of a shard's lock. */
+  /** Called between two holds of a shard's lock. */
   readonly pause: () => void;
   readonly log: (level: "info" | "error", text: string) => void;
 }
@@ -48,11 +52,11 @@ export class LogKeeper {
   readonly #options: LogKeeperOptions;
   readonly #room: RoomKeeper;
   readonly #snapshots: SnapshotKeeper;
-  /** Times of `nowMs()`. */
+  /** In terms of `nowMs()`. */
   #retryAfterMs = -Infinity;
   #prefillAfterMs = -Infinity;
   #startedAtMs = 0;
-  /** How far the clock had been put back when the last snapshot began. */
+  /** The total backward step of the clock when the last snapshot began. */
   #putBackMs = 0;
 
   constructor(options: LogKeeperOptions) {
@@ -83,19 +87,22 @@ export class LogKeeper {
     ring.setNumber("snapshotOk", 1);
     this.#tidy();
     this.#measure();
-    // It sets the WAL's bound at once, from the sizes that were just measured.
+    // This sets the WAL's limit immediately, from the sizes just measured.
     const usedBytes = () => store.uncompressedBytes();
     this.#room = new RoomKeeper({ disk, ring, room, usedBytes, nowMs });
   }
 
-  /** Makes a snapshot and drops what it covers; gives why not, or null. Blocks until it is done. */
+  /**
+   * Writes a snapshot and deletes the files that it replaces. Blocks until it is done, and returns
+   * an error message or null.
+   */
   snapshot(): string | null {
     const { ring } = this.#options;
     if (ring.state !== LOG_WORKING) return this.#failed(`the WAL has failed: ${ring.reason}`);
     return this.#snapshot();
   }
 
-  /** Call it some times a second: does what is due. */
+  /** Does any work that is due. Call it several times per second. */
   look(): void {
     const { ring, nowMs } = this.#options, isPausing = nowMs() < this.#retryAfterMs;
     if (ring.state !== LOG_WORKING) {
@@ -105,9 +112,9 @@ export class LogKeeper {
       return;
     }
     this.#prefill();
-    // Without a segment the log rotates, or has ended.
+    // No segment is open while the WAL rotates, or after it has stopped.
     if (ring.segmentSerial === 0) return;
-    // Also in a pause: commands wait for the space that it finds.
+    // Check the disk even during a pause, because commands may be waiting for space.
     const isShort = this.#room.look();
     if (!isPausing && (isShort || this.#isLong() || this.#isPutBack())) {
       if (this.#snapshot() !== null) this.#pause();
@@ -118,9 +125,11 @@ export class LogKeeper {
     const { ring, clock, nowMs, waitDone } = this.#options, { putBackMs } = clock;
     const count = ring.number("snapshots"), { failures } = ring;
     if (ring.state === LOG_WORKING) {
-      // What waits in the ring takes its space before that of the snapshot is reckoned.
+      // Flush the ring first, so that its records count as used space when the snapshot's space is
+      // computed.
       waitDone(ASK_SYNC, ring.ask(ASK_SYNC));
-      // A snapshot that began now would not learn that groups are missing from the log before it.
+      // If the WAL has just failed, a snapshot started now would not notice that records were
+      // discarded.
       if (ring.state !== LOG_WORKING) return this.#failed(`the WAL has failed: ${ring.reason}`);
     }
     ring.setNumber("snapshotRunningSinceMs", clock.nowMs());
@@ -135,7 +144,7 @@ export class LogKeeper {
     } catch (error) {
       const why = (error as Error).message;
       if (ring.number("snapshots") === count) return this.#failed(why);
-      // It stands, and writes may go on by it.
+      // The snapshot is durable, so it counts as a success. Only the cleanup has failed.
       this.#pause();
       this.#options.log("error", `cannot remove obsolete files after a snapshot: ${why}`);
       return null;
@@ -146,7 +155,7 @@ export class LogKeeper {
     }
   }
 
-  /** No snapshot is begun by itself for a while. */
+  /** Suspends automatic snapshots for a while. */
   #pause(): void {
     const nowMs = this.#options.nowMs(), tookMs = nowMs - this.#startedAtMs;
     this.#retryAfterMs = nowMs + Math.max(RETRY_PAUSE_MS, tookMs * RETRY_PAUSE_PART);
@@ -177,7 +186,7 @@ export class LogKeeper {
     try {
       this.#snapshots.tidy();
     } catch {
-      // The disk is in trouble; the log's writer reports it.
+      // The disk is failing. The WAL thread reports that.
     }
   }
 
@@ -185,11 +194,14 @@ export class LogKeeper {
     try {
       this.#options.ring.setNumber("sizeBytes", this.#snapshots.measureBytes());
     } catch {
-      // The disk is in trouble; the log's writer reports it.
+      // The disk is failing. The WAL thread reports that.
     }
   }
 
-  /** The log has expiry times by the clock as it was: a restart would keep those entries for longer than they were given. */
+  /**
+   * Whether the clock was set back. The logged expiry times then refer to the old clock, and a
+   * restart would extend those TTLs.
+   */
   #isPutBack(): boolean {
     return this.#options.clock.putBackMs - this.#putBackMs >= PUT_BACK_MS_MIN;
   }
@@ -204,27 +216,29 @@ export class LogKeeper {
   #prefill(): void {
     const { ring, disk, room, nowMs } = this.#options;
     if (ring.fsync !== FSYNC_ALWAYS) return;
-    // In this order: the log's writer takes the spare that it was told of, and then answers.
+    // Check in this order, because the WAL thread sets `hasSpare` before it completes the request.
     if (ring.asked(ASK_SPARE) >= 0 || ring.number("hasSpare") !== 0) return;
     if (nowMs() < this.#prefillAfterMs) return;
     try {
-      // Space that the log itself may need soon is not filled ahead.
+      // Do not prefill space that the WAL itself may need soon.
       if (room().freeBytes < SPARE_ROOM * SEGMENT_BYTES_MAX) {
         this.#prefillAfterMs = nowMs() + PREFILL_PAUSE_MS;
         return;
       }
-      // Where the user has a quota, the spare may fill all that is left of it before that is seen.
+      // Under a quota, the prefilled file could use up all remaining space unnoticed, so reserve
+      // some first.
       this.#room.prepare();
       makeSpare(disk, SEGMENT_BYTES_MAX);
       ring.ask(ASK_SPARE);
     } catch (error) {
-      // Segments grow as they are written then. A file system that tells of space that is not there is not believed again.
+      // Segments then grow as they are written. If the disk was full although it reported free
+      // space, prefilling is never tried again.
       this.#prefillAfterMs = isDiskFull(error) ? Infinity : nowMs() + PREFILL_PAUSE_MS;
     }
   }
 }
 
-/** How long the snapshot is that a start has read; 0 without one. */
+/** Returns the size of the newest snapshot, or 0 if there is none. */
 function snapshotBytesOf(disk: Disk): number {
   const name = filesOf(disk.list(), "snapshot").at(-1);
   if (name === undefined) return 0;

@@ -1,4 +1,4 @@
-// Handles keys and stream names in a WAL or replication log that exceed today's limits.
+// Handling of keys and stream names in a WAL or replication log that exceed the current limits.
 //
 // A name that the store cannot hold is replaced by a short one that depends only on its bytes, so
 // every effect on it, in every replay and on every node, reaches the same key or consumer.
@@ -11,7 +11,7 @@ import { type KeyRange, STREAM_NAME_BYTES_MAX } from "../store/store.ts";
 
 /** How much of the original name a replacement, or a warning, retains. */
 const PREFIX_BYTES = 40;
-/** Names reported one by one. */
+/** The number of names that are reported individually. */
 const WARNINGS_MAX = 20;
 /** The store reads whole words past the end of a key. */
 const SLACK_BYTES = 8;
@@ -24,7 +24,7 @@ export class LongNames {
   readonly #warned = new Set<string>();
   readonly #tagsBySlot = new Map<number, string>();
 
-  /** `keyBytesMax`: the value of --max-key-bytes. */
+  /** `keyBytesMax` is the value of --max-key-bytes. */
   constructor(readonly keyBytesMax: number) {}
 
   /** Reports a key that the store can hold but commands cannot name. */
@@ -35,7 +35,7 @@ export class LongNames {
     );
   }
 
-  /** Replaces a key of more than KEY_BYTES_BOUND by one in the same hash slot. */
+  /** Replaces a key longer than KEY_BYTES_BOUND with a shorter one in the same hash slot. */
   shortenKey(database: number, key: Uint8Array): Pick<KeyRange, "view" | "start" | "end"> {
     const brace = key.subarray(0, PREFIX_BYTES).indexOf(OPEN_BRACE);
     const short = shorten(key, brace < 0 ? PREFIX_BYTES : brace, this.#tagOf(slotOf(key)));
@@ -48,7 +48,7 @@ export class LongNames {
     return { view: new DataView(padded.buffer), start: 0, end: short.length };
   }
 
-  /** The name under which a consumer group or consumer of the stream `key` is stored. */
+  /** Returns the name under which a consumer group or consumer of the stream `key` is stored. */
   streamName(kind: "consumer group" | "consumer", name: Uint8Array, key: KeyRange): Uint8Array {
     if (name.length <= STREAM_NAME_BYTES_MAX) return name;
     const short = shorten(name, PREFIX_BYTES, ""), { view, start, end } = key;
@@ -61,7 +61,7 @@ export class LongNames {
     return short;
   }
 
-  /** A hash tag that maps to `slot`. Every slot has one below 110,000. */
+  /** Returns a hash tag that maps to `slot`. Every slot has a numeric tag below 110,000. */
   #tagOf(slot: number): string {
     let tag = this.#tagsBySlot.get(slot);
     for (let number = 0; tag === undefined; number++) {
@@ -95,7 +95,7 @@ function describeKey(database: number, key: Uint8Array): string {
   return `key ${prefix}${more} (${counted(key.length, "byte")}, database ${database})`;
 }
 
-/** In the notation that redis-cli accepts. */
+/** Quotes bytes in the notation that redis-cli accepts. */
 function quoted(bytes: Uint8Array): string {
   const escape = (char: string) => `\\x${char.charCodeAt(0).toString(16).padStart(2, "0")}`;
   return `"${latin1(bytes).replace(/[^ -~]|["\\]/g, escape)}"`;

@@ -1,10 +1,16 @@
-// Elements whose values are in blocks of the store, as effects that are being written have them: not copied, but pinned.
+// Collection elements that are stored in blocks. Encoders pin them instead of copying them.
 import type { PinnedBlock } from "../store/store.ts";
 
-/** Told that the bytes of a block come next, which is pinned for the log. */
+/**
+ * Called at the position in an effect where a block's bytes belong. The block is pinned for the
+ * WAL.
+ */
 export type BlockSink = (shardNumber: number, firstPage: number, lengthBytes: number) => void;
 
-/** An element whose value is in a block: the effect that adds it, up to the value, which follows. */
+/**
+ * An element in a block. `head` is the effect that adds it, up to the point where the block's bytes
+ * follow.
+ */
 export interface PinnedElement {
   readonly head: Uint8Array;
   readonly pin: PinnedBlock;

@@ -1,4 +1,4 @@
-// Writes what a set in memory holds as effects: the whole of it, or a step of a walk over its members.
+// Encodes a stored set as effects: all at once, or in steps for a snapshot.
 import { MERGE_MEMBERS, VALUE_SET } from "../wal/effect_kinds.ts";
 import { FIELD_OVERHEAD_BYTES } from "../wal/record.ts";
 import type { EffectWriter } from "../wal/encoding/effect_writer.ts";
@@ -7,23 +7,23 @@ import { type MemberSet, type Shard } from "../store/store.ts";
 import { openMerge, openPut } from "./effect_heads.ts";
 import { writeShared } from "./shared_bytes.ts";
 
-/** The caller holds the shard's lock in each function here. */
+/** Implements `ValueEncoder`. The caller must hold the shard's lock. */
 export class SetEffects {
   readonly #set: MemberSet;
 
-  /** `set`: to open sets with, for nobody else. */
+  /** `set` must be a cursor that nothing else uses. */
   constructor(set: MemberSet) {
     this.#set = set;
   }
 
-  /** Whether the record's set is more than is copied under one hold of the lock. */
+  /** Whether the set is too large to copy in one lock hold. */
   isLarge(shard: Shard, ref: number): boolean {
     const set = this.#set;
     set.open(shard, ref, 0);
     return set.isLarge || set.bytesBound(0) > SNAPSHOT_BYTES_PER_HOLD;
   }
 
-  /** A put of the set; false, and nothing written, if it has no member. */
+  /** Writes a put of the set. If it is empty, writes nothing and returns false. */
   put(writer: EffectWriter, shard: Shard, ref: number, nowMs: number): boolean {
     const set = this.#set, before = writer.length;
     set.open(shard, ref, nowMs);
@@ -37,7 +37,10 @@ export class SetEffects {
     return members > 0;
   }
 
-  /** A merge of the members of a step of `MemberSet.scan()` from `cursor` on. Gives the next cursor, 0 at the end. */
+  /**
+   * Writes a merge effect for one step of `MemberSet.scan()`. Returns the next cursor, or 0 at the
+   * end.
+   */
   merge(
     writer: EffectWriter,
     shard: Shard,
@@ -58,7 +61,7 @@ export class SetEffects {
     return next;
   }
 
-  /** The member at which the set is positioned. */
+  /** Writes the current member. */
   #add(writer: EffectWriter): void {
     const set = this.#set, { outside, start, end } = set;
     writer.reserve(FIELD_OVERHEAD_BYTES + end - start);

@@ -1,4 +1,5 @@
-// Applies logged effects on sets to the store. As in hashes, the last member that is removed stays as one that has expired.
+// Replay of effects on sets. As in hashes, the last member is marked as expired instead of being
+// removed.
 import { INTEGER_BYTES_MAX, parseBigInteger } from "../bytes/number_format.ts";
 import { type KeyRange, type MemberSet, type Shard, type Store, TYPE_SET } from "../store/store.ts";
 import { REMOVE_FIELDS } from "../wal/effect_kinds.ts";

@@ -1,10 +1,10 @@
-// Bytes of the store as a part of effects that are being written.
+// Copying of bytes from the store's shared memory into effects.
 import type { PiecewiseBytes } from "../bytes/piecewise_bytes.ts";
 import { copyFromShared } from "../bytes/shared_copy.ts";
 import { isOutsideName, outsideName, type Shard } from "../store/store.ts";
 import type { EffectWriter } from "../wal/encoding/effect_writer.ts";
 
-/** Appends the bytes `[from, to)` of a value; the caller has reserved the room. */
+/** Appends bytes `[from, to)` of a value. The caller must have reserved the space. */
 export function writeShared(
   writer: EffectWriter,
   value: PiecewiseBytes,
@@ -19,7 +19,7 @@ export function writeShared(
   }
 }
 
-/** Appends a stored field name or member as `bin`; the caller has reserved the room. */
+/** Appends a stored field name or member as `bin`. The caller must have reserved the space. */
 export function writeName(writer: EffectWriter, shard: Shard, word: number, bytes: number): void {
   if (!isOutsideName(bytes)) return writer.binWords(shard.i32, word, bytes);
   writer.binHead(bytes);

@@ -1,23 +1,26 @@
-// A snapshot from beginning to end: written beside the log, renamed once it may count, what it covers dropped.
+// The life cycle of a snapshot: it is written while the WAL continues, renamed once the WAL is
+// synced, and the files that it replaces are deleted.
 //
-// Invariant: at every moment the names that are on disk make a directory that starts. It knows no thread: what it
-// needs of the log's writer it asks through `SnapshotLog`.
+// Invariant: at every step, a server can start from the files on disk.
 import { SNAPSHOT_EXPIRED_MS } from "../limits.ts";
 import type { Disk } from "../wal/disk/disk_seam.ts";
 import { sequenceOfName } from "../wal/files/segment.ts";
 import type { Store } from "../store/store.ts";
 import { type SnapshotWritten, writeSnapshot } from "./snapshot_writer.ts";
 
-/** The log's writer, as a snapshot needs it; each call waits, and gives false if the log stands still. */
+/**
+ * What a snapshot needs from the WAL writer. The methods block, and return false if the WAL is
+ * stalled.
+ */
 export interface SnapshotLog {
-  /** The current segment ends, unless it is empty. */
+  /** Starts a new segment, unless the current one is empty. */
   rotate(): boolean;
-  /** Everything that is in the ring is on disk, unless the log fails. */
+  /** Makes everything in the ring durable, unless the WAL fails. */
   sync(): boolean;
-  /** How often the log has failed, and why it did last. */
+  /** The number of WAL failures, and the reason for the last one. */
   readonly failures: number;
   readonly reason: string;
-  /** First sequence of the segment that is being written. */
+  /** The first sequence number of the current segment. */
   readonly segmentFirst: number;
 }
 
@@ -28,9 +31,9 @@ export interface SnapshotKeeperOptions {
   readonly serverId: Uint8Array;
   readonly nowMs: () => number;
   readonly table: () => Uint8Array;
-  /** Runs between two holds of a lock: lets others go first. */
+  /** Called between two holds of a lock, to let other threads take it. */
   readonly pause: () => void;
-  /** The snapshot counts from now on, and what it covers is about to be dropped. */
+  /** Called once the snapshot is durable, before the files that it replaces are deleted. */
   readonly onStanding: (made: SnapshotWritten, sequence: number) => void;
 }
 
@@ -42,8 +45,11 @@ export class SnapshotKeeper {
   }
 
   /**
-   * Makes a snapshot and drops what it covers; gives why not, or null. Throws what the disk throws. `failures`: of the log,
-   * before anything was asked of it: one that fails answers, too, and has another segment than it seems.
+   * Writes a snapshot and deletes the files that it replaces. Returns an error message or null, and
+   * throws on a disk error.
+   *
+   * `failures` is the WAL's failure count from before any request was made to it. A failed WAL also
+   * completes requests, but its segment is then not the expected one.
    */
   snapshot(failures: number): string | null {
     const { disk, log, store, serverId, nowMs, table, pause, onStanding } = this.#options;
@@ -58,7 +64,8 @@ export class SnapshotKeeper {
       table: table(),
       pause,
     });
-    // Else the snapshot could hold what a crash takes out of the log: half of a group.
+    // Without this sync, a crash could leave the snapshot with half of a record that the WAL has
+    // lost.
     if (!log.sync()) return "the WAL is stalled";
     if (log.failures !== failures) return `the WAL failed meanwhile: ${log.reason}`;
     disk.rename(made.temporaryName, made.name);
@@ -68,7 +75,7 @@ export class SnapshotKeeper {
     return null;
   }
 
-  /** Removes snapshots that were not finished. */
+  /** Removes incomplete snapshots. */
   tidy(): void {
     const { disk } = this.#options;
     for (const name of disk.list()) {
@@ -76,7 +83,7 @@ export class SnapshotKeeper {
     }
   }
 
-  /** How long the log is without the segment that is being written, in bytes. */
+  /** Returns the size of the WAL in bytes, without the current segment. */
   measureBytes(): number {
     const { disk } = this.#options;
     let bytes = 0;
@@ -89,7 +96,7 @@ export class SnapshotKeeper {
     return bytes;
   }
 
-  /** Removes segments whose successor begins at or before the sequence, and older snapshots. */
+  /** Deletes older snapshots, and the segments whose successor starts at or before `sequence`. */
   #dropCovered(sequence: number, snapshot: string): void {
     const { disk } = this.#options, names = disk.list();
     const segments = names.filter((name) => sequenceOfName(name, "wal") !== null).sort();

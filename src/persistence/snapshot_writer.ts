@@ -1,8 +1,10 @@
-// Writes all entries into a snapshot while others change them: shard by shard, in short holds of the lock.
+// The snapshot scan: writes all keys while workers keep changing them, shard by shard and in short
+// lock holds.
 //
-// The walk is fuzzy: what changes meanwhile may be seen before or after. It is made right by the log, which is
-// replayed from the sequence at which the walk began, and whose effects are absolute. An entry that is there from
-// start to end is met at least once, whatever grows or shrinks (the cursor is SCAN's).
+// The snapshot is fuzzy: a key that changes during the scan may be seen in either state. Replaying
+// the WAL from the sequence at which the scan began corrects that, because effects are absolute.
+// The cursor is SCAN's, so a key that exists throughout is seen at least once, even if the index is
+// resized.
 import { mappedBytes } from "../bytes/mapped_bytes.ts";
 import { SNAPSHOT_CHAINS_PER_HOLD, SNAPSHOT_FRAME_BYTES } from "../limits.ts";
 import type { Disk, DiskFile } from "../wal/disk/disk_seam.ts";
@@ -44,12 +46,14 @@ import { createEncoders, type ValueEncoder } from "./value_codecs.ts";
 
 const encoder = new TextEncoder();
 const NO_BYTES = new Uint8Array(0);
-/** Whole words are read past a key's end. */
+/** Padding, because keys are read in whole words. */
 const KEY_SLACK_BYTES = 8;
 
-/** A part of the store, to be put into another one: without functions and search indexes. */
+/**
+ * A subset of the keys, to be loaded into another store. Functions and search indexes are omitted.
+ */
 export interface SnapshotPart {
-  /** Whether the entry belongs to it; called under a lock. */
+  /** Whether the key belongs to the subset. Called under the shard's lock. */
   has(shard: Shard, ref: number): boolean;
 }
 
@@ -57,13 +61,13 @@ export interface SnapshotOptions {
   readonly disk: Disk;
   readonly store: Store;
   readonly serverId: Uint8Array;
-  /** Replay begins here. */
+  /** The sequence number at which WAL replay starts. */
   readonly sequence: number;
-  /** What had expired by then is left out. */
+  /** Keys that have expired by this time are omitted. */
   readonly nowMs: number;
-  /** Which database each number means, told by the snapshot's first effect. */
+  /** The map from database numbers to databases, which becomes the snapshot's first effect. */
   readonly table: Uint8Array;
-  /** Runs between two holds of a lock: lets others go first. */
+  /** Called between two holds of a lock, to let other threads take it. */
   readonly pause: () => void;
   readonly part?: SnapshotPart;
   /** The file is read back by this process and deleted, so it need not be synced. */
@@ -77,7 +81,10 @@ export interface SnapshotWritten {
   readonly bytes: number;
 }
 
-/** Writes and syncs the snapshot under a temporary name; who calls renames it. Throws what the disk throws. */
+/**
+ * Writes and syncs the snapshot under a temporary name, which the caller renames. Throws on a disk
+ * error.
+ */
 export function writeSnapshot(options: SnapshotOptions): SnapshotWritten {
   return new SnapshotWriter(options).run();
 }
@@ -91,16 +98,20 @@ class SnapshotWriter {
   #at = FILE_HEADER_BYTES;
   #groups = 0;
   #entries = 0;
-  /** Values in blocks met under the lock, written once it is released. */
+  /** Blocks that were pinned under the lock, to be written after it is released. */
   readonly #blocks: { readonly pin: PinnedBlock; readonly head: Uint8Array; tail?: Uint8Array }[] =
     [];
-  /** The same of compressed values: what their records hold, and what goes before the plain value. */
+  /**
+   * Compressed values that were copied under the lock, with the effect bytes before and after each.
+   */
   readonly #compressed: {
     readonly stored: Uint8Array;
     readonly head: Uint8Array;
     readonly tail: Uint8Array;
   }[] = [];
-  /** Entries met under the lock that are copied in holds of their own: long strings, and large values of elements. */
+  /**
+   * Keys that are copied afterwards, in separate lock holds: long strings and large collections.
+   */
   readonly #later: { readonly key: KeyRange; readonly type: number }[] = [];
   readonly #encoders;
 
@@ -174,7 +185,7 @@ class SnapshotWriter {
     } while (cursor !== 0);
   }
 
-  /** Writes what was met under the lock and not copied there. */
+  /** Writes the values that were deferred during the last lock hold. */
   #endHold(shard: Shard): void {
     this.#writeLarge();
     for (const { key, type } of this.#later.splice(0)) {
@@ -184,7 +195,7 @@ class SnapshotWriter {
     if (this.#writer.length >= SNAPSHOT_FRAME_BYTES) this.#flush();
   }
 
-  /** Under the lock: copies an entry, or pins its value. */
+  /** Copies a key, pins its value, or defers it. Called under the lock. */
   readonly #visit = (shard: Shard, ref: number): void => {
     if (record.isExpired(shard, ref, this.#options.nowMs) || !this.#isStored(shard, ref)) return;
     if (this.#options.part?.has(shard, ref) === false) return;
@@ -195,14 +206,14 @@ class SnapshotWriter {
     } else this.#copyString(shard, ref);
   };
 
-  /** Transient keys are copied only for slot migrations. */
+  /** Keys with `persist=no` are copied only for slot migrations. */
   #isStored(shard: Shard, ref: number): boolean {
     return this.#options.part !== undefined || !record.isTransient(shard, ref);
   }
 
   /**
-   * The effect with the record's deadlines, if it needs one. It follows every effect that may create the key, in the same
-   * frame, because frames are loaded in any order.
+   * Encodes the key's deadlines, if it has any that need an effect. That effect must follow every
+   * effect that may create the key, in the same frame, because frames are loaded in any order.
    */
   #deadlinesOf(shard: Shard, ref: number): Uint8Array {
     if (!record.needsDeadlines(shard, ref)) return NO_BYTES;
@@ -220,7 +231,7 @@ class SnapshotWriter {
     this.#writer.raw(effect);
   }
 
-  /** Under the lock: copies a string, or pins its block, or copies what it was compressed to. */
+  /** Copies a string or its compressed form, or pins its block. The shard must be locked. */
   #copyString(shard: Shard, ref: number): void {
     const writer = this.#writer, keyBytes = record.keyBytesOf(shard, ref);
     const tail = this.#deadlinesOf(shard, ref);
@@ -256,7 +267,9 @@ class SnapshotWriter {
     this.#blocks.push({ pin: this.#options.store.pin(shard, ref), head, tail });
   }
 
-  /** A long text as it is now, if the key still has one of that type: of what became of it else the log has the last word. */
+  /**
+   * Copies a deferred string if the key still has that type. Otherwise the WAL has its later state.
+   */
   #copyLong(shard: Shard, key: KeyRange, type: number): void {
     const { store, pause } = this.#options;
     store.lockReading(shard);
@@ -272,7 +285,7 @@ class SnapshotWriter {
     return ref !== 0 && record.typeOf(shard, ref) === type && this.#isStored(shard, ref);
   }
 
-  /** A small value of elements is one put, as any entry is. */
+  /** Writes a small collection as one put, and defers a large one. */
   #visitElements(encoder: ValueEncoder, shard: Shard, ref: number): void {
     if (!encoder.isLarge(shard, ref)) {
       if (!encoder.put(this.#writer, shard, ref, this.#options.nowMs)) return;
@@ -283,7 +296,7 @@ class SnapshotWriter {
     this.#entries++;
   }
 
-  /** A copy of the record's key. */
+  /** Returns a copy of the record's key. */
   #keyOf(shard: Shard, ref: number): KeyRange {
     const start = record.keyStartOf(shard, ref), end = start + record.keyBytesOf(shard, ref);
     const bytes = new Uint8Array(end - start + KEY_SLACK_BYTES);
@@ -298,9 +311,9 @@ class SnapshotWriter {
   }
 
   /**
-   * A large value, in steps that each hold the lock for a moment. Its elements may change in between, as entries may: an
-   * element that is there from start to end is met, and of all others the log has the last word. What the steps write
-   * adds up in any order, since several threads load a snapshot.
+   * Writes a large collection in steps, each of which holds the lock briefly. As with keys, an
+   * element that exists throughout is seen, and the WAL corrects all others. The steps can be
+   * applied in any order, because several threads load a snapshot.
    */
   #walkElements(shard: Shard, key: KeyRange, type: number): void {
     const { store, pause, nowMs } = this.#options, encoder = this.#encoders[type]!;
@@ -325,7 +338,7 @@ class SnapshotWriter {
     this.#writer.length = FRAME_HEADER_BYTES + GROUP_HEAD_BYTES;
   }
 
-  /** Writes what is gathered as one frame of one group. */
+  /** Writes the buffered effects as a frame with one record. */
   #flush(): void {
     const writer = this.#writer;
     const bytes = writer.length - FRAME_HEADER_BYTES - GROUP_HEAD_BYTES;
@@ -342,7 +355,7 @@ class SnapshotWriter {
     this.#begin();
   }
 
-  /** The log and its snapshots hold plain values, so that who reads them needs no codec. */
+  /** Snapshots and the WAL hold uncompressed values, so that their readers need no codec. */
   #writeCompressed(): void {
     const writer = this.#writer;
     for (const { stored, head, tail } of this.#compressed.splice(0)) {
@@ -358,7 +371,7 @@ class SnapshotWriter {
     }
   }
 
-  /** What was pinned, or is compressed; no lock is held. */
+  /** Writes the pinned and the compressed values. No lock may be held. */
   #writeLarge(): void {
     if (this.#compressed.length > 0) this.#writeCompressed();
     if (this.#blocks.length > 0) this.#writeBlocks();

@@ -1,4 +1,4 @@
-// Writes what a sorted set in memory holds as effects: the whole of it, or a step of a walk over its members.
+// Encodes a stored sorted set as effects: all at once, or in steps for a snapshot.
 import { SNAPSHOT_BYTES_PER_HOLD, SNAPSHOT_FIELDS_PER_HOLD } from "../limits.ts";
 import { type Shard, type SortedSet } from "../store/store.ts";
 import { MERGE_SCORES, VALUE_SORTED_SET } from "../wal/effect_kinds.ts";
@@ -7,26 +7,26 @@ import { FIELD_OVERHEAD_BYTES } from "../wal/record.ts";
 import { openMerge, openPut } from "./effect_heads.ts";
 import { writeName } from "./shared_bytes.ts";
 
-/** Whole words are read past a member's end. */
+/** Padding, because members are read in whole words. */
 const SLACK_BYTES = 8;
 const NO_MEMBER = new DataView(new ArrayBuffer(0));
 
-/** The caller holds the shard's lock in each function here. */
+/** Implements `ValueEncoder`. The caller must hold the shard's lock. */
 export class SortedSetEffects {
-  /** The member at which the last step of a walk ended, and its score. */
+  /** The member at which the previous merge ended, and its score. */
   #last = NO_MEMBER;
   #lastScore = 0;
 
-  /** `set`: to open sorted sets with, for nobody else. */
+  /** `set` must be a cursor that nothing else uses. */
   constructor(readonly set: SortedSet) {}
 
-  /** Whether the record's sorted set is more than is copied under one hold of the lock. */
+  /** Whether the sorted set is too large to copy in one lock hold. */
   isLarge(shard: Shard, ref: number): boolean {
     this.set.open(shard, ref);
     return this.set.isLarge || this.set.bytesBound(0) > SNAPSHOT_BYTES_PER_HOLD;
   }
 
-  /** A put of the sorted set; false, and nothing written, if it has no member. */
+  /** Writes a put of the sorted set. If it is empty, writes nothing and returns false. */
   put(writer: EffectWriter, shard: Shard, ref: number): boolean {
     const { set } = this;
     set.open(shard, ref);
@@ -41,8 +41,8 @@ export class SortedSetEffects {
   }
 
   /**
-   * A merge of the members behind those of the step before, in the order of their scores. A member that gets another score
-   * meanwhile may be passed: the log has the last word on it.
+   * Writes a merge effect for the members after the previous step, in score order. A member whose
+   * score changes meanwhile may be missed, but the WAL has that change.
    */
   merge(writer: EffectWriter, shard: Shard, ref: number, _nowMs: number, cursor: number): number {
     const { set } = this, last = this.#last;
@@ -65,7 +65,10 @@ export class SortedSetEffects {
     return isThere ? 1 : 0;
   }
 
-  /** Appends the current member and its score. Returns where the member's bytes end in the writer. */
+  /**
+   * Appends the current member and its score. Returns the offset in the writer at which the
+   * member's bytes end.
+   */
   #add(writer: EffectWriter): number {
     const { shard, place, score } = this.set;
     writer.reserve(FIELD_OVERHEAD_BYTES + place.bytes);

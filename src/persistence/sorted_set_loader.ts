@@ -1,4 +1,4 @@
-// Applies logged effects on sorted sets to the store.
+// Replay of effects on sorted sets.
 import {
   type KeyRange,
   type Shard,
@@ -17,7 +17,7 @@ export class SortedSetLoader extends ElementLoader<SortedSet> {
     super(store, TYPE_SORTED_SET, set, "a sorted set");
   }
 
-  /** With all members in one segment. */
+  /** Sizes the new sorted set to hold all the members in one segment. */
   protected override prepare(reader: EffectReader, shard: Shard, key: KeyRange): boolean {
     const members = this.elementsOf(reader), set = this.value, { elementCount } = reader;
     let words = 0, width = 0;

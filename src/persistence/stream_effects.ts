@@ -1,28 +1,28 @@
-// Writes what a stream in memory holds as effects: the whole of it, or a step of a walk over its rows.
+// Encodes a stored stream as effects: all at once, or in steps for a snapshot.
 import { SNAPSHOT_BYTES_PER_HOLD, SNAPSHOT_FIELDS_PER_HOLD } from "../limits.ts";
 import { type Shard, type Stream, streamRows } from "../store/store.ts";
 import { MERGE_ROWS, VALUE_STREAM } from "../wal/effect_kinds.ts";
 import type { EffectWriter } from "../wal/encoding/effect_writer.ts";
 import { openMerge, openPut } from "./effect_heads.ts";
 
-/** Most rows are shorter than fields, and come one behind the other. */
+/** Most rows are shorter than hash fields, and are stored contiguously. */
 const ROWS_PER_HOLD = SNAPSHOT_FIELDS_PER_HOLD * 4;
 
-/** The caller holds the shard's lock in each function here. */
+/** Implements `ValueEncoder`. The caller must hold the shard's lock. */
 export class StreamEffects {
-  /** Key of the row at which the last step of a walk ended. */
+  /** The key of the row at which the previous merge ended. */
   #last: Stream["rowKey"] | null = null;
 
-  /** `stream`: to open streams with, for nobody else. */
+  /** `stream` must be a cursor that nothing else uses. */
   constructor(readonly stream: Stream) {}
 
-  /** Whether the record's stream is more than is copied under one hold of the lock. */
+  /** Whether the stream is too large to copy in one lock hold. */
   isLarge(shard: Shard, ref: number): boolean {
     this.stream.open(shard, ref);
     return this.stream.rowBytes > SNAPSHOT_BYTES_PER_HOLD;
   }
 
-  /** A put of the stream, which may have no entry. */
+  /** Writes a put of the stream, even if it has no entries. */
   put(writer: EffectWriter, shard: Shard, ref: number): boolean {
     const { stream } = this;
     stream.open(shard, ref);
@@ -38,7 +38,7 @@ export class StreamEffects {
     writer.streamRow(name, bytes, end);
   }
 
-  /** Whether the row is one that the log has. */
+  /** Writes the current row. Returns false for a row that is not logged. */
   #addRow(writer: EffectWriter): boolean {
     const row = this.stream.readRow();
     if (row === null) return false;
@@ -47,8 +47,8 @@ export class StreamEffects {
   }
 
   /**
-   * A merge of the rows behind those of the step before. Each step has what is said of the stream as a whole, as it is with
-   * these rows: the latest one counts.
+   * Writes a merge effect for the rows after the previous step. Each step also includes the
+   * stream's current metadata, and the loader keeps the newest.
    */
   merge(writer: EffectWriter, shard: Shard, ref: number, _nowMs: number, cursor: number): number {
     const { stream } = this;

@@ -1,7 +1,8 @@
-// Applies logged effects on streams to the store.
+// Replay of effects on streams.
 //
-// What the log says of a stream may come onto a later state: a row of a consumer that is not there yet, or that has gone. Each row
-// is as its last effect says, so all of them together end in the right state.
+// The WAL may be replayed onto a newer snapshot, so a row may refer to a consumer that does not
+// exist yet, or no longer exists. Each row ends up as its last effect says, so the final state is
+// consistent.
 import type { StreamId } from "../bytes/stream_id.ts";
 import { StreamId as Id } from "../bytes/stream_id.ts";
 import {
@@ -47,7 +48,7 @@ export class StreamLoader extends ElementLoader<Stream> {
     return isDone ? null : this.noMemory;
   }
 
-  /** False: there is no memory. */
+  /** Applies one row. Returns false if out of memory, or if the row is malformed. */
   #set(kind: number, row: ElementReader, key: KeyRange): boolean {
     const stream = this.value, { groups } = stream, name = this.#name, value = this.#value;
     const { first } = name;
@@ -104,7 +105,7 @@ export class StreamLoader extends ElementLoader<Stream> {
     return dedup.put({ sequence, id, producer, message });
   }
 
-  /** One record, or with a value all records up to that sequence. */
+  /** Removes one IDMP record or, if the row has a value, all records up to that sequence. */
   #removeDedup(): true {
     const { dedup } = this.value, name = this.#name, last = this.#value;
     name.skip();
@@ -120,7 +121,7 @@ export class StreamLoader extends ElementLoader<Stream> {
     const nextNumber = value.number();
     if (!value.isSound) return;
     stream.raiseNextNumber(nextNumber);
-    // Steps of a snapshot come in any order.
+    // The steps of a snapshot are loaded in any order, so ignore older metadata.
     const isLate = lastId.compare(stream.readLastId(this.#lastId)) < 0 ||
       added < stream.entriesAdded;
     if (kind === MERGE_ROWS && isLate) return;
@@ -134,7 +135,7 @@ export class StreamLoader extends ElementLoader<Stream> {
     if (stream.has(id)) stream.remove(id, id);
     const content = this.bytes.subarray(valueStart, valueEnd);
     if (!stream.add(id, content, content.length)) return false;
-    // One that was added, and not in this state yet.
+    // An ID above the last one is a new entry, which the stream's metadata does not include yet.
     if (kind === SET_ROWS && id.compare(stream.readLastId(this.#lastId)) > 0) {
       stream.setLastId(id);
       stream.entriesAdded++;

@@ -1,7 +1,7 @@
-// The table of codecs: for each type of value that is made of elements, how a record becomes effects and these a record.
+// The codec for each collection type, which converts between stored values and effects.
 //
-// A string is no such value. Its bytes are gathered, pinned or compressed as a whole, by the recorder, the snapshot and
-// the loader themselves: that is what most entries of a cache are.
+// Strings, the most common values in a cache, have no codec. The recorder, the snapshot writer and
+// the loader copy, pin or compress their bytes directly.
 import {
   type KeyRange,
   type Shard,
@@ -27,11 +27,14 @@ import { SortedSetLoader } from "./sorted_set_loader.ts";
 import { StreamEffects } from "./stream_effects.ts";
 import { StreamLoader } from "./stream_loader.ts";
 
-/** Writes effects of what a record holds; the caller holds its shard's lock. */
+/** Encodes a stored collection as effects. The caller must hold the shard's lock. */
 export interface ValueEncoder {
-  /** Whether the value is so large that a snapshot takes it in steps. */
+  /** Whether the value is so large that a snapshot must copy it in steps. */
   isLarge(shard: Shard, ref: number): boolean;
-  /** A put of what has not expired by `nowMs`; false, and nothing written, if nothing is left. */
+  /**
+   * Writes a put with the elements that have not expired by `nowMs`. If there are none, writes
+   * nothing and returns false.
+   */
   put(
     writer: EffectWriter,
     shard: Shard,
@@ -40,8 +43,9 @@ export interface ValueEncoder {
     refer?: BlockSink,
   ): boolean;
   /**
-   * An effect with the elements of a step of a walk from `cursor` on; what is in blocks is added to `pinned` instead. What
-   * the steps write adds up in any order. Gives the next cursor, 0 at the end.
+   * Writes a merge effect for one step of a scan, starting at `cursor`. Elements in blocks are
+   * added to `pinned` instead. The steps can be applied in any order. Returns the next cursor, or 0
+   * at the end.
    */
   merge(
     writer: EffectWriter,
@@ -53,13 +57,16 @@ export interface ValueEncoder {
   ): number;
 }
 
-/** Applies effects that were read; each function gives why it cannot. */
+/** Applies effects to stored collections. The methods return an error message, or null. */
 export interface ValueDecoder {
-  /** The buffer of the effects that follow, readable to 8 bytes past each. */
+  /** Sets the buffer for the following effects. It must be readable up to 8 bytes past each. */
   begin(bytes: Uint8Array, view: DataView): void;
-  /** Gives the key the value of a put, or adds the elements of an open list to what it has. Takes the lock. */
+  /** Applies a put or merge effect. It locks the shard itself. */
   make(reader: EffectReader, key: KeyRange, stamp: number): string | null;
-  /** Changes elements of the key's record `ref`, which has just been found; the caller holds the lock for changes. */
+  /**
+   * Applies an effect to the record `ref`, which the caller has just looked up under the write
+   * lock.
+   */
   change(
     reader: EffectReader,
     shard: Shard,
@@ -74,7 +81,7 @@ interface ValueCodec {
   decoder(store: Store, longNames: LongNames): ValueDecoder;
 }
 
-/** By type. */
+/** Indexed by value type. */
 const VALUE_CODECS: Readonly<Record<number, ValueCodec>> = {
   [TYPE_SET]: {
     encoder: (store) => new SetEffects(store.createSet()),
@@ -98,12 +105,12 @@ const VALUE_CODECS: Readonly<Record<number, ValueCodec>> = {
   },
 };
 
-/** One encoder for each type; undefined: the value is bytes. */
+/** Returns the encoders, indexed by value type. Strings and JSON have none. */
 export function createEncoders(store: Store): readonly (ValueEncoder | undefined)[] {
   return byType((codec) => codec.encoder(store));
 }
 
-/** One decoder for each type; undefined: the value is bytes, or the type is unknown. */
+/** Returns the decoders, indexed by value type. Strings, JSON and unknown types have none. */
 export function createDecoders(
   store: Store,
   longNames: LongNames,

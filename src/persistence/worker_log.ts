@@ -1,4 +1,5 @@
-// A worker's part in the log on disk or in that of a group: one file to load, since a server without either has none of it.
+// A worker's connection to the WAL or the replication log. It is a separate module, so that a
+// server with neither does not load this code.
 import { setImmediate } from "node:timers";
 import type { Config } from "../config/config.ts";
 import { clockKindOf } from "../config/eviction_policies.ts";
@@ -13,12 +14,15 @@ import { EffectRecorder } from "./effect_recorder.ts";
 import { helpLoading } from "./load_helper.ts";
 
 export interface WorkerLog {
-  /** Null: in a cluster the group's log takes the place of one on disk. */
+  /** Null in a cluster, where the replication log replaces the WAL on disk. */
   readonly inPlace: InPlaceWriter | null;
   readonly recorder: EffectRecorder;
 }
 
-/** What this worker logs by. With `isOnDisk` it writes the log itself where that is faster than to wake another thread. */
+/**
+ * Creates the worker's recorder. With `isOnDisk`, the worker also writes the WAL itself when that
+ * is faster than waking the WAL thread.
+ */
 export function openWorkerLog(
   ring: Ring,
   isOnDisk: boolean,
@@ -33,7 +37,7 @@ export function openWorkerLog(
   return { inPlace, recorder };
 }
 
-/** Takes turns at the snapshot's frames with the log's thread, between the worker's clients. */
+/** Starts helping the WAL thread to load the snapshot, in the background. */
 export function takeLoadTurns(ring: Ring, store: Store, config: Config, settings: Settings): void {
   void helpLoading({
     disk: new DirectoryDisk(config.dataDir),

@@ -1,22 +1,28 @@
-// Bytes that a payload has of a string: where they are, or a copy; knows no encoding.
+// A reusable reference to one string of a payload, either in place or as a copy.
 import { INTEGER_BYTES_MAX, writeInteger } from "../bytes/number_format.ts";
 
-/** What copies of whole words may read past an end. */
+/** Padding, because word-wise copies may read past the end. */
 const SLACK_BYTES = 8;
 const OWN_BYTES_MIN = 64;
-/** Memory that ranges take their own bytes from: memory for each took longer than all else about a small value. */
+/**
+ * Copies are carved from a shared pool, because an allocation per copy cost more than all other
+ * work on a small value.
+ */
 const POOL_BYTES = 65_536;
 const LOOP_BYTES_MAX = 48;
 
 let pool = new Uint8Array(POOL_BYTES), poolView = new DataView(pool.buffer), taken = 0;
 
-/** One object for many strings, one after the other. Both views are readable to 3 bytes past `end`. */
+/**
+ * One object is reused for a series of strings. `bytes` and `view` are readable up to 3 bytes past
+ * `end`.
+ */
 export class ByteRange {
   bytes: Uint8Array = pool;
   view: DataView = poolView;
   start = 0;
   end = 0;
-  /** Where copies go, from one place on: none yet. */
+  /** This range's part of the pool, for copies. It is empty at first. */
   #own = this.bytes;
   #ownView: DataView = this.view;
   #ownStart = 0;
@@ -26,7 +32,7 @@ export class ByteRange {
     return this.end - this.start;
   }
 
-  /** Takes bytes where they are; `bytes` and `view` begin at the same place. */
+  /** Refers to bytes without copying them. `bytes` and `view` must start at the same address. */
   refer(bytes: Uint8Array, view: DataView, start: number, end: number): void {
     this.bytes = bytes;
     this.view = view;
@@ -34,7 +40,7 @@ export class ByteRange {
     this.end = end;
   }
 
-  /** Takes a copy of bytes behind which nothing may be read. */
+  /** Copies bytes that have no padding after them. */
   copy(from: Uint8Array): void {
     const count = from.length, at = this.#reserve(count), own = this.#own;
     if (count > LOOP_BYTES_MAX) own.set(from, at);
@@ -42,13 +48,15 @@ export class ByteRange {
     this.refer(own, this.#ownView, at, at + count);
   }
 
-  /** Takes the text of a whole number within ±(2^53 − 1). */
+  /** Sets the range to the decimal text of a safe integer. */
   integer(value: number): void {
     const at = this.#reserve(INTEGER_BYTES_MAX);
     this.refer(this.#own, this.#ownView, at, writeInteger(this.#own, at, value));
   }
 
-  /** Where so many bytes may be written: over those of the string before. */
+  /**
+   * Returns an offset at which `count` bytes may be written. They overwrite the previous string.
+   */
   #reserve(count: number): number {
     const needed = count + SLACK_BYTES;
     if (needed > this.#ownBytes) {

@@ -1,11 +1,15 @@
-// CRC-64 as Redis's files have it: Jones's polynomial, reflected, no inversion. Two halves, because numbers have 53 bits.
+// The CRC-64 of RDB files: the Jones polynomial, reflected, without inversion. It is computed in
+// two 32-bit halves, because numbers have only 53 bits.
 //
-// Eight bytes at a time, by tables (Kounavis and Berry, 2005): a third of the time that byte by byte takes.
+// Slicing-by-8 (Kounavis and Berry, 2005) takes a third of the time of a bytewise loop.
 
 const POLYNOMIAL = 0x95ac9329ac4bc9b5n; // 0xad93d23594c935a9 with its bits reversed
 const AT_ONCE = 8;
 
-/** By position and byte: what a byte does to the checksum with so many bytes behind it, low and high half. */
+/**
+ * The lookup tables, in low and high halves. Entry `256 * n + byte` is the CRC of that byte
+ * followed by `n` zero bytes.
+ */
 const low = new Int32Array(256 * AT_ONCE), high = new Int32Array(256 * AT_ONCE);
 for (let byte = 0; byte < 256; byte++) {
   let crc = BigInt(byte);
@@ -19,10 +23,10 @@ for (let i = 256; i < low.length; i++) {
   high[i] = (h >>> 8) ^ high[entry];
 }
 
-/** A view of fewer bytes costs more than it saves. */
+/** For fewer bytes, creating a DataView costs more than it saves. */
 const VIEWED_BYTES_MIN = 64;
 
-/** The checksum of all that was added, in two halves. */
+/** A running checksum, in two 32-bit halves. */
 export class Crc64 {
   low = 0;
   high = 0;
@@ -51,7 +55,7 @@ export class Crc64 {
     this.high = h;
   }
 
-  /** Writes it, lowest byte first. */
+  /** Writes the checksum in little-endian order. */
   write(into: Uint8Array, at: number): void {
     for (let i = 0; i < 4; i++) {
       into[at + i] = this.low >>> (8 * i);
@@ -59,7 +63,7 @@ export class Crc64 {
     }
   }
 
-  /** Whether it is written at `at`. */
+  /** Whether the 8 bytes at `at` equal the checksum. */
   isAt(bytes: Uint8Array, at: number): boolean {
     for (let i = 0; i < 4; i++) {
       if (bytes[at + i] !== (this.low >>> (8 * i) & 0xff)) return false;
@@ -69,7 +73,7 @@ export class Crc64 {
   }
 }
 
-/** The checksum of `bytes[start..end)` as one number. */
+/** Returns the checksum of `bytes[start..end)`. */
 export function crc64(bytes: Uint8Array, start: number, end: number): bigint {
   const sum = new Crc64();
   sum.add(bytes, start, end);

@@ -1,7 +1,7 @@
-// Reads Redis's files, entry by entry: where each value begins and ends, and not what it holds. It knows no file, only what
-// gives its bytes.
+// A streaming reader for RDB files. It finds each key and the bounds of its value, without decoding
+// the value.
 //
-//   REDIS0011 or VALKEY080 | entries, and what is about them, each behind a byte that says what it is | 255 | checksum
+//   "REDIS0011" or "VALKEY080" | keys and metadata, each after a type byte | 255 | checksum
 import { Crc64 } from "./crc64.ts";
 import { ENCODED_LZF } from "./encoding.ts";
 import { unpack } from "./lzf.ts";
@@ -17,7 +17,7 @@ const FREQUENCY = 249;
 const IDLE = 248;
 const MODULE_AUXILIARY = 247;
 const FUNCTION = 245;
-/** A slot of a cluster, and how many entries it has. */
+/** A cluster slot and its key counts. */
 const SLOT = 244;
 
 const HEADER_BYTES = 9;
@@ -25,12 +25,16 @@ const CHECKSUM_BYTES = 8;
 /** The first version with a checksum. */
 const VERSION_CHECKED = 5;
 const BUFFER_BYTES = 4_194_304;
-/** What 14 bits can say. */
+/** The largest length that 14 bits can encode, plus one. */
 const UNPACKED_BYTES = 16_384;
-/** A string of more than this is none: the file is damaged. */
+/** A longer string means that the file is corrupt. */
 const STRING_BYTES_MAX = 2 ** 32;
 
-/** What a value is made of, by its type: `s` a string, `l` a length, a digit so many bytes; in parentheses: that often. */
+/**
+ * The layout of each value type. `s` is a string, `l` a length, `d` a double as text, `m` a module
+ * value, `x` a stream, and a digit that many bytes. Parentheses stand for a count, followed by that
+ * many repetitions.
+ */
 const SHAPES: Readonly<Record<number, string>> = {
   0: "s",
   1: "(s)",
@@ -58,17 +62,19 @@ const SHAPES: Readonly<Record<number, string>> = {
   26: "x",
   27: "x",
 };
-/** Valkey since 9 counts versions from here on, and gives types above 22 another meaning. */
+/** Valkey 9 and later number their versions from here, and use types above 22 differently. */
 const VERSION_VALKEY = 80;
 const VALKEY_TYPE_MAX = 22;
-/** Of streams since 7.0: more is said of them and of their groups, and since 7.2 of consumers. */
+/** Stream types. Redis 7.0 added metadata for streams and groups, and 7.2 for consumers. */
 const STREAM_2 = 19;
 const STREAM_3 = 21;
-/** Since 8.6 of producers, and since 8.8 of entries that were given back. */
+/** Redis 8.6 added producers, and 8.8 entries released by XNACK. */
 const STREAM_4 = 26;
 const STREAM_5 = 27;
 
-/** Bytes before all, parts that come as often as a length says, and parts that come once. */
+/**
+ * SHAPES, parsed into a number of leading bytes, the repeated parts, and the parts that occur once.
+ */
 const PARTS = Object.fromEntries(
   Object.entries(SHAPES).map(([type, shape]) => {
     const [head, bytes, each] = /^(\d?)(?:\((\w+)\))?/.exec(shape)!;
@@ -77,26 +83,26 @@ const PARTS = Object.fromEntries(
 );
 
 export class RdbFileReader {
-  /** Of the file: values carry it to RESTORE. */
+  /** The file's RDB version, which is passed to RESTORE with each value. */
   readonly version: number;
-  /** Of the entry that `next()` has found: its key is `keyIn[keyStart..keyEnd)`. */
+  /** The key that `next()` found is `keyIn[keyStart..keyEnd)`. */
   keyIn: Uint8Array;
   keyStart = 0;
   keyEnd = 0;
   type = 0;
-  /** 0: it does not expire. */
+  /** 0 means no expiry. */
   expiresAtMs = 0;
   database = 0;
-  /** Code of libraries of functions, as they come. */
+  /** The code of the function libraries read so far. */
   readonly libraries: Uint8Array[] = [];
-  /** Bytes of the file that have been read. */
+  /** The number of bytes read from the file. */
   readBytes = 0;
 
   /** Set it if other data may follow, as in an append-only file. That data starts at `endBytes`. */
   isPreamble = false;
   endBytes = 0;
 
-  /** What `openText()` has found. */
+  /** The string that `openText()` found. */
   textIn: Uint8Array;
   textStart = 0;
   textEnd = 0;
@@ -104,21 +110,21 @@ export class RdbFileReader {
   readonly #read: (into: Uint8Array) => number | null;
   readonly #isSummed: boolean;
   readonly #unpacked = new Uint8Array(UNPACKED_BYTES);
-  /** What was read last; it changes with each call. */
+  /** The read buffer. Its contents change with each call. */
   bytes = new Uint8Array(BUFFER_BYTES);
   #view = new DataView(this.bytes.buffer);
   #at = 0;
   #end = 0;
-  /** What lies before it is not needed any more. */
+  /** The bytes before this offset are no longer needed. */
   #mark = 0;
   #valueStart = 0;
-  /** Of all up to `#summed`. */
+  /** The checksum of everything before `#summed`. */
   readonly #sum = new Crc64();
   #summed = 0;
 
   /**
-   * `read` fills what it is given, as far as it can: null at the end. `isSummed`: the checksum is compared. Throws for what is
-   * no such file.
+   * `read` fills its argument as far as it can, and returns null at the end of the file. `isSummed`
+   * enables checksum verification. Throws if the data is not an RDB file.
    */
   constructor(read: (into: Uint8Array) => number | null, isSummed = true) {
     this.#read = read;
@@ -132,7 +138,10 @@ export class RdbFileReader {
     this.#at = HEADER_BYTES;
   }
 
-  /** Finds the next entry; false at the end. Throws where the file is damaged, or has a type that is unknown. */
+  /**
+   * Advances to the next key. Returns false at the end. Throws if the file is corrupt or has an
+   * unknown type.
+   */
   next(): boolean {
     this.expiresAtMs = 0;
     for (;;) {
@@ -190,7 +199,7 @@ export class RdbFileReader {
     const shape = isForeign ? undefined : SHAPES[type];
     if (shape === undefined) throw new Error(`a value has the unknown type ${type}`);
     this.type = type;
-    // The key stays in the buffer with its value: most are plain there.
+    // Keep the key in the buffer with its value, because most keys need no decoding.
     this.#mark = this.#at;
     this.#skipString();
     const kind = this.bytes[this.#mark] >> 6, keyBytes = this.#at - this.#mark;
@@ -209,12 +218,15 @@ export class RdbFileReader {
     return this.keyIn.subarray(this.keyStart, this.keyEnd);
   }
 
-  /** What follows the type. */
+  /** The encoded value, without its type byte. */
   get value(): Uint8Array {
     return this.bytes.subarray(this.#valueStart, this.#at);
   }
 
-  /** Finds the text of a value of type 0: `textIn[textStart..textEnd)`, until the next call. */
+  /**
+   * Decodes a string value (type 0) into `textIn[textStart..textEnd)`, which is valid until the
+   * next call.
+   */
   openText(): void {
     const { bytes } = this, start = this.#valueStart, end = this.#at, kind = bytes[start] >> 6;
     this.textIn = bytes;
@@ -227,10 +239,13 @@ export class RdbFileReader {
     if (!isUnpacked) this.textEnd = this.textIn.length;
   }
 
-  /** Without an object for each: Redis compresses whatever has 20 bytes and gets shorter. False: it is long, or damaged. */
+  /**
+   * Decompresses a short string without allocating. These are common, because Redis compresses any
+   * string above 20 bytes that shrinks. Returns false if it is long or corrupt.
+   */
   #unpackText(start: number, end: number): boolean {
     const { bytes } = this, into = this.#unpacked;
-    // Packed length and length: numbers of up to 14 bits have one byte or two.
+    // The compressed and the plain length. Lengths of up to 14 bits take one or two bytes.
     const lengthsAt = start + 1 + (bytes[start] >> 6), lengthKind = bytes[lengthsAt] >> 6;
     if (bytes[start] >> 6 > 1 || lengthKind > 1) return false;
     const first = bytes[lengthsAt] & 0x3f;
@@ -240,7 +255,7 @@ export class RdbFileReader {
     return unpack(bytes, lengthsAt + 1 + lengthKind, end, into, length);
   }
 
-  // ---- parts ----------------------------------------------------------------------------------------
+  // ---- parts ------------------------------------------------------------------------------------
 
   #skipValue(type: number): void {
     const { bytes, each, once } = PARTS[type];
@@ -258,14 +273,14 @@ export class RdbFileReader {
         this.#length();
         this.#skipModule();
       } else if (part === "d") {
-        // A double as text: 253 to 255 stand for what is no number.
+        // A double as text. The lengths 253 to 255 stand for NaN and the infinities.
         const length = this.#byte();
         if (length < 253) this.#skip(length);
       } else this.#skip(Number(part));
     }
   }
 
-  /** Parts of a module's value, up to their end. */
+  /** Skips the parts of a module value, up to its end marker. */
   #skipModule(): void {
     for (;;) {
       const part = this.#length();
@@ -279,7 +294,8 @@ export class RdbFileReader {
 
   #skipStream(type: number): void {
     for (let parts = this.#length(); parts > 0; parts--) this.#skipParts("ss");
-    // Length and last id; then first id, greatest deleted one, and how many were ever added.
+    // The length and last ID. Newer types add the first ID, the highest deleted ID, and the number
+    // of entries ever added.
     this.#skipParts(type >= STREAM_2 ? "llllllll" : "lll");
     for (let groups = this.#length(); groups > 0; groups--) {
       this.#skipParts(type >= STREAM_2 ? "slll" : "sll");
@@ -308,7 +324,7 @@ export class RdbFileReader {
   }
 
   #string(): Uint8Array {
-    // From here on, so that a refill keeps it.
+    // Relative to the mark, because a refill moves the buffer's contents.
     const from = this.#at - this.#mark;
     this.#skipString();
     const bytes = this.bytes.subarray(this.#mark + from, this.#at), kind = bytes[0] >> 6;
@@ -361,14 +377,14 @@ export class RdbFileReader {
     this.#at += count;
   }
 
-  /** Throws where the checksum does not fit, or something follows it. */
+  /** Throws if the checksum does not match, or if data follows it. */
   #checkEnd(): void {
     this.#mark = this.#at;
     this.#addToSum();
     if (this.version >= VERSION_CHECKED) {
       this.#need(CHECKSUM_BYTES);
       const { bytes } = this, end = this.#at + CHECKSUM_BYTES;
-      // A server may be told to write none.
+      // With `rdbchecksum no`, the checksum is zero.
       const isThere = this.#isSummed && bytes.subarray(this.#at, end).some((byte) => byte !== 0);
       if (isThere && !this.#sum.isAt(bytes, this.#at)) {
         throw new Error("it is corrupt: checksum mismatch");
@@ -388,7 +404,10 @@ export class RdbFileReader {
     this.#summed = this.#mark;
   }
 
-  /** Makes sure that so many bytes lie ahead; what lies behind the mark stays. Throws where the file ends before. */
+  /**
+   * Ensures that `count` more bytes are buffered, and keeps everything from the mark on. Throws if
+   * the file ends first.
+   */
   #need(count: number): void {
     if (this.#at + count <= this.#end) return;
     if (count > STRING_BYTES_MAX) throw new Error("a length is corrupt");

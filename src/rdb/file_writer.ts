@@ -1,4 +1,4 @@
-// Writes Redis's files: the same values that DUMP gives, one behind the other; knows no file, only who takes its bytes.
+// A streaming writer for RDB files, which it builds from DUMP payloads.
 import { Crc64 } from "./crc64.ts";
 import { FOOTER_BYTES, versionAt } from "./footer.ts";
 import { TYPE_MODULE } from "./module.ts";
@@ -10,9 +10,9 @@ const SELECT_DATABASE = 254;
 const EXPIRES_AT_MS = 252;
 const LIBRARY = 245;
 const BUFFER_BYTES = 1_048_576;
-/** What an entry has beside its key and value: database, expiry time, type, and the key's length. */
+/** The overhead of one key: database, expiry time, type and key length. */
 const HEAD_BYTES_MAX = 32;
-/** A call costs more than some bytes one by one. */
+/** Up to this length a byte loop is faster than a native copy. */
 const LOOP_BYTES_MAX = 48;
 const encoder = new TextEncoder();
 
@@ -24,19 +24,22 @@ export class RdbFileWriter {
   readonly #checksum = new Crc64();
   #database = -1;
 
-  /** `write` has done with its bytes when it returns. */
+  /** `write` must be done with its bytes when it returns. */
   constructor(write: (bytes: Uint8Array) => void) {
     this.#write = write;
     this.#append(encoder.encode(`REDIS${String(VERSION).padStart(4, "0")}`));
   }
 
-  /** Whether Redis 7.0 takes the payload: it refuses later versions, and a whole file for a module's value. */
+  /**
+   * Whether Redis 7.0 can load the payload. It rejects later versions, and a module value makes it
+   * reject the whole file.
+   */
   static fits(payload: Uint8Array): boolean {
     return payload[0] !== TYPE_MODULE &&
       versionAt(payload, payload.length - FOOTER_BYTES) <= VERSION;
   }
 
-  /** `payload` is DUMP's; `expiresAtMs` 0: it does not expire. */
+  /** Writes a key with its DUMP payload. An `expiresAtMs` of 0 means no expiry. */
   entry(database: number, key: Uint8Array, payload: Uint8Array, expiresAtMs: number): void {
     const bytes = this.#buffer, view = this.#view;
     if (this.#filled + HEAD_BYTES_MAX > BUFFER_BYTES) this.#flush();
@@ -68,7 +71,7 @@ export class RdbFileWriter {
     this.#append(payload, 1, payload.length - FOOTER_BYTES);
   }
 
-  /** A library of functions, by its code. */
+  /** Writes a function library. */
   library(code: Uint8Array): void {
     const head = new RdbWriter();
     head.byte(LIBRARY);

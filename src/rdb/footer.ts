@@ -1,10 +1,11 @@
-// What is behind a value in DUMP's payloads: the version of its format, 2 bytes, and a checksum of all before, 8 bytes.
+// The footer of a DUMP payload: a 2-byte RDB version, and an 8-byte checksum of everything before
+// it.
 import { Crc64 } from "./crc64.ts";
 
 export const FOOTER_BYTES = 10;
 const checksum = new Crc64();
 
-/** Writes it behind `bytes[start..end)`. */
+/** Writes the footer after `bytes[start..end)`. */
 export function writeFooter(bytes: Uint8Array, start: number, end: number, version: number): void {
   bytes[end] = version;
   bytes[end + 1] = version >>> 8;
@@ -12,10 +13,10 @@ export function writeFooter(bytes: Uint8Array, start: number, end: number, versi
   checksum.write(bytes, end + 2);
 }
 
-/** So much of a payload is summed up in well below a millisecond. */
+/** The bytes checksummed per step, which takes well under a millisecond. */
 const STEP_BYTES = 131_072;
 
-/** Writes the footer of a long payload, which ends with its place, in steps. */
+/** Writes the footer of a long payload in steps. The payload must end with space for it. */
 export class LongFooter {
   readonly #sum = new Crc64();
   #at = 0;
@@ -26,7 +27,7 @@ export class LongFooter {
     payload[end + 1] = version >>> 8;
   }
 
-  /** Gives whether it is done. */
+  /** Returns true when the footer is complete. */
   step(): boolean {
     const { payload } = this, start = this.#at, end = payload.length - FOOTER_BYTES + 2;
     this.#at = Math.min(end, start + STEP_BYTES);
@@ -37,12 +38,12 @@ export class LongFooter {
   }
 }
 
-/** The version behind `bytes[0..end)`. */
+/** Returns the version in the footer that starts at `end`. */
 export function versionAt(bytes: Uint8Array, end: number): number {
   return bytes[end] | bytes[end + 1] << 8;
 }
 
-/** Whether the footer at `end` fits what is before it. */
+/** Verifies the checksum in the footer that starts at `end`. */
 export function isFooterRight(bytes: Uint8Array, end: number): boolean {
   sum(bytes, 0, end);
   return checksum.isAt(bytes, end + 2);

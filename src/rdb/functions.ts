@@ -1,4 +1,5 @@
-// What FUNCTION DUMP gives and FUNCTION RESTORE takes: the code of all libraries, with version and checksum as DUMP has them.
+// The payload of FUNCTION DUMP and FUNCTION RESTORE: the code of all libraries, with the same
+// footer as DUMP.
 import { openPayload, RDB_VERSION, sealed, WRONG_PAYLOAD } from "./payload.ts";
 import { RdbReader } from "./reader.ts";
 import { RdbWriter } from "./writer.ts";
@@ -6,9 +7,9 @@ import { RESTORED_LIBRARIES_BYTES_MAX, RESTORED_LIBRARIES_MAX } from "../limits.
 
 export { WRONG_PAYLOAD };
 
-/** Before the code of each library. */
+/** The opcode before each library's code. */
 const LIBRARY = 245;
-/** The same of release candidates, with more than the code. */
+/** The opcode that Redis 7.0's release candidates used, with a different layout. */
 const OLD_LIBRARY = 246;
 
 export function functionsPayload(codes: readonly Uint8Array[]): Uint8Array {
@@ -20,7 +21,7 @@ export function functionsPayload(codes: readonly Uint8Array[]): Uint8Array {
   return sealed(writer, RDB_VERSION);
 }
 
-/** The code of each library, or what is wrong with the payload. */
+/** Returns the code of each library, or an error message. */
 export function readFunctions(
   payload: Uint8Array,
   unpackedBytesMax: number,

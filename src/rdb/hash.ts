@@ -1,11 +1,11 @@
-// A hash as DUMP gives it and RESTORE takes it; knows neither the store nor what lies around it in a payload.
+// The RDB encodings of hashes, for DUMP and RESTORE.
 //
-// 4: count, (name, value)*                          all that Redis 7.0 needs, and so what is written if it serves
-// 13: a ziplist of names and values                 how servers before Redis 7.0 write small ones
-// 16: a listpack of names and values                how Redis 7.0 and Valkey write them
-// 22: count, (name, value, expiry time)*            of Valkey 9: −1 for a field that does not expire
-// 24: moment, count, (time, name, value)*           of Redis 7.4: time is 1 + ms after the moment, 0 for no end
-// 25: moment, a listpack of names, values, moments  the same of small ones
+//    4  count, (name, value)*                written if no field has a TTL; Redis 7.0 reads it
+//   13  a ziplist of names and values        small hashes before Redis 7.0
+//   16  a listpack of names and values       small hashes in Redis 7.0 and Valkey
+//   22  count, (name, value, expiry time)*   Valkey 9; −1 for a field without a TTL
+//   24  base, count, (ttl, name, value)*     Redis 7.4; ttl is 1 + ms after the base time, or 0
+//   25  base, a listpack of names, values and expiry times       small hashes in Redis 7.4
 import { fromWallMs, toWallMs } from "../clock.ts";
 import { parseInteger } from "../bytes/number_format.ts";
 import type { PiecewiseBytes } from "../bytes/piecewise_bytes.ts";
@@ -22,26 +22,26 @@ const TYPE_HASH_EXPIRY = 22;
 const TYPE_HASH_TIMES = 24;
 const TYPE_HASH_LISTPACK_TIMES = 25;
 
-/** A value in several pieces. */
+/** A value that is stored in several pieces. */
 export interface LongBytes extends PiecewiseBytes {
   readonly lengthBytes: number;
 }
 
-/** The fields of a hash one after the other: where they are, so that none is copied before it is written. */
+/** An iterator over the fields of a stored hash. It refers to them in place, to avoid copies. */
 export interface FieldCursor {
-  /** How many there are, if none of them expires; −1: they have to be counted. */
+  /** The number of fields if none has a TTL. Otherwise −1, and they must be counted. */
   readonly lastingCount: number;
   rewind(): void;
-  /** Goes to the next field, of which the rest tells; false at the end. */
+  /** Advances to the next field, which the properties below describe. Returns false at the end. */
   next(): boolean;
   readonly bytes: Uint8Array;
-  /** A long name, which is not in `bytes`; else null. */
+  /** The name if it is too long to be in `bytes`, otherwise null. */
   readonly outsideName: LongBytes | null;
   readonly nameStart: number;
   readonly nameBytes: number;
   readonly valueStart: number;
   readonly valueBytes: number;
-  /** A long value, which is not in `bytes`; else null. */
+  /** The value if it is too long to be in `bytes`, otherwise null. */
   readonly outsideValue: LongBytes | null;
   readonly fieldExpiresAtMs: number;
 }
@@ -52,33 +52,39 @@ export function isHashType(type: number): boolean {
 }
 
 /**
- * The fields of a payload one after the other, for use as long as its bytes: objects for 100,000 of them would cost more than
- * all the rest.
+ * An iterator over the fields of a payload, valid as long as the payload's bytes. An object per
+ * field would cost more than all other work on a hash of 100,000 fields.
  */
 export interface HashFields {
   readonly length: number;
   rewind(): void;
-  /** Goes to the next field, of which the rest tells; false at the end. */
+  /** Advances to the next field, which the properties below describe. Returns false at the end. */
   next(): boolean;
   readonly name: ByteRange;
   readonly value: ByteRange;
-  /** 0 for one without end. */
+  /** 0 means no expiry. */
   readonly expiresAtMs: number;
 }
 
-/** The fields behind the type byte, before the first one; names may come twice. Null for what is no such hash, or an empty one. */
+/**
+ * Reads the hash after the type byte. Names are not checked for duplicates. Returns null if it is
+ * malformed or empty.
+ */
 export function readHash(reader: RdbReader, type: number): HashFields | null {
   const fields = TABLES.has(type) ? readTable(reader, type) : readList(reader, type);
   if (fields === null || fields.length === 0) return null;
   return fields;
 }
 
-/** Whether that is what `readHash()` gives. */
+/** Whether the value is a result of `readHash()`. */
 export function isHashFields(value: unknown): value is HashFields {
   return value instanceof TableFields || value instanceof ListFields;
 }
 
-/** Writes the type byte and the fields; gives how many there are, and when the first one expires, 0 if none does. */
+/**
+ * Writes the type byte and the fields. Returns their number, and the earliest expiry time (0 if
+ * there is none).
+ */
 export function writeHash(
   writer: RdbWriter,
   fields: FieldCursor,
@@ -99,14 +105,14 @@ export function writeHash(
   return { count, earliestMs };
 }
 
-/** Writes what is before the fields. */
+/** Writes the header that precedes the fields. */
 export function beginHash(writer: RdbWriter, count: number, earliestMs: number): void {
   writer.byte(earliestMs === 0 ? TYPE_HASH : TYPE_HASH_TIMES);
   if (earliestMs !== 0) writer.moment(earliestMs);
   writer.length(count);
 }
 
-/** Writes those that the cursor has yet to go to. */
+/** Writes the cursor's remaining fields. */
 export function writeFields(writer: RdbWriter, fields: FieldCursor, earliestMs: number): void {
   while (fields.next()) {
     if (earliestMs !== 0) {
@@ -123,19 +129,19 @@ export function writeFields(writer: RdbWriter, fields: FieldCursor, earliestMs: 
 
 function readTable(reader: RdbReader, type: number): HashFields | null {
   const earliestMs = type === TYPE_HASH_TIMES ? reader.moment() : 0, length = reader.length();
-  // Each string takes a byte at least.
+  // Each string takes at least one byte.
   if (earliestMs === null || length === null || length * 2 > reader.end - reader.at) return null;
   const fields = new TableFields(reader, type, earliestMs, length);
   while (fields.next());
   return fields.isWhole ? fields : null;
 }
 
-/** Fields that stand one by one. */
+/** Fields that are encoded as separate strings. */
 class TableFields implements HashFields {
   readonly name = new ByteRange();
   readonly value = new ByteRange();
   expiresAtMs = 0;
-  /** Whether as many were read as there are to be. */
+  /** Whether all the announced fields were read. */
   isWhole = false;
   #left: number;
   readonly #start: number;
@@ -191,7 +197,7 @@ function readList(reader: RdbReader, type: number): HashFields | null {
   return new ListFields(elements, times, step);
 }
 
-/** Fields that are in one string, which was taken apart. */
+/** Fields that were unpacked from a ziplist or listpack. */
 class ListFields implements HashFields {
   readonly length: number;
   readonly name = new ByteRange();
@@ -220,7 +226,7 @@ class ListFields implements HashFields {
   }
 }
 
-/** Types whose fields stand one by one, and those that have them in one string. */
+/** The types that encode fields as separate strings, and those that pack them into one. */
 const TABLES: ReadonlySet<number> = new Set([TYPE_HASH, TYPE_HASH_EXPIRY, TYPE_HASH_TIMES]);
 const LISTS: ReadonlyMap<number, (bytes: Uint8Array) => Uint8Array[] | null> = new Map([
   [TYPE_HASH_ZIPLIST, ziplistElements],

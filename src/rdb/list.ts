@@ -1,8 +1,8 @@
-// A list as DUMP gives it and RESTORE takes it; knows neither the store nor what lies around it in a payload.
+// The RDB encodings of lists, for DUMP and RESTORE.
 //
-// 1: count, element*                 every server takes it, so it is what is written
-// 10, 14: a ziplist, or several      how Redis before 7.0 writes lists
-// 18: count, [1, element | 2, listpack]*    and how all do since
+//    1      count, element*                       written, because every server reads it
+//   10, 14  one ziplist, or several               Redis before 7.0
+//   18      count, [1, element | 2, listpack]*    Redis 7.0 and later, and Valkey
 import { listpackElements } from "./listpack.ts";
 import type { RdbReader } from "./reader.ts";
 import { ziplistElements } from "./ziplist.ts";
@@ -11,7 +11,7 @@ export const TYPE_LIST = 1;
 const TYPE_ZIPLIST = 10;
 const TYPE_ZIPLISTS = 14;
 const TYPE_NODES = 18;
-/** What a node of a list is. */
+/** The kinds of quicklist node. */
 const PLAIN = 1;
 const PACKED = 2;
 
@@ -34,7 +34,7 @@ export function isListType(type: number): boolean {
     type === TYPE_NODES;
 }
 
-/** The elements behind the type byte. Null for what is no such list, or an empty one. */
+/** Reads the list after the type byte. Returns null if it is malformed or empty. */
 export function readList(reader: RdbReader, type: number): RestoredElements | null {
   const start = reader.at;
   let count = 0, bytes = 0;

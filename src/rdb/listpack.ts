@@ -1,13 +1,17 @@
-// The elements of a listpack, the packed list in which Redis keeps and sends small hashes; it only reads.
+// A reader for listpacks, the packed lists in which Redis stores small collections.
 //
-// total bytes, 4 | elements, 2 | element* | 0xff      element: encoding and bytes, then its own length, for walks back
+//   listpack   total bytes (4) | element count (2) | element* | 0xff
+//   element    encoding | data | its own length, for iterating backwards
 import { bigIntegerText, integerText } from "./number_text.ts";
 import { checkPackedCount } from "./reader.ts";
 
 const HEADER_BYTES = 6;
 const END = 0xff;
 
-/** All elements where they lie, integers as their decimal text; null for bytes that are no listpack. */
+/**
+ * Returns all elements: strings as views, and integers as decimal text. Returns null if the
+ * listpack is malformed.
+ */
 export function listpackElements(bytes: Uint8Array): Uint8Array[] | null {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const end = bytes.length - 1, elements: Uint8Array[] = [];
@@ -24,7 +28,7 @@ export function listpackElements(bytes: Uint8Array): Uint8Array[] | null {
     else if (at + 2 > end) return null;
     else if (first < 0xe0) {
       headBytes = 2;
-      // 13 bits with a sign.
+      // A signed 13-bit integer.
       number = (((first & 0x1f) << 8) | bytes[at + 1]) << 19 >> 19;
     } else if (first < 0xf0) {
       headBytes = 2;
@@ -55,7 +59,7 @@ export function listpackElements(bytes: Uint8Array): Uint8Array[] | null {
   return elements;
 }
 
-/** How many bytes the length behind an element takes. */
+/** Returns the size of the length field that follows an element. */
 function backBytes(entryBytes: number): number {
   if (entryBytes <= 127) return 1;
   if (entryBytes < 16_383) return 2;

@@ -1,10 +1,10 @@
-// Makes a listpack, the packed list in which Redis keeps the entries of streams; `listpack.ts` has its layout.
+// A writer for listpacks, in which Redis stores stream entries. `listpack.ts` describes the layout.
 
 const HEADER_BYTES = 6;
 const END = 0xff;
 const COUNT_MAX = 65_535;
 const BYTES_START = 4_096;
-/** An element's head, and its length behind it. */
+/** The maximum size of an element's header and trailing length. */
 const BESIDE_BYTES_MAX = 14;
 
 export class ListpackWriter {
@@ -17,7 +17,7 @@ export class ListpackWriter {
     return this.#end;
   }
 
-  /** A whole number within 2^53. */
+  /** Appends a safe integer. */
   integer(value: number): void {
     this.#reserve(BESIDE_BYTES_MAX);
     const start = this.#end, view = this.#view;
@@ -59,7 +59,10 @@ export class ListpackWriter {
     this.#endElement(start);
   }
 
-  /** Its length, seven bits in each byte: the first one has the highest, and the others are marked. */
+  /**
+   * Appends the element's length, 7 bits per byte, most significant first. All bytes except the
+   * first have the top bit set.
+   */
   #endElement(start: number): void {
     const length = this.#end - start;
     const size = length <= 127

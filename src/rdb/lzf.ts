@@ -1,8 +1,12 @@
-// LZF (Lehmann): runs of plain bytes, and references of 3 to 264 bytes to at most 8 KiB before. What it reads may be damaged.
+// LZF decompression (Lehmann). The data consists of literal runs, and back references of 3 to 264
+// bytes at a distance of up to 8 KiB. The input may be corrupt.
 
 const RUN_END = 32;
 
-/** What `packed[start..end)` comes to; only `unpack()` finds out whether it is right. */
+/**
+ * Returns the decompressed size of `packed[start..end)`. It does not validate the data; `unpack()`
+ * does.
+ */
 export function unpackedBytes(packed: Uint8Array, start: number, end: number): number {
   let bytes = 0;
   for (let i = start; i < end;) {
@@ -19,7 +23,10 @@ export function unpackedBytes(packed: Uint8Array, start: number, end: number): n
   return bytes;
 }
 
-/** Writes exactly `bytes` to the beginning of `into`; false for what refers to before that, ends within a run, or comes to another length. */
+/**
+ * Decompresses exactly `bytes` bytes to the start of `into`. Returns false if a reference points
+ * before the start, the input is truncated, or the length differs.
+ */
 export function unpack(
   packed: Uint8Array,
   start: number,
@@ -30,7 +37,7 @@ export function unpack(
   let at = 0;
   for (let i = start; i < end;) {
     const control = packed[i++];
-    // Byte by byte: a run has at most 32, and most references are short.
+    // Copy bytewise, because a run has at most 32 bytes and most references are short.
     if (control < RUN_END) {
       const runEnd = i + control + 1;
       if (runEnd > end || at + control >= bytes) return false;

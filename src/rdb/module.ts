@@ -1,6 +1,7 @@
-// Values of modules, as DUMP and files have them. JSON documents can be read and written: RedisJSON keeps them as their text.
+// The RDB encoding of module values. Only JSON documents are supported, which RedisJSON stores as
+// text.
 //
-//   type 7 | the module's type and its version, 8 bytes behind 0x81 | parts, each behind a number that says what it is | 0
+//   type 7 | 0x81, 8 bytes of module type and version | parts, each after an opcode | 0
 import { jsonFault } from "../bytes/json_syntax.ts";
 import { LENGTH_64_BITS } from "./encoding.ts";
 import type { RdbReader } from "./reader.ts";
@@ -8,7 +9,7 @@ import type { RdbWriter } from "./writer.ts";
 
 export const TYPE_MODULE = 7;
 const ID_BYTES = 9;
-/** The name of a module's type: nine letters of six bits each, and ten bits for the version of its format. */
+/** A module type's ID is a name of nine 6-bit letters, and a 10-bit encoding version. */
 const NAME_LETTERS = 9;
 const LETTERS = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 const VERSION_BITS = 10n;
@@ -16,7 +17,7 @@ const PART_END = 0;
 const PART_STRING = 5;
 
 const JSON_NAME = "ReJSON-RL";
-/** Since RedisJSON 2.0 a document is its text, and nothing else. */
+/** Since RedisJSON 2.0, a document is stored as just its text. */
 const JSON_VERSION = 3;
 const JSON_ID =
   [...JSON_NAME].reduce((id, letter) => id << 6n | BigInt(LETTERS.indexOf(letter)), 0n) <<
@@ -27,12 +28,12 @@ export class JsonText {
   constructor(readonly text: Uint8Array) {}
 }
 
-/** A value that means nothing here; `name`: what it is, with an article. */
+/** A value of an unsupported type. `name` describes it in error messages, such as "a value". */
 export class UnknownType {
   constructor(readonly type: number, readonly name = "a value") {}
 }
 
-/** Null: it is damaged, or no JSON. */
+/** Returns null if the value is malformed, or its text is not valid JSON. */
 export function readModule(reader: RdbReader): JsonText | UnknownType | null {
   const { view, at, end } = reader;
   if (at + ID_BYTES > end || view.getUint8(at) !== LENGTH_64_BITS) return null;
@@ -47,7 +48,7 @@ export function readModule(reader: RdbReader): JsonText | UnknownType | null {
   return jsonFault(text) < 0 ? new JsonText(text) : null;
 }
 
-/** With the type before it. */
+/** Writes a JSON document, including the type byte. */
 export function writeJson(writer: RdbWriter, text: Uint8Array): void {
   writer.byte(TYPE_MODULE);
   writer.byte(LENGTH_64_BITS);

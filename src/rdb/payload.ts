@@ -1,6 +1,6 @@
-// What DUMP gives and RESTORE takes: a value in Redis's RDB encoding with its version and checksum behind.
+// The payload of DUMP and RESTORE: a value in Redis's RDB encoding, followed by a footer.
 //
-// type, 1 byte | the value | RDB version, 2 bytes | CRC-64, 8 bytes
+//   type (1 byte) | value | RDB version (2 bytes) | CRC-64 (8 bytes)
 import { FOOTER_BYTES, isFooterRight, writeFooter } from "./footer.ts";
 import { type FieldCursor, type HashFields, isHashType, readHash, writeHash } from "./hash.ts";
 import { isListType, readList, RestoredElements } from "./list.ts";
@@ -12,24 +12,24 @@ import { isStreamType, readStream, type RestoredStream } from "./stream.ts";
 import { RdbWriter } from "./writer.ts";
 
 /**
- * Servers refuse versions above their own: this is that of Redis 7.0, which all that came later take too. Fields with an
- * expiry time came with version 12, of Redis 7.4.
+ * Servers reject versions above their own, so this is Redis 7.0's, which all later servers accept.
+ * Field TTLs need version 12, from Redis 7.4.
  */
 export const RDB_VERSION = 10;
 const RDB_VERSION_FIELD_TIMES = 12;
-/** What a string's payload takes beside its bytes, at most. */
+/** The maximum size of a string's payload, not counting the string. */
 export const STRING_OVERHEAD_BYTES = 32;
 const TYPE_STRING = 0;
 const REUSED_BYTES_MAX = 4096;
 
-/** What `readPayload()` gives for a payload that was changed. */
+/** The result of `readPayload()` if the checksum does not match. */
 export const WRONG_PAYLOAD = "wrong payload";
-/** And for one that is whole, but no value can be read from it. */
+/** The result if the checksum matches but the value is malformed. */
 export const WRONG_FORMAT = "wrong format";
-/** And for one whose compressed strings come to more than was allowed. */
+/** The result if the compressed strings expand to more than the limit. */
 export const TOO_LONG = "too long";
 
-/** What a payload holds: a string, a JSON document, the fields of a hash, or the members or elements of another collection. */
+/** The value that a payload holds: a string, a JSON document or a collection. */
 export type RestoredValue =
   | Uint8Array
   | JsonText
@@ -39,10 +39,13 @@ export type RestoredValue =
   | RestoredScores
   | RestoredStream;
 
-/** For short strings: memory for each took half the time of a DUMP. */
+/** Reused for short strings, because allocating a buffer took half the time of a DUMP. */
 const reused = new RdbWriter(REUSED_BYTES_MAX + STRING_OVERHEAD_BYTES);
 
-/** The payload of a string; where that has at most `REUSED_BYTES_MAX` bytes, it is there until the next one is made. */
+/**
+ * Returns the payload of a string. For a string of up to REUSED_BYTES_MAX, it is valid only until
+ * the next call.
+ */
 export function stringPayload(value: Uint8Array): Uint8Array {
   const isShort = value.length <= REUSED_BYTES_MAX;
   const writer = isShort ? reused : new RdbWriter(value.length + STRING_OVERHEAD_BYTES);
@@ -52,27 +55,30 @@ export function stringPayload(value: Uint8Array): Uint8Array {
   return sealed(writer, RDB_VERSION);
 }
 
-/** Begins the payload of a string of so many bytes, which follow. */
+/** Starts the payload of a string of `lengthBytes`, which the caller appends. */
 export function beginString(writer: RdbWriter, lengthBytes: number): void {
   writer.byte(TYPE_STRING);
   writer.length(lengthBytes);
 }
 
-/** The payload of a JSON document, as servers with RedisJSON have it. */
+/** Returns the payload of a JSON document, in RedisJSON's format. */
 export function jsonPayload(text: Uint8Array): Uint8Array {
   const writer = new RdbWriter(text.length + STRING_OVERHEAD_BYTES);
   writeJson(writer, text);
   return sealed(writer, RDB_VERSION);
 }
 
-/** The payload of a hash; null if it has no field. `bytesStart`: about what it takes, where that is known. */
+/**
+ * Returns the payload of a hash, or null if it has no fields. `bytesStart` is the estimated size,
+ * if known.
+ */
 export function hashPayload(fields: FieldCursor, bytesStart?: number): Uint8Array | null {
   const writer = new RdbWriter(bytesStart), written = writeHash(writer, fields);
   if (written.count === 0) return null;
   return sealed(writer, written.earliestMs === 0 ? RDB_VERSION : RDB_VERSION_FIELD_TIMES);
 }
 
-/** The payload of a set of `count` members, above 0. */
+/** Returns the payload of a set. `count` is its number of members, and must be positive. */
 export function setPayload(members: MemberCursor, count: number): Uint8Array {
   const writer = new RdbWriter();
   writeSet(writer, members, count);
@@ -80,9 +86,9 @@ export function setPayload(members: MemberCursor, count: number): Uint8Array {
 }
 
 /**
- * The value of a payload, or what is wrong with it. Its bytes may be the payload's own,
- * valid as long as those. Its type says what it is, not its version: encodings that are known never changed. What is
- * compressed in it may come to `unpackedBytesMax`.
+ * Decodes a payload, or returns the reason why it is invalid. The value may refer to the payload's
+ * bytes. The version is ignored, because the known encodings have never changed. Compressed strings
+ * may expand to `unpackedBytesMax` in total.
  */
 export function readPayload(
   payload: Uint8Array,
@@ -128,19 +134,19 @@ function readValue(reader: RdbReader, type: number): RestoredValue | UnknownType
     : new UnknownType(type);
 }
 
-/** Where the footer begins; null if that does not fit what is before it. */
+/** Verifies the checksum, and returns the offset of the footer. Returns null on a mismatch. */
 export function openPayload(payload: Uint8Array): { view: DataView; end: number } | null {
   const end = payload.length - FOOTER_BYTES;
   if (end < 0 || !isFooterRight(payload, end)) return null;
   return { view: new DataView(payload.buffer, payload.byteOffset, payload.length), end };
 }
 
-/** What was written, with room for version and checksum behind it. */
+/** Returns the written bytes, followed by space for the footer. */
 export function unsealed(writer: RdbWriter): Uint8Array {
   return writer.finish(FOOTER_BYTES);
 }
 
-/** What was written, with version and checksum behind it. */
+/** Returns the written bytes, followed by the footer. */
 export function sealed(writer: RdbWriter, version: number): Uint8Array {
   const payload = unsealed(writer);
   writeFooter(payload, 0, payload.length - FOOTER_BYTES, version);

@@ -1,11 +1,12 @@
-// Converts the payload of a stream that only Redis 8.6 and later can read into one for any server since 7.0.
+// Conversion of stream payloads that need Redis 8.6 or later into ones that any server since 7.0
+// can read.
 import { RDB_VERSION, readPayload, sealed } from "./payload.ts";
 import { isStreamType, RELEASED, RestoredStream, type StreamGroup, writeStream } from "./stream.ts";
 import { RdbWriter } from "./writer.ts";
 
 const FIRST_TYPE_OF_REDIS_8 = 26;
 
-/** Drops the records of idempotent producers. Other payloads are returned as they are. */
+/** Drops the records of idempotent producers. Payloads of other types are returned unchanged. */
 export function portablePayload(payload: Uint8Array): Uint8Array {
   if (payload[0] < FIRST_TYPE_OF_REDIS_8 || !isStreamType(payload[0])) return payload;
   const stream = readPayload(payload, Infinity), writer = new RdbWriter();
@@ -18,7 +19,10 @@ export function portablePayload(payload: Uint8Array): Uint8Array {
   return sealed(writer, RDB_VERSION);
 }
 
-/** Released entries go to a consumer without a name. They are idle since 1970, so anyone can claim them. */
+/**
+ * Assigns released entries to a consumer with an empty name. They count as idle since 1970, so any
+ * consumer can claim them.
+ */
 function withOwners(group: StreamGroup): StreamGroup {
   if (!group.pending.some(({ consumer }) => consumer === RELEASED)) return group;
   const consumers = [...group.consumers];

@@ -1,4 +1,4 @@
-// Reads what Redis's files and DUMP's payloads are made of: lengths, strings, moments; knows no type of value.
+// A reader for the primitives of RDB files and DUMP payloads: lengths, strings, times and floats.
 import { parseDouble } from "../bytes/double_text.ts";
 import type { ByteRange } from "./byte_range.ts";
 import {
@@ -15,7 +15,7 @@ import { unpack, unpackedBytes } from "./lzf.ts";
 import { integerText } from "./number_text.ts";
 import { PACKED_ELEMENTS_MAX } from "../limits.ts";
 
-/** Length of a number's text that is none; 254 and 255 are the infinite ones. */
+/** The length byte that stands for NaN in a double as text. 254 and 255 are the infinities. */
 const TEXT_NAN = 253;
 
 /**
@@ -36,18 +36,18 @@ export function checkPackedCount(count: number): void {
 }
 
 /**
- * Reads within [at, end); everything gives null where that ends too early. Strings that are not packed are given where
- * they lie, not as copies.
+ * Reads within `[at, end)`. Each method returns null if the input is truncated. Plain strings are
+ * returned as views, not copies.
  */
 export class RdbReader {
-  /** Compressed strings came to more than was allowed: what was to be read gave null. */
+  /** Set if a read returned null because the compressed strings exceeded the limit. */
   isTooLong = false;
   /** The same bytes as `view`. */
   readonly #all: Uint8Array;
   readonly #objectsMax: number;
   #objects = 0;
 
-  /** `unpackedBytesMax`: what compressed strings may come to, all together. */
+  /** `unpackedBytesMax` limits the total decompressed size of all strings. */
   constructor(
     readonly view: DataView,
     public at: number,
@@ -73,13 +73,16 @@ export class RdbReader {
     );
   }
 
-  /** Goes back to where it was before; what is packed there has been counted. */
+  /**
+   * Rewinds to `at`. This lifts the limit, because the compressed strings have already been
+   * counted.
+   */
   again(at: number): void {
     this.at = at;
     this.unpackedBytesMax = Infinity;
   }
 
-  /** A string, as text, as an integer or compressed. */
+  /** Reads a string, which may be encoded plainly, as an integer, or compressed. */
   string(): Uint8Array | null {
     if (this.at >= this.end) return null;
     const first = this.view.getUint8(this.at);
@@ -97,7 +100,10 @@ export class RdbReader {
     return length === null ? null : this.#bytes(length);
   }
 
-  /** `string()` without an object for each; false where that gives null. What lies behind the range has to be readable. */
+  /**
+   * Like `string()`, but reuses `into` instead of allocating. Returns false instead of null. The
+   * input must be followed by readable padding.
+   */
   stringInto(into: ByteRange): boolean {
     const first = this.at < this.end ? this.view.getUint8(this.at) : 0;
     if (first === ENCODED_LZF) {
@@ -118,7 +124,7 @@ export class RdbReader {
   }
 
   #unpacked(packed: Uint8Array, bytes: number): Uint8Array | null {
-    // Looked at before memory is taken: what was announced may be a lie.
+    // Check before allocating, because the declared length may be false.
     if (unpackedBytes(packed, 0, packed.length) !== bytes) return null;
     this.unpackedBytesMax -= bytes;
     this.isTooLong = this.unpackedBytesMax < 0;
@@ -127,7 +133,7 @@ export class RdbReader {
     return unpack(packed, 0, packed.length, value, bytes) ? value : null;
   }
 
-  /** The number behind a string's first byte, which says how long it is. */
+  /** Reads an integer-encoded string, whose first byte gives its size. */
   #integer(first: number): number | null {
     const { view } = this, at = this.at + 1, bytes = 1 << (first & 3);
     if (first > ENCODED_INT32 || at + bytes > this.end) return null;
@@ -136,7 +142,7 @@ export class RdbReader {
     return first === ENCODED_INT16 ? view.getInt16(at, true) : view.getInt32(at, true);
   }
 
-  /** A length, or a number that is written like one; above 2^53 it is not exact. */
+  /** Reads a length, or a number in the same encoding. Values above 2^53 are rounded. */
   length(): number | null {
     if (this.at >= this.end) return null;
     const first = this.view.getUint8(this.at), kind = first >> 6;
@@ -157,7 +163,7 @@ export class RdbReader {
     return size === 5 ? this.view.getUint32(at + 1) : Number(this.view.getBigUint64(at + 1));
   }
 
-  /** A moment, in ms since 1970, of 8 bytes. */
+  /** Reads an 8-byte time in Unix milliseconds. */
   moment(): number | null {
     if (this.at + 8 > this.end) return null;
     const moment = Number(this.view.getBigInt64(this.at, true));
@@ -165,7 +171,7 @@ export class RdbReader {
     return moment;
   }
 
-  /** A number with a fraction, of 8 bytes. */
+  /** Reads an 8-byte double. */
   float(): number | null {
     if (this.at + 8 > this.end) return null;
     const value = this.view.getFloat64(this.at, true);
@@ -173,7 +179,10 @@ export class RdbReader {
     return value;
   }
 
-  /** The same as text behind its length; three lengths stand for what has no digits. */
+  /**
+   * Reads a double as text, after a length byte. Three special lengths stand for NaN and the
+   * infinities.
+   */
   textFloat(): number | null {
     const length = this.at < this.end ? this.view.getUint8(this.at++) : TEXT_NAN;
     if (length >= TEXT_NAN) {

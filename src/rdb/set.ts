@@ -1,8 +1,8 @@
-// A set as DUMP gives it and RESTORE takes it; knows neither the store nor what lies around it in a payload.
+// The RDB encodings of sets, for DUMP and RESTORE.
 //
-// 2: count, member*             every server takes it, so it is what is written
-// 11: whole numbers in order    how Redis and Valkey write small sets of them: bytes each takes, 4 | count, 4 | number*
-// 20: a listpack of members     how Redis since 7.2, and Valkey, write other small sets
+//    2  count, member*          written, because every server reads it
+//   11  an intset               small sets of integers: width (4) | count (4) | sorted integers
+//   20  a listpack of members   other small sets, in Redis 7.2 and later, and Valkey
 import { ByteRange } from "./byte_range.ts";
 import { listpackElements } from "./listpack.ts";
 import { bigIntegerText, integerText } from "./number_text.ts";
@@ -14,10 +14,13 @@ const TYPE_SET_NUMBERS = 11;
 const TYPE_SET_LISTPACK = 20;
 const NUMBERS_HEAD_BYTES = 8;
 
-/** Members one after the other: where they are, so that none is copied before it is written. */
+/** An iterator over members. It refers to them in place, to avoid copies. */
 export interface MemberCursor {
   rewind(): void;
-  /** Goes to the next member: `bytes[start..end)`, where `view` sees the same; false at the end. */
+  /**
+   * Advances to the next member, `bytes[start..end)`. `view` covers the same bytes. Returns false
+   * at the end.
+   */
   next(): boolean;
   readonly bytes: Uint8Array;
   readonly view: DataView;
@@ -25,7 +28,7 @@ export interface MemberCursor {
   readonly end: number;
 }
 
-/** The members of a payload, for use as long as its bytes; one may come twice. */
+/** The members of a payload, valid as long as the payload's bytes. There may be duplicates. */
 export interface RestoredMembers extends MemberCursor {
   readonly count: number;
 }
@@ -35,11 +38,11 @@ export function isSetType(type: number): boolean {
   return type === TYPE_SET || type === TYPE_SET_NUMBERS || type === TYPE_SET_LISTPACK;
 }
 
-/** The members behind the type byte, before the first one. Null for what is no such set, or an empty one. */
+/** Reads the set after the type byte. Returns null if it is malformed or empty. */
 export function readSet(reader: RdbReader, type: number): SetMembers | null {
   if (type === TYPE_SET) {
     const count = reader.length();
-    // Each string takes a byte at least.
+    // Each string takes at least one byte.
     if (count === null || count === 0 || count > reader.end - reader.at) return null;
     const members = new SetMembers(count, reader, []);
     while (members.next());
@@ -60,20 +63,20 @@ export function writeSet(writer: RdbWriter, members: MemberCursor, count: number
   writeMembers(writer, members);
 }
 
-/** Writes what is before the members. */
+/** Writes the header that precedes the members. */
 export function beginSet(writer: RdbWriter, count: number): void {
   writer.byte(TYPE_SET);
   writer.length(count);
 }
 
-/** Writes those that the cursor has yet to go to. */
+/** Writes the cursor's remaining members. */
 export function writeMembers(writer: RdbWriter, members: MemberCursor): void {
   while (members.next()) writer.string(members.bytes, members.start, members.end);
 }
 
-/** Members that stand one by one, or that were taken out of one string. */
+/** Members that are encoded as separate strings, or were unpacked from an intset or listpack. */
 export class SetMembers implements RestoredMembers {
-  /** Whether as many were read as there are to be. */
+  /** Whether all the announced members were read. */
   isWhole = false;
   readonly #name = new ByteRange();
   readonly #start: number;
@@ -120,7 +123,7 @@ export class SetMembers implements RestoredMembers {
   }
 }
 
-/** Null for what is no such list, or is not in order. */
+/** Decodes an intset. Returns null if it is malformed or not sorted. */
 function numbersOf(packed: Uint8Array): Uint8Array[] | null {
   const view = new DataView(packed.buffer, packed.byteOffset, packed.length);
   if (packed.length < NUMBERS_HEAD_BYTES) return null;

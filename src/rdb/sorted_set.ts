@@ -1,8 +1,8 @@
-// A sorted set as DUMP gives it and RESTORE takes it; knows neither the store nor what lies around it in a payload.
+// The RDB encodings of sorted sets, for DUMP and RESTORE.
 //
-// 3: count, [member, score as text]*   before Redis 4
-// 5: count, [member, float64]*         every server since takes it, so it is what is written
-// 12, 17: a ziplist or a listpack of members, each before its score
+//    3      count, [member, score as text]*   before Redis 4
+//    5      count, [member, float64]*         written, because every later server reads it
+//   12, 17  a ziplist or listpack of alternating members and scores
 import { parseDouble } from "../bytes/double_text.ts";
 import { ByteRange } from "./byte_range.ts";
 import { listpackElements } from "./listpack.ts";
@@ -21,7 +21,7 @@ export function isSortedSetType(type: number): boolean {
     type === TYPE_LISTPACK;
 }
 
-/** Writes the type byte and how many members follow, by `writeScored()`. */
+/** Writes the type byte and the number of members, which `writeScored()` then appends. */
 export function beginSortedSet(writer: RdbWriter, count: number): void {
   writer.byte(TYPE_SORTED_SET);
   writer.length(count);
@@ -38,11 +38,11 @@ export function writeScored(
   writer.float(score);
 }
 
-/** The members behind the type byte, before the first one. Null for what is no such sorted set, or an empty one. */
+/** Reads the sorted set after the type byte. Returns null if it is malformed or empty. */
 export function readSortedSet(reader: RdbReader, type: number): RestoredScores | null {
   if (type === TYPE_TEXT_SCORES || type === TYPE_SORTED_SET) {
     const count = reader.length();
-    // Each takes two bytes at least.
+    // Each member takes at least two bytes.
     if (count === null || count === 0 || count * 2 > reader.end - reader.at) return null;
     const members = new RestoredScores(count, reader, type === TYPE_TEXT_SCORES, []);
     while (members.next());
@@ -57,12 +57,15 @@ export function readSortedSet(reader: RdbReader, type: number): RestoredScores |
   return members.isWhole ? members : null;
 }
 
-/** Members with their scores, for use as long as the payload's bytes; one may come twice. */
+/**
+ * An iterator over members and scores, valid as long as the payload's bytes. There may be
+ * duplicates.
+ */
 export class RestoredScores {
-  /** The member that `next()` has found, and its score. */
+  /** The current member and its score. */
   readonly member = new ByteRange();
   score = 0;
-  /** Whether as many were read as there are to be. */
+  /** Whether all the announced members were read. */
   isWhole = false;
   readonly #start: number;
   #at = 0;
@@ -81,7 +84,7 @@ export class RestoredScores {
     this.reader?.again(this.#start);
   }
 
-  /** False at the end, and for what is no member with its score. */
+  /** Returns false at the end, or if the member or its score is malformed. */
   next(): boolean {
     const { reader, member, listed } = this, at = this.#at;
     if (at === this.count) {

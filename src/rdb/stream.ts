@@ -1,14 +1,21 @@
-// A stream as DUMP gives it and RESTORE takes it; knows neither the store nor what lies around it in a payload.
+// The RDB encodings of streams, for DUMP and RESTORE.
 //
-//   nodes, [ID of 16 bytes, listpack]* | entries | last ID
-//   since 19: first ID | greatest deleted ID | entries ever added
-//   groups, [name | last ID | since 19: entries read | pending, [ID, time, deliveries]*
-//            consumers, [name | when seen | since 21: when active | pending, [ID]*]* | in 27: given back, [ID]*]*
-//   since 26: seconds | records per producer | producers, [name | records, [message | ID]*]* | added | duplicates
-// A node's listpack has its entries, deleted ones, and the names of its first entry's fields; then of each entry: flags, the
-// difference of its ID to the node's, its fields, and how many elements that were. With the same names there are only values.
-// 15 is Redis before 7.0, 19 7.0, 21 7.2, 26 8.6 and 27 8.8. The oldest type that holds the stream
-// is written, 19 if only the consumers' active times would be lost.
+//   stream     node count, [16-byte ID, listpack]* | entry count | last ID
+//              since 19: first ID | highest deleted ID | entries ever added
+//              group count, group* | since 26: IDMP state
+//   group      name | last ID | since 19: entries read | pending count, [ID, time, deliveries]*
+//              consumer count, consumer* | in 27: released count, ID*
+//   consumer   name | time seen | since 21: time active | pending count, ID*
+//   IDMP       seconds | records per producer | producer count, producer* | added | duplicates
+//   producer   name | record count, [message, ID]*
+//
+// A node's listpack starts with the numbers of live and deleted entries, and the field names of its
+// first entry. Each entry then has its flags, its ID relative to the node's, its fields, and its
+// number of elements. An entry with the same field names as the first stores only its values.
+//
+// Type 15 is from Redis before 7.0, 19 from 7.0, 21 from 7.2, 26 from 8.6, and 27 from 8.8. The
+// oldest type that can hold the stream is written. Type 19 is used even though it loses the
+// consumers' active times.
 import { latin1 } from "../bytes/latin1.ts";
 import { StreamId } from "../bytes/stream_id.ts";
 import { listpackElements } from "./listpack.ts";
@@ -24,7 +31,10 @@ const TYPE_GIVEN_BACK = 27;
 const TYPES = [TYPE_OLD, TYPE_STREAM, TYPE_ACTIVE, TYPE_PRODUCERS, TYPE_GIVEN_BACK];
 const VERSION_PRODUCERS = 13;
 const VERSION_GIVEN_BACK = 14;
-/** The `consumer` of a pending entry that XNACK has released. Its `deliveredAtMs` only orders such entries. */
+/**
+ * The `consumer` of a pending entry that XNACK has released. Its `deliveredAtMs` only orders such
+ * entries.
+ */
 export const RELEASED = -2;
 /** The store's highest delivery count, which stands for Redis's 2^63 − 1. */
 const DELIVERIES_SATURATED = 2 ** 32 - 1;
@@ -40,13 +50,14 @@ const DURATION_S_MAX = 86_400;
 const RECORDS_MAX = 10_000;
 const ID_BYTES = 16;
 const LENGTH_64_BITS = 0x81;
-/** What Redis has in a node at most. */
+/** Redis's default limits for one node. */
 const NODE_ENTRIES_MAX = 100;
 const NODE_BYTES_MAX = 4_096;
 const DELETED = 1;
 const SAME_FIELDS = 2;
 /**
- * Counters stop here, and times beyond it are rejected. Sums and differences of such numbers stay below 2^53, so they are exact.
+ * Counters saturate here, and larger times are rejected. Sums and differences of such numbers stay
+ * below 2^53, so they are exact.
  */
 const NUMBER_MAX = 2 ** 52;
 const INTEGER = /^-?\d{1,19}$/;
@@ -54,7 +65,7 @@ const decoder = new TextDecoder();
 
 export interface StreamEntry {
   readonly id: StreamId;
-  /** Field, value, field, value, and so on. */
+  /** Alternating fields and values. */
   readonly strings: readonly Uint8Array[];
 }
 
@@ -69,7 +80,7 @@ export interface StreamPending {
 export interface StreamConsumer {
   readonly name: Uint8Array;
   readonly seenAtMs: number;
-  /** −1: never. */
+  /** −1 means never. */
   readonly activeAtMs: number;
 }
 
@@ -89,14 +100,14 @@ export interface StreamProducers {
 export interface StreamGroup {
   readonly name: Uint8Array;
   readonly lastId: StreamId;
-  /** −1: unknown. */
+  /** −1 means unknown. */
   readonly entriesRead: number;
   readonly consumers: readonly StreamConsumer[];
-  /** In the order of IDs. */
+  /** Sorted by ID. */
   readonly pending: readonly StreamPending[];
 }
 
-/** All of a stream. */
+/** A complete stream, outside the store. */
 export class RestoredStream {
   constructor(
     /**
@@ -116,7 +127,7 @@ export function isStreamType(type: number): boolean {
   return TYPES.includes(type);
 }
 
-// ---- writing --------------------------------------------------------------------------------------------
+// ---- writing ------------------------------------------------------------------------------------
 
 /** Returns the RDB version that the written type needs, or 0 for any since Redis 7.0. */
 export function writeStream(writer: RdbWriter, stream: RestoredStream): number {
@@ -206,7 +217,7 @@ function writeGroup(writer: RdbWriter, group: StreamGroup, type: number): void {
   for (const { id } of released) writeRawId(writer, id);
 }
 
-/** The node that begins with the first entry, and how many entries it has. */
+/** Encodes as many leading entries as fit one node. `end` is their number. */
 function nodeOf(entries: readonly StreamEntry[]): { bytes: Uint8Array; end: number } {
   const names = entries[0].strings.filter((_, i) => i % 2 === 0), first = entries[0].id;
   const body: ((writer: ListpackWriter) => void)[] = [];
@@ -216,7 +227,7 @@ function nodeOf(entries: readonly StreamEntry[]): { bytes: Uint8Array; end: numb
     bytes += strings.reduce((sum, each) => sum + each.length + 2, 8);
     const ms = difference(id.msHigh, id.msLow, first.msHigh, first.msLow);
     const seq = difference(id.seqHigh, id.seqLow, first.seqHigh, first.seqLow);
-    // What does not fit a number begins a node of its own.
+    // An entry whose ID difference is not a safe integer starts a new node.
     if (end > 0 && (bytes > NODE_BYTES_MAX || !isSafe(ms) || !isSafe(seq))) break;
     body.push((writer) => writeEntry(writer, strings, names, ms, seq));
   }
@@ -259,7 +270,7 @@ function isEqual(a: Uint8Array, b: Uint8Array): boolean {
   return a.length === b.length && a.every((byte, i) => byte === b[i]);
 }
 
-/** As it is, also where its text is a number. */
+/** Writes a string verbatim, even if it looks like an integer. */
 function writeBytes(writer: RdbWriter, bytes: Uint8Array): void {
   writer.pieces({ piece: (at, bytesMax) => bytes.subarray(at, at + bytesMax) }, bytes.length);
 }
@@ -272,7 +283,7 @@ function writeRawId(writer: RdbWriter, { msHigh, msLow, seqHigh, seqLow }: Strea
   for (const word of [msHigh, msLow, seqHigh, seqLow]) writeWord(writer, word);
 }
 
-/** As two lengths. */
+/** Writes an ID as two lengths. */
 function writeId(writer: RdbWriter, { msHigh, msLow, seqHigh, seqLow }: StreamId): void {
   writeNumber(writer, msHigh, msLow);
   writeNumber(writer, seqHigh, seqLow);
@@ -285,9 +296,9 @@ function writeNumber(writer: RdbWriter, high: number, low: number): void {
   writeWord(writer, low);
 }
 
-// ---- reading --------------------------------------------------------------------------------------------
+// ---- reading ------------------------------------------------------------------------------------
 
-/** The stream behind the type byte. Null for what is none. */
+/** Reads the stream after the type byte. Returns null if it is malformed. */
 export function readStream(reader: RdbReader, type: number): RestoredStream | null {
   const start = reader.at;
   let count = 0, newestId: StreamId | null = null;
@@ -358,7 +369,7 @@ function readProducers(reader: RdbReader): StreamProducers | null {
   return { durationS, recordsMax, added, duplicates, records };
 }
 
-/** Adds the entries of a node; false: it is none. */
+/** Appends a node's entries to `entries`. Returns false if the node is malformed. */
 function readNode(first: StreamId, all: readonly Uint8Array[], entries: StreamEntry[]): boolean {
   let at = 0;
   const number = () => at < all.length ? integerOf(all[at++]) : NaN;
@@ -366,7 +377,7 @@ function readNode(first: StreamId, all: readonly Uint8Array[], entries: StreamEn
   const count = number() + number(), nameCount = number();
   if (!(nameCount >= 0)) return false;
   const names = take(nameCount);
-  // The end of what the node says of itself.
+  // A zero ends the node's master entry.
   if (!(count >= 0) || number() !== 0) return false;
   for (let i = 0; i < count; i++) {
     const flags = number(), id = new StreamId();
@@ -384,19 +395,19 @@ function readNode(first: StreamId, all: readonly Uint8Array[], entries: StreamEn
   return at === all.length;
 }
 
-/** NaN if the text is not an integer. */
+/** Returns NaN if the text is not an integer. */
 function integerOf(bytes: Uint8Array): number {
   const text = decoder.decode(bytes);
   return INTEGER.test(text) ? Number(text) : NaN;
 }
 
-/** A 64-bit counter, which XSETID and XCLAIM can set to any value in Redis. */
+/** Reads a 64-bit counter, which XSETID and XCLAIM can set to any value in Redis. */
 function readCounter(reader: RdbReader): number | null {
   const count = reader.length();
   return count === null ? null : Math.min(count, NUMBER_MAX);
 }
 
-/** A time in ms since 1970. Null if no clock could have shown it. */
+/** Reads a time in Unix milliseconds. Returns null if it is implausibly large. */
 function readTime(reader: RdbReader): number | null {
   const ms = reader.moment();
   return ms !== null && Math.abs(ms) <= NUMBER_MAX ? ms : null;
@@ -406,7 +417,10 @@ function hasDuplicateNames(named: readonly { readonly name: Uint8Array }[]): boo
   return new Set(named.map(({ name }) => latin1(name))).size < named.length;
 }
 
-/** Both words of a number and a difference to it; NaN: that is no number. */
+/**
+ * Adds the decimal `text` to a 64-bit number, and returns the high and low word. Both are NaN if
+ * the text is not an integer.
+ */
 function sum(high: number, low: number, text: Uint8Array): [number, number] {
   const change = integerOf(text), exact = high * 2 ** 32 + low + change;
   if (high < 2 ** 20 && isSafe(change) && isSafe(exact) && exact >= 0) {
@@ -454,7 +468,10 @@ function readGroup(reader: RdbReader, type: number): StreamGroup | null {
   return { name, lastId, entriesRead, consumers, pending: all };
 }
 
-/** The entries that XNACK has released, in the order in which they are claimed. Returns false if the list is malformed. */
+/**
+ * Reads the entries that XNACK has released, in the order in which they are claimed. Returns false
+ * if the list is malformed.
+ */
 function readReleased(reader: RdbReader, pending: Map<string, StreamPending>): boolean {
   const count = reader.length();
   for (let order = 0; order < (count ?? 0); order++) {
@@ -465,12 +482,15 @@ function readReleased(reader: RdbReader, pending: Map<string, StreamPending>): b
   return count !== null;
 }
 
-/** −1 for what is beyond all numbers of entries. */
+/**
+ * Converts a group's entries-read counter. A value above any possible count becomes −1, for
+ * unknown.
+ */
 function numberOf([high, low]: readonly [number, number]): number {
   return high >= 2 ** 21 ? -1 : Math.min(high * 2 ** 32 + low, NUMBER_MAX);
 }
 
-/** A number of 64 bits that is written like a length: its words. */
+/** Reads a length-encoded 64-bit number as its high and low word. */
 function readNumber(reader: RdbReader): [number, number] | null {
   const { view, at } = reader;
   if (at < reader.end && view.getUint8(at) === LENGTH_64_BITS) {

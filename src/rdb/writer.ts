@@ -1,4 +1,4 @@
-// Writes what DUMP's payloads are made of: lengths, strings, moments; knows no type of value.
+// A writer for the primitives of DUMP payloads: lengths, strings, times and floats.
 import { parseInteger } from "../bytes/number_format.ts";
 import type { PiecewiseBytes } from "../bytes/piecewise_bytes.ts";
 import { copyFromShared } from "../bytes/shared_copy.ts";
@@ -11,31 +11,33 @@ import {
   LENGTH_64_BITS,
 } from "./encoding.ts";
 
-/** Longer texts are no integers that Redis would store as such. */
+/** Redis never integer-encodes a longer string. */
 const INTEGER_BYTES_MAX = 11;
 const LENGTH_BYTES_MAX = 9;
 const BYTES_START = 256;
-/** Up to here a loop over bytes is quicker than a view and a native copy. */
+/** Up to this length a byte loop is faster than a subarray and a native copy. */
 const BYTE_LOOP_MAX = 48;
 
-/** Grows as needed: what it holds is one value, which has its own bound. */
+/**
+ * The buffer grows without a limit of its own, because it holds one value, whose size is limited.
+ */
 export class RdbWriter {
   #bytes: Uint8Array<ArrayBuffer>;
   #view: DataView;
   #filled = 0;
 
-  /** `bytesStart`: what will be written, where that is known. */
+  /** `bytesStart` is the expected size, if known. */
   constructor(bytesStart = BYTES_START) {
     this.#bytes = new Uint8Array(bytesStart);
     this.#view = new DataView(this.#bytes.buffer);
   }
 
-  /** Begins anew, over what was written. */
+  /** Empties the writer, and reuses its buffer. */
   clear(): void {
     this.#filled = 0;
   }
 
-  /** What was written, with `more` bytes behind it, for the caller to fill. */
+  /** Returns the written bytes, followed by `more` bytes for the caller to fill. */
   finish(more: number): Uint8Array {
     this.#reserve(more);
     return this.#bytes.subarray(0, this.#filled + more);
@@ -46,7 +48,7 @@ export class RdbWriter {
     this.#bytes[this.#filled++] = value;
   }
 
-  /** A length, or a number that is written like one. */
+  /** Writes a length, or a number in the same encoding. */
   length(value: number): void {
     this.#reserve(LENGTH_BYTES_MAX);
     const view = this.#view, at = this.#filled;
@@ -67,7 +69,7 @@ export class RdbWriter {
     }
   }
 
-  /** The string `from[start..end)`: as an integer where its text is one of 32 bits, else as it is. */
+  /** Writes `from[start..end)`, integer-encoded if it is the text of a 32-bit integer. */
   string(from: Uint8Array, start: number, end: number): void {
     const count = end - start;
     const number = count <= INTEGER_BYTES_MAX ? parseInteger(from, start, end) : NaN;
@@ -82,13 +84,13 @@ export class RdbWriter {
     this.#filled += count;
   }
 
-  /** A string of `count` bytes in several pieces, as it is. */
+  /** Writes a string of `count` bytes verbatim, from several pieces. */
   pieces(from: PiecewiseBytes, count: number): void {
     this.length(count);
     this.part(from, 0, count);
   }
 
-  /** The bytes `[start, end)` of a string whose length was written before. */
+  /** Writes bytes `[start, end)` of a string whose length has already been written. */
   part(from: PiecewiseBytes, start: number, end: number): void {
     this.#reserve(end - start);
     for (let at = start; at < end;) {
@@ -99,14 +101,14 @@ export class RdbWriter {
     }
   }
 
-  /** A moment in ms since 1970, in 8 bytes. */
+  /** Writes an 8-byte time in Unix milliseconds. */
   moment(ms: number): void {
     this.#reserve(8);
     this.#view.setBigInt64(this.#filled, BigInt(ms), true);
     this.#filled += 8;
   }
 
-  /** A number with a fraction, in 8 bytes. */
+  /** Writes an 8-byte double. */
   float(value: number): void {
     this.#reserve(8);
     this.#view.setFloat64(this.#filled, value, true);

@@ -1,22 +1,25 @@
-// The elements of a ziplist, in which Redis before 7.0 kept and sent small hashes; it only reads.
+// A reader for ziplists, the packed lists in which Redis before 7.0 stored small collections.
 //
-// total bytes, 4 | last element, 4 | elements, 2 | element* | 0xff
-// element: length of the one before, 1 or 5 bytes | encoding, with a text's length | bytes
+//   ziplist   total bytes (4) | offset of the last element (4) | count (2) | element* | 0xff
+//   element   length of the previous element (1 or 5) | encoding, with a string's length | data
 import { bigIntegerText } from "./number_text.ts";
 import { checkPackedCount } from "./reader.ts";
 
 const HEADER_BYTES = 10;
 const END = 0xff;
-/** First byte of a length that takes four more. */
+/** Marks a previous-element length that follows in four more bytes. */
 const LONG_LENGTH = 0xfe;
 const LONG_TEXT = 0x80;
-/** Bytes of an integer by its encoding. */
+/** The size of an integer, by its encoding byte. */
 const INTEGER_BYTES = new Map([[0xc0, 2], [0xd0, 4], [0xe0, 8], [0xf0, 3], [0xfe, 1]]);
 /** Encodings that hold a number from 0 to 12. */
 const DIGIT_FIRST = 0xf1;
 const DIGIT_LAST = 0xfd;
 
-/** All elements where they lie, integers as their decimal text; null for bytes that are no ziplist. */
+/**
+ * Returns all elements: strings as views, and integers as decimal text. Returns null if the ziplist
+ * is malformed.
+ */
 export function ziplistElements(bytes: Uint8Array): Uint8Array[] | null {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const end = bytes.length - 1, elements: Uint8Array[] = [];

@@ -1,4 +1,4 @@
-// Names that rules may have: commands, subcommands and categories; it knows no user.
+// The names that ACL rules may use: commands, subcommands and categories.
 import { FOREIGN_CATEGORIES, isForeignCommand } from "./foreign_commands.ts";
 import type { RuledCommand, RuledCommands } from "./ruled_command.ts";
 
@@ -28,7 +28,10 @@ export class CommandNames {
     this.#known = new Set(all);
   }
 
-  /** A command, with all of its subcommands if it has some; null: there is none of that name. */
+  /**
+   * Returns the command and its subcommands, or null if the name is unknown. The list is empty for
+   * a command that only Redis or Valkey has.
+   */
   named(name: string): readonly string[] | null {
     if (this.#known.has(name)) return [name, ...this.#containers.get(name) ?? []];
     return isForeignCommand(name) ? [] : null;

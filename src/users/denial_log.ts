@@ -1,4 +1,4 @@
-// What users were refused lately, as one worker has seen it, and how all workers' are put together.
+// ACL LOG: one worker's recent denials, and the merging of all workers' logs.
 import type { Session } from "../session.ts";
 
 export type DenialReason = "auth" | "command" | "key" | "channel";
@@ -10,16 +10,16 @@ export interface DenialEntry {
   /** The command's name, the key, or the channel. */
   readonly object: Uint8Array | string;
   readonly userName: string;
-  /** Wall clock, of the last one. */
+  /** The wall-clock time of the latest occurrence. */
   readonly atMs: number;
-  /** The ID and the time of the first one. */
+  /** The ID and the time of the first occurrence. */
   readonly id: number;
   readonly createdAtMs: number;
   readonly client: string;
   readonly count: number;
 }
 
-/** The same within this time is one entry that counts. */
+/** Identical denials within this time are counted in one entry. */
 const SAME_MS = 60_000;
 const OBJECT_BYTES_MAX = 1024;
 
@@ -27,7 +27,10 @@ export class DenialLog {
   /** Newest first. */
   #entries: DenialEntry[] = [];
 
-  /** `entriesMax` changes at run time. `takeId` is shared by all workers. `count` is called for each denial. */
+  /**
+   * `entriesMax` changes at run time. `takeId` is shared by all workers. `count` is called for each
+   * denial.
+   */
   constructor(
     readonly entriesMax: () => number,
     readonly describe: (session: Session) => string,
@@ -69,7 +72,7 @@ function subjectOf(entry: Pick<DenialEntry, "reason" | "context" | "userName" | 
   return JSON.stringify([entry.reason, entry.context, entry.userName, String(entry.object)]);
 }
 
-/** Entries, newest first, with those that tell the same as one. */
+/** Sorts entries newest first, and merges identical ones. */
 export function merged(entries: readonly DenialEntry[], entriesMax: number): DenialEntry[] {
   const all: DenialEntry[] = [], placeOf = new Map<string, number>();
   for (const entry of entries.toSorted((a, b) => b.atMs - a.atMs)) {

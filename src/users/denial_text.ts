@@ -1,4 +1,4 @@
-// The texts of permission errors, in Redis's words.
+// The messages for permission errors, in Redis's wording.
 import { type Denial, DENIED_COMMAND, DENIED_KEY } from "./rights.ts";
 import type { DenialReason } from "./denial_log.ts";
 
@@ -21,12 +21,12 @@ export function denialText(denial: Denial, user: string): string {
   return `NOPERM ${denialMessage(denial, user, false)}`;
 }
 
-/** For a script that has called the command. */
+/** Returns the error for a command that a script called. */
 export function scriptDenialText(denial: Denial, user: string): string {
   return `ERR ACL failure in script: ${denialMessage(denial, user, false)}`;
 }
 
-/** For EXEC: the command was queued when it was allowed. */
+/** Returns the error for a command in EXEC that was still allowed when it was queued. */
 export function queuedDenialText({ reason }: Denial): string {
   return `NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC call. This command is no longer allowed for the following reason: ${
     reason === DENIED_COMMAND
@@ -37,7 +37,7 @@ export function queuedDenialText({ reason }: Denial): string {
   }`;
 }
 
-/** As ACL LOG names it. */
+/** Returns the reason as ACL LOG names it. */
 export function reasonWord({ reason }: Denial): DenialReason {
   return reason === DENIED_COMMAND ? "command" : reason === DENIED_KEY ? "key" : "channel";
 }

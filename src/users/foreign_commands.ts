@@ -1,4 +1,5 @@
-// Names from Redis and Valkey that this server lacks. Rules may contain them, so that their ACL files load unchanged.
+// Names from Redis and Valkey that this server lacks. Rules may contain them, so that their ACL
+// files load unchanged.
 
 const COMMANDS: ReadonlySet<string> = new Set(
   [
@@ -11,7 +12,9 @@ const COMMANDS: ReadonlySet<string> = new Set(
   ].flatMap((line) => line.split(" ")),
 );
 
-/** Containers that have more subcommands there, and the commands of modules. */
+/**
+ * Container commands that have more subcommands in Redis or Valkey, and the commands of modules.
+ */
 const FAMILIES =
   /^(?:cluster|debug|module|sentinel)\||^(?:bf|cf|cms|_?ft|json|tdigest|topk|ts)\.\w/;
 

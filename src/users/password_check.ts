@@ -1,10 +1,11 @@
-// Whether a password is right, told in a time that does not depend on how much of it is.
+// Constant-time password comparison.
 
-/** Makes the check for one password; an empty one is never right. */
+/** Returns a function that checks for this password. An empty password never matches. */
 export function createPasswordCheck(password: Uint8Array): (given: Uint8Array) => boolean {
   const expected = password.slice();
   return (given) => {
-    // The length decides only at the end; a longer or shorter one takes as long as its own length.
+    // A length mismatch does not exit early, so the time depends only on the given password's
+    // length.
     let difference = expected.length ^ given.length;
     for (let i = 0; i < given.length; i++) difference |= given[i] ^ expected[i % expected.length];
     return expected.length > 0 && difference === 0;

@@ -1,5 +1,5 @@
-// The permissions of a restricted user, prepared for a check on every command. An unrestricted user has no such object
-// and pays nothing.
+// The permissions of a restricted user, prepared for a check on every command. An unrestricted user
+// has no such object and pays nothing.
 import { globMatches } from "../bytes/glob.ts";
 import {
   type ArgumentBytes,
@@ -31,7 +31,10 @@ export interface KeyAccess {
   readonly writes: boolean;
 }
 
-/** The check that a command needs: the full one, none, or only whether its key has a permitted prefix. */
+/**
+ * The check that a command needs: the full one, none, or only whether its key has a permitted
+ * prefix.
+ */
 const FULL_CHECK = 0;
 const NO_CHECK = 1;
 const PREFIX_CHECK = 2;
@@ -50,7 +53,7 @@ interface Prefix {
 export class Rights implements SessionRights {
   readonly userName: string;
   readonly #selectors: readonly Selector[];
-  /** By command number. */
+  /** The check that each command needs, indexed by command number. */
   readonly #checks: Uint8Array;
   readonly #prefixes: readonly Prefix[];
 
@@ -70,7 +73,10 @@ export class Rights implements SessionRights {
     });
   }
 
-  /** Returns why the command at argument `first` of the batch is denied, or null. Its arity must be valid. */
+  /**
+   * Returns why the command at argument `first` of the batch is denied, or null. Its arity must be
+   * valid.
+   */
   denial(
     command: RuledCommand,
     batch: RequestBatch,
@@ -107,7 +113,10 @@ export class Rights implements SessionRights {
     return false;
   }
 
-  /** Whether a write command may change the key at argument `at`, before the rest of the request has arrived. */
+  /**
+   * Whether a write command may change the key at argument `at`, before the rest of the request has
+   * arrived.
+   */
   mayChange(name: string, batch: ArgumentBytes, at: number): boolean {
     return this.#selectors.some((selector) =>
       allowsCommand(selector, name) &&
@@ -121,7 +130,10 @@ export class Rights implements SessionRights {
     );
   }
 
-  /** Whether one selector permits both the invocation and this access to every key with one of the prefixes. */
+  /**
+   * Whether one selector permits both the invocation and this access to every key with one of the
+   * prefixes.
+   */
   mayUsePrefixes(
     command: RuledCommand,
     invocation: Invocation,
@@ -134,7 +146,9 @@ export class Rights implements SessionRights {
     );
   }
 
-  /** Whether the user may run a command that has no keys, named `command` or `container|subcommand`. */
+  /**
+   * Whether the user may run a command that has no keys, named `command` or `container|subcommand`.
+   */
   mayRun(name: string): boolean {
     return this.#selectors.some((selector) => allowsCommand(selector, name));
   }

@@ -1,10 +1,10 @@
-// One set of permissions of a user: commands, keys and channels, as rules have made it; it knows no password. Users may have very
-// many rules, so none looks through those before it.
+// An ACL selector: one set of permissions for commands, keys and channels. A user may have very
+// many rules, so applying a rule never scans the earlier ones.
 import { globMatches } from "../bytes/glob.ts";
 import type { CommandNames } from "./command_names.ts";
 
 export interface KeyPattern {
-  /** As the rule has it: `~app:*` or `%R~app:*`. */
+  /** The rule's text, such as `~app:*` or `%R~app:*`. */
   readonly rule: string;
   readonly pattern: string;
   readonly bytes: Uint8Array;
@@ -17,24 +17,27 @@ const UNKNOWN = "Unknown command or category name in ACL";
 const encoder = new TextEncoder();
 
 export class Selector {
-  /** Every command; the bits do not count then. */
+  /** Whether all commands are allowed. `#allowed` is then ignored. */
   hasAllCommands = false;
   hasAllKeys = false;
   hasAllChannels = false;
-  /** By pattern. */
+  /** The key rules, by pattern. */
   #keys = new Map<string, KeyPattern>();
-  /** The same as a list, once it was asked for. */
+  /** A cached list of `#keys`. */
   #keyList: readonly KeyPattern[] | null = null;
   #channels = new Set<string>();
-  /** What was allowed and forbidden since all or none was, such as `+get`, by what it is about and in that order. */
+  /**
+   * The command rules since the last `+@all` or `-@all`, such as `+get`. They are in order, and
+   * keyed by the name without its sign.
+   */
   #rules = new Map<string, string>();
-  /** Of `#rules`, what is about a part of a command, such as `config|get`, by the command. */
+  /** For each command, the keys of `#rules` that name a part of it, such as `config|get`. */
   #parts = new Map<string, Set<string>>();
   /** Whether all commands were allowed before `#rules`. */
   #beganWithAll = false;
-  /** Names of commands that are allowed. */
+  /** The names of the allowed commands. */
   #allowed = new Set<string>();
-  /** First arguments that are allowed of commands that are not, by name. */
+  /** For commands that are otherwise denied, the allowed first arguments, as in `+select|0`. */
   #firstArguments = new Map<string, Set<string>>();
 
   copy(): Selector {
@@ -73,7 +76,7 @@ export class Selector {
     return this.hasAllCommands && this.hasAllKeys && this.hasAllChannels;
   }
 
-  /** Applies a rule; gives what is wrong with it. */
+  /** Applies a rule. Returns an error message, or null. */
   apply(rule: string, names: () => CommandNames): string | null {
     switch (rule.toLowerCase()) {
       case "allkeys":
@@ -93,7 +96,7 @@ export class Selector {
       case "nocommands":
       case "-@all":
         return this.#beginCommands(false);
-      // Valkey writes it for every user.
+      // Valkey writes this rule for every user.
       case "alldbs":
         return null;
     }
@@ -182,7 +185,10 @@ export class Selector {
     return null;
   }
 
-  /** A later rule takes the place of those about the same, and a command's of those about its parts. */
+  /**
+   * Records a rule. It replaces an earlier rule for the same name, and a rule for a whole command
+   * also replaces those for its parts.
+   */
   #note(rule: string): void {
     const name = rule.slice(1), [command] = name.split("|", 1);
     if (name !== command) addTo(this.#parts, command, name);
@@ -194,7 +200,7 @@ export class Selector {
     this.#rules.set(name, rule);
   }
 
-  /** Whether the channel, or the pattern as it is written, may be used. */
+  /** Whether a channel is allowed. A pattern is allowed only if it equals a rule literally. */
   mayUseChannel(channel: Uint8Array, isPattern: boolean): boolean {
     return this.hasAllChannels || this.#channels.values().some((pattern) => {
       const bytes = encoder.encode(pattern);
@@ -204,7 +210,7 @@ export class Selector {
     });
   }
 
-  // ---- as ACL shows it ------------------------------------------------------------------------------
+  // ---- text for ACL LIST and GETUSER ------------------------------------------------------------
 
   get commandText(): string {
     return [this.#beganWithAll ? "+@all" : "-@all", ...this.#rules.values()].join(" ");
@@ -220,7 +226,7 @@ export class Selector {
       : [...this.#channels].map((pattern) => `&${pattern}`).join(" ");
   }
 
-  /** The rules that make it. */
+  /** The rules that reproduce this selector. */
   get text(): string {
     const channels = this.hasAllChannels ? "&*" : `resetchannels ${this.channelText}`.trimEnd();
     return [this.keyText, channels, this.commandText].filter((part) => part !== "").join(" ");

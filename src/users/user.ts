@@ -1,4 +1,5 @@
-// A user: whether it is let in, by which passwords, and what it may do; made by rules, and written as them.
+// An ACL user: its status, passwords and selectors. It is built from rules, and can be written back
+// as rules.
 import { sha256Hex } from "../bytes/digest.ts";
 import type { CommandNames } from "./command_names.ts";
 import { Selector } from "./selector.ts";
@@ -7,20 +8,20 @@ const HASH = /^[0-9a-f]{64}$/;
 const BAD_HASH =
   "The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters";
 const NO_SUCH_PASSWORD = "The password you are trying to remove from the user does not exist";
-/** Blanks as C has them, and NUL: they end a rule. */
+/** Whitespace and NUL, which cannot occur inside a rule. */
 export const SPACE = /[\s\0]/;
 
 const encoder = new TextEncoder();
 
 export class User {
   isOn = false;
-  /** Any password is right. */
+  /** Whether any password is accepted (`nopass`). */
   isOpen = false;
   /** SHA-256 of each password. */
   passwords = new Set<string>();
-  /** A word about payloads of RESTORE, which are checked here whatever it says. */
+  /** Kept only for compatibility. RESTORE payloads are always validated. */
   payloadFlag: "sanitize-payload" | "skip-sanitize-payload" = "sanitize-payload";
-  /** The first is the user's own; a command runs if any allows all of it. */
+  /** The first is the root selector. A command may run if any one selector permits all of it. */
   selectors: Selector[] = [new Selector()];
 
   constructor(readonly name: string) {}
@@ -32,12 +33,12 @@ export class User {
     return copy;
   }
 
-  /** Whether it may do everything, so that nothing has to be checked. */
+  /** Whether the user may do everything, so that no check is needed. */
   get isUnlimited(): boolean {
     return this.selectors.some((selector) => selector.isUnlimited);
   }
 
-  /** Applies a rule; gives what is wrong with it. */
+  /** Applies a rule. Returns an error message, or null. */
   apply(rule: string, names: () => CommandNames): string | null {
     if (rule === "") return null;
     const word = rule.toLowerCase(), rest = rule.slice(1);
@@ -94,7 +95,8 @@ export class User {
     if (!rule.endsWith(")")) return "Syntax error";
     const selector = new Selector();
     for (const each of rule.slice(1, -1).split(" ")) {
-      // In the text of all rules a blank would end it, and the parenthesis the selector.
+      // When the rules are written back as text, whitespace would end the rule, and a parenthesis
+      // the selector.
       if (SPACE.test(each) || each.endsWith(")")) return "Syntax error";
       const problem = each === "" ? null : selector.apply(each, names);
       if (problem !== null) return problem;
@@ -110,7 +112,7 @@ export class User {
     return flags;
   }
 
-  /** As ACL LIST and files have it: `user app on #... ~app:* resetchannels -@all +get`. */
+  /** The user as in ACL LIST and ACL files: `user app on #... ~app:* resetchannels -@all +get`. */
   get line(): string {
     const [own, ...more] = this.selectors;
     return [
@@ -125,8 +127,8 @@ export class User {
 }
 
 /**
- * Puts the words of a selector, which is in parentheses, together: `(~a*`, `+get)` is one rule. Gives what is wrong as a
- * text.
+ * Joins the words of each parenthesised selector into one rule, such as `(~a*` and `+get)`. Returns
+ * an error message if a parenthesis is unmatched.
  */
 export function joinSelectors(words: readonly string[]): string[] | string {
   const rules: string[] = [];

@@ -3,7 +3,7 @@ import { SharedText } from "../runtime/shared_text.ts";
 
 /** Address space for several hundred thousand users. Pages become resident as they are used. */
 const BOARD_BYTES = 67_108_864;
-/** Before the text lies the counter for ACL LOG entries. */
+/** The text starts after the counter for ACL LOG entry IDs. */
 const TEXT_START = 64;
 
 /** Throws a RangeError if the initial text is too long. */
@@ -15,7 +15,7 @@ export function createUsersMemory(text: string): SharedArrayBuffer {
   return memory;
 }
 
-/** One thread's view. */
+/** One thread's view of the shared rules. */
 export class UserBoard extends SharedText {
   readonly #nextDenialId: Int32Array;
 
@@ -29,7 +29,7 @@ export class UserBoard extends SharedText {
     return this.version > 1;
   }
 
-  /** The `entry-id` of a new ACL LOG entry. */
+  /** Returns the `entry-id` for a new ACL LOG entry. */
   takeDenialId(): number {
     return Atomics.add(this.#nextDenialId, 0, 1) >>> 0;
   }

@@ -1,4 +1,5 @@
-// The rules with which a server starts, from its password, its ACL file or the `user` lines of its config file.
+// The initial ACL rules, built from the password, the ACL file, or the `user` lines of the config
+// file.
 import { sha256Hex } from "../bytes/digest.ts";
 import { SPACE } from "./user.ts";
 import { DEFAULT_USER } from "./users.ts";
@@ -18,7 +19,7 @@ export function usersText(requirepass: string, rules: string | null): string {
   }user ${DEFAULT_USER} on ${password} resetchannels ~* &* +@all`;
 }
 
-/** Makes `password` the only one of the default user. */
+/** Makes `password` the default user's only password. */
 export function withDefaultPassword(rules: string, password: string): string {
   return rules.replace(DEFAULT_LINE, (line) => `${line} resetpass #${digestOf(password)}`);
 }
@@ -40,7 +41,9 @@ export function configuredRules(
   return lines.join("\n");
 }
 
-/** Applies `acl-pubsub-default allchannels`: users, selectors and resets start with all channels. */
+/**
+ * Applies `acl-pubsub-default allchannels`: users, selectors and resets start with all channels.
+ */
 export function withAllChannels(rules: string): string {
   return rules.replace(
     /^([ \t]*user[ \t]+\S+)(.*)$/gm,

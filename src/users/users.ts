@@ -1,4 +1,5 @@
-// All users as one worker knows them, and their changes, which every worker learns of; it knows no client.
+// One worker's copy of all ACL users. Changes are written to shared memory, from which every worker
+// refreshes its copy.
 import { sha256Hex } from "../bytes/digest.ts";
 import { CommandNames } from "./command_names.ts";
 import { createPasswordCheck } from "./password_check.ts";
@@ -9,7 +10,10 @@ import { UserBoard } from "./user_board.ts";
 import { ACL_SELECTORS_MAX } from "../limits.ts";
 
 export const DEFAULT_USER = "default";
-/** Passwords that were right lately are compared as they are: their digest takes longer than a look-up. */
+/**
+ * Recently accepted passwords are cached and compared directly, because hashing one takes longer
+ * than a key lookup.
+ */
 const CHECKS_MAX = 256;
 const CHECKED_BYTES_MAX = 1024;
 
@@ -19,12 +23,12 @@ export class Users {
   #names: CommandNames | null = null;
   #version = -1;
   #users: ReadonlyMap<string, User> = new Map();
-  /** By line, so that only what has changed is read anew. */
+  /** The users by their line of rules, so that only changed lines are parsed again. */
   #lines: ReadonlyMap<string, User> = new Map();
   #rights = new WeakMap<User, Rights>();
   readonly #checks = new Map<string, (given: Uint8Array) => boolean>();
 
-  /** `commands` is asked with the first rule that names one. */
+  /** `commands` is called lazily, for the first rule that names a command. */
   constructor(memory: SharedArrayBuffer, commands: () => RuledCommands) {
     this.#board = new UserBoard(memory);
     this.#commands = commands;
@@ -32,7 +36,10 @@ export class Users {
 
   readonly names = (): CommandNames => this.#names ??= new CommandNames(this.#commands());
 
-  /** Learns what others have changed. Gives what is wrong with the text, which only its first reading can find. */
+  /**
+   * Loads the changes that other workers have made. Returns an error message if the rules are
+   * invalid, which can happen only on the first call.
+   */
   renew(): string | null {
     if (this.#version === this.#board.version) return null;
     const { text, version } = this.#board.read();
@@ -49,7 +56,10 @@ export class Users {
     this.#checks.clear();
   }
 
-  /** The users of a text by their lines; or all that is wrong with it. */
+  /**
+   * Parses rules into users, keyed by line. Returns a message with all errors if any line is
+   * invalid.
+   */
   #read(text: string, hasChannels = false): ReadonlyMap<string, User> | string {
     const users = new Map<string, User>(), seen = new Set<string>(), problems: string[] = [];
     text.split(/\r\n|\r|\n/).forEach((line, index) => {
@@ -76,7 +86,7 @@ export class Users {
     if (typeof rules === "string") return "Unmatched parenthesis in acl selector";
     const user = createUser(name, hasChannels), refused = this.#apply(user, rules, hasChannels);
     if (refused !== null) {
-      // Not the rule's text, which may be a mistyped password.
+      // Do not quote the rule, which may be a mistyped password.
       return `Error in rule ${
         rules.indexOf(refused.rule) + 1
       } of user '${name}': ${refused.problem}`;
@@ -84,7 +94,7 @@ export class Users {
     return user;
   }
 
-  /** Applies rules one after the other; gives the first that is refused, and why. */
+  /** Applies the rules in order. Returns the first invalid rule and its error, or null. */
   #apply(
     user: User,
     rules: readonly string[],
@@ -99,20 +109,20 @@ export class Users {
     return null;
   }
 
-  // ---- look-up --------------------------------------------------------------------------------------
+  // ---- lookup -----------------------------------------------------------------------------------
 
   find(name: string): User | undefined {
     return this.#users.get(name);
   }
 
-  /** By their names. */
+  /** All users, sorted by name. */
   get all(): readonly User[] {
     return [...this.#users.values()].sort((a, b) => a.name < b.name ? -1 : 1);
   }
 
   readonly takeDenialId = (): number => this.#board.takeDenialId();
 
-  /** Changes with any user. */
+  /** A number that changes whenever any user does. */
   get version(): number {
     return this.#version;
   }
@@ -122,13 +132,16 @@ export class Users {
     return !this.find(DEFAULT_USER)!.isOpen;
   }
 
-  /** Whether a client that says nothing is let in. */
+  /** Whether clients are accepted without AUTH. */
   get isOpen(): boolean {
     const { isOn, isOpen } = this.find(DEFAULT_USER)!;
     return isOn && isOpen;
   }
 
-  /** What limits a user; null: nothing. One that is gone may do nothing. */
+  /**
+   * Returns the user's permissions, or null if it is unrestricted. A deleted user has no
+   * permissions.
+   */
   rightsOf(name: string): Rights | null {
     const user = this.find(name) ?? new User(name);
     if (user.isUnlimited) return null;
@@ -142,7 +155,8 @@ export class Users {
   isPassword(name: string, given: Uint8Array): boolean {
     if (this.#checks.get(name)?.(given) === true) return true;
     const user = this.find(name);
-    // As much work for a name that is unknown.
+    // Hash the password even for an unknown user, so that the timing does not reveal which users
+    // exist.
     const digest = sha256Hex(given);
     if (user === undefined || !user.isOn) return false;
     if (user.isOpen) return true;
@@ -154,11 +168,11 @@ export class Users {
     return isRight;
   }
 
-  // ---- changes --------------------------------------------------------------------------------------
+  // ---- changes ----------------------------------------------------------------------------------
 
   /**
-   * Makes or changes a user by rules: all of them or, with an error, none. With `hasChannels` whatever begins anew has all
-   * channels.
+   * Creates or changes a user, as ACL SETUSER does. Applies all the rules, or returns an error and
+   * applies none. With `hasChannels`, new users, new selectors and `reset` start with all channels.
    */
   set(name: string, words: readonly string[], hasChannels = false): string | null {
     if (name === "") return "ERR Usernames can't be empty";
@@ -181,7 +195,7 @@ export class Users {
     });
   }
 
-  /** Gives how many there were of these. */
+  /** Deletes users. Returns the number that existed, or an error message. */
   delete(names: readonly string[]): number | string {
     let count = 0;
     const problem = this.#change((users) => {
@@ -191,7 +205,10 @@ export class Users {
     return problem ?? count;
   }
 
-  /** Puts the users of a file in the place of all; a default user that it lacks stays. */
+  /**
+   * Replaces all users with those of an ACL file. The default user is kept if the file does not
+   * define it.
+   */
   load(text: string, hasChannels = false): string | null {
     const read = this.#read(text, hasChannels);
     if (typeof read === "string") return `ERR ${read}; no user was changed`;
@@ -223,14 +240,14 @@ export class Users {
       return [...lines.keys()].join("\n");
     });
     if (!fits) return "OOM not enough memory for more users";
-    // What was made here need not be read.
+    // Keep the users that were just built, so that `renew()` need not parse them.
     this.#lines = lines;
     this.renew();
     return problem;
   }
 }
 
-/** A user without any rule but the default for channels. */
+/** Creates a user with no permissions, except for all channels if `hasChannels`. */
 function createUser(name: string, hasChannels: boolean): User {
   const user = new User(name);
   user.selectors[0].hasAllChannels = hasChannels;
