@@ -1,5 +1,5 @@
-// The machine's clock is put back by an hour under a server that writes: entries keep the time they were given, the times
-// that clients and log are told are those of the clock as it is, and the server goes on syncing as it promises.
+// The system clock is set back by an hour while a server takes writes. Keys keep their TTL, replies
+// and the WAL use the corrected clock, and syncs continue on schedule.
 import assert from "node:assert/strict";
 import { connect, plain } from "../support/resp_client.ts";
 import { ROOT } from "../support/serve_task.ts";
@@ -8,13 +8,13 @@ import { infoNumber, until } from "../support/server_numbers.ts";
 import { STEP_MS, stepSoon } from "../support/stepped_clock.ts";
 
 const SETS = 50;
-/** An hour of waiting would show in less; the disk may be slow. */
+/** Generous for a slow disk, but far below the hour that a confused timer would wait. */
 const SETS_MS_MAX = 5000;
 const GIVEN_S = 1000;
-/** How long a slow machine may take for this test. */
+/** The time that this test may take on a slow machine. */
 const TEST_S_MAX = 120;
 
-Deno.test("server keeps expiry, told times and syncs right when the clock is put back", async () => {
+Deno.test("TTLs, reported times and syncs stay correct when the clock is set back", async () => {
   const folder = Deno.makeTempDirSync({ prefix: "mayfly-clock-" }), dataDir = `${folder}/data`;
   try {
     await using server = await startServer({
@@ -59,7 +59,7 @@ Deno.test("server keeps expiry, told times and syncs right when the clock is put
     const tookMs = performance.now() - startMs;
     assert.ok(tookMs < SETS_MS_MAX, `${SETS} writes took ${tookMs.toFixed(0)} ms`);
     await until("it is synced", () => infoNumber(client, "log_syncs"), (now) => now > syncs);
-    // By itself: what the log has of the time before would live for an hour longer after a restart.
+    // A snapshot must start automatically, or a restart would extend the earlier TTLs by an hour.
     await until("a snapshot is made", () => infoNumber(client, "rdb_saves"), (saves) => saves > 0);
     assert.equal(await server.stop(), 0);
 

@@ -1,4 +1,5 @@
-// Two shard groups on three NATS servers, whose primaries are killed while clients write and slots migrate.
+// Two shard groups on three NATS servers, whose primaries are killed while clients write and slots
+// migrate.
 import assert from "node:assert/strict";
 import { runChaos } from "../chaos/chaos_run.ts";
 import { ClusterProcesses, PORTS } from "../../tools/cluster/cluster_processes.ts";

@@ -1,7 +1,8 @@
-// A disk that fails at any operation, for a while, under log, rotation and snapshot: writes stop, the cure comes by
-// itself, and whatever power cut falls before, during or after it, what was promised is there.
+// A disk that fails for a while, starting at any operation of the WAL, a rotation or a snapshot.
+// Writes stop and then resume automatically, and no power cut before, during or after the failure
+// loses durable data.
 //
-// MAYFLY_POWER_CUT_SEEDS says how many lives are gone through (2), MAYFLY_TEST_SEED the first of them.
+// MAYFLY_POWER_CUT_SEEDS is the number of seeds (default 2), and MAYFLY_TEST_SEED the first one.
 
 import assert from "node:assert/strict";
 import { LOG_WORKING } from "../../src/wal/ring.ts";
@@ -13,7 +14,7 @@ import { SEED } from "../support/seed.ts";
 const SEEDS = Number(Deno.env.get("MAYFLY_POWER_CUT_SEEDS") ?? "2");
 const FIRST_SEED = SEED;
 const STEPS = 50;
-/** Tries of a cure, each one step of log or keeper, once the disk works again. */
+/** The steps of the WAL or snapshot thread that recovery may take once the disk works again. */
 const CURES_MAX = 10;
 const CHECKED = openSmallStore();
 
@@ -33,13 +34,13 @@ const FAULTS: readonly {
 
 interface Trial {
   readonly seed: number;
-  /** The disk fails from this operation on, for so many. */
+  /** The first operation that fails, and the number of operations for which the fault lasts. */
   readonly failsAt: number;
   readonly failsFor: number;
   readonly stopAt: number;
 }
 
-/** A life with one trouble; gives how often the log failed. */
+/** Runs a server through one disk fault. Returns the number of WAL failures. */
 function live(disk: SimulatedDisk, promises: Promises, trial: Trial, random: Random): number {
   const kind = FAULTS[random.below(FAULTS.length)];
   disk.stopAt = trial.stopAt;
@@ -54,7 +55,7 @@ function live(disk: SimulatedDisk, promises: Promises, trial: Trial, random: Ran
     try {
       log = SimulatedLog.start(disk, randomFrom(trial.seed), promises, openSmallStore());
     } catch (error) {
-      // The start is refused while the disk fails, and tried again.
+      // Startup fails while the disk does, so try again without the fault.
       if (error instanceof Stopped || !(error as Error).message.includes("os error")) throw error;
       disk.fault = () => null;
       log = SimulatedLog.start(disk, randomFrom(trial.seed), promises, openSmallStore());
@@ -73,7 +74,7 @@ function live(disk: SimulatedDisk, promises: Promises, trial: Trial, random: Ran
   return log?.ring.failures ?? 0;
 }
 
-/** Runs a trial and looks at what power cuts leave of it. */
+/** Runs a trial, and checks the state after each of several power cuts. */
 function trying(trial: Trial): { operations: number; failures: number } {
   const disk = new SimulatedDisk(), promises = new Promises();
   const random = randomFrom(trial.seed ^ (trial.failsAt * 7919));
@@ -90,7 +91,7 @@ function trying(trial: Trial): { operations: number; failures: number } {
   }
 }
 
-Deno.test("the log loses nothing that was promised when the disk fails at any operation", () => {
+Deno.test("the WAL loses no durable write when the disk fails at any operation", () => {
   let failures = 0, trials = 0;
   for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
     const { operations } = trying({ seed, failsAt: Infinity, failsFor: 0, stopAt: Infinity });

@@ -1,4 +1,5 @@
-// How a server with a log ends and starts again: in order, by SHUTDOWN, beside another, from a copy, from what it must refuse.
+// Shutdown and restart with a WAL: signals, SHUTDOWN, a second server, a backup copy, and
+// directories that startup must reject.
 
 import assert from "node:assert/strict";
 import { crc32 } from "node:zlib";
@@ -42,7 +43,7 @@ for (const fsync of ["never", "interval", "always"] as const) {
 }
 
 for (const how of ["NOSAVE", "SAVE"]) {
-  Deno.test(`SHUTDOWN ${how} keeps what the log has, ${how === "SAVE" ? "in" : "without"} a snapshot`, async () => {
+  Deno.test(`SHUTDOWN ${how} keeps the data, ${how === "SAVE" ? "with" : "without"} a snapshot`, async () => {
     using data = new DataDirectory();
     const flags = data.flags("always");
     const server = await startServer({ workers: 1, flags });
@@ -62,7 +63,7 @@ for (const how of ["NOSAVE", "SAVE"]) {
   });
 }
 
-Deno.test("a second server on a directory ends with 1 and says who has it; a killed one leaves no obstacle", async () => {
+Deno.test("a second server on a directory exits with 1 and names the owner; a killed one leaves no lock", async () => {
   using data = new DataDirectory();
   const flags = data.flags("always");
   const server = await startServer({ workers: 1, flags });
@@ -80,7 +81,7 @@ Deno.test("a second server on a directory ends with 1 and says who has it; a kil
   await assertFilled(again.port, "a", 10);
 });
 
-Deno.test("a snapshot is made when the log passes what CONFIG SET says, and never at 0 percent", async () => {
+Deno.test("a snapshot starts at the WAL size from CONFIG SET, and never at 0 percent", async () => {
   using data = new DataDirectory();
   await using server = await startServer({ workers: 1, flags: data.flags("never") });
   using client = await connect(server.port);
@@ -91,7 +92,7 @@ Deno.test("a snapshot is made when the log passes what CONFIG SET says, and neve
   assert.equal(await set("percentage", "0"), "+OK");
   assert.equal(await set("min-size", "50kb"), "+OK");
   await fill(server.port, "a");
-  // The keeper looks ten times a second.
+  // The snapshot thread checks ten times per second.
   await new Promise((resolve) => setTimeout(resolve, 500));
   assert.equal(await infoNumber(client, "rdb_saves"), 0);
   assert.equal(await set("percentage", "100"), "+OK");
@@ -99,7 +100,7 @@ Deno.test("a snapshot is made when the log passes what CONFIG SET says, and neve
   assert.match(String(await set("percentage", "-1")), /^-ERR CONFIG SET failed/);
 });
 
-Deno.test("INFO tells how many changes no snapshot holds, over a snapshot and a restart", async () => {
+Deno.test("INFO counts the changes since the last snapshot, across a snapshot and a restart", async () => {
   using data = new DataDirectory();
   const flags = data.flags("interval");
   const expect = async (client: RespClient, changes: number) => {
@@ -125,7 +126,7 @@ Deno.test("INFO tells how many changes no snapshot holds, over a snapshot and a 
   await expect(client, 2);
 });
 
-Deno.test("a directory copied after BGSAVE while writes go on starts, with all from before it", async () => {
+Deno.test("a directory copied after BGSAVE during writes starts with all earlier data", async () => {
   using data = new DataDirectory();
   using copy = new DataDirectory();
   await using server = await startServer({ workers: 2, flags: data.flags("interval") });
@@ -146,7 +147,8 @@ Deno.test("a directory copied after BGSAVE while writes go on starts, with all f
     () => infoNumber(client, "rdb_bgsave_in_progress"),
     (running) => running === 0,
   );
-  // The names first: a segment that begins meanwhile must not come without the end of the one before.
+  // List the names first, so that a segment that starts meanwhile is not copied without the end of
+  // the previous one.
   const names = Array.from(Deno.readDirSync(data.path), (each) => each.name);
   for (const name of names) {
     if (name.endsWith(".tmp") || name === "LOCK") continue;
@@ -160,7 +162,7 @@ Deno.test("a directory copied after BGSAVE while writes go on starts, with all f
   await assertFilled(restored.port, "before");
 });
 
-/** A log of one group in `data`, its server ended; gives the segment's path. */
+/** Writes a WAL with one record into `data` and stops the server. Returns the segment's path. */
 async function makeLog(data: DataDirectory): Promise<string> {
   const server = await startServer({ workers: 1, flags: data.flags("interval") });
   await fill(server.port, "a", 1);
@@ -169,7 +171,7 @@ async function makeLog(data: DataDirectory): Promise<string> {
   return `${data.path}/${names.find((name) => name.startsWith("wal-"))}`;
 }
 
-/** What a start on the directory says as it is refused. */
+/** Returns the error output of a server that refuses to start on the directory. */
 async function refusedStart(path: string): Promise<string> {
   const flags = ["--persistence", "on", "--data-dir", path, "--workers", "1"];
   const { code, stderr } = await runMayfly(["serve", "--port", String(freePort()), ...flags]);
@@ -177,7 +179,7 @@ async function refusedStart(path: string): Promise<string> {
   return stderr;
 }
 
-Deno.test("a start is refused with the number of a format version that it does not know", async () => {
+Deno.test("startup rejects an unknown format version and reports its number", async () => {
   using data = new DataDirectory();
   const path = await makeLog(data), bytes = Deno.readFileSync(path);
   const view = new DataView(bytes.buffer);
@@ -188,7 +190,7 @@ Deno.test("a start is refused with the number of a format version that it does n
   assert.match(text, /wal-\S+\.log .*format version 4711/);
 });
 
-Deno.test("a start is refused where the directory's place is taken by a file", async () => {
+Deno.test("startup fails if the data directory's path is a file", async () => {
   using data = new DataDirectory();
   const path = `${data.path}/file`;
   Deno.writeTextFileSync(path, "mine");

@@ -1,5 +1,6 @@
 // suite: test
-// CONFIG SET appendfsync while clients wait for the log: every reply comes, and in time, whatever the policy is by then.
+// CONFIG SET appendfsync while clients wait for a sync: every reply arrives in time, whatever the
+// new policy is.
 import assert from "node:assert/strict";
 import { DataDirectory } from "../support/data_directory.ts";
 import { connect, plain } from "../support/resp_client.ts";
@@ -7,7 +8,7 @@ import { startServer } from "../support/server.ts";
 
 const CLIENTS = 8;
 const CHANGES = 60;
-/** From `always` to each other and back, and on to what never syncs by itself. */
+/** From `always` to each other policy and back, and from `everysec` to `no`. */
 const POLICIES = ["always", "no", "always", "everysec", "no"];
 
 Deno.test("no reply is lost or late when appendfsync is changed while clients wait", async () => {
@@ -17,7 +18,8 @@ Deno.test("no reply is lost or late when appendfsync is changed while clients wa
   const write = async (number: number) => {
     using client = await connect(server.port);
     for (let i = 0; !isOver; i++) {
-      // Several batches are under way: what is behind may be told to wait for less.
+      // Several batches are in flight, and a later one may have a weaker policy than an earlier
+      // one.
       const commands = Array.from(
         { length: 40 },
         () => ["SET", `key:${number}`, "v".repeat(i % 2000)],

@@ -1,4 +1,5 @@
-// A real disk that fills under a real server: writes are refused, reads go on, service resumes, nothing is lost.
+// A real disk that fills up under a real server: writes are rejected, reads continue, service
+// resumes, and nothing is lost.
 
 import assert from "node:assert/strict";
 import { needs, needsAll, needsTmpfs } from "../support/needs.ts";
@@ -9,12 +10,12 @@ import { infoNumber, readInfo, until } from "../support/server_numbers.ts";
 
 const TMPFS = needsTmpfs();
 const DISK_MIB = 48;
-/** Given back later: the cure is a snapshot, which needs room beside what is there. */
+/** Freed later, because recovery needs space for a new snapshot. */
 const BALLAST_MIB = 30;
 const VALUE_BYTES = 100_000;
 const WRITES_MAX = (DISK_MIB << 20) / VALUE_BYTES;
 
-/** A small file system that is gone when this goes out of scope. */
+/** A small tmpfs that is unmounted when this goes out of scope. */
 class SmallDisk {
   readonly path = Deno.makeTempDirSync({ prefix: "mayfly-small-" });
 
@@ -26,7 +27,7 @@ class SmallDisk {
     this.#run("mount", "-o", "remount,ro", this.path);
   }
 
-  /** Also from under a process that has yet to end. */
+  /** Unmounts lazily, because a process may still be using it. */
   [Symbol.dispose](): void {
     this.#run("umount", "--lazy", this.path);
     Deno.removeSync(this.path);
@@ -38,7 +39,7 @@ class SmallDisk {
   }
 }
 
-/** Runs a test; where leaving it fails because of an error within, both are told. */
+/** Runs a test. If its cleanup fails after an earlier error, reports both errors. */
 async function tellingAll(test: () => Promise<void>): Promise<void> {
   try {
     await test();
@@ -54,7 +55,7 @@ async function tellingAll(test: () => Promise<void>): Promise<void> {
 
 function fullDiskTest(fsync: "always" | "interval"): void {
   Deno.test(
-    `server refuses writes while the disk is full, and resumes, under --fsync ${fsync}`,
+    `writes are rejected while the disk is full, and then resume, under --fsync ${fsync}`,
     TMPFS,
     async () => {
       using disk = new SmallDisk(DISK_MIB);
@@ -72,7 +73,7 @@ function fullDiskTest(fsync: "always" | "interval"): void {
         let refused: unknown = null;
         for (let i = 0; refused === null && i < WRITES_MAX; i++) {
           using client = await connect(server.port);
-          // Under `always` the write that the disk refused is not answered: its outcome is unknown.
+          // Under `always` the failed write gets no reply, because its outcome is unknown.
           const reply = await set(client, i).catch((error) => {
             assert.match(String(error), /the server closed|reset/);
             return "+OK";
@@ -84,7 +85,7 @@ function fullDiskTest(fsync: "always" | "interval"): void {
         assertSameBytes(await client.command("GET", "key:0"), payload(VALUE_BYTES, 0));
         assert.equal((await readInfo(client)).text("aof_last_write_status"), "err");
         assert.match(String(plain(await client.command("DEL", "key:0"))), /^-MISCONF /);
-        // Over HTTP the same: not ready, for this reason, no writes, but reads.
+        // HTTP behaves the same: not ready, with the reason, and reads but no writes.
         const unready = await fetch(`${base}/readyz`);
         assert.equal(unready.status, 503);
         assert.match(
@@ -104,14 +105,15 @@ function fullDiskTest(fsync: "always" | "interval"): void {
           return status;
         };
         await until("the server is ready again", readiness, (status) => status === 200);
-        // What the failure took with it is waited for by nobody: the next reader comes before any writer.
+        // A read must not wait for the discarded records, even before the next write.
         assertSameBytes(await client.command("GET", "key:0"), payload(VALUE_BYTES, 0));
         assert.equal(await set(client, 10_000), "+OK");
         assert.equal((await readInfo(client)).text("aof_last_write_status"), "ok");
         const ready = await fetch(`${base}/readyz`);
         assert.deepEqual([ready.status, await ready.text()], [200, '{"status":"ready"}']);
         assert.equal(await set(client, 10_001), "+OK");
-        // The last two may be lost under `interval`; all from before the failure must be there.
+        // The last two writes may be lost under `interval`. All from before the failure must
+        // survive.
         if (fsync === "interval") written.length -= 2;
         await server.kill();
         await using again = await startServer({ workers: 1, flags });
@@ -136,7 +138,7 @@ fullDiskTest("always");
 fullDiskTest("interval");
 
 Deno.test(
-  "a small disk takes any number of writes that replace each other",
+  "a small disk takes any number of overwrites",
   TMPFS,
   () =>
     tellingAll(async () => {
@@ -191,7 +193,7 @@ Deno.test(
 );
 
 Deno.test(
-  "a disk that hardly holds the data twice takes any number of writes, as fast as they come",
+  "a disk that barely holds the data twice takes any number of writes at full speed",
   TMPFS,
   () =>
     tellingAll(async () => {
@@ -214,7 +216,7 @@ Deno.test(
 );
 
 Deno.test(
-  "server ends with 1 when it is stopped while the log cannot be written",
+  "the server exits with 1 if it is stopped while the WAL cannot be written",
   TMPFS,
   async () => {
     using disk = new SmallDisk(8);
@@ -235,7 +237,7 @@ Deno.test(
 );
 
 Deno.test(
-  "a start is refused where what it has to let go finds no room on the disk",
+  "startup fails if the disk has no space to log the necessary evictions",
   TMPFS,
   async () => {
     using disk = new SmallDisk(48);
@@ -258,7 +260,7 @@ Deno.test(
     try {
       for (; bytes < 48 << 20;) bytes += file.writeSync(piece);
     } catch {
-      // It is full: what is given back holds the head of a segment, and little more.
+      // The disk is full. The space freed below holds a segment header and little more.
     }
     file.truncateSync(bytes - 4 * piece.length);
     const small = [...flags, "--maxmemory", "16mb", "--http-port", "off"];
@@ -268,7 +270,7 @@ Deno.test(
   },
 );
 
-Deno.test("a start is refused on a directory that cannot be written", TMPFS, async () => {
+Deno.test("startup fails on a read-only directory", TMPFS, async () => {
   using disk = new SmallDisk(4);
   disk.remountReadOnly();
   const flags = ["--persistence", "on", "--data-dir", disk.path, "--workers", "1"];

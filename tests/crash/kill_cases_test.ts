@@ -1,6 +1,7 @@
-// What a kill must not split, bring back or put in another order: large groups, older lives of keys, one key's writers.
+// What a kill must not split, resurrect or reorder: large records, earlier values of a key, and
+// concurrent writes to one key.
 //
-// MAYFLY_TEST_SEED is the seed of the moments at which servers are killed.
+// MAYFLY_TEST_SEED determines when the servers are killed.
 
 import assert from "node:assert/strict";
 import { DataDirectory } from "../support/data_directory.ts";
@@ -11,11 +12,13 @@ import { randomFrom } from "../support/store_access.ts";
 import { SEED } from "../support/seed.ts";
 
 const GROUP_KEYS = 1000;
-/** Of a value: groups that fit a frame, that are longer than one, and that are too long for the ring. */
+/**
+ * Value sizes for a record that fits a frame, one that exceeds it, and one too long for the ring.
+ */
 const FILLER_CHARS = [20, 1500, 4000];
 const WRITERS = 8;
 
-Deno.test("MSET of 1,000 keys is there whole or not at all wherever the kill falls", async () => {
+Deno.test("MSET of 1,000 keys is recovered completely or not at all, whenever the kill comes", async () => {
   console.log(`seed ${SEED}`);
   using data = new DataDirectory();
   const random = randomFrom(SEED), flags = data.flags("always");
@@ -48,7 +51,7 @@ Deno.test("MSET of 1,000 keys is there whole or not at all wherever the kill fal
         }
         return null;
       });
-      // Every other kill may fall into the very first group; on a busy machine it always would.
+      // Only every second kill may hit the first record. On a busy machine all of them would.
       if (round % 2 === 0) await Promise.race([first.promise, writing]);
       await new Promise((resolve) => setTimeout(resolve, 30 + random.below(200)));
       await server.kill();
@@ -60,7 +63,7 @@ Deno.test("MSET of 1,000 keys is there whole or not at all wherever the kill fal
   assert.ok(acknowledged > 0, "no group was ever written");
 });
 
-Deno.test("MSET, EXEC and DEL of the longest keys, more than the ring takes as one group, are logged whole", async () => {
+Deno.test("MSET, EXEC and DEL of the longest keys are logged completely, even if too long for the ring", async () => {
   using data = new DataDirectory();
   const flags = data.flags("always"), server = await startServer({ workers: 1, flags });
   const keys = Array.from({ length: 150 }, (_, i) => `${i}:`.padEnd(32_768, "k"));
@@ -83,7 +86,7 @@ Deno.test("MSET, EXEC and DEL of the longest keys, more than the ring takes as o
   }
 });
 
-Deno.test("a key that expired or was removed and was made again shows nothing of its older life", async () => {
+Deno.test("a key that is recreated after expiry or deletion keeps nothing of its old value", async () => {
   using data = new DataDirectory();
   const flags = data.flags("always"), old = "old".repeat(10), large = "old".repeat(10_000);
   const names = Array.from({ length: 100 }, (_, i) => `key:${i}`);
@@ -92,7 +95,8 @@ Deno.test("a key that expired or was removed and was made again shows nothing of
     using client = await connect(server.port);
     for (const [i, name] of names.entries()) {
       const value = i % 10 === 0 ? large : old;
-      // Half of them run out, the others are removed; all in a snapshot or in the log before it is made.
+      // Half of them expire and the others are deleted. The first 51 are in a snapshot, the rest
+      // only in the WAL.
       await client.command("SET", name, value, ...i % 2 === 0 ? ["PX", "150"] : []);
       if (i === 50) assert.equal(plain(await client.command("SAVE")), "+OK");
     }
@@ -134,7 +138,7 @@ async function assertMadeAgain(client: RespClient, names: readonly string[]): Pr
   }
 }
 
-Deno.test("the log's order is memory's for writers of one key on two workers", async () => {
+Deno.test("the WAL has the same order as memory when two workers write one key", async () => {
   console.log(`seed ${SEED}`);
   using data = new DataDirectory();
   const flags = data.flags("always"), random = randomFrom(SEED);

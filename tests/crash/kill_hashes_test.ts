@@ -1,4 +1,5 @@
-// Hashes over a kill: what was acknowledged of their fields, nothing of an older life, and large ones that were moved.
+// Hashes across a kill: acknowledged fields survive, old fields do not return, and large hashes
+// survive RENAME and COPY.
 import assert from "node:assert/strict";
 import { DataDirectory, wholeState } from "../support/data_directory.ts";
 import { connect, plain, type RespClient } from "../support/resp_client.ts";
@@ -8,7 +9,7 @@ import { until } from "../support/server_numbers.ts";
 const LARGE_FIELDS = 100_000;
 const FIELDS_PER_COMMAND = 5000;
 
-Deno.test("a hash that expired or lost its fields and was made again has exactly its new field after a kill", async () => {
+Deno.test("a hash that is recreated after it expired or was emptied has only its new field after a kill", async () => {
   using data = new DataDirectory();
   const flags = data.flags("always");
   const server = await startServer({ workers: 2, flags });
@@ -17,7 +18,7 @@ Deno.test("a hash that expired or lost its fields and was made again has exactly
     using client = await connect(server.port);
     for (const key of lives) await client.command("HSET", key, "old", "1", "older", "2");
     await client.command("HSET", "large", ...pairs(0, 500));
-    // One life in a snapshot, and the next in the log.
+    // The old hashes are in a snapshot, and the new ones in the WAL.
     assert.equal(plain(await client.command("SAVE")), "+OK");
     await client.command("HSET", "key", "late", "3");
     await client.command("PEXPIRE", "key", "60");
@@ -46,7 +47,7 @@ Deno.test("a hash that expired or lost its fields and was made again has exactly
   }
 });
 
-Deno.test("a hash that was evicted and gets one new field has exactly that field after a kill", async () => {
+Deno.test("a hash that is recreated after eviction has only its new field after a kill", async () => {
   using data = new DataDirectory();
   const limits = ["--maxmemory", "16mb", "--maxmemory-policy", "allkeys-lru"];
   const flags = [...data.flags("always"), ...limits];
@@ -74,7 +75,7 @@ Deno.test("a hash that was evicted and gets one new field has exactly that field
     let left = 0;
     for (const name of gone) {
       const fields = plain(await reader.command("HGETALL", name)) as string[];
-      // It may have been evicted again; nothing of its older life shows.
+      // It may have been evicted again, but no old field may return.
       if (fields.length === 0) continue;
       assert.deepEqual(fields, ["new", "3"], name);
       left++;
@@ -85,7 +86,7 @@ Deno.test("a hash that was evicted and gets one new field has exactly that field
   }
 });
 
-Deno.test("fields keep their moments of expiry over kills, from the log and from a snapshot", async () => {
+Deno.test("fields keep their expiry times across kills, from the WAL and from a snapshot", async () => {
   using data = new DataDirectory();
   const flags = data.flags("always"), atMs = Date.now() + 3_600_000, soonMs = Date.now() + 400;
   let server = await startServer({ workers: 2, flags });
@@ -132,7 +133,7 @@ Deno.test("fields keep their moments of expiry over kills, from the log and from
   }
 });
 
-Deno.test("RENAME and COPY of a hash of 100,000 fields are whole after a kill, under --fsync always", async () => {
+Deno.test("RENAME and COPY of a hash of 100,000 fields survive a kill under --fsync always", async () => {
   using data = new DataDirectory();
   const flags = data.flags("always");
   let server = await startServer({ workers: 2, flags });
@@ -172,10 +173,10 @@ Deno.test("RENAME and COPY of a hash of 100,000 fields are whole after a kill, u
   }
 });
 
-/** Lengths at which values are stored in different ways, and which the log copies or refers to. */
+/** Lengths for each form in which a value is stored, and copied or referenced by the WAL. */
 const LONG_LENGTHS = [1_025, 16_384, 100_000, 458_753, 3_000_000];
 
-Deno.test("long values of fields are whole after a kill, from the log and from a snapshot", async () => {
+Deno.test("long field values survive a kill, from the WAL and from a snapshot", async () => {
   using data = new DataDirectory();
   const flags = data.flags("always"), late = String(Date.now() + 3_600_000);
   let server = await startServer({ workers: 2, flags });
@@ -190,7 +191,7 @@ Deno.test("long values of fields are whole after a kill, from the log and from a
         1,
       );
     }
-    // Each in the place of one that is stored in another way.
+    // Each replaces a value that is stored in another form.
     for (const [i, length] of LONG_LENGTHS.entries()) {
       const other = LONG_LENGTHS[(i + 2) % LONG_LENGTHS.length];
       await client.command("HSET", "made", `of ${other}`, pattern(length, 3));
@@ -213,12 +214,12 @@ Deno.test("long values of fields are whole after a kill, from the log and from a
   }
 });
 
-/** Bytes of every kind, which tell where they belong. */
+/** Bytes that depend on their offset, so that misplaced ones are detected. */
 function pattern(length: number, seed: number): Uint8Array {
   return Uint8Array.from({ length }, (_, i) => (i * 31 + (i >> 8) * 7 + seed) & 255);
 }
 
-/** Throws unless the hash has all fields from number `from` on, and `others`. */
+/** Throws unless the hash has exactly the fields from number `from` on, plus `others`. */
 async function assertLarge(
   client: RespClient,
   key: string,
@@ -235,7 +236,7 @@ async function assertLarge(
   }
 }
 
-/** Names and values by turns, of the fields `[from, to)`. */
+/** Returns alternating names and values for the fields `[from, to)`. */
 function pairs(from: number, to: number): string[] {
   return Array.from({ length: to - from }, (_, i) => [`field:${from + i}`, `value ${from + i}`])
     .flat();

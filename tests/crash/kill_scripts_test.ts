@@ -1,4 +1,4 @@
-// Scripts over a kill: the changes of each are there whole, or none of them.
+// Scripts across a kill: the changes of each run are recovered completely or not at all.
 import assert from "node:assert/strict";
 import { DataDirectory } from "../support/data_directory.ts";
 import { connect, plain } from "../support/resp_client.ts";
@@ -9,7 +9,7 @@ const ROUNDS = 3;
 const RUNS_MIN = 20;
 const SCRIPT = `for i = 1, ${KEYS} do redis.call("set", "k" .. i, ARGV[1]) end`;
 
-Deno.test("after a kill all keys that one script writes have the value of one run", async () => {
+Deno.test("after a kill, all keys that a script writes have the value of the same run", async () => {
   using data = new DataDirectory();
   const flags = data.flags("interval");
   const server = await startServer({ workers: 2, flags });
@@ -36,7 +36,7 @@ Deno.test("after a kill all keys that one script writes have the value of one ru
   }
 });
 
-Deno.test("libraries of functions are there after a kill, from the log and from a snapshot, and removed ones are not", async () => {
+Deno.test("function libraries and their deletion survive a kill, from the WAL and from a snapshot", async () => {
   using data = new DataDirectory();
   const flags = data.flags("always"),
     library = (name: string, reply: string) =>

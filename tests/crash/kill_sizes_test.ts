@@ -1,4 +1,5 @@
-// Values and fields of 1 byte to 8 MiB over a kill, from a full cache of two workers: whatever is there is whole.
+// Values and fields of 1 byte to 8 MiB in a full cache with two workers: whatever survives a kill
+// is intact.
 import assert from "node:assert/strict";
 import { DataDirectory } from "../support/data_directory.ts";
 import { connect, plain, type RespClient } from "../support/resp_client.ts";
@@ -10,7 +11,7 @@ import { SEED } from "../support/seed.ts";
 const WRITERS = 4, ROUNDS = 2, ROUND_MS = 1_200, KEYS = 60;
 const MAXMEMORY_MIB = 48;
 
-/** Writes until the server is gone, and reads what others write; gives how many commands were answered. */
+/** Writes and reads until the server is killed. Returns the number of commands answered. */
 async function write(client: RespClient, seed: number): Promise<number> {
   const random = randomFrom(seed), part = () => random.below(2 ** 30) / 2 ** 30;
   let answered = 0;
@@ -28,14 +29,14 @@ async function write(client: RespClient, seed: number): Promise<number> {
     if (replies === null) return answered;
     for (const reply of replies.flat()) {
       if (reply instanceof Uint8Array) checkSizedValue(reply, `seed ${SEED}, ${key}`);
-      // EXEC may find no memory where it may log no more removals.
+      // EXEC may fail with OOM if it cannot log any more evictions.
       else assert.doesNotMatch(String(plain(reply)), /^-(?!OOM)/, `seed ${SEED}`);
     }
     answered += commands.length;
   }
 }
 
-/** Reads and checks all there is; gives how many values that were. */
+/** Reads and checks all values, and returns their number. */
 async function checkAll(client: RespClient): Promise<number> {
   const numbers = new Map<string, number>();
   const note = (name: string, value: Uint8Array) =>
@@ -60,7 +61,7 @@ async function checkAll(client: RespClient): Promise<number> {
   return numbers.size;
 }
 
-Deno.test("values and fields of any size are whole after kills of a full server, with snapshots in between", async () => {
+Deno.test("values and fields of any size are intact after kills of a full server, with snapshots between", async () => {
   using data = new DataDirectory();
   const flags = [...data.flags("interval"), "--maxmemory", `${MAXMEMORY_MIB}mb`];
   let server = await startServer({ workers: 2, flags });

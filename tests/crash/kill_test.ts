@@ -1,6 +1,6 @@
-// Servers that are killed at random moments under load: what was acknowledged is there after the next start.
+// Servers that are killed at random times under load: acknowledged writes survive the restart.
 //
-// MAYFLY_CRASH_ROUNDS says how many rounds (50), MAYFLY_TEST_SEED which.
+// MAYFLY_CRASH_ROUNDS is the number of rounds (default 50), and MAYFLY_TEST_SEED their seed.
 
 import assert from "node:assert/strict";
 import { connect, plain } from "../support/resp_client.ts";
@@ -12,25 +12,29 @@ import { SEED } from "../support/seed.ts";
 const ROUNDS = Number(Deno.env.get("MAYFLY_CRASH_ROUNDS") ?? "50");
 const CLIENTS = 20;
 /**
- * The default interval is 100 ms, and a kill takes less: writing is not held up by syncing. The rest is for threads that
- * a busy machine does not let run: Deno's, the log's, and the clients' that note when they were answered.
+ * The default interval is 100 ms, and a kill loses less, because writing does not wait for a sync.
+ * The rest is a margin for threads that a busy machine does not schedule: the runtime's, the WAL's,
+ * and the clients' that record the time of each reply.
  */
 const LOSS_MS_MAX = 500;
 
-Deno.test("server keeps every acknowledged effect under --fsync always when it is killed", async () => {
+Deno.test("a killed server keeps every acknowledged write under --fsync always", async () => {
   const clients = await killAgainAndAgain("always", ROUNDS, Infinity);
   const { acknowledged, taken, lost } = sumOf(clients);
   assert.ok(acknowledged > ROUNDS * CLIENTS, `only ${acknowledged} commands were acknowledged`);
   assert.ok(taken + lost > 0, "no kill fell between a command and its answer");
 });
 
-Deno.test("server loses no more than the interval under --fsync interval when it is killed", async () => {
+Deno.test("a killed server loses at most one interval under --fsync interval", async () => {
   const rounds = Math.ceil(ROUNDS / 5);
   const clients = await killAgainAndAgain("interval", rounds, LOSS_MS_MAX);
   assert.ok(sumOf(clients).acknowledged > rounds * CLIENTS, JSON.stringify(sumOf(clients)));
 });
 
-/** What was answered so long before the kill, in ms, must be there; Infinity: all of it. */
+/**
+ * Writes that were acknowledged at least `lossMsMax` before a kill must survive. Infinity means all
+ * acknowledged writes.
+ */
 async function killAgainAndAgain(
   fsync: string,
   rounds: number,
@@ -54,13 +58,14 @@ async function killAgainAndAgain(
         for (const client of clients) await client.verify(witness, mustHoldUntilMs);
         if (round === rounds) break;
         const loads = clients.map((client) => client.run(server.port).then(() => null, String));
-        // One in four is killed beside a snapshot.
+        // One server in four is killed during a snapshot.
         if (random.below(4) === 0) {
-          // One may be under way: a segment that was filled ahead counts as long as it is.
+          // A snapshot may already be running, because a prefilled segment counts with its full
+          // size.
           const saving = String(plain(await witness.command("BGSAVE")));
           assert.match(saving, /^\+|already in progress/);
         }
-        // What must be there is what was answered before the loss that is allowed.
+        // Run for longer than the allowed loss, so that some writes must survive.
         await pause((lossMsMax === Infinity ? 20 : lossMsMax + 50) + random.below(350));
         mustHoldUntilMs = lossMsMax === Infinity ? Infinity : performance.now() - lossMsMax;
         await server.kill();

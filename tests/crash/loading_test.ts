@@ -1,4 +1,5 @@
-// What a start loads: a large snapshot by all workers together, its damage, and entries whose time has passed meanwhile.
+// Loading at startup: a large snapshot that all workers load in parallel, corruption in it, and
+// keys that have expired meanwhile.
 import assert from "node:assert/strict";
 import { DataDirectory } from "../support/data_directory.ts";
 import { connect, plain } from "../support/resp_client.ts";
@@ -9,7 +10,7 @@ const PER_COMMAND = 500;
 
 const valueOf = (i: number) => `${i}:${"v".repeat(100)}`;
 
-/** MSETs the keys of numbers from `from` to `to`. */
+/** Sets the keys numbered `[from, to)` with MSET. */
 async function fill(port: number, from: number, to: number): Promise<void> {
   using client = await connect(port);
   for (let i = from; i < to; i += PER_COMMAND) {
@@ -31,7 +32,10 @@ async function assertFilled(port: number): Promise<void> {
   assert.equal(plain(await client.command("GET", "swapped")), "yes");
 }
 
-/** A directory with a snapshot of some megabytes, a table of databases in it, and a log behind it. */
+/**
+ * Creates a directory with a snapshot of several megabytes that includes a SWAPDB, and a WAL after
+ * it.
+ */
 async function makeDirectory(data: DataDirectory): Promise<void> {
   await using server = await startServer({ workers: 2, flags: data.flags("never") });
   await fill(server.port, 0, COUNT);
@@ -46,7 +50,7 @@ async function makeDirectory(data: DataDirectory): Promise<void> {
   await fill(server.port, COUNT, COUNT + PER_COMMAND);
 }
 
-Deno.test("workers load a large snapshot together, whole, whatever their number", async () => {
+Deno.test("any number of workers load a large snapshot completely", async () => {
   using data = new DataDirectory();
   await makeDirectory(data);
   const [name] = snapshots(data.path);
@@ -58,7 +62,7 @@ Deno.test("workers load a large snapshot together, whole, whatever their number"
   }
 });
 
-Deno.test("a start tells of damage in a snapshot that several load, with file and offset", async () => {
+Deno.test("a parallel load reports snapshot corruption with file and offset", async () => {
   using data = new DataDirectory();
   await makeDirectory(data);
   const [name] = snapshots(data.path), path = `${data.path}/${name}`;
@@ -82,7 +86,10 @@ Deno.test("a start tells of damage in a snapshot that several load, with file an
   await assertFilled(server.port);
 });
 
-/** A log with so many entries that sweeps come by while it is loaded; gives how many of them live on by its end alone. */
+/**
+ * Creates a WAL so large that expiry sweeps would run while it loads. Returns the number of expired
+ * keys whose TTL is removed at its end.
+ */
 async function makeLargeLog(data: DataDirectory): Promise<number> {
   const lines: string[] = [], extended = 2000;
   const effect = (fields: object) =>
@@ -105,7 +112,7 @@ async function makeLargeLog(data: DataDirectory): Promise<number> {
   return extended;
 }
 
-Deno.test("an entry whose time has passed stays while the log is loaded: later it may live on", async () => {
+Deno.test("an expired key is kept during loading, because a later effect may remove its TTL", async () => {
   using data = new DataDirectory();
   const extended = await makeLargeLog(data);
   await using server = await startServer({ workers: 1, flags: data.flags("never") });
@@ -115,21 +122,22 @@ Deno.test("an entry whose time has passed stays while the log is loaded: later i
   assert.equal(plain(await client.command("EXISTS", ...keys)), extended);
 });
 
-Deno.test("HTTP says that it is loading, and answers nothing from what is half there", async () => {
+Deno.test("HTTP reports loading, and serves nothing from partly loaded data", async () => {
   using data = new DataDirectory();
   await makeLargeLog(data);
   const httpPort = freePort(), base = `http://127.0.0.1:${httpPort}`;
-  // Less than what is loaded: all of it finds room until the end, whatever is asked for meanwhile.
+  // The limit is below the data's size. Loading must still keep all of it until the end, whatever
+  // clients request.
   const flags = [...data.flags("never"), "--http-port", String(httpPort), "--maxmemory", "16mb"];
   const starting = startServer({ workers: 2, flags });
   let isStarting = true;
-  // Who awaits it below is told of a failure.
+  // A failure is reported where it is awaited below.
   void starting.catch(() => {}).finally(() => isStarting = false);
   let seen = 0;
   const set = (name: string, value: string) =>
     statusOf(`${base}/v1/command`, JSON_OF(["CONFIG", "SET", name, value]));
   while (isStarting) {
-    // All at once: the start is over in a few tenths of a second.
+    // Send all at once, because loading takes only a few tenths of a second.
     const answers = await Promise.all([
       statusOf(`${base}/get?key=key:1`),
       statusOf(`${base}/v1/keys/key:1`),
@@ -142,7 +150,7 @@ Deno.test("HTTP says that it is loading, and answers nothing from what is half t
       set("maxmemory", "32mb"),
     ]);
     const after = await statusOf(`${base}/readyz`);
-    // Before that nobody listened yet, or it is over.
+    // The server was not listening yet, or has finished loading.
     if (answers.includes("") || !after.startsWith("503")) continue;
     seen++;
     assert.equal(after, '503 {"status":"not ready","reason":"loading"}');
@@ -165,7 +173,7 @@ const JSON_OF = (body: unknown): RequestInit => ({
   body: JSON.stringify(body),
 });
 
-/** Status and body, empty where nobody listens yet. */
+/** Returns the status and body, or "" if the server is not listening yet. */
 async function statusOf(url: string, init: RequestInit = {}): Promise<string> {
   try {
     const response = await fetch(url, init);

@@ -1,5 +1,6 @@
 // suite: test
-// A small log broken at every byte and cut at every length: recovery never gives a wrong state, and never throws.
+// A small WAL that is corrupted at every byte and truncated at every length: recovery never
+// produces a wrong state, and never throws.
 import assert from "node:assert/strict";
 import { readFrameHeader } from "../../src/wal/files/frame.ts";
 import { recover } from "../../src/wal/recovery/recovery.ts";
@@ -14,12 +15,15 @@ import { SEED } from "../support/seed.ts";
 interface FrameAt {
   readonly offset: number;
   readonly end: number;
-  /** Groups of the whole log before this frame. */
+  /** The number of records in the whole WAL before this frame. */
   readonly before: number;
   readonly syncedSequence: number;
 }
 
-/** Three segments' worth of effects of each kind; several frames, not all of them confirmed by a later one. */
+/**
+ * Writes two segments with various effects. Only some frames are confirmed as synced by a later
+ * one.
+ */
 function makeLog(disk: ByteDisk): LogMaker {
   const log = new LogMaker(disk);
   log.group(put("a", "1"), put("b", "2", 1_790_000_000_000));
@@ -67,7 +71,10 @@ function recovered(disk: ByteDisk): Outcome {
   return { state: model.toString(), cutOffset: result.ok.cut?.offset ?? null, error: "" };
 }
 
-/** What a flip in the log's last file must come to: the whole state, a cut before the frame, or a refusal. */
+/**
+ * Checks the result of a flipped byte in the last segment: a truncation before that frame, or a
+ * refusal.
+ */
 function checkLastFile(
   outcome: Outcome,
   at: number,
@@ -95,9 +102,9 @@ function checkLastFile(
 const FLIPS = [1, 2, 4, 8, 16, 32, 64, 128, 0xff];
 
 for (const isClosed of [false, true]) {
-  const how = isClosed ? "closed in order" : "left by a crash";
+  const how = isClosed ? "closed cleanly" : "left by a crash";
 
-  Deno.test(`recover() refuses or cuts a log ${how} whatever byte of it is flipped`, () => {
+  Deno.test(`recover() rejects or truncates a WAL ${how}, whichever byte is flipped`, () => {
     const disk = new ByteDisk(), log = makeLog(disk);
     if (isClosed) log.writer.close();
     const [first, last] = disk.list().sort();
@@ -118,11 +125,11 @@ for (const isClosed of [false, true]) {
         }
       }
     }
-    // Both ends of the log are there: what later frames confirm, and what nothing does.
+    // Both cases occur: frames that later ones confirm as synced, and frames that none does.
     assert.ok(happened.refused > 1000 && happened.cut > 200, JSON.stringify(happened));
   });
 
-  Deno.test(`recover() gives a prefix of a log ${how} whatever length it is cut to`, () => {
+  Deno.test(`recover() loads a prefix of a WAL ${how}, wherever it is truncated`, () => {
     const disk = new ByteDisk(), log = makeLog(disk);
     if (isClosed) log.writer.close();
     const [first, last] = disk.list().sort(), whole = disk.bytesOf(last);
@@ -149,7 +156,7 @@ for (const isClosed of [false, true]) {
   });
 }
 
-Deno.test("recover() finds the end of a log that was filled ahead, and cuts what is not zero there", () => {
+Deno.test("recover() finds the end of a prefilled segment, and truncates non-zero bytes after it", () => {
   const disk = new ByteDisk(), log = makeLog(disk), last = disk.list().sort().at(-1)!;
   const whole = disk.bytesOf(last), filled = new Uint8Array(whole.length + 4096);
   filled.set(whole);
@@ -161,7 +168,7 @@ Deno.test("recover() finds the end of a log that was filled ahead, and cuts what
     const torn = recovered(disk.with(last, bytes));
     assert.deepEqual([torn.state, torn.cutOffset], [log.states.at(-1), whole.length]);
   }
-  // A frame of the segment that the file was before, whole and in sequence, is no frame of this one.
+  // A valid frame from the file's earlier use must not count as part of this segment.
   const other = new ByteDisk();
   makeLog(other);
   const old = framesOf(other.bytesOf(last), 3).at(-1)!;
@@ -170,7 +177,7 @@ Deno.test("recover() finds the end of a log that was filled ahead, and cuts what
   assert.deepEqual([stale.state, stale.cutOffset], [log.states.at(-1), whole.length]);
 });
 
-Deno.test("recover() refuses a snapshot whatever byte of it is flipped, whatever length it is cut to", () => {
+Deno.test("recover() rejects a snapshot with any flipped byte, or truncated at any length", () => {
   const disk = new ByteDisk(), writer = new DirectoryWriter({ disk, serverId: SERVER_ID });
   const effects = [put("a", "1"), put("b", new Uint8Array(30).fill(254), 1_790_000_000_000, 2)];
   const model = new StateModel();
@@ -196,14 +203,14 @@ Deno.test("recover() refuses a snapshot whatever byte of it is flipped, whatever
   }
 });
 
-Deno.test("recover() gives a prefix or refuses where pieces of a log are zero, moved or made up", () => {
+Deno.test("recover() loads a prefix or refuses if parts of a WAL are zeroed, moved or random", () => {
   const disk = new ByteDisk(), log = makeLog(disk), random = randomFrom(SEED);
   const last = disk.list().sort().at(-1)!, whole = disk.bytesOf(last);
   const frames = framesOf(whole, 3);
   let refused = 0, cut = 0;
   for (let round = 0; round < 3000; round++) {
     const bytes = whole.slice(), label = `MAYFLY_TEST_SEED=${SEED}, round ${round}`;
-    // As pages that reach the disk in any order: whole words of 8 bytes, as frames lie.
+    // Simulates pages that reach the disk in any order, at the frames' 8-byte alignment.
     const at = random.below(whole.length / 8) * 8, count = 8 + random.below(12) * 16;
     const from = random.below(whole.length / 8) * 8;
     if (round % 3 === 0) bytes.fill(0, at, at + count);
@@ -216,11 +223,12 @@ Deno.test("recover() gives a prefix or refuses where pieces of a log are zero, m
       continue;
     }
     const groups = log.states.indexOf(outcome.state);
-    // The first file's groups are confirmed by the second being there.
+    // The second segment's existence confirms the records of the first.
     assert.ok(groups >= 3, `${label}: no state of this log, or too early: ${outcome.state}`);
     if (groups < log.states.length - 1) {
       cut++;
-      // Pages that never reached a file filled ahead are zeros there: its end, and no tear.
+      // In a prefilled file, pages that never reached the disk are zeros. That is a clean end, not
+      // a torn write.
       const { offset } = frames.find((frame) => frame.before === groups)!;
       const isEmpty = bytes.subarray(offset).every((byte) => byte === 0);
       assert.equal(outcome.cutOffset, isEmpty ? null : offset, label);

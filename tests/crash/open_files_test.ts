@@ -1,4 +1,5 @@
-// Clients hold every descriptor that the server may have: log and snapshots still get their files.
+// Clients hold all of the server's file descriptors, but the WAL and snapshots can still open their
+// files.
 
 import assert from "node:assert/strict";
 import { needs, needsAll, needsLinux } from "../support/needs.ts";
@@ -6,7 +7,7 @@ import { connect, plain, type RespClient } from "../support/resp_client.ts";
 import { startServer } from "../support/server.ts";
 import { until } from "../support/server_numbers.ts";
 
-/** Clients beyond those for which there is a descriptor: they wait for the next one that is free. */
+/** The number of extra clients that are waiting for a descriptor to become free. */
 const CLIENTS_WAITING = 20;
 const SNAPSHOTS = 5;
 
@@ -16,7 +17,7 @@ function openFiles(pid: number): number[] {
 
 for (const fsync of ["always", "interval"]) {
   Deno.test({
-    name: `log and snapshots go on where clients hold all descriptors, under --fsync ${fsync}`,
+    name: `the WAL and snapshots work while clients hold all descriptors, under --fsync ${fsync}`,
     ...needsAll(needsLinux("/proc"), needs("prlimit")),
     fn: async () => {
       const dataDir = Deno.makeTempDirSync({ prefix: "mayfly-files-" });
@@ -28,7 +29,8 @@ for (const fsync of ["always", "interval"]) {
         assert.equal(plain(await client.command("SET", "a", "1")), "+OK");
         // The first write has started the snapshot thread; this waits until it runs.
         assert.equal(plain(await client.command("SAVE")), "+OK");
-        // Lowered while it runs: a server that is started with a low limit takes fewer clients.
+        // Lower the limit at run time, because a server that starts with a low limit accepts fewer
+        // clients.
         const open = openFiles(server.pid), limit = Math.max(...open) + 1;
         const args = ["--pid", String(server.pid), `--nofile=${limit}:${limit}`];
         assert.ok(new Deno.Command("prlimit", { args }).outputSync().success);
@@ -38,7 +40,7 @@ for (const fsync of ["always", "interval"]) {
           until("none is left", () => openFiles(server.pid).length, (open) => open === limit);
         await allAreTaken();
         for (let i = 0; i < SNAPSHOTS; i++) {
-          // Each begins another file of the log.
+          // Each snapshot starts a new segment.
           assert.equal(plain(await client.command("SAVE")), "+OK", `snapshot ${i}`);
           assert.equal(plain(await client.command("SET", "a", String(i))), "+OK", `write ${i}`);
         }

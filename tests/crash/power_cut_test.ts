@@ -1,6 +1,7 @@
-// A crash at every operation of log, rotation and snapshot, on a disk that loses and reorders what was not synced.
+// A crash at every operation of the WAL, a rotation or a snapshot, on a disk that loses and
+// reorders unsynced writes.
 //
-// MAYFLY_POWER_CUT_SEEDS says how many lives are gone through (2), MAYFLY_TEST_SEED the first of them.
+// MAYFLY_POWER_CUT_SEEDS is the number of seeds (default 2), and MAYFLY_TEST_SEED the first one.
 
 import assert from "node:assert/strict";
 import { SimulatedDisk, Stopped } from "../support/simulated_disk.ts";
@@ -11,18 +12,18 @@ import { SEED } from "../support/seed.ts";
 const SEEDS = Number(Deno.env.get("MAYFLY_POWER_CUT_SEEDS") ?? "2");
 const FIRST_SEED = SEED;
 const STEPS = 50;
-/** How much of what was not synced a power cut keeps, in tenths: nothing, some, all of it. */
+/** The share of unsynced writes that a power cut keeps, in tenths. */
 const KEPT_OF_TEN = [0, 5, 8, 10];
 
-/** Stores are slow to make: these two are emptied and used again. */
+/** Stores are slow to create, so these two are flushed and reused. */
 const SECOND = openSmallStore();
 const THIRD = openSmallStore();
 
-/** A server's life on the disk, until it is stopped. */
+/** Runs a server on the disk until the disk stops it. */
 function live(disk: SimulatedDisk, random: Random, promises: Promises, steps: number): void {
   let log: SimulatedLog | null = null;
   try {
-    // Not one of those below: what is in the ring as it stops keeps its memory for good.
+    // Use a fresh store, because records left in the ring at the crash never release their memory.
     log = SimulatedLog.start(disk, random, promises, openSmallStore());
     for (let step = 0; step < steps; step++) log.step();
     log.close();
@@ -40,11 +41,13 @@ function copyOf(promises: Promises): Promises {
   return copy;
 }
 
-/** What a crash left starts; what a second server then promises outlives a second crash. */
+/**
+ * Restarts after a crash, and checks that the second server's durable writes survive another crash.
+ */
 function goOn(disk: SimulatedDisk, seed: number, promises: Promises): void {
   const random = randomFrom(seed);
   const log = SimulatedLog.start(disk, random, promises, SECOND);
-  // What the start has read is told to clients: it is promised now.
+  // Clients can now read what was loaded, so it must be durable.
   promises.synced = promises.last;
   check(disk.afterPowerCut(random, 0), promises, THIRD);
   log.command();
@@ -63,7 +66,7 @@ function tell(seed: number, n: number, what: string, run: () => void): void {
   }
 }
 
-Deno.test("recover() finds what was promised after a crash at any operation", () => {
+Deno.test("recover() finds all durable writes after a crash at any operation", () => {
   let crashes = 0;
   for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
     const whole = new SimulatedDisk(), promises = new Promises();

@@ -1,4 +1,4 @@
-// Everything that commands do is there after kill -9 and a restart: the calls of the contract, and random ones.
+// The effects of all commands survive kill -9 and a restart: the contract's calls, and random ones.
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { commandSequences, inFull } from "../contract/random_commands.ts";
@@ -10,10 +10,10 @@ import { infoNumber } from "../support/server_numbers.ts";
 import { SEED } from "../support/seed.ts";
 
 const SEQUENCES = Number(Deno.env.get("MAYFLY_REPLAY_RUNS") ?? 60);
-/** Expiries closer than this, as of the first look, could pass before the second. */
+/** A key that expires within this time of the first check might expire before the second. */
 const FAR_MS = 120_000;
 
-/** What both looks must agree on: all but entries that expire before that moment. */
+/** Drops the keys that expire before `untilMs`. Both checks must agree on the rest. */
 function lasting(state: readonly string[], untilMs: number): string[] {
   return state.filter((line) => {
     const at = Number(line.slice(line.lastIndexOf(" ") + 1));
@@ -21,12 +21,12 @@ function lasting(state: readonly string[], untilMs: number): string[] {
   });
 }
 
-/** They end the connection or the server, or leave no reply to wait for. */
+/** Commands that end the connection or the server, or would otherwise disturb the comparison. */
 const LEFT_OUT = ["QUIT", "SHUTDOWN", "CLIENT", "FLUSHALL", "BGSAVE", "SAVE", "MULTI"];
 const END = "end-of-reply-91c2";
 const END_BYTES = `$${END.length}\r\n${END}\r\n`;
 
-/** Sends commands one by one, reading whatever comes back. */
+/** Sends commands one by one, and discards their replies. */
 async function send(port: number, commands: readonly Uint8Array[][]): Promise<void> {
   using client = await connect(port);
   for (const words of commands) {
@@ -34,7 +34,7 @@ async function send(port: number, commands: readonly Uint8Array[][]): Promise<vo
 
     if (LEFT_OUT.includes(name)) continue;
     await client.send(encodeCommand(words));
-    // All that came before its reply is the command's.
+    // Everything before the reply to ECHO belongs to the command.
     await client.send(encodeCommand(["ECHO", END]));
     await client.readRaw(END_BYTES).catch((error) => {
       const text = words.map((word) => new TextDecoder().decode(word.subarray(0, 100))).join(" ");
@@ -43,7 +43,7 @@ async function send(port: number, commands: readonly Uint8Array[][]): Promise<vo
   }
 }
 
-Deno.test("changes of parts of long values are logged as such, and come back after kill -9", async () => {
+Deno.test("partial changes to long values are logged as ranges, and survive kill -9", async () => {
   using data = new DataDirectory();
   const flags = data.flags("never"), sizes = [600, 10_000, 16_384, 16_385, 200_000, 1_000_000];
   const server = await startServer({ workers: 2, flags });
@@ -70,7 +70,8 @@ Deno.test("changes of parts of long values are logged as such, and come back aft
     // Whole values would be 50 * 4 * 2 * 1.2 MB.
     const grown = await infoNumber(client, "log_bytes") - logBytes;
     assert.ok(grown < 1_000_000, `the log grew by ${grown} bytes`);
-    // From short to long, far behind the end, in pieces that are not copied, and after a new life.
+    // Also cover growth from short to long, writes far past the end, ranges logged by reference,
+    // and a recreated key.
     for (const size of sizes) {
       await client.command("SETRANGE", `k${size}`, String(size + 50_000), "end");
       await client.command("APPEND", `new${size}`, "x".repeat(40_000));
@@ -78,7 +79,7 @@ Deno.test("changes of parts of long values are logged as such, and come back aft
       await client.command("SETRANGE", `k${size}`, "3000", "new life");
       await client.command("SETRANGE", `k${size}`, "3", "z".repeat(100));
     }
-    // Its reply waits until all before it is on disk.
+    // The next reply waits until all earlier writes are on disk.
     await client.command("CONFIG", "SET", "appendfsync", "always");
     await client.command("SET", "last", "1");
     before = await wholeState(server.port);
@@ -88,7 +89,7 @@ Deno.test("changes of parts of long values are logged as such, and come back aft
   assert.deepEqual(await wholeState(again.port), before);
 });
 
-Deno.test("a restart after kill -9 gives back what the contract's calls left", async () => {
+Deno.test("a restart after kill -9 restores the state that the contract's calls left", async () => {
   using data = new DataDirectory();
   const flags = [...data.flags("never"), "--max-clients", "10000"];
   const groups = Object.entries(CALL_GROUPS), rounds = 8;
@@ -97,7 +98,7 @@ Deno.test("a restart after kill -9 gives back what the contract's calls left", a
     const chosen = groups.filter((_, i) => i % rounds === round);
     const calls = chosen.flatMap(([, calls]) => calls);
     const server = await startServer({ workers: 2, flags });
-    // Replies of the last ones wait until all before them is on disk.
+    // The last reply waits until all earlier writes are on disk.
     const last = ["CONFIG SET appendfsync always", "SET last 1"];
     await send(server.port, [...calls, ...last].map(wordsOf));
     const untilMs = Date.now() + FAR_MS;
@@ -113,7 +114,7 @@ Deno.test("a restart after kill -9 gives back what the contract's calls left", a
   }
 });
 
-Deno.test("a restart after kill -9 gives back what random commands left, with snapshots between", async () => {
+Deno.test("a restart after kill -9 restores the state that random commands left, with snapshots between", async () => {
   using data = new DataDirectory();
   const seed = SEED;
   console.log(`seed ${seed}`);

@@ -1,4 +1,4 @@
-// Writes of many clients that come together share syncs under `always`, by either protocol.
+// Group commit under `always`: concurrent writes share syncs, over both TCP and HTTP.
 import assert from "node:assert/strict";
 import { DataDirectory } from "../support/data_directory.ts";
 import { connect, encodeCommand, type RespClient } from "../support/resp_client.ts";
@@ -7,13 +7,16 @@ import { startServer } from "../support/server.ts";
 
 const CLIENTS = 50;
 const ROUNDS = 20;
-/** Writes for each sync, on average: about 25 were seen, and 2 to 7 over HTTP where requests that came together did not. */
+/**
+ * The minimum average of writes per sync. About 25 were measured, against 2 to 7 over HTTP without
+ * group commit.
+ */
 const SHARE_MIN = 8;
 
-/** On a busy machine requests that are sent together may not come together. */
+/** On a busy machine, requests that are sent together may not arrive together. */
 const TRIES_MAX = 3;
 
-/** The fewest syncs of some tries, which end once there are few enough. */
+/** Returns the lowest number of syncs over several tries, stopping once it is low enough. */
 async function fewestSyncsOf(...args: Parameters<typeof syncsOf>): Promise<number> {
   let fewest = Infinity;
   for (let tries = 0; tries < TRIES_MAX && fewest * SHARE_MIN > CLIENTS * ROUNDS; tries++) {
@@ -22,7 +25,10 @@ async function fewestSyncsOf(...args: Parameters<typeof syncsOf>): Promise<numbe
   return fewest;
 }
 
-/** Has all clients send one write each, and again when all of them are answered; gives the syncs of all that. */
+/**
+ * Runs rounds in which every client sends one write and waits for its reply. Returns the number of
+ * syncs.
+ */
 async function syncsOf(
   client: RespClient,
   port: number,
@@ -43,7 +49,7 @@ async function syncsOf(
   return await infoNumber(client, "log_syncs") - before;
 }
 
-Deno.test("writes that come together share their syncs", async () => {
+Deno.test("concurrent writes share their syncs", async () => {
   using data = new DataDirectory();
   await using server = await startServer({ workers: 1, flags: data.flags("always") });
   using client = await connect(server.port);

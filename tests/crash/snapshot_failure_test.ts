@@ -1,4 +1,5 @@
-// Snapshots that fail under a server that goes on: who asks INFO or takes backups by it has to learn of each.
+// Snapshots that fail while the server keeps running. INFO must report each failure, because
+// monitoring and backups rely on it.
 
 import assert from "node:assert/strict";
 import { snapshotName } from "../../src/wal/files/segment.ts";
@@ -6,7 +7,7 @@ import { connect, plain } from "../support/resp_client.ts";
 import { startServer } from "../support/server.ts";
 import { readInfo, until } from "../support/server_numbers.ts";
 
-Deno.test("INFO tells of a first snapshot that fails, of one that stands, and of a later one that fails", async () => {
+Deno.test("INFO reports a failed first snapshot, a successful one, and a later failure", async () => {
   const dataDir = Deno.makeTempDirSync({ prefix: "mayfly-snapshot-" });
   try {
     const flags = ["--persistence", "on", "--data-dir", dataDir];
@@ -17,7 +18,7 @@ Deno.test("INFO tells of a first snapshot that fails, of one that stands, and of
       assert.equal(info.text("aof_last_bgrewrite_status"), info.text("rdb_last_bgsave_status"));
       return info.text("rdb_last_bgsave_status");
     };
-    /** Writes, and lays a directory where the snapshot's file belongs. */
+    /** Writes a key, and creates a directory at the path of the next snapshot's file. */
     const block = async (value: string) => {
       assert.equal(plain(await client.command("SET", "a", value)), "+OK");
       await until("it is logged", () => readInfo(client), (info) => {
@@ -39,7 +40,7 @@ Deno.test("INFO tells of a first snapshot that fails, of one that stands, and of
       using _blocked = await block("2");
       assert.equal(plain(await client.command("BGSAVE")), "+Background saving started");
       await until("the snapshot failed", status, (status) => status === "err");
-      // Clients are served all the same.
+      // Clients are still served.
       assert.equal(plain(await client.command("SET", "a", "3")), "+OK");
     }
   } finally {

@@ -1,4 +1,5 @@
-// `mayfly wal` on directories that are torn and damaged: what it says, and what repair saves, at every place.
+// `mayfly wal` on torn and corrupt directories: what it reports, and what repair saves, for damage
+// at any offset.
 import assert from "node:assert/strict";
 import { crc32 } from "node:zlib";
 import { DirectoryDisk } from "../../src/wal/disk/disk.ts";
@@ -11,7 +12,10 @@ import { runHere } from "../support/tool_run.ts";
 const FIRST = "wal-0000000000000001.log";
 const SECOND = "wal-0000000000000004.log";
 
-/** Two segments of six groups, and the states they lead to. Every frame but the last is confirmed. */
+/**
+ * Writes six records in two segments, and returns the state after each. Every frame except the last
+ * is confirmed as synced.
+ */
 function makeLog(path: string): string[] {
   Deno.mkdirSync(path);
   const log = new LogMaker(new DirectoryDisk(path));
@@ -33,7 +37,7 @@ function stateOf(path: string): string {
   return model.toString();
 }
 
-/** How many frames, of one group each, end before the byte. */
+/** Returns the number of frames, each with one record, that end before offset `at`. */
 function framesBefore(bytes: Uint8Array, at: number): number {
   const view = new DataView(bytes.buffer);
   let frames = 0;
@@ -48,7 +52,7 @@ function change(path: string, edit: (bytes: Uint8Array) => Uint8Array): void {
   Deno.writeFileSync(path, edit(Deno.readFileSync(path)));
 }
 
-Deno.test("mayfly wal verify ends with 3 where the log is torn, and repair leaves the tear out", async () => {
+Deno.test("mayfly wal verify exits with 3 on a torn write, and repair omits it", async () => {
   const folder = Deno.makeTempDirSync(), data = `${folder}/data`, states = makeLog(data);
   const whole = Deno.statSync(`${data}/${SECOND}`).size;
   change(`${data}/${SECOND}`, (bytes) => Uint8Array.of(...bytes, 77, 70, 70, 82, 1));
@@ -67,7 +71,7 @@ Deno.test("mayfly wal verify ends with 3 where the log is torn, and repair leave
   Deno.removeSync(folder, { recursive: true });
 });
 
-Deno.test("mayfly wal repair saves what lies before the damage, wherever that is, and changes nothing", async () => {
+Deno.test("mayfly wal repair saves everything before any corruption, and leaves the original unchanged", async () => {
   const folder = Deno.makeTempDirSync(), data = `${folder}/data`, states = makeLog(data);
   const files = [FIRST, SECOND].map((name) => Deno.readFileSync(`${data}/${name}`));
   let damaged = 0;
@@ -98,9 +102,9 @@ Deno.test("mayfly wal repair saves what lies before the damage, wherever that is
   Deno.removeSync(folder, { recursive: true });
 });
 
-Deno.test("mayfly wal repair keeps the log behind a snapshot that is damaged: entries miss, none is wrong", async () => {
+Deno.test("mayfly wal repair keeps the WAL after a corrupt snapshot: keys are missing, but none is wrong", async () => {
   const folder = Deno.makeTempDirSync(), data = `${folder}/data`, lines = `${folder}/lines`;
-  // Values so long that each has a frame of its own.
+  // The values are so long that each gets its own frame.
   const value = "v".repeat(300_000);
   const snapshot = ["a", "b", "c"].map((key) =>
     JSON.stringify({ ...PUT, sequence: 0, key, value: `${value}${key}` })
@@ -124,7 +128,7 @@ Deno.test("mayfly wal repair keeps the log behind a snapshot that is damaged: en
   Deno.removeSync(folder, { recursive: true });
 });
 
-Deno.test("mayfly wal repair ends before a file that is missing, and takes a log whose beginning is", async () => {
+Deno.test("mayfly wal repair stops at a missing segment, and accepts a WAL without its first segment", async () => {
   const folder = Deno.makeTempDirSync(), data = `${folder}/data`, states = makeLog(data);
   const last = "wal-0000000000000007.log";
   const log = new LogMaker(new DirectoryDisk(data), 7);
@@ -148,7 +152,7 @@ Deno.test("mayfly wal repair ends before a file that is missing, and takes a log
 
 const PUT = { effect: "put", database: 0, expiresAtMs: 0, type: "string" };
 
-Deno.test("mayfly wal load names the line that is wrong, and leaves nothing that starts", async () => {
+Deno.test("mayfly wal load reports the invalid line, and leaves no usable directory", async () => {
   const folder = Deno.makeTempDirSync(), lines = `${folder}/lines`, into = `${folder}/new`;
   const good = (sequence: number) => JSON.stringify({ ...PUT, sequence, key: "k", value: "v" });
   const cases: readonly (readonly [string | Uint8Array, RegExp])[] = [
@@ -171,7 +175,7 @@ Deno.test("mayfly wal load names the line that is wrong, and leaves nothing that
   Deno.removeSync(folder, { recursive: true });
 });
 
-Deno.test("mayfly wal load makes one group of the lines of a sequence, closes gaps, takes lines of any length", async () => {
+Deno.test("mayfly wal load makes one record per sequence, closes gaps, and accepts long lines", async () => {
   const folder = Deno.makeTempDirSync(), lines = `${folder}/lines`, into = `${folder}/new`;
   const line = (sequence: number, key: string, value = "v") =>
     JSON.stringify({ ...PUT, sequence, key, value });
@@ -189,11 +193,11 @@ Deno.test("mayfly wal load makes one group of the lines of a sequence, closes ga
   Deno.removeSync(folder, { recursive: true });
 });
 
-Deno.test("mayfly wal leaves alone what a newer mayfly wrote, and says so", async () => {
+Deno.test("mayfly wal rejects files from a newer mayfly, and says so", async () => {
   const folder = Deno.makeTempDirSync(), data = `${folder}/data`;
   makeLog(data);
   const whole = Deno.readFileSync(`${data}/${FIRST}`);
-  // A whole head of another version.
+  // A valid header with another version.
   change(`${data}/${FIRST}`, (bytes) => {
     const view = new DataView(bytes.buffer);
     view.setUint32(8, FORMAT_VERSION + 1, true);
@@ -210,7 +214,7 @@ Deno.test("mayfly wal leaves alone what a newer mayfly wrote, and says so", asyn
     );
   }
   Deno.writeFileSync(`${data}/${FIRST}`, whole);
-  // A whole frame with an effect of another kind, behind what is known.
+  // A valid frame with an unknown effect, after the known ones.
   const log = new LogMaker(new DirectoryDisk(data), 7);
   log.effects(Uint8Array.of(0x92, 63, 0xc0));
   log.sync();

@@ -1,15 +1,18 @@
-// Lists of names without doubles, as unions of sets and walks over keys make them.
+// Lists of distinct names, as set unions and key scans build them.
 import assert from "node:assert/strict";
 import { createWordMemory } from "../../../src/bytes/word_memory.ts";
 import { NameList } from "../../../src/keyspace/name_list.ts";
 import { openStore } from "../../support/store_access.ts";
 
 const NAMES = 200_000;
-/** The two orders take as long; where the lowest bits alone choose the place, one takes ten times the other. */
+/**
+ * Both orders should take equally long. If only the low hash bits chose the slot, one would take
+ * ten times as long.
+ */
 const TIMES_MAX = 4;
 const TRIES_MAX = 5;
 
-Deno.test("add() keeps each name once, and takes no longer for names in the order of their hashes", () => {
+Deno.test("add() drops duplicates, and is no slower for names in hash order", () => {
   const { store } = openStore({ shardCount: 1 }), memory = createWordMemory(3);
   const write = (name: number) => {
     memory.i32[0] = name;
@@ -31,7 +34,7 @@ Deno.test("add() keeps each name once, and takes no longer for names in the orde
     return store.hash(memory.view, 0, 8, 0) & 0x7fff;
   });
   const inOrder = names.toSorted((a, b) => segments[a] - segments[b]);
-  // In turns: on a busy machine any one of them may be held up.
+  // Alternate, because a busy machine may delay either one.
   let asTheyCome = Infinity, ordered = Infinity, tries = 0;
   do {
     asTheyCome = Math.min(asTheyCome, millisecondsFor(names));

@@ -1,4 +1,4 @@
-// Times to live that no command gave: rules and their text, jitter, and which commands they reach.
+// Default TTLs: the rules and their syntax, jitter, and the commands to which they apply.
 import assert from "node:assert/strict";
 import { TtlPolicy } from "../../../src/keyspace/ttl_policy.ts";
 import { formatTtlRules, parseTtlRules, TTL_RULES_MAX } from "../../../src/config/ttl_rules.ts";
@@ -13,7 +13,7 @@ function policy(rules: string, defaultTtlS: number, ttlJitterPercent = 0, random
   return new TtlPolicy(parsed, { defaultTtlS, ttlJitterPercent }, random);
 }
 
-Deno.test("parseTtlRules() takes what formatTtlRules() writes, and nothing else", () => {
+Deno.test("parseTtlRules() accepts what formatTtlRules() writes, and nothing else", () => {
   const text = "features:*=3600 ü*=0 *=60";
   assert.deepEqual(parseTtlRules(text)?.[1], { prefix: "ü", seconds: 0 });
   assert.equal(formatTtlRules(parseTtlRules(`  ${text}  `)!), text);
@@ -35,7 +35,7 @@ Deno.test("PrefixTable.find() chooses the longest prefix, whatever the order", (
   assert.equal(rules.find(within, 2, 3)?.seconds, 1);
 });
 
-Deno.test("TtlPolicy.expiresAtMs() prefers a rule to the default, one of 0 seconds too", () => {
+Deno.test("TtlPolicy.expiresAtMs() prefers a rule to the default, even one of 0 seconds", () => {
   const ttl = policy("kept:*=0 short:*=1", 60);
   const of = (key: string) => ttl.expiresAtMs(bytes(key), 0, key.length, NOW_MS);
   assert.equal(of("kept:1"), 0);
@@ -47,7 +47,7 @@ Deno.test("TtlPolicy.expiresAtMs() prefers a rule to the default, one of 0 secon
   assert.equal(policy("", 1).hasDefaults, true);
 });
 
-Deno.test("TtlPolicy.spread() shortens within the jitter, never to nothing, and leaves the past", () => {
+Deno.test("TtlPolicy.spread() shortens within the jitter, never to zero, and keeps past times", () => {
   for (const random of [0, 0.25, 0.999999]) {
     const at = policy("", 0, 10, () => random).spread(NOW_MS + 100_000, NOW_MS);
     assert.equal(at, NOW_MS + Math.round(100_000 * (1 - random / 10)));
@@ -57,7 +57,7 @@ Deno.test("TtlPolicy.spread() shortens within the jitter, never to nothing, and 
   assert.equal(policy("", 0, 0).spread(NOW_MS + 5, NOW_MS), NOW_MS + 5);
 });
 
-/** Replies to commands given as lines, without their line ends. */
+/** Runs commands given as lines, and returns their replies without the line endings. */
 function run(path: EnginePath, ...commands: string[]): string[] {
   return commands.map((line) => {
     const words = line.split(" ");
@@ -70,7 +70,7 @@ function ttlOf(path: EnginePath, key: string): number {
   return Number(run(path, `TTL ${key}`)[0].slice(1));
 }
 
-Deno.test("every command that makes a key gives it the default, and those that keep a time keep it", () => {
+Deno.test("every command that creates a key applies the default TTL, and in-place changes keep the TTL", () => {
   const path = new EnginePath(null, ["--default-ttl", "100", "--ttl-rule", "r:*=7"]);
   const making = [
     "SET k v",
@@ -100,7 +100,7 @@ Deno.test("every command that makes a key gives it the default, and those that k
     run(path, "DEL r:k", command.replace(" k", " r:k"));
     assert.equal(ttlOf(path, "r:k"), 7, command);
   }
-  // What is there already keeps its time, or that it has none, where the command does not replace it.
+  // A command that does not replace the value keeps the key's TTL, or its lack of one.
   for (
     const command of ["APPEND n 1", "INCR n", "INCRBYFLOAT n 1", "SETRANGE n 0 1", "SETBIT n 7 1"]
   ) {
@@ -119,7 +119,7 @@ Deno.test("every command that makes a key gives it the default, and those that k
   assert.equal(ttlOf(path, "n"), 100);
 });
 
-Deno.test("the jitter reaches times to live, and no moment that a client named", () => {
+Deno.test("jitter applies to relative TTLs, but not to absolute expiry times", () => {
   const path = new EnginePath(null, ["--default-ttl", "1000", "--ttl-jitter", "50"]);
   const commands = [
     "SET k v",

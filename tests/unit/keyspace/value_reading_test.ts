@@ -1,4 +1,5 @@
-// Commands that read a large value beside the lock: they answer, and release every block, also after an error.
+// Commands that read a large value outside the lock: they reply correctly and release every pin,
+// even after an error.
 import assert from "node:assert/strict";
 import { EnginePath } from "../../support/engine_path.ts";
 
@@ -28,7 +29,7 @@ const CASES: readonly (readonly [line: string, reply: string])[] = [
   ["DEL big other", ":2\r\n"],
 ];
 
-Deno.test("commands that read large values beside the lock leave no block pinned", () => {
+Deno.test("commands that read large values outside the lock leave no block pinned", () => {
   const path = new EnginePath();
   for (const [line, reply] of CASES) {
     assert.equal(path.replies(`${line}\r\n`), reply, line);

@@ -1,4 +1,5 @@
-// Each worker's copy of the patterns follows the shared table, without copying all of it after each change.
+// Each worker's copy of the patterns follows the shared table, without copying all of it after each
+// change.
 import assert from "node:assert/strict";
 import { ListedNames } from "../../../src/messages/listed_names.ts";
 import { createNameMemory } from "../../../src/messages/messages_memory.ts";

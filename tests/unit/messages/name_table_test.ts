@@ -1,4 +1,4 @@
-// The table of names against a map, and the way of messages into a frame and out of it.
+// The name table against a Map as a model, and the encoding of messages between workers.
 import assert from "node:assert/strict";
 import { latin1 } from "../../../src/bytes/latin1.ts";
 import { MessageReader, MessageWriter } from "../../../src/messages/message_frame.ts";
@@ -14,7 +14,7 @@ function look(table: NameTable, kind: number, name: string): number[] {
   return [...table.counts];
 }
 
-Deno.test("NameTable counts each worker's clients by name and kind, and forgets names that nobody wants", () => {
+Deno.test("NameTable counts each worker's subscribers by name and kind, and drops unused names", () => {
   const memory = createNameMemory(2 ** 22, 4), workers = 3;
   const tables = [new NameTable(memory, workers), new NameTable(memory, workers)];
   const model = new Map<string, number[]>();
@@ -41,7 +41,7 @@ Deno.test("NameTable counts each worker's clients by name and kind, and forgets 
   assert.deepEqual(look(tables[0], 0, "nobody"), [0, 0, 0]);
 });
 
-Deno.test("NameTable refuses a name for which there is no memory, and takes it once there is some", () => {
+Deno.test("NameTable rejects a name when out of memory, and accepts it once memory is free", () => {
   const table = new NameTable(createNameMemory(2 ** 20, 1), 1), names: Uint8Array[] = [];
   for (;;) {
     const name = encoder.encode(`${names.length}`.padEnd(5000, "x"));
@@ -54,7 +54,7 @@ Deno.test("NameTable refuses a name for which there is no memory, and takes it o
   assert.ok(table.change(0, encoder.encode("y".repeat(5000)), 0, 1));
 });
 
-Deno.test("MessageReader gives what MessageWriter was given, and finds those of one channel", () => {
+Deno.test("MessageReader returns what MessageWriter wrote, and finds runs of one channel", () => {
   const writer = new MessageWriter();
   const given = [["a", "1"], ["a", ""], ["ab", "3".repeat(5000)], ["a", "4"], ["", "5"]];
   for (const [channel, data] of given) writer.add(1, encoder.encode(channel), encoder.encode(data));

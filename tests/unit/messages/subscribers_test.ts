@@ -1,4 +1,5 @@
-// How messages reach a worker's clients: each gets its own in their order, written once for all who speak alike.
+// Message delivery to a worker's clients: each gets its messages in order, encoded once per
+// protocol.
 import assert from "node:assert/strict";
 import { latin1 } from "../../../src/bytes/latin1.ts";
 import { MessageWriter } from "../../../src/messages/message_frame.ts";
@@ -13,7 +14,7 @@ function start() {
   return {
     subscribers,
     writer,
-    /** A client of text or of RESP2, and what it got, by push. */
+    /** Creates a text or RESP2 client that records each push that it receives. */
     client(isText = true) {
       const pushes: string[] = [];
       const session = {
@@ -47,7 +48,7 @@ function add(writer: MessageWriter, channel: string, data: string): void {
   writer.addFrom(CHANNEL, from, 1, end, from, end, end + data.length, seen);
 }
 
-Deno.test("Subscribers gives each client its messages in order, in one piece", () => {
+Deno.test("Subscribers delivers each client's messages in order, in one push", () => {
   const { client, publish } = start(), a = client(), b = client(), both = client();
   a.listen("a");
   b.listen("b");
@@ -60,7 +61,7 @@ Deno.test("Subscribers gives each client its messages in order, in one piece", (
   assert.deepEqual(both.pushes, [`message a 1\nmessage a 2\nmessage b 3\nmessage a ${long}\n`]);
 });
 
-Deno.test("Subscribers knows who listens now, also to the channel of the last message", () => {
+Deno.test("Subscribers sees subscription changes, also for the cached last channel", () => {
   const { client, publish } = start(), first = client(), second = client();
   first.listen("a");
   assert.equal(publish(["a", "1"]), 1);
@@ -81,7 +82,7 @@ Deno.test("Subscribers knows who listens now, also to the channel of the last me
   assert.deepEqual(second.pushes, ["message a 2\n", "message a 3\n"]);
 });
 
-Deno.test("MessageWriter keeps what is added while its messages are read", () => {
+Deno.test("MessageWriter keeps messages that are added while it is being read", () => {
   const { writer } = start(), read: number[] = [];
   add(writer, "a", "1");
   writer.lend((bytes, end) => {
@@ -101,12 +102,12 @@ Deno.test("MessageWriter keeps what is added while its messages are read", () =>
   ]);
 });
 
-Deno.test("messages of all lengths arrive whole in RESP, whatever was before them", () => {
+Deno.test("messages of all lengths arrive intact in RESP, whatever preceded them", () => {
   const { client, publish } = start(), one = client(false), channel = "a channel";
   one.listen(channel);
   const lengths = [0, 0, 1, 64, 64, 64, 9, 10, 767, 768, 769, 769, 3000, 5, 5, 5];
   const texts = lengths.map((length, i) => String.fromCharCode(97 + i).repeat(length));
-  // Each ends elsewhere in the memory, once as the last.
+  // Each message is the last one once, so the buffer ends at different offsets.
   for (let count = 1; count <= texts.length; count++) {
     const sent = texts.slice(0, count);
     assert.equal(publish(...sent.map((text): [string, string] => [channel, text])), count);

@@ -1,4 +1,4 @@
-// Snapshots as the keeper decides on them, with the log's loop on a disk in memory that fails where a test says so.
+// The snapshot thread's decisions, with the WAL loop on a simulated disk that fails on demand.
 import assert from "node:assert/strict";
 import { Clock } from "../../../src/clock.ts";
 import { EffectRecorder } from "../../../src/persistence/effect_recorder.ts";
@@ -15,7 +15,7 @@ import { openStore } from "../../support/store_access.ts";
 
 const TABLE = Uint8Array.from({ length: 16 }, (_, i) => i);
 
-/** Store, log and keeper of one server; time passes when a test says so. */
+/** The store, WAL and snapshot thread of one server, with a manual clock. */
 class KeptLog {
   readonly ring = new Ring(createRingMemory(2 ** 20));
   readonly lines: string[] = [];
@@ -66,7 +66,7 @@ class KeptLog {
     this.#recorder.publish();
   }
 
-  /** Without what the worker was granted for commands before. */
+  /** Whether a write is admitted, after giving back the credit from earlier commands. */
   admits(): boolean {
     this.#recorder.close();
     return this.#recorder.admit(1000, 0);
@@ -81,7 +81,7 @@ class KeptLog {
   }
 }
 
-Deno.test("a snapshot counts where a file that it covers cannot be removed, and the next one removes it", () => {
+Deno.test("a snapshot succeeds even if an obsolete file cannot be removed, and the next one removes it", () => {
   const disk = new SimulatedDisk(), log = new KeptLog(disk);
   log.set("a");
   disk.fault = (operation) =>
@@ -97,7 +97,7 @@ Deno.test("a snapshot counts where a file that it covers cannot be removed, and 
   assert.deepEqual([log.files("snapshot").length, log.files("wal").length], [1, 1]);
 });
 
-Deno.test("after a restart the log is held against the snapshot that was read", () => {
+Deno.test("after a restart, the WAL's size is compared with the loaded snapshot's", () => {
   const disk = new SimulatedDisk(), before = new KeptLog(disk);
   for (let i = 0; i < 100; i++) before.set(`key:${i}`);
   assert.equal(before.keeper.snapshot(), null);
@@ -114,7 +114,7 @@ Deno.test("after a restart the log is held against the snapshot that was read", 
   assert.equal(ring.number("snapshots"), 1);
 });
 
-Deno.test("a snapshot that cannot begin is counted, and says why", () => {
+Deno.test("a snapshot that cannot start is counted, and reports why", () => {
   const log = new KeptLog(new SimulatedDisk()), { ring, keeper } = log;
   const told = () => [ring.number("snapshotFailures"), ring.number("snapshotOk")];
   log.isAnswering = false;
@@ -128,7 +128,7 @@ Deno.test("a snapshot that cannot begin is counted, and says why", () => {
   assert.equal(keeper.snapshot(), "the WAL has failed: no space left");
   assert.deepEqual(told(), [2, -1]);
   assert.deepEqual(log.files("snapshot").length, 1);
-  // Log and keeper cure it by themselves.
+  // The WAL and snapshot threads recover automatically.
   for (let i = 0; i < 4; i++, log.nowMs += 5000) {
     log.turn();
     keeper.look();
@@ -137,7 +137,7 @@ Deno.test("a snapshot that cannot begin is counted, and says why", () => {
   assert.deepEqual(told(), [2, 1]);
 });
 
-Deno.test("a command waits where the rest of the disk is for a snapshot, and what was admitted is written", () => {
+Deno.test("a command waits if the remaining space is kept for a snapshot, but admitted ones are written", () => {
   const log = new KeptLog(new SimulatedDisk()), { ring } = log;
   log.set("a");
   ring.setSpace(1);

@@ -1,8 +1,8 @@
-// The checksum of Redis's files: its published check value, and the same however the bytes come.
+// The RDB checksum: its published check value, and independence of how the input is split.
 import assert from "node:assert/strict";
 import { Crc64, crc64 } from "../../../src/rdb/crc64.ts";
 
-Deno.test("crc64() gives the check value, and Crc64 the same for bytes in pieces of any length", () => {
+Deno.test("crc64() returns the check value, and Crc64 is the same for pieces of any length", () => {
   const digits = new TextEncoder().encode("123456789");
   assert.equal(crc64(digits, 0, 9), 0xe9c6d914c4b8d9can);
   const bytes = Uint8Array.from({ length: 1000 }, (_, i) => i * 7919 >> 3);

@@ -1,4 +1,5 @@
-// Files of Redis that are damaged where no checksum tells: entries, or an error that says so. MAYFLY_TEST_SEED replays a run.
+// Corrupt RDB files without a checksum: the reader returns keys or a clear error. MAYFLY_TEST_SEED
+// replays a run.
 import assert from "node:assert/strict";
 import { RdbFileReader } from "../../../src/rdb/file_reader.ts";
 import { stringPayload } from "../../../src/rdb/payload.ts";
@@ -9,7 +10,7 @@ const RUNS = Number(Deno.env.get("MAYFLY_FUZZ_RUNS") ?? 1_500);
 const FOOTER_BYTES = 10;
 const encoder = new TextEncoder();
 
-/** Text of any length that compression makes shorter, or does not. */
+/** Returns encoded values: strings of various lengths, a list, a hash and a sorted set. */
 function values(): Uint8Array[] {
   const texts = ["", "7", "text", "ab".repeat(300), "x".repeat(20_000)].map((text) =>
     encoder.encode(text)
@@ -20,7 +21,7 @@ function values(): Uint8Array[] {
   return [...texts.map((text) => stringPayload(text).slice(0, -FOOTER_BYTES)), list, pairs, scores];
 }
 
-/** A file with all values, and what may be between them. */
+/** Returns a file with all the values, and metadata between them. */
 function wholeFile(): Uint8Array {
   const parts: Uint8Array[] = [
     encoder.encode("REDIS0011"),
@@ -34,7 +35,7 @@ function wholeFile(): Uint8Array {
   return new Uint8Array(parts.flatMap((part) => [...part]));
 }
 
-/** Reads all, in pieces of so many bytes; gives the number of entries. */
+/** Reads the file in pieces of `pieceBytes`, and returns the number of keys. */
 function entriesOf(file: Uint8Array, pieceBytes: number): number {
   let at = 0, count = 0;
   const reader = new RdbFileReader((into) => {
@@ -50,7 +51,7 @@ function entriesOf(file: Uint8Array, pieceBytes: number): number {
   return count;
 }
 
-Deno.test("RdbFileReader gives entries or an error for files that are damaged anywhere", () => {
+Deno.test("RdbFileReader returns keys or an error for files that are corrupt anywhere", () => {
   const seed = SEED;
   console.log(`MAYFLY_TEST_SEED=${seed}`);
   const random = randomFrom(seed), whole = wholeFile(), count = values().length;

@@ -1,4 +1,5 @@
-// Files of Redis and Valkey: each value's end is found, whatever its type, and what is between entries is skipped.
+// RDB files of Redis and Valkey: the reader finds the end of each value of any type, and skips the
+// metadata between keys.
 import assert from "node:assert/strict";
 import { Crc64 } from "../../../src/rdb/crc64.ts";
 import { RdbFileReader } from "../../../src/rdb/file_reader.ts";
@@ -7,7 +8,10 @@ const bytesOf = (word: string) => [...new TextEncoder().encode(word)];
 const text = (word: string) => [word.length, ...bytesOf(word)];
 const eight = [1, 2, 3, 4, 5, 6, 7, 8], id = [...eight, ...eight];
 const long = (first: number) => [0x81, 0, 0, 0, 0, 0, 0, 0, first];
-/** A group with an entry that a consumer has read; `times`: how often the consumer was seen, and active. */
+/**
+ * A consumer group with one pending entry. `times` is the number of timestamps per consumer: seen,
+ * and possibly active.
+ */
 const group = (read: readonly number[], times: number) => [
   ...[...text("group"), ...long(5), 1, ...read, 1, ...id, ...eight, 2],
   ...[1, ...text("one"), ...Array(times).fill(eight).flat(), 1, ...id],
@@ -15,7 +19,7 @@ const group = (read: readonly number[], times: number) => [
 const nodes = [1, ...text("0123456789abcdef"), ...text("listpack")];
 const producers = [9, 9, 1, ...text("p"), 1, ...text("i"), 5, 1, 0, 0];
 
-/** Type and bytes of a value of every kind. */
+/** The type and bytes of one value of every kind. */
 const VALUES: readonly (readonly [number, readonly number[]])[] = [
   [0, text("plain")],
   [0, [0xc0, 7]],
@@ -41,17 +45,17 @@ const VALUES: readonly (readonly [number, readonly number[]])[] = [
   [26, [...nodes, 1, 1, 1, 0, 0, 0, 0, 1, 1, ...group([3], 2), ...producers]],
   [27, [...nodes, 1, 1, 1, 0, 0, 0, 0, 1, 1, ...group([3], 2), 1, ...id, ...producers]],
 ];
-/** What may come before an entry. */
+/** Metadata that may precede a key. */
 const BETWEEN = [
   ...[250, ...text("redis-ver"), ...text("9")],
   ...[251, 5, 5, 244, 0x41, 0, 3, 0, 249, 200, 248, 0x41, 0],
   ...[247, 5, 2, 1, 5, ...text("module"), 0],
 ];
 
-Deno.test("RdbFileReader finds where every value ends, in files of any age", () => {
+Deno.test("RdbFileReader finds the end of every value, in files of any version", () => {
   for (const head of ["REDIS0006", "REDIS0011", "VALKEY080"]) {
     const bytes = [...bytesOf(head), 254, 3];
-    // Valkey's own types go on from 22 in another way.
+    // Valkey uses the types above 22 differently.
     const values = VALUES.filter(([type]) => type <= 22 || head.startsWith("REDIS"));
     for (const [i, [type, value]] of values.entries()) {
       bytes.push(...BETWEEN, type, ...text(`key ${i}`), ...value);
@@ -79,9 +83,10 @@ Deno.test("RdbFileReader finds where every value ends, in files of any age", () 
   }
 });
 
-Deno.test("RdbFileReader gives the text of strings in every form", () => {
+Deno.test("RdbFileReader decodes strings in every encoding", () => {
   const long = "abcdefgh".repeat(2500), seven = "7".repeat(300);
-  // A run of eight and references that repeat it; Redis makes these of what has more than 20 bytes.
+  // A literal run of eight bytes, and references that repeat it. Redis compresses strings above 20
+  // bytes like this.
   const references = [7, ...bytesOf("abcdefgh"), ...Array(75).fill([0xe0, 255, 7]).flat()];
   const packedLong = [...references, 0xe0, 19992 - 75 * 264 - 9, 7];
   const packedSeven = [0, 55, 0xe0, 255, 0, 0xe0, 26, 0];

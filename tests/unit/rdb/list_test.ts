@@ -1,4 +1,4 @@
-// Payloads of lists: in each form that servers write, and refused where they are damaged.
+// List payloads: every encoding that servers write is read, and malformed ones are rejected.
 import assert from "node:assert/strict";
 import { crc64 } from "../../../src/rdb/crc64.ts";
 import { RestoredElements } from "../../../src/rdb/list.ts";
@@ -14,7 +14,7 @@ function read(payload: Uint8Array): unknown {
     : value;
 }
 
-/** Any body under a right checksum. */
+/** Returns a payload with this body and a valid checksum. */
 function payload(...body: readonly number[]): Uint8Array {
   const bytes = Uint8Array.from([...body, RDB_VERSION, 0, ...new Array(8).fill(0)]);
   const end = bytes.length - 8;
@@ -37,7 +37,7 @@ function ziplist(...texts: readonly string[]): number[] {
 }
 const A = [0x81, 97], B = [0x81, 98];
 
-Deno.test("readPayload() reads lists of every age", () => {
+Deno.test("readPayload() reads lists in every encoding", () => {
   assert.deepEqual(read(payload(1, 3, 1, 97, 0, 0xc0, 7)), ["a", "", "7"]);
   assert.deepEqual(read(payload(10, ...ziplist("a", "bc"))), ["a", "bc"]);
   assert.deepEqual(read(payload(14, 2, ...ziplist("a"), ...ziplist("b", "c"))), ["a", "b", "c"]);
@@ -52,7 +52,7 @@ Deno.test("readPayload() reads what redis-server 7.0 has written", () => {
   assert.deepEqual(read(Uint8Array.fromBase64(written)), expected);
 });
 
-Deno.test("readPayload() refuses lists that are damaged", () => {
+Deno.test("readPayload() rejects malformed lists", () => {
   const wrong = [
     [1],
     [1, 0],

@@ -1,11 +1,12 @@
-// Modules' values in payloads: JSON documents are read and written as RedisJSON does, and others are known by name.
+// Module values in payloads: JSON documents are read and written as RedisJSON does, and other types
+// are reported by name.
 import assert from "node:assert/strict";
 import { JsonText, UnknownType } from "../../../src/rdb/module.ts";
 import { jsonPayload, readPayload, sealed, WRONG_FORMAT } from "../../../src/rdb/payload.ts";
 import { RdbWriter } from "../../../src/rdb/writer.ts";
 
 const UNPACKED_BYTES_MAX = 100_000;
-/** The type's name and version 3, in six bits a letter and ten. */
+/** The module type ID: six bits per letter of the name, and ten bits for version 3. */
 const REJSON = [0x81, 0x45, 0xe2, 0x52, 0x38, 0xdf, 0x91, 0x2c, 0x03];
 const bytes = (text: string) => [...new TextEncoder().encode(text)];
 
@@ -17,7 +18,7 @@ function payload(body: readonly number[]): Uint8Array {
 
 const read = (body: readonly number[]) => readPayload(payload(body), UNPACKED_BYTES_MAX);
 
-Deno.test("jsonPayload() is what servers with RedisJSON give, and readPayload() gives the text", () => {
+Deno.test("jsonPayload() matches RedisJSON, and readPayload() returns the text", () => {
   for (const text of ['{"a":[1,2.5,"é"]}', "12", `"${"x".repeat(30_000)}"`]) {
     const value = readPayload(jsonPayload(new TextEncoder().encode(text)), UNPACKED_BYTES_MAX);
     assert.ok(value instanceof JsonText);
@@ -29,8 +30,8 @@ Deno.test("jsonPayload() is what servers with RedisJSON give, and readPayload() 
   );
 });
 
-Deno.test("readPayload() names the module of other values, and refuses damaged JSON", () => {
-  // From Redis 8.6, shortened: what follows the type's name is not looked at.
+Deno.test("readPayload() names the module of other values, and rejects malformed JSON", () => {
+  // From Redis 8.6, shortened, because nothing after the type's name is read.
   const vectors = read([7, 0x81, 0xbd, 0xe7, 0x2d, 0xa2, 0xbb, 0x1e, 0xb4, 0x00, 2, 3, 0]);
   assert.ok(vectors instanceof UnknownType);
   assert.equal(vectors.name, "a value of the module type vectorset");

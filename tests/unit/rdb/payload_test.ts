@@ -1,4 +1,4 @@
-// Payloads of DUMP and RESTORE: round trips, Redis's other encodings of hashes, and bytes that are none.
+// DUMP and RESTORE payloads: round trips, Redis's other hash encodings, and invalid input.
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { crc64 } from "../../../src/rdb/crc64.ts";
@@ -22,7 +22,7 @@ import {
 const FOOTER_BYTES = 10;
 const UNPACKED_BYTES_MAX = 100_000;
 
-/** With a hash's fields, or a set's members, as an array. */
+/** Reads a payload, and converts a hash, set or sorted set to an array. */
 function readPayload(payload: Uint8Array) {
   const read = readBounded(payload, UNPACKED_BYTES_MAX);
   const isValue = typeof read === "string" || read instanceof Uint8Array;
@@ -67,7 +67,7 @@ const field = (name: string, value: string, expiresAtMs = 0): HashField => ({
 
 const LONG_BYTES = 2000;
 
-/** Fields one after the other, as a hash of the store gives them. */
+/** Returns a cursor over the fields, like that of a stored hash. */
 function cursor(fields: readonly HashField[]): FieldCursor {
   let at = -1;
   const isLasting = fields.every(({ expiresAtMs }) => expiresAtMs === 0);
@@ -91,7 +91,7 @@ function cursor(fields: readonly HashField[]): FieldCursor {
     },
     get outsideValue() {
       const { value } = fields[at], isLong = value.length > LONG_BYTES;
-      // In pieces, as such values come.
+      // Long values are stored in pieces.
       const piece = (from: number, bytesMax: number) =>
         value.subarray(from, from + Math.min(bytesMax, 1000));
       return isLong ? { lengthBytes: value.length, piece } : null;
@@ -104,10 +104,10 @@ function cursor(fields: readonly HashField[]): FieldCursor {
 
 const payloadOf = (fields: readonly HashField[]) => hashPayload(cursor(fields))!;
 
-/** A moment as 8 bytes. */
+/** Encodes a time as 8 bytes. */
 const moment = (ms: number) => [...new Uint8Array(BigInt64Array.of(BigInt(ms)).buffer)];
 
-/** The body with a version and the right checksum. */
+/** Appends a version and a valid checksum to the body. */
 function sealed(body: readonly number[], version = 10): Uint8Array {
   const payload = new Uint8Array(body.length + FOOTER_BYTES);
   payload.set(body);
@@ -117,10 +117,10 @@ function sealed(body: readonly number[], version = 10): Uint8Array {
   return payload;
 }
 
-/** A string of a payload: its length, below 64, and its bytes. */
+/** Encodes a string of fewer than 64 bytes. */
 const text = (word: string) => [word.length, ...bytes(word)];
 
-Deno.test("readPayload() gives what stringPayload() took", () => {
+Deno.test("readPayload() reverses stringPayload()", () => {
   fc.assert(fc.property(
     fc.oneof(
       fc.uint8Array({ maxLength: 100 }),
@@ -131,7 +131,7 @@ Deno.test("readPayload() gives what stringPayload() took", () => {
   ));
 });
 
-Deno.test("readPayload() gives what hashPayload() took, with fields that end and without", () => {
+Deno.test("readPayload() reverses hashPayload(), with and without field TTLs", () => {
   const fields = fc.uniqueArray(
     fc.record({
       name: fc.uint8Array({ maxLength: 20 }),
@@ -143,7 +143,7 @@ Deno.test("readPayload() gives what hashPayload() took, with fields that end and
   fc.assert(fc.property(fields, (all) => assert.deepEqual(readPayload(payloadOf(all)), all)));
 });
 
-Deno.test("readPayload() gives what setPayload() took", () => {
+Deno.test("readPayload() reverses setPayload()", () => {
   const members = fc.uniqueArray(
     fc.oneof(fc.uint8Array({ maxLength: 100 }), fc.integer().map((n) => bytes(String(n)))),
     { minLength: 1, maxLength: 100, selector: (member) => member.join() },
@@ -168,27 +168,27 @@ Deno.test("readPayload() gives what setPayload() took", () => {
   }));
 });
 
-Deno.test("readPayload() reads sets of whole numbers, and listpacks of members", () => {
+Deno.test("readPayload() reads intsets, and listpacks of members", () => {
   const numbers = [12, 4, 0, 0, 0, 1, 0, 0, 0, 0xfe, 0xff, 0xff, 0xff];
   assert.deepEqual(readPayload(sealed([11, ...numbers])), [bytes("-2")]);
   const list = [12, 0, 0, 0, 2, 0, 0x81, 97, 2, 5, 1, 0xff];
   assert.deepEqual(readPayload(sealed([20, list.length, ...list])), [bytes("a"), bytes("5")]);
-  // Not in order, and one twice: Redis takes them by default, and then does not find what it has.
+  // Unsorted, and with a duplicate. Redis accepts these by default, and then fails to find members.
   for (const second of [1, 5]) {
     const wrong = [11, 12, 2, 0, 0, 0, 2, 0, 0, 0, 5, 0, second, 0];
     assert.equal(readPayload(sealed(wrong)), WRONG_FORMAT);
   }
 });
 
-Deno.test("hashPayload() takes the version of Redis 7.0 unless fields end", () => {
+Deno.test("hashPayload() uses the version of Redis 7.0 unless a field has a TTL", () => {
   const version = (payload: Uint8Array) => payload[payload.length - FOOTER_BYTES];
   assert.equal(version(payloadOf([field("a", "1")])), 10);
   assert.equal(version(payloadOf([field("a", "1"), field("b", "2", 5)])), 12);
 });
 
-Deno.test("readPayload() reads listpacks of fields that end", () => {
+Deno.test("readPayload() reads listpacks of fields with TTLs", () => {
   const endsAtMs = 1_893_456_000_000, raw = moment(endsAtMs);
-  // a, 1, the moment as 64 bits; b, 2, no end
+  // a, 1, a 64-bit expiry time; b, 2, no expiry
   const body = [0x81, 97, 2, 1, 1, 0xf4, ...raw, 9, 0x81, 98, 2, 2, 1, 0, 1];
   const total = body.length + 7;
   const payload = sealed([25, ...raw, total, total, 0, 0, 0, 6, 0, ...body, 0xff], 12);
@@ -203,7 +203,7 @@ Deno.test("readPayload() reads hashes of Valkey 9 with fields that expire", () =
 });
 
 Deno.test("readPayload() reads the ziplists of servers before Redis 7.0", () => {
-  // a, 12; bc, −2 as one byte; d, 1000 as two; an element of 300 bytes behind one of two
+  // a, 12; bc, −2 in one byte; d, 1000 in two bytes; e, a 300-byte value; f, 0
   const long = new Array(300).fill(120);
   const elements = [0, 1, 97, 3, 0xfd, 2, 2, 98, 99, 4, 0xfe, 0xfe, 3, 1, 100, 3, 0xc0, 0xe8, 3];
   elements.push(4, 1, 101, 3, 0x41, 0x2c, ...long, 0xfe, 0x2f, 1, 0, 0, 1, 102, 7, 0xf1);
@@ -215,7 +215,7 @@ Deno.test("readPayload() reads the ziplists of servers before Redis 7.0", () => 
   assert.deepEqual(readPayload(sealed(payload, 9)), expected);
 });
 
-Deno.test("readPayload() goes by the type, whatever the version", () => {
+Deno.test("readPayload() decodes by type, whatever the version", () => {
   for (const version of [1, 6, 11, 13, 14, 80, 81, 65_535]) {
     assert.deepEqual(readPayload(sealed([0, ...text("abc")], version)), bytes("abc"));
   }
@@ -223,8 +223,9 @@ Deno.test("readPayload() goes by the type, whatever the version", () => {
   assert.ok(read instanceof UnknownType && read.type === 99 && read.name === "a value");
 });
 
-Deno.test("readPayload() takes no memory for lengths that are lies", () => {
-  // 0xc3, packed bytes, unpacked bytes: a run of one, then references of 264 bytes to the byte before
+Deno.test("readPayload() allocates nothing for false lengths", () => {
+  // 0xc3, compressed length, plain length, a one-byte run, then 264-byte references to the previous
+  // byte
   const packed = (count: number) => [0, 120, ...new Array(count).fill([0xe0, 0xff, 0]).flat()];
   const string = (count: number, unpacked: number) => {
     const body = packed(count), size = [body.length, unpacked].flatMap((n) => [0x80, ...int32(n)]);
@@ -238,7 +239,7 @@ Deno.test("readPayload() takes no memory for lengths that are lies", () => {
   assert.equal(readPayload(sealed([4, 0x80, ...int32(2 ** 31 - 1), 1, 97])), WRONG_FORMAT);
 });
 
-Deno.test("readPayload() refuses other bytes, and what is no value", () => {
+Deno.test("readPayload() rejects altered bytes and malformed values", () => {
   const payload = stringPayload(bytes("abc"));
   for (let i = 0; i < payload.length; i++) {
     const changed = payload.slice();
@@ -253,7 +254,7 @@ Deno.test("readPayload() refuses other bytes, and what is no value", () => {
   }
 });
 
-Deno.test("readPayload() gives a value or a refusal for any bytes under a right checksum", () => {
+Deno.test("readPayload() returns a value or an error for any bytes with a valid checksum", () => {
   const type = fc.constantFrom(0, 2, 3, 4, 5, 11, 12, 17, 13, 16, 20, 22, 24, 25, 1, 255);
   fc.assert(
     fc.property(type, fc.uint8Array({ maxLength: 60 }), (first, rest) => {
@@ -263,7 +264,7 @@ Deno.test("readPayload() gives a value or a refusal for any bytes under a right 
   );
 });
 
-Deno.test("readPayload() gives a value or a refusal for damaged lists and compressed strings", () => {
+Deno.test("readPayload() returns a value or an error for corrupt listpacks, ziplists and LZF strings", () => {
   const list = [0x81, 97, 2, 0x82, 98, 99, 3, 5, 1, 0xf1, 1, 2, 4], ends = [0, 0, 0, 0];
   const samples = [
     [16, 20, 20, 0, 0, 0, 4, 0, ...list, 0xff],

@@ -1,4 +1,5 @@
-// Payloads of sorted sets: in each form that servers write, back as they were, and refused where they are damaged.
+// Sorted set payloads: every encoding that servers write is read, they round-trip, and malformed
+// ones are rejected.
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { crc64 } from "../../../src/rdb/crc64.ts";
@@ -23,7 +24,7 @@ function read(payload: Uint8Array): Scored[] | unknown {
   return found;
 }
 
-/** Any body under a right checksum. */
+/** Returns a payload with this body and a valid checksum. */
 function payload(...body: readonly number[]): Uint8Array {
   const bytes = Uint8Array.from([...body, RDB_VERSION, 0, ...new Array(8).fill(0)]);
   new DataView(bytes.buffer).setBigUint64(
@@ -41,7 +42,7 @@ function listpack(...entries: readonly (readonly number[])[]): number[] {
 }
 const A = [0x81, 97], B = [0x81, 98], HALF = [0x83, 48, 46, 53];
 
-Deno.test("readPayload() gives the members and scores that were written", () => {
+Deno.test("readPayload() returns the members and scores that were written", () => {
   const members = fc.array(
     fc.tuple(fc.uint8Array({ maxLength: 80 }).map(textOf), fc.double({ noNaN: true })),
     { minLength: 1, maxLength: 50 },
@@ -62,7 +63,7 @@ Deno.test("readPayload() reads scores as text, and listpacks with numbers and te
   assert.deepEqual(read(payload(17, ...listpack(A, [7], B, HALF))), [["a", 7], ["b", 0.5]]);
 });
 
-Deno.test("readPayload() refuses sorted sets that are damaged", () => {
+Deno.test("readPayload() rejects malformed sorted sets", () => {
   const wrong = [
     [5],
     [5, 0],

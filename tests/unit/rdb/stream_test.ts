@@ -1,4 +1,4 @@
-// Streams in DUMP's payloads: what is written can be read, and what redis-server writes, too.
+// Stream payloads: round trips, and payloads that redis-server wrote.
 import assert from "node:assert/strict";
 import { StreamId } from "../../../src/bytes/stream_id.ts";
 import { RDB_VERSION, readPayload, sealed, WRONG_FORMAT } from "../../../src/rdb/payload.ts";
@@ -31,10 +31,11 @@ function readBack(stream: RestoredStream): object {
   return { ...read, entries: [...read.entries] };
 }
 
-Deno.test("readPayload() gives the stream that writeStream() was given", () => {
+Deno.test("readPayload() reverses writeStream()", () => {
   const entries: StreamEntry[] = Array.from({ length: 350 }, (_, i) => ({
     id: id(2 ** 32 - 20 + Math.floor(i / 3), (i % 3) * 2 ** 33),
-    // Names that are those of the entry before, and others; numbers, long ones and any bytes.
+    // Entries with the same field names as the previous one and with others, with numeric, long and
+    // binary values.
     strings: i % 50 === 7
       ? [bytes("other"), new Uint8Array(5_000).fill(i), new Uint8Array(0), Uint8Array.of(255, 0)]
       : [bytes("f"), bytes(String(i * 70_000)), bytes("g"), bytes("-5")],
@@ -61,7 +62,7 @@ Deno.test("readPayload() gives the stream that writeStream() was given", () => {
   assert.deepEqual(readBack(empty), { ...empty });
 });
 
-Deno.test("readPayload() refuses streams that are cut off or changed, and takes no memory for lies", () => {
+Deno.test("readPayload() rejects truncated streams, and never throws for altered ones", () => {
   const entries = [{ id: id(1, 1), strings: [bytes("f"), bytes("v")] }];
   const whole = written(new RestoredStream(entries, id(1, 1), id(0, 0), 1, []));
   const body = whole.slice(0, -10);
@@ -74,15 +75,15 @@ Deno.test("readPayload() refuses streams that are cut off or changed, and takes 
     for (const change of [1, 0x40, 0x80, 0xff]) {
       const writer = new RdbWriter();
       body.forEach((byte, i) => writer.byte(i === at ? byte ^ change : byte));
-      // Some changes lead to another stream; none may throw.
+      // Some changes produce another valid stream, but none may throw.
       readPayload(sealed(writer, RDB_VERSION), 1_000);
     }
   }
 });
 
 /**
- * What Redis 8.8 gives for the entries 1-1, 2-1 and 3-1 and one of a producer that added it twice. A consumer has read the first
- * three and given back 1-1.
+ * A DUMP from Redis 8.8 of the entries 1-1, 2-1, 3-1, and one that an idempotent producer added
+ * twice. A consumer has read the first three and released 1-1.
  */
 const OF_REDIS_8 = [
   "1b011000000000000000010000000000000001c34048405411540000001f0004010001010181610200010220",
@@ -94,7 +95,7 @@ const OF_REDIS_8 = [
   "0143e84064010270310102693181000001a2a77f1a550001010e00ff22a4be2f274fae",
 ].join("");
 
-Deno.test("readPayload() takes streams of Redis 8.8, and released entries have no consumer", () => {
+Deno.test("readPayload() reads streams of Redis 8.8, where released entries have no consumer", () => {
   const stream = readPayload(Uint8Array.fromHex(OF_REDIS_8), 1_000);
   assert.ok(stream instanceof RestoredStream);
   const { entries, entriesAdded, lastId, groups: [{ consumers, pending, entriesRead }] } = stream;
@@ -106,7 +107,7 @@ Deno.test("readPayload() takes streams of Redis 8.8, and released entries have n
   assert.equal(pending[0].deliveredAtMs, 0);
 });
 
-Deno.test("readPayload() takes streams of Redis 8.6, which name their producers", () => {
+Deno.test("readPayload() reads streams of Redis 8.6, with their producers", () => {
   const entries = [{ id: id(1, 1), strings: [bytes("f"), bytes("v")] }];
   const stream = new RestoredStream(entries, id(1, 1), id(0, 0), 1, []);
   const body = written(stream).slice(1, -10);

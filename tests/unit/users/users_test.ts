@@ -1,5 +1,5 @@
 // suite: test
-// Users without a server: rules, their text, what a batch of commands may do, and passwords.
+// ACL users without a server: rules and their text, permission checks in a batch, and passwords.
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import fc from "fast-check";
@@ -14,13 +14,13 @@ import { createUsers, EnginePath } from "../../support/engine_path.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 
-Deno.test("sha256Hex() gives the standard's digest of any bytes", () => {
+Deno.test("sha256Hex() returns the standard digest for any bytes", () => {
   fc.assert(fc.property(fc.uint8Array({ maxLength: 300 }), (given) => {
     assert.equal(sha256Hex(given), createHash("sha256").update(given).digest("hex"));
   }));
 });
 
-Deno.test("Users keeps the rules about commands as they were given, less those that a later one replaces", () => {
+Deno.test("Users keeps command rules as given, except those that a later rule replaces", () => {
   const users = createUsers();
   const rulesAfter = (...rules: string[]) => {
     assert.equal(users.set("a", rules), null);
@@ -35,7 +35,7 @@ Deno.test("Users keeps the rules about commands as they were given, less those t
   assert.equal(rulesAfter("nocommands", "+zadd"), "-@all +zadd");
 });
 
-Deno.test("a user's line makes the same user again, whatever the rules were", () => {
+Deno.test("a user's line reproduces the same user, whatever the rules were", () => {
   const rule = fc.constantFrom(
     ...("on off nopass resetpass >a >b ~a* ~b %R~c* %W~c* &x &y* resetkeys resetchannels allkeys +get " +
       "-get +@read -@write +@all -@all +config|get -config +select|0 +@hash allchannels").split(
@@ -58,7 +58,7 @@ Deno.test("a user's line makes the same user again, whatever the rules were", ()
   }));
 });
 
-Deno.test("users of any names and patterns that are taken can be read again", () => {
+Deno.test("any accepted user names and patterns can be parsed again", () => {
   const text = fc.string({
     unit: fc.constantFrom(..."ab*~&%+()[]#> \t\u00a0\ufeffé"),
     maxLength: 6,
@@ -76,7 +76,7 @@ Deno.test("users of any names and patterns that are taken can be read again", ()
   }));
 });
 
-Deno.test("a user with very many rules of any kind is made in no time that grows with their square", () => {
+Deno.test("creating a user with very many rules of any kind does not take quadratic time", () => {
   const count = 40_000, beganMs = performance.now();
   const kinds: readonly ((i: number) => string)[] = [
     (i) => `~app:${i}:*`,
@@ -91,18 +91,18 @@ Deno.test("a user with very many rules of any kind is made in no time that grows
   const { selectors: [own, ...more], passwords } = users.find("a")!;
   const sizes = [own.keys.length, own.channels.size, own.firstArguments.get("select")!.size];
   assert.deepEqual([...sizes, passwords.size, more.length], Array(kinds.length).fill(count));
-  // A second or two; when each rule looked through those before it, minutes.
+  // This takes a second or two. Quadratic behaviour would take minutes.
   assert.ok(performance.now() - beganMs < 20_000);
 });
 
-Deno.test("a rule that is refused changes nothing, and the others of its call neither", () => {
+Deno.test("an invalid rule changes nothing, nor do the other rules of its call", () => {
   const users = createUsers(), { version } = users;
   assert.match(users.set("a", ["on", "+nosuch"])!, /modifier '\+nosuch': Unknown command/);
   assert.equal(users.find("a"), undefined);
   assert.equal(users.version, version);
 });
 
-Deno.test("where all channels are the default, what begins anew has them", () => {
+Deno.test("with allchannels as the default, new users, new selectors and resets get all channels", () => {
   const users = createUsers(),
     channels = (name: string) =>
       users.find(name)!.selectors.map(({ hasAllChannels, channels }) =>
@@ -120,7 +120,7 @@ Deno.test("where all channels are the default, what begins anew has them", () =>
   assert.deepEqual([channels("file"), channels("none")], [[true], [[]]]);
 });
 
-Deno.test("changes of several workers at once are all kept", () => {
+Deno.test("concurrent changes from several workers are all kept", () => {
   const memory = createUsersMemory(usersText("", null));
   const [one, other] = [0, 1].map(() => new Users(memory, () => COMMANDS));
   one.renew();
@@ -133,7 +133,7 @@ Deno.test("changes of several workers at once are all kept", () => {
   assert.equal(other.find("a")!.selectors[0].commandText, "-@all +get +set");
 });
 
-Deno.test("a file of users is taken as a whole, and its faults are told by line without a password", () => {
+Deno.test("an ACL file is loaded completely or not at all, and errors name lines but no passwords", () => {
   const users = createUsers(usersText("secret", "user app on >pass ~app:* +@all\n"));
   assert.equal(users.isPassword("app", bytes("pass")), true);
   assert.equal(users.isPassword("default", bytes("secret")), true);
@@ -151,7 +151,7 @@ Deno.test("a file of users is taken as a whole, and its faults are told by line 
   assert.doesNotMatch(users.load("user c >a#hidden (")!, /hidden/);
   assert.doesNotMatch(users.load("user c on hidden\nuser d +hidden\nuser e (hidden")!, /hidden/);
   assert.equal(users.find("b"), undefined);
-  // Every line end that editors write.
+  // All three kinds of line ending.
   assert.match(users.load("user b on\ruser c on\r\nnobody\r")!, /^ERR line 3: should start/);
   assert.equal(users.load("user b on"), null);
   assert.equal(users.find("app"), undefined);
@@ -162,7 +162,7 @@ Deno.test("a file of users is taken as a whole, and its faults are told by line 
   );
 });
 
-Deno.test("a user of one prefix has each command of a batch looked at, and those behind AUTH as the new user", () => {
+Deno.test("each command of a batch is checked, and those after AUTH as the new user", () => {
   const path = new EnginePath(), { users } = path.engine.services;
   users.set("app", ["on", "nopass", "~app:*", "+get", "+set"]);
   const denied = "-NOPERM No permissions to access a key\r\n";
@@ -176,7 +176,7 @@ Deno.test("a user of one prefix has each command of a batch looked at, and those
   );
 });
 
-Deno.test("merged() counts what was refused again within a minute, over all workers", () => {
+Deno.test("merged() combines identical denials within a minute, across workers", () => {
   const entry = (atMs: number, object = "get") => ({
     reason: "command" as const,
     context: "toplevel" as const,
@@ -202,7 +202,7 @@ Deno.test("the rules of ACL SETUSER are hidden from MONITOR and SLOWLOG: some ar
   assert.deepEqual(COMMANDS.get("acl|setuser").definition.secrets!(invocation), [2, 3, 4]);
 });
 
-Deno.test("who may only read gets no lease, since that keeps others waiting", () => {
+Deno.test("a read-only user gets no lease, because a lease makes others wait", () => {
   const path = new EnginePath(), { users } = path.engine.services;
   const answers = (...rules: string[]) => {
     users.set("app", ["reset", "on", "nopass", ...rules]);
@@ -218,7 +218,7 @@ Deno.test("who may only read gets no lease, since that keeps others waiting", ()
   assert.deepEqual(answers("~k", "+get", "+getlease"), ["$", "*"]);
 });
 
-Deno.test("a user of one prefix may delete below it", () => {
+Deno.test("a user restricted to a prefix may use only the keys and prefixes below it", () => {
   const path = new EnginePath(), { users } = path.engine.services;
   users.set("app", ["on", "nopass", "~app:*", "+@all"]);
   const rights = users.rightsOf("app")!;
@@ -245,7 +245,7 @@ Deno.test("a user of one prefix may delete below it", () => {
     mayUse(true, true, "c") && !mayUse(true, true, "b"),
     "one set of rules allows all of it",
   );
-  // Keys behind options, some of which have values that look like the word before the keys.
+  // Keys after options, some of whose values look like the STREAMS keyword.
   assert.equal(isDenied("xread", "COUNT", "1", "STREAMS", "app:1", "app:2", "0", "0"), false);
   assert.equal(isDenied("xread", "COUNT", "1", "STREAMS", "app:1", "other", "0", "0"), true);
   const read = ["xreadgroup", "COUNT", "1", "GROUP", "g", "streams"];

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 
 const DISK = new URL("../../../src/wal/disk/disk.ts", import.meta.url);
 
-/** Syncs a directory in a process whose files follow that rule. */
+/** Syncs a directory in a process whose file API enforces that rule. */
 async function syncAs(platform: string): Promise<string> {
   const code = `
     import { DirectoryDisk } from "${DISK}";

@@ -1,4 +1,4 @@
-// The board that the log's threads share: who has the writer's role, and who waits for it.
+// The WAL's shared state: holding and waiting for the writer role.
 import assert from "node:assert/strict";
 import {
   CONTROL_BYTES,
@@ -7,14 +7,14 @@ import {
   ROLE_OF_WORKERS,
 } from "../../../src/wal/log_board.ts";
 
-Deno.test("LogBoard.waitForRole() does not sleep for a role that is given back as it looks", () => {
+Deno.test("LogBoard.waitForRole() does not sleep if the role is released right after its check", () => {
   const board = new LogBoard(new SharedArrayBuffer(CONTROL_BYTES));
   assert.ok(board.takeRole(ROLE_OF_WORKERS));
   const { compareExchange, wait } = Atomics;
   const patched = Atomics as { compareExchange: unknown; wait: unknown };
   patched.compareExchange = (words: Int32Array, at: number, wanted: number, value: number) => {
     const found = compareExchange(words, at, wanted, value);
-    // The holder ends in this very moment, and wakes nobody, since nobody sleeps yet.
+    // The holder releases the role right now, and wakes nobody, because nobody is asleep yet.
     if (found === ROLE_OF_WORKERS) board.giveRole();
     return found;
   };

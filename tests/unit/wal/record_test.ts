@@ -1,5 +1,6 @@
 // suite: test
-// Effects as MessagePack: what is written is read back, any library reads it, and what is broken is refused.
+// Effects as MessagePack: they round-trip, any library can read them, and malformed ones are
+// rejected.
 import { decodeMulti, ExtData } from "@msgpack/msgpack";
 import fc from "fast-check";
 import assert from "node:assert/strict";
@@ -35,7 +36,7 @@ function soft(key: string, text: string, expiresAtMs: number, softEndsAtMs: numb
   return { kind: "putSoft", database: 3, key, expiresAtMs, softEndsAtMs, value };
 }
 
-/** Every kind, and lengths on both sides of each change of a `bin`'s head. */
+/** Effects of many kinds, with lengths on both sides of each `bin` header size. */
 const EFFECTS: readonly Effect[] = [
   put("", ""),
   put("k", "v", 1),
@@ -73,14 +74,14 @@ const EFFECTS: readonly Effect[] = [
   { kind: "mergeFields", database: 0, key: "h", expiresAtMs: 1, fields: FIELDS },
 ];
 
-/** On both sides of the last change of an array's head, and a hash that takes many. */
+/** Lengths on both sides of the largest array header size, and a hash with many fields. */
 const LONG_EFFECTS: readonly Effect[] = [
   { kind: "setFields", database: 0, key: "h", fields: manyFields(21_845) },
   { kind: "setFields", database: 0, key: "h", fields: manyFields(21_846) },
   { kind: "putHash", database: 0, key: "many", expiresAtMs: 0, fields: manyFields(30_000) },
 ];
 
-/** As the library gives the effect's array. */
+/** Returns the effect as the library decodes it. */
 function asArray(effect: Effect): unknown[] {
   const bytes = (text: string) => new TextEncoder().encode(text);
   switch (effect.kind) {
@@ -127,7 +128,7 @@ function asItems(each: { name: string; expiresAtMs: number; value?: Uint8Array }
   return [new TextEncoder().encode(each.name), each.expiresAtMs, each.value];
 }
 
-/** What the library gives, with a hash's value decoded too. */
+/** Also decodes the nested value of a hash. */
 function decodedWhole(effect: unknown[]): unknown[] {
   if (effect[0] !== 1 || effect[3] !== 2) return effect;
   return [...effect.slice(0, 5), [...decodeMulti(effect[5] as Uint8Array)]];
@@ -149,7 +150,7 @@ function written(effects: readonly Effect[]): Uint8Array {
   return writer.bytes.slice(0, writer.length);
 }
 
-Deno.test("EffectReader gives back what EffectWriter wrote, of every kind and length", () => {
+Deno.test("EffectReader reads what EffectWriter wrote, for every kind and length", () => {
   assert.deepEqual(readBack(written(EFFECTS)), EFFECTS);
   const bytes = written(LONG_EFFECTS);
   assert.deepEqual(readBack(bytes), LONG_EFFECTS);
@@ -157,7 +158,7 @@ Deno.test("EffectReader gives back what EffectWriter wrote, of every kind and le
   assert.deepEqual(decoded.map(decodedWhole), LONG_EFFECTS.map(asArray));
 });
 
-Deno.test("EffectReader gives back any hash that EffectWriter wrote", () => {
+Deno.test("EffectReader reads any hash that EffectWriter wrote", () => {
   const moments = fc.oneof(fc.constant(0), fc.nat({ max: 2 ** 53 - 1 }));
   const fields = fc.array(
     fc.record({
@@ -188,7 +189,7 @@ Deno.test("EffectReader gives back any hash that EffectWriter wrote", () => {
   );
 });
 
-Deno.test("EffectReader refuses fields that are none, too many or too few", () => {
+Deno.test("EffectReader rejects an empty list of fields, or one with too many or too few items", () => {
   const whole = written([{ kind: "setFields", database: 0, key: "", fields: [field("a", "b")] }]);
   const list = whole.length - 8;
   assert.equal(whole[list], 0x93);
@@ -206,7 +207,7 @@ Deno.test("EffectReader refuses fields that are none, too many or too few", () =
     expiresAtMs: 0,
     fields: [field("a", "b")],
   }]);
-  // Without fields, and with a value that goes on behind its fields.
+  // A value with no fields, a truncated one, and one with trailing bytes.
   for (const count of [0, 6, 8]) {
     const bytes = new Uint8Array(hash.length + 1);
     bytes.set(hash);
@@ -215,10 +216,10 @@ Deno.test("EffectReader refuses fields that are none, too many or too few", () =
   }
 });
 
-Deno.test("EffectReader refuses an effect that ends early, at every length", () => {
+Deno.test("EffectReader rejects an effect that is truncated at any length", () => {
   for (const effect of EFFECTS) {
     const bytes = written([effect]), reader = new EffectReader(bytes);
-    // All lengths of the head and the key, then some of a long value.
+    // Every length within the header and key, then a sample within a long value.
     for (let end = 0; end < bytes.length; end += end < 320 ? 1 : 9973) {
       assert.equal(
         reader.next(0, end),
@@ -230,7 +231,7 @@ Deno.test("EffectReader refuses an effect that ends early, at every length", () 
   }
 });
 
-Deno.test("EffectReader stays within its bounds whatever byte of an effect is changed", () => {
+Deno.test("EffectReader stays in bounds whichever byte of an effect is changed", () => {
   for (const effect of EFFECTS) {
     const whole = written([effect]), count = Math.min(whole.length, 700);
     for (let at = 0; at < count; at++) {
@@ -251,10 +252,10 @@ Deno.test("EffectReader names an effect's unknown kind", () => {
   assert.equal(reader.error, "effect of unknown kind 63");
 });
 
-Deno.test("@msgpack/msgpack reads a log's payloads: group heads, effects, nils", () => {
+Deno.test("@msgpack/msgpack reads WAL payloads: record headers, effects and nils", () => {
   const disk = new ByteDisk(), log = new LogMaker(disk), groups: Effect[][] = [];
   for (let i = 0; i < EFFECTS.length; i++) {
-    // Groups of one to three effects, so that every padding occurs.
+    // Records of one to three effects, so that every amount of padding occurs.
     groups.push(EFFECTS.slice(i, i + 1 + i % 3));
     groups.push([put("p".repeat(i + 1), "v")]);
   }
@@ -282,7 +283,7 @@ Deno.test("@msgpack/msgpack reads a log's payloads: group heads, effects, nils",
   assert.deepEqual(found, groups.map((group) => group.map(asArray)));
 });
 
-Deno.test("EFFECT_KINDS and VALUE_FORMS keep the numbers and names that logs have", () => {
+Deno.test("EFFECT_KINDS and VALUE_FORMS keep the numbers and names that existing files use", () => {
   const kinds = {
     1: "put",
     2: "remove",

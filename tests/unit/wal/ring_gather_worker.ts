@@ -1,4 +1,4 @@
-// A thread of the ring's tests: gathers as the log's writer does, and says what it found.
+// A thread for the ring tests. It gathers records like the WAL thread, and reports what it found.
 import { Ring } from "../../../src/wal/ring.ts";
 
 export interface GatherTask {

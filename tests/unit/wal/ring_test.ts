@@ -1,4 +1,5 @@
-// The ring: every length at every place, cursors that wrap, credit, what a consumer sees, and whom it waits for.
+// The WAL ring: every length at every offset, wrapping cursors, credit, and the consumer's view and
+// waits.
 import assert from "node:assert/strict";
 import { createRingMemory, Ring, unitsOf } from "../../../src/wal/ring.ts";
 
@@ -11,10 +12,11 @@ function group(lengthBytes: number, seed: number): Uint8Array {
 }
 
 for (const cursorStart of [0, 2 ** 31 - 64, 2 ** 32 - 64]) {
-  Deno.test(`Ring gives back groups of every length across its end, from cursor ${cursorStart}`, () => {
+  Deno.test(`Ring returns records of every length across its end, from cursor ${cursorStart}`, () => {
     const ring = new Ring(createRingMemory(RING_BYTES, cursorStart));
     assert.equal(ring.head, cursorStart | 0);
-    // Lengths that share no factor with the ring: each meets every place, the split ones too.
+    // The cycle of lengths is coprime to the ring's size, so each length occurs at many offsets,
+    // including wrapped ones.
     for (
       let round = 0, lengthBytes = 1;
       round < 2000;
@@ -38,7 +40,7 @@ for (const cursorStart of [0, 2 ** 31 - 64, 2 ** 32 - 64]) {
   });
 }
 
-Deno.test("Ring takes no more than its bytes, and as much again once they are consumed", () => {
+Deno.test("Ring grants no more credit than its size, and all of it again once consumed", () => {
   const ring = new Ring(createRingMemory(RING_BYTES, 2 ** 31 - 3)), bytes = group(120, 1);
   const view = new DataView(bytes.buffer), units = unitsOf(120);
   for (let lap = 0; lap < 3; lap++) {
@@ -60,7 +62,10 @@ Deno.test("Ring takes no more than its bytes, and as much again once they are co
   assert.ok(!ring.takeCredit(1));
 });
 
-/** What a thread that gathers `units` found, while `append()` is called with a group at a time. */
+/**
+ * Runs `gather()` in another thread while `append()` adds records one at a time, and returns what
+ * it found.
+ */
 async function gathered(
   units: number,
   timeoutMs: number,
@@ -85,10 +90,10 @@ async function gathered(
 }
 
 const pause = (ms: number) => new Promise<void>((resolve) => setTimeout(resolve, ms));
-/** Nobody waits so long: whoever does was not woken. */
+/** A thread that waits this long was never woken. */
 const FOR_EVER_MS = 60_000;
 
-Deno.test("Ring.gather() is woken by the group that makes it enough, and by none before", async () => {
+Deno.test("Ring.gather() is woken by the record that reaches its target, and by none before", async () => {
   const enough = unitsOf(8) * 10;
   const { foundUnits, tookMs } = await gathered(enough, FOR_EVER_MS, async (one) => {
     for (let i = 0; i < 10; i++) {
@@ -100,7 +105,7 @@ Deno.test("Ring.gather() is woken by the group that makes it enough, and by none
   assert.ok(tookMs < FOR_EVER_MS / 2, `${tookMs} ms`);
 });
 
-Deno.test("Ring.gather() gives up after its time, and waits for nothing that is there", async () => {
+Deno.test("Ring.gather() times out, and does not wait if its target is already reached", async () => {
   const late = await gathered(unitsOf(8) * 10, 50, (one) => Promise.resolve(one()));
   assert.equal(late.foundUnits, unitsOf(8));
   const ring = new Ring(createRingMemory(RING_BYTES));

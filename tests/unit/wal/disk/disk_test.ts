@@ -1,15 +1,15 @@
 // suite: test
-// The real directory behind log and snapshots where the file system or the process is short of something.
+// The real data directory, when the file system or the process lacks a capability or resource.
 import assert from "node:assert/strict";
 import { DirectoryDisk, lockDirectory } from "../../../../src/wal/disk/disk.ts";
 import { isMistake, isSyncUnsupported } from "../../../../src/wal/disk/disk_errors.ts";
 import { needsLinux, needsUnix } from "../../../support/needs.ts";
 
-/** Linux refuses to sync its directories, with EINVAL, as some shared folders do. */
+/** Linux refuses to sync this directory with EINVAL, as some shared folders do. */
 const UNSYNCABLE = "/proc";
 
 Deno.test(
-  "syncDirectory() takes a file system for good that cannot sync directories",
+  "syncDirectory() accepts a file system that cannot sync directories",
   needsLinux("/proc"),
   () => {
     {
@@ -20,7 +20,7 @@ Deno.test(
   },
 );
 
-Deno.test("syncDirectory() throws what is a trouble of the disk", () => {
+Deno.test("syncDirectory() throws real disk errors", () => {
   const path = Deno.makeTempDirSync();
   Deno.removeSync(path);
   assert.throws(() => new DirectoryDisk(path).syncDirectory(), Deno.errors.NotFound);
@@ -28,7 +28,7 @@ Deno.test("syncDirectory() throws what is a trouble of the disk", () => {
 });
 
 Deno.test(
-  "isMistake() tells the system's EINVAL, which is a TypeError, from a mistake of the program",
+  "isMistake() distinguishes the system's EINVAL, which is a TypeError, from a bug",
   needsLinux("/proc"),
   () => {
     using directory = Deno.openSync(UNSYNCABLE, { read: true });
@@ -61,7 +61,7 @@ Deno.test("release() frees a directory even if unlocking fails, as it can on Win
 });
 
 Deno.test(
-  "a directory whose lock was released can be locked at once, also while processes are started",
+  "a released directory can be locked again at once, even while processes are being spawned",
   needsUnix("fork()"),
   async () => {
     const directory = Deno.makeTempDirSync();

@@ -1,4 +1,5 @@
-// Room in reserve on a disk of a few MiB: who gets it, and a log that is compacted before it lacks any.
+// Reserved space on a disk of a few MiB: who may use it, and compaction before the WAL runs out of
+// space.
 import assert from "node:assert/strict";
 import {
   LOG_RESERVE,
@@ -13,7 +14,7 @@ import { FullDisk } from "../../../support/full_disk.ts";
 const MIB = 2 ** 20;
 const FRAME = new Uint8Array(MIB / 4).fill(1);
 
-/** Appends until the disk refuses; gives how many bytes it took. */
+/** Appends until the disk is full, and returns the number of bytes written. */
 function fill(disk: ReservingDisk, name: string): number {
   const file = disk.create(name);
   let at = 64;
@@ -24,7 +25,7 @@ function fill(disk: ReservingDisk, name: string): number {
   return at;
 }
 
-Deno.test("a full disk gives the log its reserve, then a head, and the snapshot all of the other", () => {
+Deno.test("on a full disk the WAL gets its reserve and one header, and the snapshot gets the rest", () => {
   const full = new FullDisk(10 * MIB), disk = new ReservingDisk(full);
   disk.reserve(LOG_RESERVE, 2 * MIB);
   disk.reserve(SNAPSHOT_RESERVE, 4 * MIB);
@@ -37,14 +38,14 @@ Deno.test("a full disk gives the log its reserve, then a head, and the snapshot 
     ],
   );
   full.files.set("other", { bytes: full.freeBytes });
-  // The log begins anew, and has not a byte for more.
+  // The WAL can start a new segment, but has no space for anything more.
   disk.create("wal-2.log").write(new Uint8Array(64), 0);
   assert.ok(disk.reservedBytes(SNAPSHOT_RESERVE) > 3.8 * MIB);
   assert.ok(fill(disk, "snapshot-2.mfs.tmp") > 3.5 * MIB);
   assert.equal(disk.reservedBytes(SNAPSHOT_RESERVE), 0);
 });
 
-Deno.test("a snapshot that has to use its reserve takes no free space before that is used up", () => {
+Deno.test("a snapshot that needs its reserve uses all of it before any free space", () => {
   const full = new FullDisk(10 * MIB), disk = new ReservingDisk(full);
   disk.reserve(SNAPSHOT_RESERVE, 4 * MIB);
   disk.isReserveSpentFirst = true;
@@ -59,8 +60,8 @@ Deno.test("a snapshot that has to use its reserve takes no free space before tha
 });
 
 /**
- * Writes `count` frames to a log whose entries take `dataBytes`, and does not cease while it is compacted unless the disk
- * has no space for it; gives how often it was compacted.
+ * Writes `count` frames to a WAL whose keys take `dataBytes`. Writing continues during compaction
+ * as long as there is space. Returns the number of compactions.
  */
 function live(
   capacityBytes: number,
@@ -79,7 +80,7 @@ function live(
   };
   const keeper = new RoomKeeper(options);
   let log = disk.create("wal-0.log"), at = 0, compactions = 0, written = 0;
-  /** As a worker and the log's writer do together. */
+  /** Does what a worker and the WAL writer do together. */
   const append = (): boolean => {
     ring.addReferred(FRAME.length);
     const isAdmitted = ring.hasSpace;
@@ -121,19 +122,19 @@ function live(
 }
 
 const TOLD = (disk: FullDisk) => ({ freeBytes: disk.freeBytes, totalBytes: disk.capacityBytes });
-/** As where the user has a quota. */
+/** Reports too much space, as under a quota. */
 const TOLD_MORE = () => ({ freeBytes: 100_000 * MIB, totalBytes: 200_000 * MIB });
 
 for (
-  const [text, room] of [["tells its room", TOLD], [
-    "tells of more than there is",
+  const [text, room] of [["reports its free space", TOLD], [
+    "reports too much free space",
     TOLD_MORE,
   ]] as const
 ) {
-  Deno.test(`the log of overwritten data never fills a disk that ${text}`, () => {
+  Deno.test(`a WAL of overwrites never fills a disk that ${text}`, () => {
     for (const dataMib of [1, 4, 16, 26]) {
       const compactions = live(64 * MIB, dataMib * MIB, 4000, room);
-      // 1000 MiB of log, of which some tens fit beside the data, or a few.
+      // The WAL totals 1000 MiB, of which at most a few dozen fit next to the data.
       assert.ok(
         compactions >= 15 && compactions < 300,
         `${dataMib} MiB: ${compactions} compactions`,
@@ -142,8 +143,8 @@ for (
   });
 }
 
-Deno.test("a log is not compacted while the disk has room, and not for nothing", () => {
+Deno.test("the WAL is not compacted while the disk has space, nor if that would free nothing", () => {
   assert.equal(live(1000 * MIB, 4 * MIB, 2000, TOLD), 0);
-  // All that was written is data.
+  // Everything that was written is live data.
   assert.equal(live(64 * MIB, 64 * MIB, 160, TOLD), 0);
 });

@@ -1,10 +1,10 @@
-// Descriptors that the log holds back, beside clients that take each one that is free.
+// The WAL's spare file descriptors, against clients that take every free one.
 import assert from "node:assert/strict";
 import { SpareFiles } from "../../../../src/wal/disk/spare_files.ts";
 
 const SPARES = 3;
 
-/** A process that may have so many files open. */
+/** A process with a limit on open files. */
 class Process {
   open = 0;
   constructor(public filesMax: number) {}
@@ -18,7 +18,7 @@ class Process {
   };
 }
 
-Deno.test("files are opened and closed for ever where clients take all other descriptors", () => {
+Deno.test("files can be opened and closed indefinitely while clients take all other descriptors", () => {
   const process = new Process(50), spares = new SpareFiles(process.file, SPARES);
   const clientsCome = () => {
     while (process.open < process.filesMax) process.file();
@@ -40,7 +40,7 @@ Deno.test("files are opened and closed for ever where clients take all other des
   }
 });
 
-Deno.test("a file that was kept for its descriptor is closed once there are others", () => {
+Deno.test("a file that was kept for its descriptor is closed once descriptors are available", () => {
   const process = new Process(SPARES + 1), spares = new SpareFiles(process.file, SPARES);
   let isClosed = false;
   const { close } = spares.use(process.file);
@@ -53,7 +53,7 @@ Deno.test("a file that was kept for its descriptor is closed once there are othe
   assert.equal(process.open, SPARES + 1);
 });
 
-Deno.test("no more files stay open than are held back", () => {
+Deno.test("no more files stay open than the number of spares", () => {
   const process = new Process(50), spares = new SpareFiles(process.file, SPARES);
   for (let i = 0; i < 20; i++) spares.close(spares.use(process.file));
   assert.equal(process.open, SPARES);

@@ -1,4 +1,4 @@
-// Starts one process after the other until it is ended.
+// Spawns processes in a loop until it is terminated.
 declare const self: { postMessage(message: string): void };
 
 self.postMessage("started");

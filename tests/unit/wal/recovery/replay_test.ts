@@ -1,5 +1,6 @@
 // suite: test
-// Replay into a real store: twice, and onto snapshots that are newer than where it begins, ends in the same state.
+// Replay into a real store gives the same state when it is repeated, or applied to a snapshot that
+// is newer than its starting point.
 import assert from "node:assert/strict";
 import { DirectoryWriter } from "../../../../src/wal/files/directory_writer.ts";
 import { SNAPSHOT_EXPIRED_MS } from "../../../../src/limits.ts";
@@ -31,11 +32,11 @@ import { SEED } from "../../../support/seed.ts";
 
 const GROUPS = 60;
 const KEYS = 8;
-/** Beyond what a record holds in line: a block. */
+/** Too long to be stored inline in a record. */
 const LARGE_BYTES = 20_000;
 const IDENTITY = Uint8Array.from({ length: 16 }, (_, i) => i);
 
-/** Effects as commands make them: a key that is made anew is put whole. */
+/** Returns a random effect on a string key, or on a whole database. */
 function randomEffect(random: Random): Effect {
   const key = `k${random.below(KEYS)}`, database = random.below(2);
   const expiresAtMs = random.below(2) === 0 ? 0 : 2 ** 42 + random.below(1000);
@@ -70,10 +71,10 @@ function randomEffect(random: Random): Effect {
 }
 
 const HASHES = 3;
-/** Beyond what lies in one piece: a directory. */
+/** Enough fields for a hash of several segments. */
 const MANY_FIELDS = 300;
 
-/** Effects on a hash as commands make them of the state in the model, which they are applied to. */
+/** Returns a random effect on a hash that a command could produce in the model's current state. */
 function randomHashEffect(random: Random, model: StateModel): Effect {
   const key = `h${random.below(HASHES)}`, database = random.below(2);
   const expiresAtMs = random.below(2) === 0 ? 0 : 2 ** 42 + random.below(1000);
@@ -104,7 +105,7 @@ function randomHashEffect(random: Random, model: StateModel): Effect {
   return { kind: "expireFields", database, key, fields: [told] };
 }
 
-/** Groups of effects, of which the model then holds the result. */
+/** Returns random records, and applies them to the model. */
 function randomGroups(random: Random, model: StateModel, effectsMax: number): Effect[][] {
   return Array.from(
     { length: GROUPS },
@@ -125,7 +126,7 @@ function encoded(effects: readonly Effect[]): Uint8Array {
   return writer.bytes.subarray(0, writer.length);
 }
 
-/** A log of the groups, in several segments: replay begins where one of them does. */
+/** Writes the records as a WAL of several segments. Replay always starts at a segment boundary. */
 function makeLog(groups: readonly (readonly Effect[])[], segmentBytesMax = 3_000): ByteDisk {
   const disk = new ByteDisk();
   const writer = new DirectoryWriter({ disk, serverId: SERVER_ID, segmentBytesMax });
@@ -148,7 +149,7 @@ function replay(disk: ByteDisk, access: StoreAccess, times = 1): string {
   return stateOf(access, loader.table);
 }
 
-Deno.test("EntryLoader comes to the model's state from a log, and to the same from two replays", () => {
+Deno.test("EntryLoader reaches the model's state after one replay, and after two", () => {
   const random = randomFrom(SEED), model = new StateModel(), label = `MAYFLY_TEST_SEED=${SEED}`;
   const groups = randomGroups(random, model, 3);
   const disk = makeLog(groups);
@@ -157,12 +158,12 @@ Deno.test("EntryLoader comes to the model's state from a log, and to the same fr
   assert.equal(replay(disk, openSmall(), 2), model.toString(), label);
 });
 
-Deno.test("a log replayed onto a snapshot from later than its beginning comes to the same state", () => {
+Deno.test("a WAL replayed onto a snapshot that is newer than its start gives the same state", () => {
   const random = randomFrom(SEED + 1), label = `MAYFLY_TEST_SEED=${SEED}`;
   const end = new StateModel(), groups = randomGroups(random, end, 1);
   const whole = makeLog(groups, 1 + random.below(600));
   for (let walked = 0; walked <= GROUPS; walked += 6) {
-    // The walk saw everything up to `walked`; replay begins at or before that.
+    // The snapshot has everything up to record `walked`. Replay starts at or before that.
     const access = openSmall(), loader = new EntryLoader(access.store, 32_768, 0);
     assert.ok("ok" in recover(makeLog(groups.slice(0, walked)), loader));
     const sequence = 1 + random.below(walked + 1);
@@ -183,7 +184,7 @@ Deno.test("a log replayed onto a snapshot from later than its beginning comes to
   }
 });
 
-Deno.test("a snapshot keeps what expired a moment ago: a batch that began before may let it live on", () => {
+Deno.test("a snapshot keeps recently expired keys, because an earlier batch may still extend their TTL", () => {
   const access = openSmall(), nowMs = 2 ** 41, value = new TextEncoder().encode("v");
   access.put("k", value, { expiresAtMs: nowMs - 1 });
   access.put("old", value, { expiresAtMs: nowMs - 2 * SNAPSHOT_EXPIRED_MS });
@@ -212,7 +213,7 @@ Deno.test("a snapshot keeps what expired a moment ago: a batch that began before
   assert.deepEqual(found.get("k"), value);
 });
 
-Deno.test("a hash that loses its last field to a replay onto a newer state keeps what comes next", () => {
+Deno.test("a hash that replay onto a newer state empties still gets its later fields", () => {
   const hash = { database: 0, key: "h" } as const, expiresAtMs = 2 ** 42;
   const groups: Effect[] = [
     { kind: "putHash", ...hash, expiresAtMs: 0, fields: [field("a", "1"), field("b", "1")] },
@@ -225,7 +226,7 @@ Deno.test("a hash that loses its last field to a replay onto a newer state keeps
   for (const effect of groups) end.apply(effect);
   const disk = makeLog(groups.map((each) => [each]), 1);
   const nowhere = new EntryLoader(access.store, 1024);
-  // The snapshot's walk met it at the end; replay begins behind what made it.
+  // The snapshot has the final state, and replay starts after the hash was created.
   assert.ok("ok" in recover(disk, nowhere));
   const { store } = access, table = IDENTITY, pause = () => {};
   const options = { disk, store, serverId: SERVER_ID, sequence: 3, nowMs: 0, table, pause };
@@ -239,7 +240,7 @@ Deno.test("a hash that loses its last field to a replay onto a newer state keeps
   assert.deepEqual([...left.keys()], ["b"]);
 });
 
-Deno.test("effects on fields of what is no hash are ignored and counted", () => {
+Deno.test("field effects on a key that is not a hash are skipped and counted", () => {
   const hash = { database: 0, key: "h" } as const, access = openSmall();
   const groups: Effect[] = [
     { kind: "setFields", ...hash, fields: [field("a", "1")] },
@@ -262,7 +263,7 @@ Deno.test("EntryLoader loads a field whose name is too long for a segment", () =
   assert.deepEqual([...new StoreHashes(access).get(access.key("h"))!.keys()], [name]);
 });
 
-Deno.test("several threads load a snapshot together: each frame once, and all who joined are waited for", async () => {
+Deno.test("several threads load a snapshot together: each frame once, and all helpers are awaited", async () => {
   const access = openStore({ shardCount: 2, maxmemoryBytes: 64 * 2 ** 20 });
   const entries = 60_000, value = new Uint8Array(100).fill(118);
   for (let i = 0; i < entries; i++) access.put(`key:${i}`, value);
@@ -308,7 +309,8 @@ Deno.test("several threads load a snapshot together: each frame once, and all wh
   const loader = new EntryLoader(openSmall().store, 1024);
   turns.close();
   assert.ok(!await turns.join(), "nobody joins any more");
-  // The turns are over: whoever reads by them finds nothing left, and counts what the others took.
+  // All turns are taken, so a later reader finds no frames left, and counts those that the helpers
+  // loaded.
   const begin = () => {};
   const result = recover(disk, loader, undefined, { turns, begin });
   assert.ok("ok" in result, JSON.stringify(result));

@@ -1,4 +1,4 @@
-// The log's text mode: lines lead back to the bytes they came from, and what is wrong with a line is said.
+// Effects as JSON lines: they round-trip to the same bytes, and invalid lines get a precise error.
 import assert from "node:assert/strict";
 import { readEffectLine, writeEffectLine } from "../../../../src/wal/text/effect_lines.ts";
 import { EffectReader } from "../../../../src/wal/encoding/effect_reader.ts";
@@ -34,7 +34,7 @@ const EFFECTS: readonly Effect[] = [
   put("\ufeffmark", new Uint8Array([0xef, 0xbb, 0xbf, 0x61])),
   put("bytes", new Uint8Array([0xff, 0, 0xc0])),
   put("half", new Uint8Array([0xe2, 0x82])),
-  // Pieces end within a character, and within base64's threes.
+  // The output pieces end inside a character, and inside a base64 triple.
   put("long", `x${"é".repeat(900_000)}`),
   put("longBytes", new Uint8Array(2_000_001).fill(0xfe)),
   { kind: "range", database: 1, key: "k", offset: 70_000, value: new Uint8Array([0xff, 1]) },
@@ -65,7 +65,7 @@ const EFFECTS: readonly Effect[] = [
   { kind: "searchIndex", database: 2, key: "answers", definition: "{}" },
 ];
 
-Deno.test("readEffectLine() gives the bytes that writeEffectLine() was given, for every kind of effect", () => {
+Deno.test("readEffectLine() reverses writeEffectLine(), for every kind of effect", () => {
   for (const effect of EFFECTS) {
     const bytes = bytesOf(effect), line = lineOf(bytes, 7), writer = new EffectWriter(16);
     assert.ok(line.endsWith("}\n") && line.indexOf("\n") === line.length - 1);
@@ -75,7 +75,7 @@ Deno.test("readEffectLine() gives the bytes that writeEffectLine() was given, fo
   }
 });
 
-Deno.test("writeEffectLine() writes what the documents show", () => {
+Deno.test("writeEffectLine() writes the documented format", () => {
   const wanted = [
     [
       put("k", "v"),
@@ -135,7 +135,7 @@ function hashLine(effect: string, fields: unknown, rest: Record<string, unknown>
   return JSON.stringify({ sequence: 1, effect, database: 0, key: "h", fields, ...rest });
 }
 
-Deno.test("readEffectLine() says what is wrong with a line", () => {
+Deno.test("readEffectLine() reports what is wrong with a line", () => {
   const good = {
     sequence: 1,
     effect: "put",

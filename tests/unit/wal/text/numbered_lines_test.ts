@@ -1,4 +1,4 @@
-// Lists in the log's text mode: lines lead back to the same elements, with any number.
+// Lists as JSON lines: elements round-trip, with any element number.
 import assert from "node:assert/strict";
 import {
   MERGE_ELEMENTS,
@@ -12,7 +12,7 @@ import { EffectWriter } from "../../../../src/wal/encoding/effect_writer.ts";
 
 const LIMITS = { keyBytesMax: 300, valueBytesMax: 1000, elementNameBytesMax: 100 };
 const NUMBERS = [-(2 ** 50), -1, 0, 1, 1.25, 2, 2 ** 50];
-/** `k`, padded as the store has keys. */
+/** The key `k`, padded as in the store. */
 const WORDS = new Int32Array([0x6b, 0, 0]), VIEW = new DataView(WORDS.buffer);
 const KEY = { database: 0, view: VIEW, start: 0, end: 1 };
 
@@ -54,7 +54,7 @@ function lineOf(bytes: Uint8Array): string {
   return line;
 }
 
-Deno.test("readEffectLine() gives the elements of lists that writeEffectLine() was given", () => {
+Deno.test("readEffectLine() reverses writeEffectLine() for list elements", () => {
   for (const write of EFFECTS) {
     const writer = new EffectWriter(1024), again = new EffectWriter(1024);
     write(writer);
@@ -72,7 +72,7 @@ Deno.test("readEffectLine() gives the elements of lists that writeEffectLine() w
   );
 });
 
-Deno.test("readEffectLine() says what is wrong with an element of a list", () => {
+Deno.test("readEffectLine() reports what is wrong with a list element", () => {
   const cases = [
     ["setElements", '"elements":[{"number":0}]', /the "value" of an element is neither text nor/],
     ["setElements", '"elements":[{"value":"a"}]', /the "number" of an element is not a number/],
@@ -92,7 +92,7 @@ Deno.test("readEffectLine() says what is wrong with an element of a list", () =>
   }
 });
 
-Deno.test("EffectReader refuses ranges of elements that end before they begin", () => {
+Deno.test("EffectReader rejects an element range that ends before it starts", () => {
   const writer = new EffectWriter(64);
   writer.elements(REMOVE_ELEMENTS, KEY, 1);
   for (const number of [2, 1]) writer.number(number, NaN);

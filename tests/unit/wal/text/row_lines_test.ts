@@ -1,4 +1,4 @@
-// Streams in the log's text mode: lines lead back to the same bytes, and entries can be read.
+// Streams as JSON lines: rows round-trip to the same bytes, and entries are readable.
 import assert from "node:assert/strict";
 import {
   MERGE_ROWS,
@@ -11,7 +11,7 @@ import { EffectReader } from "../../../../src/wal/encoding/effect_reader.ts";
 import { EffectWriter } from "../../../../src/wal/encoding/effect_writer.ts";
 
 const LIMITS = { keyBytesMax: 300, valueBytesMax: 100_000, elementNameBytesMax: 100 };
-/** `k`, padded as the store has keys. */
+/** The key `k`, padded as in the store. */
 const KEY = new DataView(new Int32Array([0x6b, 0, 0]).buffer);
 const encoder = new TextEncoder();
 
@@ -58,7 +58,7 @@ const EFFECTS: readonly ((writer: EffectWriter) => void)[] = [
   },
 ];
 
-Deno.test("readEffectLine() gives the bytes of streams that writeEffectLine() was given", () => {
+Deno.test("readEffectLine() reverses writeEffectLine() for streams", () => {
   const lines = EFFECTS.map((write) => {
     const writer = new EffectWriter(1024), again = new EffectWriter(1024);
     write(writer);

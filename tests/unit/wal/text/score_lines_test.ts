@@ -1,4 +1,4 @@
-// Sorted sets in the log's text mode: lines lead back to the same bytes, with any score.
+// Sorted sets as JSON lines: members round-trip to the same bytes, with any score.
 import assert from "node:assert/strict";
 import { MERGE_SCORES, SET_SCORES, VALUE_SORTED_SET } from "../../../../src/wal/effect_kinds.ts";
 import { readEffectLine, writeEffectLine } from "../../../../src/wal/text/effect_lines.ts";
@@ -7,7 +7,7 @@ import { EffectWriter } from "../../../../src/wal/encoding/effect_writer.ts";
 
 const LIMITS = { keyBytesMax: 300, valueBytesMax: 1000, elementNameBytesMax: 100 };
 const SCORES = [0, -1, 2.5, 1e300, 5e-324, Infinity, -Infinity, 2 ** 53 + 2];
-/** `k`, padded as the store has keys. */
+/** The key `k`, padded as in the store. */
 const KEY = new DataView(new Int32Array([0x6b, 0, 0]).buffer);
 
 function writeScores(writer: EffectWriter): void {
@@ -35,7 +35,7 @@ const EFFECTS: readonly ((writer: EffectWriter) => void)[] = [
   },
 ];
 
-Deno.test("readEffectLine() gives the bytes of sorted sets that writeEffectLine() was given", () => {
+Deno.test("readEffectLine() reverses writeEffectLine() for sorted sets", () => {
   for (const write of EFFECTS) {
     const writer = new EffectWriter(1024), again = new EffectWriter(1024);
     write(writer);
@@ -49,7 +49,7 @@ Deno.test("readEffectLine() gives the bytes of sorted sets that writeEffectLine(
   }
 });
 
-Deno.test("readEffectLine() says what is wrong with a member", () => {
+Deno.test("readEffectLine() reports what is wrong with a member", () => {
   const head = '{"sequence":7,"effect":"setScores","database":0,"key":"k","members":';
   const cases = [
     ['[{"name":"a"}]', /a member's "score" is neither a number nor "inf" or "-inf"/],

@@ -1,4 +1,5 @@
-// The worker that writes the log in its own thread: what it takes over, hands back, and leaves to the log's thread.
+// In-place WAL writes by workers: taking and releasing the writer role, and what is left to the WAL
+// thread.
 import assert from "node:assert/strict";
 import { IN_PLACE_SYNC_MS_MAX } from "../../../../src/limits.ts";
 import {
@@ -33,11 +34,11 @@ function asLog(maker: LogMaker, run: () => void): void {
   maker.ring.giveRole();
 }
 
-Deno.test("InPlaceWriter goes on where the last writer ended, whoever that was, over segments", () => {
+Deno.test("InPlaceWriter continues after any previous writer, across segments", () => {
   const { disk, maker, ring, inPlace } = start();
   for (let i = 0; i < 200; i++) {
     maker.group(put(`key:${i % 17}`, `value ${i}`.repeat(i % 5)));
-    // A machine that is busy makes any disk slow.
+    // A busy machine makes any disk look slow.
     ring.setNumber("syncMsMean", 0);
     if (i % 7 === 6) asLog(maker, () => maker.sync());
     else if (!inPlace[i % 2].write()) asLog(maker, () => maker.sync());
@@ -54,7 +55,7 @@ Deno.test("InPlaceWriter goes on where the last writer ended, whoever that was, 
   assert.equal(found.toString(), maker.states.at(-1));
 });
 
-Deno.test("InPlaceWriter leaves it to others while one writes, the policy is another or the disk is slow", () => {
+Deno.test("InPlaceWriter does not write if the role is taken, the policy is not always, or the disk is slow", () => {
   const { maker, ring, inPlace: [inPlace] } = start();
   maker.group(put("a", "1"));
   const isWritten = (): boolean => inPlace.write() || ring.isSynced(ring.tail);
@@ -75,7 +76,7 @@ Deno.test("InPlaceWriter leaves it to others while one writes, the policy is ano
   assert.ok(!isWritten(), "no segment is open");
 });
 
-Deno.test("InPlaceWriter leaves large values to the log's thread, and what lies behind them", () => {
+Deno.test("InPlaceWriter leaves large values, and the records after them, to the WAL thread", () => {
   const { maker, ring, inPlace: [inPlace] } = start();
   maker.group(put("a", "1"));
   const before = ring.tail, group = new Uint8Array(16);
@@ -90,7 +91,7 @@ Deno.test("InPlaceWriter leaves large values to the log's thread, and what lies 
 });
 
 for (const what of ["write", "sync"] as const) {
-  Deno.test(`InPlaceWriter fails the log when the disk fails a ${what}, and tells nobody that it is kept`, () => {
+  Deno.test(`InPlaceWriter fails the WAL after a failed ${what}, and reports nothing as synced`, () => {
     const { disk, maker, ring, inPlace: [inPlace] } = start();
     maker.group(put("a", "1"));
     ring.setNumber("syncMsMean", 0);
@@ -128,7 +129,7 @@ for (const what of ["write", "sync"] as const) {
   });
 }
 
-Deno.test("InPlaceWriter leaves what finds no room on the disk to the log's thread, and half a frame to nobody", () => {
+Deno.test("InPlaceWriter leaves a full disk to the WAL thread, and removes its partial frame", () => {
   const { disk, maker, ring, inPlace: [inPlace] } = start();
   maker.group(put("a", "1"));
   ring.setNumber("syncMsMean", 0);
@@ -141,7 +142,7 @@ Deno.test("InPlaceWriter leaves what finds no room on the disk to the log's thre
   disk.fault = () => null;
   assert.equal(ring.state, LOG_WORKING);
   assert.ok(!ring.isSynced(ring.tail));
-  // Behind a segment that others follow nothing else may lie.
+  // A segment that has a successor must not end with a partial frame.
   asLog(maker, () => maker.writer.rotate());
   asLog(maker, () => maker.sync());
   assert.ok(ring.isSynced(ring.tail));

@@ -1,4 +1,5 @@
-// The log's writer at its edges, on a directory in memory: places not published yet, and the file filled ahead.
+// Edge cases of the WAL writer, on a directory in memory: unpublished records, and the prefilled
+// segment.
 import assert from "node:assert/strict";
 import { ROLE_OF_LOG } from "../../../../src/wal/log_board.ts";
 import { LogWriter, makeSpare } from "../../../../src/wal/writer/log_writer.ts";
@@ -28,7 +29,10 @@ function open() {
     disk,
     ring,
     writer,
-    /** Takes a place as a change does under its shard's lock; gives how to publish it. */
+    /**
+     * Reserves a position, as a command does under its shard's lock. Returns a function that
+     * publishes the record.
+     */
     reserve: () => {
       assert.ok(ring.takeCredit(units));
       const start = ring.reserve(units);
@@ -37,7 +41,7 @@ function open() {
   };
 }
 
-Deno.test("drainAll() says that a group behind one that is not published was not written", () => {
+Deno.test("drainAll() reports that a record after an unpublished one was not written", () => {
   const { ring, writer, reserve } = open();
   const early = reserve(), late = reserve();
   late();
@@ -50,7 +54,7 @@ Deno.test("drainAll() says that a group behind one that is not published was not
   assert.ok(writer.hasUnsynced);
 });
 
-Deno.test("drainAll() counts each place that was taken before it is called", () => {
+Deno.test("drainAll() covers every position that was reserved before the call", () => {
   const { writer, reserve } = open();
   reserve()();
   assert.equal(writer.drainAll(), true);
@@ -60,7 +64,7 @@ Deno.test("drainAll() counts each place that was taken before it is called", () 
   assert.equal(writer.drainAll(), true);
 });
 
-Deno.test("the spare becomes the next segment, is cut to what was written, and is used once", () => {
+Deno.test("the prefilled file becomes the next segment, is truncated to its contents, and is used once", () => {
   const { disk, ring, writer, reserve } = open();
   reserve()();
   writer.drain();
@@ -79,7 +83,7 @@ Deno.test("the spare becomes the next segment, is cut to what was written, and i
   assert.equal(writer.isPrefilled, false);
 });
 
-Deno.test("after a failure the spare is not used, and asked for anew", () => {
+Deno.test("after a failure the prefilled file is not used, and a new one is requested", () => {
   const { disk, ring, writer } = open();
   makeSpare(disk, SPARE_BYTES);
   writer.spareIsReady();
@@ -91,7 +95,7 @@ Deno.test("after a failure the spare is not used, and asked for anew", () => {
   assert.ok(disk.bytesOf(segmentName(2)).length < SPARE_BYTES);
 });
 
-Deno.test("a writer that cannot begin anew leaves no files behind its tries", () => {
+Deno.test("a writer that cannot reopen leaves no files from its attempts", () => {
   const disk = new SimulatedDisk(), { ring, writer } = new LogMaker(disk, 1);
   ring.setFailed("the test says so");
   writer.abandon();
