@@ -8,14 +8,14 @@ import { PortClaims } from "./cli/port_claims.ts";
 import { readyLine } from "./cli/ready_line.ts";
 import { fitReservation, reservationBytes, storeOptions } from "./cli/startup_reservation.ts";
 import { readUserFile } from "./cli/user_file.ts";
-import { createUsersMemory, UserBoard } from "./users/user_board.ts";
+import { createUsersMemory, UserBoard } from "./users/shared_users.ts";
 import {
   configuredRules,
   digestOf,
   usersText,
   withAllChannels,
   withDefaultPassword,
-} from "./users/user_text.ts";
+} from "./users/initial_rules.ts";
 import { freeUnixSocket } from "./cli/unix_socket.ts";
 import { terminalColumns } from "./cli/terminal.ts";
 import { type Config, parseConfig } from "./config/config.ts";
@@ -40,7 +40,7 @@ import {
   RING_BYTES_PER_WORKER,
 } from "./limits.ts";
 import { type DirectoryLock, lockDirectory } from "./wal/disk/disk.ts";
-import { ASK_STOP, FSYNC_NAMES, ROLE_OF_WORKERS } from "./wal/log_board.ts";
+import { ASK_STOP, FSYNC_NAMES, ROLE_OF_WORKERS } from "./wal/wal_state.ts";
 import { createRingMemory, Ring } from "./wal/ring.ts";
 import { openLogOutput } from "./process/log_output.ts";
 import { createClusterMemory } from "./process/cluster_board.ts";

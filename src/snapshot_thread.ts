@@ -4,12 +4,12 @@
 import { Clock } from "./clock.ts";
 import { Settings } from "./config/settings.ts";
 import { SPARE_FILES } from "./limits.ts";
-import { LogKeeper } from "./persistence/log_keeper.ts";
+import { LogKeeper } from "./persistence/wal_compactor.ts";
 import { tellFailures } from "./process/thread_failure.ts";
 import type { LogThreadStart, MessageFromLog, MessageToKeeper } from "./process/wal_messages.ts";
 import { Store, type StoreMemory } from "./store/store.ts";
 import { DirectoryDisk } from "./wal/disk/disk.ts";
-import { diskRoomOf } from "./wal/disk/disk_room.ts";
+import { diskRoomOf } from "./wal/disk/disk_space.ts";
 import { Ring } from "./wal/ring.ts";
 
 const LOOK_MS = 100;

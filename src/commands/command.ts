@@ -1,6 +1,6 @@
 // A command as the engine sees it: its definition, flattened into fields that are cheap to read.
 import { COUNTED, type KeySpec, RANGE } from "../protocol/key_spec.ts";
-import type { RuledCommand } from "../users/ruled_command.ts";
+import type { RuledCommand } from "../users/acl_command.ts";
 import {
   type Category,
   CHANGE,

@@ -18,7 +18,7 @@ import {
   reasonWord,
   scriptDenialText,
 } from "../users/denial_text.ts";
-import type { Denial, Rights } from "../users/rights.ts";
+import type { Denial, Rights } from "../users/user_permissions.ts";
 import type { EffectLog } from "../wal/effects.ts";
 import { ALONE_FROM } from "./command_numbers.ts";
 import { type MemoryReservation, waitForLogSpace } from "./memory_reservation.ts";

@@ -43,7 +43,7 @@ import { COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";
 import type { DroppingWriter, ReplyWriter } from "../protocol/reply_writer.ts";
 import { RequestBatch, STYLE_TEXT } from "../protocol/request_batch.ts";
 import { REPLY_ON, REPLY_SKIP, type Session } from "../session.ts";
-import type { Rights } from "../users/rights.ts";
+import type { Rights } from "../users/user_permissions.ts";
 import { NOT_NOTED, type Shard, type StagedBlock, type Store } from "../store/store.ts";
 import { TOPIC } from "../process/topics.ts";
 import * as results from "./run_result.ts";

@@ -28,15 +28,15 @@ import type { Staging } from "./staging.ts";
 /** Padding, because keys are read in whole words. */
 const KEY_SLACK_BYTES = 8;
 /** Several attempts are needed, because other threads may take the memory freed for a retry. */
-const EXPAND_TRIES_MAX = 8;
+const DECOMPRESS_TRIES_MAX = 8;
 
 export class Compressor {
   readonly #store: Store;
   readonly #settings: Settings;
   readonly #keys: KeyRange[] = [];
   #keyBytes = 0;
-  /** Set by `expand()` if the stored value is corrupt. */
-  isDamaged = false;
+  /** Set by `decompress()` if the stored value is corrupt. */
+  isCorrupt = false;
 
   constructor(store: Store, settings: Settings) {
     this.#store = store;
@@ -49,7 +49,7 @@ export class Compressor {
   }
 
   /** Queues a newly stored value for compression if it is long enough. */
-  note(key: KeyRange, valueBytes: number): void {
+  enqueue(key: KeyRange, valueBytes: number): void {
     const bytesMin = this.#settings.compressMinBytes;
     if (bytesMin === 0 || valueBytes < bytesMin || valueBytes > COMPRESS_BYTES_MAX) return;
     const keyBytes = key.end - key.start;
@@ -82,11 +82,11 @@ export class Compressor {
     const stored = compressValue(plain, INLINE_VALUE_BYTES_MAX);
     if (stored === null) return;
     store.lockChange(shard);
-    const now = findPlain(shard, key);
+    const current = findPlain(shard, key);
     const isSame = store.changesOf(shard) === changes ||
-      now !== 0 && record.valueBytesOf(shard, now) === plain.length &&
-        startsWith(slotValue(shard, now), plain);
-    if (isSame) entries.reformString(shard, now, stored, true);
+      current !== 0 && record.valueBytesOf(shard, current) === plain.length &&
+        startsWith(slotValue(shard, current), plain);
+    if (isSame) entries.reformString(shard, current, stored, true);
     store.unlockChange(shard);
   }
 
@@ -94,14 +94,14 @@ export class Compressor {
    * Decompresses the key's value in the store. No lock may be held except a transaction's. Returns
    * false if out of memory.
    */
-  expand(key: KeyRange, staging: Staging, nowMs: number): boolean {
-    const isPlain = this.#expand(key, staging, nowMs);
+  decompress(key: KeyRange, staging: Staging, nowMs: number): boolean {
+    const isPlain = this.#decompress(key, staging, nowMs);
     this.#store.account.endReserve();
     return isPlain;
   }
 
-  #expand(key: KeyRange, staging: Staging, nowMs: number): boolean {
-    for (let tries = 0; tries < EXPAND_TRIES_MAX; tries++) {
+  #decompress(key: KeyRange, staging: Staging, nowMs: number): boolean {
+    for (let tries = 0; tries < DECOMPRESS_TRIES_MAX; tries++) {
       const store = this.#store, shard = store.shardOf(key.hash);
       store.lockReading(shard);
       const ref = entries.findKey(shard, key);
@@ -111,7 +111,7 @@ export class Compressor {
       store.unlockReading(shard);
       if (stored === null) return true;
       const plain = expandValue(stored);
-      this.isDamaged = plain === null;
+      this.isCorrupt = plain === null;
       if (plain === null) return true;
       if (this.#putPlain(shard, key, stored, plain)) return true;
       // The freed memory is reserved for this thread, so that the next attempt can use it.

@@ -11,7 +11,7 @@ import {
 import type { KeyAccess } from "./key_access.ts";
 
 /** A chained value may need a new page for its last part, and one for its record. */
-const CLASSES_BYTES = 131_072;
+const SIZE_CLASS_MARGIN_BYTES = 131_072;
 /** Padding, because the store copies whole words. */
 const SLACK_BYTES = 8;
 /** The WAL size of an effect, not counting its key and value. */
@@ -55,7 +55,7 @@ export function putDocuments(
     if (ref === 0) {
       refs.forEach((each, i) => entries.discardPrepared(shardOf(documents[i].keyIndex), each));
       const shards = Math.min(chains, c.store.shards.length);
-      return c.retry.forMemory(copiedBytes + shards * CLASSES_BYTES);
+      return c.retry.forMemory(copiedBytes + shards * SIZE_CLASS_MARGIN_BYTES);
     }
     refs.push(ref);
   }
@@ -65,7 +65,7 @@ export function putDocuments(
     entries.linkPrepared(shard, key, refs[i], block, c.accessClock);
     entries.setTextType(shard, key, TYPE_JSON);
     c.effects?.put(shard.number, key);
-    if (lengthBytes >= COMPRESS_BYTES_MIN) c.compressor.note(key, lengthBytes);
+    if (lengthBytes >= COMPRESS_BYTES_MIN) c.compressor.enqueue(key, lengthBytes);
   });
   c.store.endUnloggedChange();
   for (const { keyIndex } of documents) c.notify(event, keyIndex);

@@ -14,8 +14,8 @@ import type { HashFields } from "../rdb/hash.ts";
 import { isStaged } from "./large_arguments.ts";
 import { hasLogSpaceForNames } from "./long_names.ts";
 import type { Staging } from "./staging.ts";
-import { EXPIRES, GONE, HashChanges, MADE, SET } from "./hash_changes.ts";
-import { HashReading, LOG_BYTES_PER_FIELD } from "./hash_reading.ts";
+import { COMPUTED, DELETED, EXPIRES, HashChanges, SET } from "./hash_changes.ts";
+import { HashReader, LOG_BYTES_PER_FIELD } from "./hash_reader.ts";
 import { PaddedBytes } from "./padded_bytes.ts";
 
 export { KEEP_EXPIRY };
@@ -24,14 +24,14 @@ export { KEEP_EXPIRY };
 const PAIR_STEP = 2;
 
 /** The shard must be locked for writing. */
-export class HashAccess extends HashReading {
+export class HashAccess extends HashReader {
   readonly #changes: HashChanges;
   /** Whether `commit()` has to release a memory reservation. */
-  #hasRoom = false;
+  #hasReservation = false;
   /** A value that a handler computed. */
   readonly #value = new PaddedBytes();
   /** Preallocated long values, as triples of argument index, length and reference. */
-  readonly #ahead: number[] = [];
+  readonly #preallocated: number[] = [];
   readonly #names = new NameReservation();
 
   constructor(c: KeyAccess, readonly staging: Staging) {
@@ -85,7 +85,7 @@ export class HashAccess extends HashReading {
       count,
       expires || this.c.fieldExpiresAtMs !== 0,
     );
-    if (!isAdmitted && this.#ahead.length > 0) this.#dropAhead();
+    if (!isAdmitted && this.#preallocated.length > 0) this.#freePreallocated();
     return isAdmitted;
   }
 
@@ -105,12 +105,12 @@ export class HashAccess extends HashReading {
         hasLong = true;
       }
     }
-    if (!this.exists) return this.#make(keyIndex, words);
+    if (!this.exists) return this.#create(keyIndex, words);
     if (hash.hasRoom(words) && !hasLong) return true;
     words = 0;
     for (let at = first; at < end; at += 2) {
       const valueBytes = argEnd[at + 1] - argStart[at + 1];
-      if (!this.#makeAhead(at, valueBytes)) return false;
+      if (!this.#preallocate(at, valueBytes)) return false;
       words += hash.wordsToSet(view, argStart[at], argEnd[at], valueBytes, expires);
     }
     return this.#admit(words, wordsEach, count);
@@ -134,15 +134,15 @@ export class HashAccess extends HashReading {
 
   #admit(words: number, wordsEach: number, fields: number): boolean {
     if (words === 0) return true;
-    this.#hasRoom = this.hash.makeRoom(words, wordsEach, fields, this.#names.pages);
-    return this.#hasRoom || this.c.wantMemory(words * 4 + this.#names.bytes);
+    this.#hasReservation = this.hash.makeRoom(words, wordsEach, fields, this.#names.pages);
+    return this.#hasReservation || this.c.requestMemory(words * 4 + this.#names.bytes);
   }
 
   /** Creates a hash for `commit()` to link. Returns false if out of memory. */
-  #make(keyIndex: number, words: number): boolean {
+  #create(keyIndex: number, words: number): boolean {
     const c = this.c, key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
     if (!this.hash.prepare(shard, key, words, c.defaultExpiry(keyIndex), c.nowMs)) {
-      return this.c.wantMemory(words * 4);
+      return this.c.requestMemory(words * 4);
     }
     this.isNew = true;
     return true;
@@ -152,31 +152,33 @@ export class HashAccess extends HashReading {
    * Preallocates the value after the field name at `at`, if it is long. Returns false if out of
    * memory.
    */
-  #makeAhead(at: number, valueBytes: number): boolean {
+  #preallocate(at: number, valueBytes: number): boolean {
     const { batch: { view, argStart, argEnd }, first } = this.c, index = at + 1 - first;
     if (!this.hash.isLong(argEnd[at] - argStart[at], valueBytes)) return true;
     if (this.staging.of(index) !== null) return true;
-    const made = this.hash.makeValue(view, argStart[at], argEnd[at], valueBytes);
-    if (made > 0) this.#ahead.push(index, valueBytes, made);
-    return made >= 0 || this.c.wantMemory(valueBytes);
+    const allocated = this.hash.makeValue(view, argStart[at], argEnd[at], valueBytes);
+    if (allocated > 0) this.#preallocated.push(index, valueBytes, allocated);
+    return allocated >= 0 || this.c.requestMemory(valueBytes);
   }
 
   /**
    * Hands the memory preallocated for argument `valueIndex` to the caller. Returns 0 if there is
    * none.
    */
-  #takeAhead(valueIndex: number): number {
-    const ahead = this.#ahead;
-    for (let i = 0; i < ahead.length; i += 3) {
-      if (ahead[i] === valueIndex) return ahead.splice(i, 3)[2];
+  #takePreallocated(valueIndex: number): number {
+    const preallocated = this.#preallocated;
+    for (let i = 0; i < preallocated.length; i += 3) {
+      if (preallocated[i] === valueIndex) return preallocated.splice(i, 3)[2];
     }
     return 0;
   }
 
-  #dropAhead(): void {
-    const ahead = this.#ahead;
-    for (let i = 0; i < ahead.length; i += 3) this.hash.freeValue(ahead[i + 1], ahead[i + 2]);
-    ahead.length = 0;
+  #freePreallocated(): void {
+    const preallocated = this.#preallocated;
+    for (let i = 0; i < preallocated.length; i += 3) {
+      this.hash.freeValue(preallocated[i + 1], preallocated[i + 2]);
+    }
+    preallocated.length = 0;
   }
 
   /**
@@ -203,7 +205,7 @@ export class HashAccess extends HashReading {
     for (let at = begin; at < end; at += 2) {
       hash.seeNext(view, argStart[at], argEnd[at]);
       hash.overwriteSeen(view, argStart[at + 1], argEnd[at + 1]);
-      this.#noteDone(SET, at - first, at + 1 - first, 0);
+      this.#recordChange(SET, at - first, at + 1 - first, 0);
     }
     return true;
   }
@@ -236,7 +238,7 @@ export class HashAccess extends HashReading {
     expiresAtMs: number,
   ): number {
     const { bytes, view } = this.#value.set(value);
-    return this.#set(keyIndex, fieldIndex, MADE, bytes, view, 0, value.length, expiresAtMs);
+    return this.#set(keyIndex, fieldIndex, COMPUTED, bytes, view, 0, value.length, expiresAtMs);
   }
 
   #set(
@@ -253,18 +255,18 @@ export class HashAccess extends HashReading {
     const c = this.c, { batch } = c, at = c.first + fieldIndex, hash = this.hash;
     const start = batch.argStart[at], end = batch.argEnd[at];
     const valueBytes = valueEnd - valueStart;
-    if (valueIndex !== MADE && !isStaged(c, this.staging, valueIndex, PAIR_STEP)) return -1;
+    if (valueIndex !== COMPUTED && !isStaged(c, this.staging, valueIndex, PAIR_STEP)) return -1;
     if (c.fieldExpiresAtMs !== 0) {
       const hasNone = expiresAtMs === KEEP_EXPIRY ? !this.findField(fieldIndex) : expiresAtMs === 0;
       if (hasNone) expiresAtMs = c.fieldExpiresAtMs;
     }
     if (!this.isOpen) {
       const words = hash.wordsFor(end - start, valueBytes, expiresAtMs > 0);
-      if (!this.#make(keyIndex, words)) return -1;
+      if (!this.#create(keyIndex, words)) return -1;
     }
-    const made = valueIndex === MADE
+    const allocated = valueIndex === COMPUTED
       ? 0
-      : this.staging.of(valueIndex)?.block ?? this.#takeAhead(valueIndex);
+      : this.staging.of(valueIndex)?.block ?? this.#takePreallocated(valueIndex);
     const result = hash.set(
       batch.view,
       start,
@@ -274,13 +276,13 @@ export class HashAccess extends HashReading {
       valueStart,
       valueEnd,
       expiresAtMs,
-      made,
+      allocated,
     );
     if (result < 0) {
-      if (typeof made === "number" && made !== 0) hash.freeValue(valueBytes, made);
-      this.c.wantMemory(valueBytes + Math.max(end - start, this.#names.bytes));
+      if (typeof allocated === "number" && allocated !== 0) hash.freeValue(valueBytes, allocated);
+      this.c.requestMemory(valueBytes + Math.max(end - start, this.#names.bytes));
       this.#discard();
-    } else this.#noteDone(SET, fieldIndex, valueIndex, hash.place.expiresAtMs);
+    } else this.#recordChange(SET, fieldIndex, valueIndex, hash.place.expiresAtMs);
     return result;
   }
 
@@ -290,7 +292,7 @@ export class HashAccess extends HashReading {
     if (!this.isOpen) return false;
     const { batch, first } = this.c, at = first + fieldIndex;
     if (!this.hash.remove(batch.view, batch.argStart[at], batch.argEnd[at])) return false;
-    this.#noteDone(GONE, fieldIndex, 0, 0);
+    this.#recordChange(DELETED, fieldIndex, 0, 0);
     return true;
   }
 
@@ -308,7 +310,7 @@ export class HashAccess extends HashReading {
       this.#discard();
       return false;
     }
-    if (result > 0) this.#noteDone(EXPIRES, fieldIndex, 0, expiresAtMs);
+    if (result > 0) this.#recordChange(EXPIRES, fieldIndex, 0, expiresAtMs);
     return true;
   }
 
@@ -329,7 +331,7 @@ export class HashAccess extends HashReading {
     if (!c.hasLogSpace(bytes + fields.length * LOG_BYTES_PER_FIELD)) return false;
     const key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
     this.isNew = hash.prepare(shard, key, words, expiresAtMs, c.nowMs, fields.length);
-    if (!this.isNew) return this.c.wantMemory(bytes);
+    if (!this.isNew) return this.c.requestMemory(bytes);
     for (fields.rewind(); fields.next();) {
       const atMs = fields.expiresAtMs;
       if (atMs !== 0 && atMs <= c.nowMs) continue;
@@ -345,7 +347,7 @@ export class HashAccess extends HashReading {
       );
       if (result > 0) continue;
       this.#discard();
-      if (result < 0) return this.c.wantMemory(bytes);
+      if (result < 0) return this.c.requestMemory(bytes);
       c.reply.error(BAD_FORMAT);
       return false;
     }
@@ -360,7 +362,7 @@ export class HashAccess extends HashReading {
     if (!c.hasLogSpace(bytes)) return false;
     const key = c.key(toIndex), shard = c.store.shardOf(key.hash);
     this.isNew = this.hash.prepareCopy(from, ref, shard, key, expiresAtMs, c.nowMs);
-    if (!this.isNew) return this.c.wantMemory(bytes);
+    if (!this.isNew) return this.c.requestMemory(bytes);
     this.#link(toIndex);
     return true;
   }
@@ -371,7 +373,7 @@ export class HashAccess extends HashReading {
    */
   commit(event: ChangeEvent, keyIndex: number): boolean {
     const c = this.c, hash = this.hash;
-    if (this.#ahead.length > 0) this.#dropAhead();
+    if (this.#preallocated.length > 0) this.#freePreallocated();
     if (this.isNew) {
       if (hash.fieldCount === 0) {
         this.#discard();
@@ -381,8 +383,8 @@ export class HashAccess extends HashReading {
       c.notify(event, keyIndex);
       return true;
     }
-    if (this.#hasRoom) {
-      this.#hasRoom = false;
+    if (this.#hasReservation) {
+      this.#hasReservation = false;
       hash.endRoom();
     }
     if (this.#changes.isEmpty) return false;
@@ -401,8 +403,8 @@ export class HashAccess extends HashReading {
   }
 
   /** Records a change for the WAL. A new hash is logged in full instead. */
-  #noteDone(what: number, fieldIndex: number, valueIndex: number, expiresAtMs: number): void {
-    if (!this.isNew) this.#changes.note(what, fieldIndex, valueIndex, expiresAtMs);
+  #recordChange(kind: number, fieldIndex: number, valueIndex: number, expiresAtMs: number): void {
+    if (!this.isNew) this.#changes.add(kind, fieldIndex, valueIndex, expiresAtMs);
   }
 
   /** Links the new hash to its key and logs it in full. */
@@ -412,7 +414,7 @@ export class HashAccess extends HashReading {
     this.isNew = false;
     this.exists = true;
     this.#changes.clear();
-    c.logMade(keyIndex, hash.shard, hash.slot, hash.ref);
+    c.logCreated(keyIndex, hash.shard, hash.slot, hash.ref);
   }
 
   /** Frees a new hash that will not be linked. */

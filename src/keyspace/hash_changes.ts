@@ -7,10 +7,10 @@ import { PaddedBytes } from "./padded_bytes.ts";
 
 /** The kinds of change: a field was set, deleted, or given an expiry time. */
 export const SET = 0;
-export const GONE = 1;
+export const DELETED = 1;
 export const EXPIRES = 2;
 /** Used in place of a value's argument index if the handler computed the value. */
-export const MADE = -1;
+export const COMPUTED = -1;
 
 /** The effect for each kind of change. */
 const KINDS = [SET_FIELDS, REMOVE_FIELDS, EXPIRE_FIELDS];
@@ -19,7 +19,7 @@ export class HashChanges {
   /**
    * Two numbers per change: the field's argument index * 4 + kind, and the value's argument index.
    */
-  #done = new Int32Array(64);
+  #changes = new Int32Array(64);
   /** The field's expiry time after each change. */
   #expiry = new Float64Array(32);
   #count = 0;
@@ -34,21 +34,21 @@ export class HashChanges {
     this.#count = 0;
   }
 
-  /** `valueIndex` may be MADE. */
-  note(what: number, fieldIndex: number, valueIndex: number, expiresAtMs: number): void {
+  /** `valueIndex` may be COMPUTED. */
+  add(kind: number, fieldIndex: number, valueIndex: number, expiresAtMs: number): void {
     const i = this.#count++;
     if (i === this.#expiry.length) this.#grow();
-    this.#done[i * 2] = fieldIndex * 4 + what;
-    this.#done[i * 2 + 1] = valueIndex;
+    this.#changes[i * 2] = fieldIndex * 4 + kind;
+    this.#changes[i * 2 + 1] = valueIndex;
     this.#expiry[i] = expiresAtMs;
   }
 
   #grow(): void {
-    const done = new Int32Array(this.#done.length * 2);
+    const changes = new Int32Array(this.#changes.length * 2);
     const expiry = new Float64Array(this.#expiry.length * 2);
-    done.set(this.#done);
+    changes.set(this.#changes);
     expiry.set(this.#expiry);
-    this.#done = done;
+    this.#changes = changes;
     this.#expiry = expiry;
   }
 
@@ -57,36 +57,36 @@ export class HashChanges {
    * the effects never exceed the reserved space.
    */
   log(keyIndex: number, hash: Hash): void {
-    const count = this.#count, done = this.#done;
+    const count = this.#count, changes = this.#changes;
     for (let from = 0; from < count;) {
-      const what = done[from * 2] & 3;
+      const kind = changes[from * 2] & 3;
       let to = from + 1;
-      while (to < count && (done[to * 2] & 3) === what) to++;
-      this.#run(keyIndex, hash, what, from, to);
+      while (to < count && (changes[to * 2] & 3) === kind) to++;
+      this.#logRun(keyIndex, hash, kind, from, to);
       from = to;
     }
   }
 
-  #run(keyIndex: number, hash: Hash, what: number, from: number, to: number): void {
+  #logRun(keyIndex: number, hash: Hash, kind: number, from: number, to: number): void {
     const c = this.c, { batch: { view, argStart, argEnd }, first } = c, effects = c.effects!;
-    effects.elements(KINDS[what], c.key(keyIndex), to - from);
+    effects.elements(KINDS[kind], c.key(keyIndex), to - from);
     for (let i = from; i < to; i++) {
-      const at = first + (this.#done[i * 2] >> 2), start = argStart[at], end = argEnd[at];
-      const value = this.#done[i * 2 + 1], expiresAtMs = this.#expiry[i];
-      if (what === GONE) effects.fieldName(view, start, end);
-      else if (what === EXPIRES) effects.fieldExpiry(view, start, end, expiresAtMs);
-      else if (value === MADE) this.#made(hash, start, end, expiresAtMs);
+      const at = first + (this.#changes[i * 2] >> 2), start = argStart[at], end = argEnd[at];
+      const value = this.#changes[i * 2 + 1], expiresAtMs = this.#expiry[i];
+      if (kind === DELETED) effects.fieldName(view, start, end);
+      else if (kind === EXPIRES) effects.fieldExpiry(view, start, end, expiresAtMs);
+      else if (value === COMPUTED) this.#logComputed(hash, start, end, expiresAtMs);
       else {
         const valueStart = argStart[first + value], valueEnd = argEnd[first + value];
         if (valueEnd - valueStart > LONG_VALUE_BYTES_MAX) {
-          this.#block(hash, start, end, expiresAtMs);
+          this.#logBlock(hash, start, end, expiresAtMs);
         } else effects.field(view, start, end, expiresAtMs, view, valueStart, valueEnd);
       }
     }
   }
 
   /** Logs a reference to a value in a block. */
-  #block(hash: Hash, start: number, end: number, expiresAtMs: number): void {
+  #logBlock(hash: Hash, start: number, end: number, expiresAtMs: number): void {
     const { batch: { view }, effects } = this.c;
     if (hash.find(view, start, end) && hash.isBlock) {
       const { shard: { number }, lengthBytes } = hash;
@@ -98,7 +98,7 @@ export class HashChanges {
     }
   }
 
-  #made(hash: Hash, start: number, end: number, expiresAtMs: number): void {
+  #logComputed(hash: Hash, start: number, end: number, expiresAtMs: number): void {
     const { view } = this.c.batch;
     hash.find(view, start, end);
     if (hash.place.isOutside) {

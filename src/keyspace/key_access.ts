@@ -21,11 +21,11 @@ import { Staging } from "./staging.ts";
 import type { TtlPolicy } from "./ttl_policy.ts";
 
 /** WAL space for the effects around a value, such as the deletion of a renamed key. */
-const LOG_BYTES_BESIDE = 64;
+const LOG_OVERHEAD_BYTES = 64;
 /** The maximum number of elements iterated without a lock, where the element count may be torn. */
-export const UNLOCKED_WALK_MAX = 256;
+export const UNLOCKED_SCAN_MAX = 256;
 /** A growing collection has parts of many sizes, and each size class needs its own pages. */
-const PART_CLASSES_BYTES = 1_048_576;
+const COLLECTION_MARGIN_BYTES = 1_048_576;
 
 export class KeyAccess extends KeyReader {
   /** The access stamp that writes store in the index. */
@@ -88,7 +88,7 @@ export class KeyAccess extends KeyReader {
 
   /** Applies `--ttl-jitter` to an expiry time that a command has specified. */
   jitteredExpiry(expiresAtMs: number): number {
-    return this.#ttl.spread(expiresAtMs, this.nowMs);
+    return this.#ttl.applyJitter(expiresAtMs, this.nowMs);
   }
 
   /**
@@ -112,7 +112,7 @@ export class KeyAccess extends KeyReader {
     bytes += this.extraLogBytes;
     // Argument 2 may be a second key. If it is a long member instead, `bytes` already includes it.
     const second = this.argLength(2) > LONG_VALUE_BYTES_MAX ? 0 : this.argLength(2);
-    const keyBytes = this.argLength(1) + second + LOG_BYTES_BESIDE;
+    const keyBytes = this.argLength(1) + second + LOG_OVERHEAD_BYTES;
     if (this.effects.hasRoomFor(bytes + keyBytes)) return true;
     // EXEC has reserved its space beforehand, and cannot wait for more.
     if (this.isInTransaction) this.reply.error(OUT_OF_MEMORY);
@@ -167,15 +167,15 @@ export class KeyAccess extends KeyReader {
    * the lock.
    */
   mayWalk(elements: number): boolean {
-    if (this.isLocked || elements <= UNLOCKED_WALK_MAX) return true;
+    if (this.isLocked || elements <= UNLOCKED_SCAN_MAX) return true;
     this.needsLock = true;
     return false;
   }
 
   /** Requests a retry once about `bytes` of memory have been freed for a collection. */
-  wantMemory(bytes: number): false {
+  requestMemory(bytes: number): false {
     return this.retry.forMemory(
-      bytes > INLINE_VALUE_BYTES_MAX ? bytes + PART_CLASSES_BYTES : bytes,
+      bytes > INLINE_VALUE_BYTES_MAX ? bytes + COLLECTION_MARGIN_BYTES : bytes,
     );
   }
 
@@ -187,7 +187,7 @@ export class KeyAccess extends KeyReader {
   }
 
   /** Logs a newly created collection in full. */
-  logMade(keyIndex: number, shard: Shard, slot: number, ref: number): void {
+  logCreated(keyIndex: number, shard: Shard, slot: number, ref: number): void {
     this.shard = shard;
     this.ref = ref;
     shard.slot = slot;

@@ -24,7 +24,7 @@ import {
 } from "../store/store.ts";
 import { CommandArguments } from "./arguments.ts";
 import { PinnedRange } from "./pinned_range.ts";
-import { PlainValues } from "./plain_values.ts";
+import { DecompressedValues } from "./decompressed_values.ts";
 import { Retry } from "./retry.ts";
 
 // Local copies, which V8 treats as constants. Imported bindings are looked up on each use.
@@ -53,7 +53,7 @@ export class KeyReader extends CommandArguments {
   needsLock = false;
   readonly retry = new Retry();
   /** The decompressed values that the command reads. */
-  readonly plainValues = new PlainValues();
+  readonly plainValues = new DecompressedValues();
   /**
    * A key in another database, set by a command's `prepare()`. While `targetIndex` is not 0, that
    * argument index refers to the key named by argument `targetFrom`, in `targetDatabase`.
@@ -169,7 +169,7 @@ export class KeyReader extends CommandArguments {
    * Returns the decompressed value. On null the handler must return, because a retry was requested
    * or an error was sent.
    */
-  #plain(): Uint8Array | null {
+  #decompressed(): Uint8Array | null {
     const values = this.plainValues;
     if (this.isInTransaction) values.isAtOnce = true;
     else if (values.isAtOnce && !this.isLocked) {
@@ -249,7 +249,7 @@ export class KeyReader extends CommandArguments {
     const { shard, ref } = this;
     if (record.isElsewhere(shard, ref)) {
       if (record.isCompressed(shard, ref)) {
-        const plain = this.#plain();
+        const plain = this.#decompressed();
         if (plain !== null) this.reply.bulk(plain, 0, plain.length);
         return;
       }
@@ -288,7 +288,9 @@ export class KeyReader extends CommandArguments {
 
   /** Returns a copy of the value found. Needs the lock if it may be a block. */
   valueCopy(): Uint8Array<ArrayBuffer> {
-    if (record.isCompressed(this.shard, this.ref)) return new Uint8Array(this.#plain() ?? EMPTY);
+    if (record.isCompressed(this.shard, this.ref)) {
+      return new Uint8Array(this.#decompressed() ?? EMPTY);
+    }
     const { value } = this;
     return joinPieces(value, 0, value.lengthBytes);
   }
@@ -299,7 +301,7 @@ export class KeyReader extends CommandArguments {
    */
   openRead(): number {
     const { shard, ref } = this;
-    if (record.isCompressed(shard, ref)) return this.#plain()?.length ?? -1;
+    if (record.isCompressed(shard, ref)) return this.#decompressed()?.length ?? -1;
     if (this.isLocked || !record.isBlock(shard, ref)) return this.value.lengthBytes;
     this.needsLock = true;
     return -1;
@@ -317,7 +319,7 @@ export class KeyReader extends CommandArguments {
   /** Returns the longest contiguous piece of the value at `offset`, up to `bytesMax`. */
   piece(offset: number, bytesMax: number): Uint8Array {
     if (record.isCompressed(this.shard, this.ref)) {
-      return (this.#plain() ?? EMPTY).subarray(offset, offset + bytesMax);
+      return (this.#decompressed() ?? EMPTY).subarray(offset, offset + bytesMax);
     }
     return this.value.piece(offset, bytesMax);
   }
@@ -379,7 +381,7 @@ export class KeyReader extends CommandArguments {
     const shard = this.shard;
     if (record.isBlock(shard, this.ref)) return this.#replyBlock(from, to);
     if (record.isCompressed(shard, this.ref)) {
-      const plain = this.#plain();
+      const plain = this.#decompressed();
       if (plain === null) return;
       if (to <= plain.length) this.reply.bulk(plain, from, to);
       else this.needsLock = true;

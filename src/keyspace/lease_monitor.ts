@@ -15,7 +15,7 @@ interface TiedLease {
 }
 
 /** A key with blocked clients, and a timer for the end of its lease. */
-interface Watched {
+interface WatchedKey {
   readonly key: LeasedKey;
   /** The number of clients that are blocked on the key in this worker. */
   waiting: number;
@@ -30,7 +30,7 @@ export class LeaseMonitor {
   /** By client ID. */
   readonly #tied = new Map<number, TiedLease[]>();
   /** By key hash. */
-  readonly #watched = new Map<number, Watched>();
+  readonly #watched = new Map<number, WatchedKey>();
 
   constructor(store: Store, wake: (key: LeasedKey) => void) {
     this.#store = store;
@@ -57,7 +57,7 @@ export class LeaseMonitor {
       this.#watched.set(key.hash, watched);
     }
     watched.waiting += count;
-    if (endsAtMs < watched.endsAtMs) this.#lookAt(watched, endsAtMs);
+    if (endsAtMs < watched.endsAtMs) this.#scheduleCheck(watched, endsAtMs);
   }
 
   unwatch({ hash }: LeasedKey): void {
@@ -67,19 +67,19 @@ export class LeaseMonitor {
     this.#watched.delete(hash);
   }
 
-  #lookAt(watched: Watched, endsAtMs: number): void {
+  #scheduleCheck(watched: WatchedKey, endsAtMs: number): void {
     const leftMs = Math.ceil(endsAtMs - this.#store.leases.nowMs());
     clearTimeout(watched.timer);
     watched.endsAtMs = endsAtMs;
     watched.timer = setTimeout(() => {
       watched.endsAtMs = Infinity;
-      if (this.#look(watched.key) || watched.waiting > 0) return;
+      if (this.#handOver(watched.key) || watched.waiting > 0) return;
       this.#watched.delete(watched.key.hash);
     }, Math.max(1, Math.min(leftMs, TIMER_MS_MAX)));
   }
 
   /** Passes the lease on if it is free. Returns false if no client waits for it. */
-  #look(key: LeasedKey): boolean {
+  #handOver(key: LeasedKey): boolean {
     const store = this.#store, shard = store.shardOf(key.hash);
     store.lockReading(shard);
     const isAwaited = store.waits.isAwaited(shard, { ...key, type: 0 });
@@ -136,6 +136,6 @@ export class LeaseMonitor {
     store.lockReading(shard);
     const isHeld = store.leases.renew(shard, key, token, 0);
     store.unlockReading(shard);
-    if (isHeld) this.#look(key);
+    if (isHeld) this.#handOver(key);
   }
 }

@@ -12,7 +12,7 @@ import type { RestoredElements } from "../rdb/list.ts";
 const LOG_BYTES_PER_ELEMENT = 16;
 /** The WAL size of one deleted range, and the number of ranges that every command has space for. */
 const LOG_BYTES_PER_RANGE = 18;
-const RANGES_ADMITTED = 500;
+const RANGES_RESERVED = 500;
 const SLACK_BYTES = 8;
 
 /** A copy of an element, padded so that reads may go up to 3 bytes past its end. */
@@ -125,12 +125,14 @@ export class ListAccess {
       bytes += c.argLength(i);
     }
     if (!this.exists) {
-      if (!this.#make(keyIndex, count, bytes, isFirst)) return false;
-    } else if (count > 1 && !list.makeRoom(isFirst, count, bytes)) return this.c.wantMemory(bytes);
+      if (!this.#create(keyIndex, count, bytes, isFirst)) return false;
+    } else if (count > 1 && !list.makeRoom(isFirst, count, bytes)) {
+      return this.c.requestMemory(bytes);
+    }
     let pushed = 0;
-    do this.#give(from + pushed); while (list.push(isFirst) && ++pushed < count);
+    do this.#setPendingElement(from + pushed); while (list.push(isFirst) && ++pushed < count);
     if (count > 1) list.endRoom();
-    return this.#endPush(keyIndex, pushed, count, isFirst) || this.c.wantMemory(bytes);
+    return this.#endPush(keyIndex, pushed, count, isFirst) || this.c.requestMemory(bytes);
   }
 
   #append(index: number, isFirst: boolean): boolean {
@@ -142,23 +144,23 @@ export class ListAccess {
   pushCopy(keyIndex: number, { bytes, view, length }: ElementCopy, isFirst: boolean): boolean {
     this.c.store.beginUnloggedChange();
     const { list } = this;
-    if (!this.exists && !this.#make(keyIndex, 1, length, isFirst)) return false;
+    if (!this.exists && !this.#create(keyIndex, 1, length, isFirst)) return false;
     list.give(bytes, view, 0, length);
     const pushed = list.push(isFirst) ? 1 : 0;
-    return this.#endPush(keyIndex, pushed, 1, isFirst) || this.c.wantMemory(length);
+    return this.#endPush(keyIndex, pushed, 1, isFirst) || this.c.requestMemory(length);
   }
 
-  #give(index: number): void {
+  #setPendingElement(index: number): void {
     const { c: { batch, first }, list } = this, at = first + index;
     const block = this.staging.of(index)?.block ?? null;
     list.give(batch.bytes, batch.view, batch.argStart[at], batch.argEnd[at], block);
   }
 
-  #make(keyIndex: number, count: number, bytes: number, isFirst: boolean): boolean {
+  #create(keyIndex: number, count: number, bytes: number, isFirst: boolean): boolean {
     const { c, list } = this, key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
-    const room = bytes + count * 2;
-    if (list.prepare(shard, key, room, c.defaultExpiry(keyIndex), isFirst)) return true;
-    return this.c.wantMemory(room);
+    const neededBytes = bytes + count * 2;
+    if (list.prepare(shard, key, neededBytes, c.defaultExpiry(keyIndex), isFirst)) return true;
+    return this.c.requestMemory(neededBytes);
   }
 
   /**
@@ -166,20 +168,20 @@ export class ListAccess {
    * it was committed.
    */
   #endPush(keyIndex: number, pushed: number, count: number, isFirst: boolean): boolean {
-    const { c, list } = this, isWhole = pushed === count, event = isFirst ? "lpush" : "rpush";
+    const { c, list } = this, isComplete = pushed === count, event = isFirst ? "lpush" : "rpush";
     // Undoing the push frees the blocks of the elements that were pushed, so the retry has to stage
     // again. If nothing was pushed, the blocks stay staged.
-    if (!isWhole && pushed > 0 && !this.staging.isEmpty) {
+    if (!isComplete && pushed > 0 && !this.staging.isEmpty) {
       c.store.withinChange(c.store.shardOf(c.key(keyIndex).hash), () => this.staging.discard());
     }
     if (!this.exists) {
-      if (isWhole) this.#link(keyIndex);
+      if (isComplete) this.#link(keyIndex);
       else list.discard();
-      if (isWhole) c.notify(event, keyIndex);
-    } else if (isWhole) {
+      if (isComplete) c.notify(event, keyIndex);
+    } else if (isComplete) {
       this.#logElements(keyIndex, isFirst ? 0 : list.count - count, count, event);
     } else if (pushed > 0) list.removeRange(isFirst ? 0 : list.count - pushed, pushed);
-    return isWhole;
+    return isComplete;
   }
 
   #noteChange(): void {
@@ -201,44 +203,44 @@ export class ListAccess {
     const { c, list } = this;
     list.link(c.key(keyIndex), c.accessClock);
     this.exists = true;
-    c.logMade(keyIndex, list.shard, list.slot, list.ref);
+    c.logCreated(keyIndex, list.shard, list.slot, list.ref);
   }
 
-  /** Replaces the element at index `place` with argument `index`. */
-  set(keyIndex: number, place: number, index: number): boolean {
+  /** Replaces the element at index `position` with argument `index`. */
+  set(keyIndex: number, position: number, index: number): boolean {
     this.c.store.beginUnloggedChange();
     const { c, list } = this;
     if (!isStaged(c, this.staging, index)) return false;
-    list.seek(place);
-    this.#give(index);
-    if (!list.replace()) return this.c.wantMemory(c.argLength(index));
-    this.#logElements(keyIndex, place, 1, "lset");
+    list.seek(position);
+    this.#setPendingElement(index);
+    if (!list.replace()) return this.c.requestMemory(c.argLength(index));
+    this.#logElements(keyIndex, position, 1, "lset");
     return true;
   }
 
-  /** Inserts argument `index` before or after the element at index `place`. */
-  insert(keyIndex: number, place: number, isBehind: boolean, index: number): boolean {
+  /** Inserts argument `index` before or after the element at index `position`. */
+  insert(keyIndex: number, position: number, isAfter: boolean, index: number): boolean {
     this.c.store.beginUnloggedChange();
     const { c, list } = this;
     if (!isStaged(c, this.staging, index)) return false;
-    list.seek(place);
-    let number = list.numberBeside(isBehind);
-    const isAnew = number !== number;
-    if (isAnew) {
+    list.seek(position);
+    let number = list.numberBeside(isAfter);
+    const isRenumbered = number !== number;
+    if (isRenumbered) {
       if (!c.hasLogSpace(list.bytesBound(LOG_BYTES_PER_ELEMENT) + c.argLength(index))) return false;
       list.renumber();
-      list.seek(place);
-      number = list.numberBeside(isBehind);
+      list.seek(position);
+      number = list.numberBeside(isAfter);
     }
-    this.#give(index);
-    const isDone = list.insertBeside(isBehind, number);
-    if (isAnew) {
+    this.#setPendingElement(index);
+    const isDone = list.insertBeside(isAfter, number);
+    if (isRenumbered) {
       this.#noteChange();
       c.effects?.put(list.shard.number, c.key(keyIndex));
       c.store.endUnloggedChange();
       if (isDone) c.notify("linsert", keyIndex);
-    } else if (isDone) this.#logElements(keyIndex, isBehind ? place + 1 : place, 1, "linsert");
-    return isDone || this.c.wantMemory(c.argLength(index));
+    } else if (isDone) this.#logElements(keyIndex, isAfter ? position + 1 : position, 1, "linsert");
+    return isDone || this.c.requestMemory(c.argLength(index));
   }
 
   /** Removes the current element, which must be the head or the tail. */
@@ -284,12 +286,12 @@ export class ListAccess {
       return true;
     }
     const count = ranges.length / 2;
-    if (count > RANGES_ADMITTED && !c.hasLogSpace(count * LOG_BYTES_PER_RANGE)) return false;
+    if (count > RANGES_RESERVED && !c.hasLogSpace(count * LOG_BYTES_PER_RANGE)) return false;
     const numbers: number[] = [];
     let removed = 0;
     // Backwards, so that the remaining indexes stay valid.
     for (let i = ranges.length - 2; i >= 0; i -= 2, removed++) {
-      this.#noteNumbers(ranges[i], ranges[i + 1], numbers);
+      this.#collectNumbers(ranges[i], ranges[i + 1], numbers);
       if (!list.removeRange(ranges[i], ranges[i + 1])) break;
     }
     this.#noteChange();
@@ -299,10 +301,10 @@ export class ListAccess {
     }
     c.store.endUnloggedChange();
     if (removed > 0) c.notify(event, keyIndex);
-    return removed === count || this.c.wantMemory(INLINE_VALUE_BYTES_MAX);
+    return removed === count || this.c.requestMemory(INLINE_VALUE_BYTES_MAX);
   }
 
-  #noteNumbers(from: number, count: number, numbers: number[]): void {
+  #collectNumbers(from: number, count: number, numbers: number[]): void {
     const { list } = this;
     list.seek(from);
     numbers.push(list.number);
@@ -336,15 +338,15 @@ export class ListAccess {
   ): boolean {
     this.c.store.beginUnloggedChange();
     const { c, list } = this, key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
-    const room = bytes + count * LOG_BYTES_PER_ELEMENT + c.argLength(keyIndex);
-    if (!c.hasLogSpace(room)) return false;
+    const neededBytes = bytes + count * LOG_BYTES_PER_ELEMENT + c.argLength(keyIndex);
+    if (!c.hasLogSpace(neededBytes)) return false;
     if (!list.prepare(shard, key, bytes + count * 2, expiresAtMs, false)) {
-      return this.c.wantMemory(room);
+      return this.c.requestMemory(neededBytes);
     }
     for (let i = 0; i < count; i++) {
       if (push(i)) continue;
       list.discard();
-      return this.c.wantMemory(room);
+      return this.c.requestMemory(neededBytes);
     }
     this.#link(keyIndex);
     return true;
@@ -356,7 +358,7 @@ export class ListAccess {
     const { c, list } = this, from = c.shard, { ref } = c, bytes = this.logBytes();
     if (!c.hasLogSpace(bytes)) return false;
     const key = c.key(toIndex), shard = c.store.shardOf(key.hash);
-    if (!list.prepareCopy(from, ref, shard, key, expiresAtMs)) return this.c.wantMemory(bytes);
+    if (!list.prepareCopy(from, ref, shard, key, expiresAtMs)) return this.c.requestMemory(bytes);
     this.#link(toIndex);
     return true;
   }

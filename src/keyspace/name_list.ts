@@ -12,7 +12,7 @@ const FIRST_CHUNK_WORDS = 1024;
 /** Names are read up to 3 bytes past their end. */
 const SLACK_WORDS = 1;
 /** The initial size of the hash table, a power of two. Each entry has two words. */
-const TABLE_AT_START = 256;
+const INITIAL_TABLE_SIZE = 256;
 /**
  * 2^32 divided by the golden ratio. Large sets are iterated in the order of their hashes' low bits.
  * Without scattering, those would fill the table from one end and make probe sequences very long.
@@ -37,8 +37,8 @@ export class NameList {
   readonly #store: Store;
   readonly #chunks: Chunk[] = [];
   /** A hash table of the names added since `forget()`. Each entry is a hash and a position + 1. */
-  #table = new Int32Array(TABLE_AT_START * 2);
-  #known = 0;
+  #table = new Int32Array(INITIAL_TABLE_SIZE * 2);
+  #tableCount = 0;
   /** The position of the iterator. */
   #chunk = 0;
   #next = 0;
@@ -50,7 +50,7 @@ export class NameList {
   /** Resets duplicate detection. Names from different shards cannot be equal. */
   forget(): void {
     this.#table.fill(0);
-    this.#known = 0;
+    this.#tableCount = 0;
   }
 
   /**
@@ -63,11 +63,11 @@ export class NameList {
     let entry = Math.imul(hash, SCATTER) >>> Math.clz32(mask);
     for (; table[entry * 2 + 1] !== 0; entry = (entry + 1) & mask) {
       if (table[entry * 2] !== hash) continue;
-      if (this.#isAt(table[entry * 2 + 1] - 1, memory.u8, start, nameBytes)) return false;
+      if (this.#equalsAt(table[entry * 2 + 1] - 1, memory.u8, start, nameBytes)) return false;
     }
     table[entry * 2] = hash;
     table[entry * 2 + 1] = this.push(memory, start, nameBytes) + 1;
-    if (++this.#known * 2 > mask) this.#growTable();
+    if (++this.#tableCount * 2 > mask) this.#growTable();
     return true;
   }
 
@@ -118,8 +118,8 @@ export class NameList {
     return this.memory.view;
   }
 
-  #isAt(place: number, u8: Uint8Array, start: number, nameBytes: number): boolean {
-    const chunk = this.#chunks[place >>> CHUNK_BITS], at = place & (CHUNK_WORDS - 1);
+  #equalsAt(position: number, u8: Uint8Array, start: number, nameBytes: number): boolean {
+    const chunk = this.#chunks[position >>> CHUNK_BITS], at = position & (CHUNK_WORDS - 1);
     if (chunk.i32[at] !== nameBytes) return false;
     for (let i = 0; i < nameBytes; i++) {
       if (chunk.u8[at * 4 + 4 + i] !== u8[start + i]) return false;

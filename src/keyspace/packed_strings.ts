@@ -2,7 +2,7 @@
 import { copyFromShared } from "../bytes/shared_copy.ts";
 
 const STRINGS_START = 16;
-const BYTES_START = 256;
+const INITIAL_BYTES = 256;
 /** Padding, because strings are read in whole words. */
 const SLACK_BYTES = 8;
 /** Longer strings are copied faster by a call than by a loop. */
@@ -13,7 +13,7 @@ const KEPT_BYTES_MAX = 1_048_576;
 export class PackedStrings {
   count = 0;
   /** The concatenated strings. `view` covers the same bytes. */
-  bytes: Uint8Array<ArrayBuffer> = new Uint8Array(BYTES_START);
+  bytes: Uint8Array<ArrayBuffer> = new Uint8Array(INITIAL_BYTES);
   view: DataView<ArrayBuffer> = new DataView(this.bytes.buffer);
   /** The end offset of each string. */
   #ends: Float64Array = new Float64Array(STRINGS_START);
@@ -32,7 +32,7 @@ export class PackedStrings {
 
   clear(): void {
     this.count = 0;
-    if (this.bytes.length > KEPT_BYTES_MAX) this.#resize(BYTES_START);
+    if (this.bytes.length > KEPT_BYTES_MAX) this.#resize(INITIAL_BYTES);
   }
 
   append(from: Uint8Array, start: number, end: number): void {

@@ -2,11 +2,11 @@
 import { NameReader, type SortedSet } from "../store/store.ts";
 import { PackedStrings } from "./packed_strings.ts";
 
-const MEMBERS_START = 16;
+const INITIAL_MEMBERS = 16;
 const names = new NameReader();
 
 export class ScoredMembers extends PackedStrings {
-  #scores = new Float64Array(MEMBERS_START);
+  #scores = new Float64Array(INITIAL_MEMBERS);
 
   add(from: Uint8Array, start: number, end: number, score: number): void {
     if (this.count === this.#scores.length) {

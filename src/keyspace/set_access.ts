@@ -31,10 +31,10 @@ export class SetAccess {
   /** Whether this command has created the set, which `commit()` then links. */
   isNew = false;
   /** Whether `commit()` has to release a memory reservation. */
-  #hasRoom = false;
+  #hasReservation = false;
   /** The argument indexes of the members that were added or removed, for the WAL. */
-  #done = new Int32Array(64);
-  #doneCount = 0;
+  #changed = new Int32Array(64);
+  #changedCount = 0;
   #kind = ADD_MEMBERS;
   readonly #names = new NameReservation();
   readonly #sources: MemberSet[] = [];
@@ -79,7 +79,7 @@ export class SetAccess {
     const c = this.c, { set } = this;
     this.exists = false;
     this.isNew = false;
-    this.#doneCount = 0;
+    this.#changedCount = 0;
     const ref = c.findOfTypeForChange(keyIndex, TYPE_SET);
     if (ref <= 0) return ref;
     set.openForChange(c.shard, ref, c.shard.slot, c.key(keyIndex).hash, c.nowMs);
@@ -177,12 +177,12 @@ export class SetAccess {
       const result = set.add(bytes, view, start, nameEnd);
       if (result < 0) {
         this.#discard();
-        c.wantMemory(Math.max(nameEnd - start, this.#names.bytes));
+        c.requestMemory(Math.max(nameEnd - start, this.#names.bytes));
         return -1;
       }
       if (result === 0) continue;
       added++;
-      if (!this.isNew) this.#note(i);
+      if (!this.isNew) this.#recordChange(i);
     }
     return added;
   }
@@ -190,7 +190,7 @@ export class SetAccess {
   /** Reserves memory for arguments `[from, end)`, so that the command cannot fail midway. */
   #admit(keyIndex: number, from: number, end: number): boolean {
     const c = this.c, { bytes, view, argStart, argEnd } = c.batch, { first } = c, { set } = this;
-    let members = 0, words = 0, wordsEach = 0, areNumbers = true;
+    let members = 0, words = 0, wordsEach = 0, areIntegers = true;
     for (let i = from; i < end; i++) {
       const start = argStart[first + i], nameEnd = argEnd[first + i];
       if (this.exists && set.has(bytes, view, start, nameEnd)) continue;
@@ -199,19 +199,25 @@ export class SetAccess {
       members++;
       words += each;
       if (each > wordsEach) wordsEach = each;
-      areNumbers &&= isNumber(bytes, start, nameEnd);
+      areIntegers &&= isInteger(bytes, start, nameEnd);
     }
     if (this.exists) {
       if (members === 0) return true;
-      this.#hasRoom = set.makeRoom(members, words, wordsEach, areNumbers, this.#names.pages);
-      return this.#hasRoom || c.wantMemory(words * 4 + this.#names.bytes);
+      this.#hasReservation = set.makeRoom(
+        members,
+        words,
+        wordsEach,
+        areIntegers,
+        this.#names.pages,
+      );
+      return this.#hasReservation || c.requestMemory(words * 4 + this.#names.bytes);
     }
     const key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
     const expiresAtMs = c.defaultExpiry(keyIndex);
     // The arguments may contain duplicates, so the final size is unknown.
-    const known = areNumbers ? Math.min(members, NUMBERS_MAX) : 1;
-    this.isNew = set.prepare(shard, key, known, words, areNumbers, expiresAtMs, c.nowMs);
-    return this.isNew || c.wantMemory(words * 4);
+    const known = areIntegers ? Math.min(members, NUMBERS_MAX) : 1;
+    this.isNew = set.prepare(shard, key, known, words, areIntegers, expiresAtMs, c.nowMs);
+    return this.isNew || c.requestMemory(words * 4);
   }
 
   /** Returns false if the argument is not a member. */
@@ -220,17 +226,17 @@ export class SetAccess {
     const { batch: { bytes, view, argStart, argEnd }, first } = this.c, at = first + argIndex;
     if (!this.exists || !this.set.remove(bytes, view, argStart[at], argEnd[at])) return false;
     this.#kind = REMOVE_FIELDS;
-    this.#note(argIndex);
+    this.#recordChange(argIndex);
     return true;
   }
 
-  #note(argIndex: number): void {
-    if (this.#doneCount === this.#done.length) {
-      const longer = new Int32Array(this.#done.length * 2);
-      longer.set(this.#done);
-      this.#done = longer;
+  #recordChange(argIndex: number): void {
+    if (this.#changedCount === this.#changed.length) {
+      const longer = new Int32Array(this.#changed.length * 2);
+      longer.set(this.#changed);
+      this.#changed = longer;
     }
-    this.#done[this.#doneCount++] = argIndex;
+    this.#changed[this.#changedCount++] = argIndex;
   }
 
   /** Removes these members, which must all exist, and raises `event`. */
@@ -248,7 +254,7 @@ export class SetAccess {
         effects.fieldName(names.view, names.start, names.end);
       }
     }
-    this.#end(event, keyIndex, isAll);
+    this.#finishChange(event, keyIndex, isAll);
     return true;
   }
 
@@ -268,30 +274,30 @@ export class SetAccess {
       if (event !== null) c.notify(event, keyIndex);
       return true;
     }
-    if (this.#hasRoom) {
-      this.#hasRoom = false;
+    if (this.#hasReservation) {
+      this.#hasReservation = false;
       set.endRoom();
     }
-    if (this.#doneCount === 0) return false;
-    const isGone = set.count === 0;
-    if (c.effects !== null && !isGone) this.#log(keyIndex);
-    this.#doneCount = 0;
-    this.#end(event, keyIndex, isGone);
+    if (this.#changedCount === 0) return false;
+    const isEmptied = set.count === 0;
+    if (c.effects !== null && !isEmptied) this.#log(keyIndex);
+    this.#changedCount = 0;
+    this.#finishChange(event, keyIndex, isEmptied);
     return true;
   }
 
   #log(keyIndex: number): void {
     const c = this.c, { view, argStart, argEnd } = c.batch, effects = c.effects!;
-    effects.elements(this.#kind, c.key(keyIndex), this.#doneCount);
-    for (let i = 0; i < this.#doneCount; i++) {
-      const at = c.first + this.#done[i];
+    effects.elements(this.#kind, c.key(keyIndex), this.#changedCount);
+    for (let i = 0; i < this.#changedCount; i++) {
+      const at = c.first + this.#changed[i];
       effects.fieldName(view, argStart[at], argEnd[at]);
     }
   }
 
-  #end(event: ChangeEvent | null, keyIndex: number, isGone: boolean): void {
+  #finishChange(event: ChangeEvent | null, keyIndex: number, isEmptied: boolean): void {
     const c = this.c, { shard, slot, ref } = this.set;
-    if (isGone) {
+    if (isEmptied) {
       this.exists = false;
       return c.removeEmpty(keyIndex, shard, slot, ref, event);
     }
@@ -307,25 +313,25 @@ export class SetAccess {
   putWhole(keyIndex: number, members: RestoredMembers, expiresAtMs: number): boolean {
     this.c.store.beginUnloggedChange();
     const c = this.c, { set } = this;
-    let words = 0, areNumbers = true;
+    let words = 0, areIntegers = true;
     this.#names.clear();
     for (members.rewind(); members.next();) {
       const { bytes, start, end } = members;
       words += set.wordsFor(end - start);
       this.#names.add(end - start);
-      areNumbers &&= isNumber(bytes, start, end);
+      areIntegers &&= isInteger(bytes, start, end);
     }
     const { count } = members, totalBytes = words * 4 + this.#names.bytes;
     if (!c.hasLogSpace(totalBytes + count * LOG_BYTES_PER_MEMBER)) return false;
     const key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
-    if (!set.prepare(shard, key, count, words, areNumbers, expiresAtMs, c.nowMs)) {
-      return c.wantMemory(totalBytes);
+    if (!set.prepare(shard, key, count, words, areIntegers, expiresAtMs, c.nowMs)) {
+      return c.requestMemory(totalBytes);
     }
     for (members.rewind(); members.next();) {
       const result = set.add(members.bytes, members.view, members.start, members.end);
       if (result > 0) continue;
       set.discard();
-      if (result < 0) return c.wantMemory(totalBytes);
+      if (result < 0) return c.requestMemory(totalBytes);
       c.reply.error(BAD_FORMAT);
       return false;
     }
@@ -340,7 +346,7 @@ export class SetAccess {
     if (!c.hasLogSpace(bytes)) return false;
     const key = c.key(toIndex), shard = c.store.shardOf(key.hash);
     if (!this.set.prepareCopy(from, ref, shard, key, expiresAtMs, c.nowMs)) {
-      return c.wantMemory(bytes);
+      return c.requestMemory(bytes);
     }
     this.#link(toIndex);
     return true;
@@ -357,12 +363,14 @@ export class SetAccess {
     const bytes = largest.bytesBound(LOG_BYTES_PER_MEMBER);
     if (!c.hasLogSpace(bytes + (bytes >>> LOG_SLACK_SHIFT))) return false;
     const { shard: from, ref } = largest, expiresAtMs = c.defaultExpiry(keyIndex);
-    if (!set.prepareCopy(from, ref, shard, key, expiresAtMs, c.nowMs)) return c.wantMemory(bytes);
+    if (!set.prepareCopy(from, ref, shard, key, expiresAtMs, c.nowMs)) {
+      return c.requestMemory(bytes);
+    }
     for (const other of others) {
       for (other.rewind(); other.next();) {
         if (set.add(other.bytes, other.view, other.start, other.end) >= 0) continue;
         set.discard();
-        return c.wantMemory(others.reduce((sum, each) => sum + each.bytesBound(0), bytes));
+        return c.requestMemory(others.reduce((sum, each) => sum + each.bytesBound(0), bytes));
       }
     }
     if (c.hasLogSpace(set.bytesBound(LOG_BYTES_PER_MEMBER))) this.#link(keyIndex);
@@ -385,7 +393,7 @@ export class SetAccess {
     const c = this.c, { set } = this;
     set.link(c.key(keyIndex), c.accessClock);
     this.exists = true;
-    c.logMade(keyIndex, set.shard, set.slot, set.ref);
+    c.logCreated(keyIndex, set.shard, set.slot, set.ref);
   }
 
   /** Frees a new set that will not be linked. */
@@ -403,6 +411,6 @@ export function replyMember(c: KeyAccess, set: MemberSet): void {
   c.reply.bulkWords(memory.i32, memory.u8, start, end - start);
 }
 
-function isNumber(bytes: Uint8Array, start: number, end: number): boolean {
+function isInteger(bytes: Uint8Array, start: number, end: number): boolean {
   return end - start <= INTEGER_BYTES_MAX && parseBigInteger(bytes, start, end) !== null;
 }

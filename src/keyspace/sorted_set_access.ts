@@ -31,13 +31,13 @@ export class SortedSetAccess {
   exists = false;
   /** Whether the first `add()` has created the sorted set, which `commit()` then links. */
   #isNew = false;
-  #hasRoom = false;
+  #hasReservation = false;
   #hasChanged = false;
   /**
    * Changes to an existing sorted set, for the WAL: members with a new score, and removed members.
    */
   readonly #scored = new ScoredMembers();
-  readonly #gone = new ScoredMembers();
+  readonly #removed = new ScoredMembers();
   readonly #names = new NameReservation();
   readonly #sources: SortedSet[] = [];
 
@@ -119,7 +119,7 @@ export class SortedSetAccess {
     this.exists = ref > 0;
     this.#isNew = false;
     this.#scored.clear();
-    this.#gone.clear();
+    this.#removed.clear();
     if (ref >= 0 && !hasLogSpaceForNames(c)) return -1;
     if (ref > 0) {
       this.set.openForChange(c.shard, ref, c.shard.slot, c.batch.argHash[c.first + keyIndex]);
@@ -144,15 +144,15 @@ export class SortedSetAccess {
       width = Math.max(width, set.widthFor(scores[i]));
     }
     words += count * width;
-    if (!this.exists) return this.#make(keyIndex, words, count);
-    this.#hasRoom = set.makeRoom(words, count, width, names.pages);
-    return this.#hasRoom || this.c.wantMemory(words * 4 + names.bytes);
+    if (!this.exists) return this.#create(keyIndex, words, count);
+    this.#hasReservation = set.makeRoom(words, count, width, names.pages);
+    return this.#hasReservation || this.c.requestMemory(words * 4 + names.bytes);
   }
 
-  #make(keyIndex: number, words: number, members: number): boolean {
+  #create(keyIndex: number, words: number, members: number): boolean {
     const c = this.c, key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
     if (!this.set.prepare(shard, key, words, members, c.defaultExpiry(keyIndex))) {
-      return this.c.wantMemory(words * 4);
+      return this.c.requestMemory(words * 4);
     }
     this.#isNew = true;
     return true;
@@ -166,7 +166,7 @@ export class SortedSetAccess {
     this.c.store.beginUnloggedChange();
     const { set } = this, bytes = this.c.argLength(index);
     if (!this.exists && !this.#isNew) {
-      if (!this.#make(keyIndex, set.wordsFor(bytes, set.widthFor(score)), 1)) return false;
+      if (!this.#create(keyIndex, set.wordsFor(bytes, set.widthFor(score)), 1)) return false;
       this.findMember(index);
     }
     if (!set.add(score)) {
@@ -175,7 +175,7 @@ export class SortedSetAccess {
         set.discard();
         this.#isNew = this.#hasChanged = false;
       }
-      return this.c.wantMemory(Math.max(bytes, this.#names.bytes));
+      return this.c.requestMemory(Math.max(bytes, this.#names.bytes));
     }
     this.#noteScored(index, score);
     return true;
@@ -184,7 +184,7 @@ export class SortedSetAccess {
   /** Changes the score of the member that `findMember()` found. Fails like `add()`. */
   setScore(index: number, score: number): boolean {
     this.c.store.beginUnloggedChange();
-    if (!this.set.setScore(score)) return this.c.wantMemory(this.c.argLength(index));
+    if (!this.set.setScore(score)) return this.c.requestMemory(this.c.argLength(index));
     this.#noteScored(index, score);
     return true;
   }
@@ -202,16 +202,16 @@ export class SortedSetAccess {
     const { batch, first, effects } = this.c, at = first + index;
     this.#hasChanged = true;
     if (effects !== null) {
-      this.#gone.add(batch.bytes, batch.argStart[at], batch.argEnd[at], 0);
+      this.#removed.add(batch.bytes, batch.argStart[at], batch.argEnd[at], 0);
     }
     this.set.remove();
   }
 
   /**
-   * Removes `count` members starting at rank `from`, and calls `taken()` for each beforehand. Fails
-   * without any change if there is not enough WAL space.
+   * Removes `count` members starting at rank `from`, and calls `onRemove()` for each beforehand.
+   * Fails without any change if there is not enough WAL space.
    */
-  removeRange(from: number, count: number, taken: (set: SortedSet) => void = () => {}): boolean {
+  removeRange(from: number, count: number, onRemove: (set: SortedSet) => void = () => {}): boolean {
     this.c.store.beginUnloggedChange();
     const { set, c } = this, isAll = count === set.count;
     if (count === 0) return true;
@@ -219,8 +219,8 @@ export class SortedSetAccess {
     this.#hasChanged = true;
     set.seekRank(from);
     for (let i = 0; i < count; i++) {
-      taken(set);
-      if (!isAll && c.effects !== null) this.#gone.addFound(set);
+      onRemove(set);
+      if (!isAll && c.effects !== null) this.#removed.addFound(set);
       set.next();
     }
     set.removeRange(from, count);
@@ -270,8 +270,8 @@ export class SortedSetAccess {
   commit(event: ChangeEvent, keyIndex: number): boolean {
     const c = this.c, { set } = this, hasChanged = this.#hasChanged;
     this.#hasChanged = false;
-    if (this.#hasRoom) {
-      this.#hasRoom = false;
+    if (this.#hasReservation) {
+      this.#hasReservation = false;
       set.endRoom();
     }
     if (this.#isNew) {
@@ -298,17 +298,17 @@ export class SortedSetAccess {
   }
 
   #logChanges(keyIndex: number): void {
-    const effects = this.c.effects!, scored = this.#scored, gone = this.#gone;
+    const effects = this.c.effects!, scored = this.#scored, removed = this.#removed;
     if (scored.count > 0) effects.elements(SET_SCORES, this.c.key(keyIndex), scored.count);
     for (let i = 0; i < scored.count; i++) {
       effects.memberScore(scored.view, scored.startOf(i), scored.endOf(i), scored.scoreOf(i));
     }
-    if (gone.count > 0) effects.elements(REMOVE_FIELDS, this.c.key(keyIndex), gone.count);
-    for (let i = 0; i < gone.count; i++) {
-      effects.fieldName(gone.view, gone.startOf(i), gone.endOf(i));
+    if (removed.count > 0) effects.elements(REMOVE_FIELDS, this.c.key(keyIndex), removed.count);
+    for (let i = 0; i < removed.count; i++) {
+      effects.fieldName(removed.view, removed.startOf(i), removed.endOf(i));
     }
     scored.clear();
-    gone.clear();
+    removed.clear();
   }
 
   /** Links the new sorted set to its key and logs it in full. */
@@ -316,18 +316,18 @@ export class SortedSetAccess {
     const c = this.c, { set } = this;
     set.link(c.key(keyIndex), c.accessClock);
     this.exists = true;
-    c.logMade(keyIndex, set.shard, set.slot, set.ref);
+    c.logCreated(keyIndex, set.shard, set.slot, set.ref);
   }
 
   /**
    * Replaces the key's value with these members, logged as one effect. The handler raises the
-   * event. Pass false for `areDifferent` if there may be duplicates.
+   * event. Pass false for `areDistinct` if there may be duplicates.
    */
   putWhole(
     keyIndex: number,
     members: ScoredMembers | MemberRefs,
     expiresAtMs: number,
-    areDifferent = true,
+    areDistinct = true,
   ): boolean {
     this.c.store.beginUnloggedChange();
     const c = this.c, { set } = this, { count } = members, key = c.key(keyIndex);
@@ -341,19 +341,19 @@ export class SortedSetAccess {
       width = Math.max(width, set.widthFor(members.scoreOf(i)));
     }
     if (!set.prepare(shard, key, words + count * width, count, expiresAtMs)) {
-      return this.c.wantMemory(bytes);
+      return this.c.requestMemory(bytes);
     }
-    let isMade = true;
-    if (areDifferent && count >= MANY_MEMBERS && members.areInOrder()) isMade = set.fill(members);
+    let isBuilt = true;
+    if (areDistinct && count >= MANY_MEMBERS && members.areInOrder()) isBuilt = set.fill(members);
     else {
-      for (let i = 0; i < count && isMade; i++) {
-        isMade = set.find(members.viewOf(i), members.startOf(i), members.endOf(i)) ||
+      for (let i = 0; i < count && isBuilt; i++) {
+        isBuilt = set.find(members.viewOf(i), members.startOf(i), members.endOf(i)) ||
           set.add(members.scoreOf(i));
       }
     }
-    if (isMade) this.#link(keyIndex);
+    if (isBuilt) this.#link(keyIndex);
     else set.discard();
-    return isMade || this.c.wantMemory(bytes);
+    return isBuilt || this.c.requestMemory(bytes);
   }
 
   /**
@@ -376,7 +376,9 @@ export class SortedSetAccess {
     const c = this.c, from = c.shard, { ref } = c, bytes = this.logBytes();
     if (!c.hasLogSpace(bytes)) return false;
     const key = c.key(toIndex), shard = c.store.shardOf(key.hash);
-    if (!this.set.prepareCopy(from, ref, shard, key, expiresAtMs)) return this.c.wantMemory(bytes);
+    if (!this.set.prepareCopy(from, ref, shard, key, expiresAtMs)) {
+      return this.c.requestMemory(bytes);
+    }
     this.#link(toIndex);
     return true;
   }

@@ -99,7 +99,7 @@ export class Staging {
       const key = command.valueArgument < 0 ? argument - 1 : command.firstKey;
       const shard = this.#store.shardOf(batch.argHash[key]);
       if (block.shard === shard || block.lengthBytes <= LONG_VALUE_BYTES_MAX) continue;
-      const copied = this.#copied(block, shard, nowMs);
+      const copied = this.#moveToShard(block, shard, nowMs);
       if (copied === null) return false;
       this.#staged[i] = { ...this.#staged[i], block: copied };
     }
@@ -125,7 +125,7 @@ export class Staging {
         // Until then the block counts as client memory.
       } else if (block.shard !== shard) {
         // A SELECT has changed the key's shard.
-        block = this.#copied(block, shard, nowMs);
+        block = this.#moveToShard(block, shard, nowMs);
       } else if (!this.#charge(block, nowMs)) return false;
     } else {
       const bytes = batch.bytes.subarray(batch.argStart[at], batch.argEnd[at]);
@@ -148,7 +148,7 @@ export class Staging {
     added: Uint8Array,
     nowMs: number,
   ): boolean {
-    const { oldBytes, old } = this.#pinned(shard, key, nowMs);
+    const { oldBytes, old } = this.#pinCurrent(shard, key, nowMs);
     const block = this.stage(shard, oldBytes + added.length, nowMs, oldBytes);
     if (block !== null) {
       if (old !== null) copyPieces(old, block, 0, oldBytes);
@@ -170,7 +170,7 @@ export class Staging {
     bytesMin: number,
     nowMs: number,
   ): boolean {
-    const { oldBytes, old } = this.#pinned(shard, key, nowMs);
+    const { oldBytes, old } = this.#pinCurrent(shard, key, nowMs);
     const block = this.stage(shard, Math.max(oldBytes, bytesMin), nowMs, oldBytes);
     if (block === null) {
       old?.release();
@@ -184,9 +184,15 @@ export class Staging {
     return true;
   }
 
-  /** Stages a copy in `shard` of the block that the key `from` holds in shard `of`. */
-  stageCopy(of: Shard, from: KeyRange, shard: Shard, argument: number, nowMs: number): boolean {
-    const { old } = this.#pinned(of, from, nowMs);
+  /** Stages a copy in `shard` of the block that the key `from` holds in shard `fromShard`. */
+  stageCopy(
+    fromShard: Shard,
+    from: KeyRange,
+    shard: Shard,
+    argument: number,
+    nowMs: number,
+  ): boolean {
+    const { old } = this.#pinCurrent(fromShard, from, nowMs);
     if (old === null) return true; // no longer a block; the command notices when it retries
     const block = this.stage(shard, old.lengthBytes, nowMs, old.lengthBytes);
     if (block === null) {
@@ -209,14 +215,14 @@ export class Staging {
    * Stages a block whose contents are computed from pinned blocks. These stay pinned while it is
    * staged.
    */
-  stageMade(
+  stageComputed(
     shard: Shard,
     argument: number,
     lengthBytes: number,
     pins: readonly PinnedBlock[],
     nowMs: number,
   ): StagedBlock | null {
-    const sourceBytes = pins.reduce((most, pin) => Math.max(most, pin.lengthBytes), 0);
+    const sourceBytes = pins.reduce((longest, pin) => Math.max(longest, pin.lengthBytes), 0);
     const block = this.stage(shard, lengthBytes, nowMs, sourceBytes);
     if (block === null) { for (const pin of pins) pin.release(); }
     else this.#staged.push({ argument, block, oldBytes: 0, oldPage: -1, pins });
@@ -315,7 +321,7 @@ export class Staging {
   }
 
   /** Returns the length of the key's value (0 if missing), and pins its block if it has one. */
-  #pinned(
+  #pinCurrent(
     shard: Shard,
     key: KeyRange,
     nowMs: number,
@@ -328,7 +334,7 @@ export class Staging {
     return { oldBytes, old };
   }
 
-  #copied(from: StagedBlock, shard: Shard, nowMs: number): StagedBlock | null {
+  #moveToShard(from: StagedBlock, shard: Shard, nowMs: number): StagedBlock | null {
     const block = this.stage(shard, from.lengthBytes, nowMs);
     if (block !== null) copyPieces(from, block, 0, from.lengthBytes);
     from.discard();

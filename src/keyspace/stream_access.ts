@@ -13,8 +13,8 @@ import {
   TYPE_STREAM,
 } from "../store/store.ts";
 import { REMOVE_ROWS, SET_ROWS } from "../wal/effect_kinds.ts";
-import { type KeyAccess, UNLOCKED_WALK_MAX } from "./key_access.ts";
-import { ContentWriter } from "./entry_content.ts";
+import { type KeyAccess, UNLOCKED_SCAN_MAX } from "./key_access.ts";
+import { StreamEntryWriter } from "./stream_entry.ts";
 
 /** The maximum WAL size of a text row, not counting group and consumer names. */
 export const ROW_LOG_BYTES = 160;
@@ -26,7 +26,7 @@ export class StreamAccess {
   readonly stream: Stream;
   exists = false;
   /** The fields that XADD stores. */
-  readonly content: ContentWriter = new ContentWriter();
+  readonly content: StreamEntryWriter = new StreamEntryWriter();
   /** Whether this command has created the stream, which `end()` then links. */
   #isNew = false;
   /**
@@ -66,8 +66,8 @@ export class StreamAccess {
    * bound.
    */
   countRange(first: StreamId, last: StreamId, countMax = Infinity): number {
-    const walkMax = this.c.isLocked ? countMax : Math.min(countMax, UNLOCKED_WALK_MAX + 1);
-    return this.stream.countRange(first, last, walkMax);
+    const scanMax = this.c.isLocked ? countMax : Math.min(countMax, UNLOCKED_SCAN_MAX + 1);
+    return this.stream.countRange(first, last, scanMax);
   }
 
   /** Returns the consumer group that argument `index` names, or null. */
@@ -106,7 +106,7 @@ export class StreamAccess {
   /** Discards a new stream, and requests a retry once about `bytes` of memory have been freed. */
   wantMemory(bytes: number): false {
     if (this.#isNew) this.stream.discard();
-    return this.c.wantMemory(bytes);
+    return this.c.requestMemory(bytes);
   }
 
   /** Records that an entry with the fields in `content` was added. */
@@ -159,7 +159,7 @@ export class StreamAccess {
     if (this.#isNew) {
       this.#isNew = false;
       stream.link(c.key(keyIndex), c.accessClock);
-      return c.logMade(keyIndex, stream.shard, stream.slot, stream.ref);
+      return c.logCreated(keyIndex, stream.shard, stream.slot, stream.ref);
     }
     c.noteChanged(stream.shard, stream.slot, stream.ref);
     if (c.effects !== null) {

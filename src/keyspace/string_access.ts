@@ -27,7 +27,7 @@ const { overwriteString } = entries;
 /** A partial change to a value below this size is logged as the whole value. */
 const RANGE_VALUE_BYTES_MIN = 512;
 /** A chained value may need a new page for its last part, and one for its record. */
-const CLASSES_BYTES = 131_072;
+const SIZE_CLASS_MARGIN_BYTES = 131_072;
 
 export class StringAccess {
   readonly #value: ValueRange = { bytes: new Uint8Array(0), view: EMPTY_VIEW, start: 0, end: 0 };
@@ -52,7 +52,7 @@ export class StringAccess {
   stageBlock(index: number, lengthBytes: number, pins: readonly PinnedBlock[]): Block | null {
     const { c } = this;
     const shard = c.store.shardOf(c.key(index).hash);
-    return c.staging.stageMade(shard, index, lengthBytes, pins, c.nowMs);
+    return c.staging.stageComputed(shard, index, lengthBytes, pins, c.nowMs);
   }
 
   /** Stores argument `valueIndex` as a string. */
@@ -82,7 +82,7 @@ export class StringAccess {
       c.accessClock,
     );
     if (!isOverwritten) {
-      if (!this.#putElsewhere(keyIndex, valueIndex, expiresAtMs)) return false;
+      if (!this.#putAllocated(keyIndex, valueIndex, expiresAtMs)) return false;
     } else if (c.effects !== null) {
       this.#logString(keyIndex, expiresAtMs, view, argStart[valueAt], argEnd[valueAt]);
     }
@@ -102,7 +102,7 @@ export class StringAccess {
     expiresAtMs: number,
     softEndsAtMs: number,
   ): boolean {
-    if (!this.#putElsewhere(keyIndex, valueIndex, expiresAtMs, TYPE_STRING, softEndsAtMs)) {
+    if (!this.#putAllocated(keyIndex, valueIndex, expiresAtMs, TYPE_STRING, softEndsAtMs)) {
       return false;
     }
     this.c.notify("set", keyIndex);
@@ -111,7 +111,7 @@ export class StringAccess {
 
   /** Like `put()`, for another type that is stored as a string. The handler raises the event. */
   putText(keyIndex: number, valueIndex: number, expiresAtMs: number, type: number): boolean {
-    return this.#putElsewhere(keyIndex, valueIndex, expiresAtMs, type);
+    return this.#putAllocated(keyIndex, valueIndex, expiresAtMs, type);
   }
 
   #logString(
@@ -142,7 +142,7 @@ export class StringAccess {
     );
   }
 
-  #putElsewhere(
+  #putAllocated(
     keyIndex: number,
     valueIndex: number,
     expiresAtMs: number,
@@ -162,14 +162,14 @@ export class StringAccess {
     value.start = batch.argStart[at];
     value.end = batch.argEnd[at];
     if (!entries.putString(shard, key, value, expiresAtMs, c.accessClock, softEndsAtMs)) {
-      return this.#wantMemory(value.end - value.start);
+      return this.#requestMemory(value.end - value.start);
     }
     if (type !== TYPE_STRING || softEndsAtMs !== 0) this.#logText(shard, key, type);
     else if (c.effects !== null) {
       this.#logString(keyIndex, expiresAtMs, value.view, value.start, value.end);
     }
     c.store.endUnloggedChange();
-    if (value.end - value.start >= COMPRESS_BYTES_MIN) this.#noteStored(keyIndex, valueIndex);
+    if (value.end - value.start >= COMPRESS_BYTES_MIN) this.#queueCompression(keyIndex, valueIndex);
     return true;
   }
 
@@ -182,9 +182,9 @@ export class StringAccess {
   }
 
   /** Queues the stored argument for compression. */
-  #noteStored(keyIndex: number, valueIndex: number): void {
+  #queueCompression(keyIndex: number, valueIndex: number): void {
     const { c } = this;
-    c.compressor.note(c.key(keyIndex), c.argLength(valueIndex));
+    c.compressor.enqueue(c.key(keyIndex), c.argLength(valueIndex));
   }
 
   /**
@@ -193,14 +193,14 @@ export class StringAccess {
    */
   isPlain(keyIndex: number): boolean {
     const { c } = this;
-    const isDamaged = c.compressor.isDamaged;
-    c.compressor.isDamaged = false;
+    const isCorrupt = c.compressor.isCorrupt;
+    c.compressor.isCorrupt = false;
     if (c.ref === 0 || !record.isCompressed(c.shard, c.ref)) return true;
-    if (isDamaged) {
+    if (isCorrupt) {
       c.reply.error(VALUE_DAMAGED);
       return false;
     }
-    return c.retry.after(() => c.compressor.expand(c.key(keyIndex), c.staging, c.nowMs));
+    return c.retry.after(() => c.compressor.decompress(c.key(keyIndex), c.staging, c.nowMs));
   }
 
   /** Stores an integer in the key that `findForChange()` looked up. */
@@ -235,7 +235,7 @@ export class StringAccess {
     const block = staged?.block ?? null,
       from = c.valueBytes,
       to = from + value.end - value.start;
-    if (!entries.appendString(c.shard, key, c.ref, value, block)) return this.#wantMemory(to);
+    if (!entries.appendString(c.shard, key, c.ref, value, block)) return this.#requestMemory(to);
     if (c.effects !== null) this.#logRange(keyIndex, to, from, to);
     c.store.endUnloggedChange();
     c.notify("append", keyIndex);
@@ -272,7 +272,7 @@ export class StringAccess {
       const expiresAtMs = c.defaultExpiry(keyIndex);
       isOpen = entries.putString(shard, key, this.#zeros(bytesMin), expiresAtMs, c.accessClock);
     } else if (growth > 0) isOpen = this.#grow(shard, key, growth);
-    if (!isOpen) return this.#wantMemory(bytesMin);
+    if (!isOpen) return this.#requestMemory(bytesMin);
     c.findForChange(keyIndex);
     return true;
   }
@@ -305,11 +305,11 @@ export class StringAccess {
     const key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
     const { block } = c.staging.of(keyIndex)!;
     if (isCopiedToLog(block.lengthBytes) && !c.hasLogSpace(block.lengthBytes)) return false;
-    const made = entries.prepareStaged(shard, key, block, expiresAtMs, softEndsAtMs);
-    if (made === 0) return this.#wantMemory(block.lengthBytes);
-    entries.linkPrepared(shard, key, made, block, c.accessClock);
+    const allocated = entries.prepareStaged(shard, key, block, expiresAtMs, softEndsAtMs);
+    if (allocated === 0) return this.#requestMemory(block.lengthBytes);
+    entries.linkPrepared(shard, key, allocated, block, c.accessClock);
     this.#logText(shard, key, type);
-    c.compressor.note(key, block.lengthBytes);
+    c.compressor.enqueue(key, block.lengthBytes);
     return true;
   }
 
@@ -357,10 +357,10 @@ export class StringAccess {
     value.start = 0;
     value.end = bytes.length;
     if (!entries.putString(shard, key, value, expiresAtMs, c.accessClock, softEndsAtMs)) {
-      return this.#wantMemory(bytes.length);
+      return this.#requestMemory(bytes.length);
     }
     this.#logText(shard, key, type);
-    if (bytes.length >= COMPRESS_BYTES_MIN) c.compressor.note(key, bytes.length);
+    if (bytes.length >= COMPRESS_BYTES_MIN) c.compressor.enqueue(key, bytes.length);
     return true;
   }
 
@@ -375,24 +375,24 @@ export class StringAccess {
   ): boolean {
     const { c } = this;
     c.store.beginUnloggedChange();
-    const made: number[] = [];
+    const allocated: number[] = [];
     for (let index = from; index < end; index += 2) {
-      const expiresAtMs = expiries === null ? c.defaultExpiry(index) : expiries[made.length];
+      const expiresAtMs = expiries === null ? c.defaultExpiry(index) : expiries[allocated.length];
       const ref = this.#prepare(index, expiresAtMs);
       if (ref === 0) {
-        made.forEach((each, i) => {
+        allocated.forEach((each, i) => {
           entries.discardPrepared(c.store.shardOf(c.key(from + i * 2).hash), each);
         });
-        return this.#wantMemoryForPairs(from, end);
+        return this.#requestMemoryForPairs(from, end);
       }
-      made.push(ref);
+      allocated.push(ref);
     }
-    for (let i = 0; i < made.length; i++) {
+    for (let i = 0; i < allocated.length; i++) {
       const index = from + i * 2, key = c.key(index);
       const shard = c.store.shardOf(key.hash), staged = c.staging.of(index + 1);
-      entries.linkPrepared(shard, key, made[i], staged?.block ?? null, c.accessClock);
+      entries.linkPrepared(shard, key, allocated[i], staged?.block ?? null, c.accessClock);
       if (c.effects !== null) c.effects.put(shard.number, key);
-      if (c.argLength(index + 1) >= COMPRESS_BYTES_MIN) this.#noteStored(index, index + 1);
+      if (c.argLength(index + 1) >= COMPRESS_BYTES_MIN) this.#queueCompression(index, index + 1);
       c.notify("set", index);
     }
     c.store.endUnloggedChange();
@@ -479,20 +479,20 @@ export class StringAccess {
           c.staging.stageArgument(c.batch, valueIndex, c.first + valueIndex, shard, c.nowMs),
       );
     }
-    const made = entries.prepareStaged(shard, key, staged.block, expiresAtMs, softEndsAtMs);
-    if (made === 0) return this.#wantMemory(staged.block.lengthBytes);
-    entries.linkPrepared(shard, key, made, staged.block, c.accessClock);
+    const allocated = entries.prepareStaged(shard, key, staged.block, expiresAtMs, softEndsAtMs);
+    if (allocated === 0) return this.#requestMemory(staged.block.lengthBytes);
+    entries.linkPrepared(shard, key, allocated, staged.block, c.accessClock);
     this.#logText(shard, key, type);
-    c.compressor.note(key, staged.block.lengthBytes);
+    c.compressor.enqueue(key, staged.block.lengthBytes);
     return true;
   }
 
-  #wantMemory(valueBytes: number): false {
-    const bytes = valueBytes + (valueBytes > PLAIN_VALUE_BYTES_MAX ? CLASSES_BYTES : 0);
+  #requestMemory(valueBytes: number): false {
+    const bytes = valueBytes + (valueBytes > PLAIN_VALUE_BYTES_MAX ? SIZE_CLASS_MARGIN_BYTES : 0);
     return this.c.retry.forMemory(valueBytes <= LONG_VALUE_BYTES_MAX ? bytes : 0);
   }
 
-  #wantMemoryForPairs(from: number, end: number): false {
+  #requestMemoryForPairs(from: number, end: number): false {
     const { c } = this;
     let bytes = 0, long = 0;
     for (let index = from + 1; index < end; index += 2) {
@@ -501,7 +501,9 @@ export class StringAccess {
       bytes += valueBytes;
       if (valueBytes > PLAIN_VALUE_BYTES_MAX) long++;
     }
-    return c.retry.forMemory(bytes + Math.min(long, c.store.shards.length) * CLASSES_BYTES);
+    return c.retry.forMemory(
+      bytes + Math.min(long, c.store.shards.length) * SIZE_CLASS_MARGIN_BYTES,
+    );
   }
 
   /**
@@ -544,9 +546,9 @@ export class StringAccess {
   #linkOpened(shard: Shard, key: KeyRange, staged: Staged, keyIndex: number): boolean {
     const { c } = this;
     if (c.ref === 0) {
-      const made = entries.prepareStaged(shard, key, staged.block, c.defaultExpiry(keyIndex));
-      if (made === 0) return false;
-      entries.linkPrepared(shard, key, made, staged.block, c.accessClock);
+      const allocated = entries.prepareStaged(shard, key, staged.block, c.defaultExpiry(keyIndex));
+      if (allocated === 0) return false;
+      entries.linkPrepared(shard, key, allocated, staged.block, c.accessClock);
       return true;
     }
     return entries.appendString(shard, key, c.ref, this.#zeros(0), staged.block);

@@ -32,14 +32,14 @@ export class TtlPolicy {
    */
   expiresAtMs(bytes: Uint8Array, start: number, end: number, nowMs: number): number {
     const seconds = this.#rules.find(bytes, start, end)?.seconds ?? this.#settings.defaultTtlS;
-    return seconds === 0 ? 0 : this.spread(nowMs + seconds * 1000, nowMs);
+    return seconds === 0 ? 0 : this.applyJitter(nowMs + seconds * 1000, nowMs);
   }
 
   /**
    * Shortens the remaining time by a random fraction, up to the jitter. The result is never later,
    * because clients may rely on the TTL, and never in the past.
    */
-  spread(expiresAtMs: number, nowMs: number): number {
+  applyJitter(expiresAtMs: number, nowMs: number): number {
     const percent = this.#settings.ttlJitterPercent;
     if (percent === 0 || expiresAtMs <= nowMs) return expiresAtMs;
     const leftMs = (expiresAtMs - nowMs) * (1 - this.#random() * percent / 100);

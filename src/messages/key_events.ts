@@ -139,10 +139,10 @@ export class KeyEvents implements ChangeListener {
   #send(event: string, database: number, key: Uint8Array): void {
     const classes = this.settings.eventClasses, number = this.#numberOf(database);
     if ((classes & BY_KEY) !== 0) {
-      const head = encoder.encode(`__keyspace@${number}__:`);
-      const channel = new Uint8Array(head.length + key.length);
-      channel.set(head);
-      channel.set(key, head.length);
+      const prefix = encoder.encode(`__keyspace@${number}__:`);
+      const channel = new Uint8Array(prefix.length + key.length);
+      channel.set(prefix);
+      channel.set(key, prefix.length);
       this.send(channel, encoder.encode(event));
     }
     if ((classes & BY_EVENT) !== 0) {

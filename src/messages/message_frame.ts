@@ -4,8 +4,8 @@
 import { copyShort } from "../bytes/short_copy.ts";
 import { SENDING_BYTES_KEPT_MAX } from "../limits.ts";
 
-const HEAD_BYTES = 12;
-const BYTES_AT_START = 1024;
+const HEADER_BYTES = 12;
+const INITIAL_BYTES = 1024;
 
 /** Up to these lengths a byte loop and a word loop are faster than a native copy. */
 const LOOP_BYTES_MAX = 96;
@@ -16,13 +16,13 @@ const SLACK_BYTES = 3;
 /** Collects messages in a buffer, which is then consumed as a whole. */
 export class MessageWriter {
   length = 0;
-  #bytes = new Uint8Array(BYTES_AT_START);
+  #bytes = new Uint8Array(INITIAL_BYTES);
   #view = new DataView(this.#bytes.buffer);
   #isLent = false;
 
   /** Returns the encoded size of a message. */
   static sizeOf(channelBytes: number, dataBytes: number): number {
-    return (HEAD_BYTES + channelBytes + dataBytes + 3) & ~3;
+    return (HEADER_BYTES + channelBytes + dataBytes + 3) & ~3;
   }
 
   add(kind: number, channel: Uint8Array, data: Uint8Array): void {
@@ -31,7 +31,8 @@ export class MessageWriter {
 
   /**
    * Like `add()`, but takes ranges, to avoid allocating subarrays. If `channelFrom` and `dataFrom`
-   * are the same array, `seen` may be a view of it that is readable up to 3 bytes past the ranges.
+   * are the same array, `sourceView` may be a view of it that is readable up to 3 bytes past the
+   * ranges.
    */
   addFrom(
     kind: number,
@@ -41,21 +42,21 @@ export class MessageWriter {
     dataFrom: Uint8Array,
     dataStart: number,
     dataEnd: number,
-    seen: DataView | null,
+    sourceView: DataView | null,
   ): void {
     const channelBytes = channelEnd - channelStart, dataBytes = dataEnd - dataStart;
     const at = this.length, end = at + MessageWriter.sizeOf(channelBytes, dataBytes);
     const endMax = end + SLACK_BYTES;
-    if (this.#isLent) this.#use(Math.max(BYTES_AT_START, endMax));
+    if (this.#isLent) this.#use(Math.max(INITIAL_BYTES, endMax));
     else if (endMax > this.#bytes.length) this.#grow(endMax);
     const view = this.#view, bytes = this.#bytes;
     view.setInt32(at, kind, true);
     view.setInt32(at + 4, channelBytes, true);
     view.setInt32(at + 8, dataBytes, true);
-    const channelAt = at + HEAD_BYTES, dataAt = channelAt + channelBytes;
-    if (seen !== null && channelBytes + dataBytes <= WORDS_BYTES_MAX) {
-      copyShort(seen, channelStart, channelEnd, view, channelAt);
-      copyShort(seen, dataStart, dataEnd, view, dataAt);
+    const channelAt = at + HEADER_BYTES, dataAt = channelAt + channelBytes;
+    if (sourceView !== null && channelBytes + dataBytes <= WORDS_BYTES_MAX) {
+      copyShort(sourceView, channelStart, channelEnd, view, channelAt);
+      copyShort(sourceView, dataStart, dataEnd, view, dataAt);
     } else {
       copy(channelFrom, channelStart, channelEnd, bytes, channelAt);
       copy(dataFrom, dataStart, dataEnd, bytes, dataAt);
@@ -73,7 +74,7 @@ export class MessageWriter {
     this.#isLent = true;
     read(lent, end);
     this.#isLent = false;
-    if (this.#bytes === lent && lent.length > SENDING_BYTES_KEPT_MAX) this.#use(BYTES_AT_START);
+    if (this.#bytes === lent && lent.length > SENDING_BYTES_KEPT_MAX) this.#use(INITIAL_BYTES);
   }
 
   /** Returns a copy of all messages, and empties the writer. */
@@ -81,7 +82,7 @@ export class MessageWriter {
     const taken = this.#bytes.slice(0, this.length);
     this.length = 0;
     // Do not keep a large buffer just because of one long message.
-    if (this.#bytes.length > SENDING_BYTES_KEPT_MAX) this.#use(BYTES_AT_START);
+    if (this.#bytes.length > SENDING_BYTES_KEPT_MAX) this.#use(INITIAL_BYTES);
     return taken;
   }
 
@@ -131,7 +132,7 @@ export class MessageReader {
     const at = this.#next, view = this.view;
     if (at === this.#end) return false;
     this.kind = view.getInt32(at, true);
-    this.channelStart = at + HEAD_BYTES;
+    this.channelStart = at + HEADER_BYTES;
     this.dataStart = this.channelStart + view.getInt32(at + 4, true);
     this.dataEnd = this.dataStart + view.getInt32(at + 8, true);
     this.#next = at + ((this.dataEnd - at + 3) & ~3);
@@ -142,7 +143,7 @@ export class MessageReader {
   readSame(): boolean {
     const at = this.#next, { bytes, kind, channelStart, dataStart } = this, view = this.view;
     if (at === this.#end || view.getInt32(at, true) !== kind) return false;
-    const length = dataStart - channelStart, start = at + HEAD_BYTES;
+    const length = dataStart - channelStart, start = at + HEADER_BYTES;
     if (view.getInt32(at + 4, true) !== length) return false;
     for (let i = 0; i < length; i++) {
       if (bytes[start + i] !== bytes[channelStart + i]) return false;

@@ -10,7 +10,7 @@ import type { Store } from "../store/store.ts";
 import { COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";
 import type { MessageNumbers } from "../telemetry/server_facts.ts";
 import { KeyEvents } from "./key_events.ts";
-import { ListedNames } from "./listed_names.ts";
+import { PatternTable } from "./pattern_table.ts";
 import { type MessagesMemory, TRACKERS } from "./messages_memory.ts";
 import { NameTable } from "./name_table.ts";
 import { Outgoing } from "./outgoing.ts";
@@ -41,8 +41,8 @@ const NAME_BYTES = 512;
 
 export class Messages {
   readonly #channels: NameTable;
-  readonly #patternNames: ListedNames;
-  readonly #board: Int32Array;
+  readonly #patternNames: PatternTable;
+  readonly #words: Int32Array;
   readonly #interestLock: SharedLock;
   readonly #subscribers = new Subscribers();
   readonly #outgoing: Outgoing;
@@ -73,18 +73,18 @@ export class Messages {
   ) {
     const workerCount = bus.outbox.others.length + 1;
     this.#channels = new NameTable(memory.channels, workerCount);
-    this.#patternNames = new ListedNames(
+    this.#patternNames = new PatternTable(
       new NameTable(memory.patterns, workerCount),
       memory.patternChanges,
       [PATTERN, PREFIX],
     );
-    this.#board = new Int32Array(memory.board);
-    this.#interestLock = new SharedLock(this.#board, INTEREST_LOCK);
+    this.#words = new Int32Array(memory.state);
+    this.#interestLock = new SharedLock(this.#words, INTEREST_LOCK);
     this.#workerIndex = metrics.workerIndex;
     this.#metrics = metrics;
     this.#settings = settings;
     this.#workerCount = workerCount;
-    this.#outgoing = new Outgoing(bus.outbox, new SharedLock(this.#board, ORDER), (bytes, end) => {
+    this.#outgoing = new Outgoing(bus.outbox, new SharedLock(this.#words, ORDER), (bytes, end) => {
       this.#deliver(bytes, 0, end);
     });
     this.tracking = new Tracking({
@@ -98,7 +98,7 @@ export class Messages {
       countPrefix: (prefix, by) => this.#count(PREFIX, prefix, by, true),
       trackerCount: () => this.trackerCount,
       countTracker: (by) => {
-        Atomics.add(this.#board, TRACKERS, by);
+        Atomics.add(this.#words, TRACKERS, by);
         this.countInterest();
       },
       writer: () => this.#writer(),
@@ -219,10 +219,10 @@ export class Messages {
     dataEnd: number,
   ): number {
     const channels = this.#channels, { counts } = channels;
-    let receivers = channels.look(kind, view, start, end);
+    let receivers = channels.lookUp(kind, view, start, end);
     if (kind === CHANNEL) receivers += this.#addMatching(channelFrom, start, end, counts);
     if (receivers > 0) {
-      const seen = channelFrom === dataFrom ? view : null;
+      const sourceView = channelFrom === dataFrom ? view : null;
       this.#outgoing.addFrom(
         kind,
         channelFrom,
@@ -231,7 +231,7 @@ export class Messages {
         dataFrom,
         dataStart,
         dataEnd,
-        seen,
+        sourceView,
         counts,
       );
     }
@@ -283,7 +283,7 @@ export class Messages {
   listenTo(store: Store, writer: () => Session | null): void {
     this.#store = store;
     this.#writer = writer;
-    const send = (channel: Uint8Array, data: Uint8Array) => this.#tell(channel, data);
+    const send = (channel: Uint8Array, data: Uint8Array) => this.#publishEvent(channel, data);
     this.keyEvents = new KeyEvents(this.#settings, send);
     store.listeners.add(this.keyEvents);
     store.listeners.add(this.tracking);
@@ -295,13 +295,13 @@ export class Messages {
    * or the number of tracking clients changes.
    */
   countInterest(): void {
-    const board = this.#board, store = this.#store;
+    const words = this.#words, store = this.#store;
     if (store === null) return;
     this.#interestLock.locked(() => {
       const isWanted = this.#settings.eventClasses === 0 && this.trackerCount === 0 ? 0 : 1;
-      if (board[HAS_INTEREST] === isWanted) return;
+      if (words[HAS_INTEREST] === isWanted) return;
       store.countInterest(isWanted === 1 ? 1 : -1);
-      board[HAS_INTEREST] = isWanted;
+      words[HAS_INTEREST] = isWanted;
     });
   }
 
@@ -309,7 +309,7 @@ export class Messages {
    * Publishes a keyspace event. A shard is locked, so it cannot wait, and drops the event if the
    * queue is full.
    */
-  #tell(channel: Uint8Array, data: Uint8Array): void {
+  #publishEvent(channel: Uint8Array, data: Uint8Array): void {
     if (this.isFull) {
       this.#metrics.counters[COUNTER.messagesLeftOut]++;
       return;
@@ -329,7 +329,7 @@ export class Messages {
 
   /** The number of tracking clients on all workers. */
   get trackerCount(): number {
-    return Atomics.load(this.#board, TRACKERS);
+    return Atomics.load(this.#words, TRACKERS);
   }
 
   /** The number of distinct tracking prefixes. */
@@ -359,6 +359,6 @@ export class Messages {
     start: number,
     end: number,
   ): number {
-    return this.#channels.look(kind, view, start, end);
+    return this.#channels.lookUp(kind, view, start, end);
   }
 }

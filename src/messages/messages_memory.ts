@@ -16,8 +16,8 @@ const TRACKED_SHARDS = 16;
 /** A table is limited to the `maxmemory` at startup, but not to less than this. */
 const TABLE_BYTES_MIN = 2 ** 24;
 /** Enough for the word indexes that `Messages` defines. */
-const BOARD_WORDS = 48;
-/** Enough for tens of thousands of pattern changes; see `ListedNames`. */
+const SHARED_WORDS = 48;
+/** Enough for tens of thousands of pattern changes; see `PatternTable`. */
 const PATTERN_CHANGES_BYTES = 2 ** 20;
 /**
  * Tracking clients are hashed onto these counters by their number. A collision causes at most a
@@ -33,7 +33,7 @@ export interface MessagesMemory {
   readonly tracked: StoreMemory;
   /** Counts of invalidations that are sent but not yet delivered; see `Tracking`. */
   readonly inTransit: SharedArrayBuffer;
-  readonly board: SharedArrayBuffer;
+  readonly state: SharedArrayBuffer;
 }
 
 /** The shared word that counts tracking clients. */
@@ -43,8 +43,8 @@ export const TRACKERS = 34;
  * Returns a function that checks whether any client uses tracking, for threads that have no
  * `Messages`.
  */
-export function trackerLook({ board }: MessagesMemory): () => boolean {
-  const words = new Int32Array(board);
+export function trackerLook({ state }: MessagesMemory): () => boolean {
+  const words = new Int32Array(state);
   return () => Atomics.load(words, TRACKERS) > 0;
 }
 
@@ -56,7 +56,7 @@ export function createMessagesMemory(maxmemoryBytes = TABLE_BYTES_MIN): Messages
     patternChanges: new SharedArrayBuffer(PATTERN_CHANGES_BYTES),
     tracked,
     inTransit: new SharedArrayBuffer(IN_TRANSIT_WORDS * 4),
-    board: new SharedArrayBuffer(BOARD_WORDS * 4),
+    state: new SharedArrayBuffer(SHARED_WORDS * 4),
   };
 }
 

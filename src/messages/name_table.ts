@@ -27,7 +27,7 @@ export interface ListedName {
 
 /** One thread's view of a table. */
 export class NameTable {
-  /** The subscriber count per worker, as of the last `look()`. */
+  /** The subscriber count per worker, as of the last `lookUp()`. */
   readonly counts: Int32Array;
   readonly #store: Store;
   readonly #key: KeyRange = { hash: 0, database: 0, view: new DataView(EMPTY), start: 0, end: 0 };
@@ -41,7 +41,7 @@ export class NameTable {
    * Returns the name's total subscriber count, and fills `counts`. `view` must be readable up to 3
    * bytes past `end`.
    */
-  look(kind: number, view: DataView, start: number, end: number): number {
+  lookUp(kind: number, view: DataView, start: number, end: number): number {
     const store = this.#store, shard = this.#find(kind, view, start, end);
     for (let tries = 0; tries < READS_MAX; tries++) {
       const begun = store.beginRead(shard), sum = this.#read(shard);

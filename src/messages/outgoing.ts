@@ -21,16 +21,16 @@ export class Outgoing {
   readonly #deliver: (bytes: Uint8Array<ArrayBuffer>, end: number) => void;
   readonly #writer = new MessageWriter();
   /** For each worker, whether it is a target of the messages in `#writer`. */
-  readonly #isWanted: Uint8Array;
+  readonly #isTarget: Uint8Array;
   readonly #frames: Frame[] = [];
   #framesBytes = 0;
   /** The number of frames that have been completed, and the number that have been sent. */
   #framesClosed = 0;
-  #framesLeft = 0;
+  #framesSent = 0;
   #isSending = false;
   #isDue = false;
   #sent: PromiseWithResolvers<void> | null = null;
-  readonly #leave = () => this.#sendAll();
+  readonly #flush = () => this.#sendAll();
 
   /**
    * `deliver` receives the messages directly if this is the only worker. The buffer is reused after
@@ -44,7 +44,7 @@ export class Outgoing {
     this.#outbox = outbox;
     this.#order = order;
     this.#deliver = deliver;
-    this.#isWanted = new Uint8Array(outbox.others.length + 1);
+    this.#isTarget = new Uint8Array(outbox.others.length + 1);
   }
 
   /** Whether the queue is so long that publishers should wait if they can. */
@@ -53,8 +53,8 @@ export class Outgoing {
   }
 
   /** The number of frames sent. A message has been sent if its frame number is lower than this. */
-  get framesLeft(): number {
-    return this.#framesLeft;
+  get framesSent(): number {
+    return this.#framesSent;
   }
 
   /** Resolves once all queued messages have been sent. */
@@ -70,7 +70,7 @@ export class Outgoing {
     return this.addFrom(kind, channel, 0, channel.length, data, 0, data.length, null, counts);
   }
 
-  /** Like `add()`, but takes ranges. See `MessageWriter.addFrom()` for `seen`. */
+  /** Like `add()`, but takes ranges. See `MessageWriter.addFrom()` for `sourceView`. */
   addFrom(
     kind: number,
     channelFrom: Uint8Array,
@@ -79,18 +79,27 @@ export class Outgoing {
     dataFrom: Uint8Array,
     dataStart: number,
     dataEnd: number,
-    seen: DataView | null,
+    sourceView: DataView | null,
     counts: Int32Array,
   ): number {
     const writer = this.#writer;
     const size = MessageWriter.sizeOf(channelEnd - channelStart, dataEnd - dataStart);
     // Close the frame before it becomes too long to be posted in one piece.
     if (writer.length > 0 && this.#outbox.isLong(writer.length + size)) this.#close();
-    writer.addFrom(kind, channelFrom, channelStart, channelEnd, dataFrom, dataStart, dataEnd, seen);
-    for (let i = 0; i < counts.length; i++) if (counts[i] !== 0) this.#isWanted[i] = 1;
+    writer.addFrom(
+      kind,
+      channelFrom,
+      channelStart,
+      channelEnd,
+      dataFrom,
+      dataStart,
+      dataEnd,
+      sourceView,
+    );
+    for (let i = 0; i < counts.length; i++) if (counts[i] !== 0) this.#isTarget[i] = 1;
     if (!this.#isDue) {
       this.#isDue = true;
-      queueMicrotask(this.#leave);
+      queueMicrotask(this.#flush);
     }
     return this.#framesClosed;
   }
@@ -99,10 +108,10 @@ export class Outgoing {
     this.#isDue = false;
     if (this.#outbox.others.length === 0 && !this.#isSending && this.#frames.length === 0) {
       // There are no other workers, so deliver the messages without copying them.
-      this.#isWanted.fill(0);
+      this.#isTarget.fill(0);
       this.#framesClosed++;
       this.#writer.lend(this.#deliver);
-      this.#framesLeft++;
+      this.#framesSent++;
       this.#resolveSent();
       return;
     }
@@ -112,8 +121,8 @@ export class Outgoing {
 
   #close(): void {
     const bytes = this.#writer.take(), targets: number[] = [];
-    this.#isWanted.forEach((isWanted, worker) => isWanted !== 0 && targets.push(worker));
-    this.#isWanted.fill(0);
+    this.#isTarget.forEach((isWanted, worker) => isWanted !== 0 && targets.push(worker));
+    this.#isTarget.fill(0);
     this.#frames.push({ bytes, targets });
     this.#framesClosed++;
     this.#framesBytes += bytes.length;
@@ -135,7 +144,7 @@ export class Outgoing {
         });
       }
       this.#framesBytes -= bytes.length;
-      this.#framesLeft++;
+      this.#framesSent++;
     }
     this.#isSending = false;
     this.#resolveSent();

@@ -30,7 +30,7 @@ export interface Receiver {
 export class Receivers {
   readonly #all = new Map<number, Receiver>();
   /** The pending invalidations of each receiver. A null key stands for all keys. */
-  readonly #told = new Map<Receiver, (Uint8Array | null)[]>();
+  readonly #pending = new Map<Receiver, (Uint8Array | null)[]>();
 
   add(receiver: Receiver): void {
     this.#all.set(receiver.number, receiver);
@@ -53,25 +53,26 @@ export class Receivers {
    * Queues an invalidation for these receivers. `writer` is the receiver number of the client that
    * made the change. A null key stands for all keys.
    */
-  tell(numbers: readonly number[], writer: number, key: Uint8Array | null): void {
+  notify(numbers: readonly number[], writer: number, key: Uint8Array | null): void {
     for (const number of numbers) {
       const receiver = this.#all.get(number);
-      if (receiver !== undefined) this.#tell(receiver, writer, key);
+      if (receiver !== undefined) this.#notify(receiver, writer, key);
     }
   }
 
   /** Queues an invalidation for the BCAST receivers that have a matching prefix. */
-  tellByPrefix(writer: number, key: Uint8Array): void {
+  notifyByPrefix(writer: number, key: Uint8Array): void {
     for (const receiver of this.#all.values()) {
-      const isToldAlready = receiver.number === writer && receiver.session.id === receiver.readerId;
-      if (!isToldAlready && follows(receiver, key)) this.#tell(receiver, writer, key);
+      const isAlreadyNotified = receiver.number === writer &&
+        receiver.session.id === receiver.readerId;
+      if (!isAlreadyNotified && follows(receiver, key)) this.#notify(receiver, writer, key);
     }
   }
 
   /** Queues an invalidation of all keys for every receiver except `skipped`. */
-  tellAllExcept(skipped: number): void {
+  notifyAllExcept(skipped: number): void {
     for (const receiver of this.#all.values()) {
-      if (receiver.number !== skipped) this.#tell(receiver, 0, null);
+      if (receiver.number !== skipped) this.#notify(receiver, 0, null);
     }
   }
 
@@ -79,16 +80,16 @@ export class Receivers {
    * Queues an invalidation for the receiver's own change to a key, or to all keys (null). The key
    * is copied.
    */
-  tellOwn(receiver: Receiver, key: Uint8Array | null): void {
+  notifyOwn(receiver: Receiver, key: Uint8Array | null): void {
     if (key !== null && receiver.prefixes !== null && !follows(receiver, key)) return;
-    if (this.#told.get(receiver)?.length === OWN_KEYS_MAX) this.#told.set(receiver, [null]);
-    else this.#tell(receiver, 0, key?.slice() ?? null);
+    if (this.#pending.get(receiver)?.length === OWN_KEYS_MAX) this.#pending.set(receiver, [null]);
+    else this.#notify(receiver, 0, key?.slice() ?? null);
   }
 
   /** Sends all pending invalidations. */
   send(waitingBytesMax: number): void {
-    if (this.#told.size === 0) return;
-    for (const receiver of this.#told.keys()) {
+    if (this.#pending.size === 0) return;
+    for (const receiver of this.#pending.keys()) {
       const bytes = this.take(receiver);
       if (bytes !== null) receiver.session.push(bytes, waitingBytesMax);
     }
@@ -99,21 +100,23 @@ export class Receivers {
    * send.
    */
   take(receiver: Receiver): Uint8Array | null {
-    const keys = this.#told.get(receiver);
+    const keys = this.#pending.get(receiver);
     if (keys === undefined) return null;
-    this.#told.delete(receiver);
+    this.#pending.delete(receiver);
     const { session, prefixes } = receiver, isRedirected = session.id !== receiver.readerId;
     // In BCAST mode many keys may have changed, so they share one message.
     const together = prefixes !== null && !keys.includes(null) ? [keys] : keys.map((key) => [key]);
-    const bytes = joinBytes(together.map((each) => written(session, isRedirected, each)));
+    const bytes = joinBytes(
+      together.map((each) => encodeInvalidation(session, isRedirected, each)),
+    );
     return bytes.length > 0 ? bytes : null;
   }
 
-  #tell(receiver: Receiver, writer: number, key: Uint8Array | null): void {
+  #notify(receiver: Receiver, writer: number, key: Uint8Array | null): void {
     if (receiver.isNoLoop && writer === receiver.number) return;
-    const told = this.#told.get(receiver);
-    if (told === undefined) this.#told.set(receiver, [key]);
-    else told.push(key);
+    const pending = this.#pending.get(receiver);
+    if (pending === undefined) this.#pending.set(receiver, [key]);
+    else pending.push(key);
   }
 }
 
@@ -127,7 +130,7 @@ function follows({ prefixes, session }: Receiver, key: Uint8Array): boolean {
  * Encodes an invalidation in the client's protocol. The result is empty for a RESP2 client that
  * could not distinguish it from a reply.
  */
-function written(
+function encodeInvalidation(
   session: Session,
   isRedirected: boolean,
   keys: readonly (Uint8Array | null)[],
@@ -139,12 +142,12 @@ function written(
   }
   const isResp3 = session.protocolVersion === 3;
   if (!isResp3 && (!isRedirected || session.subscriptions === null)) return new Uint8Array(0);
-  const head = isResp3
+  const prefix = isResp3
     ? ">2\r\n$10\r\ninvalidate\r\n"
     : `*3\r\n$7\r\nmessage\r\n$${CHANNEL.length}\r\n${CHANNEL}\r\n`;
-  if (isAll) return encoder.encode(`${head}${isResp3 ? "_" : "$-1"}\r\n`);
+  if (isAll) return encoder.encode(`${prefix}${isResp3 ? "_" : "$-1"}\r\n`);
   const parts = keys.flatMap((key) => [encoder.encode(`$${key!.length}\r\n`), key!, CRLF]);
-  return joinBytes([encoder.encode(`${head}*${keys.length}\r\n`), ...parts]);
+  return joinBytes([encoder.encode(`${prefix}*${keys.length}\r\n`), ...parts]);
 }
 
 export function beginsWith(key: Uint8Array, prefix: Uint8Array): boolean {

@@ -1,7 +1,7 @@
 // One client's subscriptions, and the messages that are about to be sent to it.
 import { joinBytes } from "../bytes/piecewise_bytes.ts";
 import type { Session, SessionSubscriptions } from "../session.ts";
-import { type Form, JSON_LINE, RESP2, RESP3, TEXT } from "./message_forms.ts";
+import { type Format, JSON_LINE, RESP2, RESP3, TEXT } from "./message_formats.ts";
 
 /** The kinds of subscription. */
 export const CHANNEL = 0;
@@ -23,7 +23,7 @@ export class Subscriber implements SessionSubscriptions {
    * Their total length. Infinity once a message has been left out, after which the client must be
    * disconnected.
    */
-  givenBytes = 0;
+  queuedBytes = 0;
 
   constructor(readonly session: Session, readonly isText: boolean) {}
 
@@ -41,7 +41,7 @@ export class Subscriber implements SessionSubscriptions {
     return this.channelCount + this.shardChannelCount + this.patternCount === 0;
   }
 
-  get form(): Form {
+  get format(): Format {
     if (this.session.speaksJson) return JSON_LINE;
     return this.isText ? TEXT : this.session.protocolVersion === 3 ? RESP3 : RESP2;
   }
@@ -51,13 +51,13 @@ export class Subscriber implements SessionSubscriptions {
    * commands.
    */
   get isRestricted(): boolean {
-    const { form } = this;
-    return form === RESP2 || form === TEXT;
+    const { format } = this;
+    return format === RESP2 || format === TEXT;
   }
 
   /** Queues encoded messages. Returns true if they are the first since `send()`. */
-  give(part: Uint8Array<ArrayBuffer>): boolean {
-    this.givenBytes += part.length;
+  enqueue(part: Uint8Array<ArrayBuffer>): boolean {
+    this.queuedBytes += part.length;
     if (this.#first !== null) {
       (this.#others ??= []).push(part);
       return false;
@@ -72,9 +72,9 @@ export class Subscriber implements SessionSubscriptions {
    */
   send(waitingBytesMax: number): void {
     const first = this.#first!, others = this.#others;
-    const isComplete = this.givenBytes !== Infinity;
+    const isComplete = this.queuedBytes !== Infinity;
     this.#first = this.#others = null;
-    this.givenBytes = 0;
+    this.queuedBytes = 0;
     if (!isComplete) this.session.kill();
     else {this.session.push(
         others === null ? first : joinBytes([first, ...others]),

@@ -2,11 +2,17 @@
 import { globMatches } from "../bytes/glob.ts";
 import { latin1 } from "../bytes/latin1.ts";
 import { DELIVERY_BYTES_MAX, SENDING_BYTES_KEPT_MAX } from "../limits.ts";
-import { type Form, FORM_COUNT, formed, MessageHeads, type Run } from "./message_forms.ts";
+import {
+  encodeMessages,
+  type Format,
+  FORMAT_COUNT,
+  MessagePrefixes,
+  type MessageRun,
+} from "./message_formats.ts";
 import { MessageReader } from "./message_frame.ts";
 import { CHANNEL, type NameKind, PATTERN, SHARD_CHANNEL, type Subscriber } from "./subscriber.ts";
 
-interface Named {
+interface Subscription {
   readonly name: Uint8Array;
   readonly subscribers: Set<Subscriber>;
 }
@@ -19,22 +25,22 @@ interface OtherMessages {
   take(reader: MessageReader): boolean;
 }
 
-const NONE: readonly Named[] = [];
+const NONE: readonly Subscription[] = [];
 const NOTHING = new Uint8Array(0);
 /** A socket may accept this much at once, which then does not count as unread. */
 const SOCKET_BYTES_MAX = 16_777_216;
 const NO_VIEW = new DataView(NOTHING.buffer);
 
 export class Subscribers {
-  readonly #byName: readonly Map<string, Named>[] = [new Map(), new Map(), new Map()];
+  readonly #byName: readonly Map<string, Subscription>[] = [new Map(), new Map(), new Map()];
   /** The subscribers that have messages queued in the current delivery. */
-  readonly #told: Subscriber[] = [];
+  readonly #pending: Subscriber[] = [];
   /** Reused, because messages usually arrive in the same buffer as last time. */
   #reader = new MessageReader(new Uint8Array(0), 0, 0);
   /** A cache of the most recent channel, and of the encoded prefix of its messages. */
-  #last: Named | null = null;
+  #last: Subscription | null = null;
   #lastKind: number = CHANNEL;
-  readonly #heads = new MessageHeads();
+  readonly #prefixes = new MessagePrefixes();
   readonly #run = {
     bytes: NOTHING as Uint8Array,
     view: NO_VIEW as DataView,
@@ -42,12 +48,12 @@ export class Subscribers {
     ends: [] as number[],
   };
   /** The current messages in each format, encoded on first use. */
-  readonly #written: (Uint8Array<ArrayBuffer> | null)[] = Array(FORM_COUNT).fill(null);
+  readonly #encoded: (Uint8Array<ArrayBuffer> | null)[] = Array(FORMAT_COUNT).fill(null);
   /**
    * For the messages that are being delivered: the limit for one subscriber, and what may still be
    * encoded.
    */
-  #givenBytesMax = 0;
+  #queuedBytesMax = 0;
   #bytesLeft = 0;
   #dropped = 0;
 
@@ -93,13 +99,13 @@ export class Subscribers {
     waitingBytesMax: number,
     others: OtherMessages,
   ): number {
-    const told = this.#told, reader = this.#readerOf(bytes, start, end);
+    const pending = this.#pending, reader = this.#readerOf(bytes, start, end);
     let count = 0;
-    this.#givenBytesMax = waitingBytesMax + SOCKET_BYTES_MAX;
-    this.#bytesLeft = Math.max(DELIVERY_BYTES_MAX, waitingBytesMax * FORM_COUNT);
+    this.#queuedBytesMax = waitingBytesMax + SOCKET_BYTES_MAX;
+    this.#bytesLeft = Math.max(DELIVERY_BYTES_MAX, waitingBytesMax * FORMAT_COUNT);
     while (reader.read()) if (!others.take(reader)) count += this.#deliver(reader);
-    for (const subscriber of told) subscriber.send(waitingBytesMax);
-    told.length = 0;
+    for (const subscriber of pending) subscriber.send(waitingBytesMax);
+    pending.length = 0;
     return count;
   }
 
@@ -134,10 +140,10 @@ export class Subscribers {
     let count = 0;
     if (direct !== undefined) {
       const word = kind === SHARD_CHANNEL ? "smessage" : "message";
-      count += this.#tell(direct.subscribers, word, null, channel, run);
+      count += this.#enqueue(direct.subscribers, word, null, channel, run);
     }
     for (const { name, subscribers } of patterns) {
-      count += this.#tell(subscribers, "pmessage", name, channel, run);
+      count += this.#enqueue(subscribers, "pmessage", name, channel, run);
     }
     count *= run.starts.length;
     // Do not keep the buffer alive.
@@ -147,9 +153,11 @@ export class Subscribers {
   }
 
   /** Returns the subscribers of the channel `bytes[start..end)`. */
-  #find(kind: number, bytes: Uint8Array, start: number, end: number): Named | undefined {
+  #find(kind: number, bytes: Uint8Array, start: number, end: number): Subscription | undefined {
     const last = this.#last;
-    if (last !== null && kind === this.#lastKind && isAt(last.name, bytes, start, end)) return last;
+    if (last !== null && kind === this.#lastKind && equalsRange(last.name, bytes, start, end)) {
+      return last;
+    }
     const found = this.#byName[kind].get(latin1(bytes.subarray(start, end)));
     if (found !== undefined) {
       this.#last = found;
@@ -158,49 +166,49 @@ export class Subscribers {
     return found;
   }
 
-  #matching(channel: Uint8Array): readonly Named[] {
+  #matching(channel: Uint8Array): readonly Subscription[] {
     const patterns = this.#byName[PATTERN];
     if (patterns.size === 0) return NONE;
-    const matching: Named[] = [];
+    const matching: Subscription[] = [];
     for (const each of patterns.values()) if (globMatches(each.name, channel)) matching.push(each);
     return matching;
   }
 
-  #tell(
+  #enqueue(
     subscribers: ReadonlySet<Subscriber>,
     word: string,
     pattern: Uint8Array | null,
     channel: Uint8Array,
-    run: Run,
+    run: MessageRun,
   ): number {
-    const written = this.#written.fill(null);
+    const encoded = this.#encoded.fill(null);
     for (const subscriber of subscribers) {
-      const { form, givenBytes } = subscriber;
-      if (givenBytes === Infinity) continue;
+      const { format, queuedBytes } = subscriber;
+      if (queuedBytes === Infinity) continue;
       // Each matching pattern multiplies the message.
-      const part = givenBytes > this.#givenBytesMax
+      const part = queuedBytes > this.#queuedBytesMax
         ? null
-        : written[form] ??= this.#encode(form, word, pattern, channel, run);
-      if (subscriber.give(part ?? NOTHING)) this.#told.push(subscriber);
+        : encoded[format] ??= this.#encode(format, word, pattern, channel, run);
+      if (subscriber.enqueue(part ?? NOTHING)) this.#pending.push(subscriber);
       if (part !== null) continue;
-      subscriber.givenBytes = Infinity;
+      subscriber.queuedBytes = Infinity;
       this.#dropped++;
     }
-    written.fill(null);
+    encoded.fill(null);
     return subscribers.size;
   }
 
   /** Returns null if there is no memory for the messages. */
   #encode(
-    form: Form,
+    format: Format,
     word: string,
     pattern: Uint8Array | null,
     channel: Uint8Array,
-    run: Run,
+    run: MessageRun,
   ): Uint8Array<ArrayBuffer> | null {
     if (this.#bytesLeft < 0) return null;
     try {
-      const part = formed(form, this.#heads, word, pattern, channel, run);
+      const part = encodeMessages(format, this.#prefixes, word, pattern, channel, run);
       this.#bytesLeft -= part.length;
       return part;
     } catch {
@@ -212,7 +220,7 @@ export class Subscribers {
   }
 }
 
-function isAt(name: Uint8Array, bytes: Uint8Array, start: number, end: number): boolean {
+function equalsRange(name: Uint8Array, bytes: Uint8Array, start: number, end: number): boolean {
   if (name.length !== end - start) return false;
   for (let i = 0; i < name.length; i++) if (name[i] !== bytes[start + i]) return false;
   return true;

@@ -42,14 +42,14 @@ export class TrackedKeys {
     const store = this.#store, shard = this.#find(view, start, end), key = this.#key;
     store.lockChange(shard);
     const numbers = this.#numbers, count = this.#read(shard, entries.findKey(shard, key));
-    let isKept = numbers.subarray(0, count).includes(client);
-    if (!isKept && count < TRACKED_CLIENTS_MAX) {
+    let isTracked = numbers.subarray(0, count).includes(client);
+    if (!isTracked && count < TRACKED_CLIENTS_MAX) {
       numbers[count] = client;
       const value = { bytes: this.#bytes, view: this.#view, start: 0, end: (count + 1) * 4 };
-      isKept = entries.putString(shard, key, value, 0, NO_STAMP);
+      isTracked = entries.putString(shard, key, value, 0, NO_STAMP);
     }
     store.unlockChange(shard);
-    return isKept;
+    return isTracked;
   }
 
   /**
@@ -58,8 +58,8 @@ export class TrackedKeys {
    */
   take(view: DataView, start: number, end: number): Int32Array | null {
     const store = this.#store, shard = this.#find(view, start, end);
-    const begun = store.beginRead(shard), isThere = entries.findKey(shard, this.#key) !== 0;
-    if (!isThere && store.confirmRead(shard, begun)) return null;
+    const begun = store.beginRead(shard), exists = entries.findKey(shard, this.#key) !== 0;
+    if (!exists && store.confirmRead(shard, begun)) return null;
     store.lockChange(shard);
     const ref = entries.findKey(shard, this.#key), count = this.#read(shard, ref);
     if (ref !== 0) entries.removeFound(shard, ref);
@@ -71,7 +71,7 @@ export class TrackedKeys {
    * Returns some keys to evict from an overfull table. Each call continues where the last one
    * stopped.
    */
-  some(countMin: number): Uint8Array<ArrayBuffer>[] {
+  sample(countMin: number): Uint8Array<ArrayBuffer>[] {
     const found: Uint8Array<ArrayBuffer>[] = [];
     this.#cursor = this.#store.scan(this.#cursor, countMin, 0, 0, (key) => found.push(key));
     return found;

@@ -28,11 +28,11 @@ const PREFIX_CHANGED = 17;
 const ALL_CHANGED = 18;
 
 /** The in-transit counter for `ALL_CHANGED`. */
-const EVERYBODY = 0;
+const ALL_CLIENTS = 0;
 
-const NOBODY = new Uint8Array(0);
+const EMPTY = new Uint8Array(0);
 /** The events that no client causes. */
-const OF_NOBODY: ReadonlySet<ChangeEvent> = new Set(["expired", "evicted", "hexpired"]);
+const CLIENTLESS_EVENTS: ReadonlySet<ChangeEvent> = new Set(["expired", "evicted", "hexpired"]);
 
 /** The options of CLIENT TRACKING ON. */
 export interface TrackingOptions {
@@ -77,7 +77,7 @@ interface Redirection {
    * Whether the client may have cached keys under an earlier tracking number. They must all be
    * invalidated.
    */
-  readonly hasCopies: boolean;
+  readonly hasCachedKeys: boolean;
 }
 
 /** What tracking needs from `Messages`. */
@@ -114,7 +114,7 @@ export class Tracking implements ChangeListener {
    * The frame that carries the latest invalidation of all keys. Until it is sent, it also covers
    * further changes.
    */
-  #allChangedIn = -1;
+  #allChangedFrame = -1;
 
   constructor(host: TrackingHost, memory: MessagesMemory) {
     this.#host = host;
@@ -122,7 +122,7 @@ export class Tracking implements ChangeListener {
     this.#inTransit = new Int32Array(memory.inTransit);
     this.#counts = new Int32Array(host.workerCount);
     const { bus } = host;
-    bus.answer("tracking-begin", (asked) => this.#receive(asked as Redirection));
+    bus.answer("tracking-begin", (request) => this.#receive(request as Redirection));
     bus.answer("tracking-end", (number) => this.#endReceiver(number as number));
     bus.answer("tracking-broken", (readerId) => this.#break(readerId as number));
   }
@@ -154,7 +154,7 @@ export class Tracking implements ChangeListener {
       targetId: session.id,
       isNoLoop,
       prefixes,
-      hasCopies: known !== null,
+      hasCachedKeys: known !== null,
     });
     if (number === 0) return false;
     this.end(session);
@@ -167,9 +167,15 @@ export class Tracking implements ChangeListener {
     const { isNoLoop, isBroadcast } = options, { bus, sessions } = this.#host;
     const known = session.tracking as Tracker | null;
     const prefixes = isBroadcast ? this.#prefixesOf(known, options) : null;
-    const hasCopies = known !== null;
-    const asked: Redirection = { readerId: session.id, targetId, isNoLoop, prefixes, hasCopies };
-    const answers = await bus.ask<number>("tracking-begin", asked);
+    const hasCachedKeys = known !== null;
+    const request: Redirection = {
+      readerId: session.id,
+      targetId,
+      isNoLoop,
+      prefixes,
+      hasCachedKeys,
+    };
+    const answers = await bus.ask<number>("tracking-begin", request);
     const number = answers.find((answer) => answer !== 0);
     if (number === undefined) return false;
     if (!sessions.has(session.id)) this.#endElsewhere(number);
@@ -202,24 +208,24 @@ export class Tracking implements ChangeListener {
   #prefixesOf(known: Tracker | null, { prefixes }: TrackingOptions): Uint8Array[] {
     const before = known?.options.prefixes ?? [];
     if (prefixes.length > 0) return [...before, ...prefixes];
-    return before.some((prefix) => prefix.length === 0) ? [...before] : [...before, NOBODY];
+    return before.some((prefix) => prefix.length === 0) ? [...before] : [...before, EMPTY];
   }
 
   /**
    * Registers the target as a receiver and returns its tracking number. Returns 0 if it is not on
    * this worker, or if there is no memory for the prefixes.
    */
-  #receive({ readerId, targetId, isNoLoop, prefixes, hasCopies }: Redirection): number {
+  #receive({ readerId, targetId, isNoLoop, prefixes, hasCachedKeys }: Redirection): number {
     const { sessions, workerIndex, workerCount } = this.#host, session = sessions.get(targetId);
     if (session === undefined) return 0;
     if (!this.#countPrefixes(prefixes ?? [])) return 0;
     const number = ++this.#lastNumber * workerCount + workerIndex;
     this.#receivers.add({ number, session, readerId, isNoLoop, prefixes });
     this.#host.countTracker(1);
-    if (hasCopies) {
+    if (hasCachedKeys) {
       // Deferred, so that the invalidation follows the command's reply.
       queueMicrotask(() => {
-        this.#receivers.tell([number], 0, null);
+        this.#receivers.notify([number], 0, null);
         this.send();
       });
     }
@@ -271,7 +277,7 @@ export class Tracking implements ChangeListener {
       // The key cannot be tracked, so invalidate it right after the reply.
       this.#send(new Uint8Array(view.buffer, view.byteOffset + start, end - start), 0, [number]);
     }
-    if (this.#reads++ % TRACKED_READS_PER_LOOK === 0) this.#makeRoom();
+    if (this.#reads++ % TRACKED_READS_PER_LOOK === 0) this.#evictIfFull();
   }
 
   /**
@@ -286,10 +292,10 @@ export class Tracking implements ChangeListener {
   /**
    * If the table is over its limit, evicts some keys and invalidates them as if they had changed.
    */
-  #makeRoom(): void {
+  #evictIfFull(): void {
     const { trackedKeysMax } = this.#host.settings;
     if (trackedKeysMax === 0 || this.#keys.size <= trackedKeysMax) return;
-    for (const key of this.#keys.some(TRACKED_KEYS_PER_ROUND)) this.#change(key, 0);
+    for (const key of this.#keys.sample(TRACKED_KEYS_PER_ROUND)) this.#invalidate(key, 0);
   }
 
   // ---- changes ----------------------------------------------------------------------------------
@@ -300,13 +306,13 @@ export class Tracking implements ChangeListener {
 
   changed(event: ChangeEvent, _database: number, key: Uint8Array): void {
     if (this.#host.trackerCount() === 0) return;
-    const writer = OF_NOBODY.has(event) ? null : this.#host.writer();
+    const writer = CLIENTLESS_EVENTS.has(event) ? null : this.#host.writer();
     const number = (writer?.tracking as Tracker | null | undefined)?.number ?? 0;
-    const own = this.#ownReceiver(writer), hadRead = this.#tell(key, number, own !== undefined);
+    const own = this.#ownReceiver(writer), hadRead = this.#notify(key, number, own !== undefined);
     if (own === undefined || own.isNoLoop) return;
     // Another client's change may have just removed the registration, and that invalidation would
     // arrive after this reply.
-    if (own.prefixes !== null || hadRead || this.#isInTransit(number)) this.#tellOwn(own, key);
+    if (own.prefixes !== null || hadRead || this.#isInTransit(number)) this.#notifyOwn(own, key);
   }
 
   /** Returns the client's receiver if it gets invalidations on its own connection. */
@@ -316,8 +322,8 @@ export class Tracking implements ChangeListener {
     return receiver?.session === session ? receiver : undefined;
   }
 
-  #tellOwn(receiver: Receiver, key: Uint8Array | null): void {
-    this.#receivers.tellOwn(receiver, key);
+  #notifyOwn(receiver: Receiver, key: Uint8Array | null): void {
+    this.#receivers.notifyOwn(receiver, key);
     if (this.#isSendDue) return;
     // For transports that do not call `takeOwn()`.
     this.#isSendDue = true;
@@ -347,13 +353,15 @@ export class Tracking implements ChangeListener {
       own.prefixes === null && !this.#isInTransit((session.tracking as Tracker).number)
     ) return;
     for (const key of keys) {
-      if (own.prefixes?.some((prefix) => beginsWith(key, prefix)) ?? true) this.#tellOwn(own, key);
+      if (own.prefixes?.some((prefix) => beginsWith(key, prefix)) ?? true) {
+        this.#notifyOwn(own, key);
+      }
     }
   }
 
   #isInTransit(number: number): boolean {
     return Atomics.load(this.#inTransit, this.#counterOf(number)) > 0 ||
-      Atomics.load(this.#inTransit, EVERYBODY) > 0;
+      Atomics.load(this.#inTransit, ALL_CLIENTS) > 0;
   }
 
   #counterOf(number: number): number {
@@ -362,23 +370,23 @@ export class Tracking implements ChangeListener {
 
   /** Reports a change that was made on another cluster node. */
   changedElsewhere(key: Uint8Array): void {
-    if (this.#host.trackerCount() > 0) this.#tell(key, 0);
+    if (this.#host.trackerCount() > 0) this.#notify(key, 0);
   }
 
   /**
    * Notifies the key's readers and BCAST clients. The arguments and the result are as for
-   * `#change()`.
+   * `#invalidate()`.
    */
-  #tell(key: Uint8Array, number: number, skipsWriter = false): boolean {
-    const hadRead = this.#change(key, number, skipsWriter);
+  #notify(key: Uint8Array, number: number, skipsWriter = false): boolean {
+    const hadRead = this.#invalidate(key, number, skipsWriter);
     const counts = this.#counts.fill(0);
-    let isListened = false;
+    let hasListeners = false;
     for (const prefix of this.#host.prefixes()) {
       if (!beginsWith(key, prefix.name)) continue;
-      isListened = true;
+      hasListeners = true;
       prefix.counts.forEach((count, worker) => counts[worker] += count);
     }
-    if (isListened) this.#add(PREFIX_CHANGED, key, Int32Array.of(number), counts);
+    if (hasListeners) this.#add(PREFIX_CHANGED, key, Int32Array.of(number), counts);
     return hadRead;
   }
 
@@ -390,7 +398,7 @@ export class Tracking implements ChangeListener {
     if (this.#host.trackerCount() === 0) return;
     this.#keys.clear();
     const own = this.#ownReceiver(this.#host.writer());
-    if (own !== undefined) this.#tellOwn(own, null);
+    if (own !== undefined) this.#notifyOwn(own, null);
     this.#addAll(own?.number);
   }
 
@@ -400,7 +408,7 @@ export class Tracking implements ChangeListener {
    * Notifies the key's readers, except the writer if `skipsWriter`. Returns whether the writer was
    * skipped.
    */
-  #change(key: Uint8Array, writer: number, skipsWriter = false): boolean {
+  #invalidate(key: Uint8Array, writer: number, skipsWriter = false): boolean {
     const padded = new Uint8Array(key.length + 4);
     padded.set(key);
     const numbers = this.#keys.take(new DataView(padded.buffer), 0, key.length);
@@ -430,21 +438,21 @@ export class Tracking implements ChangeListener {
   #add(kind: number, key: Uint8Array, data: Int32Array, counts: Int32Array): boolean {
     const { outgoing } = this.#host, { isFull } = outgoing;
     if (!isFull) outgoing.add(kind, key, new Uint8Array(data.buffer), counts);
-    else if (this.#allChangedIn < outgoing.framesLeft) this.#addAll();
+    else if (this.#allChangedFrame < outgoing.framesSent) this.#addAll();
     return !isFull;
   }
 
   /** Invalidates all keys for every client except number `skipped`. */
   #addAll(skipped = 0): void {
     const { outgoing, workerCount } = this.#host, data = Int32Array.of(skipped);
-    Atomics.add(this.#inTransit, EVERYBODY, workerCount);
+    Atomics.add(this.#inTransit, ALL_CLIENTS, workerCount);
     const frame = outgoing.add(
       ALL_CHANGED,
-      NOBODY,
+      EMPTY,
       new Uint8Array(data.buffer),
       this.#counts.fill(1),
     );
-    if (skipped === 0) this.#allChangedIn = frame;
+    if (skipped === 0) this.#allChangedFrame = frame;
   }
 
   // ---- delivery ---------------------------------------------------------------------------------
@@ -458,14 +466,14 @@ export class Tracking implements ChangeListener {
     const key = bytes.subarray(channelStart, dataStart);
     const [writer, ...numbers] = new Int32Array(bytes.slice(dataStart, dataEnd).buffer);
     if (kind === ALL_CHANGED) {
-      this.#receivers.tellAllExcept(writer);
-      Atomics.sub(this.#inTransit, EVERYBODY, 1);
+      this.#receivers.notifyAllExcept(writer);
+      Atomics.sub(this.#inTransit, ALL_CLIENTS, 1);
     } else if (kind === CHANGED) {
       const { workerCount, workerIndex } = this.#host;
       const local = numbers.filter((number) => number % workerCount === workerIndex);
-      this.#receivers.tell(local, writer, key);
+      this.#receivers.notify(local, writer, key);
       for (const number of local) Atomics.sub(this.#inTransit, this.#counterOf(number), 1);
-    } else this.#receivers.tellByPrefix(writer, key);
+    } else this.#receivers.notifyByPrefix(writer, key);
     return true;
   }
 

@@ -13,7 +13,7 @@ import {
   stringEffectBytes,
   writeStringEffect,
 } from "../wal/encoding/string_effect.ts";
-import { FSYNC_INTERVAL } from "../wal/log_board.ts";
+import { FSYNC_INTERVAL } from "../wal/wal_state.ts";
 import { type Ring, type RingPart, unitsOf } from "../wal/ring.ts";
 import {
   INLINE_VALUE_BYTES_MAX,

@@ -8,7 +8,7 @@ import { BY_RECENCY } from "../config/eviction_policies.ts";
 import { KEY_BYTES_BOUND } from "../config/flags.ts";
 import { LOAD_GROUP } from "../limits.ts";
 import { EffectReader } from "../wal/encoding/effect_reader.ts";
-import type { GroupTarget } from "../wal/files/frame_groups.ts";
+import type { GroupTarget } from "../wal/files/frame_records.ts";
 import {
   DATABASES,
   DEADLINES,
@@ -86,7 +86,7 @@ export class EntryLoader implements GroupTarget {
   readonly #slot = new Int32Array(LOAD_GROUP);
   readonly #database = new Uint8Array(LOAD_GROUP);
   readonly #type = new Uint8Array(LOAD_GROUP);
-  readonly #place = new Float64Array(LOAD_GROUP * 4);
+  readonly #bounds = new Float64Array(LOAD_GROUP * 4);
   readonly #expiresAtMs = new Float64Array(LOAD_GROUP);
   readonly #softEndsAtMs = new Float64Array(LOAD_GROUP);
 
@@ -115,7 +115,7 @@ export class EntryLoader implements GroupTarget {
    */
   take(bytes: Uint8Array, view: DataView, start: number, end: number): string | null {
     if (this.#bytes !== bytes) {
-      const problem = this.#storeGathered();
+      const problem = this.#flushBatch();
       if (problem !== null) return problem;
       this.#bytes = bytes;
       this.#view = view;
@@ -138,11 +138,11 @@ export class EntryLoader implements GroupTarget {
 
   /** Applies the pending puts, which refer to the buffer that the next frame overwrites. */
   endFrame(): string | null {
-    return this.#storeGathered();
+    return this.#flushBatch();
   }
 
-  #storeGathered(): string | null {
-    const count = this.#count, hash = this.#hash, place = this.#place;
+  #flushBatch(): string | null {
+    const count = this.#count, hash = this.#hash, lengthAt = this.#bounds;
     if (count === 0) return null;
     this.#count = 0;
     this.#stamp = this.#newStamp();
@@ -153,10 +153,10 @@ export class EntryLoader implements GroupTarget {
     for (let i = 0; i < count; i++) {
       key.hash = hash[i];
       key.database = this.#database[i];
-      key.start = place[i * 4];
-      key.end = place[i * 4 + 1];
-      value.start = place[i * 4 + 2];
-      value.end = place[i * 4 + 3];
+      key.start = lengthAt[i * 4];
+      key.end = lengthAt[i * 4 + 1];
+      value.start = lengthAt[i * 4 + 2];
+      value.end = lengthAt[i * 4 + 3];
       if (!this.#put(key, value, this.#expiresAtMs[i], this.#type[i], this.#softEndsAtMs[i])) {
         return noMemory(value.end - value.start);
       }
@@ -175,7 +175,7 @@ export class EntryLoader implements GroupTarget {
     if (kind === PUT_SOFT || kind === PUT && reader.elements === null) {
       const { type } = reader;
       if (type !== VALUE_STRING && type !== VALUE_JSON) return `value of unknown type ${type}`;
-      if (keyBytes > KEY_BYTES_BOUND) return this.#storeGathered() ?? this.#putRenamed(reader);
+      if (keyBytes > KEY_BYTES_BOUND) return this.#flushBatch() ?? this.#putRenamed(reader);
       const i = this.#count++;
       this.#hash[i] = this.#store.hash(
         this.#view,
@@ -185,28 +185,28 @@ export class EntryLoader implements GroupTarget {
       );
       this.#database[i] = reader.database;
       this.#type[i] = type;
-      this.#place[i * 4] = reader.keyStart;
-      this.#place[i * 4 + 1] = reader.keyEnd;
-      this.#place[i * 4 + 2] = reader.valueStart;
-      this.#place[i * 4 + 3] = reader.valueEnd;
+      this.#bounds[i * 4] = reader.keyStart;
+      this.#bounds[i * 4 + 1] = reader.keyEnd;
+      this.#bounds[i * 4 + 2] = reader.valueStart;
+      this.#bounds[i * 4 + 3] = reader.valueEnd;
       this.#expiresAtMs[i] = reader.expiresAtMs;
       this.#softEndsAtMs[i] = kind === PUT_SOFT ? reader.softEndsAtMs : 0;
-      return this.#count === LOAD_GROUP ? this.#storeGathered() : null;
+      return this.#count === LOAD_GROUP ? this.#flushBatch() : null;
     }
-    const problem = this.#storeGathered();
+    const problem = this.#flushBatch();
     if (problem !== null) return problem;
     if (kind === FLUSH) {
       this.#store.flush(reader.database);
       this.#store.searches.removeAll(reader.database);
     } else if (kind === DATABASES) {
       this.table = this.#bytes.slice(reader.valueStart, reader.valueEnd);
-    } else if (kind === LIBRARY) return this.#keepLibrary(reader);
-    else if (kind === SEARCH_INDEX) return this.#keepSearchIndex(reader);
+    } else if (kind === LIBRARY) return this.#applyLibrary(reader);
+    else if (kind === SEARCH_INDEX) return this.#applySearchIndex(reader);
     else if (kind === RANGE) return this.#writeRange(reader);
     else if (kind === REMOVE || kind === EXPIRE || kind === DEADLINES) {
       return this.#changeFound(reader);
-    } else if (kind === PUT) return this.#make(reader, reader.type);
-    else if ((parts & OPEN_LIST) !== 0) return this.#make(reader, types[0]);
+    } else if (kind === PUT) return this.#createCollection(reader, reader.type);
+    else if ((parts & OPEN_LIST) !== 0) return this.#createCollection(reader, types[0]);
     else return this.#changeElements(reader, types);
     return null;
   }
@@ -224,7 +224,7 @@ export class EntryLoader implements GroupTarget {
     return isStored ? null : noMemory(end - start);
   }
 
-  #keepLibrary(reader: EffectReader): string | null {
+  #applyLibrary(reader: EffectReader): string | null {
     const { functions } = this.#store, bytes = this.#bytes;
     const name = decoder.decode(bytes.slice(reader.keyStart, reader.keyEnd));
     const code = bytes.slice(reader.valueStart, reader.valueEnd);
@@ -233,7 +233,7 @@ export class EntryLoader implements GroupTarget {
     return null;
   }
 
-  #keepSearchIndex({ database, keyStart, keyEnd, valueStart, valueEnd }: EffectReader) {
+  #applySearchIndex({ database, keyStart, keyEnd, valueStart, valueEnd }: EffectReader) {
     const { searches } = this.#store, bytes = this.#bytes;
     const name = decoder.decode(bytes.slice(keyStart, keyEnd));
     if (valueStart === valueEnd) searches.remove(database, name);
@@ -246,8 +246,8 @@ export class EntryLoader implements GroupTarget {
   }
 
   /** Applies a put or merge effect for a collection. */
-  #make(reader: EffectReader, type: number): string | null {
-    return this.#decoders[type]!.make(reader, this.keyOf(reader), this.#newStamp());
+  #createCollection(reader: EffectReader, type: number): string | null {
+    return this.#decoders[type]!.create(reader, this.keyOf(reader), this.#newStamp());
   }
 
   /**
@@ -399,14 +399,14 @@ export class EntryLoader implements GroupTarget {
     if (block === null) return false;
     fillPieces(block, 0, value.bytes.subarray(value.start, value.end));
     store.lockChange(shard);
-    const made = entries.prepareStaged(shard, key, block, expiresAtMs, softEndsAtMs);
-    if (made !== 0) {
-      entries.linkPrepared(shard, key, made, block, this.#stamp);
+    const prepared = entries.prepareStaged(shard, key, block, expiresAtMs, softEndsAtMs);
+    if (prepared !== 0) {
+      entries.linkPrepared(shard, key, prepared, block, this.#stamp);
       if (type !== TYPE_STRING) entries.setTextType(shard, key, type);
     }
     store.unlockChange(shard);
-    if (made === 0) block.discard();
-    return made !== 0;
+    if (prepared === 0) block.discard();
+    return prepared !== 0;
   }
 }
 

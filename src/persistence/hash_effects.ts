@@ -4,7 +4,7 @@ import { EFFECT_OVERHEAD_BYTES, FIELD_OVERHEAD_BYTES } from "../wal/record.ts";
 import { EffectWriter } from "../wal/encoding/effect_writer.ts";
 import { SNAPSHOT_BYTES_PER_HOLD, SNAPSHOT_FIELDS_PER_HOLD } from "../limits.ts";
 import { type Hash, isOutsideName, record, type Shard } from "../store/store.ts";
-import { openMerge, openPut } from "./effect_heads.ts";
+import { openMerge, openPut } from "./effect_headers.ts";
 import type { BlockSink, PinnedElement } from "./pinned_element.ts";
 import { writeName, writeShared } from "./shared_bytes.ts";
 
@@ -45,9 +45,9 @@ export class HashEffects {
     const before = this.#begin(writer, shard, ref, nowMs), hash = this.#hash;
     this.#refer = refer;
     this.#referredBytes = 0;
-    const place = openPut(writer, shard, ref, VALUE_HASH);
+    const lengthAt = openPut(writer, shard, ref, VALUE_HASH);
     for (hash.rewind(); hash.next();) this.#addField(hash);
-    writer.endPut(place, this.#referredBytes);
+    writer.endPut(lengthAt, this.#referredBytes);
     return this.#end(before);
   }
 
@@ -65,14 +65,14 @@ export class HashEffects {
   ): number {
     const before = this.#begin(writer, shard, ref, nowMs), hash = this.#hash;
     this.#pinned = pinned;
-    const place = openMerge(writer, shard, ref, MERGE_FIELDS);
+    const lengthAt = openMerge(writer, shard, ref, MERGE_FIELDS);
     const next = hash.scanPart(
       cursor,
       SNAPSHOT_FIELDS_PER_HOLD,
       SNAPSHOT_BYTES_PER_HOLD,
       this.#add,
     );
-    writer.endList(MERGE_FIELDS, place, this.#fields);
+    writer.endList(MERGE_FIELDS, lengthAt, this.#fields);
     this.#end(before);
     this.#pinned = null;
     return next;
@@ -91,7 +91,7 @@ export class HashEffects {
     const writer = this.#writer, { nameWord, nameBytes, valueWord, valueBytes } = place;
     writer.reserve(FIELD_OVERHEAD_BYTES + nameBytes + valueBytes);
     if (isOutsideName(nameBytes)) {
-      writeFieldHead(writer, hash, valueBytes);
+      writeFieldHeader(writer, hash, valueBytes);
       writer.words(i32, valueWord, valueBytes);
     } else {writer.fieldWords(
         i32,
@@ -108,11 +108,11 @@ export class HashEffects {
   #addLong(hash: Hash): void {
     const { isBlock, lengthBytes, shard } = hash;
     if (isBlock && this.#pinned !== null) {
-      this.#pinned.push({ head: mergeHead(hash), pin: hash.pinValue() });
+      this.#pinned.push({ prefix: mergePrefix(hash), pin: hash.pinValue() });
       return;
     }
     const writer = this.#writer;
-    writeFieldHead(writer, hash, isBlock ? 0 : lengthBytes);
+    writeFieldHeader(writer, hash, isBlock ? 0 : lengthBytes);
     this.#fields++;
     if (!isBlock) {
       writeShared(writer, hash.outsideValue(), 0, lengthBytes);
@@ -129,7 +129,7 @@ export class HashEffects {
 }
 
 /** Writes the current field except for its value, and reserves `moreBytes` after it. */
-function writeFieldHead(writer: EffectWriter, hash: Hash, moreBytes: number): void {
+function writeFieldHeader(writer: EffectWriter, hash: Hash, moreBytes: number): void {
   const { shard, place: { nameWord, nameBytes, expiresAtMs }, lengthBytes } = hash;
   writer.reserve(FIELD_OVERHEAD_BYTES + nameBytes + moreBytes);
   writeName(writer, shard, nameWord, nameBytes);
@@ -138,10 +138,10 @@ function writeFieldHead(writer: EffectWriter, hash: Hash, moreBytes: number): vo
 }
 
 /** Encodes a merge effect for only the current field, except for its value. */
-function mergeHead(hash: Hash): Uint8Array {
+function mergePrefix(hash: Hash): Uint8Array {
   const { shard, ref } = hash;
   const writer = new EffectWriter(EFFECT_OVERHEAD_BYTES + record.keyBytesOf(shard, ref));
   writer.endList(MERGE_FIELDS, openMerge(writer, shard, ref, MERGE_FIELDS), 1);
-  writeFieldHead(writer, hash, 0);
+  writeFieldHeader(writer, hash, 0);
   return writer.bytes.subarray(0, writer.length);
 }

@@ -4,9 +4,9 @@ import { type Hash, type KeyRange, type Shard, type Store, TYPE_HASH } from "../
 import { EXPIRE_FIELDS, REMOVE_FIELDS } from "../wal/effect_kinds.ts";
 import type { EffectReader } from "../wal/encoding/effect_reader.ts";
 import type { ElementReader } from "../wal/encoding/element_reader.ts";
-import { ElementLoader, LONG_AGO_MS, NO_EXPIRY } from "./element_loader.ts";
+import { CollectionLoader, LONG_AGO_MS, NO_EXPIRY } from "./collection_loader.ts";
 
-export class HashLoader extends ElementLoader<Hash> {
+export class HashLoader extends CollectionLoader<Hash> {
   constructor(store: Store) {
     const hash = store.createHash();
     super(store, TYPE_HASH, hash, "a hash");
@@ -26,15 +26,15 @@ export class HashLoader extends ElementLoader<Hash> {
   protected override apply(kind: number, element: ElementReader): string | null {
     const { bytes, view, value: hash } = this;
     const { nameStart, nameEnd, valueStart, valueEnd, expiresAtMs } = element;
-    let isRoom = true;
+    let isStored = true;
     if (kind === REMOVE_FIELDS && hash.fieldCount > 1) hash.remove(view, nameStart, nameEnd);
     else if (kind === REMOVE_FIELDS || kind === EXPIRE_FIELDS) {
       const endsAtMs = kind === REMOVE_FIELDS ? LONG_AGO_MS : expiresAtMs;
-      isRoom = hash.setExpiry(view, nameStart, nameEnd, endsAtMs) >= 0;
+      isStored = hash.setExpiry(view, nameStart, nameEnd, endsAtMs) >= 0;
     } else {
       const written = [view, nameStart, nameEnd, bytes, view, valueStart, valueEnd] as const;
-      isRoom = hash.set(...written, expiresAtMs) >= 0;
+      isStored = hash.set(...written, expiresAtMs) >= 0;
     }
-    return isRoom ? null : this.noMemory;
+    return isStored ? null : this.noMemory;
   }
 }

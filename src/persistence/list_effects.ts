@@ -4,7 +4,7 @@ import { type List, record, type Shard } from "../store/store.ts";
 import { MERGE_ELEMENTS, VALUE_LIST } from "../wal/effect_kinds.ts";
 import { EffectWriter } from "../wal/encoding/effect_writer.ts";
 import { EFFECT_OVERHEAD_BYTES, FIELD_OVERHEAD_BYTES } from "../wal/record.ts";
-import { openMerge, openPut } from "./effect_heads.ts";
+import { openMerge, openPut } from "./effect_headers.ts";
 import type { BlockSink, PinnedElement } from "./pinned_element.ts";
 import { writeShared } from "./shared_bytes.ts";
 
@@ -35,31 +35,31 @@ export class ListEffects {
     const { list } = this;
     list.open(shard, ref);
     if (list.count === 0) return false;
-    const place = openPut(writer, shard, ref, VALUE_LIST);
+    const lengthAt = openPut(writer, shard, ref, VALUE_LIST);
     this.#referredBytes = 0;
     this.elements(writer, 0, list.count, refer!);
-    writer.endPut(place, this.#referredBytes);
+    writer.endPut(lengthAt, this.#referredBytes);
     return true;
   }
 
   /** Writes `count` elements of the open list, starting at index `from`. */
   elements(writer: EffectWriter, from: number, count: number, refer: BlockSink): void {
     const { list } = this;
-    let usual = 0;
+    let implied = 0;
     list.seek(from);
     for (let left = count; left > 0; left--) {
       const { number } = list;
-      this.#add(writer, number, usual, refer);
-      usual = number + 1;
+      this.#add(writer, number, implied, refer);
+      implied = number + 1;
       if (left > 1) list.next();
     }
   }
 
-  /** Writes the current element. See `EffectWriter.number()` for `usual`. */
-  #add(writer: EffectWriter, number: number, usual: number, refer: BlockSink): void {
+  /** Writes the current element. See `EffectWriter.number()` for `implied`. */
+  #add(writer: EffectWriter, number: number, implied: number, refer: BlockSink): void {
     const { list } = this, { lengthBytes, shard } = list, isBlock = list.isBlock;
     writer.reserve(FIELD_OVERHEAD_BYTES + (isBlock ? 0 : lengthBytes));
-    writer.number(number, usual);
+    writer.number(number, implied);
     if (!list.isOutside) return writer.bin(shard.view, list.start, list.start + lengthBytes);
     writer.binHead(lengthBytes);
     if (!isBlock) return writeShared(writer, list.outsideValue, 0, lengthBytes);
@@ -84,24 +84,24 @@ export class ListEffects {
     list.open(shard, ref);
     if (!list.seekNumber(cursor === 0 ? -Infinity : this.#last)) return 0;
     if (cursor !== 0 && list.number === this.#last && !list.next()) return 0;
-    const place = openMerge(writer, shard, ref, MERGE_ELEMENTS);
+    const lengthAt = openMerge(writer, shard, ref, MERGE_ELEMENTS);
     const end = writer.length + SNAPSHOT_BYTES_PER_HOLD;
-    let usual = 0, written = 0, isThere = true, isFull = false;
-    for (let seen = 1; isThere && !isFull; seen++) {
+    let implied = 0, written = 0, exists = true, isFull = false;
+    for (let seen = 1; exists && !isFull; seen++) {
       const { number } = list;
-      if (list.isBlock) pinned.push({ head: mergeHead(list), pin: list.pinElement() });
+      if (list.isBlock) pinned.push({ prefix: mergePrefix(list), pin: list.pinElement() });
       else {
-        this.#add(writer, number, usual, noBlock);
-        usual = number + 1;
+        this.#add(writer, number, implied, noBlock);
+        implied = number + 1;
         written++;
       }
       this.#last = number;
       isFull = seen === ELEMENTS_PER_HOLD || writer.length >= end;
-      isThere = list.next();
+      exists = list.next();
     }
-    writer.endList(MERGE_ELEMENTS, place, written);
+    writer.endList(MERGE_ELEMENTS, lengthAt, written);
     if (written === 0) writer.length = before;
-    return isThere ? 1 : 0;
+    return exists ? 1 : 0;
   }
 }
 
@@ -110,7 +110,7 @@ const noBlock: BlockSink = () => {
 };
 
 /** Encodes a merge effect for only the current element, except for its bytes. */
-function mergeHead(list: List): Uint8Array {
+function mergePrefix(list: List): Uint8Array {
   const { shard, ref } = list;
   const writer = new EffectWriter(EFFECT_OVERHEAD_BYTES + record.keyBytesOf(shard, ref));
   writer.endList(MERGE_ELEMENTS, openMerge(writer, shard, ref, MERGE_ELEMENTS), 1);

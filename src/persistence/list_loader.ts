@@ -3,9 +3,9 @@ import { type KeyRange, type List, type Shard, type Store, TYPE_LIST } from "../
 import { REMOVE_ELEMENTS } from "../wal/effect_kinds.ts";
 import type { EffectReader } from "../wal/encoding/effect_reader.ts";
 import type { ElementReader } from "../wal/encoding/element_reader.ts";
-import { ElementLoader } from "./element_loader.ts";
+import { CollectionLoader } from "./collection_loader.ts";
 
-export class ListLoader extends ElementLoader<List> {
+export class ListLoader extends CollectionLoader<List> {
   constructor(store: Store) {
     super(store, TYPE_LIST, store.createList(), "a list");
   }

@@ -3,8 +3,8 @@
 // It yields after each frame, which takes a few milliseconds, so that the worker keeps answering
 // its clients with -LOADING.
 import { isMistake } from "../wal/disk/disk_errors.ts";
-import type { Disk } from "../wal/disk/disk_seam.ts";
-import type { LoadTurns } from "../wal/recovery/load_turns.ts";
+import type { Disk } from "../wal/disk/disk_interface.ts";
+import type { ParallelLoad } from "../wal/recovery/parallel_load.ts";
 import { decodeFileHeader, FILE_HEADER_BYTES, snapshotName } from "../wal/files/segment.ts";
 import { SnapshotShare } from "../wal/recovery/snapshot_share.ts";
 import type { Store } from "../store/store.ts";
@@ -13,7 +13,7 @@ import { awaitInRuntime } from "../runtime/runtime_work.ts";
 
 export interface LoadHelperOptions {
   readonly disk: Disk;
-  readonly turns: LoadTurns;
+  readonly parallel: ParallelLoad;
   /** Called once the load has opened. */
   readonly snapshotSequence: () => number;
   readonly store: Store;
@@ -31,29 +31,29 @@ export interface LoadHelperOptions {
  * thread then hits them too, and reports them.
  */
 export async function helpLoading(options: LoadHelperOptions): Promise<void> {
-  const { disk, turns, store, pause } = options;
-  if (!await awaitInRuntime(turns.join())) return;
+  const { disk, parallel, store, pause } = options;
+  if (!await awaitInRuntime(parallel.join())) return;
   const loader = new EntryLoader(
     store,
     options.keyBytesMax,
     options.clockKind,
     options.compressMinBytes,
   );
-  let groups = 0, effects = 0, hasWarning = false;
+  let records = 0, effects = 0, hasWarning = false;
   loader.longNames.onWarning = () => hasWarning = true;
   try {
     const file = disk.openToRead(snapshotName(options.snapshotSequence()));
     try {
-      const head = new Uint8Array(FILE_HEADER_BYTES);
-      const decoded = decodeFileHeader(head.subarray(0, file.read(head, 0)));
-      if ("error" in decoded) return turns.trouble();
-      const share = new SnapshotShare(file, decoded.ok.segmentId, loader, turns);
+      const header = new Uint8Array(FILE_HEADER_BYTES);
+      const decoded = decodeFileHeader(header.subarray(0, file.read(header, 0)));
+      if ("error" in decoded) return parallel.flagError();
+      const share = new SnapshotShare(file, decoded.ok.segmentId, loader, parallel);
       while (share.step()) {
         // Only the WAL thread logs warnings. Leaving this frame uncounted makes it load the
         // snapshot again.
-        if (hasWarning) return turns.trouble();
-        turns.told(share.groups - groups, loader.effects - effects);
-        groups = share.groups;
+        if (hasWarning) return parallel.flagError();
+        parallel.addProgress(share.records - records, loader.effects - effects);
+        records = share.records;
         effects = loader.effects;
         await pause();
       }
@@ -63,8 +63,8 @@ export async function helpLoading(options: LoadHelperOptions): Promise<void> {
   } catch (error) {
     // Disk errors are left to the WAL thread, but a bug must not be hidden.
     if (isMistake(error)) throw error;
-    turns.trouble();
+    parallel.flagError();
   } finally {
-    turns.leave();
+    parallel.leave();
   }
 }

@@ -6,9 +6,9 @@ import { counted } from "../config/counted.ts";
 import { clockKindOf } from "../config/eviction_policies.ts";
 import type { Settings } from "../config/settings.ts";
 import { setCounting, type Store } from "../store/store.ts";
-import type { Disk } from "../wal/disk/disk_seam.ts";
-import { LoadTurns } from "../wal/recovery/load_turns.ts";
-import type { LogBoard } from "../wal/log_board.ts";
+import type { Disk } from "../wal/disk/disk_interface.ts";
+import { ParallelLoad } from "../wal/recovery/parallel_load.ts";
+import type { WalState } from "../wal/wal_state.ts";
 import { recover, type Recovered, type RecoveryResult } from "../wal/recovery/recovery.ts";
 import { EntryLoader } from "./entry_loader.ts";
 
@@ -26,7 +26,7 @@ export interface LoadProgress {
 
 export interface LoadingOptions {
   readonly disk: Disk;
-  readonly board: LogBoard;
+  readonly board: WalState;
   readonly store: Store;
   readonly settings: Settings;
   readonly keyBytesMax: number;
@@ -51,25 +51,25 @@ export function load(options: LoadingOptions): RecoveryResult {
   // Expiry and eviction must wait until the end, because a later effect may extend a TTL or delete
   // a key.
   store.account.limitBytes = LOAD_LIMIT_BYTES;
-  const turns = new LoadTurns(board.loadTurns);
-  let toldAtMs = startMs;
+  const parallel = new ParallelLoad(board.parallelLoadWords);
+  let reportedAtMs = startMs;
   const result = recover(disk, loader, (doneBytes, allBytes) => {
     const nowMs = performance.now();
-    if (nowMs - toldAtMs < PROGRESS_MS) return;
-    toldAtMs = nowMs;
+    if (nowMs - reportedAtMs < PROGRESS_MS) return;
+    reportedAtMs = nowMs;
     board.setNumber("loadPercent", Math.floor((doneBytes / Math.max(1, allBytes)) * 100));
-    const entries = loader.effects + turns.effects;
+    const entries = loader.effects + parallel.effects;
     onProgress({ doneBytes, allBytes, entries, tookMs: nowMs - startMs });
-  }, { turns, begin: (sequence) => board.setNumber("snapshotSequence", sequence) });
+  }, { parallel, begin: (sequence) => board.setNumber("snapshotSequence", sequence) });
   // Release any workers that are still waiting to join.
-  turns.close();
+  parallel.close();
   store.account.limitBytes = settings.maxmemoryBytes;
   if ("error" in result) return result;
   let expired = 0;
   for (const shard of store.shards) expired += store.sweepAll(shard, clock.nowMs());
   if (loader.table !== null) settings.setDatabaseTable(loader.table);
   const { ok } = result, tookMs = performance.now() - startMs;
-  board.setNumber("loadedEntries", loader.effects + turns.effects);
+  board.setNumber("loadedEntries", loader.effects + parallel.effects);
   board.setNumber("loadMs", tookMs);
   board.setNumber("loadPercent", 100);
   board.setNumber("snapshotSequence", ok.snapshotSequence);
@@ -77,7 +77,7 @@ export function load(options: LoadingOptions): RecoveryResult {
   options.log(
     "info",
     `loaded: ${counted(countEntries(store), "key")} in ${(tookMs / 1000).toFixed(2)} s, from ` +
-      `${ok.snapshotName ?? "no snapshot"} and ${counted(ok.groups, "WAL record")}, ` +
+      `${ok.snapshotName ?? "no snapshot"} and ${counted(ok.records, "WAL record")}, ` +
       `${expired} had expired` +
       (loader.ignored > 0 ? `, ${loader.ignored} effects on missing keys were skipped` : ""),
   );

@@ -8,10 +8,10 @@ import type { PinnedBlock } from "../store/store.ts";
 export type BlockSink = (shardNumber: number, firstPage: number, lengthBytes: number) => void;
 
 /**
- * An element in a block. `head` is the effect that adds it, up to the point where the block's bytes
- * follow.
+ * An element in a block. `prefix` is the effect that adds it, up to the point where the block's
+ * bytes follow.
  */
 export interface PinnedElement {
-  readonly head: Uint8Array;
+  readonly prefix: Uint8Array;
   readonly pin: PinnedBlock;
 }

@@ -4,7 +4,7 @@ import { FIELD_OVERHEAD_BYTES } from "../wal/record.ts";
 import type { EffectWriter } from "../wal/encoding/effect_writer.ts";
 import { SNAPSHOT_BYTES_PER_HOLD, SNAPSHOT_FIELDS_PER_HOLD } from "../limits.ts";
 import { type MemberSet, type Shard } from "../store/store.ts";
-import { openMerge, openPut } from "./effect_heads.ts";
+import { openMerge, openPut } from "./effect_headers.ts";
 import { writeShared } from "./shared_bytes.ts";
 
 /** Implements `ValueEncoder`. The caller must hold the shard's lock. */
@@ -29,10 +29,10 @@ export class SetEffects {
     set.open(shard, ref, nowMs);
     // Growing by doubling would leave garbage of the same size.
     if (set.isLarge) writer.reserve(set.bytesBound(FIELD_OVERHEAD_BYTES));
-    const place = openPut(writer, shard, ref, VALUE_SET);
+    const lengthAt = openPut(writer, shard, ref, VALUE_SET);
     let members = 0;
     for (set.rewind(); set.next(); members++) this.#add(writer);
-    writer.endPut(place);
+    writer.endPut(lengthAt);
     if (members === 0) writer.length = before;
     return members > 0;
   }
@@ -50,13 +50,13 @@ export class SetEffects {
   ): number {
     const set = this.#set, before = writer.length;
     set.open(shard, ref, nowMs);
-    const place = openMerge(writer, shard, ref, MERGE_MEMBERS);
+    const lengthAt = openMerge(writer, shard, ref, MERGE_MEMBERS);
     let members = 0;
     const next = set.scan(cursor, SNAPSHOT_FIELDS_PER_HOLD, () => {
       this.#add(writer);
       members++;
     }, SNAPSHOT_BYTES_PER_HOLD);
-    writer.endList(MERGE_MEMBERS, place, members);
+    writer.endList(MERGE_MEMBERS, lengthAt, members);
     if (members === 0) writer.length = before;
     return next;
   }

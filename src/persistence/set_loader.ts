@@ -5,35 +5,35 @@ import { type KeyRange, type MemberSet, type Shard, type Store, TYPE_SET } from 
 import { REMOVE_FIELDS } from "../wal/effect_kinds.ts";
 import type { EffectReader } from "../wal/encoding/effect_reader.ts";
 import type { ElementReader } from "../wal/encoding/element_reader.ts";
-import { ElementLoader, LONG_AGO_MS, NO_EXPIRY } from "./element_loader.ts";
+import { CollectionLoader, LONG_AGO_MS, NO_EXPIRY } from "./collection_loader.ts";
 
-export class SetLoader extends ElementLoader<MemberSet> {
+export class SetLoader extends CollectionLoader<MemberSet> {
   constructor(store: Store) {
     super(store, TYPE_SET, store.createSet(), "a set");
   }
 
   protected override prepare(reader: EffectReader, shard: Shard, key: KeyRange): boolean {
     const members = this.elementsOf(reader), { bytes, value: set } = this;
-    let words = 0, areNumbers = true;
+    let words = 0, areIntegers = true;
     for (let i = 0; i < reader.elementCount; i++) {
       members.next();
       const { nameStart, nameEnd } = members, nameBytes = nameEnd - nameStart;
       words += set.wordsFor(nameBytes);
-      areNumbers &&= nameBytes <= INTEGER_BYTES_MAX &&
+      areIntegers &&= nameBytes <= INTEGER_BYTES_MAX &&
         parseBigInteger(bytes, nameStart, nameEnd) !== null;
     }
     const { elementCount, expiresAtMs } = reader;
-    return set.prepare(shard, key, elementCount, words, areNumbers, expiresAtMs, NO_EXPIRY);
+    return set.prepare(shard, key, elementCount, words, areIntegers, expiresAtMs, NO_EXPIRY);
   }
 
   protected override apply(kind: number, { nameStart, nameEnd }: ElementReader): string | null {
     const { bytes, view, value: set } = this;
-    let isRoom = true;
-    if (kind !== REMOVE_FIELDS) isRoom = set.add(bytes, view, nameStart, nameEnd) >= 0;
+    let isStored = true;
+    if (kind !== REMOVE_FIELDS) isStored = set.add(bytes, view, nameStart, nameEnd) >= 0;
     else if (set.count > 1) set.remove(bytes, view, nameStart, nameEnd);
     else if (set.has(bytes, view, nameStart, nameEnd)) {
-      isRoom = set.expire(view, nameStart, nameEnd, LONG_AGO_MS);
+      isStored = set.expire(view, nameStart, nameEnd, LONG_AGO_MS);
     }
-    return isRoom ? null : this.noMemory;
+    return isStored ? null : this.noMemory;
   }
 }

@@ -7,7 +7,7 @@
 // resized.
 import { mappedBytes } from "../bytes/mapped_bytes.ts";
 import { SNAPSHOT_CHAINS_PER_HOLD, SNAPSHOT_FRAME_BYTES } from "../limits.ts";
-import type { Disk, DiskFile } from "../wal/disk/disk_seam.ts";
+import type { Disk, DiskFile } from "../wal/disk/disk_interface.ts";
 import {
   FRAME_GROUPS,
   FRAME_HEADER_BYTES,
@@ -96,23 +96,26 @@ class SnapshotWriter {
   readonly #segmentId = randomId();
   readonly #writer = new EffectWriter(0, mappedBytes(2 * SNAPSHOT_FRAME_BYTES));
   #at = FILE_HEADER_BYTES;
-  #groups = 0;
+  #records = 0;
   #entries = 0;
   /** Blocks that were pinned under the lock, to be written after it is released. */
-  readonly #blocks: { readonly pin: PinnedBlock; readonly head: Uint8Array; tail?: Uint8Array }[] =
-    [];
+  readonly #blocks: {
+    readonly pin: PinnedBlock;
+    readonly prefix: Uint8Array;
+    suffix?: Uint8Array;
+  }[] = [];
   /**
    * Compressed values that were copied under the lock, with the effect bytes before and after each.
    */
   readonly #compressed: {
     readonly stored: Uint8Array;
-    readonly head: Uint8Array;
-    readonly tail: Uint8Array;
+    readonly prefix: Uint8Array;
+    readonly suffix: Uint8Array;
   }[] = [];
   /**
    * Keys that are copied afterwards, in separate lock holds: long strings and large collections.
    */
-  readonly #later: { readonly key: KeyRange; readonly type: number }[] = [];
+  readonly #deferred: { readonly key: KeyRange; readonly type: number }[] = [];
   readonly #encoders;
 
   constructor(options: SnapshotOptions) {
@@ -134,10 +137,10 @@ class SnapshotWriter {
         this.#writeLibraries();
         this.#writeSearchIndexes();
       }
-      for (const shard of store.shards) this.#walk(shard);
+      for (const shard of store.shards) this.#scan(shard);
       this.#flush();
       const end = new Uint8Array(FRAME_HEADER_BYTES);
-      writeFrameHeader(end, this.#frame(0, this.#groups, FRAME_SNAPSHOT_END), []);
+      writeFrameHeader(end, this.#frame(0, this.#records, FRAME_SNAPSHOT_END), []);
       this.#file.write(end, this.#at);
       this.#at += end.length;
       if (this.#options.isScratch !== true) this.#file.sync();
@@ -175,7 +178,7 @@ class SnapshotWriter {
     }
   }
 
-  #walk(shard: Shard): void {
+  #scan(shard: Shard): void {
     const { store, pause } = this.#options;
     let cursor = 0;
     do {
@@ -188,9 +191,9 @@ class SnapshotWriter {
   /** Writes the values that were deferred during the last lock hold. */
   #endHold(shard: Shard): void {
     this.#writeLarge();
-    for (const { key, type } of this.#later.splice(0)) {
+    for (const { key, type } of this.#deferred.splice(0)) {
       if (this.#encoders[type] === undefined) this.#copyLong(shard, key, type);
-      else this.#walkElements(shard, key, type);
+      else this.#scanElements(shard, key, type);
     }
     if (this.#writer.length >= SNAPSHOT_FRAME_BYTES) this.#flush();
   }
@@ -202,7 +205,7 @@ class SnapshotWriter {
     const type = record.typeOf(shard, ref), encoder = this.#encoders[type];
     if (encoder !== undefined) return this.#visitElements(encoder, shard, ref);
     if (record.isLong(shard, ref) && record.valueBytesOf(shard, ref) > INLINE_VALUE_BYTES_MAX) {
-      this.#later.push({ key: this.#keyOf(shard, ref), type });
+      this.#deferred.push({ key: this.#keyOf(shard, ref), type });
     } else this.#copyString(shard, ref);
   };
 
@@ -234,7 +237,7 @@ class SnapshotWriter {
   /** Copies a string or its compressed form, or pins its block. The shard must be locked. */
   #copyString(shard: Shard, ref: number): void {
     const writer = this.#writer, keyBytes = record.keyBytesOf(shard, ref);
-    const tail = this.#deadlinesOf(shard, ref);
+    const suffix = this.#deadlinesOf(shard, ref);
     const isBlock = record.isBlock(shard, ref), isCompressed = record.isCompressed(shard, ref);
     const valueBytes = isCompressed
       ? compressed.plainBytesOf(shard, ref)
@@ -256,15 +259,15 @@ class SnapshotWriter {
       if (record.isLong(shard, ref)) {
         writeShared(writer, stringValue(shard, ref), 0, valueBytes);
       } else writer.words(shard.i32, record.valueStartOf(shard, ref) >>> 2, valueBytes);
-      return this.#append(tail);
+      return this.#append(suffix);
     }
-    const head = writer.bytes.slice(before, writer.length);
+    const prefix = writer.bytes.slice(before, writer.length);
     writer.length = before;
     if (isCompressed) {
-      this.#compressed.push({ stored: compressed.storedCopy(shard, ref), head, tail });
+      this.#compressed.push({ stored: compressed.storedCopy(shard, ref), prefix, suffix });
       return;
     }
-    this.#blocks.push({ pin: this.#options.store.pin(shard, ref), head, tail });
+    this.#blocks.push({ pin: this.#options.store.pin(shard, ref), prefix, suffix });
   }
 
   /**
@@ -274,14 +277,14 @@ class SnapshotWriter {
     const { store, pause } = this.#options;
     store.lockReading(shard);
     const ref = entries.findKey(shard, key);
-    if (this.#isStill(shard, ref, type)) this.#copyString(shard, ref);
+    if (this.#stillHasType(shard, ref, type)) this.#copyString(shard, ref);
     store.unlockReading(shard);
     this.#writeLarge();
     if (this.#writer.length >= SNAPSHOT_FRAME_BYTES) this.#flush();
     pause();
   }
 
-  #isStill(shard: Shard, ref: number, type: number): boolean {
+  #stillHasType(shard: Shard, ref: number, type: number): boolean {
     return ref !== 0 && record.typeOf(shard, ref) === type && this.#isStored(shard, ref);
   }
 
@@ -292,7 +295,7 @@ class SnapshotWriter {
       this.#entries++;
       return this.#append(this.#deadlinesOf(shard, ref));
     }
-    this.#later.push({ key: this.#keyOf(shard, ref), type: record.typeOf(shard, ref) });
+    this.#deferred.push({ key: this.#keyOf(shard, ref), type: record.typeOf(shard, ref) });
     this.#entries++;
   }
 
@@ -315,17 +318,17 @@ class SnapshotWriter {
    * element that exists throughout is seen, and the WAL corrects all others. The steps can be
    * applied in any order, because several threads load a snapshot.
    */
-  #walkElements(shard: Shard, key: KeyRange, type: number): void {
+  #scanElements(shard: Shard, key: KeyRange, type: number): void {
     const { store, pause, nowMs } = this.#options, encoder = this.#encoders[type]!;
     let cursor = 0;
     do {
       store.lockReading(shard);
       const ref = entries.findKey(shard, key);
-      if (this.#isStill(shard, ref, type)) {
-        const tail = this.#deadlinesOf(shard, ref);
+      if (this.#stillHasType(shard, ref, type)) {
+        const suffix = this.#deadlinesOf(shard, ref);
         cursor = encoder.merge(this.#writer, shard, ref, nowMs, cursor, this.#blocks);
-        this.#append(tail);
-        for (const block of this.#blocks) block.tail = tail;
+        this.#append(suffix);
+        for (const block of this.#blocks) block.suffix = suffix;
       } else cursor = 0;
       store.unlockReading(shard);
       this.#writeLarge();
@@ -351,22 +354,22 @@ class SnapshotWriter {
     writeFrameHeader(writer.bytes, this.#frame(1, 0, FRAME_GROUPS), [payload]);
     this.#file.write(writer.bytes.subarray(0, writer.length), this.#at);
     this.#at += writer.length;
-    this.#groups++;
+    this.#records++;
     this.#begin();
   }
 
   /** Snapshots and the WAL hold uncompressed values, so that their readers need no codec. */
   #writeCompressed(): void {
     const writer = this.#writer;
-    for (const { stored, head, tail } of this.#compressed.splice(0)) {
+    for (const { stored, prefix, suffix } of this.#compressed.splice(0)) {
       const plain = expandValue(stored);
       if (plain === null) {
         throw new Error("a compressed value is corrupt: the snapshot was abandoned");
       }
-      writer.reserve(head.length + plain.length);
-      writer.raw(head);
+      writer.reserve(prefix.length + plain.length);
+      writer.raw(prefix);
       writer.raw(plain);
-      this.#append(tail);
+      this.#append(suffix);
       if (writer.length >= SNAPSHOT_FRAME_BYTES) this.#flush();
     }
   }
@@ -380,14 +383,14 @@ class SnapshotWriter {
   #writeBlocks(): void {
     this.#flush();
     while (this.#blocks.length > 0) {
-      const { pin, head, tail = NO_BYTES } = this.#blocks[this.#blocks.length - 1];
+      const { pin, prefix, suffix = NO_BYTES } = this.#blocks[this.#blocks.length - 1];
       const pieces = [
         new Uint8Array(GROUP_HEAD_BYTES),
-        head,
+        prefix,
         ...piecesOf(pin, 0, pin.lengthBytes),
-        tail,
+        suffix,
       ];
-      const bytes = head.length + pin.lengthBytes + tail.length;
+      const bytes = prefix.length + pin.lengthBytes + suffix.length;
       const view = new DataView(pieces[0].buffer);
       view.setInt32(0, groupFirstWord(bytes, false), true);
       view.setInt32(4, groupSecondWord(bytes), true);
@@ -398,13 +401,13 @@ class SnapshotWriter {
         if (piece.length > 0) this.#file.write(piece, this.#at);
         this.#at += piece.length;
       }
-      this.#groups++;
+      this.#records++;
       this.#blocks.pop();
       pin.release();
     }
   }
 
-  #frame(groups: number, firstSequence: number, kind: number) {
-    return { groups, firstSequence, syncedSequence: 0, segmentId: this.#segmentId, kind };
+  #frame(records: number, firstSequence: number, kind: number) {
+    return { groups: records, firstSequence, syncedSequence: 0, segmentId: this.#segmentId, kind };
   }
 }

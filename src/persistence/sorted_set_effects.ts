@@ -4,7 +4,7 @@ import { type Shard, type SortedSet } from "../store/store.ts";
 import { MERGE_SCORES, VALUE_SORTED_SET } from "../wal/effect_kinds.ts";
 import { EffectWriter } from "../wal/encoding/effect_writer.ts";
 import { FIELD_OVERHEAD_BYTES } from "../wal/record.ts";
-import { openMerge, openPut } from "./effect_heads.ts";
+import { openMerge, openPut } from "./effect_headers.ts";
 import { writeName } from "./shared_bytes.ts";
 
 /** Padding, because members are read in whole words. */
@@ -33,10 +33,10 @@ export class SortedSetEffects {
     if (set.count === 0) return false;
     // Growing by doubling would leave garbage of the same size.
     if (set.isLarge) writer.reserve(set.bytesBound(FIELD_OVERHEAD_BYTES));
-    const place = openPut(writer, shard, ref, VALUE_SORTED_SET);
+    const lengthAt = openPut(writer, shard, ref, VALUE_SORTED_SET);
     set.seekRank(0);
     do this.#add(writer); while (set.next());
-    writer.endPut(place);
+    writer.endPut(lengthAt);
     return true;
   }
 
@@ -51,18 +51,18 @@ export class SortedSetEffects {
       if (set.count === 0) return 0;
       set.seekRank(0);
     } else if (!set.seekBehind(last, 0, last.byteLength - SLACK_BYTES, this.#lastScore)) return 0;
-    const place = openMerge(writer, shard, ref, MERGE_SCORES);
+    const lengthAt = openMerge(writer, shard, ref, MERGE_SCORES);
     const end = writer.length + SNAPSHOT_BYTES_PER_HOLD;
-    let members = 0, isThere = true;
-    for (let isFull = false; isThere && !isFull;) {
+    let members = 0, exists = true;
+    for (let isFull = false; exists && !isFull;) {
       const memberEnd = this.#add(writer);
       isFull = ++members === SNAPSHOT_FIELDS_PER_HOLD || writer.length >= end;
       if (isFull) this.#keep(writer, memberEnd);
-      isThere = set.next();
+      exists = set.next();
     }
-    writer.endList(MERGE_SCORES, place, members);
-    if (!isThere) this.#last = NO_MEMBER;
-    return isThere ? 1 : 0;
+    writer.endList(MERGE_SCORES, lengthAt, members);
+    if (!exists) this.#last = NO_MEMBER;
+    return exists ? 1 : 0;
   }
 
   /**

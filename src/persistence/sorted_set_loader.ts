@@ -9,9 +9,9 @@ import {
 import { REMOVE_FIELDS } from "../wal/effect_kinds.ts";
 import type { EffectReader } from "../wal/encoding/effect_reader.ts";
 import type { ElementReader } from "../wal/encoding/element_reader.ts";
-import { ElementLoader } from "./element_loader.ts";
+import { CollectionLoader } from "./collection_loader.ts";
 
-export class SortedSetLoader extends ElementLoader<SortedSet> {
+export class SortedSetLoader extends CollectionLoader<SortedSet> {
   constructor(store: Store) {
     const set = store.createSortedSet();
     super(store, TYPE_SORTED_SET, set, "a sorted set");
@@ -31,11 +31,11 @@ export class SortedSetLoader extends ElementLoader<SortedSet> {
   }
 
   protected override apply(kind: number, { nameStart, nameEnd, score }: ElementReader) {
-    const set = this.value, isThere = set.find(this.view, nameStart, nameEnd);
+    const set = this.value, exists = set.find(this.view, nameStart, nameEnd);
     if (kind !== REMOVE_FIELDS) {
-      return (isThere ? set.setScore(score) : set.add(score)) ? null : this.noMemory;
+      return (exists ? set.setScore(score) : set.add(score)) ? null : this.noMemory;
     }
-    if (isThere) set.remove();
+    if (exists) set.remove();
     return null;
   }
 }

@@ -3,7 +3,7 @@ import { SNAPSHOT_BYTES_PER_HOLD, SNAPSHOT_FIELDS_PER_HOLD } from "../limits.ts"
 import { type Shard, type Stream, streamRows } from "../store/store.ts";
 import { MERGE_ROWS, VALUE_STREAM } from "../wal/effect_kinds.ts";
 import type { EffectWriter } from "../wal/encoding/effect_writer.ts";
-import { openMerge, openPut } from "./effect_heads.ts";
+import { openMerge, openPut } from "./effect_headers.ts";
 
 /** Most rows are shorter than hash fields, and are stored contiguously. */
 const ROWS_PER_HOLD = SNAPSHOT_FIELDS_PER_HOLD * 4;
@@ -26,14 +26,14 @@ export class StreamEffects {
   put(writer: EffectWriter, shard: Shard, ref: number): boolean {
     const { stream } = this;
     stream.open(shard, ref);
-    const place = openPut(writer, shard, ref, VALUE_STREAM);
-    this.#addHead(writer);
-    for (let is = stream.seekRow(null); is; is = stream.nextRow()) this.#addRow(writer);
-    writer.endPut(place);
+    const lengthAt = openPut(writer, shard, ref, VALUE_STREAM);
+    this.#addMetadata(writer);
+    for (let hasRow = stream.seekRow(null); hasRow; hasRow = stream.nextRow()) this.#addRow(writer);
+    writer.endPut(lengthAt);
     return true;
   }
 
-  #addHead(writer: EffectWriter): void {
+  #addMetadata(writer: EffectWriter): void {
     const { name, bytes, end } = streamRows.streamRow(this.stream);
     writer.streamRow(name, bytes, end);
   }
@@ -53,17 +53,17 @@ export class StreamEffects {
   merge(writer: EffectWriter, shard: Shard, ref: number, _nowMs: number, cursor: number): number {
     const { stream } = this;
     stream.open(shard, ref);
-    const place = openMerge(writer, shard, ref, MERGE_ROWS);
-    this.#addHead(writer);
+    const lengthAt = openMerge(writer, shard, ref, MERGE_ROWS);
+    this.#addMetadata(writer);
     const end = writer.length + SNAPSHOT_BYTES_PER_HOLD;
-    let isThere = stream.seekRow(cursor === 0 ? null : this.#last), written = 1, isFull = false;
-    for (let seen = 1; isThere && !isFull; seen++) {
+    let exists = stream.seekRow(cursor === 0 ? null : this.#last), written = 1, isFull = false;
+    for (let seen = 1; exists && !isFull; seen++) {
       if (this.#addRow(writer)) written++;
       isFull = seen === ROWS_PER_HOLD || writer.length >= end;
       if (isFull) this.#last = stream.rowKey.cloneRow();
-      else isThere = stream.nextRow();
+      else exists = stream.nextRow();
     }
-    writer.endList(MERGE_ROWS, place, written);
-    return isThere ? 1 : 0;
+    writer.endList(MERGE_ROWS, lengthAt, written);
+    return exists ? 1 : 0;
   }
 }

@@ -17,15 +17,15 @@ import {
 import { MERGE_ROWS, REMOVE_ROWS, SET_ROWS } from "../wal/effect_kinds.ts";
 import type { EffectReader } from "../wal/encoding/effect_reader.ts";
 import type { ElementReader } from "../wal/encoding/element_reader.ts";
-import { ElementLoader } from "./element_loader.ts";
+import { CollectionLoader } from "./collection_loader.ts";
 import type { LongNames } from "./long_names.ts";
 
-const WRONG_ROW = "a stream row is malformed";
+const MALFORMED_ROW = "a stream row is malformed";
 const [LETTER_C, LETTER_G, LETTER_I, LETTER_P, LETTER_S] = [..."cgips"].map((each) =>
   each.charCodeAt(0)
 );
 
-export class StreamLoader extends ElementLoader<Stream> {
+export class StreamLoader extends CollectionLoader<Stream> {
   readonly #name = new streamRows.RowWords();
   readonly #value = new streamRows.RowWords();
   readonly #lastId = new Id();
@@ -44,7 +44,7 @@ export class StreamLoader extends ElementLoader<Stream> {
     const name = this.#name.begin(this.bytes, row.nameStart, row.nameEnd);
     const value = this.#value.begin(this.bytes, row.valueStart, row.valueEnd);
     const isDone = kind === REMOVE_ROWS ? this.#remove() : this.#set(kind, row, key);
-    if (!name.isSound || !value.isSound) return WRONG_ROW;
+    if (!name.isSound || !value.isSound) return MALFORMED_ROW;
     return isDone ? null : this.noMemory;
   }
 
@@ -53,7 +53,7 @@ export class StreamLoader extends ElementLoader<Stream> {
     const stream = this.value, { groups } = stream, name = this.#name, value = this.#value;
     const { first } = name;
     if (first === LETTER_S) {
-      this.#setHead(kind);
+      this.#setMetadata(kind);
       return true;
     }
     if (first === LETTER_I) return this.#setDedup();
@@ -67,12 +67,12 @@ export class StreamLoader extends ElementLoader<Stream> {
         return value.isSound && groups.put({ number, lastId, entriesRead, name: groupName });
       }
       if (first === LETTER_C) {
-        const own = name.number(), seenAtMs = value.time();
+        const consumerNumber = name.number(), seenAtMs = value.time();
         const activeAtMs = name.first < 0 ? seenAtMs : name.activeTime();
-        stream.raiseNextNumber(own + 1);
+        stream.raiseNextNumber(consumerNumber + 1);
         const consumerName = this.#longNames.streamName("consumer", value.rest(), key);
         return groups.putConsumer(number, {
-          number: own,
+          number: consumerNumber,
           seenAtMs,
           activeAtMs,
           name: consumerName,
@@ -115,16 +115,16 @@ export class StreamLoader extends ElementLoader<Stream> {
     return true;
   }
 
-  #setHead(kind: number): void {
+  #setMetadata(kind: number): void {
     const stream = this.value, value = this.#value;
     const lastId = value.id(), deletedId = value.id(), added = value.number();
     const nextNumber = value.number();
     if (!value.isSound) return;
     stream.raiseNextNumber(nextNumber);
     // The steps of a snapshot are loaded in any order, so ignore older metadata.
-    const isLate = lastId.compare(stream.readLastId(this.#lastId)) < 0 ||
+    const isOlder = lastId.compare(stream.readLastId(this.#lastId)) < 0 ||
       added < stream.entriesAdded;
-    if (kind === MERGE_ROWS && isLate) return;
+    if (kind === MERGE_ROWS && isOlder) return;
     stream.setLastId(lastId);
     stream.setMaxDeletedId(deletedId);
     stream.entriesAdded = added;
@@ -156,10 +156,12 @@ export class StreamLoader extends ElementLoader<Stream> {
     const number = name.number();
     if (first === LETTER_G) groups.removeNumbered(number);
     else if (first === LETTER_C) {
-      const own = name.number();
-      const consumer = groups.numberedConsumer(number, own);
+      const consumerNumber = name.number();
+      const consumer = groups.numberedConsumer(number, consumerNumber);
       if (consumer !== null) groups.removeConsumer(number, consumer);
-      else for (const { id } of groups.pending(number, own)) groups.removePending(number, id);
+      else {for (const { id } of groups.pending(number, consumerNumber)) {
+          groups.removePending(number, id);
+        }}
     } else {
       const from = name.id();
       if (name.isSound) groups.removePending(number, from);

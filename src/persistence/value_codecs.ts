@@ -62,7 +62,7 @@ export interface ValueDecoder {
   /** Sets the buffer for the following effects. It must be readable up to 8 bytes past each. */
   begin(bytes: Uint8Array, view: DataView): void;
   /** Applies a put or merge effect. It locks the shard itself. */
-  make(reader: EffectReader, key: KeyRange, stamp: number): string | null;
+  create(reader: EffectReader, key: KeyRange, stamp: number): string | null;
   /**
    * Applies an effect to the record `ref`, which the caller has just looked up under the write
    * lock.
@@ -119,7 +119,7 @@ export function createDecoders(
 }
 
 function byType<T>(create: (codec: ValueCodec) => T): readonly (T | undefined)[] {
-  const made: (T | undefined)[] = [];
-  for (const [type, codec] of Object.entries(VALUE_CODECS)) made[Number(type)] = create(codec);
-  return made;
+  const codecs: (T | undefined)[] = [];
+  for (const [type, codec] of Object.entries(VALUE_CODECS)) codecs[Number(type)] = create(codec);
+  return codecs;
 }

@@ -6,8 +6,8 @@ import { clockKindOf } from "../config/eviction_policies.ts";
 import type { Settings } from "../config/settings.ts";
 import type { Store } from "../store/store.ts";
 import { DirectoryDisk } from "../wal/disk/disk.ts";
-import { ROLE_OF_WORKERS } from "../wal/log_board.ts";
-import { LoadTurns } from "../wal/recovery/load_turns.ts";
+import { ROLE_OF_WORKERS } from "../wal/wal_state.ts";
+import { ParallelLoad } from "../wal/recovery/parallel_load.ts";
 import type { Ring } from "../wal/ring.ts";
 import { InPlaceWriter } from "../wal/writer/in_place_writer.ts";
 import { EffectRecorder } from "./effect_recorder.ts";
@@ -41,7 +41,7 @@ export function openWorkerLog(
 export function takeLoadTurns(ring: Ring, store: Store, config: Config, settings: Settings): void {
   void helpLoading({
     disk: new DirectoryDisk(config.dataDir),
-    turns: new LoadTurns(ring.loadTurns),
+    parallel: new ParallelLoad(ring.parallelLoadWords),
     snapshotSequence: () => ring.number("snapshotSequence"),
     store,
     keyBytesMax: config.keyBytesMax,

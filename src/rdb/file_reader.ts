@@ -108,7 +108,7 @@ export class RdbFileReader {
   textEnd = 0;
 
   readonly #read: (into: Uint8Array) => number | null;
-  readonly #isSummed: boolean;
+  readonly #verifiesChecksum: boolean;
   readonly #unpacked = new Uint8Array(UNPACKED_BYTES);
   /** The read buffer. Its contents change with each call. */
   bytes = new Uint8Array(BUFFER_BYTES);
@@ -123,16 +123,16 @@ export class RdbFileReader {
   #summed = 0;
 
   /**
-   * `read` fills its argument as far as it can, and returns null at the end of the file. `isSummed`
-   * enables checksum verification. Throws if the data is not an RDB file.
+   * `read` fills its argument as far as it can, and returns null at the end of the file.
+   * `verifiesChecksum` enables checksum verification. Throws if the data is not an RDB file.
    */
-  constructor(read: (into: Uint8Array) => number | null, isSummed = true) {
+  constructor(read: (into: Uint8Array) => number | null, verifiesChecksum = true) {
     this.#read = read;
-    this.#isSummed = isSummed;
+    this.#verifiesChecksum = verifiesChecksum;
     this.keyIn = this.textIn = this.bytes;
     this.#need(HEADER_BYTES);
-    const head = new TextDecoder().decode(this.bytes.subarray(0, HEADER_BYTES));
-    const found = /^(?:REDIS|VALKEY)(\d{3,4})$/.exec(head);
+    const prefix = new TextDecoder().decode(this.bytes.subarray(0, HEADER_BYTES));
+    const found = /^(?:REDIS|VALKEY)(\d{3,4})$/.exec(prefix);
     if (found === null) throw new Error("it is not an RDB file: it does not start with REDIS");
     this.version = Number(found[1]);
     this.#at = HEADER_BYTES;
@@ -385,8 +385,9 @@ export class RdbFileReader {
       this.#need(CHECKSUM_BYTES);
       const { bytes } = this, end = this.#at + CHECKSUM_BYTES;
       // With `rdbchecksum no`, the checksum is zero.
-      const isThere = this.#isSummed && bytes.subarray(this.#at, end).some((byte) => byte !== 0);
-      if (isThere && !this.#sum.isAt(bytes, this.#at)) {
+      const hasChecksum = this.#verifiesChecksum &&
+        bytes.subarray(this.#at, end).some((byte) => byte !== 0);
+      if (hasChecksum && !this.#sum.isAt(bytes, this.#at)) {
         throw new Error("it is corrupt: checksum mismatch");
       }
       this.#at = end;
@@ -400,7 +401,7 @@ export class RdbFileReader {
   }
 
   #addToSum(): void {
-    if (this.#isSummed) this.#sum.add(this.bytes, this.#summed, this.#mark);
+    if (this.#verifiesChecksum) this.#sum.add(this.bytes, this.#summed, this.#mark);
     this.#summed = this.#mark;
   }
 

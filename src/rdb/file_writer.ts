@@ -11,7 +11,7 @@ const EXPIRES_AT_MS = 252;
 const LIBRARY = 245;
 const BUFFER_BYTES = 1_048_576;
 /** The overhead of one key: database, expiry time, type and key length. */
-const HEAD_BYTES_MAX = 32;
+const HEADER_BYTES_MAX = 32;
 /** Up to this length a byte loop is faster than a native copy. */
 const LOOP_BYTES_MAX = 48;
 const encoder = new TextEncoder();
@@ -42,7 +42,7 @@ export class RdbFileWriter {
   /** Writes a key with its DUMP payload. An `expiresAtMs` of 0 means no expiry. */
   entry(database: number, key: Uint8Array, payload: Uint8Array, expiresAtMs: number): void {
     const bytes = this.#buffer, view = this.#view;
-    if (this.#filled + HEAD_BYTES_MAX > BUFFER_BYTES) this.#flush();
+    if (this.#filled + HEADER_BYTES_MAX > BUFFER_BYTES) this.#flush();
     let at = this.#filled;
     if (database !== this.#database) {
       bytes[at++] = SELECT_DATABASE;
@@ -91,7 +91,7 @@ export class RdbFileWriter {
   #append(from: Uint8Array, start = 0, end = from.length): void {
     const count = end - start;
     if (this.#filled + count > BUFFER_BYTES) this.#flush();
-    if (count > BUFFER_BYTES) return this.#pass(from.subarray(start, end));
+    if (count > BUFFER_BYTES) return this.#emit(from.subarray(start, end));
     if (count > LOOP_BYTES_MAX) this.#buffer.set(from.subarray(start, end), this.#filled);
     else {
       const bytes = this.#buffer;
@@ -101,11 +101,11 @@ export class RdbFileWriter {
   }
 
   #flush(): void {
-    this.#pass(this.#buffer.subarray(0, this.#filled));
+    this.#emit(this.#buffer.subarray(0, this.#filled));
     this.#filled = 0;
   }
 
-  #pass(bytes: Uint8Array): void {
+  #emit(bytes: Uint8Array): void {
     this.#checksum.add(bytes, 0, bytes.length);
     this.#write(bytes);
   }

@@ -44,7 +44,7 @@ export function versionAt(bytes: Uint8Array, end: number): number {
 }
 
 /** Verifies the checksum in the footer that starts at `end`. */
-export function isFooterRight(bytes: Uint8Array, end: number): boolean {
+export function isFooterValid(bytes: Uint8Array, end: number): boolean {
   sum(bytes, 0, end);
   return checksum.isAt(bytes, end + 2);
 }

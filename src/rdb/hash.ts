@@ -108,7 +108,7 @@ export function writeHash(
 /** Writes the header that precedes the fields. */
 export function beginHash(writer: RdbWriter, count: number, earliestMs: number): void {
   writer.byte(earliestMs === 0 ? TYPE_HASH : TYPE_HASH_TIMES);
-  if (earliestMs !== 0) writer.moment(earliestMs);
+  if (earliestMs !== 0) writer.time(earliestMs);
   writer.length(count);
 }
 
@@ -128,12 +128,12 @@ export function writeFields(writer: RdbWriter, fields: FieldCursor, earliestMs: 
 }
 
 function readTable(reader: RdbReader, type: number): HashFields | null {
-  const earliestMs = type === TYPE_HASH_TIMES ? reader.moment() : 0, length = reader.length();
+  const earliestMs = type === TYPE_HASH_TIMES ? reader.time() : 0, length = reader.length();
   // Each string takes at least one byte.
   if (earliestMs === null || length === null || length * 2 > reader.end - reader.at) return null;
   const fields = new TableFields(reader, type, earliestMs, length);
   while (fields.next());
-  return fields.isWhole ? fields : null;
+  return fields.isComplete ? fields : null;
 }
 
 /** Fields that are encoded as separate strings. */
@@ -142,7 +142,7 @@ class TableFields implements HashFields {
   readonly value = new ByteRange();
   expiresAtMs = 0;
   /** Whether all the announced fields were read. */
-  isWhole = false;
+  isComplete = false;
   #left: number;
   readonly #start: number;
 
@@ -157,14 +157,14 @@ class TableFields implements HashFields {
   }
 
   rewind(): void {
-    this.reader.again(this.#start);
+    this.reader.rewindTo(this.#start);
     this.#left = this.length;
   }
 
   next(): boolean {
     const { reader, type } = this;
     if (this.#left === 0) {
-      this.isWhole = true;
+      this.isComplete = true;
       return false;
     }
     const time = type === TYPE_HASH_TIMES ? reader.length() : 0;
@@ -173,7 +173,7 @@ class TableFields implements HashFields {
     }
     let atMs = time === 0 ? 0 : this.earliestMs + time - 1;
     if (type === TYPE_HASH_EXPIRY) {
-      atMs = reader.moment() ?? -2;
+      atMs = reader.time() ?? -2;
       if (atMs < -1) return false;
     }
     this.expiresAtMs = time !== 0 || atMs > 0 ? fromWallMs(atMs) : 0;
@@ -184,15 +184,15 @@ class TableFields implements HashFields {
 
 function readList(reader: RdbReader, type: number): HashFields | null {
   const hasTimes = type === TYPE_HASH_LISTPACK_TIMES;
-  if (hasTimes && reader.moment() === null) return null;
+  if (hasTimes && reader.time() === null) return null;
   const packed = reader.string(), step = hasTimes ? 3 : 2;
   const elements = packed === null ? null : LISTS.get(type)!(packed);
   if (elements === null || elements.length % step !== 0) return null;
   const times: number[] = [];
   for (let i = 2; hasTimes && i < elements.length; i += step) {
-    const moment = parseInteger(elements[i], 0, elements[i].length);
-    if (moment !== moment || moment < 0) return null;
-    times.push(moment === 0 ? 0 : fromWallMs(moment));
+    const time = parseInteger(elements[i], 0, elements[i].length);
+    if (time !== time || time < 0) return null;
+    times.push(time === 0 ? 0 : fromWallMs(time));
   }
   return new ListFields(elements, times, step);
 }

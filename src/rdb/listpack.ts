@@ -22,31 +22,31 @@ export function listpackElements(bytes: Uint8Array): Uint8Array[] | null {
   while (at < end) {
     checkPackedCount(elements.length + 1);
     const first = bytes[at];
-    let headBytes = 1, textBytes = -1, number = 0;
+    let headerBytes = 1, textBytes = -1, number = 0;
     if (first < 0x80) number = first;
     else if (first < 0xc0) textBytes = first & 0x3f;
     else if (at + 2 > end) return null;
     else if (first < 0xe0) {
-      headBytes = 2;
+      headerBytes = 2;
       // A signed 13-bit integer.
       number = (((first & 0x1f) << 8) | bytes[at + 1]) << 19 >> 19;
     } else if (first < 0xf0) {
-      headBytes = 2;
+      headerBytes = 2;
       textBytes = ((first & 0x0f) << 8) | bytes[at + 1];
     } else if (first === 0xf0) {
-      headBytes = 5;
-      if (at + headBytes > end) return null;
+      headerBytes = 5;
+      if (at + headerBytes > end) return null;
       textBytes = view.getUint32(at + 1, true);
     } else if (first <= 0xf4) {
-      headBytes = [3, 4, 5, 9][first - 0xf1];
-      if (at + headBytes > end) return null;
+      headerBytes = [3, 4, 5, 9][first - 0xf1];
+      if (at + headerBytes > end) return null;
       if (first === 0xf1) number = view.getInt16(at + 1, true);
       else if (first === 0xf2) number = view.getInt32(at, true) >> 8;
       else if (first === 0xf3) number = view.getInt32(at + 1, true);
     } else return null;
-    const entryBytes = headBytes + Math.max(0, textBytes);
-    if (at + entryBytes + backBytes(entryBytes) > end) return null;
-    const start = at + headBytes;
+    const entryBytes = headerBytes + Math.max(0, textBytes);
+    if (at + entryBytes + backLengthBytes(entryBytes) > end) return null;
+    const start = at + headerBytes;
     elements.push(
       textBytes >= 0
         ? bytes.subarray(start, start + textBytes)
@@ -54,13 +54,13 @@ export function listpackElements(bytes: Uint8Array): Uint8Array[] | null {
         ? bigIntegerText(view.getBigInt64(at + 1, true))
         : integerText(number),
     );
-    at += entryBytes + backBytes(entryBytes);
+    at += entryBytes + backLengthBytes(entryBytes);
   }
   return elements;
 }
 
 /** Returns the size of the length field that follows an element. */
-function backBytes(entryBytes: number): number {
+function backLengthBytes(entryBytes: number): number {
   if (entryBytes <= 127) return 1;
   if (entryBytes < 16_383) return 2;
   if (entryBytes < 2_097_151) return 3;

@@ -3,12 +3,12 @@
 const HEADER_BYTES = 6;
 const END = 0xff;
 const COUNT_MAX = 65_535;
-const BYTES_START = 4_096;
+const INITIAL_BYTES = 4_096;
 /** The maximum size of an element's header and trailing length. */
-const BESIDE_BYTES_MAX = 14;
+const ELEMENT_OVERHEAD_BYTES = 14;
 
 export class ListpackWriter {
-  #bytes = new Uint8Array(BYTES_START);
+  #bytes = new Uint8Array(INITIAL_BYTES);
   #view = new DataView(this.#bytes.buffer);
   #end = HEADER_BYTES;
   #count = 0;
@@ -19,7 +19,7 @@ export class ListpackWriter {
 
   /** Appends a safe integer. */
   integer(value: number): void {
-    this.#reserve(BESIDE_BYTES_MAX);
+    this.#reserve(ELEMENT_OVERHEAD_BYTES);
     const start = this.#end, view = this.#view;
     if (value >= 0 && value < 128) view.setUint8(start, value), this.#end += 1;
     else if (value >= -4_096 && value < 4_096) {
@@ -43,7 +43,7 @@ export class ListpackWriter {
 
   string(bytes: Uint8Array): void {
     const count = bytes.length;
-    this.#reserve(BESIDE_BYTES_MAX + count);
+    this.#reserve(ELEMENT_OVERHEAD_BYTES + count);
     const start = this.#end, view = this.#view;
     if (count < 64) view.setUint8(start, 0x80 | count), this.#end += 1;
     else if (count < 4_096) {

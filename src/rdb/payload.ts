@@ -1,7 +1,7 @@
 // The payload of DUMP and RESTORE: a value in Redis's RDB encoding, followed by a footer.
 //
 //   type (1 byte) | value | RDB version (2 bytes) | CRC-64 (8 bytes)
-import { FOOTER_BYTES, isFooterRight, writeFooter } from "./footer.ts";
+import { FOOTER_BYTES, isFooterValid, writeFooter } from "./footer.ts";
 import { type FieldCursor, type HashFields, isHashType, readHash, writeHash } from "./hash.ts";
 import { isListType, readList, RestoredElements } from "./list.ts";
 import { type JsonText, readModule, TYPE_MODULE, UnknownType, writeJson } from "./module.ts";
@@ -69,11 +69,11 @@ export function jsonPayload(text: Uint8Array): Uint8Array {
 }
 
 /**
- * Returns the payload of a hash, or null if it has no fields. `bytesStart` is the estimated size,
+ * Returns the payload of a hash, or null if it has no fields. `initialBytes` is the estimated size,
  * if known.
  */
-export function hashPayload(fields: FieldCursor, bytesStart?: number): Uint8Array | null {
-  const writer = new RdbWriter(bytesStart), written = writeHash(writer, fields);
+export function hashPayload(fields: FieldCursor, initialBytes?: number): Uint8Array | null {
+  const writer = new RdbWriter(initialBytes), written = writeHash(writer, fields);
   if (written.count === 0) return null;
   return sealed(writer, written.earliestMs === 0 ? RDB_VERSION : RDB_VERSION_FIELD_TIMES);
 }
@@ -137,7 +137,7 @@ function readValue(reader: RdbReader, type: number): RestoredValue | UnknownType
 /** Verifies the checksum, and returns the offset of the footer. Returns null on a mismatch. */
 export function openPayload(payload: Uint8Array): { view: DataView; end: number } | null {
   const end = payload.length - FOOTER_BYTES;
-  if (end < 0 || !isFooterRight(payload, end)) return null;
+  if (end < 0 || !isFooterValid(payload, end)) return null;
   return { view: new DataView(payload.buffer, payload.byteOffset, payload.length), end };
 }
 

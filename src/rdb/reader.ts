@@ -77,7 +77,7 @@ export class RdbReader {
    * Rewinds to `at`. This lifts the limit, because the compressed strings have already been
    * counted.
    */
-  again(at: number): void {
+  rewindTo(at: number): void {
     this.at = at;
     this.unpackedBytesMax = Infinity;
   }
@@ -164,11 +164,11 @@ export class RdbReader {
   }
 
   /** Reads an 8-byte time in Unix milliseconds. */
-  moment(): number | null {
+  time(): number | null {
     if (this.at + 8 > this.end) return null;
-    const moment = Number(this.view.getBigInt64(this.at, true));
+    const time = Number(this.view.getBigInt64(this.at, true));
     this.at += 8;
-    return moment;
+    return time;
   }
 
   /** Reads an 8-byte double. */

@@ -10,9 +10,9 @@ import { checkPackedCount, type RdbReader } from "./reader.ts";
 import type { RdbWriter } from "./writer.ts";
 
 const TYPE_SET = 2;
-const TYPE_SET_NUMBERS = 11;
+const TYPE_SET_INTSET = 11;
 const TYPE_SET_LISTPACK = 20;
-const NUMBERS_HEAD_BYTES = 8;
+const INTSET_HEADER_BYTES = 8;
 
 /** An iterator over members. It refers to them in place, to avoid copies. */
 export interface MemberCursor {
@@ -35,7 +35,7 @@ export interface RestoredMembers extends MemberCursor {
 
 /** Whether a payload's type byte announces a set. */
 export function isSetType(type: number): boolean {
-  return type === TYPE_SET || type === TYPE_SET_NUMBERS || type === TYPE_SET_LISTPACK;
+  return type === TYPE_SET || type === TYPE_SET_INTSET || type === TYPE_SET_LISTPACK;
 }
 
 /** Reads the set after the type byte. Returns null if it is malformed or empty. */
@@ -46,11 +46,11 @@ export function readSet(reader: RdbReader, type: number): SetMembers | null {
     if (count === null || count === 0 || count > reader.end - reader.at) return null;
     const members = new SetMembers(count, reader, []);
     while (members.next());
-    return members.isWhole ? members : null;
+    return members.isComplete ? members : null;
   }
   const packed = reader.string();
   if (packed === null) return null;
-  const members = type === TYPE_SET_NUMBERS ? numbersOf(packed) : listpackElements(packed);
+  const members = type === TYPE_SET_INTSET ? intsetElements(packed) : listpackElements(packed);
   return members === null || members.length === 0
     ? null
     : new SetMembers(members.length, null, members);
@@ -77,7 +77,7 @@ export function writeMembers(writer: RdbWriter, members: MemberCursor): void {
 /** Members that are encoded as separate strings, or were unpacked from an intset or listpack. */
 export class SetMembers implements RestoredMembers {
   /** Whether all the announced members were read. */
-  isWhole = false;
+  isComplete = false;
   readonly #name = new ByteRange();
   readonly #start: number;
   #at = 0;
@@ -92,12 +92,12 @@ export class SetMembers implements RestoredMembers {
 
   rewind(): void {
     this.#at = 0;
-    this.reader?.again(this.#start);
+    this.reader?.rewindTo(this.#start);
   }
 
   next(): boolean {
     if (this.#at === this.count) {
-      this.isWhole = true;
+      this.isComplete = true;
       return false;
     }
     if (this.reader === null) this.#name.copy(this.listed[this.#at]);
@@ -124,16 +124,16 @@ export class SetMembers implements RestoredMembers {
 }
 
 /** Decodes an intset. Returns null if it is malformed or not sorted. */
-function numbersOf(packed: Uint8Array): Uint8Array[] | null {
+function intsetElements(packed: Uint8Array): Uint8Array[] | null {
   const view = new DataView(packed.buffer, packed.byteOffset, packed.length);
-  if (packed.length < NUMBERS_HEAD_BYTES) return null;
+  if (packed.length < INTSET_HEADER_BYTES) return null;
   const size = view.getUint32(0, true), count = view.getUint32(4, true);
   if (size !== 2 && size !== 4 && size !== 8) return null;
-  if (packed.length !== NUMBERS_HEAD_BYTES + count * size) return null;
+  if (packed.length !== INTSET_HEADER_BYTES + count * size) return null;
   checkPackedCount(count);
   const numbers: Uint8Array[] = [];
   let before = -Infinity, bigBefore: bigint | null = null;
-  for (let at = NUMBERS_HEAD_BYTES; at < packed.length; at += size) {
+  for (let at = INTSET_HEADER_BYTES; at < packed.length; at += size) {
     if (size === 8) {
       const number = view.getBigInt64(at, true);
       if (bigBefore !== null && number <= bigBefore) return null;

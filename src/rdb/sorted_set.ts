@@ -46,7 +46,7 @@ export function readSortedSet(reader: RdbReader, type: number): RestoredScores |
     if (count === null || count === 0 || count * 2 > reader.end - reader.at) return null;
     const members = new RestoredScores(count, reader, type === TYPE_TEXT_SCORES, []);
     while (members.next());
-    return members.isWhole ? members : null;
+    return members.isComplete ? members : null;
   }
   const packed = reader.string();
   if (packed === null) return null;
@@ -54,7 +54,7 @@ export function readSortedSet(reader: RdbReader, type: number): RestoredScores |
   if (elements === null || elements.length === 0 || elements.length % 2 !== 0) return null;
   const members = new RestoredScores(elements.length / 2, null, false, elements);
   while (members.next());
-  return members.isWhole ? members : null;
+  return members.isComplete ? members : null;
 }
 
 /**
@@ -66,7 +66,7 @@ export class RestoredScores {
   readonly member = new ByteRange();
   score = 0;
   /** Whether all the announced members were read. */
-  isWhole = false;
+  isComplete = false;
   readonly #start: number;
   #at = 0;
 
@@ -81,14 +81,14 @@ export class RestoredScores {
 
   rewind(): void {
     this.#at = 0;
-    this.reader?.again(this.#start);
+    this.reader?.rewindTo(this.#start);
   }
 
   /** Returns false at the end, or if the member or its score is malformed. */
   next(): boolean {
     const { reader, member, listed } = this, at = this.#at;
     if (at === this.count) {
-      this.isWhole = true;
+      this.isComplete = true;
       return false;
     }
     let score: number | null;

@@ -27,10 +27,10 @@ const TYPE_OLD = 15;
 const TYPE_STREAM = 19;
 const TYPE_ACTIVE = 21;
 const TYPE_PRODUCERS = 26;
-const TYPE_GIVEN_BACK = 27;
-const TYPES = [TYPE_OLD, TYPE_STREAM, TYPE_ACTIVE, TYPE_PRODUCERS, TYPE_GIVEN_BACK];
+const TYPE_RELEASED = 27;
+const TYPES = [TYPE_OLD, TYPE_STREAM, TYPE_ACTIVE, TYPE_PRODUCERS, TYPE_RELEASED];
 const VERSION_PRODUCERS = 13;
-const VERSION_GIVEN_BACK = 14;
+const VERSION_RELEASED = 14;
 /**
  * The `consumer` of a pending entry that XNACK has released. Its `deliveredAtMs` only orders such
  * entries.
@@ -135,7 +135,7 @@ export function writeStream(writer: RdbWriter, stream: RestoredStream): number {
   const hasReleased = groups.some(({ pending }) =>
     pending.some(({ consumer }) => consumer === RELEASED)
   );
-  const type = hasReleased ? TYPE_GIVEN_BACK : producers !== null ? TYPE_PRODUCERS : TYPE_STREAM;
+  const type = hasReleased ? TYPE_RELEASED : producers !== null ? TYPE_PRODUCERS : TYPE_STREAM;
   const nodes: { readonly id: StreamId; readonly bytes: Uint8Array }[] = [];
   const waiting: StreamEntry[] = [];
   const addNode = () => {
@@ -165,7 +165,7 @@ export function writeStream(writer: RdbWriter, stream: RestoredStream): number {
   for (const group of groups) writeGroup(writer, group, type);
   if (type === TYPE_STREAM) return 0;
   writeProducers(writer, producers ?? NO_PRODUCERS);
-  return type === TYPE_PRODUCERS ? VERSION_PRODUCERS : VERSION_GIVEN_BACK;
+  return type === TYPE_PRODUCERS ? VERSION_PRODUCERS : VERSION_RELEASED;
 }
 
 function writeProducers(writer: RdbWriter, producers: StreamProducers): void {
@@ -194,7 +194,7 @@ function writeGroup(writer: RdbWriter, group: StreamGroup, type: number): void {
   writer.length(pending.length);
   for (const { id, consumer, deliveredAtMs, deliveries } of pending) {
     writeRawId(writer, id);
-    writer.moment(consumer === RELEASED ? 0 : deliveredAtMs);
+    writer.time(consumer === RELEASED ? 0 : deliveredAtMs);
     if (deliveries >= DELIVERIES_SATURATED) writeNumber(writer, 0x7fffffff, 0xffffffff);
     else writer.length(deliveries);
   }
@@ -203,13 +203,13 @@ function writeGroup(writer: RdbWriter, group: StreamGroup, type: number): void {
   for (const [i, { name, seenAtMs, activeAtMs }] of consumers.entries()) {
     const own = byConsumer.get(i) ?? [];
     writeBytes(writer, name);
-    writer.moment(seenAtMs);
-    if (type >= TYPE_ACTIVE && activeAtMs >= 0) writer.moment(activeAtMs);
+    writer.time(seenAtMs);
+    if (type >= TYPE_ACTIVE && activeAtMs >= 0) writer.time(activeAtMs);
     else if (type >= TYPE_ACTIVE) { for (let i = 0; i < 8; i++) writer.byte(0xff); }
     writer.length(own.length);
     for (const { id } of own) writeRawId(writer, id);
   }
-  if (type < TYPE_GIVEN_BACK) return;
+  if (type < TYPE_RELEASED) return;
   const released = (byConsumer.get(RELEASED) ?? []).sort((a, b) =>
     a.deliveredAtMs - b.deliveredAtMs
   );
@@ -409,7 +409,7 @@ function readCounter(reader: RdbReader): number | null {
 
 /** Reads a time in Unix milliseconds. Returns null if it is implausibly large. */
 function readTime(reader: RdbReader): number | null {
-  const ms = reader.moment();
+  const ms = reader.time();
   return ms !== null && Math.abs(ms) <= NUMBER_MAX ? ms : null;
 }
 
@@ -461,7 +461,7 @@ function readGroup(reader: RdbReader, type: number): StreamGroup | null {
       pending.set(found.id.text, { ...found, consumer: i });
     }
   }
-  if (type >= TYPE_GIVEN_BACK && !readReleased(reader, pending)) return null;
+  if (type >= TYPE_RELEASED && !readReleased(reader, pending)) return null;
   const all = [...pending.values()];
   if (all.some(({ consumer }) => consumer === -1) || hasDuplicateNames(consumers)) return null;
   const entriesRead = Array.isArray(read) ? numberOf(read) : read;

@@ -14,7 +14,7 @@ import {
 /** Redis never integer-encodes a longer string. */
 const INTEGER_BYTES_MAX = 11;
 const LENGTH_BYTES_MAX = 9;
-const BYTES_START = 256;
+const INITIAL_BYTES = 256;
 /** Up to this length a byte loop is faster than a subarray and a native copy. */
 const BYTE_LOOP_MAX = 48;
 
@@ -26,9 +26,9 @@ export class RdbWriter {
   #view: DataView;
   #filled = 0;
 
-  /** `bytesStart` is the expected size, if known. */
-  constructor(bytesStart = BYTES_START) {
-    this.#bytes = new Uint8Array(bytesStart);
+  /** `initialBytes` is the expected size, if known. */
+  constructor(initialBytes = INITIAL_BYTES) {
+    this.#bytes = new Uint8Array(initialBytes);
     this.#view = new DataView(this.#bytes.buffer);
   }
 
@@ -102,7 +102,7 @@ export class RdbWriter {
   }
 
   /** Writes an 8-byte time in Unix milliseconds. */
-  moment(ms: number): void {
+  time(ms: number): void {
     this.#reserve(8);
     this.#view.setBigInt64(this.#filled, BigInt(ms), true);
     this.#filled += 8;

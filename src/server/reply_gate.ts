@@ -9,7 +9,7 @@ import {
   CONSISTENCY_STRONG,
   type Session,
 } from "../session.ts";
-import { FSYNC_ALWAYS } from "../wal/log_board.ts";
+import { FSYNC_ALWAYS } from "../wal/wal_state.ts";
 import type { Ring } from "../wal/ring.ts";
 import type { ReplyHold } from "./tcp/output_queue.ts";
 import { awaitInRuntime } from "../runtime/runtime_work.ts";

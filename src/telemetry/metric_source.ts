@@ -2,7 +2,7 @@
 import { toWallMs } from "../clock.ts";
 import { DATABASE_COUNT } from "../limits.ts";
 import type { Store } from "../store/store.ts";
-import type { LogNumber } from "../wal/log_board.ts";
+import type { LogNumber } from "../wal/wal_state.ts";
 import { History, type Sample } from "./history.ts";
 import type { Counter } from "./metrics.ts";
 import type { SearchIndexNumbers, ServerFacts } from "./server_facts.ts";

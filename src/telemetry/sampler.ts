@@ -19,7 +19,7 @@ import {
   SAMPLE_REST_MS,
   SAMPLE_TURN_MS,
 } from "../limits.ts";
-import { SYNC_TIME_EXPONENT_MIN } from "../wal/log_board.ts";
+import { SYNC_TIME_EXPONENT_MIN } from "../wal/wal_state.ts";
 import { MetricSource } from "./metric_source.ts";
 import { valuesByName } from "./metric_table.ts";
 import { TtlCensus } from "./ttl_census.ts";

@@ -1,6 +1,6 @@
 // The names that ACL rules may use: commands, subcommands and categories.
 import { FOREIGN_CATEGORIES, isForeignCommand } from "./foreign_commands.ts";
-import type { RuledCommand, RuledCommands } from "./ruled_command.ts";
+import type { RuledCommand, RuledCommands } from "./acl_command.ts";
 
 export class CommandNames {
   /** Every command and subcommand. */

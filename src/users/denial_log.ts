@@ -20,7 +20,7 @@ export interface DenialEntry {
 }
 
 /** Identical denials within this time are counted in one entry. */
-const SAME_MS = 60_000;
+const MERGE_WINDOW_MS = 60_000;
 const OBJECT_BYTES_MAX = 1024;
 
 export class DenialLog {
@@ -49,7 +49,7 @@ export class DenialLog {
     const atMs = Date.now(),
       entry = { reason, context, object, userName, atMs, createdAtMs: atMs, count: 1 };
     const earlier = this.#entries.find((each) =>
-      atMs - each.atMs <= SAME_MS && subjectOf(each) === subjectOf(entry)
+      atMs - each.atMs <= MERGE_WINDOW_MS && subjectOf(each) === subjectOf(entry)
     );
     this.count(reason);
     this.#entries = merged(
@@ -74,18 +74,18 @@ function subjectOf(entry: Pick<DenialEntry, "reason" | "context" | "userName" | 
 
 /** Sorts entries newest first, and merges identical ones. */
 export function merged(entries: readonly DenialEntry[], entriesMax: number): DenialEntry[] {
-  const all: DenialEntry[] = [], placeOf = new Map<string, number>();
+  const all: DenialEntry[] = [], indexOf = new Map<string, number>();
   for (const entry of entries.toSorted((a, b) => b.atMs - a.atMs)) {
     const { atMs, count, id, createdAtMs } = entry, key = subjectOf(entry);
-    const place = placeOf.get(key), newer = place === undefined ? undefined : all[place];
-    if (newer !== undefined && newer.atMs - atMs <= SAME_MS) {
-      all[place!] = {
+    const index = indexOf.get(key), newer = index === undefined ? undefined : all[index];
+    if (newer !== undefined && newer.atMs - atMs <= MERGE_WINDOW_MS) {
+      all[index!] = {
         ...newer,
         count: newer.count + count,
         id: Math.min(id, newer.id),
         createdAtMs: Math.min(createdAtMs, newer.createdAtMs),
       };
-    } else placeOf.set(key, all.push(entry) - 1);
+    } else indexOf.set(key, all.push(entry) - 1);
   }
   return all.slice(0, entriesMax);
 }

@@ -1,5 +1,5 @@
 // The messages for permission errors, in Redis's wording.
-import { type Denial, DENIED_COMMAND, DENIED_KEY } from "./rights.ts";
+import { type Denial, DENIED_COMMAND, DENIED_KEY } from "./user_permissions.ts";
 import type { DenialReason } from "./denial_log.ts";
 
 /** Only the verbose form, which ACL DRYRUN returns, names the key or channel. */

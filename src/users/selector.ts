@@ -72,7 +72,7 @@ export class Selector {
   }
 
   /** Whether it allows everything. */
-  get isUnlimited(): boolean {
+  get isUnrestricted(): boolean {
     return this.hasAllCommands && this.hasAllKeys && this.hasAllChannels;
   }
 
@@ -82,20 +82,20 @@ export class Selector {
       case "allkeys":
       case "~*":
       case "%rw~*":
-        return this.#beginKeys(true);
+        return this.#resetKeys(true);
       case "resetkeys":
-        return this.#beginKeys(false);
+        return this.#resetKeys(false);
       case "allchannels":
       case "&*":
-        return this.#beginChannels(true);
+        return this.#resetChannels(true);
       case "resetchannels":
-        return this.#beginChannels(false);
+        return this.#resetChannels(false);
       case "allcommands":
       case "+@all":
-        return this.#beginCommands(true);
+        return this.#resetCommands(true);
       case "nocommands":
       case "-@all":
-        return this.#beginCommands(false);
+        return this.#resetCommands(false);
       // Valkey writes this rule for every user.
       case "alldbs":
         return null;
@@ -110,20 +110,20 @@ export class Selector {
     return SYNTAX;
   }
 
-  #beginKeys(all: boolean): null {
+  #resetKeys(all: boolean): null {
     this.hasAllKeys = all;
     this.#keys.clear();
     this.#keyList = null;
     return null;
   }
 
-  #beginChannels(all: boolean): null {
+  #resetChannels(all: boolean): null {
     this.hasAllChannels = all;
     this.#channels.clear();
     return null;
   }
 
-  #beginCommands(all: boolean): null {
+  #resetCommands(all: boolean): null {
     this.hasAllCommands = this.#beganWithAll = all;
     for (const each of [this.#rules, this.#parts, this.#allowed, this.#firstArguments]) {
       each.clear();
@@ -141,7 +141,7 @@ export class Selector {
     const old = this.#keys.get(pattern);
     const reads = /r/i.test(access) || old?.reads === true;
     const writes = /w/i.test(access) || old?.writes === true;
-    if (pattern === "*" && reads && writes) return this.#beginKeys(true);
+    if (pattern === "*" && reads && writes) return this.#resetKeys(true);
     const written = `${reads && writes ? "" : reads ? "%R" : "%W"}~${pattern}`;
     const bytes = encoder.encode(pattern);
     this.#keys.set(pattern, { rule: written, pattern, bytes, reads, writes });
@@ -175,13 +175,13 @@ export class Selector {
       else this.#allowed.delete(each);
       this.#firstArguments.delete(each);
     }
-    this.#note(rule);
+    this.#recordRule(rule);
     return null;
   }
 
   #allowFirstArgument(name: string, word: string, rule: string): null {
     addTo(this.#firstArguments, name, word);
-    this.#note(rule);
+    this.#recordRule(rule);
     return null;
   }
 
@@ -189,7 +189,7 @@ export class Selector {
    * Records a rule. It replaces an earlier rule for the same name, and a rule for a whole command
    * also replaces those for its parts.
    */
-  #note(rule: string): void {
+  #recordRule(rule: string): void {
     const name = rule.slice(1), [command] = name.split("|", 1);
     if (name !== command) addTo(this.#parts, command, name);
     else {

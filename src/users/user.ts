@@ -16,7 +16,7 @@ const encoder = new TextEncoder();
 export class User {
   isOn = false;
   /** Whether any password is accepted (`nopass`). */
-  isOpen = false;
+  isNoPass = false;
   /** SHA-256 of each password. */
   passwords = new Set<string>();
   /** Kept only for compatibility. RESTORE payloads are always validated. */
@@ -34,8 +34,8 @@ export class User {
   }
 
   /** Whether the user may do everything, so that no check is needed. */
-  get isUnlimited(): boolean {
-    return this.selectors.some((selector) => selector.isUnlimited);
+  get isUnrestricted(): boolean {
+    return this.selectors.some((selector) => selector.isUnrestricted);
   }
 
   /** Applies a rule. Returns an error message, or null. */
@@ -48,11 +48,11 @@ export class User {
         this.isOn = word === "on";
         return null;
       case "nopass":
-        this.isOpen = true;
+        this.isNoPass = true;
         this.passwords.clear();
         return null;
       case "resetpass":
-        this.isOpen = false;
+        this.isNoPass = false;
         this.passwords.clear();
         return null;
       case "sanitize-payload":
@@ -82,7 +82,7 @@ export class User {
   }
 
   #addPassword(hash: string): null {
-    this.isOpen = false;
+    this.isNoPass = false;
     this.passwords.add(hash);
     return null;
   }
@@ -107,7 +107,7 @@ export class User {
 
   get flags(): string[] {
     const flags = [this.isOn ? "on" : "off"];
-    if (this.isOpen) flags.push("nopass");
+    if (this.isNoPass) flags.push("nopass");
     flags.push(this.payloadFlag);
     return flags;
   }

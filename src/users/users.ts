@@ -2,11 +2,10 @@
 // refreshes its copy.
 import { sha256Hex } from "../bytes/digest.ts";
 import { CommandNames } from "./command_names.ts";
-import { createPasswordCheck } from "./password_check.ts";
-import { Rights } from "./rights.ts";
-import type { RuledCommands } from "./ruled_command.ts";
+import { Rights } from "./user_permissions.ts";
+import type { RuledCommands } from "./acl_command.ts";
 import { joinSelectors, SPACE, User } from "./user.ts";
-import { UserBoard } from "./user_board.ts";
+import { UserBoard } from "./shared_users.ts";
 import { ACL_SELECTORS_MAX } from "../limits.ts";
 
 export const DEFAULT_USER = "default";
@@ -18,19 +17,19 @@ const CHECKS_MAX = 256;
 const CHECKED_BYTES_MAX = 1024;
 
 export class Users {
-  readonly #board: UserBoard;
+  readonly #shared: UserBoard;
   readonly #commands: () => RuledCommands;
   #names: CommandNames | null = null;
   #version = -1;
   #users: ReadonlyMap<string, User> = new Map();
   /** The users by their line of rules, so that only changed lines are parsed again. */
   #lines: ReadonlyMap<string, User> = new Map();
-  #rights = new WeakMap<User, Rights>();
+  #permissions = new WeakMap<User, Rights>();
   readonly #checks = new Map<string, (given: Uint8Array) => boolean>();
 
   /** `commands` is called lazily, for the first rule that names a command. */
   constructor(memory: SharedArrayBuffer, commands: () => RuledCommands) {
-    this.#board = new UserBoard(memory);
+    this.#shared = new UserBoard(memory);
     this.#commands = commands;
   }
 
@@ -41,15 +40,15 @@ export class Users {
    * invalid, which can happen only on the first call.
    */
   renew(): string | null {
-    if (this.#version === this.#board.version) return null;
-    const { text, version } = this.#board.read();
+    if (this.#version === this.#shared.version) return null;
+    const { text, version } = this.#shared.read();
     const read = this.#read(text);
     if (typeof read === "string") return read;
-    this.#take(read, version);
+    this.#install(read, version);
     return null;
   }
 
-  #take(lines: ReadonlyMap<string, User>, version: number): void {
+  #install(lines: ReadonlyMap<string, User>, version: number): void {
     this.#lines = lines;
     this.#users = new Map([...lines.values()].map((user) => [user.name, user]));
     this.#version = version;
@@ -63,13 +62,14 @@ export class Users {
   #read(text: string, hasChannels = false): ReadonlyMap<string, User> | string {
     const users = new Map<string, User>(), seen = new Set<string>(), problems: string[] = [];
     text.split(/\r\n|\r|\n/).forEach((line, index) => {
-      const place = `line ${index + 1}`, trimmed = line.trim();
+      const location = `line ${index + 1}`, trimmed = line.trim();
       if (trimmed === "" || trimmed[0] === "#") return;
       const known = hasChannels ? undefined : this.#lines.get(trimmed);
       const user = known ?? this.#readLine(trimmed, hasChannels);
-      if (typeof user === "string") problems.push(`${place}: ${user}`);
-      else if (seen.has(user.name)) problems.push(`${place}: user '${user.name}' is defined twice`);
-      else {
+      if (typeof user === "string") problems.push(`${location}: ${user}`);
+      else if (seen.has(user.name)) {
+        problems.push(`${location}: user '${user.name}' is defined twice`);
+      } else {
         seen.add(user.name);
         users.set(trimmed, user);
       }
@@ -120,7 +120,7 @@ export class Users {
     return [...this.#users.values()].sort((a, b) => a.name < b.name ? -1 : 1);
   }
 
-  readonly takeDenialId = (): number => this.#board.takeDenialId();
+  readonly takeDenialId = (): number => this.#shared.takeDenialId();
 
   /** A number that changes whenever any user does. */
   get version(): number {
@@ -129,13 +129,13 @@ export class Users {
 
   /** Whether the default user needs a password. */
   get hasPassword(): boolean {
-    return !this.find(DEFAULT_USER)!.isOpen;
+    return !this.find(DEFAULT_USER)!.isNoPass;
   }
 
   /** Whether clients are accepted without AUTH. */
   get isOpen(): boolean {
-    const { isOn, isOpen } = this.find(DEFAULT_USER)!;
-    return isOn && isOpen;
+    const { isOn, isNoPass } = this.find(DEFAULT_USER)!;
+    return isOn && isNoPass;
   }
 
   /**
@@ -144,12 +144,12 @@ export class Users {
    */
   rightsOf(name: string): Rights | null {
     const user = this.find(name) ?? new User(name);
-    if (user.isUnlimited) return null;
-    let rights = this.#rights.get(user);
-    if (rights === undefined) {
-      this.#rights.set(user, rights = new Rights(user, this.names().commands));
+    if (user.isUnrestricted) return null;
+    let permissions = this.#permissions.get(user);
+    if (permissions === undefined) {
+      this.#permissions.set(user, permissions = new Rights(user, this.names().commands));
     }
-    return rights;
+    return permissions;
   }
 
   isPassword(name: string, given: Uint8Array): boolean {
@@ -159,13 +159,13 @@ export class Users {
     // exist.
     const digest = sha256Hex(given);
     if (user === undefined || !user.isOn) return false;
-    if (user.isOpen) return true;
-    let isRight = false;
-    for (const hash of user.passwords) if (isSame(hash, digest)) isRight = true;
-    if (isRight && given.length <= CHECKED_BYTES_MAX && this.#checks.size < CHECKS_MAX) {
+    if (user.isNoPass) return true;
+    let matches = false;
+    for (const hash of user.passwords) if (isSame(hash, digest)) matches = true;
+    if (matches && given.length <= CHECKED_BYTES_MAX && this.#checks.size < CHECKS_MAX) {
       this.#checks.set(name, createPasswordCheck(given));
     }
-    return isRight;
+    return matches;
   }
 
   // ---- changes ----------------------------------------------------------------------------------
@@ -228,7 +228,7 @@ export class Users {
 
   #change(edit: (users: Map<string, User>) => string | null): string | null {
     let problem: string | null = null, lines = this.#lines;
-    const fits = this.#board.change((text) => {
+    const fits = this.#shared.change((text) => {
       const users = new Map(
         [...(this.#read(text) as ReadonlyMap<string, User>).values()].map((
           user,
@@ -262,4 +262,16 @@ function isSame(one: string, other: string): boolean {
 
 function oneLine(rule: string): string {
   return rule.replace(/[\r\n]/g, " ");
+}
+
+/** Returns a constant-time check for this password. An empty password never matches. */
+function createPasswordCheck(password: Uint8Array): (given: Uint8Array) => boolean {
+  const expected = password.slice();
+  return (given) => {
+    // A length mismatch does not exit early, so the time depends only on the given password's
+    // length.
+    let difference = expected.length ^ given.length;
+    for (let i = 0; i < given.length; i++) difference |= given[i] ^ expected[i % expected.length];
+    return expected.length > 0 && difference === 0;
+  };
 }

@@ -93,7 +93,7 @@ export const OPEN_LIST = 1024;
 export const AGE_END = 2048;
 
 /** The layout of each element in an effect's list, or in the value of a collection. */
-export interface ElementForm {
+export interface ElementLayout {
   /** The names for the elements and for one of them, in JSON lines and their error messages. */
   readonly plural: string;
   readonly singular: string;
@@ -119,16 +119,16 @@ export interface EffectKind {
   /** The length of the effect's array: its kind plus its parts. */
   readonly items: number;
   /** The layout of the elements in its list, or null if it has no list. */
-  readonly elements: ElementForm | null;
+  readonly elements: ElementLayout | null;
   /** The value types that its list applies to. */
   readonly types: readonly number[];
 }
 
-export interface ValueForm {
+export interface ValueLayout {
   /** The name in JSON lines. */
   readonly name: string;
   /** Null if the value is a plain byte string. */
-  readonly elements: ElementForm | null;
+  readonly elements: ElementLayout | null;
 }
 
 const FIELDS = { plural: "fields", singular: "field", hasExpiry: true, hasValue: true, items: 3 };
@@ -142,7 +142,7 @@ const SCORES = {
   hasScore: true,
   items: 2,
 };
-const ELEMENTS: ElementForm = {
+const ELEMENTS: ElementLayout = {
   plural: "elements",
   singular: "an element",
   hasExpiry: false,
@@ -150,10 +150,10 @@ const ELEMENTS: ElementForm = {
   numbers: 1,
   items: 2,
 };
-const RANGES: ElementForm = { ...ELEMENTS, plural: "ranges", singular: "a range", numbers: 2 };
+const RANGES: ElementLayout = { ...ELEMENTS, plural: "ranges", singular: "a range", numbers: 2 };
 
 /** Stream rows. `store/stream/row_text.ts` describes their names and values. */
-const ROWS: ElementForm = {
+const ROWS: ElementLayout = {
   plural: "rows",
   singular: "row",
   hasExpiry: false,
@@ -162,46 +162,51 @@ const ROWS: ElementForm = {
   items: 2,
 };
 /** The name is the first row of the range, and the value is the last. */
-const ROW_RANGES: ElementForm = { ...ROWS, hasEntries: false, plural: "ranges", singular: "range" };
+const ROW_RANGES: ElementLayout = {
+  ...ROWS,
+  hasEntries: false,
+  plural: "ranges",
+  singular: "range",
+};
 
 const MEMBERS = { ...FIELD_NAMES, plural: "members", singular: "member" };
 
-const OF_KEY = DATABASE | KEY;
+const KEYED = DATABASE | KEY;
 
 /** Indexed by effect number. */
 export const EFFECT_KINDS: Readonly<Record<number, EffectKind | undefined>> = {
-  [PUT]: plain("put", OF_KEY | TYPE | EXPIRY | VALUE),
-  [REMOVE]: plain("remove", OF_KEY),
-  [EXPIRE]: plain("expire", OF_KEY | EXPIRY),
+  [PUT]: plain("put", KEYED | TYPE | EXPIRY | VALUE),
+  [REMOVE]: plain("remove", KEYED),
+  [EXPIRE]: plain("expire", KEYED | EXPIRY),
   [FLUSH]: plain("flush", DATABASE_OR_ALL),
   [DATABASES]: plain("databases", TABLE),
-  [RANGE]: plain("range", OF_KEY | OFFSET | VALUE),
-  [SET_FIELDS]: listed("setFields", OF_KEY | LIST, FIELDS, [VALUE_HASH]),
-  [REMOVE_FIELDS]: listed("removeFields", OF_KEY | LIST, FIELD_NAMES, [
+  [RANGE]: plain("range", KEYED | OFFSET | VALUE),
+  [SET_FIELDS]: withList("setFields", KEYED | LIST, FIELDS, [VALUE_HASH]),
+  [REMOVE_FIELDS]: withList("removeFields", KEYED | LIST, FIELD_NAMES, [
     VALUE_HASH,
     VALUE_SET,
     VALUE_SORTED_SET,
   ]),
-  [EXPIRE_FIELDS]: listed("expireFields", OF_KEY | LIST, FIELD_TIMES, [VALUE_HASH]),
-  [MERGE_FIELDS]: listed("mergeFields", OF_KEY | EXPIRY | OPEN_LIST, FIELDS, [VALUE_HASH]),
-  [ADD_MEMBERS]: listed("addMembers", OF_KEY | LIST, MEMBERS, [VALUE_SET]),
-  [MERGE_MEMBERS]: listed("mergeMembers", OF_KEY | EXPIRY | OPEN_LIST, MEMBERS, [VALUE_SET]),
-  [SET_SCORES]: listed("setScores", OF_KEY | LIST, SCORES, [VALUE_SORTED_SET]),
-  [SET_ELEMENTS]: listed("setElements", OF_KEY | LIST, ELEMENTS, [VALUE_LIST]),
-  [REMOVE_ELEMENTS]: listed("removeElements", OF_KEY | LIST, RANGES, [VALUE_LIST]),
-  [SET_ROWS]: listed("setRows", OF_KEY | LIST, ROWS, [VALUE_STREAM]),
-  [REMOVE_ROWS]: listed("removeRows", OF_KEY | LIST, ROW_RANGES, [VALUE_STREAM]),
-  [MERGE_ROWS]: listed("mergeRows", OF_KEY | EXPIRY | OPEN_LIST, ROWS, [VALUE_STREAM]),
+  [EXPIRE_FIELDS]: withList("expireFields", KEYED | LIST, FIELD_TIMES, [VALUE_HASH]),
+  [MERGE_FIELDS]: withList("mergeFields", KEYED | EXPIRY | OPEN_LIST, FIELDS, [VALUE_HASH]),
+  [ADD_MEMBERS]: withList("addMembers", KEYED | LIST, MEMBERS, [VALUE_SET]),
+  [MERGE_MEMBERS]: withList("mergeMembers", KEYED | EXPIRY | OPEN_LIST, MEMBERS, [VALUE_SET]),
+  [SET_SCORES]: withList("setScores", KEYED | LIST, SCORES, [VALUE_SORTED_SET]),
+  [SET_ELEMENTS]: withList("setElements", KEYED | LIST, ELEMENTS, [VALUE_LIST]),
+  [REMOVE_ELEMENTS]: withList("removeElements", KEYED | LIST, RANGES, [VALUE_LIST]),
+  [SET_ROWS]: withList("setRows", KEYED | LIST, ROWS, [VALUE_STREAM]),
+  [REMOVE_ROWS]: withList("removeRows", KEYED | LIST, ROW_RANGES, [VALUE_STREAM]),
+  [MERGE_ROWS]: withList("mergeRows", KEYED | EXPIRY | OPEN_LIST, ROWS, [VALUE_STREAM]),
   [LIBRARY]: plain("library", KEY | VALUE),
-  [MERGE_SCORES]: listed("mergeScores", OF_KEY | EXPIRY | OPEN_LIST, SCORES, [VALUE_SORTED_SET]),
-  [PUT_SOFT]: plain("putSoft", OF_KEY | TYPE | EXPIRY | SOFT_END | VALUE),
-  [SEARCH_INDEX]: plain("searchIndex", OF_KEY | VALUE),
-  [MERGE_ELEMENTS]: listed("mergeElements", OF_KEY | EXPIRY | OPEN_LIST, ELEMENTS, [VALUE_LIST]),
-  [DEADLINES]: plain("deadlines", OF_KEY | EXPIRY | SOFT_END | AGE_END),
+  [MERGE_SCORES]: withList("mergeScores", KEYED | EXPIRY | OPEN_LIST, SCORES, [VALUE_SORTED_SET]),
+  [PUT_SOFT]: plain("putSoft", KEYED | TYPE | EXPIRY | SOFT_END | VALUE),
+  [SEARCH_INDEX]: plain("searchIndex", KEYED | VALUE),
+  [MERGE_ELEMENTS]: withList("mergeElements", KEYED | EXPIRY | OPEN_LIST, ELEMENTS, [VALUE_LIST]),
+  [DEADLINES]: plain("deadlines", KEYED | EXPIRY | SOFT_END | AGE_END),
 };
 
 /** The layout of a put's value, indexed by type. */
-export const VALUE_FORMS: Readonly<Record<number, ValueForm | undefined>> = {
+export const VALUE_LAYOUTS: Readonly<Record<number, ValueLayout | undefined>> = {
   [VALUE_STRING]: { name: "string", elements: null },
   [VALUE_HASH]: { name: "hash", elements: FIELDS },
   [VALUE_SET]: { name: "set", elements: MEMBERS },
@@ -212,13 +217,13 @@ export const VALUE_FORMS: Readonly<Record<number, ValueForm | undefined>> = {
 };
 
 function plain(name: string, parts: number): EffectKind {
-  return listed(name, parts, null, []);
+  return withList(name, parts, null, []);
 }
 
-function listed(
+function withList(
   name: string,
   parts: number,
-  elements: ElementForm | null,
+  elements: ElementLayout | null,
   types: readonly number[],
 ): EffectKind {
   let items = 1;

@@ -8,8 +8,10 @@
 
 export const GROUP_HEAD_BYTES = 8;
 /** The low half of a header's first word. The high half is the low 16 bits of the length. */
-const GROUP_WORD = 0x47d6;
-/** Like GROUP_WORD, for a record that refers to blocks in the store. It occurs only in the ring. */
+const RECORD_WORD = 0x47d6;
+/**
+ * Like RECORD_WORD, for a record that refers to blocks in the store. It occurs only in the ring.
+ */
 const PARTS_WORD = 0x52d6;
 const NILS = 0xc0c0;
 export const NIL = 0xc0;
@@ -24,10 +26,10 @@ export const BIN_8 = 0xc4, BIN_16 = 0xc5, BIN_32 = 0xc6;
 export const UINT_32 = 0xce, UINT_64 = 0xcf, FLOAT_64 = 0xcb;
 export const MINUS_ONE = 0xff;
 /** The weight of the upper word of a 64-bit time. */
-export const HIGH = 2 ** 32;
+export const HIGH_WORD = 2 ** 32;
 
 export function groupFirstWord(lengthBytes: number, hasParts: boolean): number {
-  return (hasParts ? PARTS_WORD : GROUP_WORD) | (lengthBytes << 16);
+  return (hasParts ? PARTS_WORD : RECORD_WORD) | (lengthBytes << 16);
 }
 
 export function groupSecondWord(lengthBytes: number): number {
@@ -39,7 +41,7 @@ export function groupSecondWord(lengthBytes: number): number {
  */
 export function groupBytes(first: number, second: number): number {
   const kind = first & 0xffff;
-  if (kind !== GROUP_WORD && kind !== PARTS_WORD || second >>> 16 !== NILS) return -1;
+  if (kind !== RECORD_WORD && kind !== PARTS_WORD || second >>> 16 !== NILS) return -1;
   return (first >>> 16) + (second & 0xffff) * 65_536;
 }
 

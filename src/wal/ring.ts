@@ -7,7 +7,7 @@
 // the same order as the changes in memory. It then copies the record in, and publishes it by
 // storing its first word.
 //
-// The consumer must hold the writer role (see `LogBoard`). It zeroes what it has consumed before it
+// The consumer must hold the writer role (see `WalState`). It zeroes what it has consumed before it
 // advances the head, so that old bytes never look like a published record, and returns the credit.
 //
 // The cursors are synced ≤ head ≤ tail. They are int32 values in units of 8 bytes, and wrap around:
@@ -15,13 +15,13 @@
 //
 // The file is long because the producer's and the consumer's side of each word are best read
 // together.
-import { CONTROL_BYTES, LogBoard, WAKE } from "./log_board.ts";
+import { CONTROL_BYTES, WAKE, WalState } from "./wal_state.ts";
 import { groupBytes, groupFirstWord, groupSecondWord, hasParts } from "./record.ts";
 
 const UNIT_BYTES = 8;
 const REASON_BYTES_MAX = 200;
 
-// Control words, in cache lines of 16 words, grouped by who writes them. `LogBoard` owns words 48,
+// Control words, in cache lines of 16 words, grouped by who writes them. `WalState` owns words 48,
 // 52 to 54, 56 and 57, and those from 64 on.
 const TAIL = 0;
 const CREDIT = 16;
@@ -94,7 +94,7 @@ export function createRingMemory(ringBytes: number, cursorStart = 0): SharedArra
 }
 
 /** One thread's view of a ring. */
-export class Ring extends LogBoard {
+export class Ring extends WalState {
   readonly capacityUnits: number;
   readonly data: Int32Array;
   readonly bytes: Uint8Array<SharedArrayBuffer>;
@@ -194,7 +194,7 @@ export class Ring extends LogBoard {
   async creditChanged(timeoutMs: number): Promise<void> {
     Atomics.add(this.words, CREDIT_WAITERS, 1);
     const epoch = Atomics.load(this.words, CREDIT_EPOCH);
-    this.rouse();
+    this.forceWake();
     const { value } = Atomics.waitAsync(this.words, CREDIT_EPOCH, epoch, timeoutMs);
     await value;
     Atomics.sub(this.words, CREDIT_WAITERS, 1);
@@ -204,7 +204,7 @@ export class Ring extends LogBoard {
   waitForCredit(timeoutMs: number): void {
     Atomics.add(this.words, CREDIT_WAITERS, 1);
     const epoch = Atomics.load(this.words, CREDIT_EPOCH);
-    this.rouse();
+    this.forceWake();
     Atomics.wait(this.words, CREDIT_EPOCH, epoch, timeoutMs);
     Atomics.sub(this.words, CREDIT_WAITERS, 1);
   }
@@ -257,17 +257,17 @@ export class Ring extends LogBoard {
       mask = this.#mask * 2 + 1,
       first = start << 1;
     let word = first + 2;
-    const whole = lengthBytes & ~3;
+    const wordsEnd = lengthBytes & ~3;
     let at = 0;
     if ((first & mask) + units * 2 <= data.length) {
       word &= mask;
-      for (; at < whole; at += 4) data[word++] = view.getInt32(at, true);
+      for (; at < wordsEnd; at += 4) data[word++] = view.getInt32(at, true);
     } else {
-      for (; at < whole; at += 4) data[word++ & mask] = view.getInt32(at, true);
+      for (; at < wordsEnd; at += 4) data[word++ & mask] = view.getInt32(at, true);
     }
     // The last partial word, and the padding of nils.
     let rest = 0xc0c0c0c0 | 0;
-    for (let i = lengthBytes - 1; i >= whole; i--) rest = (rest << 8) | from[i];
+    for (let i = lengthBytes - 1; i >= wordsEnd; i--) rest = (rest << 8) | from[i];
     const end = first + units * 2;
     if (((end - word) & mask) !== 0) {
       data[word++ & mask] = rest;
@@ -288,7 +288,7 @@ export class Ring extends LogBoard {
       if ((missing | 0) > 0) return;
     }
     // Only one of several concurrent callers needs to wake it.
-    if (Atomics.compareExchange(words, SLEEPING, state, AWAKE) === state) this.rouse();
+    if (Atomics.compareExchange(words, SLEEPING, state, AWAKE) === state) this.forceWake();
   }
 
   /**
@@ -349,7 +349,7 @@ export class Ring extends LogBoard {
   failInPlace(reason: string): void {
     Atomics.store(this.words, FAILED_IN_PLACE, 1);
     this.setFailed(reason);
-    this.rouse();
+    this.forceWake();
   }
 
   get hasFailedInPlace(): boolean {
@@ -388,18 +388,18 @@ export class Ring extends LogBoard {
   /** Copies the bytes between two cursors into `into`, at offset `at`. */
   copy(from: number, to: number, into: Uint8Array, at: number): void {
     const start = (from & this.#mask) * UNIT_BYTES, count = ((to - from) | 0) * UNIT_BYTES;
-    const straight = Math.min(count, this.bytes.length - start);
-    into.set(this.bytes.subarray(start, start + straight), at);
-    if (straight < count) into.set(this.bytes.subarray(0, count - straight), at + straight);
+    const contiguous = Math.min(count, this.bytes.length - start);
+    into.set(this.bytes.subarray(start, start + contiguous), at);
+    if (contiguous < count) into.set(this.bytes.subarray(0, count - contiguous), at + contiguous);
   }
 
   /** Frees everything before `cursor`: zeroes it, advances the head, and returns the credit. */
   consume(cursor: number): void {
     const from = this.words[HEAD], units = (cursor - from) | 0;
     const start = (from & this.#mask) << 1, count = units * 2;
-    const straight = Math.min(count, this.data.length - start);
-    this.data.fill(0, start, start + straight);
-    if (straight < count) this.data.fill(0, 0, count - straight);
+    const contiguous = Math.min(count, this.data.length - start);
+    this.data.fill(0, start, start + contiguous);
+    if (contiguous < count) this.data.fill(0, 0, count - contiguous);
     Atomics.store(this.words, HEAD, cursor);
     this.giveCredit(units);
   }
@@ -454,12 +454,12 @@ export class Ring extends LogBoard {
   /** Waits until the ring holds `units`, or until the timeout. */
   gather(units: number, timeoutMs: number): void {
     const words = this.words, wanted = (words[HEAD] + units) | 0;
-    const isThere = () => ((Atomics.load(words, TAIL) - wanted) | 0) >= 0;
-    if (isThere()) return;
+    const isReached = () => ((Atomics.load(words, TAIL) - wanted) | 0) >= 0;
+    if (isReached()) return;
     const wake = Atomics.load(words, WAKE);
     Atomics.store(words, WAKE_AT, wanted);
     Atomics.store(words, SLEEPING, GATHERING);
-    if (!isThere()) Atomics.wait(words, WAKE, wake, timeoutMs);
+    if (!isReached()) Atomics.wait(words, WAKE, wake, timeoutMs);
     Atomics.store(words, SLEEPING, AWAKE);
   }
 

@@ -187,7 +187,7 @@ Deno.test("mayfly wal load makes one record per sequence, closes gaps, and accep
   const load = await runHere("wal", "load", lines, into);
   assert.match(load.stdout, /3 WAL records, next sequence 6\n$/, load.error);
   const model = new StateModel(), result = recover(new DirectoryDisk(into), model);
-  assert.ok("ok" in result && result.ok.isClosed && result.ok.groups === 3);
+  assert.ok("ok" in result && result.ok.isClosed && result.ok.records === 3);
   assert.deepEqual([...model.entries.keys()], ["0:a", "0:b", "0:c", "0:d"]);
   assert.equal((model.entries.get("0:c")!.value as Uint8Array).length, long.length);
   Deno.removeSync(folder, { recursive: true });

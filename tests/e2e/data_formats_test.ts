@@ -47,7 +47,7 @@ for (const version of VERSIONS) {
   Deno.test(`recover() reads the directory of format version ${version}, whole`, () => {
     const model = new StateModel(), result = recover(new DirectoryDisk(fixture), model);
     assert.ok("ok" in result, JSON.stringify(result));
-    assert.ok(result.ok.snapshotName !== null && result.ok.groups > 0 && result.ok.isClosed);
+    assert.ok(result.ok.snapshotName !== null && result.ok.records > 0 && result.ok.isClosed);
     const found = [...model.entries].map(([name, { value, expiresAtMs }]) =>
       [name, value, expiresAtMs] as const
     ).sort(([a], [b]) => a < b ? -1 : 1);

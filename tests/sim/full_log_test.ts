@@ -4,10 +4,10 @@
 import assert from "node:assert/strict";
 import { Clock } from "../../src/clock.ts";
 import { EffectRecorder } from "../../src/persistence/effect_recorder.ts";
-import { LogKeeper } from "../../src/persistence/log_keeper.ts";
+import { LogKeeper } from "../../src/persistence/wal_compactor.ts";
 import { StoreParts } from "../../src/persistence/ring_parts.ts";
 import { INLINE_VALUE_BYTES_MAX } from "../../src/store/store.ts";
-import { FSYNC_NEVER, ROLE_OF_LOG } from "../../src/wal/log_board.ts";
+import { FSYNC_NEVER, ROLE_OF_LOG } from "../../src/wal/wal_state.ts";
 import { LogWriter } from "../../src/wal/writer/log_writer.ts";
 import { createRingMemory, LOG_WORKING, Ring } from "../../src/wal/ring.ts";
 import { ReservingDisk } from "../../src/wal/disk/reserving_disk.ts";

@@ -1,5 +1,5 @@
 // A directory in memory whose files are plain bytes, for tests that break them one by one; it never fails.
-import type { Disk, DiskFile } from "../../src/wal/disk/disk_seam.ts";
+import type { Disk, DiskFile } from "../../src/wal/disk/disk_interface.ts";
 
 export class ByteDisk implements Disk {
   readonly path = "disk";

@@ -1,5 +1,5 @@
 // A directory in memory for logs that nobody reads: what is written to a file is gone.
-import type { DiskFile } from "../../src/wal/disk/disk_seam.ts";
+import type { DiskFile } from "../../src/wal/disk/disk_interface.ts";
 import { ByteDisk } from "./byte_disk.ts";
 
 export class ForgetfulDisk extends ByteDisk {

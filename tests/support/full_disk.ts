@@ -1,5 +1,5 @@
 // A directory in memory that takes so many bytes and no more; of its files it knows the sizes alone.
-import type { Disk, DiskFile } from "../../src/wal/disk/disk_seam.ts";
+import type { Disk, DiskFile } from "../../src/wal/disk/disk_interface.ts";
 
 export class FullDisk implements Disk {
   readonly path = "disk";

@@ -13,7 +13,7 @@ import { slotOfRecord } from "../../src/cluster/migration/stray_keys.ts";
 import { Node } from "../../src/cluster/node.ts";
 import { BlockedKeyNotifier } from "../../src/cluster/replication/blocked_key_notifier.ts";
 import { EffectRecorder } from "../../src/persistence/effect_recorder.ts";
-import { FollowedLoader } from "../../src/persistence/followed_loader.ts";
+import { FollowedLoader } from "../../src/persistence/replica_loader.ts";
 import { writeSnapshot } from "../../src/persistence/snapshot_writer.ts";
 import { slotMask } from "../../src/bytes/slots.ts";
 import { ProcessState } from "../../src/config/settings.ts";

@@ -1,6 +1,6 @@
 // Writes small logs through the real ring and writer, and knows what state each of their groups leads to.
-import type { Disk } from "../../src/wal/disk/disk_seam.ts";
-import { ROLE_OF_LOG } from "../../src/wal/log_board.ts";
+import type { Disk } from "../../src/wal/disk/disk_interface.ts";
+import { ROLE_OF_LOG } from "../../src/wal/wal_state.ts";
 import { LogWriter } from "../../src/wal/writer/log_writer.ts";
 import { EffectReader } from "../../src/wal/encoding/effect_reader.ts";
 import { ElementReader } from "../../src/wal/encoding/element_reader.ts";
@@ -23,7 +23,7 @@ import {
   VALUE_STRING,
 } from "../../src/wal/effect_kinds.ts";
 import { FIELD_OVERHEAD_BYTES } from "../../src/wal/record.ts";
-import type { GroupTarget } from "../../src/wal/files/frame_groups.ts";
+import type { GroupTarget } from "../../src/wal/files/frame_records.ts";
 import { createRingMemory, Ring, unitsOf } from "../../src/wal/ring.ts";
 
 /** A field of a hash; its name is text. */

@@ -1,6 +1,6 @@
 // A worker's path with a log on a disk in memory; it knows no command.
 import { Clock } from "../../src/clock.ts";
-import { ASK_SYNC, FSYNC_NEVER, ROLE_OF_LOG } from "../../src/wal/log_board.ts";
+import { ASK_SYNC, FSYNC_NEVER, ROLE_OF_LOG } from "../../src/wal/wal_state.ts";
 import { LogWriter } from "../../src/wal/writer/log_writer.ts";
 import { createRingMemory, Ring } from "../../src/wal/ring.ts";
 import { WriterLoop } from "../../src/wal/writer/writer_loop.ts";

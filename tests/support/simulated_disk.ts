@@ -4,7 +4,7 @@
 // name; names are durable after the directory's sync. Of what was not synced a power cut keeps any part: single
 // sectors of a write, later writes without earlier ones, names without the removal of others.
 
-import type { Disk, DiskFile } from "../../src/wal/disk/disk_seam.ts";
+import type { Disk, DiskFile } from "../../src/wal/disk/disk_interface.ts";
 import type { Random } from "./store_access.ts";
 
 /** The process was killed at this operation. As a mistake, it ends the loops that outlive any error of a disk. */

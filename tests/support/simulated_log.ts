@@ -11,21 +11,21 @@ import { WriterLoop } from "../../src/wal/writer/writer_loop.ts";
 import { recover, type Recovered } from "../../src/wal/recovery/recovery.ts";
 import { InPlaceWriter } from "../../src/wal/writer/in_place_writer.ts";
 import {
-  ASK_SPARE,
   ASK_STOP,
   ASK_SYNC,
   FSYNC_ALWAYS,
   FSYNC_INTERVAL,
   FSYNC_NEVER,
+  REQUEST_SPARE,
   ROLE_OF_LOG,
   ROLE_OF_WORKERS,
-} from "../../src/wal/log_board.ts";
+} from "../../src/wal/wal_state.ts";
 import { EXPIRE_FIELDS, REMOVE_FIELDS, SET_FIELDS } from "../../src/wal/effect_kinds.ts";
 import { createRingMemory, LOG_WORKING, Ring } from "../../src/wal/ring.ts";
 import { EffectRecorder } from "../../src/persistence/effect_recorder.ts";
 import { EntryLoader } from "../../src/persistence/entry_loader.ts";
 import { StoreParts } from "../../src/persistence/ring_parts.ts";
-import { LogKeeper } from "../../src/persistence/log_keeper.ts";
+import { LogKeeper } from "../../src/persistence/wal_compactor.ts";
 import { Clock } from "../../src/clock.ts";
 import { record } from "../../src/store/store.ts";
 import { type SimulatedDisk, Stopped } from "./simulated_disk.ts";
@@ -328,7 +328,7 @@ export class SimulatedLog {
       if (error instanceof Stopped) throw error;
       return;
     }
-    this.#waitDone(ASK_SPARE, this.ring.ask(ASK_SPARE));
+    this.#waitDone(REQUEST_SPARE, this.ring.ask(REQUEST_SPARE));
   }
 
   #inRole(run: () => void): void {

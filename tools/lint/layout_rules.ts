@@ -142,7 +142,7 @@ const SEAMS: ReadonlySet<string> = new Set([
   "src/protocol/request_batch.ts",
   "src/wal/effect_kinds.ts",
   "src/wal/effects.ts",
-  "src/wal/log_board.ts",
+  "src/wal/wal_state.ts",
   "src/wal/ring.ts",
 ]);
 const SPEAK_THROUGH_SEAMS: readonly string[] = [
@@ -173,7 +173,7 @@ const HOST_FILES: readonly string[] = [
   "src/process/open_files.ts",
   "src/process/stop_signals.ts",
   "src/wal/disk/disk.ts",
-  "src/wal/disk/disk_room.ts",
+  "src/wal/disk/disk_space.ts",
 ];
 const HOST_FOLDERS: readonly string[] = ["src/cli/", "src/server/", "src/runtime/"];
 const HOST_MODULES =

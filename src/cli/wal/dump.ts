@@ -1,7 +1,7 @@
 // `mayfly wal dump`: a directory's effects as lines of JSON on standard output, in the order of a start.
 import { writeEffectLine } from "../../wal/text/effect_lines.ts";
 import { EffectReader } from "../../wal/encoding/effect_reader.ts";
-import type { GroupTarget } from "../../wal/files/frame_groups.ts";
+import type { GroupTarget } from "../../wal/files/frame_records.ts";
 import { recover } from "../../wal/recovery/recovery.ts";
 import { sequenceOfName } from "../../wal/files/segment.ts";
 import { ToolFailure, type ToolOutput } from "../tool_failure.ts";

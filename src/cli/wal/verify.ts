@@ -5,7 +5,7 @@ import type { DirectoryDisk } from "../../wal/disk/disk.ts";
 import { isMistake } from "../../wal/disk/disk_errors.ts";
 import { type FileScan, scanFile } from "../../wal/files/file_scan.ts";
 import { EffectReader } from "../../wal/encoding/effect_reader.ts";
-import type { GroupTarget } from "../../wal/files/frame_groups.ts";
+import type { GroupTarget } from "../../wal/files/frame_records.ts";
 import {
   coveredSegments,
   recover,
@@ -178,7 +178,7 @@ function describe(scan: FileScan): string {
   }
 }
 
-function summary({ snapshotName, groups, nextSequence, segments }: Recovered["ok"]): string {
-  const log = `${counted(groups, "record")} from ${counted(segments.length, "WAL segment")}`;
+function summary({ snapshotName, records, nextSequence, segments }: Recovered["ok"]): string {
+  const log = `${counted(records, "record")} from ${counted(segments.length, "WAL segment")}`;
   return `${snapshotName ?? "no snapshot"} and ${log}, and continues with sequence ${nextSequence}`;
 }

@@ -4,11 +4,11 @@
 import { joinBytes } from "../../bytes/piecewise_bytes.ts";
 import { slotMask, slotOf, type SlotRange } from "../../bytes/slots.ts";
 import { COPY_BACKLOG_BYTES_MAX } from "../../limits.ts";
-import type { DiskFile } from "../../wal/disk/disk_seam.ts";
+import type { DiskFile } from "../../wal/disk/disk_interface.ts";
 import { DATABASES, FLUSH } from "../../wal/effect_kinds.ts";
 import { FRAME_SNAPSHOT_END } from "../../wal/files/frame.ts";
-import { FrameFile } from "../../wal/files/frame_file.ts";
-import { takeGroups } from "../../wal/files/frame_groups.ts";
+import { FrameFile } from "../../wal/files/frame_reader.ts";
+import { takeGroups } from "../../wal/files/frame_records.ts";
 import { decodeFileHeader, FILE_HEADER_BYTES } from "../../wal/files/segment.ts";
 import { changesKey, COPY_EFFECTS, COPY_HEADER, CopyEncoder, visitRecords } from "./copy_format.ts";
 

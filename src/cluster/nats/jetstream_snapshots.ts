@@ -1,6 +1,6 @@
 // Saves the store to JetStream and loads it from there, through temporary snapshot files.
 import type { EntryLoader } from "../../persistence/entry_loader.ts";
-import type { Disk } from "../../wal/disk/disk_seam.ts";
+import type { Disk } from "../../wal/disk/disk_interface.ts";
 import { recover } from "../../wal/recovery/recovery.ts";
 import type {
   BackupManifest,

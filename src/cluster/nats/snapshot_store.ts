@@ -8,7 +8,7 @@
 // the log can safely be trimmed.
 import { crc32 } from "node:zlib";
 import { SNAPSHOT_CHUNKS_IN_FLIGHT } from "../../limits.ts";
-import type { DiskFile } from "../../wal/disk/disk_seam.ts";
+import type { DiskFile } from "../../wal/disk/disk_interface.ts";
 import { decodeJson, encodeJson } from "../bigint_json.ts";
 import {
   type CleanUpRules,

@@ -1,7 +1,7 @@
 // What a worker does when users have changed, and tells of what it refused them, as other workers ask over the bus.
 import { CHANNEL, PATTERN, SHARD_CHANNEL } from "../../messages/messages.ts";
 import type { Session } from "../../session.ts";
-import type { Rights } from "../../users/rights.ts";
+import type { Rights } from "../../users/user_permissions.ts";
 import type { Services } from "../services.ts";
 
 /** Has a worker answer for its own clients. */

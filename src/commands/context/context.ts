@@ -17,7 +17,7 @@ import { SortedSetAccess } from "../../keyspace/sorted_set_access.ts";
 import { KeyAccess } from "../../keyspace/key_access.ts";
 import { StringAccess } from "../../keyspace/string_access.ts";
 import { TtlPolicy } from "../../keyspace/ttl_policy.ts";
-import type { RuledCommand } from "../../users/ruled_command.ts";
+import type { RuledCommand } from "../../users/acl_command.ts";
 import type { Invocation } from "../../protocol/key_spec.ts";
 import { type Finish, Wait, WORK } from "./wait.ts";
 

@@ -12,7 +12,7 @@ import {
 } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { KEEP_EXPIRY } from "../../keyspace/hash_access.ts";
-import { NAMES, VALUES } from "../../keyspace/hash_reading.ts";
+import { NAMES, VALUES } from "../../keyspace/hash_reader.ts";
 import {
   hintedValueBytes,
   NOT_HINTED,

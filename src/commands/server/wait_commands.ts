@@ -1,6 +1,6 @@
 // WAIT and WAITAOF, which wait until a connection's writes are replicated or on disk.
 import { TIMEOUT_NEGATIVE } from "../../protocol/error_replies.ts";
-import { ASK_SYNC } from "../../wal/log_board.ts";
+import { ASK_SYNC } from "../../wal/wal_state.ts";
 import type { Ring } from "../../wal/ring.ts";
 import { waitForReplicas } from "../cluster/replica_wait.ts";
 import type { CommandContext, Finish } from "../context/context.ts";

@@ -14,7 +14,7 @@ import { SYNTAX } from "../../protocol/error_replies.ts";
 import { argPosition } from "../strings/string_ranges.ts";
 import { findOrAddConsumer } from "./consumers.ts";
 import { acknowledge } from "./entry_deletion.ts";
-import { replyEntry, replyId } from "../../keyspace/entry_content.ts";
+import { replyEntry, replyId } from "../../keyspace/stream_entry.ts";
 import { ROW_LOG_BYTES } from "../../keyspace/stream_access.ts";
 import { consumerName, readId, readIds, readRangeBound } from "./stream_arguments.ts";
 import * as errors from "./stream_errors.ts";

@@ -20,7 +20,7 @@ import type { CommandContext, WaitedKey } from "../context/context.ts";
 import { waitForKeys } from "../context/key_waits.ts";
 import { toWallMs } from "../../clock.ts";
 import { findOrAddConsumer, replyDeliveries } from "./consumers.ts";
-import { replyEntry, replyFields, replyId } from "../../keyspace/entry_content.ts";
+import { replyEntry, replyFields, replyId } from "../../keyspace/stream_entry.ts";
 import { ReadCounter } from "./read_counter.ts";
 import {
   READ_OPTIONS,

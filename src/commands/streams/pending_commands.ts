@@ -1,6 +1,6 @@
 // XACK and XPENDING, for entries that were delivered to a consumer but not yet acknowledged.
 import { argPosition } from "../strings/string_ranges.ts";
-import { replyId } from "../../keyspace/entry_content.ts";
+import { replyId } from "../../keyspace/stream_entry.ts";
 import { StreamId } from "../../bytes/stream_id.ts";
 import { type Group, NO_CONSUMER, type Pending } from "../../store/store.ts";
 import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";

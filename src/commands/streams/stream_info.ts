@@ -12,7 +12,7 @@ import { type Command, defineCommand, defineContainer, keyAt, READ } from "../de
 import type { CommandContext } from "../context/context.ts";
 import { NO_SUCH_KEY, wrongSubcommand } from "../../protocol/error_replies.ts";
 import { argPosition } from "../strings/string_ranges.ts";
-import { replyEntry, replyId } from "../../keyspace/entry_content.ts";
+import { replyEntry, replyId } from "../../keyspace/stream_entry.ts";
 import { latin1 } from "../../bytes/latin1.ts";
 import { replyDeliveries } from "./consumers.ts";
 import { effectiveState, liveRecords } from "./deduplication.ts";

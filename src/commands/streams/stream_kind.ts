@@ -12,7 +12,7 @@ import {
 } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
 import type { ValueKind } from "../value_kind.ts";
-import { ContentReader } from "../../keyspace/entry_content.ts";
+import { ContentReader } from "../../keyspace/stream_entry.ts";
 import { ROW_LOG_BYTES } from "../../keyspace/stream_access.ts";
 import { dumpProducers, restoreProducers } from "./deduplication.ts";
 import { nameTooLong } from "../../protocol/error_replies.ts";

@@ -7,7 +7,7 @@ import type { CommandContext } from "../context/context.ts";
 import { readElements } from "../context/long_read.ts";
 import { SYNTAX } from "../../protocol/error_replies.ts";
 import { argPosition } from "../strings/string_ranges.ts";
-import { replyEntry } from "../../keyspace/entry_content.ts";
+import { replyEntry } from "../../keyspace/stream_entry.ts";
 import { readRangeBound } from "./stream_arguments.ts";
 
 /**

@@ -6,7 +6,7 @@ import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_comm
 import type { CommandContext } from "../context/context.ts";
 import { NO_SUCH_KEY, SYNTAX, wrongArity } from "../../protocol/error_replies.ts";
 import { argPosition } from "../strings/string_ranges.ts";
-import { replyId } from "../../keyspace/entry_content.ts";
+import { replyId } from "../../keyspace/stream_entry.ts";
 import { type AddArguments, readAddOrTrimArguments, readId } from "./stream_arguments.ts";
 import * as errors from "./stream_errors.ts";
 import {

@@ -25,7 +25,7 @@ import type { ScriptHost } from "../../scripts/redis_functions.ts";
 import { RUNNING_FUNCTION, RUNNING_SCRIPT, SCRIPT_CALL_BYTES_MAX } from "../../store/store.ts";
 import { COUNTER, type WorkerMetrics } from "../../telemetry/metrics.ts";
 import type { EffectLog } from "../../wal/effects.ts";
-import type { Rights } from "../../users/rights.ts";
+import type { Rights } from "../../users/user_permissions.ts";
 import type { Admission } from "../admission.ts";
 import type { BatchAccounts } from "../batch_accounts.ts";
 import type { MemoryReservation } from "../memory_reservation.ts";

@@ -1,7 +1,7 @@
 // The metrics of the WAL and of snapshots. In Redis's field names, the AOF is the WAL and the RDB file is a snapshot.
 import { toWallMs } from "../../clock.ts";
 import { ProcessState } from "../../config/settings.ts";
-import { FSYNC_NAMES, type LogNumber } from "../../wal/log_board.ts";
+import { FSYNC_NAMES, type LogNumber } from "../../wal/wal_state.ts";
 import { DURATION_EDGES_S } from "../histogram.ts";
 import type { MetricSource } from "../metric_source.ts";
 import {

@@ -1,7 +1,7 @@
 // The data directory on a real file system. No other WAL module may use Deno's file functions.
 import { platform } from "../../runtime/platform.ts";
 import { isDirectoryUnwritable, isSyncUnsupported } from "./disk_errors.ts";
-import type { Disk, DiskFile } from "./disk_seam.ts";
+import type { Disk, DiskFile } from "./disk_interface.ts";
 import { SpareFiles } from "./spare_files.ts";
 
 export class DirectoryDisk implements Disk {
@@ -32,11 +32,11 @@ export class DirectoryDisk implements Disk {
   }
 
   rename(from: string, to: string): void {
-    Deno.renameSync(this.#of(from), this.#of(to));
+    Deno.renameSync(this.#pathOf(from), this.#pathOf(to));
   }
 
   remove(name: string): void {
-    Deno.removeSync(this.#of(name));
+    Deno.removeSync(this.#pathOf(name));
   }
 
   syncDirectory(): void {
@@ -58,11 +58,11 @@ export class DirectoryDisk implements Disk {
   }
 
   #open(name: string, options: Deno.OpenOptions): DiskFile {
-    const file = this.#spares.use(() => Deno.openSync(this.#of(name), options));
+    const file = this.#spares.use(() => Deno.openSync(this.#pathOf(name), options));
     return new RealFile(file, this.#spares);
   }
 
-  #of(name: string): string {
+  #pathOf(name: string): string {
     return `${this.path}/${name}`;
   }
 }

@@ -4,7 +4,7 @@
 // The WAL and snapshots have separate reserve files, so that the WAL cannot take the space of the
 // snapshot that would compact it. Startup ignores both, because their names end in `.tmp`.
 import { isDiskFull } from "./disk_errors.ts";
-import type { Disk, DiskFile } from "./disk_seam.ts";
+import type { Disk, DiskFile } from "./disk_interface.ts";
 import { writeZeros } from "./zeros.ts";
 
 /** Space for the WAL that is written during a snapshot, and for the snapshot itself. */
@@ -14,7 +14,7 @@ export type Reserve = typeof LOG_RESERVE | typeof SNAPSHOT_RESERVE;
 
 /** The least that is released from a reserve at a time: for data, and for a file header. */
 const PIECE_BYTES = 1024 * 1024;
-const HEAD_BYTES = 65_536;
+const HEADER_BYTES = 65_536;
 
 export class ReservingDisk implements Disk {
   readonly path: string;
@@ -35,24 +35,24 @@ export class ReservingDisk implements Disk {
   }
 
   create(name: string): DiskFile {
-    const file = this.#withRoom(name, 0, () => this.#disk.create(name));
-    let isSpending = this.isReserveSpentFirst && isOfSnapshot(name), spentBytes = 0;
+    const file = this.#withReserve(name, 0, () => this.#disk.create(name));
+    let isSpending = this.isReserveSpentFirst && isSnapshotFile(name), spentBytes = 0;
     return new ReservingFile(file, (bytes, at, write) => {
       spentBytes -= bytes;
       if (isSpending && spentBytes < 0) {
         const piece = Math.max(-spentBytes, PIECE_BYTES);
-        isSpending = this.#cut(SNAPSHOT_RESERVE, piece);
+        isSpending = this.#shrink(SNAPSHOT_RESERVE, piece);
         spentBytes += piece;
       }
       // Only a file header is written at offset 0. The WAL needs one to start a new segment after a
       // failure, so a header may draw on either reserve.
-      this.#withRoom(name, at === 0 ? 0 : bytes, write);
+      this.#withReserve(name, at === 0 ? 0 : bytes, write);
     });
   }
 
   open(name: string): DiskFile {
     const file = this.#disk.open(name);
-    return new ReservingFile(file, (bytes, _at, write) => this.#withRoom(name, bytes, write));
+    return new ReservingFile(file, (bytes, _at, write) => this.#withReserve(name, bytes, write));
   }
 
   openToRead(name: string): DiskFile {
@@ -60,7 +60,7 @@ export class ReservingDisk implements Disk {
   }
 
   rename(from: string, to: string): void {
-    this.#withRoom(to, 0, () => this.#disk.rename(from, to));
+    this.#withReserve(to, 0, () => this.#disk.rename(from, to));
   }
 
   remove(name: string): void {
@@ -112,23 +112,23 @@ export class ReservingDisk implements Disk {
    * Runs `write`, and while the disk is full, releases reserved space and retries. `bytes` is the
    * size of the write, or 0 for a directory entry or a file header.
    */
-  #withRoom<T>(name: string, bytes: number, write: () => T): T {
+  #withReserve<T>(name: string, bytes: number, write: () => T): T {
     for (;;) {
       try {
         return write();
       } catch (error) {
-        if (!isDiskFull(error) || !this.#giveBack(name, bytes)) throw error;
+        if (!isDiskFull(error) || !this.#releaseFor(name, bytes)) throw error;
       }
     }
   }
 
-  #giveBack(name: string, bytes: number): boolean {
-    const piece = bytes === 0 ? HEAD_BYTES : Math.max(bytes, PIECE_BYTES);
-    if (isOfSnapshot(name)) return this.#cut(SNAPSHOT_RESERVE, piece);
-    return this.#cut(LOG_RESERVE, piece) || bytes === 0 && this.#cut(SNAPSHOT_RESERVE, piece);
+  #releaseFor(name: string, bytes: number): boolean {
+    const piece = bytes === 0 ? HEADER_BYTES : Math.max(bytes, PIECE_BYTES);
+    if (isSnapshotFile(name)) return this.#shrink(SNAPSHOT_RESERVE, piece);
+    return this.#shrink(LOG_RESERVE, piece) || bytes === 0 && this.#shrink(SNAPSHOT_RESERVE, piece);
   }
 
-  #cut(reserve: Reserve, bytes: number): boolean {
+  #shrink(reserve: Reserve, bytes: number): boolean {
     const left = this.reservedBytes(reserve) - bytes;
     if (left <= -bytes) return false;
     if (left <= 0) {
@@ -145,21 +145,21 @@ export class ReservingDisk implements Disk {
   }
 }
 
-function isOfSnapshot(name: string): boolean {
+function isSnapshotFile(name: string): boolean {
   return name.startsWith("snapshot-");
 }
 
 class ReservingFile implements DiskFile {
   readonly #file: DiskFile;
-  readonly #withRoom: (bytes: number, at: number, write: () => void) => void;
+  readonly #withReserve: (bytes: number, at: number, write: () => void) => void;
 
-  constructor(file: DiskFile, withRoom: (bytes: number, at: number, write: () => void) => void) {
+  constructor(file: DiskFile, withReserve: (bytes: number, at: number, write: () => void) => void) {
     this.#file = file;
-    this.#withRoom = withRoom;
+    this.#withReserve = withReserve;
   }
 
   write(bytes: Uint8Array, at: number): void {
-    this.#withRoom(bytes.length, at, () => this.#file.write(bytes, at));
+    this.#withReserve(bytes.length, at, () => this.#file.write(bytes, at));
   }
 
   read(into: Uint8Array, at: number): number {

@@ -14,7 +14,7 @@ export class SpareFiles {
    * Finished files that are kept open only for their descriptors. A deleted one still occupies its
    * disk space.
    */
-  readonly #done: OpenFile[] = [];
+  readonly #finished: OpenFile[] = [];
 
   /** Holds `count` descriptors. `openAny` opens any file that always exists. */
   constructor(openAny: () => OpenFile, count: number) {
@@ -31,7 +31,7 @@ export class SpareFiles {
       } catch (error) {
         // Another thread may take the freed descriptor first. Then the next spare is tried.
         const spare = isOutOfDescriptors(error)
-          ? this.#done.pop() ?? this.#spares.pop()
+          ? this.#finished.pop() ?? this.#spares.pop()
           : undefined;
         if (spare === undefined) {
           // A spare may have been closed for a file that does not exist.
@@ -48,9 +48,9 @@ export class SpareFiles {
    * client would take its descriptor at once.
    */
   close(file: OpenFile): void {
-    this.#done.push(file);
+    this.#finished.push(file);
     this.refill();
-    while (this.#done.length + this.#spares.length > this.#count) this.#done.pop()!.close();
+    while (this.#finished.length + this.#spares.length > this.#count) this.#finished.pop()!.close();
   }
 
   /** Reopens missing spares. Call it when descriptors may be available again. */
@@ -58,7 +58,7 @@ export class SpareFiles {
     try {
       while (this.#spares.length < this.#count) {
         this.#spares.push(this.#openAny());
-        this.#done.pop()?.close();
+        this.#finished.pop()?.close();
       }
     } catch {
       // No descriptor is free, or the directory is gone. The next call tries again.

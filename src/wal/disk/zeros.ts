@@ -1,6 +1,6 @@
 // Zero-filling of files, to reserve disk space and to let later writes leave the file size
 // unchanged.
-import type { DiskFile } from "./disk_seam.ts";
+import type { DiskFile } from "./disk_interface.ts";
 
 /** Reused, because a buffer per call would stay in memory until the next garbage collection. */
 const zeros = new Uint8Array(65_536);

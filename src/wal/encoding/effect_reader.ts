@@ -7,7 +7,7 @@ import {
   DATABASE,
   DATABASE_OR_ALL,
   EFFECT_KINDS,
-  type ElementForm,
+  type ElementLayout,
   EXPIRY,
   KEY,
   OFFSET,
@@ -15,7 +15,7 @@ import {
   TABLE,
   TYPE,
   VALUE,
-  VALUE_FORMS,
+  VALUE_LAYOUTS,
 } from "../effect_kinds.ts";
 import { ARRAY_0, ARRAY_16, ARRAY_32, MINUS_ONE, UINT_32 } from "../record.ts";
 
@@ -40,7 +40,7 @@ export class EffectReader extends MessageCursor {
    * The layout and the number (at least 1) of the effect's elements. `elements` is null if it has
    * none.
    */
-  elements: ElementForm | null = null;
+  elements: ElementLayout | null = null;
   elementCount = 0;
   /** The reason why `next()` returned −1. */
   error = "";
@@ -59,12 +59,12 @@ export class EffectReader extends MessageCursor {
   next(start: number, end: number): number {
     this.at = start;
     this.end = end;
-    const head = this.byte();
-    if ((head & 0xf0) !== ARRAY_0) return this.#fail(`no array at ${start}: byte ${head}`);
+    const typeByte = this.byte();
+    if ((typeByte & 0xf0) !== ARRAY_0) return this.#fail(`no array at ${start}: byte ${typeByte}`);
     const number = this.kind = this.byte(), kind = EFFECT_KINDS[number];
     if (kind === undefined) return this.#fail(`effect of unknown kind ${number}`);
     this.elements = kind.elements;
-    if ((head & 15) === kind.items && this.#parts(kind.parts)) return this.at;
+    if ((typeByte & 15) === kind.items && this.#parts(kind.parts)) return this.at;
     return this.#fail(`effect of kind ${number} is malformed`);
   }
 
@@ -78,16 +78,16 @@ export class EffectReader extends MessageCursor {
     if ((parts & KEY) !== 0 && !this.#key()) return false;
     if ((parts & TYPE) !== 0) {
       this.type = this.byte();
-      this.elements = VALUE_FORMS[this.type]?.elements ?? null;
+      this.elements = VALUE_LAYOUTS[this.type]?.elements ?? null;
     }
-    if ((parts & EXPIRY) !== 0 && !this.moment()) return false;
+    if ((parts & EXPIRY) !== 0 && !this.time()) return false;
     if ((parts & AGE_END) !== 0) return this.#deadlines();
     if ((parts & SOFT_END) !== 0 && !this.#softEnd()) return false;
     if ((parts & OFFSET) !== 0 && !this.#offset()) return false;
     if ((parts & (VALUE | TABLE)) === 0) return this.elements === null || this.#list(this.elements);
     if (!this.#value()) return false;
     if ((parts & TABLE) !== 0) return this.valueEnd - this.valueStart === DATABASE_COUNT;
-    return this.elements === null || this.#wholeElements(this.elements);
+    return this.elements === null || this.#completeElements(this.elements);
   }
 
   #database(parts: number): boolean {
@@ -107,7 +107,7 @@ export class EffectReader extends MessageCursor {
   /** Reads a soft TTL. It is valid only for a string or JSON value, and must not be 0. */
   #softEnd(): boolean {
     const { expiresAtMs } = this;
-    if (this.elements !== null || !this.moment()) return false;
+    if (this.elements !== null || !this.time()) return false;
     this.softEndsAtMs = this.expiresAtMs;
     this.expiresAtMs = expiresAtMs;
     return this.softEndsAtMs !== 0;
@@ -115,9 +115,9 @@ export class EffectReader extends MessageCursor {
 
   #deadlines(): boolean {
     const { expiresAtMs } = this;
-    if (!this.moment()) return false;
+    if (!this.time()) return false;
     this.softEndsAtMs = this.expiresAtMs;
-    if (!this.moment()) return false;
+    if (!this.time()) return false;
     this.ageEndsAtMs = this.expiresAtMs;
     this.expiresAtMs = expiresAtMs;
     return true;
@@ -139,34 +139,34 @@ export class EffectReader extends MessageCursor {
   }
 
   /** Checks that the value consists of one or more complete elements. */
-  #wholeElements(form: ElementForm): boolean {
+  #completeElements(layout: ElementLayout): boolean {
     const reader = this.#reader;
-    reader.begin(form, this.valueStart, this.valueEnd);
+    reader.begin(layout, this.valueStart, this.valueEnd);
     this.elementCount = 0;
     for (; !reader.isAtEnd; this.elementCount++) if (!reader.next()) return false;
     return this.elementCount > 0;
   }
 
   /** Reads a non-empty array of elements. */
-  #list(form: ElementForm): boolean {
-    const items = this.#arrayLength(), count = items / form.items, reader = this.#reader;
+  #list(layout: ElementLayout): boolean {
+    const items = this.#arrayLength(), count = items / layout.items, reader = this.#reader;
     if (items <= 0 || !Number.isInteger(count)) return false;
-    reader.begin(form, this.at, this.end);
+    reader.begin(layout, this.at, this.end);
     for (let i = 0; i < count; i++) if (!reader.next()) return false;
     this.elementCount = count;
     this.valueStart = this.at;
-    this.at = this.valueEnd = reader.place;
+    this.at = this.valueEnd = reader.offset;
     return true;
   }
 
   #arrayLength(): number {
-    const head = this.byte();
+    const typeByte = this.byte();
     let count = -1;
-    if ((head & 0xf0) === ARRAY_0) count = head & 15;
-    else if (head === ARRAY_16 && this.at + 2 <= this.end) {
+    if ((typeByte & 0xf0) === ARRAY_0) count = typeByte & 15;
+    else if (typeByte === ARRAY_16 && this.at + 2 <= this.end) {
       count = this.view.getUint16(this.at);
       this.at += 2;
-    } else if (head === ARRAY_32 && this.at + 4 <= this.end) {
+    } else if (typeByte === ARRAY_32 && this.at + 4 <= this.end) {
       count = this.view.getUint32(this.at);
       this.at += 4;
     }

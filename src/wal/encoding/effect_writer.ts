@@ -28,7 +28,7 @@ import {
   EFFECT_OVERHEAD_BYTES,
   FIELD_OVERHEAD_BYTES,
   FLOAT_64,
-  HIGH,
+  HIGH_WORD,
   MINUS_ONE,
   NIL,
   UINT_32,
@@ -76,7 +76,7 @@ export class EffectWriter {
     softEndsAtMs = 0,
   ): void {
     const isSoft = softEndsAtMs !== 0, array = isSoft ? ARRAY_7 : ARRAY_6;
-    this.#headOfWords(array, isSoft ? PUT_SOFT : PUT, database, from, keyWord, keyBytes);
+    this.#wordKeyHeader(array, isSoft ? PUT_SOFT : PUT, database, from, keyWord, keyBytes);
     this.bytes[this.length++] = type;
     this.moment(expiresAtMs);
     if (isSoft) this.moment(softEndsAtMs);
@@ -94,7 +94,7 @@ export class EffectWriter {
     valueStart: number,
     valueEnd: number,
   ): void {
-    this.#head(ARRAY_6, PUT, database);
+    this.#header(ARRAY_6, PUT, database);
     this.bin(keyView, keyStart, keyEnd);
     this.bytes[this.length++] = VALUE_STRING;
     this.moment(expiresAtMs);
@@ -113,7 +113,7 @@ export class EffectWriter {
     type: number,
     expiresAtMs: number,
   ): number {
-    this.#headOfWords(ARRAY_6, PUT, database, from, keyWord, keyBytes);
+    this.#wordKeyHeader(ARRAY_6, PUT, database, from, keyWord, keyBytes);
     this.bytes[this.length++] = type;
     this.moment(expiresAtMs);
     return this.#openLength(BIN_32);
@@ -123,8 +123,8 @@ export class EffectWriter {
    * Fills in the length of the value. `referredBytes` is the size of the parts that are stored by
    * reference instead of in the buffer.
    */
-  endPut(place: number, referredBytes = 0): void {
-    this.view.setUint32(place, this.length - place - 4 + referredBytes);
+  endPut(lengthAt: number, referredBytes = 0): void {
+    this.view.setUint32(lengthAt, this.length - lengthAt - 4 + referredBytes);
   }
 
   /**
@@ -139,13 +139,13 @@ export class EffectWriter {
     keyBytes: number,
     expiresAtMs: number,
   ): number {
-    this.#headOfWords(ARRAY_5, kind, database, from, keyWord, keyBytes);
+    this.#wordKeyHeader(ARRAY_5, kind, database, from, keyWord, keyBytes);
     this.moment(expiresAtMs);
     return this.#openLength(ARRAY_32);
   }
 
-  endList(kind: number, place: number, count: number): void {
-    this.view.setUint32(place, count * EFFECT_KINDS[kind]!.elements!.items);
+  endList(kind: number, lengthAt: number, count: number): void {
+    this.view.setUint32(lengthAt, count * EFFECT_KINDS[kind]!.elements!.items);
   }
 
   /** Writes a hash field from word-aligned memory. */
@@ -180,7 +180,7 @@ export class EffectWriter {
 
   /** Writes a range effect except for its `count` bytes, which the caller appends. */
   range(key: KeyBytes, offset: number, count: number): void {
-    this.#headOfKey(ARRAY_5, RANGE, key);
+    this.#keyHeader(ARRAY_5, RANGE, key);
     this.bytes[this.length] = UINT_32;
     this.view.setUint32(this.length + 1, offset);
     this.length += 5;
@@ -188,18 +188,18 @@ export class EffectWriter {
   }
 
   remove(key: KeyBytes): void {
-    this.#headOfKey(ARRAY_3, REMOVE, key);
+    this.#keyHeader(ARRAY_3, REMOVE, key);
   }
 
   expire(key: KeyBytes, expiresAtMs: number): void {
-    this.#headOfKey(ARRAY_4, EXPIRE, key);
+    this.#keyHeader(ARRAY_4, EXPIRE, key);
     this.moment(expiresAtMs);
   }
 
   /** Reserves its own space. */
   deadlines(key: KeyBytes, { expiresAtMs, softEndsAtMs, ageEndsAtMs }: EffectDeadlines): void {
     this.reserve(2 * EFFECT_OVERHEAD_BYTES + key.end - key.start);
-    this.#headOfKey(ARRAY_6, DEADLINES, key);
+    this.#keyHeader(ARRAY_6, DEADLINES, key);
     this.moment(expiresAtMs);
     this.moment(softEndsAtMs);
     this.moment(ageEndsAtMs);
@@ -207,13 +207,13 @@ export class EffectWriter {
 
   /** Starts an effect on `count` elements, which the caller appends. */
   elements(kind: number, key: KeyBytes, count: number): void {
-    this.#headOfKey(ARRAY_4, kind, key);
-    this.arrayHead(count * EFFECT_KINDS[kind]!.elements!.items);
+    this.#keyHeader(ARRAY_4, kind, key);
+    this.arrayHeader(count * EFFECT_KINDS[kind]!.elements!.items);
   }
 
   /** A database of −1 means all. */
   flush(database: number): void {
-    this.#head(ARRAY_2, FLUSH, database < 0 ? MINUS_ONE : database);
+    this.#header(ARRAY_2, FLUSH, database < 0 ? MINUS_ONE : database);
   }
 
   databases(table: Uint8Array): void {
@@ -236,7 +236,7 @@ export class EffectWriter {
 
   /** An empty definition drops the index. */
   searchIndex(database: number, name: Uint8Array, definition: Uint8Array): void {
-    this.#head(ARRAY_4, SEARCH_INDEX, database);
+    this.#header(ARRAY_4, SEARCH_INDEX, database);
     this.binHead(name.length);
     this.raw(name);
     this.binHead(definition.length);
@@ -283,14 +283,14 @@ export class EffectWriter {
   /**
    * Writes a header whose 4-byte length is filled in later, and returns the offset of that length.
    */
-  #openLength(head: number): number {
-    const place = this.length + 1;
-    this.bytes[place - 1] = head;
-    this.length = place + 4;
-    return place;
+  #openLength(typeByte: number): number {
+    const lengthAt = this.length + 1;
+    this.bytes[lengthAt - 1] = typeByte;
+    this.length = lengthAt + 4;
+    return lengthAt;
   }
 
-  arrayHead(count: number): void {
+  arrayHeader(count: number): void {
     if (count < 16) {
       this.bytes[this.length++] = ARRAY_0 | count;
     } else if (count < 65_536) {
@@ -304,19 +304,19 @@ export class EffectWriter {
     }
   }
 
-  #head(array: number, kind: number, database: number): void {
+  #header(array: number, kind: number, database: number): void {
     this.bytes[this.length++] = array;
     this.bytes[this.length++] = kind;
     this.bytes[this.length++] = database;
   }
 
-  #headOfKey(array: number, kind: number, { database, view, start, end }: KeyBytes): void {
-    this.#head(array, kind, database);
+  #keyHeader(array: number, kind: number, { database, view, start, end }: KeyBytes): void {
+    this.#header(array, kind, database);
     this.bin(view, start, end);
   }
 
-  /** Like `#headOfKey()`, for a key in word-aligned memory. */
-  #headOfWords(
+  /** Like `#keyHeader()`, for a key in word-aligned memory. */
+  #wordKeyHeader(
     array: number,
     kind: number,
     database: number,
@@ -324,7 +324,7 @@ export class EffectWriter {
     keyWord: number,
     keyBytes: number,
   ): void {
-    this.#head(array, kind, database);
+    this.#header(array, kind, database);
     this.binWords(from, keyWord, keyBytes);
   }
 
@@ -340,10 +340,10 @@ export class EffectWriter {
   }
 
   /**
-   * Writes the number of a list element, or nil if it equals `usual`, which readers then assume.
+   * Writes the number of a list element, or nil if it equals `implied`, which readers then assume.
    */
-  number(number: number, usual: number): void {
-    if (number === usual) {
+  number(number: number, implied: number): void {
+    if (number === implied) {
       this.bytes[this.length++] = NIL;
       return;
     }
@@ -395,8 +395,8 @@ export class EffectWriter {
     }
     const wallMs = toWallMs(expiresAtMs);
     this.bytes[this.length++] = UINT_64;
-    this.view.setUint32(this.length, Math.floor(wallMs / HIGH));
-    this.view.setUint32(this.length + 4, wallMs % HIGH);
+    this.view.setUint32(this.length, Math.floor(wallMs / HIGH_WORD));
+    this.view.setUint32(this.length + 4, wallMs % HIGH_WORD);
     this.length += 8;
   }
 }

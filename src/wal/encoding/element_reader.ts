@@ -1,5 +1,5 @@
 // The decoder for the elements of an effect, such as the fields of a hash or the members of a set.
-import type { ElementForm } from "../effect_kinds.ts";
+import type { ElementLayout } from "../effect_kinds.ts";
 import { MessageCursor } from "./message_cursor.ts";
 
 export class ElementReader extends MessageCursor {
@@ -19,14 +19,14 @@ export class ElementReader extends MessageCursor {
   #hasScore = false;
 
   /** Starts reading elements of this layout from `[start, end)`. */
-  begin(form: ElementForm, start: number, end: number): void {
+  begin(layout: ElementLayout, start: number, end: number): void {
     this.at = start;
     this.end = end;
-    this.#numbers = form.numbers ?? 0;
+    this.#numbers = layout.numbers ?? 0;
     this.last = -1;
-    this.#hasExpiry = form.hasExpiry;
-    this.#hasValue = form.hasValue;
-    this.#hasScore = form.hasScore === true;
+    this.#hasExpiry = layout.hasExpiry;
+    this.#hasValue = layout.hasValue;
+    this.#hasScore = layout.hasScore === true;
     this.expiresAtMs = 0;
     this.valueStart = this.valueEnd = end;
   }
@@ -36,7 +36,7 @@ export class ElementReader extends MessageCursor {
   }
 
   /** The offset of the next element. */
-  get place(): number {
+  get offset(): number {
     return this.at;
   }
 
@@ -48,7 +48,7 @@ export class ElementReader extends MessageCursor {
     if (nameBytes < 0) return false;
     this.nameEnd = this.at;
     this.nameStart = this.at - nameBytes;
-    if (this.#hasExpiry && !this.moment()) return false;
+    if (this.#hasExpiry && !this.time()) return false;
     if (this.#hasScore) return this.readScore();
     if (!this.#hasValue) return true;
     const valueBytes = this.bin();

@@ -1,5 +1,5 @@
 // A bounds-checked reader for the MessagePack values that effects consist of.
-import { BIN_16, BIN_32, BIN_8, FLOAT_64, HIGH, NIL, UINT_64 } from "../record.ts";
+import { BIN_16, BIN_32, BIN_8, FLOAT_64, HIGH_WORD, NIL, UINT_64 } from "../record.ts";
 
 export class MessageCursor {
   /** The last time read, in Unix milliseconds. 0 means never. */
@@ -24,14 +24,14 @@ export class MessageCursor {
 
   /** Skips over a `bin` and returns its length, or −1 if it is missing or truncated. */
   protected bin(): number {
-    const head = this.byte();
+    const typeByte = this.byte();
     let count: number;
-    if (head === BIN_8 && this.at + 1 <= this.end) {
+    if (typeByte === BIN_8 && this.at + 1 <= this.end) {
       count = this.bytes[this.at++];
-    } else if (head === BIN_16 && this.at + 2 <= this.end) {
+    } else if (typeByte === BIN_16 && this.at + 2 <= this.end) {
       count = this.view.getUint16(this.at);
       this.at += 2;
-    } else if (head === BIN_32 && this.at + 4 <= this.end) {
+    } else if (typeByte === BIN_32 && this.at + 4 <= this.end) {
       count = this.view.getUint32(this.at);
       this.at += 4;
     } else return -1;
@@ -40,11 +40,11 @@ export class MessageCursor {
     return count;
   }
 
-  /** Reads the number of a list element. Returns `usual` for nil, and NaN if it is malformed. */
-  protected readNumber(usual: number): number {
-    const head = this.byte();
-    if (head === NIL) return usual;
-    if (head !== FLOAT_64 || this.at + 8 > this.end) return NaN;
+  /** Reads the number of a list element. Returns `implied` for nil, and NaN if it is malformed. */
+  protected readNumber(implied: number): number {
+    const typeByte = this.byte();
+    if (typeByte === NIL) return implied;
+    if (typeByte !== FLOAT_64 || this.at + 8 > this.end) return NaN;
     this.at += 8;
     return this.view.getFloat64(this.at - 8);
   }
@@ -57,14 +57,14 @@ export class MessageCursor {
     return this.score === this.score;
   }
 
-  protected moment(): boolean {
-    const head = this.byte();
-    if (head < 128) {
-      this.expiresAtMs = head;
-      return head === 0;
+  protected time(): boolean {
+    const typeByte = this.byte();
+    if (typeByte < 128) {
+      this.expiresAtMs = typeByte;
+      return typeByte === 0;
     }
-    if (head !== UINT_64 || this.at + 8 > this.end) return false;
-    this.expiresAtMs = this.view.getUint32(this.at) * HIGH + this.view.getUint32(this.at + 4);
+    if (typeByte !== UINT_64 || this.at + 8 > this.end) return false;
+    this.expiresAtMs = this.view.getUint32(this.at) * HIGH_WORD + this.view.getUint32(this.at + 4);
     this.at += 8;
     return true;
   }

@@ -4,7 +4,7 @@
 // renamed, the snapshot last. An interrupted run therefore never leaves a directory on which a
 // server would start with partial data.
 import { FRAME_PAYLOAD_BYTES_MAX, SEGMENT_BYTES_MAX, SNAPSHOT_FRAME_BYTES } from "../../limits.ts";
-import type { Disk, DiskFile } from "../disk/disk_seam.ts";
+import type { Disk, DiskFile } from "../disk/disk_interface.ts";
 import {
   FRAME_CLOSED,
   FRAME_GROUPS,
@@ -44,8 +44,8 @@ class FramedFile {
   #at = FILE_HEADER_BYTES;
   #payload = new Uint8Array(65_536);
   #length = 0;
-  #gathered = 0;
-  groups = 0;
+  #pendingRecords = 0;
+  records = 0;
 
   constructor(
     file: DiskFile,
@@ -77,14 +77,14 @@ class FramedFile {
     this.#payload.set(effects, at + GROUP_HEAD_BYTES);
     this.#length += bytes;
     this.#payload.fill(NIL, at + GROUP_HEAD_BYTES + effects.length, this.#length);
-    this.#gathered++;
+    this.#pendingRecords++;
   }
 
   flush(): void {
-    if (this.#gathered === 0) return;
+    if (this.#pendingRecords === 0) return;
     this.#frame(FRAME_GROUPS, this.#payload.subarray(0, this.#length));
-    this.groups += this.#gathered;
-    this.#gathered = this.#length = 0;
+    this.records += this.#pendingRecords;
+    this.#pendingRecords = this.#length = 0;
   }
 
   /** Writes the end marker and the file header, then syncs and closes the file. */
@@ -105,10 +105,10 @@ class FramedFile {
 
   #frame(kind: number, payload: Uint8Array): void {
     const header = new Uint8Array(FRAME_HEADER_BYTES), isEnd = kind === FRAME_SNAPSHOT_END;
-    const firstSequence = this.firstSequence + this.groups;
+    const firstSequence = this.firstSequence + this.records;
     writeFrameHeader(header, {
-      groups: this.#gathered,
-      firstSequence: isEnd ? this.groups : this.isSnapshot ? 0 : firstSequence,
+      groups: this.#pendingRecords,
+      firstSequence: isEnd ? this.records : this.isSnapshot ? 0 : firstSequence,
       // The file gets its name only once it is fully synced, so any later error in it is corruption
       // and never a torn write.
       syncedSequence: this.isSnapshot ? 0 : firstSequence - 1,
@@ -186,11 +186,11 @@ export class DirectoryWriter {
     if (!this.hasSnapshot && this.#segments.length === 0) this.#beginSegment(firstSequence);
     const files = [...this.#segments];
     if (this.#segment !== null) this.#endSegment(true);
-    const snapshotGroups = this.#endSnapshot(firstSequence);
+    const snapshotRecords = this.#endSnapshot(firstSequence);
     disk.syncDirectory();
     for (const name of this.#segments.toReversed()) disk.rename(`${name}.tmp`, name);
     disk.syncDirectory();
-    if (snapshotGroups >= 0) {
+    if (snapshotRecords >= 0) {
       const name = snapshotName(firstSequence);
       disk.rename(SNAPSHOT_TEMPORARY, name);
       disk.syncDirectory();
@@ -199,7 +199,7 @@ export class DirectoryWriter {
     this.#temporaries.length = 0;
     return {
       files,
-      snapshotGroups: Math.max(0, snapshotGroups),
+      snapshotGroups: Math.max(0, snapshotRecords),
       groups: Math.max(0, this.#sequence - firstSequence),
       nextSequence: Math.max(firstSequence, this.#sequence),
     };
@@ -247,6 +247,6 @@ export class DirectoryWriter {
     if (snapshot === null) return -1;
     snapshot.end(sequence, true);
     this.#snapshot = null;
-    return snapshot.groups;
+    return snapshot.records;
   }
 }

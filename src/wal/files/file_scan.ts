@@ -2,9 +2,9 @@
 //
 // Recovery (recovery.ts) decides which data is valid. This only reports what a file contains, up to
 // its first error, so it also reads files that recovery would reject or ignore.
-import type { DiskFile } from "../disk/disk_seam.ts";
+import type { DiskFile } from "../disk/disk_interface.ts";
 import { FRAME_CLOSED, FRAME_GROUPS, FRAME_HEADER_BYTES, FRAME_SNAPSHOT_END } from "./frame.ts";
-import { FrameFile } from "./frame_file.ts";
+import { FrameFile } from "./frame_reader.ts";
 import { EffectReader } from "../encoding/effect_reader.ts";
 import { groupBytes } from "../record.ts";
 import { decodeFileHeader, FILE_HEADER_BYTES, type FileHeader } from "./segment.ts";
@@ -45,8 +45,8 @@ export function scanFile(
   visit: GroupVisit,
   progress: (bytes: number) => void = () => {},
 ): FileScan {
-  const sizeBytes = file.sizeBytes(), head = new Uint8Array(FILE_HEADER_BYTES);
-  const decoded = decodeFileHeader(head.subarray(0, file.read(head, 0)));
+  const sizeBytes = file.sizeBytes(), headerBytes = new Uint8Array(FILE_HEADER_BYTES);
+  const decoded = decodeFileHeader(headerBytes.subarray(0, file.read(headerBytes, 0)));
   if ("error" in decoded) {
     return {
       header: null,
@@ -69,7 +69,7 @@ class Scan {
   readonly #visit: GroupVisit;
   readonly #progress: (bytes: number) => void;
   #frames = 0;
-  #groups = 0;
+  #records = 0;
   #effects = 0;
   #problem = "";
   #problemOffset = 0;
@@ -118,12 +118,12 @@ class Scan {
     if (header.kind !== FRAME_GROUPS && header.kind !== endKind) {
       this.#problem = `a frame of unknown kind ${header.kind}`;
       this.#isNewer = header.kind > FRAME_SNAPSHOT_END;
-    } else if (!isSnapshot && header.firstSequence !== firstSequence + this.#groups) {
+    } else if (!isSnapshot && header.firstSequence !== firstSequence + this.#records) {
       this.#problem = `found sequence ${header.firstSequence}, expected ${
-        firstSequence + this.#groups
+        firstSequence + this.#records
       }`;
-    } else if (isSnapshot && header.kind === endKind && header.firstSequence !== this.#groups) {
-      this.#problem = `${this.#groups} records, but its end marker says ${header.firstSequence}`;
+    } else if (isSnapshot && header.kind === endKind && header.firstSequence !== this.#records) {
+      this.#problem = `${this.#records} records, but its end marker says ${header.firstSequence}`;
     }
     return this.#problem === "";
   }
@@ -159,7 +159,7 @@ class Scan {
       return false;
     }
     for (let i = 0; i < starts.length; i++) this.#visit(bytes, starts[i], ends[i]);
-    this.#groups += starts.length;
+    this.#records += starts.length;
     this.#effects += effects;
     return true;
   }
@@ -180,7 +180,7 @@ class Scan {
       header: this.#header,
       sizeBytes,
       frames: this.#frames,
-      groups: this.#groups,
+      groups: this.#records,
       effects: this.#effects,
       endOffset,
       end,

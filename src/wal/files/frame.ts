@@ -37,14 +37,14 @@ export interface FrameHeader {
 /**
  * The header fields that a writer supplies. The length and checksum are computed from the payload.
  */
-type FrameFacts =
+type FrameFields =
   & Omit<FrameHeader, "payloadBytes" | "crc" | "origin" | "epoch">
   & Partial<Pick<FrameHeader, "origin" | "epoch">>;
 
 /** Writes the header for a payload of these pieces into `bytes[0..48)`. */
 export function writeFrameHeader(
   bytes: Uint8Array,
-  header: FrameFacts,
+  header: FrameFields,
   pieces: readonly Uint8Array[],
 ): void {
   const view = new DataView(bytes.buffer, bytes.byteOffset, FRAME_HEADER_BYTES);
@@ -72,15 +72,15 @@ export function readFrameHeader(view: DataView, at: number): FrameHeader | null 
   const payloadBytes = view.getUint32(at + 4, true);
   const firstSequence = Number(view.getBigUint64(at + 16, true));
   const syncedSequence = Number(view.getBigUint64(at + 24, true));
-  const groups = view.getUint32(at + 12, true);
-  if (payloadBytes % 8 !== 0 || groups > payloadBytes / 8) return null;
-  if (!Number.isSafeInteger(firstSequence + groups) || !Number.isSafeInteger(syncedSequence)) {
+  const records = view.getUint32(at + 12, true);
+  if (payloadBytes % 8 !== 0 || records > payloadBytes / 8) return null;
+  if (!Number.isSafeInteger(firstSequence + records) || !Number.isSafeInteger(syncedSequence)) {
     return null;
   }
   return {
     payloadBytes,
     crc: view.getUint32(at + CRC_AT, true),
-    groups,
+    groups: records,
     firstSequence,
     syncedSequence,
     segmentId: view.getBigUint64(at + 32, true),

@@ -1,7 +1,7 @@
 // The cleanup between recovery and the first new segment. It syncs what was read, truncates a torn
 // write, and deletes obsolete files. After a crash at any step, the directory recovers to the same
 // data.
-import type { Disk } from "../disk/disk_seam.ts";
+import type { Disk } from "../disk/disk_interface.ts";
 import type { Recovered } from "./recovery.ts";
 
 /** Throws on a disk error. */

@@ -3,16 +3,16 @@
 //
 // An invalid frame is corruption if a later valid frame says that its records had been synced.
 // Startup then fails. Otherwise it is a torn write from a crash, and the WAL is truncated there.
-import type { Disk, DiskFile } from "../disk/disk_seam.ts";
+import type { Disk, DiskFile } from "../disk/disk_interface.ts";
 import {
   FRAME_CLOSED,
   FRAME_GROUPS,
   FRAME_HEADER_BYTES,
   FRAME_SNAPSHOT_END,
 } from "../files/frame.ts";
-import { FrameFile } from "../files/frame_file.ts";
-import { type GroupTarget, takeGroups } from "../files/frame_groups.ts";
-import type { LoadTurns } from "./load_turns.ts";
+import { FrameFile } from "../files/frame_reader.ts";
+import { type GroupTarget, takeGroups } from "../files/frame_records.ts";
+import type { ParallelLoad } from "./parallel_load.ts";
 import { SnapshotShare } from "./snapshot_share.ts";
 import {
   AFTER_FAILURE,
@@ -38,8 +38,8 @@ export interface Recovered {
     readonly snapshotName: string | null;
     /** The names of the segments that were read. */
     readonly segments: readonly string[];
-    readonly groups: number;
-    readonly snapshotGroups: number;
+    readonly records: number;
+    readonly snapshotRecords: number;
     readonly readBytes: number;
     /**
      * The torn write at the end of the last segment, and the files that are obsolete or invalid.
@@ -60,13 +60,13 @@ interface Segment {
 }
 
 /** Aborts recovery. `recover()` turns it into an error result. */
-class Refused extends Error {}
+class RecoveryError extends Error {}
 
 const REPAIR = "run mayfly wal verify for details, or mayfly wal repair to copy the intact data";
 
 /** The other threads that may help to load a snapshot. */
 interface Helpers {
-  readonly turns: LoadTurns;
+  readonly parallel: ParallelLoad;
   /** Called with the snapshot's sequence before the helpers may join. */
   begin(sequence: number): void;
 }
@@ -87,7 +87,7 @@ export function recover(
   try {
     return { ok: new Recovery(disk, target, progress, helpers).run() };
   } catch (error) {
-    if (error instanceof Refused) return { error: error.message };
+    if (error instanceof RecoveryError) return { error: error.message };
     throw error;
   }
 }
@@ -99,7 +99,7 @@ class Recovery {
   readonly #helpers: Helpers | null;
   #doneBytes = 0;
   #allBytes = 0;
-  #groups = 0;
+  #records = 0;
 
   constructor(disk: Disk, target: GroupTarget, progress: Progress, helpers: Helpers | null) {
     this.#disk = disk;
@@ -119,13 +119,13 @@ class Recovery {
     );
     // If the parallel load fails, the sequential one hits the same error and reports its offset.
     if (snapshot !== null && !this.#readShared(snapshot)) this.#readSnapshot(snapshot);
-    const snapshotGroups = this.#groups;
+    const snapshotRecords = this.#records;
     let next = sequence, cut: Recovered["ok"]["cut"] = null, isClosed = segments.length === 0;
     for (let i = 0; i < segments.length; i++) {
       const segment = segments[i], first = segment.header.firstSequence;
       if (i === 0 ? first > Math.max(sequence, 1) : first !== next) {
         const wanted = i === 0 ? Math.max(sequence, 1) : next;
-        throw new Refused(
+        throw new RecoveryError(
           `${
             this.#path(segment.name)
           } starts at sequence ${first}, expected ${wanted}: a WAL segment is missing; ${REPAIR}`,
@@ -143,8 +143,8 @@ class Recovery {
       snapshotSequence: sequence,
       snapshotName: snapshot?.name ?? null,
       segments: segments.map((each) => each.name),
-      groups: this.#groups - snapshotGroups,
-      snapshotGroups,
+      records: this.#records - snapshotRecords,
+      snapshotRecords,
       readBytes: this.#doneBytes,
       cut,
       dropped,
@@ -156,8 +156,8 @@ class Recovery {
     const found = filesOf(names, "snapshot");
     const name = found.at(-1);
     if (name === undefined) return null;
-    const snapshot = this.#head(name, "snapshot");
-    if (!snapshot.header.isSnapshot) throw this.#damaged(name, 0, "it is not a snapshot");
+    const snapshot = this.#readHeader(name, "snapshot");
+    if (!snapshot.header.isSnapshot) throw this.#corruption(name, 0, "it is not a snapshot");
     return snapshot;
   }
 
@@ -171,7 +171,7 @@ class Recovery {
     const dropped = found.slice(0, from);
     const segments: Segment[] = [];
     for (const name of found.slice(from)) {
-      const segment = this.#head(name, "wal");
+      const segment = this.#readHeader(name, "wal");
       const isAfterFailure = (segment.header.flags & AFTER_FAILURE) !== 0;
       if (isAfterFailure && segment.header.firstSequence > sequence) {
         // After a failure, writes are rejected until a snapshot is durable. There is no such
@@ -184,14 +184,14 @@ class Recovery {
     return { segments, dropped };
   }
 
-  #head(name: string, kind: "wal" | "snapshot"): Segment {
+  #readHeader(name: string, kind: "wal" | "snapshot"): Segment {
     const file = this.#disk.openToRead(name);
     try {
       const bytes = new Uint8Array(FILE_HEADER_BYTES);
       const decoded = decodeFileHeader(bytes.subarray(0, file.read(bytes, 0)));
-      if ("error" in decoded) throw this.#damaged(name, 0, decoded.error);
+      if ("error" in decoded) throw this.#corruption(name, 0, decoded.error);
       if (decoded.ok.firstSequence !== sequenceOfName(name, kind)) {
-        throw this.#damaged(name, 32, "its sequence number does not match its name");
+        throw this.#corruption(name, 32, "its sequence number does not match its name");
       }
       return { name, header: decoded.ok, sizeBytes: file.sizeBytes() };
     } finally {
@@ -205,19 +205,19 @@ class Recovery {
    */
   #readShared({ name, header, sizeBytes }: Segment): boolean {
     if (this.#helpers === null || sizeBytes < SHARED_BYTES_MIN) return false;
-    const { turns } = this.#helpers, file = this.#disk.openToRead(name);
+    const { parallel } = this.#helpers, file = this.#disk.openToRead(name);
     try {
-      const share = new SnapshotShare(file, header.segmentId, this.#target, turns);
+      const share = new SnapshotShare(file, header.segmentId, this.#target, parallel);
       this.#helpers.begin(header.firstSequence);
-      turns.open();
+      parallel.open();
       try {
         while (share.step()) this.#progress(share.offset, this.#allBytes);
       } finally {
-        turns.close();
+        parallel.close();
       }
-      const groups = share.groups + turns.groups;
-      if (share.groupsOfEnd() !== groups) return false;
-      this.#groups = groups;
+      const records = share.records + parallel.records;
+      if (share.declaredRecords() !== records) return false;
+      this.#records = records;
       this.#doneBytes = sizeBytes;
       return true;
     } finally {
@@ -231,20 +231,24 @@ class Recovery {
       const frames = new FrameFile(file, header.segmentId);
       for (;;) {
         if (!frames.next()) {
-          throw this.#damaged(name, frames.offset, "a frame is incomplete or corrupt");
+          throw this.#corruption(name, frames.offset, "a frame is incomplete or corrupt");
         }
         if (frames.header.kind === FRAME_SNAPSHOT_END) break;
         if (frames.header.kind !== FRAME_GROUPS) {
-          throw this.#damaged(name, frames.offset, `a frame of unknown kind ${frames.header.kind}`);
+          throw this.#corruption(
+            name,
+            frames.offset,
+            `a frame of unknown kind ${frames.header.kind}`,
+          );
         }
         this.#takeFrame(name, frames, 0);
       }
-      if (frames.header.firstSequence !== this.#groups) {
-        const told = frames.header.firstSequence;
-        throw this.#damaged(
+      if (frames.header.firstSequence !== this.#records) {
+        const declared = frames.header.firstSequence;
+        throw this.#corruption(
           name,
           frames.offset,
-          `${this.#groups} records, but its end marker says ${told}`,
+          `${this.#records} records, but its end marker says ${declared}`,
         );
       }
     } finally {
@@ -264,7 +268,7 @@ class Recovery {
       while (frames.next()) {
         const { kind, groups, firstSequence } = frames.header;
         if (firstSequence !== next) {
-          throw this.#damaged(
+          throw this.#corruption(
             name,
             frames.offset,
             `found sequence ${firstSequence}, expected ${next}`,
@@ -272,7 +276,7 @@ class Recovery {
         }
         if (kind === FRAME_CLOSED) return { next, cut: null, isClosed: true };
         if (kind !== FRAME_GROUPS) {
-          throw this.#damaged(name, frames.offset, `a frame of unknown kind ${kind}`);
+          throw this.#corruption(name, frames.offset, `a frame of unknown kind ${kind}`);
         }
         this.#takeFrame(name, frames, next);
         next += groups;
@@ -282,13 +286,13 @@ class Recovery {
         // This segment was synced before the next one was started, so it cannot be torn. The caller
         // checks that the next one continues the sequence.
         if (end < frames.sizeBytes && !this.#isEmptyFrom(file, end, frames.sizeBytes)) {
-          throw this.#damaged(name, end, "a frame is corrupt, and later segments follow");
+          throw this.#corruption(name, end, "a frame is corrupt, and later segments follow");
         }
         return { next, cut: null, isClosed: false };
       }
       const synced = frames.syncedSequenceBeyond(end);
       if (synced >= next) {
-        throw this.#damaged(
+        throw this.#corruption(
           name,
           end,
           `a frame is corrupt, but later ones show that ${synced} was synced`,
@@ -305,12 +309,12 @@ class Recovery {
   #takeFrame(name: string, frames: FrameFile, sequence: number): void {
     const problem = takeGroups(frames, this.#target, sequence);
     if (problem !== null) {
-      const { offset, what, isDamage } = problem;
-      if (isDamage) throw this.#damaged(name, offset, what);
+      const { offset, what, isCorruption } = problem;
+      if (isCorruption) throw this.#corruption(name, offset, what);
       const where = `at offset ${offset}, record ${problem.sequence}`;
-      throw new Refused(`${this.#path(name)} cannot be loaded ${where}: ${what}`);
+      throw new RecoveryError(`${this.#path(name)} cannot be loaded ${where}: ${what}`);
     }
-    this.#groups += frames.header.groups;
+    this.#records += frames.header.groups;
     this.#doneBytes += FRAME_HEADER_BYTES + frames.payloadEnd - frames.payloadStart;
     this.#progress(this.#doneBytes, this.#allBytes);
   }
@@ -327,8 +331,10 @@ class Recovery {
     return true;
   }
 
-  #damaged(name: string, offset: number, what: string): Refused {
-    return new Refused(`${this.#path(name)} is corrupt at offset ${offset}: ${what}; ${REPAIR}`);
+  #corruption(name: string, offset: number, what: string): RecoveryError {
+    return new RecoveryError(
+      `${this.#path(name)} is corrupt at offset ${offset}: ${what}; ${REPAIR}`,
+    );
   }
 
   #path(name: string): string {

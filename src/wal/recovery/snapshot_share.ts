@@ -3,11 +3,11 @@
 //
 // Frames may be loaded in any order, because the WAL corrects every key that changed during the
 // snapshot.
-import type { DiskFile } from "../disk/disk_seam.ts";
+import type { DiskFile } from "../disk/disk_interface.ts";
 import { FRAME_GROUPS, FRAME_SNAPSHOT_END } from "../files/frame.ts";
-import { FrameFile } from "../files/frame_file.ts";
-import { type GroupTarget, takeGroups } from "../files/frame_groups.ts";
-import type { LoadTurns } from "./load_turns.ts";
+import { FrameFile } from "../files/frame_reader.ts";
+import { type GroupTarget, takeGroups } from "../files/frame_records.ts";
+import type { ParallelLoad } from "./parallel_load.ts";
 import { SNAPSHOT_FRAME_BYTES } from "../../limits.ts";
 
 /** The frames per turn: few, so that all threads finish at about the same time. */
@@ -17,20 +17,20 @@ const WINDOW_BYTES = TURN_FRAMES * SNAPSHOT_FRAME_BYTES * 1.25;
 
 export class SnapshotShare {
   /** The number of records that this thread has loaded. */
-  groups = 0;
+  records = 0;
 
   readonly #frames: FrameFile;
   readonly #target: GroupTarget;
-  readonly #turns: LoadTurns;
+  readonly #parallel: ParallelLoad;
   /** The index of the next frame in the file, and of the first frame after the current turn. */
   #index = 0;
   #turnEnd = 0;
-  #endGroups = -1;
+  #declaredRecords = -1;
 
-  constructor(file: DiskFile, segmentId: bigint, target: GroupTarget, turns: LoadTurns) {
+  constructor(file: DiskFile, segmentId: bigint, target: GroupTarget, parallel: ParallelLoad) {
     this.#frames = new FrameFile(file, segmentId, WINDOW_BYTES);
     this.#target = target;
-    this.#turns = turns;
+    this.#parallel = parallel;
   }
 
   /** The current file offset. */
@@ -41,46 +41,46 @@ export class SnapshotShare {
   /** Loads one frame. Returns false if none is left, or if any thread has hit an error. */
   step(): boolean {
     const frames = this.#frames;
-    if (this.#turns.hasTrouble) return false;
+    if (this.#parallel.hasError) return false;
     if (this.#index === this.#turnEnd) {
-      const begin = this.#turns.take() * TURN_FRAMES;
+      const begin = this.#parallel.claimTurn() * TURN_FRAMES;
       this.#turnEnd = begin + TURN_FRAMES;
       while (this.#index < begin) if (!this.#skip()) return false;
     }
-    if (!frames.next()) return this.#trouble();
+    if (!frames.next()) return this.#fail();
     if (frames.header.kind === FRAME_SNAPSHOT_END) {
-      this.#endGroups = frames.header.firstSequence;
+      this.#declaredRecords = frames.header.firstSequence;
       return false;
     }
     const isTaken = frames.header.kind === FRAME_GROUPS &&
       takeGroups(frames, this.#target, 0) === null;
-    if (!isTaken) return this.#trouble();
+    if (!isTaken) return this.#fail();
     this.#index++;
-    this.groups += frames.header.groups;
+    this.records += frames.header.groups;
     return true;
   }
 
   /** Returns the record count in the snapshot's end marker, or −1 if there is no valid marker. */
-  groupsOfEnd(): number {
+  declaredRecords(): number {
     const frames = this.#frames;
-    if (this.#endGroups >= 0) return this.#endGroups;
+    if (this.#declaredRecords >= 0) return this.#declaredRecords;
     while (this.#skip());
-    if (this.#turns.hasTrouble || !frames.next()) return -1;
+    if (this.#parallel.hasError || !frames.next()) return -1;
     return frames.header.kind === FRAME_SNAPSHOT_END ? frames.header.firstSequence : -1;
   }
 
   /** Skips one frame. Returns false at the end marker or on an error. */
   #skip(): boolean {
     const header = this.#frames.peek();
-    if (header === null) return this.#trouble();
+    if (header === null) return this.#fail();
     if (header.kind === FRAME_SNAPSHOT_END) return false;
     this.#frames.skip(header);
     this.#index++;
     return true;
   }
 
-  #trouble(): false {
-    this.#turns.trouble();
+  #fail(): false {
+    this.#parallel.flagError();
     return false;
   }
 }

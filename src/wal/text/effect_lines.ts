@@ -41,14 +41,14 @@ import {
   TABLE,
   TYPE,
   VALUE,
-  VALUE_FORMS,
+  VALUE_LAYOUTS,
 } from "../effect_kinds.ts";
 import { readElements, writeElements } from "./element_lines.ts";
-import { bytesOf, type LineLimits, wholeNumber, writeBytes } from "./line_values.ts";
+import { bytesOf, integerInRange, type LineLimits, writeBytes } from "./line_values.ts";
 import { EFFECT_OVERHEAD_BYTES } from "../record.ts";
 
 /** The numbers of effect kinds and value types, by their names in JSON lines. */
-const KINDS = numbersByName(EFFECT_KINDS), TYPES = numbersByName(VALUE_FORMS);
+const KINDS = numbersByName(EFFECT_KINDS), TYPES = numbersByName(VALUE_LAYOUTS);
 
 /**
  * Writes the effect that `reader` has read from `bytes` as one line. `write` is called several
@@ -71,7 +71,7 @@ export function writeEffectLine(
   if ((parts & SOFT_END) !== 0) write(`,"softEndsAtMs":${reader.softEndsAtMs}`);
   if ((parts & AGE_END) !== 0) write(`,"ageEndsAtMs":${reader.ageEndsAtMs}`);
   if ((parts & TYPE) !== 0) {
-    write(`,"type":${JSON.stringify(VALUE_FORMS[reader.type]?.name ?? reader.type)}`);
+    write(`,"type":${JSON.stringify(VALUE_LAYOUTS[reader.type]?.name ?? reader.type)}`);
   }
   if ((parts & OFFSET) !== 0) write(`,"offset":${reader.offset}`);
   const value = bytes.subarray(reader.valueStart, reader.valueEnd);
@@ -101,29 +101,29 @@ export function readEffectLine(
   if (typeof fields !== "object" || fields === null || Array.isArray(fields)) {
     return "it is not a JSON object";
   }
-  const sequence = wholeNumber(fields.sequence, 0, Number.MAX_SAFE_INTEGER);
+  const sequence = integerInRange(fields.sequence, 0, Number.MAX_SAFE_INTEGER);
   if (sequence === null) return `"sequence" is not a non-negative integer`;
   const kind = KINDS.get(fields.effect as string);
   if (kind === undefined) return `"effect" is not one of ${[...KINDS.keys()].join(", ")}`;
   if (kind === DATABASES) return readTable(fields, writer) ?? sequence;
   if (kind === LIBRARY) return readLibrary(fields, writer) ?? sequence;
   if (kind !== FLUSH) return readKeyed(kind, fields, writer, limits) ?? sequence;
-  const database = wholeNumber(fields.database, -1, DATABASE_COUNT - 1);
+  const database = integerInRange(fields.database, -1, DATABASE_COUNT - 1);
   if (database === null) return `"database" is not an integer from -1 to 15`;
   writer.reserve(EFFECT_OVERHEAD_BYTES);
   writer.flush(database);
-  return excess(fields, ["database"]) ?? sequence;
+  return unknownFieldError(fields, ["database"]) ?? sequence;
 }
 
 function readTable(fields: Record<string, unknown>, writer: EffectWriter): string | null {
   const { table } = fields;
   const wrong = `"table" is not a permutation of the numbers from 0 to 15`;
   if (!Array.isArray(table) || table.length !== DATABASE_COUNT) return wrong;
-  for (const each of table) if (wholeNumber(each, 0, DATABASE_COUNT - 1) === null) return wrong;
+  for (const each of table) if (integerInRange(each, 0, DATABASE_COUNT - 1) === null) return wrong;
   if (new Set(table).size !== DATABASE_COUNT) return wrong;
   writer.reserve(EFFECT_OVERHEAD_BYTES + DATABASE_COUNT);
   writer.databases(Uint8Array.from(table));
-  return excess(fields, ["table"]);
+  return unknownFieldError(fields, ["table"]);
 }
 
 function readLibrary(fields: Record<string, unknown>, writer: EffectWriter): string | null {
@@ -132,7 +132,7 @@ function readLibrary(fields: Record<string, unknown>, writer: EffectWriter): str
   if (code === null) return `"value" is neither text nor {"base64":"..."}`;
   writer.reserve(EFFECT_OVERHEAD_BYTES + name.length + code.length);
   writer.library(name, code);
-  return excess(fields, ["key", "value"]);
+  return unknownFieldError(fields, ["key", "value"]);
 }
 
 function readKeyed(
@@ -142,7 +142,7 @@ function readKeyed(
   limits: LineLimits,
 ): string | null {
   const { keyBytesMax, valueBytesMax } = limits, { parts, elements } = EFFECT_KINDS[kind]!;
-  const database = wholeNumber(fields.database, 0, DATABASE_COUNT - 1);
+  const database = integerInRange(fields.database, 0, DATABASE_COUNT - 1);
   if (database === null) return `"database" is not an integer from 0 to 15`;
   const key = bytesOf(fields.key);
   if (key === null) return `"key" is neither text nor {"base64":"..."}`;
@@ -150,41 +150,41 @@ function readKeyed(
   // Padded, because keys are read in whole words.
   const padded = new Uint8Array((key.length + 7) & ~3);
   padded.set(key);
-  const place = { database, view: new DataView(padded.buffer), start: 0, end: key.length };
+  const keyBytes = { database, view: new DataView(padded.buffer), start: 0, end: key.length };
   writer.reserve(EFFECT_OVERHEAD_BYTES + key.length);
   if (kind === REMOVE) {
-    writer.remove(place);
-    return excess(fields, ["database", "key"]);
+    writer.remove(keyBytes);
+    return unknownFieldError(fields, ["database", "key"]);
   }
-  if (kind === RANGE) return readRange(fields, writer, place, valueBytesMax);
+  if (kind === RANGE) return readRange(fields, writer, keyBytes, valueBytesMax);
   if (kind === SEARCH_INDEX) {
     const definition = bytesOf(fields.value);
     if (definition === null) return `"value" is neither text nor {"base64":"..."}`;
     writer.reserve(EFFECT_OVERHEAD_BYTES + key.length + definition.length);
     writer.searchIndex(database, key, definition);
-    return excess(fields, ["database", "key", "value"]);
+    return unknownFieldError(fields, ["database", "key", "value"]);
   }
   if (elements !== null && (parts & OPEN_LIST) === 0) {
-    return excess(fields, ["database", "key", elements.plural]) ??
+    return unknownFieldError(fields, ["database", "key", elements.plural]) ??
       readElements(
         fields[elements.plural],
         elements,
         writer,
         limits,
-        (count) => writer.elements(kind, place, count),
+        (count) => writer.elements(kind, keyBytes, count),
       );
   }
-  const expiresAtMs = wholeNumber(fields.expiresAtMs, 0, Number.MAX_SAFE_INTEGER);
+  const expiresAtMs = integerInRange(fields.expiresAtMs, 0, Number.MAX_SAFE_INTEGER);
   if (expiresAtMs === null) return `"expiresAtMs" is not a non-negative integer`;
   if (kind === EXPIRE) {
-    writer.expire(place, expiresAtMs);
-    return excess(fields, ["database", "key", "expiresAtMs"]);
+    writer.expire(keyBytes, expiresAtMs);
+    return unknownFieldError(fields, ["database", "key", "expiresAtMs"]);
   }
-  if (kind === DEADLINES) return readDeadlines(fields, writer, place, expiresAtMs);
+  if (kind === DEADLINES) return readDeadlines(fields, writer, keyBytes, expiresAtMs);
   const words = new Int32Array(padded.buffer);
   if (elements !== null) {
     const list = writer.openList(kind, database, words, 0, key.length, expiresAtMs);
-    return excess(fields, ["database", "key", "expiresAtMs", elements.plural]) ??
+    return unknownFieldError(fields, ["database", "key", "expiresAtMs", elements.plural]) ??
       readElements(
         fields[elements.plural],
         elements,
@@ -195,14 +195,15 @@ function readKeyed(
   }
   const type = TYPES.get(fields.type as string);
   if (type === undefined) return `"type" is not one of: ${[...TYPES.keys()].join(", ")}`;
-  const form = VALUE_FORMS[type]!.elements, isSoft = kind === PUT_SOFT;
-  const softEndsAtMs = isSoft ? wholeNumber(fields.softEndsAtMs, 1, Number.MAX_SAFE_INTEGER) : 0;
+  const layout = VALUE_LAYOUTS[type]!.elements, isSoft = kind === PUT_SOFT;
+  const softEndsAtMs = isSoft ? integerInRange(fields.softEndsAtMs, 1, Number.MAX_SAFE_INTEGER) : 0;
   if (softEndsAtMs === null) return `"softEndsAtMs" is not a positive integer`;
-  if (isSoft && form !== null) return `"type" must be string or json for putSoft`;
-  if (form !== null) {
+  if (isSoft && layout !== null) return `"type" must be string or json for putSoft`;
+  if (layout !== null) {
     const put = writer.putElements(database, words, 0, key.length, type, expiresAtMs);
-    const problem = excess(fields, ["database", "key", "expiresAtMs", "type", form.plural]) ??
-      readElements(fields[form.plural], form, writer, limits, () => {});
+    const problem =
+      unknownFieldError(fields, ["database", "key", "expiresAtMs", "type", layout.plural]) ??
+        readElements(fields[layout.plural], layout, writer, limits, () => {});
     writer.endPut(put);
     return problem;
   }
@@ -215,7 +216,7 @@ function readKeyed(
   writer.put(database, words, 0, key.length, type, expiresAtMs, value.length, softEndsAtMs);
   writer.raw(value);
   const known = ["database", "key", "expiresAtMs", "type", "value"];
-  return excess(fields, isSoft ? [...known, "softEndsAtMs"] : known);
+  return unknownFieldError(fields, isSoft ? [...known, "softEndsAtMs"] : known);
 }
 
 function readDeadlines(
@@ -224,13 +225,19 @@ function readDeadlines(
   key: KeyBytes,
   expiresAtMs: number,
 ): string | null {
-  const softEndsAtMs = wholeNumber(fields.softEndsAtMs, 0, Number.MAX_SAFE_INTEGER);
-  const ageEndsAtMs = wholeNumber(fields.ageEndsAtMs, 0, Number.MAX_SAFE_INTEGER);
+  const softEndsAtMs = integerInRange(fields.softEndsAtMs, 0, Number.MAX_SAFE_INTEGER);
+  const ageEndsAtMs = integerInRange(fields.ageEndsAtMs, 0, Number.MAX_SAFE_INTEGER);
   if (softEndsAtMs === null || ageEndsAtMs === null) {
     return `"softEndsAtMs" and "ageEndsAtMs" must be non-negative integers`;
   }
   writer.deadlines(key, { expiresAtMs, softEndsAtMs, ageEndsAtMs });
-  return excess(fields, ["database", "key", "expiresAtMs", "softEndsAtMs", "ageEndsAtMs"]);
+  return unknownFieldError(fields, [
+    "database",
+    "key",
+    "expiresAtMs",
+    "softEndsAtMs",
+    "ageEndsAtMs",
+  ]);
 }
 
 function readRange(
@@ -239,7 +246,7 @@ function readRange(
   key: KeyBytes,
   valueBytesMax: number,
 ): string | null {
-  const offset = wholeNumber(fields.offset, 0, valueBytesMax);
+  const offset = integerInRange(fields.offset, 0, valueBytesMax);
   if (offset === null) return `"offset" is not an integer from 0 to ${valueBytesMax}`;
   const value = bytesOf(fields.value);
   if (value === null) return `"value" is neither text nor {"base64":"..."}`;
@@ -249,11 +256,14 @@ function readRange(
   writer.reserve(EFFECT_OVERHEAD_BYTES + key.end + value.length);
   writer.range(key, offset, value.length);
   writer.raw(value);
-  return excess(fields, ["database", "key", "offset", "value"]);
+  return unknownFieldError(fields, ["database", "key", "offset", "value"]);
 }
 
 /** Returns an error for the first unknown field, which may be a misspelling of a known one. */
-function excess(fields: Record<string, unknown>, known: readonly string[]): string | null {
+function unknownFieldError(
+  fields: Record<string, unknown>,
+  known: readonly string[],
+): string | null {
   for (const name of Object.keys(fields)) {
     if (name !== "sequence" && name !== "effect" && !known.includes(name)) {
       return `it has no field ${JSON.stringify(name)}`;

@@ -1,9 +1,9 @@
 // Conversion between the elements of an effect and their JSON form.
 import type { EffectReader } from "../encoding/effect_reader.ts";
-import type { ElementForm } from "../effect_kinds.ts";
+import type { ElementLayout } from "../effect_kinds.ts";
 import type { EffectWriter } from "../encoding/effect_writer.ts";
 import { ElementReader } from "../encoding/element_reader.ts";
-import { bytesOf, type LineLimits, wholeNumber, writeBytes } from "./line_values.ts";
+import { bytesOf, integerInRange, type LineLimits, writeBytes } from "./line_values.ts";
 import { readNumbered, writeNumbered } from "./numbered_lines.ts";
 import { FIELD_OVERHEAD_BYTES } from "../record.ts";
 import { entryOf, isEntry, NO_ENTRY, writeEntry } from "./row_lines.ts";
@@ -13,35 +13,35 @@ import { entryOf, isEntry, NO_ENTRY, writeEntry } from "./row_lines.ts";
  * plural name.
  */
 export function writeElements(
-  form: ElementForm,
+  layout: ElementLayout,
   reader: EffectReader,
   bytes: Uint8Array,
   write: (text: string) => void,
 ): void {
-  const elements = new ElementReader(bytes), isNamed = hasMoreThanName(form);
-  elements.begin(form, reader.valueStart, reader.valueEnd);
+  const elements = new ElementReader(bytes), isNamed = hasMoreThanName(layout);
+  elements.begin(layout, reader.valueStart, reader.valueEnd);
   for (let i = 0; i < reader.elementCount; i++) {
     elements.next();
     const name = bytes.subarray(elements.nameStart, elements.nameEnd);
-    if (form.numbers !== undefined) {
-      write(i === 0 ? `,"${form.plural}":[` : ",");
-      writeNumbered(form, elements, bytes, write);
+    if (layout.numbers !== undefined) {
+      write(i === 0 ? `,"${layout.plural}":[` : ",");
+      writeNumbered(layout, elements, bytes, write);
       continue;
     }
-    write(i === 0 ? `,"${form.plural}":[` : ",");
+    write(i === 0 ? `,"${layout.plural}":[` : ",");
     if (!isNamed) {
       writeBytes(name, write);
       continue;
     }
     write(`{"name":`);
     writeBytes(name, write);
-    if (form.hasExpiry && (elements.expiresAtMs !== 0 || !form.hasValue)) {
+    if (layout.hasExpiry && (elements.expiresAtMs !== 0 || !layout.hasValue)) {
       write(`,"expiresAtMs":${elements.expiresAtMs}`);
     }
-    if (form.hasScore) write(`,"score":${scoreText(elements.score)}`);
+    if (layout.hasScore) write(`,"score":${scoreText(elements.score)}`);
     const value = bytes.subarray(elements.valueStart, elements.valueEnd);
-    if (form.hasEntries && isEntry(name)) writeEntry(value, write);
-    else if (form.hasValue) {
+    if (layout.hasEntries && isEntry(name)) writeEntry(value, write);
+    else if (layout.hasValue) {
       write(`,"value":`);
       writeBytes(value, write);
     }
@@ -55,42 +55,42 @@ export function writeElements(
  * an error message, or null.
  */
 export function readElements(
-  told: unknown,
-  form: ElementForm,
+  json: unknown,
+  layout: ElementLayout,
   writer: EffectWriter,
   limits: LineLimits,
   begin: (count: number) => void,
 ): string | null {
-  const { plural } = form;
-  if (!Array.isArray(told) || told.length === 0) return `"${plural}" is not a list of ${plural}`;
-  begin(told.length);
-  for (const each of told) {
-    const problem = form.numbers === undefined
-      ? readElement(each, form, writer, limits)
-      : readNumbered(each, form, writer, limits);
+  const { plural } = layout;
+  if (!Array.isArray(json) || json.length === 0) return `"${plural}" is not a list of ${plural}`;
+  begin(json.length);
+  for (const each of json) {
+    const problem = layout.numbers === undefined
+      ? readElement(each, layout, writer, limits)
+      : readNumbered(each, layout, writer, limits);
     if (problem !== null) return problem;
   }
   return null;
 }
 
 function readElement(
-  told: unknown,
-  form: ElementForm,
+  json: unknown,
+  layout: ElementLayout,
   writer: EffectWriter,
   { elementNameBytesMax, valueBytesMax }: LineLimits,
 ): string | null {
-  const { singular, hasExpiry, hasValue, hasScore } = form;
-  const parts = hasMoreThanName(form) ? told as Record<string, unknown> | null : { name: told };
+  const { singular, hasExpiry, hasValue, hasScore } = layout;
+  const parts = hasMoreThanName(layout) ? json as Record<string, unknown> | null : { name: json };
   if (typeof parts !== "object" || parts === null || Array.isArray(parts)) {
-    return `one of "${form.plural}" is not a JSON object`;
+    return `one of "${layout.plural}" is not a JSON object`;
   }
   const name = bytesOf(parts.name);
   if (name === null) return `a ${singular}'s "name" is neither text nor {"base64":"..."}`;
   // `expiresAtMs` is optional, except where it is all that the effect sets.
-  const moment = hasValue ? parts.expiresAtMs ?? 0 : parts.expiresAtMs;
-  const expiresAtMs = hasExpiry ? wholeNumber(moment, 0, Number.MAX_SAFE_INTEGER) : 0;
+  const time = hasValue ? parts.expiresAtMs ?? 0 : parts.expiresAtMs;
+  const expiresAtMs = hasExpiry ? integerInRange(time, 0, Number.MAX_SAFE_INTEGER) : 0;
   if (expiresAtMs === null) return `a ${singular}'s "expiresAtMs" is not a non-negative integer`;
-  const hasFields = form.hasEntries === true && isEntry(name);
+  const hasFields = layout.hasEntries === true && isEntry(name);
   const value = hasFields ? entryOf(parts.fields) : hasValue ? bytesOf(parts.value) : NOTHING;
   if (value === null && hasFields) return NO_ENTRY;
   if (value === null) return `a ${singular}'s "value" is neither text nor {"base64":"..."}`;
@@ -120,7 +120,7 @@ function readElement(
 }
 
 /** An element that has only a name is written as a plain value instead of an object. */
-function hasMoreThanName({ hasExpiry, hasValue, hasScore }: ElementForm): boolean {
+function hasMoreThanName({ hasExpiry, hasValue, hasScore }: ElementLayout): boolean {
   return hasExpiry || hasValue || hasScore === true;
 }
 
@@ -130,9 +130,9 @@ function scoreText(score: number): string {
   return Number.isFinite(score) ? String(score) : score > 0 ? '"inf"' : '"-inf"';
 }
 
-function scoreOf(told: unknown): number | null {
-  if (told === "inf" || told === "-inf") return told === "inf" ? Infinity : -Infinity;
-  return typeof told === "number" ? told : null;
+function scoreOf(json: unknown): number | null {
+  if (json === "inf" || json === "-inf") return json === "inf" ? Infinity : -Infinity;
+  return typeof json === "number" ? json : null;
 }
 
 const NOTHING = new Uint8Array(0);

@@ -54,7 +54,7 @@ function isUtf8(bytes: Uint8Array): boolean {
 }
 
 /** Returns the value if it is an integer from `min` to `max`, otherwise null. */
-export function wholeNumber(value: unknown, min: number, max: number): number | null {
+export function integerInRange(value: unknown, min: number, max: number): number | null {
   return Number.isSafeInteger(value) && value as number >= min && value as number <= max
     ? value as number
     : null;

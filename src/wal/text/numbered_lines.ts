@@ -2,7 +2,7 @@
 //
 //   "elements":[{"number":0,"value":"a"},{"number":1,"value":"b"}]
 //   "ranges":[{"first":0,"last":7}]
-import type { ElementForm } from "../effect_kinds.ts";
+import type { ElementLayout } from "../effect_kinds.ts";
 import type { EffectWriter } from "../encoding/effect_writer.ts";
 import type { ElementReader } from "../encoding/element_reader.ts";
 import { bytesOf, type LineLimits, writeBytes } from "./line_values.ts";
@@ -10,13 +10,13 @@ import { FIELD_OVERHEAD_BYTES } from "../record.ts";
 
 /** Writes the element that `elements` has just read from `bytes`. */
 export function writeNumbered(
-  form: ElementForm,
+  layout: ElementLayout,
   elements: ElementReader,
   bytes: Uint8Array,
   write: (text: string) => void,
 ): void {
   const { number, last, nameStart, nameEnd } = elements;
-  if (form.numbers === 2) return write(`{"first":${number},"last":${last}}`);
+  if (layout.numbers === 2) return write(`{"first":${number},"last":${last}}`);
   write(`{"number":${number},"value":`);
   writeBytes(bytes.subarray(nameStart, nameEnd), write);
   write("}");
@@ -24,12 +24,12 @@ export function writeNumbered(
 
 /** Appends one element or range from its JSON form. Returns an error message, or null. */
 export function readNumbered(
-  told: unknown,
-  { singular, plural, numbers }: ElementForm,
+  json: unknown,
+  { singular, plural, numbers }: ElementLayout,
   writer: EffectWriter,
   { valueBytesMax }: LineLimits,
 ): string | null {
-  const parts = told as Record<string, unknown> | null;
+  const parts = json as Record<string, unknown> | null;
   if (typeof parts !== "object" || parts === null || Array.isArray(parts)) {
     return `one of "${plural}" is not a JSON object`;
   }

@@ -19,9 +19,9 @@ class StringCursor extends MessageCursor {
   constructor(bytes: Uint8Array) {
     super(bytes);
     this.end = bytes.length;
-    const head = this.byte(), size = head === ARRAY_16 ? 2 : head === ARRAY_32 ? 4 : 0;
+    const typeByte = this.byte(), size = typeByte === ARRAY_16 ? 2 : typeByte === ARRAY_32 ? 4 : 0;
     this.count = size === 0
-      ? head & 15
+      ? typeByte & 15
       : size === 2
       ? this.view.getUint16(1)
       : this.view.getUint32(1);
@@ -45,11 +45,11 @@ export function writeEntry(value: Uint8Array, write: (text: string) => void): vo
 }
 
 /** Encodes the value of an entry. Returns null unless the input is a list of field-value pairs. */
-export function entryOf(told: unknown): Uint8Array | null {
-  if (!Array.isArray(told) || told.length === 0 || told.length % 2 === 1) return null;
+export function entryOf(json: unknown): Uint8Array | null {
+  if (!Array.isArray(json) || json.length === 0 || json.length % 2 === 1) return null;
   const writer = new EffectWriter(64);
-  writer.arrayHead(told.length);
-  for (const each of told) {
+  writer.arrayHeader(json.length);
+  for (const each of json) {
     const bytes = bytesOf(each);
     if (bytes === null) return null;
     writer.reserve(FIELD_OVERHEAD_BYTES + bytes.length);

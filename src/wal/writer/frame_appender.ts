@@ -4,9 +4,9 @@
 // The records that are published at a given time form one frame and one write. All state that the
 // next holder of the role needs is kept in shared memory. Subclasses open the files.
 import { FRAME_PAYLOAD_BYTES_MAX, SEGMENT_BYTES_MAX } from "../../limits.ts";
-import type { DiskFile } from "../disk/disk_seam.ts";
+import type { DiskFile } from "../disk/disk_interface.ts";
 import { FRAME_GROUPS, FRAME_HEADER_BYTES, writeFrameHeader } from "../files/frame.ts";
-import { SYNC_MEAN_PART } from "../log_board.ts";
+import { SYNC_MEAN_WEIGHT } from "../wal_state.ts";
 import { type Ring, unitsOf } from "../ring.ts";
 
 export class FrameAppender {
@@ -36,7 +36,7 @@ export class FrameAppender {
    * Throws unless this writer holds the role. Concurrent writers would overwrite each other's
    * frames, and the loss would show only after a crash.
    */
-  protected demandRole(): void {
+  protected assertRole(): void {
     if (this.ring.role !== this.role) {
       throw new TypeError(
         `WAL writer ${this.role} does not hold the writer role: ${this.ring.role} does`,
@@ -58,34 +58,34 @@ export class FrameAppender {
    * Writes all records published so far. Returns true if there were any. Throws on a disk error.
    */
   drain(): boolean {
-    this.demandRole();
+    this.assertRole();
     // Stop at the current tail. Following later records would write a series of small frames while
     // clients wait for the sync.
     const ring = this.ring, end = ring.tail;
     let wrote = false;
     while (((end - ring.head) | 0) > 0) {
       const head = ring.head;
-      let cursor = head, groups = 0, bytes = 0;
+      let cursor = head, records = 0, bytes = 0;
       while (bytes < FRAME_PAYLOAD_BYTES_MAX) {
         const lengthBytes = ring.groupAt(cursor);
         if (lengthBytes < 0 || ring.hasParts(cursor)) break;
         const units = unitsOf(lengthBytes);
         cursor = (cursor + units) | 0;
         bytes += units * 8;
-        groups++;
+        records++;
         if (cursor === end) break;
       }
-      if (groups === 0) {
+      if (records === 0) {
         // An ordinary record may have been published since the loop above, so check again that this
         // one has parts.
         if (ring.isEmpty || ring.groupAt(head) < 0 || !ring.hasParts(head)) break;
         if (!this.writeParts(head)) break;
       } else {
-        if (!this.makeRoom(FRAME_HEADER_BYTES + bytes)) break;
+        if (!this.ensureSegmentSpace(FRAME_HEADER_BYTES + bytes)) break;
         this.reserve(FRAME_HEADER_BYTES + bytes);
         ring.copy(head, cursor, this.buffer, FRAME_HEADER_BYTES);
         const payload = this.buffer.subarray(FRAME_HEADER_BYTES, FRAME_HEADER_BYTES + bytes);
-        this.writeFrame(groups, [payload]);
+        this.writeFrame(records, [payload]);
         ring.consume(cursor);
       }
       wrote = true;
@@ -100,14 +100,14 @@ export class FrameAppender {
    * error.
    */
   sync(): void {
-    this.demandRole();
+    this.assertRole();
     const ring = this.ring, startMs = performance.now();
     this.file!.sync();
     const tookMs = performance.now() - startMs, meanMs = ring.number("syncMsMean");
     ring.addNumber("syncs", 1);
     ring.addNumber("syncMsTotal", tookMs);
     ring.setNumber("syncMsLast", tookMs);
-    ring.setNumber("syncMsMean", meanMs + (tookMs - meanMs) * SYNC_MEAN_PART);
+    ring.setNumber("syncMsMean", meanMs + (tookMs - meanMs) * SYNC_MEAN_WEIGHT);
     ring.noteSyncTime(tookMs);
     this.syncedSequence = this.nextSequence - 1;
     ring.setNumber("syncedSequence", this.syncedSequence);
@@ -126,17 +126,17 @@ export class FrameAppender {
   }
 
   /** Returns whether a frame of `bytes` fits in the segment. A subclass may start a new segment. */
-  protected makeRoom(bytes: number): boolean {
+  protected ensureSegmentSpace(bytes: number): boolean {
     return this.at + bytes <= this.segmentBytesMax;
   }
 
-  protected writeFrame(groups: number, pieces: readonly Uint8Array[], kind = FRAME_GROUPS): void {
+  protected writeFrame(records: number, pieces: readonly Uint8Array[], kind = FRAME_GROUPS): void {
     let bytes = FRAME_HEADER_BYTES;
     for (const piece of pieces) bytes += piece.length;
     writeFrameHeader(
       this.buffer,
       {
-        groups,
+        groups: records,
         firstSequence: this.nextSequence,
         syncedSequence: this.syncedSequence,
         segmentId: this.segmentId,
@@ -158,12 +158,12 @@ export class FrameAppender {
       }
     }
     this.at += bytes;
-    this.nextSequence += groups;
+    this.nextSequence += records;
     const ring = this.ring;
     ring.setNumber("sequence", this.nextSequence - 1);
     ring.addNumber("frames", 1);
     ring.addNumber("bytes", bytes);
-    ring.addNumber("groups", groups);
+    ring.addNumber("groups", records);
     ring.addNumber("unsyncedBytes", bytes);
     ring.setNumber("segmentBytes", this.at);
   }

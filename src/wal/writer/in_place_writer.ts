@@ -7,9 +7,9 @@
 // rotation, and disk failures.
 import { IN_PLACE_SYNC_MS_MAX } from "../../limits.ts";
 import { isDiskFull, isMistake, isOutOfDescriptors } from "../disk/disk_errors.ts";
-import type { Disk } from "../disk/disk_seam.ts";
+import type { Disk } from "../disk/disk_interface.ts";
 import { FrameAppender } from "./frame_appender.ts";
-import { FSYNC_ALWAYS, ROLE_FREE, ROLE_OF_LOG } from "../log_board.ts";
+import { FSYNC_ALWAYS, ROLE_FREE, ROLE_OF_LOG } from "../wal_state.ts";
 import { LOG_WORKING, type Ring } from "../ring.ts";
 import { segmentName } from "../files/segment.ts";
 
@@ -43,7 +43,7 @@ export class InPlaceWriter extends FrameAppender {
     }
     let isDone = false;
     try {
-      if (ring.state === LOG_WORKING && this.#join() && this.#drainWithRoom()) {
+      if (ring.state === LOG_WORKING && this.#openSegment() && this.#drainUnlessFull()) {
         this.sync();
         ring.addNumber("syncsInPlace", 1);
         isDone = true;
@@ -51,7 +51,7 @@ export class InPlaceWriter extends FrameAppender {
     } catch (error) {
       if (isMistake(error)) throw error;
       // The WAL thread will start a new segment. Waiting clients learn that the write has failed.
-      this.#leave();
+      this.#closeSegment();
       ring.failInPlace((error as Error).message);
     } finally {
       ring.giveRole();
@@ -62,13 +62,13 @@ export class InPlaceWriter extends FrameAppender {
 
   /** Closes a segment that is no longer current, so that deleting it frees its disk space. */
   tidy(): void {
-    if (this.#segment !== this.ring.segmentSerial) this.#leave();
+    if (this.#segment !== this.ring.segmentSerial) this.#closeSegment();
   }
 
   /**
    * Like `drain()`, but on a full disk leaves the rest to the WAL thread, which has reserved space.
    */
-  #drainWithRoom(): boolean {
+  #drainUnlessFull(): boolean {
     try {
       return this.drain();
     } catch (error) {
@@ -83,10 +83,10 @@ export class InPlaceWriter extends FrameAppender {
   /**
    * Opens the current segment. Returns false if there is none, or if this thread cannot open it.
    */
-  #join(): boolean {
+  #openSegment(): boolean {
     const ring = this.ring, segment = ring.segmentSerial;
     if (segment !== this.#segment) {
-      this.#leave();
+      this.#closeSegment();
       if (segment === 0) return false;
       try {
         this.file = this.#disk.open(segmentName(ring.number("segmentFirst")));
@@ -102,7 +102,7 @@ export class InPlaceWriter extends FrameAppender {
     return this.file !== null;
   }
 
-  #leave(): void {
+  #closeSegment(): void {
     const file = this.file;
     this.file = null;
     this.#segment = 0;

@@ -2,10 +2,10 @@
 //
 // A failed write or sync is never retried, because the state of the disk is then unknown. The WAL
 // stays failed until a new segment and a new snapshot are durable.
-import type { Disk } from "../disk/disk_seam.ts";
+import type { Disk } from "../disk/disk_interface.ts";
 import { FRAME_CLOSED, FRAME_HEADER_BYTES } from "../files/frame.ts";
 import { FrameAppender } from "./frame_appender.ts";
-import { ROLE_OF_LOG } from "../log_board.ts";
+import { ROLE_OF_LOG } from "../wal_state.ts";
 import { GROUP_HEAD_BYTES, groupFirstWord, groupSecondWord, NIL } from "../record.ts";
 import { LOG_WORKING, type Ring, unitsOf } from "../ring.ts";
 import {
@@ -20,9 +20,9 @@ import { writeZeros } from "../disk/zeros.ts";
 /** Resolves the records that refer to large values in the store. */
 export interface PartSource {
   /** Returns the complete bytes of the record's effects, in order. */
-  pieces(group: Uint8Array): Uint8Array[];
+  pieces(record: Uint8Array): Uint8Array[];
   /** Unpins the record's values, once it has been written or discarded. */
-  release(group: Uint8Array): void;
+  release(record: Uint8Array): void;
 }
 
 interface LogWriterOptions {
@@ -98,7 +98,7 @@ export class LogWriter extends FrameAppender {
 
   /** Starts a segment at the next sequence number. Throws on a disk error. */
   open(isAfterFailure = false): void {
-    this.demandRole();
+    this.assertRole();
     const name = segmentName(this.nextSequence), temporary = `${name}.tmp`;
     const isPrefilled = this.#hasSpare && !isAfterFailure;
     if (isPrefilled) this.#disk.rename(SPARE_NAME, temporary);
@@ -175,16 +175,16 @@ export class LogWriter extends FrameAppender {
 
   /** Discards the published records. Call it repeatedly while the WAL is failed. */
   discard(): void {
-    this.demandRole();
+    this.assertRole();
     const ring = this.ring;
     while (!ring.isEmpty) {
       const lengthBytes = ring.groupAt(ring.head);
       if (lengthBytes < 0) return;
       const cursor = (ring.head + unitsOf(lengthBytes)) | 0;
       if (ring.hasParts(ring.head)) {
-        const group = this.#groupAt(ring.head, lengthBytes);
-        ring.addReferred(-bytesOf(this.#parts.pieces(group)));
-        this.#parts.release(group);
+        const record = this.#copyRecord(ring.head, lengthBytes);
+        ring.addReferred(-bytesOf(this.#parts.pieces(record)));
+        this.#parts.release(record);
       }
       this.nextSequence++;
       ring.consume(cursor);
@@ -225,7 +225,7 @@ export class LogWriter extends FrameAppender {
    * Accepts writes again, once a durable snapshot covers the discarded records. Throws on a disk
    * error.
    */
-  serveAgain(): void {
+  resumeWrites(): void {
     this.drain();
     // Sync even if nothing was written, because readers may be waiting for the positions of
     // discarded records.
@@ -273,27 +273,27 @@ export class LogWriter extends FrameAppender {
   /** Writes a record that refers to large values as its own frame, piece by piece. */
   protected override writeParts(cursor: number): boolean {
     const ring = this.ring, lengthBytes = ring.groupAt(cursor);
-    const group = this.#groupAt(cursor, lengthBytes);
-    const pieces = this.#parts.pieces(group), bytes = bytesOf(pieces);
-    const head = new Uint8Array(GROUP_HEAD_BYTES), view = new DataView(head.buffer);
+    const record = this.#copyRecord(cursor, lengthBytes);
+    const pieces = this.#parts.pieces(record), bytes = bytesOf(pieces);
+    const header = new Uint8Array(GROUP_HEAD_BYTES), view = new DataView(header.buffer);
     view.setInt32(0, groupFirstWord(bytes, false), true);
     view.setInt32(4, groupSecondWord(bytes), true);
     const padding = new Uint8Array(-bytes & 7).fill(NIL);
-    this.makeRoom(FRAME_HEADER_BYTES + GROUP_HEAD_BYTES + bytes + padding.length);
-    this.writeFrame(1, [head, ...pieces, padding]);
+    this.ensureSegmentSpace(FRAME_HEADER_BYTES + GROUP_HEAD_BYTES + bytes + padding.length);
+    this.writeFrame(1, [header, ...pieces, padding]);
     ring.consume((cursor + unitsOf(lengthBytes)) | 0);
     ring.addReferred(-bytes);
-    this.#parts.release(group);
+    this.#parts.release(record);
     return true;
   }
 
   /** Starts a new segment if the frame does not fit in the current one. */
-  protected override makeRoom(bytes: number): boolean {
-    if (!super.makeRoom(bytes) && this.at > FILE_HEADER_BYTES) this.rotate();
+  protected override ensureSegmentSpace(bytes: number): boolean {
+    if (!super.ensureSegmentSpace(bytes) && this.at > FILE_HEADER_BYTES) this.rotate();
     return true;
   }
 
-  #groupAt(cursor: number, lengthBytes: number): Uint8Array {
+  #copyRecord(cursor: number, lengthBytes: number): Uint8Array {
     const units = unitsOf(lengthBytes), bytes = new Uint8Array(units * 8);
     this.ring.copy(cursor, (cursor + units) | 0, bytes, 0);
     return bytes.subarray(GROUP_HEAD_BYTES, GROUP_HEAD_BYTES + lengthBytes);

@@ -12,15 +12,15 @@ import {
 } from "../../limits.ts";
 import { isMistake } from "../disk/disk_errors.ts";
 import {
-  ASK_HEALED,
-  ASK_ROTATE,
-  ASK_SPARE,
   ASK_STOP,
   ASK_SYNC,
   FSYNC_ALWAYS,
   FSYNC_INTERVAL,
+  REQUEST_RESUME,
+  REQUEST_ROTATE,
+  REQUEST_SPARE,
   ROLE_OF_LOG,
-} from "../log_board.ts";
+} from "../wal_state.ts";
 import type { LogWriter } from "./log_writer.ts";
 import { LOG_WORKING, type Ring } from "../ring.ts";
 
@@ -49,12 +49,12 @@ export class WriterLoop {
   #inFlightUnits = 0;
   /**
    * When the policy changes from `always`, replies still wait for the records written under it. A
-   * sync is then owed up to the position `#owedTo`.
+   * sync is then owed up to the position `#syncOwedTo`.
    */
   #lastFsync: number;
-  #isOwed = false;
-  #owedTo = 0;
-  #healAfterMs = -Infinity;
+  #isSyncOwed = false;
+  #syncOwedTo = 0;
+  #reopenAfterMs = -Infinity;
   #hasEnded = false;
 
   constructor(options: WriterLoopOptions) {
@@ -81,7 +81,7 @@ export class WriterLoop {
    */
   turn(): void {
     const { ring, writer, waiting } = this.#options;
-    if (ring.state !== LOG_WORKING && !writer.isOpen) return this.#heal();
+    if (ring.state !== LOG_WORKING && !writer.isOpen) return this.#recover();
     if (ring.fsync === FSYNC_ALWAYS && !ring.isEmpty) {
       waiting.gather(Math.floor(this.#inFlightUnits * GATHER_PART), GATHER_MS_MAX);
     }
@@ -97,14 +97,14 @@ export class WriterLoop {
     } finally {
       ring.giveRole();
     }
-    if (!this.#hasEnded) this.#rest();
+    if (!this.#hasEnded) this.#wait();
   }
 
   #serve(): void {
     const { ring, writer, clock } = this.#options, { fsync } = ring;
     if (fsync !== FSYNC_ALWAYS && this.#lastFsync === FSYNC_ALWAYS) {
-      this.#isOwed = true;
-      this.#owedTo = ring.tail;
+      this.#isSyncOwed = true;
+      this.#syncOwedTo = ring.tail;
     }
     this.#lastFsync = fsync;
     const nowMs = this.#options.nowMs();
@@ -118,40 +118,40 @@ export class WriterLoop {
       writer.close();
       return this.#end(stop);
     }
-    const isAsked = this.#answer();
-    const isDue = fsync === FSYNC_ALWAYS || this.#isOwed ||
+    const hadRequests = this.#serveRequests();
+    const isDue = fsync === FSYNC_ALWAYS || this.#isSyncOwed ||
       fsync === FSYNC_INTERVAL && nowMs - this.#syncedAtMs >= ring.intervalMs;
     if (writer.hasUnsynced && isDue) {
       this.#inFlightUnits += (ring.inFlightUnits - this.#inFlightUnits) * GATHER_LEARN;
       writer.sync();
       this.#syncedAtMs = nowMs;
     }
-    if (this.#isOwed && ring.isSynced(this.#owedTo)) this.#isOwed = false;
-    this.#idleRounds = wrote || isAsked ? 0 : this.#idleRounds + 1;
+    if (this.#isSyncOwed && ring.isSynced(this.#syncOwedTo)) this.#isSyncOwed = false;
+    this.#idleRounds = wrote || hadRequests ? 0 : this.#idleRounds + 1;
   }
 
   /** Serves pending requests, and returns true if there were any. Throws on a disk error. */
-  #answer(): boolean {
+  #serveRequests(): boolean {
     const { ring, writer, log } = this.#options;
-    let isAsked = false;
-    const spare = ring.asked(ASK_SPARE);
+    let hadRequests = false;
+    const spare = ring.asked(REQUEST_SPARE);
     if (spare >= 0) {
-      isAsked = true;
+      hadRequests = true;
       writer.spareIsReady();
-      ring.done(ASK_SPARE, spare);
+      ring.done(REQUEST_SPARE, spare);
       // The first segment after startup is created before a prefilled file exists.
       if (!writer.isPrefilled) writer.adoptSpare();
     }
-    const rotate = ring.asked(ASK_ROTATE);
+    const rotate = ring.asked(REQUEST_ROTATE);
     if (rotate >= 0) {
-      isAsked = true;
+      hadRequests = true;
       writer.drain();
       writer.rotate();
-      ring.done(ASK_ROTATE, rotate);
+      ring.done(REQUEST_ROTATE, rotate);
     }
     const sync = ring.asked(ASK_SYNC);
     if (sync >= 0) {
-      isAsked = true;
+      hadRequests = true;
       // A change that the caller has seen in memory may come after a record that is not yet
       // published. The next iteration then answers.
       if (writer.drainAll()) {
@@ -159,24 +159,24 @@ export class WriterLoop {
         ring.done(ASK_SYNC, sync);
       }
     }
-    const healed = ring.asked(ASK_HEALED);
-    if (healed >= 0) {
-      isAsked = true;
+    const resume = ring.asked(REQUEST_RESUME);
+    if (resume >= 0) {
+      hadRequests = true;
       // If the newest snapshot predates the last failure, another one is needed.
       const isCovered = ring.number("snapshotSequence") >= ring.number("segmentFirst");
       if (ring.state !== LOG_WORKING && isCovered) {
-        writer.serveAgain();
+        writer.resumeWrites();
         log(
           "info",
           "the disk is writable again: a new snapshot was saved, and writes are accepted",
         );
       }
-      ring.done(ASK_HEALED, healed);
+      ring.done(REQUEST_RESUME, resume);
     }
-    return isAsked;
+    return hadRequests;
   }
 
-  #rest(): void {
+  #wait(): void {
     const { ring, writer, waiting } = this.#options, { fsync } = ring;
     const isNeeded = () => !ring.isEmpty || ring.hasRequests;
     if (fsync === FSYNC_ALWAYS) {
@@ -193,7 +193,7 @@ export class WriterLoop {
   /**
    * Runs while the disk is failing: discards records, and periodically tries to open a new segment.
    */
-  #heal(): void {
+  #recover(): void {
     const { ring, writer, waiting, nowMs } = this.#options;
     // With no open segment, other threads hold the role only briefly.
     ring.waitForRole(ROLE_OF_LOG);
@@ -201,15 +201,15 @@ export class WriterLoop {
       writer.discard();
       const stop = ring.asked(ASK_STOP);
       if (stop >= 0) return this.#end(stop);
-      for (const what of [ASK_SYNC, ASK_ROTATE, ASK_SPARE, ASK_HEALED]) {
+      for (const what of [ASK_SYNC, REQUEST_ROTATE, REQUEST_SPARE, REQUEST_RESUME]) {
         const asked = ring.asked(what);
         if (asked >= 0) ring.done(what, asked);
       }
-      if (nowMs() >= this.#healAfterMs) return writer.reopen();
+      if (nowMs() >= this.#reopenAfterMs) return writer.reopen();
     } catch (error) {
       if (isMistake(error)) throw error;
       // The disk is still failing. The first failure has already been logged.
-      this.#healAfterMs = nowMs() + HEAL_TRY_MS;
+      this.#reopenAfterMs = nowMs() + HEAL_TRY_MS;
     } finally {
       ring.giveRole();
     }

@@ -16,7 +16,7 @@ import {
 } from "../../../src/config/parameters.ts";
 import { createSettingsMemory, Settings } from "../../../src/config/settings.ts";
 import { COMPACT_BYTES_MIN, COMPACT_PERCENT } from "../../../src/limits.ts";
-import { FSYNC_NAMES } from "../../../src/wal/log_board.ts";
+import { FSYNC_NAMES } from "../../../src/wal/wal_state.ts";
 import { parseConfig } from "../../support/parsed_config.ts";
 
 /** The settings of a server that starts with this config file. */

@@ -47,14 +47,14 @@ Deno.test("TtlPolicy.expiresAtMs() prefers a rule to the default, even one of 0 
   assert.equal(policy("", 1).hasDefaults, true);
 });
 
-Deno.test("TtlPolicy.spread() shortens within the jitter, never to zero, and keeps past times", () => {
+Deno.test("TtlPolicy.applyJitter() shortens within the jitter, never to zero, and keeps past times", () => {
   for (const random of [0, 0.25, 0.999999]) {
-    const at = policy("", 0, 10, () => random).spread(NOW_MS + 100_000, NOW_MS);
+    const at = policy("", 0, 10, () => random).applyJitter(NOW_MS + 100_000, NOW_MS);
     assert.equal(at, NOW_MS + Math.round(100_000 * (1 - random / 10)));
   }
-  assert.equal(policy("", 0, 100, () => 0.9999999).spread(NOW_MS + 5, NOW_MS), NOW_MS + 1);
-  assert.equal(policy("", 0, 50).spread(NOW_MS - 5, NOW_MS), NOW_MS - 5);
-  assert.equal(policy("", 0, 0).spread(NOW_MS + 5, NOW_MS), NOW_MS + 5);
+  assert.equal(policy("", 0, 100, () => 0.9999999).applyJitter(NOW_MS + 5, NOW_MS), NOW_MS + 1);
+  assert.equal(policy("", 0, 50).applyJitter(NOW_MS - 5, NOW_MS), NOW_MS - 5);
+  assert.equal(policy("", 0, 0).applyJitter(NOW_MS + 5, NOW_MS), NOW_MS + 5);
 });
 
 /** Runs commands given as lines, and returns their replies without the line endings. */

@@ -9,7 +9,7 @@ const encoder = new TextEncoder();
 
 function look(table: NameTable, kind: number, name: string): number[] {
   const bytes = encoder.encode(`${name}....`);
-  const sum = table.look(kind, new DataView(bytes.buffer), 0, bytes.length - 4);
+  const sum = table.lookUp(kind, new DataView(bytes.buffer), 0, bytes.length - 4);
   assert.equal(sum, table.counts.reduce((a, b) => a + b, 0));
   return [...table.counts];
 }

@@ -5,7 +5,7 @@ import { decodeMulti, ExtData } from "@msgpack/msgpack";
 import fc from "fast-check";
 import assert from "node:assert/strict";
 import { FRAME_HEADER_BYTES, isFrameWhole, readFrameHeader } from "../../../src/wal/files/frame.ts";
-import { EFFECT_KINDS, VALUE_FORMS } from "../../../src/wal/effect_kinds.ts";
+import { EFFECT_KINDS, VALUE_LAYOUTS } from "../../../src/wal/effect_kinds.ts";
 import { EffectReader } from "../../../src/wal/encoding/effect_reader.ts";
 import { EffectWriter } from "../../../src/wal/encoding/effect_writer.ts";
 import { FILE_HEADER_BYTES } from "../../../src/wal/files/segment.ts";
@@ -283,7 +283,7 @@ Deno.test("@msgpack/msgpack reads WAL payloads: record headers, effects and nils
   assert.deepEqual(found, groups.map((group) => group.map(asArray)));
 });
 
-Deno.test("EFFECT_KINDS and VALUE_FORMS keep the numbers and names that existing files use", () => {
+Deno.test("EFFECT_KINDS and VALUE_LAYOUTS keep the numbers and names that existing files use", () => {
   const kinds = {
     1: "put",
     2: "remove",
@@ -309,6 +309,6 @@ Deno.test("EFFECT_KINDS and VALUE_FORMS keep the numbers and names that existing
   for (const [number, name] of Object.entries(kinds)) {
     assert.equal(EFFECT_KINDS[Number(number)]?.name, name);
   }
-  const forms = [1, 2, 4, 5, 6].map((type) => VALUE_FORMS[type]?.name);
+  const forms = [1, 2, 4, 5, 6].map((type) => VALUE_LAYOUTS[type]?.name);
   assert.deepEqual(forms, ["string", "hash", "set", "zset", "list"]);
 });

@@ -15,7 +15,7 @@ import type { JsonFrame, JsonWriter } from "../../../protocol/json_writer.ts";
 import { withoutMark } from "../json/body_text.ts";
 import { wordsOf } from "../json/command_body.ts";
 import { parseExact, WrittenNumber } from "../json/exact_json.ts";
-import type { Rights } from "../../../users/rights.ts";
+import type { Rights } from "../../../users/user_permissions.ts";
 import type { HttpSession } from "../http_session.ts";
 import { commandDenial } from "../equivalent_command.ts";
 import type { HttpTools } from "../http_tools.ts";

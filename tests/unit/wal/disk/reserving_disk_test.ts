@@ -6,8 +6,8 @@ import {
   ReservingDisk,
   SNAPSHOT_RESERVE,
 } from "../../../../src/wal/disk/reserving_disk.ts";
-import { RoomKeeper } from "../../../../src/wal/disk/room_keeper.ts";
-import type { DiskRoom } from "../../../../src/wal/disk/room_plan.ts";
+import { SpaceManager } from "../../../../src/wal/disk/space_manager.ts";
+import type { DiskSpace } from "../../../../src/wal/disk/space_policy.ts";
 import { createRingMemory, Ring } from "../../../../src/wal/ring.ts";
 import { FullDisk } from "../../../support/full_disk.ts";
 
@@ -67,18 +67,18 @@ function live(
   capacityBytes: number,
   dataBytes: number,
   count: number,
-  room: (disk: FullDisk) => DiskRoom,
+  space: (disk: FullDisk) => DiskSpace,
 ): number {
   const full = new FullDisk(capacityBytes), disk = new ReservingDisk(full);
   const ring = new Ring(createRingMemory(4096));
   const options = {
     disk,
     ring,
-    room: () => room(full),
+    space: () => space(full),
     usedBytes: () => dataBytes,
     nowMs: () => 0,
   };
-  const keeper = new RoomKeeper(options);
+  const keeper = new SpaceManager(options);
   let log = disk.create("wal-0.log"), at = 0, compactions = 0, written = 0;
   /** Does what a worker and the WAL writer do together. */
   const append = (): boolean => {
@@ -96,7 +96,7 @@ function live(
   };
   for (let refused = 0; written < count;) {
     refused = append() ? 0 : refused + 1;
-    if (!keeper.look()) {
+    if (!keeper.check()) {
       assert.ok(refused < 3, "the log waits for a snapshot that nobody makes");
       continue;
     }
@@ -126,14 +126,14 @@ const TOLD = (disk: FullDisk) => ({ freeBytes: disk.freeBytes, totalBytes: disk.
 const TOLD_MORE = () => ({ freeBytes: 100_000 * MIB, totalBytes: 200_000 * MIB });
 
 for (
-  const [text, room] of [["reports its free space", TOLD], [
+  const [text, space] of [["reports its free space", TOLD], [
     "reports too much free space",
     TOLD_MORE,
   ]] as const
 ) {
   Deno.test(`a WAL of overwrites never fills a disk that ${text}`, () => {
     for (const dataMib of [1, 4, 16, 26]) {
-      const compactions = live(64 * MIB, dataMib * MIB, 4000, room);
+      const compactions = live(64 * MIB, dataMib * MIB, 4000, space);
       // The WAL totals 1000 MiB, of which at most a few dozen fit next to the data.
       assert.ok(
         compactions >= 15 && compactions < 300,

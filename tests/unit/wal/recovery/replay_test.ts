@@ -4,12 +4,12 @@
 import assert from "node:assert/strict";
 import { DirectoryWriter } from "../../../../src/wal/files/directory_writer.ts";
 import { SNAPSHOT_EXPIRED_MS } from "../../../../src/limits.ts";
-import { LOAD_TURNS_WORDS, LoadTurns } from "../../../../src/wal/recovery/load_turns.ts";
+import { PARALLEL_LOAD_WORDS, ParallelLoad } from "../../../../src/wal/recovery/parallel_load.ts";
 import { EffectWriter } from "../../../../src/wal/encoding/effect_writer.ts";
 import { recover } from "../../../../src/wal/recovery/recovery.ts";
 import { EntryLoader } from "../../../../src/persistence/entry_loader.ts";
 import { helpLoading } from "../../../../src/persistence/load_helper.ts";
-import { SnapshotKeeper } from "../../../../src/persistence/snapshot_keeper.ts";
+import { SnapshotManager } from "../../../../src/persistence/snapshot_manager.ts";
 import { writeSnapshot } from "../../../../src/persistence/snapshot_writer.ts";
 import { ByteDisk } from "../../../support/byte_disk.ts";
 import {
@@ -196,7 +196,7 @@ Deno.test("a snapshot keeps recently expired keys, because an earlier batch may 
   }];
   const disk = makeLog(groups.map((each) => [each]), 1);
   let kept = 0;
-  const keeper = new SnapshotKeeper({
+  const keeper = new SnapshotManager({
     disk,
     store: access.store,
     log: { rotate: () => true, sync: () => true, failures: 0, reason: "", segmentFirst: 2 },
@@ -204,7 +204,7 @@ Deno.test("a snapshot keeps recently expired keys, because an earlier batch may 
     nowMs: () => nowMs,
     table: () => IDENTITY,
     pause: () => {},
-    onStanding: ({ entries }) => kept = entries,
+    onDurable: ({ entries }) => kept = entries,
   });
   assert.equal(keeper.snapshot(0), null);
   assert.equal(kept, 1, "what expired long ago is left out");
@@ -280,10 +280,10 @@ Deno.test("several threads load a snapshot together: each frame once, and all he
   disk.rename(temporaryName, name);
 
   const target = openStore({ shardCount: 2, maxmemoryBytes: 64 * 2 ** 20 });
-  const turns = new LoadTurns(new Int32Array(new SharedArrayBuffer(LOAD_TURNS_WORDS * 4)));
+  const parallel = new ParallelLoad(new Int32Array(new SharedArrayBuffer(PARALLEL_LOAD_WORDS * 4)));
   const options = {
     disk,
-    turns,
+    parallel,
     snapshotSequence: () => sequence,
     keyBytesMax: 1024,
     clockKind: 0,
@@ -295,25 +295,25 @@ Deno.test("several threads load a snapshot together: each frame once, and all he
       ...options,
       store: target.store,
       pause: () => {
-        told.push(turns.effects);
+        told.push(parallel.effects);
         return Promise.resolve();
       },
     })
   );
-  turns.open();
+  parallel.open();
   await Promise.all(helping);
-  assert.equal(turns.effects, entries + 1, "each entry and the table of databases");
+  assert.equal(parallel.effects, entries + 1, "each entry and the table of databases");
   assert.ok(told.length > 8 && told[0] < entries / 4, "frame by frame");
   assert.equal(stateOf(target, IDENTITY), stateOf(access, IDENTITY));
 
   const loader = new EntryLoader(openSmall().store, 1024);
-  turns.close();
-  assert.ok(!await turns.join(), "nobody joins any more");
+  parallel.close();
+  assert.ok(!await parallel.join(), "nobody joins any more");
   // All turns are taken, so a later reader finds no frames left, and counts those that the helpers
   // loaded.
   const begin = () => {};
-  const result = recover(disk, loader, undefined, { turns, begin });
+  const result = recover(disk, loader, undefined, { parallel, begin });
   assert.ok("ok" in result, JSON.stringify(result));
-  assert.equal(result.ok.snapshotGroups, turns.groups);
+  assert.equal(result.ok.snapshotRecords, parallel.records);
   assert.equal(loader.effects, 0);
 });

@@ -17,7 +17,7 @@ const encoder = new TextEncoder();
 
 function entry(...strings: readonly Uint8Array[]): Uint8Array {
   const writer = new EffectWriter(16);
-  writer.arrayHead(strings.length);
+  writer.arrayHeader(strings.length);
   for (const each of strings) {
     writer.reserve(each.length + 5);
     writer.binHead(each.length);

@@ -7,7 +7,7 @@ import {
   FSYNC_INTERVAL,
   ROLE_OF_LOG,
   ROLE_OF_WORKERS,
-} from "../../../../src/wal/log_board.ts";
+} from "../../../../src/wal/wal_state.ts";
 import { InPlaceWriter } from "../../../../src/wal/writer/in_place_writer.ts";
 import { recover } from "../../../../src/wal/recovery/recovery.ts";
 import { LOG_FAILED, LOG_WORKING } from "../../../../src/wal/ring.ts";
@@ -118,7 +118,7 @@ for (const what of ["write", "sync"] as const) {
     maker.writer.reopen();
     assert.ok(ring.number("segmentFirst") > kept, "numbers go on behind what is on disk");
     assert.ok(!ring.isSynced(ring.tail));
-    maker.writer.serveAgain();
+    maker.writer.resumeWrites();
     ring.giveRole();
     assert.equal(ring.state, LOG_WORKING);
     assert.ok(ring.isSynced(ring.tail), "nobody waits for what the failure took");

@@ -1,7 +1,7 @@
 // Edge cases of the WAL writer, on a directory in memory: unpublished records, and the prefilled
 // segment.
 import assert from "node:assert/strict";
-import { ROLE_OF_LOG } from "../../../../src/wal/log_board.ts";
+import { ROLE_OF_LOG } from "../../../../src/wal/wal_state.ts";
 import { LogWriter, makeSpare } from "../../../../src/wal/writer/log_writer.ts";
 import { createRingMemory, Ring, unitsOf } from "../../../../src/wal/ring.ts";
 import { segmentName } from "../../../../src/wal/files/segment.ts";

@@ -3,7 +3,7 @@
 //
 // Invariant: at every step, a server can start from the files on disk.
 import { SNAPSHOT_EXPIRED_MS } from "../limits.ts";
-import type { Disk } from "../wal/disk/disk_seam.ts";
+import type { Disk } from "../wal/disk/disk_interface.ts";
 import { sequenceOfName } from "../wal/files/segment.ts";
 import type { Store } from "../store/store.ts";
 import { type SnapshotWritten, writeSnapshot } from "./snapshot_writer.ts";
@@ -24,7 +24,7 @@ export interface SnapshotLog {
   readonly segmentFirst: number;
 }
 
-export interface SnapshotKeeperOptions {
+export interface SnapshotManagerOptions {
   readonly disk: Disk;
   readonly store: Store;
   readonly log: SnapshotLog;
@@ -34,13 +34,13 @@ export interface SnapshotKeeperOptions {
   /** Called between two holds of a lock, to let other threads take it. */
   readonly pause: () => void;
   /** Called once the snapshot is durable, before the files that it replaces are deleted. */
-  readonly onStanding: (made: SnapshotWritten, sequence: number) => void;
+  readonly onDurable: (written: SnapshotWritten, sequence: number) => void;
 }
 
-export class SnapshotKeeper {
-  readonly #options: SnapshotKeeperOptions;
+export class SnapshotManager {
+  readonly #options: SnapshotManagerOptions;
 
-  constructor(options: SnapshotKeeperOptions) {
+  constructor(options: SnapshotManagerOptions) {
     this.#options = options;
   }
 
@@ -52,10 +52,10 @@ export class SnapshotKeeper {
    * completes requests, but its segment is then not the expected one.
    */
   snapshot(failures: number): string | null {
-    const { disk, log, store, serverId, nowMs, table, pause, onStanding } = this.#options;
+    const { disk, log, store, serverId, nowMs, table, pause, onDurable } = this.#options;
     if (!log.rotate()) return "the WAL is stalled";
     const sequence = log.segmentFirst;
-    const made = writeSnapshot({
+    const written = writeSnapshot({
       disk,
       store,
       serverId,
@@ -68,15 +68,15 @@ export class SnapshotKeeper {
     // lost.
     if (!log.sync()) return "the WAL is stalled";
     if (log.failures !== failures) return `the WAL failed meanwhile: ${log.reason}`;
-    disk.rename(made.temporaryName, made.name);
+    disk.rename(written.temporaryName, written.name);
     disk.syncDirectory();
-    onStanding(made, sequence);
-    this.#dropCovered(sequence, made.name);
+    onDurable(written, sequence);
+    this.#dropCovered(sequence, written.name);
     return null;
   }
 
   /** Removes incomplete snapshots. */
-  tidy(): void {
+  removeIncomplete(): void {
     const { disk } = this.#options;
     for (const name of disk.list()) {
       if (name.startsWith("snapshot-") && name.endsWith(".tmp")) disk.remove(name);

@@ -2,15 +2,15 @@
 import { SharedText } from "../runtime/shared_text.ts";
 
 /** Address space for several hundred thousand users. Pages become resident as they are used. */
-const BOARD_BYTES = 67_108_864;
+const MEMORY_BYTES = 67_108_864;
 /** The text starts after the counter for ACL LOG entry IDs. */
 const TEXT_START = 64;
 
 /** Throws a RangeError if the initial text is too long. */
 export function createUsersMemory(text: string): SharedArrayBuffer {
-  const memory = new SharedArrayBuffer(BOARD_BYTES);
+  const memory = new SharedArrayBuffer(MEMORY_BYTES);
   if (!new UserBoard(memory).change(() => text)) {
-    throw new RangeError(`Cannot store users: their rules exceed ${BOARD_BYTES} bytes`);
+    throw new RangeError(`Cannot store users: their rules exceed ${MEMORY_BYTES} bytes`);
   }
   return memory;
 }

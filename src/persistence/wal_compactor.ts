@@ -7,32 +7,38 @@ import type { Clock } from "../clock.ts";
 import { SEGMENT_BYTES_MAX } from "../limits.ts";
 import type { Store } from "../store/store.ts";
 import { isDiskFull } from "../wal/disk/disk_errors.ts";
-import type { Disk } from "../wal/disk/disk_seam.ts";
-import { ASK_HEALED, ASK_ROTATE, ASK_SPARE, ASK_SYNC, FSYNC_ALWAYS } from "../wal/log_board.ts";
+import type { Disk } from "../wal/disk/disk_interface.ts";
+import {
+  ASK_SYNC,
+  FSYNC_ALWAYS,
+  REQUEST_RESUME,
+  REQUEST_ROTATE,
+  REQUEST_SPARE,
+} from "../wal/wal_state.ts";
 import { makeSpare } from "../wal/writer/log_writer.ts";
 import { ReservingDisk } from "../wal/disk/reserving_disk.ts";
 import { LOG_WORKING, type Ring } from "../wal/ring.ts";
-import { RoomKeeper } from "../wal/disk/room_keeper.ts";
-import type { DiskRoom } from "../wal/disk/room_plan.ts";
+import { SpaceManager } from "../wal/disk/space_manager.ts";
+import type { DiskSpace } from "../wal/disk/space_policy.ts";
 import { filesOf } from "../wal/files/segment.ts";
-import { SnapshotKeeper } from "./snapshot_keeper.ts";
+import { SnapshotManager } from "./snapshot_manager.ts";
 import type { SnapshotWritten } from "./snapshot_writer.ts";
 
 /**
  * The pause after a failed snapshot: a minimum, and a multiple of the time that the attempt took.
  */
 const RETRY_PAUSE_MS = 1000;
-const RETRY_PAUSE_PART = 4;
+const RETRY_PAUSE_FACTOR = 4;
 /** A smaller backward step of the system clock does not justify a snapshot. */
-const PUT_BACK_MS_MIN = 1000;
+const CLOCK_STEP_MS_MIN = 1000;
 /** Prefilling needs free space for this many segments. Otherwise it is paused for this long. */
-const SPARE_ROOM = 4;
+const PREFILL_FREE_SEGMENTS = 4;
 const PREFILL_PAUSE_MS = 30_000;
 
-interface LogKeeperOptions {
+interface WalCompactorOptions {
   readonly disk: Disk;
   /** Returns the space that the file system reports. */
-  readonly room: () => DiskRoom;
+  readonly room: () => DiskSpace;
   readonly ring: Ring;
   readonly store: Store;
   readonly serverId: Uint8Array;
@@ -42,35 +48,35 @@ interface LogKeeperOptions {
   /** A monotonic clock, for intervals. */
   readonly nowMs: () => number;
   /** Blocks until the WAL thread has served a request. Returns false on timeout. */
-  readonly waitDone: (what: number, number: number) => boolean;
+  readonly waitDone: (kind: number, number: number) => boolean;
   /** Called between two holds of a shard's lock. */
   readonly pause: () => void;
   readonly log: (level: "info" | "error", text: string) => void;
 }
 
 export class LogKeeper {
-  readonly #options: LogKeeperOptions;
-  readonly #room: RoomKeeper;
-  readonly #snapshots: SnapshotKeeper;
+  readonly #options: WalCompactorOptions;
+  readonly #space: SpaceManager;
+  readonly #snapshots: SnapshotManager;
   /** In terms of `nowMs()`. */
   #retryAfterMs = -Infinity;
   #prefillAfterMs = -Infinity;
   #startedAtMs = 0;
   /** The total backward step of the clock when the last snapshot began. */
-  #putBackMs = 0;
+  #setBackMs = 0;
 
-  constructor(options: LogKeeperOptions) {
+  constructor(options: WalCompactorOptions) {
     this.#options = options;
     const { ring, store, clock, room, nowMs, waitDone } = options;
     const disk = new ReservingDisk(options.disk),
-      isDone = (what: number) => waitDone(what, ring.ask(what));
+      isDone = (kind: number) => waitDone(kind, ring.ask(kind));
     ring.setNumber("snapshotBytes", snapshotBytesOf(disk));
-    this.#snapshots = new SnapshotKeeper({
+    this.#snapshots = new SnapshotManager({
       ...options,
       disk,
       nowMs: () => clock.nowMs(),
       log: {
-        rotate: () => isDone(ASK_ROTATE),
+        rotate: () => isDone(REQUEST_ROTATE),
         sync: () => isDone(ASK_SYNC),
         get failures() {
           return ring.failures;
@@ -82,14 +88,14 @@ export class LogKeeper {
           return ring.number("segmentFirst");
         },
       },
-      onStanding: (made, sequence) => this.#stands(made, sequence),
+      onDurable: (written, sequence) => this.#recordSnapshot(written, sequence),
     });
     ring.setNumber("snapshotOk", 1);
-    this.#tidy();
+    this.#removeIncomplete();
     this.#measure();
     // This sets the WAL's limit immediately, from the sizes just measured.
     const usedBytes = () => store.uncompressedBytes();
-    this.#room = new RoomKeeper({ disk, ring, room, usedBytes, nowMs });
+    this.#space = new SpaceManager({ disk, ring, space: room, usedBytes, nowMs });
   }
 
   /**
@@ -107,7 +113,7 @@ export class LogKeeper {
     const { ring, nowMs } = this.#options, isPausing = nowMs() < this.#retryAfterMs;
     if (ring.state !== LOG_WORKING) {
       if (ring.number("isReopened") === 0 || isPausing) return;
-      if (this.#snapshot() === null) ring.ask(ASK_HEALED);
+      if (this.#snapshot() === null) ring.ask(REQUEST_RESUME);
       else this.#pause();
       return;
     }
@@ -115,8 +121,8 @@ export class LogKeeper {
     // No segment is open while the WAL rotates, or after it has stopped.
     if (ring.segmentSerial === 0) return;
     // Check the disk even during a pause, because commands may be waiting for space.
-    const isShort = this.#room.look();
-    if (!isPausing && (isShort || this.#isLong() || this.#isPutBack())) {
+    const isShort = this.#space.check();
+    if (!isPausing && (isShort || this.#isWalTooLarge() || this.#wasClockSetBack())) {
       if (this.#snapshot() !== null) this.#pause();
     }
   }
@@ -135,11 +141,11 @@ export class LogKeeper {
     ring.setNumber("snapshotRunningSinceMs", clock.nowMs());
     this.#startedAtMs = nowMs();
     this.#measure();
-    this.#room.begin();
+    this.#space.begin();
     try {
       const reason = this.#snapshots.snapshot(failures);
       if (reason !== null) return this.#failed(reason);
-      this.#putBackMs = putBackMs;
+      this.#setBackMs = putBackMs;
       return null;
     } catch (error) {
       const why = (error as Error).message;
@@ -151,26 +157,29 @@ export class LogKeeper {
     } finally {
       ring.setNumber("snapshotRunningSinceMs", 0);
       this.#measure();
-      this.#room.end(ring.number("snapshots") !== count);
+      this.#space.end(ring.number("snapshots") !== count);
     }
   }
 
   /** Suspends automatic snapshots for a while. */
   #pause(): void {
     const nowMs = this.#options.nowMs(), tookMs = nowMs - this.#startedAtMs;
-    this.#retryAfterMs = nowMs + Math.max(RETRY_PAUSE_MS, tookMs * RETRY_PAUSE_PART);
+    this.#retryAfterMs = nowMs + Math.max(RETRY_PAUSE_MS, tookMs * RETRY_PAUSE_FACTOR);
   }
 
-  #stands(made: SnapshotWritten, sequence: number): void {
+  #recordSnapshot(written: SnapshotWritten, sequence: number): void {
     const { ring, clock, nowMs, log } = this.#options, tookMs = nowMs() - this.#startedAtMs;
     ring.setNumber("snapshotSequence", sequence);
     ring.setNumber("snapshotAtMs", clock.readWallMs());
     ring.setNumber("snapshotMs", tookMs);
-    ring.setNumber("snapshotBytes", made.bytes);
-    ring.setNumber("snapshotEntries", made.entries);
+    ring.setNumber("snapshotBytes", written.bytes);
+    ring.setNumber("snapshotEntries", written.entries);
     ring.setNumber("snapshotOk", 1);
     ring.addNumber("snapshots", 1);
-    log("info", `snapshot: ${made.entries} keys, ${made.bytes} bytes, ${tookMs.toFixed(0)} ms`);
+    log(
+      "info",
+      `snapshot: ${written.entries} keys, ${written.bytes} bytes, ${tookMs.toFixed(0)} ms`,
+    );
   }
 
   #failed(reason: string): string {
@@ -178,13 +187,13 @@ export class LogKeeper {
     ring.setNumber("snapshotOk", -1);
     ring.addNumber("snapshotFailures", 1);
     log("error", `snapshot failed: ${reason}`);
-    this.#tidy();
+    this.#removeIncomplete();
     return reason;
   }
 
-  #tidy(): void {
+  #removeIncomplete(): void {
     try {
-      this.#snapshots.tidy();
+      this.#snapshots.removeIncomplete();
     } catch {
       // The disk is failing. The WAL thread reports that.
     }
@@ -202,11 +211,11 @@ export class LogKeeper {
    * Whether the clock was set back. The logged expiry times then refer to the old clock, and a
    * restart would extend those TTLs.
    */
-  #isPutBack(): boolean {
-    return this.#options.clock.putBackMs - this.#putBackMs >= PUT_BACK_MS_MIN;
+  #wasClockSetBack(): boolean {
+    return this.#options.clock.putBackMs - this.#setBackMs >= CLOCK_STEP_MS_MIN;
   }
 
-  #isLong(): boolean {
+  #isWalTooLarge(): boolean {
     const { ring } = this.#options, percent = ring.compactPercent;
     const logBytes = ring.number("sizeBytes") + ring.number("segmentBytes");
     return percent > 0 && logBytes >= ring.compactBytesMin &&
@@ -217,19 +226,19 @@ export class LogKeeper {
     const { ring, disk, room, nowMs } = this.#options;
     if (ring.fsync !== FSYNC_ALWAYS) return;
     // Check in this order, because the WAL thread sets `hasSpare` before it completes the request.
-    if (ring.asked(ASK_SPARE) >= 0 || ring.number("hasSpare") !== 0) return;
+    if (ring.asked(REQUEST_SPARE) >= 0 || ring.number("hasSpare") !== 0) return;
     if (nowMs() < this.#prefillAfterMs) return;
     try {
       // Do not prefill space that the WAL itself may need soon.
-      if (room().freeBytes < SPARE_ROOM * SEGMENT_BYTES_MAX) {
+      if (room().freeBytes < PREFILL_FREE_SEGMENTS * SEGMENT_BYTES_MAX) {
         this.#prefillAfterMs = nowMs() + PREFILL_PAUSE_MS;
         return;
       }
       // Under a quota, the prefilled file could use up all remaining space unnoticed, so reserve
       // some first.
-      this.#room.prepare();
+      this.#space.prepare();
       makeSpare(disk, SEGMENT_BYTES_MAX);
-      ring.ask(ASK_SPARE);
+      ring.ask(REQUEST_SPARE);
     } catch (error) {
       // Segments then grow as they are written. If the disk was full although it reported free
       // space, prefilling is never tried again.

@@ -7,32 +7,32 @@
 const STATE = 0;
 const NEXT = 1;
 const JOINED = 2;
-const HAS_TROUBLE = 3;
-const GROUPS = 4;
+const HAS_ERROR = 3;
+const RECORDS = 4;
 const EFFECTS = 5;
 /** The number of shared words needed. */
-export const LOAD_TURNS_WORDS = 8;
+export const PARALLEL_LOAD_WORDS = 8;
 
-const BEFORE = 0;
+const NOT_OPEN = 0;
 const OPEN = 1;
 const CLOSED = 2;
-const LOOK_MS = 100;
+const WAIT_MS = 100;
 
-export class LoadTurns {
-  /** `words` is LOAD_TURNS_WORDS of shared memory, initially zero. */
+export class ParallelLoad {
+  /** `words` is PARALLEL_LOAD_WORDS of shared memory, initially zero. */
   constructor(readonly words: Int32Array) {}
 
   /** The number of records that the helpers have loaded so far. */
-  get groups(): number {
-    return Atomics.load(this.words, GROUPS) >>> 0;
+  get records(): number {
+    return Atomics.load(this.words, RECORDS) >>> 0;
   }
 
   get effects(): number {
     return Atomics.load(this.words, EFFECTS) >>> 0;
   }
 
-  get hasTrouble(): boolean {
-    return Atomics.load(this.words, HAS_TROUBLE) !== 0;
+  get hasError(): boolean {
+    return Atomics.load(this.words, HAS_ERROR) !== 0;
   }
 
   /** Lets helpers join. */
@@ -48,14 +48,14 @@ export class LoadTurns {
     for (;;) {
       const joined = Atomics.load(this.words, JOINED);
       if (joined === 0) return;
-      Atomics.wait(this.words, JOINED, joined, LOOK_MS);
+      Atomics.wait(this.words, JOINED, joined, WAIT_MS);
     }
   }
 
   /** Waits for the load to open and joins it. Resolves to false if it has already closed. */
   async join(): Promise<boolean> {
-    while (Atomics.load(this.words, STATE) === BEFORE) {
-      const { value } = Atomics.waitAsync(this.words, STATE, BEFORE);
+    while (Atomics.load(this.words, STATE) === NOT_OPEN) {
+      const { value } = Atomics.waitAsync(this.words, STATE, NOT_OPEN);
       await value;
     }
     Atomics.add(this.words, JOINED, 1);
@@ -71,17 +71,17 @@ export class LoadTurns {
   }
 
   /** Adds to the totals that the helpers have loaded. */
-  told(groups: number, effects: number): void {
-    Atomics.add(this.words, GROUPS, groups);
+  addProgress(records: number, effects: number): void {
+    Atomics.add(this.words, RECORDS, records);
     Atomics.add(this.words, EFFECTS, effects);
   }
 
   /** Claims the next turn and returns its number, starting at 0. */
-  take(): number {
+  claimTurn(): number {
     return Atomics.add(this.words, NEXT, 1);
   }
 
-  trouble(): void {
-    Atomics.store(this.words, HAS_TROUBLE, 1);
+  flagError(): void {
+    Atomics.store(this.words, HAS_ERROR, 1);
   }
 }

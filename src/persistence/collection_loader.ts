@@ -32,7 +32,7 @@ export interface OpenValue {
   discard(): void;
 }
 
-export abstract class ElementLoader<V extends OpenValue> {
+export abstract class CollectionLoader<V extends OpenValue> {
   /** The buffer that holds the effects. */
   protected bytes: Uint8Array = new Uint8Array(0);
   protected view: DataView = new DataView(new ArrayBuffer(0));
@@ -66,7 +66,7 @@ export abstract class ElementLoader<V extends OpenValue> {
    * Applies a put or merge effect. A merge adds to the key's value if that has the same type.
    * Otherwise a new value is created.
    */
-  make(reader: EffectReader, key: KeyRange, stamp: number): string | null {
+  create(reader: EffectReader, key: KeyRange, stamp: number): string | null {
     const { store, value } = this, shard = store.shardOf(key.hash);
     store.lockChange(shard);
     let ref = entries.findKey(shard, key), problem: string | null = this.noMemory;

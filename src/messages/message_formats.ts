@@ -11,8 +11,8 @@ export const RESP3 = 1;
 export const TEXT = 2;
 /** A line of JSON. */
 export const JSON_LINE = 3;
-export type Form = typeof RESP2 | typeof RESP3 | typeof TEXT | typeof JSON_LINE;
-export const FORM_COUNT = 4;
+export type Format = typeof RESP2 | typeof RESP3 | typeof TEXT | typeof JSON_LINE;
+export const FORMAT_COUNT = 4;
 
 const encoder = new TextEncoder();
 const SPACE = encoder.encode(" ");
@@ -28,7 +28,7 @@ const SLACK_BYTES = 3;
 const LENGTH_BYTES_MAX = INTEGER_BYTES_MAX + 3;
 
 /** Consecutive messages of one channel. The data of message `i` is `bytes[starts[i]..ends[i])`. */
-export interface Run {
+export interface MessageRun {
   readonly bytes: Uint8Array;
   /** A view of `bytes`. */
   readonly view: DataView;
@@ -37,22 +37,22 @@ export interface Run {
 }
 
 /** A cache, per format, of the encoded prefix of the most recent channel's messages. */
-export class MessageHeads {
-  readonly #heads:
+export class MessagePrefixes {
+  readonly #prefixes:
     ({ word: string; pattern: unknown; channel: unknown; bytes: Uint8Array } | null)[] = Array(
-      FORM_COUNT,
+      FORMAT_COUNT,
     ).fill(null);
 
   /** `pattern` and `channel` are compared by identity, so their contents must never change. */
-  of(form: Form, word: string, pattern: Uint8Array | null, channel: Uint8Array): Uint8Array {
-    const kept = this.#heads[form];
-    if (kept?.channel === channel && kept.pattern === pattern && kept.word === word) {
-      return kept.bytes;
+  of(format: Format, word: string, pattern: Uint8Array | null, channel: Uint8Array): Uint8Array {
+    const cached = this.#prefixes[format];
+    if (cached?.channel === channel && cached.pattern === pattern && cached.word === word) {
+      return cached.bytes;
     }
-    const bytes = form === TEXT
-      ? textHead(word, pattern, channel)
-      : respHead(form === RESP3 ? ">" : "*", word, pattern, channel);
-    this.#heads[form] = { word, pattern, channel, bytes };
+    const bytes = format === TEXT
+      ? textPrefix(word, pattern, channel)
+      : respPrefix(format === RESP3 ? ">" : "*", word, pattern, channel);
+    this.#prefixes[format] = { word, pattern, channel, bytes };
     return bytes;
   }
 }
@@ -61,41 +61,41 @@ export class MessageHeads {
  * Encodes a run of messages. `word` is "message", "smessage" or "pmessage", and `pattern` is null
  * except for "pmessage".
  */
-export function formed(
-  form: Form,
-  heads: MessageHeads,
+export function encodeMessages(
+  format: Format,
+  prefixes: MessagePrefixes,
   word: string,
   pattern: Uint8Array | null,
   channel: Uint8Array,
-  run: Run,
+  run: MessageRun,
 ): Uint8Array<ArrayBuffer> {
-  if (form === JSON_LINE) return jsonLines(pattern, channel, run);
-  const { bytes, view, starts, ends } = run, isText = form === TEXT;
-  const head = heads.of(form, word, pattern, channel);
+  if (format === JSON_LINE) return jsonLines(pattern, channel, run);
+  const { bytes, view, starts, ends } = run, isText = format === TEXT;
+  const prefix = prefixes.of(format, word, pattern, channel);
   let bytesMax = SLACK_BYTES;
   for (let i = 0; i < starts.length; i++) {
-    bytesMax += head.length + LENGTH_BYTES_MAX + ends[i] - starts[i] + 2;
+    bytesMax += prefix.length + LENGTH_BYTES_MAX + ends[i] - starts[i] + 2;
   }
   const all = new Uint8Array(bytesMax), to = new DataView(all.buffer);
-  let at = 0, beforeAt = 0, beforeBytes = 0, lengthBefore = -1;
+  let at = 0, prefixAt = 0, prefixBytes = 0, previousLength = -1;
   for (let i = 0; i < starts.length; i++) {
     const start = starts[i], end = ends[i], length = end - start;
-    if (length === lengthBefore && beforeBytes <= WORDS_BYTES_MAX) {
+    if (length === previousLength && prefixBytes <= WORDS_BYTES_MAX) {
       // The length is unchanged, so the previous message's prefix can be copied.
-      copyShort(to, beforeAt, beforeAt + beforeBytes, to, at);
-      at += beforeBytes;
+      copyShort(to, prefixAt, prefixAt + prefixBytes, to, at);
+      at += prefixBytes;
     } else {
-      beforeAt = at;
-      all.set(head, at);
-      at += head.length;
+      prefixAt = at;
+      all.set(prefix, at);
+      at += prefix.length;
       if (!isText) {
         all[at] = DOLLAR;
         at = writeInteger(all, at + 1, length);
         to.setInt16(at, CR_LF, true);
         at += 2;
       }
-      beforeBytes = at - beforeAt;
-      lengthBefore = length;
+      prefixBytes = at - prefixAt;
+      previousLength = length;
     }
     if (length <= WORDS_BYTES_MAX && end + SLACK_BYTES <= view.byteLength) {
       copyShort(view, start, end, to, at);
@@ -110,7 +110,7 @@ export function formed(
   return all.subarray(0, at);
 }
 
-function respHead(
+function respPrefix(
   type: ">" | "*",
   word: string,
   pattern: Uint8Array | null,
@@ -125,7 +125,7 @@ function respHead(
   ]);
 }
 
-function textHead(word: string, pattern: Uint8Array | null, channel: Uint8Array): Uint8Array {
+function textPrefix(word: string, pattern: Uint8Array | null, channel: Uint8Array): Uint8Array {
   const first = encoder.encode(`${word} `);
   return joinBytes([first, ...pattern === null ? [] : [pattern, SPACE], channel, SPACE]);
 }
@@ -133,12 +133,12 @@ function textHead(word: string, pattern: Uint8Array | null, channel: Uint8Array)
 function jsonLines(
   pattern: Uint8Array | null,
   channel: Uint8Array,
-  { bytes, starts, ends }: Run,
+  { bytes, starts, ends }: MessageRun,
 ): Uint8Array<ArrayBuffer> {
   const of = pattern === null ? "" : `"pattern":${quotedBytes(pattern, false)},`;
-  const head = `{"message":{"channel":${quotedBytes(channel, false)},${of}"data":`;
+  const prefix = `{"message":{"channel":${quotedBytes(channel, false)},${of}"data":`;
   const lines = starts.map((start, i) =>
-    `${head}${quotedBytes(bytes.subarray(start, ends[i]), false)}}}\n`
+    `${prefix}${quotedBytes(bytes.subarray(start, ends[i]), false)}}}\n`
   );
   return encoder.encode(lines.join(""));
 }

@@ -5,7 +5,7 @@
 // writer role, and every other number by a single thread. Each kind of request has one counter for
 // requests and one for completions, so threads that block cannot miss either.
 import { loadFloat, storeFloat } from "../runtime/seqlock.ts";
-import { LOAD_TURNS_WORDS } from "./recovery/load_turns.ts";
+import { PARALLEL_LOAD_WORDS } from "./recovery/parallel_load.ts";
 
 /** The size of the shared state in front of the ring's data. */
 export const CONTROL_BYTES = 2048;
@@ -25,7 +25,7 @@ const INTERVAL_MS = 65;
 const REQUESTS = 66;
 const DONE = 72;
 /** The words that coordinate the parallel loading of a snapshot. */
-const LOAD_TURNS = 80;
+const PARALLEL_LOAD = 80;
 // The LOG_NUMBER values, as float64, starting at word 96.
 const NUMBERS = 96 / 2;
 /**
@@ -43,7 +43,7 @@ export const ROLE_FREE = 0;
 export const ROLE_OF_LOG = 1;
 export const ROLE_OF_WORKERS = 2;
 /** The timeout of each wait for the role. */
-const ROLE_LOOK_MS = 1000;
+const ROLE_WAIT_MS = 1000;
 
 export const FSYNC_ALWAYS = 0;
 export const FSYNC_INTERVAL = 1;
@@ -51,16 +51,16 @@ export const FSYNC_NEVER = 2;
 export const FSYNC_NAMES = ["always", "interval", "never"] as const;
 
 /** The weight of the latest sync in the moving average. */
-export const SYNC_MEAN_PART = 1 / 8;
+export const SYNC_MEAN_WEIGHT = 1 / 8;
 
 /** The kinds of request to the WAL thread. */
 export const ASK_SYNC = 0;
-export const ASK_ROTATE = 1;
+export const REQUEST_ROTATE = 1;
 export const ASK_STOP = 2;
-export const ASK_HEALED = 3;
+export const REQUEST_RESUME = 3;
 /** A prefilled file is ready to become the next segment. */
-export const ASK_SPARE = 4;
-const ASKS = 5;
+export const REQUEST_SPARE = 4;
+const REQUEST_KINDS = 5;
 
 /** The WAL's statistics and positions, most of them for INFO. Times are Unix milliseconds. */
 const LOG_NUMBER = {
@@ -122,15 +122,18 @@ const LOG_NUMBER = {
 export type LogNumber = keyof typeof LOG_NUMBER;
 
 /** One thread's view of the WAL's shared state. */
-export class LogBoard {
+export class WalState {
   readonly words: Int32Array;
-  /** The shared words for `LoadTurns`. */
-  readonly loadTurns: Int32Array;
+  /** The shared words for `ParallelLoad`. */
+  readonly parallelLoadWords: Int32Array;
   readonly #numbers: Float64Array;
 
   constructor(readonly memory: SharedArrayBuffer) {
     this.words = new Int32Array(memory, 0, CONTROL_BYTES / 4);
-    this.loadTurns = this.words.subarray(LOAD_TURNS, LOAD_TURNS + LOAD_TURNS_WORDS);
+    this.parallelLoadWords = this.words.subarray(
+      PARALLEL_LOAD,
+      PARALLEL_LOAD + PARALLEL_LOAD_WORDS,
+    );
     this.#numbers = new Float64Array(memory, 0, CONTROL_BYTES / 8);
   }
 
@@ -140,7 +143,7 @@ export class LogBoard {
   set fsync(policy: number) {
     Atomics.store(this.words, FSYNC, policy);
     // Replies that were held under the previous policy may be waiting for one last sync.
-    this.rouse();
+    this.forceWake();
   }
 
   get intervalMs(): number {
@@ -213,7 +216,7 @@ export class LogBoard {
       if (holder === ROLE_FREE) return;
       // Wait on the value just seen. If we reloaded the word and the role had been released
       // meanwhile, nobody would wake us.
-      Atomics.wait(this.words, ROLE, holder, ROLE_LOOK_MS);
+      Atomics.wait(this.words, ROLE, holder, ROLE_WAIT_MS);
     }
   }
 
@@ -250,46 +253,46 @@ export class LogBoard {
   // ---- requests to the WAL thread ---------------------------------------------------------------
 
   /** Posts a request. Returns a ticket for `isDone()` or `waitDone()`. */
-  ask(what: number): number {
-    const number = Atomics.add(this.words, REQUESTS + what, 1) + 1;
-    this.rouse();
+  ask(kind: number): number {
+    const number = Atomics.add(this.words, REQUESTS + kind, 1) + 1;
+    this.forceWake();
     return number;
   }
 
-  isDone(what: number, number: number): boolean {
-    return ((Atomics.load(this.words, DONE + what) - number) | 0) >= 0;
+  isDone(kind: number, number: number): boolean {
+    return ((Atomics.load(this.words, DONE + kind) - number) | 0) >= 0;
   }
 
   /** Blocks until the request is done. Returns false on timeout. */
-  waitDone(what: number, number: number, timeoutMs: number): boolean {
+  waitDone(kind: number, number: number, timeoutMs: number): boolean {
     const endMs = performance.now() + timeoutMs;
     for (;;) {
-      const done = Atomics.load(this.words, DONE + what);
+      const done = Atomics.load(this.words, DONE + kind);
       if (((done - number) | 0) >= 0) return true;
       const leftMs = endMs - performance.now();
       if (leftMs <= 0) return false;
-      Atomics.wait(this.words, DONE + what, done, Math.min(leftMs, 50));
+      Atomics.wait(this.words, DONE + kind, done, Math.min(leftMs, 50));
     }
   }
 
   /** Returns the latest ticket if it is still pending, otherwise −1. */
-  asked(what: number): number {
-    const number = Atomics.load(this.words, REQUESTS + what);
-    return number === Atomics.load(this.words, DONE + what) ? -1 : number;
+  asked(kind: number): number {
+    const number = Atomics.load(this.words, REQUESTS + kind);
+    return number === Atomics.load(this.words, DONE + kind) ? -1 : number;
   }
 
-  done(what: number, number: number): void {
-    Atomics.store(this.words, DONE + what, number);
-    Atomics.notify(this.words, DONE + what);
+  done(kind: number, number: number): void {
+    Atomics.store(this.words, DONE + kind, number);
+    Atomics.notify(this.words, DONE + kind);
   }
 
   get hasRequests(): boolean {
-    for (let what = 0; what < ASKS; what++) if (this.asked(what) >= 0) return true;
+    for (let kind = 0; kind < REQUEST_KINDS; kind++) if (this.asked(kind) >= 0) return true;
     return false;
   }
 
   /** Wakes the WAL thread unconditionally, even from a polling pause. */
-  protected rouse(): void {
+  protected forceWake(): void {
     Atomics.add(this.words, WAKE, 1);
     Atomics.notify(this.words, WAKE);
   }

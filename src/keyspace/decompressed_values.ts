@@ -7,27 +7,27 @@ import { COMPRESS_BYTES_MAX, PLAIN_BYTES_PER_COMMAND } from "../limits.ts";
 import { compressed, type Shard } from "../store/store.ts";
 import { expandValue } from "../bytes/value_codec.ts";
 
-interface PlainValue {
+interface DecompressedValue {
   readonly stored: Uint8Array;
   readonly plainBytes: number;
   /** Null until it is decompressed. */
   plain: Uint8Array | null;
-  isDamaged: boolean;
+  isCorrupt: boolean;
 }
 
 /** Identifies a record by shard and reference. A value that has moved is requested again. */
-type Place = number;
+type RecordId = number;
 const SHARD_STEP = 2 ** 31;
 /** Enough for most commands, so that they allocate nothing. */
 const SCRATCH_BYTES = 131_072;
 
-export class PlainValues {
+export class DecompressedValues {
   /** Whether the command has requested values and must run again. */
   isAsked = false;
   /** Whether to decompress without a retry. Set for a command's last attempt, and in EXEC. */
   isAtOnce = false;
 
-  readonly #values = new Map<Place, PlainValue>();
+  readonly #values = new Map<RecordId, DecompressedValue>();
   #plainBytes = 0;
   /** Allocated lazily. */
   #scratch: Uint8Array<ArrayBuffer> | null = null;
@@ -39,10 +39,10 @@ export class PlainValues {
 
   /** Returns the decompressed value of a record, or null after requesting its decompression. */
   of(shard: Shard, ref: number): Uint8Array | null | "damaged" | "too-much" {
-    const place = shard.number * SHARD_STEP + ref, found = this.#values.get(place);
+    const id = shard.number * SHARD_STEP + ref, found = this.#values.get(id);
     if (found !== undefined && compressed.holdsBytes(shard, ref, found.stored)) {
       if (found.plain !== null) return found.plain;
-      if (found.isDamaged) return "damaged";
+      if (found.isCorrupt) return "damaged";
       if (!this.isAtOnce) return null;
     }
     // A torn length may be anything.
@@ -50,14 +50,14 @@ export class PlainValues {
     this.#plainBytes += plainBytes - (found?.plainBytes ?? 0);
     if (this.#plainBytes > PLAIN_BYTES_PER_COMMAND) {
       this.#plainBytes -= plainBytes;
-      this.#values.delete(place);
+      this.#values.delete(id);
       return "too-much";
     }
     const stored = compressed.storedCopy(shard, ref);
-    const value: PlainValue = { stored, plainBytes, plain: null, isDamaged: false };
-    this.#values.set(place, value);
+    const value: DecompressedValue = { stored, plainBytes, plain: null, isCorrupt: false };
+    this.#values.set(id, value);
     if (this.isAtOnce) {
-      this.#expand(value);
+      this.#decompress(value);
       return value.plain ?? "damaged";
     }
     this.isAsked = true;
@@ -67,7 +67,7 @@ export class PlainValues {
   /** Decompresses the requested values. No lock may be held. */
   expand(): void {
     for (const value of this.#values.values()) {
-      if (value.plain === null && !value.isDamaged) this.#expand(value);
+      if (value.plain === null && !value.isCorrupt) this.#decompress(value);
     }
     this.isAsked = false;
   }
@@ -82,17 +82,17 @@ export class PlainValues {
   /** Like `forget()`, but keeps the decompressed values, which are validated before each use. */
   forgetAsked(): void {
     this.isAsked = false;
-    for (const [place, { plain, plainBytes, isDamaged }] of this.#values) {
-      if (plain !== null || isDamaged) continue;
+    for (const [place, { plain, plainBytes, isCorrupt }] of this.#values) {
+      if (plain !== null || isCorrupt) continue;
       this.#values.delete(place);
       this.#plainBytes -= plainBytes;
     }
   }
 
-  #expand(value: PlainValue): void {
+  #decompress(value: DecompressedValue): void {
     const scratch = this.#scratch ??= new Uint8Array(SCRATCH_BYTES);
     value.plain = expandValue(value.stored, scratch.subarray(this.#scratchUsed));
-    value.isDamaged = value.plain === null;
+    value.isCorrupt = value.plain === null;
     if (value.plain?.buffer === scratch.buffer) this.#scratchUsed += value.plain.length;
   }
 }

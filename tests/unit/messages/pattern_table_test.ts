@@ -1,7 +1,7 @@
 // Each worker's copy of the patterns follows the shared table, without copying all of it after each
 // change.
 import assert from "node:assert/strict";
-import { ListedNames } from "../../../src/messages/listed_names.ts";
+import { PatternTable } from "../../../src/messages/pattern_table.ts";
 import { createNameMemory } from "../../../src/messages/messages_memory.ts";
 import { NameTable } from "../../../src/messages/name_table.ts";
 import { SEED } from "../../support/seed.ts";
@@ -9,12 +9,12 @@ import { randomFrom } from "../../support/store_access.ts";
 
 const encoder = new TextEncoder();
 
-function twoWorkers(ringBytes: number): ListedNames[] {
+function twoWorkers(ringBytes: number): PatternTable[] {
   const names = createNameMemory(2 ** 22, 1), ring = new SharedArrayBuffer(ringBytes);
-  return [0, 1].map(() => new ListedNames(new NameTable(names, 2), ring, [0, 1]));
+  return [0, 1].map(() => new PatternTable(new NameTable(names, 2), ring, [0, 1]));
 }
 
-Deno.test("ListedNames matches a model, also when a worker is more than a lap behind", () => {
+Deno.test("PatternTable matches a model, also when a worker is more than a lap behind", () => {
   const random = randomFrom(SEED), workers = twoWorkers(256);
   const model = [new Map<string, number[]>(), new Map<string, number[]>()];
   for (let step = 0; step < 3000; step++) {
@@ -33,7 +33,7 @@ Deno.test("ListedNames matches a model, also when a worker is more than a lap be
   }
 });
 
-Deno.test("ListedNames keeps its copies of the other names when one is added", () => {
+Deno.test("PatternTable keeps its copies of the other names when one is added", () => {
   const [one, other] = twoWorkers(256);
   one.change(0, encoder.encode("old"), 0, 1);
   const copy = other.current(0).get("old");

@@ -2,7 +2,7 @@
 // compacted, and reserves some space, because other programs write to the same disk.
 //
 // Invariant: everything that is written or promised to commands stays within a limit that leaves
-// space for the next snapshot. It is therefore safe for `look()` to run late: writers wait for it.
+// space for the next snapshot. It is therefore safe for `check()` to run late: writers wait for it.
 import {
   LOG_RESERVE,
   type Reserve,
@@ -11,14 +11,14 @@ import {
 } from "./reserving_disk.ts";
 import type { Ring } from "../ring.ts";
 import {
-  boundBesideSnapshot,
-  type DiskRoom,
+  boundDuringSnapshot,
+  type DiskSpace,
   type DiskUse,
   isCompactionDue,
   isReserveNeeded,
   logBound,
   missingReserve,
-} from "./room_plan.ts";
+} from "./space_policy.ts";
 
 /** The most that a reserve grows in one step. */
 const PIECE_BYTES = 8 * 1024 * 1024;
@@ -26,7 +26,7 @@ const PIECE_BYTES = 8 * 1024 * 1024;
  * The assumed snapshot size per byte of memory, until one has been measured. It errs on the low
  * side, so that a snapshot is attempted.
  */
-const SNAPSHOT_PART = 1 / 2;
+const INITIAL_SNAPSHOT_RATIO = 1 / 2;
 /**
  * After this many failed snapshots in a row, the WAL is no longer limited to leave space for one.
  */
@@ -35,13 +35,13 @@ const FAILURES_MAX = 3;
  * After the disk was found full, its size is capped at the bytes then in use for this long, even if
  * the file system reports more.
  */
-const FULL_MS = 3_600_000;
+const FULL_CAP_MS = 3_600_000;
 
-interface RoomKeeperOptions {
+interface SpaceManagerOptions {
   readonly disk: ReservingDisk;
   readonly ring: Ring;
   /** The space that the file system reports. This is too much if the user has a quota. */
-  readonly room: () => DiskRoom;
+  readonly space: () => DiskSpace;
   /**
    * The memory that all keys would use without compression: an upper bound on the snapshot size.
    */
@@ -50,10 +50,10 @@ interface RoomKeeperOptions {
   readonly nowMs: () => number;
 }
 
-export class RoomKeeper {
-  readonly #options: RoomKeeperOptions;
+export class SpaceManager {
+  readonly #options: SpaceManagerOptions;
   /** The last snapshot's size per byte of used memory, and the used memory when it began. */
-  #snapshotPart = SNAPSHOT_PART;
+  #snapshotRatio = INITIAL_SNAPSHOT_RATIO;
   #usedBytes = 0;
   /** The number of snapshots that have failed since the last successful one. */
   #failures = 0;
@@ -64,16 +64,16 @@ export class RoomKeeper {
   #fullBytes = Infinity;
   #fullAtMs = 0;
 
-  constructor(options: RoomKeeperOptions) {
+  constructor(options: SpaceManagerOptions) {
     this.#options = options;
-    this.#boundBetween(options.ring.number("bytes"), this.#use());
+    this.#limitBetweenSnapshots(options.ring.number("bytes"), this.#measure());
   }
 
   /**
    * Updates the WAL's limit and the reserves. Returns true if a snapshot is needed before the WAL
    * fills the disk. Call it periodically.
    */
-  look(): boolean {
+  check(): boolean {
     const { ring } = this.#options, writtenBytes = ring.number("bytes");
     const missingBytes = ring.takeMissingSpace();
     if (writtenBytes === this.#writtenBytes && missingBytes === 0) return false;
@@ -81,10 +81,10 @@ export class RoomKeeper {
     // the remaining demand is credit that other threads hold.
     const isStuck = missingBytes > 0 && ring.isEmpty;
     const wantedBytes = isStuck ? missingBytes + ring.waitingBytes : 0;
-    const use = this.#use(), missing = missingReserve(use);
+    const use = this.#measure(), missing = missingReserve(use);
     const left = { ...use, freeBytes: use.freeBytes - missing.log };
     if (isCompactionDue(left, this.#isFull(use), wantedBytes)) return true;
-    this.#boundBetween(writtenBytes, left, wantedBytes);
+    this.#limitBetweenSnapshots(writtenBytes, left, wantedBytes);
     // Growing the WAL's reserve takes free space, so it must not use what was promised to commands.
     if (missing.log > 0 && ring.hasSpace) this.#reserve(missing.log);
     else if (missing.snapshot > 0) this.#reserve(missing.snapshot, SNAPSHOT_RESERVE);
@@ -104,30 +104,32 @@ export class RoomKeeper {
   begin(): void {
     const { disk, ring, usedBytes } = this.#options, writtenBytes = ring.number("bytes");
     this.#usedBytes = usedBytes();
-    const use = this.#use();
+    const use = this.#measure();
     disk.isReserveSpentFirst = isReserveNeeded(use);
-    this.#bound(writtenBytes, boundBesideSnapshot(use));
+    this.#limit(writtenBytes, boundDuringSnapshot(use));
   }
 
-  /** Called when a snapshot has finished or failed. The next `look()` refills the reserves. */
-  end(isMade: boolean): void {
+  /** Called when a snapshot has finished or failed. The next `check()` refills the reserves. */
+  end(isSuccess: boolean): void {
     const { ring, usedBytes } = this.#options, bytes = ring.number("snapshotBytes");
     // Keys came and went during the snapshot. Dividing by the smaller size errs on the high side.
-    if (isMade) this.#snapshotPart = bytes / Math.max(1, Math.min(this.#usedBytes, usedBytes()));
-    this.#failures = isMade ? 0 : this.#failures + 1;
+    if (isSuccess) {
+      this.#snapshotRatio = bytes / Math.max(1, Math.min(this.#usedBytes, usedBytes()));
+    }
+    this.#failures = isSuccess ? 0 : this.#failures + 1;
     this.#reservedForLogBytes = 0;
     this.#writtenBytes = -1;
     const writtenBytes = ring.number("bytes");
-    this.#boundBetween(writtenBytes, this.#use());
+    this.#limitBetweenSnapshots(writtenBytes, this.#measure());
   }
 
-  #boundBetween(writtenBytes: number, use: DiskUse, wantedBytes = 0): void {
+  #limitBetweenSnapshots(writtenBytes: number, use: DiskUse, wantedBytes = 0): void {
     const isHopeless = this.#failures >= FAILURES_MAX;
-    this.#bound(writtenBytes, isHopeless ? Infinity : logBound(use, wantedBytes));
+    this.#limit(writtenBytes, isHopeless ? Infinity : logBound(use, wantedBytes));
   }
 
   /** Allows the WAL to write `bytes` beyond `writtenBytes`. */
-  #bound(writtenBytes: number, bytes: number): void {
+  #limit(writtenBytes: number, bytes: number): void {
     this.#options.ring.setSpace(writtenBytes + bytes);
   }
 
@@ -150,15 +152,15 @@ export class RoomKeeper {
     return reservedForLogBytes < this.#reservedForLogBytes;
   }
 
-  #use(): DiskUse {
-    const { disk, ring, room, usedBytes, nowMs } = this.#options;
-    const told = room(), entryBytesMax = usedBytes();
+  #measure(): DiskUse {
+    const { disk, ring, space, usedBytes, nowMs } = this.#options;
+    const reported = space(), entryBytesMax = usedBytes();
     const use = {
-      ...told,
+      ...reported,
       logBytes: ring.number("sizeBytes") + ring.number("segmentBytes"),
       snapshotBytes: ring.number("snapshotBytes"),
       entryBytesMax,
-      entryBytes: entryBytesMax * this.#snapshotPart,
+      entryBytes: entryBytesMax * this.#snapshotRatio,
       reservedForLogBytes: disk.reservedBytes(LOG_RESERVE),
       reservedForSnapshotBytes: disk.reservedBytes(SNAPSHOT_RESERVE),
     };
@@ -167,11 +169,11 @@ export class RoomKeeper {
     if (this.#isFull(use)) {
       this.#fullBytes = bytes;
       this.#fullAtMs = nowMs();
-    } else if (nowMs() - this.#fullAtMs > FULL_MS) this.#fullBytes = Infinity;
+    } else if (nowMs() - this.#fullAtMs > FULL_CAP_MS) this.#fullBytes = Infinity;
     return {
       ...use,
-      freeBytes: Math.min(told.freeBytes, Math.max(0, this.#fullBytes - bytes)),
-      totalBytes: Math.min(told.totalBytes, this.#fullBytes),
+      freeBytes: Math.min(reported.freeBytes, Math.max(0, this.#fullBytes - bytes)),
+      totalBytes: Math.min(reported.totalBytes, this.#fullBytes),
     };
   }
 }

@@ -1,6 +1,6 @@
 // Iteration over the records of one valid frame.
 import { FRAME_HEADER_BYTES } from "./frame.ts";
-import type { FrameFile } from "./frame_file.ts";
+import type { FrameFile } from "./frame_reader.ts";
 import { groupBytes } from "../record.ts";
 
 /** A consumer of records. Its methods return an error message, or null on success. */
@@ -30,7 +30,7 @@ interface FrameProblem {
   readonly sequence: number;
   readonly what: string;
   /** True if the bytes are corrupt, false if the target rejected a valid record. */
-  readonly isDamage: boolean;
+  readonly isCorruption: boolean;
 }
 
 /**
@@ -43,25 +43,25 @@ export function takeGroups(
   sequence: number,
 ): FrameProblem | null {
   const { bytes, view, payloadStart, payloadEnd, header } = frames;
-  let at = payloadStart, groups = 0;
-  const problem = (what: string, isDamage: boolean, from = at): FrameProblem => ({
+  let at = payloadStart, records = 0;
+  const problem = (what: string, isCorruption: boolean, from = at): FrameProblem => ({
     offset: frames.offset + FRAME_HEADER_BYTES + from - payloadStart,
-    sequence: sequence + groups,
+    sequence: sequence + records,
     what,
-    isDamage,
+    isCorruption,
   });
   while (at < payloadEnd) {
     const length = groupBytes(view.getInt32(at, true), view.getInt32(at + 4, true));
     const end = at + 8 + length;
     if (length < 0 || end > payloadEnd) return problem("invalid record header", true);
-    const number = sequence === 0 ? 0 : sequence + groups;
+    const number = sequence === 0 ? 0 : sequence + records;
     const refused = target.take(bytes, view, at + 8, end, number);
     if (refused !== null) return problem(refused, false);
-    groups++;
+    records++;
     at = payloadStart + ((end - payloadStart + 7) & ~7);
   }
-  if (groups !== header.groups) {
-    const what = `${groups} records, but the frame header says ${header.groups}`;
+  if (records !== header.groups) {
+    const what = `${records} records, but the frame header says ${header.groups}`;
     return problem(what, true, payloadStart - FRAME_HEADER_BYTES);
   }
   const refused = target.endFrame?.() ?? null;

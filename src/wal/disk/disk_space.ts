@@ -1,9 +1,9 @@
 // The free and total space of a file system.
 import { statfsSync } from "node:fs";
-import type { DiskRoom } from "./room_plan.ts";
+import type { DiskSpace } from "./space_policy.ts";
 
 /** Returns the space of the file system that holds `path`, or Infinity if it is unknown. */
-export function diskRoomOf(path: string): DiskRoom {
+export function diskRoomOf(path: string): DiskSpace {
   try {
     const { bavail, blocks, bsize } = statfsSync(path);
     if (blocks > 0) return { freeBytes: bavail * bsize, totalBytes: blocks * bsize };

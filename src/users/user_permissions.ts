@@ -10,7 +10,7 @@ import {
 } from "../protocol/key_spec.ts";
 import type { RequestBatch } from "../protocol/request_batch.ts";
 import type { SessionRights } from "../session.ts";
-import type { RuledCommand, RuledCommands } from "./ruled_command.ts";
+import type { RuledCommand, RuledCommands } from "./acl_command.ts";
 import type { Selector } from "./selector.ts";
 import type { User } from "./user.ts";
 

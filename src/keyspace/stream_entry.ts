@@ -7,10 +7,10 @@ import type { ReplyWriter } from "../protocol/reply_writer.ts";
 import type { Stream } from "../store/store.ts";
 import type { CommandArguments } from "./arguments.ts";
 
-const BYTES_START = 1024;
+const INITIAL_BYTES = 1024;
 const BYTES_KEPT_MAX = 1_048_576;
 /** The longest header of the array or of a string. */
-const HEAD_BYTES_MAX = 5;
+const HEADER_BYTES_MAX = 5;
 const ARRAY_0 = 0x90;
 const ARRAY_16 = 0xdc;
 const ARRAY_32 = 0xdd;
@@ -21,23 +21,23 @@ const BIN_32 = 0xc6;
 const BYTE_LOOP_MAX = 48;
 
 /** Encodes into bytes `[0, end)` of its own buffer. */
-export class ContentWriter {
-  bytes = new Uint8Array(BYTES_START);
+export class StreamEntryWriter {
+  bytes = new Uint8Array(INITIAL_BYTES);
   /** The same buffer as words. */
   words = new Int32Array(this.bytes.buffer);
   end = 0;
 
   /** Starts an array of `strings` strings whose lengths add up to `stringBytes`. */
   begin(strings: number, stringBytes: number): void {
-    const most = stringBytes + (strings + 1) * HEAD_BYTES_MAX;
-    if (this.bytes.length < most) {
-      this.#allocate(most * 2 < BYTES_KEPT_MAX ? most * 2 : most);
+    const bytesMax = stringBytes + (strings + 1) * HEADER_BYTES_MAX;
+    if (this.bytes.length < bytesMax) {
+      this.#allocate(bytesMax * 2 < BYTES_KEPT_MAX ? bytesMax * 2 : bytesMax);
       // Commands run synchronously, so this one is over by then.
-      if (most > BYTES_KEPT_MAX) queueMicrotask(() => this.#allocate(BYTES_START));
+      if (bytesMax > BYTES_KEPT_MAX) queueMicrotask(() => this.#allocate(INITIAL_BYTES));
     }
     this.end = 0;
     if (strings < 16) this.bytes[this.end++] = ARRAY_0 | strings;
-    else this.#head(strings < 65_536 ? ARRAY_16 : ARRAY_32, strings, strings < 65_536 ? 2 : 4);
+    else this.#header(strings < 65_536 ? ARRAY_16 : ARRAY_32, strings, strings < 65_536 ? 2 : 4);
   }
 
   #allocate(bytes: number): void {
@@ -50,7 +50,7 @@ export class ContentWriter {
     if (length < 256) {
       bytes[this.end++] = BIN_8;
       bytes[this.end++] = length;
-    } else this.#head(length < 65_536 ? BIN_16 : BIN_32, length, length < 65_536 ? 2 : 4);
+    } else this.#header(length < 65_536 ? BIN_16 : BIN_32, length, length < 65_536 ? 2 : 4);
     if (length > BYTE_LOOP_MAX) bytes.set(from.subarray(start, end), this.end);
     else for (let at = this.end; start < end; at++, start++) bytes[at] = from[start];
     this.end += length;
@@ -66,8 +66,8 @@ export class ContentWriter {
   }
 
   /** Writes a type byte, followed by a big-endian number of `size` bytes. */
-  #head(head: number, number: number, size: number): void {
-    this.bytes[this.end++] = head;
+  #header(typeByte: number, number: number, size: number): void {
+    this.bytes[this.end++] = typeByte;
     for (let shift = size * 8 - 8; shift >= 0; shift -= 8) {
       this.bytes[this.end++] = number >>> shift;
     }
@@ -88,13 +88,15 @@ export class ContentReader {
     this.bytes = bytes;
     this.end = start;
     this.#last = end;
-    const head = bytes[this.end++], size = head === ARRAY_16 ? 2 : head === ARRAY_32 ? 4 : 0;
-    this.strings = Math.min(size === 0 ? head & 15 : this.#number(size), end - start);
+    const typeByte = bytes[this.end++],
+      size = typeByte === ARRAY_16 ? 2 : typeByte === ARRAY_32 ? 4 : 0;
+    this.strings = Math.min(size === 0 ? typeByte & 15 : this.#number(size), end - start);
     return this;
   }
 
   next(): void {
-    const head = this.bytes[this.end++], size = head === BIN_16 ? 2 : head === BIN_32 ? 4 : 1;
+    const typeByte = this.bytes[this.end++],
+      size = typeByte === BIN_16 ? 2 : typeByte === BIN_32 ? 4 : 1;
     const length = this.#number(size);
     this.start = Math.min(this.#last, this.end);
     this.end = Math.min(this.#last, this.start + length);

@@ -19,7 +19,7 @@ export const LOG_BYTES_PER_FIELD = 8;
 /** A local copy, which V8 treats as a constant. An imported binding is looked up on each use. */
 const INLINE_BYTES_MAX = INLINE_NAME_BYTES_MAX;
 
-export class HashReading {
+export class HashReader {
   /** The number of fields that `scan()` has collected for `openScanned()`. */
   scannedCount = 0;
 
@@ -36,7 +36,7 @@ export class HashReading {
   readonly #scannedExpiry: number[] = [];
   /** Holds the range of the name that `readName()` returned. */
   readonly names = new NameReader();
-  readonly #note = (hash: Hash): void => this.#noteScanned(hash);
+  readonly #onScanned = (hash: Hash): void => this.#addScanned(hash);
 
   constructor(readonly c: KeyAccess) {
     this.hash = c.store.createHash();
@@ -139,7 +139,7 @@ export class HashReading {
   count(): number {
     if (!this.isOpen) return 0;
     const hash = this.hash;
-    if (hash.isDue && !this.#mayWalk()) return 0;
+    if (hash.isDue && !this.#mayIterate()) return 0;
     return hash.liveCount();
   }
 
@@ -167,7 +167,7 @@ export class HashReading {
    * `needsLock` if the hash is large and the lock is not held.
    */
   rewind(from?: number, end?: number): void {
-    if (this.isOpen && this.#mayWalk()) this.hash.rewind(from, end);
+    if (this.isOpen && this.#mayIterate()) this.hash.rewind(from, end);
   }
 
   /**
@@ -196,7 +196,7 @@ export class HashReading {
   }
 
   /** Only a small hash may be iterated without the lock: even a torn read of it is bounded. */
-  #mayWalk(): boolean {
+  #mayIterate(): boolean {
     const c = this.c;
     if (c.isLocked || !this.hash.isLarge) return true;
     c.needsLock = true;
@@ -209,11 +209,11 @@ export class HashReading {
    */
   scan(cursor: number, countMin: number): number {
     this.scannedCount = 0;
-    if (!this.isOpen || !this.#mayWalk()) return 0;
-    return this.hash.scan(cursor, countMin, this.#note);
+    if (!this.isOpen || !this.#mayIterate()) return 0;
+    return this.hash.scan(cursor, countMin, this.#onScanned);
   }
 
-  #noteScanned({ place }: Hash): void {
+  #addScanned({ place }: Hash): void {
     const at = this.scannedCount * 5;
     if (at + 5 > this.#scanned.length) {
       const longer = new Int32Array(this.#scanned.length * 2);
@@ -244,7 +244,7 @@ export class HashReading {
    * large hash.
    */
   openRandom(): boolean {
-    return this.isOpen && this.#mayWalk() && this.hash.random();
+    return this.isOpen && this.#mayIterate() && this.hash.random();
   }
 
   replyName(): void {
@@ -287,23 +287,23 @@ export class HashReading {
    * Replies with the NAMES, VALUES or both of all fields, or of those in segments `[from, end)`.
    * Call `count()` first.
    */
-  replyAll(what: number, from?: number, end?: number): void {
+  replyAll(parts: number, from?: number, end?: number): void {
     this.rewind(from, end);
     const hash = this.hash, plain = hash.plainCount, { place, shard: { i32, u8 } } = hash;
     const { reply } = this.c;
     if (plain === 0) {
       while (this.next()) {
-        if ((what & NAMES) !== 0) this.replyName();
-        if ((what & VALUES) !== 0) this.replyValue();
+        if ((parts & NAMES) !== 0) this.replyName();
+        if ((parts & VALUES) !== 0) this.replyValue();
       }
     }
     for (let index = 0; index < plain; index++) {
       hash.seeSlot(index);
-      if ((what & NAMES) !== 0) {
+      if ((parts & NAMES) !== 0) {
         if (place.nameBytes > INLINE_BYTES_MAX) this.replyName();
         else reply.bulkWords(i32, u8, place.nameWord * 4, place.nameBytes);
       }
-      if ((what & VALUES) === 0) continue;
+      if ((parts & VALUES) === 0) continue;
       if (place.isOutside) this.#replyOutside();
       else reply.bulkWords(i32, u8, place.valueWord * 4, place.valueBytes);
     }

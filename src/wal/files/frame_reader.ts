@@ -1,6 +1,6 @@
 // A sequential reader for the frames of a file. It uses a bounded buffer, and verifies each
 // checksum.
-import type { DiskFile } from "../disk/disk_seam.ts";
+import type { DiskFile } from "../disk/disk_interface.ts";
 import { FRAME_HEADER_BYTES, type FrameHeader, isFrameWhole, readFrameHeader } from "./frame.ts";
 import { FILE_HEADER_BYTES } from "./segment.ts";
 
@@ -25,8 +25,8 @@ export class FrameFile {
 
   readonly #file: DiskFile;
   readonly #segmentId: bigint;
-  readonly #head = new Uint8Array(FRAME_HEADER_BYTES);
-  readonly #headView = new DataView(this.#head.buffer);
+  readonly #headerBytes = new Uint8Array(FRAME_HEADER_BYTES);
+  readonly #headerView = new DataView(this.#headerBytes.buffer);
   #windowAt = 0;
   #windowBytes = 0;
 
@@ -65,8 +65,8 @@ export class FrameFile {
    */
   peek(): FrameHeader | null {
     const at = this.nextOffset;
-    if (this.#file.read(this.#head, at) < FRAME_HEADER_BYTES) return null;
-    const header = readFrameHeader(this.#headView, 0);
+    if (this.#file.read(this.#headerBytes, at) < FRAME_HEADER_BYTES) return null;
+    const header = readFrameHeader(this.#headerView, 0);
     if (header === null || header.segmentId !== this.#segmentId) return null;
     return at + FRAME_HEADER_BYTES + header.payloadBytes > this.sizeBytes ? null : header;
   }

@@ -2,13 +2,13 @@
 import assert from "node:assert/strict";
 import {
   CONTROL_BYTES,
-  LogBoard,
   ROLE_OF_LOG,
   ROLE_OF_WORKERS,
-} from "../../../src/wal/log_board.ts";
+  WalState,
+} from "../../../src/wal/wal_state.ts";
 
-Deno.test("LogBoard.waitForRole() does not sleep if the role is released right after its check", () => {
-  const board = new LogBoard(new SharedArrayBuffer(CONTROL_BYTES));
+Deno.test("WalState.waitForRole() does not sleep if the role is released right after its check", () => {
+  const board = new WalState(new SharedArrayBuffer(CONTROL_BYTES));
   assert.ok(board.takeRole(ROLE_OF_WORKERS));
   const { compareExchange, wait } = Atomics;
   const patched = Atomics as { compareExchange: unknown; wait: unknown };

@@ -14,25 +14,25 @@ import {
 /**
  * What a snapshot must free, as a fraction of its own size: normally, and on a nearly full disk.
  */
-const GAIN_PART = 1 / 4;
-const GAIN_PART_MIN = 1 / 16;
+const GAIN_RATIO = 1 / 4;
+const GAIN_RATIO_MIN = 1 / 16;
 /** The space kept for a snapshot, as a multiple of its expected size. */
-const NEEDED_PART = 1 + 1 / 32;
+const SNAPSHOT_MARGIN = 1 + 1 / 32;
 /**
  * The allowance for frame and file headers and partly filled disk blocks: 1 MiB, or a fraction of a
  * small disk.
  */
-const HEADS_BYTES_MAX = 1_048_576;
-const HEADS_PART = 1 / 64;
+const OVERHEAD_BYTES_MAX = 1_048_576;
+const OVERHEAD_RATIO = 1 / 64;
 
 /** The space that a file system reports, in bytes. Infinity if it is unknown. */
-export interface DiskRoom {
+export interface DiskSpace {
   readonly freeBytes: number;
   readonly totalBytes: number;
 }
 
 /** The disk space and the sizes of our files, in bytes. */
-export interface DiskUse extends DiskRoom {
+export interface DiskUse extends DiskSpace {
   /** The size of all segments, and of the last snapshot (0 if there is none). */
   readonly logBytes: number;
   readonly snapshotBytes: number;
@@ -61,21 +61,21 @@ function gainedBytes({ snapshotBytes, logBytes, entryBytes }: DiskUse): number {
 /**
  * Returns the free space that would remain after the next snapshot. Negative if it does not fit.
  */
-function bytesBeside(use: DiskUse): number {
-  const heads = Math.min(HEADS_BYTES_MAX, use.totalBytes * HEADS_PART);
-  const free = use.freeBytes + use.reservedForSnapshotBytes - heads;
+function spareBytes(use: DiskUse): number {
+  const overhead = Math.min(OVERHEAD_BYTES_MAX, use.totalBytes * OVERHEAD_RATIO);
+  const free = use.freeBytes + use.reservedForSnapshotBytes - overhead;
   // The snapshot's reserve is never available to the WAL.
-  return Math.min(use.freeBytes, free - nextSnapshotBytes(use) * NEEDED_PART);
+  return Math.min(use.freeBytes, free - nextSnapshotBytes(use) * SNAPSHOT_MARGIN);
 }
 
 /** Returns how much the WAL may write before the next check, even if all of it is new data. */
 function bytesForLog(use: DiskUse): number {
-  return Math.max(0, bytesBeside(use)) / (1 + NEEDED_PART);
+  return Math.max(0, spareBytes(use)) / (1 + SNAPSHOT_MARGIN);
 }
 
 /** Returns how much a snapshot must free to be worth writing on a nearly full disk. */
-function worthBytes(use: DiskUse): number {
-  return Math.max(SHORT_LOG_BYTES_MIN, nextSnapshotBytes(use) * GAIN_PART_MIN);
+function worthwhileGainBytes(use: DiskUse): number {
+  return Math.max(SHORT_LOG_BYTES_MIN, nextSnapshotBytes(use) * GAIN_RATIO_MIN);
 }
 
 /**
@@ -87,15 +87,15 @@ function worthBytes(use: DiskUse): number {
  * write. It is 0 if no command is waiting.
  */
 export function isCompactionDue(use: DiskUse, isFull: boolean, wantedBytes = 0): boolean {
-  const gain = gainedBytes(use), beside = bytesBeside(use);
+  const gain = gainedBytes(use), spare = spareBytes(use);
   if (gain < SHORT_LOG_BYTES_MIN) return false;
-  const isShort = beside < Math.min(ROOM_MARGIN_BYTES_MAX, use.totalBytes / 4);
-  if ((isFull || isShort) && gain >= nextSnapshotBytes(use) * GAIN_PART) return true;
-  if (beside < 0) return false;
-  if (wantedBytes > bytesForLog(use) && gain >= beside / 4) return true;
+  const isShort = spare < Math.min(ROOM_MARGIN_BYTES_MAX, use.totalBytes / 4);
+  if ((isFull || isShort) && gain >= nextSnapshotBytes(use) * GAIN_RATIO) return true;
+  if (spare < 0) return false;
+  if (wantedBytes > bytesForLog(use) && gain >= spare / 4) return true;
   // Wait until most of the spare space is used, because each snapshot rewrites all the data.
-  const isTight = beside < Math.min(ROOM_MARGIN_BYTES_MAX, use.totalBytes / 16, gain / 4);
-  return isTight && gain >= worthBytes(use);
+  const isTight = spare < Math.min(ROOM_MARGIN_BYTES_MAX, use.totalBytes / 16, gain / 4);
+  return isTight && gain >= worthwhileGainBytes(use);
 }
 
 /**
@@ -104,22 +104,22 @@ export function isCompactionDue(use: DiskUse, isFull: boolean, wantedBytes = 0):
  * returned false.
  */
 export function logBound(use: DiskUse, wantedBytes = 0): number {
-  const beside = bytesBeside(use);
-  if (gainedBytes(use) + Math.max(0, beside) < worthBytes(use)) return Infinity;
+  const spare = spareBytes(use);
+  if (gainedBytes(use) + Math.max(0, spare) < worthwhileGainBytes(use)) return Infinity;
   const bytes = bytesForLog(use);
   if (wantedBytes <= bytes) return bytes;
   // There is nothing to compact, so let the waiting command through. If all of it is new data, the
   // next snapshot may not fit, but then the data is too large for the disk anyway.
-  return wantedBytes <= beside ? wantedBytes : Infinity;
+  return wantedBytes <= spare ? wantedBytes : Infinity;
 }
 
 /**
  * Like `logBound()`, for startup, until the snapshot thread has measured the files. It leaves space
  * for a snapshot of all keys.
  */
-export function startupBound(room: DiskRoom, entryBytesMax: number): number {
+export function startupBound(space: DiskSpace, entryBytesMax: number): number {
   return bytesForLog({
-    ...room,
+    ...space,
     logBytes: entryBytesMax,
     snapshotBytes: 0,
     entryBytesMax,
@@ -130,7 +130,7 @@ export function startupBound(room: DiskRoom, entryBytesMax: number): number {
 }
 
 /** Like `logBound()`, while a snapshot is being written. */
-export function boundBesideSnapshot(use: DiskUse): number {
+export function boundDuringSnapshot(use: DiskUse): number {
   return bytesForLog(use);
 }
 
@@ -139,7 +139,7 @@ export function boundBesideSnapshot(use: DiskUse): number {
  * must use its reserve.
  */
 export function isReserveNeeded(use: DiskUse): boolean {
-  return use.freeBytes < bytesForLog(use) + nextSnapshotBytes(use) * NEEDED_PART;
+  return use.freeBytes < bytesForLog(use) + nextSnapshotBytes(use) * SNAPSHOT_MARGIN;
 }
 
 /**
@@ -149,10 +149,10 @@ export function isReserveNeeded(use: DiskUse): boolean {
 export function missingReserve(use: DiskUse): { readonly log: number; readonly snapshot: number } {
   const { freeBytes, totalBytes, reservedForLogBytes, reservedForSnapshotBytes } = use;
   if (use.logBytes < SHORT_LOG_BYTES_MIN) return { log: 0, snapshot: 0 };
-  const most = Math.floor((freeBytes + reservedForLogBytes + reservedForSnapshotBytes) / 4);
-  const forLog = Math.min(LOG_RESERVE_BYTES_MAX, Math.floor(totalBytes / 8), most);
+  const totalMax = Math.floor((freeBytes + reservedForLogBytes + reservedForSnapshotBytes) / 4);
+  const forLog = Math.min(LOG_RESERVE_BYTES_MAX, Math.floor(totalBytes / 8), totalMax);
   const next = Math.ceil(nextSnapshotBytes(use) * 1.25);
-  const forSnapshot = Math.min(SNAPSHOT_RESERVE_BYTES_MAX, next, most - forLog);
+  const forSnapshot = Math.min(SNAPSHOT_RESERVE_BYTES_MAX, next, totalMax - forLog);
   return {
     log: Math.max(0, forLog - reservedForLogBytes),
     snapshot: Math.max(0, forSnapshot - reservedForSnapshotBytes),

@@ -15,10 +15,10 @@ const VERSION = 1;
 const WRITTEN = 1;
 const HEADER_BYTES = 16;
 const RECORD_HEADER_BYTES = 5;
-/** Padding, because `NameTable.look()` reads past the end of a name. */
+/** Padding, because `NameTable.lookUp()` reads past the end of a name. */
 const SLACK_BYTES = 4;
 
-export class ListedNames {
+export class PatternTable {
   readonly #table: NameTable;
   readonly #words: Int32Array;
   readonly #numbers: Float64Array;
@@ -81,7 +81,7 @@ export class ListedNames {
       const kind = records[at], start = at + RECORD_HEADER_BYTES;
       at = start + view.getUint32(at + 1);
       const name = records.slice(start, at), copy = this.#copies.get(kind)!;
-      if (table.look(kind, view, start, at) === 0) copy.delete(latin1(name));
+      if (table.lookUp(kind, view, start, at) === 0) copy.delete(latin1(name));
       else copy.set(latin1(name), { name, counts: table.counts.slice() });
     }
   }
