@@ -174,8 +174,16 @@ export const TLS_LOOK_MS = 5000;
 export const TLS_LISTENERS_OVERLAP_MS = 50;
 /** Of a client with a certificate: more that it sends is read once its commands have been run. */
 export const TLS_UNREAD_BYTES_MAX = 1_048_576;
-/** Users with limited rights whose routes a worker keeps ready; those of others are made anew. */
-export const HTTP_USERS_MAX = 64;
+/** Checked before a JSON text is parsed. An array is limited to ARGUMENTS_MAX elements. */
+export const HTTP_JSON_CONTAINERS_MAX = 2_097_152;
+export const HTTP_JSON_MEMBERS_MAX = 1024;
+export const HTTP_JSON_DEPTH_MAX = 64;
+/** Each parameter that a route reads scans the query. */
+export const HTTP_QUERY_PARAMETERS_MAX = 64;
+/** The least that a worker may hold in the bodies of pending requests. */
+export const HTTP_BODY_BUDGET_BYTES_MIN = 67_108_864;
+/** A request that needs no more than this is never refused because of the bodies of others. */
+export const HTTP_BODY_BYTES_FREE = 4096;
 /** Commands of one request that run before the worker's other clients have their turn: a few ms. */
 export const HTTP_COMMANDS_PER_TURN = 8192;
 /** A body that comes in pieces begins with a buffer of this size, and doubles. */

@@ -30,6 +30,8 @@ import type { Transaction } from "./transactions/transaction.ts";
 import { MemoryAdmission } from "./memory_admission.ts";
 import { ClientPause } from "./waits/client_pause.ts";
 import { isBlockingPop } from "./waits/waiting_sessions.ts";
+import type { RequestBatch } from "../protocol/request_batch.ts";
+import type { Session } from "../session.ts";
 import type { WorkerMetrics } from "../telemetry/metrics.ts";
 
 // Local copies, which V8 treats as constants. Imported bindings are looked up on each use.
@@ -178,6 +180,32 @@ export class Admission {
     if (path === UNBLOCKING) return waitForLogSpace(effects!);
     // A script that only reads still runs.
     return command.isWrite ? errors.logFailed(failure) : null;
+  }
+
+  /**
+   * Admits a read of the key in argument 1, between batches. Returns true, an error, or false if the read has to wait or be
+   * routed, which only a batch can do.
+   */
+  admitSingleRead(
+    command: Command,
+    session: Session,
+    batch: RequestBatch,
+    nowMs: number,
+  ): boolean | string {
+    const c = this.#context, router = this.#router;
+    c.session = session;
+    c.batch = batch;
+    c.first = 0;
+    c.argCount = batch.argCount;
+    c.isText = false;
+    c.nowMs = nowMs;
+    this.begin();
+    const isRouted = router !== null && router.isActive && !router.owns(batch, 1);
+    const decision = isRouted ? false : this.admit(command, FROM_CLIENT) ?? true;
+    this.end();
+    if (!(decision instanceof Wait)) return decision;
+    decision.cancel();
+    return false;
   }
 
   /** Whether the command needs no check of its own after `admitNext()` has accepted the one before it. */

@@ -109,7 +109,7 @@ export class BatchAccounts {
     this.#batches--;
   }
 
-  /** The same for a batch of one command that cannot be slow: a look-up of argument 0, which is a key. */
+  /** The same for a batch of one command that cannot be slow: a lookup of the key in argument 1. */
   endSingle(number: number, batch: RequestBatch, isHit: boolean): void {
     this.metrics.commands.count(number, 1);
     if (this.#isTimed) {
@@ -118,7 +118,7 @@ export class BatchAccounts {
       this.metrics.commands.observe(number, ns, 1, this.#weight);
     }
     this.#wasSlow = false;
-    if (this.notesLookups) this.noteLookup(batch, 0, isHit ? 1 : 0, isHit ? 0 : 1);
+    if (this.notesLookups) this.noteLookup(batch, 1, isHit ? 1 : 0, isHit ? 0 : 1);
   }
 
   /** A command of the batch is about to run by itself, from the moment that this gives; `from` began the batch. */

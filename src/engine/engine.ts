@@ -102,11 +102,11 @@ export class Engine implements Runners {
     this.#ahead = new LookAhead(store);
     this.#numberOf = this.#ahead.numberOf;
     this.#accounts = new BatchAccounts(services, metrics);
-    this.single = new SingleReader(store, services, this, metrics, this.#accounts);
     this.#context = new CommandContext(store, services, effects, this);
     this.#room = new MemoryReservation(this.#context, effects, metrics);
     this.#router = router;
     this.#admission = new Admission(this.#context, effects, this.#room, router, metrics);
+    this.single = new SingleReader(store, services, this, metrics, this.#accounts, this.#admission);
     this.#failures = new CommandFailures(this.#context, metrics);
     const shards = new HeldShards(store);
     this.#reads = new ReadRunner(

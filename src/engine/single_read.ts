@@ -1,14 +1,12 @@
-// GET of one key for a caller that has neither a batch nor a reply to write into: HTTP's hottest routes.
+// GET of one key without a batch or a reply writer, for HTTP's hottest routes.
 //
-// It is the common case alone: a string that lies in its record, or nothing, on a server where nothing unusual goes
-// on. Whatever else it meets it leaves to the engine, which then runs the command as every other. What the engine
-// does for a batch takes twice as long as this look-up.
+// It passes admission, and handles the common cases: a string that is stored in its record, or a miss. Everything else is
+// left to the engine, whose work for a batch takes twice as long as this lookup.
 import { clockKindOf } from "../config/eviction_policies.ts";
 import { COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";
 import { isPlain, lastSpecialBits, specialBits } from "../bytes/json_words.ts";
 import { RequestBatch } from "../protocol/request_batch.ts";
 import type { Session } from "../session.ts";
-import { ProcessState } from "../config/settings.ts";
 import {
   accessStamp,
   INLINE_VALUE_BYTES_MAX,
@@ -16,25 +14,27 @@ import {
   type Store,
   TYPE_STRING,
 } from "../store/store.ts";
+import type { Admission } from "./admission.ts";
 import type { BatchAccounts } from "./batch_accounts.ts";
 import { COMMANDS } from "../commands/table.ts";
 import { CommandContext, type Runners } from "../commands/context/context.ts";
 import type { Services } from "../commands/services.ts";
 import { affectsReads } from "../config/cache_rules.ts";
 
-/** What a look-up found: a value, no such key, or that it has to be run as a command. */
+/** The outcomes of a lookup. After UNSURE, the GET must be run as a command. */
 export const FOUND = 1;
 export const MISSING = 0;
 export const UNSURE = -1;
+export const REJECTED = -2;
 
-/** Where the key lies in the buffer, and how far the value is behind it: text of the caller's may stand around both. */
+/** The key's offset in the buffer, and the gap before the value. The caller may put text around both. */
 export const SINGLE_KEY_AT = 32;
 const SINGLE_VALUE_GAP = 11;
 /** Longer keys are rare. */
 const KEY_BYTES_MAX = 256;
-/** Room for text behind the value; and the store loads, and this stores, whole words. */
+/** Room for text after the value, and for loads and stores of whole words. */
 const SLACK_BYTES = 16;
-const GET = COMMANDS.get("get").number;
+const GET = COMMANDS.get("get");
 /** Characters that stand for something else in URLs, or have to be quoted in JSON: `"`, `%`, `&`, `+`, `?`, `\`. */
 const IS_SPECIAL = new Uint8Array(128).fill(1, 0, 32);
 for (const special of '"%&+?\\\x7f') IS_SPECIAL[special.charCodeAt(0)] = 1;
@@ -46,11 +46,13 @@ export class SingleReader {
   );
   start = 0;
   end = 0;
-  /** Whether the value stands for itself within quotation marks of JSON: ASCII, nothing to be escaped. */
+  /** Whether the value is ASCII that needs no escapes in JSON. */
   isPlain = false;
-  /** When it ends, in ms since 1970, 0 for never; and the moment of the look-up. */
+  /** The expiry time, or 0 for none, and the time of the lookup. */
   expiresAtMs = 0;
   nowMs = 0;
+  /** Set with REJECTED. */
+  error = "";
 
   readonly #view = new DataView(this.bytes.buffer);
   readonly #batch = new RequestBatch();
@@ -63,17 +65,21 @@ export class SingleReader {
     readonly runners: Runners,
     readonly metrics: WorkerMetrics,
     readonly accounts: BatchAccounts,
+    readonly admission: Admission,
   ) {
     this.#context = new CommandContext(store, services, null, runners);
     this.#keyBytesMax = Math.min(KEY_BYTES_MAX, services.config.keyBytesMax);
     this.#batch.reset(this.bytes, this.#view);
-    this.#batch.argStart[0] = SINGLE_KEY_AT;
+    this.#batch.argStart[1] = SINGLE_KEY_AT;
+    this.#batch.commandArg.set([0, 2]);
+    this.#batch.commandCount = 1;
+    this.#batch.argCount = 2;
     this.#context.batch = this.#batch;
   }
 
   /**
-   * Looks up the key that a URL has from `from` to its end, in the session's database. UNSURE, and nothing is noted,
-   * unless all of it stands for itself, in URLs and in JSON.
+   * Looks up the key that a URL has from `from` to its end, in the session's database. Returns UNSURE, counting
+   * nothing, if the key needs decoding or escaping.
    */
   look(session: Session, url: string, from: number): number {
     const length = url.length - from, { settings } = this.services, batch = this.#batch;
@@ -85,28 +91,25 @@ export class SingleReader {
       bytes[SINGLE_KEY_AT + i] = code;
     }
     const nowMs = this.runners.clock.nowMs();
-    if (
-      settings.pauseEndsAtMs > nowMs || !session.isAuthenticated || session.rights !== null ||
-      session.rightsVersion < this.services.users.version ||
-      session.databaseVersion !== settings.databaseVersion ||
-      settings.state === ProcessState.STARTING
-    ) return UNSURE;
     const store = this.store, keyEnd = SINGLE_KEY_AT + length, { accounts } = this;
     const rule = settings.cacheRules.find(bytes, SINGLE_KEY_AT, keyEnd);
     if (rule !== null && affectsReads(rule)) return UNSURE;
     const hash = store.hash(this.#view, SINGLE_KEY_AT, keyEnd, session.database);
+    batch.argEnd[1] = keyEnd;
+    batch.argHash[1] = hash;
+    const decision = this.admission.admitSingleRead(GET, session, batch, nowMs);
+    if (typeof decision === "string") return this.#reject(decision);
+    if (!decision) return UNSURE;
     const shard = store.shardOf(hash), begun = store.beginRead(shard);
     if ((begun & 1) !== 0) return UNSURE;
     accounts.begin(nowMs);
-    batch.argEnd[0] = keyEnd;
-    batch.argHash[0] = hash;
     const c = this.#context;
     c.session = session;
     c.nowMs = nowMs;
     const { evictionPolicy, isAdmitting } = settings;
     const kind = clockKindOf(evictionPolicy, isAdmitting);
     c.readClock = accessStamp(kind, store.accessClock.at(nowMs), isAdmitting);
-    const ref = c.find(0);
+    const ref = c.find(1);
     const isHere = ref === 0 ||
       record.typeOf(shard, ref) === TYPE_STRING && !record.isElsewhere(shard, ref);
     if (ref !== 0 && isHere) this.#take(c, keyEnd + SINGLE_VALUE_GAP);
@@ -120,11 +123,20 @@ export class SingleReader {
     counters[COUNTER.commands]++;
     counters[COUNTER.batchedCommands]++;
     counters[ref === 0 ? COUNTER.misses : COUNTER.hits]++;
-    accounts.endSingle(GET, batch, ref !== 0);
+    accounts.endSingle(GET.number, batch, ref !== 0);
     return ref === 0 ? MISSING : FOUND;
   }
 
-  /** Copies what may be torn: lengths are cut to what lies in the view. */
+  #reject(error: string): number {
+    const { commands, counters } = this.metrics;
+    counters[COUNTER.commands]++;
+    commands.count(GET.number, 1);
+    commands.reject(GET.number);
+    this.metrics.countErrors([this.error = error]);
+    return REJECTED;
+  }
+
+  /** Copies the value. It may be torn, so its length is clamped to the view. */
   #take(c: CommandContext, to: number): void {
     const words = c.shard.i32, view = this.#view, start = record.valueStartOf(c.shard, c.ref);
     const room = Math.max(0, words.length * 4 - start);

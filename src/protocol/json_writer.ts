@@ -16,6 +16,9 @@ const LOOP_BYTES_MAX = 16_384;
 const FRAME_BYTES_MAX = 16;
 const SAFE_MAX = BigInt(Number.MAX_SAFE_INTEGER);
 
+/** Marks a map whose current entry is written as two members. */
+const SPLIT_ENTRY = 2;
+
 const QUOTE = 34;
 const BACKSLASH = 92;
 const COMMA = 44;
@@ -98,6 +101,11 @@ export class JsonWriter implements ReplyWriter {
     this.#literal(utf8(json));
   }
 
+  /** False if a command has failed in the middle of an array or map. */
+  get isComplete(): boolean {
+    return this.#depth === 0;
+  }
+
   mark(): void {
     this.out.mark();
     this.#markCount = this.count;
@@ -138,7 +146,7 @@ export class JsonWriter implements ReplyWriter {
       this.isAscii = false;
       this.#literal(utf8(JSON.stringify(text)));
     } else {
-      this.#beginElement();
+      this.#beginUnquoted();
       this.isAscii = false;
       this.#literal(utf8(`{"error":${JSON.stringify(text)}}`));
     }
@@ -188,7 +196,8 @@ export class JsonWriter implements ReplyWriter {
   }
 
   bulkSource(source: ValueSource): void {
-    this.#beginElement();
+    if (source.lengthBytes === 0) this.#beginElement();
+    else this.#beginUnquoted();
     if (source.lengthBytes === 0) {
       source.release();
       this.#string(new Uint8Array(0), 0, 0);
@@ -268,7 +277,7 @@ export class JsonWriter implements ReplyWriter {
   }
 
   #open(elements: number, isMap: 0 | 1): void {
-    this.#beginElement();
+    this.#beginUnquoted();
     const out = this.out;
     out.ensure(FRAME_BYTES_MAX);
     out.bytes[out.position++] = isMap === 1 ? OPEN_MAP : OPEN_ARRAY;
@@ -297,9 +306,24 @@ export class JsonWriter implements ReplyWriter {
     }
     const done = this.#done[depth];
     if (done === 0) return;
+    if (this.#isMap[depth] === SPLIT_ENTRY) {
+      this.#isMap[depth] = 1;
+      return this.#literal(utf8(`,"value:${done >> 1}":`));
+    }
     const out = this.out;
     out.ensure(1);
     out.bytes[out.position++] = this.#isMap[depth] === 1 && (done & 1) === 1 ? COLON : COMMA;
+  }
+
+  /**
+   * Begins an element that may not be a JSON string. As the key of entry n of a map, it becomes the member `key:n`, and
+   * its value the member `value:n`. Quoting it instead would double its escapes at each level of nesting.
+   */
+  #beginUnquoted(): void {
+    this.#beginElement();
+    if (!this.#isName()) return;
+    this.#isMap[this.#depth] = SPLIT_ENTRY;
+    this.#literal(utf8(`"key:${this.#done[this.#depth] >> 1}":`));
   }
 
   #beginReply(frameIndex: 0 | 1): void {

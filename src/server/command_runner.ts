@@ -3,7 +3,7 @@
 // It passes lists of arguments to the engine, continues after each wait, and cancels a wait whose client has left. A
 // session runs one list at a time. An exception from the engine is a broken invariant, and ends the process.
 import { Wait, WORK } from "../commands/context/wait.ts";
-import { type SingleReader, UNSURE } from "../engine/single_read.ts";
+import { REJECTED, type SingleReader, UNSURE } from "../engine/single_read.ts";
 import type { Engine } from "../engine/engine.ts";
 import { CLOSE, WAIT } from "../engine/run_result.ts";
 import { HTTP_COMMANDS_PER_TURN, HTTP_SCRATCH_BYTES_KEPT } from "../limits.ts";
@@ -147,10 +147,10 @@ export class CommandRunner {
     // A command is refused where this node may not answer at the level that was chosen.
     if (session.consistency !== null || engine.services.cluster?.slots.isShared) return UNSURE;
     gate.begin();
-    if (engine.services.cluster?.logState || gate.judge(session) !== null) return UNSURE;
+    if (gate.judge(session) !== null) return UNSURE;
     const found = engine.single.look(session, url, from);
     // What came into the log meanwhile may be what was read: it is run again, as a command that waits.
-    return gate.judge(session) === null ? found : UNSURE;
+    return found === REJECTED || gate.judge(session) === null ? found : UNSURE;
   }
 
   /** Where `look()` leaves what it found. */

@@ -1,11 +1,10 @@
-// Calls, failures and times of each command, per worker, in shared memory; commands are numbers here, whose
-// names the table of commands knows.
+// Each worker's calls, failures and times by command number, in shared memory.
 //
-// One line of scalars per command, then one histogram per command: those of commands that never came are
-// memory that was never touched.
+// One cache line of counters per command is followed by one histogram per command. The histograms
+// of unused commands never become resident.
 import { bucketOf, BUCKETS, Latency } from "./histogram.ts";
 
-/** Commands and subcommands that have room. */
+/** The capacity, including subcommands. */
 export const COMMANDS_MAX = 1024;
 
 const CALLS = 0;
@@ -21,7 +20,7 @@ export function createCommandMemory(workerCount: number): SharedArrayBuffer {
   return new SharedArrayBuffer(workerCount * CELLS * 8);
 }
 
-/** What a worker writes; every `command` lies below COMMANDS_MAX. */
+/** One worker's counters. Command numbers must be below COMMANDS_MAX. */
 export class WorkerCommandMetrics {
   readonly #cells: Float64Array;
 
@@ -33,7 +32,7 @@ export class WorkerCommandMetrics {
     this.#cells[command * SCALARS + CALLS] += calls;
   }
 
-  /** Of `calls` that were timed, each took `ns`; they stand for `weight` times as many. */
+  /** Records `calls` that took `ns` each. Each is a sample of `weight` calls. */
   observe(command: number, ns: number, calls: number, weight: number): void {
     const cells = this.#cells, at = command * SCALARS, stands = calls * weight;
     cells[at + SUM_NS] += ns * stands;
@@ -41,12 +40,12 @@ export class WorkerCommandMetrics {
     cells[HISTOGRAMS + command * BUCKETS + bucketOf(ns)] += stands;
   }
 
-  /** A call that was counted ended in an error. */
+  /** Marks a counted call as failed. */
   fail(command: number): void {
     this.#cells[command * SCALARS + FAILED]++;
   }
 
-  /** A call that was counted was not let run: it is counted as rejected instead. */
+  /** Turns a counted call into a rejected one. */
   reject(command: number): void {
     this.#cells[command * SCALARS + REJECTED]++;
     this.#cells[command * SCALARS + CALLS]--;
@@ -56,25 +55,24 @@ export class WorkerCommandMetrics {
     const cells = this.#cells;
     for (let command = 0; command < COMMANDS_MAX; command++) {
       const at = command * SCALARS, histogram = HISTOGRAMS + command * BUCKETS;
-      // Only what was touched, so that the rest stays free of memory.
+      // Untouched pages must not become resident.
       if (cells[at + TIMED] > 0) cells.fill(0, histogram, histogram + BUCKETS);
       if (cells[at + CALLS] > 0 || cells[at + REJECTED] > 0) cells.fill(0, at, at + SCALARS);
     }
   }
 }
 
-/** What became of a command's calls; times are of those that were timed, in ns. */
 export interface CommandTotals {
   /** Calls that ran, and how many of them ended in an error. */
   readonly calls: number;
   readonly failed: number;
-  /** Calls that were refused before they ran. */
+  /** Calls that were not allowed to run. */
   readonly rejected: number;
-  /** The mean time of a call. */
+  /** The mean of the calls that were timed. */
   readonly meanNs: number;
 }
 
-/** What all workers wrote, summed at the moment of asking. */
+/** The counters of all workers, summed on each read. */
 export class CommandMetrics {
   readonly #cells: Float64Array;
 
@@ -82,12 +80,12 @@ export class CommandMetrics {
     this.#cells = new Float64Array(memory);
   }
 
-  /** Null for a command that never came. */
+  /** Returns null for a command that was never called. */
   totals(command: number): CommandTotals | null {
     const at = command * SCALARS;
     const calls = this.#sum(at + CALLS), rejected = this.#sum(at + REJECTED);
     if (calls <= 0 && rejected === 0) return null;
-    // Calls that were refused while they ran were timed too.
+    // A call that was rejected while it ran may have been timed.
     const timed = calls <= 0 ? 0 : this.#sum(at + TIMED);
     const meanNs = timed === 0 ? 0 : this.#sum(at + SUM_NS) / timed;
     return { calls: Math.max(0, calls), failed: this.#sum(at + FAILED), rejected, meanNs };
@@ -97,7 +95,7 @@ export class CommandMetrics {
     return this.#sum(command * SCALARS + CALLS);
   }
 
-  /** The times of a command; calls that were not timed are stood for by those that were. */
+  /** Returns a command's histogram, extrapolated from the calls that were timed. */
   latency(command: number): Latency {
     const counts = new Float64Array(BUCKETS), at = HISTOGRAMS + command * BUCKETS;
     const timed = this.#sum(command * SCALARS + TIMED);

@@ -1,6 +1,6 @@
-// How many keys and bytes expire within given times, in shared memory that any thread may read; counts, no entries.
+// The numbers of keys and bytes that expire soon, in shared memory.
 
-/** Times from now that are told of, in seconds, each with the earlier ones in it. */
+/** The horizons in seconds. Each includes the earlier ones. */
 export const HORIZONS_S: readonly number[] = [1, 10, 60, 600, 3600];
 /** `1s`, `10s`, `1m`, `10m`, `1h`. */
 export const HORIZON_NAMES: readonly string[] = HORIZONS_S.map((seconds) =>
@@ -14,12 +14,12 @@ export interface HorizonForecast {
   readonly bytes: number;
 }
 
-/** Counts by horizon, while entries are looked at. */
+/** Accumulates counts by horizon during a scan. */
 export class ForecastCounts {
   readonly keys = new Float64Array(HORIZONS_S.length);
   readonly bytes = new Float64Array(HORIZONS_S.length);
 
-  /** An entry that expires in `leftMs`: counts in the horizons `[first, last)`. */
+  /** Counts a key that expires in `leftMs`, for the horizons `[first, last)`. */
   add(leftMs: number, bytes: number, first = 0, last = HORIZONS_S.length): void {
     for (let i = last - 1; i >= first && leftMs <= HORIZONS_S[i] * 1000; i--) {
       this.keys[i]++;
@@ -42,7 +42,7 @@ export function createForecastMemory(): SharedArrayBuffer {
   return new SharedArrayBuffer(2 * HORIZONS_S.length * 8);
 }
 
-/** The last estimate: one thread writes it, and who reads between two stores sees some of it later. */
+/** The latest estimate. It has one writer, and a reader may see parts of two estimates. */
 export class ForecastBoard {
   readonly #cells: Float64Array;
 

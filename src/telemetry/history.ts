@@ -1,8 +1,7 @@
-// The last 15 minutes in samples of a second, a ring in shared memory: one thread writes it, any may read.
-// It must not know where the numbers come from.
+// The last 15 minutes as one sample per second, in a shared ring buffer with one writer.
 import { HISTORY_SAMPLES } from "../limits.ts";
 
-/** What a sample holds; `...PerS` are rates over its second, the others how things were at its end. */
+/** Fields that end in `PerS` are rates. The others are values at the end of the second. */
 export const SAMPLE_FIELDS = [
   "atMs",
   "commandsPerS",
@@ -22,11 +21,11 @@ export const SAMPLE_FIELDS = [
   "rssBytes",
   "clients",
   "loopLagMsMax",
-  // Of channels: what is sent, what clients get of it, and how many channels anybody listens to.
+  // Pub/Sub.
   "messagesPerS",
   "deliveredPerS",
   "channels",
-  // Of the log: frames are what was written at once; all 0 without one.
+  // The WAL. These are 0 without persistence.
   "logFramesPerS",
   "logRecordsPerS",
   "logBytesPerS",
@@ -35,7 +34,7 @@ export const SAMPLE_FIELDS = [
 ] as const;
 export type SampleField = typeof SAMPLE_FIELDS[number];
 
-/** Families that commands are counted by; the table of commands says which is whose. */
+/** The groups by which the dashboard charts commands. */
 export const FAMILIES = [
   "read",
   "write",
@@ -48,24 +47,23 @@ export const FAMILIES = [
 export type Family = typeof FAMILIES[number];
 
 /**
- * Buckets of a sample's times: the first below 2^10 ns (1 µs), each later one twice as wide, the last from 2^27 ns
- * (134 ms) up.
+ * The buckets of the heat map. The first ends at 2^10 ns (1 µs), each further one is twice as wide,
+ * and the last starts at 2^27 ns (134 ms).
  */
 export const HEAT_BUCKETS = 19;
 export const HEAT_EXPONENT_FIRST = 10;
 
-/** One second. */
 export interface Sample extends Readonly<Record<SampleField, number>> {
   /** Commands per second by family, in the order of FAMILIES. */
   readonly families: readonly number[];
-  /** Commands per second by time, in HEAT_BUCKETS buckets. */
+  /** Commands per second by duration, in HEAT_BUCKETS buckets. */
   readonly heat: readonly number[];
 }
 
 const FAMILY_AT = SAMPLE_FIELDS.length;
 const HEAT_AT = FAMILY_AT + FAMILIES.length;
 const CELLS = HEAT_AT + HEAT_BUCKETS;
-/** One more than is told: the one that is being written is nobody's. */
+/** One more than readers see, for the sample that is being written. */
 const PLACES = HISTORY_SAMPLES + 1;
 const WRITTEN_BYTES = 8;
 
@@ -82,7 +80,7 @@ export class History {
     this.#cells = new Float64Array(memory, WRITTEN_BYTES);
   }
 
-  /** Adds a sample; for one thread only. */
+  /** Only one thread may call this. */
   add(sample: Sample): void {
     const written = this.#written[0], cells = this.#cells;
     const at = (written % PLACES) * CELLS;
@@ -92,7 +90,7 @@ export class History {
     Atomics.store(this.#written, 0, written + 1);
   }
 
-  /** The first samples after the moment `afterMs`, oldest first, at most `countMax`. */
+  /** Returns up to `countMax` samples after `afterMs`, oldest first. */
   since(afterMs = 0, countMax = HISTORY_SAMPLES): Sample[] {
     const written = Atomics.load(this.#written, 0);
     const samples: Sample[] = [];

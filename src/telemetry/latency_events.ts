@@ -1,10 +1,12 @@
-// Moments at which something of this worker took long, by event, as Redis's LATENCY keeps them: the worst of each
-// second, the last 160 seconds that had one; and how all workers' are told together.
+// Latency spikes by event, for the LATENCY command. As in Redis, each worker keeps the worst spike
+// of each second, for the last 160 seconds that had one.
 import { toWallMs } from "../clock.ts";
 import type { Bus } from "../process/bus.ts";
 import { LATENCY_MOMENTS_MAX } from "../limits.ts";
 
-/** What is watched: commands whose time grows with their work, those of constant time, the rest of the loop. */
+/**
+ * `command` is a command whose time grows with its work, and `fast-command` one of constant time.
+ */
 const LATENCY_EVENTS = [
   "command",
   "fast-command",
@@ -19,14 +21,14 @@ export interface LatencyMoment {
   readonly ms: number;
 }
 
-/** One event's past, oldest moment first; `maxMs` is of all its time. */
+/** An event's spikes, oldest first. `maxMs` is the all-time maximum. */
 export interface EventHistory {
   readonly event: LatencyEvent;
   readonly maxMs: number;
   readonly moments: readonly LatencyMoment[];
 }
 
-/** The bus's payload: events to be forgotten, in any case; null for none, and empty for all. */
+/** Names the events to reset, in any case. Null resets none, and an empty list all. */
 export interface LatencyQuestion {
   readonly resets: readonly string[] | null;
 }
@@ -34,10 +36,10 @@ export interface LatencyQuestion {
 export class LatencyEvents {
   readonly #histories = new Map<LatencyEvent, { maxMs: number; moments: LatencyMoment[] }>();
 
-  /** `thresholdMs` is asked at each event, because it changes at run time; 0 is never. */
+  /** `thresholdMs` is a function, because CONFIG SET changes it. 0 disables recording. */
   constructor(readonly thresholdMs: () => number) {}
 
-  /** Notes that `event` took `ms`, if that is long. */
+  /** Records the event if it reaches the threshold. */
   note(event: LatencyEvent, ms: number, nowMs: number): void {
     const threshold = this.thresholdMs();
     if (threshold === 0 || ms < threshold) return;
@@ -65,12 +67,12 @@ export class LatencyEvents {
   }
 }
 
-/** Has a worker answer for its own events. */
+/** Answers other workers' requests for this worker's events. */
 export function registerLatencyAnswers(bus: Bus, events: LatencyEvents): void {
   bus.answer("latency-events", (payload) => events.answer(payload as LatencyQuestion));
 }
 
-/** All workers' pasts as one: of each second the worst, the last LATENCY_MOMENTS_MAX seconds. */
+/** Merges the workers' histories, keeping the worst spike of each second. */
 export function mergeEvents(answers: readonly (readonly EventHistory[])[]): EventHistory[] {
   const merged = new Map<LatencyEvent, { maxMs: number; bySecond: Map<number, number> }>();
   for (const { event, maxMs, moments } of answers.flat()) {

@@ -1,15 +1,15 @@
-// What LATENCY tells people of the moments that took long: a graph in ASCII and advice; pure.
+// The texts of LATENCY GRAPH and LATENCY DOCTOR.
 import type { EventHistory, LatencyMoment } from "./latency_events.ts";
 
 const COLUMNS = 80;
 const ROWS = 4;
-/** From empty to full within one row of the graph, and what stands below a column's top. */
+/** The characters for a column's top, from low to high within a row, and for its body. */
 const LEVELS = "_o#";
 const FILL = "|";
 /** Empty rows between the graph and the ages below it. */
 const LABEL_MARGIN_ROWS = 1;
 
-/** How long ago, in the largest unit that is at least 1: `59s`, `3m`, `2h`, `5d`. */
+/** Formats an age in its largest unit: `59s`, `3m`, `2h`, `5d`. */
 export function ageText(seconds: number): string {
   if (seconds < 60) return `${seconds}s`;
   if (seconds < 3600) return `${Math.floor(seconds / 60)}m`;
@@ -17,7 +17,7 @@ export function ageText(seconds: number): string {
   return `${Math.floor(seconds / 86_400)}d`;
 }
 
-/** LATENCY GRAPH: a heading and the moments as columns, their ages written downwards. As Redis draws it. */
+/** Draws the spikes as columns with their ages written vertically, as Redis does. */
 export function latencyGraph({ event, maxMs, moments }: EventHistory, nowS: number): string {
   const times = moments.map(({ ms }) => ms);
   const high = Math.max(...times), low = Math.min(...times);
@@ -76,7 +76,7 @@ const ADVICE: Readonly<Record<string, readonly string[]>> = {
   ],
 };
 
-/** LATENCY DOCTOR: what was slow, how often, and what to do. `thresholdMs` 0: nothing is watched. */
+/** Summarizes the spikes and gives advice. A `thresholdMs` of 0 means that monitoring is off. */
 export function latencyAdvice(
   events: readonly EventHistory[],
   thresholdMs: number,

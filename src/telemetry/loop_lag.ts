@@ -1,9 +1,9 @@
-// How late a worker's event loop is: a timer that looks at when it is called; knows nothing of what the loop does.
+// Event loop lag, measured as the delay of a worker's periodic tick.
 import { TICK_MS } from "../limits.ts";
 import type { Task } from "../process/ticker.ts";
 import { COUNTER } from "./metrics.ts";
 
-/** Looks over which the worst is told: a second. */
+/** The maximum is taken over one second. */
 const LOOKS_PER_WINDOW = Math.round(1000 / TICK_MS);
 
 /** The task that measures how late each tick is. `onLate` receives every measurement, in ms. */
@@ -15,7 +15,7 @@ export function loopLagTask(counters: Float64Array, onLate: (ms: number) => void
     worstMs = Math.max(worstMs, lateMs);
     counters[COUNTER.loopLagMs] += lateMs;
     counters[COUNTER.loopLagSamples]++;
-    // Worse is told at once, better after a whole window.
+    // The maximum rises at once, and falls only at the end of a window.
     if (worstMs > counters[COUNTER.loopLagMsMaxNow]) counters[COUNTER.loopLagMsMaxNow] = worstMs;
     if (++looks % LOOKS_PER_WINDOW === 0) {
       counters[COUNTER.loopLagMsMaxNow] = worstMs;

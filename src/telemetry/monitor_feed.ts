@@ -1,5 +1,5 @@
-// Tells the clients in MONITOR mode, of all workers, what the clients of this worker run; bounded: what does not fit
-// is left out and counted, and a client that does not read is dropped.
+// Sends the commands of this worker to the MONITOR clients of all workers. Lines that exceed the
+// limits are dropped and counted, and a monitor that does not read is disconnected.
 import { toWallMs } from "../clock.ts";
 import type { Bus } from "../process/bus.ts";
 import { TOPIC } from "../process/topics.ts";
@@ -14,10 +14,10 @@ import type { RequestBatch } from "../protocol/request_batch.ts";
 import type { Session, Sessions } from "../session.ts";
 import type { Secrets } from "./slow_arguments.ts";
 
-/** How long other workers may take to have space for lines, before these are left out. */
+/** Lines are dropped if another worker's inbox stays full for this long. */
 const SEND_MS_MAX = 2000;
 
-/** Lines of one batch, as a client that speaks RESP gets them. */
+/** The lines of one batch, in RESP. */
 interface Lines {
   readonly bytes: Uint8Array<ArrayBuffer>;
   readonly count: number;
@@ -29,7 +29,7 @@ const decoder = new TextDecoder();
 export class MonitorFeed {
   readonly #waiting: string[] = [];
   #waitingCharacters = 0;
-  /** Lines that other workers had no space for yet. */
+  /** Lines that wait for space in other workers' inboxes. */
   readonly #outgoing: Lines[] = [];
   #outgoingBytes = 0;
   #isSending = false;
@@ -46,7 +46,7 @@ export class MonitorFeed {
     });
   }
 
-  /** From here on the client is told all commands; `isText` if it speaks text and not RESP. */
+  /** Makes the client a monitor. `isText` selects the text protocol instead of RESP. */
   begin(session: Session, isText: boolean): void {
     if (session.isMonitor) return;
     session.isMonitor = true;
@@ -54,7 +54,7 @@ export class MonitorFeed {
     this.own.addMonitor(1);
   }
 
-  /** For RESET, and for a client that went away. */
+  /** Call on RESET and on disconnection. */
   end(session: Session): void {
     if (!session.isMonitor) return;
     session.isMonitor = false;
@@ -62,7 +62,7 @@ export class MonitorFeed {
     this.own.addMonitor(-1);
   }
 
-  /** Tells that a command of the batch ran, in the client's database; told once the batch is done. */
+  /** Queues the line of a command. Lines are sent when the batch has ended. */
   note(
     batch: RequestBatch,
     command: number,
@@ -103,7 +103,7 @@ export class MonitorFeed {
     return this.bus.outbox.others.filter((index) => this.metrics.monitorsOf(index) > 0);
   }
 
-  /** One after the other, so that the lines keep their order. */
+  /** Sends sequentially, to keep the order of the lines. */
   async #send(): Promise<void> {
     this.#isSending = true;
     while (this.#outgoing.length > 0) {
@@ -125,7 +125,7 @@ export class MonitorFeed {
     for (const [id, isText] of [...this.#isText]) {
       const session = this.sessions.get(id);
       if (session === undefined) {
-        // Ended by whoever does not tell us: or all commands would be told to nobody for ever.
+        // The session ended without `end()`. Otherwise the feed would stay on forever.
         this.#isText.delete(id);
         this.own.addMonitor(-1);
         continue;
@@ -135,7 +135,7 @@ export class MonitorFeed {
   }
 }
 
-/** `+line\r\n` as `line\n`, for all lines; within a line there is no line end. */
+/** Converts each `+line\r\n` to `line\n`. A line contains no line break. */
 function withoutMarks(resp: Uint8Array<ArrayBuffer>): Uint8Array<ArrayBuffer> {
   return encoder.encode(decoder.decode(resp).slice(1, -2).replaceAll("\r\n+", "\n") + "\n");
 }
@@ -174,7 +174,7 @@ const ESCAPES: Readonly<Record<number, string>> = {
   92: "\\\\",
 };
 
-/** As Redis's sdscatrepr: printable ASCII as it is, the rest escaped. */
+/** Quotes as Redis's sdscatrepr does, escaping everything except printable ASCII. */
 function quoted(bytes: Uint8Array, start: number, end: number): string {
   const stop = Math.min(end, start + MONITOR_ARGUMENT_BYTES_MAX);
   let text = "";

@@ -1,25 +1,24 @@
-// Keys and bytes by namespace, estimated from a rotating sample of the entries: the estimate, and the board in shared
-// memory on which one thread puts it for all. It must not know the store.
+// Keys and bytes by namespace, estimated from a rotating sample of keys and published in shared
+// memory.
 import { CENSUS_BOARD_BYTES, CENSUS_NAMESPACES_MAX, NAMESPACES_TOLD_MAX } from "../limits.ts";
 import { readSequenced, writeSequenced } from "../runtime/seqlock.ts";
 
-/** What a namespace holds, about. */
 export interface NamespaceSize {
   readonly name: string;
   readonly keys: number;
   readonly bytes: number;
 }
 
-/** Part of the earlier samples' weight that is left after each further one: about the last 20 count. */
+/** The decay of earlier samples' weight. About the last 20 samples count. */
 const WEIGHT_KEPT = 0.95;
-/** Below this many entries a remembered namespace is forgotten. */
+/** A namespace whose weight falls below this is forgotten. */
 const ENTRIES_MIN = 0.05;
 
 export class NamespaceEstimate {
   #seen = new Map<string, { entries: number; bytes: number }>();
   #sampled = 0;
 
-  /** Weighs down what was seen so far; or forgets it, where the sample that comes is of all entries. */
+  /** Decays the earlier samples, or discards them if the next sample covers all keys. */
   begin(isWhole: boolean): void {
     if (isWhole) this.#seen.clear();
     this.#sampled = isWhole ? 0 : this.#sampled * WEIGHT_KEPT;
@@ -30,7 +29,7 @@ export class NamespaceEstimate {
     }
   }
 
-  /** An entry of the sample. */
+  /** Adds one sampled key. */
   add(name: string, bytes: number): void {
     this.#sampled++;
     const each = this.#seen.get(name);
@@ -40,7 +39,7 @@ export class NamespaceEstimate {
     } else if (this.#seen.size < CENSUS_NAMESPACES_MAX) this.#seen.set(name, { entries: 1, bytes });
   }
 
-  /** The largest namespaces, most keys first, scaled to `keys` entries in all. */
+  /** Returns the namespaces with the most keys first, scaled to a total of `keys`. */
   top(keys: number): NamespaceSize[] {
     const scale = this.#sampled === 0 ? 0 : keys / this.#sampled;
     return [...this.#seen]
@@ -76,7 +75,7 @@ export class CensusBoard {
   }
 
   write(sizes: readonly NamespaceSize[]): void {
-    // Names with many escapes may be too long together: the smallest ones give way.
+    // Names with many escapes may not fit, so the smallest namespaces are dropped.
     let told = sizes, bytes = encoder.encode(JSON.stringify(told));
     while (bytes.length > CENSUS_BOARD_BYTES) {
       told = told.slice(0, Math.floor(told.length / 2));

@@ -1,10 +1,9 @@
-// Hits and misses by namespace, the part of a key before its first `:`, per worker, in shared memory; the most
-// frequent ones are found with bounded memory. It must not know the store.
+// Each worker's hits and misses by namespace, which is the part of a key before its first `:`.
 //
-// Space-saving (Metwally, Agrawal, El Abbadi 2005): a table of a fixed number of names; a new name takes the
-// place of the rarest and inherits its count, so every name more frequent than 1/SLOTS of all stays in.
-// A slot: one line of words (version, bytes of the name), the name, and cells of float64. The version is odd while
-// another name moves in, so that a reader of another thread repeats what it read.
+// The table has a fixed number of slots, and uses the Space-Saving algorithm (Metwally, Agrawal, El
+// Abbadi 2005). A new name replaces the rarest one and inherits its count, so every name with more
+// than 1/SLOTS of all lookups stays. A slot has a seqlock word, the name and its length, and
+// float64 counters.
 import { NAMESPACE_BYTES_MAX, NAMESPACE_SLOTS, NAMESPACES_TOLD_MAX } from "../limits.ts";
 import { readSequenced, writeSequenced } from "../runtime/seqlock.ts";
 
@@ -13,12 +12,12 @@ const NAME_BYTES = 1;
 const WORDS = 2;
 const HITS = 0;
 const MISSES = 1;
-/** Times seen, those of names that had the slot before included: what the rarest is chosen by. */
+/** Includes the counts of the slot's earlier names. The slot with the lowest is replaced. */
 const SEEN = 2;
-/** Values that were computed under a lease, and for how long in ms, all together. */
+/** The number of values computed under a lease, and their total time. */
 const COMPUTED = 3;
 const COMPUTE_MS = 4;
-/** Reads that got a stale value, reads that got their value by waiting, and those that wait now. */
+/** Reads that got a stale value, that got their value by waiting, and that are waiting now. */
 const STALE_HITS = 5;
 const COALESCED = 6;
 const WAITERS = 7;
@@ -34,7 +33,7 @@ export function createNamespaceMemory(workerCount: number): SharedArrayBuffer {
   return new SharedArrayBuffer(workerCount * TABLE_BYTES);
 }
 
-/** Bytes of the namespace of the key at `[start, end)`: 0 if it has none, at most NAMESPACE_BYTES_MAX. */
+/** Returns the length of the namespace of the key at `[start, end)`, or 0 if it has none. */
 export function namespaceBytes(bytes: Uint8Array, start: number, end: number): number {
   const stop = Math.min(end, start + NAMESPACE_BYTES_MAX + 1);
   for (let at = start; at < stop; at++) if (bytes[at] === 58) return at - start;
@@ -58,7 +57,7 @@ class Table {
   }
 }
 
-/** What a worker writes. */
+/** One worker's table. */
 export class WorkerNamespaceMetrics {
   readonly #table: Table;
   readonly #slotOf = new Map<number, number>();
@@ -69,7 +68,7 @@ export class WorkerNamespaceMetrics {
     this.#table = new Table(memory, workerIndex);
   }
 
-  /** Notes look-ups of a key, of which `hits` found it and `misses` did not. A key without `:` is of the namespace "". */
+  /** Counts lookups of a key. A key without `:` belongs to the namespace "". */
   note(bytes: Uint8Array, start: number, end: number, hits: number, misses: number): void {
     const count = namespaceBytes(bytes, start, end);
     const slot = this.#slot(bytes, start, count, hits + misses);
@@ -79,7 +78,7 @@ export class WorkerNamespaceMetrics {
     cells[at + SEEN] += hits + misses;
   }
 
-  /** Notes that a client has computed the value of a key, which took so long. */
+  /** Records the time that a client took to compute a key's value. */
   noteComputed(bytes: Uint8Array, start: number, end: number, ms: number): void {
     const count = namespaceBytes(bytes, start, end), { cells } = this.#table;
     const at = this.#slot(bytes, start, count, 1) * CELLS;
@@ -128,7 +127,7 @@ export class WorkerNamespaceMetrics {
       if (this.#isNamed(slot, bytes, start, count)) return slot;
       key = Math.imul(key ^ 0x9e3779b9, 0x85ebca6b);
     }
-    // Names made to collide: they are told as one, and nothing else suffers.
+    // Names that were crafted to collide share a slot.
     return weight > 0 ? this.#slotOf.get(key) ?? 0 : 0;
   }
 
@@ -140,7 +139,7 @@ export class WorkerNamespaceMetrics {
     return true;
   }
 
-  /** A free slot for a new name, or that of the rarest. */
+  /** Allocates a free slot, or that of the rarest name. */
   #take(key: number, bytes: Uint8Array, start: number, count: number): number {
     const { words, names, cells } = this.#table;
     let slot = 0;
@@ -163,12 +162,12 @@ export class WorkerNamespaceMetrics {
   }
 }
 
-/** Look-ups of one namespace; estimates, because only some of the batches are looked at. */
+/** Hits and misses are estimates, because only some batches are counted. */
 export interface NamespaceLookups {
   readonly name: string;
   readonly hits: number;
   readonly misses: number;
-  /** How long a client took on average to compute a value under a lease; 0 where none did. */
+  /** The mean time to compute a value under a lease, or 0 if none was. */
   readonly computeMs: number;
   /** The following are exact counts. */
   readonly computed: number;
@@ -177,7 +176,7 @@ export interface NamespaceLookups {
   readonly waiters: number;
 }
 
-/** What all workers wrote. */
+/** The tables of all workers. */
 export class NamespaceMetrics {
   readonly #tables: readonly Table[];
 
@@ -185,7 +184,7 @@ export class NamespaceMetrics {
     this.#tables = Array.from({ length: workerCount }, (_, i) => new Table(memory, i));
   }
 
-  /** The most frequent namespaces, at most NAMESPACES_TOLD_MAX, those with the most look-ups first. */
+  /** Returns the namespaces with the most lookups first. */
   top(): NamespaceLookups[] {
     const byName = new Map<string, Float64Array>();
     for (const table of this.#tables) {
@@ -216,7 +215,7 @@ export class NamespaceMetrics {
 
 const decoder = new TextDecoder();
 
-/** Null for a slot that no name has, or whose name changes too often to be read. */
+/** Returns null if the slot is unused, or its name changes too often to be read. */
 function nameAt({ words, names }: Table, slot: number): string | null {
   const at = slot * NAMESPACE_BYTES_MAX;
   const copy = () =>

@@ -1,4 +1,4 @@
-// A command's arguments as the slow log tells them.
+// A command's arguments as the slow log shows them.
 import { SLOW_LOG_ARGUMENT_BYTES_MAX, SLOW_LOG_ARGUMENTS_MAX } from "../limits.ts";
 import type { Invocation } from "../protocol/key_spec.ts";
 import type { RequestBatch } from "../protocol/request_batch.ts";
@@ -14,7 +14,7 @@ export type KeptArguments = Pick<
 /** Returns the positions of a command's secret arguments; undefined if it has none. */
 export type Secrets = ((invocation: Invocation) => readonly number[]) | undefined;
 
-/** Passwords hidden, long ones cut, in Redis's words. */
+/** Redacts passwords and truncates long commands, with Redis's wording. */
 export function slowArguments(
   batch: KeptArguments,
   command: number,
@@ -35,7 +35,7 @@ export function slowArguments(
   return args;
 }
 
-/** A copy of the bytes, or of the first of them. */
+/** Returns a copy, truncated if it is long. */
 function cut(bytes: Uint8Array): Uint8Array {
   const more = bytes.length - SLOW_LOG_ARGUMENT_BYTES_MAX;
   if (more <= 0) return bytes.slice();

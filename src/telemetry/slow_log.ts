@@ -1,9 +1,8 @@
-// The commands of this worker that took long, the newest ones, and how all workers' are told together; it does
-// not know what is slow.
+// Each worker's latest slow commands, and their merging into one slow log.
 import type { Bus } from "../process/bus.ts";
 
 export interface SlowEntry {
-  /** Counts up over all workers. */
+  /** The ID, which is unique and ascending over all workers. */
   readonly number: number;
   readonly atS: number;
   readonly durationUs: number;
@@ -12,7 +11,7 @@ export interface SlowEntry {
   readonly clientName: string;
 }
 
-/** Commands that were timed together, and what each took: entries with ascending numbers. */
+/** Entries with consecutive IDs, for commands that were timed together. */
 export interface SlowGroup {
   readonly firstNumber: number;
   readonly count: number;
@@ -23,15 +22,15 @@ export interface SlowGroup {
   readonly argumentsOf: (index: number) => readonly Uint8Array[];
 }
 
-/** What a worker answers: how many entries it has, and those that were asked for, newest first. */
+/** A worker's number of entries, and the requested ones, newest first. */
 export interface SlowLogAnswer {
   readonly count: number;
   readonly entries: readonly SlowEntry[];
 }
 
 /**
- * The bus's payload: newest entries wanted, or all to be forgotten; of those with numbers below `before`, because
- * the asking command may be an entry itself by the time that it is answered.
+ * Requests the newest entries, or a reset. It covers only IDs below `before`, because the
+ * requesting command may itself be logged before the answer.
  */
 export interface SlowLogQuestion {
   readonly before: number;
@@ -39,16 +38,19 @@ export interface SlowLogQuestion {
   readonly resets: boolean;
 }
 
-/** Forgotten groups are taken off the list together, so that a long log costs no more than a short one. */
+/**
+ * Dropped groups are removed from the array in bulk, so that a long log costs no more than a short
+ * one.
+ */
 const FORGOTTEN_MAX = 1024;
 
 export class SlowLog {
-  /** Oldest first, from `#first` on; those before it are forgotten. */
+  /** Oldest first. Those before `#first` have been dropped. */
   #groups: (SlowGroup | null)[] = [];
   #first = 0;
   #count = 0;
 
-  /** `entriesMax` is asked at each entry, because it changes at run time. */
+  /** `entriesMax` is a function, because CONFIG SET changes it. */
   constructor(readonly entriesMax: () => number) {}
 
   add(group: SlowGroup): void {
@@ -65,7 +67,7 @@ export class SlowLog {
       this.#first = 0;
       this.#count = this.#groups.reduce((sum, group) => sum + group!.count, 0);
     }
-    // A group has its numbers at once: all of them are below `before`, or none.
+    // A group's IDs are reserved atomically, so all or none are below `before`.
     const known = resets ? [] : groups.filter(({ firstNumber }) => firstNumber < before);
     const count = Math.min(this.entriesMax(), known.reduce((sum, group) => sum + group.count, 0));
     const entries: SlowEntry[] = [], wanted = Math.min(newest, count);
@@ -78,7 +80,7 @@ export class SlowLog {
     return { count, entries };
   }
 
-  /** One entry more is kept than is shown: the command that asks may be the newest. */
+  /** Keeps one entry more than is shown, because the requesting command may be the newest. */
   #forget(): void {
     const entriesMax = this.entriesMax(), groups = this.#groups;
     while (this.#first < groups.length) {
@@ -93,12 +95,12 @@ export class SlowLog {
   }
 }
 
-/** Has a worker answer for its own slow log. */
+/** Answers other workers' requests for this worker's slow log. */
 export function registerSlowLogAnswers(bus: Bus, slowLog: SlowLog): void {
   bus.answer("slow-log", (payload) => slowLog.answer(payload as SlowLogQuestion));
 }
 
-/** All workers' entries as one log, newest first; `entriesMax` is of the whole. */
+/** Merges the workers' entries, newest first. `entriesMax` applies to the merged log. */
 export function mergeSlowLogs(
   answers: readonly SlowLogAnswer[],
   newest: number,

@@ -69,7 +69,7 @@ export class HttpPath {
   /** The same, but without a promise where the handler answers synchronously. */
   handle(pathOrUrl: string, init: RequestInit = {}): Response | Promise<Response> {
     const url = pathOrUrl.startsWith("/") ? `http://127.0.0.1:7171${pathOrUrl}` : pathOrUrl;
-    return this.service.handler.handle(new RawRequest(url, init), {
+    return this.service.handle(new RawRequest(url, init), {
       remoteAddr: this.#remoteAddr,
     });
   }

@@ -1,10 +1,10 @@
-// The length that a request says its body has.
+// A request's Content-Length header.
 import { headerOf } from "../../runtime/request_parts.ts";
 
-/** Below 2^53. */
+/** Keeps the number below 2^53. */
 const LENGTH_DIGITS_MAX = 15;
 
-/** What the header says, −1 without one. */
+/** Returns −1 if the header is missing or invalid. */
 export function contentLength(request: Request): number {
   const text = headerOf(request, "content-length");
   if (text === null || text.length > LENGTH_DIGITS_MAX || text === "") return -1;

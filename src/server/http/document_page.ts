@@ -1,6 +1,5 @@
-// The OpenAPI document as a page for people: plain HTML without script, nothing from elsewhere.
+// The OpenAPI document as an HTML page, without scripts or external resources.
 
-/** For every page that the server sends. */
 export const PAGE_HEADERS = {
   "content-type": "text/html; charset=utf-8",
   "content-security-policy":
@@ -53,7 +52,6 @@ code, pre { font: .875rem/1.4 ui-monospace, monospace; }
 pre { overflow-x: auto; padding: .75rem; border: 1px solid; border-radius: .25rem; }
 `;
 
-/** The whole page. */
 export function documentPage(given: object): string {
   const document = given as OpenDocument;
   const { title = "", version = "", description = "" } = document.info ?? {};
@@ -115,7 +113,7 @@ function row(name: string, html: string): string {
   return `<tr><th scope="row"><code>${escaped(name)}</code></th><td>${html}</td></tr>`;
 }
 
-/** Types of a content, with a link where its schema has a name. */
+/** Lists a body's media types, with links to named schemas. */
 function contentText({ content = {} }: Part): string {
   return Object.entries(content).map(([type, { schema }]) => {
     const name = /"\$ref":"#\/components\/schemas\/([A-Za-z]+)"/.exec(JSON.stringify(schema) ?? "")

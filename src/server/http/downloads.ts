@@ -1,13 +1,13 @@
-// Large values on their way out: bodies that are sent piece by piece, and ended if nobody takes them.
+// Large response bodies, which are streamed in pieces.
 //
-// Each holds memory, its own or a value's by a pin, so a client that stops to read may not keep it for ever.
+// Each holds memory or pins a value, so a download ends if its client stops reading.
 import { LARGE_PIECE_BYTES } from "../../limits.ts";
 import { COUNTER } from "../../telemetry/metrics.ts";
 import { joinPieces } from "../../bytes/piecewise_bytes.ts";
 import type { ValueSource } from "../../protocol/reply_buffer.ts";
 import type { Turns } from "../loop_turns.ts";
 
-/** Piece after piece; whoever ends early calls `return()`. */
+/** A consumer that stops early must call `return()`. */
 export type Pieces = AsyncGenerator<Uint8Array<ArrayBuffer>, void, void>;
 
 interface Download {
@@ -17,23 +17,22 @@ interface Download {
 
 export class Downloads {
   /**
-   * Set where the runtime reads the bodies, which has sent a piece before it asks for the next. Others, as a test that
-   * gathers a body, keep all pieces.
+   * Whether the reader sends each piece before it requests the next, as the runtime does. A test
+   * that collects a body keeps all pieces.
    */
   isSentAtOnce = false;
   readonly #open = new Set<Download>();
   readonly #counters: Float64Array;
   readonly #turns: Turns;
 
-  /** The counters of the worker, and what lets its other clients be served in between. */
   constructor(counters: Float64Array, turns: Turns) {
     this.#counters = counters;
     this.#turns = turns;
   }
 
   /**
-   * A body of these pieces, which take `heldBytes` of memory of their own. `release` is called exactly once, when all were
-   * taken or nobody will.
+   * Streams pieces that occupy `heldBytes` of their own. Calls `release` exactly once, when the
+   * stream has ended or was abandoned.
    */
   stream(
     pieces: Pieces,
@@ -77,7 +76,7 @@ export class Downloads {
     });
   }
 
-  /** Ends those of which nothing was taken for `stallMs`. */
+  /** Ends the downloads that have stalled for `stallMs`. */
   sweep(stallMs: number): void {
     const nowMs = performance.now();
     for (const download of this.#open) {
@@ -89,8 +88,9 @@ export class Downloads {
 }
 
 /**
- * The bytes of a source as copies: shared memory cannot be handed to a stream. `isSentAtOnce`: as of `Downloads`; pieces
- * are then freed without the collector, which lets most of a value gather.
+ * Yields copies of a source's pieces, because a stream cannot take shared memory. With
+ * `isSentAtOnce`, each is freed explicitly, since the garbage collector would let most of the value
+ * accumulate.
  */
 export async function* sourcePieces(source: ValueSource, isSentAtOnce = false): Pieces {
   let previous: Uint8Array<ArrayBuffer> | null = null;
@@ -98,14 +98,14 @@ export async function* sourcePieces(source: ValueSource, isSentAtOnce = false): 
     const piece = source.piece(at, LARGE_PIECE_BYTES).slice() as Uint8Array<ArrayBuffer>;
     at += piece.length;
     yield piece;
-    // The piece has left the stream's queue for a reader that was done with the one before. What the runtime still has to
-    // send of that it holds by itself.
+    // The reader has finished with the previous piece. The runtime has its own copy of any unsent
+    // part.
     if (isSentAtOnce) previous?.buffer.transfer(0);
     previous = piece;
   }
 }
 
-/** All bytes of a source, which is let go. */
+/** Copies all bytes of a source, and releases it. */
 export function sourceBytes(source: ValueSource): Uint8Array<ArrayBuffer> {
   const bytes = joinPieces(source, 0, source.lengthBytes);
   source.release();

@@ -1,4 +1,4 @@
-// Entity tags of values: a checksum of the bytes, the same in every worker and after a restart.
+// ETags: a checksum of a value that is the same in every worker and after a restart.
 import { setImmediate } from "node:timers";
 import { COMPARE_BYTES_MAX } from "../../limits.ts";
 import { copyFromShared } from "../../bytes/shared_copy.ts";
@@ -6,22 +6,25 @@ import { asciiText } from "../../runtime/byte_text.ts";
 import { zlib } from "../../runtime/zstd_contexts.ts";
 import type { ValueSource } from "../../protocol/reply_buffer.ts";
 
-/** Up to here a value is tagged in one go, byte by byte; and compared under the lock where a tag is a condition. */
+/**
+ * Values up to this size are hashed in one step, and compared under the lock for a conditional
+ * write.
+ */
 export const TAGGED_AT_ONCE_BYTES_MAX = COMPARE_BYTES_MAX;
 
 const QUOTE = 34;
-/** Three words of eight digits within quotation marks. */
+/** Three words of eight hexadecimal digits, in quotation marks. */
 const TAG_BYTES = 26;
 const DIGITS = Uint8Array.from("0123456789abcdef", (digit) => digit.charCodeAt(0));
-/** Where a tag is put together: as one text it takes half of what joining its twelve pairs of digits does. */
+/** Building a tag in bytes takes half the time of joining twelve strings. */
 const tagBytes = new Uint8Array(TAG_BYTES).fill(QUOTE);
 
 /** Set by `entityTag()`: whether the bytes are ASCII. */
 export let taggedAscii = false;
 
 /**
- * The tag of `bytes[start..end)`, quoted as in the header. After cyrb53 (bryc): two multiplicative hashes of 32 bits
- * that are mixed at the end, beside the length. It tells versions of a value apart, it is no signature.
+ * Returns the quoted ETag of `bytes[start..end)`: the length, and two 32-bit multiplicative hashes
+ * mixed as in cyrb53 (bryc). It distinguishes versions of a value, and is not cryptographic.
  */
 export function entityTag(bytes: Uint8Array, start = 0, end = bytes.length): string {
   let h1 = 0xdeadbeef, h2 = 0x41c6ce57, all = 0;
@@ -44,7 +47,10 @@ function putHex(at: number, word: number): void {
   for (let shift = 28; shift >= 0; shift -= 4) tagBytes[at++] = DIGITS[(word >>> shift) & 15];
 }
 
-/** Whether a tag is among those of `If-Match` or `If-None-Match`; `*` is any. Weak tags are `isWeakEnough` or never. */
+/**
+ * Whether `If-Match` or `If-None-Match` has the tag or `*`. Weak tags match only with
+ * `isWeakEnough`.
+ */
 export function tagListHas(header: string, tag: string, isWeakEnough: boolean): boolean {
   if (header.trim() === "*") return true;
   for (const each of header.split(",")) {
@@ -54,21 +60,21 @@ export function tagListHas(header: string, tag: string, isWeakEnough: boolean): 
   return false;
 }
 
-/** Bytes of a long value whose checksum is one word of what its tag is made of. */
+/** Each piece of this size contributes one checksum to a long value's tag. */
 const PIECE_BYTES = 65_536;
-/** Bytes that are looked at before the worker's loop has its turn. */
+/** Other clients are served after this many bytes. */
 const TURN_BYTES = 1_048_576;
 
 /**
- * The tag of a value above TAGGED_AT_ONCE_BYTES_MAX, piece by piece as it comes: the same mixture, of the CRC-32 of each
- * 64 KiB, which the runtime makes at memory's speed. It depends on the bytes alone, not on how they are cut.
+ * The incremental ETag of a value above TAGGED_AT_ONCE_BYTES_MAX. It mixes the CRC-32 of each 64
+ * KiB, which the runtime computes at memory speed. It does not depend on how the input is divided.
  */
 export class LongTag {
   #crcs: number[] = [];
   #crc = 0;
   #lengthBytes = 0;
 
-  /** The next bytes; not of shared memory. */
+  /** The bytes must not be in shared memory. */
   add(bytes: Uint8Array): void {
     const { crc32 } = zlib();
     for (let at = 0; at < bytes.length;) {
@@ -81,7 +87,7 @@ export class LongTag {
     }
   }
 
-  /** The tag; nothing may be added any more. */
+  /** Returns the tag. Nothing may be added afterwards. */
   end(): string {
     if (this.#lengthBytes % PIECE_BYTES !== 0) this.#endPiece();
     const words = new Uint8Array(Uint32Array.from(this.#crcs).buffer);
@@ -96,7 +102,7 @@ export class LongTag {
   }
 }
 
-/** The tag of a value, however long. */
+/** Returns the ETag of a value of any length. */
 export function tagOf(bytes: Uint8Array): string {
   if (bytes.length <= TAGGED_AT_ONCE_BYTES_MAX) return entityTag(bytes);
   const tag = new LongTag();
@@ -104,9 +110,10 @@ export function tagOf(bytes: Uint8Array): string {
   return tag.end();
 }
 
-/** The same of a long value that lies in blocks; others have their turn meanwhile. */
+/** Returns the ETag of a value in blocks, and serves other clients meanwhile. */
 export async function longTagOf(source: ValueSource): Promise<string> {
-  // One buffer for all pieces: copies of their own wait for the collector, and come to as much as the value.
+  // One buffer is reused, because separate copies would accumulate until the next garbage
+  // collection.
   const tag = new LongTag(), copy = new Uint8Array(Math.min(source.lengthBytes, PIECE_BYTES));
   for (let at = 0, turnAt = TURN_BYTES; at < source.lengthBytes;) {
     const piece = source.piece(at, PIECE_BYTES);
@@ -115,7 +122,7 @@ export async function longTagOf(source: ValueSource): Promise<string> {
     at += piece.length;
     if (at < turnAt) continue;
     turnAt += TURN_BYTES;
-    // A timer of 0 ms would take one and more.
+    // A timer of 0 ms takes at least 1 ms.
     await new Promise((resolve) => setImmediate(resolve));
   }
   return tag.end();

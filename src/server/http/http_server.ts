@@ -1,5 +1,5 @@
-// The listening side of HTTP in one worker: Deno.serve on the shared port, the sweep over slow clients, the stop. What
-// answers is loaded with the first request, since a server of TCP alone has no use for it.
+// One worker's HTTP listeners on the shared port. The request pipeline is loaded with the first
+// request, so that a server with only TCP clients does not pay for it.
 import { CONNECTION_SWEEP_MS, HTTP_STOP_MS_MAX, LOG_LINES_PER_SWEEP_MAX } from "../../limits.ts";
 import { platform } from "../../runtime/platform.ts";
 import type { TlsTexts } from "../tls/tls_files.ts";
@@ -18,7 +18,7 @@ export interface HttpServerOptions
 export class HttpServer {
   readonly #options: HttpServerOptions;
   readonly #servers: SteadyServer[] = [];
-  /** Those with TLS, by host. */
+  /** The HTTPS listeners, by host. */
   readonly #secure = new Map<string, SteadyServer>();
   #service: RequestService | null = null;
   #loading: Promise<RequestService> | null = null;
@@ -66,8 +66,8 @@ export class HttpServer {
       }, (request, client) => {
         noteRuntimeWork();
         const answer = this.#service === null
-          ? this.#load().then(({ handler }) => handler.handle(request, client))
-          : this.#service.handler.handle(request, client);
+          ? this.#load().then((loaded) => loaded.handle(request, client))
+          : this.#service.handle(request, client);
         return service.isRetired ? closing(answer) : answer;
       });
     const log = (text: string) =>
@@ -88,7 +88,7 @@ export class HttpServer {
     void old.stop();
   }
 
-  /** Its clients are asked to connect anew, and it ends once they have had the time for it. */
+  /** Asks its clients to reconnect, and stops it after a grace period. */
   #replaced(old: SteadyServer): void {
     old.retire();
     setTimeout(() => {
@@ -97,7 +97,7 @@ export class HttpServer {
     }, HTTP_STOP_MS_MAX);
   }
 
-  /** Stops accepting, answers what is in flight, but not for longer than two seconds. */
+  /** Stops accepting, and waits up to HTTP_STOP_MS_MAX for the requests in flight. */
   async stop(): Promise<void> {
     clearInterval(this.#sweepTimer);
     this.#service?.stop();
@@ -108,7 +108,7 @@ export class HttpServer {
     clearTimeout(timer);
   }
 
-  /** Open files have run out: connections that bring no request give theirs back. */
+  /** Closes idle connections when file descriptors have run out. */
   giveFilesBack(): void {
     for (const server of this.#servers) server.renew();
   }
@@ -129,7 +129,7 @@ export class HttpServer {
   }
 }
 
-/** An answer after which the client is to make a new connection. */
+/** Makes a response close its connection. */
 async function closing(coming: Response | Promise<Response>): Promise<Response> {
   const answer = await coming;
   if (answer.status !== STATUS_SWITCHING) answer.headers.set("connection", "close");

@@ -1,4 +1,4 @@
-// Who a request of HTTP or a client of WebSocket is to the engine; knows no route and no syntax.
+// The session of an HTTP request or a WebSocket client.
 import { selectDatabase } from "../../commands/databases.ts";
 import type { Settings } from "../../config/settings.ts";
 import type { Wait } from "../../commands/context/wait.ts";
@@ -6,13 +6,12 @@ import type { ReadMode } from "../../session.ts";
 import { ClientSession } from "../client_session.ts";
 
 export class HttpSession extends ClientSession {
-  /** Takes what is sent unasked: lines of MONITOR, as RESP has them. Null for a request, which has its one answer. */
+  /** Receives MONITOR lines and Pub/Sub messages. Null for an HTTP request. */
   onPush: ((bytes: Uint8Array, waitingBytesMax: number) => void) | null = null;
-  /** What CLIENT KILL, and a reply that is too large, do besides. */
+  /** Called on CLIENT KILL, and when a reply is too large. */
   onKill: (() => void) | null = null;
-  /** What the client has not taken yet. */
   unreadBytes: () => number = () => 0;
-  /** Whether `kill()` was called: for one request, because its replies would take too much. */
+  /** For an HTTP request, this means that its replies were too large. */
   isKilled = false;
   override readonly speaksJson: boolean = true;
   /** The HTTP request that this session serves. Its waits end when the client disconnects. */
@@ -31,7 +30,7 @@ export class HttpSession extends ClientSession {
     super(isAuthenticated, address, localAddress, nowMs);
   }
 
-  /** Drawn when it is first asked for: most requests never are. */
+  /** Assigned on first use, because most requests need none. */
   get id(): number {
     return this.#id ||= this.settings.nextClientId();
   }
@@ -50,7 +49,6 @@ export class HttpSession extends ClientSession {
     this.onPush?.(bytes, waitingBytesMax);
   }
 
-  /** Means the database with that number, whatever it is swapped with meanwhile. */
   select(number: number): this {
     selectDatabase(this, this.settings, number);
     return this;

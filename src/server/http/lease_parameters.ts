@@ -1,11 +1,11 @@
-// What the query of a key says about leases, and what an answer tells of one; runs nothing.
+// The lease parameters of GET /v1/keys/{key}, and the headers of its response.
 
-/** The options of GETLEASE, null if the query asks for no lease, or what is wrong in a sentence. */
+/** Returns the options of GETLEASE, null if no lease is requested, or an error message. */
 export function readLease(query: string): readonly string[] | string | null {
   const given = new URLSearchParams(query), args: string[] = [];
   const lease = given.get("lease"), wait = given.get("wait");
   if (lease === null) return wait === null ? null : "wait requires lease";
-  // Without a number it is GETLEASE's own.
+  // An empty value selects GETLEASE's default.
   if (lease !== "") {
     if (!/^[1-9]\d{0,14}$/.test(lease)) return "lease must be a positive number of milliseconds";
     args.push("LEASE", lease);
@@ -17,7 +17,7 @@ export function readLease(query: string): readonly string[] | string | null {
   return args;
 }
 
-/** The same answer with the state that GETLEASE replied, and the token if it gave the lease. */
+/** Adds the state that GETLEASE replied, and the token if it granted the lease. */
 export function leasedResponse(response: Response, state: string, token: number): Response {
   const headers = new Headers(response.headers);
   headers.set("mayfly-state", state);

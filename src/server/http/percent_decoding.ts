@@ -1,22 +1,23 @@
-// Percent-encoded text of URLs as bytes; any byte can stand there, so nothing is taken for UTF-8.
+// The parts of a URL. Percent-encoded text is decoded to bytes, which need not be UTF-8.
 import { DATABASE_COUNT } from "../../limits.ts";
 
+export const WRONG_DATABASE = "db must be an integer from 0 to 15";
 const PERCENT = 37;
 const PLUS = 43;
 const SPACE = 32;
 const encoder = new TextEncoder();
 
-/** The bytes that a part of a path stands for; null if a percent sign has no two digits behind it. */
+/** Decodes part of a path. Returns null if a percent sign lacks its two digits. */
 export function percentDecode(text: string): Uint8Array | null {
   return decode(text, false, true);
 }
 
-/** The same for a value of a query, where plus is a blank. */
+/** Decodes a query value, in which a plus sign is a space. */
 export function queryDecode(text: string): Uint8Array | null {
   return decode(text, true, true);
 }
 
-/** As browsers read forms: a percent sign without its digits stands for itself. */
+/** Decodes as browsers do for forms: a percent sign without digits is kept. */
 export function formDecode(text: string): Uint8Array {
   return decode(text, true, false)!;
 }
@@ -40,7 +41,7 @@ function decode(text: string, plusIsBlank: boolean, isStrict: boolean): Uint8Arr
   return bytes.subarray(0, length);
 }
 
-/** Value of a hexadecimal digit, −1 for anything else. */
+/** Returns the value of a hexadecimal digit, or −1. */
 function digit(code: number | undefined): number {
   if (code === undefined) return -1;
   if (code >= 48 && code <= 57) return code - 48;
@@ -48,14 +49,14 @@ function digit(code: number | undefined): number {
   return letter >= 97 && letter <= 102 ? letter - 87 : -1;
 }
 
-/** The database that a URL names by `db`, 0 without it; null if it is none of the 16. */
+/** Returns the `db` parameter, 0 if it is missing, or null if it is invalid. */
 export function databaseParameter(url: string): number | null {
   const text = queryParameter(url, "db");
   if (text === null) return 0;
   return /^\d{1,2}$/.test(text) && Number(text) < DATABASE_COUNT ? Number(text) : null;
 }
 
-/** The text of the first parameter of that name in the query of a URL, null if there is none. */
+/** Returns the undecoded value of the first parameter with this name, or null. */
 export function queryParameter(url: string, name: string): string | null {
   const start = url.indexOf("?");
   if (start < 0) return null;
@@ -70,4 +71,19 @@ export function queryParameter(url: string, name: string): string | null {
     at = end + 1;
   }
   return null;
+}
+
+/** Whether the query has more than `countMax` parameters. */
+export function hasMoreParameters(url: string, countMax: number): boolean {
+  if (url.length <= countMax) return false;
+  let at = url.indexOf("?");
+  for (let count = 0; at >= 0 && count < countMax; count++) at = url.indexOf("&", at + 1);
+  return at >= 0;
+}
+
+/** Returns the undecoded path, which starts at `pathStart`, or `/` if that is negative. */
+export function pathOf(url: string, pathStart: number): string {
+  if (pathStart < 0) return "/";
+  const end = url.indexOf("?", pathStart);
+  return end < 0 ? url.slice(pathStart) : url.slice(pathStart, end);
 }

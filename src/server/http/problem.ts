@@ -1,8 +1,8 @@
-// Errors of HTTP as RFC 9457 has them, and which status an error reply of a command has; knows no route.
+// HTTP errors as problem details (RFC 9457), and the status of each command error.
 
 const PROBLEM_TYPE = "application/problem+json";
 
-/** What can go wrong: status and title by the last part of the problem's `type`. */
+/** Status and title, by the last part of the problem's `type`. */
 const PROBLEMS = {
   "elsewhere": [307, "Redirected to another node"],
   "bad-request": [400, "Bad request"],
@@ -29,7 +29,7 @@ const PROBLEMS = {
 } as const;
 export type ProblemName = keyof typeof PROBLEMS;
 
-/** First words of error replies that are more than the client's mistake. */
+/** The error codes that have a more specific status than 400. */
 const BY_CODE: Readonly<Record<string, ProblemName>> = {
   TOOLARGE: "reply-too-large",
   WRONGTYPE: "wrong-type",
@@ -45,14 +45,17 @@ const BY_CODE: Readonly<Record<string, ProblemName>> = {
   TRYAGAIN: "unavailable",
 };
 
-/** Of a node: where clients of RESP find what was asked for, unless that is the primary of the node's own group. */
+/**
+ * The RESP address of the node that owns the key. Absent if that is the primary of this node's
+ * group.
+ */
 export const OWNER_HEADER = "mayfly-owner";
 
 const UNAUTHORIZED_HEADERS = {
   "www-authenticate": 'Basic realm="mayfly", charset="UTF-8", Bearer realm="mayfly"',
 };
 
-/** The problem as a response; `detail` says what is wrong with this request. */
+/** `detail` says what is wrong with this request. */
 export function problem(
   name: ProblemName,
   detail: string,
@@ -64,7 +67,7 @@ export function problem(
     status,
     headers: {
       "content-type": PROBLEM_TYPE,
-      // Some caches keep a 404 that does not forbid it.
+      // Some caches store a 404 unless that is forbidden.
       "cache-control": "no-cache",
       "x-content-type-options": "nosniff",
       ...name === "unauthorized" ? UNAUTHORIZED_HEADERS : {},
@@ -73,11 +76,26 @@ export function problem(
   });
 }
 
-/** The problem that an error reply is, its code first: `WRONGTYPE Operation against ...`. */
+/** Converts an error reply, such as `WRONGTYPE Operation against ...`. */
 export function commandProblem(text: string): Response {
   const code = text.slice(0, Math.max(0, text.indexOf(" ")));
-  // Only replicas say so: the primary of their group is to be asked.
+  // Only a replica replies this, and its primary can take the request.
   if (code === "READONLY") return problem("elsewhere", text);
   if (code === "MOVED") return problem("elsewhere", text, { [OWNER_HEADER]: text.split(" ")[2] });
   return problem(BY_CODE[code] ?? "command-error", text);
+}
+
+/** Explains why a body was not read. The connection closes, because the rest of the body is not consumed. */
+export function bodyProblem(name: ProblemName, bytesMax: number): Response {
+  const headers = { connection: "close" };
+  if (name === "unavailable") {
+    const detail = "too much memory is held by the bodies of pending requests";
+    return problem(name, detail, { ...headers, "retry-after": "1" });
+  }
+  const isLong = name === "body-too-large";
+  return problem(
+    name,
+    isLong ? `the maximum size is ${bytesMax} bytes` : "the body was incomplete",
+    headers,
+  );
 }

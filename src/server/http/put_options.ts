@@ -1,13 +1,13 @@
-// What the query and the headers of PUT /v1/keys/{key} ask for, as options of SET; runs nothing.
+// Converts the query and headers of PUT /v1/keys/{key} to options of SET.
 import { headerOf } from "../../runtime/request_parts.ts";
 
-/** Options of SET, and the tags of `If-Match` if the value has to be one of them. */
+/** `ifMatch` holds the ETags of which the current value must have one. */
 export interface PutOptions {
   readonly args: readonly string[];
   readonly ifMatch: string | null;
 }
 
-/** `db` is read by whoever chooses the session. */
+/** The route itself reads `db`. */
 const NAMES: ReadonlySet<string> = new Set([
   "db",
   "ttl",
@@ -27,7 +27,7 @@ const SET_OPTIONS_OF = {
   lease: "LEASE",
 } as const;
 
-/** The options, or what is wrong with them in a sentence. `query` stands behind the question mark. */
+/** Returns the options, or an error message. `query` excludes the question mark. */
 export function readPutOptions(query: string, request: Request): PutOptions | string {
   if (headerOf(request, "content-range") !== null) {
     return "Content-Range is not supported: send the complete value";
@@ -58,7 +58,7 @@ export function readPutOptions(query: string, request: Request): PutOptions | st
   const tags = ifMatch !== null && ifMatch.trim() !== "*" ? ifMatch : null;
   if (isAbsent && (isPresent || tags !== null)) return "the conditions are mutually exclusive";
   if (isAbsent) args.push("NX");
-  // A value that is the one meant is there.
+  // A matching ETag implies that the key exists.
   else if (isPresent && tags === null) args.push("XX");
   return { args, ifMatch: tags };
 }

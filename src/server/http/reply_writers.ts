@@ -1,4 +1,4 @@
-// The writers that requests borrow: one is enough as long as no command waits; knows no route.
+// A pool of reply writers for requests. More than one is in use only while commands wait.
 import { HTTP_WRITERS_KEPT_MAX } from "../../limits.ts";
 import { type JsonFrame, JsonWriter } from "../../protocol/json_writer.ts";
 import { type ChunkPool, ReplyBuffer } from "../../protocol/reply_buffer.ts";
@@ -15,7 +15,7 @@ export class ReplyWriters {
     this.#pool = pool;
   }
 
-  /** A writer that is empty, to be given back empty. */
+  /** Returns an empty writer. */
   takeJson(frame: JsonFrame): JsonWriter {
     const writer = this.#json.pop() ?? new JsonWriter(new ReplyBuffer(this.#pool));
     writer.begin(frame);

@@ -1,148 +1,206 @@
-// All that answers requests of HTTP in one worker: guard, handlers of users, uploads and downloads. It is loaded with the
-// first request, so it must not be needed for listening.
-import { ConsistencyChoice, usualLevel } from "../../commands/cluster/consistency_choice.ts";
+// The HTTP pipeline of one worker, loaded with the first request.
+//
+// A request passes the guard, gets a `RequestContext`, and goes to its row of the route table. Its response then gets
+// cluster redirects and CORS headers.
+import { LEVEL_NAMES, levelNamed, usualLevel } from "../../commands/cluster/consistency_choice.ts";
 import type { Services } from "../../commands/services.ts";
 import type { Engine } from "../../engine/engine.ts";
-import { CONNECTION_SWEEP_MS, HTTP_STALL_MS_FULL, HTTP_STALL_MS_MAX } from "../../limits.ts";
-import { CONSISTENCY_QUORUM, READ_MAY_WAIT } from "../../session.ts";
-import { MetricSource } from "../../telemetry/metric_source.ts";
+import {
+  CONNECTION_SWEEP_MS,
+  HTTP_BODY_BUDGET_BYTES_MIN,
+  HTTP_QUERY_PARAMETERS_MAX,
+  HTTP_REQUESTS_MAX,
+  HTTP_STALL_MS_FULL,
+  HTTP_STALL_MS_MAX,
+} from "../../limits.ts";
+import { activeSpan } from "../../runtime/active_span.ts";
+import { headerOf } from "../../runtime/request_parts.ts";
+import { CONSISTENCY_QUORUM } from "../../session.ts";
 import { COUNTER } from "../../telemetry/metrics.ts";
-import { type MetricsFormat, metricsText } from "../../telemetry/prometheus_text.ts";
-import { DEFAULT_USER } from "../../users/users.ts";
 import { ReplyChunkPool } from "../chunk_pool.ts";
+import { type AnswerGate, CommandRunner, OutcomeUnknown } from "../command_runner.ts";
 import type { Turns } from "../loop_turns.ts";
-import { type AnswerGate, CommandRunner } from "../command_runner.ts";
+import { BodyBudget } from "./body_budget.ts";
 import { Downloads } from "./downloads.ts";
-import { HttpHandler } from "./http_handler.ts";
-import { HttpSession } from "./http_session.ts";
-import type { HttpTools } from "./http_tools.ts";
-import { LevelHandlers } from "./level_handlers.ts";
-import { OwnerRedirects } from "./owner_redirects.ts";
+import { withOwnerLocation } from "./owner_redirects.ts";
+import { hasMoreParameters } from "./percent_decoding.ts";
+import { problem } from "./problem.ts";
 import { ReplyWriters } from "./reply_writers.ts";
+import {
+  type Answer,
+  createRequestSession,
+  type HttpTools,
+  type RemoteClient,
+  RequestContext,
+} from "./request_context.ts";
 import { RequestGuard } from "./request_guard.ts";
+import { dispatch, isOpenRoute, isRoute, routePath } from "./router.ts";
 import type { SocketClients } from "./sockets/socket_clients.ts";
 import { Uploads } from "./uploads.ts";
-import { UserHandlers } from "./user_handlers.ts";
 
 export interface RequestServiceOptions {
   readonly services: Services;
   readonly engine: Engine;
   readonly counters: Float64Array;
-  /** Holds answers back until the log has what they tell of; null without a log. */
+  /** Holds responses back until the WAL has their changes. Null without persistence. */
   readonly gate: AnswerGate | null;
   readonly turns: Turns;
-  /** Whether each piece of a body is sent before the next is asked for, as the runtime's server does it. */
+  /** Whether each piece of a body is sent before the next is requested, as the runtime's server does. */
   readonly isSentAtOnce: boolean;
-  /** Why the server should get no requests now, null if it may. */
+  /** Why the server should get no requests now, or null. */
   notReadyReason(): string | null;
-  /** Takes an error that no request can cause: the process ends. */
+  /** Ends the process after a broken invariant. */
   fail(error: unknown): void;
   logError(error: unknown): void;
   log(text: string): void;
 }
 
+const SPAN_METHOD = /^(?:GET|HEAD|PUT|POST|DELETE|OPTIONS)$/;
+
 export class RequestService {
-  readonly handler: Pick<HttpHandler, "handle">;
   readonly #options: RequestServiceOptions;
-  readonly #uploads: Uploads;
-  readonly #downloads: Downloads;
   readonly #tools: HttpTools;
+  readonly #guard: RequestGuard;
+  /** The consistency level of requests that choose none. Null for those at which a replica answers too. */
+  readonly #usualLevel: number | null;
   #sockets: SocketClients | null = null;
+  /** Requests that wait for their response. */
+  #pending = 0;
 
   constructor(options: RequestServiceOptions) {
+    const { services, engine, counters, turns, gate, fail } = options,
+      { settings, config } = services;
+    const bufferBytesMax = () => settings.allClientsOutputBytesMax / config.workerCount;
+    const valueBytesMax = () => settings.gatheredValueBytesMax(config.workerCount);
+    const replyBytesMax = () => settings.clientOutputBytesMax;
     this.#options = options;
-    const { services, engine, counters } = options, { settings, config } = services;
-    this.#downloads = new Downloads(counters, options.turns);
-    this.#downloads.isSentAtOnce = options.isSentAtOnce;
-    this.#uploads = new Uploads({
-      counters,
-      turns: options.turns,
-      bufferBytesMax: () => settings.allClientsOutputBytesMax / config.workerCount,
-      valueBytesMax: () => settings.gatheredValueBytesMax(config.workerCount),
-    });
-    const shared = {
-      services,
-      runner: new CommandRunner({
-        engine,
-        replyBytesMax: () => settings.clientOutputBytesMax,
-        gate: options.gate,
-        fail: options.fail,
-      }),
-      writers: new ReplyWriters(new ReplyChunkPool()),
-      uploads: this.#uploads,
-      downloads: this.#downloads,
-      counters,
-      metricsText: (format: MetricsFormat) =>
-        metricsText(new MetricSource(services, engine.store, engine.clock.nowMs()), format),
-      notReadyReason: options.notReadyReason,
-    };
-    const toolsOf = (userName: string, level: number | null): HttpTools => {
-      const createSession = (request: Request | null) => {
-        const nowMs = engine.clock.nowMs();
-        const session = new HttpSession(settings, READ_MAY_WAIT, true, "http", "", nowMs);
-        if (level !== null) session.consistency = new ConsistencyChoice(level);
-        session.request = request;
-        session.isOneRequest = true;
-        session.user = userName;
-        session.rights = services.users.rightsOf(userName);
-        session.rightsVersion = services.users.version;
-        return session.select(0);
-      };
-      return { ...shared, session: createSession(null), createSession };
-    };
-    // The short-cuts are for levels at which a replica answers, too.
+    this.#guard = new RequestGuard(config, services);
     const isStrict = services.cluster !== null && usualLevel(config) > CONSISTENCY_QUORUM;
-    const usual = isStrict ? usualLevel(config) : null;
-    this.#tools = toolsOf(DEFAULT_USER, usual);
-    const guard = new RequestGuard(config, services);
-    const createHandler = (level: number | null, tools: HttpTools) => {
-      const handlers: UserHandlers = new UserHandlers(
-        services.users,
-        (userName) => new HttpHandler({ ...handling, tools: toolsOf(userName, level) }),
-      );
-      const handling = {
-        guard,
-        handlerOf: (userName: string) => handlers.of(userName),
-        openSockets: () => this.#openSockets(),
-        logError: options.logError,
-      };
-      return new HttpHandler({ ...handling, tools });
-    };
-    const handler = createHandler(usual, this.#tools);
-    const { cluster } = services;
-    this.handler = cluster === null ? handler : new OwnerRedirects(
-      new LevelHandlers(
-        handler,
-        (level) => createHandler(level, toolsOf(DEFAULT_USER, level)),
+    this.#usualLevel = isStrict ? usualLevel(config) : null;
+    this.#tools = {
+      services,
+      engine,
+      counters,
+      runner: new CommandRunner({ engine, replyBytesMax, gate, fail }),
+      writers: new ReplyWriters(new ReplyChunkPool()),
+      uploads: new Uploads({ counters, turns, bufferBytesMax, valueBytesMax }),
+      downloads: new Downloads(counters, turns),
+      bodies: new BodyBudget(
+        counters,
+        () => Math.max(bufferBytesMax(), HTTP_BODY_BUDGET_BYTES_MIN),
       ),
-      cluster,
-    );
+      lookupSession: createRequestSession(engine),
+      notReadyReason: options.notReadyReason,
+      upgrade: (request, userName, client) => this.#upgrade(request, userName, client),
+    };
+    this.#tools.downloads.isSentAtOnce = options.isSentAtOnce;
+  }
+
+  handle(request: Request, client: RemoteClient): Answer {
+    // The first slash after `://`.
+    const { url } = request, pathStart = url.indexOf("/", "http://".length + 1);
+    const path = routePath(url, pathStart);
+    if (activeSpan !== null) nameSpan(request.method, path);
+    const context = this.#admit(request, url, pathStart, path, client);
+    if (!(context instanceof RequestContext)) return this.#finish(request, null, context);
+    let answer: Answer;
+    try {
+      answer = dispatch(context, path);
+    } catch (error) {
+      answer = Promise.reject(error);
+    }
+    return this.#finish(request, context, answer);
+  }
+
+  /** Returns the request's context, or its refusal. */
+  #admit(
+    request: Request,
+    url: string,
+    pathStart: number,
+    path: string,
+    client: RemoteClient,
+  ): RequestContext | Answer {
+    const guard = this.#guard;
+    if (hasMoreParameters(url, HTTP_QUERY_PARAMETERS_MAX)) {
+      return problem(
+        "bad-request",
+        `the query has more than ${HTTP_QUERY_PARAMETERS_MAX} parameters`,
+      );
+    }
+    const refusal = guard.refusal(request, url, pathStart, path, client);
+    if (refusal !== null) return refusal;
+    const userName = guard.userOf(request), isFull = this.#pending >= HTTP_REQUESTS_MAX;
+    if (userName === null && !isOpenRoute(path)) {
+      const detail =
+        "send the default user's password as a Bearer token, or use Basic authentication";
+      const denial = problem("unauthorized", detail);
+      return (isFull ? null : guard.throttle(request))?.then(() => denial) ?? denial;
+    }
+    if (isFull) {
+      return problem("unavailable", `${HTTP_REQUESTS_MAX} requests are already pending`, {
+        "retry-after": "1",
+      });
+    }
+    const levelName = this.#tools.services.cluster === null
+      ? null
+      : headerOf(request, "mayfly-consistency");
+    const level = levelName === null ? this.#usualLevel : levelNamed(levelName.trim());
+    if (levelName !== null && level === null) {
+      return problem("bad-request", `Mayfly-Consistency is ${LEVEL_NAMES}`);
+    }
+    return new RequestContext(this.#tools, request, url, pathStart, client, userName, level);
+  }
+
+  #finish(request: Request, context: RequestContext | null, answer: Answer): Answer {
+    if (answer instanceof Promise) {
+      this.#pending++;
+      const end = (response: Response) => {
+        this.#pending--;
+        return this.#finish(request, context, response);
+      };
+      return answer.then(end, (error) => end(this.#failure(error)));
+    }
+    const { bodies, services: { cluster } } = this.#tools;
+    if (context !== null && context.heldBytes > 0) bodies.release(context);
+    const response = cluster === null ? answer : withOwnerLocation(answer, request.url, cluster);
+    return this.#guard.withOrigin(request, response);
+  }
+
+  #failure(error: unknown): Response {
+    if (error instanceof OutcomeUnknown) return problem("outcome-unknown", error.message);
+    this.#options.logError(error);
+    return problem("internal", "see the server log");
+  }
+
+  async #upgrade(
+    request: Request,
+    userName: string | null,
+    client: RemoteClient,
+  ): Promise<Response> {
+    const { SocketClients } = await import("./sockets/socket_clients.ts");
+    this.#sockets ??= new SocketClients(this.#tools, this.#options.log);
+    if (userName === null) await this.#guard.throttle(request);
+    return this.#sockets.upgrade(request, userName, client.remoteAddr);
   }
 
   stop(): void {
     this.#sockets?.stop();
   }
 
-  async #openSockets(): Promise<SocketClients> {
-    const { SocketClients } = await import("./sockets/socket_clients.ts");
-    const { counters, engine: { store }, services: { sessions }, log } = this.#options;
-    return this.#sockets ??= new SocketClients({
-      tools: this.#tools,
-      sessions,
-      counters,
-      store,
-      log,
-    });
-  }
-
-  /** Ends transfers and connections that stand still; called every CONNECTION_SWEEP_MS. */
+  /** Ends stalled transfers and idle connections. Call every CONNECTION_SWEEP_MS. */
   sweep(): void {
-    this.#uploads.sweep(HTTP_STALL_MS_MAX / CONNECTION_SWEEP_MS);
-    const { counters, services: { settings, config } } = this.#options;
+    const { uploads, downloads, counters, engine, services: { settings, config } } = this.#tools;
+    uploads.sweep(HTTP_STALL_MS_MAX / CONNECTION_SWEEP_MS);
     const unreadBytesMax = settings.allClientsOutputBytesMax / config.workerCount;
     const isFull = counters[COUNTER.outputBytesNow] > unreadBytesMax;
-    this.#downloads.sweep(isFull ? HTTP_STALL_MS_FULL : HTTP_STALL_MS_MAX);
-    const idleMs = settings.idleTimeoutS * 1000;
-    this.#sockets?.sweep(this.#options.engine.clock.nowMs(), idleMs);
+    downloads.sweep(isFull ? HTTP_STALL_MS_FULL : HTTP_STALL_MS_MAX);
+    this.#sockets?.sweep(engine.clock.nowMs(), settings.idleTimeoutS * 1000);
   }
+}
+
+/** The runtime names a request's OpenTelemetry span after its method alone. This adds the route. */
+function nameSpan(method: string, path: string): void {
+  const span = activeSpan!(), name = SPAN_METHOD.test(method) ? method : "HTTP";
+  span?.updateName(isRoute(path) ? `${name} ${path}` : name);
+  if (isRoute(path)) span?.setAttribute("http.route", path);
 }

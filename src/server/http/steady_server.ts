@@ -1,9 +1,9 @@
-// One address that HTTP is served on for as long as the worker runs; knows no route.
+// An HTTP listener that is restarted whenever it fails.
 //
-// The runtime's server ends by itself where it cannot accept, for want of open files for instance. Connections that it
-// has accepted live on, also those whose clients have vanished without a word, of which the runtime tells nothing. So a
-// server is retired where files run out: its answers ask to close the connection, and those that brought no request for
-// a while are closed with it.
+// The runtime's server ends if it cannot accept, for example without free file descriptors. Its
+// connections stay open, even those whose clients have vanished, and the runtime does not report
+// them. So a server is retired when descriptors run out. Its responses then close their
+// connections, and idle connections are closed after a while.
 import {
   HTTP_LISTEN_PAUSE_MS_MAX,
   HTTP_LISTEN_PAUSE_MS_MIN,
@@ -12,9 +12,9 @@ import {
 
 type Server = Pick<Deno.HttpServer, "finished" | "shutdown">;
 
-/** What one of the runtime's servers and its handler tell each other. */
+/** The state that a server shares with its handler. */
 export interface Service {
-  /** Answers are to close their connection. */
+  /** Whether responses must close their connection. */
   isRetired: boolean;
 }
 
@@ -26,42 +26,42 @@ interface Retired {
 export class SteadyServer {
   readonly #serve: (service: Service) => Server;
   readonly #log: (text: string) => void;
-  /** The one that listens, retired or not; null while the next waits for its time. */
+  /** The listening server, which may be retired. Null during the pause before a restart. */
   #current: { readonly server: Server; readonly service: Service } | null = null;
   readonly #retired = new Set<Retired>();
   #pauseMs = HTTP_LISTEN_PAUSE_MS_MIN;
   #timer: ReturnType<typeof setTimeout> | undefined;
   #isStopping = false;
 
-  /** `serve` begins to listen, or throws; the first time that is thrown on. */
+  /** `serve` starts listening or throws. The first failure is thrown to the caller. */
   constructor(serve: (service: Service) => Server, log: (text: string) => void) {
     this.#serve = serve;
     this.#log = log;
     this.#listen();
   }
 
-  /** Accepts nobody any more; resolves once all that is in flight is answered. */
+  /** Stops accepting. Resolves when the requests in flight are answered. */
   async stop(): Promise<void> {
     this.#isStopping = true;
     clearTimeout(this.#timer);
     const servers = new Set([...this.#retired].map(({ server }) => server));
     if (this.#current !== null) servers.add(this.#current.server);
-    // One that has failed may fail here again: there is nothing left to be ended then.
+    // A server that has failed may fail again here, with nothing left to stop.
     await Promise.allSettled([...servers].map((server) => server.shutdown()));
   }
 
-  /** Another one takes its place: answers ask to close the connection, but it listens until `stop()`. */
+  /** Makes responses close their connections, but keeps listening until `stop()`. */
   retire(): void {
     if (this.#current !== null) this.#current.service.isRetired = true;
   }
 
-  /** Files have run out elsewhere: the one that listens is retired, too, and another will take its place. */
+  /** Retires and replaces the listening server, because file descriptors have run out elsewhere. */
   renew(): void {
     if (this.#current === null || this.#current.service.isRetired) return;
     this.#retire(this.#current.server, this.#current.service);
   }
 
-  /** Called once a second: closes the connections of those that were retired long enough ago. */
+  /** Call once a second. Closes the connections of servers that were retired long enough ago. */
   sweep(): void {
     for (const retired of this.#retired) {
       if (++retired.sweeps < HTTP_RETIRED_SWEEPS_MAX) continue;

@@ -1,4 +1,4 @@
-// Bodies on their way in: bounded while they come, and ended if they stop coming; knows no route.
+// Receives request bodies within memory limits, and ends uploads that stall.
 import {
   HTTP_BODY_BYTES_START,
   OUT_OF_LINE_BYTES_MIN,
@@ -10,7 +10,6 @@ import type { ProblemName } from "./problem.ts";
 import { wholeText } from "../../runtime/request_parts.ts";
 import { contentLength } from "./content_length.ts";
 
-/** Why there is no body. */
 export type BodyFailure = Extract<
   ProblemName,
   "body-too-large" | "body-timeout" | "unavailable" | "bad-request"
@@ -19,21 +18,21 @@ export type BodyFailure = Extract<
 interface UploadsOptions {
   readonly counters: Float64Array;
   readonly turns: Turns;
-  /** What all unfinished bodies of this worker may take, beside one of the largest size. */
+  /** The limit for this worker's incomplete bodies. One of the largest size always fits. */
   bufferBytesMax(): number;
-  /** The longest value that is gathered, and not received into the store. */
+  /** The longest value that is buffered instead of received into the store. */
   valueBytesMax(): number;
 }
 
 interface Upload {
-  /** Sweeps since something came. */
+  /** Sweeps since the last bytes arrived. */
   idleSweeps: number;
   readonly end: (failure: BodyFailure) => void;
   previous: Upload;
   next: Upload;
 }
 
-/** Takes one out of its ring; a second time changes nothing. */
+/** Removes an upload from its list. Idempotent. */
 function unlink(upload: Upload): void {
   upload.previous.next = upload.next;
   upload.next.previous = upload.previous;
@@ -42,7 +41,10 @@ function unlink(upload: Upload): void {
 
 export class Uploads {
   readonly #options: UploadsOptions;
-  /** Bodies that are awaited, in a ring of links: a set that is filled and emptied all the time costs more. */
+  /**
+   * Pending uploads, in a circular linked list, which is cheaper than a Set that changes
+   * constantly.
+   */
   readonly #ring: Upload;
 
   constructor(options: UploadsOptions) {
@@ -52,7 +54,10 @@ export class Uploads {
     this.#ring = ring;
   }
 
-  /** The whole body as text, if it is short and has come already; else null, and it is to be read. */
+  /**
+   * Returns the body if it is short and has arrived. Otherwise returns null, and `read()` must be
+   * used.
+   */
   takeText(request: Request): string | null {
     const lengthBytes = contentLength(request);
     if (lengthBytes < 0 || lengthBytes >= OUT_OF_LINE_BYTES_MIN) return null;
@@ -61,11 +66,11 @@ export class Uploads {
     return text;
   }
 
-  /** The whole body, of at most `bytesMax` bytes. */
+  /** Reads a body of at most `bytesMax` bytes. */
   read(request: Request, bytesMax: number): Promise<Uint8Array<ArrayBuffer> | BodyFailure> {
     const lengthBytes = contentLength(request);
     if (lengthBytes > bytesMax) return Promise.resolve("body-too-large");
-    // Before anybody asks for `body`: that makes a stream, which takes as long as all the rest.
+    // Avoids `request.body`, which creates a stream and doubles the cost of a request.
     if (lengthBytes >= 0 && lengthBytes < OUT_OF_LINE_BYTES_MIN) {
       this.#options.counters[COUNTER.bytesIn] += lengthBytes;
       return this.#guarded(request.bytes());
@@ -101,8 +106,8 @@ export class Uploads {
   }
 
   /**
-   * Hands the body's pieces over as they come, until one is refused; null once all were taken. `take` copies what it needs:
-   * a piece's memory is freed as soon as it returns.
+   * Passes each piece of the body to `take`, until it refuses one. Returns null on success. `take`
+   * must copy what it needs, because the piece is freed when it returns.
    */
   async receive(
     request: Request,
@@ -118,20 +123,20 @@ export class Uploads {
       else {
         counters[COUNTER.bytesIn] += next.value.length;
         failure = take(next.value);
-        // Left to the collector, which sees only small objects, pieces of 64 KiB come to 20 MB before it runs.
+        // The garbage collector sees only small objects, and would let 20 MB of pieces accumulate.
         next.value.buffer.transfer(0);
       }
       if (failure === null) {
         if (turns.isDue) await turns.wait();
         continue;
       }
-      // Whoever still sends learns it from the answer, and from the connection's end.
+      // A client that is still sending gets the response, and then the connection closes.
       reader.cancel().catch(() => {});
       return failure;
     }
   }
 
-  /** Called at even intervals: ends those of which nothing came in `sweepsMax` of them. */
+  /** Call at regular intervals. Ends uploads that received nothing in `sweepsMax` of them. */
   sweep(sweepsMax: number): void {
     for (let upload = this.#ring.next; upload !== this.#ring;) {
       const next = upload.next;
@@ -157,7 +162,7 @@ export class Uploads {
       coming.then((value) => {
         unlink(upload);
         resolve(value);
-        // The client went away, and nobody reads the answer.
+        // The client has disconnected.
       }, () => upload.end("bad-request"));
     });
   }

@@ -1,4 +1,4 @@
-// A short value as an answer, with its tag and what is left of its life; knows neither key nor command.
+// The response for a short value, with its ETag and TTL.
 import { asciiText } from "../../runtime/byte_text.ts";
 import {
   entityTag,
@@ -10,12 +10,13 @@ import {
 import { headerOf } from "../../runtime/request_parts.ts";
 import { problem } from "./problem.ts";
 import { type Header, quickResponse } from "../../runtime/response_parts.ts";
-import { FRESH } from "./caching.ts";
 
+/** Caches must revalidate a value, because it may have expired. */
+export const FRESH: Header = ["cache-control", "no-cache"];
 const MS_PER_S = 1000;
 export const CONDITION_FAILED = "the key does not match the request's condition";
 
-/** The value `bytes[start..end)` as an answer, or that the client has it already; `leftMs` is PTTL's number. */
+/** Returns the value `bytes[start..end)`, or 304 or 412. `leftMs` is the reply of PTTL. */
 export function valueResponse(
   request: Request,
   bytes: Uint8Array,
@@ -41,7 +42,7 @@ export function valueResponse(
   );
 }
 
-/** The answer in place of a value that the request's conditions do not want, null if it is wanted. */
+/** Returns 304 or 412 if the request's conditions exclude the value, and otherwise null. */
 export function withheldResponse(request: Request, tag: string, leftMs: number): Response | null {
   const wanted = headerOf(request, "if-match");
   if (wanted !== null && !tagListHas(wanted, tag, false)) {
@@ -51,14 +52,12 @@ export function withheldResponse(request: Request, tag: string, leftMs: number):
   return known !== null && tagListHas(known, tag, true) ? knownResponse(tag, leftMs) : null;
 }
 
-/** That the client has the value with that tag already. */
 function knownResponse(tag: string, leftMs: number): Response {
   const headers: Header[] = [["etag", tag], FRESH];
   pushEnd(headers, leftMs);
   return new Response(null, { status: 304, headers });
 }
 
-/** What is told of every value. */
 export function valueHeaders(tag: string, leftMs: number): Header[] {
   const headers: Header[] = [
     ["content-type", "application/octet-stream"],
@@ -70,7 +69,7 @@ export function valueHeaders(tag: string, leftMs: number): Header[] {
   return headers;
 }
 
-/** Tells what is left of a life, if it has an end. */
+/** Adds the TTL headers if the key has a TTL. */
 function pushEnd(headers: Header[], leftMs: number): void {
   if (!(leftMs >= 0)) return;
   headers.push(

@@ -43,6 +43,8 @@ export const COUNTER_ROWS = {
     prometheus: "mayfly_buffer_bytes", labels: { direction: "in" }, dashboard: "memory.inputBytes" },
   outputBytesNow: { section: "Clients", info: "clients_output_buffer_bytes",
     prometheus: "mayfly_buffer_bytes", labels: { direction: "out" }, dashboard: "memory.outputBytes" },
+  httpBodyBytesNow: { help: "Estimated memory of the bodies of pending HTTP requests and WebSocket messages.",
+    section: "Clients", info: "http_body_bytes", prometheus: "mayfly_http_body_bytes" },
 
   protocolErrors: { help: "Protocol errors.", info: "protocol_errors", prometheus: "mayfly_protocol_errors_total" },
   outOfMemory: { help: "Writes rejected with OOM.",

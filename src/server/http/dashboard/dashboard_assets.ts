@@ -2,6 +2,8 @@
 import uplotStyle from "uplot/dist/uPlot.min.css" with { type: "text" };
 import uplotScript from "uplot/dist/uPlot.iife.min.js" with { type: "text" };
 import { entityTag, tagListHas } from "../entity_tag.ts";
+import { pathOf } from "../percent_decoding.ts";
+import type { RequestContext } from "../request_context.ts";
 import page from "./page/dashboard.html" with { type: "text" };
 import style from "./page/dashboard.css" with { type: "text" };
 import icon from "./page/icon.svg" with { type: "text" };
@@ -39,7 +41,7 @@ import vectors from "./page/vectors.js" with { type: "text" };
 const SCRIPT = "text/javascript; charset=utf-8";
 const STYLE = "text/css; charset=utf-8";
 
-/** Content type and text by path. The folder's paths need no password: they hold nothing but the program. */
+/** Content type and text by path. */
 const FILES: Readonly<Record<string, readonly [type: string, text: string]>> = {
   "/": ["text/html; charset=utf-8", page],
   "/dashboard/dashboard.css": [STYLE, style],
@@ -78,7 +80,7 @@ const FILES: Readonly<Record<string, readonly [type: string, text: string]>> = {
   "/dashboard/vectors.js": [SCRIPT, vectors],
 };
 
-/** Nothing from elsewhere, nothing inline, in nobody's frame. */
+/** Forbids external resources, inline code and framing. */
 const POLICY = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; " +
   "connect-src 'self'; frame-ancestors 'none'; base-uri 'none'; form-action 'none'";
 
@@ -96,19 +98,18 @@ export const DASHBOARD_PATHS: readonly string[] = Object.keys(FILES);
 
 const encoder = new TextEncoder();
 
-export class DashboardAssets {
-  readonly #tags = new Map<string, string>();
+const tags = new Map<string, string>();
 
-  /** The file under one of DASHBOARD_PATHS. */
-  answer(path: string, request: Request): Response {
-    const [type, text] = FILES[path];
-    let tag = this.#tags.get(path);
-    if (tag === undefined) this.#tags.set(path, tag = entityTag(encoder.encode(text)));
-    const headers = new Headers([...HEADERS, ["content-type", type], ["etag", tag]]);
-    const known = request.headers.get("if-none-match");
-    if (known !== null && tagListHas(known, tag, true)) {
-      return new Response(null, { status: 304, headers });
-    }
-    return new Response(text, { headers });
+/** Returns null if the path is not one of the dashboard's files. */
+export function dashboardFile({ request, url, pathStart }: RequestContext): Response | null {
+  const path = pathOf(url, pathStart);
+  if (!Object.hasOwn(FILES, path)) return null;
+  const [type, text] = FILES[path];
+  const tag = tags.getOrInsertComputed(path, () => entityTag(encoder.encode(text)));
+  const headers = new Headers([...HEADERS, ["content-type", type], ["etag", tag]]);
+  const known = request.headers.get("if-none-match");
+  if (known !== null && tagListHas(known, tag, true)) {
+    return new Response(null, { status: 304, headers });
   }
+  return new Response(text, { headers });
 }

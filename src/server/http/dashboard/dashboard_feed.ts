@@ -1,5 +1,5 @@
-// What an open dashboard is told, as texts of JSON: facts, samples of the history, and how things are now; it reads
-// shared memory, runs no command and so leaves no trace in the numbers that it tells. It must not know a socket.
+// The dashboard's data as JSON: constant facts, the history, and the current state. It is read from
+// shared memory without commands, so it does not affect the metrics.
 import { slotCount } from "../../../bytes/slots.ts";
 import { type GroupFacts, isLeading } from "../../../process/cluster_board.ts";
 import { MetricSource } from "../../../telemetry/metric_source.ts";
@@ -38,7 +38,7 @@ export class DashboardFeed {
     this.#history = new History(services.metrics.memory.history);
   }
 
-  /** What stays as it is until the server ends. */
+  /** Returns what is constant while the server runs. */
   facts(): string {
     const { config, runId, startedAtMs, ring } = this.#services;
     return JSON.stringify({
@@ -55,17 +55,20 @@ export class DashboardFeed {
     });
   }
 
-  /** The first samples after the moment, oldest first, as many as one message takes. */
+  /** Returns the first samples after `afterMs`, as many as fit in one message. */
   samplesAfter(afterMs: number): Sample[] {
     return this.#history.since(afterMs, DASHBOARD_SAMPLES_PER_MESSAGE);
   }
 
-  /** `[name, value]` of every parameter, as CONFIG GET tells them. */
+  /** Returns `[name, value]` for every parameter, as CONFIG GET does. */
   parameters(): string {
     return JSON.stringify(this.#services.parameters.map(({ name, get }) => [name, get()]));
   }
 
-  /** The newest slow commands of all workers, newest first. Rejects where a worker does not answer in time. */
+  /**
+   * Returns the latest slow commands of all workers, newest first. Rejects if they cannot be
+   * queried.
+   */
   async slowCommands(): Promise<string> {
     const { bus, metrics, settings } = this.#services;
     const question: SlowLogQuestion = {
@@ -94,7 +97,7 @@ export class DashboardFeed {
     });
   }
 
-  /** Totals and states of this moment; the page makes rates of the totals. */
+  /** Returns the current totals and state. The page computes rates from the totals. */
   now(nowMs: number, notReadyReason: string | null): string {
     const { cluster } = this.#services;
     return JSON.stringify({
@@ -109,7 +112,7 @@ export class DashboardFeed {
   }
 }
 
-/** A cluster's nodes, as the table of the page has them. */
+/** Returns the rows of the page's table of cluster nodes. */
 function nodesOf(facts: GroupFacts | null) {
   return (facts?.groups ?? []).flatMap(({ number, slots, members }) => {
     const primary = members.find(isLeading);
@@ -124,7 +127,7 @@ function nodesOf(facts: GroupFacts | null) {
   });
 }
 
-/** Samples as columns, by field: the names are told once, and long decimals are cut. */
+/** Converts samples to one array per field, with rounded values, to shorten the message. */
 export function sampleColumns(samples: readonly Sample[]): string {
   const columns: Record<string, unknown> = {};
   for (const field of SAMPLE_FIELDS) columns[field] = samples.map((each) => short(each[field]));

@@ -1,5 +1,5 @@
-// The clients of WebSocket that have the dashboard open: each gets the past first, then a message a second; it must
-// not know what the numbers mean.
+// The WebSocket clients that show the dashboard. Each gets the history first, and then one message
+// per second.
 import {
   DASHBOARD_SAMPLES_PER_MESSAGE,
   DASHBOARD_SLOW_LOG_TICKS,
@@ -13,7 +13,6 @@ import { commandDenial } from "../equivalent_command.ts";
 const NO_PARAMETERS = "[]";
 const NO_SLOW_LOG = '{"count":0,"slowerThanUs":-1,"entries":[],"isDenied":true}';
 
-/** What is needed of a client of WebSocket. */
 interface Subscriber {
   readonly session: Session;
   readonly feedDenial: string | null;
@@ -21,15 +20,15 @@ interface Subscriber {
   send(text: string): void;
 }
 
-/** What one message tells. */
+/** The samples of one message. */
 interface Part extends Told {
   readonly text: string;
-  /** Whether no sample is left for another message. */
+  /** Whether these are the latest samples. */
   readonly isAll: boolean;
 }
 
 interface Told {
-  /** Of the last sample. */
+  /** The time of the last sample. */
   afterMs: number;
   parameters: string;
   slow: string;
@@ -52,7 +51,7 @@ export class DashboardSubscribers {
     return this.#told.size;
   }
 
-  /** Tells the client what it missed since `afterMs`; 0: all that is remembered. */
+  /** Sends the history after `afterMs`, or all of it for 0. */
   add(client: Subscriber, afterMs: number): void {
     this.#told.set(client, { afterMs, parameters: "", slow: "" });
     client.send(`{"dashboard":{"facts":${this.#feed.facts()}}}`);
@@ -68,15 +67,15 @@ export class DashboardSubscribers {
     this.#told.delete(client);
   }
 
-  /** Once a second. */
+  /** Call once a second. */
   tick(): void {
     if (this.#ticks++ % DASHBOARD_SLOW_LOG_TICKS === 0) void this.#askSlow();
-    // Most clients have been told the same, so that the columns are written once.
+    // Most clients need the same samples, so they are encoded once.
     const columns = new Map<number, Part>();
     for (const client of this.#told.keys()) this.#tell(client, columns);
   }
 
-  /** Nothing to a client that is behind: it gets all of it later. */
+  /** Skips a client that lags behind. It gets the samples later. */
   #tell(client: Subscriber, written: Map<number, Part>): void {
     const told = this.#told.get(client)!;
     if (client.waitingBytes >= HTTP_SOCKET_STATS_BEHIND_BYTES) return;
@@ -106,7 +105,7 @@ export class DashboardSubscribers {
     told.parameters = parameters;
     told.slow = slow;
     client.send(`{"dashboard":{${news.join(",")}}}`);
-    // The past comes in pieces, between which the worker serves others.
+    // The history is sent in pieces, between which other clients are served.
     if (!parts.isAll) setTimeout(() => this.#told.has(client) && this.#tell(client, new Map()), 0);
   }
 
@@ -116,7 +115,7 @@ export class DashboardSubscribers {
     try {
       this.#slow = await this.#feed.slowCommands();
     } catch {
-      // A worker was too busy to answer; the next look tells.
+      // A worker was too busy to answer. The next tick tries again.
     } finally {
       this.#isAsking = false;
     }

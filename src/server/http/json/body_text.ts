@@ -1,13 +1,13 @@
-// What a client sent as text: checked for UTF-8, and without the mark that some editors put before it.
+// Decodes a request body as strict UTF-8.
 import { utf8Text } from "../../../runtime/byte_text.ts";
 
 const BYTE_ORDER_MARK = 0xfeff;
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** The bytes as text, or null if they are no UTF-8. */
+/** Returns null if the bytes are not UTF-8. */
 export function strictText(bytes: Uint8Array): string | null {
   const text = utf8Text(bytes, 0, bytes.length);
-  // Rarely meant; a decoder that is strict from the start takes six times as long.
+  // A strict decoder takes six times as long, so it only checks texts with a replacement character.
   if (!text.includes("\ufffd")) return text;
   try {
     return decoder.decode(bytes);
@@ -16,7 +16,7 @@ export function strictText(bytes: Uint8Array): string | null {
   }
 }
 
-/** JSON without the byte-order mark, which JSON.parse refuses. */
+/** Removes a byte order mark, which JSON.parse rejects. */
 export function withoutMark(text: string): string {
   return text.charCodeAt(0) === BYTE_ORDER_MARK ? text.slice(1) : text;
 }

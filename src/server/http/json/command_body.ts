@@ -1,21 +1,22 @@
-// The body of POST /v1/command as commands, a piece at a time: the worker's other clients are served between.
+// Parses the body of POST /v1/command in pieces, between which other clients are served.
 //
-// The schemas say the same, but look at 700,000 commands for half a minute; they are asked for what is wrong alone.
+// The schemas take half a minute for 700,000 commands, so they only supply the error messages.
 import { HTTP_JSON_PIECE_CHARS } from "../../../limits.ts";
 import type { Command } from "../../command_runner.ts";
 import { parseExact } from "./exact_json.ts";
-import { argumentOf, CommandArgument, CommandWords, issueText } from "./json_schemas.ts";
+import { argumentOf, CommandArgument, CommandWords } from "./json_schemas.ts";
+import { issueText } from "./json_validation.ts";
 import { listPieces } from "./list_pieces.ts";
 
 type Word = string | Uint8Array;
 
 export interface CommandList {
   readonly commands: readonly Command[];
-  /** Whether it was a list of commands, not one alone. */
+  /** False for a single command. */
   readonly isList: boolean;
 }
 
-/** Gives what is wrong, in one sentence, where it is no such body. */
+/** Returns the commands, or the first error. */
 export async function commandsOf(
   text: string,
   othersTurn: () => Promise<void>,
@@ -36,13 +37,13 @@ export async function commandsOf(
   return words.length > 0 ? { commands: [words], isList: false } : { commands, isList: true };
 }
 
-/** The words of one command that was parsed; or what is wrong with the first that is none, with its number. */
+/** Returns the arguments of a parsed command, or the first error with its index. */
 export function wordsOf(list: readonly unknown[]): Word[] | string {
   const words: Word[] = [];
   return addWords(words, list, "") ?? words;
 }
 
-/** Gives what is wrong with the first that is none. */
+/** Returns the first error, or null. */
 function addCommands(commands: Word[][], elements: readonly unknown[]): string | null {
   for (const element of elements) {
     const place = commands.length, words: Word[] = [];
@@ -56,7 +57,7 @@ function addCommands(commands: Word[][], elements: readonly unknown[]): string |
   return null;
 }
 
-/** The same for words; `place` stands before the number of the one that is wrong. */
+/** Returns the first error, or null. `place` precedes the index in the message. */
 function addWords(words: Word[], elements: readonly unknown[], place: string): string | null {
   for (const element of elements) {
     if (typeof element === "string" && element.isWellFormed()) words.push(element);

@@ -1,24 +1,24 @@
-// JSON whose numbers stay what was written: a double holds 15 digits, an id of 64 bits has 19. Knows no command.
+// Parses JSON without rounding numbers. A double holds 15 digits, but a 64-bit ID has 19.
 //
-// JSON.parse tells the text of a number only to a function that it calls for every value, which takes ten times as
-// long. So the plain way goes first, and the other one only where a number may have become another.
+// JSON.parse gives a number's source only to a reviver, which makes it ten times slower. So the
+// reviver is only used for a second pass, if a number may have changed.
 
-/** A number of an `id` that a double would change, as it was written. */
+/** The source of a numeric `id` that a double would change. */
 export class WrittenNumber {
   constructor(readonly text: string) {}
 }
 
 type Reviver = (this: unknown, key: string, value: unknown, context: { source: string }) => unknown;
 
-/** More digits in one number than a double holds for certain, or an exponent that may make it 0. */
+/** Matches more digits than a double always holds, or an exponent that may underflow. */
 const SUSPICIOUS = /\d[\d.]{15}|\de-/i;
 const WHOLE = /^-?\d+$/;
 const DIGITS_EXACT_MAX = 15;
 
 /**
- * As JSON.parse, for a command, a list of commands, or an object with a command and an id. Of their numbers those that
- * are not written as JavaScript would write them come as strings in a command, and as WrittenNumber in an id. Whole
- * ones that were written with a fraction or an exponent, 60.0 or 1e3, stay numbers.
+ * Parses a command, a list of commands, or an object with a command and an ID. A number that
+ * JavaScript would write differently becomes a string in a command, and a `WrittenNumber` as an ID.
+ * Integers such as 60.0 or 1e3 stay numbers.
  */
 export function parseExact(text: string): unknown {
   const value = JSON.parse(text);
@@ -48,7 +48,7 @@ function isDoubtful(value: unknown, text: string): boolean {
     hasNumber && SUSPICIOUS.test(text);
 }
 
-/** A number as it was written, but a whole one in plain digits. */
+/** Returns a number as it was written, or an integer as plain digits. */
 function writtenText(source: string, value: number): string {
   if (WHOLE.test(source) || !Number.isSafeInteger(value) || Object.is(value, -0)) return source;
   const digits = source.replace(/e.*$/i, "").replace(/[-.]/g, "").replace(/^0+|0+$/g, "");

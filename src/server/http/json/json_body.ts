@@ -1,4 +1,5 @@
-// What a JsonWriter gathered as the body of a response, or as a text; quotes the values that lie in blocks.
+// Converts the output of a JsonWriter to a response body or a string, and quotes values that are
+// stored in blocks.
 import { COMPARE_BYTES_MAX, HTTP_WHOLE_BYTES_MAX, LARGE_PIECE_BYTES } from "../../../limits.ts";
 import { joinPieces } from "../../../bytes/piecewise_bytes.ts";
 import { quotedBytes } from "../../../bytes/json_text.ts";
@@ -8,20 +9,20 @@ import { utf8 } from "../../../protocol/reply_copy.ts";
 import { asciiText, utf8Text } from "../../../runtime/byte_text.ts";
 import { type Downloads, type Pieces, sourceBytes } from "../downloads.ts";
 
-/** Bytes of a value that are looked at before the worker's loop has its turn. */
+/** Other clients are served after this many bytes of a value. */
 const LOOK_BYTES = 1_048_576;
-/** Base64 is cut where it needs no filling. */
+/** Pieces of a multiple of this size need no base64 padding. */
 const BASE64_BYTES = 3;
 const decoder = new TextDecoder();
 
-/** Bytes of all that was gathered; NaN where a value has yet to be quoted. */
+/** Returns the length of the output, or NaN if a value has yet to be quoted. */
 export function jsonLength({ out }: JsonWriter): number {
   let bytes = out.position;
   for (const { endBytes, source } of out.segments) bytes += source === null ? endBytes : NaN;
   return bytes;
 }
 
-/** Takes all that was gathered; it is one piece unless that would be long. */
+/** Takes the output, as a stream if it is long. */
 export function takeJsonBody(
   writer: JsonWriter,
   downloads: Downloads,
@@ -39,7 +40,7 @@ export function takeJsonBody(
   return joined(segments, out);
 }
 
-/** Takes all that was gathered as one text. */
+/** Takes the output as one string. */
 export function takeJsonText(writer: JsonWriter): string {
   const { out } = writer;
   if (out.segments.length > 0) return decoder.decode(joined(out.takeSegments(), out));
@@ -50,7 +51,7 @@ export function takeJsonText(writer: JsonWriter): string {
   return text;
 }
 
-/** A text or any bytes, `bytes[start..end)`, as JSON. */
+/** Returns `bytes[start..end)` as JSON. */
 export function quotedText(bytes: Uint8Array, start: number, end: number): string {
   for (let i = start; i < end; i++) {
     const byte = bytes[i];
@@ -61,7 +62,7 @@ export function quotedText(bytes: Uint8Array, start: number, end: number): strin
   return `"${asciiText(bytes, start, end)}"`;
 }
 
-/** A value that lies in blocks as JSON, with a text before and one behind it; large ones piece by piece. */
+/** Returns a value in blocks as JSON between `head` and `end`, as a stream if it is large. */
 export function quotedSource(
   source: ValueSource,
   head: string,
@@ -110,7 +111,7 @@ async function* jsonPieces(segments: readonly Segment[], out: ReplyBuffer): Piec
   }
 }
 
-/** As JsonWriter quotes, without the value ever being whole in memory. */
+/** Quotes as JsonWriter does, without holding the whole value in memory. */
 async function* quotedPieces(source: ValueSource): Pieces {
   if (!await isUtf8(source)) {
     yield copy('{"base64":"');

@@ -1,39 +1,30 @@
-// The body of a request as JSON text, or the answer that says why it is none; knows no route and no shape.
+// The checks of a JSON body that precede parsing: media type, length, encoding, and the number of values.
 import { HTTP_JSON_BYTES_MAX } from "../../../limits.ts";
-import { strictText, withoutMark } from "./body_text.ts";
-import { problem } from "../problem.ts";
 import { headerOf } from "../../../runtime/request_parts.ts";
-import type { BodyFailure, Uploads } from "../uploads.ts";
+import { bodyProblem, problem } from "../problem.ts";
+import { andThen, type Answer, type RequestContext } from "../request_context.ts";
+import { parsedBytes } from "./json_size.ts";
 
 const JSON_TYPE = /^application\/(?:[a-z0-9.+-]+\+)?json(?:;|$)/i;
 
-/** The text is UTF-8, but nobody has parsed it yet; at once if it is short and has come already. */
-export function jsonText(
-  request: Request,
-  uploads: Uploads,
-): string | Response | Promise<string | Response> {
-  const type = headerOf(request, "content-type");
-  // A page of another origin can send other types without being asked whether it may.
+/** Passes the body's text to `next`, or answers with the reason why there is none. */
+export function withJsonText(c: RequestContext, next: (text: string) => Answer): Answer {
+  const type = headerOf(c.request, "content-type");
+  // A page of another origin can send other types without a preflight.
   if (type !== "application/json" && !JSON_TYPE.test(type ?? "")) {
     return problem("media-type", "content-type must be application/json");
   }
-  const text = uploads.takeText(request);
-  // An empty text also stands for a body that is not UTF-8.
-  if (text === "" && headerOf(request, "content-length") !== "0") return notUtf8();
-  if (text !== null) return withoutMark(text);
-  return uploads.read(request, HTTP_JSON_BYTES_MAX).then(textOf);
+  return andThen(c.readText(), (text) => {
+    if (typeof text === "string") return next(text);
+    return text === null
+      ? problem("bad-request", "the body is not valid UTF-8; send other bytes as base64")
+      : bodyProblem(text.failure, HTTP_JSON_BYTES_MAX);
+  });
 }
 
-function notUtf8(): Response {
-  return problem("bad-request", "the body is not valid UTF-8; send other bytes as base64");
-}
-
-function textOf(body: Uint8Array<ArrayBuffer> | BodyFailure): string | Response {
-  if (typeof body === "string") {
-    return problem(body, `the body was incomplete, or longer than ${HTTP_JSON_BYTES_MAX} bytes`, {
-      connection: "close",
-    });
-  }
-  const text = strictText(body);
-  return text === null ? notUtf8() : withoutMark(text);
+/** Call before parsing a body. Returns the refusal if it has too many values, or if the worker has no memory for them. */
+export function reserveParsing(c: RequestContext, text: string): Response | null {
+  const bytes = parsedBytes(text);
+  if (typeof bytes === "string") return problem("bad-request", bytes);
+  return c.tools.bodies.hold(c, bytes) ? null : bodyProblem("unavailable", HTTP_JSON_BYTES_MAX);
 }

@@ -1,4 +1,4 @@
-// The shapes of JSON that /v1 and /ws take and give, each with the sentence that the document shows.
+// The schemas of the JSON requests and responses, with their descriptions for the OpenAPI document.
 import { z } from "@hono/zod-openapi";
 
 const text = z.string().refine((value) => value.isWellFormed(), "is not valid Unicode");
@@ -13,7 +13,6 @@ export const Bytes = z.union([
 });
 export type Bytes = z.infer<typeof Bytes>;
 
-/** What a command takes besides. */
 export const CommandArgument = z.union(
   [Bytes, z.number()],
   "must be a valid Unicode string, a number, or an object with base64",
@@ -45,8 +44,8 @@ export const Entry = z.object({
 
 export const EntriesBody = z.object({ entries: z.array(Entry).min(1) }).strict().openapi("Entries");
 
-/** What a client of /ws listens to. */
-const ChannelNames = z.object({
+/** The subscriptions of a WebSocket client. */
+export const ChannelNames = z.object({
   channels: z.array(Bytes).optional(),
   patterns: z.array(Bytes).optional(),
 }).strict();
@@ -83,7 +82,6 @@ export const Problem = z.object({
   },
 });
 
-/** What replies hold: text, bytes that are not UTF-8, numbers, null, lists and objects of such. */
 const Reply = z.any().openapi("Reply", {
   description:
     "A string; an object with base64 where the bytes are not UTF-8; a number, or its digits as a string beyond " +
@@ -98,12 +96,12 @@ export const ValuesResult = z.object({ values: z.array(Bytes.nullable()) }).open
 export const StoredResult = z.object({ stored: z.int() }).openapi("Stored");
 export const DeletedResult = z.object({ deleted: z.int() }).openapi("Deleted");
 export const KeysResult = z.object({ cursor: z.string(), keys: z.array(Bytes) }).openapi("KeyPage");
-export const FollowedPut = z.object({
+export const SimplePut = z.object({
   key: z.string().min(1),
   value: z.string(),
   ttl: z.number().positive().optional().describe("TTL in seconds"),
 }).openapi("Put", { example: { key: "a", value: "1" } });
-export const FollowedResult = z.object({
+export const SimpleResult = z.object({
   status: z.enum(["OK", "ERROR"]),
   message: z.string().optional(),
   key: z.string().optional(),
@@ -112,16 +110,8 @@ export const FollowedResult = z.object({
 export const Health = z.object({ status: z.string() }).openapi("Health");
 export const Stats = z.record(z.string(), z.any()).openapi("Stats");
 
-/** As the runner takes it. */
+/** Converts a validated value to an argument for the command runner. */
 export function argumentOf(value: z.infer<typeof CommandArgument>): string | Uint8Array {
   if (typeof value === "string") return value;
   return typeof value === "number" ? String(value) : Uint8Array.fromBase64(value.base64);
-}
-
-/** What is wrong, in one sentence: the first of the issues, with its place in a list of which `from` were left out. */
-export function issueText(error: z.ZodError, from = 0): string {
-  const [issue] = error.issues;
-  const place = issue.path.map((step) => String(typeof step === "number" ? step + from : step))
-    .join(".");
-  return place === "" ? issue.message : `${place}: ${issue.message}`;
 }

@@ -1,17 +1,17 @@
-// A long list in JSON, cut into short ones: parsed at once it would hold the worker's other clients up.
+// Splits a long JSON array into short ones, so that parsing it does not stall other clients.
+import { endOfString } from "./json_size.ts";
 
 const QUOTE = 34;
 const COMMA = 44;
 const OPEN_ARRAY = 91;
-const BACKSLASH = 92;
 const CLOSE_ARRAY = 93;
 const OPEN_MAP = 123;
 const CLOSE_MAP = 125;
 const BLANK = /^[ \t\r\n]*$/;
 
 /**
- * The list in `text` as lists of some of its elements, each as text that has yet to be parsed, and of about `chars`
- * characters unless an element is longer. Throws a SyntaxError where the text is no list as a whole.
+ * Yields unparsed arrays of about `chars` characters, or of one longer element. Throws a
+ * SyntaxError if the text is not one array.
  */
 export function* listPieces(text: string, chars: number): Generator<string> {
   const open = text.indexOf("[");
@@ -19,8 +19,10 @@ export function* listPieces(text: string, chars: number): Generator<string> {
   let start = open + 1, depth = 0;
   for (let at = start; at < text.length; at++) {
     const code = text.charCodeAt(at);
-    if (code === QUOTE) at = endOfString(text, at);
-    else if (code === OPEN_ARRAY || code === OPEN_MAP) depth++;
+    if (code === QUOTE) {
+      at = endOfString(text, at);
+      if (at < 0) throw new SyntaxError("unterminated string");
+    } else if (code === OPEN_ARRAY || code === OPEN_MAP) depth++;
     else if (code === CLOSE_ARRAY || code === CLOSE_MAP) {
       if (depth-- > 0) continue;
       if (code === CLOSE_MAP || !BLANK.test(text.slice(at + 1))) break;
@@ -38,15 +40,4 @@ function piece(text: string, start: number, end: number, mayBeEmpty: boolean): s
   const elements = text.slice(start, end);
   if (!mayBeEmpty && BLANK.test(elements)) throw new SyntaxError("an element is missing");
   return `[${elements}]`;
-}
-
-/** The place of the quotation mark that ends the string which begins at `start`. */
-function endOfString(text: string, start: number): number {
-  for (let end = start;;) {
-    end = text.indexOf('"', end + 1);
-    if (end < 0) throw new SyntaxError("unterminated string");
-    let escapes = 0;
-    while (text.charCodeAt(end - 1 - escapes) === BACKSLASH) escapes++;
-    if (escapes % 2 === 0) return end;
-  }
 }

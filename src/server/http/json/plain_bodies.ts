@@ -1,12 +1,12 @@
-// Bodies of JSON as nearly all clients write them, straight into a batch; runs nothing.
+// Copies JSON bodies of the usual form directly into a batch.
 //
-// JSON.parse, a look at what it gives by its schema, and strings that become bytes again take 40 µs for the 100 keys
-// of an mget, and 1 µs for a put; here the body becomes bytes once, and its strings stay where they are.
+// Parsing, validating and encoding again takes 40 µs for an mget of 100 keys, and 1 µs for a put.
+// Here the body is encoded once, and its strings become the arguments in place.
 import { type RequestBatch, STYLE_RESP } from "../../../protocol/request_batch.ts";
 
-/** Where the body stands: behind the command's name. */
+/** The offset of the body, after the command's name. */
 const BODY_AT = 8;
-/** The engine loads whole words past the end of an argument, and the end of the text is marked. */
+/** The engine loads whole words past the end of an argument, and a sentinel follows the text. */
 const SLACK_BYTES = 8;
 const QUOTE = 34;
 const COMMA = 44;
@@ -17,14 +17,18 @@ const CLOSE_MAP = 125;
 const SPACE = 32;
 const KEYS = '{"keys":';
 const KEY = '{"key":';
-/** Behind the comma, from its first quotation mark on. */
 const VALUE = Uint8Array.from('"value":', (char) => char.charCodeAt(0));
-/** Bytes that end the plain part of a JSON string: its quotation mark, what is escaped, what has to be. */
+/**
+ * The bytes that end the plain part of a string: quotation mark, backslash and control characters.
+ */
 const ENDS = new Uint8Array(256).fill(1, 0, SPACE);
 ENDS[QUOTE] = ENDS[BACKSLASH] = 1;
 const encoder = new TextEncoder();
 
-/** MGET of the keys in `{"keys":["...","..."]}`, with or without blanks behind colon and commas, nothing escaped. */
+/**
+ * Builds an MGET from `{"keys":["...","..."]}`. Allows a space after colons and commas, but no
+ * escapes.
+ */
 export function putPlainKeys(batch: RequestBatch, text: string): boolean {
   if (!text.startsWith(KEYS)) return false;
   const { bytes, argStart, argEnd } = batch, end = putText(bytes, text);
@@ -48,8 +52,8 @@ export function putPlainKeys(batch: RequestBatch, text: string): boolean {
 }
 
 /**
- * SET of `{"key":"...","value":"..."}`, with or without blanks behind colons and comma, nothing escaped, the key not
- * empty and neither longer than it may be.
+ * Builds a SET from `{"key":"...","value":"..."}`, under the same conditions. The key must not be
+ * empty, and both must be within their limits.
  */
 export function putPlainEntry(
   batch: RequestBatch,
@@ -80,7 +84,10 @@ export function putPlainEntry(
   return true;
 }
 
-/** Puts the text there and a quotation mark behind it, which no string goes past. Gives its end, −1 without room. */
+/**
+ * Copies the text and appends a quotation mark as a sentinel. Returns its end, or −1 if it does not
+ * fit.
+ */
 function putText(bytes: Uint8Array, text: string): number {
   // UTF-8 takes at most three bytes for each UTF-16 unit, and rarely more than one.
   if (BODY_AT + text.length + SLACK_BYTES > bytes.length) return -1;
@@ -91,13 +98,13 @@ function putText(bytes: Uint8Array, text: string): number {
   return BODY_AT + written;
 }
 
-/** Where a string that begins there stops to be plain: at a quotation mark, if nothing in it is escaped. */
+/** Returns the offset of the next quotation mark, backslash or control character. */
 function plainEnd(bytes: Uint8Array, at: number): number {
   while (ENDS[bytes[at]] === 0) at++;
   return at;
 }
 
-/** Behind one blank that may stand there. */
+/** Skips one optional space. */
 function behindSpace(bytes: Uint8Array, at: number): number {
   return bytes[at] === SPACE ? at + 1 : at;
 }

@@ -1,15 +1,15 @@
-// The body of /put: a key and a value, both texts, and perhaps a time to live; runs nothing.
+// Parses the body of /put.
 
 const MS_PER_S = 1000;
 
-/** What `/put` takes; `ttl`, in seconds, is an addition. */
+/** `ttl` is in seconds. */
 export interface PutBody {
   readonly key: string;
   readonly value: string;
   readonly ttl?: number;
 }
 
-/** Null unless it is an object with a key and a value, both strings that UTF-8 can carry. */
+/** Returns null unless the body is an object whose key and value are well-formed strings. */
 export function parsePut(text: string): PutBody | null {
   let body: Partial<PutBody> | null;
   try {

@@ -1,4 +1,5 @@
-// One client of WebSocket: a JSON request per message, answered in order; knows no command.
+// One WebSocket client. Each message is a JSON request, and requests are answered in order.
+import type { z } from "@hono/zod-openapi";
 import {
   HTTP_JSON_BYTES_MAX,
   HTTP_SOCKET_AUTH_MS_MAX,
@@ -18,18 +19,14 @@ import { parseExact, WrittenNumber } from "../json/exact_json.ts";
 import type { Rights } from "../../../users/user_permissions.ts";
 import type { HttpSession } from "../http_session.ts";
 import { commandDenial } from "../equivalent_command.ts";
-import type { HttpTools } from "../http_tools.ts";
+import type { HttpTools } from "../request_context.ts";
 import { takeJsonText } from "../json/json_body.ts";
-import {
-  argumentOf,
-  type Bytes,
-  type ChannelNames,
-  issueText,
-  SocketRequest,
-} from "../json/json_schemas.ts";
+import { argumentOf, type Bytes, ChannelNames, SocketRequest } from "../json/json_schemas.ts";
+import { parsedBytes } from "../json/json_size.ts";
+import { firstIssue, issueText } from "../json/json_validation.ts";
 import { SocketOutput } from "./socket_output.ts";
 
-/** RFC 6455's codes. */
+/** Close codes of RFC 6455. */
 export const CLOSE_NORMAL = 1000;
 export const CLOSE_GOING_AWAY = 1001;
 const CLOSE_UNSUPPORTED = 1003;
@@ -37,14 +34,15 @@ const CLOSE_POLICY = 1008;
 const CLOSE_TOO_LARGE = 1009;
 const CLOSE_INTERNAL = 1011;
 const CLOSE_TRY_LATER = 1013;
+const STRING_HEADER_BYTES = 32;
 
-/** What is sent each second to who asks for it. */
+/** The data that subscribers get every second. */
 export type Feed = "stats" | "dashboard";
 
 interface SocketListener {
-  /** `after` is the moment of the last sample that the client knows, 0 for none. */
+  /** `after` is the time of the last sample that the client has, or 0. */
   onSubscribed(feed: Feed, isOn: boolean, after: number): void;
-  /** The client was told to go; why, for the log. */
+  /** The server has disconnected the client, for this reason. */
   onDropped(reason: string): void;
   /** Called at least once when the client is gone. */
   onClosed(): void;
@@ -54,18 +52,20 @@ export class SocketClient {
   readonly #tools: HttpTools;
   readonly #output: SocketOutput;
   readonly #listener: SocketListener;
-  /** Messages that came while a command waits. */
+  /** Messages that arrived while a command waits. */
   readonly #pending: string[] = [];
-  #pendingBytes = 0;
+  /** The memory of the queued messages and of the one that waits, in the worker's budget. */
+  readonly #queued = { heldBytes: 0 };
+  readonly #running = { heldBytes: 0 };
   #isWaiting = false;
-  /** Whether it was told to go because it leaves too much unread. */
+  /** Whether it was disconnected for not reading. */
   #isDropped = false;
-  /** Answers that wait for the log or for a command, in their order. */
+  /** Replies that wait for the WAL or for a command. */
   #unsent = 0;
   #unsentBytes = 0;
   #last: Promise<void> = Promise.resolve();
   readonly #createdAtMs = performance.now();
-  /** Since when it has been without the password, 0 while it is authenticated. */
+  /** Since when it has been unauthenticated, or 0. */
   #unknownSinceMs = this.#createdAtMs;
 
   constructor(
@@ -84,14 +84,14 @@ export class SocketClient {
     socket.onopen = () => {
       if (session.isClosing) socket.close(CLOSE_POLICY);
     };
-    // The close event follows, but not where the connection was never open.
+    // No close event follows if the connection never opened.
     socket.onerror = () => {
       if (socket.readyState === WebSocket.CONNECTING) this.#closed();
     };
     socket.onclose = () => this.#closed();
   }
 
-  /** Bytes that the client has not taken yet. */
+  /** The bytes that the client has not read yet. */
   get waitingBytes(): number {
     return this.#output.bytes;
   }
@@ -102,7 +102,7 @@ export class SocketClient {
     if (this.waitingBytes > clientOutputBytesMax) this.dropUnread();
   }
 
-  /** Ends a client that leaves too much unread. */
+  /** Disconnects a client that leaves too much unread. */
   dropUnread(): void {
     if (this.#isDropped) return;
     this.#isDropped = true;
@@ -112,7 +112,7 @@ export class SocketClient {
     this.#listener.onDropped(`replies of ${bytes} bytes were not read`);
   }
 
-  /** Lines of MONITOR, `+line\r\n` each; or messages of channels, each a line of JSON. */
+  /** Sends MONITOR lines, each as `+line\r\n`, or Pub/Sub messages, each a line of JSON. */
   #watched(bytes: Uint8Array, waitingBytesMax: number): void {
     const text = new TextDecoder().decode(bytes);
     if (text.startsWith("+")) {
@@ -124,17 +124,17 @@ export class SocketClient {
 
   close(code: number, reason: string): void {
     this.session.isClosing = true;
-    this.#pending.length = 0;
+    this.#dropPending();
     this.#output.close(code, reason, code !== CLOSE_NORMAL);
   }
 
   /**
-   * Called now and then: ends a client that does not authenticate, since the runtime gathers a message in pieces
-   * without a limit and tells of it at its end alone. One that was closed and does not answer is gone all the same.
+   * Call periodically. Disconnects a client that does not authenticate, because the runtime buffers
+   * a fragmented message without a limit. Also drops a client that does not answer a close.
    */
   sweep(): void {
     const nowMs = performance.now(), isKnown = this.session.isAuthenticated;
-    // Of a client that leaves before it has its answer the runtime says nothing.
+    // The runtime does not report a client that disconnects during the handshake.
     if (
       this.#output.isOpening && nowMs - this.#createdAtMs >= HTTP_SOCKET_OPEN_MS_MAX
     ) return this.#closed();
@@ -149,9 +149,15 @@ export class SocketClient {
 
   #closed(): void {
     this.session.isClosing = true;
-    this.#pending.length = 0;
+    this.#dropPending();
+    this.#tools.bodies.release(this.#running);
     this.#output.closed();
     this.#listener.onClosed();
+  }
+
+  #dropPending(): void {
+    this.#pending.length = 0;
+    this.#tools.bodies.release(this.#queued);
   }
 
   #received(data: unknown): void {
@@ -164,9 +170,10 @@ export class SocketClient {
       return this.close(CLOSE_TOO_LARGE, "the message is too large");
     }
     if (!this.#isWaiting) return this.#answer(data);
-    this.#pendingBytes += data.length;
     if (
-      this.#pending.length >= HTTP_SOCKET_PENDING_MAX || this.#pendingBytes > HTTP_JSON_BYTES_MAX
+      this.#pending.length >= HTTP_SOCKET_PENDING_MAX ||
+      this.#queued.heldBytes + queuedBytes(data) > HTTP_JSON_BYTES_MAX ||
+      !this.#tools.bodies.hold(this.#queued, queuedBytes(data))
     ) {
       return this.close(CLOSE_TRY_LATER, "too many messages are queued");
     }
@@ -174,6 +181,16 @@ export class SocketClient {
   }
 
   #answer(text: string): void {
+    const { bodies } = this.#tools, bytes = parsedBytes(text);
+    if (typeof bytes === "string") return this.#fail(`ERR the message is too large: ${bytes}`);
+    if (!bodies.hold(this.#running, text.length + bytes)) {
+      return this.close(CLOSE_TRY_LATER, "too much memory is held by pending requests");
+    }
+    this.#handle(text);
+    if (!this.#isWaiting) bodies.release(this.#running);
+  }
+
+  #handle(text: string): void {
     let value: unknown;
     try {
       value = parseExact(withoutMark(text));
@@ -183,14 +200,11 @@ export class SocketClient {
     const prefix = takePrefix(value);
     const words = commandOf(value);
     if (typeof words === "string") return this.#fail(`ERR command.${words}`, prefix);
-    // The words were looked at already, which the schema does much more slowly.
-    const parsed = SocketRequest.safeParse(
-      words === null ? value : { ...value as object, command: [""] },
-    );
-    if (!parsed.success) return this.#fail(`ERR ${issueText(parsed.error)}`, prefix);
-    const request = parsed.data;
+    const issue = requestIssue(value, words !== null);
+    if (issue !== null) return this.#fail(`ERR ${issue}`, prefix);
+    const request = value as z.infer<typeof SocketRequest>;
     if ("command" in request) {
-      // As if all were ASCII: a look at each character would cost more than the number is worth.
+      // Counted as ASCII, because measuring it costs more than the figure is worth.
       this.#tools.counters[COUNTER.bytesIn] += text.length;
       this.#run(words!, prefix);
     } else if (!this.session.isAuthenticated) this.#fail(NO_AUTH);
@@ -215,7 +229,7 @@ export class SocketClient {
     return this.session.isAuthenticated ? commandDenial(this.session, "info") : NO_AUTH;
   }
 
-  /** Why the client's user may not listen to that; null: it may. */
+  /** Returns why the client's user may not subscribe to this, or null. */
   #refusal(wanted: ChannelNames | Feed): string | null {
     const rights = this.session.rights as Rights | null;
     if (typeof wanted === "string") return this.feedDenial;
@@ -251,7 +265,7 @@ export class SocketClient {
     const writer = writers.takeJson(frame);
     const waiting = runner.start(this.session, [command], writer);
     if (!runner.isParked) {
-      // If only the log is waited for, the next message may run meanwhile, as over TCP.
+      // While a reply waits only for the WAL, the next message may run, as over TCP.
       const text = this.#textOf(writer);
       if (waiting === null && this.#unsent === 0) this.#tell(text);
       else this.#tellAfter(waiting, () => text, text.length);
@@ -264,6 +278,7 @@ export class SocketClient {
     });
     this.#tellAfter(replied, () => {
       this.#isWaiting = false;
+      this.#tools.bodies.release(this.#running);
       return this.#textOf(writer);
     }, 0);
   }
@@ -273,32 +288,35 @@ export class SocketClient {
     else this.#tellAfter(null, () => text, text.length);
   }
 
-  /** The answer, empty if CLIENT REPLY has silenced it; the writer is given back. */
+  /** Takes the reply, which is empty after CLIENT REPLY OFF, and returns the writer to its pool. */
   #textOf(writer: JsonWriter): string {
-    const text = writer.count > 0 ? takeJsonText(writer) : "";
+    const text = writer.count > 0 && writer.isComplete ? takeJsonText(writer) : "";
     this.#tools.writers.giveJson(writer);
     return text;
   }
 
   #tell(text: string): void {
-    // The feeds are not counted: who looks at the numbers is to leave no trace in them.
+    // Feeds are not counted, so that watching the metrics does not change them.
     this.#tools.counters[COUNTER.bytesOut] += text.length;
     if (text !== "") this.send(text);
     if (this.session.isClosing && this.#unsent === 0) this.close(CLOSE_NORMAL, "");
   }
 
-  /** Sends an answer behind those before it, once what it waits for has come; then goes on. */
+  /**
+   * Sends a reply after the earlier ones and after `waiting`, and then continues with queued
+   * messages.
+   */
   #tellAfter(waiting: Promise<void> | null, text: () => string, bytes: number): void {
     this.#unsent++;
     this.#unsentBytes += bytes;
-    // Looked at when its turn comes; until then it must not count as nobody's.
+    // A rejection is handled in its turn, and must not be reported as unhandled before.
     waiting?.catch(() => {});
     this.#last = this.#last.then(() => waiting).then(() => {
       this.#unsent--;
       this.#unsentBytes -= bytes;
       this.#tell(text());
       this.#goOn();
-      // The log failed, and nothing may be told of what ran; or the process is about to end.
+      // The WAL has failed, so no reply may be sent, or the process is ending.
     }).catch(() => this.close(CLOSE_INTERNAL, "the WAL failed: changes may not be durable"));
     const { clientOutputBytesMax } = this.#tools.services.settings;
     if (this.#unsent > HTTP_SOCKET_PENDING_MAX || this.#unsentBytes > clientOutputBytesMax) {
@@ -306,19 +324,42 @@ export class SocketClient {
     }
   }
 
-  /** Answers what came meanwhile, until one of them waits again. */
+  /** Handles queued messages until one has to wait. */
   #goOn(): void {
     while (!this.#isWaiting && this.#pending.length > 0) {
       const text = this.#pending.shift()!;
-      this.#pendingBytes -= text.length;
+      this.#tools.bodies.release(this.#queued, queuedBytes(text));
       this.#answer(text);
     }
   }
 
-  /** An answer to what could not be run. */
+  /** Answers a message that could not be run. */
   #fail(text: string, prefix = "{"): void {
     this.#tellInOrder(`${prefix}"error":${JSON.stringify(text)}}`);
   }
+}
+
+function queuedBytes(text: string): number {
+  return text.length + STRING_HEADER_BYTES;
+}
+
+/** Returns the first thing that is wrong with a message, or null. Long lists are not passed to the schema. */
+function requestIssue(message: unknown, hasValidCommand: boolean): string | null {
+  if (typeof message !== "object" || message === null || Array.isArray(message)) {
+    return "the message must be an object";
+  }
+  const short: Record<string, unknown> = { ...message };
+  if (hasValidCommand) short.command = [""];
+  for (const name of ["subscribe", "unsubscribe"]) {
+    if (typeof short[name] !== "object") continue;
+    const steps = firstIssue(ChannelNames, short[name]);
+    let step = steps.next();
+    while (!step.done) step = steps.next();
+    if (step.value !== null) return `${name}: ${step.value}`;
+    short[name] = {};
+  }
+  const { error } = SocketRequest.safeParse(short);
+  return error === undefined ? null : issueText(error);
 }
 
 function namesIn({ channels = [], patterns = [] }: ChannelNames): [NameKind, Uint8Array][] {
@@ -332,13 +373,16 @@ function namesIn({ channels = [], patterns = [] }: ChannelNames): [NameKind, Uin
   ];
 }
 
-/** The words of a message that has some; or what is wrong with them. */
+/** Returns a message's command, an error message, or null if it has no command. */
 function commandOf(message: unknown): (string | Uint8Array)[] | string | null {
   const { command } = (message ?? {}) as { command?: unknown };
   return Array.isArray(command) && command.length > 0 ? wordsOf(command) : null;
 }
 
-/** How the answer to a message begins: with its id, if it has one. An id that no double holds is taken out of it. */
+/**
+ * Returns the start of the reply, with the message's ID. An ID that no double holds is removed from
+ * the message.
+ */
 function takePrefix(message: unknown): string {
   if (typeof message !== "object" || message === null || !("id" in message)) return "{";
   const { id } = message;

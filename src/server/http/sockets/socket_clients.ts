@@ -1,4 +1,4 @@
-// Clients of WebSocket in one worker: takes them, pings and sweeps them, and streams the numbers; knows no command.
+// One worker's WebSocket clients: the upgrade, timeouts, and the stats and dashboard feeds.
 import { fromWallMs } from "../../../clock.ts";
 import {
   HTTP_SOCKET_IDLE_SECONDS,
@@ -6,46 +6,38 @@ import {
   HTTP_SOCKET_STATS_MS,
 } from "../../../limits.ts";
 import { COUNTER } from "../../../telemetry/metrics.ts";
-import type { Sessions } from "../../../session.ts";
-import type { Store } from "../../../store/store.ts";
 import { DashboardFeed } from "../dashboard/dashboard_feed.ts";
 import { DashboardSubscribers } from "../dashboard/dashboard_subscribers.ts";
 import { READ_NO_WAIT } from "../../../session.ts";
 import { HttpSession } from "../http_session.ts";
-import type { HttpTools } from "../http_tools.ts";
+import type { HttpTools } from "../request_context.ts";
 import { problem } from "../problem.ts";
 import { hostOf } from "../request_guard.ts";
 import { headerOf } from "../../../runtime/request_parts.ts";
 import { CLOSE_GOING_AWAY, CLOSE_NORMAL, type Feed, SocketClient } from "./socket_client.ts";
 
-/** RFC 6455's. */
+/** From RFC 6455. */
 const SOCKET_VERSION = "13";
 
-interface SocketClientsOptions {
-  readonly tools: HttpTools;
-  readonly sessions: Sessions;
-  readonly store: Store;
-  readonly counters: Float64Array;
-  log(text: string): void;
-}
-
 export class SocketClients {
-  readonly #options: SocketClientsOptions;
+  readonly #tools: HttpTools;
+  readonly #log: (text: string) => void;
   readonly #clients = new Set<SocketClient>();
   readonly #subscribers = new Set<SocketClient>();
   readonly #dashboards: DashboardSubscribers;
   #statsTimer: ReturnType<typeof setInterval> | undefined;
 
-  constructor(options: SocketClientsOptions) {
-    this.#options = options;
-    const { tools, store } = options;
-    const feed = new DashboardFeed(tools.services, store);
+  constructor(tools: HttpTools, log: (text: string) => void) {
+    this.#tools = tools;
+    this.#log = log;
+    const feed = new DashboardFeed(tools.services, tools.engine.store);
     this.#dashboards = new DashboardSubscribers(feed, () => tools.notReadyReason());
   }
 
-  /** Answers an upgrade. A client that brought no password may send AUTH. */
-  upgrade(request: Request, userName: string | null, address: string): Response {
-    const { tools, sessions, counters } = this.#options, { settings } = tools.services;
+  /** Answers an upgrade. A client without credentials may send AUTH. */
+  upgrade(request: Request, userName: string | null, remote: Deno.Addr): Response {
+    const tools = this.#tools, { counters, services: { settings, sessions } } = tools;
+    const address = addressOf(remote);
     if (headerOf(request, "sec-websocket-version") !== SOCKET_VERSION) {
       return problem("upgrade-required", `only WebSocket version ${SOCKET_VERSION} is supported`, {
         upgrade: "websocket",
@@ -58,7 +50,8 @@ export class SocketClients {
       return problem("unavailable", "max number of clients reached");
     }
     const local = hostOf(request.url), nowMs = fromWallMs(Date.now());
-    // Whatever can fail comes before the upgrade: an answer other than 101 behind it ends the runtime's server.
+    // Everything that can fail precedes the upgrade, because any response but 101 after it ends the
+    // runtime's server.
     let upgraded: Deno.WebSocketUpgrade;
     try {
       upgraded = Deno.upgradeWebSocket(request, { idleTimeout: HTTP_SOCKET_IDLE_SECONDS });
@@ -79,7 +72,7 @@ export class SocketClients {
     session.rights = tools.services.users.rightsOf(session.user);
     const client = new SocketClient(tools, upgraded.socket, session, {
       onSubscribed: (feed, isOn, after) => this.#subscribe(client, feed, isOn, after),
-      onDropped: (reason) => this.#options.log(`WebSocket client ${address} dropped: ${reason}`),
+      onDropped: (reason) => this.#log(`WebSocket client ${address} dropped: ${reason}`),
       onClosed: () => {
         if (!this.#clients.delete(client)) return;
         this.#subscribe(client, "stats", false, 0);
@@ -95,9 +88,12 @@ export class SocketClients {
     return upgraded.response;
   }
 
-  /** Where all unread replies pass what a worker's clients may leave, none of /ws keeps more than its equal share. */
+  /**
+   * If the worker's unread replies exceed their limit, drops the clients that have more than an
+   * equal share.
+   */
   #dropOverShare(): void {
-    const { counters, tools: { services: { settings, config } } } = this.#options;
+    const { counters, services: { settings, config } } = this.#tools;
     const bytesMax = settings.allClientsOutputBytesMax / config.workerCount;
     let bytes = counters[COUNTER.outputBytesNow];
     for (const client of this.#clients) bytes += client.waitingBytes;
@@ -106,7 +102,7 @@ export class SocketClients {
     for (const client of this.#clients) if (client.waitingBytes > share) client.dropUnread();
   }
 
-  /** Ends clients that have been silent for longer than `--idle-timeout` allows, but for those that listen, and lost ones. */
+  /** Closes lost connections, and clients without subscriptions that exceed `--idle-timeout`. */
   sweep(nowMs: number, idleTimeoutMs: number): void {
     this.#dropOverShare();
     for (const client of this.#clients) {
@@ -115,7 +111,7 @@ export class SocketClients {
       if (this.#subscribers.has(client) || this.#dashboards.has(client)) continue;
       if (client.session.subscriptions !== null) continue;
       if (nowMs - client.session.lastCommandAtMs < idleTimeoutMs) continue;
-      this.#options.counters[COUNTER.connectionsDroppedIdle]++;
+      this.#tools.counters[COUNTER.connectionsDroppedIdle]++;
       client.close(CLOSE_NORMAL, "idle");
     }
   }
@@ -154,9 +150,9 @@ export class SocketClients {
     if (this.#dashboards.size > 0) this.#dashboards.tick();
   }
 
-  /** One reading for all who listen; whoever is behind misses it. */
+  /** Sends one reading to all subscribers, except those that lag behind. */
   async #sendStats(): Promise<void> {
-    const { runner, writers, services } = this.#options.tools, writer = writers.takeValues();
+    const { runner, writers, services } = this.#tools, writer = writers.takeValues();
     // Each subscriber's permission is checked instead.
     const session = new HttpSession(services.settings, READ_NO_WAIT, true, "http", "", 0);
     session.rightsVersion = Infinity;
@@ -174,4 +170,11 @@ export class SocketClients {
       if (!isBehind && client.feedDenial === null) client.send(text);
     }
   }
+}
+
+/** Formats an address for CLIENT LIST. */
+function addressOf(address: Deno.Addr): string {
+  if (!("hostname" in address)) return "";
+  const { hostname, port } = address;
+  return hostname.includes(":") ? `[${hostname}]:${port}` : `${hostname}:${port}`;
 }

@@ -1,32 +1,33 @@
-// What one client of WebSocket is sent, and its end: texts wait here until it takes them; knows no command.
+// The output queue of one WebSocket client, and the closing of its connection.
 //
-// The runtime keeps all that it was handed until the client has taken it or is gone, closed or not, and waits without end
-// for the answer to a close. So it is handed little at a time, and a client that does not answer is let go by its number.
+// The runtime keeps everything that it was given until the client reads it or disappears, and waits
+// forever for the answer to a close. So it gets little at a time, and the resource of a client that
+// does not answer is closed directly.
 import { HTTP_SOCKET_HANDED_BYTES_MAX, HTTP_SOCKET_LOOK_MS } from "../../../limits.ts";
 import { letGo } from "../../../runtime/web_socket.ts";
 import { noteRuntimeWork } from "../../../runtime/runtime_work.ts";
 
 export class SocketOutput {
   readonly #socket: WebSocket;
-  /** From `#next` on they wait. */
+  /** The queue starts at `#next`. */
   #texts: string[] = [];
   #next = 0;
   #waitingBytes = 0;
   #timer: ReturnType<typeof setTimeout> | undefined;
   #end: { readonly code: number; readonly reason: string } | null = null;
-  /** When the end was asked for, or the client last took something after that; 0 before. */
+  /** When the close was requested, or the client last read something after that. 0 before. */
   #endingAtMs = 0;
 
   constructor(socket: WebSocket) {
     this.#socket = socket;
   }
 
-  /** Bytes that the client has not taken yet; of those that wait here as if all were ASCII. */
+  /** The bytes that the client has not read yet. Queued texts are counted as ASCII. */
   get bytes(): number {
     return this.#socket.bufferedAmount + this.#waitingBytes;
   }
 
-  /** Whether the client has not been told yet that its connection is one of WebSocket. */
+  /** Whether the handshake is incomplete. */
   get isOpening(): boolean {
     return this.#socket.readyState === WebSocket.CONNECTING;
   }
@@ -43,7 +44,7 @@ export class SocketOutput {
     this.#timer ??= setTimeout(() => this.#look(), HTTP_SOCKET_LOOK_MS);
   }
 
-  /** Closes the connection, once all was taken that waits; with `isAtOnce` what waits here is dropped. */
+  /** Closes the connection after the queue is sent, or drops the queue with `isAtOnce`. */
   close(code: number, reason: string, isAtOnce: boolean): void {
     this.#end ??= { code, reason };
     if (this.#endingAtMs === 0) this.#endingAtMs = performance.now();
@@ -51,15 +52,15 @@ export class SocketOutput {
     if (this.#timer === undefined) this.#closeNow();
   }
 
-  /** The connection has ended. */
+  /** Call when the connection has ended. */
   closed(): void {
     this.#end ??= { code: 0, reason: "" };
     this.#drop();
   }
 
   /**
-   * Called now and then: whether a client that should be gone neither takes what is left for it nor answers the close
-   * within `waitMs`; then the connection is dropped.
+   * Call periodically. Drops the connection and returns true if a closing client has neither read
+   * nor answered within `waitMs`.
    */
   isLost(nowMs: number, waitMs: number): boolean {
     if (this.#endingAtMs === 0 || nowMs - this.#endingAtMs < waitMs) return false;
@@ -76,7 +77,7 @@ export class SocketOutput {
       this.#next < texts.length && this.#socket.bufferedAmount < HTTP_SOCKET_HANDED_BYTES_MAX
     ) {
       const text = texts[this.#next];
-      // What was handed over is not to be kept twice.
+      // The runtime has its own copy now.
       texts[this.#next++] = "";
       this.#waitingBytes -= text.length;
       if (this.#socket.readyState === WebSocket.OPEN) this.#socket.send(text);

@@ -1,10 +1,9 @@
 // Requests for keys of another node: where they are sent.
 import assert from "node:assert/strict";
 import type { GroupFacts, MemberFacts } from "../../../../src/process/cluster_board.ts";
-import { OwnerRedirects } from "../../../../src/server/http/owner_redirects.ts";
+import { withOwnerLocation } from "../../../../src/server/http/owner_redirects.ts";
 import { commandProblem } from "../../../../src/server/http/problem.ts";
 
-const client = { remoteAddr: { transport: "tcp", hostname: "127.0.0.1", port: 1 } } as const;
 const member = (port: number, http?: string): MemberFacts => ({
   epoch: 1,
   node: `${port}`,
@@ -26,18 +25,15 @@ const facts: GroupFacts = {
 };
 
 Deno.test("a request for another node's key is sent to its HTTP, with path and query as they came", async () => {
-  const ask = async (reply: string) => {
-    const inner = { handle: () => Promise.resolve(commandProblem(reply)) };
-    const request = new Request("http://localhost:7171/v1/keys/a%20b?db=0");
-    return await new OwnerRedirects(inner, { facts }).handle(request, client);
-  };
-  const answer = await ask("MOVED 5 10.0.0.2:7001");
+  const ask = (reply: string) =>
+    withOwnerLocation(commandProblem(reply), "http://localhost:7171/v1/keys/a%20b?db=0", { facts });
+  const answer = ask("MOVED 5 10.0.0.2:7001");
   assert.equal(answer.status, 307);
   assert.equal(answer.headers.get("location"), "http://10.0.0.2:7101/v1/keys/a%20b?db=0");
   assert.equal((await answer.json()).detail, "MOVED 5 10.0.0.2:7001");
-  const written = await ask("READONLY You can't write against a read only replica.");
+  const written = ask("READONLY You can't write against a read only replica.");
   assert.equal(written.headers.get("location"), "http://10.0.0.2:7101/v1/keys/a%20b?db=0");
-  assert.equal((await ask("MOVED 5 10.0.0.2:7002")).status, 503, "it has no HTTP");
-  assert.equal((await ask("CLUSTERDOWN Hash slot not served")).status, 503);
-  assert.equal((await ask("ERR syntax error")).status, 400);
+  assert.equal(ask("MOVED 5 10.0.0.2:7002").status, 503, "it has no HTTP");
+  assert.equal(ask("CLUSTERDOWN Hash slot not served").status, 503);
+  assert.equal(ask("ERR syntax error").status, 400);
 });

@@ -1,4 +1,4 @@
-// Which charts the page has, and what of the samples each of them shows.
+// The charts of the overview page, and the sample fields that each one shows.
 import { heatMap } from "./heat_map.js";
 import { bytesText, countText, partText, timeText } from "./number_texts.js";
 
@@ -13,14 +13,17 @@ const FAMILY_LABELS = {
   server: "server",
 };
 
-/** Marks of an axis of counts: nothing between whole numbers. */
+/** Tick increments for counts, which are integers. */
 export const COUNT_INCREMENTS = Array.from(
   { length: 12 },
   (_, i) => [1, 2, 5].map((digit) => digit * 10 ** i),
 ).flat();
-/** Marks of an axis of bytes: powers of two. */
+/** Tick increments for bytes, which are powers of two. */
 const BYTE_INCREMENTS = Array.from({ length: 40 }, (_, i) => 2 ** i);
-/** A limit that is so many times what is used would press the rest flat: it is told in the legend alone. */
+/**
+ * A limit this many times above the used memory would flatten the chart, so only the legend shows
+ * it.
+ */
 const LIMIT_SHOWN_MAX = 4;
 
 /** The charts, in their order on the page. */
@@ -69,7 +72,7 @@ export function chartList({ families, heatExponentFirst, hasLog }) {
         { label: "p99", colour: "c6" },
       ],
       data: (samples) =>
-        // An idle second has no times, and a logarithm no zero.
+        // An idle second has no latency, and a logarithmic axis has no zero.
         ["p50Us", "p95Us", "p99Us"].map((field) =>
           samples.column(field).map((us) => us === null || us === 0 ? null : us)
         ),
@@ -196,7 +199,7 @@ export function chartList({ families, heatExponentFirst, hasLog }) {
   ];
 }
 
-/** Where the axis of memory ends. */
+/** Returns the upper end of the memory axis. */
 function memoryTop([used, limit, resident]) {
   const most = Math.max(...used, ...resident), top = Math.max(...limit);
   return top > most * LIMIT_SHOWN_MAX ? most : Math.max(most, top);

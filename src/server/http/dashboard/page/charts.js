@@ -1,25 +1,26 @@
-// A chart over time: uPlot with this page's colours, a legend that is text, and one cursor for all charts.
+// A time series chart: uPlot with the page's colours, a text legend, and one cursor for all charts.
 /* global uPlot */
 import { timeMarks } from "./time_marks.js";
 
 const SYNC = uPlot.sync("mayfly");
 const HEIGHT_PX = 190;
-/** Room for a label with seconds. */
+/** The width of a label with seconds. */
 const TIME_MARK_PX = 62;
 const TIME_INCREMENTS_S = [1, 2, 5, 10, 15, 20, 30, 60, 120, 180, 300, 600];
 const FONT = "11px system-ui, sans-serif";
 
-/** A colour of the page's style, as it is now: light or dark. */
+/** Returns a colour of the current theme. */
 export function colour(name) {
   return getComputedStyle(document.documentElement).getPropertyValue(`--${name}`).trim();
 }
 
 /**
- * A panel with a chart. The specification: `title`; `series`, each `{label, colour, fill?, dash?}`;
- * `text(value)`; `data(samples)`, a column for each series; and at will `stacked`, `logarithmic`, `low` and `high`
- * (the least range of the axis), `most`, `top(columns)` in place of the largest value, `mark(value)` for the axis,
- * `increments` between its marks, `isWide`, `paint(plot, samples, windowS)`, which draws in place of lines, with
- * the axis' `splits`.
+ * A panel with a chart. Its specification has `title`, `series` (each `{label, colour, fill?,
+ * dash?}`), `text(value)`, and `data(samples)`, which returns one column per series.
+ *
+ * Optional are `stacked`, `logarithmic` and `isWide`; `low` and `high`, the axis's minimum range;
+ * `most`; `top(columns)`, which replaces the largest value; `mark(value)`, `increments` and
+ * `splits` for the ticks; and `paint(plot, samples, windowS)`, which draws instead of lines.
  */
 export class TimeChart {
   #spec;
@@ -68,7 +69,9 @@ export class TimeChart {
     else this.point(this.#secondsAgo);
   }
 
-  /** Has the legend tell the values of so many seconds ago, and marks the moment; 0: the last ones. */
+  /**
+   * Marks the time so many seconds ago, and shows its values in the legend. 0 is the latest sample.
+   */
   point(secondsAgo) {
     this.#secondsAgo = secondsAgo;
     if (this.#plot === null) return;
@@ -78,7 +81,7 @@ export class TimeChart {
     this.#tell(null);
   }
 
-  /** Takes the colours that hold now. */
+  /** Applies the current theme's colours. */
   repaint() {
     this.#plot?.destroy();
     this.#plot = null;
@@ -100,7 +103,7 @@ export class TimeChart {
     return list;
   }
 
-  /** The place of the moment that was chosen; null for the last one. */
+  /** The index of the selected sample, or null for the latest. */
   #pointed() {
     if (this.#secondsAgo === 0) return null;
     const moment = this.#times.at(-1) - this.#secondsAgo;
@@ -108,7 +111,7 @@ export class TimeChart {
     return at < 0 ? null : at;
   }
 
-  /** Values under the cursor, else of the moment that was chosen. */
+  /** Shows the values under the cursor, or else those of the selected sample. */
   #tell(cursor) {
     const index = cursor ?? this.#pointed(), at = index ?? this.#times.length - 1;
     this.#values.forEach((element, i) => {
@@ -226,7 +229,7 @@ export class TimeChart {
   }
 }
 
-/** Places of values without neighbours, which no line can show. */
+/** Returns the indexes of isolated values, which a line cannot show. */
 function lonePoints(plot, series) {
   const column = plot.data[series], alone = [];
   const isHole = (at) => column[at] === null || column[at] === undefined;
@@ -236,7 +239,7 @@ function lonePoints(plot, series) {
   return alone;
 }
 
-/** Sums from the first column on. */
+/** Returns the running sums of the columns. */
 function stacked(columns) {
   const sums = [];
   columns.forEach((column, i) => {

@@ -1,11 +1,11 @@
-// A text as it is stored, while it is edited in a field that knows one line end alone; knows no element of the page.
+// Preserves a stored text's line endings while it is edited in a text area, which has only LF.
 
 const ANY_END = /\r\n?|\n/g;
 
 export class ExactText {
-  /** As the field has it: each line ends in LF. */
+  /** The text as the text area shows it. */
   #shown;
-  /** What stands in the stored text for each LF, in order. */
+  /** The stored line ending for each LF, in order. */
   #ends;
 
   constructor(text) {
@@ -13,12 +13,12 @@ export class ExactText {
     this.#ends = text.match(ANY_END) ?? [];
   }
 
-  /** The text to be stored: where nothing was edited, it is the one that was given. */
+  /** The text to store. It equals the original wherever nothing was edited. */
   get text() {
     let text = "", before = "";
     this.#shown.split("\n").forEach((line, i) => {
       const end = this.#ends[i] ?? "";
-      // CR and LF that have met would be one line end.
+      // An adjacent CR and LF would become one line ending.
       const own = before === "\r" && line === "" && end === "\n" ? "\r" : end;
       text += line + own;
       before = own;
@@ -27,8 +27,8 @@ export class ExactText {
   }
 
   /**
-   * Takes what the field shows after one change, with the place of its cursor, which is at the change's end. New lines
-   * end as the one that they replace or follow.
+   * Takes the text area's content after one edit, and the cursor at the end of that edit. A new
+   * line gets the ending of the line that it replaces or follows.
    */
   change(shown, cursor) {
     const old = this.#shown, length = Math.min(old.length, shown.length);
@@ -36,7 +36,7 @@ export class ExactText {
     const extendBehind = (max) => {
       while (behind < max && old.at(-1 - behind) === shown.at(-1 - behind)) behind++;
     };
-    // The cursor tells which of several equal lines has gone.
+    // The cursor shows which of several equal lines was deleted.
     extendBehind(Math.min(length, shown.length - cursor));
     while (before < length - behind && old[before] === shown[before]) before++;
     extendBehind(length - before);

@@ -1,13 +1,16 @@
-// How often commands took how long, as a map of heat: a column for each second, a row for each bucket of times.
+// The latency heat map, with one column per second and one row per bucket.
 import { colour } from "./charts.js";
 import { timeText } from "./number_texts.js";
 
-/** Rows between two marks of the axis. */
+/** Rows between two ticks. */
 const MARK_ROWS = 4;
-/** Samples that are further apart have a hole between them. */
+/** Samples that are further apart have a gap between them. */
 const NEXT_S_MAX = 2;
 
-/** What of a chart's specification draws such a map. Row `i` holds times from 2^(exponentFirst + i - 1) ns on. */
+/**
+ * Returns the heat map's part of a chart specification. Row `i` starts at 2^(exponentFirst + i - 1)
+ * ns.
+ */
 export function heatMap(exponentFirst, rows = 19) {
   const fromUs = (row) => 2 ** (exponentFirst + row - 1) / 1000;
   const splits = [];
@@ -20,7 +23,7 @@ export function heatMap(exponentFirst, rows = 19) {
     isWide: true,
     mark: (row) => roundTimeText(fromUs(row)),
     text: (row) => timeText(fromUs(row)),
-    // The legend's value: the bucket that most commands of the second fell into.
+    // The legend shows the bucket with the most commands.
     data: (samples) => [samples.heat.map((counts) => counts === null ? null : busiest(counts))],
     paint: (plot, samples, windowS) => paint(plot, samples, windowS),
   };
@@ -52,14 +55,15 @@ function paint(plot, samples, windowS) {
   ctx.fillStyle = `rgb(${colour("heat")})`;
   for (let i = 0; i < times.length; i++) {
     if (heat[i] === null || times[i] <= begin) continue;
-    // From the sample before it on, so that columns neither gape nor overlap; after a hole one second.
+    // A column starts at the previous sample, so that columns abut. After a gap it is one second
+    // wide.
     const isNext = times[i] - times[i - 1] < NEXT_S_MAX;
     const left = place(plot, isNext ? times[i - 1] : times[i] - 1, "x");
     const width = Math.max(1, place(plot, times[i], "x") - left);
     heat[i].forEach((count, row) => {
       if (count <= 0) return;
       const top = place(plot, row + 1, "y"), bottom = place(plot, row, "y");
-      // Rare slow commands are what one looks for: they must not vanish beside the many.
+      // Rare slow commands matter most, so they must stay visible.
       ctx.globalAlpha = 0.15 + 0.85 * Math.log1p(count) / Math.log1p(most);
       ctx.fillRect(left, top, width, bottom - top);
     });
@@ -67,7 +71,7 @@ function paint(plot, samples, windowS) {
   ctx.restore();
 }
 
-/** In whole pixels of the canvas. */
+/** Rounded to canvas pixels. */
 function place(plot, value, scale) {
   return Math.round(plot.valToPos(value, scale, true));
 }

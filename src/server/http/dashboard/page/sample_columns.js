@@ -1,15 +1,15 @@
-// The samples that the page remembers, as columns for the charts; a hole where the server was not heard.
+// The page's samples, as columns for the charts. Missing samples leave a gap.
 
-/** Longer than this between two samples is a hole. */
+/** A longer interval between two samples is a gap. */
 const HOLE_S = 3.5;
 
 export class SampleColumns {
-  /** Seconds since 1970, ascending. */
+  /** Unix time in seconds, ascending. */
   times = [];
-  /** By field; null in a hole. */
+  /** By field. A gap is null. */
   fields = new Map();
   families = [];
-  /** Counts by bucket for each sample; null in a hole. */
+  /** Counts by bucket for each sample. A gap is null. */
   heat = [];
   #max;
 

@@ -1,0 +1,31 @@
+// The memory of the HTTP bodies and WebSocket messages that one worker holds until it has answered them.
+import { HTTP_BODY_BYTES_FREE } from "../../limits.ts";
+import { COUNTER } from "../../telemetry/metrics.ts";
+
+export interface BodyHolder {
+  heldBytes: number;
+}
+
+/** One charge may exceed the limit, so that the largest valid request can always run alone. */
+export class BodyBudget {
+  constructor(readonly counters: Float64Array, readonly bytesMax: () => number) {}
+
+  /**
+   * Charges bytes to a holder. Returns false, charging nothing, if others have exhausted the budget. A holder's first few
+   * bytes are always granted, because the number of holders is limited.
+   */
+  hold(holder: BodyHolder, bytes: number): boolean {
+    if (holder.heldBytes + bytes > HTTP_BODY_BYTES_FREE) {
+      const othersBytes = this.counters[COUNTER.httpBodyBytesNow] - holder.heldBytes;
+      if (othersBytes >= this.bytesMax()) return false;
+    }
+    holder.heldBytes += bytes;
+    this.counters[COUNTER.httpBodyBytesNow] += bytes;
+    return true;
+  }
+
+  release(holder: BodyHolder, bytes = holder.heldBytes): void {
+    holder.heldBytes -= bytes;
+    this.counters[COUNTER.httpBodyBytesNow] -= bytes;
+  }
+}

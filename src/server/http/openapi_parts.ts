@@ -1,0 +1,131 @@
+// The building blocks with which the route table describes its routes, loaded with the OpenAPI document.
+import { z } from "@hono/zod-openapi";
+import * as schemas from "./json/json_schemas.ts";
+
+export { schemas, z };
+
+export const ANY_BYTES = {
+  "application/octet-stream": { schema: z.string().openapi({ format: "binary" }) },
+};
+
+export const json = (schema: z.ZodType, description: string) => ({
+  description,
+  content: { "application/json": { schema } },
+});
+export const failure = (description: string) => ({
+  description,
+  content: { "application/problem+json": { schema: schemas.Problem } },
+});
+export const plain = (description: string) => ({
+  description,
+  content: { "text/plain": { schema: z.string() } },
+});
+export const body = (schema: z.ZodType) => ({
+  body: { required: true, content: { "application/json": { schema } } },
+});
+
+export const KEY = z.object({
+  key: z.string().describe("percent-encoded; may contain any byte, including slashes").openapi({
+    param: { name: "key", in: "path" },
+    example: "model:7",
+  }),
+});
+export const DATABASE = z.object({
+  db: z.int().min(0).max(15).optional().describe("the database; 0 by default"),
+});
+export const TAG_CONDITIONS = z.object({
+  "if-match": z.string().optional(),
+  "if-none-match": z.string().optional(),
+});
+export const TAG_HEADERS = {
+  ETag: { description: "a hash of the value", schema: { type: "string" as const } },
+};
+export const VALUE_HEADERS = {
+  ...TAG_HEADERS,
+  "Mayfly-TTL": { description: "remaining TTL in seconds", schema: { type: "integer" as const } },
+  "Mayfly-PTTL": {
+    description: "remaining TTL in milliseconds",
+    schema: { type: "integer" as const },
+  },
+};
+
+/** Sent if a lease was requested, also with 404. */
+export const LEASE_HEADERS = {
+  "Mayfly-State": { description: "hit, stale, lease or busy", schema: { type: "string" as const } },
+  "Mayfly-Lease": { description: "the lease token", schema: { type: "integer" as const } },
+};
+
+export const GET_KEY = {
+  tags: ["keys"],
+  summary: "Get the value of a key; HEAD returns only the headers",
+  request: {
+    params: KEY,
+    query: DATABASE.extend({
+      lease: z.int().positive().optional().describe(
+        "take a lease of this many milliseconds if there is no fresh value; empty for GETLEASE's default",
+      ),
+      wait: z.int().min(0).optional().describe(
+        "milliseconds to wait for the value that another client computes",
+      ),
+    }),
+    headers: TAG_CONDITIONS,
+  },
+  responses: {
+    200: {
+      description: "the value",
+      headers: { ...VALUE_HEADERS, ...LEASE_HEADERS },
+      content: ANY_BYTES,
+    },
+    304: { description: "the ETag matches If-None-Match" },
+    404: failure("no such key"),
+    409: failure("the key does not hold a string"),
+    412: failure("the ETag does not match If-Match"),
+  },
+};
+
+export const PUT_KEY = {
+  tags: ["keys"],
+  summary: "Store the body under a key",
+  request: {
+    params: KEY,
+    query: DATABASE.extend({
+      ttl: z.int().positive().optional().describe("TTL in seconds"),
+      pttl: z.int().positive().optional().describe("TTL in milliseconds"),
+      softex: z.int().positive().optional().describe("seconds after which the value is stale"),
+      softpx: z.int().positive().optional().describe(
+        "milliseconds after which the value is stale",
+      ),
+      lease: z.int().positive().optional().describe("only if this lease token is valid"),
+      keepttl: z.string().optional().describe("keep the TTL"),
+      nx: z.string().optional().describe("only if the key does not exist; like If-None-Match: *"),
+      xx: z.string().optional().describe("only if the key exists; like If-Match: *"),
+    }),
+    headers: z.object({
+      "if-match": z.string().optional().describe("only if the value has this ETag"),
+      "if-none-match": z.string().optional().describe("only *"),
+    }),
+    body: { content: ANY_BYTES },
+  },
+  responses: {
+    201: { description: "created", headers: TAG_HEADERS },
+    204: { description: "replaced", headers: TAG_HEADERS },
+    412: failure("the precondition failed"),
+    413: failure("the value is too long"),
+    507: failure("out of memory"),
+  },
+};
+
+export const DELETE_KEY = {
+  tags: ["keys"],
+  summary: "Delete a key",
+  request: {
+    params: KEY,
+    query: DATABASE,
+    headers: TAG_CONDITIONS,
+  },
+  responses: {
+    204: { description: "deleted" },
+    404: failure("no such key"),
+    412: failure("the precondition failed"),
+  },
+};

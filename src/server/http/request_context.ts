@@ -1,0 +1,153 @@
+// One HTTP request as its route sees it: its user and session, its body, and the worker's shared parts.
+import { ConsistencyChoice } from "../../commands/cluster/consistency_choice.ts";
+import type { Services } from "../../commands/services.ts";
+import type { Engine } from "../../engine/engine.ts";
+import { UNSURE } from "../../engine/single_read.ts";
+import { HTTP_JSON_BYTES_MAX } from "../../limits.ts";
+import type { ReplyValue } from "../../protocol/value_writer.ts";
+import { READ_MAY_WAIT } from "../../session.ts";
+import { COUNTER } from "../../telemetry/metrics.ts";
+import { DEFAULT_USER } from "../../users/users.ts";
+import type { Command, CommandRunner } from "../command_runner.ts";
+import type { BodyBudget, BodyHolder } from "./body_budget.ts";
+import { contentLength } from "./content_length.ts";
+import type { Downloads } from "./downloads.ts";
+import { HttpSession } from "./http_session.ts";
+import { strictText, withoutMark } from "./json/body_text.ts";
+import type { ReplyWriters } from "./reply_writers.ts";
+import type { BodyFailure, Uploads } from "./uploads.ts";
+
+/** What all requests and WebSocket clients of one worker share. */
+export interface HttpTools {
+  readonly services: Services;
+  readonly engine: Engine;
+  readonly runner: CommandRunner;
+  readonly writers: ReplyWriters;
+  readonly uploads: Uploads;
+  readonly downloads: Downloads;
+  readonly bodies: BodyBudget;
+  readonly lookupSession: HttpSession;
+  readonly counters: Float64Array;
+  /** Why the server should get no requests now, or null. */
+  notReadyReason(): string | null;
+  /** Accepts a WebSocket client. A null user must send AUTH. */
+  upgrade(request: Request, userName: string | null, client: RemoteClient): Promise<Response>;
+}
+
+/** Reading the address is costly, so it is only done where it matters. */
+export interface RemoteClient {
+  readonly remoteAddr: Deno.Addr;
+}
+
+export type Answer = Response | Promise<Response>;
+
+/** A body as text. Null if it is not UTF-8. */
+export type BodyText = string | null | { readonly failure: BodyFailure };
+
+export class RequestContext implements BodyHolder {
+  heldBytes = 0;
+  #session: HttpSession | null = null;
+
+  /**
+   * `url` is as the client sent it, and its path starts at `pathStart`. `userName` is null without valid credentials,
+   * which only open routes accept. `level` is null for the server's consistency level.
+   */
+  constructor(
+    readonly tools: HttpTools,
+    readonly request: Request,
+    readonly url: string,
+    readonly pathStart: number,
+    readonly client: RemoteClient,
+    readonly userName: string | null,
+    readonly level: number | null,
+  ) {}
+
+  get session(): HttpSession {
+    if (this.#session !== null) return this.#session;
+    const session = createRequestSession(this.tools.engine);
+    session.request = this.request;
+    if (this.level !== null) session.consistency = new ConsistencyChoice(this.level);
+    return this.#session = this.#logIn(session);
+  }
+
+  /**
+   * Reads the key that the URL has from `keyAt` on, without a batch. The result is that of `SingleReader.look()`. It never
+   * waits, so all requests share one session for it.
+   */
+  lookUp(keyAt: number): number {
+    const { runner, lookupSession } = this.tools;
+    return this.level === null ? runner.look(this.#logIn(lookupSession), this.url, keyAt) : UNSURE;
+  }
+
+  #logIn(session: HttpSession): HttpSession {
+    const { users } = this.tools.services, user = this.userName ?? DEFAULT_USER;
+    session.isAuthenticated = this.userName !== null;
+    if (session.user !== user || session.rightsVersion !== users.version) {
+      session.user = user;
+      session.rights = users.rightsOf(user);
+      session.rightsVersion = users.version;
+    }
+    return session.select(0);
+  }
+
+  /** Runs commands in the request's session, and returns their replies. */
+  async run(commands: readonly Command[]): Promise<ReplyValue[]> {
+    const { runner, writers } = this.tools, writer = writers.takeValues();
+    const waiting = runner.run(this.session, commands, writer);
+    if (waiting !== null) await waiting;
+    const values = writer.take();
+    writers.giveValues(writer);
+    return values;
+  }
+
+  /** Counts the bytes of a response's body. The runtime does not report the size of headers. */
+  countSent(bytes: number): void {
+    this.tools.counters[COUNTER.bytesOut] += bytes;
+  }
+
+  /** Reads a body of at most `bytesMax` bytes. It counts against the worker's budget until the response. */
+  async readBody(bytesMax: number): Promise<Uint8Array<ArrayBuffer> | BodyFailure> {
+    const { uploads, bodies } = this.tools, declared = Math.max(0, contentLength(this.request));
+    if (declared > bytesMax) return "body-too-large";
+    if (!bodies.hold(this, declared)) return "unavailable";
+    const body = await uploads.read(this.request, bytesMax);
+    if (declared > 0 || typeof body === "string") return body;
+    return bodies.hold(this, body.buffer.byteLength) ? body : "unavailable";
+  }
+
+  /** Reads a JSON body without parsing it. Returns no promise if the body is short and has arrived. */
+  readText(): BodyText | Promise<BodyText> {
+    const { uploads, bodies } = this.tools, text = uploads.takeText(this.request);
+    if (text === null) {
+      return this.readBody(HTTP_JSON_BYTES_MAX).then((body) => {
+        if (typeof body === "string") return { failure: body };
+        const text = strictText(body);
+        return text === null ? null : withoutMark(text);
+      });
+    }
+    // The runtime returns an empty text for a body that is not UTF-8.
+    if (text === "" && contentLength(this.request) !== 0) return null;
+    return bodies.hold(this, text.length) ? withoutMark(text) : { failure: "unavailable" };
+  }
+}
+
+export function createRequestSession({ services, clock }: Engine): HttpSession {
+  const session = new HttpSession(
+    services.settings,
+    READ_MAY_WAIT,
+    false,
+    "http",
+    "",
+    clock.nowMs(),
+  );
+  session.isOneRequest = true;
+  return session;
+}
+
+/** Continues with a value, without a promise if it is not one. */
+export function andThen<Value>(
+  value: Value | Promise<Value>,
+  next: (value: Value) => Answer,
+): Answer {
+  return value instanceof Promise ? value.then(next) : next(value);
+}
