@@ -240,6 +240,8 @@ export const HLD_TEXT_BYTES_MAX = 256;
 
 /** Room for effects that a worker takes at once: one look at the shared counter for a thousand small writes. */
 export const RECORDER_CREDIT_BYTES = 262_144;
+/** A WAL record's length has 32 bits. The last command of a script or transaction may add up to 1 GiB to this. */
+export const WAL_RECORD_BYTES_MAX = 3 * 2 ** 30;
 /** The ring's size, at least; and per worker, so that what idle workers hold leaves most of it. */
 export const RING_BYTES_MIN = 8_388_608;
 export const RING_BYTES_PER_WORKER = 1_048_576;

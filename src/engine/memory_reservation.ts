@@ -3,7 +3,7 @@ import { copiedBytes } from "../commands/value_kinds.ts";
 import * as errors from "../protocol/error_replies.ts";
 import { BY_FREQUENCY, clockKindOf } from "../config/eviction_policies.ts";
 import type { EffectLog } from "../wal/effects.ts";
-import { RECORDER_CREDIT_BYTES } from "../limits.ts";
+import { RECORDER_CREDIT_BYTES, WAL_RECORD_BYTES_MAX } from "../limits.ts";
 import { COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";
 import {
   accessStamp,
@@ -81,6 +81,7 @@ export class MemoryReservation {
   admitMore(): boolean {
     const c = this.#context, effects = this.#effects!;
     const bytes = c.retry.bytes + this.logBytes;
+    if (bytes > WAL_RECORD_BYTES_MAX) return false;
     // Rare: the value has grown since admission, or only the handler knows its size.
     effects.admitBlocking(bytes, c.nowMs);
     if (!effects.isTooLong(bytes)) return true;

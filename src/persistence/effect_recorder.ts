@@ -3,10 +3,14 @@
 // Effects are collected in the worker's buffer, and `publish()` appends them as one record before the locks are
 // released. Blocks are not copied: they are pinned, and the WAL writer reads them in place. Ring credit is taken
 // beforehand, for many commands at a time. The file is long because it has one method for each kind of effect.
-import { CREDIT_LOOK_MS, RECORDER_CREDIT_BYTES, UNSYNCED_MS_MAX } from "../limits.ts";
+import {
+  CREDIT_LOOK_MS,
+  RECORDER_CREDIT_BYTES,
+  UNSYNCED_MS_MAX,
+  WAL_RECORD_BYTES_MAX,
+} from "../limits.ts";
 import { SET_ELEMENTS } from "../wal/effect_kinds.ts";
 import type { EffectDeadlines, EffectKey, EffectLog } from "../wal/effects.ts";
-import { EffectWriter } from "../wal/encoding/effect_writer.ts";
 import { EFFECT_OVERHEAD_BYTES, FIELD_OVERHEAD_BYTES } from "../wal/record.ts";
 import {
   SHORT_BYTES_END,
@@ -14,9 +18,10 @@ import {
   writeStringEffect,
 } from "../wal/encoding/string_effect.ts";
 import { FSYNC_INTERVAL } from "../wal/wal_state.ts";
-import { type Ring, type RingPart, unitsOf } from "../wal/ring.ts";
+import { type Ring, unitsOf } from "../wal/ring.ts";
 import {
   INLINE_VALUE_BYTES_MAX,
+  mutating,
   record,
   type Shard,
   type Store,
@@ -25,13 +30,26 @@ import {
 import { GroupCarrier } from "./group_carrier.ts";
 import { ListEffects } from "./list_effects.ts";
 import { writeShared } from "./shared_bytes.ts";
-import { encodeParts, PART_BYTES, PARTS_HEAD_BYTES } from "./ring_parts.ts";
+import { RecordBuffer } from "./record_buffer.ts";
+import { type KeyLogger, RecordCompaction } from "./record_compaction.ts";
+import {
+  CARRIED_BYTES,
+  encodeCarried,
+  encodeInRing,
+  encodePartTable,
+  PART_BYTES,
+  PARTS_HEAD_BYTES,
+} from "./ring_parts.ts";
 import type { BlockSink } from "./pinned_element.ts";
 import { createEncoders } from "./value_codecs.ts";
 import { awaitInRuntime } from "../runtime/runtime_work.ts";
 
-const BUFFER_BYTES = 65_536;
-const BUFFER_BYTES_KEPT_MAX = 4 * 1024 * 1024;
+/** The open record of a script or transaction is compacted at this size, and whenever it has grown by half since. */
+const COMPACTION_BYTES_MIN = 4 * 2 ** 20, COMPACTION_GROWTH = 1.5;
+/** Near its limit the record is compacted sooner, but only after it has grown by this factor. */
+const COMPACTION_GROWTH_MIN = 1 + 1 / 16;
+/** The memory for a growing record is extended by this much more than it needs. */
+const CARRIER_SPARE_BYTES = 2 ** 20;
 const CREDIT_UNITS_KEPT_MAX = unitsOf(RECORDER_CREDIT_BYTES);
 
 export class EffectRecorder implements EffectLog {
@@ -42,8 +60,9 @@ export class EffectRecorder implements EffectLog {
   readonly #ring: Ring;
   readonly #encoders;
   readonly #lists: ListEffects;
-  #writer = new EffectWriter(BUFFER_BYTES);
-  #parts: RingPart[] = [];
+  readonly #writer = new RecordBuffer();
+  /** The size of the open record after its last compaction. */
+  #compactedBytes = 0;
   #creditUnits = 0;
   /** `published` when the WAL writer was last woken. */
   #settledGroups = 0;
@@ -119,14 +138,17 @@ export class EffectRecorder implements EffectLog {
     if (this.#isLate(nowMs)) return false;
     const wanted = Math.min(boundBytes, this.#partsBytes);
     // The caller checks `isTooLong()` and rejects the command.
-    if (this.isTooLong(boundBytes) && !this.#carrier.stage(boundBytes + this.#writer.length)) {
-      return true;
-    }
+    if (this.isTooLong(boundBytes) && !this.#reserveCarrier(boundBytes)) return true;
     // In addition to the unpublished effects.
     const units = unitsOf(wanted + this.#writer.length);
     if (this.#takeUnits(units)) return true;
     this.#carrier.discard();
     return false;
+  }
+
+  #reserveCarrier(boundBytes: number): boolean {
+    return this.#reservedBytes <= WAL_RECORD_BYTES_MAX && boundBytes <= WAL_RECORD_BYTES_MAX &&
+      this.#carrier.reserve(boundBytes + this.#writer.length);
   }
 
   hasRoomFor(boundBytes: number): boolean {
@@ -142,41 +164,70 @@ export class EffectRecorder implements EffectLog {
     const together = this.#writer.length + boundBytes;
     // A record that has spilled has memory only for itself.
     if (together > this.#partsBytes) return false;
-    const kept = keptBytes > this.#partsBytes ? PARTS_HEAD_BYTES + PART_BYTES : keptBytes;
+    const kept = keptBytes > this.#partsBytes ? CARRIED_BYTES : keptBytes;
     return this.#takeUnits(unitsOf(kept) + unitsOf(together));
   }
 
   admitHeld(boundBytes: number): boolean {
+    if (this.#isAtomic && !this.#compactIfDue()) return false;
+    const askedBytes = this.#askedBytes;
     this.#askedBytes = boundBytes;
-    return this.#admitsGroup(0);
+    if (this.#admitsGroup(0)) return true;
+    this.#askedBytes = askedBytes;
+    return false;
   }
 
   /**
    * Makes sure that the open record, with what its commands will add and `boundBytes` more, can be published. Its shards
-   * are held, so nothing can be awaited: without credit in the ring it spills into a block of the store. This fails only
-   * if the reserved memory is exhausted.
+   * are held, so nothing can be awaited: without credit in the ring it spills into a block of the store. If this fails,
+   * the earlier reservation remains.
    */
   #admitsGroup(boundBytes: number): boolean {
-    const together = this.#openBytes + boundBytes;
-    if (!this.#carrier.holds(together)) {
+    const together = this.#openBytes + boundBytes, carrier = this.#carrier;
+    if (together + this.#writer.referredBytes > WAL_RECORD_BYTES_MAX) return false;
+    if (!carrier.holds(together)) {
       if (this.#fitsRing(together)) return true;
-      // Twice the size, so that a growing record is seldom moved.
-      if (!this.#carrier.stage(together * 2) && !this.#carrier.stage(together)) return false;
+      const spareBytes = Math.min(together, CARRIER_SPARE_BYTES);
+      if (!carrier.reserve(together + spareBytes) && !carrier.reserve(together)) return false;
     }
-    return this.#takeUnits(unitsOf(PARTS_HEAD_BYTES + (this.#parts.length + 2) * PART_BYTES));
+    return this.#takeUnits(unitsOf(CARRIED_BYTES));
   }
 
   /** An upper bound on the open record, as far as it is known. */
   get #openBytes(): number {
     return this.#writer.length + EFFECT_OVERHEAD_BYTES + this.#keptBytes + this.#askedBytes +
-      PARTS_HEAD_BYTES + (this.#parts.length + 2) * PART_BYTES;
+      PARTS_HEAD_BYTES + (this.#writer.parts.length + 2) * PART_BYTES;
   }
 
-  gather(keptBytes: number): void {
+  gather(keptBytes: number): boolean {
     this.#isAtomic = true;
     this.#keptBytes = keptBytes;
     this.#askedBytes = 0;
+    return this.#compactIfDue();
   }
+
+  /**
+   * Call it between the commands of a script or transaction. Returns false if the record is full: it takes as much
+   * memory as the keys may.
+   */
+  #compactIfDue(): boolean {
+    const writer = this.#writer, bytes = writer.totalBytes;
+    if (bytes < COMPACTION_BYTES_MIN) return true;
+    const bytesMax = Math.min(this.#store.account.atomicLimitBytes, WAL_RECORD_BYTES_MAX);
+    const growth = bytes < bytesMax ? COMPACTION_GROWTH : COMPACTION_GROWTH_MIN;
+    if (bytes >= this.#compactedBytes * growth) {
+      mutating(() => new RecordCompaction(this.#store, writer, this.#logKey).run());
+      this.#compactedBytes = writer.totalBytes;
+    }
+    return writer.totalBytes < bytesMax;
+  }
+
+  readonly #logKey: KeyLogger = (shard, ref, key) => {
+    if (ref === 0) return this.remove(shard.number, key);
+    this.put(shard.number, key);
+    if (!record.needsDeadlines(shard, ref)) return;
+    this.deadlines(shard.number, key, record.deadlinesOf(shard, ref));
+  };
 
   admitEviction(keptBytes: number, boundBytes: number, nowMs: number): boolean {
     return this.#isAtomic
@@ -215,8 +266,9 @@ export class EffectRecorder implements EffectLog {
     return this.#ring.rejectsWrites ? this.#ring.reason : null;
   }
 
-  /** Whether a record of this size is too long for the ring, and no memory was found for it. */
+  /** Whether a record of this size exceeds the limit, or is too long for the ring and no memory was found for it. */
   isTooLong(boundBytes: number): boolean {
+    if (this.#reservedBytes > WAL_RECORD_BYTES_MAX) return true;
     return boundBytes > this.#partsBytes &&
       !this.#carrier.holds(boundBytes + this.#writer.length);
   }
@@ -453,9 +505,10 @@ export class EffectRecorder implements EffectLog {
     this.#keptBytes = this.#askedBytes = 0;
     if (writer.length === 0) return;
     this.published++;
-    if (this.#parts.length === 0 && this.#fitsRing(writer.length)) {
-      this.#append(writer, false);
-      writer.length = 0;
+    this.#compactedBytes = 0;
+    if (writer.parts.length === 0 && this.#fitsRing(writer.length)) {
+      this.#append(writer.bytes, writer.view, writer.length, false);
+      writer.clear();
       return;
     }
     this.#publishParts();
@@ -486,30 +539,22 @@ export class EffectRecorder implements EffectLog {
     return sinceMs !== 0 && nowMs - sinceMs > UNSYNCED_MS_MAX + ring.intervalMs;
   }
 
-  #append(writer: EffectWriter, isWithParts: boolean): void {
-    const units = unitsOf(writer.length);
+  #append(bytes: Uint8Array, view: DataView, length: number, isWithParts: boolean): void {
+    const units = unitsOf(length);
     if (units > this.#creditUnits) {
-      throw new Error(`a group of ${units} units with credit for ${this.#creditUnits}`);
+      throw new Error(`a WAL record of ${units} units with credit for ${this.#creditUnits}`);
     }
-    this.#creditUnits -= this.#ring.append(writer.bytes, writer.view, writer.length, isWithParts);
+    this.#creditUnits -= this.#ring.append(bytes, view, length, isWithParts);
   }
 
   #publishParts(): void {
-    const writer = this.#writer, parts = this.#parts;
-    this.#ring.addReferred(parts.reduce((bytes, part) => bytes + part.lengthBytes, writer.length));
-    let carrier: RingPart | null = null;
-    if (!this.#fitsRing(writer.length + PARTS_HEAD_BYTES + parts.length * PART_BYTES)) {
-      carrier = this.#carrier.carry(writer.bytes.subarray(0, writer.length));
-    }
-    const head = new EffectWriter(
-      PARTS_HEAD_BYTES + (parts.length + 1) * PART_BYTES + (carrier === null ? writer.length : 0),
-    );
-    encodeParts(head, carrier, parts);
-    if (carrier === null) head.raw(writer.bytes.subarray(0, writer.length));
-    this.#append(head, true);
-    this.#parts = [];
-    writer.length = 0;
-    if (writer.bytes.length > BUFFER_BYTES_KEPT_MAX) this.#writer = new EffectWriter(BUFFER_BYTES);
+    const writer = this.#writer, { parts } = writer, own = writer.bytes.subarray(0, writer.length);
+    this.#ring.addReferred(writer.totalBytes);
+    const entry = this.#fitsRing(PARTS_HEAD_BYTES + parts.length * PART_BYTES + own.length)
+      ? encodeInRing(parts, own)
+      : encodeCarried(parts.length, this.#carrier.carry(encodePartTable(parts), own));
+    this.#append(entry, new DataView(entry.buffer), entry.length, true);
+    writer.clear();
   }
 
   #find(shard: Shard, key: EffectKey): number {
@@ -521,18 +566,10 @@ export class EffectRecorder implements EffectLog {
 
   /** Refers to a block that is already pinned for the WAL. */
   readonly #referPinned: BlockSink = (shardNumber, firstPage, lengthBytes) => {
-    const at = this.#writer.length;
-    this.#parts.push({ at, shardNumber, firstPage, offsetBytes: 0, lengthBytes });
+    this.#writer.refer(shardNumber, firstPage, 0, lengthBytes);
   };
 
   #refer(shard: Shard, ref: number, offsetBytes: number, lengthBytes: number): void {
-    const firstPage = this.#store.pinForLog(shard, ref);
-    this.#parts.push({
-      at: this.#writer.length,
-      shardNumber: shard.number,
-      firstPage,
-      offsetBytes,
-      lengthBytes,
-    });
+    this.#writer.refer(shard.number, this.#store.pinForLog(shard, ref), offsetBytes, lengthBytes);
   }
 }

@@ -1,57 +1,70 @@
-// Memory of the store for a group that is too long for the ring, which then only refers to it; knows no effects.
-import type { RingPart } from "../wal/ring.ts";
+// Store memory for a WAL record that does not fit the ring, which then only refers to it.
+//
+// The memory is reserved before the changes are made, because publishing must not fail. Its pages
+// are not touched until then.
+import { drainBuffer } from "../bytes/mapped_bytes.ts";
 import { fillPieces } from "../bytes/piecewise_bytes.ts";
-import type { StagedBlock, Store } from "../store/store.ts";
+import type { Shard, StagedBlock, Store } from "../store/store.ts";
+import type { RingPart } from "../wal/ring.ts";
 
-/** At most one block: the one for the command that runs. */
 export class GroupCarrier {
   readonly #store: Store;
   #block: StagedBlock | null = null;
-  /** Became too short while shards were held: it may be in another one, whose lock must not be waited for then. */
-  #outgrown: StagedBlock[] = [];
+  /** Replaced blocks of shards that this thread could not lock at the time. */
+  readonly #outgrown: StagedBlock[] = [];
 
   constructor(store: Store) {
     this.#store = store;
   }
 
-  /** Whether what is at hand holds so many bytes. */
   holds(lengthBytes: number): boolean {
     return this.#block !== null && this.#block.lengthBytes >= lengthBytes;
   }
 
-  /** Takes memory for so many bytes, in the place of what was at hand; false: there is none. */
-  stage(lengthBytes: number): boolean {
-    const store = this.#store, { shards } = store;
-    let shard = shards[0];
-    if (store.isHolding) {
-      shard = shards.find((each) => store.isHeld(each))!;
-      if (this.#block !== null) this.#outgrown.push(this.#block);
-      this.#block = null;
-    } else this.discard();
-    this.#block = store.stageForLog(shard, lengthBytes);
-    return this.#block !== null;
+  /** Extends the reservation to `lengthBytes`. If that fails, the earlier reservation remains. */
+  reserve(lengthBytes: number): boolean {
+    if (this.holds(lengthBytes)) return true;
+    const store = this.#store, old = this.#block;
+    // A thread that has locked a shard must not wait for another one.
+    const isLocked = (shard: Shard) => shard.isWriteLocked || store.isHeld(shard);
+    const shard = old !== null && isLocked(old.shard)
+      ? old.shard
+      : store.shards.find(isLocked) ?? old?.shard ?? store.shards[0];
+    const base = old?.shard === shard ? old : null;
+    const stage = () => void (this.#block = store.stageForLog(shard, lengthBytes, base) ?? old);
+    if (shard.isWriteLocked && !store.isHeld(shard)) store.withinChange(shard, stage);
+    else stage();
+    if (this.#block === old) return false;
+    if (old !== null && base === null) this.#outgrown.push(old);
+    return true;
   }
 
-  /** Moves a group's bytes into the memory, which the log's writer frees. */
-  carry(bytes: Uint8Array): RingPart {
-    const block = this.#block;
-    if (block === null || block.lengthBytes < bytes.length) {
-      throw new Error(`a group of ${bytes.length} bytes without memory for it`);
+  /**
+   * Stores `table` and then `record`, whose contents are lost. Returns where the record is. The WAL
+   * writer frees the memory.
+   */
+  carry(table: Uint8Array, record: Uint8Array): RingPart {
+    if (!this.reserve(table.length + record.length)) {
+      throw new Error(`no memory was reserved for a WAL record of ${record.length} bytes`);
     }
-    fillPieces(block, 0, bytes);
+    const block = this.#block!;
+    fillPieces(block, 0, table);
+    drainBuffer(record, (piece, offset) => fillPieces(block, table.length + offset, piece));
     this.#block = null;
     block.isLinked = true;
     return {
       at: 0,
       shardNumber: block.shard.number,
       firstPage: block.firstPage,
-      offsetBytes: 0,
-      lengthBytes: bytes.length,
+      offsetBytes: table.length,
+      lengthBytes: record.length,
     };
   }
 
-  /** Frees what was not needed. */
+  /** Frees the reservation, unless this thread has locked a shard. */
   discard(): void {
+    if (this.#block === null && this.#outgrown.length === 0) return;
+    if (this.#store.hasChangeLocks || this.#store.isHolding) return;
     this.#block?.discard();
     this.#block = null;
     while (this.#outgrown.length > 0) this.#outgrown.pop()!.discard();

@@ -1,37 +1,59 @@
-// How a group in the ring refers to large values in the store, and how the log's writer gets at them.
-import type { EffectWriter } from "../wal/encoding/effect_writer.ts";
+// WAL records that refer to store memory: their form in the ring, and how the WAL writer reads them.
+//
+//   u32 number of parts   u32 0   the parts, 20 bytes each   the record's own bytes
+//   u32 number of parts   u32 1   the carrier, as one part
+//
+// A carrier is a block that holds the parts and then the record's own bytes. The second form thus
+// takes the same few bytes of the ring for any record.
 import type { RingPart } from "../wal/ring.ts";
 import type { PartSource } from "../wal/writer/log_writer.ts";
-import { joinPieces, piecesOf } from "../bytes/piecewise_bytes.ts";
-import { type Block, type Store } from "../store/store.ts";
+import { joinPieces, piecesOf, type PiecewiseBytes } from "../bytes/piecewise_bytes.ts";
+import type { Block, Store } from "../store/store.ts";
 
-//   u32 number of parts   u32 1 if the first is the group's own bytes   parts of 20 bytes   the group's bytes
 export const PARTS_HEAD_BYTES = 8;
 export const PART_BYTES = 20;
+export const CARRIED_BYTES = PARTS_HEAD_BYTES + PART_BYTES;
 
-export function encodeParts(
-  into: EffectWriter,
-  carrier: RingPart | null,
-  parts: readonly RingPart[],
-): void {
-  const all = carrier === null ? parts : [carrier, ...parts];
-  const { view } = into;
-  let at = into.length;
-  view.setUint32(at, all.length, true);
-  view.setUint32(at + 4, carrier === null ? 0 : 1, true);
-  at += PARTS_HEAD_BYTES;
-  for (const part of all) {
-    view.setUint32(at, part.at, true);
-    view.setUint32(at + 4, part.shardNumber, true);
-    view.setUint32(at + 8, part.firstPage, true);
-    view.setUint32(at + 12, part.offsetBytes, true);
-    view.setUint32(at + 16, part.lengthBytes, true);
-    at += PART_BYTES;
-  }
-  into.length = at;
+export function encodePartTable(parts: readonly RingPart[]): Uint8Array {
+  const words = new Uint32Array(parts.length * PART_BYTES / 4);
+  parts.forEach(({ at, shardNumber, firstPage, offsetBytes, lengthBytes }, i) => {
+    words.set([at, shardNumber, firstPage, offsetBytes, lengthBytes], i * PART_BYTES / 4);
+  });
+  return new Uint8Array(words.buffer);
 }
 
-/** Gives the log's writer the pieces of a group with parts, and lets the parts go when it has written them. */
+/** The first form. */
+export function encodeInRing(parts: readonly RingPart[], own: Uint8Array): Uint8Array {
+  const bytes = new Uint8Array(PARTS_HEAD_BYTES + parts.length * PART_BYTES + own.length);
+  new DataView(bytes.buffer).setUint32(0, parts.length, true);
+  bytes.set(encodePartTable(parts), PARTS_HEAD_BYTES);
+  bytes.set(own, bytes.length - own.length);
+  return bytes;
+}
+
+/** The second form. */
+export function encodeCarried(partCount: number, carrier: RingPart): Uint8Array {
+  const bytes = new Uint8Array(CARRIED_BYTES);
+  new Uint32Array(bytes.buffer).set([partCount, 1]);
+  bytes.set(encodePartTable([carrier]), PARTS_HEAD_BYTES);
+  return bytes;
+}
+
+function decodePartTable(table: Uint8Array): RingPart[] {
+  const view = new DataView(table.buffer, table.byteOffset, table.length);
+  return Array.from({ length: table.length / PART_BYTES }, (_, i) => {
+    const word = (index: number) => view.getUint32(i * PART_BYTES + index * 4, true);
+    return {
+      at: word(0),
+      shardNumber: word(1),
+      firstPage: word(2),
+      offsetBytes: word(3),
+      lengthBytes: word(4),
+    };
+  });
+}
+
+/** Gives the WAL writer the pieces of such a record in place, and releases them afterwards. */
 export class StoreParts implements PartSource {
   readonly #store: Store;
 
@@ -40,55 +62,40 @@ export class StoreParts implements PartSource {
   }
 
   pieces(group: Uint8Array): Uint8Array[] {
-    const { parts, carrier, bytesAt } = decode(group);
-    const own = carrier === null
-      ? group.subarray(bytesAt)
-      : joinPieces(this.#blockOf(carrier), 0, carrier.lengthBytes);
-    const pieces: Uint8Array[] = [];
-    let done = 0;
+    const { parts, carrier } = this.#decode(group), pieces: Uint8Array[][] = [];
+    const own: PiecewiseBytes = carrier === null
+      ? { piece: (at, bytesMax) => group.subarray(at, at + bytesMax) }
+      : this.#blockOf(carrier);
+    const start = carrier?.offsetBytes ?? PARTS_HEAD_BYTES + parts.length * PART_BYTES;
+    let done = start;
     for (const part of parts) {
-      const { offsetBytes, lengthBytes } = part, block = this.#blockOf(part);
-      pieces.push(
-        own.subarray(done, part.at),
-        ...piecesOf(block, offsetBytes, offsetBytes + lengthBytes),
-      );
-      done = part.at;
+      const { offsetBytes, lengthBytes } = part;
+      pieces.push(piecesOf(own, done, done = start + part.at));
+      pieces.push(piecesOf(this.#blockOf(part), offsetBytes, offsetBytes + lengthBytes));
     }
-    pieces.push(own.subarray(done));
-    return pieces.filter((piece) => piece.length > 0);
+    pieces.push(piecesOf(own, done, carrier === null ? group.length : start + carrier.lengthBytes));
+    return pieces.flat();
   }
 
   release(group: Uint8Array): void {
-    const { parts, carrier } = decode(group);
-    for (const part of parts) {
-      this.#store.releaseForLog(this.#store.shards[part.shardNumber], part.firstPage);
+    const { parts, carrier } = this.#decode(group), { shards } = this.#store;
+    for (const part of parts) this.#store.releaseForLog(shards[part.shardNumber], part.firstPage);
+    if (carrier !== null) this.#store.freeStaged(shards[carrier.shardNumber], carrier.firstPage);
+  }
+
+  #decode(group: Uint8Array): { parts: RingPart[]; carrier: RingPart | null } {
+    const view = new DataView(group.buffer, group.byteOffset, group.length);
+    const tableBytes = view.getUint32(0, true) * PART_BYTES,
+      rest = group.subarray(PARTS_HEAD_BYTES);
+    if (view.getUint32(4, true) === 0) {
+      return { parts: decodePartTable(rest.subarray(0, tableBytes)), carrier: null };
     }
-    if (carrier !== null) {
-      this.#store.freeStaged(this.#store.shards[carrier.shardNumber], carrier.firstPage);
-    }
+    const [carrier] = decodePartTable(rest);
+    return { parts: decodePartTable(joinPieces(this.#blockOf(carrier), 0, tableBytes)), carrier };
   }
 
   #blockOf(part: RingPart): Block {
     const shard = this.#store.shards[part.shardNumber];
     return this.#store.blockAt(shard, part.firstPage, part.offsetBytes + part.lengthBytes);
   }
-}
-
-function decode(
-  group: Uint8Array,
-): { parts: RingPart[]; carrier: RingPart | null; bytesAt: number } {
-  const view = new DataView(group.buffer, group.byteOffset, group.byteLength);
-  const parts: RingPart[] = [];
-  const count = view.getUint32(0, true);
-  for (let i = 0, at = PARTS_HEAD_BYTES; i < count; i++, at += PART_BYTES) {
-    parts.push({
-      at: view.getUint32(at, true),
-      shardNumber: view.getUint32(at + 4, true),
-      firstPage: view.getUint32(at + 8, true),
-      offsetBytes: view.getUint32(at + 12, true),
-      lengthBytes: view.getUint32(at + 16, true),
-    });
-  }
-  const carrier = view.getUint32(4, true) === 1 ? parts.shift()! : null;
-  return { parts, carrier, bytesAt: PARTS_HEAD_BYTES + count * PART_BYTES };
 }

@@ -587,9 +587,9 @@ export class Store {
     return mutating(() => stageBlock(shard, lengthBytes, L.BLOCK_RECEIVED));
   }
 
-  /** Stages a block for a large WAL record. The WAL frees it. */
-  stageForLog(shard: Shard, lengthBytes: number): StagedBlock | null {
-    return mutating(() => stageBlock(shard, lengthBytes, L.BLOCK_WAL_RECORD));
+  /** Stages a block for a large WAL record, or extends `base`. The WAL frees it. */
+  stageForLog(shard: Shard, lengthBytes: number, base: StagedBlock | null): StagedBlock | null {
+    return mutating(() => stageBlock(shard, lengthBytes, L.BLOCK_WAL_RECORD, base));
   }
 
   /**

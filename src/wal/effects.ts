@@ -144,9 +144,10 @@ export interface EffectLog extends EffectSink {
   /**
    * Collects all effects until `publish()` in one record, for a transaction or script. Call it
    * before each command. That command and the remaining ones add at most `keptBytes`, not counting
-   * what they request from `admitHeld()` and `hasRoomFor()`.
+   * what they request from `admitHeld()` and `hasRoomFor()`. Returns false if the record is full, so
+   * that no further write may run.
    */
-  gather(keptBytes: number): void;
+  gather(keptBytes: number): boolean;
   /** Whether an eviction can be logged in addition to `keptBytes` for the running command. */
   admitEviction(keptBytes: number, boundBytes: number, nowMs: number): boolean;
   whenRoom(): Promise<void>;

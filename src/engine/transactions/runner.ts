@@ -143,14 +143,16 @@ export class TransactionRunner implements Transactions {
     reply.array(transaction.commandCount);
     let keptBytes = transaction.effectBytes;
     for (const queued of transaction.commands) {
-      this.effects?.gather(keptBytes);
+      const isRecordFull = this.effects?.gather(keptBytes) === false;
       keptBytes -= queued.effectBytes;
       this.#plan.load(c, transaction, queued);
       hashKeys(c, queued.command, c.session.database);
       c.staging.give(queued.blocks.splice(0));
       const errorsBefore = reply.out.errors.length, { command, finish } = queued;
       reply.mark();
-      const error = this.admission.admit(command, IN_EXEC) as string | null;
+      const error = isRecordFull && command.isWrite
+        ? errors.OUT_OF_MEMORY
+        : this.admission.admit(command, IN_EXEC) as string | null;
       const sinceMs = error === null ? accounts.beginNested(c, command) : 0;
       if (error !== null) reply.error(accounts.rejectNested(command, error));
       else if (!this.held.run(command, finish, this.#outputBytesMax)) this.#isStarved = true;

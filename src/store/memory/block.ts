@@ -133,23 +133,32 @@ export class StagedBlock extends Block {
  * Allocates a block of `lengthBytes` (above 0), releasing the lock between batches of pages.
  * Returns null if out of memory. Only a block in the state BLOCK_STAGED, which is meant for a key,
  * is subject to the account's limit.
+ *
+ * With `base`, a block of the same shard and state, the result is that block extended. After a
+ * failure `base` remains valid.
  */
 export function stageBlock(
   shard: Shard,
   lengthBytes: number,
   state: number = L.BLOCK_STAGED,
+  base: StagedBlock | null = null,
 ): StagedBlock | null {
-  const { words, account } = shard, isUnkeyed = state !== L.BLOCK_STAGED;
+  const { words, pages, account } = shard, isUnkeyed = state !== L.BLOCK_STAGED;
   const count = Math.ceil(lengthBytes / L.PAGE_BYTES);
-  let first = -1, last = -1;
-  for (let taken = 0; taken < count;) {
+  let first = -1, last = -1, taken = 0;
+  if (base !== null) {
+    first = base.firstPage;
+    last = pages[first * L.PAGE_WORDS + L.PAGE_LAST] - 1;
+    taken = pages[first * L.PAGE_WORDS + L.PAGE_LIVE];
+  }
+  while (taken < count) {
     const bank = shard.banks.bankForBlock();
     lockReading(words);
     if (!isUnkeyed) evacuateIfFragmented(shard);
     for (let i = 0; i < PAGES_PER_HOLD && taken < count; i++, taken++) {
       const page = isUnkeyed ? takeUnkeyedPage(shard, bank) : takeBlockPage(shard, bank);
       if (page < 0) {
-        if (first >= 0) freeBlockPages(shard, first);
+        if (first >= 0 && base === null) freeBlockPages(shard, first);
         unlockReading(words);
         return null;
       }

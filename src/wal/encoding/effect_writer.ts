@@ -55,10 +55,15 @@ export class EffectWriter {
   /** Ensures capacity for `count` more bytes, plus padding for whole-word writes. */
   reserve(count: number): void {
     if (this.length + count + 8 <= this.bytes.length) return;
-    const grown = new Uint8Array(Math.max(this.bytes.length * 2, this.length + count + 8));
+    this.bytes = this.grow(Math.max(this.bytes.length * 2, this.length + count + 8));
+    this.view = new DataView(this.bytes.buffer);
+  }
+
+  /** Returns a larger buffer with the same contents. */
+  protected grow(capacityBytes: number): Uint8Array<ArrayBuffer> {
+    const grown = new Uint8Array(capacityBytes);
     grown.set(this.bytes.subarray(0, this.length));
-    this.bytes = grown;
-    this.view = new DataView(grown.buffer);
+    return grown;
   }
 
   /**

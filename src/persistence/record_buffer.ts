@@ -1,0 +1,48 @@
+// The WAL record that a worker is building: its effects, and the pinned blocks that they refer to.
+import { drainBuffer, mappedBytes } from "../bytes/mapped_bytes.ts";
+import { EffectWriter } from "../wal/encoding/effect_writer.ts";
+import type { RingPart } from "../wal/ring.ts";
+
+const START_BYTES = 65_536;
+/** A larger buffer is freed at once instead of being left to the garbage collector. */
+const KEPT_BYTES_MAX = 4 * 2 ** 20;
+
+export class RecordBuffer extends EffectWriter {
+  /** In the order of their positions. */
+  parts: RingPart[] = [];
+  /** The total length of the parts. */
+  referredBytes = 0;
+
+  constructor() {
+    super(START_BYTES);
+  }
+
+  /** The length that the record will have in the WAL. */
+  get totalBytes(): number {
+    return this.length + this.referredBytes;
+  }
+
+  /** Continues the record with a range of a block that is pinned for the WAL. */
+  refer(shardNumber: number, firstPage: number, offsetBytes: number, lengthBytes: number): void {
+    this.parts.push({ at: this.length, shardNumber, firstPage, offsetBytes, lengthBytes });
+    this.referredBytes += lengthBytes;
+  }
+
+  /** Starts the next record. */
+  clear(): void {
+    if (this.parts.length > 0) this.parts = [];
+    this.length = this.referredBytes = 0;
+    if (this.bytes.length <= KEPT_BYTES_MAX) return;
+    this.bytes.buffer.transfer(0);
+    this.bytes = new Uint8Array(START_BYTES);
+    this.view = new DataView(this.bytes.buffer);
+  }
+
+  protected override grow(capacityBytes: number): Uint8Array<ArrayBuffer> {
+    if (capacityBytes <= KEPT_BYTES_MAX) return super.grow(capacityBytes);
+    const old = this.bytes, grown = new Uint8Array(mappedBytes(capacityBytes).buffer);
+    drainBuffer(old.subarray(0, this.length), (piece, offset) => grown.set(piece, offset));
+    if (old.length > KEPT_BYTES_MAX) old.buffer.transfer(0);
+    return grown;
+  }
+}
