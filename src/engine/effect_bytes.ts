@@ -21,7 +21,8 @@ export function effectBytes(batch: RequestBatch, first: number, argCount: number
     : scatteredEffectBytes(batch, first, argCount);
 }
 
-function fixedBytes(argCount: number): number {
+/** The part of a command's bound that does not depend on the lengths of its arguments. */
+export function fixedBytes(argCount: number): number {
   return argCount * EFFECT_BYTES_PER_ARGUMENT + EFFECT_BYTES_PER_COMMAND;
 }
 

@@ -16,7 +16,7 @@ import {
 import type { Command } from "../commands/command.ts";
 import type { CommandContext } from "../commands/context/context.ts";
 import { RESOURCE, Wait } from "../commands/context/wait.ts";
-import { effectBytes, scatteredEffectBytes } from "./effect_bytes.ts";
+import { effectBytes, fixedBytes, scatteredEffectBytes } from "./effect_bytes.ts";
 import { EvictionLog } from "./eviction_log.ts";
 import { keyHashesOf, keysOf } from "./command_keys.ts";
 import { CHANGE_ALL } from "../commands/command_definition.ts";
@@ -36,6 +36,9 @@ export class MemoryReservation {
   readonly #context: CommandContext;
   readonly #effects: EffectLog | null;
   readonly #metrics: WorkerMetrics;
+  /** Set by `cannotFit()`: the memory that the running write needs, and whether its keys are sources that must stay. */
+  #neededBytes = 0;
+  #hasSources = false;
 
   constructor(context: CommandContext, effects: EffectLog | null, metrics: WorkerMetrics) {
     this.#context = context;
@@ -122,8 +125,16 @@ export class MemoryReservation {
 
   /** Evicts from the command's locked shards. `tries` counts from 0. Returns false if nothing could be evicted. */
   evictHeld(command: Command, tries: number): boolean {
-    const { evictor } = this, c = this.#context;
+    const { evictor } = this;
     evictor.spared = this.#keysOf(command);
+    const isMade = evictor.canFree(this.#neededBytes, this.#hasSources) &&
+      this.#evictInShards(command, tries);
+    evictor.spared = NONE_SPARED;
+    return isMade;
+  }
+
+  #evictInShards(command: Command, tries: number): boolean {
+    const { evictor } = this, c = this.#context;
     let isMade = false, before = -1;
     for (const hash of keyHashesOf(c, command)) {
       const shard = c.store.shardOf(hash);
@@ -134,7 +145,6 @@ export class MemoryReservation {
     if (c.targetIndex !== 0 && evictor.makeRoom(c.store.shardOf(c.targetHash), tries)) {
       isMade = true;
     }
-    evictor.spared = NONE_SPARED;
     return isMade;
   }
 
@@ -171,13 +181,14 @@ export class MemoryReservation {
   /** Whether the retry needs more memory than there would be if all other keys were evicted. The keys must be locked. */
   cannotFit(command: Command): boolean {
     const c = this.#context, { store, retry } = c;
-    if (!retry.needsMemory || store.account.overdraft !== NO_OVERDRAFT) {
-      return false;
-    }
+    if (!retry.needsMemory) return false;
     let bytes = retry.bytes;
     if (command.copiesValue && c.peek(1) !== 0) bytes = store.bytesOf(c.shard, c.ref);
+    this.#neededBytes = Math.max(bytes, this.logBytes - fixedBytes(c.argCount));
     // With one key, that key itself is evicted as a last resort. A source cannot be.
-    if (command.kind === CHANGE_ALL && command.valueArgument >= 0) {
+    this.#hasSources = command.kind === CHANGE_ALL && command.valueArgument >= 0;
+    if (store.account.overdraft !== NO_OVERDRAFT) return false;
+    if (this.#hasSources) {
       const { count, positions } = keysOf(c, command), sizes = new Map<number, number>();
       for (const at of positions.slice(0, count)) {
         if (c.peek(at) !== 0) sizes.set(c.key(at).hash, store.bytesOf(c.shard, c.ref));
@@ -204,7 +215,13 @@ export class MemoryReservation {
     if (this.evictionLog !== null && !c.isInTransaction) this.evictionLog.keptBytes = logBytes;
     const bytes = Math.max(logBytes, c.retry.bytes);
     const beganMs = performance.now();
-    const isMade = c.staging.reclaim(c.nowMs, bytes + spareBytes, true);
+    const isMade = c.staging.reclaim(
+      c.nowMs,
+      bytes + spareBytes,
+      true,
+      c.retry.needsMemory ? this.#neededBytes : bytes,
+      c.retry.needsMemory && this.#hasSources,
+    );
     if (this.evictor.isOn) {
       const tookMs = performance.now() - beganMs;
       c.services.latencyEvents.note("eviction-cycle", tookMs, c.nowMs);

@@ -2,7 +2,7 @@
 // lock is taken.
 import { LONG_VALUE_BYTES_MAX } from "../store/store.ts";
 import type { KeyAccess } from "./key_access.ts";
-import type { Staging } from "./staging.ts";
+import { blockBytes, type Staging } from "./staging.ts";
 
 /**
  * Returns whether argument `index` is ready to be stored. If not, requests a retry after all large
@@ -19,6 +19,7 @@ export function isStaged(c: KeyAccess, staging: Staging, index: number, step = 1
  */
 export function stageLargeArguments(c: KeyAccess, staging: Staging, step: number): boolean {
   const { batch, first } = c, shard = c.store.shardOf(batch.argHash[first + 1]);
+  if (!staging.canFit(blockBytes(batch, first, c.argCount))) return false;
   for (let i = c.argCount - 1; i >= 2; i -= step) {
     if (c.argLength(i) <= LONG_VALUE_BYTES_MAX) continue;
     if (!staging.stageArgument(batch, i, first + i, shard, c.nowMs)) return false;

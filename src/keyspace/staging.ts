@@ -83,6 +83,7 @@ export class Staging {
   ): boolean {
     // Key-value pairs, or one value for the first key.
     const isPairs = command.valueArgument < 0, step = isPairs ? 2 : argCount;
+    if (isPairs && !this.canFit(blockBytes(batch, first, argCount))) return false;
     for (let i = isPairs ? command.firstKey + 1 : command.valueArgument; i < argCount; i += step) {
       const at = first + i;
       if (!this.isStaged(batch, at)) continue;
@@ -90,6 +91,14 @@ export class Staging {
       if (!this.stageArgument(batch, i, at, shard, nowMs)) return false;
     }
     return true;
+  }
+
+  /**
+   * Whether blocks of this total size can fit. Ask before staging several, or keys would be evicted for the first ones in
+   * vain.
+   */
+  canFit(bytes: number): boolean {
+    return bytes === 0 || this.evictor === null || this.evictor.canFree(bytes);
   }
 
   /** Moves each staged block to its key's shard, if it was allocated in another one. */
@@ -261,6 +270,8 @@ export class Staging {
    * and only if `canEvict()`. Returns null if the value must be buffered elsewhere.
    */
   receive(shard: Shard, lengthBytes: number, canEvict: () => boolean): StagedBlock | null {
+    // Receiving it would take memory from the keys.
+    if (lengthBytes > LONG_VALUE_BYTES_MAX && !this.canFit(lengthBytes)) return null;
     return this.#store.stageReceived(shard, lengthBytes, (pages) => {
       if (canEvict()) this.evictor?.makeSure(pages);
     });
@@ -287,7 +298,7 @@ export class Staging {
     let block = this.#store.stage(shard, lengthBytes);
     if (sourceBytes > 0 && sourceBytes + lengthBytes > this.#store.account.limitBytes) return block;
     for (let tries = 0; block === null && tries < RECLAIM_TRIES_MAX; tries++) {
-      if (!this.reclaim(nowMs, lengthBytes, true)) break;
+      if (!this.reclaim(nowMs, lengthBytes, true, lengthBytes, sourceBytes > 0)) break;
       block = this.#store.stage(shard, lengthBytes);
     }
     this.#store.account.endReserve();
@@ -306,12 +317,23 @@ export class Staging {
   }
 
   /**
-   * Frees about `bytes` of memory, or returns false. If eviction is off, a failed attempt is
-   * expensive, so it is not repeated for a while. With `isReserved`, the evicted memory is reserved
-   * for this thread until the account's `endReserve()`.
+   * Frees about `bytes` of memory, or returns false. With `isReserved`, the evicted memory is
+   * reserved for this thread until the account's `endReserve()`.
+   *
+   * Keys are evicted only if that can make `neededBytes` fit; see `Evictor.canFree()`. Otherwise
+   * this deletes expired keys and compacts. If that fails, it is not repeated for a while.
    */
-  reclaim(nowMs: number, bytes: number, isReserved = false): boolean {
-    if (this.evictor !== null && this.evictor.isOn) return this.evictor.reclaim(bytes, isReserved);
+  reclaim(
+    nowMs: number,
+    bytes: number,
+    isReserved = false,
+    neededBytes = bytes,
+    keepsSpared = false,
+  ): boolean {
+    const { evictor } = this;
+    if (evictor?.isOn && evictor.canFree(neededBytes, keepsSpared)) {
+      return evictor.reclaim(bytes, isReserved);
+    }
     // `store.reclaim()` locks every shard in turn, which would deadlock in EXEC.
     if (this.#store.isHolding) return false;
     if (nowMs < this.#reclaimAfterMs) return false;
@@ -340,4 +362,15 @@ export class Staging {
     from.discard();
     return block;
   }
+}
+
+/** The total length of a command's arguments that need a block. */
+export function blockBytes(batch: RequestBatch, first: number, argCount: number): number {
+  const { argStart, argEnd, stagedArg, stagedValue } = batch;
+  let bytes = 0;
+  for (let at = first; at < first + argCount; at++) {
+    const length = at === stagedArg ? stagedValue!.lengthBytes : argEnd[at] - argStart[at];
+    if (length > LONG_VALUE_BYTES_MAX) bytes += length;
+  }
+  return bytes;
 }

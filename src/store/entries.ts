@@ -12,6 +12,7 @@
 //
 // The file is long because all changes end in the same few private steps.
 import { noteAccess } from "./policy/access.ts";
+import { countProtected } from "./policy/protected_keys.ts";
 import {
   allocateSlot,
   classOfUnits,
@@ -462,7 +463,7 @@ function addExpiryField(shard: Shard, ref: number): number {
 function writeExpiry(shard: Shard, ref: number, expiresAtMs: number): void {
   const before = shard.f64[ref + 1];
   if ((before !== 0) !== (expiresAtMs !== 0)) {
-    shard.words[L.DB_EXPIRING + databaseOf(shard, ref)] += expiresAtMs !== 0 ? 1 : -1;
+    countKey(shard, ref, 0, expiresAtMs !== 0 ? 1 : -1);
   }
   shard.f64[ref + 1] = expiresAtMs;
   if (expiresAtMs !== 0) noteExpiry(shard, shard.buckets[shard.slot], expiresAtMs);
@@ -526,19 +527,24 @@ export function moveRecords(shard: Shard, k0: number, k1: number, movesMax: numb
 
 /** Deletes the key at index `slot`, whose record is `ref`. */
 export function removeAt(shard: Shard, slot: number, ref: number): void {
-  const words = shard.words, database = databaseOf(shard, ref);
-  words[L.DB_ENTRIES + database]--;
-  if (expiresAtMsOf(shard, ref) !== 0) words[L.DB_EXPIRING + database]--;
+  countKey(shard, ref, -1, expiresAtMsOf(shard, ref) !== 0 ? -1 : 0);
   removeEntry(shard, slot);
   freeRecord(shard, ref);
+}
+
+/** Adjusts the counts of keys, and of keys with a TTL, that the record `ref` belongs to. */
+function countKey(shard: Shard, ref: number, keys: number, expiring: number): void {
+  const words = shard.words, database = databaseOf(shard, ref);
+  words[L.DB_ENTRIES + database] += keys;
+  if (expiring !== 0) words[L.DB_EXPIRING + database] += expiring;
+  if (words[L.PROTECTION_ID] !== 0) countProtected(shard, ref, keys, expiring);
 }
 
 /** Links `created` in place of `old`, the result of the last lookup (0 if the key is new). */
 function link(shard: Shard, key: KeyRange, old: number, created: number, stamp: number): void {
   const words = shard.words, expiresAtMs = expiresAtMsOf(shard, created);
-  if (expiresAtMs !== 0) words[L.DB_EXPIRING + key.database]++;
   if (old === 0) {
-    words[L.DB_ENTRIES + key.database]++;
+    countKey(shard, created, 1, expiresAtMs !== 0 ? 1 : 0);
     setDatabaseBit(shard, key.hash >>> shard.addressShift, key.database);
     insertEntry(shard, key.hash, created, stamp);
     if (expiresAtMs !== 0) noteExpiry(shard, key.hash, expiresAtMs);
@@ -547,7 +553,9 @@ function link(shard: Shard, key: KeyRange, old: number, created: number, stamp: 
     }
     return;
   }
-  if (expiresAtMsOf(shard, old) !== 0) words[L.DB_EXPIRING + key.database]--;
+  if ((expiresAtMsOf(shard, old) !== 0) !== (expiresAtMs !== 0)) {
+    countKey(shard, created, 0, expiresAtMs !== 0 ? 1 : -1);
+  }
   shard.buckets[shard.slot + L.BUCKET_REFS] = created;
   noteAccess(shard, shard.slot, stamp);
   if (expiresAtMs !== 0) noteExpiry(shard, key.hash, expiresAtMs);

@@ -81,7 +81,14 @@ export const WATCHED_KEYS = EXPIRED_ACTIVELY + 3;
 /** Values handed to lazy freeing: all of them, and those before its list was last empty. */
 export const LAZY_VALUES = EXPIRED_ACTIVELY + 4;
 export const LAZY_VALUES_FREED = EXPIRED_ACTIVELY + 5;
-export const HEADER_WORDS = EXPIRED_ACTIVELY + 16;
+/**
+ * The keys that cache rules protect from eviction, and those of them that have a TTL. The counts
+ * are valid for the rules with this ID; 0 means that there are none. See `protected_keys.ts`.
+ */
+export const PROTECTION_ID = EXPIRED_ACTIVELY + 16;
+export const PROTECTED_KEYS = PROTECTION_ID + 1;
+export const PROTECTED_EXPIRING = PROTECTION_ID + 2;
+export const HEADER_WORDS = PROTECTION_ID + 16;
 
 // ---- buckets -----------------------------------------------------------------------------------
 // A bucket is one cache line of 16 words: 6 hashes, the overflow bucket's number, 6 record

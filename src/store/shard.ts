@@ -69,6 +69,13 @@ export function createShardMemories(count: number, reachBytes: number): ShardMem
   return shards;
 }
 
+/** The keys that one version of the cache rules protects from eviction. */
+export interface Protection {
+  /** Equal in all threads for equal rules, and never 0. */
+  readonly id: number;
+  covers(shard: Shard, ref: number): boolean;
+}
+
 export class Shard {
   /** The header. It is the same view as `buckets`, so that a lookup touches one object fewer. */
   readonly words: Int32Array<SharedArrayBuffer>;
@@ -109,6 +116,8 @@ export class Shard {
   lastBucket = 0;
   /** Set by `sweepExpired()`: how overdue the oldest deleted key was, in ms. */
   lateMs = 0;
+  /** As far as this thread knows. Null if no rule protects keys. */
+  protection: Protection | null = null;
   /** Whether this thread has write-locked the shard through the `Store`. */
   isWriteLocked = false;
   /** Set by `hintedRecord()`: the byte offset of the value. */

@@ -876,6 +876,7 @@ export class Store {
     words.fill(0, L.DB_ENTRIES, L.DB_EXPIRING + DATABASE_COUNT);
     words.fill(0, L.DATABASE_GROUPS, L.DATABASE_GROUPS + L.GROUP_COUNT);
     words.fill(0, L.COMPRESSED, L.COMPRESSED_UNITS + 1);
+    words[L.PROTECTED_KEYS] = words[L.PROTECTED_EXPIRING] = 0;
   }
 }
 

@@ -7,6 +7,7 @@ import type { Command } from "../../commands/command.ts";
 import { UNLOCKED } from "../../commands/command_definition.ts";
 import type { CommandContext } from "../../commands/context/context.ts";
 import { stageLargeArguments } from "../../keyspace/large_arguments.ts";
+import { blockBytes } from "../../keyspace/staging.ts";
 import type { MemoryReservation } from "../memory_reservation.ts";
 import { hashKeys } from "../command_keys.ts";
 import { NestedCall } from "../nested_call.ts";
@@ -79,6 +80,7 @@ export class TransactionPlan {
 
   /** Stages the large values of all commands. Returns false, with nothing staged, if out of memory. */
   stage(c: CommandContext, transaction: Transaction): boolean {
+    if (transaction.referredBytes > 0 && !this.#canFitBlocks(c, transaction)) return false;
     this.#stagedVersion = c.services.settings.databaseVersion;
     const walk = new DatabaseWalk(c);
     for (const queued of transaction.commands) {
@@ -102,6 +104,18 @@ export class TransactionPlan {
     const bytes = transaction.effectBytes;
     if (bytes > LONG_BYTES_MIN) this.#room.evictor.makeSure(this.#store.shards.length, bytes);
     return true;
+  }
+
+  #canFitBlocks(c: CommandContext, transaction: Transaction): boolean {
+    let bytes = 0;
+    for (const queued of transaction.commands) {
+      const { command } = queued;
+      this.load(c, transaction, queued);
+      if (storesLargeArguments(c, command) || (command.valueArgument !== 0 && !command.appends)) {
+        bytes += blockBytes(c.batch, 0, c.argCount);
+      }
+    }
+    return c.staging.canFit(bytes);
   }
 
   /** Retries, because other threads may take the evicted memory first. */

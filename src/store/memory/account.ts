@@ -153,6 +153,12 @@ export class Account {
     return words[USED] > limit + (limit >>> 5) + words[LENT];
   }
 
+  /** The most that this thread may bring the used memory to, if clients hold none. */
+  get ceilingBytes(): number {
+    if (this.overdraft === NO_OVERDRAFT) return this.limitBytes;
+    return this.#overdrawnLimit(this.overdraft) * ACCOUNT_UNIT_BYTES;
+  }
+
   get overdraftBytes(): number {
     return Math.max(0, this.usedBytes - this.limitBytes);
   }

@@ -200,11 +200,12 @@ export function evacuate(
 
 /**
  * Chooses a sparse page to evacuate, however little the shard is fragmented. Returns false if none
- * is worth it. The search resumes where the last one ended, class by class.
+ * is worth it. The search resumes where the last one ended, class by class. Only a page that is
+ * less full than `fillMax` qualifies.
  */
-export function beginEvacuation(shard: Shard): boolean {
+export function beginEvacuation(shard: Shard, fillMax = 0.8): boolean {
   const { words, pages } = shard, classCount = CLASS_UNITS.length;
-  let best = -1, bestFill = 0.8, seen = 0, sizeClass = words[L.EVACUATE_SEARCH];
+  let best = -1, bestFill = fillMax, seen = 0, sizeClass = words[L.EVACUATE_SEARCH];
   for (let i = 0; i < classCount && seen < SEARCH_PAGES; i++) {
     if (++sizeClass >= classCount) sizeClass = 0;
     const head = words[L.CLASS_HEADS + sizeClass], size = CLASS_UNITS[sizeClass];

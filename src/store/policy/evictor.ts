@@ -32,7 +32,6 @@ import {
   isExpired,
   isTransient,
   keyBytesOf,
-  keyStartOf,
   mayHaveParts,
   typeOf,
 } from "../record.ts";
@@ -46,10 +45,11 @@ import { freeRemnants } from "../memory/value_memory.ts";
 import { valueTypeOf } from "../value_types.ts";
 import { rejuvenateClocks } from "./clock_walk.ts";
 import { CLOCK_MEANING, type EvictionState } from "./eviction_state.ts";
+import { EvictableMemory } from "./evictable_memory.ts";
+import { candidateCount, needsRecount, protectionOf, recountProtected } from "./protected_keys.ts";
 import { type Choice, chooseStalest, chooseVictim } from "./victim_choice.ts";
 import {
   type Candidate,
-  candidateCount,
   hasFewCandidates,
   isBelowShare,
   KEYS_PER_SHARD_MAX,
@@ -150,6 +150,7 @@ export class Evictor {
   };
   #rules: CacheRules = CacheRules.NONE;
 
+  readonly evictable: EvictableMemory;
   readonly #store: EvictableStore;
   readonly #sink: VictimSink | null;
   /** The shard at which the search over all of them goes on. */
@@ -161,6 +162,7 @@ export class Evictor {
   constructor(store: EvictableStore, sink: VictimSink | null) {
     this.#store = store;
     this.#sink = sink;
+    this.evictable = new EvictableMemory(store.shards);
   }
 
   /** The moment of what follows, the policy that holds by then, and whether uses are counted for admission. */
@@ -174,10 +176,35 @@ export class Evictor {
   useRules(rules: CacheRules): void {
     if (rules === this.#rules) return;
     this.#rules = rules;
-    this.#by.isExempt = !rules.affectsEviction ? null : (shard, ref) => {
-      const start = keyStartOf(shard, ref);
-      return rules.find(shard.u8, start, start + keyBytesOf(shard, ref))?.evicts === false;
-    };
+    const protection = protectionOf(rules);
+    for (const shard of this.#store.shards) shard.protection = protection;
+    this.#by.isExempt = protection?.covers ?? null;
+  }
+
+  /** Whether the policy or a cache rule forbids evicting some keys. */
+  get #isRestricted(): boolean {
+    return this.#by.isExempt !== null || isVolatile(this.#by.policy);
+  }
+
+  /**
+   * Returns whether eviction can make a write of `bytes` fit, without evicting anything. With `keepsSpared`, the spared
+   * keys are the write's sources, which must stay. Under `noeviction` it returns true.
+   */
+  canFree(bytes: number, keepsSpared = false): boolean {
+    const kept = keepsSpared ? this.spared : NONE_SPARED, { policy } = this.#by;
+    if (policy === NO_EVICTION || this.evictable.covers(bytes, policy, kept)) return true;
+    return this.#finishLazyFreeing() && this.evictable.covers(bytes, policy, kept);
+  }
+
+  /** Frees the deleted values of all shards, if this thread may lock them. Returns whether there were any. */
+  #finishLazyFreeing(): boolean {
+    const { shards } = this.#store, isWithin = isHolding();
+    if (isWithin ? !this.#holdsBeside : shards.some((shard) => shard.isWriteLocked)) return false;
+    const pending = shards.filter(hasRemnants);
+    for (const shard of pending) {
+      mutating(() => this.#freePages(shard, () => !hasRemnants(shard), isWithin));
+    }
+    return pending.length > 0;
   }
 
   get isOn(): boolean {
@@ -220,12 +247,12 @@ export class Evictor {
   makeSure(pagesMin: number, bytes = 0): void {
     const pages = pagesMin + Math.ceil(bytes / L.PAGE_BYTES);
     if (this.#store.account.hasRoom(pages * L.PAGE_ACCOUNT_UNITS)) return;
-    this.reclaim((pages - 1) * L.PAGE_BYTES);
+    if (this.canFree(bytes)) this.reclaim((pages - 1) * L.PAGE_BYTES);
   }
 
   /** The same for a value of so many bytes, whose parts may need some more. */
   makeSureOf(bytes: number): void {
-    this.makeSure(Math.ceil(bytes / L.PAGE_BYTES) + RECLAIM_SPARE_PAGES);
+    this.makeSure(RECLAIM_SPARE_PAGES, bytes);
   }
 
   /**
@@ -261,7 +288,7 @@ export class Evictor {
     const { account } = this.#store, units = pages * L.PAGE_ACCOUNT_UNITS;
     const hasRoom = () => isReserved ? account.reserve(units) : account.hasRoom(units);
     // Between keys that must stay, evictions may never free a whole page. The write tries the free slots first.
-    const victimsMax = isVolatile(this.#by.policy) ? pages * VICTIMS_PER_WRITE : Infinity;
+    const victimsMax = this.#isRestricted ? pages * VICTIMS_PER_WRITE : Infinity;
     let isFreed = false;
     for (let round = 0; round < ROUNDS_MIN + pages; round++) {
       if (this.#evictAcrossShards(hasRoom, victimsMax, isWithin)) isFreed = true;
@@ -338,12 +365,12 @@ export class Evictor {
     let removed = 0, freedUnits = 0;
     for (let round = 0; round < rounds; round++) {
       const before = removed;
-      let entries = 0;
+      let candidates = 0;
       // No more goes than is wanted: what does not free whole pages at once leaves holes, which are closed next.
       let left = (pages + RECLAIM_SPARE_PAGES) * L.PAGE_UNITS;
       for (let i = 0; i < shards.length; i++) {
         const shard = shards[this.#next++ & this.#store.shardMask];
-        entries += shard.words[L.ENTRIES];
+        candidates += candidateCount(shard, this.#by.policy);
         if (!isWithin) this.#store.lockChange(shard);
         else if (!this.#holdBeside(shard)) continue;
         const used = usedUnits(shard.words);
@@ -367,9 +394,8 @@ export class Evictor {
         this.#sink!.awaitRoom();
       }
       // Where few are left in an index that was made for many, the hand passes a part of it in each round.
-      if (removed === before && !this.isStarved && (entries === 0 || isVolatile(this.#by.policy))) {
-        break;
-      }
+      const isExhausted = candidates === 0 || this.#isRestricted;
+      if (removed === before && !this.isStarved && isExhausted) break;
     }
     return removed > 0;
   }
@@ -395,6 +421,7 @@ export class Evictor {
       return true;
     }
     this.#adoptClocks(shard);
+    if (needsRecount(shard)) this.#withLock(shard, false, () => (recountProtected(shard), true));
     this.#tendAhead(shard);
     const state = this.#store.eviction[shard.number].words;
     rejuvenateClocks(shard, state, this.#store.accessClock.tick);
@@ -478,6 +505,7 @@ export class Evictor {
   /** Brings a locked shard's clocks and sketch up to date before victims are chosen. */
   #adoptPolicy(shard: Shard): void {
     this.#adoptClocks(shard);
+    if (needsRecount(shard)) recountProtected(shard);
     if (this.#by.isAdmitting !== isAdmitting(shard)) setAdmitting(shard, this.#by.isAdmitting);
     if (this.#by.isAdmitting) tendAdmission(shard);
   }
@@ -555,7 +583,9 @@ export class Evictor {
   /** Moves records together, so that a page may become free; gives 1 if one is on its way. */
   #compact(shard: Shard, movesMax: number): number {
     const isBegun = hasRemnants(shard) || shard.words[L.EVACUATING] !== 0;
-    if (!isBegun && !beginEvacuation(shard)) return 0;
+    // Keys that must stay keep pages nearly full, however many others are evicted.
+    const isAnyPage = this.#isRestricted && shard.words[L.FREE_SLOT_UNITS] >= 2 * L.PAGE_UNITS;
+    if (!isBegun && !beginEvacuation(shard, isAnyPage ? 1 : undefined)) return 0;
     this.#store.moveRecords(shard, movesMax);
     return 1;
   }
@@ -565,8 +595,8 @@ export class Evictor {
    * of other sizes only. Gives how many went.
    */
   #emptyPage(shard: Shard): number {
-    // Not all of a page's entries may be ones that expire.
-    if (isVolatile(this.#by.policy) || this.isStarved) return 0;
+    // Some of the page's keys may have to stay.
+    if (this.#isRestricted || this.isStarved) return 0;
     // Parts of what was removed may be on any page, and no entry refers to them.
     if (hasRemnants(shard)) return freeRemnants(shard, PARTS_PER_HOLD) > 0 ? 1 : 0;
     const { pages, i32 } = shard;

@@ -28,6 +28,7 @@ import { expiresAtMsOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { valueTypeOf } from "../value_types.ts";
 import { HAND } from "./eviction_state.ts";
+import { candidateCount } from "./protected_keys.ts";
 import { chooseBySieve, type ExemptionTest } from "./sieve_hand.ts";
 
 /** Entries that are looked at for one that goes. */
@@ -60,6 +61,7 @@ export function chooseVictim(shard: Shard, state: Int32Array, by: Choice): numbe
   const { words, buckets, clocks } = shard, { policy, stamp, nowMs, isExempt } = by;
   const onlyExpiring = isVolatile(policy);
   if (onlyExpiring && earliestExpiryMs(shard) === 0) return 0;
+  if (isExempt !== null && candidateCount(shard, policy) === 0) return 0;
   if (policy === VOLATILE_TTL) {
     const soonest = chooseSoonest(shard);
     // Where elements of values expire before any key does, the index of expiry leads to them only.
@@ -69,12 +71,17 @@ export function chooseVictim(shard: Shard, state: Int32Array, by: Choice): numbe
   const isRandom = policy === ALLKEYS_RANDOM || policy === VOLATILE_RANDOM;
   const count = words[L.BUCKETS];
   if (policy === ALLKEYS_SIEVE) {
-    return chooseBySieve(shard, state, by.tick, isExempt);
+    const slot = chooseBySieve(shard, state, by.tick, isExempt);
+    // The hand may have passed only protected keys.
+    if (slot !== 0 || isExempt === null) return slot;
   }
+  // An evictable key exists, however many protected ones precede it.
+  const chainsUntilFirst = isExempt === null ? CHAINS_MAX : count;
   let bucket = isRandom ? nextRandom() % count : state[HAND];
   let best = 0, bestScore = -Infinity, seen = 0;
   let isProtected = 0, stalest = 0, stalestScore = -1;
-  for (let chains = 0, passed = 0; chains < CHAINS_MAX && seen < WINDOW; bucket++) {
+  for (let chains = 0, passed = 0; seen < WINDOW; bucket++) {
+    if (chains >= (seen === 0 ? chainsUntilFirst : CHAINS_MAX)) break;
     if (bucket >= count) bucket = 0;
     if (onlyExpiring) {
       // Where nothing expires, records are not looked at.

@@ -19,6 +19,7 @@ import { expiresAtMsOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { accessStamp, nextRandom, staleness, unprotect } from "./access.ts";
 import { POOL_HAND } from "./eviction_state.ts";
+import { candidateCount, policyKeyCount } from "./protected_keys.ts";
 import type { Choice } from "./victim_choice.ts";
 
 /** The pool is used up to this mean number of evictable keys per shard. */
@@ -47,19 +48,14 @@ export interface Candidate {
   rank: number;
 }
 
-/** How many keys of a shard the policy may evict. */
-export function candidateCount(shard: Shard, policy: number): number {
-  if (!isVolatile(policy)) return shard.words[L.ENTRIES];
-  let count = 0;
-  for (let i = 0; i < L.DB_EXPIRING - L.DB_ENTRIES; i++) count += shard.words[L.DB_EXPIRING + i];
-  return count;
-}
-
-/** Whether the policy has so few keys to choose from that they must be ranked across shards. Takes no lock. */
+/**
+ * Whether the policy has so few keys to choose from that they must be ranked across shards. Protected keys count,
+ * because the pool has to read them too. Takes no lock.
+ */
 export function hasFewCandidates(shards: readonly Shard[], policy: number): boolean {
   if (shards.length === 1) return false;
   let left = shards.length * KEYS_PER_SHARD_MAX;
-  for (let i = 0; i < shards.length && left >= 0; i++) left -= candidateCount(shards[i], policy);
+  for (let i = 0; i < shards.length && left >= 0; i++) left -= policyKeyCount(shards[i], policy);
   return left >= 0;
 }
 

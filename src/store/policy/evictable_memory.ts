@@ -1,0 +1,101 @@
+// Whether eviction can free a given amount of memory, decided before anything is evicted.
+//
+// If all keys or none may be evicted, their counts give the answer. Otherwise the evictable keys are
+// added up until they suffice, which costs less than evicting them. Only a sum that falls short has
+// scanned the whole store. It is remembered, so that further hopeless writes take constant time.
+// The scan takes no lock: a torn record can only make the estimate wrong.
+import { isVolatile } from "../../config/eviction_policies.ts";
+import { nextBucketUntil } from "../buckets/expiry_index.ts";
+import * as L from "../layout.ts";
+import { entryBytes } from "../memory/value_memory.ts";
+import { expiresAtMsOf } from "../record.ts";
+import type { Shard } from "../shard.ts";
+import { candidateCount, needsRecount, visitBucket } from "./protected_keys.ts";
+
+/** A sum is used for this many times the duration of its scan, which bounds the scans to 1 % of a thread. */
+const LIFETIME_PER_SCAN = 100;
+/** It is dropped earlier if the number of evictable keys, or the used memory, grows by this factor. */
+const KEYS_GROWTH_MAX = 1 + 1 / 16, USED_GROWTH_MAX = 1 + 1 / 64;
+
+/** A scan that found too little. */
+interface Shortfall {
+  /** Identifies the policy and the rules. */
+  readonly basis: string;
+  readonly candidates: number;
+  readonly usedBytes: number;
+  readonly validUntilMs: number;
+  readonly evictableBytes: number;
+  /** The keys that had to stay for that write, and their share of `evictableBytes`. */
+  readonly kept: string;
+  readonly keptBytes: number;
+}
+
+export class EvictableMemory {
+  /** The number of scans that have covered the whole store. */
+  fullScans = 0;
+  readonly #shards: readonly Shard[];
+  #shortfall: Shortfall | null = null;
+
+  constructor(shards: readonly Shard[]) {
+    this.#shards = shards;
+  }
+
+  /** Whether a write of `bytes` fits once keys have been evicted, except those with the hashes in `kept`. */
+  covers(bytes: number, policy: number, kept: readonly number[]): boolean {
+    const shards = this.#shards, { account, protection } = shards[0];
+    if (bytes > account.ceilingBytes) return false;
+    if (protection === null && !isVolatile(policy)) return true;
+    let candidates = 0, keys = 0;
+    for (const shard of shards) {
+      candidates += candidateCount(shard, policy);
+      keys += shard.words[L.ENTRIES];
+    }
+    if (candidates === keys && !shards.some(needsRecount)) return true;
+    // A short value takes the slot of any key of its size.
+    if (bytes <= L.PLAIN_VALUE_BYTES_MAX) return candidates > 0;
+    const missingBytes = bytes - Math.max(0, account.ceilingBytes - account.usedBytes);
+    if (missingBytes <= 0 || candidates === 0) return missingBytes <= 0;
+    const basis = `${policy} ${protection?.id}`, known = this.#shortfall;
+    if (
+      known?.basis === basis && performance.now() < known.validUntilMs &&
+      candidates <= known.candidates * KEYS_GROWTH_MAX &&
+      account.usedBytes <= known.usedBytes * USED_GROWTH_MAX &&
+      missingBytes > known.evictableBytes - (known.kept === kept.join() ? known.keptBytes : 0)
+    ) return false;
+    const startMs = performance.now(), sum = this.#sum(missingBytes, policy, new Set(kept));
+    if (sum === null) return true;
+    const nowMs = performance.now(), validUntilMs = nowMs + (nowMs - startMs) * LIFETIME_PER_SCAN;
+    const { usedBytes } = account;
+    this.#shortfall = { basis, candidates, usedBytes, validUntilMs, kept: kept.join(), ...sum };
+    this.fullScans++;
+    return false;
+  }
+
+  /** Adds up the evictable keys. Returns null as soon as those that are not kept reach `enoughBytes`. */
+  #sum(
+    enoughBytes: number,
+    policy: number,
+    kept: ReadonlySet<number>,
+  ): Pick<Shortfall, "evictableBytes" | "keptBytes"> | null {
+    const onlyExpiring = isVolatile(policy);
+    let evictableBytes = 0, keptBytes = 0;
+    for (const shard of this.#shards) {
+      const count = shard.words[L.BUCKETS];
+      let left = candidateCount(shard, policy);
+      const add = (ref: number, hash: number) => {
+        if (onlyExpiring && expiresAtMsOf(shard, ref) === 0) return;
+        if (shard.protection?.covers(shard, ref)) return;
+        const bytes = Math.max(0, entryBytes(shard, ref)) || 0;
+        evictableBytes += bytes;
+        if (kept.has(hash)) keptBytes += bytes;
+        left--;
+      };
+      for (let bucket = 0; bucket < count && left > 0; bucket++) {
+        if (onlyExpiring) bucket = nextBucketUntil(shard, bucket, count, Infinity);
+        if (bucket < count) visitBucket(shard, bucket, add);
+        if (evictableBytes - keptBytes >= enoughBytes) return null;
+      }
+    }
+    return { evictableBytes, keptBytes };
+  }
+}
