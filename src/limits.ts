@@ -104,6 +104,8 @@ export const UNREAD_BYTES_MAX = 4_194_304;
 export const UNREAD_VALUES_BYTES_MAX = 67_108_864;
 /** What such a value takes in the queue: its pin, its header and a write of its own. */
 export const SENT_VALUE_BYTES = 512;
+/** A message from this size is queued for its subscribers by reference, and a shorter one is copied. */
+export const SHARED_MESSAGE_BYTES_MIN = 4096;
 /** Requests that are read while their client's replies wait, in pieces of this size. */
 export const READ_AHEAD_PIECE_BYTES = 65_536;
 /** The first piece for a client that waits for a key, which sends nothing as a rule: thousands may wait. */

@@ -150,6 +150,8 @@ export interface Session {
   kill(): void;
   /** Bytes that wait in the read buffer, and in replies: for CLIENT LIST. */
   bufferedBytes(): { input: number; output: number };
+  /** What to wait for before a long reply is built, while its worker's clients have too much unread. */
+  readonly outputWait?: Promise<void> | null;
   /** For CLIENT LIST. Only TCP connections have it. */
   readonly traffic?: SessionTraffic;
 }

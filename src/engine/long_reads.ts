@@ -120,6 +120,7 @@ export class LongReader implements LongReads {
   ): Promise<LongRead | null | undefined> {
     const c = this.#context, { store, services } = c, { session, command } = reader;
     await services.othersTurn();
+    for (let wait = session.outputWait; wait; wait = session.outputWait) await wait;
     this.#load(reader, reply);
     const shard = store.shardOf(c.key(command.firstKey).hash);
     const watch = store.watch(shard, c.key(command.firstKey), c.nowMs);

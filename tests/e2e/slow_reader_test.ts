@@ -120,6 +120,51 @@ Deno.test("server drops a client that is past the soft limit for longer than it 
   await untilLogged(server, /client dropped: replies of \d+ bytes were not read for more than 1 s/);
 });
 
+Deno.test("unread large values count in omem and towards the soft limit", async () => {
+  await using server = await startServer({ workers: 1, flags: ["--maxmemory", "1gb"] });
+  using other = await connect(server.port);
+  await other.command("SET", "k", new Uint8Array(40 * MIB));
+  using stalled = await connect(server.port);
+  await stalled.send("GET k\r\n");
+  const list = async () => String(plain(await other.command("CLIENT", "LIST")));
+  await until("omem has tens of MB", list, (text) => /omem=[2-4]\d{7} /.test(text));
+  await other.command("CONFIG", "SET", "client-output-buffer-limit", "normal 0 8mb 1");
+  await untilInfo(other, "client_output_buffer_limit_disconnections", 1);
+  assert.equal(await infoNumber(other, "client_unsent_reply_disconnections"), 1);
+});
+
+Deno.test("a half-closed client gets its whole reply, and a cut reply is logged and counted", async () => {
+  await using server = await startServer({ workers: 1, flags: ["--maxmemory", "1gb"] });
+  using other = await connect(server.port);
+  await other.command("SET", "k", new Uint8Array(BEYOND_KERNEL_BYTES));
+  const ask = async () => {
+    const client = await connect(server.port),
+      id = String(plain(await client.command("CLIENT", "ID")));
+    await client.send(encodeCommand(["GET", "k"]));
+    await client.closeWrite();
+    const list = async () => String(plain(await other.command("CLIENT", "LIST", "ID", id)));
+    await until("the reply is under way", list, (text) => /omem=\d{7}/.test(text));
+    return { client, id };
+  };
+  const late = await ask(), killed = await ask(), leaving = await ask();
+  assert.equal((await late.client.readToEnd()).length, BEYOND_KERNEL_BYTES + 13);
+  await other.command("CLIENT", "KILL", "ID", killed.id);
+  for (const { client } of [late, killed, leaving]) client.close();
+  await untilInfo(other, "client_unsent_reply_disconnections", 2);
+  await untilLogged(server, /connection closed with unsent replies/, 2);
+});
+
+Deno.test("[long] long replies to many clients that read wait for each other, and none is cut", async () => {
+  await using server = await startServer({ workers: 1, flags: ["--maxmemory", "64mb"] });
+  using other = await connect(server.port);
+  const fields = Array.from({ length: 80 }, (_, i) => [`f${i}`, new Uint8Array(100_000)]);
+  await other.command("HSET", "hash", ...fields.flat());
+  await Promise.all(Array.from({ length: 12 }, async () => {
+    using client = await connect(server.port, { timeoutMs: 60_000 });
+    assert.equal((await client.command("HGETALL", "hash") as Reply[]).length, 160);
+  }));
+});
+
 Deno.test("server drops a client whose write made no progress for --write-timeout", async () => {
   await using server = await startServer({
     workers: 1,

@@ -11,6 +11,7 @@ import type { ConnectionHost } from "../../src/server/tcp/connection_host.ts";
 import { LingeringClose } from "../../src/server/tcp/lingering_close.ts";
 import { LargeBuffers } from "../../src/server/tcp/read_buffer.ts";
 import { SendRound } from "../../src/server/tcp/send_round.ts";
+import { OutputBudget } from "../../src/server/tcp/output_budget.ts";
 import { UnreadLimits } from "../../src/server/tcp/unread_limits.ts";
 import { CountedTurns } from "./counted_turns.ts";
 import { EnginePath } from "./engine_path.ts";
@@ -20,6 +21,7 @@ import { KeyPrefetch } from "../../src/server/tcp/key_prefetch.ts";
 export function createConnectionHost(turns = new CountedTurns()): ConnectionHost {
   const { engine } = new EnginePath();
   const pool = new ReplyChunkPool(), out = new ReplyBuffer(pool);
+  const unread = new UnreadLimits(engine.services.settings, 1);
   return {
     engine,
     batch: new RequestBatch(),
@@ -36,7 +38,8 @@ export function createConnectionHost(turns = new CountedTurns()): ConnectionHost
     round: new SendRound(),
     lingering: new LingeringClose(turns),
     limits: { ...LIMITS, outOfLineBytesMin: 65_536 },
-    unread: new UnreadLimits(engine.services.settings, 1),
+    unread,
+    budget: new OutputBudget([], unread, engine.metrics.counters),
     valueBytesMax: () => 2 ** 26,
     gatheredValueBytesMax: () => 2 ** 26,
     onClosed() {},

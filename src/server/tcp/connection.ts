@@ -13,7 +13,7 @@ import {
   READ_BUFFERS_LARGE_BYTES,
   REPLIES_GATHERED_BYTES,
   REQUEST_OVERHEAD_BYTES_MAX,
-  UNREAD_VALUES_BYTES_MAX,
+  SHARED_MESSAGE_BYTES_MIN,
   VECTOR_BYTES_MAX,
   WAITING_PIECE_BYTES,
   WATCHED_INPUT_BYTES,
@@ -28,6 +28,7 @@ import type { InputHandler, Socket } from "../../runtime/socket.ts";
 import { LONG_VALUE_BYTES_MAX, type StagedBlock } from "../../store/store.ts";
 import { ClientSession, type SessionStart } from "../client_session.ts";
 import type { ConnectionHost } from "./connection_host.ts";
+import type { Backlog, BudgetClient } from "./output_budget.ts";
 import { type OutputListener, OutputQueue } from "./output_queue.ts";
 import { ReadAhead } from "./read_ahead.ts";
 import { ReadBuffer } from "./read_buffer.ts";
@@ -39,7 +40,8 @@ const CHUNKS_GATHERED_MAX = 16;
 const SETTLED_AFTER = 16;
 const PARKED_INPUT_BYTES_MAX = 65_536;
 
-export class Connection extends ClientSession implements InputHandler, OutputListener {
+export class Connection extends ClientSession
+  implements BudgetClient, InputHandler, OutputListener {
   readonly id: number;
   readonly readMode = READ_MAY_WAIT;
 
@@ -203,6 +205,7 @@ export class Connection extends ClientSession implements InputHandler, OutputLis
         waitFor = this.#untilRead();
         break;
       }
+      if ((waitFor = this.outputWait) !== null) break;
       batch.reset(input.bytes, input.view);
       batch.stagedAt = this.#stagedAt < 0 ? -1 : this.#stagedAt;
       batch.stagedValue = this.#staged;
@@ -392,9 +395,27 @@ export class Connection extends ClientSession implements InputHandler, OutputLis
   /** Whether the next commands are to wait until the client has read some of what there is for it. */
   #hasMuchUnread(): boolean {
     const { unread, counters } = this.#host, { bytes, valueBytes } = this.#output;
-    if (bytes <= unread.grantedBytes) return valueBytes > UNREAD_VALUES_BYTES_MAX;
-    return bytes >= unread.unreadBytesMax || valueBytes > UNREAD_VALUES_BYTES_MAX ||
-      counters[COUNTER.outputBytesNow] > unread.allBytesMax;
+    if (valueBytes > unread.unreadValueBytesMax) return true;
+    return bytes > unread.grantedBytes &&
+      (bytes >= unread.unreadBytesMax || counters[COUNTER.outputBytesNow] > unread.allBytesMax);
+  }
+
+  get outputWait(): Promise<void> | null {
+    return this.#host.budget.wait;
+  }
+
+  measureBacklog(): Backlog {
+    if (this.#isClosed) return { bytes: 0, sentBytes: 0, isWriting: false };
+    this.#countOutput();
+    const { bytes, valueBytes, isWriting } = this.#output;
+    // Values in the store have a limit of their own.
+    const messageBytes = this.subscriptions !== null || this.isMonitor ? valueBytes : 0;
+    return { bytes: bytes + messageBytes, sentBytes: this.#sentTotal, isWriting };
+  }
+
+  dropAsSlow(why: string): void {
+    this.#host.counters[COUNTER.connectionsDroppedSlow]++;
+    this.#drop(why);
   }
 
   /** Resolves once the client has read enough, or is gone; what it sends meanwhile is read, within bounds. */
@@ -467,13 +488,8 @@ export class Connection extends ClientSession implements InputHandler, OutputLis
 
   /** The log failed under this batch: whether its writes will be there after a crash is unknown, so nothing is said. */
   #loseReplies(): void {
-    const { out, pool } = this.#host;
-    for (const segment of out.takeSegments()) {
-      segment.source?.release();
-      if (segment.chunk !== null) pool.give(segment.chunk);
-    }
-    out.position = 0;
-    this.#close();
+    this.#host.out.discard();
+    this.#cut("the WAL failed");
   }
 
   onDrained(): void {
@@ -483,27 +499,32 @@ export class Connection extends ClientSession implements InputHandler, OutputLis
     if (this.isClosing) this.#end();
   }
 
-  onWriteFailed(_error: unknown): void {
-    this.#close();
+  onWriteFailed(error: unknown): void {
+    this.#cut((error as Error).message);
   }
 
   /** What waits is part of what all clients of this worker may have waiting. */
   #countBuffers(): void {
     if (this.#isClosed) return; // its buffers are off the count for good
     const { counters } = this.#host;
-    const input = this.#input.capacity + (this.#ahead?.bytes ?? 0), output = this.#output.bytes;
+    const input = this.#input.capacity + (this.#ahead?.bytes ?? 0);
     counters[COUNTER.inputBytesNow] += input - this.#countedInput;
-    counters[COUNTER.outputBytesNow] += output - this.#countedOutput;
     this.#countedInput = input;
-    this.#countedOutput = output;
-    counters[COUNTER.bytesOut] += this.#output.sentBytes;
-    this.#sentTotal += this.#output.sentBytes;
-    this.#output.sentBytes = 0;
+    this.#countOutput();
     // There is always room for one request of the largest size, also where maxmemory is small.
     const requestsMax = Math.max(this.#host.unread.allBytesMax, this.#requestBytesMax());
     if (counters[COUNTER.inputBytesNow] > requestsMax && input > requestsMax / 64) {
       this.#drop(`unfinished requests of all clients reached ${requestsMax} bytes`);
     }
+  }
+
+  #countOutput(): void {
+    const { counters } = this.#host, output = this.#output;
+    counters[COUNTER.outputBytesNow] += output.bytes - this.#countedOutput;
+    this.#countedOutput = output.bytes;
+    counters[COUNTER.bytesOut] += output.sentBytes;
+    this.#sentTotal += output.sentBytes;
+    output.sentBytes = 0;
   }
 
   // ---- the end --------------------------------------------------------------------------------------
@@ -523,8 +544,7 @@ export class Connection extends ClientSession implements InputHandler, OutputLis
     } else if (output.isWriting) {
       if (output.stalledSinceMs === 0) output.stalledSinceMs = nowMs;
       else if (nowMs - output.stalledSinceMs >= writeTimeoutMs) {
-        counters[COUNTER.connectionsDroppedSlow]++;
-        this.#drop(`no reply was read for ${writeTimeoutMs / 1000} s`);
+        this.dropAsSlow(`no reply was read for ${writeTimeoutMs / 1000} s`);
       } else this.#dropOverShare();
     } else if (
       idleTimeoutMs > 0 && this.subscriptions === null && this.#wait === null &&
@@ -545,7 +565,7 @@ export class Connection extends ClientSession implements InputHandler, OutputLis
     const { settings } = this.#host.engine.services, isNormal = this.subscriptions === null;
     const bytesMax = isNormal ? settings.clientOutputSoftBytes : settings.subscriberOutputSoftBytes;
     const secondsMax = isNormal ? settings.clientOutputSoftS : settings.subscriberOutputSoftS;
-    const { bytes, stalledSinceMs } = this.#output;
+    const { unsentBytes: bytes, stalledSinceMs } = this.#output;
     // Where its commands wait and it reads nothing, only the wait keeps it below.
     const isOver = bytes >= bytesMax || (this.#onRead !== null && stalledSinceMs > 0);
     if (bytesMax === 0 || !isOver) {
@@ -554,8 +574,7 @@ export class Connection extends ClientSession implements InputHandler, OutputLis
     }
     if (this.#overSoftSinceMs === 0) this.#overSoftSinceMs = nowMs;
     if (nowMs - this.#overSoftSinceMs <= secondsMax * 1000) return false;
-    this.#host.counters[COUNTER.connectionsDroppedSlow]++;
-    this.#drop(`replies of ${bytes} bytes were not read for more than ${secondsMax} s`);
+    this.dropAsSlow(`replies of ${bytes} bytes were not read for more than ${secondsMax} s`);
     return true;
   }
 
@@ -564,8 +583,7 @@ export class Connection extends ClientSession implements InputHandler, OutputLis
     const { counters } = this.#host, bytesMax = this.#host.unread.allBytesMax;
     if (counters[COUNTER.outputBytesNow] <= bytesMax) return;
     if (this.#output.bytes * counters[COUNTER.connectionsNow] <= bytesMax) return;
-    counters[COUNTER.connectionsDroppedSlow]++;
-    this.#drop(
+    this.dropAsSlow(
       `replies of all clients reached ${bytesMax} bytes, ${this.#output.bytes} from this client`,
     );
   }
@@ -595,28 +613,31 @@ export class Connection extends ClientSession implements InputHandler, OutputLis
   }
 
   push(bytes: Uint8Array, waitingBytesMax: number): void {
-    const { gate, counters } = this.#host;
+    const { gate, counters, budget, unread } = this.#host, output = this.#output;
     if (this.#isClosed) return;
     let waitingBytes = 0;
     if (this.#remainingKeys === null) {
       gate?.begin();
       counters[COUNTER.socketWrites]++;
-      this.#output.takeShared(bytes, gate?.judge(this) ?? null);
+      const heldTo = gate?.judge(this) ?? null;
+      if (bytes.length < SHARED_MESSAGE_BYTES_MIN) output.takeShared(bytes, heldTo);
+      else output.takeSource(budget.share(bytes), heldTo);
     } else {
       this.#pushed.push(bytes);
       for (const each of this.#pushed) waitingBytes += each.length;
     }
-    waitingBytes += this.#output.bytes;
-    if (!this.#isClosed && waitingBytes > waitingBytesMax) {
-      this.#host.counters[COUNTER.connectionsDroppedSlow]++;
-      this.#drop(`messages of ${waitingBytes} bytes were not read`);
+    waitingBytes += this.measureBacklog().bytes;
+    const isOverShare = budget.isOverrun &&
+      output.bytes * counters[COUNTER.connectionsNow] > unread.budgetBytes;
+    if (!this.#isClosed && (waitingBytes > waitingBytesMax || isOverShare)) {
+      this.dropAsSlow(`messages of ${waitingBytes} bytes were not read`);
     }
   }
 
   bufferedBytes(): { input: number; output: number } {
     return {
       input: this.#input.filled + (this.#ahead?.filled ?? 0),
-      output: this.#output.bytes,
+      output: this.#output.unsentBytes,
     };
   }
 
@@ -651,7 +672,20 @@ export class Connection extends ClientSession implements InputHandler, OutputLis
 
   #drop(why: string): void {
     this.#host.log(`client dropped: ${why}`, this);
-    this.#close();
+    if (this.#hasUnsent) this.#host.counters[COUNTER.connectionsCut]++;
+    this.#release(false);
+  }
+
+  /** Closes a connection whose replies will never be sent. */
+  #cut(why: string): void {
+    if (this.#isClosed) return;
+    this.#host.log(`connection closed with unsent replies: ${why}`, this);
+    this.#host.counters[COUNTER.connectionsCut]++;
+    this.#release(false);
+  }
+
+  get #hasUnsent(): boolean {
+    return !this.#isClosed && (!this.#output.isIdle || this.#remainingKeys !== null);
   }
 
   /** The client has sent its last, or is to be closed: its replies are still sent. */
@@ -669,6 +703,11 @@ export class Connection extends ClientSession implements InputHandler, OutputLis
   }
 
   #close(lingers = false): void {
+    if (this.#hasUnsent) this.#cut("it was killed or reset");
+    else this.#release(lingers);
+  }
+
+  #release(lingers: boolean): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.isClosing = true;

@@ -4,6 +4,7 @@ import type { ReplyBuffer } from "../../protocol/reply_buffer.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { ParseLimits, RequestBatch } from "../../protocol/request_batch.ts";
 import type { LingeringClose } from "./lingering_close.ts";
+import type { OutputBudget } from "./output_budget.ts";
 import type { QueuePool } from "./output_queue.ts";
 import type { ClientSession } from "../client_session.ts";
 import type { Turns } from "../loop_turns.ts";
@@ -41,6 +42,7 @@ export interface ConnectionHost {
   /** Plain fields, because the parser looks at them for each argument; set for each client's turn. */
   readonly limits: { -readonly [Name in keyof ParseLimits]: ParseLimits[Name] };
   readonly unread: UnreadLimits;
+  readonly budget: OutputBudget;
   valueBytesMax(): number;
   /** The longest one that is gathered in a connection's buffer. */
   gatheredValueBytesMax(): number;

@@ -120,6 +120,11 @@ export class OutputQueue implements Sender {
     return !this.isWriting && this.#queue === null;
   }
 
+  /** The memory of the queue, and the rest of the values that it refers to. */
+  get unsentBytes(): number {
+    return this.bytes + this.valueBytes - (this.#source === null ? 0 : this.#at);
+  }
+
   /** What is held may go out by now; gives whether some of it still waits. */
   resume(): boolean {
     // Looked at first: what is reached between the two looks would be waited for by nobody.
@@ -161,7 +166,6 @@ export class OutputQueue implements Sender {
       // Copying it would cost more than the memory behind it is worth.
       const endBytes = out.position, chunk = out.takeChunk();
       this.#push({ heldTo, chunk, source: null, endBytes });
-      this.bytes += chunk.bytes.length;
     } else if (out.segments.length === 0) {
       // Twice the size of the last one that waits. The write in flight does not count: behind a large reply may be a short one.
       const waitingBytes = this.#queue?.at(-1)?.chunk?.bytes.length ?? 0;
@@ -175,15 +179,26 @@ export class OutputQueue implements Sender {
           this.#shared.pool.give(chunk);
         } else {
           this.#push({ heldTo, chunk, source, endBytes });
-          if (chunk !== null) this.bytes += chunk.bytes.length;
-          else {
-            this.bytes += SENT_VALUE_BYTES;
-            this.valueBytes += source.lengthBytes;
-          }
         }
       }
     }
     out.position = 0;
+    this.#sendOrHold(heldTo);
+  }
+
+  /** Takes a long message, which is sent without a copy. */
+  takeSource(source: ValueSource, heldTo: number | null): void {
+    if (this.#isClosed) return source.release();
+    this.#push({ heldTo, chunk: null, source, endBytes: 0 });
+    const { round } = this.#shared;
+    if (heldTo !== null || this.isWriting || round === null) return this.#sendOrHold(heldTo);
+    if (this.#queue!.length - this.#queueHead > 1) return this.#sendOrHold(null);
+    this.#takeFirst();
+    this.isWriting = true;
+    round.add(this, 0);
+  }
+
+  #sendOrHold(heldTo: number | null): void {
     if (heldTo !== null) {
       this.#heldTo = heldTo;
       this.#shared.gate!.wait(this);
@@ -216,10 +231,7 @@ export class OutputQueue implements Sender {
       return round.add(this, 0);
     }
     this.#enqueueCopy(bytes, bytes.length, 1, heldTo);
-    if (heldTo !== null) {
-      this.#heldTo = heldTo;
-      this.#shared.gate!.wait(this);
-    } else if (!this.isWriting) this.#next();
+    this.#sendOrHold(heldTo);
   }
 
   /** The round of what `take()` was given last has ended. */
@@ -266,7 +278,6 @@ export class OutputQueue implements Sender {
       return;
     }
     const chunk = this.#copy(bytes, count, sizeBytesMin);
-    this.bytes += chunk.bytes.length;
     this.#push({ heldTo, chunk, source: null, endBytes: count });
   }
 
@@ -282,6 +293,8 @@ export class OutputQueue implements Sender {
 
   #push(queued: Queued): void {
     (this.#queue ??= []).push(queued);
+    this.bytes += queued.chunk?.bytes.length ?? SENT_VALUE_BYTES;
+    this.valueBytes += queued.source?.lengthBytes ?? 0;
   }
 
   #write(): void {

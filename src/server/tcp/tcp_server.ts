@@ -33,6 +33,7 @@ import { LargeBuffers } from "./read_buffer.ts";
 import type { ReplyGate } from "../reply_gate.ts";
 import type { ClientSession } from "../client_session.ts";
 import { Connection } from "./connection.ts";
+import { OutputBudget } from "./output_budget.ts";
 import { SendRound } from "./send_round.ts";
 import { UnreadLimits } from "./unread_limits.ts";
 import type { Acceptor } from "../tls/renewed_listener.ts";
@@ -121,7 +122,7 @@ export class TcpServer {
     this.#options = options;
     const { settings, config } = options;
     const pool = new ReplyChunkPool(true);
-    const out = new ReplyBuffer(pool);
+    const out = new ReplyBuffer(pool), unread = new UnreadLimits(settings, config.workerCount);
     const shared: Omit<ConnectionHost, "round"> = {
       engine: options.engine,
       batch: new RequestBatch(),
@@ -144,7 +145,8 @@ export class TcpServer {
         inlineReply: INLINE_REPLIES[config.inlineReply] as 0 | 1 | 2,
         authenticated: true,
       },
-      unread: new UnreadLimits(settings, config.workerCount),
+      unread,
+      budget: new OutputBudget(this.#connections, unread, options.counters),
       valueBytesMax: () => settings.valueBytesMax,
       gatheredValueBytesMax: () => settings.gatheredValueBytesMax(config.workerCount),
       onClosed: (client) => this.#closed(client),

@@ -36,6 +36,8 @@ export const COUNTER_ROWS = {
     prometheus: "mayfly_connections_dropped_total", labels: { reason: "idle" } },
   connectionsDroppedLarge: { info: "client_query_buffer_limit_disconnections",
     prometheus: "mayfly_connections_dropped_total", labels: { reason: "large_request" } },
+  connectionsCut: { help: "Connections that ended before all their replies were sent, for any reason.",
+    info: "client_unsent_reply_disconnections", prometheus: "mayfly_connections_cut_total" },
   clientsWaitingNow: { section: "Clients", info: "blocked_clients" },
   clientsSubscribedNow: { section: "Clients", info: "pubsub_clients" },
   clientsWatchingNow: { section: "Clients", info: "watching_clients" },

@@ -1,0 +1,137 @@
+// The limit on the unsent replies of all clients of a worker.
+//
+// Each client's own commands wait while it has much unread, but any number of clients may each ask
+// for one long reply. Above this limit no client's commands run, until replies have been read or
+// the clients that hold them have been disconnected. The largest backlog does not count, so that
+// one client can always read the longest reply at its own pace.
+import type { ValueSource } from "../../protocol/reply_buffer.ts";
+import { COUNTER } from "../../telemetry/metrics.ts";
+import type { UnreadLimits } from "./unread_limits.ts";
+
+/** A client's backlog at one moment. */
+export interface Backlog {
+  /** Buffers and shared messages. */
+  readonly bytes: number;
+  /** The total that it has been sent. */
+  readonly sentBytes: number;
+  /** False if its replies wait for the WAL and not for the client. */
+  readonly isWriting: boolean;
+}
+
+export interface BudgetClient {
+  /** Also brings the worker's total up to date. */
+  measureBacklog(): Backlog;
+  dropAsSlow(why: string): void;
+}
+
+const CHECK_MS = 10;
+/** Above the limit, a client is disconnected if it has read nothing for this long. */
+const STALL_MS_MAX = 250;
+/** If commands have waited this long, the clients with the largest backlogs are disconnected. */
+const WAIT_MS_MAX = 3000;
+
+/** One period above the limit. */
+interface Shortage {
+  readonly end: PromiseWithResolvers<void>;
+  readonly startMs: number;
+}
+
+export class OutputBudget {
+  readonly #clients: Iterable<BudgetClient>;
+  readonly #limits: UnreadLimits;
+  readonly #counters: Float64Array;
+  /** Long messages that are queued by reference, with the number of their queues. */
+  readonly #shared = new Map<Uint8Array, number>();
+  #sharedBytes = 0;
+  /** When each client was first seen with its current total of sent bytes. */
+  readonly #progress = new WeakMap<BudgetClient, { sentBytes: number; sinceMs: number }>();
+  #largest: BudgetClient | null = null;
+  #shortage: Shortage | null = null;
+
+  constructor(clients: Iterable<BudgetClient>, limits: UnreadLimits, counters: Float64Array) {
+    this.#clients = clients;
+    this.#limits = limits;
+    this.#counters = counters;
+  }
+
+  /** Returns what commands must wait for, or null if they may run. */
+  get wait(): Promise<void> | null {
+    if (this.#shortage === null && this.#exceeds(1)) {
+      this.#shortage = { end: Promise.withResolvers(), startMs: performance.now() };
+      // No client is disconnected yet, because the caller is serving one.
+      this.#measure();
+      this.#continue();
+    }
+    return this.#shortage?.end.promise ?? null;
+  }
+
+  /** Returns a message that many clients are sent, in a form whose memory counts once. */
+  share(message: Uint8Array): ValueSource {
+    this.#countShared(message, 1);
+    return {
+      lengthBytes: message.length,
+      piece: (offset, bytesMax) => message.subarray(offset, offset + bytesMax),
+      release: () => this.#countShared(message, -1),
+    };
+  }
+
+  #countShared(message: Uint8Array, change: number): void {
+    const before = this.#shared.get(message) ?? 0;
+    if (before === 0 || before + change === 0) this.#sharedBytes += change * message.length;
+    if (before + change === 0) this.#shared.delete(message);
+    else this.#shared.set(message, before + change);
+  }
+
+  /** Whether messages, which cannot be held back like replies, have brought the total to twice the limit. */
+  get isOverrun(): boolean {
+    return this.wait !== null && this.#exceeds(2);
+  }
+
+  /** Whether the backlogs other than the largest exceed this multiple of the limit. */
+  #exceeds(factor: number): boolean {
+    const bytesMax = this.#limits.budgetBytes * factor;
+    if (this.#totalBytes <= bytesMax) return false;
+    const largestBytes = this.#largest?.measureBacklog().bytes ?? 0;
+    return this.#totalBytes - largestBytes > bytesMax;
+  }
+
+  get #totalBytes(): number {
+    return this.#counters[COUNTER.outputBytesNow] + this.#sharedBytes;
+  }
+
+  /** Finds the largest backlog, and returns the others in descending order. */
+  #measure(): (Backlog & { client: BudgetClient })[] {
+    const backlogs = Array.from(this.#clients, (client) => ({ client, ...client.measureBacklog() }))
+      .filter(({ bytes }) => bytes > 0)
+      .sort((a, b) => b.bytes - a.bytes);
+    this.#largest = backlogs.shift()?.client ?? null;
+    return backlogs;
+  }
+
+  #continue(): void {
+    if (this.#exceeds(1)) return void setTimeout(() => this.#check(), CHECK_MS);
+    this.#shortage!.end.resolve();
+    this.#shortage = null;
+  }
+
+  #check(): void {
+    const nowMs = performance.now(), isOverdue = nowMs - this.#shortage!.startMs >= WAIT_MS_MAX;
+    for (const backlog of this.#measure()) {
+      const isStalled = this.#stalledMs(backlog.client, backlog, nowMs) >= STALL_MS_MAX;
+      // Down to half of the limit, so that the next commands do not wait again at once.
+      if (!backlog.isWriting || !(isStalled || isOverdue) || !this.#exceeds(1 / 2)) continue;
+      backlog.client.dropAsSlow(
+        `replies of all clients exceeded ${this.#limits.budgetBytes} bytes, ` +
+          `${backlog.bytes} from this client`,
+      );
+    }
+    this.#continue();
+  }
+
+  #stalledMs(client: BudgetClient, { sentBytes, isWriting }: Backlog, nowMs: number): number {
+    const known = this.#progress.get(client);
+    if (isWriting && known?.sentBytes === sentBytes) return nowMs - known.sinceMs;
+    this.#progress.set(client, { sentBytes, sinceMs: nowMs });
+    return 0;
+  }
+}
