@@ -26,6 +26,7 @@ import { type LineTexts, readPlainLine } from "./config/plain_line.ts";
 import { TOOLS } from "./config/subcommands.ts";
 import {
   absolutePath,
+  createBusyTest,
   isTerminal,
   readEnvironment,
   readHostFacts,
@@ -197,6 +198,7 @@ async function serve(): Promise<void> {
       if (clusterMemory === null) revokeFfi();
     },
     onCheck: clients.look,
+    isBusy: createBusyTest(),
     ...ring === null ? {} : {
       snapshot: () => log?.snapshot() ?? Promise.resolve("starting"),
       waitsForDisk: (workerIndex: number) => ring.role === ROLE_OF_WORKERS + workerIndex,

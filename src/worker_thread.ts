@@ -18,7 +18,13 @@ import type { Services } from "./commands/services.ts";
 import { startSampling } from "./telemetry/sampler.ts";
 import { listParameters } from "./config/parameters.ts";
 import { Engine } from "./engine/engine.ts";
-import { cpuSeconds, processId, residentBytes, systemName } from "./process/host.ts";
+import {
+  cpuSeconds,
+  createBusyTest,
+  processId,
+  residentBytes,
+  systemName,
+} from "./process/host.ts";
 import { isLoopback } from "./config/loopback.ts";
 import { Messages } from "./messages/messages.ts";
 import type { MessagesMemory } from "./messages/messages_memory.ts";
@@ -194,7 +200,7 @@ function openParts(message: StartMessage, io: Backend) {
   const settings = new Settings(message.settingsMemory);
   const memory = message.storeMemory as StoreMemory, store = new Store(memory);
   const signOfLife = () => settings.beat(workerIndex);
-  whileWaiting(signOfLife);
+  whileWaiting(signOfLife, createBusyTest());
   whileMatching(signOfLife);
   const clock = new Clock(memory.clock), turns: Turns = io.loop ?? new LoopTurns();
   const metricsMemory = message.metricsMemory as MetricsMemory;

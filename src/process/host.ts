@@ -31,6 +31,23 @@ export function cpuSeconds(): { readonly user: number; readonly system: number }
   return { user: user / 1e6, system: system / 1e6 };
 }
 
+/** The share of one core above which the process counts as computing. */
+const BUSY_SHARE_MIN = 0.05;
+
+/** Returns a function that reports whether the process has been computing since its last call. */
+export function createBusyTest(): () => boolean {
+  let lastCpuMs = 0, lastMs = 0;
+  return () => {
+    const { user, system } = cpuSeconds(),
+      cpuMs = (user + system) * 1000,
+      nowMs = performance.now();
+    const isBusy = cpuMs - lastCpuMs > (nowMs - lastMs) * BUSY_SHARE_MIN;
+    lastCpuMs = cpuMs;
+    lastMs = nowMs;
+    return isBusy;
+  };
+}
+
 /** Cores and memory that this process may use. Throws Deno's NotCapable without its permission. */
 export function readHostFacts(): HostFacts {
   const totalBytes = Deno.systemMemoryInfo().total, constrainedBytes = process.constrainedMemory();

@@ -40,6 +40,8 @@ export interface SupervisorOptions {
   readonly beforeEnd?: () => Promise<boolean>;
   /** Whether a worker waits for the disk, which is no reason to think it dead. */
   readonly waitsForDisk?: (workerIndex: number) => boolean;
+  /** Whether the process has been computing since the last call. A silent worker may then be running a slow command. */
+  readonly isBusy?: () => boolean;
   /** Makes a snapshot; resolves with why not, or null. */
   readonly snapshot?: () => Promise<string | null>;
   /** Sends a request to the cluster thread. */
@@ -54,14 +56,14 @@ export interface SupervisorOptions {
 
 export const EXIT_ENVIRONMENT = 1;
 export const EXIT_BROKEN_INVARIANT = 70;
-/** Checks, one a second, without a new heartbeat before a worker counts as dead. */
+/** Checks, one a second, without a new heartbeat before a worker of an idle process counts as dead. */
 export const SILENT_CHECKS_MAX = 30;
 /**
  * The same while the process starts. A worker has no heartbeat while it loads modules or data, which takes minutes under
  * emulation or on overloaded cores, so the count also restarts whenever another worker begins to listen.
  */
 export const START_CHECKS_MAX = 600;
-/** The same while a worker runs commands. One that does not yield may be slow, but one that takes this long has hung. */
+/** The same while a worker runs commands. It may be waiting for space in the WAL. */
 export const RUNNING_CHECKS_MAX = 600;
 const CHECK_INTERVAL_MS = 1000;
 /** How long workers may take to answer what is in flight. */
@@ -228,35 +230,40 @@ export class Supervisor {
   }
 
   #watchHeartbeats(checkIntervalMs: number): void {
-    const { settings, logger, waitsForDisk, onCheck } = this.#options;
+    const { settings, logger, waitsForDisk, isBusy, onCheck } = this.#options;
     const last = new Int32Array(this.#workerCount);
+    /** Checks since the last heartbeat, and the consecutive ones of them at which the process was idle. */
     const silentChecks = new Int32Array(this.#workerCount);
+    const idleChecks = new Int32Array(this.#workerCount);
     let listening = 0, wasStarting = true;
     this.#checks = setInterval(() => {
       onCheck?.();
       const isStarting = settings.state === ProcessState.STARTING;
-      if (isStarting !== wasStarting || this.#listening.size !== listening) silentChecks.fill(0);
+      const isIdle = isBusy?.() !== true || isStarting;
+      if (isStarting !== wasStarting || this.#listening.size !== listening) {
+        silentChecks.fill(0);
+        idleChecks.fill(0);
+      }
       wasStarting = isStarting;
       listening = this.#listening.size;
       for (let i = 0; i < this.#workerCount; i++) {
         const beat = settings.heartbeat(i);
         const isSilent = beat === last[i] && waitsForDisk?.(i) !== true;
-        silentChecks[i] = isSilent ? silentChecks[i]! + 1 : 0;
+        silentChecks[i] = isSilent ? silentChecks[i] + 1 : 0;
+        idleChecks[i] = isSilent && isIdle ? idleChecks[i] + 1 : 0;
         last[i] = beat;
-        const isRunning = settings.isRunning(i);
-        if (isRunning && silentChecks[i] === SILENT_CHECKS_MAX) {
-          const seconds = SILENT_CHECKS_MAX * checkIntervalMs / 1000;
-          logger.warning(`worker-${i} has been running one command for ${seconds} s`);
+        const readyMax = settings.isRunning(i) ? RUNNING_CHECKS_MAX : SILENT_CHECKS_MAX;
+        if (idleChecks[i] > (isStarting ? START_CHECKS_MAX : readyMax)) {
+          const what = isStarting ? "did not finish starting" : "sent no heartbeat";
+          return this.fail(
+            `worker-${i} ${what} in ${idleChecks[i]} checks, one every ` +
+              `${checkIntervalMs} ms: heartbeat ${beat}`,
+            EXIT_BROKEN_INVARIANT,
+          );
         }
-        const readyMax = isRunning ? RUNNING_CHECKS_MAX : SILENT_CHECKS_MAX;
-        if (silentChecks[i]! <= (isStarting ? START_CHECKS_MAX : readyMax)) continue;
-        const what = isStarting ? "did not finish starting" : "sent no heartbeat";
-        this.fail(
-          `worker-${i} ${what} in ${silentChecks[i]} checks, one every ` +
-            `${checkIntervalMs} ms: heartbeat ${beat}`,
-          EXIT_BROKEN_INVARIANT,
-        );
-        return;
+        if (!isStarting && silentChecks[i] === SILENT_CHECKS_MAX + 1) {
+          logger.warning(`worker-${i} has been busy with one task for ${SILENT_CHECKS_MAX} s`);
+        }
       }
     }, checkIntervalMs);
   }

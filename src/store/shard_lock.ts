@@ -162,13 +162,16 @@ export function leaveChange(words: Int32Array): void {
   if (!heldShards.includes(words)) unlockChange(words);
 }
 
-let onWait = () => {};
+let onWait = () => {}, isHolderBusy = () => true;
 
 /**
  * Sets this thread's heartbeat, which is called at least once a second while it waits for a lock.
+ * The wait is a deadlock, and throws, once `isBusy()` has been false for a minute. By default a
+ * thread waits for ever.
  */
-export function whileWaiting(heartbeat: () => void): void {
+export function whileWaiting(heartbeat: () => void, isBusy: () => boolean = () => true): void {
   onWait = heartbeat;
+  isHolderBusy = isBusy;
 }
 
 function acquire(words: Int32Array, bit: number): void {
@@ -190,7 +193,7 @@ function acquire(words: Int32Array, bit: number): void {
     if (
       (value & (CHANGING | READING)) !== 0 &&
       Atomics.wait(words, LOCK, value, WAIT_MS) === "timed-out"
-    ) timeouts++;
+    ) timeouts = isHolderBusy() ? 0 : timeouts + 1;
     Atomics.sub(words, WAITERS, 1);
     onWait();
   }

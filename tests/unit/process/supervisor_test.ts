@@ -26,7 +26,11 @@ class PretendedWorker extends EventTarget {
   }
 }
 
-function open(checkIntervalMs = 60_000, waitsForDisk = (_worker: number) => false) {
+function open(
+  checkIntervalMs = 60_000,
+  waitsForDisk = (_worker: number) => false,
+  isBusy = () => false,
+) {
   const parsed = parseConfig(["--workers", "2"], {}, { coreCount: 2, memoryBytes: 2 ** 30 });
   assert.ok("ok" in parsed);
   const config = parsed.ok;
@@ -74,6 +78,7 @@ function open(checkIntervalMs = 60_000, waitsForDisk = (_worker: number) => fals
     end: (exitCode) => ended(exitCode),
     checkIntervalMs,
     waitsForDisk,
+    isBusy,
   });
   return { supervisor, settings, workers, lines, end };
 }
@@ -159,13 +164,24 @@ Deno.test("Supervisor ends with 70 when one heartbeat stands still, and not befo
   }
 });
 
-Deno.test("Supervisor warns of a slow command, and ends the process only if it hangs", async () => {
+Deno.test("Supervisor only warns of a worker that computes, however long it takes", async () => {
+  let checks = 0;
+  const isBusy = () => ++checks < RUNNING_CHECKS_MAX + 100;
+  const { supervisor, workers, lines, end } = open(1, (worker) => worker === 0, isBusy);
+  supervisor.start();
+  for (const worker of workers) worker.say({ type: "listening" });
+  assert.equal(await end, 70);
+  assert.ok(checks >= RUNNING_CHECKS_MAX + 100, `ended after ${checks} checks`);
+  assert.match(lines[0]!, /^warning worker-1 has been busy with one task/);
+  assert.match(lines[1]!, /^error worker-1 sent no heartbeat/);
+});
+
+Deno.test("Supervisor waits longer for a worker that is blocked within a command", async () => {
   const { supervisor, settings, workers, lines, end } = open(1, (worker) => worker === 0);
   settings.setRunning(1, true);
   supervisor.start();
   for (const worker of workers) worker.say({ type: "listening" });
   assert.equal(await end, 70);
-  assert.match(lines[0]!, /^warning worker-1 has been running one command/);
   assert.match(lines[1]!, new RegExp(`^error worker-1 .* ${RUNNING_CHECKS_MAX + 1} checks`));
 });
 
