@@ -461,7 +461,9 @@ function startChores(
     ticker.repeat(() => release.run());
   }
   const heap = new HeapRelease();
-  ticker.repeat(() => heap.run(metrics.counters[COUNTER.commands], services.sessions.size));
+  ticker.repeat(() =>
+    heap.run(metrics.counters[COUNTER.commands], services.sessions.size, performance.now())
+  );
   const endSampling = workerIndex === 0
     ? startSampling(services, store, () => clock.nowMs())
     : null;

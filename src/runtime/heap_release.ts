@@ -1,7 +1,9 @@
-// Returns a thread's garbage to the operating system once a burst of work is over.
+// Returns a thread's garbage to the operating system.
 //
 // V8 collects when a program allocates, so a thread that has become quiet would keep its garbage, and the buffers of
-// clients that have left, for ever. The C library then keeps what V8 has freed.
+// clients that have left, for ever. After one huge command it also lets the heap grow to several times that command's
+// size. The C library then keeps what V8 has freed.
+import { TICK_MS } from "../limits.ts";
 import { libc } from "./libc.ts";
 
 /** What `HeapRelease` needs from the runtime. */
@@ -13,55 +15,69 @@ export interface ThreadHeap {
   trimAllocator(): void;
 }
 
-const CHECK_MS = 1000;
-/** A collection is worthwhile if the heap has grown by this much since the last one, or this many clients have left. */
-const GROWTH_BYTES_MIN = 6 * 2 ** 20, CLIENTS_LEFT_MIN = 200;
-/** A thread is quiet if it has run fewer commands since the last check. Health checks and metrics go on all the time. */
-const QUIET_COMMANDS_MAX = 100;
-/** Consecutive quiet checks before a collection. Pools of buffers have been trimmed by then. */
-const QUIET_CHECKS = 3;
+const MIB = 2 ** 20;
+/** Growth of the heap since the last collection that starts the next one: in a quiet thread, and in any. */
+const QUIET_GROWTH_BYTES = 6 * MIB, BUSY_GROWTH_BYTES = 96 * MIB;
+/** A quiet thread also collects after this many clients have left. */
+const CLIENTS_LEFT_MIN = 200;
+/** A thread is quiet if it runs fewer commands than this in QUIET_MS. Pools of buffers have been trimmed by then. */
+const QUIET_COMMANDS_MAX = 300, QUIET_MS = 3000;
 
 export class HeapRelease {
   readonly #heap: ThreadHeap;
-  #commands = 0;
-  #quietChecks = 0;
+  #lastCommands = 0;
+  /** The start of the period that may turn out to be quiet. */
+  #periodStartMs = 0;
+  #periodCommands = 0;
   #clientsPeak = 0;
-  #bytesAfterCollection: number;
-  /** Whether a command has run since the heap was last measured. */
-  #isStale = false;
-  /** Whether the last check has collected. V8 frees buffers in the background, so trimming comes one check later. */
+  #baselineBytes: number;
+  /** V8 frees buffers in the background, so the allocator is trimmed one tick after a collection. */
   #hasCollected = false;
+  /** Whether a command has run since the allocator was trimmed. */
+  #hasWorked = false;
 
   constructor(heap: ThreadHeap = threadHeap) {
     this.#heap = heap;
-    this.#bytesAfterCollection = heap.usedBytes();
+    this.#baselineBytes = heap.usedBytes();
   }
 
   /** Takes the thread's total of commands and its current clients. Returns the delay until the next call, in ms. */
-  run(commands: number, clients: number): number {
-    const heap = this.#heap, newCommands = Math.abs(commands - this.#commands);
-    this.#commands = commands;
-    this.#isStale ||= newCommands > 0;
+  run(commands: number, clients: number, nowMs: number): number {
+    const isActive = commands !== this.#lastCommands;
+    this.#lastCommands = commands;
+    this.#hasWorked ||= isActive;
     this.#clientsPeak = Math.max(this.#clientsPeak, clients);
-    this.#quietChecks = newCommands < QUIET_COMMANDS_MAX ? this.#quietChecks + 1 : 0;
     if (this.#hasCollected) {
       this.#hasCollected = false;
-      this.#bytesAfterCollection = heap.usedBytes();
-      heap.trimAllocator();
-    } else if (this.#quietChecks >= QUIET_CHECKS) {
-      this.#quietChecks = 0;
-      if (this.#clientsPeak - clients >= CLIENTS_LEFT_MIN || this.#hasGrown()) {
-        heap.collect();
-        this.#hasCollected = true;
-        this.#clientsPeak = clients;
-      } else if (this.#isStale) heap.trimAllocator();
-      this.#isStale = false;
+      this.#baselineBytes = this.#heap.usedBytes();
+      this.#heap.trimAllocator();
+    } else if (isActive && this.#hasGrown(BUSY_GROWTH_BYTES)) this.#collect(clients);
+    else if (nowMs - this.#periodStartMs >= QUIET_MS) {
+      if (Math.abs(commands - this.#periodCommands) < QUIET_COMMANDS_MAX) this.#tidy(clients);
+      this.#periodStartMs = nowMs;
+      this.#periodCommands = commands;
     }
-    return CHECK_MS;
+    return TICK_MS;
   }
 
-  #hasGrown(): boolean {
-    return this.#isStale && this.#heap.usedBytes() > this.#bytesAfterCollection + GROWTH_BYTES_MIN;
+  #tidy(clients: number): void {
+    const hasGarbage = this.#clientsPeak - clients >= CLIENTS_LEFT_MIN ||
+      this.#hasWorked && this.#hasGrown(QUIET_GROWTH_BYTES);
+    if (hasGarbage) this.#collect(clients);
+    else if (this.#hasWorked) this.#heap.trimAllocator();
+    this.#hasWorked = false;
+  }
+
+  #collect(clients: number): void {
+    this.#heap.collect();
+    this.#hasCollected = true;
+    this.#clientsPeak = clients;
+  }
+
+  #hasGrown(bytes: number): boolean {
+    const usedBytes = this.#heap.usedBytes();
+    this.#baselineBytes = Math.min(this.#baselineBytes, usedBytes);
+    return usedBytes > this.#baselineBytes + bytes;
   }
 }
 

@@ -5,25 +5,30 @@ import { HeapRelease } from "../../../src/runtime/heap_release.ts";
 const MIB = 2 ** 20;
 
 function open() {
-  const state = { bytes: 10 * MIB, collections: 0, trims: 0, commands: 0 };
+  const state = { bytes: 10 * MIB, collections: 0, trims: 0, commands: 0, nowMs: 0 };
   const release = new HeapRelease({
     usedBytes: () => state.bytes,
     collect: () => (state.collections++, state.bytes = 10 * MIB),
     trimAllocator: () => state.trims++,
   });
   const pass = (seconds: number, commandsPerSecond: number, clients = 1) => {
-    for (let i = 0; i < seconds; i++) release.run(state.commands += commandsPerSecond, clients);
+    for (let i = 0; i < seconds; i++) {
+      release.run(state.commands += commandsPerSecond, clients, state.nowMs += 1000);
+    }
   };
   return { state, pass };
 }
 
-Deno.test("HeapRelease collects once after a burst, and never during one", () => {
+Deno.test("HeapRelease collects once after a burst, and during one only if the heap is huge", () => {
   const { state, pass } = open();
-  state.bytes = 100 * MIB;
+  state.bytes = 60 * MIB;
   pass(60, 10_000);
   assert.deepEqual([state.collections, state.trims], [0, 0]);
   pass(60, 0);
   assert.deepEqual([state.collections, state.trims], [1, 1]);
+  state.bytes = 300 * MIB;
+  pass(1, 10_000);
+  assert.equal(state.collections, 2);
 });
 
 Deno.test("HeapRelease collects when many clients have left", () => {
