@@ -2,7 +2,6 @@
 // stop. It never ends the process itself: an error that is not caught reaches main, which does.
 import { Bus } from "./process/bus.ts";
 import { readUserFile, writeUserFile } from "./cli/user_file.ts";
-import { whileMatching } from "./bytes/glob.ts";
 import { Clock } from "./clock.ts";
 import { registerClientAnswers } from "./commands/connection/client_commands.ts";
 import { usualLevel } from "./commands/cluster/consistency_choice.ts";
@@ -201,7 +200,6 @@ function openParts(message: StartMessage, io: Backend) {
   const memory = message.storeMemory as StoreMemory, store = new Store(memory);
   const signOfLife = () => settings.beat(workerIndex);
   whileWaiting(signOfLife, createBusyTest());
-  whileMatching(signOfLife);
   const clock = new Clock(memory.clock), turns: Turns = io.loop ?? new LoopTurns();
   const metricsMemory = message.metricsMemory as MetricsMemory;
   const metrics = new WorkerMetrics(metricsMemory, workerIndex);

@@ -11,18 +11,6 @@ const DASH = 45;
 /** Commands reject longer patterns, because a match costs O(pattern length × text length). */
 export const PATTERN_BYTES_MAX = 4096;
 
-/** Comparisons that take about a tenth of a second. */
-const COMPARISONS_PER_REPORT = 2 ** 24;
-const progress = { comparisons: 0, report: () => {} };
-
-/**
- * Sets what this thread calls from time to time while it matches. One key or channel may be
- * compared with many long patterns, which takes longer than the watchdog waits.
- */
-export function whileMatching(report: () => void): void {
-  progress.report = report;
-}
-
 /**
  * Whether all of `text[start..end)` matches. `*` matches any bytes, `?` one byte, `[a-z]` and
  * `[^a-z]` one byte of a class, and `\x` the byte x. An unclosed class ends with the pattern.
@@ -55,10 +43,6 @@ export function globMatches(
       }
     }
     if (afterStar < 0) return false;
-    if ((progress.comparisons += at - afterStar + 1) > COMPARISONS_PER_REPORT) {
-      progress.comparisons = 0;
-      progress.report();
-    }
     at = afterStar;
     position = ++starPosition;
   }

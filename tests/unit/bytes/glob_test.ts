@@ -1,7 +1,7 @@
 // globMatches(): the same results as in Redis 7.0, at a bounded cost.
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { globMatches, PATTERN_BYTES_MAX, whileMatching } from "../../../src/bytes/glob.ts";
+import { globMatches, PATTERN_BYTES_MAX } from "../../../src/bytes/glob.ts";
 import { cpuMs } from "../../support/cpu_time.ts";
 
 function bytes(latin1: string): Uint8Array {
@@ -93,12 +93,4 @@ Deno.test("globMatches() costs at most pattern length times text length with man
   assert.ok(!globMatches(hard, bytes("a".repeat(10_000))));
   // 20 million steps take well under a second. Backtracking at every star would never finish.
   assert.ok(cpuMs() - startMs < 5000);
-});
-
-Deno.test("globMatches() reports progress during a long match", () => {
-  let reports = 0;
-  whileMatching(() => reports++);
-  assert.equal(globMatches(bytes(`*${"a".repeat(4000)}b`), bytes("a".repeat(9000))), false);
-  whileMatching(() => {});
-  assert.ok(reports > 0);
 });
