@@ -19,17 +19,17 @@ import { COMMANDS } from "../commands/table.ts";
 import { ALONE_FROM, QUEUED } from "./command_numbers.ts";
 
 /**
- * Every batch is timed until this many were, then every eighth, which counts for eight: two looks at the clock
- * cost 0.2 to 0.4 µs.
+ * After this many batches only every eighth is timed, with a weight of eight. Two clock reads cost
+ * 0.2 to 0.4 µs.
  */
 const TIMED_ALWAYS = 4096;
 const TIMED_EVERY = 8;
-/** The same for look-ups by namespace, in other batches than those: a key takes 0.3 µs. */
+/** Lookups by namespace are sampled in other batches than the timed ones. A key takes 0.3 µs. */
 const LOOKUPS_EVERY = 32;
 const LOOKUPS_PHASE = 4;
-/** Below this the slow log is so fine that each command has to be timed by itself. */
+/** With a slow log threshold below this, each command is timed alone. */
 const FINE_SLOW_LOG_US = 1000;
-/** Short scripts that are timed together at most: a look at the clock takes a tenth of one's time. */
+/** The most short scripts that are timed together. A clock read takes a tenth of such a script. */
 const SHORT_SCRIPTS_MAX = 16;
 const SHORT_SCRIPTS_MS = 1;
 const TABLE = COMMANDS.all;
@@ -40,11 +40,11 @@ const SCRIPT_CLIENT = { address: "", name: "" };
 type Client = Pick<Session, "address" | "name">;
 
 export class BatchAccounts {
-  /** Whether each command of the batch is timed by itself, and runs by itself. */
+  /** Whether each command of the batch runs and is timed alone. */
   isEach = false;
   /** Whether all commands go into the slow log, however short they are. */
   logsAll = false;
-  /** Whether the batch's look-ups are counted by namespace. */
+  /** Whether the batch's lookups are counted by namespace. */
   notesLookups = false;
 
   #batches = 0;
@@ -55,16 +55,16 @@ export class BatchAccounts {
   #nowMs = 0;
   #wasSlow = false;
   #isMonitored = false;
-  /** Of the batch, those that were timed by themselves. */
+  /** The batch's commands that were timed alone. */
   #aloneMs = 0;
   #aloneCount = 0;
-  /** Scripts before the next command whose time has yet to be taken, with its own. */
+  /** The preceding scripts that will be timed together with the next command. */
   #shortCount = 0;
   readonly #isAlone = new Uint8Array(BATCH_COMMANDS_MAX);
-  /** Of the batch, those that were refused before they ran. */
+  /** The batch's commands that were rejected. */
   readonly #isRefused = new Uint8Array(BATCH_COMMANDS_MAX);
   #refusedCount = 0;
-  /** Where `logsAll`: the first command that is not in the slow log yet, −1 before the first, and when it began. */
+  /** The first command that is not in the slow log yet, or −1 at the start, and when it began. */
   #unloggedFrom = -1;
   #unloggedSinceMs = 0;
   /** For `flush()`: the batch of the last command that ran alone, its first command, and that command. */
@@ -80,7 +80,7 @@ export class BatchAccounts {
 
   constructor(readonly services: Services, readonly metrics: WorkerMetrics) {}
 
-  /** Before the first command of a batch; `nowMs` is its moment. */
+  /** Call before the first command of a batch. */
   begin(nowMs: number): void {
     const batches = this.#batches++, { settings } = this.services;
     const isSampled = batches >= TIMED_ALWAYS;
@@ -104,12 +104,12 @@ export class BatchAccounts {
     }
   }
 
-  /** Instead of `end()`: the batch did not run, and comes again. */
+  /** Call instead of `end()` if the batch did not run. */
   cancel(): void {
     this.#batches--;
   }
 
-  /** The same for a batch of one command that cannot be slow: a lookup of the key in argument 1. */
+  /** Call instead of `end()` after one lookup of the key in argument 1. */
   endSingle(number: number, batch: RequestBatch, isHit: boolean): void {
     this.metrics.commands.count(number, 1);
     if (this.#isTimed) {
@@ -121,18 +121,21 @@ export class BatchAccounts {
     if (this.notesLookups) this.noteLookup(batch, 1, isHit ? 1 : 0, isHit ? 0 : 1);
   }
 
-  /** A command of the batch is about to run by itself, from the moment that this gives; `from` began the batch. */
+  /**
+   * Call before a command runs alone. Returns its start time. `from` is the batch's first command.
+   */
   beginAlone(c: CommandContext, numberOf: Int16Array, from: number, command: number): number {
     this.#batch = c.batch;
     this.#numberOf = numberOf;
     this.#from = from;
     this.#running = command;
     if (this.#isMonitored) this.#monitorScript(c, command, TABLE[numberOf[command]]);
-    // The end of the one before, if that ran by itself too: a look at the clock takes as long as a short command.
+    // Reuses the previous command's end time, because a clock read takes as long as a short
+    // command.
     if (this.#unloggedFrom === command) return this.#unloggedSinceMs;
     this.#shortCount = 0;
     const nowMs = performance.now();
-    // It may ask for the slow log: those before it are in there.
+    // The command may read the slow log, which must have the earlier ones.
     if (this.logsAll) this.#logUpTo(c.session, c.batch, numberOf, from, command, nowMs);
     return this.#unloggedSinceMs = nowMs;
   }
@@ -157,15 +160,15 @@ export class BatchAccounts {
     }
   }
 
-  /** A command of the batch was refused: it has no time, and no place in the slow log. */
+  /** A rejected command has no time and no slow log entry. */
   noteRefused(command: number): void {
     this.#isRefused[command] = 1;
     this.#refusedCount++;
   }
 
   /**
-   * A script of the batch that ran since `sinceMs`, and cannot have taken long. False: it is for `noteAlone()`. True: its time is
-   * taken with that of the next command, which runs a script too.
+   * Call after a script that was certainly fast. Returns true if it will be timed together with the
+   * next command, which is a script too. Otherwise call `noteAlone()`.
    */
   noteShort(
     batch: RequestBatch,
@@ -187,8 +190,8 @@ export class BatchAccounts {
   }
 
   /**
-   * A command of the batch that ran by itself since `sinceMs`, or with short scripts before it. Each of these has its share of
-   * the time, unless that is long and this one is not `isShort`: then it has all of it.
+   * Call after a command that ran alone, possibly after short scripts. They share the time equally,
+   * unless it is long and this command is not `isShort`.
    */
   noteAlone(
     c: CommandContext,
@@ -273,7 +276,7 @@ export class BatchAccounts {
     this.#countErrorsOf(number, reply, before);
   }
 
-  /** The time that such a command took, alone in `batch`, beside what was noted when it parked. */
+  /** Records the time of a command that continued after its batch had ended. */
   noteLate(session: Session, batch: RequestBatch, { number }: Command, ms: number): void {
     this.metrics.commands.observe(number, ms * 1e6, 1, 1);
     this.#logIfSlow(session, batch, 0, number, ms);
@@ -286,14 +289,14 @@ export class BatchAccounts {
     this.metrics.commands.fail(number);
   }
 
-  /** A look-up of the key that is argument `at` of the batch. */
+  /** Counts a lookup of the key in argument `at`. */
   noteLookup(batch: RequestBatch, at: number, hits: number, misses: number): void {
     if (hits + misses === 0) return;
     const { bytes, argStart, argEnd } = batch, weight = this.#lookupWeight;
     this.metrics.namespaces.note(bytes, argStart[at], argEnd[at], hits * weight, misses * weight);
   }
 
-  /** Whether somebody is to be told of each command by `noteMonitored()`. */
+  /** Whether `noteMonitored()` must be called for each command. */
   get isMonitored(): boolean {
     return this.#isMonitored;
   }
@@ -315,12 +318,15 @@ export class BatchAccounts {
     this.services.monitor.note(c.batch, index, definition.secrets, client, this.#nowMs);
   }
 
-  /** What the commands of this batch that ran by themselves took so far. */
+  /** The total time of the batch's commands that ran alone. */
   get aloneMs(): number {
     return this.#aloneMs;
   }
 
-  /** After the last command: those from `from` to before `next` ran. `wallMs` is asked if nothing else was timed. */
+  /**
+   * Call after the commands `[from, next)` have run. `wallMs` is only read if the batch is not
+   * timed.
+   */
   end(
     session: Session,
     batch: RequestBatch,
@@ -336,8 +342,7 @@ export class BatchAccounts {
       elapsedMs = nowMs - this.#startMs;
       this.#logUpTo(session, batch, numberOf, from, next, nowMs);
     } else if (this.#isTimed) elapsedMs = performance.now() - this.#startMs;
-    // Where all was timed by itself there is nothing left to learn. (A step of the wall clock in these
-    // microseconds would be told as one slow command.)
+    // A step of the wall clock here would be reported as one slow command.
     else elapsedMs = restCount > 0 ? wallMs() - toWallMs(this.#nowMs) : 0;
     this.#wasSlow = elapsedMs >= SLOW_BATCH_MS;
     const restMs = restCount > 0 ? Math.max(0, elapsedMs - this.#aloneMs) / restCount : 0;
@@ -402,7 +407,7 @@ export class BatchAccounts {
     }
   }
 
-  /** Counts the commands from `first` to before `end`, all of one row. */
+  /** Counts the commands `[first, end)`, which all have this number. */
   #countRun(number: number, first: number, end: number, restNs: number): void {
     const commands = this.metrics.commands;
     commands.count(number, end - first);
@@ -416,7 +421,7 @@ export class BatchAccounts {
     if (timed > 0) commands.observe(number, restNs, timed, this.#weight);
   }
 
-  /** A batch that took long without any command of it being timed: one stands for it if its share is long. */
+  /** Logs one command of a slow batch if the mean time of its grouped commands is long. */
   #noteSlowShare(
     session: Session,
     batch: RequestBatch,
@@ -443,7 +448,7 @@ export class BatchAccounts {
     if (settings.latencyThresholdMs > 0) {
       latencyEvents.note(TABLE[number].has("fast") ? "fast-command" : "command", ms, this.#nowMs);
     }
-    // Where all are logged, what ran with others is in there already.
+    // With `logsAll`, grouped commands are already logged.
     if (this.logsAll && this.#isAlone[command] === 0) return;
     this.#logIfSlow(session, batch, command, number, ms);
   }
@@ -461,8 +466,8 @@ export class BatchAccounts {
   }
 
   /**
-   * Where all commands are logged: those that ran since the last one that ran by itself, up to before `next`. They
-   * are quick by their kind and may have run under one lock, so they are timed together, and each has its share.
+   * With `logsAll`, logs the grouped commands before `next`. They may have run under one lock, so
+   * they share their time equally.
    */
   #logUpTo(
     session: Session,
@@ -488,7 +493,7 @@ export class BatchAccounts {
     this.#log(session, batch, commands.subarray(0, count), numbers.subarray(0, count), ms);
   }
 
-  /** Puts commands of the batch into the slow log, each of which took `ms`. */
+  /** Adds commands that took `ms` each to the slow log. */
   #log(
     client: Client,
     batch: RequestBatch,
@@ -502,7 +507,7 @@ export class BatchAccounts {
     counters[COUNTER.slowCommandMs] += ms * count;
     counters[COUNTER.slowCommandMsMax] = Math.max(counters[COUNTER.slowCommandMsMax], ms);
     const firstNumber = this.metrics.takeSlowLogNumbers(count);
-    // Those that the others of the batch push out of the log are not kept at all.
+    // Entries that the rest of the batch would displace are not kept.
     const skipped = Math.max(0, count - slowLog.entriesMax());
     if (skipped === count) return;
     slowLog.add({

@@ -1,4 +1,4 @@
-// What a worker keeps and tells of the commands it runs, made once at its start: slow log, slow moments, monitors.
+// Creates a worker's slow log, latency events and MONITOR feed.
 import type { Bus } from "../process/bus.ts";
 import type { Metrics, WorkerMetrics } from "../telemetry/metrics.ts";
 import type { Sessions } from "../session.ts";
@@ -9,7 +9,7 @@ import { MonitorFeed } from "../telemetry/monitor_feed.ts";
 import type { Services } from "../commands/services.ts";
 import { registerSlowLogAnswers, SlowLog } from "../telemetry/slow_log.ts";
 
-/** Has the worker answer for them on the bus too. */
+/** Also registers their answers on the bus. */
 export function createObservers(
   settings: Settings,
   sessions: Sessions,

@@ -1,4 +1,4 @@
-// Counts what expires soon by walking over the store, whole or from samples; knows no command.
+// Counts the keys that expire soon, by a full scan or from a sample.
 import {
   FORECAST_ENTRIES_PER_HOLD,
   FORECAST_ENTRIES_PER_PART,
@@ -9,7 +9,7 @@ import type { Shard, Store } from "../store/store.ts";
 import { ForecastCounts, HORIZONS_S } from "./expiry_forecast.ts";
 import { runPaced, type Work } from "../runtime/pacing.ts";
 
-/** Horizons up to here are looked at by themselves: entries so close are few, and all of them are found. */
+/** These horizons are sampled separately, because their keys are few enough to find them all. */
 const NEAR_HORIZONS = 2;
 
 /** Counts all keys that expire within the last horizon, in time slices. */
@@ -21,7 +21,7 @@ export async function countForecast(store: Store, nowMs: number): Promise<Foreca
 function* countAll(store: Store, nowMs: number): Work<ForecastCounts> {
   const counts = new ForecastCounts(), untilMs = nowMs + HORIZONS_S.at(-1)! * 1000;
   for (const shard of store.shards) {
-    // Counted again in each round: the shard may have grown.
+    // The shard may have grown.
     for (let bucket = 0, end = 1; bucket < end; end = store.bucketCount(shard)) {
       bucket = store.walkExpiring(
         shard,
@@ -38,10 +38,9 @@ function* countAll(store: Store, nowMs: number): Work<ForecastCounts> {
 }
 
 /**
- * The same from some of the entries: exact where they are few. The buckets of each shard, which the hash fills at
- * random, are cut into parts, because those that were split already hold half as much as the others; in each part it
- * looks at some, from `startPart` of it on (0 to 1), and scales up what it has seen. In steps of some tens of
- * microseconds, between which others may run.
+ * Estimates the same counts, exactly if there are few keys. Each shard's buckets are divided into
+ * parts, because split buckets hold half as many keys as the others. Each part is sampled from the
+ * fraction `startPart` on. Yields every few tens of microseconds.
  */
 export function* forecastInSteps(
   store: Store,
@@ -65,7 +64,7 @@ export function* forecastInSteps(
   return counts;
 }
 
-/** Adds what the buckets `[from, end)` are taken to hold, for the horizons `[first, last)`. */
+/** Adds the estimate for the buckets `[from, end)` and the horizons `[first, last)`. */
 function samplePart(
   store: Store,
   shard: Shard,
@@ -82,7 +81,7 @@ function samplePart(
   const visit = (of: Shard, ref: number, expiresAtMs: number) =>
     seen.add(expiresAtMs - nowMs, store.bytesOf(of, ref), first, last);
   const most = FORECAST_ENTRIES_PER_PART;
-  // From the start to the part's end, and if there was not enough, what lies before.
+  // Wraps around if the rest of the part has too few keys.
   let at = store.walkExpiring(shard, start, end, untilMs, most, visit), covered = at - start;
   if (at === end && start > from) {
     at = store.walkExpiring(shard, from, start, untilMs, most, visit);

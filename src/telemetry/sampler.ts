@@ -1,5 +1,5 @@
-// Takes a sample of all numbers each second for the history, and looks at some of the entries for the sizes of
-// namespaces and for what expires; one worker does it for all, in turns that its clients hardly notice.
+// Takes a sample for the history every second, and estimates namespace sizes and TTLs from a sample
+// of keys. One worker does this for all, in short time slices.
 import { toWallMs } from "../clock.ts";
 import { ForecastBoard } from "./expiry_forecast.ts";
 import { bucketAbove, Latency } from "./histogram.ts";
@@ -34,7 +34,7 @@ const ALL_DATABASES = -1;
 const NO_TIMES = new Float64Array(0);
 const decoder = new TextDecoder();
 
-/** Samples until the function that it gives is called. */
+/** Starts sampling, and returns the function that stops it. */
 export function startSampling(
   services: ServerFacts,
   store: Store,
@@ -67,7 +67,7 @@ export function startSampling(
   };
 }
 
-/** Turns totals into rates, each against the sample before. */
+/** Converts totals to rates since the previous sample. */
 export class Sampler {
   readonly #before = new Map<string, number>();
   #histogram: Float64Array | null = null;
@@ -145,8 +145,8 @@ export class Sampler {
 }
 
 /**
- * Looks at some hundred entries a second. A walk in the order of the index is a sample as good as any, because the
- * hash decides where an entry lies; where all entries fit one step the sizes are exact.
+ * Samples a few hundred keys per second. Index order is random, because the hash decides it. The
+ * sizes are exact if all keys fit in one sample.
  */
 export class Census {
   readonly #estimate = new NamespaceEstimate();
@@ -157,7 +157,7 @@ export class Census {
     this.#board = new CensusBoard(services.metrics.memory.census);
   }
 
-  /** In steps of some tens of microseconds, between which others may run. */
+  /** Yields every few tens of microseconds. */
   *inSteps(nowMs: number): Generator<void> {
     const store = this.store, keys = keyCount(store);
     const isWhole = keys <= CENSUS_ENTRIES_PER_SAMPLE;
