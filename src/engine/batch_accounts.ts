@@ -58,6 +58,8 @@ export class BatchAccounts {
   /** The batch's commands that were timed alone. */
   #aloneMs = 0;
   #aloneCount = 0;
+  /** The part of `#aloneMs` that belongs to commands that always run alone, such as INFO. */
+  #expectedMs = 0;
   /** The preceding scripts that will be timed together with the next command. */
   #shortCount = 0;
   readonly #isAlone = new Uint8Array(BATCH_COMMANDS_MAX);
@@ -209,6 +211,7 @@ export class BatchAccounts {
     this.#isAlone[command] = 1;
     this.#aloneCount++;
     this.#aloneMs += elapsedMs;
+    if (c.argCount >= ALONE_FROM[number]) this.#expectedMs += elapsedMs;
     this.metrics.observe(elapsedMs * 1e6, count, 1);
     this.metrics.commands.observe(number, ms * 1e6, count, 1);
     this.#noteSlow(c.session, c.batch, command, number, ms);
@@ -344,7 +347,8 @@ export class BatchAccounts {
     } else if (this.#isTimed) elapsedMs = performance.now() - this.#startMs;
     // A step of the wall clock here would be reported as one slow command.
     else elapsedMs = restCount > 0 ? wallMs() - toWallMs(this.#nowMs) : 0;
-    this.#wasSlow = elapsedMs >= SLOW_BATCH_MS;
+    // Only an unexplained delay is a reason to time each command of the next batch.
+    this.#wasSlow = elapsedMs - this.#expectedMs >= SLOW_BATCH_MS;
     const restMs = restCount > 0 ? Math.max(0, elapsedMs - this.#aloneMs) / restCount : 0;
     this.#count(session, numberOf, from, next, restCount, restMs * 1e6);
     if (this.#wasSlow && restCount > 0) {
@@ -354,7 +358,7 @@ export class BatchAccounts {
     if (this.#aloneCount > 0) {
       this.#isAlone.fill(0, from, next);
       this.#aloneCount = 0;
-      this.#aloneMs = 0;
+      this.#aloneMs = this.#expectedMs = 0;
     }
   }
 
