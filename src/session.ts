@@ -11,6 +11,9 @@ export const READ_NO_WAIT = 1;
 export const READ_PLAIN = 2;
 export type ReadMode = typeof READ_MAY_WAIT | typeof READ_NO_WAIT | typeof READ_PLAIN;
 
+/** The numbers that stand for a client in the lease of a stale key: one for its connection, and one for its user. */
+export type LeaseHolders = readonly [connection: number, user: number];
+
 /**
  * What a reply waits for in a cluster, as bits: the group's log, an append that is sent after the command has run, and all
  * replicas.
@@ -32,13 +35,10 @@ export interface SessionConsistency {
   take(): number;
 }
 
-/** What a session keeps between MULTI and EXEC, and of WATCH, as others may see it. */
+/** The state of MULTI and WATCH. `engine/transactions/transaction.ts` declares its other members. */
 export interface SessionTransaction {
-  /** Whether MULTI has begun it, so that commands are queued. */
-  readonly isOpen: boolean;
-  readonly commandCount: number;
-  readonly watchCount: number;
-  readonly queuedBytes: number;
+  /** Whether commands are being queued. */
+  isOpen: boolean;
 }
 
 /** What a client listens to, as others may see it. */
@@ -63,11 +63,9 @@ export interface SessionTracking {
   readonly isBroken: boolean;
 }
 
-/** What a user may do whose rights are limited. */
+/** The permissions of a restricted user. `users/user_permissions.ts` declares their other members, so this file imports nothing. */
 export interface SessionRights {
   readonly userName: string;
-  /** Whether any selector permits reading this key. */
-  mayRead(key: Uint8Array): boolean;
 }
 
 /** A connection's totals, and the size of its read buffer. */
@@ -136,8 +134,10 @@ export interface Session {
   readonly speaksJson: boolean;
   /** True where another node of the cluster asks for its client: keys of several slots may go together. */
   readonly isNode?: boolean;
-  /** True if the client's next command has another session, as with HTTP and forwarded commands. */
+  /** True if the client's next command has another session, as with HTTP. */
   readonly isOneRequest?: boolean;
+  /** For a forwarded command: its client, as the other node has identified it. */
+  holders?: LeaseHolders;
   /** True for the session that imports data before the server is ready. */
   readonly isLoader?: boolean;
   /** Set by CLUSTER STRAYKEYS READ: read-only commands on slots with stray keys run on this node. */

@@ -1,9 +1,9 @@
 // The wire format of a command that is forwarded to another node, and of its reply.
 //
 //   both      40 bytes: ID of the requesting node | int32 worker · request number
-//   command   int32 group · consistency level · database · count | each argument: int32 length, bytes
+//   command   int32 group · consistency level · database · count | each argument: int32 length, bytes |
+//             int32 lease holders: the connection · its user (absent from version 0.1.0)
 //   reply     RESP3
-
 const NODE_BYTES = 40;
 const WORKER_AT = 40;
 const REQUEST_NUMBER_AT = 44;
@@ -23,11 +23,13 @@ export interface NodeCommand {
   readonly database: number;
   /** Starts with the command's name. */
   readonly args: readonly Uint8Array[];
+  /** Identifies the client in the leases of cache rules. */
+  readonly holders?: readonly [connection: number, user: number];
 }
 
-export function encodeCommand({ group, level, database, args }: NodeCommand): Uint8Array {
+export function encodeCommand({ group, level, database, args, holders }: NodeCommand): Uint8Array {
   const length = args.reduce((sum, arg) => sum + 4 + arg.length, ARGUMENTS_AT);
-  const bytes = new Uint8Array(length), view = viewOf(bytes);
+  const bytes = new Uint8Array(length + (holders === undefined ? 0 : 8)), view = viewOf(bytes);
   view.setInt32(GROUP_AT, group, true);
   view.setInt32(LEVEL_AT, level, true);
   view.setInt32(DATABASE_AT, database, true);
@@ -38,12 +40,14 @@ export function encodeCommand({ group, level, database, args }: NodeCommand): Ui
     bytes.set(arg, at + 4);
     at += 4 + arg.length;
   }
+  holders?.forEach((holder, i) => view.setInt32(at + 4 * i, holder, true));
   return bytes;
 }
 
 export function decodeCommand(bytes: Uint8Array): NodeCommand {
   const view = viewOf(bytes), args: Uint8Array[] = [];
-  for (let at = ARGUMENTS_AT, left = view.getInt32(COUNT_AT, true); left > 0; left--) {
+  let at = ARGUMENTS_AT;
+  for (let left = view.getInt32(COUNT_AT, true); left > 0; left--) {
     const end = at + 4 + view.getInt32(at, true);
     args.push(bytes.subarray(at + 4, end));
     at = end;
@@ -53,6 +57,7 @@ export function decodeCommand(bytes: Uint8Array): NodeCommand {
     level: view.getInt32(LEVEL_AT, true),
     database: view.getInt32(DATABASE_AT, true),
     args,
+    ...at < bytes.length && { holders: [view.getInt32(at, true), view.getInt32(at + 4, true)] },
   };
 }
 

@@ -1,5 +1,5 @@
 // Permission checks for keys that a command reaches without naming them: those of a search index, or of a SORT pattern.
-import type { KeyAccess, Rights } from "../users/user_permissions.ts";
+import type { KeyAccess } from "../users/user_permissions.ts";
 import type { CommandContext } from "./context/context.ts";
 
 export const READS: KeyAccess = { reads: true, writes: false };
@@ -14,7 +14,7 @@ export function mayUsePrefixes(
   access: KeyAccess,
   error: string,
 ): boolean {
-  const rights = c.session.rights as Rights | null;
+  const rights = c.session.rights;
   if (rights === null || rights.mayUsePrefixes(c.command, c, prefixes, access)) return true;
   c.reply.error(error);
   return false;

@@ -18,7 +18,7 @@ import {
   reasonWord,
   scriptDenialText,
 } from "../users/denial_text.ts";
-import type { Denial, Rights } from "../users/user_permissions.ts";
+import type { Denial } from "../users/user_permissions.ts";
 import type { EffectLog } from "../wal/effects.ts";
 import { ALONE_FROM } from "./command_numbers.ts";
 import { type MemoryReservation, waitForLogSpace } from "./memory_reservation.ts";
@@ -26,7 +26,6 @@ import { effectBytes, referredBytes, scatteredEffectBytes } from "./effect_bytes
 import * as paths from "./entry_path.ts";
 import type { EntryPath } from "./entry_path.ts";
 import type { Decision, Router } from "./router.ts";
-import type { Transaction } from "./transactions/transaction.ts";
 import { MemoryAdmission } from "./memory_admission.ts";
 import { ClientPause } from "./waits/client_pause.ts";
 import { isBlockingPop } from "./waits/waiting_sessions.ts";
@@ -129,7 +128,7 @@ export class Admission {
       return errors.NOT_IN_MULTI;
     }
     if (session.rights !== null) {
-      const denial = (session.rights as Rights).denial(command, c.batch, c.first, c.argCount);
+      const denial = session.rights.denial(command, c.batch, c.first, c.argCount);
       if (denial !== null) return this.#deny(denial, path);
     }
     const isSent = path <= QUEUEING;
@@ -232,7 +231,7 @@ export class Admission {
     if (commandStyle[index] !== commandStyle[index - 1]) return null;
     if (!this.#isShortKey(command, first)) return null;
     if (command.deniesOom && c.store.account.isOverdrawn) return null;
-    const rights = c.session.rights as Rights | null, router = this.#router;
+    const rights = c.session.rights, router = this.#router;
     if (rights !== null && rights.denial(command, batch, first, argCount) !== null) return null;
     if (router === null || !router.isActive) return command;
     return router.owns(batch, first + command.firstKey) ? command : null;
@@ -316,7 +315,7 @@ export class Admission {
   }
 
   #beginExec(): Decision {
-    const hasWrites = (this.#context.session.transaction as Transaction | null)?.hasWrites;
+    const hasWrites = this.#context.session.transaction?.hasWrites;
     if (!hasWrites || this.#effects?.refusal() != null) return null;
     return this.memory.beginAtomic(this.#storageError()) ? null : this.#waitForEviction();
   }

@@ -43,7 +43,6 @@ import { COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";
 import type { DroppingWriter, ReplyWriter } from "../protocol/reply_writer.ts";
 import { RequestBatch, STYLE_TEXT } from "../protocol/request_batch.ts";
 import { REPLY_ON, REPLY_SKIP, type Session } from "../session.ts";
-import type { Rights } from "../users/user_permissions.ts";
 import { NOT_NOTED, type Shard, type StagedBlock, type Store } from "../store/store.ts";
 import { TOPIC } from "../process/topics.ts";
 import * as results from "./run_result.ts";
@@ -566,7 +565,7 @@ export class Engine implements Runners {
     const first = batch.argCount, command = COMMANDS.resolve(batch, first, 1);
     if (command === null || !session.isAuthenticated) return null;
     if (command.kind !== CHANGE || command.firstKey !== 1 || command.appends) return null;
-    const rights = session.rights as Rights | null;
+    const rights = session.rights;
     if (rights !== null && !rights.mayChange(command.name, batch, first + 1)) return null;
     if (command.valueArgument !== batch.openBulkArgument) return null;
     const keyStart = batch.argStart[first + 1], keyEnd = batch.argEnd[first + 1];

@@ -9,7 +9,6 @@ import {
   type KeySpec,
 } from "../protocol/key_spec.ts";
 import type { RequestBatch } from "../protocol/request_batch.ts";
-import type { SessionRights } from "../session.ts";
 import type { RuledCommand, RuledCommands } from "./acl_command.ts";
 import type { Selector } from "./selector.ts";
 import type { User } from "./user.ts";
@@ -50,7 +49,7 @@ interface Prefix {
   readonly mask: number;
 }
 
-export class Rights implements SessionRights {
+export class Rights {
   readonly userName: string;
   readonly #selectors: readonly Selector[];
   /** The check that each command needs, indexed by command number. */
@@ -253,4 +252,8 @@ function createPrefix(bytes: Uint8Array): Prefix {
 
 function argumentAt({ bytes, argStart, argEnd }: ArgumentBytes, at: number): Uint8Array {
   return bytes.slice(argStart[at], argEnd[at]);
+}
+
+declare module "../session.ts" {
+  interface SessionRights extends Rights {}
 }

@@ -9,7 +9,7 @@ import { ReplyBuffer } from "../../protocol/reply_buffer.ts";
 import { RespWriter } from "../../protocol/resp_writer.ts";
 import { ReplyChunkPool } from "../../server/chunk_pool.ts";
 import { type AnswerGate, CommandRunner } from "../../server/command_runner.ts";
-import { READ_NO_WAIT } from "../../session.ts";
+import { type LeaseHolders, READ_NO_WAIT } from "../../session.ts";
 import { HttpSession } from "../../server/http/http_session.ts";
 
 const UNKNOWN = "ERR the replication log failed during the command, so its outcome is unknown";
@@ -21,7 +21,7 @@ class NodeSession extends HttpSession {
   readonly isNode = true;
   override protocolVersion = 3;
   override rightsVersion = Infinity;
-  override readonly isOneRequest = true;
+  holders?: LeaseHolders;
   #signal: AbortSignal | null = null;
 
   /** A paused or starved command is cancelled when the other node has stopped waiting for its reply. */
@@ -67,9 +67,11 @@ export class CommandServer {
   }
 
   async #run(question: Uint8Array): Promise<Uint8Array> {
-    const { level, database, args } = decodeCommand(question), { services, clock } = this.#engine;
+    const { level, database, args, holders } = decodeCommand(question),
+      { services, clock } = this.#engine;
     const session = new NodeSession(services.settings, READ_NO_WAIT, true, "", "", clock.nowMs())
       .select(database);
+    if (holders !== undefined) session.holders = holders;
     session.consistency = new ConsistencyChoice(level);
     const writer = this.#writers.pop() ?? new NodeWriter(new ReplyBuffer(this.#pool));
     try {

@@ -4,7 +4,8 @@ import { slotOf } from "../../bytes/slots.ts";
 import type { Command } from "../../commands/command.ts";
 import type { CommandContext } from "../../commands/context/context.ts";
 import type { ShardGroups } from "../../commands/services.ts";
-import type { Session } from "../../session.ts";
+import { holdersOf } from "../../engine/rules/stale_keys.ts";
+import type { LeaseHolders, Session } from "../../session.ts";
 import { usualLevel } from "../../commands/cluster/consistency_choice.ts";
 import { SLOT_NOT_SERVED, wrongArity } from "../../protocol/error_replies.ts";
 import { Wait, WORK } from "../../commands/context/wait.ts";
@@ -28,6 +29,7 @@ const decoder = new TextDecoder();
 interface Question {
   readonly level: number;
   readonly database: number;
+  readonly holders: LeaseHolders;
   readonly isRead: boolean;
   readonly endsAtMs: number;
 }
@@ -108,6 +110,7 @@ export class Forwarder implements ShardGroups {
     return {
       level: session.consistency?.upcoming ?? this.#usualLevel,
       database: session.databaseNumber,
+      holders: holdersOf(session),
       isRead,
       endsAtMs: performance.now() + FORWARD_MS_MAX,
     };
@@ -174,12 +177,15 @@ export class Forwarder implements ShardGroups {
   async #try(
     group: number,
     args: readonly Uint8Array[],
-    { level, database, isRead, endsAtMs }: Question,
+    { level, database, holders, isRead, endsAtMs }: Question,
   ): Promise<Uint8Array | null> {
     const isOver = () => performance.now() >= endsAtMs;
     const members = this.#cluster.facts?.groups.find(({ number }) => number === group)?.members;
     if (members?.some(isLeading) !== true) return isOver() ? errorReply(SLOT_NOT_SERVED) : null;
-    const reply = await this.#questions.ask({ group, level, database, args }, FORWARD_ANSWER_MS);
+    const reply = await this.#questions.ask(
+      { group, level, database, holders, args },
+      FORWARD_ANSWER_MS,
+    );
     if (reply === null) return isRead && !isOver() ? null : NO_ANSWER;
     const isElsewhere = IS_ELSEWHERE.test(decoder.decode(reply.subarray(0, HEAD_BYTES)));
     return isElsewhere && !isOver() ? null : reply;

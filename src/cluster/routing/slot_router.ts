@@ -14,7 +14,6 @@ import {
   UNBLOCKING,
 } from "../../engine/entry_path.ts";
 import type { Access, BlockedClientList, Decision, Router } from "../../engine/router.ts";
-import type { Transaction } from "../../engine/transactions/transaction.ts";
 import { type ClusterBoard, NODE_PRIMARY } from "../../process/cluster_board.ts";
 import { HELD, type SlotBoard } from "../../process/slot_board.ts";
 import { findArguments, type Invocation } from "../../protocol/key_spec.ts";
@@ -130,7 +129,7 @@ export class SlotRouter implements Router {
       return Wait.toRetry(RESOURCE, slots.changed(version, POLL_MS));
     }
     const writes = command.mayWrite ||
-      command === EXEC && (c.session.transaction as Transaction).hasWrites;
+      command === EXEC && c.session.transaction!.hasWrites;
     if (owner === slots.ownGroup && (access === "write" || access === "read" && !writes)) {
       this.#admittedSlot = slot;
       return null;
@@ -166,7 +165,7 @@ export class SlotRouter implements Router {
 
   /** Computed at EXEC, because the cluster may have had one shard group while the commands were queued. */
   #slotOfTransaction({ session }: CommandContext): number {
-    const transaction = session.transaction as Transaction | null;
+    const transaction = session.transaction;
     if (transaction === null || transaction.isAborted) return NO_SLOT;
     const batch = this.#queuedBatch ??= new RequestBatch();
     let slot = NO_SLOT;

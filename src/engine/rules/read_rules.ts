@@ -11,7 +11,6 @@ import type { Wait } from "../../commands/context/wait.ts";
 import { READ_MAY_WAIT, READ_PLAIN, type Session } from "../../session.ts";
 import { entries, type LeasedKey, TYPE_STRING } from "../../store/store.ts";
 import type { WorkerNamespaceMetrics } from "../../telemetry/namespace_metrics.ts";
-import type { Rights } from "../../users/user_permissions.ts";
 import type { EffectLog } from "../../wal/effects.ts";
 import type { BlockedClients } from "../blocking/blocked_clients.ts";
 import { holderOf, isStale } from "./stale_keys.ts";
@@ -146,7 +145,7 @@ export class ReadRules {
   }
 
   #mayStore({ writers }: PlainRead): boolean {
-    const { session, batch, first } = this.#context, rights = session.rights as Rights | null;
+    const { session, batch, first } = this.#context, rights = session.rights;
     return rights === null || writers.some((name) => rights.mayChange(name, batch, first + 1));
   }
 

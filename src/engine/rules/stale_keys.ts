@@ -4,20 +4,28 @@
 // value, and the stale one is dropped. If it fails or stores nothing, other clients keep getting the stale value.
 import type { CommandContext } from "../../commands/context/context.ts";
 import type { CacheRule } from "../../config/cache_rules.ts";
-import type { Session } from "../../session.ts";
+import type { LeaseHolders, Session } from "../../session.ts";
 import { entries, type KeyRange, record } from "../../store/store.ts";
 
 /** Holders from this number on stand for a user, and those below it for a connection. */
 const USERS_FROM = 2 ** 30;
 
-/** Identifies a client in its lease. It is the user where the write may arrive over another connection than the read. */
-export function holderOf(session: Session, rule: CacheRule): number {
-  if (!rule.isPooled && session.isOneRequest !== true) return session.id % (USERS_FROM - 1) + 1;
+/** Connections of different nodes may have the same ID. */
+const CONNECTION_SALT = Math.floor(Math.random() * USERS_FROM);
+
+export function holdersOf(session: Session): LeaseHolders {
   let hash = 0;
-  for (const character of session.user) {
-    hash = Math.imul(hash ^ character.codePointAt(0)!, 0x01000193);
-  }
-  return USERS_FROM | hash >>> 2;
+  for (const each of session.user) hash = Math.imul(hash ^ each.codePointAt(0)!, 0x01000193);
+  const user = USERS_FROM | hash >>> 2;
+  return [
+    session.isOneRequest ? user : (session.id + CONNECTION_SALT) % (USERS_FROM - 1) + 1,
+    user,
+  ];
+}
+
+/** Identifies a client in its lease. With a pool, the write may arrive over another connection than the read. */
+export function holderOf(session: Session, rule: CacheRule): number {
+  return (session.holders ?? holdersOf(session))[rule.isPooled ? 1 : 0];
 }
 
 /** Whether the key that was found last is past its soft TTL. */

@@ -25,7 +25,6 @@ import type { ScriptHost } from "../../scripts/redis_functions.ts";
 import { RUNNING_FUNCTION, RUNNING_SCRIPT, SCRIPT_CALL_BYTES_MAX } from "../../store/store.ts";
 import { COUNTER, type WorkerMetrics } from "../../telemetry/metrics.ts";
 import type { EffectLog } from "../../wal/effects.ts";
-import type { Rights } from "../../users/user_permissions.ts";
 import type { Admission } from "../admission.ts";
 import type { BatchAccounts } from "../batch_accounts.ts";
 import type { MemoryReservation } from "../memory_reservation.ts";
@@ -383,7 +382,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
 
   isAllowed(batch: RequestBatch): boolean {
     const { argCount } = batch, command = COMMANDS.resolve(batch, 0, argCount)!;
-    const rights = this.#context.session.rights as Rights | null;
+    const rights = this.#context.session.rights;
     return rights === null || !command.hasArity(argCount) ||
       rights.denial(command, batch, 0, argCount) === null;
   }

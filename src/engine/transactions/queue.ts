@@ -33,7 +33,7 @@ export class TransactionQueue {
 
   /** Makes EXEC fail. */
   abort(session: Session): void {
-    (session.transaction as Transaction).isAborted = true;
+    session.transaction!.isAborted = true;
   }
 
   /** EXEC with arguments discards the transaction, as in Redis. */
@@ -47,7 +47,7 @@ export class TransactionQueue {
    * Queues the admitted command at `index` of the batch and replies QUEUED. Returns false after replying with an error.
    */
   add(c: CommandContext, index: number, command: Command): boolean {
-    const transaction = c.session.transaction as Transaction, { batch } = c;
+    const transaction = c.session.transaction!, { batch } = c;
     const before = transaction.queuedBytes, after = transaction.bytesWith(batch, index);
     const { settings, config } = c.services;
     const bytesMax = Math.max(
@@ -103,7 +103,7 @@ export class TransactionQueue {
   }
 
   unwatch(session: Session): void {
-    const transaction = session.transaction as Transaction | null;
+    const transaction = session.transaction;
     if (transaction === null) return;
     for (const { key, watch } of transaction.watches) {
       this.#store.unwatch(watch);
@@ -116,7 +116,7 @@ export class TransactionQueue {
 
   /** Discards the queue and the watches. */
   end(session: Session): void {
-    const transaction = session.transaction as Transaction | null;
+    const transaction = session.transaction;
     if (transaction === null) return;
     this.#queuedBytes -= transaction.queuedBytes;
     transaction.clear();
@@ -124,8 +124,7 @@ export class TransactionQueue {
   }
 
   #of(session: Session): Transaction {
-    session.transaction ??= new Transaction();
-    return session.transaction as Transaction;
+    return session.transaction ??= new Transaction();
   }
 }
 

@@ -66,7 +66,7 @@ export class TransactionRunner implements Transactions {
 
   /** What EXEC must wait for, such as WAL space or other threads' answers, or null. It is called again afterwards. */
   prepare(c: CommandContext): Wait | null {
-    const transaction = c.session.transaction as Transaction, { effects } = this;
+    const transaction = c.session.transaction!, { effects } = this;
     if (transaction.isAborted) return null;
     if (transaction.hasAsks) {
       transaction.hasAsks = false;
@@ -82,7 +82,7 @@ export class TransactionRunner implements Transactions {
 
   /** Runs the queue after `prepare()`, and writes the reply. */
   run(c: CommandContext): void {
-    const { session } = c, transaction = session.transaction as Transaction;
+    const { session } = c, transaction = session.transaction!;
     this.#outer.save(c);
     // Evictions must leave the WAL space that `prepare()` has reserved.
     if (this.room.evictionLog !== null) this.room.evictionLog.keptBytes = transaction.effectBytes;

@@ -1,5 +1,4 @@
 // What a session keeps between MULTI and EXEC, and of WATCH: commands as they came, keys as they were; runs nothing.
-import type { SessionTransaction } from "../../session.ts";
 import type { KeyRange, KeyWatch, StagedBlock } from "../../store/store.ts";
 import { QUEUED_BYTES_PER_ARGUMENT, QUEUED_BYTES_PER_COMMAND } from "../../limits.ts";
 import type { RequestBatch } from "../../protocol/request_batch.ts";
@@ -36,7 +35,7 @@ export interface WatchedKey {
   readonly watch: KeyWatch;
 }
 
-export class Transaction implements SessionTransaction {
+export class Transaction {
   isOpen = false;
   /** A command was refused, so EXEC will be. */
   isAborted = false;
@@ -192,4 +191,8 @@ function overheadOf(argCount: number): number {
 
 function isSame(a: Uint8Array, b: Uint8Array): boolean {
   return a.length === b.length && a.every((byte, i) => byte === b[i]);
+}
+
+declare module "../../session.ts" {
+  interface SessionTransaction extends Transaction {}
 }

@@ -8,7 +8,6 @@ import { PAUSE, Wait } from "../../commands/context/wait.ts";
 import { COMMANDS } from "../../commands/table.ts";
 import type { Invocation } from "../../protocol/key_spec.ts";
 import { RequestBatch } from "../../protocol/request_batch.ts";
-import type { Transaction } from "../transactions/transaction.ts";
 
 const EXEC = COMMANDS.get("exec");
 /** The longest delay of a timer. A longer pause uses several. */
@@ -58,7 +57,7 @@ export class ClientPause {
   }
 
   #transactionWrites(): boolean {
-    const transaction = this.#context.session.transaction as Transaction | null;
+    const transaction = this.#context.session.transaction;
     if (transaction === null || transaction.commandCount === 0) return false;
     const batch = new RequestBatch();
     return transaction.commands.some((queued) => {

@@ -230,7 +230,7 @@ Deno.test("an asked slice is not done once there is nothing left, or the sweep i
   assert.equal(sweeper.isWaiting, false);
 });
 
-Deno.test("slice() leaves all as it is while it is switched off, and while the log is loaded", () => {
+Deno.test("slice() leaves all as it is while it is switched off, the WAL is loaded, or clients are paused", () => {
   const { settings, time, sweeper, entries, fill } = open();
   fill(10, START_MS + 1);
   time.nowMs += 5000;
@@ -239,8 +239,11 @@ Deno.test("slice() leaves all as it is while it is switched off, and while the l
   settings.isActiveExpire = true;
   settings.state = ProcessState.STARTING;
   assert.equal(sweeper.slice(), EXPIRY_LOOK_MS);
-  assert.equal(entries(), 10);
   settings.state = ProcessState.READY;
+  settings.pauseEndsAtMs = time.nowMs + 1;
+  sweeper.slice();
+  assert.equal(entries(), 10);
+  time.nowMs++;
   sweeper.slice();
   assert.equal(entries(), 0);
 });

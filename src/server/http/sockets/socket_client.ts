@@ -16,7 +16,6 @@ import type { JsonFrame, JsonWriter } from "../../../protocol/json_writer.ts";
 import { withoutMark } from "../json/body_text.ts";
 import { wordsOf } from "../json/command_body.ts";
 import { parseExact, WrittenNumber } from "../json/exact_json.ts";
-import type { Rights } from "../../../users/user_permissions.ts";
 import type { HttpSession } from "../http_session.ts";
 import { commandDenial } from "../equivalent_command.ts";
 import type { HttpTools } from "../request_context.ts";
@@ -231,7 +230,7 @@ export class SocketClient {
 
   /** Returns why the client's user may not subscribe to this, or null. */
   #refusal(wanted: ChannelNames | Feed): string | null {
-    const rights = this.session.rights as Rights | null;
+    const rights = this.session.rights;
     if (typeof wanted === "string") return this.feedDenial;
     const denial = (wanted.channels?.length ? commandDenial(this.session, "subscribe") : null) ??
       (wanted.patterns?.length ? commandDenial(this.session, "psubscribe") : null);

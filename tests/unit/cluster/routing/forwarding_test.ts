@@ -165,3 +165,13 @@ Deno.test("blocked, coalesced and paused commands end when their slot moves or t
     await turn();
   }
 });
+
+Deno.test("a forwarded miss under soft-ttl is real for its client alone", async () => {
+  const [{ path }] = createPair("--cluster-forward", "yes", "--cache-rule", "k* soft-ttl=1ms");
+  const [holder, other] = [2, 3].map((id) => new ParkingClient(path.engine, id)),
+    [, key] = keysOf(2);
+  await other.run(`SET ${key} old`);
+  await until("a miss", () => holder.run(`GET ${key}`), (reply) => reply !== "old");
+  assert.equal(await other.run(`SETNX ${key} theirs`), "0");
+  assert.equal(await holder.run(`SETNX ${key} new`), "1");
+});
