@@ -1,6 +1,6 @@
-// The whole path of a command without a socket: parser, engine, store and reply writer; knows no connection.
+// Microbenchmarks of a command's whole path without a socket: parser, engine, store and reply.
 //
-// MAYFLY_BENCH_TOY makes the store small: then it only proves that the benches run.
+// MAYFLY_BENCH_TOY shrinks the store, which only proves that the benchmarks run.
 import { EnginePath } from "../tests/support/engine_path.ts";
 import { isToy } from "./toy_size.ts";
 
@@ -9,9 +9,9 @@ const KEY_BYTES = 16;
 const VALUE_BYTES = 64;
 const PIPELINE = 16;
 const MGET_KEYS = 100;
-/** Prepared requests of each kind, enough that keys seldom come back while they are still in a cache. */
+/** Prepared commands per kind: enough that a key is rarely reused while still in the CPU cache. */
 const PREPARED_COMMANDS = isToy ? 64 : 65_536;
-/** Commands, or keys of MGET, per timed call: the timer's own cost does not show. */
+/** Commands, or MGET keys, per timed call: enough to hide the timer's overhead. */
 const COMMANDS_PER_CALL = isToy ? 32 : 1_024;
 const VALUE = "v".repeat(VALUE_BYTES);
 const OK_BYTES = "+OK\r\n".length;
@@ -22,13 +22,12 @@ function keyName(number: number): string {
 }
 
 let state = 12345;
-/** From 0 to 1, the same at every run. */
+/** Returns a number from 0 to 1, from a fixed seed. */
 function randomPart(): number {
   state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0;
   return state / 2 ** 32;
 }
 
-/** The same keys at every run, in no order. */
 function randomKey(): string {
   return keyName(Math.floor(randomPart() * KEYS));
 }
@@ -37,7 +36,9 @@ function command(...words: readonly string[]): string {
   return `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join("")}`;
 }
 
-/** Read batches of one kind, one behind the other in one array: no object is looked up between them. */
+/**
+ * Encoded request batches of one kind, stored contiguously to keep cache misses out of the result.
+ */
 class Requests {
   readonly #views: Uint8Array[];
   #next = 0;
@@ -65,7 +66,7 @@ function createPath(): EnginePath {
   return path;
 }
 
-/** One call runs COMMANDS_PER_CALL commands (keys, for MGET): divide the time shown by that. */
+/** One call runs COMMANDS_PER_CALL commands (keys, for MGET). Divide the time shown by that. */
 function bench(
   name: string,
   perBatch: number,
@@ -88,7 +89,7 @@ const get = () => command("GET", randomKey());
 const set = () => command("SET", randomKey(), VALUE);
 bench(`GET, pipeline ${PIPELINE}`, PIPELINE, PIPELINE * HIT_BYTES, pipeline(get));
 bench(`SET, pipeline ${PIPELINE}`, PIPELINE, PIPELINE * OK_BYTES, pipeline(set));
-/** Of other keys, some in each shard: as while clients compute values. */
+/** Leases on unrelated keys, a few per shard, as when clients are computing values. */
 const LEASES = 200;
 const leased = createPath();
 for (let i = 0; i < LEASES; i++) leased.replies(`GETLEASE lease:${i} LEASE 3600000\r\n`);

@@ -1,4 +1,5 @@
-// Parsing and writing without a socket; every writer is warmed first, as in a server that serves them all.
+// Microbenchmarks of request parsing and reply writing, without a socket. All parsers and writers
+// are warmed up first, so that call sites are as polymorphic as in a real server.
 import { createChunk, ReplyBuffer } from "../src/protocol/reply_buffer.ts";
 import type { ReplyWriter } from "../src/protocol/reply_writer.ts";
 import { type ParseLimits, RequestBatch } from "../src/protocol/request_batch.ts";

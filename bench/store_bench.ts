@@ -1,17 +1,18 @@
-// The store's hot operations one by one: hash, look-up, overwrite, put and remove, slots. No engine, no socket.
+// Microbenchmarks of the store's hot operations: hashing, lookup, overwrite, insert and remove, and
+// slot allocation.
 //
-// MAYFLY_BENCH_TOY makes the tables small: then it only proves that the benches run.
+// MAYFLY_BENCH_TOY shrinks the tables, which only proves that the benchmarks run.
 import { allocateSlot, freeSlot } from "../src/store/memory/arena.ts";
 import { createStoreMemory, entries, type Hash, type KeyRange, Store } from "../src/store/store.ts";
 import { isToy } from "./toy_size.ts";
 
 const COUNTS = isToy ? [1_000, 10_000] : [100_000, 1_000_000];
-/** Keys per call, so that the timer's own cost does not show; a power of two. */
+/** Keys per timed call: enough to hide the timer's overhead. A power of two. */
 const BATCH = isToy ? 16 : 1_024;
 const KEY_BYTES = 16;
 const PADDED_BYTES = KEY_BYTES + 4;
 
-/** A store with `count` entries of 64 bytes, and keys in random order: one view, offsets for each. */
+/** A store with `count` values of 64 bytes, and a random order in which to access their keys. */
 class Filled {
   readonly store: Store;
   readonly view: DataView;
@@ -43,7 +44,7 @@ class Filled {
     for (let i = 0; i < count; i++) if (!this.put(i)) throw new Error(`refused at ${i}`);
   }
 
-  /** Makes `key` the one of that number. */
+  /** Points `key` at the key with this number. */
   use(number: number): KeyRange {
     const { key } = this;
     key.start = number * PADDED_BYTES;
@@ -72,7 +73,7 @@ class Filled {
     store.unlockChange(shard);
   }
 
-  /** Looks up without lock; gives whether it was there. */
+  /** Looks the key up without a lock, and returns whether it exists. */
   find(number: number): boolean {
     const { store } = this, key = this.use(number), shard = store.shardOf(key.hash);
     const begun = store.beginRead(shard);
@@ -104,7 +105,7 @@ function filledWith(count: number): Filled {
   return found;
 }
 
-/** One call does BATCH operations: divide the time shown by that. */
+/** One call does BATCH operations. Divide the time shown by that. */
 function bench(
   name: string,
   count: number,
@@ -147,7 +148,10 @@ for (const count of COUNTS) {
   });
 }
 
-/** Hashes of 20 fields, or one with `fields`; names and values of 8 bytes, all found by the key's look-up first. */
+/**
+ * `keys` hashes of `fields` fields, with names and values of 8 bytes. Each operation looks up the
+ * key.
+ */
 class FilledHashes {
   readonly store = new Store(
     createStoreMemory({ maxmemoryBytes: 512 * 2 ** 20, maxValueBytes: 2 ** 20, hashKey: [11, 7] }),
@@ -204,7 +208,7 @@ class FilledHashes {
     return hash.find(view, start, start + 8) && store.confirmRead(shard, begun);
   }
 
-  /** All fields of one hash, in the order in which they were written. */
+  /** Looks up all fields of one hash, in insertion order. */
   findAll(number: number): boolean {
     const { store, hash, view } = this, key = this.#use(number), shard = store.shardOf(key.hash);
     const begun = store.beginRead(shard);

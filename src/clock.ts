@@ -1,17 +1,20 @@
-// The time by which entries expire, shared by all threads. Its rule: no entry lives longer than it was given, whatever
-// the machine's clock does.
+// The expiry clock, shared by all threads. It guarantees that no key outlives its TTL, whatever
+// happens to the system clock.
 //
-// - The clock is put back: time goes on from where it was, and the difference is kept. Entries keep the time they had
-//   left, and those that have expired do not return.
-// - The clock jumps forward: that time has passed. A machine that was suspended looks the same as one whose clock was
-//   late, and the expiry times that a start loads, or that EXAT gives, are moments of the right clock.
-// - People, log and snapshots are told moments of the machine's clock as it is now: `toWallMs()` and `fromWallMs()`
-//   translate. They do nothing until the clock is put back for the first time, and a restart begins with no difference.
+// If the system clock steps back, the expiry clock continues from where it was and records the
+// offset. Keys keep their remaining TTL, and expired keys do not reappear.
 //
-// Summer time does not matter: all moments are milliseconds since 1970, UTC.
+// If the system clock jumps forward, that time counts as elapsed. A suspended machine cannot be
+// told apart from a slow clock being corrected, and expiry times that are loaded at startup or
+// given with EXAT refer to the correct time.
+//
+// Clients, the WAL and snapshots use the current system time. `toWallMs()` and `fromWallMs()`
+// convert to and from it. The offset is 0 at startup, and until the first step back.
+//
+// All times are milliseconds since 1970 UTC, so daylight saving time has no effect.
 import { loadFloat } from "./runtime/seqlock.ts";
 
-/** Shared memory for the latest moment any thread has seen, what the clock is corrected by, and a lock for both. */
+/** Allocates the clock's shared state: the latest time any thread has seen, offsets and a lock. */
 export function createClockMemory(): SharedArrayBuffer {
   return new SharedArrayBuffer(32);
 }
@@ -19,22 +22,22 @@ export function createClockMemory(): SharedArrayBuffer {
 const LATEST = 0;
 const PUT_BACK = 1;
 const LOCK_WORD = 4;
-/** What is added to the machine's clock: by how much that was put back, and by how much `raise()` has put this one forward. */
+/** The offset added to the system clock: all its steps back, plus all advances by `raise()`. */
 const AHEAD = 3;
-/** Another thread may have looked at the clock a little later: so much is no step back. */
+/** Another thread may have read the clock slightly later. This much is not a step back. */
 const THREADS_APART_MS = 10;
-/** More than this since the last look is looked at twice. */
+/** A longer jump since the last reading is checked again under the lock. */
 const LONG_MS = 1000;
 
-/** This thread's view of the shared memory; in tools, which have none, moments are those of the machine's clock. */
+/** This thread's view of the shared state. The tools have none, so they use the system clock. */
 let shared: Float64Array = new Float64Array(2);
 
-/** The moment that the machine's clock shows, or will show, at moment `ms` of entries; 0, which is never, stays. */
+/** Converts an expiry clock time to system time. 0 means no expiry and is preserved. */
 export function toWallMs(ms: number): number {
   return ms === 0 ? 0 : Math.max(1, ms - shared[PUT_BACK]);
 }
 
-/** The moment of entries at which the machine's clock shows `wallMs`. */
+/** Converts a system time to expiry clock time. */
 export function fromWallMs(wallMs: number): number {
   return wallMs + shared[PUT_BACK];
 }
@@ -43,28 +46,30 @@ export class Clock {
   readonly #cells: Float64Array<SharedArrayBuffer>;
   readonly #words: Int32Array<SharedArrayBuffer>;
 
-  /** `readWallMs` is an argument so that tests can turn it back. */
+  /** `readWallMs` is an argument so that tests can control the system clock. */
   constructor(memory: SharedArrayBuffer, readonly readWallMs: () => number = Date.now) {
     this.#cells = new Float64Array(memory);
     this.#words = new Int32Array(memory);
     shared = this.#cells;
   }
 
-  /** By how many ms the machine's clock was put back since the start, all steps together. */
+  /** The total by which the system clock has stepped back since startup. */
   get putBackMs(): number {
     return this.#cells[PUT_BACK];
   }
 
   /**
-   * The present moment, in ms since 1970: at least what any thread was told before. (Two threads may store at the same
-   * moment; the cell then lacks a little, and an aligned float64 is never torn.)
+   * Returns the current time in ms since 1970, never earlier than any thread has seen before. If
+   * two threads store it simultaneously, the shared value may lag slightly. It cannot be torn,
+   * because it is an aligned float64.
    */
   nowMs(): number {
     const cells = this.#cells, latest = cells[LATEST];
-    // In this order: a step that another thread notices in between makes this too early a moment, never too late a one.
+    // Read the offset first. If another thread notices a step in between, the result is then too
+    // early, never too late.
     const aheadMs = loadFloat(cells, AHEAD), ms = this.readWallMs() + aheadMs;
     const passedMs = ms - latest;
-    // An unchanged time is not stored: that would take the cache line from every other core.
+    // Do not store an unchanged time, which would invalidate the cache line on every other core.
     if (passedMs <= 0 && passedMs >= -THREADS_APART_MS) return latest;
     if (passedMs < 0 || passedMs > LONG_MS) return this.#look(ms);
     cells[LATEST] = ms;
@@ -72,12 +77,12 @@ export class Clock {
   }
 
   /**
-   * It is `ms` or later: whoever said so has let entries expire by it, which must not return. Moments are translated as
-   * before. Gives by how much the clock was put forward.
+   * Advances the clock to at least `ms`. Another node has expired keys up to that time, and they
+   * must not reappear. Does not affect `toWallMs()`. Returns the size of the advance.
    */
   raise(ms: number): number {
     const cells = this.#cells, words = this.#words;
-    // Held for some instructions at a time.
+    // A spin lock, held for only a few instructions.
     while (Atomics.compareExchange(words, LOCK_WORD, 0, 1) !== 0);
     const missingMs = Math.max(0, ms - this.readWallMs() - cells[AHEAD]);
     cells[AHEAD] += missingMs;
@@ -86,10 +91,10 @@ export class Clock {
     return missingMs;
   }
 
-  /** Looks again, alone: this thread may have been suspended between its looks at memory and clock. */
+  /** Rereads the time under the lock, in case this thread was descheduled between its two reads. */
   #look(seenMs: number): number {
     const cells = this.#cells, words = this.#words;
-    // The thread that has the lock is about to set the time right.
+    // The thread that holds the lock is about to correct the time.
     if (Atomics.compareExchange(words, LOCK_WORD, 0, 1) !== 0) {
       return Math.max(cells[LATEST], seenMs);
     }
@@ -104,7 +109,7 @@ export class Clock {
   }
 }
 
-/** Time that passes evenly, whatever the machine's clock does, for what ends soon. All threads have the same, to some ms. */
+/** Returns a monotonic time for short timeouts. Threads agree on it to within a few ms. */
 export function steadyMs(): number {
   return performance.timeOrigin + performance.now();
 }

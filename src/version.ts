@@ -1,11 +1,14 @@
-// The version of this build, the only place that states it; it imports nothing.
+// The version of this build. This is the only place that states it.
 
 export const VERSION = "0.2.0";
 
 /** The default of `--redis-version`. Client libraries choose their commands by it. */
 export const REDIS_VERSION = "8.4.0";
 
-/** The Redis modules whose commands are built in. Client libraries choose features by these names and versions. */
+/**
+ * The Redis modules whose commands are built in. Client libraries choose features by these names
+ * and versions.
+ */
 export const MODULES: readonly { readonly name: string; readonly version: number }[] = [
   { name: "search", version: 80_400 },
   { name: "ReJSON", version: 80_400 },

@@ -6,10 +6,10 @@ import { numberedKey, sendRequests } from "../peers/load/request_loader.ts";
 
 const WRITERS = 8;
 const VALUE = "x".repeat(64);
-/** In slot 0. */
+/** This key hashes to slot 0. */
 const HASH = "{06S}large";
 const FIELDS_PER_REQUEST = 100;
-/** Clients connect, and their code is compiled, before the measurement starts. */
+/** Time for clients to connect and warm up before the measurement starts. */
 const WARM_MS = 1000;
 
 type Write = (client: Cluster, index: number) => Promise<unknown>;
@@ -44,7 +44,7 @@ export async function moveHashUnderLoad(ports: readonly number[], fields: number
     await untilReply(source!, /^\+OK$/, "CLUSTER", "GIVE", "2", `${slot}`);
     await untilReply(source!, new RegExp(`^owned,${kept},\\d+,\\d+$`), "CLUSTER", "SLOTSTATES");
   };
-  // Clients know only the groups that have a slot.
+  // Move one slot first, because clients know only the groups that have a slot.
   await give(16_383, "0-16382");
   const write: Write = (client, i) => client.hset(HASH, `field:${i % count}`, i);
   const row = await underLoad(source!.port, write, () => give(0, "1-16382"));
@@ -69,7 +69,7 @@ async function load(port: number, count: number, wordsOf: (index: number) => str
   await ask({ port }, "SAVE");
 }
 
-/** Runs `migrate` while clients write at QUORUM. Returns the last cells of a row. */
+/** Runs `migrate` while clients write at QUORUM. Returns the remaining cells of the table row. */
 async function underLoad(
   port: number,
   write: Write,

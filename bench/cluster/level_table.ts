@@ -1,5 +1,5 @@
-// Measures throughput, latency and CPU time of a shard group at each consistency level, of a standalone server, and of a
-// Redis Cluster with a replica.
+// Measures throughput, latency and CPU time of a shard group at each consistency level, of a
+// standalone server, and of a Redis Cluster with a replica.
 import { generateLoad, LOAD_DEFAULTS, type LoadSpec } from "../peers/load/load_generator.ts";
 import { processCpuUs } from "../peers/servers/process_cpu.ts";
 import { request } from "../peers/load/request_loader.ts";
@@ -20,11 +20,11 @@ export interface Measured {
 export interface Plan {
   readonly seconds: number;
   readonly runs: number;
-  /** Each run of writes follows one on this server, because the machine's speed drifts between rows. */
+  /** Each write run is paired with one on this server, because the machine's speed drifts. */
   readonly standalone: Measured;
 }
 
-/** What clients send besides the measured commands. */
+/** A configuration to measure: the commands that clients send in addition to the workload. */
 export interface Way {
   readonly name: string;
   readonly opening?: string;
@@ -75,7 +75,10 @@ export async function warmUp({ port }: Measured, seconds: number, way?: Way): Pr
   }
 }
 
-/** Prints a line for each command and pipeline: the run with the median throughput, and the median share. */
+/**
+ * Prints a row per command and pipeline depth: the run with the median throughput, and the median
+ * ratio to the standalone server.
+ */
 export async function measure(server: Measured, way: Way, plan: Plan): Promise<void> {
   const { seconds, standalone } = plan;
   for (const setPercent of way.isOfWritesOnly ? [100] : [100, 0]) {

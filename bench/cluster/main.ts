@@ -1,5 +1,5 @@
-// `deno task bench:cluster`: measures the cost of each consistency level, and of migrations under load. NATS servers,
-// nodes and clients share this machine, so compare figures only within a run.
+// `deno task bench:cluster`: measures the cost of each consistency level, and of migrations under
+// load. NATS servers, nodes and clients share this machine, so compare figures only within a run.
 import { fileURLToPath } from "node:url";
 import { Command } from "commander";
 import { untilReply } from "../../tests/support/node_group.ts";
@@ -74,7 +74,7 @@ async function compareLevels(): Promise<void> {
     const logs = Array.from({ length: LOGS }, (_, i) => pidOf(`nats-server ${i}`));
     const helperPids = [pidOf(`node ${other}`), ...logs];
     const group = { port: port!, pid: pidOf(`node ${port}`), helperPids };
-    // The code for each command is optimized at ONE, and that for each batch at the default level.
+    // Level ONE warms up the per-command code, and the default level warms up the per-batch code.
     await warmUp(group, warmSeconds, GROUP_WAYS[0]);
     await warmUp(group, warmSeconds * 3);
     for (const way of GROUP_WAYS) await measure(group, way, plan);

@@ -1,8 +1,9 @@
-// `deno task bench:compression`: memory and server CPU of values of several kinds, plain and compressed, alternating.
+// `deno task bench:compression`: memory use and server CPU for several kinds of values, with and
+// without compression, in alternating runs.
 //
 //   deno task bench:compression [--rounds 3] [--kind "completions, JSON"]
 //
-// One server with one worker; the client shares the machine, so it is the server's CPU time that counts.
+// The server has one worker. The client shares the machine, so only server CPU time is reported.
 import { Command } from "commander";
 import { wholeNumber } from "../../src/cli/client/client_options.ts";
 import { connect, encodeCommand, plain, type RespClient } from "../../tests/support/resp_client.ts";
@@ -15,11 +16,11 @@ import { RESULTS } from "./results.ts";
 
 const SIZES = [1024, 4096, 16_384, 49_152];
 const CONNECTIONS = 10;
-/** Different values of one kind and size; and keys that have them, about so many bytes in all. */
+/** The number of distinct values per kind and size, and limits on the keys that hold them. */
 const VALUES = 250;
 const KEYS_BYTES = 24 * 1024 * 1024;
 const KEYS_MAX = 10_000;
-/** CPU time is told in ticks of 10 ms: each measurement takes some tens of them. */
+/** CPU time has a resolution of 10 ms, so each measurement is sized to take several hundred ms. */
 const OPERATIONS_BYTES = 48 * 1024 * 1024;
 const OPERATIONS_MAX = 8000;
 const COMPRESS_MIN_BYTES = 512;
@@ -31,7 +32,7 @@ interface Measured {
   readonly getUs: number;
 }
 
-/** Sends requests over several connections, one at a time on each; each is answered with that many bytes. */
+/** Sends requests over several connections, without pipelining. Each reply has `replyBytes`. */
 async function run(
   port: number,
   requests: readonly Uint8Array[],

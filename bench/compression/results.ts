@@ -1,4 +1,4 @@
-// What inference services keep, as bytes of a given length: made up, each one different, by a seed.
+// Seeded synthetic values of a given length, like those that inference services cache.
 import { type Random, randomFrom } from "../../tests/support/store_access.ts";
 
 const encoder = new TextEncoder();
@@ -10,10 +10,10 @@ const WORDS =
     "called just where most know model answer because system value reason example number result")
     .split(" ");
 
-/** Whole numbers spread about as the frequencies of words are. */
+/** Returns a skewed random index, roughly like word frequencies. */
 const often = (random: Random, count: number) =>
   Math.floor((random.below(10_000) / 10_000) ** 3 * count);
-/** About normal, of the size that parts of a normalized vector have. */
+/** Returns a roughly normal value, sized like a component of a unit vector. */
 const part = (random: Random) =>
   (random.below(65_536) + random.below(65_536) + random.below(65_536) - 98_304) / 1_600_000;
 
@@ -66,7 +66,7 @@ function vectorBase64(random: Random, bytes: number): string {
   return btoa(binary);
 }
 
-/** By name: a value of the n-th key, cut to exactly so many bytes. */
+/** Generators by name. Each returns the value for a key number, truncated to exactly `bytes`. */
 export const RESULTS: Readonly<Record<string, (key: number, bytes: number) => Uint8Array>> = {
   "labels and scores, JSON": cut(scores),
   "completions, JSON": cut(completion),

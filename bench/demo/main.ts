@@ -1,13 +1,14 @@
-// Runs the same LLM cache traffic without and with a cache rule, and prints model calls and latency.
+// Runs the same LLM cache traffic without and with a cache rule, and prints model calls and
+// latency.
 import { Command, InvalidArgumentError } from "commander";
 import { connect, plain } from "../../tests/support/resp_client.ts";
 import { startServer } from "../../tests/support/server.ts";
 import { startRetrieval } from "./retrieval.ts";
 import { type Measurement, runTraffic, type Traffic } from "./traffic.ts";
 
-/** The share of the TTL after which the rule has a value refreshed. */
+/** The fraction of the TTL after which the rule triggers a refresh. */
 const SOFT_TTL_SHARE = 0.8;
-/** How many model call times a read may wait for another client's value. */
+/** How long a read may wait for another client's value, in multiples of the model's latency. */
 const COALESCE_CALLS = 10;
 
 function upTo(max: number): (text: string) => number {

@@ -11,7 +11,7 @@ export interface Traffic {
   readonly ttlMs: number;
 }
 
-/** Of the requests that started after the warm-up. Latency includes the model call. */
+/** Covers the requests that started after the warm-up. Latency includes the model call. */
 export interface Measurement {
   readonly requests: number;
   readonly modelCalls: number;

@@ -1,7 +1,8 @@
-// Runs each command family at 1× and 10× of each dimension, and flags what grows faster than its documented complexity.
+// Runs each command family at 1× and 10× of each dimension, and flags what grows faster than its
+// documented complexity.
 //
-// deno task bench:growth [DIMENSION...]. Exits with 1 if a row is flagged. With MAYFLY_BENCH_TOY=1 each script only
-// runs once, at a small size, and an error reply fails the run.
+// deno task bench:growth [DIMENSION...]. Exits with 1 if a row is flagged. With MAYFLY_BENCH_TOY=1
+// each script only runs once, at a small size, and an error reply fails the run.
 import {
   collectGarbage,
   compare,

@@ -6,13 +6,19 @@ import type { SizedServer } from "./sized_server.ts";
 export const FACTOR = 10;
 export type Complexity = "1" | "log N" | "N" | "N log N";
 
-/** Cache misses and replies in several chunks cost up to 2.5 times as much per element. A missed class costs `FACTOR`. */
+/**
+ * Cache misses and chunked replies can cost 2.5 times as much per element. The next higher
+ * complexity class costs `FACTOR` times as much.
+ */
 const TOLERANCE = 3;
 const ROUND_MS = 8;
 const ROUNDS_MIN = 4;
-/** A row that looks too steep is measured further, since compilation and collection only add time. */
+/** A row that looks too steep gets more rounds, since compilation and GC can only add time. */
 const ROUNDS_MAX = 12;
-/** Short scripts are pipelined up to this length, so that the client's own cost does not hide theirs. */
+/**
+ * Short scripts are pipelined up to this length, so that the client's own cost does not hide
+ * theirs.
+ */
 const PIPELINE_BYTES = 512;
 /** Smaller amounts are within the granularity of heap statistics and arena pages. */
 const BYTES_MIN = 262_144;
@@ -31,7 +37,10 @@ export interface Growth {
   readonly isFlagged: boolean;
 }
 
-/** Of the process, because the clock of a thread advances in steps of 10 ms. The task turns V8's helper threads off. */
+/**
+ * Returns the process's CPU time, because a thread's clock advances in steps of 10 ms. The task
+ * turns V8's helper threads off.
+ */
 export function cpuMs(): number {
   const { user, system } = process.cpuUsage();
   return (user + system) / 1000;
@@ -69,7 +78,7 @@ export async function measureGrowth(
   }
 }
 
-/** The least time, and the median of the bytes: a collection during a run hides some of them. */
+/** Takes the minimum time, and the median bytes, because a GC during a run hides some bytes. */
 function summarize(rounds: readonly Cost[]): Cost {
   const bytes = rounds.map((each) => each.bytes).sort((a, b) => a - b)[rounds.length >> 1];
   return { cpuUs: Math.min(...rounds.map(({ cpuUs }) => cpuUs)), bytes };
@@ -81,7 +90,10 @@ export function usedBytes(server: SizedServer): number {
   return heapUsed + external + server.storeBytes;
 }
 
-/** The cost of one run. Its bytes are too low if the run allocates more than the young generation holds. */
+/**
+ * The cost of one run. Its bytes are too low if the run allocates more than the young generation
+ * holds.
+ */
 async function measureRound(server: SizedServer, requests: readonly Request[]): Promise<Cost> {
   const [first] = requests, isPipeline = requests.length === 1 && !first.isFromOther;
   const copies = isPipeline ? Math.ceil(PIPELINE_BYTES / first.text.length) : 1;

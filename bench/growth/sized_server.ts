@@ -17,7 +17,10 @@ export class SizedServer {
     return this.#engine.store.account.usedBytes;
   }
 
-  /** Runs a script once. Throws on an error reply, because a rejected command says nothing about growth. */
+  /**
+   * Runs a script once. Throws on an error reply, because a rejected command says nothing about
+   * growth.
+   */
   async check(script: string): Promise<void> {
     for (const { text, isFromOther } of expand(script, this.size)) {
       if (isFromOther) this.#sendFromOther(text, true);

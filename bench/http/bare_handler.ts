@@ -1,4 +1,4 @@
-// What mayfly's HTTP is measured against: the same answers out of a Map, with nothing between it and Deno.serve.
+// The baseline for the HTTP benchmark: a bare Deno.serve handler that answers from a Map.
 const map = new Map<string, string>();
 const JSON_INIT = { headers: { "content-type": "application/json" } };
 const BYTES_INIT = { headers: { "content-type": "application/octet-stream" } };
@@ -17,7 +17,7 @@ Deno.serve({ hostname: "127.0.0.1", port: Number(Deno.args[0]), onListen: () => 
     return new Response(`{"status":"OK","key":"${key}","value":"${map.get(key)}"}`, JSON_INIT);
   }
   const response = new Response(map.get(url.slice(pathStart + 9)), BYTES_INIT);
-  // `/v1/keys/` answers mayfly's headers too, `/v0/keys/` the value alone.
+  // `/v1/keys/` also sends mayfly's headers. `/v0/keys/` sends only the value.
   if (url.startsWith("/v1", pathStart)) {
     response.headers.append("etag", '"0123456789abcdef00000040"');
     response.headers.append("x-content-type-options", "nosniff");

@@ -1,8 +1,8 @@
-// `deno task bench:http`: mayfly's hottest routes beside a bare handler over a Map, by wrk, alternating.
+// `deno task bench:http`: compares mayfly's hottest routes with a bare handler, using wrk.
 //
 //   deno task bench:http [--rounds 5] [--seconds 2] [--only mget]
 //
-// Both run with one thread for JavaScript; wrk shares the machine, so compare within a run.
+// Both run one JavaScript thread. wrk shares the machine, so compare figures only within a run.
 import { fileURLToPath } from "node:url";
 import { Command } from "commander";
 import { wholeNumber } from "../../src/cli/client/client_options.ts";
@@ -27,7 +27,7 @@ interface Workload {
   readonly name: string;
   readonly path: string;
   readonly body?: string;
-  /** Where the bare handler answers the same; null to compare keys per second with mayfly's own GET /get. */
+  /** The bare handler's equivalent path. If null, keys per second are compared with GET /get. */
   readonly barePath: string | null;
   readonly keysPerRequest: number;
 }
@@ -60,7 +60,7 @@ interface Measured {
   readonly cpuUs: number;
 }
 
-/** One run of wrk against a route. Throws if any answer was not a success. */
+/** Runs wrk once against a route. Throws if any request failed. */
 async function measure(
   port: number,
   pid: number,
@@ -106,7 +106,7 @@ async function run(rounds: number, seconds: number, only: string): Promise<void>
   const barePort = freePort();
   const bare = startChild(Deno.execPath(), [
     ...["run", "--no-config", "--allow-net"],
-    // The engine is set as the server's is.
+    // The same V8 flags as the server.
     V8_ARGUMENT,
     ...[fileURLToPath(new URL("./bare_handler.ts", import.meta.url)), String(barePort)],
   ]);
@@ -158,7 +158,7 @@ async function run(rounds: number, seconds: number, only: string): Promise<void>
   }
 }
 
-/** Tries until the server listens, for five seconds. */
+/** Retries for five seconds, until the server is listening. */
 async function post(url: string, body: string): Promise<void> {
   for (let tries = 0;; tries++) {
     try {

@@ -1,8 +1,8 @@
-// Four ways in which a client gets a value that may have to be computed.
+// Four client strategies for fetching a value that may have to be computed.
 import type { RespClient } from "../../tests/support/resp_client.ts";
 import type { ModelLedger } from "./model_ledger.ts";
 
-/** Gets the value of a key, which lives for `ttlMs`. */
+/** Fetches a key's value, computing it and caching it for `ttlMs` if necessary. */
 export type Asker = (
   client: RespClient,
   key: string,
@@ -10,7 +10,7 @@ export type Asker = (
   model: ModelLedger,
 ) => Promise<void>;
 
-/** As Redis's own recipe has it. */
+/** The polling interval of Redis's own lock recipe. */
 const POLL_MS = 25;
 const LEASE_MS = "30000";
 
@@ -35,7 +35,7 @@ export const askPolling: Asker = async (client, key, ttlMs, model) => {
   }
 };
 
-/** `lifeOf` gives the ends of a value that lives for so long, as options of SET. */
+/** `lifeOf` converts a TTL into the expiry options of SET. */
 function leased(lifeOf: (ttlMs: number) => readonly string[]): Asker {
   return async (client, key, ttlMs, model) => {
     const reply = await client.command("GETLEASE", key, "LEASE", LEASE_MS, "WAIT", "30000", "TIED");
@@ -48,5 +48,5 @@ function leased(lifeOf: (ttlMs: number) => readonly string[]): Asker {
 }
 
 export const askWithLease = leased((ttlMs) => ["PX", `${ttlMs}`]);
-/** Half as long again the old value is there for those who ask while it is refreshed. */
+/** The stale value is served for another half TTL while it is being refreshed. */
 export const askWithSoftEnd = leased((ttlMs) => ["SOFTPX", `${ttlMs}`, "PX", `${ttlMs * 1.5}`]);

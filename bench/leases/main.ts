@@ -1,5 +1,5 @@
-// Model calls per needed value, for each way in which clients can share the work. The sockets are real, and the model is a
-// timer.
+// Model calls per needed value, for each way in which clients can share the work. The sockets are
+// real, and the model is a timer.
 import { Command } from "commander";
 import { connect, type RespClient } from "../../tests/support/resp_client.ts";
 import { startServer } from "../../tests/support/server.ts";

@@ -1,8 +1,8 @@
-// The model, and which of its calls were for nothing; it knows no server.
+// A simulated model that counts its calls, and how many of them were redundant.
 
 export class ModelLedger {
   calls = 0;
-  /** Those that began while another one for the key was under way, or its value fresh. */
+  /** Calls that started while another for the key was running, or while its value was fresh. */
   wasted = 0;
   readonly #modelMs: number;
   readonly #underWay = new Map<string, number>();
@@ -12,7 +12,7 @@ export class ModelLedger {
     this.#modelMs = modelMs;
   }
 
-  /** One call; `store` brings its value into the cache, where it is fresh for `freshMs`. */
+  /** Simulates one call. `store` caches the value, which then stays fresh for `freshMs`. */
   async compute(
     key: string,
     freshMs: number,
@@ -23,7 +23,7 @@ export class ModelLedger {
     if (others > 0 || performance.now() < (this.#freshUntilMs.get(key) ?? 0)) this.wasted++;
     this.#underWay.set(key, others + 1);
     await new Promise((resolve) => setTimeout(resolve, this.#modelMs));
-    // Counted from before it is stored: later than that the server has it expire.
+    // Measured from before the write, so the server cannot expire the key any earlier.
     this.#freshUntilMs.set(key, performance.now() + freshMs);
     await store("v".repeat(200));
     this.#underWay.set(key, this.#underWay.get(key)! - 1);

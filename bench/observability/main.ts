@@ -1,11 +1,11 @@
-// `deno task bench:observability`: what a server spends on telling of itself, per operation over TCP.
+// `deno task bench:observability`: the CPU overhead of metrics, per operation over TCP.
 //
 //   deno task bench:observability [--pairs 9] [--operations 400000] [--clients 50]
 //
-// Two servers of this tree run side by side, and the load goes to one after the other. One counts and times its
-// commands, keeps histograms, namespaces and history, and has a dashboard open all the time. The other has the two
-// modules that do so replaced by silent ones through an import map: nothing else differs. CPU is that of all threads,
-// user and system. The client shares the machine, so only the ratio within a pair is told, and the median of all.
+// Two servers from this checkout run side by side and are loaded in turn. One counts and times its
+// commands, keeps histograms, namespaces and history, and has a dashboard open. In the other, an
+// import map replaces the two modules that do this with stubs. CPU time is user plus system, over
+// all threads. The client shares the machine, so only the ratios within pairs are meaningful.
 import { pathToFileURL } from "node:url";
 import { Command } from "commander";
 import { wholeNumber } from "../../src/cli/client/client_options.ts";
@@ -26,9 +26,9 @@ const VALUE_BYTES = 64;
 const RUN_SECONDS_MAX = 300;
 const START_MS_MAX = 30_000;
 const DASHBOARD_MS_MAX = 10_000;
-/** What the issue allows. */
+/** The target: at most 5 % overhead. */
 const BAR = 1.05;
-/** By which modules of this folder those of the server are replaced. */
+/** The server modules to replace, and their stubs in this folder. */
 const SILENT: Readonly<Record<string, string>> = {
   "src/engine/batch_accounts.ts": "silent_accounts.ts",
   "src/telemetry/sampler.ts": "silent_sampler.ts",
@@ -38,7 +38,7 @@ interface Workload {
   readonly name: string;
   readonly command: "get" | "set";
   readonly pipeline: number;
-  /** Part of `--operations`: single requests take about ten times as long. */
+  /** The fraction of `--operations` to run. Unpipelined requests take about ten times as long. */
   readonly share: number;
 }
 
@@ -54,7 +54,7 @@ interface Server {
   readonly pid: number;
 }
 
-/** Starts a server of this tree, by the `serve` task's flags and, if given, with another configuration file. */
+/** Starts a server with the `serve` task's flags and, if given, another Deno configuration file. */
 async function start(configPath: string | null): Promise<Server> {
   const port = freePort(), httpPort = freePort();
   // From source, because the configuration replaces modules.
@@ -85,7 +85,7 @@ async function isReady(httpPort: number): Promise<boolean> {
   }
 }
 
-/** The same configuration, with the silent modules in the place of the server's. */
+/** Writes a Deno configuration that maps the modules in SILENT to their stubs. */
 async function silentConfig(folder: string): Promise<string> {
   const config = JSON.parse(await Deno.readTextFile(`${ROOT}deno.json`));
   const url = (path: string) => new URL(path, pathToFileURL(ROOT)).href;
@@ -104,7 +104,7 @@ async function silentConfig(folder: string): Promise<string> {
   return path;
 }
 
-/** Opens the dashboard's feed, and reads it until the process ends. Gives how many messages came. */
+/** Subscribes to the dashboard feed. Returns a function that reports the messages received. */
 async function openDashboard(httpPort: number): Promise<() => number> {
   const socket = new WebSocket(`ws://127.0.0.1:${httpPort}/ws`);
   let messages = 0;
@@ -121,7 +121,7 @@ async function openDashboard(httpPort: number): Promise<() => number> {
   return () => messages;
 }
 
-/** CPU of the server for each operation of a run, in µs. */
+/** Returns the server's CPU time per operation, in µs. */
 async function measure(
   program: string,
   server: Server,
@@ -159,7 +159,7 @@ async function run(options: Options): Promise<void> {
     await assertSilent(program, silent, options);
     const messages = await openDashboard(telling.httpPort);
     for (const workload of WORKLOADS) {
-      // Both are filled and warm before the first pair.
+      // Fill and warm up both servers before the first pair.
       const load = { ...workload, command: "set", pipeline: 16, share: 1 } as const;
       for (const server of [telling, silent]) {
         await measure(program, server, load, options);
@@ -167,7 +167,7 @@ async function run(options: Options): Promise<void> {
       }
       const ratios: number[] = [], ours: number[] = [], theirs: number[] = [];
       for (let pair = 0; pair < options.pairs; pair++) {
-        // Each begins every other pair: what drifts meanwhile meets both.
+        // Alternate the order, so that drift affects both servers equally.
         const order = pair % 2 === 0 ? [telling, silent] : [silent, telling];
         const cpuUs = new Map<Server, number>();
         for (const server of order) {
@@ -193,7 +193,7 @@ async function run(options: Options): Promise<void> {
   }
 }
 
-/** A replacement that did not take place would compare a server with itself. */
+/** Verifies that the stubs are in use. Otherwise the server would be compared with itself. */
 async function assertSilent(program: string, server: Server, options: Options): Promise<void> {
   await measure(program, server, WORKLOADS[1], { ...options, operations: 1000 });
   const metrics = await (await fetch(`http://127.0.0.1:${server.httpPort}/metrics`)).text();

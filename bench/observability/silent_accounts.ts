@@ -1,12 +1,12 @@
-// Stands in the place of the accounts that the engine keeps of each batch, and keeps none: what they cost is what
-// a server with these does not spend. For the benchmark alone; no flag of the server leaves them out.
+// A no-op replacement for the engine's per-batch statistics, used to measure their cost. No server
+// flag turns them off.
 import type { BatchAccounts } from "../../src/engine/batch_accounts.ts";
 import type { Finish } from "../../src/commands/context/context.ts";
 import type { Services } from "../../src/commands/services.ts";
 import type { WorkerMetrics } from "../../src/telemetry/metrics.ts";
 import type { ReplyWriter } from "../../src/protocol/reply_writer.ts";
 
-/** All that others see of BatchAccounts. */
+/** The public interface of BatchAccounts. */
 type Accounts = Pick<BatchAccounts, keyof BatchAccounts>;
 
 class SilentAccounts implements Accounts {

@@ -1,4 +1,4 @@
-// Stands in the place of what is sampled each second for history, namespaces and forecast: nothing is.
+// A no-op replacement for the per-second sampling of history, namespaces and the expiry forecast.
 import type { startSampling as Sampling } from "../../src/telemetry/sampler.ts";
 
 export const startSampling: typeof Sampling = () => () => {};

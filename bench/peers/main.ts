@@ -1,5 +1,4 @@
-// The command `deno task bench:peers`: options, the run of all groups, the report, the exit code;
-// measures nothing itself.
+// `deno task bench:peers`: parses the options, runs the workload groups and saves the report.
 import { fileURLToPath } from "node:url";
 import { groupChart, SCHEMES } from "./report/chart.ts";
 import { Command, InvalidArgumentError } from "commander";
@@ -77,8 +76,8 @@ function parseOptions(): Options {
 }
 
 /**
- * Runs the selected groups; the exit code is 1 when a server failed or replied wrongly, or, if
- * strict, missed a bar.
+ * Runs the selected groups. Returns exit code 1 if a server failed or replied wrongly, or with
+ * --strict if it missed a target.
  */
 async function runBench(options: Options, scratchDir: string): Promise<number> {
   const groups = selectGroups(options.only);
@@ -147,7 +146,7 @@ async function runBench(options: Options, scratchDir: string): Promise<number> {
 }
 
 function save(report: Report, dir: string): void {
-  // The groups' tables were printed as they came.
+  // Each group's table has already been printed.
   console.log(`\n${markdownReport(report, false)}`);
   Deno.mkdirSync(dir, { recursive: true });
   const stem = `${dir}/${report.startedAt.replaceAll(/[:.]/g, "-")}${report.toy ? "-toy" : ""}`;
@@ -165,7 +164,7 @@ function save(report: Report, dir: string): void {
 if (import.meta.main) {
   const options = parseOptions();
   const scratchDir = Deno.makeTempDirSync({ prefix: "mayfly-bench-" });
-  // Whatever ends the run, no server and no file of theirs outlives it.
+  // Stop all servers and remove their files, however the run ends.
   const end = (code: number) => {
     killChildren();
     Deno.removeSync(scratchDir, { recursive: true });

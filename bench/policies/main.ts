@@ -1,6 +1,9 @@
-// Hit ratios of each policy on the same traces, beside plain caches and, where installed, redis-server: a table, an SVG.
+// Compares the hit ratios of the eviction policies with exact reference caches and, if installed,
+// redis-server. Prints a table and optionally writes an SVG.
 //
-// deno task bench:policies [--svg FOLDER]. MAYFLY_BENCH_TOY=1 makes the traces short enough to see that it works.
+//   deno task bench:policies [--svg FOLDER]
+//
+// MAYFLY_BENCH_TOY=1 shortens the traces for a smoke test.
 import type { EvictionPolicy } from "../../src/config/eviction_policies.ts";
 import { findProgram } from "../../tests/support/needs.ts";
 import {
@@ -38,9 +41,9 @@ const TRACES: Readonly<Record<string, Int32Array>> = {
   "half used once": onceTrace(OPTIONS),
   "the newest": newestTrace(OPTIONS),
 };
-/** Of the keys; a cache of one in a hundred asks for entries enough to be sampled. */
+/** Cache sizes as fractions of the keys. Even 1 % must hold enough keys for sampling to work. */
 const PARTS = [0.01, 0.1];
-/** What the picture shows; the table has both. */
+/** The cache size that the chart shows. The table has both. */
 const DRAWN_PART = 0.1;
 const OURS: readonly (readonly [title: string, policy: EvictionPolicy, isAdmitting: boolean])[] = [
   ["lru", "allkeys-lru", false],
@@ -50,15 +53,17 @@ const OURS: readonly (readonly [title: string, policy: EvictionPolicy, isAdmitti
   ["sieve+tinylfu", "allkeys-sieve", true],
 ];
 const PLAIN = { LRU: plainLru, LFU: plainLfu, SIEVE: plainSieve, "W-TinyLFU": plainTinyLfu };
-/** What O'Neil and others print of LRU for their trace of 1000 pages (see `pagesTrace()`), by buffers. */
+/** The LRU hit ratios that O'Neil et al. publish for their 1000-page trace (see `pagesTrace()`). */
 const PRINTED_LRU: readonly (readonly [buffers: number, ratio: number])[] = [
   [40, 0.53],
   [100, 0.63],
   [200, 0.72],
 ];
-/** Accesses of one round trip: what misses twice within it counts as one miss. */
+/** Accesses per round trip. A key that misses twice within one counts as a single miss. */
 const BLOCK = 32;
-/** Tries to find the limit at which Redis holds so many entries, give or take that part. */
+/**
+ * The attempts, and the tolerance, for finding a maxmemory at which Redis holds the wanted keys.
+ */
 const LIMIT_TRIES_MAX = 10, LIMIT_PART = 0.02;
 const VALUE = "x".repeat(64);
 
@@ -71,7 +76,7 @@ for (const [name, trace] of Object.entries(TRACES)) {
     for (const policy of hasRedis ? ["allkeys-lru", "allkeys-lfu"] : []) {
       const { ratio, keys } = await redisRatio(policy, wanted, trace);
       values.set(`Redis ${policy.slice(8)}`, ratio);
-      // All others get what its LRU holds.
+      // The other caches get the capacity that Redis's LRU actually had.
       if (policy === "allkeys-lru") capacity = keys;
     }
     for (const [title, policy, isAdmitting] of OURS) {
@@ -112,12 +117,12 @@ if (folder !== undefined) {
   }
 }
 
-/** The row without the plain caches. */
+/** Returns the row without the exact reference caches. */
 function served({ name, values }: RatioRow): RatioRow {
   return { name, values: new Map([...values].filter(([title]) => !title.startsWith("exact"))) };
 }
 
-/** Redis's hit ratio with memory for about `wanted` entries, and how many it held in the end. */
+/** Returns Redis's hit ratio with memory for about `wanted` keys, and its final key count. */
 async function redisRatio(
   policy: string,
   wanted: number,
@@ -126,7 +131,7 @@ async function redisRatio(
   await using server = await startRedis();
   using client = await connect(server.port);
   await client.command("CONFIG", "SET", "maxmemory-policy", policy);
-  // Redis counts tables and buffers of connections too, so it is tried out which limit holds so many entries.
+  // Redis also counts hash tables and client buffers, so the limit is found by trial.
   const emptyBytes = await usedBytes(client);
   await fill(client, "sample", wanted);
   const filledBytes = await usedBytes(client), perKey = (filledBytes - emptyBytes) / wanted;

@@ -1,9 +1,9 @@
-// Draws hit ratios as an SVG of bars, for light and for dark pages; the same rows give the same picture.
+// Draws hit ratios as a deterministic SVG bar chart, for light or dark pages.
 import type { Scheme } from "../peers/report/chart.ts";
 
 export interface RatioRow {
   readonly name: string;
-  /** By cache, from 0 to 1. */
+  /** Hit ratios from 0 to 1, by cache name. */
   readonly values: ReadonlyMap<string, number>;
 }
 
@@ -11,7 +11,7 @@ const COLOURS: Readonly<Record<Scheme, { text: string; muted: string }>> = {
   light: { text: "#1f2328", muted: "#59636e" },
   dark: { text: "#e6edf3", muted: "#9198a1" },
 };
-/** By the first word of the cache's name. */
+/** Bar colours, by the first word of the cache's name. */
 const BARS: Readonly<Record<Scheme, Readonly<Record<string, string>>>> = {
   light: { mayfly: "#0b7a4b", Redis: "#e07a5f", exact: "#a8a29e" },
   dark: { mayfly: "#3fcf8e", Redis: "#b9533a", exact: "#78716c" },

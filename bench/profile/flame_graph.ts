@@ -9,7 +9,10 @@ interface Frame {
 const WIDTH = 1600, ROW = 17, CHARACTER_WIDTH = 7, WIDTH_MIN = 0.5;
 const KERNEL = " [kernel]";
 
-/** The stacks of `perf script -F comm,ip,sym,dso`, each from its thread's name to the running function. */
+/**
+ * The stacks of `perf script -F comm,ip,sym,dso`, each from its thread's name to the running
+ * function.
+ */
 export function parseStacks(text: string): string[][] {
   return text.split("\n\n").filter((sample) => sample.trim() !== "").map((sample) => {
     const [thread, ...lines] = sample.trim().split("\n");

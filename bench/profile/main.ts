@@ -1,4 +1,5 @@
-// `deno task profile SCENARIO`: runs one headline scenario under Linux `perf` and writes a flame graph.
+// `deno task profile SCENARIO`: runs one headline scenario under Linux `perf` and writes a flame
+// graph.
 import { Argument, Command } from "commander";
 import { ROOT } from "../../tools/build/runtime_flags.ts";
 import { killChildren, runChild, startChild } from "../peers/servers/children.ts";

@@ -1,4 +1,5 @@
-// `deno task bench:recipes`: what the recipes of docs/inference.md save, beside the usual ways, in Python with redis-py.
+// `deno task bench:recipes`: what the recipes of docs/inference.md save, beside the usual ways, in
+// Python with redis-py.
 import { fileURLToPath } from "node:url";
 import { pythonWith } from "../../tests/support/needs.ts";
 import { startServer } from "../../tests/support/server.ts";

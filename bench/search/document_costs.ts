@@ -1,4 +1,5 @@
-// The cost of searching for words and tags, and of reading and writing one field of a large JSON document.
+// The cost of searching for words and tags, and of reading and writing one field of a large JSON
+// document.
 import { DataDirectory } from "../../tests/support/data_directory.ts";
 import { startServer } from "../../tests/support/server.ts";
 import { seededRandom } from "../../tests/support/synthetic_vectors.ts";
@@ -8,7 +9,10 @@ const WORDS_PER_TEXT = 12, VOCABULARY = 50_000;
 /** Each rare word and each tag is in this many documents. */
 const RARE_DOCUMENTS = 10;
 const DOCUMENT_BYTES = 2 ** 20;
-/** Each write logs the whole document, and the kernel's cost for that varies fourfold from second to second. */
+/**
+ * Each write logs the whole document, and the kernel's cost for that varies fourfold from second to
+ * second.
+ */
 const JSON_ROUNDS = 15;
 
 export async function measureText(rows: number): Promise<void> {

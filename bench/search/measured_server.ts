@@ -72,7 +72,7 @@ export class MeasuredServer implements Disposable {
     return (this.cpuUs - startUs) / count / 1000;
   }
 
-  /** A figure of FT.INFO. */
+  /** Returns a numeric field of FT.INFO. */
   async info(index: string, name: string): Promise<number> {
     const reply = await this.ask<unknown[]>("FT.INFO", index);
     return Number(reply[reply.indexOf(name) + 1]);

@@ -1,4 +1,5 @@
-// The cost and recall of KNN 10 on an HNSW field. The true neighbours come from the server's exact scan.
+// The cost and recall of KNN 10 on an HNSW field. The true neighbours come from the server's exact
+// scan.
 import { DataDirectory } from "../../tests/support/data_directory.ts";
 import { startRedis } from "../../tests/support/redis_server.ts";
 import type { Argument } from "../../tests/support/resp_client.ts";

@@ -1,11 +1,13 @@
-// Reads the file that --config names, and writes it anew for CONFIG REWRITE; it knows no setting.
+// Reads the --config file, and rewrites it for CONFIG REWRITE.
 import { decodeText, encodeLike } from "../config/typed_text.ts";
 import { isDenied, reasonOf } from "./file_trouble.ts";
 
-/** A longer file is no configuration. */
 const FILE_BYTES_MAX = 1_048_576;
 
-/** The file's text; the error is one line that names it, `isOfMachine` if its user may not read it. */
+/**
+ * Returns the file's text, or a one-line error that names the file. `isOfMachine` is set if
+ * permission was denied, which is not a usage error.
+ */
 export function readConfigText(
   path: string,
 ): { readonly ok: string } | { readonly error: string; readonly isOfMachine?: true } {
@@ -24,8 +26,8 @@ export function readConfigText(
 }
 
 /**
- * Replaces the file's text and keeps its encoding. A crash leaves the old text or the new one, unless the file can only be
- * written in place. Throws with a one-line reason.
+ * Replaces the file's text and keeps its encoding. A crash leaves the old text or the new one,
+ * unless the file can only be written in place. Throws with a one-line reason.
  */
 export function writeConfigText(path: string, text: string): void {
   try {
@@ -50,7 +52,7 @@ const CANNOT_REPLACE = /^(?:EBUSY|EXDEV|EROFS|EACCES|EPERM)$/;
 function replaceFile(target: string, bytes: Uint8Array): void {
   const temporary = `${target}.${Deno.pid}.tmp`;
   try {
-    // Private at first, because it may contain a password.
+    // Create it with private permissions, because it may contain a password.
     writeSynced(temporary, bytes, { write: true, create: true, mode: 0o600 });
     const mode = Deno.statSync(target).mode;
     if (mode !== null) Deno.chmodSync(temporary, mode & 0o777);

@@ -1,6 +1,6 @@
-// Says in a few words why a file could not be used; it knows no file.
+// Short descriptions of file system errors.
 
-/** The reason behind `cannot read ...:`, from what Deno's functions throw. */
+/** Describes an error thrown by Deno's file functions, to follow `cannot read ...:`. */
 export function reasonOf(error: unknown): string {
   if (error instanceof Deno.errors.NotFound) return "no such file";
   if (error instanceof Deno.errors.PermissionDenied) return "permission denied";
@@ -11,7 +11,7 @@ export function reasonOf(error: unknown): string {
   return error instanceof Error ? error.message.split("\n")[0] : String(error);
 }
 
-/** Whether the system refuses it to this user: another command line would not help. */
+/** Whether the operating system denied access, as opposed to a mistake in the command line. */
 export function isDenied(error: unknown): boolean {
   return error instanceof Deno.errors.PermissionDenied;
 }

@@ -1,15 +1,15 @@
-// Reads the password that --requirepass-file names, at start and once; it knows nothing of AUTH.
+// Reads the password from the --requirepass-file, once at startup.
 
 import { isPassword } from "../config/flags.ts";
 import { decodeText, hiddenTrouble } from "../config/typed_text.ts";
 import { reasonOf } from "./file_trouble.ts";
 
-/** A longer file is no password; 512 characters of UTF-8 and a line end fit. */
+/** Enough for 512 characters of UTF-8 and a line ending. */
 const FILE_BYTES_MAX = 4096;
 
 /**
- * The file's one line, `-` is standard input; the error is one line that names the file and the
- * remedy and never shows what is in it.
+ * Returns the password in the file; `-` is standard input. An error is one line that names the file
+ * and the remedy, and never includes the file's contents.
  */
 export function readPasswordFile(
   path: string,
@@ -23,7 +23,7 @@ export function readPasswordFile(
   }
   const text = decodeText(bytes);
   if ("error" in text) return { error: `--requirepass-file ${name}: ${text.error}` };
-  // Editors end the line, and some add empty ones.
+  // Editors add a line ending, and some add blank lines.
   const password = text.ok.replace(/[\r\n]+$/, "");
   if (!isPassword(password)) {
     return {

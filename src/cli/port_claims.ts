@@ -1,16 +1,17 @@
-// Has servers that start at the same moment take turns at a port, between the proof that it is free and the moment when
-// the workers listen on it: they share their port by SO_REUSEPORT, so the system would let two servers share it too.
+// Per-port locks for servers that start at the same time. Workers share their port through
+// SO_REUSEPORT, so the kernel would let two servers share it too. A server therefore holds the lock
+// from probing the port until its workers listen on it.
 //
-// The turn is a socket without a file, which the system frees with the process. Only Linux has such sockets, and only there
-// can two servers share a port.
+// The lock is an abstract Unix socket, which the kernel releases when the process exits. Only Linux
+// has abstract sockets, and only there can two servers share a port.
 import { platform } from "../runtime/platform.ts";
 import { type Listen, type ProbedPorts, probePorts } from "./port_probe.ts";
 
-/** How long another server may take from its proof until it listens. */
+/** How long to wait for another server to release the lock. */
 const TURN_MS_MAX = 30_000;
 const LOOK_MS = 10;
 
-/** Listens on a socket of the system's own names; null: another process does. */
+/** Binds an abstract Unix socket. Returns null if another process has bound it. */
 type Take = (name: string) => { close(): void } | null;
 
 export class PortClaims {
@@ -23,7 +24,9 @@ export class PortClaims {
     this.#take = take;
   }
 
-  /** As `probePorts()`; until `release()` no other server that asks the same way gets the port. */
+  /**
+   * Like `probePorts()`, but also locks the port against other mayfly servers until `release()`.
+   */
   async claim(
     hosts: readonly string[],
     port: number,
@@ -39,7 +42,7 @@ export class PortClaims {
       }
       const turn = this.#take(`\0mayfly-starts-on-port-${wanted}`);
       if (turn !== null) {
-        // Only with the turn: two proofs at the same moment would each find the port taken.
+        // Probe only under the lock: two simultaneous probes would each find the port in use.
         const probed = probePorts(hosts, wanted, this.#listen, flag);
         if ("ok" in probed) {
           this.#turns.push(turn);
@@ -55,7 +58,7 @@ export class PortClaims {
     }
   }
 
-  /** The workers listen: a later server finds the ports in use. */
+  /** Releases the locks. Call once the workers listen, so that other servers' probes fail. */
   release(): void {
     for (const turn of this.#turns.splice(0)) turn.close();
   }

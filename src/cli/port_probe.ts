@@ -1,8 +1,8 @@
-// Proves before the workers listen that this process can have its port on each host; it keeps no
-// listener and accepts nothing. With SO_REUSEPORT alone a second server would share the port
-// silently, a plain bind fails even against a listener that allows sharing.
+// Checks that a port is free on each host before the workers listen on it. With SO_REUSEPORT alone,
+// a second server would silently share the port. The probe uses a plain bind, which fails even
+// against a listener that allows sharing.
 
-/** What can be listened on; `skipped` are hosts of a family that the machine lacks. */
+/** The usable hosts and port. `skipped` lists hosts whose address family the machine lacks. */
 export interface ProbedPorts {
   readonly hosts: readonly string[];
   readonly port: number;
@@ -14,12 +14,12 @@ export type Listen = (options: { hostname: string; port: number }) => {
   close(): void;
 };
 
-/** Tries with port 0: the port that the first host was given may be taken on another one. */
+/** Attempts for port 0: the port assigned on the first host may be in use on another. */
 const FREE_PORT_TRIES_MAX = 16;
 
 /**
- * Binds and closes `port` on each host; 0 becomes one free port for all of them. The error is one
- * line that names the address and the remedy; `flag` is the one that the port came from.
+ * Binds and closes `port` on each host. Port 0 picks one port that is free on all hosts. An error
+ * is one line that names the address and the remedy. `flag` is the option that set the port.
  */
 export function probePorts(
   hosts: readonly string[],
@@ -68,7 +68,9 @@ function probeOnce(
   return { ok: { hosts: usable, port, skipped } };
 }
 
-/** Loopback and "any" exist wherever their family does; another address may merely be a wrong one. */
+/**
+ * These addresses exist whenever their family does. Any other unavailable address may be a typo.
+ */
 const ALWAYS_THERE: readonly string[] = ["127.0.0.1", "0.0.0.0", "::1", "::"];
 
 function lacksFamily(host: string, error: unknown): boolean {
@@ -90,7 +92,7 @@ function reasonOf(error: unknown, flag: string): string {
   return error instanceof Error ? error.message.split("\n")[0]! : String(error);
 }
 
-/** `127.0.0.1:6379`, `[::1]:6379`. */
+/** Formats an address as `127.0.0.1:6379` or `[::1]:6379`. */
 export function hostAndPort(host: string, port: number): string {
   return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }

@@ -1,4 +1,4 @@
-// The log's line that says where a server can be reached, once it can; it knows no logger.
+// The server log line that announces the server's addresses once it is ready.
 import { counted } from "../config/counted.ts";
 import type { Config } from "../config/config.ts";
 import { isLoopback } from "../config/loopback.ts";
@@ -6,8 +6,8 @@ import { formatMemorySize } from "../config/memory_size.ts";
 import { hostAndPort } from "./port_probe.ts";
 
 /**
- * `ready: 127.0.0.1:6379, HTTP on port 7171, 1 worker, maxmemory 11.7 GiB, dashboard http://127.0.0.1:7171/`: terminals
- * make a link of the address, so that nothing may follow it.
+ * Returns a line such as `ready: 127.0.0.1:6379, HTTP on port 7171, 1 worker, maxmemory 11.7 GiB,
+ * dashboard http://127.0.0.1:7171/`. The URL comes last, because terminals turn it into a link.
  */
 export function readyLine(config: Config): string {
   const { hosts, port, httpPort, tlsPort, httpsPort, unixSocket } = config;
@@ -28,9 +28,9 @@ export function readyLine(config: Config): string {
   ].join(", ");
 }
 
-/** The host that a browser is given: one of this machine if there is one. */
+/** Chooses the host of the dashboard URL, preferring a loopback address. */
 function visited(hosts: readonly string[]): string {
   const host = hosts.find(isLoopback) ?? hosts[0];
-  // No browser can visit the addresses that stand for all.
+  // A browser cannot open a wildcard address.
   return host === "0.0.0.0" ? "127.0.0.1" : host === "::" ? "::1" : host;
 }

@@ -1,7 +1,8 @@
-// Decides whether a server imports the RDB file in its data directory, and makes that import atomic.
+// Decides whether a server imports the RDB file in its data directory, and makes that import
+// atomic.
 //
-// A marker file exists from before the first key is stored until the first snapshot is complete. A startup that finds it
-// discards the WAL and the snapshots, and imports again.
+// A marker file exists from before the first key is stored until the first snapshot is complete. A
+// startup that finds it discards the WAL and the snapshots, and imports again.
 import { join } from "node:path";
 import { DirectoryDisk } from "../wal/disk/disk.ts";
 import { sequenceOfName } from "../wal/files/segment.ts";
@@ -13,10 +14,13 @@ export interface RedisFileNames {
   readonly appendOnly: readonly string[];
 }
 
-/** The file to import, or one that is left alone and the reason, or null if the directory has no data of Redis. */
+/**
+ * The Redis data file found in the directory, or null if there is none. If `obstacle` is set, it
+ * says why the file is not imported.
+ */
 export type ImportPlan = { readonly path: string; readonly obstacle: string | null } | null;
 
-/** The directory must be locked. */
+/** Decides what to import and creates the marker. The caller must hold the directory's lock. */
 export function beginImport(directory: string, { dump, appendOnly }: RedisFileNames): ImportPlan {
   const disk = new DirectoryDisk(directory), names = disk.list();
   const own = names.filter((name) =>

@@ -42,7 +42,7 @@ export function storeOptions(
   return { ...reservation, maxValueBytes: valueBytesMax, workerCount, isServing: true };
 }
 
-/** The address space of all shared memories together. */
+/** Returns the total address space of all shared memory regions. */
 export function reservationBytes(config: Config, reservation: Reservation): number {
   const { maxmemoryBytes } = reservation;
   return storeReservationBytes(storeOptions(config, reservation)) +

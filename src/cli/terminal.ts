@@ -1,6 +1,6 @@
-// The terminal that --help is read in; it prints nothing.
+// The terminal's width, for laying out --help.
 
-/** Its width in characters; null where there is none, or it does not say. */
+/** Returns the width in columns, or null if there is no terminal or its width is unknown. */
 export function terminalColumns(): number | null {
   try {
     return Deno.consoleSize().columns || null;

@@ -1,14 +1,14 @@
-// What a tool is given to print with, and how it says with which exit code it ends; knows no tool.
+// The output interface and the error type of the command-line tools.
 
 export interface ToolOutput {
   print(text: string): void;
-  /** Characters in a line of help. */
+  /** The line width for help text. */
   readonly columns: number;
-  /** A line that replaces the one before, null if nobody watches. */
+  /** Shows a progress line, replacing the previous one. Null if there is no terminal. */
   readonly progress: ((line: string) => void) | null;
 }
 
-/** Thrown by a tool; the message is one line. */
+/** Ends a tool with an exit code and a one-line message. */
 export class ToolFailure extends Error {
   constructor(readonly exitCode: number, message: string) {
     super(message);

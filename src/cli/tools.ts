@@ -1,4 +1,4 @@
-// The executable's subcommands beside `serve`: runs the one that is named, and turns what went wrong into a line.
+// The dispatcher for all subcommands except `serve`. Turns their errors into exit codes.
 import { Command, CommanderError } from "commander";
 import { spellFlags } from "../config/flag_spelling.ts";
 import { HELP_COLUMNS, layOutHelp } from "../config/help_layout.ts";
@@ -12,13 +12,13 @@ import { walCommand } from "./wal/wal.ts";
 
 export { HELP_COLUMNS };
 
-/** How a tool ended; `error` is one line. */
+/** A tool's exit code and its one-line error, if any. */
 type ToolEnd = { readonly exitCode: number; readonly error?: string };
 
 const EXIT_FAILED = 1;
 const EXIT_USAGE = 2;
 
-/** Runs the tool that `argv` begins with. */
+/** Runs the tool named by `argv[0]`. */
 export async function runTool(argv: readonly string[], output: ToolOutput): Promise<ToolEnd> {
   const program = new Command("mayfly").exitOverride();
   for (
@@ -47,11 +47,11 @@ export async function runTool(argv: readonly string[], output: ToolOutput): Prom
   }
 }
 
-/** The command line with the tool's flags in the form that commander knows. Throws its error for a wrong one. */
+/** Normalizes the spelling of a tool's flags for commander. Throws a CommanderError if invalid. */
 function spelledFor(program: Command, argv: readonly string[]): string[] {
   const [name, ...rest] = argv;
   const { options, commands } = program.commands.find((tool) => tool.name() === name)!;
-  // Tools with tools of their own have no flags, and an order of words.
+  // A tool with subcommands has no flags of its own, and its word order must be preserved.
   if (commands.length > 0) return [...argv];
   const spelled = spellFlags(
     rest,

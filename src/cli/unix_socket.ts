@@ -1,7 +1,7 @@
-// Proves before the workers listen that the path of --unix-socket can be had; a killed server's file is removed.
+// Checks the --unix-socket path before the workers listen, and removes a stale socket file.
 import { reasonOf } from "./file_trouble.ts";
 
-/** Null if the path is free now, else one line that says why it is not. */
+/** Returns null if the path is now free, or else a one-line error. */
 export async function freeUnixSocket(path: string): Promise<string | null> {
   const named = `--unix-socket ${JSON.stringify(path)}`;
   try {

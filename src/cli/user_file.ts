@@ -1,12 +1,11 @@
-// Reads and writes the file that --aclfile names; it knows no rule.
+// Reads and writes the --aclfile.
 import { decodeText, hiddenTrouble } from "../config/typed_text.ts";
 import { writeConfigText } from "./config_store.ts";
 import { reasonOf } from "./file_trouble.ts";
 
-/** More is not kept. */
 const FILE_BYTES_MAX = 67_108_864;
 
-/** The file's text; the error is one line that names it. */
+/** Returns the file's text, or a one-line error that names the file. */
 export function readUserFile(path: string): { readonly ok: string } | { readonly error: string } {
   const cannot = `cannot read --aclfile ${JSON.stringify(path)}`;
   try {
@@ -24,8 +23,8 @@ export function readUserFile(path: string): { readonly ok: string } | { readonly
 }
 
 /**
- * What is wrong with a line that a person wrote, which a password in clear text tells: a name or a password that nobody
- * could type, because of a character that no screen shows.
+ * Returns an error if a user name or password contains an invisible character, which nobody could
+ * type. Checks only handwritten lines, which it recognizes by their cleartext password.
  */
 function hiddenLine(text: string): string | null {
   const lines = text.split(/\r\n|\r|\n/);
@@ -38,7 +37,7 @@ function hiddenLine(text: string): string | null {
   return null;
 }
 
-/** Replaces the file's text: a crash leaves the old one or the new one. Gives why it cannot. */
+/** Replaces the file's text, as `writeConfigText()` does. Returns an error, or null on success. */
 export function writeUserFile(path: string, text: string): string | null {
   try {
     writeConfigText(path, text);

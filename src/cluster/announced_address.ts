@@ -6,7 +6,7 @@ const WILDCARD = /^(?:0\.0\.0\.0|[0:]+|\*)$/;
 
 type AddressConfig = Pick<Config, "clusterAnnounce" | "hosts" | "port" | "tlsPort" | "httpPort">;
 
-/** `findLocalHost` replaces a wildcard, which no client can connect to. */
+/** Returns the RESP and HTTP addresses. `findLocalHost` supplies a host to replace a wildcard. */
 export async function announcedAddresses(
   { clusterAnnounce, hosts, port: plainPort, tlsPort, httpPort }: AddressConfig,
   findLocalHost: () => Promise<string>,

@@ -30,7 +30,7 @@ export class BackupSource {
     this.#options = options;
   }
 
-  /** Starts a backup in place of any other, and returns its ID. Throws if not primary. */
+  /** Starts a backup, cancelling any earlier one, and returns its ID. Throws if not primary. */
   start(): string {
     const { group, slots, sender, catalog } = this.#options, isPrimary = slots.inTerm();
     if (!isPrimary()) throw new Error(NOT_PRIMARY);

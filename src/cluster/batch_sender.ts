@@ -16,7 +16,9 @@ export interface ControlRecord {
 }
 
 interface QueuedRecord extends ControlRecord {
-  /** The ring and the batcher's queue are committed up to these positions first. */
+  /**
+   * The record waits until the ring and the batcher's queue are committed up to these positions.
+   */
   readonly tail: number;
   readonly queuedTotal: number;
   readonly resolve: (isCommitted: boolean) => void;
@@ -43,12 +45,12 @@ export class BatchSender {
   readonly #options: SenderOptions;
   readonly #urgent: ControlRecord[] = [];
   readonly #queued: QueuedRecord[] = [];
-  /** What is being sent and is not committed yet; at most one of the two. */
+  /** The uncommitted record or batch in flight. At most one of the two is set. */
   #record: ControlRecord | QueuedRecord | null = null;
   #batch: PendingBatch | null = null;
-  /** No change that is still unsent was made by an earlier clock than this. */
+  /** A lower bound on the clock time at which any unsent change was made. */
   #oldestMs = 0;
-  /** The same, once the ring has been sent up to `tail`. */
+  /** The next value of `#oldestMs`, valid once the ring has been sent up to `tail`. */
   #nextOldest: { readonly ms: number; readonly tail: number } | null = null;
   #sentAtMs = -Infinity;
   /** The number of replies that waited for the batch in flight, and when the last one committed. */
@@ -57,7 +59,7 @@ export class BatchSender {
   /** How many waiting replies the next batch should cover, and until when it waits for them. */
   #repliesExpected = 0;
   #gatherUntilMs = -Infinity;
-  /** Replies wait for the ring up to here, and it has not all been sent. */
+  /** The ring position that waiting replies need, or null once everything before it is sent. */
   #awaitedTail: number | null = null;
   #wake: () => void = () => {};
   #isStopped = false;
@@ -93,7 +95,7 @@ export class BatchSender {
       if (!this.#hasChanges && this.#queued.length === 0) {
         await ring.slept(NODE_TICK_MS, () => !ring.isEmpty || board.isEverywhereWanted);
       }
-      // Otherwise they are polled after the next commit.
+      // With changes pending, the replicas are polled after the next commit instead.
       if (!this.#hasChanges) pollReplicas();
       await this.#gather();
       this.send();
@@ -139,7 +141,7 @@ export class BatchSender {
     return this.append({ kind: FRAME_GROUPS, text: "" });
   }
 
-  /** Forgets what has just been committed, and passes it to `apply`. A lease renewal has neither. */
+  /** Passes the committed batch or record to `apply`. Both are null for a lease renewal. */
   commit(apply: (batch: PendingBatch | null, record: ControlRecord | null) => void): void {
     const batch = this.#batch, record = this.#record;
     this.#batch = this.#record = null;
@@ -161,12 +163,11 @@ export class BatchSender {
     return record !== null && record.text !== "" || this.#hasChanges;
   }
 
-  /** Forgets what is in flight. */
   dropInFlight(): void {
     this.#batch = this.#record = null;
   }
 
-  /** Forgets everything uncommitted. */
+  /** Discards all uncommitted changes. */
   reset(): void {
     this.#options.batcher.discard();
     this.dropInFlight();
@@ -200,8 +201,8 @@ export class BatchSender {
   #chooseNext(): void {
     if (this.#batch !== null || this.#record !== null) return;
     const { ring, batcher, board, takeUrgent } = this.#options;
-    // In this order: a worker announces its clock and notes a catalog change before it appends, and
-    // notes a waiting reply afterwards.
+    // The order of these reads matters. A worker publishes its clock and any catalog change before
+    // it appends to the ring, and registers a waiting reply afterwards.
     const replies = board.takeWaitingReplies(), oldestMs = board.slots.oldestClockMs;
     const end = ring.tail, awaited = replies > 0 ? end : this.#awaitedTail;
     this.#nextOldest ??= { ms: oldestMs, tail: end };

@@ -1,4 +1,4 @@
-// Tells a node's workers which commands they may serve, as its role and the log's health change.
+// Controls which commands a node's workers may serve, based on its role and the log's health.
 import { ProcessState } from "../config/settings.ts";
 import { LOG_FULL, LOG_NEARLY_FULL, LOG_OK, NODE_REPLICA } from "../process/cluster_board.ts";
 import type { NodeOptions } from "./node_options.ts";
@@ -51,11 +51,11 @@ export class ClientAccess {
     }
   }
 
-  /** Sets a primary's state, one of `LOG_*`. `problem` is what rejected commands are told. */
+  /** Sets a primary's state, one of `LOG_*`. `problem` is the error text for rejected commands. */
   setLogState(state: number, problem: string): void {
     const { ring, board } = this.#options;
     if (state === board.logState) return;
-    // A worker must never find the ring failed and the log in order: it would skip the lease.
+    // A worker must never see a failed ring with LOG_OK, or it would skip the lease check.
     if (state === LOG_OK || state === LOG_NEARLY_FULL) {
       ring.setWorking();
       board.logState = state;

@@ -25,23 +25,26 @@ import { sleep } from "./replication/sleep.ts";
 
 /** What JetStream stores with each record: subject, headers and checksum. */
 const RECORD_OVERHEAD_BYTES = 160;
-/** The parts of the log's limit that writes may fill, and that deletions may. */
+/** The fractions of the log's size limit up to which writes, and deletions, are accepted. */
 const WRITABLE_SHARE = 0.75;
 const DELETABLE_SHARE = 0.9;
 const USAGE_POLL_MS = 5000;
-/** The shortest time between two snapshots that are not made for the log's growth. */
+/** The minimum interval between snapshots, except those triggered by the log's growth. */
 const REPEAT_MS = 1000;
 /** A loading node may delay a snapshot until the log is this many times the usual size. */
 const LOADING_FACTOR = 2;
 /** Writers wait for a snapshot while the log is this many times larger than the data. */
 const OUTGROWN_FACTOR = 4;
 const POLL_MS = 2;
-/** A failed snapshot is retried early once the data has shrunk to this part. */
+/** A failed snapshot is retried early once the data has shrunk to this fraction of its size. */
 const SHRUNK_SHARE = 0.8;
-/** During a shortage: how long a deletion waits for space, and how long all are then rejected. */
+/**
+ * During a shortage, a deletion waits this long for space. Then all deletions are rejected for
+ * EXHAUSTED_MS.
+ */
 const DELETION_WAIT_MS = 500;
 const EXHAUSTED_MS = 5000;
-/** A waiting writer reports itself much more often than this. */
+/** A wait for space is over if no writer has reported it for this long. */
 const WAIT_OVER_MS = 1000;
 
 export interface CompactorOptions
@@ -60,7 +63,7 @@ export class LogCompactor {
   shortage: string | null = null;
 
   readonly #options: CompactorOptions;
-  /** The last poll, plus what has been committed since. */
+  /** The usage at the last poll, plus the batches committed since. */
   #usage: StorageUsage = { logBytes: 0, logRecords: 0, logBytesMax: Infinity, freeBytes: Infinity };
   #snapshotBytes = 0;
   /** The position of the last snapshot of this term; -1 before the first. */
@@ -69,7 +72,7 @@ export class LogCompactor {
   /** Why a snapshot last failed, and the store's size at that time. */
   #failure = "";
   #failedAtBytes = 0;
-  /** Tasks run one at a time. */
+  /** The last queued task. Tasks run one at a time. */
   #last: Promise<unknown> = Promise.resolve();
   #tasks = 0;
   #pollAtMs = 0;
@@ -77,9 +80,9 @@ export class LogCompactor {
   #finishedAtMs = -Infinity;
   /** Whether a writer was waiting for space when the last snapshot started. */
   #wasSpaceMissing = false;
-  /** Whether a writer has missed space since the last decision on a snapshot. */
+  /** Whether a writer has run out of space since `#isDue()` last checked. */
   #isSpaceMissing = false;
-  /** When writers first and last missed space in the current wait. */
+  /** When writers first and last ran out of space in the current wait. */
   #waitingSinceMs = Infinity;
   #missedAtMs = -Infinity;
   #exhaustedUntilMs = -Infinity;
@@ -93,7 +96,7 @@ export class LogCompactor {
     return performance.now() < this.#exhaustedUntilMs;
   }
 
-  /** Finishes what an earlier primary left behind. */
+  /** Finishes any cleanup and trimming that the previous primary left undone. */
   becomePrimary(): void {
     const { snapshots, sender } = this.#options;
     this.shortage = null;
@@ -140,7 +143,10 @@ export class LogCompactor {
     return this.#run(() => this.#compact());
   }
 
-  /** Deletes what interrupted uploads have left, while the log is too full to confirm anything. */
+  /**
+   * Deletes the remains of interrupted uploads. Used when the log is full, so it skips the usual
+   * append that confirms this node as primary.
+   */
   freeSpace(): Promise<void> {
     const confirm = () => Promise.resolve(true);
     return this.#options.snapshots.cleanUp({ keepsRenewals: true, confirm });
@@ -203,7 +209,7 @@ export class LogCompactor {
     if (share === DELETABLE_SHARE) return Math.min(logRoom, freeBytes * share);
     const { usedBytes } = this.#options.store.account;
     const nextSnapshotBytes = Math.min(this.#snapshotBytes + logBytes, usedBytes);
-    // Each byte that is written may be needed again in that snapshot.
+    // Halved, because each byte written to the log may be stored again in that snapshot.
     return Math.min(logRoom, (freeBytes - nextSnapshotBytes) / 2 * share);
   }
 
@@ -257,7 +263,7 @@ export class LogCompactor {
     } finally {
       this.#finishedAtMs = performance.now();
       await this.#poll();
-      // Only a writer that still waits is of interest.
+      // Forget waits from before the snapshot. A writer that still waits will report again.
       this.#options.ring.takeMissingSpace();
       this.#isSpaceMissing = false;
     }
@@ -289,7 +295,7 @@ export class LogCompactor {
     this.shortage = reason;
     if (isSame) return;
     this.#missedAtMs = this.#exhaustedUntilMs = -Infinity;
-    // Before the limit rises, or the waiting writes would take the space that is kept for deletions.
+    // Stop writes before raising the limit, or they would use the space reserved for deletions.
     if (reason !== null) onShortage();
     else say("info", "JetStream has space again: writes are accepted");
     this.#limitWriters();

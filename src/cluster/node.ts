@@ -29,11 +29,11 @@ import { sleep } from "./replication/sleep.ts";
 
 /** Effectively no limit: a replica holds what its primary holds and never evicts. */
 const REPLICA_LIMIT_BYTES = 2 ** 42;
-/** Synchronized clocks differ by less. */
+/** A larger skew than this suggests that the nodes' clocks are not synchronized. */
 const CLOCK_SKEW_WARNING_MS = 1000;
 /** A primary announces its slot table this often, and after each change. */
 const ANNOUNCE_SLOTS_MS = 2000;
-/** Other nodes reconnect within this time, so an obstacle is not reported before. */
+/** An obstacle is reported only after this long, since other nodes may still be reconnecting. */
 const OBSTACLE_GRACE_MS = 3000;
 const FREE_SPACE_MS = 5000;
 
@@ -62,7 +62,7 @@ export class Node implements StateActions {
   #loadError: string | null = null;
   /** The `catalogVersion` that has been logged; null if there may be other changes. */
   #catalogVersion: number | null = null;
-  /** What keeps the node from working normally, and since when the member has an obstacle. */
+  /** The current problem as reported in INFO, and when the member's obstacle first appeared. */
   #problem: string | null = null;
   #obstacleSinceMs = Infinity;
   #announcedRole = "";
@@ -186,7 +186,7 @@ export class Node implements StateActions {
     if (this.#heartbeats.onHeartbeat(heartbeat, group, nowMs())) this.#publish();
   }
 
-  // ---- StateActions ------------------------------------------------------------------------------
+  // ---- StateActions -----------------------------------------------------------------------------
 
   apply(_sequence: number, batch: Batch): void {
     this.#checkClean();
@@ -268,7 +268,8 @@ export class Node implements StateActions {
     board.expiryBoundMs = 0;
     onPrimary(false);
     this.slots.stepDown();
-    // Transient keys are in no log. If they stayed, they could reappear after another primary has overwritten them.
+    // Transient keys are in no log. If they stayed, they could reappear after another primary has
+    // overwritten them.
     const hasUncommitted = this.#sender.stepDown() || store.ruleState.hasTransientKeys;
     if (!hasUncommitted) this.follow();
     return hasUncommitted;
@@ -299,7 +300,7 @@ export class Node implements StateActions {
     );
   }
 
-  // ---- the store ---------------------------------------------------------------------------------
+  // ---- the store --------------------------------------------------------------------------------
 
   async #load(renewal: Renewal | null): Promise<void> {
     const { board, store, say } = this.#options;
@@ -370,7 +371,7 @@ export class Node implements StateActions {
     }
   }
 
-  // ---- timers ------------------------------------------------------------------------------------
+  // ---- timers -----------------------------------------------------------------------------------
 
   #tick(): void {
     if (this.#hasEnded) return;

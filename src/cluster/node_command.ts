@@ -1,8 +1,9 @@
 // The wire format of a command that is forwarded to another node, and of its reply.
 //
 //   both      40 bytes: ID of the requesting node | int32 worker · request number
-//   command   int32 group · consistency level · database · count | each argument: int32 length, bytes |
-//             int32 lease holders: the connection · its user (absent from version 0.1.0)
+//   command   int32 group · consistency level · database · count
+//             | each argument: int32 length, bytes
+//             | int32 lease holders: the connection · its user (absent from version 0.1.0)
 //   reply     RESP3
 const NODE_BYTES = 40;
 const WORKER_AT = 40;

@@ -16,7 +16,7 @@ import type { ReplicaStore } from "./replication/replica_store.ts";
 import type { ReplicationLog } from "./replication/replication_log.ts";
 
 export interface NodeOptions {
-  /** New with each start. */
+  /** The node's internal ID, which is new with each start. */
   readonly node: string;
   /** The ID that clients see. */
   readonly id: string;

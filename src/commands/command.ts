@@ -51,7 +51,9 @@ export class Command implements RuledCommand {
   /** The position of the first key if it is fixed, otherwise 0; and the distance between keys. */
   readonly firstKey: number;
   readonly keyStep: number;
-  /** Whether the key at `firstKey` is the only one, so that the hot path can skip the key finder. */
+  /**
+   * Whether the key at `firstKey` is the only one, so that the hot path can skip the key finder.
+   */
   readonly hasOneKey: boolean;
   readonly names: readonly NameLimit[];
   readonly valueArgument: number;
@@ -59,7 +61,7 @@ export class Command implements RuledCommand {
   readonly isWrite: boolean;
   /** True for writes, and for scripts that are not read-only. */
   readonly mayWrite: boolean;
-  /** Whether it is rejected while memory is overdrawn. Other writes may overdraw it. */
+  /** Whether it is rejected while memory use exceeds the limit. Other writes may exceed it. */
   readonly deniesOom: boolean;
   readonly isSlow: boolean;
   readonly isProtected: boolean;
@@ -81,7 +83,10 @@ export class Command implements RuledCommand {
 
   readonly #flags: readonly CommandFlag[];
 
-  /** `subcommands` are keyed by their own name in lower case, and are null unless the command is a container. */
+  /**
+   * `subcommands` are keyed by their own name in lower case, and are null unless the command is a
+   * container.
+   */
   constructor(
     readonly definition: CommandDefinition,
     readonly subcommands: ReadonlyMap<string, Command> | null = null,

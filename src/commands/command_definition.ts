@@ -1,10 +1,13 @@
-// The fields of a command definition. Locking, admission, cluster routing, COMMAND and the manual all read them.
+// The fields of a command definition. Locking, admission, cluster routing, COMMAND and the manual
+// all read them.
 import type { Invocation, KeySpec } from "../protocol/key_spec.ts";
 import type { CommandContext } from "./context/context.ts";
 
 /** The engine takes no lock. The handler takes the locks it needs, if any. */
 export const UNLOCKED = 0;
-/** Reads one key without a lock. The handler may run more than once, so it must only read and reply. */
+/**
+ * Reads one key without a lock. The handler may run more than once, so it must only read and reply.
+ */
 export const READ = 1;
 /** Changes one key with its shard locked. The handler runs again if it asks for a retry. */
 export const CHANGE = 2;
@@ -14,7 +17,10 @@ export const READ_EACH = 3;
 export const CHANGE_EACH = 4;
 /** Changes several keys with all their shards locked. */
 export const CHANGE_ALL = 5;
-/** Reads several keys atomically: first without locks, then with all their shards locked if necessary. */
+/**
+ * Reads several keys atomically: first without locks, then with all their shards locked if
+ * necessary.
+ */
 export const READ_ALL = 6;
 
 /** How the engine locks for a command. */
@@ -32,8 +38,8 @@ export const ONE_FIELD = 1;
 export const ALL_FIELDS = 2;
 
 /**
- * Redis's command flags, in the order in which COMMAND lists them. `readonly` and `write` follow from the kind unless
- * that is UNLOCKED, and `movablekeys` follows from the keys.
+ * Redis's command flags, in the order in which COMMAND lists them. `readonly` and `write` follow
+ * from the kind unless that is UNLOCKED, and `movablekeys` follows from the keys.
  */
 export const REDIS_FLAGS = [
   "readonly",
@@ -89,7 +95,10 @@ export type EngineFlag =
   | "while_subscribed"
   /** CLIENT PAUSE ALL does not delay it. */
   | "while_paused"
-  /** CLIENT PAUSE WRITE delays it although it changes no key, as Redis does for commands that it replicates. */
+  /**
+   * CLIENT PAUSE WRITE delays it although it changes no key, as Redis does for commands that it
+   * replicates.
+   */
   | "paused_as_write"
   /** It is rejected unless `enable-debug-command` allows it. */
   | "protected"
@@ -156,7 +165,7 @@ export const OWN_SINCE = "0.1.0";
 
 /** An argument that is stored as a name and therefore has a length limit. */
 export interface NameLimit {
-  /** How the error calls it: `consumer name`. */
+  /** Its name in the error message, such as `consumer name`. */
   readonly label: string;
   readonly at: KeySpec;
   readonly bytesMax: number;
@@ -195,7 +204,10 @@ export interface CommandDefinition {
   /** A proxying node may split it by slot, and then merges the replies in this way. */
   readonly mergeReplies?: "concatenate" | "sum" | "ok";
   readonly prefetch?: typeof ONE_FIELD | typeof ALL_FIELDS;
-  /** For a read that `coalesce` and `soft-ttl` apply to: the type that it reads, and the commands that store one. */
+  /**
+   * For a read that `coalesce` and `soft-ttl` apply to: the type that it reads, and the commands
+   * that store one.
+   */
   readonly cachedRead?: { readonly type: number; readonly writers: readonly string[] };
   /** For READ_EACH: the number of replies per key, if it is not one. */
   readonly repliesPerKey?: number;
@@ -209,26 +221,34 @@ export interface CommandDefinition {
   readonly tips?: string;
   readonly summary: string;
   /**
-   * The arguments of a valid call, for tests, where `syntax` is not enough to generate one. Keys are written as
-   * `<type>`; `tests/support/sample_calls.ts` lists the types.
+   * The arguments of a valid call, for tests, where `syntax` is not enough to generate one. Keys
+   * are written as `<type>`; `tests/support/sample_calls.ts` lists the types.
    */
   readonly example?: string;
 
   /** Loads code that the handler needs. The command waits unless this returns null. */
   readonly load?: (c: CommandContext) => Promise<void> | null;
-  /** Runs the command and replies. For the kinds `*_EACH` it runs after the last key. Optional for a container. */
+  /**
+   * Runs the command and replies. For the kinds `*_EACH` it runs after the last key. Optional for a
+   * container.
+   */
   readonly run?: (c: CommandContext) => void;
   /** For CHANGE_ALL: runs before the locks are taken. Returns false if it has replied. */
   readonly prepare?: (c: CommandContext) => boolean;
-  /** For the kinds `*_EACH`: runs first, with the number of keys. Returns false if it has replied. */
+  /**
+   * For the kinds `*_EACH`: runs first, with the number of keys. Returns false if it has replied.
+   */
   readonly begin?: (c: CommandContext, keys: number) => boolean | void;
   /** For the kinds `*_EACH`: runs for the key at argument `index`. */
   readonly each?: (c: CommandContext, index: number) => void;
   /**
-   * For a blocking command: whether it would unblock the client now. Its keys are locked. Without this function, any
-   * value of the awaited type unblocks the client.
+   * For a blocking command: whether it would unblock the client now. Its keys are locked. Without
+   * this function, any value of the awaited type unblocks the client.
    */
   readonly hasReply?: (c: CommandContext) => boolean;
-  /** Set if `hasReply` depends only on the key and on these arguments, so that one "no" holds for all who share them. */
+  /**
+   * Set if `hasReply` depends only on the key and on these arguments. A false result then holds for
+   * all clients that share them.
+   */
   readonly hasReplyArguments?: readonly number[];
 }

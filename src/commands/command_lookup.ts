@@ -1,13 +1,14 @@
-// Finds the row of a command by its name as it lies in a request; knows no row's meaning.
+// A case-insensitive hash table from command names in a request buffer to command numbers.
 
-/** Clears the bit that tells small ASCII letters from capitals, in each of four bytes. */
+/** Clears the ASCII case bit in each of four bytes. */
 const FOLD = 0xdfdfdfdf | 0;
-/** Words per place of the table: the first eight bytes of the name, its length, its row + 1 (0: free). */
+/** Words per bucket: the name's first 8 bytes, its length, and its row + 1 (0 if empty). */
 const PLACE_WORDS = 4;
 
 /**
- * An open-addressing table over folded names; at most a quarter full, so almost every look-up is one comparison of
- * three words. Folding maps other bytes than letters together too, so names that hold such are compared in full.
+ * An open-addressing table over case-folded names. It is at most a quarter full, so almost every
+ * lookup is a single comparison of three words. Folding also conflates some bytes that are not
+ * letters, so names that contain any are compared in full.
  */
 export class CommandLookup {
   readonly #names: readonly string[];
@@ -15,10 +16,10 @@ export class CommandLookup {
   readonly #mask: number;
   readonly #shift: number;
   readonly #bytesMax: number;
-  /** By row: from where on its name has to be compared byte by byte. */
+  /** Per row: the offset from which the name must be compared byte by byte. */
   readonly #checkFrom: Int32Array;
 
-  /** `names` are ASCII and differ in more than case; a name's index is its row. Throws for a name given twice. */
+  /** `names` must be ASCII. A name's index is its row. Throws on duplicates, ignoring case. */
   constructor(names: readonly string[]) {
     this.#names = names.map((name) => name.toUpperCase());
     this.#bytesMax = Math.max(...names.map((name) => name.length));
@@ -31,8 +32,8 @@ export class CommandLookup {
   }
 
   /**
-   * The row of the name `bytes[start..end)` in any case, −1 if there is none. `view` sees the same bytes and is
-   * readable to 8 bytes past `end`.
+   * Returns the row of the name `bytes[start..end)`, or −1. `view` must cover the same bytes and be
+   * readable up to 8 bytes past `end`.
    */
   find(view: DataView, bytes: Uint8Array, start: number, end: number): number {
     const length = end - start;

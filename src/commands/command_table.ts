@@ -39,8 +39,8 @@ export class CommandTable implements RuledCommands {
   }
 
   /**
-   * The command or subcommand that the request at argument `first` names, or null if either name is unknown. A container
-   * without arguments resolves to itself.
+   * The command or subcommand that the request at argument `first` names, or null if either name is
+   * unknown. A container without arguments resolves to itself.
    */
   resolve(batch: RequestBatch, first: number, argCount: number): Command | null {
     const { view, bytes, argStart, argEnd } = batch;

@@ -1,6 +1,6 @@
-// Databases as a whole: which one a client means, and the commands that empty or swap them.
+// Selecting, flushing and swapping databases.
 //
-// What changes a database takes all locks itself, so it is for commands without keys.
+// Flushing and swapping lock all shards themselves, so only commands without keys may call them.
 import { DATABASE_OUT_OF_RANGE, NOT_AN_INTEGER } from "../protocol/error_replies.ts";
 import { parseBigInteger } from "../bytes/number_format.ts";
 import type { Session } from "../session.ts";
@@ -13,8 +13,8 @@ const INT32_MIN = -(2 ** 31);
 const OUT_OF_INT32 = `ERR value is out of range, value must between ${INT32_MIN} and ${INT32_MAX}`;
 
 /**
- * The argument as a number of 32 bits, which is what databases are told apart by; NaN if it is none, and then the error
- * is the reply: `refusal`, where the command has words of its own.
+ * Parses a 32-bit integer argument, as database numbers are. If it is invalid, replies with an
+ * error (`refusal`, if given) and returns NaN.
  */
 export function readInt32(c: CommandContext, index: number, refusal: string | null = null): number {
   const number = c.argInteger(index);
@@ -24,36 +24,35 @@ export function readInt32(c: CommandContext, index: number, refusal: string | nu
   return NaN;
 }
 
-/** The database that argument `index` names; −1 if it names none, and then the error is the reply. */
+/** Parses a database number. If it is invalid, replies with an error and returns −1. */
 export function readDatabase(c: CommandContext, index: number): number {
   const number = readInt32(c, index);
   return number === number && isDatabase(c, number) ? number : -1;
 }
 
-/** Whether there is a database with this number; if not, the error is the reply. */
+/** Returns whether the database exists, and replies with an error if it does not. */
 export function isDatabase(c: CommandContext, number: number): boolean {
   if (number >= 0 && number < DATABASE_COUNT) return true;
   c.reply.error(DATABASE_OUT_OF_RANGE);
   return false;
 }
 
-/** Makes this the session's database: 0 to 15, as clients number them, whatever it is swapped with meanwhile. */
+/** Selects a database by its client-visible number, which stays selected across SWAPDB. */
 export function selectDatabase(session: Session, settings: Settings, number: number): void {
   session.databaseVersion = settings.databaseVersion;
   session.databaseNumber = number;
   session.database = settings.databaseAt(number);
 }
 
-/** Removes all entries of a database, or of all of them (−1). */
+/** Deletes all keys of a database, or of all databases for −1. */
 export function flushDatabase(c: CommandContext, database: number): void {
   c.store.flush(database, () => {
-    // As in Redis, search indexes go with their database.
+    // As in Redis, flushing a database also drops its search indexes.
     c.store.searches.removeAll(database);
     tellGroup(c, () => c.effects?.flush(database));
   });
 }
 
-/** Lets two databases change their numbers. */
 export function swapDatabases(c: CommandContext, first: number, second: number): void {
   const { settings } = c.services;
   c.store.withAllLocked(() => {
@@ -64,7 +63,7 @@ export function swapDatabases(c: CommandContext, first: number, second: number):
   });
 }
 
-/** The change is a group of its own, or part of its transaction's. */
+/** Logs the change as its own WAL record, or as part of the current transaction's record. */
 function tellGroup({ isInTransaction, effects }: CommandContext, tell: () => void): void {
   if (isInTransaction) return tell();
   tell();

@@ -1,4 +1,4 @@
-// The one import that a file of command handlers needs to define its commands.
+// Functions and re-exports for defining commands, so that a handler file needs one import.
 import { Command } from "./command.ts";
 import type { CommandDefinition } from "./command_definition.ts";
 import type { CommandContext } from "./context/context.ts";
@@ -11,7 +11,10 @@ export function defineCommand(definition: CommandDefinition): Command {
   return new Command(definition);
 }
 
-/** Defines a command such as CLIENT, whose first argument selects one of `subcommands`. Adds its HELP. */
+/**
+ * Defines a command such as CLIENT, whose first argument selects one of `subcommands`. Adds its
+ * HELP.
+ */
 export function defineContainer(
   definition: CommandDefinition,
   subcommands: readonly Command[],

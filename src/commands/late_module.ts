@@ -1,4 +1,4 @@
-// Code that a worker loads when it is first needed, so that servers which never use it do not pay for it.
+// A module that is imported on first use, so that servers which never need it do not pay for it.
 
 export class LateModule<Exports> {
   #exports: Exports | null = null;
@@ -6,7 +6,7 @@ export class LateModule<Exports> {
 
   constructor(readonly importModule: () => Promise<Exports>) {}
 
-  /** Only for handlers whose definition has made the command wait for `load()`. */
+  /** Available only to handlers whose definition waits for `load()`. */
   get exports(): Exports {
     if (this.#exports === null) throw new Error("a handler ran before its module was loaded");
     return this.#exports;

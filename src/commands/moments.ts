@@ -1,17 +1,17 @@
-// The times that commands take, as moments in ms since 1970; it decides nothing about entries.
+// Parses the time arguments of commands into Unix times in ms.
 import { fromWallMs } from "../clock.ts";
 import { INT64_MAX, INT64_MIN, parseBigInteger } from "../bytes/number_format.ts";
 import type { CommandContext } from "./context/context.ts";
 
 const SECONDS_MAX = INT64_MAX / 1000n;
 const SECONDS_MIN = INT64_MIN / 1000n;
-/** Below 2^53 by so much that a moment made of it stays exact; larger ones go the long way. */
+/** Below this, the result stays under 2^53 and is exact. Larger arguments are parsed as BigInt. */
 const EXACT_MAX = 2 ** 42;
 
-/** How a time was given. */
+/** The unit and the origin of a time argument. */
 export interface TimeForm {
   readonly isSeconds: boolean;
-  /** Counted from now, or a moment already. */
+  /** True for a TTL, and false for a Unix time. */
   readonly isRelative: boolean;
 }
 
@@ -20,13 +20,14 @@ export const PX: TimeForm = { isSeconds: false, isRelative: true };
 export const EXAT: TimeForm = { isSeconds: true, isRelative: false };
 export const PXAT: TimeForm = { isSeconds: false, isRelative: false };
 
-/** What `readMoment()` gives for an argument that is no integer, and for one that is out of range. */
+/** The results of `readMoment()` for an argument that is not an integer, or is out of range. */
 export const NO_INTEGER = NaN;
 export const OUT_OF_RANGE = Infinity;
 
 /**
- * The moment that argument `index` means, in ms since 1970; NO_INTEGER or OUT_OF_RANGE if it means none, by the
- * limits of a signed 64-bit number of ms, as in Redis. Moments after the year 287396 are exact to about 1 s.
+ * Parses argument `index` into a time in ms since 1970. Returns NO_INTEGER, or OUT_OF_RANGE if the
+ * result does not fit a signed 64-bit integer, as in Redis. Times after the year 287396 are
+ * accurate to about 1 s.
  */
 export function readMoment(c: CommandContext, index: number, form: TimeForm): number {
   const small = c.argInteger(index), fromMs = form.isRelative ? c.nowMs : fromWallMs(0);

@@ -1,4 +1,5 @@
-// Permission checks for keys that a command reaches without naming them: those of a search index, or of a SORT pattern.
+// Permission checks for keys that a command reaches without naming them: those of a search index,
+// or of a SORT pattern.
 import type { KeyAccess } from "../users/user_permissions.ts";
 import type { CommandContext } from "./context/context.ts";
 
@@ -7,7 +8,10 @@ export const CHANGES: KeyAccess = { reads: true, writes: true };
 /** The prefix of every key. */
 export const EVERY_KEY: readonly Uint8Array[] = [new Uint8Array(0)];
 
-/** Whether the running command may access every key with one of the prefixes. If not, replies with `error`. */
+/**
+ * Whether the running command may access every key with one of the prefixes. If not, replies with
+ * `error`.
+ */
 export function mayUsePrefixes(
   c: CommandContext,
   prefixes: readonly Uint8Array[],

@@ -1,4 +1,4 @@
-// What commands about the server itself may ask for: facts, settings, counters, other workers, other clients.
+// The server services that command handlers use: settings, statistics, other workers and clients.
 import type { Bus } from "../process/bus.ts";
 import type { Config } from "../config/config.ts";
 import type { Parameter } from "../config/parameter_kinds.ts";
@@ -12,7 +12,7 @@ import type { SlowLog } from "../telemetry/slow_log.ts";
 import type { DenialLog } from "../users/denial_log.ts";
 import type { Users } from "../users/users.ts";
 
-/** The file of users; what is wrong is reported in one line. */
+/** The ACL file. Errors are returned as one-line messages. */
 export interface UserFile {
   read(): { readonly ok: string } | { readonly error: string };
   write(text: string): string | null;
@@ -38,11 +38,11 @@ export interface ShardGroups {
 export interface Services extends ServerFacts {
   readonly config: Config;
   readonly parameters: readonly Parameter[];
-  /** What this worker keeps of slow commands, of slow events, and tells those who watch. */
+  /** This worker's SLOWLOG, LATENCY events and MONITOR feed. */
   readonly slowLog: SlowLog;
   readonly latencyEvents: LatencyEvents;
   readonly monitor: MonitorFeed;
-  /** Channels, and who listens to them. */
+  /** Pub/Sub channels and their subscribers. */
   readonly messages: Messages;
   /** Search indexes. */
   readonly searches: Searches;
@@ -57,21 +57,21 @@ export interface Services extends ServerFacts {
   readonly systemName: string;
   /** `uring`, `epoll` or `runtime`. */
   readonly ioBackend: string;
-  /** Writes a line into the server's log. */
+  /** Writes a line to the server log. */
   log(level: "debug" | "info" | "warning" | "error", text: string): void;
-  /** Ends the process because an invariant is broken. This worker runs nothing more. */
+  /** Aborts the process because an invariant is broken. This worker runs nothing further. */
   abort(error: unknown): never;
-  /** Tells main that this worker is alive, from within what keeps it from its event loop for long. */
+  /** Sends the main thread a heartbeat during long work that blocks this worker's event loop. */
   signOfLife(): void;
-  /** Resolves once what this worker's sockets had waiting was served. */
+  /** Yields. Resolves once this worker has served its ready sockets. */
   othersTurn(): Promise<void>;
-  /** Whether a client's address is one of this machine. */
+  /** Whether a client's address belongs to this machine. */
   isLocal(address: string): boolean;
   readonly users: Users;
-  /** What this worker has refused to users. */
+  /** This worker's ACL LOG. */
   readonly denials: DenialLog;
   /** Null without --aclfile. */
   readonly userFile: UserFile | null;
-  /** Counts a wrong password; resolves when it may be answered. */
+  /** Records a failed authentication. Resolves when the throttle allows the reply. */
   wrongPassword(): Promise<void>;
 }

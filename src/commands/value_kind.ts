@@ -1,30 +1,36 @@
-// What commands for any key have to know of a type of value.
+// The operations that generic key commands need from each value type.
 import type { RestoredValue } from "../rdb/payload.ts";
 import type { CommandContext } from "./context/context.ts";
 
-/** Its functions speak of the value that the context has found last. */
+/** Its methods operate on the value that the context found last. */
 export interface ValueKind {
-  /** As TYPE and SCAN's TYPE call it. */
+  /** The name that TYPE and SCAN's TYPE option use. */
   readonly name: string;
-  /** How DEBUG OBJECT calls what it is held in. */
+  /** The name of the internal representation, for DEBUG OBJECT. */
   readonly heldAs: string;
-  /** Whether anything is left of it: elements expire by themselves. */
+  /** Returns false if all of the value's elements have expired. */
   isThere(c: CommandContext): boolean;
-  /** As OBJECT ENCODING calls it. */
+  /** Returns the name that OBJECT ENCODING reports. */
   encoding(c: CommandContext): string;
-  /** DUMP's payload; null: nothing is left of it; undefined: the handler runs again, or the reply comes by itself. */
+  /**
+   * Returns the DUMP payload, or null if all elements have expired. Undefined means that the caller
+   * must not reply, because the handler will be retried or the reply is deferred.
+   */
   dump(c: CommandContext): Uint8Array | null | undefined;
-  /** Whether RESTORE gives this type for what a payload held. */
+  /** Whether a decoded RESTORE payload is of this type. */
   restores(value: RestoredValue): boolean;
-  /** How many of its elements have not expired, 1 where it has none. */
+  /** Returns the number of unexpired elements, or 1 for a type without elements. */
   countLive(c: CommandContext, value: RestoredValue): number;
-  /** Stores it at argument 1, less what has expired. False: no memory, or the error is the reply: an element comes twice. */
+  /**
+   * Stores the value at argument 1, without its expired elements. Returns false if memory is full,
+   * or after replying with an error for a duplicate element.
+   */
   restore(c: CommandContext, value: RestoredValue, live: number, expiresAtMs: number): boolean;
   /**
-   * Stores at argument `toIndex` what `findForChange()` found for argument `fromIndex`; its expiry is given. False: no
-   * memory, or to be run again; return without reply.
+   * Copies the value that `findForChange()` found for argument `fromIndex` to argument `toIndex`.
+   * Returns false if memory is full or the handler must be retried. The caller must not reply then.
    */
   copy(c: CommandContext, fromIndex: number, toIndex: number, expiresAtMs: number): boolean;
-  /** What it takes in the log as a whole, beside what any command reserves there; under the lock. */
+  /** Returns the WAL bytes for the whole value, beyond the standard reservation. Needs the lock. */
   logBytes(c: CommandContext): number;
 }

@@ -1,4 +1,4 @@
-// The table of value types as commands see them, for those that take keys of any type: TYPE, OBJECT, DUMP, COPY.
+// The table of value types, for commands that accept any type: TYPE, OBJECT, DUMP and COPY.
 import {
   TYPE_HASH,
   TYPE_JSON,
@@ -18,7 +18,7 @@ import { LIST_KIND } from "./lists/list_kind.ts";
 import { STRING_KIND } from "./strings/string_kind.ts";
 import type { ValueKind } from "./value_kind.ts";
 
-/** By the store's number of the type. */
+/** Indexed by the store's record type. */
 export const VALUE_KINDS: Readonly<Record<number, ValueKind | undefined>> = {
   [TYPE_STRING]: STRING_KIND,
   [TYPE_HASH]: HASH_KIND,
@@ -29,14 +29,18 @@ export const VALUE_KINDS: Readonly<Record<number, ValueKind | undefined>> = {
   [TYPE_JSON]: JSON_KIND,
 };
 
-/** The kind of the value that was found. Without lock its type may be torn: what is read of it is then taken back. */
+/**
+ * Returns the kind of the value found last. A lock-free read may see a torn type, and its result is
+ * then discarded.
+ */
 export function kindOf({ type }: CommandContext): ValueKind {
   return VALUE_KINDS[type] ?? STRING_KIND;
 }
 
 /**
- * What the value of the key at argument `index` takes in the log at most, logged as a whole, beside what any command has
- * reserved: above 0 for large values of elements. Takes the shard's lock for a moment.
+ * Returns the most WAL bytes needed to log the whole value of the key at argument `index`, beyond
+ * the reservation that every command has. This is nonzero for large collections. Briefly takes the
+ * shard's lock.
  */
 export function copiedBytes(c: CommandContext, index: number, database: number): number {
   c.setTarget(index, index, database);

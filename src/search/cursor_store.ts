@@ -1,6 +1,8 @@
-// The cursors of an index. Their rows are in its shared memory, because any worker may receive the next read.
+// The cursors of an index. Their rows are in its shared memory, because any worker may receive the
+// next read.
 //
-//   cursor   next cursor · id · first chunk · rows already read from it | expiry time · idle time (float64) | page size
+//   cursor   next cursor · id · first chunk · rows already read from it
+//            | expiry time · idle time (float64) | page size
 //   chunk    next chunk · length | JSON array of rows
 import { SEARCH_CURSORS_MAX } from "../limits.ts";
 import { SearchError } from "./definition.ts";
@@ -44,11 +46,11 @@ export class CursorStore {
     return count;
   }
 
-  /** Stores rows that survive JSON, and returns the cursor's id. */
+  /** Stores rows, which must be JSON-serializable, and returns the cursor's id. */
   *create(rows: readonly unknown[], options: CursorOptions, nowMs: () => number): Work<number> {
     const words = this.#words, { heap, memory } = this.index;
     const id = (crypto.getRandomValues(new Uint32Array(1))[0] >>> 1) || 1;
-    // Until the cursor is complete, only a client that has disconnected lets it expire.
+    // A long idle time while the cursor is built, so that it expires only if it is abandoned.
     const building = { ...options, idleMs: Math.max(options.idleMs, 60_000) };
     this.#change(() => {
       if (this.count >= SEARCH_CURSORS_MAX) {
@@ -119,7 +121,10 @@ export class CursorStore {
     });
   }
 
-  /** A cursor that does not fit is rejected, so that it cannot make the index overflow. */
+  /**
+   * Runs `change` under the write lock. A cursor that does not fit is deleted, so that it cannot
+   * make the index overflow.
+   */
   #change(change: () => void, id: number): void {
     let isDone = false;
     this.index.write(() => {

@@ -1,4 +1,5 @@
-// The definition of a search index. The WAL and snapshots store it as JSON, so new properties must be optional.
+// The definition of a search index. The WAL and snapshots store it as JSON, so new properties must
+// be optional.
 import type { JsonPath } from "../json/json_path.ts";
 
 export type VectorType = "FLOAT32" | "FLOAT64" | "FLOAT16" | "BFLOAT16" | "INT8" | "UINT8";
@@ -49,7 +50,7 @@ export interface VectorField extends BaseField {
 export type IndexField = TextField | TagField | NumericField | VectorField;
 
 export interface IndexDefinition {
-  /** Random, so that a later index with the same name is a different one. */
+  /** Random, which distinguishes an index from a later one with the same name. */
   readonly id: number;
   /** Missing in indexes of the first release, which keep their behaviour: see `isLegacy()`. */
   readonly version?: 2;
@@ -91,7 +92,10 @@ export function decodeDefinition(text: Uint8Array): IndexDefinition {
   return JSON.parse(decoder.decode(text));
 }
 
-/** Such an index is always exact, does not stem, splits words at all punctuation, and ignores NOINDEX. */
+/**
+ * Whether release 0.1 created the index. Such an index searches vectors exactly, does not stem,
+ * splits words at all punctuation, and ignores NOINDEX.
+ */
 export function isLegacy(definition: IndexDefinition): boolean {
   return definition.version === undefined;
 }

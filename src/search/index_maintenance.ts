@@ -1,5 +1,6 @@
-// The background work of an index: linking vectors, stemming new terms and expiring cursors. Loaded once there is an
-// index. One worker at a time does it, in steps between which it serves its clients.
+// The background work of an index: linking vectors, stemming new terms and expiring cursors. Loaded
+// once there is an index. One worker at a time does it, in steps between which it serves its
+// clients.
 import { CursorStore } from "./cursor_store.ts";
 import { SearchError } from "./definition.ts";
 import { SLOT } from "./memory/index_memory.ts";
@@ -26,7 +27,9 @@ export async function maintain(host: IndexHost, index: SearchIndex): Promise<voi
   }
 }
 
-/** Runs until nothing is left to do. Scanning the keys comes first, because queries wait for that. */
+/**
+ * Runs until nothing is left to do. Scanning the keys comes first, because queries wait for that.
+ */
 export function* pendingWork(host: IndexHost, first: SearchIndex): Work {
   for (let isIdle = false; !isIdle;) {
     const index = host.current(first);

@@ -1,5 +1,5 @@
-// Updates search indexes for keys that the replication log or a slot migration has changed. No command runs for those,
-// so the change hook is not called.
+// Updates search indexes for keys that the replication log or a slot migration has changed. No
+// command runs for those, so the change hook is not called.
 import type { KeyRange, Store } from "../store/store.ts";
 import { Searches } from "./searches.ts";
 
@@ -18,7 +18,7 @@ export class ReplicaIndexer {
     });
     store.listeners.add({
       changed: () => {},
-      // A snapshot may bring the same definitions back, with other keys.
+      // A reloaded snapshot may have the same index definitions but different keys.
       replaced: (database) => this.#searches.reset(database),
       unlocked: () => {},
     });

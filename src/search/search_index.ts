@@ -1,5 +1,5 @@
-// One thread's view of a search index. All its state is in shared memory, behind one readers-writer lock that is held
-// for a fraction of a millisecond at a time.
+// One thread's view of a search index. All its state is in shared memory, behind one readers-writer
+// lock that is held for a fraction of a millisecond at a time.
 import { type IndexDefinition, SearchError } from "./definition.ts";
 import { DocumentParser } from "./documents/document_parser.ts";
 import type { DocumentSource } from "./documents/document_source.ts";
@@ -12,11 +12,11 @@ import { VectorStore } from "./vectors/vector_store.ts";
 const FAILURE_BYTES_MAX = (SLOT.sizeClasses - SLOT.lastFailure - 1) * 4;
 const encoder = new TextEncoder(), decoder = new TextDecoder();
 
-/** The figures of an index. Any thread can read them. */
+/** The statistics of an index. Any thread can read them. */
 export interface IndexNumbers {
   readonly name: string;
   readonly database: number;
-  /** Documents, whether hashes or JSON. */
+  /** The number of documents, whether hashes or JSON. */
   readonly hashes: number;
   readonly bytes: number;
   readonly searches: number;
@@ -34,7 +34,10 @@ export interface IndexHost {
   pause(): Promise<void>;
   /** The number of vectors from which approximate indexes use a graph. 0 means never. */
   graphVectorsMin(): number;
-  /** The view with all fields that FT.ALTER has added meanwhile. Documents must be written through it. */
+  /**
+   * The view with all fields that FT.ALTER has added meanwhile. Documents must be written through
+   * it.
+   */
   current(index: SearchIndex): SearchIndex;
 }
 
@@ -75,7 +78,7 @@ export class SearchIndex {
     this.#epoch = this.word(SLOT.id) === definition.id ? this.word(SLOT.epoch) : -1;
   }
 
-  /** A word of the slot. */
+  /** Atomically reads a word of the index's slot. */
   word(offset: number): number {
     return Atomics.load(this.memory.words, this.slot + offset);
   }
@@ -85,7 +88,7 @@ export class SearchIndex {
     return this.word(SLOT.epoch) === this.#epoch;
   }
 
-  /** Whether it can be locked. */
+  /** False if the index has been dropped or has overflowed. */
   get isUsable(): boolean {
     return this.exists && this.word(SLOT.isOverflowed) === 0;
   }
@@ -143,7 +146,7 @@ export class SearchIndex {
     return bytes.length === 0 ? [] : decoder.decode(bytes.slice()).split("\n", 2);
   }
 
-  /** Whether a key with this name belongs to it, if it has the right type. */
+  /** Whether the key matches the index's database and prefixes. Ignores the key's type. */
   covers(database: number, key: Uint8Array): boolean {
     if (database !== this.database) return false;
     for (const prefix of this.prefixes) {
@@ -154,7 +157,7 @@ export class SearchIndex {
     return this.prefixes.length === 0;
   }
 
-  // ---- the lock -------------------------------------------------------------------------------------
+  // ---- the lock ---------------------------------------------------------------------------------
 
   /** Throws a SearchError if the index is unusable. */
   read<Result>(use: () => Result): Result {

@@ -1,7 +1,9 @@
-// The search indexes as one thread sees them. It listens to the thread's changes and updates the indexes.
+// One thread's view of the search indexes. It listens to the thread's changes and updates the
+// indexes.
 //
-// Definitions are on the store's shelf. A document is indexed while its shard is locked, so it is searchable before
-// its write is acknowledged. Keys that are older than the index, or were loaded at startup, are scanned afterwards.
+// Definitions are stored in `store.searches`. A document is indexed while its shard is locked, so
+// it is searchable before its write is acknowledged. Keys that are older than the index, or were
+// loaded at startup, are scanned afterwards.
 import {
   type ChangeEvent,
   type ChangeListener,
@@ -41,7 +43,7 @@ export class Searches implements ChangeListener, IndexHost {
   readonly pause: () => Promise<void>;
   readonly graphVectorsMin: () => number;
   #indexes: SearchIndex[] = [];
-  /** The shelf's change count when `#indexes` was read. */
+  /** The value of `store.searches.changes` when `#indexes` was read. */
   #changes = 0;
   #isStale = false;
   #maintenance: Promise<typeof Maintenance> | null = null;
@@ -83,7 +85,10 @@ export class Searches implements ChangeListener, IndexHost {
     return this.all.some((index) => index.covers(database, key));
   }
 
-  /** Empties the indexes of a database (−1 for all). They are scanned again if their definitions remain. */
+  /**
+   * Empties the indexes of a database (−1 for all). They are scanned again if their definitions
+   * remain.
+   */
   reset(database: number): void {
     for (const index of this.all) {
       if (database < 0 || index.database === database) {
@@ -93,9 +98,9 @@ export class Searches implements ChangeListener, IndexHost {
     this.#changes = -1;
   }
 
-  // ---- background work ------------------------------------------------------------------------------
+  // ---- background work --------------------------------------------------------------------------
 
-  /** Starts what is due. Workers call it once a second, after the data has been loaded. */
+  /** Starts any due background work. Workers call it once a second, after the data is loaded. */
   tend(): void {
     if (this.memory === null || this.store.searches.isEmpty) return;
     for (const index of this.all) {
@@ -105,7 +110,10 @@ export class Searches implements ChangeListener, IndexHost {
       .then(({ maintain }) => this.all.forEach((index) => void maintain(this, index)));
   }
 
-  /** Scans the existing keys unless another worker does. Resolves when the index is complete, or dropped. */
+  /**
+   * Scans the existing keys unless another worker does. Resolves when the index is complete, or
+   * dropped.
+   */
   async fill(index: SearchIndex): Promise<void> {
     if (index.markScan(SLOT.scanning)) {
       await runPaced(this.#scan(index), { sliceMs: SCAN_TURN_MS, pause: () => this.pause() });
@@ -115,7 +123,9 @@ export class Searches implements ChangeListener, IndexHost {
     }
   }
 
-  /** The same for a transaction, which holds all shards and cannot wait for another worker. */
+  /**
+   * Like `fill()`, for a transaction, which holds all shards and cannot wait for another worker.
+   */
   fillNow(index: SearchIndex, signOfLife: () => void): void {
     if (index.isFilled) return;
     index.markScan(SLOT.scanning);
@@ -141,7 +151,7 @@ export class Searches implements ChangeListener, IndexHost {
     return this.all.find(({ definition }) => definition.id === index.definition.id) ?? index;
   }
 
-  // ---- changes --------------------------------------------------------------------------------------
+  // ---- changes ----------------------------------------------------------------------------------
 
   mayWant(): boolean {
     return this.all.length > 0;
@@ -183,7 +193,7 @@ export class Searches implements ChangeListener, IndexHost {
   refresh(): void {
     const { store: { searches, account }, memory } = this;
     if (searches.changes === this.#changes || memory === null) return;
-    // Slots first: an index that has one now, and no definition afterwards, has been dropped.
+    // Read the slots first. An index that has a slot now and no definition later was dropped.
     const slots = memory.slots();
     this.#changes = searches.changes;
     const listed = searches.list().map((each) => ({

@@ -1,10 +1,11 @@
-// Assembles the texts of WebAssembly in `src/` into the source files that workers load them from:
-// `deno run -A -c tests/deno.json tools/build/assemble_wat.ts` after a change of a text. A test says when that was forgotten.
+// Assembles the `.wat` files in `src/` into the TypeScript modules that workers load. After
+// changing one, run `deno run -A -c tests/deno.json tools/build/assemble_wat.ts`. A test fails if a
+// module is out of date.
 import wabt from "wabt";
 
 const FOLDER = new URL("../../src/", import.meta.url);
 const LINE_CHARACTERS = 80;
-/** What their source files export, by the texts' names. */
+/** The constant that each generated module exports, by the name of its `.wat` file. */
 export const TEXTS: Readonly<Record<string, string>> = {
   "bytes/shared_copy": "SHARED_COPY_CODE",
   "json/container_end": "CONTAINER_END_CODE",
@@ -14,12 +15,12 @@ export const TEXTS: Readonly<Record<string, string>> = {
   "search/vectors/vector_kernel": "VECTOR_KERNEL_CODE",
 };
 
-/** The file that has a text's code. */
+/** Returns the location of the generated module. */
 export function codeFile(name: string): URL {
   return new URL(`${name}_code.ts`, FOLDER);
 }
 
-/** What is to be in that file. */
+/** Returns the source text of the generated module. */
 export async function assemble(name: string): Promise<string> {
   const { parseWat } = await wabt(), fileName = `${name.split("/").at(-1)}.wat`;
   const features = {

@@ -5,7 +5,10 @@ import { currentBundle, filesIn } from "./server_bundle.ts";
 
 const DEFAULT_OUTPUT = "dist/mayfly";
 
-/** Returns advice if Deno's error output says that it could not download the executable's runtime, otherwise null. */
+/**
+ * Returns advice if Deno's error output says that it could not download the executable's runtime,
+ * otherwise null.
+ */
 export function downloadHint(said: string, version: string): string | null {
   if (!/\bdenort\b/.test(said)) return null;
   return `

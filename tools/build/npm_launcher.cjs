@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// What `npx mayfly` runs: the bundled server, under the runtime that the package `deno` brings. It knows no flag.
+// The launcher behind `npx mayfly`: runs the bundled server on the runtime from the `deno` package.
 "use strict";
 
 const { spawn } = require("node:child_process");
@@ -18,7 +18,7 @@ function refuse(error) {
 }
 
 function start() {
-  // Its own launcher does not pass signals on: the server would outlive a SIGTERM.
+  // The `deno` package's launcher does not forward signals, so the server would outlive a SIGTERM.
   const deno = require("deno/install_api.cjs").runInstall();
   const { denoArguments } = require(join(folder, "deno_arguments.json"));
   return spawn(deno, [...denoArguments, join(folder, "main.js"), ...process.argv.slice(2)], {
@@ -28,8 +28,9 @@ function start() {
 }
 
 /**
- * npm and npx run commands in a shell, and a SIGTERM ends that shell alone: the server has to follow. A terminal that closes
- * sends SIGHUP to all of them, and the server stays then, as without npm.
+ * Stops the server when its parent shell exits. npm and npx run commands in a shell, and a SIGTERM
+ * ends only that shell. A closing terminal sends SIGHUP to all processes, and then the server keeps
+ * running, as it does without npm.
  * @param {import("node:child_process").ChildProcess} server
  */
 function endWithShell(server) {

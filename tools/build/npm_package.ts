@@ -1,10 +1,10 @@
-// Writes what the npm package holds in addition to its launcher: the bundle, and Deno's arguments.
+// Writes the npm package's contents other than the launcher: the bundle and Deno's arguments.
 
 import { cpSync, rmSync } from "node:fs";
 import { ROOT, runtimeFlags } from "./runtime_flags.ts";
 import { currentBundle } from "./server_bundle.ts";
 
-/** `package.json` and the launcher name it too. */
+/** `package.json` and the launcher also refer to this path. */
 const OUTPUT = `${ROOT}dist/npm`;
 
 const bundle = await currentBundle(ROOT);

@@ -1,4 +1,5 @@
-// The flags that Deno runs the server with, in the tasks, the npm package, the executable, tests and benchmarks.
+// The flags that Deno runs the server with, in the tasks, the npm package, the executable, tests
+// and benchmarks.
 
 import { fileURLToPath } from "node:url";
 
@@ -20,7 +21,7 @@ export const V8_FLAGS: readonly string[] = [
 ];
 export const V8_ARGUMENT: string = `--v8-flags=${V8_FLAGS.join(",")}`;
 
-/** By name, the values that are granted, or true for all. */
+/** For each permission, the granted values, or true for all. */
 export type PermissionSet = Readonly<Record<string, true | readonly string[]>>;
 
 /** Returns the permission set `server` of deno.json, which the tasks select with `-P`. */
@@ -28,7 +29,10 @@ export function serverPermissions(): PermissionSet {
   return JSON.parse(Deno.readTextFileSync(`${ROOT}deno.json`)).permissions.server;
 }
 
-/** Returns the arguments of `deno run` or `deno compile` that precede the entry module. They need no deno.json. */
+/**
+ * Returns the arguments of `deno run` or `deno compile` that precede the entry module. They need no
+ * deno.json.
+ */
 export function runtimeFlags(): string[] {
   const permissions = Object.entries(serverPermissions())
     .map(([name, values]) => `--allow-${name}${values === true ? "" : `=${values.join(",")}`}`);

@@ -1,20 +1,23 @@
 // Builds the one bundle that the tasks, the tests, the npm package and the executable run.
 //
-// Every thread holds its own copy of the code, and several hundred modules take far more memory than one bundle. A bundle's
-// folder is named after a hash of its sources, so it is built once after each change.
+// Every thread holds its own copy of the code, and several hundred modules take far more memory
+// than one bundle. A bundle's folder is named after a hash of its sources, so it is built once
+// after each change.
 
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 
 const FOLDER = "dist/serve";
-/** A server that is still running loads parts of its bundle later, so older ones stay for a while. */
+/**
+ * A server that is still running loads parts of its bundle later, so older ones stay for a while.
+ */
 const BUNDLES_KEPT = 8;
 /** Includes the download of the bundler. */
 const BUNDLE_MS_MAX = 120_000;
 
 /**
- * Returns the folder of the current bundle, relative to `root`, which ends with a separator. Its entry is `main.js`.
- * Throws if there is none and none can be built.
+ * Returns the folder of the current bundle, relative to `root`, which ends with a separator. Its
+ * entry is `main.js`. Throws if there is none and none can be built.
  */
 export async function currentBundle(root: string): Promise<string> {
   const fingerprint = fingerprintOf(root), folder = `${FOLDER}/${fingerprint}`;
@@ -67,7 +70,10 @@ async function bundle(root: string, output: string): Promise<void> {
   hideDynamicImports(root, output);
 }
 
-/** Deno reads every module that it sees in an `import()` at startup, in each thread. It does not see a computed name. */
+/**
+ * Deno loads every module named in a literal `import()` at startup, in each thread. A computed name
+ * keeps the import lazy.
+ */
 function hideDynamicImports(root: string, folder: string): void {
   for (const path of filesIn(root, folder)) {
     const code = Deno.readTextFileSync(root + path).replaceAll(
@@ -95,7 +101,10 @@ function fingerprintOf(root: string): string {
   return hash.digest("hex").slice(0, 16);
 }
 
-/** Fills Deno's cache of parsed modules. A server that did so itself would keep 25 MiB of the parser's memory. */
+/**
+ * Fills Deno's cache of parsed modules. A server that did so itself would keep 25 MiB of the
+ * parser's memory.
+ */
 async function analyze(root: string, folder: string): Promise<void> {
   const args = ["cache", ...filesIn(root, folder)];
   await new Deno.Command(Deno.execPath(), { args, cwd: root }).output();

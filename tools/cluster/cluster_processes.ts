@@ -1,4 +1,5 @@
-// Runs the NATS servers and nodes of a trial cluster as local processes. They end with the program that started them.
+// Runs the NATS servers and nodes of a trial cluster as local processes. They end with the program
+// that started them.
 import { type ChildProcess, spawn } from "node:child_process";
 import { ROOT, runtimeFlags } from "../build/runtime_flags.ts";
 import { checkoutEntry } from "../build/server_entry.ts";
@@ -26,7 +27,7 @@ export const HOW_TO_GET_NATS = `A cluster needs nats-server ${VERSION_MIN.join("
   others:     https://github.com/nats-io/nats-server/releases
 Set NATS_SERVER to use a program that is not on the PATH.`;
 
-/** By checkout. */
+/** Entry modules, by checkout. */
 const entries = new Map<string, string>();
 
 /** Returns the arguments between `deno run` and the subcommand. */
@@ -114,7 +115,7 @@ export class ClusterProcesses {
   readonly directory = Deno.makeTempDirSync({ prefix: "mayfly-cluster-" });
   readonly #nats: string;
   readonly #base: number;
-  /** Older servers lack this setting. They are good enough as long as none is killed. */
+  /** The sync setting, which older servers lack. They work as long as none is killed. */
   readonly #sync: string;
   #stopped: Promise<void> | null = null;
 
@@ -149,7 +150,10 @@ export class ClusterProcesses {
     return Array.from({ length: LOGS }, (_, i) => this.#base + ROUTE_ABOVE + i);
   }
 
-  /** With `routes`, the server reaches its peers through these ports only, and does not advertise its own. */
+  /**
+   * With `routes`, the server reaches its peers through these ports only, and does not advertise
+   * its own.
+   */
   startLog(i: number, routes?: readonly number[]): ClusterProcess {
     const { directory, routePorts } = this, path = `${directory}/nats-${i}.conf`;
     const urls = (routes ?? routePorts).map((port) => `"nats://127.0.0.1:${port}"`).join(", ");

@@ -1,4 +1,5 @@
-// A server survives an exception in a command handler, so tests have to look for it in the server's log.
+// A server survives an exception in a command handler, so tests have to look for it in the server's
+// log.
 import { HANDLER_EXCEPTION } from "../../src/engine/command_failures.ts";
 
 /** Throws with the logged stack if `output` reports such an exception. */

@@ -1,5 +1,5 @@
-// `deno task cluster`: three NATS servers and three groups of two nodes on this machine, to try a cluster out. Ctrl-C
-// stops them all and removes their files.
+// `deno task cluster`: three NATS servers and three groups of two nodes on this machine, to try a
+// cluster out. Ctrl-C stops them all and removes their files.
 import { ClusterProcesses, findNats, HOW_TO_GET_NATS, LOGS } from "./cluster_processes.ts";
 
 const GROUPS = 3;

@@ -1,9 +1,9 @@
-// Cuts from a test step's output what says why it is red. Pure: it must not know how it was run.
+// Extracts the reasons for a failure from a test step's output.
 
 /**
- * The part of `deno test`'s output (without colours) that names each failed test and its error. The
- * whole output where there is no such part, as after a crash. A report of hundreds of green titles
- * may be cut by whoever shows it, and the reason stands at its end.
+ * Returns the part of `deno test`'s uncoloured output that lists the failed tests and their errors,
+ * or all of it if there is no such part, as after a crash. The errors come last, so a viewer that
+ * truncates the full output would hide them.
  */
 export function failureReport(output: string): string {
   const errors = output.search(/^ ERRORS *$/m);
@@ -14,8 +14,8 @@ const SUMMARY_TESTS_MAX = 3;
 const SUMMARY_LINE_LENGTH_MAX = 200;
 
 /**
- * The title, the error and the failing line of the first failed tests, indented. They are repeated at the very end of the
- * output, which is all that some CI systems keep.
+ * The title, the error and the failing line of the first failed tests, indented. They are repeated
+ * at the very end of the output, which is all that some CI systems keep.
  */
 export function failureSummary(report: string): string[] {
   const failures = report.split(/^(?=.+ => \S+:\d+:\d+\nerror: )/m).slice(1, SUMMARY_TESTS_MAX + 1);

@@ -38,7 +38,10 @@ const PUBLIC_RUNTIME_ENV = { MAYFLY_PUBLIC_RUNTIME: "yes" };
 export const PUBLIC_RUNTIME_TESTS = ["http", "protocol", "last_reply", "large_value"]
   .map((name) => `tests/e2e/${name}_test.ts`);
 
-/** The TCP tests run on the back end that the server chooses, which is io_uring where that works, and on these. */
+/**
+ * The TCP tests run on the back end that the server chooses, which is io_uring where that works,
+ * and on these.
+ */
 const OTHER_BACKENDS = Deno.build.os === "linux" ? ["epoll", "runtime"] : [];
 export const BACKEND_TESTS = [
   "connections",

@@ -1,20 +1,19 @@
-// Counts the tests of one `deno test` run from its JUnit report, its printed output and its exit
-// code. Pure: it must not know files, processes or which folder the tests came from.
+// Counts the tests of one `deno test` run from its JUnit report, its output and its exit code.
 
-/** What one `deno test` process left behind. `junit` is null where no report was written. */
+/** The results of one `deno test` process. `junit` is null if no report was written. */
 export interface TestRun {
   readonly junit: string | null;
   readonly stdout: string;
   readonly exitCode: number;
-  /** True where the process was ended because it took too long. */
+  /** True if the process was killed for exceeding its time limit. */
   readonly timedOut: boolean;
   /** True if a title filter was given. */
   readonly filtered: boolean;
-  /** True if it is no failure that no test ran. */
+  /** True if running no tests is acceptable. */
   readonly mayBeEmpty: boolean;
 }
 
-/** Tests by outcome; `problems` are failures that no test stands for, one line each. */
+/** Test counts by outcome. `problems` describes failures that belong to no test, one line each. */
 export interface TestTotals {
   readonly passed: number;
   readonly failed: number;
@@ -29,9 +28,9 @@ interface TestCase {
 }
 
 /**
- * Totals of a run. A step inside a test is part of its test, except that a skipped step is a skip.
- * Whatever could hide a red test counts as one failure: no report, no tests,
- * a module that threw, a time-out, a non-zero exit that no test explains.
+ * Returns a run's totals. Steps count as part of their test, except that a skipped step counts as a
+ * skip. Anything that could hide a failing test counts as one failure: no report, no tests, an
+ * uncaught error, a timeout, or a nonzero exit code that no test explains.
  */
 export function junitTotals(run: TestRun): TestTotals {
   const cases = run.junit === null ? [] : testCases(run.junit);
@@ -39,7 +38,7 @@ export function junitTotals(run: TestRun): TestTotals {
   const passed = counted.filter((one) => one.outcome === "passed").length;
   const redCount = counted.filter((one) => one.outcome === "failed").length;
   const skipped = counted.filter((one) => one.outcome === "skipped")
-    // The report also marks what a filter left out as skipped; the output does not name those.
+    // The report also marks filtered-out tests as skipped, but the output does not list them.
     .filter((one) => !run.filtered || run.stdout.includes(`${one.name} ... ignored`))
     .map((one) => `${one.file}: ${one.name}`);
 
@@ -72,12 +71,12 @@ function testCases(junit: string): TestCase[] {
   return found;
 }
 
-/** Deno names a step `<test> > <step>`; a title may hold ` > ` too, so the test itself must exist. */
+/** Deno names a step `<test> > <step>`. A title may contain ` > ` too, so the parent must exist. */
 function isStep(one: TestCase, all: readonly TestCase[]): boolean {
   return all.some((other) => other.file === one.file && one.name.startsWith(`${other.name} > `));
 }
 
-/** Each line once: Deno prints the same heading under ERRORS and under FAILURES. */
+/** Deduplicated, because Deno prints the same heading under ERRORS and under FAILURES. */
 function lines(text: string, pattern: RegExp, prefix: string): string[] {
   return [...new Set([...text.matchAll(pattern)].map((match) => `${prefix} ${match[1]}`))];
 }

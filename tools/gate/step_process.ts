@@ -1,14 +1,13 @@
-// Runs one step of the gate as a process of its own group, with a time limit and bounded output.
-// It must not know what the step checks or how its result is counted.
+// Runs one step of the test runner in its own process group, with a time limit and bounded output.
 
-/** How a step's process ended. `output` is standard output and error as they came. */
+/** How a step's process ended. `output` interleaves standard output and standard error. */
 export interface StepOutcome {
   readonly exitCode: number;
   readonly output: string;
   readonly timedOut: boolean;
 }
 
-/** A step prints a few kilobytes; what runs wild is cut here instead of filling the memory. */
+/** A step normally prints a few kilobytes. Runaway output is truncated at this size. */
 const OUTPUT_BYTES_MAX = 8 << 20;
 
 const IS_WINDOWS = Deno.build.os === "windows";
@@ -16,8 +15,8 @@ const IS_WINDOWS = Deno.build.os === "windows";
 const running = new Set<number>();
 
 /**
- * Runs this Deno with `args` for at most `timeoutMs`, then kills it with every process it started.
- * Extra environment variables come in `env`. Never throws for a step that fails.
+ * Runs Deno with `args` and the extra variables in `env`. After `timeoutMs`, kills it and all its
+ * children. A failing step does not throw.
  */
 export async function runStep(
   args: readonly string[],
@@ -30,7 +29,7 @@ export async function runStep(
     stdin: "null",
     stdout: "piped",
     stderr: "piped",
-    // Its own process group, so that servers which a test left behind end with it.
+    // Its own process group, so that any servers that a test leaves behind are killed with it.
     detached: !IS_WINDOWS,
   }).spawn();
   running.add(child.pid);
@@ -47,7 +46,7 @@ export async function runStep(
   ]);
   const status = await child.status;
   clearTimeout(timer);
-  // Stray children would hold the pipes open. On Windows the id of an ended process names nothing.
+  // Stray children would hold the pipes open. Windows cannot kill the tree of an exited process.
   if (!IS_WINDOWS) killGroup(child.pid);
   running.delete(child.pid);
   await drained;
@@ -56,7 +55,7 @@ export async function runStep(
   return { exitCode: status.code, output: text + cut, timedOut };
 }
 
-/** Ends every step that is still running, for the runner's own signal handlers. */
+/** Kills every running step, for the runner's signal handlers. */
 export function killRunningSteps(): void {
   for (const pid of running) killGroup(pid);
 }
@@ -71,7 +70,7 @@ function killGroup(pid: number): void {
     Deno.kill(-pid, "SIGKILL");
   } catch (error) {
     if (error instanceof Deno.errors.NotFound || error instanceof TypeError) return;
-    // macOS answers EPERM for a group that holds only zombies.
+    // macOS returns EPERM for a group that contains only zombies.
     if (error instanceof Deno.errors.PermissionDenied) return;
     if (error instanceof Error && /ESRCH|No such process/.test(error.message)) return;
     throw error;

@@ -7,7 +7,7 @@ interface Packages {
   readonly conda?: string;
 }
 
-/** By the name that a test passes to `needs()`, or that `tests/support/needs.ts` gives a module. */
+/** Keyed by the name passed to `needs()`, or that `tests/support/needs.ts` derives for a module. */
 export const TEST_PROGRAMS: Readonly<Record<string, Packages>> = {
   "chromium": { apt: "chromium" },
   "curl": { apt: "curl", brew: "curl" },

@@ -1,15 +1,15 @@
-// The rules of the layout: which file may import which, where the host's API may appear, how files
-// are named and opened. Pure: it takes sources and gives offences, and must not read any folder.
+// The source layout rules: allowed imports, where host APIs may be used, file names and header
+// comments. The checks are pure functions of the source text.
 
 import { splitSource } from "./source_text.ts";
 
-/** A file of the tree; `path` is relative to its root, with slashes. */
+/** A source file. `path` is relative to the project root, with forward slashes. */
 export interface SourceFile {
   readonly path: string;
   readonly text: string;
 }
 
-/** One breach of one rule; `line` counts from 1. */
+/** A rule violation. `line` starts at 1. */
 export interface Offence {
   readonly path: string;
   readonly line: number;
@@ -117,11 +117,13 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   runtime: [],
 };
 
-/** Files of the root that every folder may import, and that import nothing of `src/`. */
+/** Files directly in `src/` that any folder may import, and that import nothing from `src/`. */
 const ROOT_LEAVES: readonly string[] = ["limits.ts", "clock.ts", "session.ts", "version.ts"]
   .map((name) => `src/${name}`);
 
-/** Platform differences and the scheduler, which every file may import, the root's leaves included. */
+/**
+ * Platform differences and the scheduler, which every file may import, the root's leaves included.
+ */
 const PORTABILITY: readonly string[] = [
   "pacing.ts",
   "platform.ts",
@@ -132,8 +134,8 @@ const PORTABILITY: readonly string[] = [
   .map((name) => `src/runtime/${name}`);
 
 /**
- * Seams of `protocol` and `wal` that the engine, the commands and telemetry speak through: interfaces, and the ring
- * that the engine appends to, with its board. A new one is named here on purpose.
+ * The files of `protocol` and `wal` that the layers below may import: interfaces, and the ring that
+ * the engine appends to, with its shared state. Additions should be deliberate.
  */
 const SEAMS: ReadonlySet<string> = new Set([
   "src/protocol/error_replies.ts",
@@ -163,10 +165,10 @@ const WIRE_FORMATS: Readonly<Record<string, readonly string[]>> = {
 /** The entry modules of threads, which may import anything. */
 const THREAD_ENTRY = /^src\/(?:main|\w+_thread)\.ts$/;
 const STORE_DOOR = "src/store/store.ts";
-/** For what reserves a store's memory and does not open it: the main thread would load all of the store for that. */
+/** Lets the main thread reserve the store's memory without loading the rest of the store. */
 const STORE_MEMORY = "src/store/store_memory.ts";
 
-/** Files other than thread entries that may use `Deno` and the Node modules that reach the machine. */
+/** Files other than thread entries that may use `Deno` and Node's system modules. */
 const HOST_FILES: readonly string[] = [
   "src/bytes/digest.ts",
   "src/process/host.ts",
@@ -180,12 +182,12 @@ const HOST_MODULES =
   /^node:(?:fs|net|os|process|child_process|worker_threads|http2?|https|dgram|tls|dns)(?:\/|$)/;
 
 const EMPTY_NAMES = /^(?:index|util|utils|helper|helpers|type|types|common|misc)$/;
-/** Put together here so that this file passes its own rule. */
+/** Assembled from pieces, so that this file passes its own rule. */
 const UNFINISHED = new RegExp(`\\b(?:${["TO" + "DO", "FIX" + "ME", "X".repeat(3)].join("|")})\\b`);
 
 const IMPORTS = /(?:\bfrom\s*|\bimport\s*(?:\(\s*)?)(["'])((?:(?!\1)[^\\\n])+)\1/g;
 
-/** All offences of a tree, in the order of its files and lines. */
+/** Returns all violations, ordered by file and line, followed by import cycles. */
 export function layoutOffences(files: readonly SourceFile[]): Offence[] {
   const each = files.flatMap((file) => {
     const found = [...nameOffences(file), ...textOffences(file), ...openingOffences(file)];
@@ -262,7 +264,7 @@ function toolOffences({ path, text }: SourceFile): Offence[] {
     }));
 }
 
-/** Why `path` may not import `specifier`, or null. */
+/** Returns why `path` may not import `specifier`, or null if it may. */
 function importOffence(path: string, specifier: string): string | null {
   if (!specifier.startsWith(".")) {
     if (HOST_MODULES.test(specifier) && !mayUseHost(path)) {
@@ -290,14 +292,18 @@ function importOffence(path: string, specifier: string): string | null {
   return `imports ${target}: ${from} may not import ${to === "" ? "an entry" : to}`;
 }
 
-/** The innermost folder of `path` that is a layer, else its top folder; "" for a file of the root. */
+/**
+ * Returns the innermost folder of `path` that is a layer, else its top folder, or "" in the root.
+ */
 function layerOf(path: string): string {
   const folders = path.split("/").slice(1, -1);
   while (folders.length > 1 && !(folders.join("/") in MAY_IMPORT)) folders.pop();
   return folders.join("/");
 }
 
-/** Why a file may not be where it is, or null: the root is for threads' entries and what everybody needs. */
+/**
+ * Returns why a file is misplaced, or null. The root is only for thread entries and ROOT_LEAVES.
+ */
 function placeOffence(path: string): string | null {
   const folder = layerOf(path);
   if (folder !== "") return folder in MAY_IMPORT ? null : "its folder is not in the layout";
@@ -306,7 +312,9 @@ function placeOffence(path: string): string | null {
     : "the root of src/ holds the entries of threads, limits, clock, session and version alone";
 }
 
-/** Circles of imports among the files of `src/`, types included: each once, at its first file. */
+/**
+ * Finds import cycles in `src/`, including type imports. Each is reported once, at its first file.
+ */
 function cycleOffences(files: readonly SourceFile[]): Offence[] {
   const imports = new Map(
     files.filter(({ path }) => path.startsWith("src/")).map(({ path, text }) => {

@@ -1,17 +1,17 @@
 // Splits TypeScript source into code, comments and strings, so that a rule about code does not fire
-// on a word in a comment. It knows no grammar beyond that, and nothing of files or rules.
+// on a word in a comment.
 
-/** The source with the same lines and columns, blanks where the other kinds of text were. */
+/** Copies of the source with parts blanked out. Lines and columns are preserved. */
 export interface SourceText {
-  /** Code alone: comments and the insides of strings are blanks. */
+  /** Comments and the contents of strings are blanked. */
   readonly code: string;
-  /** Code and strings: comments are blanks. */
+  /** Only comments are blanked. */
   readonly uncommented: string;
 }
 
 /**
- * Scans `source` once. Template strings keep the code inside `${}`. A slash opens a regular
- * expression where no value can stand before it, which is right for formatted source.
+ * Scans `source` once. Code inside a template's `${}` is kept. A slash starts a regular expression
+ * unless it follows a value, which is accurate enough for formatted source.
  */
 export function splitSource(source: string): SourceText {
   const code = [...source];

@@ -45,7 +45,7 @@ const TITLES: Readonly<Record<typeof GROUPS[number], string>> = {
   server: "Server",
   cluster: "Cluster",
 };
-/** Rows of mayfly's own, which Redis does not have. */
+/** Matches the `since` of commands that Redis does not have. */
 const OWN_VERSION = /^0\./;
 
 /** Too long for a table. The page lists the filters separately. */
@@ -54,7 +54,7 @@ const SHORT_SYNTAX: Readonly<Record<string, string>> = {
   "client|kill": "<ip:port | filter value [filter value ...]>",
 };
 
-/** A heading and a table for each group, Markdown. */
+/** Returns a Markdown heading and table for each command group. */
 export function commandTables(): string {
   const lines: string[] = [];
   for (const group of GROUPS) {

@@ -1,4 +1,4 @@
-// The manual's table of flags, out of the flags themselves and of what CONFIG SET changes; no file is written.
+// The manual's table of flags, generated from the flag and CONFIG SET definitions.
 import { parseConfig } from "../../src/config/config.ts";
 import {
   type Flag,
@@ -12,7 +12,7 @@ import { listParameters } from "../../src/config/parameters.ts";
 import { createSettingsMemory, Settings } from "../../src/config/settings.ts";
 import { code, escaped } from "./markdown.ts";
 
-/** A heading and a table for each topic, Markdown. */
+/** Returns a Markdown heading and table for each flag group. */
 export function flagTables(): string {
   const lines: string[] = [];
   const parameters = changeableParameters();
@@ -32,7 +32,7 @@ export function flagTables(): string {
   return lines.slice(1).join("\n");
 }
 
-/** By flag the name under which CONFIG SET changes it. */
+/** Returns the CONFIG SET parameter of each flag that can be changed at run time. */
 function changeableParameters(): ReadonlyMap<FlagName, string> {
   const parsed = parseConfig(new Map(), {}, { coreCount: 2, memoryBytes: 2 ** 30 });
   if (!("ok" in parsed)) throw new Error("Cannot list parameters: the defaults are refused");

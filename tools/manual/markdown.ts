@@ -1,11 +1,11 @@
-// Text as cells of Markdown's tables take it.
+// Escaping for Markdown table cells.
 
-/** `text` as code within a cell. */
+/** Formats `text` as inline code in a cell. */
 export function code(text: string): string {
   return `\`${escaped(text)}\``;
 }
 
-/** `text` within a cell, which a bar would end. */
+/** Escapes `|`, which would end the cell. */
 export function escaped(text: string): string {
   return text.replaceAll("|", "\\|");
 }

@@ -1,4 +1,4 @@
-// Fills a server with hashes of one shape over one connection, and checks a sample of them; measures nothing.
+// Loads a server with hashes of one shape, and verifies a sample of them.
 import { ReplyScanner } from "../../../src/cli/client/reply_scanner.ts";
 import { readReplies } from "../../../src/cli/client/closed_loop.ts";
 import { writeAll } from "../../../src/cli/client/socket.ts";
@@ -9,24 +9,24 @@ const READ_BYTES = 64 * 1024;
 const SAMPLE_HASHES = 100;
 const FIELD_DIGITS = 4;
 
-/** Hashes `<name>:<number>` with as many fields of 8 bytes, each with a value of 8 bytes. */
+/** Hashes named `<name>:<number>`, whose field names and values are 8 bytes each. */
 export interface HashShape {
   readonly name: string;
   readonly count: number;
   readonly fields: number;
 }
 
-/** The name of field number `index`: 8 bytes. */
+/** Returns an 8-byte field name. */
 export function fieldName(index: number): string {
   return `feat${String(index).padStart(FIELD_DIGITS, "0")}`;
 }
 
-/** The value of a field: 8 bytes that are no integer, which Redis would pack tighter. */
+/** Returns an 8-byte value. It is not an integer, which Redis would store more compactly. */
 export function fieldValue(hash: number, field: number): string {
   return `v${String((hash * 31 + field) % 1e6).padStart(7, "0")}`;
 }
 
-/** Writes every hash, field by field in order. Throws when any reply is an error. */
+/** Writes all the hashes. Throws if any reply is an error. */
 export async function loadHashes(port: number, shape: HashShape): Promise<void> {
   await sendRequests(port, shape.count, (index) => writing(shape, index));
 }

@@ -1,13 +1,11 @@
-// Fills a server with keys, deletes them and checks what it holds, pipelined over one connection;
-// measures nothing.
+// Loads, deletes and verifies a server's keys, pipelined over one connection.
 import { readReplies } from "../../../src/cli/client/closed_loop.ts";
 import { writeAll } from "../../../src/cli/client/socket.ts";
 import { openSocket } from "./load_connection.ts";
 import { ReplyScanner } from "../../../src/cli/client/reply_scanner.ts";
 import { keyPicker, keyText, type Protocol, RequestWriter, valueText } from "./requests.ts";
 
-// Replies of a batch are a few kilobytes: they fit the socket's buffers, so writing first and
-// reading after is safe.
+// A batch's replies fit the socket buffers, so writing it all before reading cannot deadlock.
 const BATCH_REQUESTS = 500;
 const READ_BYTES = 64 * 1024;
 const SAMPLE_KEYS = 1000;
@@ -17,9 +15,9 @@ export interface KeyRange {
   readonly count: number;
   readonly keyBytes: number;
   readonly valueBytes: number;
-  /** When all of them expire, in ms since 1970; absent: never. */
+  /** The expiry time of all keys, in ms since 1970. By default they have none. */
   readonly expiresAtMs?: number;
-  /** Leaves out the keys for which it says false. */
+  /** Skips the keys for which it returns false. */
   readonly only?: (index: number) => boolean;
 }
 
@@ -76,16 +74,16 @@ async function pipelined(
   }
 }
 
-/** What a sample of a server's keys showed. */
+/** The result of checking a sample of keys. */
 export interface KeyCheck {
   readonly missPercent: number;
-  /** Values of another length or, where asked for, other content. */
+  /** Values with the wrong length or, if checked, the wrong content. */
   readonly wrong: number;
 }
 
 /**
- * Reads a random sample of the range's keys one by one. `content` says whether the values must be
- * the loader's own; after redis-benchmark has written its own, only their length can be checked.
+ * Reads a random sample of the range's keys. With `content` "own", the values must be the loader's.
+ * Once redis-benchmark has overwritten them, only their length can be checked.
  */
 export async function checkKeys(
   target: Target,

@@ -1,4 +1,4 @@
-// Connections that are sent messages of their own accord; knows no channel and no command.
+// Connections that receive Pub/Sub messages or invalidations.
 import type { Socket } from "../../../src/runtime/socket.ts";
 import { writeAll } from "../../../src/cli/client/socket.ts";
 import { openSocket } from "./load_connection.ts";
@@ -7,13 +7,13 @@ const READ_BYTES = 64 * 1024;
 const SECONDS_MAX = 30;
 const encoder = new TextEncoder();
 
-/** Connections that count the bytes of what they are sent, and look at none of it. */
+/** Counts the bytes received, without parsing them. */
 export class Listeners {
   receivedBytes = 0;
   readonly #sockets: Socket[] = [];
   readonly #waiting: (() => void)[] = [];
 
-  /** One more connection, which begins by `requests`. */
+  /** Opens another connection and sends `requests` on it. */
   async add(port: number, requests: string): Promise<void> {
     const socket = await openSocket(port);
     this.#sockets.push(socket);
@@ -23,7 +23,7 @@ export class Listeners {
     void this.#read(socket, buffer);
   }
 
-  /** Resolves once that many bytes have come in all. Throws when they stay away. */
+  /** Resolves once `bytes` have been received in total. Throws if that takes too long. */
   async received(bytes: number): Promise<void> {
     const giveUpMs = performance.now() + SECONDS_MAX * 1000;
     while (this.receivedBytes < bytes) {
@@ -43,7 +43,7 @@ export class Listeners {
         for (const resolve of this.#waiting.splice(0)) resolve();
       }
     } catch {
-      // Closed by us.
+      // `close()` was called.
     }
   }
 }

@@ -1,5 +1,4 @@
-// The load generator's process: one specification as its argument, one line of JSON as its result;
-// knows a port and a protocol.
+// The load generator process. Takes a LoadSpec as its argument and prints its result as JSON.
 import { openConnections } from "./load_connection.ts";
 import { runClosed } from "./load_closed.ts";
 import { runLargeValues } from "./load_large.ts";
@@ -22,26 +21,24 @@ if (import.meta.main) {
     console.error(error instanceof Error ? error.message : String(error));
     Deno.exit(1);
   }
-  // Reads that are still pending would keep the process.
+  // Pending reads would keep the process alive.
   Deno.exit(0);
 }
 
 /**
- * Prints `ready` when every connection was answered, and after the end of standard input how many
- * were lost.
+ * Prints `ready` once all connections work. When standard input closes, prints how many were lost.
  */
 async function hold(spec: LoadSpec): Promise<void> {
   const connections = await openConnections(spec);
   let lost = 0;
-  // Nothing is due on these connections: whatever a read gives, end, error or bytes, is the
-  // server's fault.
+  // These connections expect nothing, so any result of a read counts as a lost connection.
   const spare = new Uint8Array(64);
   for (const connection of connections) {
     connection.socket.read(spare).then(() => lost++, () => lost++);
   }
   console.log("ready");
   for await (const _ of Deno.stdin.readable) {
-    // Nobody writes; the end is the message.
+    // Wait for the end of input.
   }
   console.log(lost);
 }

@@ -39,8 +39,7 @@ export async function runClosed(spec: LoadSpec): Promise<LoadResult> {
   });
 }
 
-// One buffer per connection, filled anew for each batch: the batch before was answered, so its
-// bytes have left.
+// Returns a function that refills one buffer per batch. That is safe once the last was answered.
 function batchWriter(spec: LoadSpec, seed: number): () => Uint8Array {
   const nextKey = keyPicker(seed, spec.keyCount);
   if (spec.keysPerGet > 1) {

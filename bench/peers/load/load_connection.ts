@@ -1,4 +1,4 @@
-// One connection of the load generator: a socket, its reply scanner and its buffers; knows no pace.
+// Opens the load generator's connections and sums up their results.
 import {
   type LoadConnection as AnyLoadConnection,
   readReplies,
@@ -10,16 +10,16 @@ import { RequestWriter } from "./requests.ts";
 import type { LoadResult, LoadSpec } from "./load_generator.ts";
 import type { LatencyHistogram } from "../report/statistics.ts";
 
-// The listen backlog of some servers is 511: more at once would only time out and try again.
+// Some servers have a listen backlog of 511. More concurrent connects would time out and retry.
 const OPENING_AT_ONCE_MAX = 100;
 const READ_BYTES_FEW = 64 * 1024;
 const READ_BYTES_MANY = 512;
 const MANY_CONNECTIONS = 1000;
 
-/** With the server's own fast socket: a generator that costs more than its target measures itself. */
+/** Uses the server's fast socket, so that the generator does not become the bottleneck. */
 export type LoadConnection = AnyLoadConnection<Socket>;
 
-/** Opens all connections and has each answered once, so that none waits in the backlog any more. */
+/** Opens all connections and completes a request on each, so that none is left in the backlog. */
 export async function openConnections(spec: LoadSpec): Promise<LoadConnection[]> {
   const connections: LoadConnection[] = [];
   const writer = new RequestWriter(spec.protocol, spec.keyBytes, spec.valueBytes);
@@ -54,12 +54,12 @@ export async function openConnections(spec: LoadSpec): Promise<LoadConnection[]>
   return connections;
 }
 
-/** A connection to a server on this machine that sends what is written at once. */
+/** Connects to a local server, with Nagle's algorithm off. */
 export async function openSocket(port: number): Promise<Socket> {
   return socketOf(await openTcp({ hostname: "127.0.0.1", port }));
 }
 
-/** Sums up what the connections saw. */
+/** Sums the connections' counters into a result. */
 export function loadResult(
   connections: readonly LoadConnection[],
   histogram: LatencyHistogram,

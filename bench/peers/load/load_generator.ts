@@ -1,13 +1,13 @@
-// Starts the project's own load generator in a process of its own and reads what it found; knows no
-// servers beyond a port.
+// Runs the project's load generator in a separate process and returns its results.
 import { fileURLToPath } from "node:url";
 import { type Child, runChild, startChild } from "../servers/children.ts";
 import type { Protocol } from "./requests.ts";
 
 /**
- * `closed`: every connection sends a batch, waits for its replies, sends the next. `paced`:
- * requests leave by the clock whether or not replies came. `hold`: connections are opened, answer
- * once and stay. `large`: one connection writes and reads one large value in a loop.
+ * `closed`: each connection sends a batch, waits for its replies, and sends the next.
+ * `paced`: requests are sent on a schedule, whether or not replies have arrived.
+ * `hold`: connections are opened, complete one request, and stay idle.
+ * `large`: one connection writes and reads one large value in a loop.
  */
 export type LoadMode = "closed" | "paced" | "hold" | "large";
 
@@ -21,47 +21,46 @@ export interface LoadSpec {
   readonly keyCount: number;
   readonly keyBytes: number;
   readonly valueBytes: number;
-  /** Above 1 every request is an MGET of that many keys. */
+  /** If above 1, every request is an MGET of that many keys. */
   readonly keysPerGet: number;
   /** Percent of requests that are SETs. */
   readonly setPercent: number;
   /** Requests per second over all connections, `paced` only. */
   readonly ratePerS: number;
-  /** Runs unrecorded first, then recorded. */
+  /** The warm-up, which is not recorded, and the recorded time after it. */
   readonly warmSeconds: number;
   readonly seconds: number;
-  /** A request that each connection sends once, at first. */
+  /** A request that each connection sends once, at the start. */
   readonly opening?: string;
-  /** A request behind every batch, `closed` only: its reply belongs to the batch, and counts for none. */
+  /**
+   * A request appended to every batch, `closed` only. It is timed but not counted as an operation.
+   */
   readonly closing?: string;
 }
 
 export interface LoadResult {
-  /** Requests answered while recording, and with the warm-up. */
+  /** Requests answered while recording, and in total including the warm-up. */
   readonly operations: number;
   readonly operationsTotal: number;
   readonly seconds: number;
   readonly misses: number;
-  /**
-   * Values that arrived, with the warm-up's; with the misses they must make up every key that was
-   * asked for.
-   */
+  /** Values received, including the warm-up. Values plus misses must equal the keys requested. */
   readonly values: number;
   readonly errors: number;
   readonly firstError: string;
   readonly wrongLengths: number;
-  /** Requests that were due and not sent because 64 on their connection had no answer: the server. */
+  /** Requests dropped because the server had 64 unanswered on their connection. */
   readonly stalled: number;
-  /** Requests that were due and not sent because the generator itself came too late: the machine. */
+  /** Requests dropped because the generator itself fell behind. */
   readonly late: number;
   readonly latencyUsP50: number;
   readonly latencyUsP99: number;
   readonly latencyUsMax: number;
-  /** The same for as long a time as `seconds` before recording began, `paced` only; else 0. */
+  /** The p99 of the `seconds` before recording began, `paced` only. Otherwise 0. */
   readonly latencyUsP99Warm: number;
 }
 
-/** The fields of a plain run of GETs, to be overridden. */
+/** The defaults describe a plain run of GETs. */
 export const LOAD_DEFAULTS = {
   connections: 50,
   pipeline: 1,
@@ -74,11 +73,11 @@ export const LOAD_DEFAULTS = {
   seconds: 3,
 } as const;
 
-// Opening ten thousand connections takes a few seconds; a server that hangs must not take minutes.
+// Opening 10,000 connections takes a few seconds, but a hung server must not take minutes.
 const START_SECONDS_MAX = 20;
 const SLOWNESS_MAX = 10;
 
-/** Runs the generator to its end. Throws with its error text when it fails. */
+/** Runs the generator to completion. Throws its error text if it fails. */
 export async function generateLoad(spec: LoadSpec): Promise<LoadResult> {
   const secondsMax = START_SECONDS_MAX + SLOWNESS_MAX * (spec.warmSeconds + spec.seconds);
   return JSON.parse(
@@ -86,17 +85,12 @@ export async function generateLoad(spec: LoadSpec): Promise<LoadResult> {
   ) as LoadResult;
 }
 
-/**
- * Connections that stay open until `release`, which gives the number that the server closed
- * meanwhile.
- */
+/** Connections that stay open until `release()`, which returns how many the server has closed. */
 export interface HeldConnections {
   release(): Promise<number>;
 }
 
-/**
- * Opens `spec.connections` connections, each having been answered once. Throws when one cannot be.
- */
+/** Opens `spec.connections` connections and completes a request on each. Throws on failure. */
 export async function holdConnections(spec: LoadSpec): Promise<HeldConnections> {
   const child: Child = startChild(Deno.execPath(), clientArguments(spec), {
     keepStdout: true,
@@ -128,9 +122,9 @@ function clientArguments(spec: LoadSpec): string[] {
 }
 
 /**
- * Why the replies to a run of nothing but GETs (or MGETs) are wrong, or null when each key got a
- * value of the right length or, where `missesMax` allows, none. A server that answers something
- * else quickly must not look fast.
+ * Validates a run of only GETs or MGETs, so that a server cannot look fast by replying wrongly.
+ * Returns an error, or null if every key had a value of the right length, apart from at most
+ * `missesMax` misses.
  */
 export function wrongReplies(
   result: LoadResult,

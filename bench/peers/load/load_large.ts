@@ -1,5 +1,4 @@
-// The load generator's large values: one connection that writes a value and reads it back in a
-// loop; knows no small ones.
+// The load generator's `large` mode: one connection writes a large value and reads it back.
 import { readReplies } from "../../../src/cli/client/closed_loop.ts";
 import { writeAll } from "../../../src/cli/client/socket.ts";
 import { type LoadConnection, loadResult, openSocket } from "./load_connection.ts";
@@ -10,10 +9,7 @@ import { LatencyHistogram } from "../report/statistics.ts";
 
 const READ_BYTES = 1 << 20;
 
-/**
- * Writes and reads a value of `valueBytes` until the time is up, at least once; one operation is
- * one write and one read.
- */
+/** Loops until the time is up, and at least once. One operation is one write and one read. */
 export async function runLargeValues(spec: LoadSpec): Promise<LoadResult> {
   const socket = await openSocket(spec.port);
   const connection: LoadConnection = {

@@ -1,5 +1,4 @@
-// The load generator's open loop: requests leave by the clock, whether or not earlier replies have
-// come; knows no saturation.
+// The load generator's open loop: requests are sent on a schedule, regardless of replies.
 import {
   awaitLastReplies,
   LAST_REPLIES_MS_MAX,
@@ -15,10 +14,10 @@ const OUTSTANDING_MAX = 64;
 const BEHIND_MS_MAX = 200;
 
 /**
- * Sends `ratePerS` requests a second, round robin over the connections. Latency runs from the
- * moment a request leaves to its reply; as sending never waits for the server, a stalled server
- * delays the recorded requests, not the record. What is due but cannot be sent counts as `stalled` (64 unanswered on
- * its connection) or `late` (the generator more than 200 ms behind).
+ * Sends `ratePerS` requests per second, round robin over the connections. Latency is measured from
+ * send to reply. Sending never waits for the server, so a stall shows up in the latencies. A
+ * request that cannot be sent counts as `stalled` (64 unanswered on its connection) or `late` (the
+ * generator is more than 200 ms behind).
  */
 export async function runPaced(spec: LoadSpec): Promise<LoadResult> {
   const writer = new RequestWriter(spec.protocol, spec.keyBytes, spec.valueBytes);

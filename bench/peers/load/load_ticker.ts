@@ -1,15 +1,12 @@
-// A thread that does nothing but sleep and count, so that the generator is woken far more finely
-// than timers allow; knows no requests.
+// A ticker thread that wakes the load generator at a finer resolution than timers allow.
 
-// Layout of the shared cells: the count of ticks, a cell nobody notifies (to sleep on), the stop
-// flag.
+// The shared words: the tick count, a word that is only slept on, and the stop flag.
 const TICKS = 0, SLEEP = 1, STOP = 2;
 const CELLS = 3;
-// Deno's timers wake after 1 to 2 ms; a thread in Atomics.wait comes back within 0.1 ms of its
-// time.
+// Deno's timers fire after 1 to 2 ms, whereas Atomics.wait is accurate to 0.1 ms.
 const TICK_MS = 0.25;
 
-/** The other thread's pulse; `next` resolves at the next tick, at once if one was missed. */
+/** `next()` resolves at the next tick, or immediately if a tick was missed. */
 export class LoadTicker {
   readonly #cells = new Int32Array(new SharedArrayBuffer(CELLS * 4));
   readonly #worker = new Worker(import.meta.url, { type: "module" });

@@ -1,5 +1,4 @@
-// Runs redis-benchmark (or Valkey's copy of it) and reads its figures; knows no servers beyond a
-// port.
+// Runs redis-benchmark or valkey-benchmark and parses its results.
 import { runChild } from "../servers/children.ts";
 
 export interface RedisBenchmarkSpec {
@@ -8,11 +7,14 @@ export interface RedisBenchmarkSpec {
   readonly pipeline: number;
   readonly operations: number;
   readonly keyCount: number;
-  /** Of the values that its own tests write. */
+  /** The value size for its built-in tests. */
   readonly valueBytes?: number;
-  /** `get` and `set` are its own tests; anything else is a command, word by word. */
+  /** `get` and `set` are its built-in tests. An array is a custom command. */
   readonly command: "get" | "set" | readonly string[];
-  /** One more argument, of this length: the system takes none above 128 KiB on a command line. */
+  /**
+   * Appends an argument of this length via stdin, since a command-line argument is limited to 128
+   * KiB.
+   */
   readonly lastArgumentBytes?: number;
   /** Opens a connection for each request. */
   readonly reconnects?: boolean;
@@ -28,9 +30,8 @@ export interface RedisBenchmarkResult {
 const COLUMNS_AFTER_NAME = 7;
 
 /**
- * The figures of the last row of redis-benchmark's `--csv` output. They are counted from the right,
- * because the name in front is the whole command with whatever it contains. Throws when the output
- * is no such table.
+ * Parses the last row of redis-benchmark's `--csv` output. Columns are counted from the right,
+ * because the first is the whole command and may contain commas. Throws on any other output.
  */
 export function parseRedisBenchmarkCsv(text: string): RedisBenchmarkResult {
   const lines = text.trim().split("\n");
@@ -52,7 +53,7 @@ export function parseRedisBenchmarkCsv(text: string): RedisBenchmarkResult {
 
 let found: string | null | undefined;
 
-/** The benchmark command that is installed, or null. */
+/** Returns the name of the installed benchmark program, or null. */
 export async function findRedisBenchmark(): Promise<string | null> {
   if (found !== undefined) return found;
   found = null;
@@ -68,10 +69,7 @@ export async function findRedisBenchmark(): Promise<string | null> {
   return found;
 }
 
-/**
- * Runs it to its end within `secondsMax`. Throws when the server answers an error (it then exits
- * with 1).
- */
+/** Runs redis-benchmark for at most `secondsMax`. Throws if the server replies with an error. */
 export async function runRedisBenchmark(
   executable: string,
   spec: RedisBenchmarkSpec,

@@ -1,17 +1,17 @@
-// Sends any requests over one connection, as fast as their replies come; measures nothing.
+// Sends arbitrary requests over one pipelined connection, to load test data.
 import { ReplyScanner } from "../../../src/cli/client/reply_scanner.ts";
 import { readReplies } from "../../../src/cli/client/closed_loop.ts";
 import { writeAll } from "../../../src/cli/client/socket.ts";
 import { type LoadConnection, openSocket } from "./load_connection.ts";
 
-// Replies of a batch fit the socket's buffers, so writing first and reading after is safe.
+// A batch's replies fit the socket buffers, so writing it all before reading cannot deadlock.
 const BATCH_REQUESTS = 100;
 const BATCH_CHARACTERS = 1 << 20;
 const READ_BYTES = 64 * 1024;
 const NUMBER_DIGITS = 12;
 const encoder = new TextEncoder();
 
-/** One request, in RESP. Words are ASCII. */
+/** Encodes a request as RESP. The words must be ASCII. */
 export function request(words: readonly string[]): string {
   return `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join("")}`;
 }
@@ -21,7 +21,7 @@ export function numberedKey(name: string, index: number): string {
   return `${name}:${String(index).padStart(NUMBER_DIGITS, "0")}`;
 }
 
-/** Sends `count` requests, each of the words that `wordsOf` gives for its number. Throws when any reply is an error. */
+/** Sends the requests `wordsOf(0)` to `wordsOf(count - 1)`. Throws if any reply is an error. */
 export async function sendRequests(
   port: number,
   count: number,

@@ -1,5 +1,4 @@
-// Writes the requests that the load generator and the loader send, in RESP and in memcached's text
-// protocol; knows no sockets.
+// Encodes the load generator's requests, in RESP and in memcached's text protocol.
 
 import type { Protocol } from "../../../src/cli/client/reply_scanner.ts";
 
@@ -17,16 +16,16 @@ export function keyText(index: number, keyBytes = KEY_BYTES): string {
 }
 
 /**
- * The value that the loader stores under key number `index`: recognisable, and different from key
- * to key.
+ * Returns the value that the loader stores for key `index`. It differs per key, so it can be
+ * checked.
  */
 export function valueText(index: number, valueBytes: number): string {
   return `${index}:`.padEnd(valueBytes, String.fromCharCode(97 + index % 26)).slice(0, valueBytes);
 }
 
 /**
- * Requests for keys and values of one size, from templates in which only the key's digits (and the
- * value's first bytes, when asked) change: the generator must cost less than the server it drives.
+ * Encodes requests for keys and values of one size by patching templates, because the generator
+ * must cost less than the server that it drives.
  */
 export class RequestWriter {
   readonly #get: Uint8Array;
@@ -39,7 +38,10 @@ export class RequestWriter {
   readonly #keyBytes: number;
   readonly #valueBytes: number;
 
-  /** SETs are of keys that expire at `expiresAtMs`, in ms since 1970 (whole seconds in memcached's); 0: never. */
+  /**
+   * SETs expire at `expiresAtMs` (ms since 1970, rounded up to seconds for memcached), or never for
+   * 0.
+   */
   constructor(protocol: Protocol, keyBytes: number, valueBytes: number, expiresAtMs = 0) {
     const key = keyText(0, keyBytes);
     const value = "x".repeat(valueBytes);
@@ -66,7 +68,7 @@ export class RequestWriter {
     return Math.max(this.#set.length, this.#get.length, this.#delete.length);
   }
 
-  /** The bytes that each GET takes. */
+  /** The length of a GET request. */
   get getBytes(): number {
     return this.#get.length;
   }
@@ -85,7 +87,7 @@ export class RequestWriter {
     return at + this.#set.length;
   }
 
-  /** Writes a SET of `valueText(index)` at `at` and returns where it ends; slower, for loading. */
+  /** Like `writeSet()`, with the value `valueText(index)`. Slower, and meant for loading. */
   writeSetOwnValue(into: Uint8Array, at: number, index: number): number {
     const end = this.writeSet(into, at, index);
     const from = at + this.#setValueAt;
@@ -139,7 +141,7 @@ export class ManyGetWriter {
   }
 }
 
-/** The bytes before a large value in a SET of it, and the GET of it. */
+/** Returns the parts of a SET before and after a large value, and the matching GET. */
 export function largeValueRequests(
   protocol: Protocol,
   key: string,
@@ -159,7 +161,7 @@ export function largeValueRequests(
   };
 }
 
-/** A fast generator of key numbers (xorshift32): Math.random is no slower but cannot be seeded. */
+/** Returns a seeded generator of key numbers (xorshift32). Math.random cannot be seeded. */
 export function keyPicker(seed: number, keyCount: number): () => number {
   let state = (seed | 0) === 0 ? 1 : seed | 0;
   return () => {
@@ -170,7 +172,7 @@ export function keyPicker(seed: number, keyCount: number): () => number {
   };
 }
 
-// Overwrites the digits that end before `end`; the template's zeros stay to their left.
+// Writes `index` right-aligned before `end`, over the template's zeros.
 function writeDigits(into: Uint8Array, end: number, index: number): void {
   for (let rest = index, at = end - 1; rest > 0; at--) {
     const tenth = (rest / 10) | 0;

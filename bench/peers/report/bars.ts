@@ -1,12 +1,11 @@
-// The figures that mayfly must reach, and the judgement on measured ones; knows no servers and
-// starts nothing.
+// mayfly's performance targets, called bars in the report, and the check of results against them.
 import { median, pairedRatio } from "./statistics.ts";
 import type { Metric, Sample } from "../workloads/workload.ts";
 import { SCENARIOS } from "../workloads/scenarios.ts";
 
 /**
- * One demand. `against` compares with that server, `beside` with another workload of the same one,
- * paired run by run; without either the figure itself is judged.
+ * A bound on a metric. It applies to the ratio to another server (`against`) or to another workload
+ * on the same server (`beside`), paired by run. With neither, it applies to the metric itself.
  */
 export interface Condition {
   readonly metric: Metric;
@@ -16,7 +15,7 @@ export interface Condition {
   readonly atLeast?: number;
 }
 
-/** A demand on one workload; any one of its conditions is enough. */
+/** A target for one workload. It is met if any one of its conditions holds. */
 export interface Bar {
   readonly group: string;
   readonly workload: string;
@@ -49,7 +48,9 @@ function plain(group: string, workload: string, text: string, metric: Metric, at
   return { group, workload, text, anyOf: [{ metric, atMost }] };
 }
 
-/** What a command for model servers may cost beside the older one that does less. */
+/**
+ * A target for an inference command's CPU time, relative to the simpler command that it extends.
+ */
 function toOlder(command: string, older: string, atMost: number): Bar {
   return {
     group: "inference",
@@ -139,17 +140,18 @@ export const BARS: readonly Bar[] = [
 ];
 
 /**
- * What became of a bar for one mayfly: `missing` when its workload was not run or one side failed.
+ * The verdict on one target for one server. `missing` means that its workload did not run or
+ * failed.
  */
 export interface Judgement {
   readonly server: string;
   readonly bar: Bar;
   readonly verdict: "met" | "missed" | "missing";
-  /** The figure for each condition, in order. */
+  /** The measured value for each condition, in order. */
   readonly figures: readonly number[];
 }
 
-/** The figures of one metric, by alternation. */
+/** Returns the values of one metric, by run. */
 export function figuresByRun(
   samples: readonly Sample[],
   server: string,
@@ -167,8 +169,8 @@ export function figuresByRun(
 }
 
 /**
- * Judges one server against every bar whose group was run. Errors are judged by their highest
- * count, not their median.
+ * Checks a server against the targets of the groups that ran. Errors use the maximum, not the
+ * median.
  */
 export function judge(
   samples: readonly Sample[],
@@ -197,7 +199,7 @@ function holds(condition: Condition, figure: number): boolean {
   return figure <= (condition.atMost ?? Infinity) && figure >= (condition.atLeast ?? -Infinity);
 }
 
-/** `≤ 0.7`, or `≤ 1.5 or ≤ 200`. */
+/** Formats a target as `≤ 0.7` or `≤ 1.5 or ≤ 200`. */
 export function boundText(bar: Bar): string {
   return bar.anyOf.map(({ atMost, atLeast }) =>
     atMost !== undefined ? `≤ ${atMost}` : `≥ ${atLeast}`

@@ -1,4 +1,4 @@
-// Draws a group's medians as an SVG of bars, for light and for dark pages; the same report gives the same picture.
+// Draws a group's medians as a deterministic SVG bar chart, for light or dark pages.
 import type { Report } from "./report.ts";
 import { median } from "./statistics.ts";
 import type { Metric, Sample } from "../workloads/workload.ts";
@@ -6,7 +6,7 @@ import type { Metric, Sample } from "../workloads/workload.ts";
 export const SCHEMES = ["light", "dark"] as const;
 export type Scheme = typeof SCHEMES[number];
 
-/** What a group is judged by, where it is not the server's CPU per operation. */
+/** The metric to chart for groups that are not measured by CPU time per operation. */
 const FIGURES: Readonly<Record<string, { metric: Metric; title: string; unit: string }>> = {
   memory: { metric: "bytesPerKey", title: "memory per key", unit: "bytes" },
   connections: { metric: "bytesPerConnection", title: "memory per idle connection", unit: "bytes" },
@@ -18,7 +18,7 @@ const COLOURS: Readonly<Record<Scheme, Readonly<Record<string, string>>>> = {
   light: { text: "#1f2328", muted: "#59636e", line: "#d1d9e0" },
   dark: { text: "#e6edf3", muted: "#9198a1", line: "#3d444d" },
 };
-/** By server; told apart by lightness too, for those who see no colours. */
+/** Bar colours by server. They also differ in lightness, for colour-blind readers. */
 const BARS: Readonly<Record<Scheme, Readonly<Record<string, string>>>> = {
   light: { mayfly: "#0b7a4b", redis: "#e07a5f", valkey: "#6c7fd8", memcached: "#a8a29e" },
   dark: { mayfly: "#3fcf8e", redis: "#b9533a", valkey: "#5566bb", memcached: "#78716c" },
@@ -39,7 +39,7 @@ interface Row {
   readonly values: readonly (readonly [server: string, value: number])[];
 }
 
-/** The picture of a group's figures, or null where the report holds none. */
+/** Returns a group's chart, or null if the report has no data for it. */
 export function groupChart(report: Report, group: string, scheme: Scheme): string | null {
   const { metric, title, unit } = FIGURES[group] ?? CPU;
   const rows = rowsOf(report.samples.filter((each) => each.group === group), group, metric);

@@ -1,6 +1,5 @@
-// Names the machine a benchmark ran on; knows nothing of servers.
+// Describes the machine that a benchmark runs on.
 
-/** What a reader needs to judge a figure by. */
 export interface Machine {
   readonly cpu: string;
   readonly cores: number;

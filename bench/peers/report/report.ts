@@ -1,4 +1,4 @@
-// Turns samples into a markdown page and a JSON document; knows no processes.
+// Formats benchmark samples as Markdown tables and a report page.
 import { boundText, figuresByRun, type Judgement } from "./bars.ts";
 import type { Machine } from "./machine.ts";
 import { median, pairedRatio } from "./statistics.ts";
@@ -52,10 +52,7 @@ const COLUMNS: readonly { title: string; metric: Metric; ratio: boolean; digits:
   { title: "steal %", metric: "stealPercent", ratio: false, digits: 1 },
 ];
 
-/**
- * The samples of one group as a markdown table, medians over the runs; columns that nobody filled
- * are left out.
- */
+/** Returns a Markdown table of a group's medians, without empty columns. */
 export function groupTable(samples: readonly Sample[], group: string): string {
   const own = samples.filter((sample) => sample.group === group);
   const columns = COLUMNS.filter(({ metric }) =>
@@ -86,7 +83,7 @@ export function groupTable(samples: readonly Sample[], group: string): string {
   );
 }
 
-/** The bars beside what was measured. */
+/** Returns a table of the targets and their measured values. */
 export function barTable(judgements: readonly Judgement[]): string {
   return table(
     ["workload", "server", "bar", "bound", "measured", "verdict"],
@@ -101,7 +98,9 @@ export function barTable(judgements: readonly Judgement[]): string {
   );
 }
 
-/** The page: machine and versions, bars, the groups' tables unless left out, failures. */
+/**
+ * Returns the report page: machine, versions, targets, optionally the groups' tables, and failures.
+ */
 export function markdownReport(report: Report, withGroups = true): string {
   const { machine, sizes } = report;
   const gib = (machine.memoryBytes / 2 ** 30).toFixed(1);

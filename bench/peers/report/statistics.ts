@@ -1,7 +1,6 @@
-// Medians, paired ratios and a latency histogram for the load benchmark; knows no servers, no
-// clocks and no files.
+// Medians, paired ratios and a latency histogram for the load benchmark.
 
-/** The middle of the values, the mean of the two middle ones for an even count; NaN for none. */
+/** Returns NaN for no values. */
 export function median(values: readonly number[]): number {
   if (values.length === 0) return NaN;
   const sorted = [...values].sort((a, b) => a - b);
@@ -10,10 +9,9 @@ export function median(values: readonly number[]): number {
 }
 
 /**
- * The median of `ours[i] / theirs[i]`, dimensionless. Runs are paired because a shared machine
- * drifts: the two figures of one alternation were taken seconds apart, the medians of all may be
- * minutes apart. Runs that only one side has, and pairs whose divisor is not above zero, are left
- * out; NaN when none remains.
+ * Returns the median of `ours[i] / theirs[i]`. Runs are paired because a shared machine drifts: the
+ * two results of one run are seconds apart, whereas the two medians may be minutes apart. Skips
+ * runs that only one side has or whose divisor is not positive, and returns NaN if none remain.
  */
 export function pairedRatio(
   ours: ReadonlyMap<number, number>,
@@ -27,17 +25,13 @@ export function pairedRatio(
   return median(ratios);
 }
 
-// One bucket per microsecond below 1,024, then 512 buckets per doubling: an error below 0.2 % at
-// any length.
+// One bucket per µs below 1,024, then 512 buckets per doubling, for an error below 0.2 %.
 const SUB_BUCKET_BITS = 9;
 const SUB_BUCKETS = 1 << SUB_BUCKET_BITS;
 const LATENCY_US_MAX = 0x7fff_ffff;
 const BUCKETS = (31 - SUB_BUCKET_BITS) * SUB_BUCKETS + 2 * SUB_BUCKETS;
 
-/**
- * Latencies in microseconds, in a table of fixed size, so that a long run costs no more memory than
- * a short one.
- */
+/** A fixed-size histogram of latencies in µs. */
 export class LatencyHistogram {
   readonly #counts = new Float64Array(BUCKETS);
   #total = 0;

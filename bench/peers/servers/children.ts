@@ -1,11 +1,10 @@
-// Every process that the benchmark starts, so that none outlives it; knows a process's id and
-// output, not its purpose.
+// Tracks the benchmark's child processes, so that none outlives it.
 
 const STDERR_CHARACTERS_MAX = 4096;
 const STDOUT_CHARACTERS_MAX = 1 << 20;
 const TERM_GRACE_MS = 5000;
 
-/** A started process; `end` stops it by its id and waits until it is gone. */
+/** A child process. `end()` signals it and waits for it to exit. */
 export interface Child {
   readonly pid: number;
   readonly exited: Promise<Deno.CommandStatus>;
@@ -17,28 +16,27 @@ export interface Child {
   firstLine(): Promise<string | null>;
   /** Writes all of `text` to standard input and closes it. */
   sendStdin(text: string): Promise<void>;
-  /** Closes standard input, which the load generator's `hold` mode takes as its end. */
+  /** Closes standard input, which ends the load generator's `hold` mode. */
   closeStdin(): Promise<void>;
   end(signal?: Deno.Signal): Promise<void>;
 }
 
 const running = new Map<number, Deno.ChildProcess>();
 
-/** Kills by id whatever is still running. Safe in a signal handler: it waits for nothing. */
+/** Kills all running children. It does not wait, so it is safe in a signal handler. */
 export function killChildren(): void {
   for (const child of running.values()) {
     try {
       child.kill("SIGKILL");
     } catch {
-      // It ended between the look and the kill.
+      // It has already exited.
     }
   }
   running.clear();
 }
 
 /**
- * Starts `command` with its output read all the time (a full pipe would stop it) and kept within
- * bounds.
+ * Starts `command`. Its output is drained into bounded buffers, since a full pipe would block it.
  */
 export function startChild(
   command: string,
@@ -83,7 +81,7 @@ export function startChild(
     firstLine: () => line,
     sendStdin: async (text) => {
       const writer = process.stdin.getWriter();
-      // A command that ends before it has read everything says why by its exit code.
+      // If the command exits before reading everything, its exit code reports why.
       await writer.write(new TextEncoder().encode(text)).then(() => writer.close()).catch(() => {});
     },
     closeStdin: () => process.stdin.close().catch(() => {}),
@@ -92,13 +90,13 @@ export function startChild(
       try {
         process.kill(signal);
       } catch {
-        // It ended on its own.
+        // It has already exited.
       }
       const hard = setTimeout(() => {
         try {
           process.kill("SIGKILL");
         } catch {
-          // It ended within the grace.
+          // It exited within the grace period.
         }
       }, TERM_GRACE_MS);
       await exited;
@@ -107,10 +105,7 @@ export function startChild(
   };
 }
 
-/**
- * Runs a command to its end within `secondsMax` and gives its standard output; throws with its
- * error text otherwise.
- */
+/** Runs a command for at most `secondsMax` and returns its standard output. Throws if it fails. */
 export async function runChild(
   command: string,
   args: readonly string[],
@@ -148,6 +143,6 @@ async function drain(
   try {
     for await (const chunk of stream) take(decoder.decode(chunk, { stream: true }));
   } catch {
-    // The pipe broke with the process; `exited` tells the rest.
+    // The pipe broke when the process died. `exited` reports the status.
   }
 }

@@ -1,15 +1,18 @@
-// How each server of the comparison is found, started and asked for its version; knows no workload.
+// Finds and starts the servers to compare, and reads their versions.
 import { type Child, runChild, startChild } from "./children.ts";
 import type { Protocol } from "../load/requests.ts";
 import { runtimeFlags } from "../../../tools/build/runtime_flags.ts";
 import { checkoutEntry, SOURCE_ENTRY } from "../../../tools/build/server_entry.ts";
 
-/** What a workload may ask of a server beyond the defaults. */
+/** A workload's server settings. */
 export interface StartOptions {
   readonly workers: number;
   readonly clientsMax?: number;
   readonly valueBytesMax?: number;
-  /** Turns persistence on. `snapshot` leaves the AOF of Redis off, so that it restarts from its RDB file. */
+  /**
+   * Turns persistence on. `snapshot` leaves the AOF of Redis off, so that it restarts from its RDB
+   * file.
+   */
   readonly fsync?: "everysec" | "always" | "snapshot";
   /** Servers that are started with the same name share their data directory. Default: a new one. */
   readonly dataName?: string;
@@ -22,7 +25,10 @@ interface MayflyVariant {
 }
 
 export interface Peer {
-  /** `mayfly`, `redis`, `valkey`, `memcached`; a second checkout is `mayfly-2`, another back end `mayfly-epoll`. */
+  /**
+   * `mayfly`, `redis`, `valkey`, `memcached`; a second checkout is `mayfly-2`, another back end
+   * `mayfly-epoll`.
+   */
   readonly name: string;
   readonly protocol: Protocol;
   readonly version: string;
@@ -39,8 +45,7 @@ export interface RunningServer {
 const START_MS_MAX = 20_000;
 const PROBE_GAP_MS = 10;
 const VERSION_SECONDS_MAX = 10;
-// Below the range that the kernel draws clients' ports from, so that ten thousand clients cannot
-// take one.
+// Below the kernel's ephemeral port range, so that 10,000 clients cannot take a server's port.
 const PORT_MIN = 20_000;
 const PORT_COUNT = 10_000;
 const PORT_TRIES_MAX = 100;
@@ -62,10 +67,7 @@ export function freePort(): number {
   );
 }
 
-/**
- * mayfly from each of the directories, and every other server that is installed. Throws when a
- * directory has no mayfly.
- */
+/** Returns mayfly from each directory, and every other installed server. */
 export async function findPeers(
   mayflyDirs: readonly string[],
   scratchDir: string,
@@ -187,11 +189,11 @@ function memcachedPeer(version: string): Peer {
       const port = freePort();
       const flags = ["-l", "127.0.0.1", "-p", `${port}`, "-U", "0", "-t", `${options.workers}`];
       flags.push("-m", `${MEMCACHED_MEGABYTES}`, "-c", `${options.clientsMax ?? 1024}`);
-      // Room for the item's own header above the value.
+      // Leave space for the item header in addition to the value.
       if (options.valueBytesMax !== undefined) {
         flags.push("-I", `${Math.ceil(options.valueBytesMax / 1024) + 1024}k`);
       }
-      // It refuses to run as root without being told to.
+      // memcached refuses to run as root without this flag.
       if (Deno.uid() === 0) flags.push("-u", "root");
       return await running(peer, port, startChild("memcached", flags));
     },
@@ -222,7 +224,7 @@ async function running(peer: Peer, port: number, child: Child): Promise<RunningS
   return { peer, port, pid: child.pid, stop: () => child.end() };
 }
 
-// True once the server answers that it is ready; `-LOADING` and the like count as no.
+// Returns whether the server is ready. A reply such as `-LOADING` counts as not ready.
 async function answers(port: number, protocol: Protocol): Promise<boolean> {
   let socket: Deno.TcpConn;
   try {

@@ -1,13 +1,11 @@
-// What a process has used (CPU of all its threads, resident memory) and what the host took away,
-// from Linux's /proc; knows no servers.
+// Reads a process's CPU time and resident memory, and the machine's steal time, from Linux's /proc.
 
 // USER_HZ is 100 on every Linux that Deno runs on, whatever the kernel's own tick.
 const TICK_US = 10_000;
 
 /** User and system CPU time of all threads, in microseconds, from the text of /proc/<pid>/stat. */
 export function cpuUsFromStat(statText: string): number {
-  // The command name in parentheses may hold blanks and parentheses itself, so count the fields
-  // after the last one.
+  // The command name may itself contain spaces and parentheses, so count from the last ")".
   const fields = statText.slice(statText.lastIndexOf(")") + 2).trim().split(" ");
   const userTicks = Number(fields[11]);
   const systemTicks = Number(fields[12]);
@@ -41,18 +39,18 @@ export function machineTicksFromStat(statText: string): MachineTicks {
   return { total: ticks.reduce((sum, tick) => sum + tick, 0), steal: ticks[7] };
 }
 
-/** Percent of the machine's time between two readings that the host gave to somebody else. */
+/** Returns the percentage of CPU time that the hypervisor stole between two readings. */
 export function stealPercent(before: MachineTicks, after: MachineTicks): number {
   const total = after.total - before.total;
   return total > 0 ? (after.steal - before.steal) / total * 100 : 0;
 }
 
-/** CPU used so far by a running process, microseconds. Throws when it is gone. */
+/** Returns a process's CPU time so far, in µs. Throws if it has exited. */
 export function processCpuUs(pid: number): number {
   return cpuUsFromStat(Deno.readTextFileSync(`/proc/${pid}/stat`));
 }
 
-/** Resident memory of a running process, bytes. Throws when it is gone. */
+/** Returns a process's resident memory in bytes. Throws if it has exited. */
 export function processRssBytes(pid: number): number {
   return rssBytesFromStatus(Deno.readTextFileSync(`/proc/${pid}/status`));
 }

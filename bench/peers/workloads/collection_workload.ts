@@ -1,4 +1,4 @@
-// Sets, sorted sets, lists and streams: commands on a large one, and what elements cost in memory; knows no bars.
+// Workloads for sets, sorted sets, lists and streams: commands on large ones, and memory use.
 import { type Filling, measureMemory } from "./filled_memory.ts";
 import { numberedKey, sendRequests } from "../load/request_loader.ts";
 import { runWordWorkload, type WordCommand } from "./word_workload.ts";
@@ -6,12 +6,12 @@ import type { Sizes, WorkloadGroup } from "./workload.ts";
 
 const PUSH = ["LPUSH", "jobs", "job:v0000000"];
 const ENTRY = ["*", "job", "job:v0000000"];
-/** Streams that one command adds to at random. */
+/** The number of streams for the XADD workload that picks one at random. */
 const STREAMS = 1_000;
-/** Collections that have all elements before the first run. */
+/** The number of collections that are filled before the first run. */
 const FILLED = 4;
 const SMALL_ELEMENTS = 20;
-/** Elements for each small collection that is measured. */
+/** There is one small collection for every this many elements of the large one. */
 const SMALL_PART = 10;
 const ELEMENTS_PER_REQUEST = 100;
 
@@ -47,7 +47,7 @@ function commandsOf(members: number): WordCommand[] {
   ];
 }
 
-/** How each type takes elements; `from` is the number of the first. */
+/** The command that adds elements, by type. `from` is the index of the first element. */
 const ADDING: Readonly<Record<string, (key: string, names: string[], from: number) => string[]>> = {
   set: (key, names) => ["SADD", key, ...names],
   "sorted set": (key, names, from) => {
@@ -56,7 +56,7 @@ const ADDING: Readonly<Record<string, (key: string, names: string[], from: numbe
   list: (key, names) => ["RPUSH", key, ...names],
 };
 
-/** Elements that are no integers, which Redis would pack tighter: `<letters><7 digits>`. */
+/** Returns names `<letters><7 digits>`. Redis would store plain integers more compactly. */
 function names(letters: string, from: number, to: number): string[] {
   return Array.from({ length: to - from }, (_, index) => {
     return `${letters}${String(from + index).padStart(7, "0")}`;

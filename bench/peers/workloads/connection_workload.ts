@@ -1,5 +1,5 @@
-// Ten thousand connections: what an idle one costs, what they cost the active ones, and all of them
-// speaking once a second; knows no bars.
+// Workloads with 10,000 connections: memory per idle connection, their effect on active clients,
+// and one request per second from each.
 import { loadKeys } from "../load/key_loader.ts";
 import {
   generateLoad,
@@ -66,8 +66,7 @@ async function measurePeer(bench: Bench, peer: Peer, run: number): Promise<void>
       keyBytes: KEY_BYTES,
       valueBytes: VALUE_BYTES,
     });
-    // Half of what this server and the generator reach together: the generator, too, needs its
-    // share of the machine.
+    // Find the saturation rate and then run at half of it, since the generator needs CPU too.
     const [saturated, saturatedUsed] = await measured(server, () => generateLoad(spec));
     record("connections saturated", figuresOf(saturated, saturatedUsed));
     const half: LoadSpec = {
@@ -117,7 +116,7 @@ async function measurePeer(bench: Bench, peer: Peer, run: number): Promise<void>
 }
 
 function figuresOf(result: LoadResult, used: Used): Sample["figures"] {
-  // Error replies are figures here, they have a bar; a reply of another kind is a failure.
+  // Error replies are counted here, since they have a target. Any other wrong reply is a failure.
   const wrong = result.errors > 0 ? null : wrongReplies(result, 1, 0);
   if (wrong !== null) throw new Error(wrong);
   return {

@@ -1,5 +1,4 @@
-// A million keys that expire at the same moment beside clients that read others, and what a TTL costs in memory;
-// knows no bars.
+// Expiry workloads: read latency while a million keys expire at once, and the memory cost of a TTL.
 import { openKeyCount } from "../load/key_count.ts";
 import { type KeyRange, loadKeys } from "../load/key_loader.ts";
 import {
@@ -19,10 +18,13 @@ import {
 } from "./workload.ts";
 
 const VALUE_BYTES = 64;
-/** The moment of expiry lies so many times behind what loading should take, and so long behind its end. */
+/** The keys expire after this multiple of the expected load time, plus a fixed margin. */
 const LOAD_SLACK_FACTOR = 3;
 const LOAD_SLACK_MS = 2000;
-/** Recording begins this long before that moment; what it was before is told of as long a time as is recorded. */
+/**
+ * Recording starts this long before the keys expire. The baseline is an equally long earlier
+ * period.
+ */
 const LEAD_MS = 100;
 const GONE_MS_MAX = 60_000;
 const POLL_MS = 20;
@@ -34,7 +36,7 @@ export const EXPIRY_GROUP: WorkloadGroup = {
   run: async (bench) => {
     for (let run = 1; run <= bench.sizes.runs; run++) {
       for (const peer of bench.peers) {
-        // Others expire by the second and tell no count of what is left.
+        // memcached has only second resolution, and no exact count of the remaining keys.
         if (peer.protocol !== "resp") continue;
         await measureStorms(bench, peer, run);
         await measureMemory(bench, peer, run, "expiry memory without TTL", 0);
@@ -44,7 +46,7 @@ export const EXPIRY_GROUP: WorkloadGroup = {
   },
 };
 
-/** Two storms at one server: what the first one runs is compiled meanwhile, beside the clients and on the same cores. */
+/** Runs two storms on one server. During the first, JIT compilation competes with the clients. */
 async function measureStorms(bench: Bench, peer: Peer, run: number): Promise<void> {
   const { sizes } = bench;
   await withServer(bench, peer, "expiry storm", { workers: 1 }, async (server) => {
@@ -77,15 +79,15 @@ interface Storm {
   readonly run: number;
   readonly server: RunningServer;
   readonly workload: string;
-  /** The clients beside it, at half of what they saturate the server with. */
+  /** The concurrent read load, at half the saturation rate. */
   readonly half: LoadSpec;
   readonly msPerKey: number;
 }
 
 async function measureStorm(bench: Bench, storm: Storm): Promise<void> {
   const { sizes } = bench, { run, server, workload, half } = storm;
-  // The same run of the generator shows how it is before, beside as many keys: what a million of them cost the
-  // processor's caches, and a generator that has run for seconds, is no storm.
+  // The baseline comes from the same generator run, with the keys already loaded. This keeps their
+  // CPU cache footprint and the generator's warm-up out of the comparison.
   const aheadMs = sizes.seconds * 1000 + LEAD_MS;
   const atMs = Date.now() + sizes.manyKeys * storm.msPerKey * LOAD_SLACK_FACTOR + LOAD_SLACK_MS +
     aheadMs;
@@ -130,7 +132,10 @@ function othersOf({ sizes }: Bench): KeyRange {
   return { first: 0, count: sizes.keys, keyBytes: KEY_BYTES, valueBytes: VALUE_BYTES };
 }
 
-/** How long after `atMs` the server holds `keys` keys and no more, in ms; asks before too, so that this is no difference. */
+/**
+ * Returns the ms from `atMs` until only `keys` keys remain. It also polls before `atMs`, so that
+ * the baseline includes the polling load.
+ */
 async function untilGone(server: RunningServer, keys: number, atMs: number): Promise<number> {
   const count = await openKeyCount(server.port);
   try {

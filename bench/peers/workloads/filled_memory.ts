@@ -1,15 +1,15 @@
-// What a server's resident memory grows by while it is filled, for each thing that it then holds; knows no types.
+// Measures the growth of a server's resident memory per item loaded.
 import type { RunningServer } from "../servers/peers.ts";
 import { type Bench, settledRssBytes, withServer } from "./workload.ts";
 
 export interface Filling {
   readonly name: string;
-  /** The memory is divided by this. */
+  /** The number of items, by which the memory growth is divided. */
   readonly count: number;
   fill(server: RunningServer): Promise<void>;
 }
 
-/** Each filling in a server of its own, all servers in turn. */
+/** Measures each data set on a fresh instance of each server. */
 export async function measureMemory(
   bench: Bench,
   group: string,

@@ -1,4 +1,4 @@
-// Hashes: commands on them as fast as servers go, 16 requests per batch, and what one costs in memory; knows no bars.
+// Hash workloads: throughput at 16 requests per batch, and memory per hash.
 import { fieldName, type HashShape, loadHashes, requireHashes } from "../load/hash_loader.ts";
 import { measureMemory } from "./filled_memory.ts";
 import type { WorkloadGroup } from "./workload.ts";
@@ -8,10 +8,10 @@ const FIELDS = 20;
 const FIELDS_WIDE = 50;
 const VALUE = "w0000000";
 const KEY = "hash:__rand_int__";
-/** A field in the middle: no server finds it first. */
+/** A field in the middle, so that no server's linear search finds it first. */
 const MIDDLE = fieldName(FIELDS >> 1);
 
-/** Word by word, as redis-benchmark sends them. */
+/** The commands' arguments for redis-benchmark. */
 const COMMANDS: Readonly<Record<string, readonly string[]>> = {
   hset: ["HSET", KEY, MIDDLE, VALUE],
   hget: ["HGET", KEY, MIDDLE],

@@ -1,4 +1,4 @@
-// Measures the headline scenarios, and what a restart and a FLUSHALL take.
+// Measures the headline scenarios, the restart time, and the memory retained after FLUSHALL.
 import type { RunningServer } from "../servers/peers.ts";
 import { processRssBytes } from "../servers/process_cpu.ts";
 import { numberedKey, sendRequests } from "../load/request_loader.ts";
@@ -12,9 +12,9 @@ import {
 } from "./scenarios.ts";
 import { type Bench, settledRssBytes, withServer, type WorkloadGroup } from "./workload.ts";
 
-/** Later runs find the server's code compiled. */
+/** Later runs need only this fraction of the warm-up, because the code is already compiled. */
 const LATER_WARMING = 1 / 6;
-/** Times `Sizes.settleMs`: 15 s at full size. */
+/** In multiples of `Sizes.settleMs`: 15 s at full size. */
 const FLUSH_WAIT_TIMES = 15;
 
 export const HEADLINE_GROUP: WorkloadGroup = {

@@ -1,4 +1,4 @@
-// Commands for model servers beside the older ones that do less: leases, budgets, several keys with their time to live.
+// Inference commands (leases, budgets, multi-key TTLs) compared with the simpler ones they extend.
 import { numberedKey, sendRequests } from "../load/request_loader.ts";
 import { runWordWorkload, type WordCommand } from "./word_workload.ts";
 import type { Sizes, WorkloadGroup } from "./workload.ts";
@@ -16,7 +16,7 @@ function commandsOf({ keys }: Sizes): WordCommand[] {
     ...older(name, words),
     isNew: true,
   });
-  // Each beside the one that it is compared with, so that the machine is about the same for both.
+  // Each runs right after its baseline, so that both see similar machine conditions.
   return [
     older("get", ["GET", "key:__rand_int__"]),
     newer("getlease", ["GETLEASE", "key:__rand_int__"]),

@@ -1,4 +1,4 @@
-// Small reads beside one client that writes and reads the largest values in a loop; knows no bars.
+// The latency of small reads while one client writes and reads the largest values in a loop.
 import { loadKeys } from "../load/key_loader.ts";
 import {
   generateLoad,
@@ -11,8 +11,7 @@ import { type Bench, measured, withServer, type WorkloadGroup } from "./workload
 
 const SMALL_KEY_BYTES = 64;
 const SMALL_VALUE_BYTES = 64;
-// Far below what any of the servers can do: the question is how long a large value makes a small
-// one wait.
+// Far below any server's capacity, because only the delay from large values is of interest.
 const SMALL_RATE_PER_S = 5000;
 const LARGE_EXTRA_SECONDS = 1;
 

@@ -1,5 +1,4 @@
-// What a key costs in resident memory, fresh and after half of the keys were replaced by larger
-// ones; knows no bars.
+// Resident memory per key, when fresh and after replacing half of the keys with larger ones.
 import { deleteKeys, type KeyRange, loadKeys } from "../load/key_loader.ts";
 import type { Peer, RunningServer } from "../servers/peers.ts";
 import { KEY_BYTES, keyPicker } from "../load/requests.ts";
@@ -19,8 +18,7 @@ export const MEMORY_GROUP: WorkloadGroup = {
 };
 
 /**
- * One server is filled, half deleted and refilled; another gets the same final content straight
- * away.
+ * One server is filled, half emptied and refilled. Another is loaded directly with the final data.
  */
 async function measurePeer(bench: Bench, peer: Peer, run: number): Promise<void> {
   const keys = bench.sizes.manyKeys;

@@ -1,4 +1,4 @@
-// PUBLISH to 1, 50 and 1,000 subscribers: server CPU per delivered message; knows no bars.
+// Server CPU per delivered message for PUBLISH to 1, 50 and 1,000 subscribers.
 import { ReplyScanner } from "../../../src/cli/client/reply_scanner.ts";
 import { Listeners } from "../load/listeners.ts";
 import { readReplies } from "../../../src/cli/client/closed_loop.ts";
@@ -12,7 +12,9 @@ const SUBSCRIBERS = [1, 50, 1000];
 const PIPELINE = 16;
 const CHANNEL = "news";
 const MESSAGE = "x".repeat(64);
-/** Deliveries on their way: servers disconnect a subscriber that is too far behind. */
+/**
+ * The limit on undelivered bytes, because servers disconnect a subscriber that falls far behind.
+ */
 const BEHIND_BYTES_MAX = 16 << 20;
 const READ_BYTES = 64 * 1024;
 const encoder = new TextEncoder();

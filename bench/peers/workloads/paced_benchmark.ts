@@ -1,4 +1,4 @@
-// One command sent by redis-benchmark for about as long as asked, with what the server used meanwhile; knows no table.
+// Runs one command under redis-benchmark for roughly a given time, and measures the server's CPU.
 import type { RunningServer } from "../servers/peers.ts";
 import { type RedisBenchmarkSpec, runRedisBenchmark } from "../load/redis_benchmark.ts";
 import { measured, type Sample } from "./workload.ts";
@@ -7,15 +7,15 @@ const OPERATIONS_MAX = 50_000_000;
 const SECONDS_SLACK = 60;
 
 export interface Pace {
-  /** redis-benchmark counts in requests: this many first, then what its own pace makes of the times wanted. */
+  /** redis-benchmark takes a request count. This one calibrates the counts of the timed runs. */
   readonly firstOperations: number;
   readonly warmSeconds: number;
   readonly seconds: number;
-  /** A command that is sent as often before each run, and not measured. */
+  /** An unmeasured command that is sent the same number of times before each run. */
   readonly before?: readonly string[];
 }
 
-/** The figures of the run that counts, after one that finds the pace and one that warms the server up. */
+/** Runs a calibration, a warm-up and then the measurement, whose results it returns. */
 export async function pacedBenchmark(
   executable: string,
   server: RunningServer,

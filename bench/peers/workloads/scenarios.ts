@@ -1,4 +1,5 @@
-// The headline workloads and their targets. `bench:peers` measures them and `profile` profiles them.
+// The headline workloads and their targets. `bench:peers` measures them and `profile` profiles
+// them.
 import { pacedBenchmark } from "./paced_benchmark.ts";
 import type { RunningServer, StartOptions } from "../servers/peers.ts";
 import { findRedisBenchmark } from "../load/redis_benchmark.ts";
@@ -24,7 +25,7 @@ export interface Scenario {
 
 const KIB = 1024, MIB = KIB * KIB, DEFAULT_VALUE_BYTES = 64;
 const KEY = "key:__rand_int__", GET = ["GET", KEY], SET = ["SET", KEY];
-/** Large values fill this many times `Sizes.largeBytes`, which is far more than the processor's caches. */
+/** Large values fill this multiple of `Sizes.largeBytes`, which far exceeds the CPU caches. */
 const DATA_TIMES = 2, KEYS_MIN = 4;
 
 const COUNTER_SCRIPT =

@@ -1,4 +1,4 @@
-// Scripts: the server's CPU for one that compares a lock's owner, as lock libraries send it; knows no bars.
+// Server CPU for the compare-and-delete script with which lock libraries release a lock.
 import { numberedKey, sendRequests } from "../load/request_loader.ts";
 import { runWordWorkload } from "./word_workload.ts";
 import type { WorkloadGroup } from "./workload.ts";
@@ -21,7 +21,8 @@ export const SCRIPT_GROUP: WorkloadGroup = {
       group: "scripts",
       pipeline: 16,
       commands: [
-        // Of random keys two thirds are hit once or more often, so about as many releases find their lock.
+        // Random choice covers about two thirds of the keys, so about that many releases find a
+        // lock.
         {
           name: "release",
           words: ["EVALSHA", sha, "1", LOCK, OWNER],

@@ -1,11 +1,11 @@
-// Values of every size, as strings and as fields of hashes: server CPU in pipelines, and memory per entry; knows no bars.
+// Strings and hash fields of many sizes: server CPU when pipelined, and memory per key.
 import { measureMemory } from "./filled_memory.ts";
 import type { RunningServer } from "../servers/peers.ts";
 import { numberedKey, sendRequests } from "../load/request_loader.ts";
 import { runWordWorkload, type WordCommand } from "./word_workload.ts";
 import type { WorkloadGroup } from "./workload.ts";
 
-/** Around each bound at which a value is stored in another way. */
+/** Sizes on both sides of each threshold at which the storage format changes. */
 const SIZES: Readonly<Record<string, number>> = {
   "64 B": 64,
   "1 KB": 1000,
@@ -19,20 +19,20 @@ const SIZES: Readonly<Record<string, number>> = {
 };
 const MGET_KEYS = 10;
 const PIPELINE = 16;
-/** With 16 requests each, what is on its way stays far below what servers buffer. */
+/** With 16 requests each, the data in flight stays far below the servers' buffer limits. */
 const CLIENTS = 8;
-/** Times the largest value of a benchmark, so that a small benchmark has small values. */
+/** The memory test's data size in multiples of `Sizes.largeBytes`, so that toy runs stay small. */
 const MEMORY_LARGEST = 4;
 const VALUES_MIN = 64;
 const ENTRY_BYTES = 64;
 const FIELD = "v";
 
-/** The sizes of which enough values fit `bytes`, with their names. */
+/** Returns the named sizes of which at least VALUES_MIN values fit in `bytes`. */
 function sizesWithin(bytes: number): [string, number][] {
   return Object.entries(SIZES).filter(([, size]) => size * VALUES_MIN <= bytes);
 }
 
-/** As many values of a size as fit `bytes`, keys and records included. */
+/** Returns how many values fit in `bytes`, including per-key overhead. */
 function keyCount(size: number, bytes: number): number {
   return Math.floor(bytes / (size + ENTRY_BYTES));
 }

@@ -1,5 +1,4 @@
-// The workloads that drive servers as fast as they go: pipelined, unpipelined, two workers, MGET,
-// mixed; knows no bars.
+// Saturation workloads: pipelined, unpipelined, two workers, MGET and mixed.
 import { checkKeys, type KeyRange, loadKeys } from "../load/key_loader.ts";
 import {
   generateLoad,
@@ -27,7 +26,7 @@ interface ThroughputGroup {
 const VALUE_BYTES = 64;
 const MIXED_SET_PERCENT = 10;
 const PAIRS_PER_MSET = 10;
-/** Commands that only redis-benchmark sends, word by word; keys are those that are there, or their own. */
+/** Commands that only redis-benchmark sends. They use the loaded keys, or create their own. */
 const WORDS = {
   incr: ["INCR", "counter:__rand_int__"],
   mset: [
@@ -109,10 +108,7 @@ export const THROUGHPUT_GROUPS: readonly WorkloadGroup[] = GROUPS.map((group) =>
   run: (bench: Bench) => runGroup(group, bench),
 }));
 
-/**
- * All servers of a group live side by side, idle but for the one whose turn it is: A B A B, not A A
- * B B.
- */
+/** All servers run side by side, and their measurements are interleaved: A B A B, not A A B B. */
 async function runGroup(group: ThroughputGroup, bench: Bench): Promise<void> {
   const range: KeyRange = {
     first: 0,
@@ -178,8 +174,7 @@ async function measure(
   workload: string,
 ): Promise<Sample> {
   const { sizes } = bench;
-  // The first run compiles the server's hot path; later ones find it compiled and only fill the
-  // caches again.
+  // The first run compiles the server's hot path. Later ones only need to refill the CPU caches.
   const warmSeconds = run === 1 ? sizes.warmSeconds : sizes.warmSeconds / 3;
   const executable = server.peer.protocol === "resp" && command !== "mixed"
     ? await findRedisBenchmark()
@@ -253,8 +248,7 @@ async function requireKeys(
   }
 }
 
-// redis-benchmark looks at no reply but an error: our own generator first shows that MGET returns
-// the values.
+// redis-benchmark only detects error replies, so our generator first checks MGET's values.
 async function requireMget(server: RunningServer, range: KeyRange, sizes: Sizes): Promise<void> {
   const result = await generateLoad({
     ...LOAD_DEFAULTS,

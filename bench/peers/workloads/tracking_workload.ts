@@ -1,4 +1,4 @@
-// GET and SET while 1,000 clients keep copies of keys and are told of changes; knows no bars.
+// GET and SET while 1,000 clients use client-side caching and receive invalidations.
 import { numberedKey, request, sendRequests } from "../load/request_loader.ts";
 import { Listeners } from "../load/listeners.ts";
 import { runWordWorkload } from "./word_workload.ts";

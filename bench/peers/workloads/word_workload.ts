@@ -1,4 +1,4 @@
-// Commands that redis-benchmark sends word by word, to servers side by side; knows no command and no bar.
+// Runs custom commands under redis-benchmark against several servers in turn.
 import { pacedBenchmark } from "./paced_benchmark.ts";
 import type { RunningServer } from "../servers/peers.ts";
 import { findRedisBenchmark } from "../load/redis_benchmark.ts";
@@ -6,7 +6,7 @@ import { sendRequests } from "../load/request_loader.ts";
 import type { Bench } from "./workload.ts";
 
 const FIRST_OPERATIONS_MAX = 20_000;
-/** What the first look at a command's pace may move, and what all clients may have on its way: large values come from fewer. */
+/** Limits the bytes of the calibration run, and those in flight: large values use fewer clients. */
 const MOVED_BYTES_MAX = 64 << 20;
 
 export interface WordCommand {
@@ -16,13 +16,13 @@ export interface WordCommand {
   readonly keyCount: number;
   /** One more argument of this length follows the words. */
   readonly valueBytes?: number;
-  /** About what one request and its reply move, where that is much. */
+  /** The approximate size of one request plus its reply, if that is large. */
   readonly movedBytes?: number;
-  /** Sent as often as the command before each of its runs: what a command that removes needs. */
+  /** Sent the same number of times before each run, to create what the command removes. */
   readonly before?: readonly string[];
-  /** Left out at servers that do not know the command. */
+  /** Skipped on servers that lack the command. */
   readonly isNew?: boolean;
-  /** Requests before each of its runs, so that what it adds is not more each time. */
+  /** Sent before each run, so that the command's data does not accumulate. */
   readonly clearing?: readonly (readonly string[])[];
 }
 
@@ -33,11 +33,11 @@ export interface WordWorkload {
   readonly commands: readonly WordCommand[];
   /** Fills a server with what the commands need. */
   fill(server: RunningServer): Promise<void>;
-  /** Throws unless a server holds what it should, before and after the runs. */
+  /** Throws unless the server holds the expected data. Called before and after the runs. */
   check(server: RunningServer): Promise<void>;
 }
 
-/** All servers live side by side, idle but for the one whose turn it is. */
+/** All servers run side by side, and only the one being measured is under load. */
 export async function runWordWorkload(bench: Bench, workload: WordWorkload): Promise<void> {
   const { group } = workload;
   const executable = await findRedisBenchmark();
@@ -111,7 +111,7 @@ async function measure(
     ...(command.valueBytes === undefined ? {} : { lastArgumentBytes: command.valueBytes }),
   }, {
     firstOperations: Math.min(FIRST_OPERATIONS_MAX, Math.ceil(MOVED_BYTES_MAX / movedBytes)),
-    // The first run compiles the server's hot path; later ones only fill the caches again.
+    // The first run compiles the server's hot path. Later ones only need to refill the CPU caches.
     warmSeconds: run === 1 ? warmSeconds : warmSeconds / 3,
     seconds,
     ...(command.before === undefined ? {} : { before: command.before }),
@@ -126,7 +126,7 @@ async function measure(
   });
 }
 
-/** By its name alone: a server that has it misses the arguments. */
+/** Sends the bare name. A server that has the command replies with an arity error. */
 async function hasCommand(port: number, name: string): Promise<boolean> {
   try {
     await sendRequests(port, 1, () => [name]);

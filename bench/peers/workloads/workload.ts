@@ -1,4 +1,4 @@
-// What a group of workloads is and what it is given; knows none of them.
+// The types and helpers that all workload groups share.
 import {
   machineTicks,
   processCpuUs,
@@ -7,7 +7,7 @@ import {
 } from "../servers/process_cpu.ts";
 import type { Peer, RunningServer, StartOptions } from "../servers/peers.ts";
 
-/** Everything that may be measured; each name carries its unit. */
+/** The metrics that workloads can record. Each name includes its unit. */
 export type Metric =
   | "throughputPerS"
   | "latencyUsP50"
@@ -29,18 +29,18 @@ export type Metric =
   | "keptBytes"
   | "largeRoundTripsPerS";
 
-/** The figures of one workload on one server in one alternation (`run` counts from 1). */
+/** The results of one workload on one server in one run. `run` starts at 1. */
 export interface Sample {
   readonly run: number;
   readonly group: string;
   readonly workload: string;
   readonly server: string;
-  /** What made the load: `redis-benchmark` or `generator`. */
+  /** The load source: `redis-benchmark` or `generator`. */
   readonly driver: string;
   readonly figures: Readonly<Partial<Record<Metric, number>>>;
 }
 
-/** Counts and times, full or toy. */
+/** The counts and durations of a full or toy run. */
 export interface Sizes {
   readonly runs: number;
   readonly warmSeconds: number;
@@ -48,25 +48,25 @@ export interface Sizes {
   readonly clients: number;
   readonly keys: number;
   readonly manyKeys: number;
-  /** Hashes that are read and written, and those of which the memory is measured. */
+  /** The number of hashes for the throughput workloads, and for the memory workload. */
   readonly hashes: number;
   readonly manyHashes: number;
   readonly mgetKeys: number;
   readonly idleConnections: number;
   readonly largeBytes: number;
-  /**
-   * The pause before resident memory is read, in which a server tidies up after the last request.
-   */
+  /** The pause before resident memory is read, which lets the server finish background work. */
   readonly settleMs: number;
 }
 
 export interface Bench {
   readonly sizes: Sizes;
   readonly peers: readonly Peer[];
-  /** Names of the headline scenarios to run; absent: all. */
+  /** The headline scenarios to run. By default, all of them. */
   readonly scenarios?: readonly string[] | undefined;
   record(sample: Sample): void;
-  /** A server that failed or replied wrongly; its group goes on with the others. */
+  /**
+   * Records a server that failed or replied wrongly. The group continues with the other servers.
+   */
   fail(server: string, workload: string, error: unknown): void;
   say(text: string): void;
 }
@@ -77,13 +77,13 @@ export interface WorkloadGroup {
   run(bench: Bench): Promise<void>;
 }
 
-/** CPU of the server and steal of the machine while `work` ran. */
+/** The server's CPU time and the machine's steal time during a measurement. */
 export interface Used {
   readonly cpuUs: number;
   readonly stealPercent: number;
 }
 
-/** Runs `work` and tells what the server used meanwhile. */
+/** Runs `work`, and returns its result and the resources used meanwhile. */
 export async function measured<T>(
   server: RunningServer,
   work: () => Promise<T>,
@@ -98,15 +98,13 @@ export async function measured<T>(
   return [result, used];
 }
 
-/** Resident memory of the server after a pause of `settleMs`, bytes. */
+/** Returns the server's resident memory in bytes, after a pause of `settleMs`. */
 export async function settledRssBytes(server: RunningServer, settleMs: number): Promise<number> {
   await new Promise((resolve) => setTimeout(resolve, settleMs));
   return processRssBytes(server.pid);
 }
 
-/**
- * Starts the server for `work` and stops it whatever happens; a failure is recorded, not thrown.
- */
+/** Starts a server, runs `work` and always stops the server. Failures are recorded, not thrown. */
 export async function withServer(
   bench: Bench,
   peer: Peer,

@@ -1,4 +1,4 @@
-// The table of workload groups, in the order in which they run; knows no servers.
+// The table of workload groups, in the order in which they run.
 import { COLLECTION_GROUP, COLLECTION_MEMORY_GROUP } from "./collection_workload.ts";
 import { CONNECTION_GROUP } from "./connection_workload.ts";
 import { EXPIRY_GROUP } from "./expiry_workload.ts";
@@ -33,7 +33,7 @@ export const WORKLOAD_GROUPS: readonly WorkloadGroup[] = [
   COLLECTION_MEMORY_GROUP,
 ];
 
-/** What the bars are judged at. */
+/** The sizes at which the targets apply. */
 export const FULL_SIZES: Sizes = {
   runs: 5,
   warmSeconds: 1.5,
@@ -49,7 +49,7 @@ export const FULL_SIZES: Sizes = {
   settleMs: 1000,
 };
 
-/** Only shows that everything works. */
+/** Sizes for a smoke test. */
 export const TOY_SIZES: Sizes = {
   runs: 1,
   warmSeconds: 0.1,
@@ -65,10 +65,7 @@ export const TOY_SIZES: Sizes = {
   settleMs: 50,
 };
 
-/**
- * The groups that a comma-separated list names, in the table's order. Throws on a name that is not
- * in the table.
- */
+/** Returns the groups in a comma-separated list, in table order. Throws on an unknown name. */
 export function selectGroups(only: string | undefined): readonly WorkloadGroup[] {
   if (only === undefined) return WORKLOAD_GROUPS;
   const names = only.split(",").map((name) => name.trim()).filter((name) => name !== "");

@@ -1,4 +1,4 @@
-// `mayfly bench`: measures any RESP server with closed loops of clients; knows nothing of the server's inside.
+// `mayfly bench`: measures the throughput and latency of any RESP server.
 import { counted } from "../../config/counted.ts";
 import { Command, InvalidArgumentError, Option } from "commander";
 import { createMetricsMemory, Metrics, WorkerMetrics } from "../../telemetry/metrics.ts";
@@ -40,7 +40,7 @@ const READ_BYTES = 65_536;
 const PROGRESS_MS = 250;
 const PERCENTILES = [0.5, 0.95, 0.99, 0.999] as const;
 
-/** What one command came to. Times in µs, of a pipeline's whole round trip. */
+/** The result for one command. Latencies are in µs and cover a pipeline's whole round trip. */
 interface BenchResult {
   readonly command: Kind;
   readonly requests: number;
@@ -52,7 +52,7 @@ interface BenchResult {
   readonly latencyUs: Readonly<Record<"p50" | "p95" | "p99" | "p99.9" | "max", number>>;
 }
 
-/** The command; throws in one line if the server cannot be reached, or any reply was an error. */
+/** Creates the command. It fails if the server is unreachable or any reply is an error. */
 export function benchCommand(output: ToolOutput): Command {
   return addClientOptions(new Command("bench"))
     .description(SUBCOMMANDS.bench)
@@ -105,7 +105,7 @@ export function benchCommand(output: ToolOutput): Command {
     });
 }
 
-/** A steady load; throws in one line if any reply was an error or a client was lost. */
+/** Runs a paced load. Throws if any reply was an error or a client was disconnected. */
 async function load(
   options: BenchOptions & { readonly seconds: number },
   endpoint: Endpoint,
@@ -207,7 +207,7 @@ async function open(endpoint: Endpoint): Promise<ClientSocket> {
   return connection.detach();
 }
 
-/** Gives requests of `count` commands with keys at random. */
+/** Returns a function that encodes a pipeline of `count` commands with random keys. */
 function requestMaker(kind: Kind, options: BenchOptions): (count: number) => Uint8Array {
   const value = "v".repeat(options.valueBytes);
   const key = () => `bench:${String(Math.floor(Math.random() * options.keys)).padStart(10, "0")}`;

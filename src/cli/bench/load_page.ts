@@ -1,4 +1,4 @@
-// The report of a paced load as one HTML page that needs nothing else; knows no server.
+// The report of a paced load, as a self-contained HTML page.
 import type { LoadInterval } from "./paced_load.ts";
 
 const WIDTH = 800;

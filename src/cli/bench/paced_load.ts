@@ -1,7 +1,7 @@
-// Many clients that come one after the other and each send requests at a steady rate, for as long as one asks; what the
-// server was like is reported by interval. It knows no report's form.
+// An open-loop load generator. Clients connect one after another, and each sends requests at a
+// steady rate. Results are reported per interval.
 //
-// A time counts from when its request was due: one that a slow server holds back is not left out.
+// Latency is measured from the time a request was due, which avoids coordinated omission.
 import { bucketOf, BUCKETS, Latency } from "../../telemetry/histogram.ts";
 import type { ClientOptions } from "../client/client_options.ts";
 import { type ClientSocket, encodeRequest } from "../client/socket.ts";
@@ -10,9 +10,9 @@ import { ReplyScanner } from "../client/reply_scanner.ts";
 
 export interface PacedOptions extends ClientOptions {
   readonly clients: number;
-  /** How many clients come in a second. */
+  /** New clients per second. */
   readonly arrivals: number;
-  /** Requests of each client in a second. */
+  /** Requests per second per client. */
   readonly rate: number;
   readonly seconds: number;
   readonly keys: number;
@@ -20,9 +20,9 @@ export interface PacedOptions extends ClientOptions {
   readonly ttl: number;
 }
 
-/** What one interval came to. Times in µs. */
+/** The results of one interval. Latencies are in µs. */
 export interface LoadInterval {
-  /** Its end, since the start. */
+  /** The end of the interval, counted from the start of the load. */
   readonly seconds: number;
   readonly clients: number;
   readonly requests: number;
@@ -35,7 +35,7 @@ export interface LoadInterval {
 const TICK_MS = 5;
 const INTERVALS_MAX = 60;
 const READ_BYTES = 1024;
-/** Every so many requests one writes. */
+/** One request in this many is a write. */
 const WRITE_EVERY = 5;
 
 class Times {
@@ -60,7 +60,10 @@ class Times {
   }
 }
 
-/** Runs the load. `open` connects a client; `onInterval` is called with each interval as it ends. Gives all of them together. */
+/**
+ * Runs the load and returns its totals. `open` connects a client, and `onInterval` is called at the
+ * end of each interval.
+ */
 export async function runPacedLoad(
   options: PacedOptions,
   open: () => Promise<ClientSocket>,

@@ -44,7 +44,7 @@ export function addClientOptions(command: Command): Command {
     .option("--tls-server-name <name>", "name in the server's certificate (default: its address)");
 }
 
-/** The port from the option or the environment. Throws if the variable is invalid. */
+/** Returns the port from the option or the environment. Throws if the variable is invalid. */
 function portOf({ port, tls }: ClientOptions): number {
   if (port !== undefined) return port;
   const variable = tls ? "MAYFLY_TLS_PORT" : "MAYFLY_PORT", text = readVariable(variable);
@@ -97,14 +97,14 @@ export function endpointOf(options: ClientOptions): Endpoint {
   return endpointWith(options, clientLogin(options));
 }
 
-/** The same with a given AUTH command. */
+/** Like `endpointOf()`, with a given AUTH command. */
 export function endpointWith(options: ClientOptions, login: Endpoint["login"]): Endpoint {
   const { unixSocket: _, ...overTcp } = options;
   return {
     name: clientTarget(options),
     login,
     open: () => openClient(options),
-    // Redis announces an empty host for "the one that you have used".
+    // Redis announces an empty host to mean the host that the client connected to.
     at: (host, port) => endpointWith({ ...overTcp, host: host || options.host, port }, login),
   };
 }

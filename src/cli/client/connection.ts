@@ -33,7 +33,7 @@ export class ErrorReply extends Error {
 /** All errors have one-line messages that name the server. */
 export class Connection implements Disposable {
   readonly name: string;
-  /** The part of a reply that `readPart()` or `request()` has read last. */
+  /** Holds the reply part last read by `readPart()` or `request()`. */
   readonly replies: ReplyReader;
   readonly #endpoint: Endpoint;
   #socket: ClientSocket | null = null;
@@ -81,7 +81,7 @@ export class Connection implements Disposable {
     this.#socket = null;
   }
 
-  /** Closes for good. Pending operations fail. */
+  /** Closes the connection permanently. Pending operations fail. */
   close(): void {
     this.#isClosed = true;
     this.disconnect();

@@ -1,5 +1,5 @@
-// The open-loop load generator of `mayfly bench` and the benchmarks: requests leave on a schedule, whether or not earlier
-// replies have arrived.
+// The open-loop load generator of `mayfly bench` and the benchmarks: requests leave on a schedule,
+// whether or not earlier replies have arrived.
 import type { LoadConnection } from "./closed_loop.ts";
 import { writeAll } from "./socket.ts";
 
@@ -26,7 +26,10 @@ export class PacedConnection {
     return this.#pendingAtMs.length;
   }
 
-  /** Sends one request, whose latency counts from `atMs`. The buffer must not change until the promise resolves. */
+  /**
+   * Sends one request, whose latency counts from `atMs`. The buffer must not change until the
+   * promise resolves.
+   */
   send(request: Uint8Array, atMs: number): Promise<void> {
     this.#pendingAtMs.push(atMs);
     return writeAll(this.#connection.socket, request).catch(this.#end);
@@ -43,7 +46,10 @@ export class PacedConnection {
   }
 }
 
-/** Waits for the pending replies, and returns how many did not arrive in time. `connections` may shrink meanwhile. */
+/**
+ * Waits for the pending replies, and returns how many did not arrive in time. `connections` may
+ * shrink meanwhile.
+ */
 export async function awaitLastReplies(connections: Iterable<PacedConnection>): Promise<number> {
   for (const endsAtMs = performance.now() + LAST_REPLIES_MS_MAX;;) {
     const pending = [...connections].reduce((sum, { pendingCount }) => sum + pendingCount, 0);

@@ -35,7 +35,9 @@ export class ReplyReader {
   /** `name` identifies the server in messages. */
   constructor(readonly name: string) {}
 
-  /** Advances to the next part. False if `more()` is needed first. Throws on invalid RESP. */
+  /**
+   * Advances to the next part. Returns false if `more()` is needed first. Throws on invalid RESP.
+   */
   next(): boolean {
     const { bytes } = this, filled = this.#filled, from = this.#at;
     let at = from;
@@ -76,7 +78,7 @@ export class ReplyReader {
     return decoder.decode(this.bytes.subarray(this.start, this.end));
   }
 
-  /** Reads until the next part may be complete. False if the connection has ended. */
+  /** Reads until the next part may be complete. Returns false if the connection has ended. */
   async more(source: ByteSource): Promise<boolean> {
     const needed = this.#needed, old = this.bytes;
     if (needed > old.length) this.bytes = new Uint8Array(needed + BUFFER_BYTES);

@@ -1,7 +1,5 @@
-// Counts replies in a stream of RESP or memcached text that arrives in any pieces; knows no sockets
-// and keeps no values.
+// A streaming counter of RESP or memcached text replies, for load generators.
 
-/** `resp` for Redis and its kin, `memcached` for its text. */
 export type Protocol = "resp" | "memcached";
 
 const LINE_BYTES_MAX = 1024;
@@ -9,17 +7,17 @@ const LF = 10;
 const decoder = new TextDecoder("latin1");
 
 /**
- * Feed it what a socket gave; it tells how many replies were completed by it. Values are skipped,
- * so one of 64 MiB costs no memory. RESP arrays may hold strings and integers, not arrays.
+ * Counts replies without buffering their values, so a 64 MiB value costs no memory. Nested RESP
+ * arrays are not supported.
  */
 export class ReplyScanner {
-  /** Keys asked for and not there. */
+  /** Requested keys that did not exist. */
   misses = 0;
   /** Error replies. */
   errors = 0;
-  /** Values that arrived. */
+  /** Values received. */
   values = 0;
-  /** Values whose length was not the expected one. */
+  /** Values with an unexpected length. */
   wrongLengths = 0;
   /** The first error reply, for messages. */
   firstError = "";
@@ -34,8 +32,8 @@ export class ReplyScanner {
   readonly #keysPerGet: number;
 
   /**
-   * `valueBytes` is what every value must measure, or -1 for any; `keysPerGet` tells memcached's
-   * misses.
+   * `valueBytes` is the expected length of every value, or -1 for any. `keysPerGet` is needed to
+   * count memcached's misses, which its replies omit.
    */
   constructor(protocol: Protocol, valueBytes: number, keysPerGet = 1) {
     this.#resp = protocol === "resp";
@@ -43,10 +41,7 @@ export class ReplyScanner {
     this.#keysPerGet = keysPerGet;
   }
 
-  /**
-   * Takes `bytes` and returns the number of replies that ended in it. Throws on what is no reply at
-   * all.
-   */
+  /** Returns the number of replies that end within `bytes`. Throws on a protocol error. */
   feed(bytes: Uint8Array): number {
     let replies = 0;
     let at = 0;

@@ -1,4 +1,5 @@
-// `mayfly cluster backup`: saves each shard group as a data directory, from which it can start again.
+// `mayfly cluster backup`: saves each shard group as a data directory, from which it can start
+// again.
 import { COPY_HEADER, CopyDecoder } from "../../cluster/migration/copy_format.ts";
 import { BACKUP_MANIFEST } from "../../cluster/migration/group_snapshots.ts";
 import { formatMemorySize } from "../../config/memory_size.ts";
@@ -9,7 +10,7 @@ import { NewFile } from "../transfer/new_file.ts";
 import { openEmpty } from "../wal/directory.ts";
 import { Topology } from "./topology.ts";
 
-/** Leaves no group's directory behind if it fails. */
+/** Saves every shard group under `path`. On failure, removes the directories it created. */
 export async function backUp(seed: Endpoint, path: string, output: ToolOutput): Promise<void> {
   const topology = await Topology.settled(seed), groups = topology.owners;
   const before = await slotStatesOf(topology), directories: string[] = [], lines: string[] = [];
@@ -19,7 +20,7 @@ export async function backUp(seed: Endpoint, path: string, output: ToolOutput): 
   const onBytes = (bytes: number) =>
     output.progress?.(`${formatMemorySize(savedBytes += bytes)} saved`);
   try {
-    // All at once, so that the groups' points in time are close together.
+    // Save all groups concurrently, so that their points in time are close together.
     const results = await Promise.allSettled(groups.map((group) => {
       const directory = `${path}/group-${group}`;
       Deno.mkdirSync(directory, { mode: 0o700 });
@@ -66,7 +67,7 @@ async function saveGroup(
   const writer = new DirectoryWriter({ disk: directory.disk, serverId });
   let manifest: Uint8Array | null = null, bytes = 0;
   try {
-    // As a WAL, because effects must be applied in order and a snapshot is loaded in parallel.
+    // Write a WAL: effects must be applied in order, and a snapshot is loaded in parallel.
     writer.beginLog(1);
     for (;;) {
       await connection.request(["CLUSTER", "BACKUP", id]);

@@ -15,7 +15,6 @@ import { cancelMigrations, reshard } from "./resharding.ts";
 import { clusterStatus } from "./status.ts";
 import { dropStrayKeys } from "./stray_keys.ts";
 
-/** The command with its subcommands. */
 export function clusterCommand(output: ToolOutput): Command {
   const cluster = new Command("cluster").description(SUBCOMMANDS.cluster).usage("<command>")
     .argument("[tool]");

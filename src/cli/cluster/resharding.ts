@@ -1,4 +1,5 @@
-// Adds and removes shard groups. The primaries migrate the slots; this only starts and watches them.
+// Adds and removes shard groups. The primaries migrate the slots; this only starts and watches
+// them.
 import { parseRanges, rangesText, slotCount, slotsOf } from "../../bytes/slots.ts";
 import { planMoves, type PlannedMove } from "../../cluster/migration/rebalance_plan.ts";
 import { counted } from "../../config/counted.ts";
@@ -8,7 +9,7 @@ import { clusterStatus } from "./status.ts";
 import { countStrayKeys } from "./stray_keys.ts";
 import { pause, Topology } from "./topology.ts";
 
-/** One step of a migration takes less, unless it holds gigabytes. */
+/** A migration step takes less time than this, unless it moves gigabytes. */
 const STALLED_MS = 20_000;
 const BAR_WIDTH = 24;
 
@@ -30,7 +31,7 @@ export async function reshard(
   const receivers = planMoves(topology.ownerOfSlots, wanted).map(({ to }) => to);
   const retiring = removed !== null && topology.hasPrimary(removed) ? [removed] : [];
   for (const group of new Set([...receivers, ...retiring])) await refuseStrayKeys(topology, group);
-  // From here on the group takes no slots, whoever offers them.
+  // From here on the group rejects any slots offered to it.
   for (const group of retiring) await topology.askPrimary(group, ["CLUSTER", "RETIRE", "YES"]);
   for (const group of wanted) await topology.askPrimary(group, ["CLUSTER", "RETIRE", "NO"]);
   const owners = await stopMigrations(topology, [...wanted, ...retiring]);

@@ -4,7 +4,7 @@ import { counted } from "../../config/counted.ts";
 import { askOnce, type Endpoint } from "../client/connection.ts";
 
 const POLL_MS = 250;
-/** A drop scans the whole keyspace twice. */
+/** The time limit for a drop, which scans the whole keyspace twice. */
 const DROP_MS_MAX = 600_000;
 
 /** Makes a connection read stray keys instead of being redirected. */

@@ -5,7 +5,7 @@ import type { SlotState } from "../../process/cluster_requests.ts";
 import { askOnce, type Endpoint, ErrorReply, type Reply } from "../client/connection.ts";
 
 export const POLL_MS = 100;
-/** A new group, or one that has lost its primary, has one within this time. */
+/** A new group, or one that has lost its primary, elects a primary within this time. */
 const SETTLE_MS_MAX = 15_000;
 
 export interface NodeLine {
@@ -33,7 +33,9 @@ export class Topology {
     return new Topology(seed, groups.map(groupOf));
   }
 
-  /** Waits until every slot has a known owner, and these groups and all owners have a primary. */
+  /**
+   * Waits until every slot has a known owner, and all owners and `needed` groups have a primary.
+   */
   static async settled(seed: Endpoint, needed: readonly number[] = []): Promise<Topology> {
     const endMs = performance.now() + SETTLE_MS_MAX;
     for (;; await pause()) {
@@ -67,7 +69,7 @@ export class Topology {
     return this.#findPrimary(group) !== undefined;
   }
 
-  /** Throws if the group has none. */
+  /** Throws if the group has no primary. */
   primaryOf(group: number): Endpoint {
     const primary = this.#findPrimary(group);
     if (primary === undefined) throw noPrimary(group);
@@ -115,7 +117,7 @@ function groupOf(reply: Reply): GroupLine {
   };
 }
 
-/** A map, which RESP2 has as a list of names and values. */
+/** Decodes a map, which RESP2 sends as a flat list of names and values. */
 function fieldsOf(reply: Reply): Record<string, Reply> {
   const list = reply as readonly Reply[], fields: Record<string, Reply> = {};
   for (let i = 0; i < list.length; i += 2) fields[list[i] as string] = list[i + 1]!;

@@ -8,7 +8,10 @@ import { ProgressLine } from "./progress_line.ts";
 
 const EXIT_FAILED = 1;
 
-/** Imports `source` and returns true if it is an append-only directory or file. `isFiltered`: --match or --db is given. */
+/**
+ * Imports `source` and returns true if it is an append-only directory or file. `isFiltered` says
+ * whether --match or --db was given.
+ */
 export async function importIfAppendOnly(
   source: string,
   endpoint: Endpoint,

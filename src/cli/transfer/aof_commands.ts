@@ -1,21 +1,22 @@
 // Turns append-only files into the commands that rebuild their data.
 //
-// Redis lets no key expire while it replays, because a later command may extend a TTL that has passed by now. Here every
-// expiry time is postponed by EXPIRY_SHIFT_MS instead, and `aof_import.ts` moves it back at the end.
+// Redis lets no key expire while it replays, because a later command may extend a TTL that has
+// passed by now. Here every expiry time is postponed by EXPIRY_SHIFT_MS instead, and
+// `aof_import.ts` moves it back at the end.
 import { RdbFileReader } from "../../rdb/file_reader.ts";
 import { FOOTER_BYTES, writeFooter } from "../../rdb/footer.ts";
 import type { HashFields } from "../../rdb/hash.ts";
 import { readPayload } from "../../rdb/payload.ts";
 import { AofReader, hasPreamble } from "./aof_files.ts";
 
-/** 127 years. Expiry times from here on are the shifted ones. */
+/** About 127 years. An expiry time at or above this value is a shifted one. */
 export const EXPIRY_SHIFT_MS = 4e12;
 
 export type Words = readonly (string | Uint8Array)[];
 
 /** The RDB types of hashes whose fields have TTLs. */
 const TIMED_HASH_TYPES = [22, 24, 25];
-/** By command: the argument that is an absolute expiry time, and its unit in ms. */
+/** Commands whose second argument is an absolute expiry time, with that time's unit in ms. */
 const EXPIRY_ARGUMENTS: Readonly<Record<string, number>> = {
   PEXPIREAT: 1,
   HPEXPIREAT: 1,
@@ -32,13 +33,19 @@ const textOf = (word: string | Uint8Array | undefined): string =>
     : decoder.decode(word).toUpperCase();
 
 export class AofCommands {
-  /** Set while reading: whether any hash field has a TTL, and whether the last file ends with an incomplete write. */
+  /**
+   * Set while reading: whether any hash field has a TTL, and whether the last file ends with an
+   * incomplete write.
+   */
   hasFieldTtls = false;
   isTruncated = false;
 
   constructor(readonly paths: readonly string[]) {}
 
-  /** Throws if a file is missing or corrupt. Transactions are unwrapped, and an incomplete last one is dropped. */
+  /**
+   * Throws if a file is missing or corrupt. Transactions are unwrapped, and an incomplete last one
+   * is dropped.
+   */
   *all(): Generator<Words> {
     for (const path of this.paths) {
       if (this.isTruncated) throw new Error(`the file before ${path} is truncated`);
@@ -132,7 +139,7 @@ function shift(time: string, unitMs: number): string {
   return String(BigInt(time) + BigInt(EXPIRY_SHIFT_MS / unitMs));
 }
 
-/** The index of the command's absolute expiry time, or −1, and its unit. */
+/** Returns the index of the command's absolute expiry time (−1 if it has none) and its unit. */
 function expiryArgument(
   name: string,
   words: readonly Uint8Array[],

@@ -8,8 +8,8 @@ const STAR = 42, DOLLAR = 36, HASH = 35, LF = 10;
 const decoder = new TextDecoder();
 
 /**
- * The files to replay, in order, if `path` is an append-only directory, its manifest, one of its files, or a single
- * append-only file. Otherwise null.
+ * The files to replay, in order, if `path` is an append-only directory, its manifest, one of its
+ * files, or a single append-only file. Otherwise null.
  */
 export function findAofFiles(path: string): string[] | null {
   const isDirectory = Deno.statSync(path).isDirectory, name = basename(path);
@@ -31,7 +31,7 @@ export function findAofFiles(path: string): string[] | null {
   );
 }
 
-/** The base file, then the increments. History files are obsolete. */
+/** Returns the base file, then the incremental files. History files are obsolete and skipped. */
 function filesOf(manifest: string): string[] {
   const entries = Deno.readTextFileSync(manifest).split("\n").filter((line) =>
     !/^\s*(?:#|$)/.test(line)
@@ -71,7 +71,7 @@ export class AofReader {
 
   /** The next command, whose words stay valid. Null at the end. Throws if the file is corrupt. */
   next(): Uint8Array[] | null {
-    // Annotations, such as timestamps.
+    // Skip annotations, such as timestamps.
     while (this.#has(1) && this.#bytes[this.#at] === HASH) if (this.#line() === null) return null;
     if (!this.#has(1)) return null;
     const words: Uint8Array[] = [], count = this.#header(STAR);
@@ -108,7 +108,10 @@ export class AofReader {
     return null;
   }
 
-  /** Makes `count` more bytes available, in a new buffer if necessary. Returns false if the file has fewer. */
+  /**
+   * Makes `count` more bytes available, in a new buffer if necessary. Returns false if the file has
+   * fewer.
+   */
   #has(count: number): boolean {
     const left = this.#bytes.length - this.#at,
       unread = this.#size - this.#offset - this.#bytes.length;

@@ -19,7 +19,10 @@ export interface Replayed {
   readonly failed: LeftOut;
 }
 
-/** Checks all files before it sends anything. Throws a ToolFailure if they are corrupt or the server is not suitable. */
+/**
+ * Checks all files before it sends anything. Throws a ToolFailure if they are corrupt or the server
+ * is not suitable.
+ */
 export async function importAof(
   paths: readonly string[],
   endpoint: Endpoint,
@@ -68,7 +71,7 @@ export async function importAof(
   return { keys, isTruncated: commands.isTruncated, failed };
 }
 
-/** Undoes the shift in the selected database, which deletes what has expired. */
+/** Undoes the expiry shift in the selected database, which deletes expired keys and fields. */
 async function restoreExpiryTimes(connection: Connection, hasFieldTtls: boolean): Promise<void> {
   const run = async (commands: readonly Words[]): Promise<RawReply[]> => {
     const replies = await exchange(connection, commands.reduce(addCommand, new CommandBatch()));

@@ -9,7 +9,7 @@ export class ClusterMap {
   readonly owners = new Array<Endpoint | undefined>(SLOTS).fill(undefined);
   readonly primaries: readonly Endpoint[];
 
-  /** `seed` stands for the node `seedId`, whose announced address may not be reachable from here. */
+  /** Uses `seed` for the node `seedId`, whose announced address may be unreachable from here. */
   private constructor(rows: readonly SlotsRow[], seed: Endpoint, seedId: Reply) {
     const byId = new Map<string, Endpoint>();
     for (const [first, last, [host, port, id]] of rows) {

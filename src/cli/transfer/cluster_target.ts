@@ -5,7 +5,7 @@ import { ClusterMap } from "./cluster_map.ts";
 import { CommandBatch } from "./command_batch.ts";
 import { type ImportTally, ImportTarget } from "./import_target.ts";
 
-/** The command has not run, and may succeed on another node or later. */
+/** Errors that mean the command did not run, and may succeed on another node or later. */
 const IS_REDIRECTED = /^(?:MOVED|ASK|TRYAGAIN|CLUSTERDOWN|READONLY) /;
 const RETRY_MS = 250;
 const RETRIES_MAX = 120;
@@ -14,7 +14,7 @@ export class ClusterTarget {
   readonly #seed: Endpoint;
   readonly #tally: ImportTally;
   #map: ClusterMap;
-  /** By the node's name. */
+  /** Keyed by node name. */
   readonly #targets = new Map<string, ImportTarget>();
   /** Reused for each node's part of a batch. */
   readonly #part = new CommandBatch();

@@ -1,33 +1,36 @@
-// Commands on their way to a server, and which entry each is about; knows neither source nor socket.
+// A buffer of RESP-encoded commands that remembers which key each command is for.
 import { INTEGER_BYTES_MAX, writeInteger } from "../../bytes/number_format.ts";
 
 const BATCH_BYTES = 262_144;
 const ENTRIES_MAX = 1024;
 const DOLLAR = 36;
 const STAR = 42;
-/** A call costs more than some bytes one by one. */
+/** Up to this length, a byte loop is faster than calling `set()`. */
 const LOOP_BYTES_MAX = 48;
-/** What is beside a string's bytes: its length, and the ends of two lines. */
+/** The most bytes that a bulk string needs around its contents: the length and two CRLFs. */
 const FRAME_BYTES = INTEGER_BYTES_MAX + 5;
 const encoder = new TextEncoder(), decoder = new TextDecoder();
 
-/** A word that many commands have, in the form in which they have it. */
+/** Encodes a constant word as a bulk string, for reuse in many commands. */
 export function batchWord(word: string): Uint8Array {
   return encoder.encode(`$${word.length}\r\n${word}\r\n`);
 }
 
-/** Each entry has its key once, and as many commands as the caller gives all of them. */
+/**
+ * A batch consists of entries. An entry is one key and the commands for that key. All entries of a
+ * batch must have the same number of commands.
+ */
 export class CommandBatch {
-  /** How many entries it has. */
+  /** The number of entries. */
   count = 0;
   length = 0;
   #bytes = new Uint8Array(BATCH_BYTES + FRAME_BYTES);
-  /** By entry: where its first command begins, and its key begins and ends. */
+  /** Per entry: the offset of its first command, and the start and end of its key. */
   readonly #starts: number[] = [];
   readonly #keyStarts: number[] = [];
   readonly #keyEnds: number[] = [];
 
-  /** The commands from those of one entry on. */
+  /** Returns the encoded commands from `entry` to the end of the batch. */
   from(entry: number): Uint8Array {
     return this.#bytes.subarray(entry === 0 ? 0 : this.#starts[entry], this.length);
   }
@@ -57,7 +60,7 @@ export class CommandBatch {
     this.count = this.length = 0;
   }
 
-  /** Begins an entry with its first command: a word of so many. */
+  /** Starts an entry and its first command. `words` is the argument count, including the name. */
   entry(name: Uint8Array, words: number): void {
     this.#starts[this.count++] = this.length;
     this.command(name, words);
@@ -74,7 +77,7 @@ export class CommandBatch {
     this.#copy(other.#bytes, start, end);
   }
 
-  /** Begins another command of the same entry. */
+  /** Starts another command in the current entry. */
   command(name: Uint8Array, words: number): void {
     this.#reserve(FRAME_BYTES);
     this.#head(STAR, words);
@@ -86,14 +89,14 @@ export class CommandBatch {
     this.#copy(word, 0, word.length);
   }
 
-  /** The entry's key, `from[start..end)`. */
+  /** Appends `from[start..end)` as an argument and records it as the entry's key. */
   key(from: Uint8Array, start: number, end: number): void {
     this.bulk(from, start, end);
     this.#keyEnds[this.count - 1] = this.length - 2;
     this.#keyStarts[this.count - 1] = this.length - 2 - (end - start);
   }
 
-  /** The key once more, for another command. */
+  /** Appends the current entry's key again, as an argument of a further command. */
   keyAgain(): void {
     const entry = this.count - 1;
     this.bulk(this.#bytes, this.#keyStarts[entry], this.#keyEnds[entry]);
@@ -106,7 +109,7 @@ export class CommandBatch {
     this.#endLine();
   }
 
-  /** A string of `length` bytes that the caller writes into `into`, at the place that it is given. */
+  /** Appends a bulk string of `length` bytes, which `write` fills in place. */
   written(length: number, write: (into: Uint8Array, at: number) => void): void {
     this.#reserve(length + FRAME_BYTES);
     this.#head(DOLLAR, length);
@@ -115,10 +118,10 @@ export class CommandBatch {
     this.#endLine();
   }
 
-  /** A whole number as its digits. */
+  /** Appends an integer as a bulk string. */
   integer(value: number): void {
     this.#reserve(INTEGER_BYTES_MAX + FRAME_BYTES);
-    // Its length comes before it: two digits, as a moment has, are the rule.
+    // Leave room for a two-digit length, as timestamps have. Otherwise the digits are moved.
     const bytes = this.#bytes, at = this.length, digitsAt = at + 5;
     const end = writeInteger(bytes, digitsAt, value), count = end - digitsAt;
     this.#head(DOLLAR, count);
@@ -127,7 +130,7 @@ export class CommandBatch {
     this.#endLine();
   }
 
-  /** An entry's key; it changes with the batch. */
+  /** Returns a view of an entry's key, valid until the batch changes. */
   keyOf(entry: number): Uint8Array {
     return this.#bytes.subarray(this.#keyStarts[entry], this.#keyEnds[entry]);
   }

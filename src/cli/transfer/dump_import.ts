@@ -1,4 +1,4 @@
-// Imports an RDB file in a worker, before the server is ready. Loaded only then.
+// The import of an RDB file at startup. It runs in a worker and is loaded on demand.
 import { CommandBatch } from "./command_batch.ts";
 import { addCommand } from "./import_commands.ts";
 import { openFile } from "./file_source.ts";

@@ -1,4 +1,4 @@
-// `mayfly export`: the entries of a running server as a file that Redis loads.
+// `mayfly export`: writes the keys of a running server to an RDB file that Redis can load.
 import { Command, Option } from "commander";
 import { counted } from "../../config/counted.ts";
 import { SUBCOMMANDS } from "../../config/subcommands.ts";
@@ -25,13 +25,13 @@ interface ExportOptions extends ClientOptions {
   readonly nodeOnly?: true;
 }
 
-/** While the tool writes what one has brought, the server's workers answer the others. */
+/** With several connections, the server keeps replying while the tool writes earlier replies. */
 const CONNECTIONS = 8;
 const NO_FORM = "not representable in Redis 7.0's RDB format";
 const FOREIGN_SLOT = "another shard group owns the slot (see --stray-keys)";
 const decoder = new TextDecoder();
 
-/** The command; throws in one line where the server cannot be reached or the file not be written. */
+/** Creates the command. It fails if the server is unreachable or the file cannot be written. */
 export function exportCommand(output: ToolOutput): Command {
   return addClientOptions(new Command("export"))
     .description(SUBCOMMANDS.export)
@@ -61,7 +61,7 @@ export function exportCommand(output: ToolOutput): Command {
     });
 }
 
-/** Gives what is to be printed. */
+/** Writes the file and returns the summary to print. */
 async function write(
   path: string,
   sources: readonly ServerSource[],

@@ -1,4 +1,4 @@
-// The entries of one of Redis's files, for an import.
+// An RDB file as the source of an import.
 import { RdbFileReader } from "../../rdb/file_reader.ts";
 import { FOOTER_BYTES, writeFooter } from "../../rdb/footer.ts";
 import { CommandBatch } from "./command_batch.ts";
@@ -8,20 +8,23 @@ import type { ProgressLine } from "./progress_line.ts";
 import { ToolFailure } from "../tool_failure.ts";
 
 export interface FileChoice {
-  /** Whether a key is wanted; null: all are. */
+  /** Selects keys. Null selects all keys. */
   readonly matches: ((key: Uint8Array) => boolean) | null;
-  /** Null: all. */
+  /** Null selects all databases. */
   readonly database: number | null;
   readonly replaces: boolean;
 }
 
-/** Fills what it is given, as far as it can; null at the end. */
+/** Reads into the buffer. Returns the number of bytes read, or null at the end of the file. */
 type Read = (into: Uint8Array) => number | null;
 
 const EXIT_FAILED = 1;
 const STRING = 0;
 
-/** Reads a file to its end before anything is stored of it, so that nothing is of a damaged one. Throws a ToolFailure. */
+/**
+ * Opens an RDB file and validates all of it first, so that nothing is imported from a corrupt file.
+ * Throws a ToolFailure. A pipe is not validated in advance.
+ */
 export function openFile(path: string, choice: FileChoice, line: ProgressLine): ImportSource {
   const fail = (error: unknown): never => {
     throw new ToolFailure(EXIT_FAILED, `${path} cannot be read: ${(error as Error).message}`);
@@ -35,7 +38,7 @@ export function openFile(path: string, choice: FileChoice, line: ProgressLine): 
   const read: Read = (into) => file.readSync(into), close = () => file.close();
   try {
     const { isFile, size } = file.statSync();
-    // What comes through a pipe cannot be read twice.
+    // A pipe cannot be read twice.
     if (isFile) {
       const reader = new RdbFileReader(read);
       for (let count = 0; reader.next(); count++) line.check(count, reader.readBytes / size);
@@ -50,7 +53,7 @@ export function openFile(path: string, choice: FileChoice, line: ProgressLine): 
 
 interface OpenedFile {
   readonly size: number;
-  /** It was read to its end, and is whole. */
+  /** Whether the whole file has already been validated. */
   readonly isChecked: boolean;
   fail(error: unknown): never;
   close(): void;
@@ -60,7 +63,7 @@ export class FileSource implements ImportSource {
   readonly #reader: RdbFileReader;
   readonly #choice: FileChoice;
   readonly #file: OpenedFile;
-  /** An entry that was read, and belongs to the next batch: it is of another database. */
+  /** Set if the reader's current key belongs to another database, and so to the next batch. */
   #hasNext = false;
   #isOver = false;
   expired = 0;
@@ -92,7 +95,7 @@ export class FileSource implements ImportSource {
     }
   }
 
-  /** Fills a batch with entries of one database, whose number it gives; null: there are no more. */
+  /** Fills a batch with keys of one database and returns its number, or null at the end. */
   #fill(batch: CommandBatch): number | null {
     const choice = this.#choice, nowMs = Date.now();
     batch.clear();
@@ -115,7 +118,7 @@ export class FileSource implements ImportSource {
     return batch.count === 0 ? null : database;
   }
 
-  /** False at the end, again and again. */
+  /** Advances to the next key. Returns false at the end, and on every later call. */
   #find(): boolean {
     if (this.#hasNext) {
       this.#hasNext = false;

@@ -1,4 +1,4 @@
-// `mayfly import`: brings the entries of a file of Redis, or of a server, to a running server.
+// `mayfly import`: copies keys from a Redis file or another server into a running server.
 import { Command, Option } from "commander";
 import { globMatches } from "../../bytes/glob.ts";
 import { counted } from "../../config/counted.ts";
@@ -28,10 +28,13 @@ interface ImportOptions extends ClientOptions {
 }
 
 const EXIT_FAILED = 1;
-/** Batches under way at the same time: the server shares connections out among its workers by chance, and few may all be one's. */
+/**
+ * The number of batches in flight. Connections are assigned to the server's workers at random, so
+ * with fewer of them, all might land on one worker.
+ */
 const CONNECTIONS = 8;
 
-/** The command; throws in one line where the source cannot be read, the server be reached, or entries were refused. */
+/** Creates the command. It fails on an unreadable source, unreachable server or rejected key. */
 export function importCommand(output: ToolOutput): Command {
   return addClientOptions(new Command("import"))
     .description(SUBCOMMANDS.import)
@@ -86,7 +89,7 @@ async function open(
     const sources = nodes.map((node) => new ServerSource(node, choice));
     for (const source of sources) {
       source.onRefused = (key, reason) => {
-        // A copy in a slot of another primary, from which the key is read.
+        // In a cluster, MOVED means a stray copy. The key is read from the slot's owner instead.
         if (!reason.startsWith("MOVED ") || nodes.length === 1) leftOut.add(reason, key);
       };
     }

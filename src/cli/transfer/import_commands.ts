@@ -1,4 +1,4 @@
-// The commands that store an entry: SET for plain strings, which is the quickest, and RESTORE for all others.
+// The commands that import a key: SET for plain strings, which is faster, and otherwise RESTORE.
 import { FOOTER_BYTES } from "../../rdb/footer.ts";
 import { batchWord, type CommandBatch } from "./command_batch.ts";
 
@@ -9,7 +9,7 @@ const STRING = 0;
 const NOTHING = new Uint8Array(0);
 const encoder = new TextEncoder();
 
-/** An entry's key, `keyIn[keyStart..keyEnd)`, and when it expires; 0: it does not. */
+/** A key, `keyIn[keyStart..keyEnd)`, and its expiry time (0 if it has none). */
 export interface EntryKey {
   readonly keyIn: Uint8Array;
   readonly keyStart: number;
@@ -17,7 +17,7 @@ export interface EntryKey {
   readonly expiresAtMs: number;
 }
 
-/** The value is `from[start..end)`. */
+/** Adds a SET of the value `from[start..end)`. */
 export function addSet(
   batch: CommandBatch,
   { keyIn, keyStart, keyEnd, expiresAtMs }: EntryKey,
@@ -36,7 +36,7 @@ export function addSet(
   if (!replaces) batch.word(NX);
 }
 
-/** `write` writes the payload, of so many bytes, at the place that it is given. */
+/** Adds a RESTORE. `write` fills in its payload of `payloadBytes` bytes in place. */
 export function addRestore(
   batch: CommandBatch,
   { keyIn, keyStart, keyEnd, expiresAtMs }: EntryKey,
@@ -52,7 +52,7 @@ export function addRestore(
   if (replaces) batch.word(REPLACE);
 }
 
-/** An entry as DUMP gives it. */
+/** Adds the command that stores a DUMP payload. */
 export function addPayload(
   batch: CommandBatch,
   key: Uint8Array,
@@ -61,7 +61,8 @@ export function addPayload(
   replaces: boolean,
 ): void {
   const entry = { keyIn: key, keyStart: 0, keyEnd: key.length, expiresAtMs };
-  // Two bits say how many bytes a length has: 1, 2, or that the string is packed.
+  // The top two bits give the length encoding: 0 is one byte and 1 is two bytes. Longer and
+  // specially encoded strings go through RESTORE.
   const lengthKind = payload[1] >> 6;
   if (payload[0] === STRING && lengthKind < 2) {
     return addSet(batch, entry, payload, 2 + lengthKind, payload.length - FOOTER_BYTES, replaces);

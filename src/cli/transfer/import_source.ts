@@ -1,27 +1,27 @@
-// What an import reads from: entries as commands that store them, whatever they come from.
+// The interface of import sources, which supply keys as batches of commands that store them.
 import type { CommandBatch } from "./command_batch.ts";
 
-/** Libraries of functions. */
+/** A source's function libraries. */
 export interface FunctionsFound {
-  /** The code of each. */
+  /** The source code of each library. */
   readonly codes: readonly Uint8Array[];
-  /** Why the source does not give them; null: it does. */
+  /** Why the libraries could not be read, or null on success. */
   readonly refusal: string | null;
 }
 
-/** Stores a batch of one database, which may change afterwards. */
+/** Stores a batch in one database. The batch may be reused once the promise resolves. */
 export type StoreBatch = (batch: CommandBatch, database: number) => Promise<void>;
 
 export interface ImportSource {
-  /** Gives entries to `store` until there are no more. Several may do so at the same time. */
+  /** Passes batches to `store` until the source is exhausted. Calls may run concurrently. */
   carry(store: StoreBatch): Promise<void>;
   /** Call after `carry()`. Throws if keys may have been missed. */
   verify?(): Promise<void>;
-  /** To be asked at the end. */
+  /** Returns the function libraries. Call after all keys have been read. */
   functions(): FunctionsFound | Promise<FunctionsFound>;
-  /** Entries that had expired. */
+  /** The number of keys skipped because they had expired. */
   readonly expired: number;
-  /** How much has been read, from 0 to 1; NaN: nobody knows. */
+  /** The fraction read so far, from 0 to 1, or NaN if unknown. */
   readonly part: number;
   close(): void;
 }

@@ -1,16 +1,15 @@
-// The server that entries are brought to, and what came of them.
+// The server that an import writes to, and the import's counters.
 import type { CommandBatch } from "./command_batch.ts";
 import { LeftOut } from "./left_out.ts";
 import { ERROR, STATUS } from "../client/reply_reader.ts";
 import { ErrorReply } from "../client/connection.ts";
 import { RetryingConnection, type RetryingEndpoint } from "./retrying_connection.ts";
 
-/** What came of the entries. */
 export class ImportTally {
   stored = 0;
-  /** Libraries of functions. */
+  /** Function libraries loaded. */
   libraries = 0;
-  /** Keys that were there already. */
+  /** Keys and libraries skipped because they already existed. */
   kept = 0;
   readonly leftOut = new LeftOut();
 }
@@ -28,7 +27,7 @@ export class ImportTarget {
     this.link.close();
   }
 
-  /** Stores keys of one command each. An error for which `willRetry` returns true is not counted. */
+  /** Sends a batch with one command per key. Errors that `willRetry` accepts are not counted. */
   async store(
     batch: CommandBatch,
     database: number,
@@ -46,7 +45,7 @@ export class ImportTarget {
     });
   }
 
-  /** Loads a library of functions, or leaves the one of its name. */
+  /** Loads a function library. An existing library of that name is kept, unless `replaces`. */
   async loadLibrary(code: Uint8Array, replaces: boolean): Promise<void> {
     const text = new TextDecoder().decode(code), words = replaces ? ["REPLACE"] : [];
     try {

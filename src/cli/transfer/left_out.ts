@@ -1,6 +1,6 @@
-// What a tool left out and why, for the lines at its end.
+// The keys that a tool skipped, grouped by reason, for its final summary.
 
-/** Keys that are named one by one; the others are counted. */
+/** How many keys are listed per reason. The rest are only counted. */
 const NAMED_MAX = 10;
 
 export class LeftOut {
@@ -15,7 +15,7 @@ export class LeftOut {
     this.#reasons.set(reason, known);
   }
 
-  /** One for each reason. */
+  /** Returns one line per reason. */
   lines(): string[] {
     return Array.from(this.#reasons, ([reason, { count, keys }]) => {
       const more = count > keys.length ? ", ..." : "";

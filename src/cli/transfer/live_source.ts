@@ -1,11 +1,11 @@
-// The entries of a running server, for an import.
+// A running server as the source of an import.
 import { CommandBatch } from "./command_batch.ts";
 import { addPayload } from "./import_commands.ts";
 import type { FunctionsFound, ImportSource, StoreBatch } from "./import_source.ts";
 import { functionsOf, type ServerSource } from "./server_source.ts";
 
 export class LiveSource implements ImportSource {
-  /** It gives none that has. */
+  /** A server never returns expired keys. */
   readonly expired = 0;
   readonly part = NaN;
   readonly #sources: readonly ServerSource[];

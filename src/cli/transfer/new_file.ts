@@ -1,9 +1,9 @@
-// A file that is there once it is whole: until then its bytes are beside it, under another name.
+// A file that is written under a temporary name and renamed once it is complete.
 import { ToolFailure } from "../tool_failure.ts";
 
 const EXIT_FAILED = 1;
 
-/** Whatever goes wrong is a ToolFailure with the file's name. */
+/** All errors are thrown as a ToolFailure that names the file. */
 export class NewFile implements Disposable {
   readonly #path: string;
   readonly #temporary: string;
@@ -23,7 +23,7 @@ export class NewFile implements Disposable {
     });
   }
 
-  /** Puts it in its place, in that of an older one too; it is on disk then. */
+  /** Syncs the file and renames it to its final path, replacing any existing file. */
   keep(): void {
     this.#try(() => {
       this.#file.syncSync();
@@ -38,7 +38,7 @@ export class NewFile implements Disposable {
     try {
       Deno.removeSync(this.#temporary);
     } catch {
-      // The first error is the one that is reported.
+      // Do not mask the original error.
     }
   }
 

@@ -1,4 +1,4 @@
-// The line on a terminal that says how far a tool is with many entries.
+// The terminal progress line of import and export.
 import type { ToolOutput } from "../tool_failure.ts";
 
 const PROGRESS_MS = 250;
@@ -7,30 +7,30 @@ export class ProgressLine {
   readonly #show: ToolOutput["progress"];
   readonly #nowMs: () => number;
   readonly #beganMs: number;
-  /** When work began that `tell()` is about. */
+  /** When the transfer began, excluding the time spent validating the file. */
   #workBeganMs: number;
   #toldMs: number;
 
-  /** `show` null: nobody watches. */
+  /** `show` is null if there is no terminal. */
   constructor(show: ToolOutput["progress"], nowMs = () => performance.now()) {
     this.#show = show;
     this.#nowMs = nowMs;
     this.#beganMs = this.#workBeganMs = this.#toldMs = nowMs();
   }
 
-  /** Since the tool began. */
+  /** The time since the tool started. */
   get seconds(): number {
     return (this.#nowMs() - this.#beganMs) / 1000;
   }
 
-  /** `part`: how much is done, from 0 to 1; NaN: nobody knows. */
+  /** Reports transfer progress. `part` is the fraction done, from 0 to 1, or NaN if unknown. */
   tell(entries: number, part = NaN): void {
     if (!this.#isDue()) return;
     const perSecond = Math.round(entries / (this.#toldMs - this.#workBeganMs) * 1000);
     this.#show!(`${percent(part)}${entries} keys, ${perSecond} per second`);
   }
 
-  /** The same of a file that is only read, up to `part`. */
+  /** Reports progress in validating the file. */
   check(entries: number, part: number): void {
     if (entries % 1024 !== 0 || !this.#isDue()) return;
     this.#workBeganMs = this.#toldMs;

@@ -1,26 +1,27 @@
-// Which keys a walk has met before: SCAN may give one twice while others go, and Redis loads no file that has one twice.
+// The set of keys that a scan has returned. SCAN may return a key twice while other keys are
+// deleted, and Redis refuses to load a file with duplicate keys.
 import { Crc64 } from "../../rdb/crc64.ts";
 
 const SLOTS_START = 1024;
-/** Keys that differ by a zero byte before them have checksums of their own. */
+/** Nonzero, so that keys that differ only in leading zero bytes have different checksums. */
 const SEED = 0x9e3779b9 | 0;
 
 /**
- * Holds 64 bits of each key. Keys of which only 8 bytes in a row differ never have the same ones, others by a chance of one
- * in 10^19.
+ * Stores the CRC-64 of each key. Keys that differ only within 8 consecutive bytes never collide.
+ * Any other two keys collide with a probability of 1 in 10^19.
  */
 export class SeenKeys {
-  /** Low and high half by slot; a high half of 0: it is free. */
+  /** Two words per slot: the checksum's low and high half. A high half of 0 marks a free slot. */
   #slots = new Int32Array(2 * SLOTS_START);
   #count = 0;
   readonly #sum = new Crc64();
 
-  /** Notes the key; false: it was there. */
+  /** Adds the key. Returns false if it was already present. */
   add(bytes: Uint8Array, start: number, end: number): boolean {
     const sum = this.#sum;
     sum.low = sum.high = SEED;
     sum.add(bytes, start, end);
-    // No key is a free slot.
+    // A high half of 0 is reserved for free slots.
     const isNew = this.#put(sum.low, sum.high === 0 ? 1 : sum.high);
     if (isNew && ++this.#count * 3 > this.#slots.length) this.#grow();
     return isNew;

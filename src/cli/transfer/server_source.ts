@@ -1,5 +1,5 @@
-// Entries of a running server, by SCAN, PTTL and DUMP: the server goes on serving, and none of them blocks it for long.
-// Several readers share one walk over its keys, so that server and tool work at the same time.
+// Reads the keys of a running server with SCAN, PTTL and DUMP, none of which blocks it for long.
+// Several readers share one scan, so that the server and the tool work concurrently.
 import { readVariable } from "../../process/host.ts";
 import { readFunctions } from "../../rdb/functions.ts";
 import { endpointWith } from "../client/client_options.ts";
@@ -13,34 +13,37 @@ import { RetryingConnection, type RetryingEndpoint } from "./retrying_connection
 
 const SCAN_COUNT = "500";
 const PASSWORD_VARIABLE = "MAYFLY_SOURCE_PASSWORD";
-/** The file of authorities that the source's certificate may come from, beside those that the system knows. */
+/** Names a file of CA certificates to trust for the source, in addition to the system's. */
 const AUTHORITIES_VARIABLE = "MAYFLY_SOURCE_TLS_CA_CERT_FILE";
-/** The last one that servers have, unless they were told otherwise. */
+/** The highest database number in a server's default configuration. */
 export const DATABASE_MAX = 15;
 const LIBRARY_BYTES_MAX = 2 ** 30;
-/** From the first of these replies to SELECT on there are no more databases. */
+/** Errors from SELECT that mean there are no more databases. */
 const NO_DATABASE = /out of range|invalid DB index|not allowed in cluster mode/i;
 const NO_FUNCTIONS = /unknown (?:command|subcommand)/i;
 const PTTL = batchWord("PTTL"), DUMP = batchWord("DUMP");
 
-/** Which entries are wanted. */
+/** Selects the keys to read. */
 export interface SourceChoice {
-  /** Null: all. */
+  /** Null selects all databases. */
   readonly database: number | null;
-  /** A pattern of SCAN; null: all keys. */
+  /** A SCAN pattern. Null selects all keys. */
   readonly match: string | null;
   /** A further test that keys must pass. */
   readonly filter?: (key: Uint8Array) => boolean;
 }
 
-/** `payload` is DUMP's; both change afterwards. `expiresAtMs` 0: it does not expire. */
+/**
+ * Receives a key and its DUMP payload, whose buffers are reused afterwards. `expiresAtMs` is 0 if
+ * the key has no TTL.
+ */
 export type TakeEntry = (
   key: Uint8Array,
   payload: Uint8Array,
   expiresAtMs: number,
 ) => void | Promise<void>;
 
-/** `redis://user@host:port/database`, or `rediss://` for TLS. Throws in one line. */
+/** Parses `redis://user@host:port/database`, or `rediss://` for TLS. Throws if it is invalid. */
 export function parseAddress(address: string): { link: RetryingEndpoint; database: number | null } {
   const url = new URL(address), host = url.hostname.replace(/^\[(.*)\]$/, "$1");
   if (url.password !== "") {
@@ -63,7 +66,7 @@ export function parseAddress(address: string): { link: RetryingEndpoint; databas
   };
 }
 
-/** Null: there is none. */
+/** Returns null if no password is configured. */
 function sourcePassword(): string | null {
   const path = readVariable(`${PASSWORD_VARIABLE}_FILE`);
   if (!path) return readVariable(PASSWORD_VARIABLE) || null;
@@ -72,7 +75,7 @@ function sourcePassword(): string | null {
   throw new Error(read.error.replace("--requirepass-file", `${PASSWORD_VARIABLE}_FILE`));
 }
 
-/** The libraries of all sources. Of those with the same first line, which has the name, the first counts. */
+/** Returns the libraries of all sources, deduplicated by their first line, which has the name. */
 export async function functionsOf(sources: readonly ServerSource[]): Promise<FunctionsFound> {
   const found = await Promise.all(sources.map((source) => source.functions()));
   const nameOf = (code: Uint8Array) => new TextDecoder().decode(code).split("\n", 1)[0];
@@ -82,14 +85,14 @@ export async function functionsOf(sources: readonly ServerSource[]): Promise<Fun
 }
 
 export class ServerSource {
-  /** Told of keys that the source does not give. */
+  /** Called for each key that the source refuses to dump. */
   onRefused: (key: string, reason: string) => void = () => {};
   readonly #link: RetryingEndpoint;
   readonly #choice: SourceChoice;
   readonly #seen = new SeenKeys();
   readonly #readers: SourceReader[] = [];
   #database: number;
-  /** Where the walk goes on in the database; null: it is through. */
+  /** The SCAN cursor in the current database, or null once that scan is complete. */
   #cursor: string | null = "0";
   #finding: Promise<unknown> = Promise.resolve();
 
@@ -99,7 +102,7 @@ export class ServerSource {
     this.#database = choice.database ?? 0;
   }
 
-  /** Connects a reader. Throws in one line. */
+  /** Connects a new reader. */
   async reader(): Promise<SourceReader> {
     const reader = new SourceReader(this, new RetryingConnection(this.#link));
     this.#readers.push(reader);
@@ -124,7 +127,10 @@ export class ServerSource {
     return typeof codes === "string" ? { codes: [], refusal: codes } : { codes, refusal: null };
   }
 
-  /** Finds some keys that no reader has had, one search at a time; null: there are no more. */
+  /**
+   * Fills `keys` with the next unread keys and returns their database, or null at the end.
+   * Concurrent calls are serialized.
+   */
   find(link: RetryingConnection, keys: CommandBatch): Promise<number | null> {
     const found = this.#finding.then(() => this.#find(link, keys));
     this.#finding = found.catch(() => {});
@@ -152,7 +158,7 @@ export class ServerSource {
     return this.#database;
   }
 
-  /** One SCAN; keys that came before a break stay, and what was seen is not taken again. */
+  /** Runs one SCAN. It is safe to retry: keys added before a failure are not added again. */
   async #scan(link: RetryingConnection, keys: CommandBatch): Promise<void> {
     const { match } = this.#choice, { replies } = link;
     await link.select(this.#database);
@@ -175,7 +181,7 @@ export class ServerSource {
   }
 }
 
-/** Reads what its source has found, on a connection of its own. */
+/** Reads the keys that its source's scan returns, over its own connection. */
 export class SourceReader {
   readonly #source: ServerSource;
   readonly #keys = new CommandBatch();
@@ -185,14 +191,14 @@ export class SourceReader {
     this.#source = source;
   }
 
-  /** Finds the next entries, all of one database, whose number it gives; null: there are no more. */
+  /** Gets the next keys, all from one database, and returns its number, or null at the end. */
   async find(): Promise<number | null> {
     const database = await this.#source.find(this.link, this.#keys);
     this.#database = database ?? 0;
     return database;
   }
 
-  /** Reads the entries that were found, but for those that have gone meanwhile. */
+  /** Dumps the keys from the last `find()`, skipping any that have been deleted since. */
   async read(take: TakeEntry): Promise<void> {
     const { replies } = this.link, keys = this.#keys;
     let ttlMs = 0, refusal = "";

@@ -27,7 +27,10 @@ export async function findSourceNodes(seed: Endpoint): Promise<SourceNodes> {
   return { nodes: map.primaries, verify };
 }
 
-/** Throws unless the node itself confirms its slots. Returns its run ID, since a restart invalidates SCAN cursors. */
+/**
+ * Throws unless the node itself confirms its slots. Returns its run ID, since a restart invalidates
+ * SCAN cursors.
+ */
 async function checkNode(node: Endpoint, map: ClusterMap): Promise<string | undefined> {
   if ((await ClusterMap.read(node))?.slotsOf(node) !== map.slotsOf(node)) {
     throw changed(`the slots of ${node.name} have changed`);

@@ -1,21 +1,21 @@
-// What the log's tools share: a stopped server's directory under its lock, exit codes, progress of long work.
+// Shared parts of the WAL tools: locking a data directory, exit codes and progress reports.
 import { DirectoryDisk, lockDirectory } from "../../wal/disk/disk.ts";
 import { sequenceOfName } from "../../wal/files/segment.ts";
 import { ToolFailure } from "../tool_failure.ts";
 
-/** Beside 0, and 2 for a wrong command line. */
+/** Exit codes, in addition to 0 for success and 2 for a usage error. */
 export const EXIT_FAILED = 1;
 export const EXIT_TORN = 3;
 export const EXIT_DAMAGED = 4;
 
 export interface LockedDirectory extends Disposable {
   readonly disk: DirectoryDisk;
-  /** Names, in order. Snapshots beside the last count for nothing. */
+  /** File names, sorted. Only the last snapshot is used. */
   readonly snapshots: readonly string[];
   readonly segments: readonly string[];
 }
 
-/** The directory of a server that does not run. Throws in one line if there is no log in it, or it is in use. */
+/** Locks a stopped server's data directory. Throws if it is in use or has no WAL or snapshot. */
 export function openStopped(path: string): LockedDirectory {
   if (statOf(path)?.isDirectory !== true) {
     throw new ToolFailure(EXIT_FAILED, `${path} is not a directory`);
@@ -28,13 +28,13 @@ export function openStopped(path: string): LockedDirectory {
   throw new ToolFailure(EXIT_FAILED, `${path} contains no WAL or snapshot files`);
 }
 
-/** A directory that is empty or does not exist yet. Throws in one line. */
+/** Locks a directory that is empty or does not exist yet. Throws otherwise. */
 export function openEmpty(path: string): LockedDirectory {
   const stat = statOf(path);
   if (stat !== null && !stat.isDirectory) {
     throw new ToolFailure(EXIT_FAILED, `${path} is not a directory`);
   }
-  // Before the lock, which would put a file into what is somebody else's.
+  // Check before locking, which would create a file in an unrelated directory.
   if (stat !== null) refuseContents(path);
   const directory = locked(path);
   return { ...directory, snapshots: [], segments: [] };
@@ -82,7 +82,7 @@ function statOf(path: string): Deno.FileInfo | null {
   }
 }
 
-/** Length of files together. */
+/** Returns the total size of the files. */
 export function bytesOf(disk: DirectoryDisk, names: readonly string[]): number {
   let bytes = 0;
   for (const name of names) bytes += Deno.statSync(`${disk.path}/${name}`).size;
@@ -92,8 +92,8 @@ export function bytesOf(disk: DirectoryDisk, names: readonly string[]): number {
 const PROGRESS_MS = 200;
 
 /**
- * Shows how far work has come, in bytes, now and then: call it with what is done; with `allBytes` it is over and
- * the line goes.
+ * Returns a function that takes the bytes done so far and shows a rate-limited progress line.
+ * Calling it with `allBytes` clears the line.
  */
 export function byteProgress(
   show: ((line: string) => void) | null,

@@ -1,4 +1,4 @@
-// `mayfly wal dump`: a directory's effects as lines of JSON on standard output, in the order of a start.
+// `mayfly wal dump`: prints a data directory's effects as JSON lines, in recovery order.
 import { writeEffectLine } from "../../wal/text/effect_lines.ts";
 import { EffectReader } from "../../wal/encoding/effect_reader.ts";
 import type { GroupTarget } from "../../wal/files/frame_records.ts";
@@ -17,13 +17,13 @@ import { tornText } from "./verify.ts";
 
 const PIECE_CHARS = 65_536;
 
-/** Prints all effects up to the first damage; throws the exit code for a tear and for damage. */
+/** Prints all effects up to the first corruption. Fails on a torn write or corruption. */
 export function walDump(path: string, { progress }: ToolOutput): void {
   using directory = openStopped(path);
   const { disk, snapshots, segments } = directory;
   const from = snapshots.length === 0 ? 0 : sequenceOfName(snapshots.at(-1)!, "snapshot")!;
   const allBytes = bytesOf(disk, [...snapshots, ...segments]);
-  // Where lines go to the same terminal, they are progress enough.
+  // If the output goes to the terminal, it shows progress by itself.
   const show = byteProgress(Deno.stdout.isTerminal() ? null : progress, "dumping", allBytes);
   const lines = new EffectLines(from, Deno.stdout);
   const result = recover(disk, lines, show);
@@ -37,7 +37,7 @@ export function walDump(path: string, { progress }: ToolOutput): void {
   if (cut !== null) throw new ToolFailure(EXIT_TORN, tornText(path, cut));
 }
 
-/** Turns groups into lines. Throws what the stream throws: half a dump must not pass for a whole one. */
+/** Prints WAL records as lines. Write errors propagate, so a partial dump cannot look complete. */
 class EffectLines implements GroupTarget {
   isNewer = false;
   readonly #from: number;
@@ -58,7 +58,7 @@ class EffectLines implements GroupTarget {
     end: number,
     sequence: number,
   ): string | null {
-    // A segment may begin before the snapshot, which holds that part already.
+    // A segment may start with records that the snapshot already covers.
     if (sequence !== 0 && sequence < this.#from) return null;
     if (bytes !== this.#bytes) this.#reader = new EffectReader(this.#bytes = bytes);
     for (let at = start; at < end;) {

@@ -1,4 +1,4 @@
-// `mayfly wal load`: lines of JSON, as `mayfly wal dump` prints them, into a new directory that a server starts from.
+// `mayfly wal load`: builds a new data directory from the output of `mayfly wal dump`.
 import { counted } from "../../config/counted.ts";
 import { KEY_BYTES_BOUND, VALUE_BYTES_BOUND } from "../../config/flags.ts";
 import { EFFECT_LINE_BYTES_MAX, SNAPSHOT_FRAME_BYTES, TEXT_GROUP_BYTES_MAX } from "../../limits.ts";
@@ -9,7 +9,7 @@ import { LineError, textLines } from "./text_lines.ts";
 import { ToolFailure, type ToolOutput } from "../tool_failure.ts";
 import { byteProgress, EXIT_FAILED, openEmpty } from "./directory.ts";
 
-/** The most that a server can be set to. */
+/** The highest limits that a server can be configured with. */
 const LIMITS = {
   keyBytesMax: KEY_BYTES_BOUND,
   valueBytesMax: VALUE_BYTES_BOUND,
@@ -17,7 +17,7 @@ const LIMITS = {
 };
 const STANDARD_INPUT = "-";
 
-/** Reads the file (`-`: standard input). Throws with the line's number, and leaves nothing behind then. */
+/** Loads `source` (`-` is standard input). On an invalid line, removes its output and throws. */
 export function walLoad(source: string, path: string, output: ToolOutput): void {
   const file = source === STANDARD_INPUT ? Deno.stdin : openSource(source);
   try {
@@ -63,11 +63,11 @@ function openSource(path: string): Deno.FsFile {
   throw new ToolFailure(EXIT_FAILED, `${path} cannot be read: it is a directory`);
 }
 
-/** Gathers lines of one sequence into groups. Gaps between sequences are closed. */
+/** Combines lines with the same sequence number into a WAL record. Renumbers to close gaps. */
 class LineLoader {
   readonly #writer: DirectoryWriter;
   #effects = new EffectWriter(65_536);
-  /** Of the effects that are gathered; 0: the snapshot's. */
+  /** The sequence number of the buffered effects, or 0 for those of the snapshot. */
   #sequence = 0;
 
   constructor(writer: DirectoryWriter) {
@@ -98,7 +98,7 @@ class LineLoader {
       effects.reserve(own.length);
       effects.raw(own);
     }
-    // Nothing holds a snapshot's effects together but the file.
+    // A snapshot's effects need not be atomic, so they can be split anywhere.
     if (sequence === 0 && effects.length >= SNAPSHOT_FRAME_BYTES) this.#flush();
     if (effects.length > TEXT_GROUP_BYTES_MAX) {
       throw new LineError(number, `its record is longer than ${TEXT_GROUP_BYTES_MAX} bytes`);

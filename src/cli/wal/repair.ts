@@ -1,8 +1,8 @@
-// `mayfly wal repair`: copies what is whole, up to the first damage, into a new directory that starts.
+// `mayfly wal repair`: copies the intact data, up to the first corruption, into a new directory.
 //
-// A snapshot that is damaged gives what it holds before the damage, and the log follows all the same: then
-// entries are missing, and none is wrong. A log that is damaged ends there: what it held later would be wrong
-// without what was between.
+// A corrupt snapshot is copied up to the corruption, and the WAL is still copied after it, so some
+// keys may be missing. A corrupt WAL ends at the corruption, because later records would give wrong
+// results without the ones before them.
 import { counted } from "../../config/counted.ts";
 import { DirectoryWriter } from "../../wal/files/directory_writer.ts";
 import { type FileScan, type GroupVisit, scanFile } from "../../wal/files/file_scan.ts";
@@ -24,7 +24,7 @@ import {
   openStopped,
 } from "./directory.ts";
 
-/** Prints what was copied and what was left out. Changes nothing in the first directory. */
+/** Prints what was copied and what was skipped. Does not modify the source directory. */
 export function walRepair(path: string, into: string, output: ToolOutput): void {
   using source = openStopped(path);
   using target = openEmpty(into);
@@ -51,7 +51,7 @@ export function walRepair(path: string, into: string, output: ToolOutput): void 
 }
 
 class Repair {
-  /** What was left out, in lines. */
+  /** Report lines that describe the skipped data. */
   readonly left: string[] = [];
   readonly #source: LockedDirectory;
   readonly #writer: DirectoryWriter;
@@ -106,7 +106,7 @@ class Repair {
     }
   }
 
-  /** Copies a segment's groups from the snapshot's sequence on; null if nothing in it counts. */
+  /** Copies a segment's records from `snapshotSequence` on. Returns null if it is unusable. */
   #copySegment(name: string, beginAt: number, snapshotSequence: number): FileScan | null {
     const first = sequenceOfName(name, "wal")!;
     const header = this.#headOf(name);
@@ -117,7 +117,7 @@ class Repair {
       );
       return null;
     }
-    // Without a snapshot the log may begin anywhere: what it holds is right, what was before is missing.
+    // Without a snapshot the WAL may start at any sequence number. Earlier writes are lost.
     if (beginAt > 0) this.#writer.beginLog(Math.max(first, beginAt));
     let sequence = first;
     return this.#scan(name, (bytes, start, end) => {
@@ -125,7 +125,7 @@ class Repair {
     });
   }
 
-  /** Null if it cannot be read; the scan says why. */
+  /** Returns null if the header is unreadable. The scan of the file reports the reason. */
   #headOf(name: string): FileHeader | null {
     const file = this.#source.disk.openToRead(name), bytes = new Uint8Array(FILE_HEADER_BYTES);
     try {
@@ -166,7 +166,7 @@ class Repair {
   }
 }
 
-/** That of any file whose head is whole, else a new one. */
+/** Returns the server ID from any intact file header, or else a new ID. */
 function serverIdOf({ disk, snapshots, segments }: LockedDirectory): Uint8Array {
   for (const name of [...snapshots, ...segments].toReversed()) {
     const file = disk.openToRead(name), bytes = new Uint8Array(FILE_HEADER_BYTES);

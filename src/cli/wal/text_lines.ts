@@ -1,17 +1,17 @@
-// Reads a file or standard input line by line, in bounded memory; knows nothing of what the lines say.
+// Reads a file or standard input line by line, in bounded memory.
 
 const READ_BYTES = 262_144;
 const LF = 10;
 
 export interface TextLine {
   readonly text: string;
-  /** From 1. */
+  /** Starts at 1. */
   readonly number: number;
-  /** Bytes of the file up to and with this line. */
+  /** The file offset of the end of this line. */
   readonly endBytes: number;
 }
 
-/** A line that cannot be given, with its number. */
+/** An error in a specific line. */
 export class LineError extends Error {
   constructor(readonly lineNumber: number, message: string) {
     super(message);
@@ -19,8 +19,8 @@ export class LineError extends Error {
 }
 
 /**
- * The lines of what `read` gives (null at its end), without their ends (LF, CR LF, or CR alone) and without a mark of
- * UTF-8 before them. Throws `LineError`, and what `read` throws.
+ * Yields the lines from `read`, which returns null at the end. Strips line endings (LF, CRLF or CR)
+ * and a UTF-8 byte order mark. Throws `LineError`, and passes on errors from `read`.
  */
 export function* textLines(
   read: (into: Uint8Array) => number | null,
@@ -45,7 +45,7 @@ export function* textLines(
       else length += count;
       continue;
     }
-    // From the first line on, all lines of the buffer, which is moved once.
+    // Yield all complete lines in the buffer, so that it is compacted only once.
     let start = 0;
     for (let end = found < 0 ? length : found; end >= 0;) {
       lineNumber++;

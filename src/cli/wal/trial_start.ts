@@ -17,7 +17,10 @@ export interface TrialListener {
   onWarning(text: string): void;
 }
 
-/** Loads the directory into a store sized as a server would size it. Throws if it cannot be reserved. */
+/**
+ * Loads the directory into a store sized as a server would size it. Throws if it cannot be
+ * reserved.
+ */
 export function tryStart(
   disk: DirectoryDisk,
   asked: Config,

@@ -1,4 +1,5 @@
-// `mayfly wal verify`: describes each file of a data directory, then runs the server's own recovery on it.
+// `mayfly wal verify`: describes each file of a data directory, then runs the server's own recovery
+// on it.
 import type { Config } from "../../config/config.ts";
 import { counted } from "../../config/counted.ts";
 import type { DirectoryDisk } from "../../wal/disk/disk.ts";
@@ -28,8 +29,8 @@ import {
 const PROBE_NAME = "verify.tmp";
 
 /**
- * Prints a line per file and a summary. Throws the exit code for a torn write, and if a server with
- * `config` would not start. Without `config` only the files' structure is checked, in constant memory.
+ * Prints a line per file and a summary. Fails on a torn write, or if a server with `config` would
+ * not start. Without `config`, checks only the files' structure, in constant memory.
  */
 export async function walVerify(
   path: string,
@@ -46,7 +47,7 @@ export async function walVerify(
   let result: RecoveryResult;
   if (config === null) result = recover(disk, new EffectCheck(), onProgress);
   else {
-    // The other tools do not need the store.
+    // Imported on demand, because the other tools do not need the store.
     const { tryStart } = await import("./trial_start.ts");
     const onWarning = (text: string) => void lines.push(`warning: ${text}`);
     result = tryStart(disk, config, { onProgress, onWarning });
@@ -130,7 +131,7 @@ function checkWritable(
   }
 }
 
-/** What a tear is, in a line, for all tools. */
+/** Describes a torn write in one line. */
 export function tornText(path: string, cut: NonNullable<Recovered["ok"]["cut"]>): string {
   const rest = counted(cut.bytes, "byte");
   return `${path}/${cut.name} is torn at offset ${cut.offset}, as after a crash: what follows, ${rest}, ` +

@@ -1,4 +1,4 @@
-// `mayfly wal ...`: tools for the directory of a server that does not run; says what there is, does none of it.
+// `mayfly wal ...`: the command line of the tools for a stopped server's data directory.
 import { Command, CommanderError } from "commander";
 import { type Config, parseConfig } from "../../config/config.ts";
 import type { FlagName } from "../../config/flags.ts";
@@ -45,14 +45,13 @@ function verifyCommand(output: ToolOutput): Command {
   );
 }
 
-/** What a server would run with, given these flags and this environment. */
+/** Returns the configuration that a server would use with these flags and this environment. */
 function serverConfig(texts: ReadonlyMap<FlagName, string>): Config {
   const parsed = parseConfig(texts, readEnvironment(), readHostFacts(), readConfigText);
   if ("ok" in parsed) return parsed.ok;
   throw new CommanderError(parsed.isOfMachine === true ? 1 : 2, "mayfly.wal", parsed.error);
 }
 
-/** The command with its four tools. */
 export function walCommand(output: ToolOutput): Command {
   const wal = new Command("wal").description(SUBCOMMANDS.wal).usage("<command>")
     .argument("[tool]").addHelpText("after", AFTER_TOOLS);

@@ -1,8 +1,7 @@
 // The byte stream that carries a copy of keys, to another shard group or into a backup.
 //
-//   message   u32 length of the payload | u8 type | payload
-//
-// The stream is cut into pieces without regard to the messages.
+// It is a sequence of messages, each a u32 payload length, a u8 type and the payload. The stream is
+// cut into pieces without regard to message boundaries.
 import { joinBytes } from "../../bytes/piecewise_bytes.ts";
 import { DATABASE, EFFECT_KINDS, KEY, SEARCH_INDEX } from "../../wal/effect_kinds.ts";
 import { EffectReader } from "../../wal/encoding/effect_reader.ts";

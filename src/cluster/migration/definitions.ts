@@ -1,4 +1,4 @@
-// What a shard group's keys depend on: databases, functions, search indexes, scripts and users.
+// The definitions that migrate with keys: databases, functions, search indexes, scripts and users.
 import type { Store } from "../../store/store.ts";
 import { EffectWriter } from "../../wal/encoding/effect_writer.ts";
 import { EFFECT_OVERHEAD_BYTES } from "../../wal/record.ts";

@@ -46,7 +46,7 @@ export interface StorageUsage {
 }
 
 export interface CleanUpRules {
-  /** Whether a snapshot that a claim may name is still needed. */
+  /** Whether to keep snapshots that a renewal claim may still refer to. */
   readonly keepsRenewals: boolean;
   /** Called after the candidates were listed. They are deleted only if it returns true. */
   confirm(): Promise<boolean>;

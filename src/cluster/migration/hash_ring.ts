@@ -1,5 +1,5 @@
 // Assigns slots to shard groups by consistent hashing. A new group takes slots from all others, and
-// none move between those.
+// no slots move between the existing groups.
 import { SLOTS } from "../../bytes/slots.ts";
 
 /**

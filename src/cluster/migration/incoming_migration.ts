@@ -24,7 +24,9 @@ export interface Importer {
 export interface IncomingOptions {
   readonly slotTable: SlotTable;
   readonly isPrimary: () => boolean;
-  /** Appends to the replication log. True once committed and applied; false if no longer primary. */
+  /**
+   * Appends to the replication log. True once committed and applied; false if no longer primary.
+   */
   log(record: SlotRecord): Promise<boolean>;
   /** Deletes all keys of these slots. */
   remove(slots: readonly SlotRange[]): Promise<void>;
@@ -94,7 +96,8 @@ export class IncomingMigration {
   async #cleanUp(): Promise<void> {
     const { slotTable, log, remove } = this.#options;
     if (slotTable.importing.length === 0) return;
-    // A `take` from this node's previous term may still be in flight. It commits before this.
+    // A `take` from this node's previous term may still be in flight. Logging a record first
+    // ensures that it has been applied before any keys are deleted.
     if (!await log(noteRecord({ importing: slotTable.importing }))) return;
     await remove(slotTable.importing);
     await log(noteRecord({ importing: [] }));
@@ -145,7 +148,8 @@ export class IncomingMigration {
     if (!isWanted()) return "declined";
     if (!await this.#discard(from)) return null;
     const isEmpty = await areEmpty(slots);
-    // Only one of two sources can own a slot, and it will try again.
+    // Another source is importing some of these slots. Abandon both: only one of them owns the
+    // slots, and that one will retry.
     const others = new Set(slotsOf(slots).map((slot) => this.#sources[slot]!));
     others.delete(0);
     for (const other of others) this.#abandon(other);
@@ -174,7 +178,7 @@ export class IncomingMigration {
     const { slotTable, log } = this.#options, current = this.#imports.get(peer);
     if (slotTable.hasTaken({ slots, peer, move })) return "taken";
     if (move < slotTable.nextMove(slots)) return "declined";
-    // The slots are coming back before this group has finished giving them away.
+    // The slots are migrating back before this group has finished handing them over.
     if (!slotTable.isAbsent(slots)) return null;
     const isComplete = current?.id === id && current.nextPiece === pieces &&
       current.move === move && current.importer.isValid() && !slotTable.isRetired;

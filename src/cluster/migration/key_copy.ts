@@ -12,7 +12,7 @@ import { takeGroups } from "../../wal/files/frame_records.ts";
 import { decodeFileHeader, FILE_HEADER_BYTES } from "../../wal/files/segment.ts";
 import { changesKey, COPY_EFFECTS, COPY_HEADER, CopyEncoder, visitRecords } from "./copy_format.ts";
 
-/** The longest wait for the scan before an empty piece shows that the copy is alive. */
+/** If the scan takes longer than this, an empty piece is sent as a keepalive. */
 const KEEPALIVE_MS = 1000;
 
 /** A temporary snapshot file. */
@@ -46,7 +46,7 @@ export class KeyCopy {
   #error: string | null = null;
   #isClosed = false;
 
-  /** The caller passes every record that is not in the log yet to `watch()`. */
+  /** The caller must pass every WAL record that is not in the log yet to `watch()`. */
   constructor({ slots, pieceBytesMax, scan }: KeyCopyOptions) {
     this.#pieceBytesMax = pieceBytesMax;
     this.#mask = slots === null ? null : slotMask(slots);

@@ -5,7 +5,7 @@ import { joinBytes } from "../../bytes/piecewise_bytes.ts";
 import type { SlotRange } from "../../bytes/slots.ts";
 import { decodeJson, encodeJson } from "../bigint_json.ts";
 
-/** What a request takes at most in addition to its piece. */
+/** The most bytes that a request needs in addition to its piece. */
 export const REQUEST_OVERHEAD_BYTES = 256;
 const NEWLINE = 0x0a;
 
@@ -22,13 +22,16 @@ export interface MigrationAttempt extends AttemptId {
 }
 
 export type MigrationRequest =
-  /** Prepares the destination. No effect of the copy was made by a clock before `oldestMs`. */
+  /** Prepares the destination. No effect in the copy has a clock time before `oldestMs`. */
   | ({ readonly type: "begin"; readonly oldestMs: number } & MigrationAttempt)
   /** Delivers a piece of the copy. Pieces are numbered from 0. */
   | ({ readonly type: "put"; readonly piece: number; readonly bytes: Uint8Array } & AttemptId)
   /** The source has abandoned the attempt. */
   | ({ readonly type: "cancel" } & AttemptId)
-  /** The copy is complete, and the source no longer serves the slots. It has expired keys up to `clockMs`. */
+  /**
+   * The copy is complete, and the source no longer serves the slots. It has expired keys up to
+   * `clockMs`.
+   */
   | (
     & { readonly type: "take"; readonly pieces: number; readonly clockMs: number }
     & MigrationAttempt

@@ -41,7 +41,7 @@ export interface OutgoingOptions {
   log(record: SlotRecord): Promise<boolean>;
   /** Sends a request to a group's primary. Null on a timeout. */
   ask(group: number, request: MigrationRequest): Promise<MigrationResponse | null>;
-  /** No change that a copy can contain from now on was made by an earlier clock. */
+  /** A lower bound on the clock time of any change that a copy can contain from now on. */
   oldestMs(): number;
   /** The clock by which keys expire. */
   clockMs(): number;
@@ -61,7 +61,10 @@ export interface OutgoingOptions {
   pause(ms: number): Promise<void>;
 }
 
-/** The number of slots for the next step. Steps are equal, since a small one costs the same scans. */
+/**
+ * Returns the number of slots for the next step. Steps are of equal size, because a small step
+ * needs the same keyspace scans as a large one.
+ */
 export function stepSlots(slotsLeft: number, bytesPerSlot: number): number {
   const usual = Math.min(STEP_SLOTS_MAX, Math.max(STEP_SLOTS_MIN, STEP_BYTES / bytesPerSlot));
   return Math.ceil(slotsLeft / Math.max(1, Math.round(slotsLeft / usual)));
@@ -69,7 +72,7 @@ export function stepSlots(slotsLeft: number, bytesPerSlot: number): number {
 
 export class OutgoingMigration {
   readonly #options: OutgoingOptions;
-  /** The destination of the last attempt. One that fails must not block the others. */
+  /** The destination of the last attempt. Destinations rotate, so one cannot block the others. */
   #lastPeer = 0;
 
   constructor(options: OutgoingOptions) {
@@ -92,8 +95,8 @@ export class OutgoingMigration {
   }
 
   /**
-   * Withdraws the slots that are offered to `peer`, or to any group for 0. A handover that has begun
-   * is finished or refused first. Resolves to false if the node is no longer primary.
+   * Withdraws the slots that are offered to `peer`, or to any group for 0. A handover that has
+   * begun is finished or refused first. Resolves to false if the node is no longer primary.
    */
   async cancel(peer: number): Promise<boolean> {
     const { slotTable, log, isPrimary, pause } = this.#options;
@@ -176,7 +179,7 @@ export class OutgoingMigration {
     return false;
   }
 
-  /** The slots are not served until the destination says whether it has taken them. */
+  /** Asks the destination to take the slots. They are not served until it answers. */
   async #settle(given: SlotMove, id: string, pieces: number): Promise<boolean> {
     const { group, isPrimary, log, ask, release, remove, pause, clockMs } = this.#options;
     const { slots, peer, move } = given;

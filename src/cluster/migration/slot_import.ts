@@ -17,16 +17,16 @@ import { sleep } from "../replication/sleep.ts";
 import { changesKey, COPY_HEADER, CopyDecoder, visitEffects, visitRecords } from "./copy_format.ts";
 import { type CatalogUpdate, type Definitions, missingDefinitions } from "./definitions.ts";
 
-/** Applied under one lock: about a millisecond of work. */
+/** The bytes of effects applied per lock hold: about a millisecond of work. */
 const SLICE_BYTES = 65_536;
-/** Imported effects that may wait for the log. */
+/** The limit on imported effects that wait to be logged. */
 const QUEUED_BYTES_MAX = 1_048_576;
 /** Clients may use up the memory that was freed for the import. */
 const MEMORY_TRIES = 100;
 const MEMORY_RETRY_MS = 5;
 /** The loader reads whole words past the end of the effects. */
 const SLACK_BYTES = 8;
-/** In an effect, after the array's header and the kind. */
+/** The offset of the database in an effect, after the array header and the kind. */
 const DATABASE_AT = 2;
 
 export interface ImportOptions {
@@ -76,7 +76,10 @@ export class SlotImport {
     });
   }
 
-  /** Applies the next piece of the copy, or sets `error`. An empty one waits until the others are sent. */
+  /**
+   * Applies the next piece of the copy, or sets `error`. An empty piece waits until the earlier
+   * pieces have been sent to the log.
+   */
   async put(piece: Uint8Array): Promise<void> {
     const { batcher, isPrimary } = this.#options, { queuedTotal } = batcher;
     while (piece.length === 0 && isPrimary() && batcher.takenTotal < queuedTotal) await sleep(1);
@@ -111,7 +114,7 @@ export class SlotImport {
     }
   }
 
-  /** Returns the memory to free before the next try, or 0 if there is none. */
+  /** Returns the bytes to evict before retrying, or 0 if no retry is needed. */
   #attempt(select: () => Uint8Array, tries: number): number {
     const { batcher } = this.#options;
     if (this.error !== null) return 0;
@@ -119,8 +122,8 @@ export class SlotImport {
     const bytes = select();
     if (this.error !== null || bytes.length === 0) return 0;
     const problem = this.#apply(bytes);
-    // A failed try may have stored some keys. Replicas must not have fewer than the primary, whose
-    // keys are what the cleanup deletes.
+    // A failed attempt may have stored some keys, so it is logged too. Replicas must have every key
+    // that the primary has.
     if (problem === null || tries === 0) batcher.insert(bytes);
     if (problem === null) return 0;
     if (problem.startsWith("no memory") && tries < MEMORY_TRIES) return bytes.length;

@@ -22,9 +22,9 @@ import { SlotOwners } from "./slot_owners.ts";
 import { noteRecord, type SlotRecord, SlotTable, type SlotTableEntry } from "./slot_table.ts";
 import { slotOfRecord, StrayKeys } from "./stray_keys.ts";
 
-/** Commands are paused for the handover once no more than this remains to be copied, */
+/** Commands are paused for the handover once no more than this remains to be copied. */
 const HELD_BYTES_MAX = 65_536;
-/** or when the changes have kept ahead of the copy for this long. */
+/** They are also paused if the copy has not caught up with the writes after this long. */
 const CATCH_UP_MS_MAX = 5000;
 export const NOT_PRIMARY = "this node is not the primary of its shard group";
 
@@ -75,7 +75,7 @@ export class SlotManager {
     return this.#owners.slotsByGroup;
   }
 
-  /** Keys that expire after this time must stay, because an imported change may extend their TTL. */
+  /** Keys that expire after this time must stay: an imported change may extend their TTL. */
   get expiryHoldMs(): number {
     return Math.min(...this.#expiryHolds.values());
   }
@@ -112,7 +112,7 @@ export class SlotManager {
     this.#incoming?.expire();
   }
 
-  // ---- on the primary ----------------------------------------------------------------------------
+  // ---- on the primary ---------------------------------------------------------------------------
 
   becomePrimary(): void {
     this.#term++;
@@ -223,7 +223,7 @@ export class SlotManager {
 
   async #dropStrayKeys(): Promise<void> {
     const { table } = this.#owners, mayGoOn = this.inTerm();
-    // Only what has been reported, and so could be exported.
+    // Drop only slots that were reported, so the operator has had the chance to export them.
     const isStray = (slot: number) =>
       table.isForeign(slot) && this.#options.board.hasStrayKeys(slot);
     const count = await this.#deleteSlots(mayGoOn, isStray);
@@ -265,8 +265,8 @@ export class SlotManager {
       const isClose = copy.backlogBytes <= HELD_BYTES_MAX || performance.now() > catchUpEndsAtMs;
       if (isHeld ? copy.backlogBytes > 0 : !isClose) return await copy.next();
       if (isDrained) return null;
-      // The destination answers an empty piece once it has logged the others, so that held commands
-      // do not wait for that.
+      // The destination answers an empty piece once it has logged all earlier pieces. Waiting for
+      // that now keeps the wait out of the pause.
       isDrained = true;
       return new Uint8Array(0);
     };
@@ -302,7 +302,7 @@ export class SlotManager {
 
   #import(request: MigrationRequest & { type: "begin" }, isPrimary: () => boolean): Importer {
     const { ring, batcher, send, say } = this.#options, { slots, from, oldestMs } = request;
-    // The deletions of an earlier attempt are not evictions.
+    // Drain first, so that an earlier attempt's deletions are not mistaken for evictions.
     batcher.drain();
     const slotImport = new SlotImport({
       ...this.#options,

@@ -24,7 +24,7 @@ export class SlotOwners {
   readonly #isTaken = new Uint8Array(SLOTS);
   readonly #owners = new Uint16Array(SLOTS);
   #slotsByGroup: ReadonlyMap<number, readonly SlotRange[]> | null = null;
-  /** The announcements of `#otherTables` as JSON. Most repeat the previous one. */
+  /** The last announcement of each group as JSON, to skip the many unchanged ones. */
   readonly #announced = new Map<number, string>();
   /** Slots in this group's table that another group has taken in a later move. */
   #forfeited: SlotRange[] = [];

@@ -27,7 +27,7 @@ export interface SlotMove {
 
 /** Changes of the table other than moves. */
 export interface SlotNote {
-  /** The absent slots that are being imported, in place of those marked before. */
+  /** The absent slots that are being imported. Replaces the previous set. */
   readonly importing?: readonly SlotRange[];
   /** A retired group takes no slots. */
   readonly isRetired?: boolean;
@@ -39,12 +39,14 @@ export interface SlotRecord extends SlotMove, SlotNote {
   readonly step: SlotStep;
 }
 
-/** Slots with the same state, move number and peer. A note is an entry of its own, without slots. */
+/**
+ * Slots with the same state, move number and peer. A note is an entry of its own, without slots.
+ */
 export interface SlotTableEntry extends SlotMove, SlotNote {
   readonly state: number;
 }
 
-/** The record's step applies to no slot, so that a node which does not know the note ignores it. */
+/** Wraps a note in a step that affects no slots, so that older versions ignore it. */
 export function noteRecord(note: SlotNote): SlotRecord {
   return { step: "refuse", slots: [], peer: 0, move: 0, ...note };
 }

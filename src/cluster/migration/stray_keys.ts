@@ -16,7 +16,7 @@ const SLICE_MS = 2;
 /** Stray keys can expire or be flushed, so they are recounted, using at most 5 % of a core. */
 const RECOUNT_MS_MIN = 2000;
 const RECOUNT_FACTOR = 20;
-/** Slot ranges that a warning lists. */
+/** The most slot ranges that a warning lists. */
 const RANGES_LISTED_MAX = 10;
 
 export interface StrayKeyOptions {
@@ -26,7 +26,7 @@ export interface StrayKeyOptions {
   say(level: "info" | "warning", text: string): void;
 }
 
-/** Call it while the shard is locked. */
+/** The caller must hold the shard's lock. */
 export function slotOfRecord(shard: Shard, ref: number): number {
   const start = record.keyStartOf(shard, ref);
   return slotOf(shard.u8, start, start + record.keyBytesOf(shard, ref));
@@ -65,7 +65,7 @@ export class StrayKeys {
   /** Whether a complete scan finds no stray key in these slots. Logs a warning if it finds some. */
   async areAbsentFrom(slots: readonly SlotRange[]): Promise<boolean> {
     const isBlocked = () => slotsOf(slots).some((slot) => this.#slots[slot] !== 0);
-    // The source retries often. Known stray keys are recounted by `tick()`.
+    // The source retries often, so skip the scan if stray keys are known. `tick()` recounts them.
     if (!isBlocked() && !await this.#scan()) return false;
     if (!isBlocked()) return true;
     if (!this.#hasReportedBlock) {

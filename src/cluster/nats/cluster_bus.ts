@@ -17,7 +17,7 @@ import { groupOfSubject, subjectOf } from "./subjects.ts";
 export interface BusListener {
   onHeartbeat(heartbeat: Heartbeat, group: number): void;
   onSlotTable(group: number, entries: readonly SlotTableEntry[]): void;
-  /** Null sends no response, as from a node that is not primary. */
+  /** Returns the response, or null to send none, as when this node is not primary. */
   onRequest(request: MigrationRequest): Promise<MigrationResponse | null>;
 }
 

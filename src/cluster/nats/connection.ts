@@ -9,7 +9,7 @@ import {
 import type { Config } from "../../config/config.ts";
 import type { NatsErrorLog } from "./error_log.ts";
 
-/** Per server, after which the next one is tried. */
+/** The timeout per server, after which the next one is tried. */
 const CONNECT_TIMEOUT_MS = 5000;
 
 export interface ConnectionOptions {

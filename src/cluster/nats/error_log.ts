@@ -1,7 +1,7 @@
 // Writes NATS errors to the server log. Retries repeat an error, so repetitions are only counted.
 
 const REPEAT_MS = 10_000;
-/** Messages can contain addresses and sequences, so the set of them is not bounded. */
+/** Limits the distinct messages remembered, since they can contain addresses and sequences. */
 const MESSAGES_MAX = 100;
 
 export class NatsErrorLog {

@@ -15,7 +15,7 @@ const MESSAGE_HEADER_BYTES = 1024;
 /** Servers that have just started, or lost their leader, do not answer for some seconds. */
 const OPEN_MS_MAX = 30_000;
 const RETRY_MS = 100;
-/** The log's part of --cluster-max-bytes. The rest holds two snapshots. */
+/** The log's share of --cluster-max-bytes. The rest holds two snapshots. */
 const LOG_SHARE = 1 / 3;
 
 type StreamConfig = Pick<Config, "clusterName" | "clusterGroup" | "clusterMaxBytes">;

@@ -35,7 +35,7 @@ export interface JetStream {
   /** The subject prefix of the API, which includes the domain. */
   readonly prefix: string;
   readonly manager: JetStreamManager;
-  /** The same with a short timeout. */
+  /** A manager with a short timeout, for read-only requests. */
   readonly queries: JetStreamManager;
 }
 

@@ -73,7 +73,7 @@ export class JetStreamSnapshots implements GroupSnapshots {
   ): Promise<number | null> {
     const { snapshotStore, disk, walk } = this.#options, temporaryName = await walk();
     try {
-      // Read while `findPosition` has yet to confirm that this node is primary.
+      // Read the version before `findPosition` confirms that this node is still primary.
       const version = await snapshotStore.version(), position = await findPosition();
       if (position === null) return null;
       const file = disk.openToRead(temporaryName);

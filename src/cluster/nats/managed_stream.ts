@@ -1,4 +1,5 @@
-// Creates one of a shard group's streams, and restores it and its three replicas when they are lost.
+// Creates one of a shard group's streams, and restores it and its three replicas when they are
+// lost.
 import {
   DiscardPolicy,
   JetStreamApiError,

@@ -111,7 +111,8 @@ export class StreamConsumer implements LogReader {
       else this.#compare(Number(status.get("Nats-Last-Consumer")));
       return;
     }
-    // $JS.ACK.stream.consumer.deliveries.sequence.delivered.time.pending, with domain and account before the stream
+    // The reply subject is $JS.ACK.stream.consumer.deliveries.sequence.delivered.time.pending. Its
+    // longer form has the domain and the account before the stream.
     const parts = reply?.split(".") ?? [], at = parts.length >= 11 ? 7 : 5;
     const sequence = Number(parts[at]), delivered = Number(parts[at + 1]);
     if (delivered !== this.#delivered + 1) return this.#fail("a message was lost in transit");

@@ -7,7 +7,8 @@
 //
 // The payload of a claim names the last committed record and the candidate:
 //
-//   0  u64 sequence   8  u64 number   16  u64 epoch ID   24  u32 epoch   28  u32 length   32  text, zeros
+//   0  u64 sequence   8  u64 number   16  u64 epoch ID   24  u32 epoch   28  u32 length
+//   32  text, zeros
 import {
   FRAME_GROUPS,
   FRAME_HEADER_BYTES,

@@ -15,7 +15,7 @@ export interface PendingBatch {
 }
 
 export class Batcher {
-  /** The bytes that have entered the queue, and those that have left it, since the start. */
+  /** The total bytes that have entered and left the queue. */
   queuedTotal = 0;
   takenTotal = 0;
   /** Observes the ring's records, `bytes[start..end)` with their headers, as they are queued. */
@@ -24,7 +24,7 @@ export class Batcher {
   readonly #ring: Ring;
   readonly #parts: PartSource;
   readonly #payloadBytesMax: number;
-  /** Records that have left the ring or bypass it. An item above the limit is a single record. */
+  /** Records taken from the ring or inserted directly. An oversized item is a single record. */
   readonly #queue: PendingBatch[] = [];
   /** How much of the first item has been taken as parts. */
   #partOffset = 0;

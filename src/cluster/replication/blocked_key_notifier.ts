@@ -20,7 +20,8 @@ export class BlockedKeyNotifier {
 
   changed(database: number, view: DataView, start: number, end: number): void {
     const store = this.#store, hash = store.hash(view, start, end, database);
-    // No lock is needed: a client blocks under the lock, so it has seen this change or is found.
+    // No lock is needed. A client blocks under the shard lock, so it has either seen this change or
+    // is already registered.
     if (!store.waits.mayAwait(store.shardOf(hash), hash)) return;
     const key = new Uint8Array(view.buffer, view.byteOffset + start, end - start).slice();
     const name = `${database} ${key.toBase64()}`;

@@ -43,7 +43,7 @@ export function claimAtMs(view: ElectionView, members: Membership, nowMs: number
   return Math.max(recordAtMs, endReachedAtMs) + waitMs + further * CLAIM_RANK_MS;
 }
 
-/** Ties go to the lower node ID. */
+/** Whether the peer claims before this node. Ties go to the lower node ID. */
 function isBefore(peer: Peer, { node, last }: ElectionView): boolean {
   const ahead = compareProgress(peer.last, last);
   return ahead > 0 || ahead === 0 && peer.node < node;

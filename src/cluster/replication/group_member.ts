@@ -75,7 +75,7 @@ export class GroupMember {
   /** The store is a fuzzy snapshot until this sequence is applied. */
   #coveredBy = 0;
   #isPrimary = false;
-  /** Its claim is committed. It becomes primary on reaching the end of the log. */
+  /** This node's claim is committed. It becomes primary on reaching the end of the log. */
   #isElected = false;
   #isRenewed = false;
   /** The node is not primary, but the store holds uncommitted changes. */
@@ -121,7 +121,7 @@ export class GroupMember {
   #foreignBatches = 0;
   #foreignSequence = 0;
 
-  // By the node's monotonic clock.
+  // Times on the node's monotonic clock.
   #leaseFromMs = -Infinity;
   #retryAtMs = -Infinity;
   #recordAtMs = -Infinity;
@@ -310,7 +310,7 @@ export class GroupMember {
       return;
     }
     const { first, last } = logInfo, position = this.#history.last;
-    // Nothing is lost if the log lacks just the record that this node has applied last.
+    // If only the record that this node applied last is missing from the log, nothing is lost.
     const isInGap = logInfo.record === null && position.sequence >= Math.max(1, first) &&
       position.sequence <= last;
     if (!isInGap && !containsRecord(position, logInfo)) {
@@ -459,15 +459,16 @@ export class GroupMember {
   }
 
   /**
-   * The log has lost the last committed record: follows it again from a common record at or before
-   * `end`. It rewinds well before that, because a late duplicate may occupy its old sequence.
+   * Handles a log that has lost the last committed record, by following it again from a common
+   * record at or before `end`. It rewinds well before `end`, because a late duplicate of a record
+   * may occupy that record's old sequence.
    */
   #rewind(end: number, first: number): void {
     this.#history = this.#keepStore().history.upTo(end, first);
     this.#check();
   }
 
-  /** From here on the log is read without being applied. */
+  /** Preserves the store's contents: from here on the log is read without being applied. */
   #keepStore(): LostRecords {
     this.#gap = 0;
     if (this.#ahead !== null) return this.#ahead;

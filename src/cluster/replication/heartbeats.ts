@@ -199,7 +199,7 @@ export class Heartbeats {
   }
 }
 
-/** A primary that has been replaced but has not reported since is shown as a replica. */
+/** Describes the peers. A deposed primary that has not reported since is shown as a replica. */
 function factsOf(peers: readonly Peer[], nowMs: number): MemberFacts[] {
   const epochs = peers.filter(({ role }) => role === "primary").map(({ last }) =>
     last.epoch.number

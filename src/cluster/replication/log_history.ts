@@ -95,7 +95,8 @@ export class LogHistory {
 }
 
 /**
- * Positive if `a` is ahead of `b`. Sequences cannot tell, since a log may lose its tail and regrow.
+ * Returns a positive number if `a` is ahead of `b`. Sequences cannot be compared, because a log may
+ * lose its tail and grow again.
  */
 export function compareProgress(a: CommittedRecord, b: CommittedRecord): number {
   return a.epoch.number - b.epoch.number || a.number - b.number;

@@ -52,7 +52,7 @@ export function obstacleToRenewal(
   if (primary === node || peers.some((peer) => peer.node === primary && peer.role !== "loading")) {
     return null;
   }
-  // A node that was dead before the last commit holds less.
+  // A node that was already dead before the last commit cannot hold newer data.
   return unanswered(members, nowMs, (peer) => {
     return peer.node !== node && peer.lastSeenAtMs > committedAtMs - DEAD_MS;
   });

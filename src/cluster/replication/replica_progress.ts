@@ -10,7 +10,7 @@ interface Position {
 }
 
 export class ReplicaProgress {
-  /** The cursor of a replica that is before all positions. */
+  /** The cursor for a replica that has not reached any recorded position. */
   #floor = 0;
   #positions: Position[] = [];
 

@@ -29,7 +29,7 @@ const UNSUPPORTED = "ERR not supported: failover is automatic, and `mayfly clust
 type Handler = (c: CommandContext) => void;
 type NodeHandler = (c: CommandContext, facts: GroupFacts) => void;
 
-/** A handler that a standalone server replaces with an error. */
+/** Wraps a handler so that it replies with an error on a standalone server. */
 function inCluster(run: NodeHandler): Handler {
   return (c) => {
     const facts = c.services.cluster?.facts ?? null;
@@ -38,7 +38,7 @@ function inCluster(run: NodeHandler): Handler {
   };
 }
 
-/** The same for a handler that replies later, which a transaction or script cannot wait for. */
+/** Like `inCluster()`, for a deferred reply, which a transaction or script cannot wait for. */
 function outsideTransaction(run: NodeHandler): Handler {
   return inCluster((c, facts) => c.isInTransaction ? c.reply.error(NOT_IN_MULTI) : run(c, facts));
 }
@@ -52,7 +52,7 @@ function subcommand(definition: Omit<CommandDefinition, "group">): Command {
   return defineCommand({ ...definition, unlistedFlags: ["loading"], group: "cluster" });
 }
 
-/** A subcommand of Redis Cluster that would change roles or slots. Here the replication log decides those. */
+/** Defines a Redis Cluster subcommand that changes roles or slots, which mayfly manages itself. */
 function unsupported(definition: Omit<CommandDefinition, "group" | "summary">): Command {
   const run = inCluster((c) => c.reply.error(UNSUPPORTED));
   return subcommand({ ...definition, summary: "Not supported: replies with an error", run });

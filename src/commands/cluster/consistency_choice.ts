@@ -22,14 +22,14 @@ export function levelNamed(name: string): number | null {
   return Object.hasOwn(LEVELS, lower) ? LEVELS[lower as Config["consistency"]] : null;
 }
 
-/** The level of clients that have chosen none. */
+/** Returns the default level, for clients that have not chosen one. */
 export function usualLevel({ consistency }: Pick<Config, "consistency">): number {
   return LEVELS[consistency];
 }
 
 /**
- * The replies of a pipeline are sent together, so they wait for the strictest level among their commands. CLIENT
- * CONSISTENCY itself does not count.
+ * The replies of a pipeline are sent together, so they wait for the strictest level among their
+ * commands. CLIENT CONSISTENCY itself does not count.
  */
 export class ConsistencyChoice implements SessionConsistency {
   running: number;
@@ -38,7 +38,7 @@ export class ConsistencyChoice implements SessionConsistency {
   #next: number | null = null;
   /** The level of the unsent replies, or null if there are none. */
   #held: number | null;
-  /** The same before the running command. */
+  /** The value of `#held` before the running command. */
   #heldBefore: number | null;
   #taken: number;
 

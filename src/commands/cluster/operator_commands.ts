@@ -1,4 +1,4 @@
-// The CLUSTER subcommands behind `mayfly cluster`. The cluster thread carries them out.
+// The CLUSTER subcommands that `mayfly cluster` uses. The cluster thread executes them.
 import { type SlotRange, SLOTS } from "../../bytes/slots.ts";
 import { GROUPS_MAX } from "../../limits.ts";
 import type { ClusterRequest, ClusterResponse, SlotState } from "../../process/cluster_requests.ts";

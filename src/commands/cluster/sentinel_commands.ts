@@ -1,4 +1,5 @@
-// The discovery commands of Redis Sentinel. Every node answers them, with each shard group as a master.
+// The discovery commands of Redis Sentinel. Every node answers them, with each shard group as a
+// master.
 import {
   type GroupFacts,
   type GroupOfSlots,
@@ -30,7 +31,7 @@ function findGroup(c: CommandContext, facts: GroupFacts): GroupOfSlots | undefin
   );
 }
 
-/** The primary, or the failed one while there is none. */
+/** Returns the primary, or the failed primary until it is replaced. */
 function masterOf({ members }: GroupOfSlots): MemberFacts | undefined {
   return members.find(isLeading) ?? members.find(({ role }) => role === "primary");
 }

@@ -1,5 +1,5 @@
-// CLUSTER COUNTKEYSINSLOT and GETKEYSINSLOT. Keys are not indexed by slot, so these scan all keys, yielding to other
-// clients.
+// CLUSTER COUNTKEYSINSLOT and GETKEYSINSLOT. Keys are not indexed by slot, so these scan all keys,
+// yielding to other clients.
 import { slotOf, SLOTS } from "../../bytes/slots.ts";
 import { latin1 } from "../../bytes/latin1.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";

@@ -7,7 +7,7 @@ import { CROSS_SLOT, SLOT_NOT_SERVED } from "../../protocol/error_replies.ts";
 /** The keys are in more than one slot. */
 export const SEVERAL_SLOTS = -2;
 
-/** The slot of all keys with this prefix. They have a common one only if it contains a hash tag. */
+/** Returns the slot of all keys with this prefix, or SEVERAL_SLOTS if it has no hash tag. */
 export function slotOfPrefix(bytes: Uint8Array, start = 0, end = bytes.length): number {
   return tagIn(bytes, start, end) === 0 ? SEVERAL_SLOTS : slotOf(bytes, start, end);
 }
@@ -21,7 +21,7 @@ export function redirection({ facts }: ClusterBoard, slot: number, owner: number
     : `MOVED ${slot} ${primary.address}`;
 }
 
-/** For a command that yields: the error if its slot has moved away since it started, otherwise null. */
+/** For a command that yields: returns an error if its slot has since moved away, or else null. */
 export function departure(cluster: ClusterBoard | null, slot: number): string | null {
   if (cluster === null || !cluster.slots.isShared) return null;
   if (slot === SEVERAL_SLOTS) return CROSS_SLOT;

@@ -1,4 +1,5 @@
-// The replies of CLUSTER SLOTS, SHARDS, NODES and others, from which cluster clients learn the topology.
+// The replies of CLUSTER SLOTS, SHARDS, NODES and others, from which cluster clients learn the
+// topology.
 import { rangesText, slotCount, SLOTS } from "../../bytes/slots.ts";
 import {
   type GroupFacts,
@@ -64,7 +65,7 @@ export function replyReplicas(c: CommandContext, facts: GroupFacts): void {
   for (const replica of replicas) c.reply.bulkText(nodeLine(facts, group, replica));
 }
 
-/** CLUSTER COUNT-FAILURE-REPORTS node-id. Each node judges by heartbeats, so none reports to another. */
+/** CLUSTER COUNT-FAILURE-REPORTS node-id. Always 0: nodes detect failures by heartbeats alone. */
 export function replyFailureReports(c: CommandContext, facts: GroupFacts): void {
   if (findNode(c, facts) !== null) c.reply.integer(0);
 }

@@ -1,4 +1,4 @@
-// DUMP and RESTORE: values as payloads of Redis's own format, between servers.
+// DUMP and RESTORE, which serialize values in Redis's RDB format.
 import { fromWallMs } from "../../clock.ts";
 import {
   BAD_FORMAT,

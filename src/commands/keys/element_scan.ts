@@ -6,12 +6,12 @@ import { argPosition } from "../strings/string_ranges.ts";
 import { COUNT_DEFAULT, COUNT_MAX, PATTERN_TOO_LONG } from "./scan.ts";
 
 const STAR = 42;
-/** Elements that are looked at before a reply has a cursor and none of them, whatever COUNT is: for about a millisecond. */
+/** The most elements that one call examines, whatever COUNT is: about a millisecond of work. */
 export const LOOKS_MAX = 10_000;
 
 export interface ScanOptions {
   readonly countMin: number;
-  /** Null: all names. */
+  /** Null matches all names. */
   readonly pattern: Uint8Array | null;
   readonly hasValues: boolean;
 }
@@ -19,7 +19,10 @@ export interface ScanOptions {
 /** The option with which each command omits the values. */
 const OMISSIONS = { HSCAN: "NOVALUES", ZSCAN: "NOSCORES" } as const;
 
-/** Reads `[MATCH pattern] [COUNT count] [NOVALUES | NOSCORES]` from argument 3 on. Returns null after an error reply. */
+/**
+ * Reads `[MATCH pattern] [COUNT count] [NOVALUES | NOSCORES]` from argument 3 on. Returns null
+ * after an error reply.
+ */
 export function readScanOptions(
   c: CommandContext,
   command: "HSCAN" | "SSCAN" | "ZSCAN",
@@ -49,7 +52,7 @@ export function readScanOptions(
   return null;
 }
 
-/** Whether the name `bytes[start..end)` is one that was asked for. */
+/** Whether the name `bytes[start..end)` matches the MATCH pattern. */
 export function isAskedFor(
   { pattern }: ScanOptions,
   bytes: Uint8Array,
@@ -59,7 +62,7 @@ export function isAskedFor(
   return pattern === null || globMatches(pattern, bytes, false, start, end);
 }
 
-/** The next cursor, and the head of an array of so many replies. */
+/** Writes the next cursor and the header of an array of `replies` elements. */
 export function replyStep({ reply }: CommandContext, next: number, replies: number): void {
   reply.array(2);
   reply.bulkText(String(next));

@@ -1,10 +1,10 @@
-// EXPIRY: when keys expire, and how much that frees; and the estimate of it that is always at hand.
+// EXPIRY FORECAST: how many keys will expire soon, and how much memory that will free.
 import type { ForecastCounts } from "../../telemetry/expiry_forecast.ts";
 import { countForecast } from "../../telemetry/forecast_walk.ts";
 import { type Command, defineCommand, defineContainer, OWN_SINCE } from "../define_command.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 
-/** The count that runs in this worker: callers that ask meanwhile get the same counts. */
+/** The forecast in progress on this worker. Concurrent callers share its result. */
 let running: Promise<ForecastCounts> | null = null;
 
 /** EXPIRY FORECAST */

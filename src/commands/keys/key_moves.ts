@@ -1,4 +1,4 @@
-// Commands that give an entry another name or another database: RENAME, COPY, MOVE, SWAPDB.
+// RENAME, RENAMENX, COPY, MOVE and SWAPDB.
 import { NO_SUCH_KEY, SAME_OBJECTS, SYNTAX } from "../../protocol/error_replies.ts";
 import { CHANGE_ALL, type Command, defineCommand, keyAt } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
@@ -12,7 +12,7 @@ import {
 } from "../databases.ts";
 import { kindOf } from "../value_kinds.ts";
 
-/** Where MOVE and COPY name the key in the other database: past all arguments that they have. */
+/** The pseudo argument index by which MOVE and COPY refer to the key in the target database. */
 const TARGET = 64;
 
 /** RENAME key newkey, RENAMENX key newkey */
@@ -27,7 +27,7 @@ function rename(onlyAbsent: boolean): (c: CommandContext) => void {
   };
 }
 
-/** Stores what argument 1 names under `toIndex`, and removes it there; false: return without reply. */
+/** Moves the key at argument 1 to `toIndex`. If it returns false, the caller must not reply. */
 function moveTo(
   c: CommandContext,
   toIndex: number,

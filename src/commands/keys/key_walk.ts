@@ -1,28 +1,29 @@
-// The walk of KEYS and SCAN over the keys of a database, in steps of which each locks one shard for a moment.
+// The incremental keyspace scan behind KEYS and SCAN. Each step briefly locks one shard.
 //
-// A cursor is a shard's number and the index's own cursor within it: any worker can go on with it, and a key that is
-// there from start to end is met at least once, whatever grows or shrinks meanwhile.
+// A cursor encodes a shard number and the hash index's cursor within that shard, so any worker can
+// resume it. A key that exists for the whole scan is returned at least once, even if the index is
+// resized meanwhile.
 import { record, type Shard, type Store } from "../../store/store.ts";
 import { globMatches } from "../../bytes/glob.ts";
 import { NameList } from "../../keyspace/name_list.ts";
 
-/** Chains of the index under one hold of a lock: about a thousand entries. */
+/** Hash chains scanned per lock hold: about a thousand keys. */
 const CHAINS_PER_STEP = 256;
-/** Entries that a chain holds at least while the index neither grows nor shrinks; to stop soon after a count. */
+/** The minimum average chain length outside a resize. Converts a key count to a chain count. */
 const ENTRIES_PER_CHAIN = 4;
 
 export interface KeyFilter {
   /** Null for all keys. */
   readonly pattern: Uint8Array | null;
-  /** A type of records; 0 for all. */
+  /** A record type, or 0 for all types. */
   readonly type: number;
 }
 
 export class KeyWalk {
   readonly found: NameList;
-  /** Entries that were looked at, those of other databases too. */
+  /** Keys examined, including those of other databases. */
   looked = 0;
-  /** Chains that were looked at: they may be empty. */
+  /** Hash chains examined, including empty ones. */
   chains = 0;
   isOver = false;
 
@@ -33,7 +34,7 @@ export class KeyWalk {
   #shard: number;
   #bucket: number;
 
-  /** `cursor`: 0, or what a walk before gave. */
+  /** `cursor` is 0 to start, or the cursor of an earlier scan to resume. */
   constructor(store: Store, database: number, nowMs: number, filter: KeyFilter, cursor: number) {
     this.found = new NameList(store);
     this.#store = store;
@@ -44,13 +45,13 @@ export class KeyWalk {
     this.#bucket = Math.floor(cursor / store.shards.length) | 0;
   }
 
-  /** Where another walk goes on; 0 at the end. Below 2^53. */
+  /** The cursor from which to resume, or 0 at the end. Always below 2^53. */
   get cursor(): number {
     if (this.isOver) return 0;
     return (this.#bucket >>> 0) * this.#store.shards.length + this.#shard;
   }
 
-  /** Looks at about `entriesMax` entries, or fewer. */
+  /** Examines up to about `entriesMax` keys. */
   step(entriesMax: number): void {
     const { shards } = this.#store, shard = shards[this.#shard], database = this.#database;
     const chains = Math.min(CHAINS_PER_STEP, Math.ceil(entriesMax / ENTRIES_PER_CHAIN));

@@ -1,4 +1,4 @@
-// Commands for keys whatever they hold: there or not, gone, for how long.
+// Generic key commands: DEL, EXISTS, TYPE, and setting and reading TTLs.
 import { toWallMs } from "../../clock.ts";
 import { invalidExpire, NOT_AN_INTEGER } from "../../protocol/error_replies.ts";
 import {
@@ -18,7 +18,7 @@ import { endLease } from "../leases/lease_end.ts";
 import { kindOf } from "../value_kinds.ts";
 import { replyTtl, replyWhole } from "./time_to_live.ts";
 
-/** DEL key [key ...]; TOUCH key [key ...] counts as EXISTS does. */
+/** Resets the counter for DEL, EXISTS and TOUCH. */
 function beginCount(c: CommandContext): void {
   c.count = 0;
 }
@@ -29,7 +29,7 @@ function delOne(c: CommandContext, index: number): void {
   c.count++;
 }
 
-/** A person who types DEL wants to know that it is gone, a program how many there were. */
+/** The text protocol replies OK, and RESP replies with the number of keys deleted. */
 function replyDeleted(c: CommandContext): void {
   if (c.isText) c.reply.ok();
   else c.reply.integer(c.count);
@@ -41,8 +41,8 @@ function existsOne(c: CommandContext, index: number): void {
 }
 
 /**
- * `find()` for who asks only whether there is a key: a hash that holds nothing but expired fields is none, though it is
- * removed later.
+ * Like `find()`, but a hash whose fields have all expired counts as missing, even though it has not
+ * been removed yet.
  */
 function isThere(c: CommandContext, index: number): boolean {
   if (c.find(index) === 0) return false;
@@ -81,7 +81,7 @@ export interface Condition {
   lt: boolean;
 }
 
-/** Null if the options are wrong, and then the error is the reply. */
+/** Parses NX, XX, GT and LT. If they are invalid, replies with an error and returns null. */
 function readCondition(c: CommandContext): Condition | null {
   const condition = { nx: false, xx: false, gt: false, lt: false };
   for (let i = 3; i < c.argCount; i++) {
@@ -106,7 +106,7 @@ function readCondition(c: CommandContext): Condition | null {
   return condition;
 }
 
-/** `nowExpires` is the present moment of expiry; 0 is never, which is later than any. */
+/** `nowExpires` is the current expiry time. 0 means none, which counts as infinitely late. */
 export function isMet({ nx, xx, gt, lt }: Condition, moment: number, nowExpires: number): boolean {
   if (nx && nowExpires !== 0) return false;
   if (xx && nowExpires === 0) return false;
@@ -114,7 +114,7 @@ export function isMet({ nx, xx, gt, lt }: Condition, moment: number, nowExpires:
   return !(lt && nowExpires !== 0 && moment >= nowExpires);
 }
 
-/** TTL key, PTTL key: −2 without the key, −1 without an end. */
+/** TTL key, PTTL key. Replies −2 if the key is missing, and −1 if it has no TTL. */
 function ttl(msPerUnit: number): (c: CommandContext) => void {
   return (c) => {
     if (c.find(1) === 0) c.reply.integer(-2);
@@ -122,7 +122,7 @@ function ttl(msPerUnit: number): (c: CommandContext) => void {
   };
 }
 
-/** EXPIRETIME key, PEXPIRETIME key: −2 without the key, −1 without an end. */
+/** EXPIRETIME key, PEXPIRETIME key. Replies −2 if the key is missing, and −1 if it has no TTL. */
 function expireTime(msPerUnit: number): (c: CommandContext) => void {
   return (c) => {
     if (c.find(1) === 0) return c.reply.integer(-2);

@@ -1,4 +1,4 @@
-// OBJECT and MEMORY: how an entry is held, what it takes, and what all of them take.
+// OBJECT and MEMORY: a key's encoding, access statistics and size, and overall memory use.
 import { BY_FREQUENCY, NO_EVICTION } from "../../config/eviction_policies.ts";
 import { NO_LFU, NO_LRU, SYNTAX } from "../../protocol/error_replies.ts";
 import { type Command, defineCommand, defineContainer, keyAt, READ } from "../define_command.ts";
@@ -19,7 +19,7 @@ function frequency(c: CommandContext): void {
   else c.reply.error(NO_LFU);
 }
 
-/** OBJECT IDLETIME key: seconds, of which the clock tells 13 hours for sure: what is older is made younger. */
+/** OBJECT IDLETIME key. Access times have 16 bits, so the result is capped at 13 to 15 hours. */
 function idleTime(c: CommandContext): void {
   if (c.peek(2) === 0) c.reply.nil();
   else if (clockKind(c) === BY_FREQUENCY) c.reply.error(NO_LRU);
@@ -114,15 +114,15 @@ function stats(c: CommandContext): void {
   }
 }
 
-/** In percent. */
+/** Returns a percentage. */
 function share(part: number, whole: number): number {
   return whole === 0 ? 0 : part / whole * 100;
 }
 
-/** Each of them closes holes in all shards, for some ms in all; the worker's other clients wait meanwhile. */
+/** Each round compacts all shards and blocks this worker's other clients, for a few ms in total. */
 const PURGE_ROUNDS_MAX = 8;
 
-/** MEMORY PURGE: closes holes; shared memory cannot be given back to the operating system. */
+/** MEMORY PURGE: compacts fragmented memory. */
 function purge(c: CommandContext): void {
   for (let round = 0; round < PURGE_ROUNDS_MAX && c.store.reclaim(c.nowMs); round++);
   c.reply.ok();

@@ -1,4 +1,4 @@
-// SCAN, KEYS, RANDOMKEY: walks over all keys in steps, whose cursor any worker can go on with.
+// SCAN, KEYS and RANDOMKEY.
 import { keysTooLarge, NOT_AN_INTEGER, SYNTAX } from "../../protocol/error_replies.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import { type Command, defineCommand } from "../define_command.ts";
@@ -11,15 +11,15 @@ import { VALUE_KINDS } from "../value_kinds.ts";
 import type { Work } from "../../runtime/pacing.ts";
 
 export const COUNT_DEFAULT = 10;
-/** For HSCAN, where COUNT is a hint: more than this at once would hold up a worker's other clients. */
+/** The cap on COUNT for HSCAN, SSCAN and ZSCAN. More would stall the worker's other clients. */
 export const COUNT_MAX = 100_000;
-/** What SCAN looks at before it gives a cursor and no key, whatever COUNT is: entries, and chains of the index. */
+/** SCAN examines at least this many keys and hash chains before it returns an empty page. */
 const LOOKS_MAX = 100_000;
-/** With a key found: empty chains count too, but an index that is nearly empty is walked through at once. */
+/** The minimum for a short page. Empty chains count too, but a small index needs only one call. */
 const SPARSE_LOOKS = 1_000;
-/** Keys of so many bytes are enough for one reply of SCAN, whatever COUNT is. */
+/** SCAN ends a page once its keys take this many bytes, whatever COUNT is. */
 const SCAN_BYTES_MAX = 2 ** 24;
-/** Entries that KEYS looks at per step. */
+/** Keys that KEYS examines per step. */
 const KEYS_STEP = 1_000;
 export const PATTERN_TOO_LONG = `ERR pattern is longer than ${PATTERN_BYTES_MAX} bytes`;
 const CURSOR = /^[ \t-\r]*\+?(\d+)$/;
@@ -48,7 +48,7 @@ function scan(c: CommandContext): void {
     else return c.reply.error(SYNTAX);
   }
   const { database } = c.session;
-  // An empty database is walked through in one step, as in Redis; so is what no cursor of ours points to.
+  // As in Redis, scanning an empty database ends at once. So does a cursor that we never issued.
   const isOver = type < 0 || cursor > Number.MAX_SAFE_INTEGER ||
     c.store.entryCounts(database).entries === 0;
   const walk = new KeyWalk(c.store, database, c.nowMs, { pattern, type }, isOver ? 0 : cursor);
@@ -72,7 +72,7 @@ function* scanSome(walk: KeyWalk, count: number): Work<Finish> {
   };
 }
 
-/** KEYS pattern; a walk in steps, so that nothing is locked for long. */
+/** KEYS pattern. Scans in steps, so that no shard is locked for long. */
 function keys(c: CommandContext): void {
   const pattern = c.argBytes(1);
   if (pattern.length > PATTERN_BYTES_MAX) return c.reply.error(PATTERN_TOO_LONG);
@@ -92,13 +92,13 @@ function* listKeys(walk: KeyWalk, bytesMax: number): Work<Finish> {
   }
 }
 
-/** −1 for a type that no key has. */
+/** Returns the record type with this name, or −1 if there is none. */
 function typeNamed(name: string): number {
   const found = Object.entries(VALUE_KINDS).find(([, kind]) => kind!.name.toLowerCase() === name);
   return found === undefined ? -1 : Number(found[0]);
 }
 
-/** A single star takes the empty key too. */
+/** A lone `*` matches every key, including the empty one. */
 function takesAll(pattern: Uint8Array): boolean {
   return pattern.length === 1 && pattern[0] === STAR;
 }
@@ -118,7 +118,10 @@ function randomKey(c: CommandContext): void {
   else c.reply.bulk(key, 0, key.length);
 }
 
-/** Reads an unsigned 64-bit cursor, after optional white space and a plus sign. Returns NaN for anything else. */
+/**
+ * Reads an unsigned 64-bit cursor, after optional white space and a plus sign. Returns NaN for
+ * anything else.
+ */
 export function readCursor(c: CommandContext, index: number): number {
   const small = c.argInteger(index);
   if (small >= 0) return small;

@@ -1,4 +1,4 @@
-// Reads a copy of a search command's arguments from left to right. Its methods throw a SearchError.
+// A left-to-right parser over a copy of a search command's arguments. It throws SearchErrors.
 import { latin1 } from "../../bytes/latin1.ts";
 import { SearchError } from "../../search/definition.ts";
 import { numberOf } from "../../search/text/tokenizer.ts";
@@ -8,7 +8,7 @@ import type { CommandContext } from "../context/context.ts";
 const OPTION_BYTES_MAX = 32;
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
-/** They remain valid while the command is parked. */
+/** Copies the arguments, so that they remain valid while the command is parked. */
 export function copyArguments(c: CommandContext): Uint8Array[] {
   return Array.from({ length: c.argCount }, (_, i) => c.argBytes(i).slice());
 }
@@ -79,7 +79,7 @@ export class ArgumentReader {
     return textOf(this.bytes());
   }
 
-  /** One of the keys, in upper case. */
+  /** Reads one of `choices`, ignoring case, and returns it as it is spelled there. */
   choice<const Choice extends string>(choices: readonly Choice[]): Choice {
     const text = this.text().toUpperCase();
     return choices.find((each) => each.toUpperCase() === text) ??

@@ -1,7 +1,9 @@
-// Search commands in a cluster with several shard groups. The node that receives a command coordinates it.
+// Search commands in a cluster with several shard groups. The node that receives a command
+// coordinates it.
 //
-// The first group's definitions are authoritative: a change is made there and then copied. A query names the definition
-// that it expects, so a group that has missed a change, or has joined since, is brought up to date on demand.
+// The first group's definitions are authoritative: a change is made there and then copied. A query
+// names the definition that it expects, so a group that has missed a change, or has joined since,
+// is brought up to date on demand.
 import { SearchError } from "../../search/definition.ts";
 import { SLOTS } from "../../bytes/slots.ts";
 import { FORWARD_MS_MAX, FORWARD_RETRY_MS } from "../../limits.ts";
@@ -85,7 +87,9 @@ export class ClusterSearch {
     return (reply) => reply.ok();
   }
 
-  /** `checked` is the local index for which the user's permissions were checked, if there is one. */
+  /**
+   * `checked` is the local index for which the user's permissions were checked, if there is one.
+   */
   async query(
     args: readonly Uint8Array[],
     planner: Planner,

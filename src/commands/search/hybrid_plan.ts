@@ -60,7 +60,7 @@ class HybridArguments extends QueryArguments {
     while (!reader.isDone) {
       const option = reader.option();
       if (option === "COMBINE") this.#readFusion();
-      // The fused order is as good as any.
+      // NOSORT is ignored: it allows any order, including the fused one.
       else if (option !== "NOSORT" && !this.pipeline.read(option) && !this.read(option, reader)) {
         reader.failUnknown();
       }

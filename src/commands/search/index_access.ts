@@ -15,7 +15,7 @@ export function noSuchIndex(name: string): string {
   return `ERR Unknown index name: ${name}: no such index (index not found)`;
 }
 
-/** The index of that name or alias, if the user may use its keys in this way. */
+/** Returns the index with that name or alias. Throws unless the user has `access` to its keys. */
 export function openIndex(c: CommandContext, name: string, access: KeyAccess): SearchIndex {
   const index = c.services.searches.find(c.session.database, name) ?? fail(noSuchIndex(name));
   checkRights(c, index.definition, access);
@@ -35,13 +35,15 @@ export function checkRights(
   if (!rights.mayUsePrefixes(c.command, c, covered, access)) fail(INDEX_DENIED);
 }
 
-/** The reply for an expected error. Others are thrown again. */
+/** Returns the reply for an expected error, and rethrows any other. */
 export function errorReply(error: unknown): Finish {
   if (!(error instanceof SearchError || error instanceof JsonError)) throw error;
   return (reply) => reply.error(error.message);
 }
 
-/** Runs a handler that returns its reply, a promise of it, or nothing if it has replied or parked. */
+/**
+ * Runs a handler that returns its reply, a promise of it, or nothing if it has replied or parked.
+ */
 export function respond(c: CommandContext, handle: () => Finish | Promise<Finish> | void): void {
   let outcome;
   try {

@@ -22,11 +22,14 @@ import { ArgumentReader, fail, textOf } from "./argument_reader.ts";
 import { checkRights, noSuchIndex, openIndex } from "./index_access.ts";
 import { readAlteration, readDefinition } from "./schema_arguments.ts";
 
-/** The reply waits this long for existing keys to be indexed. The scan then continues in the background. */
+/**
+ * The reply waits this long for existing keys to be indexed. The scan then continues in the
+ * background.
+ */
 const SCAN_WAIT_MS = 1000;
 const DEFINITION_BYTES_MAX = 262_144;
 const ALIASES_MAX = 100;
-/** WAL space for the effect around a definition. */
+/** The WAL bytes that an effect needs in addition to the definition. */
 const EFFECT_BYTES = 64;
 const NO_DEFINITION = new Uint8Array(0);
 const OK: Finish = (reply) => reply.ok();
@@ -38,7 +41,10 @@ export type Outcome = Finish | Promise<Finish>;
 
 /** A command whose arguments and permissions have been checked. */
 export interface IndexChange {
-  /** What to store. It runs again with all shards locked, and throws a SearchError to reject the command. */
+  /**
+   * What to store. It runs again with all shards locked, and throws a SearchError to reject the
+   * command.
+   */
   definitions(): Definitions;
   readonly skipsScan?: boolean;
   /** For FT.DROPINDEX DD. */
@@ -82,14 +88,14 @@ export const INDEX_CHANGES: Readonly<Record<string, Parser>> = {
   "ft.aliasdel": (c, args) => moveAlias(c, textOf(args[1]), null, true),
 };
 
-/** The context serves other commands while this one waits. */
+/** Captures the session's database now, because the context is reused while this command waits. */
 function finder(
   { services: { searches }, session: { database } }: CommandContext,
 ): (name: string) => SearchIndex | null {
   return (name) => searches.find(database, name);
 }
 
-/** Returns the current definition of the index that has this name now. */
+/** Returns a getter for the index's latest definition. It throws if the index has been dropped. */
 function getter(c: CommandContext, name: string): () => IndexDefinition {
   const find = finder(c), id = find(name)?.definition.id;
   return () => {
@@ -150,7 +156,7 @@ export function applyChange(c: CommandContext, change: IndexChange): Outcome {
       const index = searches.find(database, name);
       if (index === null || index.isFilled) return [];
       if (change.skipsScan) return index.markScan(SLOT.scanning), index.markScan(SLOT.scanned), [];
-      // A transaction's locks and time are not to be shared with the scan.
+      // In a transaction, defer the scan so that it does not run under the transaction's locks.
       return isInTransaction
         ? searches.pause().then(() => searches.fill(index))
         : searches.fill(index);
@@ -168,7 +174,7 @@ export function applyChange(c: CommandContext, change: IndexChange): Outcome {
   }
   const deletion = emptiedIndex === undefined ? true : deleteDocuments(c, emptiedIndex);
   return (async () => {
-    // The index goes last, so that the command can be repeated if the server stops midway.
+    // Drop the index last, so that the command can be repeated if the server stops midway.
     if (!await deletion) fail(logFailed(writeFailure(c) ?? ""));
     while (effects?.admit(logBytes(), searches.nowMs()) === false) {
       const failure = writeFailure(c);
@@ -191,7 +197,10 @@ function encode(definitions: Definitions): { name: string; text: Uint8Array }[] 
   });
 }
 
-/** All shards are locked, so that an index sees every later write. Returns the names of the changed indexes. */
+/**
+ * All shards are locked, so that an index sees every later write. Returns the names of the changed
+ * indexes.
+ */
 function publish(
   { store, effects, services: { searches } }: CommandContext,
   database: number,

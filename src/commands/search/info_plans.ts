@@ -23,7 +23,7 @@ interface Statistics {
   readonly lastFailure: readonly string[];
 }
 
-/** Work that needs no steps. */
+/** Wraps a result as Work that never yields. */
 function* immediately<Result>(result: Result): Work<Result> {
   yield* [];
   return result;

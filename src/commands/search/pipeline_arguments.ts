@@ -1,5 +1,6 @@
-// The steps of FT.AGGREGATE and FT.HYBRID. They run in the order in which they are written, and refer to the columns
-// of the steps before them. Names and expressions have one character for each byte, like values.
+// The steps of FT.AGGREGATE and FT.HYBRID. They run in the order in which they are written, and
+// refer to the columns of the steps before them. Names and expressions have one character for each
+// byte, like values.
 import { latin1 } from "../../bytes/latin1.ts";
 import { ALL_FIELDS, Columns, type DocumentColumns } from "../../search/aggregate/columns.ts";
 import { readExpression } from "../../search/aggregate/expression.ts";

@@ -1,4 +1,4 @@
-// Runs a query plan on this node's index: as a whole, or as one shard group's share.
+// Runs a query plan on this node's index: the whole query, or one shard group's part of it.
 import { rangesOf, SLOTS } from "../../bytes/slots.ts";
 import type { Work } from "../../runtime/pacing.ts";
 import { IndexSnapshot } from "../../search/query/index_snapshot.ts";
@@ -70,13 +70,14 @@ function* shareOfQuery(
     const encoded = yield* collect(run.flow.map((hit) => hit === null ? null : encodeHit(hit)));
     hits.push({ total: run.total, hits: encoded });
   }
-  // The keys of a slot that has moved meanwhile may have been deleted. The coordinator then asks again.
+  // The keys of a slot that has moved meanwhile may have been deleted. The coordinator then asks
+  // again.
   const covered = slots.version === version ? rangesOf((slot) => owned[slot] === 1) : [];
   const text = JSON.stringify({ slots: covered, hits, summary } satisfies ShardResult);
   return (reply) => reply.bulkText(text);
 }
 
-/** Runs work as the command's last act, between other clients' commands. */
+/** Runs `work` in time slices, between other clients' commands. Must be the handler's last call. */
 export function runWork(
   c: CommandContext,
   index: SearchIndex,

@@ -1,4 +1,4 @@
-// A command that reads an index, split into what every shard group does and what is done with their results.
+// Query plans, which split a command into work for each shard group and a final merge.
 import { type IndexDefinition, SearchError } from "../../search/definition.ts";
 import { isStepOver, startStep, type Work } from "../../runtime/pacing.ts";
 import { FirstInOrder } from "../../search/query/first_in_order.ts";
@@ -17,16 +17,18 @@ import type { Finish } from "../context/context.ts";
 /** Other clients wait at most this long for a query. */
 export const QUERY_TURN_MS = 0.4;
 
-/** A longer step was interrupted by the system or the compiler, which TIMEOUT does not hold against the query. */
+/** A longer step was interrupted by the OS or the compiler, so TIMEOUT counts only this much. */
 const CHARGED_STEP_MS_MAX = 0.5;
 
 export interface QueryPlan<Summary = unknown> {
   readonly requests: readonly SearchRequest[];
   /** 0 for none. */
   readonly timeoutMs: number;
-  /** It only describes the index, so it neither waits for the initial scan nor counts as a query. */
+  /**
+   * It only describes the index, so it neither waits for the initial scan nor counts as a query.
+   */
   readonly isInfo?: boolean;
-  /** Anything else that a shard group contributes. It must survive JSON. */
+  /** Computes any other result that a shard group contributes. It must be JSON-serializable. */
   summarize?(index: SearchIndex, snapshot: () => IndexSnapshot): Work<Summary>;
   finish(results: QueryResults<Summary>): Work<Finish>;
 }
@@ -44,7 +46,10 @@ export interface QueryResults<Summary> {
 
 export type Planner = (args: readonly Uint8Array[], definition: IndexDefinition) => QueryPlan;
 
-/** Runs the work, and throws once its steps have taken more than `timeoutMs`, unless that is 0. Reports each step's time. */
+/**
+ * Runs the work, and throws once its steps have taken more than `timeoutMs`, unless that is 0.
+ * Reports each step's time.
+ */
 export function* timed<Result>(
   work: Work<Result>,
   timeoutMs: number,
@@ -61,7 +66,10 @@ export function* timed<Result>(
   }
 }
 
-/** Combines the hits of the shard groups, and puts the nearest of a KNN query into the requested order. */
+/**
+ * Combines the hits of the shard groups, and puts the nearest of a KNN query into the requested
+ * order.
+ */
 export class MergedHits implements Hits {
   total = 0;
   readonly flow: Generator<Hit | null, void> = this.#merge();
@@ -104,7 +112,7 @@ function* firstOf(
   return yield* first.drain();
 }
 
-/** The items of a flow. */
+/** Collects a stream's items into an array, yielding between steps. */
 export function* collect<Item>(flow: Iterable<Item | null>): Work<Item[]> {
   const items: Item[] = [];
   for (const item of flow) {

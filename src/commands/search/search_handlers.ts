@@ -1,4 +1,5 @@
-// The handlers of the search commands. They are loaded on first use, with everything that queries need.
+// The handlers of the search commands. They are loaded on first use, with everything that queries
+// need.
 import { SYNTAX } from "../../protocol/error_replies.ts";
 import { CursorStore } from "../../search/cursor_store.ts";
 import type { IndexDefinition } from "../../search/definition.ts";
@@ -17,7 +18,9 @@ import { type DefinitionList, fingerprintOf } from "./shard_protocol.ts";
 
 export { respond } from "./index_access.ts";
 
-/** Loads the stemmers that the indexes or the running command need. Returns null if they are ready. */
+/**
+ * Loads the stemmers that the indexes or the running command need. Returns null if they are ready.
+ */
 export function loadLanguages(c: CommandContext): Promise<void> | null {
   let loading: Promise<void> | null = null;
   for (const { definition } of c.services.searches.all) {
@@ -52,7 +55,7 @@ export const handlers = {
   change(c: CommandContext): Outcome {
     const args = copyArguments(c), name = commandName(args), cluster = ClusterSearch.of(c);
     if (cluster === null) return applyChange(c, INDEX_CHANGES[name](c, args));
-    // The other nodes do not know the user.
+    // Check permissions here, because the other nodes do not know the user.
     if (c.session.rights !== null) INDEX_CHANGES[name](c, args);
     return cluster.change(args, name === "ft.dropindex" && args.length > 2);
   },
@@ -113,7 +116,7 @@ export const handlers = {
     return applyChange(c, INDEX_CHANGES[commandName(args)](c, args));
   },
 
-  /** FT._SHARD ADOPT definitions: makes the database's indexes equal to those. */
+  /** FT._SHARD ADOPT definitions: replaces the database's index definitions with these. */
   shardAdopt(c: CommandContext): Outcome {
     const list: DefinitionList = JSON.parse(textOf(nodeArguments(c)[0]));
     const { services: { searches }, session: { database } } = c;

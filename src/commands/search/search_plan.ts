@@ -77,7 +77,7 @@ function readReturned(list: readonly Uint8Array[]): Returned[] {
   return returned;
 }
 
-/** Without SORTBY the nearest come first, or else those with the best score. */
+/** Without SORTBY, results are ordered by vector distance if there is one, or else by score. */
 function orderOf(
   { sortBy, isDescending }: SearchArguments,
   { vectors }: Query,

@@ -43,7 +43,10 @@ export function encodeHit({ key, created, score, sortKey, distances, values, all
   ];
 }
 
-/** `tieBreak` is below 1, and orders documents of different groups that have the same sequence number. */
+/**
+ * `tieBreak` is below 1, and orders documents of different groups that have the same sequence
+ * number.
+ */
 export function decodeHit([key, numbers, sortText, values, all]: WireHit, tieBreak: number): Hit {
   const [created, score, sortNumber, ...distances] = numbers.map(Number);
   return {

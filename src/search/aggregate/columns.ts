@@ -1,4 +1,5 @@
-// The columns that rows have at one point of an aggregation. A document's attribute becomes one when it is first named.
+// The columns of rows at each stage of an aggregation. A document attribute becomes a column when
+// it is first referenced.
 import { latin1 } from "../../bytes/latin1.ts";
 import { parsePath } from "../../json/path_parser.ts";
 import { type Attribute, fieldCalled, type IndexDefinition, SearchError } from "../definition.ts";
@@ -9,7 +10,7 @@ import type { Row, Value } from "./value.ts";
 
 export interface Column {
   readonly index: number;
-  /** Its texts are compared as numbers. */
+  /** Whether its string values are compared as numbers. */
   readonly isNumeric: boolean;
 }
 
@@ -17,11 +18,11 @@ export interface Column {
 type Source = (hit: Hit) => Value | undefined;
 
 export const KEY = "__key", SCORE = "__score";
-/** The name of the column for LOAD *, which has all names and values in one list. */
+/** The name of the column for LOAD *, which holds all field names and values in one list. */
 export const ALL_FIELDS = "";
 const encoder = new TextEncoder(), decoder = new TextDecoder();
 
-/** What a name in RETURN or LOAD refers to: a field of the index, a hash field or a JSONPath. */
+/** Resolves a name in RETURN or LOAD to an index field, a hash field or a JSONPath. */
 export function attributeCalled(definition: IndexDefinition, name: string): Attribute {
   const isPath = definition.isJson === true && name.startsWith("$");
   return fieldCalled(definition, name) ??
@@ -57,9 +58,9 @@ export class Columns {
 
 /** The columns that rows start with. */
 export class DocumentColumns extends Columns {
-  /** What the search has to read. */
+  /** The attributes that the search must read from each document. */
   readonly attributes: Attribute[] = [];
-  /** Computed columns have none. */
+  /** How to read each column from a hit. Undefined for computed columns. */
   readonly #sources: (Source | undefined)[] = [];
 
   constructor(readonly definition: IndexDefinition, vectors: readonly VectorQuery[]) {
@@ -108,7 +109,7 @@ export class DocumentColumns extends Columns {
   }
 }
 
-/** A text as values have it: one character for each byte. */
+/** Converts a string to the form that values use: one character per UTF-8 byte. */
 export function byteText(text: string): string {
   return latin1(encoder.encode(text));
 }

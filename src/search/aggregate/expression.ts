@@ -1,23 +1,27 @@
-// Expressions of FILTER and APPLY, read into functions of a row; knows no hash.
+// The parser for FILTER and APPLY expressions. It compiles them into functions of a row.
 //
-//   or     and { || and }                      text   '...' or "...", a backslash takes the next character as it is
-//   and    not { && not }                      value  number · text · @name · NULL · function(or, ...) · (or) · -value
-//   not    ! not · sum [== != < <= > >= sum]   power  value [^ power]
-//   sum    product { + - product }             product  power { * / % power }
+//   or       and { || and }
+//   and      not { && not }
+//   not      ! not · sum [== != < <= > >= sum]
+//   sum      product { + - product }
+//   product  power { * / % power }
+//   power    value [^ power]
+//   value    number · text · @name · NULL · function(or, ...) · (or) · -value
+//   text     '...' or "...", in which a backslash escapes the next character
 import { SearchError } from "../definition.ts";
 import { QUERY_CHARACTERS_MAX } from "../query/query_parser.ts";
 import { SyntaxCursor, unescaped } from "../query/syntax_cursor.ts";
 import { FUNCTIONS } from "./functions.ts";
 import { compareValues, isTrue, numberIn, orNull, type Row, type Value } from "./value.ts";
 
-/** What an expression comes to for a row. */
+/** A compiled expression. */
 export type Term = (row: Row) => Value;
 
-/** The column that `@name` means; throws if there is none. */
+/** Resolves `@name` to a column. Throws if there is none. */
 export type Lookup = (name: string) => { readonly index: number; readonly isNumeric: boolean };
 
 const NESTING_MAX = 100;
-/** Numbers, texts, names and calls: each may be a function within others. */
+/** The most operands in one expression. Each can add a level of nested closures. */
 const VALUES_MAX = 1000;
 const SUMS: Readonly<Record<string, (a: number, b: number) => number>> = {
   "+": (a, b) => a + b,
@@ -34,7 +38,7 @@ const COMPARISONS: Readonly<Record<string, (order: number) => boolean>> = {
   ">": (order) => order > 0,
 };
 
-/** Throws a SearchError if it is none. */
+/** Compiles an expression. Throws a SearchError if it is invalid. */
 export function readExpression(text: string, lookup: Lookup): Term {
   return new ExpressionReader(text, lookup).read();
 }
@@ -93,7 +97,7 @@ class ExpressionReader extends SyntaxCursor {
     const right = this.#sum(), holds = COMPARISONS[sign];
     return (row) => {
       const a = left(row), b = right(row);
-      // What is missing equals nothing but what is missing.
+      // NULL equals only NULL, and is neither less nor greater than any value.
       const isSo = a !== null && b !== null
         ? holds(compareValues(a, b))
         : a === b
@@ -166,7 +170,7 @@ class ExpressionReader extends SyntaxCursor {
     return (row) => call(...terms.map((term) => term(row)));
   }
 
-  /** Behind `@`; a backslash takes the next character as it is. */
+  /** Reads the name after `@`. A backslash escapes the next character. */
   #name(): string {
     const name = this.match(/(?:\\.|[\w.\x80-\xff])+/sy);
     return name === null ? this.failHere() : unescaped(name);
@@ -177,7 +181,7 @@ class ExpressionReader extends SyntaxCursor {
   }
 }
 
-/** What is no number makes the result null. */
+/** The result is null if either operand is not a number. */
 function arithmetic(compute: (a: number, b: number) => number, left: Term, right: Term): Term {
   return (row) => orNull(compute(numberIn(left(row)), numberIn(right(row))));
 }

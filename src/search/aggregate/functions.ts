@@ -1,18 +1,18 @@
-// The functions that expressions of an aggregation may call, by name.
+// The built-in functions of FILTER and APPLY expressions.
 import { positionOf } from "../documents/document_parser.ts";
 import { metresBetween } from "../query/value_filters.ts";
 import { countOccurrences } from "./occurrences.ts";
 import { isTrue, numberIn, orNull, textOf, type Value } from "./value.ts";
 
 export interface ValueFunction {
-  /** How many arguments it takes. */
+  /** The minimum and maximum number of arguments. */
   readonly least: number;
   readonly most: number;
   readonly call: (...values: Value[]) => Value;
 }
 
 const PARTS_MAX = 1024;
-/** A longer text is NULL: steps that each repeat what the one before has made would need all memory. */
+/** Longer results become NULL. Otherwise chained format() calls could grow exponentially. */
 const MADE_TEXT_MAX = 1_000_000;
 const DAY_S = 86_400;
 const MONTHS =
@@ -73,7 +73,7 @@ function ofTexts(call: (text: string, other: string) => Value): ValueFunction {
   };
 }
 
-/** Of a time in whole seconds since 1970; null for what is none. */
+/** Wraps a function of a Unix time in seconds. An invalid or negative time gives null. */
 function ofTime(call: (date: Date, seconds: number) => number): ValueFunction {
   return {
     least: 1,
@@ -85,7 +85,9 @@ function ofTime(call: (date: Date, seconds: number) => number): ValueFunction {
   };
 }
 
-/** In metres. Each position is a text `longitude,latitude`, or two numbers. */
+/**
+ * Returns the distance in metres. Each position is a `longitude,latitude` string or two numbers.
+ */
 function geodistance(...values: Value[]): Value {
   const numbers = values.flatMap((value) => positionOf(textOf(value)) ?? numberIn(value));
   if (numbers.length !== 4) return null;
@@ -97,7 +99,7 @@ function dayOfYear(date: Date): number {
   return Math.floor((date.getTime() - Date.UTC(date.getUTCFullYear(), 0)) / 1000 / DAY_S);
 }
 
-/** Below 0 both count from the end. */
+/** Implements substr(). A negative `from` or `count` counts from the end. */
 function part(value: Value, from: number, count: number): Value {
   if (value === null || from !== from || count !== count) return null;
   const text = textOf(value), start = Math.trunc(from), length = Math.trunc(count);
@@ -105,7 +107,7 @@ function part(value: Value, from: number, count: number): Value {
   return text.slice(first, length < 0 ? text.length + length : first + length);
 }
 
-/** Each `%s` is the next value. */
+/** Replaces each `%s` with the next value. */
 function format(pattern: Value, ...values: Value[]): Value {
   let next = 0;
   return filledIn(textOf(pattern), (sign) => {
@@ -114,7 +116,9 @@ function format(pattern: Value, ...values: Value[]): Value {
   });
 }
 
-/** A text with something in the place of each `%` and the letter behind it; null leaves them. */
+/**
+ * Replaces each `%x` with `partOf(x)`, unless that is null. Returns null if the result is too long.
+ */
 function filledIn(pattern: string, partOf: (letter: string) => string | null): Value {
   let length = pattern.length;
   const text = pattern.replace(/%(.)/g, (all, letter) => {
@@ -125,7 +129,7 @@ function filledIn(pattern: string, partOf: (letter: string) => string | null): V
   return length > MADE_TEXT_MAX ? null : text;
 }
 
-/** Parts between any of the separators, without the characters of `strip` around them. */
+/** Splits at any of the separators, and trims the characters in `strip` from each part. */
 function split(value: Value, separators: Value = ",", strip: Value = " "): Value {
   if (value === null) return null;
   const text = textOf(value), parts: string[] = [];
@@ -146,7 +150,7 @@ function two(number: number): string {
   return String(number).padStart(2, "0");
 }
 
-/** By the letter behind `%`, as C's strftime() has them. */
+/** The supported conversion specifiers of strftime(). */
 const TIME_PARTS: Readonly<Record<string, (date: Date) => string>> = {
   Y: (date) => String(date.getUTCFullYear()),
   y: (date) => two(date.getUTCFullYear() % 100),

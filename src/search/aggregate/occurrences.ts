@@ -1,10 +1,11 @@
-// Counts where a run of letters, or of words, is in a longer one, in time that grows with both lengths and not with their product:
-// texts may have megabytes of the same letter. By Knuth, Morris and Pratt (1977).
+// Substring counting with the Knuth-Morris-Pratt algorithm (1977). It takes linear time even on
+// megabytes of one repeated character.
 
-/** Also where it overlaps itself; `part` has one item at least. */
+/** Counts overlapping occurrences too. `part` must not be empty. */
 export function countOccurrences(all: ArrayLike<string>, part: ArrayLike<string>): number {
   if (part.length > all.length) return 0;
-  // For each beginning of `part`: how much of it, but not all, is its end as well.
+  // The failure function: for each prefix of `part`, the longest proper prefix that is also its
+  // suffix.
   const again = new Int32Array(part.length);
   const next = (same: number, item: string) => {
     while (same > 0 && part[same] !== item) same = again[same - 1];

@@ -1,26 +1,26 @@
-// What GROUPBY makes of the rows of a group: REDUCE's functions, by name.
+// The REDUCE functions of GROUPBY.
 import { SearchError } from "../definition.ts";
 import { compareValues, numberIn, type Row, textOf, type Value } from "./value.ts";
 import type { Lookup } from "./expression.ts";
 
-/** One for each group. */
+/** A reducer's state for one group. */
 export interface Accumulator {
   add(row: Row): void;
   result(): Value;
 }
 
 interface Reducer {
-  /** How many arguments it takes. */
+  /** The minimum and maximum number of arguments. */
   readonly least: number;
   readonly most: number;
-  /** `column()` reads an argument as a column, `number()` as a number. */
+  /** Parses the arguments, and returns a function that creates an accumulator for each group. */
   readonly begin: (args: ReducerArguments) => () => Accumulator;
 }
 
 interface ReducerArguments {
   readonly words: readonly string[];
   column(at: number): (row: Row) => Value;
-  /** The same without converting numbers, so that a 64-bit integer keeps its digits. */
+  /** Like `column()`, but without converting numbers, so that 64-bit integers stay exact. */
   stored(at: number): (row: Row) => Value;
   number(at: number): number;
 }
@@ -30,7 +30,7 @@ const SAMPLE_MAX = 1000;
 export const REDUCERS: Readonly<Record<string, Reducer>> = {
   COUNT: { least: 0, most: 0, begin: () => () => folding(0, (count) => count + 1) },
   COUNT_DISTINCT: ofDistinct((values) => values.length),
-  // Redis estimates it.
+  // Exact here, although Redis only estimates it.
   COUNT_DISTINCTISH: ofDistinct((values) => values.length),
   TOLIST: ofDistinct((values) => values),
   SUM: ofNumbers((numbers) => numbers.sum),
@@ -45,7 +45,7 @@ export const REDUCERS: Readonly<Record<string, Reducer>> = {
   RANDOM_SAMPLE: { least: 2, most: 2, begin: randomSample },
 };
 
-/** The function of that name, with its arguments; throws a SearchError if there is none. */
+/** Parses a reducer and its arguments. Throws a SearchError if either is invalid. */
 export function readReducer(
   name: string,
   words: readonly string[],
@@ -104,7 +104,10 @@ function ofDistinct(result: (values: Value[]) => Value): Reducer {
   };
 }
 
-/** The smallest (−1) or largest (1) number. Integers beyond a float64's precision are compared and returned exactly. */
+/**
+ * The smallest (−1) or largest (1) number. Integers beyond a float64's precision are compared and
+ * returned exactly.
+ */
 function extreme(sign: number): Reducer {
   return {
     least: 1,
@@ -132,7 +135,7 @@ function extreme(sign: number): Reducer {
 class Numbers {
   count = 0;
   sum = 0;
-  /** Of the distances from the mean, as Welford (1962) keeps them. */
+  /** The sum of squared deviations from the mean, updated by Welford's method (1962). */
   squares = 0;
   #mean = 0;
 
@@ -145,7 +148,7 @@ class Numbers {
   }
 }
 
-/** Of what is a number. */
+/** Creates a reducer over a column's numbers, ignoring other values. */
 function ofNumbers(result: (numbers: Numbers) => Value): Reducer {
   return {
     least: 1,
@@ -166,7 +169,7 @@ function ofNumbers(result: (numbers: Numbers) => Value): Reducer {
   };
 }
 
-/** `@name quantile [resolution]`; all numbers are kept, so there is nothing to resolve. */
+/** `@name quantile [resolution]`. The result is exact, so the resolution is ignored. */
 function quantile(args: ReducerArguments): () => Accumulator {
   const read = args.column(0), part = args.number(1);
   if (!(part >= 0 && part <= 1)) {
@@ -215,7 +218,7 @@ function firstValue(args: ReducerArguments): () => Accumulator {
   };
 }
 
-/** `@name size`: each row has the same chance to be among them (Vitter's algorithm R, 1985). */
+/** `@name size`: a uniform sample by reservoir sampling (Vitter's algorithm R, 1985). */
 function randomSample(args: ReducerArguments): () => Accumulator {
   const read = args.stored(0), size = args.number(1);
   if (!Number.isInteger(size) || size < 1 || size > SAMPLE_MAX) {

@@ -1,7 +1,7 @@
-// The steps of an aggregation, each a flow of rows made of another one; they know neither hashes nor commands.
+// The stages of an aggregation pipeline. Each transforms one stream of rows into another.
 //
-// A flow gives null now and then, where the caller may stop for a while: at least every `ROWS_PER_PAUSE` rows that it
-// has come by on its own.
+// A stream yields null where the caller may pause. A stage that buffers rows yields null at least
+// once every `ROWS_PER_PAUSE` rows of its output.
 import { SearchError } from "../definition.ts";
 import { FirstInOrder } from "../query/first_in_order.ts";
 import type { Term } from "./expression.ts";
@@ -12,7 +12,7 @@ export type Flow = Generator<Row | null, void>;
 export type Stage = (rows: Flow) => Flow;
 
 const ROWS_PER_PAUSE = 64;
-/** Groups that one row may be in. */
+/** The most groups that one row can belong to. */
 const GROUPS_PER_ROW_MAX = 10_000;
 
 export function filter(term: Term): Stage {
@@ -36,7 +36,7 @@ export interface SortColumn {
   readonly isDescending: boolean;
 }
 
-/** The first rows by those columns, or as they come if there are none; what lacks a column is behind what has it. */
+/** SORTBY and LIMIT. Without columns, keeps the input order. Missing values sort last. */
 export function arrange(columns: readonly SortColumn[], offset: number, count: number): Stage {
   return function* (rows) {
     const flow = columns.length === 0 ? rows : sorted(rows, columns, offset + count);
@@ -54,7 +54,7 @@ export function arrange(columns: readonly SortColumn[], offset: number, count: n
 
 interface Ranked {
   readonly row: Row;
-  /** Of equal rows the earlier one comes first. */
+  /** The input position, which keeps the sort stable. */
   readonly at: number;
 }
 
@@ -81,7 +81,7 @@ function compareRows(a: Row, b: Row, columns: readonly SortColumn[]): number {
       if (first !== second) return first === null ? 1 : -1;
       continue;
     }
-    // Numbers are before texts, so that the order is one also where a column has both.
+    // Numbers sort before strings, which gives a total order for mixed columns.
     const order = typeof first === typeof second
       ? compareValues(first, second)
       : typeof first === "number"
@@ -98,7 +98,7 @@ function sortValue(value: Value | undefined, isNumeric: boolean): Value {
   return number === number ? number : null;
 }
 
-/** A row for each group: what it has in common, then what its reducers made. */
+/** GROUPBY. Yields a row per group: the grouping values, then the reducers' results. */
 export function group(columns: readonly number[], reducers: readonly (() => Accumulator)[]): Stage {
   return function* (rows) {
     const groups = new Map<string, { readonly key: Row; readonly of: readonly Accumulator[] }>();
@@ -123,7 +123,10 @@ export function group(columns: readonly number[], reducers: readonly (() => Accu
   };
 }
 
-/** A list counts for each of its values, as after split(). Throws where several lists come to too many groups. */
+/**
+ * Returns the keys of the groups that a row belongs to. A list, as from split(), puts the row in a
+ * group for each element. Throws if there are too many combinations.
+ */
 function keysOf(values: readonly Value[]): Value[][] {
   const count = values.reduce<number>((all, value) => {
     return Array.isArray(value) && value.length > 0 ? all * value.length : all;
@@ -141,7 +144,7 @@ function keysOf(values: readonly Value[]): Value[][] {
   return keys;
 }
 
-/** Different for different values, also behind one another. */
+/** Encodes a value with a length prefix, so that concatenated group keys are unambiguous. */
 function nameOf(value: Value): string {
   if (value === null) return "-";
   const text = textOf(value);

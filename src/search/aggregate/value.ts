@@ -1,13 +1,15 @@
-// What the rows of an aggregation hold, and how values compare; knows neither expressions nor hashes.
+// The values in an aggregation's rows, with their conversions and ordering.
 import { numberOf } from "../text/tokenizer.ts";
 
-/** Texts have one character for each byte: what a hash holds stays as it is, also where it is no UTF-8. */
+/** Strings have one character per byte, so that data which is not UTF-8 is preserved. */
 export type Value = null | number | string | readonly Value[];
 
-/** By the number of the column; undefined: the hash lacks the field. */
+/** Indexed by column. Undefined means that the document lacks the field. */
 export type Row = (Value | undefined)[];
 
-/** A number with all its digits: it parses back to the same float64, and an integer has no exponent. */
+/**
+ * Formats a number so that it parses back to the same float64. 64-bit integers are written in full.
+ */
 export function numberText(number: number): string {
   if (!Number.isFinite(number)) return Number.isNaN(number) ? "nan" : number > 0 ? "inf" : "-inf";
   const isLong = Number.isInteger(number) && !Number.isSafeInteger(number) &&
@@ -15,7 +17,7 @@ export function numberText(number: number): string {
   return String(isLong ? BigInt(number) : number);
 }
 
-/** NaN for what is no number. */
+/** Converts a value to a number, or NaN. */
 export function numberIn(value: Value | undefined): number {
   if (typeof value === "number") return value;
   return typeof value === "string" ? numberOf(value) : NaN;
@@ -36,7 +38,10 @@ export function isTrue(value: Value): boolean {
   return value !== null && value.length > 0;
 }
 
-/** Below 0: `a` comes first. A number compares with a text that is one as numbers do, and else comes before it. */
+/**
+ * Returns a negative number if `a` sorts first. A number and a numeric string compare as numbers. A
+ * number sorts before any other string.
+ */
 export function compareValues(a: Value, b: Value): number {
   if (typeof a === "number" || typeof b === "number") {
     const first = numberIn(a), second = numberIn(b);

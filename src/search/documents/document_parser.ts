@@ -1,4 +1,4 @@
-// Extracts what an index needs from a document: terms, numbers, positions on earth and vectors.
+// Extracts what an index needs from a document: terms, numbers, coordinates and vectors.
 import { JsonError, type JsonNode } from "../../json/json_node.ts";
 import { JSON_PATH_MATCHES_MAX, SEARCH_TEXT_LENGTH_MAX } from "../../limits.ts";
 import {
@@ -28,7 +28,7 @@ export type ParsedField =
   /** The words in order. Null separates the values of a multi-value field. */
   | { readonly type: "TEXT"; readonly values: readonly (ParsedTerm | null)[] }
   | { readonly type: "TAG"; readonly values: readonly [] }
-  /** A position is two numbers. */
+  /** A GEO value is two consecutive numbers. */
   | { readonly type: "NUMERIC"; readonly values: readonly number[] }
   | { readonly type: "VECTOR"; readonly values: readonly Uint8Array[] };
 
@@ -44,7 +44,7 @@ export class ParsedDocument {
 const LATITUDE_MAX = 85.05112878;
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
-/** Null if it is not `longitude,latitude`. */
+/** Parses `longitude,latitude`. Returns null if it is invalid. */
 export function positionOf(text: string): [number, number] | null {
   const parts = text.trim().split(/\s*,\s*|\s+/, 3).map(numberOf), [longitude, latitude] = parts;
   const isValid = parts.length === 2 && Math.abs(longitude) <= 180 &&

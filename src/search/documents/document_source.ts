@@ -27,7 +27,7 @@ const paddedNames = new Map<string, DataView>();
 
 export class DocumentSource {
   isJson = false;
-  /** Infinity for never. */
+  /** Infinity if the key has no TTL. */
   expiresAtMs = Infinity;
   /** The earliest expiry time of the hash fields that were read. */
   fieldExpiresAtMs = Infinity;
@@ -55,7 +55,7 @@ export class DocumentSource {
     return this.#hash.liveCount() > 0;
   }
 
-  // ---- JSON; nodes are valid until the next document is opened --------------------------------------
+  // ---- JSON; nodes are valid until the next document is opened ----------------------------------
 
   get root(): JsonNode {
     return this.#root ??= JsonNode.root(this.#text());
@@ -77,7 +77,7 @@ export class DocumentSource {
     return text;
   }
 
-  // ---- hashes ---------------------------------------------------------------------------------------
+  // ---- hashes -----------------------------------------------------------------------------------
 
   /** A field's value, aligned and valid until the next call. Null if it is missing. */
   peek({ name }: Attribute): Uint8Array | null {
@@ -120,7 +120,7 @@ export class DocumentSource {
 function paddedName(name: string): DataView {
   let view = paddedNames.get(name);
   if (view === undefined) {
-    // Queries may name any field.
+    // The cache is bounded, because queries may name any field.
     if (paddedNames.size === NAMES_MAX) paddedNames.clear();
     paddedNames.set(name, view = paddedView(encoder.encode(name)));
   }
@@ -135,7 +135,7 @@ function paddedView(bytes: Uint8Array): DataView {
 
 let keyBuffer = new Uint8Array(256), keyView = new DataView(keyBuffer.buffer);
 
-/** A copy of a key that the store can read, valid until the next call. */
+/** Copies a key into a padded buffer that the store can read, valid until the next call. */
 export function viewOfKey(key: Uint8Array): DataView {
   if (key.length + SLACK_BYTES > keyBuffer.length) {
     keyBuffer = new Uint8Array(key.length * 2 + SLACK_BYTES);

@@ -1,5 +1,5 @@
-// Adds, replaces and removes the documents of an index, with their postings and vectors. The caller holds the index's
-// lock for writing. A document keeps its id when it is replaced.
+// Adds, replaces and removes the documents of an index, with their postings and vectors. The caller
+// holds the index's lock for writing. A document keeps its id when it is replaced.
 import { slotOf } from "../../bytes/slots.ts";
 import type { IndexHeap } from "../memory/index_heap.ts";
 import { SLOT } from "../memory/index_memory.ts";
@@ -81,7 +81,7 @@ export class DocumentTable {
     if (old !== null) this.#release(old);
   }
 
-  /** −1 if the key is not indexed. The lock for reading is enough. */
+  /** Returns −1 if the key is not indexed. Needs only the read lock. */
   idOf(key: Uint8Array): number {
     const record = this.keys.find(key);
     return record === 0 ? -1 : this.heap.words[record + D.ID];
@@ -149,7 +149,7 @@ export class DocumentTable {
   }
 }
 
-/** Float64s are aligned. */
+/** Returns the offset of a field's values, aligned to 8 bytes if they are float64s. */
 function startOf(field: ParsedField | null, previousEnd: number): number {
   return field?.type === "NUMERIC" ? previousEnd + (previousEnd & 1) : previousEnd;
 }

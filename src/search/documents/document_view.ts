@@ -1,15 +1,18 @@
-// What an index stores about a document, and a reusable view of it. Queries filter and rank without the store.
+// What an index stores about a document, and a reusable view of it. Queries filter and rank without
+// the store.
 //
-//   record   header | key | for each field: start · count | for each term: address · posting position · count | values
+//   record   header | key | for each field: start · count
+//            | for each term: address · posting position · count | values
 //
-// Terms are sorted by address. A field's start is relative to the record, and its count is −1 if it is missing. Its
-// values are term addresses in word order (TEXT), float64s (NUMERIC, GEO) or node addresses (VECTOR).
+// Terms are sorted by address. A field's start is relative to the record, and its count is −1 if it
+// is missing. Its values are term addresses in word order (TEXT), float64s (NUMERIC, GEO) or node
+// addresses (VECTOR).
 import type { IndexMemory } from "../memory/index_memory.ts";
 
-/** Offsets of words. */
+/** Offsets in 32-bit words. */
 export const HASH = 8, FIELD_COUNT = 9, TERM_COUNT = 10, LENGTH = 11, FREQUENCY_MAX = 12;
 export const CLUSTER_SLOT = 13, ID = 14, KEY = 15;
-/** Offsets of float64s. The first two are values of the index's write sequence. */
+/** Offsets in float64s. The first two fields hold values of the index's write sequence. */
 export const CREATED = 0, UPDATED = 1, EXPIRES_AT_MS = 2, FIELD_EXPIRES_AT_MS = 3;
 export const TERM_WORDS = 3, POSITION = 1, COUNT = 2;
 

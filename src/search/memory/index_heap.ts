@@ -1,5 +1,6 @@
-// The allocator of one index: slabs of size classes, and runs of pages for large objects. The caller holds the
-// index's lock for writing. Memory counts toward maxmemory in units of 4 KiB, as it is first used.
+// The allocator of one index: slabs of size classes, and runs of pages for large objects. The
+// caller holds the index's lock for writing. Memory counts toward maxmemory in units of 4 KiB, as
+// it is first used.
 import { type IndexMemory, PAGE_WORDS, SLOT } from "./index_memory.ts";
 
 export const UNIT_BYTES = 4096;
@@ -13,7 +14,10 @@ const OBJECT_WORDS = 1, USED = 2, UNTOUCHED_AT = 3, FREE = 4, NEXT = 5, PREVIOUS
 export class IndexOverflow extends Error {}
 
 export interface MemoryAccount {
-  /** Charges units even beyond the limit, because the key is already stored. Others are then evicted. */
+  /**
+   * Charges units even beyond the limit, because the key is already stored. Others are then
+   * evicted.
+   */
   force(units: number): void;
 }
 
@@ -28,7 +32,7 @@ export class IndexHeap {
     this.words = memory.words;
   }
 
-  /** An even address of at least this many words, with any content. Throws IndexOverflow. */
+  /** Returns the even address of at least `wordCount` uninitialized words. Throws IndexOverflow. */
   allocate(wordCount: number): number {
     if (wordCount > SLAB_WORDS_MAX) return this.#allocateRun(wordCount);
     const { words } = this, size = roundToClass(wordCount), head = this.#headOf(size);

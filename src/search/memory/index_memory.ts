@@ -1,8 +1,10 @@
-// The shared memory of all search indexes. It is WebAssembly memory, because vectors are compared by SIMD code.
+// The shared memory of all search indexes. It is WebAssembly memory, because vectors are compared
+// by SIMD code.
 //
 //   header | a slot for each index | a table entry for each page | pages
 //
-// Addresses are indexes of 32-bit words. Byte indexes above 2^31 would make every access 25 times slower.
+// Addresses are indexes of 32-bit words. Byte indexes above 2^31 would make every access 25 times
+// slower.
 import { SEARCH_INDEXES_MAX } from "../../limits.ts";
 
 export const PAGE_BYTES = 65_536;
@@ -11,14 +13,14 @@ const BYTES_MAX = 2 ** 32 - PAGE_BYTES;
 /** Each index has a partly used page for each size class. Only the used part counts as memory. */
 const BYTES_MIN = 2 ** 28;
 
-/** A huge page wastes up to 2 MiB, so the start, which is all that small indexes use, has none. */
+/** A huge page can waste up to 2 MiB, so the first part, which small indexes stay in, has none. */
 const SMALL_PAGES_BYTES = 2 ** 24;
 
 // Words of the header.
 const LOCK = 0;
-/** No page below it is free. */
+/** No page below this one is free. */
 const FREE_FROM = 2;
-/** No page from it on has ever been used. */
+/** Pages from this one on have never been used. */
 const USED_TO = 3;
 const LAST_EPOCH = 4;
 
@@ -26,7 +28,10 @@ const SLOTS_AT = 64;
 export const SLOT_WORDS = 512;
 const TABLE_AT = SLOTS_AT + SEARCH_INDEXES_MAX * SLOT_WORDS;
 const ENTRY_WORDS = 8;
-/** The first word of a page's table entry: its index's slot, or 0 if it is free. The heap uses the others. */
+/**
+ * The first word of a page's table entry: its index's slot, or 0 if it is free. The heap uses the
+ * others.
+ */
 const OWNER = 0;
 const NO_INDEX = -1;
 
@@ -35,9 +40,9 @@ export const SLOT = {
   /** Two words, which survive the slot's reuse. */
   lock: 0,
   id: 2,
-  /** Differs each time that the slot is assigned. */
+  /** Changes each time the slot is assigned. */
   epoch: 3,
-  /** Atomic: one more than the last scan number that was completed, and that was started. */
+  /** Atomic: 1 + the last scan number that was completed, and 1 + the last that was started. */
   scanned: 4,
   scanning: 5,
   /** Atomic: whether a thread is doing the index's background work. */
@@ -63,7 +68,7 @@ export const SLOT = {
   documents: 24,
   newTerms: 29,
   wordCount: 32,
-  /** A length and that many bytes. */
+  /** A length, followed by that many bytes. */
   lastFailure: 33,
   sizeClasses: 96,
   vectors: 192,
@@ -73,7 +78,10 @@ const WRITER = 1 << 30, WRITER_WAITS = 1 << 29;
 const SPINS_MAX = 1000;
 const WAIT_MS = 100;
 
-/** Reserves the address space. Returns null if the system refuses, and then there are no search indexes. */
+/**
+ * Reserves the address space. Returns null if the system refuses, and then there are no search
+ * indexes.
+ */
 export function createIndexMemory(maxmemoryBytes: number): WebAssembly.Memory | null {
   const pages = indexReservationBytes(maxmemoryBytes) / PAGE_BYTES;
   try {
@@ -108,7 +116,10 @@ export class IndexMemory {
     this.#firstPage = Math.ceil(this.entryOf(this.#pageCount) / PAGE_WORDS);
   }
 
-  /** The part that should have huge pages. Without them, nearly every vector of a graph search misses the TLB. */
+  /**
+   * The part that should have huge pages. Without them, nearly every vector of a graph search
+   * misses the TLB.
+   */
   get denseBytes(): Uint8Array {
     return new Uint8Array(this.buffer, this.#firstPage * PAGE_BYTES + SMALL_PAGES_BYTES);
   }
@@ -151,13 +162,16 @@ export class IndexMemory {
     return 0;
   }
 
-  // ---- pages ----------------------------------------------------------------------------------------
+  // ---- pages ------------------------------------------------------------------------------------
 
   entryOf(page: number): number {
     return TABLE_AT + page * ENTRY_WORDS;
   }
 
-  /** The first of `count` adjacent pages with any content, or 0. The lowest are taken, because they are resident. */
+  /**
+   * Allocates `count` adjacent uninitialized pages and returns the first, or 0 if none are free.
+   * Prefers low pages, because they are already resident.
+   */
   takePages(count: number, owner = NO_INDEX): number {
     const { words } = this;
     this.lockWriting(LOCK);
@@ -186,10 +200,10 @@ export class IndexMemory {
     this.unlockWriting(LOCK);
   }
 
-  // ---- locks ----------------------------------------------------------------------------------------
+  // ---- locks ------------------------------------------------------------------------------------
   //
-  // A readers-writer lock is two words: its state, and the number of sleeping threads. Writers have priority. It is
-  // not reentrant, and a thread that holds one never waits for a shard.
+  // A readers-writer lock is two words: its state, and the number of sleeping threads. Writers have
+  // priority. It is not reentrant, and a thread that holds one never waits for a shard.
 
   lockReading(lock: number): void {
     for (let spins = 0;; spins++) {

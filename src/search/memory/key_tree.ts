@@ -1,10 +1,11 @@
-// An ordered map from byte strings to records: a crit-bit tree (Bernstein, 2004). It needs neither rehashing nor a
-// hash seed, and it enumerates by prefix.
+// An ordered map from byte strings to records: a crit-bit tree (Bernstein, 2004). It needs neither
+// rehashing nor a hash seed, and it enumerates by prefix.
 //
 //   record   ... | key length | key bytes        at the offset `keyAt`
 //   branch   left · right · position             referred to by its negated address
 //
-// A key is a sequence of 9-bit symbols: 256 + byte, and 0 past its end. A position is byte index × 16 + bit index.
+// A key is a sequence of 9-bit symbols: 256 + byte, and 0 past its end. A position is byte index ×
+// 16 + bit index.
 import type { IndexHeap } from "./index_heap.ts";
 
 const POSITION = 2, BRANCH_WORDS = 3;
@@ -36,7 +37,7 @@ export class KeyTree {
     return key;
   }
 
-  /** Writes the key into the record and adds it, in place of any record with the same key. */
+  /** Writes the key into the record and inserts it, replacing any record with the same key. */
   put(record: number, key: Uint8Array): void {
     const words = this.#words, start = record + this.keyAt + 1;
     words[start - 1] = key.length;
@@ -69,8 +70,8 @@ export class KeyTree {
   }
 
   /**
-   * Visits the records whose keys start with `prefix`, in order, from the key `from` on. If `visit` returns false, it
-   * stops and returns the key to continue from. Otherwise it returns null.
+   * Visits the records whose keys start with `prefix`, in order, from the key `from` on. If `visit`
+   * returns false, it stops and returns the key to continue from. Otherwise it returns null.
    */
   scan(
     prefix: Uint8Array,
@@ -90,7 +91,7 @@ export class KeyTree {
     return null;
   }
 
-  /** The subtrees with all keys from this one on, the first on top. */
+  /** Returns a stack of the subtrees that hold all keys from `key` on, with the first on top. */
   #seek(key: Uint8Array): number[] {
     const words = this.#words, stack: number[] = [], nearest = words[this.#linkTo(key)];
     if (nearest === 0) return stack;
@@ -105,7 +106,10 @@ export class KeyTree {
     return stack;
   }
 
-  /** The word that refers to the first node on the key's path that is a record, or a branch beyond `positionMax`. */
+  /**
+   * Follows the key's path to a record, or to a branch at or beyond `positionMax`. Returns the
+   * address of the word that points to that node.
+   */
   #linkTo(key: Uint8Array, positionMax = 2 ** 31): number {
     const words = this.#words;
     let link = this.root;

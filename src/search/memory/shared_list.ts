@@ -28,7 +28,10 @@ export function push(heap: IndexHeap, list: number, item: number): number {
   return words[list + COUNT]++;
 }
 
-/** Moves the last item into the position and returns it. Returns −1 if the removed item was the last. */
+/**
+ * Moves the last item into the position and returns it. Returns −1 if the removed item was the
+ * last.
+ */
 export function removeAt(heap: IndexHeap, list: number, position: number): number {
   const { words } = heap, count = --words[list + COUNT], items = itemsOf(words, list);
   const moved = words[items + position] = words[items + count];
@@ -47,8 +50,8 @@ function resize(heap: IndexHeap, list: number, countMin: number): void {
 }
 
 /**
- * Maps small ids to addresses. A query keeps ids while it does not hold the lock, because an address could dangle. A
- * free id holds the negated link to the next one.
+ * Maps small ids to addresses. A query keeps ids while it does not hold the lock, because an
+ * address could dangle. A free id holds the negated link to the next one.
  */
 export class IdTable {
   readonly #words: Int32Array;
@@ -57,7 +60,7 @@ export class IdTable {
     this.#words = heap.words;
   }
 
-  /** All ids are below it. */
+  /** An upper bound: all ids are less than this. */
   get size(): number {
     return this.#words[this.address + COUNT];
   }

@@ -1,13 +1,19 @@
 // A document while a query examines it.
 import { DocumentView } from "../documents/document_view.ts";
 
-/** The distance between the values of a multi-value field, as in RediSearch. Fields are one position apart. */
+/**
+ * The distance between the values of a multi-value field, as in RediSearch. Fields are one position
+ * apart.
+ */
 const VALUE_GAP = 100;
 /** After this many scans of a document's words, a table of their positions is cheaper. */
 const SCANS_MAX = 8;
 
 export class Candidate extends DocumentView {
-  /** Whether it was written after the query started, so that it may have terms which the query has not looked up. */
+  /**
+   * Whether it was written after the query started, so that it may have terms which the query has
+   * not looked up.
+   */
   isNewer = false;
   /** The numbers of the TEXT fields, and the write sequence when the query started. */
   textFields: readonly number[] = [];

@@ -1,4 +1,4 @@
-// The values of a document, as replies have them.
+// Reads a document's values in the form that replies use.
 import { arrayOf } from "../../json/compact_json.ts";
 import { matchesPattern } from "../../json/patterns.ts";
 import type { Attribute, IndexField } from "../definition.ts";
@@ -7,7 +7,7 @@ import type { DocumentSource } from "../documents/document_source.ts";
 const encoder = new TextEncoder(), decoder = new TextDecoder();
 const ROOT_NAME = encoder.encode("$");
 
-/** Null if it is missing. A JSON string loses its quotes unless all matches are returned as an array. */
+/** Returns null if the attribute is missing. Unless `isArray`, a JSON string is unquoted. */
 export function readValue(
   source: DocumentSource,
   attribute: Attribute,

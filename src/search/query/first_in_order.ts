@@ -1,7 +1,7 @@
-// Keeps the first items in an order, up to a count: a heap whose root is the last of them.
+// Top-k selection with a bounded heap, whose root is the last of the items kept.
 import { isStepOver, type Work } from "../../runtime/pacing.ts";
 
-/** Fewer items are sorted in one step. */
+/** Up to this many items are sorted without yielding. */
 const SORTED_AT_ONCE_MAX = 1024;
 
 export class FirstInOrder<Item> {
@@ -19,7 +19,7 @@ export class FirstInOrder<Item> {
     return this.#heap.length;
   }
 
-  /** There must be an item. */
+  /** The heap must not be empty. */
   get last(): Item {
     return this.#heap[0];
   }

@@ -1,4 +1,4 @@
-// What a search is asked for, what it finds, and the order of its results.
+// Search requests, their hits, and the ordering of results.
 import type { Attribute } from "../definition.ts";
 import type { Query } from "./query.ts";
 import type { Scorer } from "./scorers.ts";
@@ -13,13 +13,13 @@ export interface SearchRequest {
   readonly query: Query;
   /** Null for any order. Then hits are streamed as they are found. */
   readonly order: Order | null;
-  /** The number of hits that are wanted, which may be Infinity, and how many of the first need no content. */
+  /** The number of hits wanted, which may be Infinity. The first `offset` need no content. */
   readonly count: number;
   readonly offset: number;
   readonly scorer: Scorer;
   /** The score of every match if the query has no words. The default is the index's SCORE. */
   readonly wordlessScore?: number;
-  /** What is read from each document, and whether all of it is too. */
+  /** The attributes to read from each document, and whether to read the whole document too. */
   readonly attributes: readonly Attribute[];
   readonly readsAll: boolean;
   /** Dialect 3: JSON values are returned as an array of all matches. */

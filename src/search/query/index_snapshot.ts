@@ -1,5 +1,6 @@
-// An index as one query sees it. The query releases the lock between steps, so writes continue meanwhile. Documents
-// that are created after its start are invisible to it, which also keeps reused ids from confusing it.
+// An index as one query sees it. The query releases the lock between steps, so writes continue
+// meanwhile. Documents that are created after its start are invisible to it, which also keeps
+// reused ids from confusing it.
 import type { DocumentSource } from "../documents/document_source.ts";
 import { CLUSTER_SLOT, HASH } from "../documents/document_view.ts";
 import { SLOT } from "../memory/index_memory.ts";
@@ -10,7 +11,7 @@ import { Candidate } from "./candidate.ts";
 import type { Matcher } from "./matchers.ts";
 import type { Corpus } from "./scorers.ts";
 
-/** Reading all records in order is as fast as following postings that list this share of them. */
+/** If postings list more than this share of the documents, a full scan is at least as fast. */
 const LISTED_SHARE_MAX = 0.5;
 const SORTED_IDS_MAX = 4096;
 
@@ -38,7 +39,9 @@ export class IndexSnapshot implements Corpus {
     this.#nowMs = searches.nowMs();
   }
 
-  /** Null if the document is gone or invisible. It needs the lock, and is valid until the next call. */
+  /**
+   * Null if the document is gone or invisible. It needs the lock, and is valid until the next call.
+   */
   open(id: number): Candidate | null {
     const record = id < 0 ? 0 : this.index.documents.ids.get(id);
     if (record === 0) return null;
@@ -49,7 +52,9 @@ export class IndexSnapshot implements Corpus {
     return this.ownedSlots?.[document.words[record + CLUSTER_SLOT]] === 0 ? null : document;
   }
 
-  /** Whether a field has expired that the index still has. Only `load()` can tell whether such a document matches. */
+  /**
+   * Whether an indexed hash field has expired. Only `load()` can tell if such a document matches.
+   */
   isStale(document: Candidate): boolean {
     return document.fieldExpiresAtMs <= this.#nowMs;
   }
@@ -61,8 +66,8 @@ export class IndexSnapshot implements Corpus {
   }
 
   /**
-   * Calls `use` with a document's record and its stored value, with its shard and the index locked, so that they
-   * agree. Returns null if the document is gone.
+   * Calls `use` with a document's record and its stored value, with its shard and the index locked,
+   * so that they agree. Returns null if the document is gone.
    */
   load<Result>(
     id: number,
@@ -91,8 +96,8 @@ export class IndexSnapshot implements Corpus {
   }
 
   /**
-   * Calls `visit` for each document that may match, in the order of ids, with the lock held. After each step it
-   * releases the lock and runs `between`.
+   * Calls `visit` for each document that may match, in the order of ids, with the lock held. After
+   * each step it releases the lock and runs `between`.
    */
   *scan<Yielded = null>(
     matcher: Matcher,

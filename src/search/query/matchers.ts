@@ -1,5 +1,5 @@
-// Filters as they run. The most selective one lists candidates, and all of them are tested on each candidate's record.
-// Every method needs the index's lock.
+// The executable form of filters. The most selective matcher lists candidates, and every matcher is
+// then tested on each candidate's record. All methods need the index's lock.
 import type { Candidate } from "./candidate.ts";
 import type { Scorer } from "./scorers.ts";
 
@@ -9,7 +9,7 @@ export interface Matcher {
   /** Passes on lists of document ids, which together include all matches. */
   collect?(use: (ids: ArrayLike<number>) => void): void;
   test(document: Candidate): boolean;
-  /** For a document that matches. Missing if no words are involved. */
+  /** Scores a matching document. Absent if the filter involves no words. */
   score?(document: Candidate): number;
   /** The ascending positions of the matching words. Empty if no words are involved. */
   positions?(document: Candidate): number[];
@@ -73,7 +73,7 @@ export function weighted(of: Matcher, weight: number): Matcher {
   };
 }
 
-/** Matches a set of documents. Those that are written meanwhile are not in it unless its owner adds them. */
+/** Matches a set of document ids. The caller must add any that are written during the query. */
 export function memberOf(ids: ReadonlySet<number> | ReadonlyMap<number, unknown>): Matcher {
   return {
     estimate: ids.size,
@@ -82,7 +82,7 @@ export function memberOf(ids: ReadonlySet<number> | ReadonlyMap<number, unknown>
   };
 }
 
-/** The root of the sum of the squared distances between the neighbouring parts of a query, and at least 1. */
+/** Returns the Euclidean norm of the gaps between adjacent query parts, and at least 1. */
 export function wordDistance(parts: readonly Matcher[], document: Candidate): number {
   const lists = positionLists(parts, document);
   let squares = 0;
@@ -111,7 +111,10 @@ function positionLists(of: readonly Matcher[], document: Candidate): number[][] 
   return of.map((each) => each.positions?.(document) ?? []).filter(({ length }) => length > 0);
 }
 
-/** Whether one position from each list can be chosen in order, with at most `slop` other words between them. */
+/**
+ * Whether one position from each list can be chosen in order, with at most `slop` other words
+ * between them.
+ */
 function isInSequence(lists: readonly number[][], slop: number): boolean {
   const next = lists.map(() => 0);
   for (const first of lists[0]) {
@@ -127,7 +130,7 @@ function isInSequence(lists: readonly number[][], slop: number): boolean {
   return false;
 }
 
-/** The same in any order. */
+/** Like `isInSequence()`, but in any order. */
 function isNearby(lists: readonly number[][], slop: number): boolean {
   const next = lists.map(() => 0);
   for (;;) {

@@ -75,7 +75,7 @@ export class QueryOptions {
 }
 
 export const ALL: Filter = { kind: "all" };
-/** The result of a stop word. It matches nothing, and is dropped next to other filters. */
+/** The filter for a stop word. It matches nothing, and is dropped when combined with others. */
 export const NOTHING: Filter = { kind: "or", of: [] };
 
 export function allOf(filters: readonly Filter[]): Filter {

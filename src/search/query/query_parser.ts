@@ -1,8 +1,9 @@
 // Parses the query language of RediSearch. The file is long because it is one recursive grammar.
 //
 //   query    filter [ =>[KNN k @field $vector [attribute value ...]] [attributes] ]
-//   filter   * · words · @text:filter · @tag:{a | b} · @number:[from to] · @number>=5 · @geo:[lon lat radius unit] ·
-//            @vector:[VECTOR_RANGE radius $vector] · ismissing(@field) · (filter) · -filter · ~filter ·
+//   filter   * · words · @text:filter · @tag:{a | b} · @number:[from to] · @number>=5 ·
+//            @geo:[lon lat radius unit] · @vector:[VECTOR_RANGE radius $vector] ·
+//            ismissing(@field) · (filter) · -filter · ~filter ·
 //            filter filter · filter | filter · filter=>{$attribute: value; ...}
 //   words    word · "a phrase" · prefix* · *suffix · *infix* · %fuzzy% · w'wild?ard*' · $parameter
 //
@@ -32,7 +33,7 @@ import * as values from "./value_filters.ts";
 const NESTING_MAX = 100;
 /** Regular expressions run out of stack on longer texts. */
 export const QUERY_CHARACTERS_MAX = 4_000_000;
-/** Each is tested against every candidate. */
+/** Limited, because each filter is tested against every candidate. */
 const FILTERS_MAX = 10_000;
 const PATTERN_CHARS_MAX = 256;
 const WORD = /\$?(?:\\.|[^\s\\(){}[\]|@:;"'~=<>,$%*-]|(?<=[^\s(|:~-])['-])+/sy;
@@ -60,7 +61,10 @@ class QueryParser extends SyntaxCursor {
   readonly #terms: TermFilters;
   /** The fields in which words are searched. */
   #texts: readonly number[];
-  /** The value of `$phonetic` for the filters that have it, by their offset. Null if the query has none. */
+  /**
+   * The value of `$phonetic` for the filters that have it, by their offset. Null if the query has
+   * none.
+   */
   readonly #phonetics: Map<number, boolean> | null;
   #isPhonetic: boolean | undefined;
 
@@ -146,9 +150,9 @@ class QueryParser extends SyntaxCursor {
     return result;
   }
 
-  // ---- attributes -----------------------------------------------------------------------------------
+  // ---- attributes -------------------------------------------------------------------------------
 
-  /** After `{`. */
+  /** Parses the attributes after the opening `{`. */
   *#attributes(): Generator<[name: string, value: string]> {
     while (!this.takes("}")) {
       this.demand("$");
@@ -175,7 +179,7 @@ class QueryParser extends SyntaxCursor {
     return weight === 1 ? of : { kind: "weighted", of, weight };
   }
 
-  /** A phrase keeps its own. */
+  /** Applies SLOP and INORDER to an intersection. A phrase keeps its own proximity. */
   #withProximity(filter: Filter, slop?: number, isInOrder?: boolean): Filter {
     const isLimited = slop !== undefined && slop >= 0;
     if (filter.kind !== "and" || filter.slop !== undefined || !isLimited && !isInOrder) {
@@ -191,7 +195,7 @@ class QueryParser extends SyntaxCursor {
     }
   }
 
-  // ---- fields ---------------------------------------------------------------------------------------
+  // ---- fields -----------------------------------------------------------------------------------
 
   #field(): number {
     const name = this.#name(), field = fieldCalled(this.definition, name);
@@ -285,7 +289,7 @@ class QueryParser extends SyntaxCursor {
     return terms.tag(number, field, endsInEscape ? source.slice(0, trimmed.length + 1) : trimmed);
   }
 
-  // ---- words ----------------------------------------------------------------------------------------
+  // ---- words ------------------------------------------------------------------------------------
 
   #words(): Filter {
     const fields = this.#texts, terms = this.#terms, pattern = this.#wildcard();
@@ -322,7 +326,7 @@ class QueryParser extends SyntaxCursor {
     return pattern;
   }
 
-  // ---- vectors --------------------------------------------------------------------------------------
+  // ---- vectors ----------------------------------------------------------------------------------
 
   #range(alias: string): Filter {
     if (!this.takesWord("VECTOR_RANGE")) this.failHere();
@@ -351,7 +355,7 @@ class QueryParser extends SyntaxCursor {
     return values.vectorQuery(this.definition, alias, this.#parameter(this.#token()));
   }
 
-  // ---- tokens ---------------------------------------------------------------------------------------
+  // ---- tokens -----------------------------------------------------------------------------------
 
   #number(): number {
     this.space();

@@ -1,7 +1,7 @@
 // Runs one search request on the local index, in steps.
 //
-// Filtering and ranking use the index alone. Each hit is then loaded with its shard locked, and tested again if it has
-// changed, so a reply never mixes two versions of a document.
+// Filtering and ranking use the index alone. Each hit is then loaded with its shard locked, and
+// tested again if it has changed, so a reply never mixes two versions of a document.
 import type { DocumentSource } from "../documents/document_source.ts";
 import { eachInSteps, isStepOver, type Work } from "../../runtime/pacing.ts";
 import { completeTerms } from "../text/word_forms.ts";
@@ -113,7 +113,7 @@ export class SearchRun implements Hits {
     }
   }
 
-  // ---- without KNN ----------------------------------------------------------------------------------
+  // ---- without KNN ------------------------------------------------------------------------------
 
   *#stream(): Generator<Hit | null, void> {
     const { snapshot } = this, matcher = this.#matcher, ids: number[] = [];
@@ -173,7 +173,7 @@ export class SearchRun implements Hits {
     return isReordered ? hits.slice(0, offset).concat(hits.slice(offset).sort(compare)) : hits;
   }
 
-  // ---- vectors --------------------------------------------------------------------------------------
+  // ---- vectors ----------------------------------------------------------------------------------
 
   *#nearest(query: VectorQuery): Work<Hit[]> {
     const { snapshot, request } = this, { count } = query, probe = this.#probes.get(query)!;
@@ -227,9 +227,12 @@ export class SearchRun implements Hits {
     else within.delete(document.id);
   }
 
-  // ---- hits -----------------------------------------------------------------------------------------
+  // ---- hits -------------------------------------------------------------------------------------
 
-  /** Null if the document is gone, no longer matches, or is farther than `distanceMax` from the KNN vector. */
+  /**
+   * Null if the document is gone, no longer matches, or is farther than `distanceMax` from the KNN
+   * vector.
+   */
   #load(id: number, hasContent: boolean, distanceMax = Infinity): Hit | null {
     const { query: { nearest, vectors }, attributes, readsAll, returnsArrays } = this.request;
     return this.snapshot.load(id, (document, source, key) => {

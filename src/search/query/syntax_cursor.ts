@@ -59,7 +59,9 @@ export abstract class SyntaxCursor {
     return found;
   }
 
-  /** Consumes a word up to a character that matches `end`. A backslash escapes the next character. */
+  /**
+   * Consumes a word up to a character that matches `end`. A backslash escapes the next character.
+   */
   protected until(end: RegExp): string {
     let word = "";
     for (; this.at < this.text.length && !end.test(this.text[this.at]); this.at++) {

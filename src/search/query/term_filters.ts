@@ -33,7 +33,7 @@ export class TermFilters {
     return this.#adjacent(parts, false);
   }
 
-  /** The value of a parameter is one word, whatever it contains. */
+  /** A parameter's value matches as one term, or as the words that it splits into. */
   parameter(fields: readonly number[], text: string, isPhonetic?: boolean): Filter {
     if (text === "") return this.phrase(fields, text);
     const whole = text.toLowerCase(), split = this.word(fields, text, isPhonetic);
@@ -115,7 +115,7 @@ export class TermFilters {
     );
   }
 
-  /** The word, or its other forms. An exact match also has the word's stem, and so scores higher. */
+  /** Matches the word or its other forms. An exact match also has the stem, so it scores higher. */
   #expanded(fields: readonly number[], text: string, isPhonetic?: boolean): Filter {
     const { definition, options: { isVerbatim, expander } } = this;
     const of: Filter[] = [{ kind: "term", fields, text }];

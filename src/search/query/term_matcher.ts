@@ -1,7 +1,9 @@
-// Matches the documents that contain any of a set of terms: a word or tag, the words with a stem, or a pattern's.
+// Matches documents that contain any of a set of terms: one word or tag, all words with a given
+// stem, or all terms that match a pattern.
 //
-// A document that is older than the query keeps its terms alive, so it is tested by their addresses. A newer one may
-// have terms that were created since, perhaps at a reused address, so it is tested by their texts.
+// A document that is older than the query keeps its terms alive, so it is tested by term address. A
+// newer one may have terms that were created since, perhaps at a reused address, so it is tested by
+// term text.
 import { COUNT, TERM_WORDS } from "../documents/document_view.ts";
 import { isStepOver, type Work } from "../../runtime/pacing.ts";
 import type { SearchIndex } from "../search_index.ts";
@@ -12,7 +14,7 @@ import type { Matcher } from "./matchers.ts";
 import type { TermFilter } from "./query.ts";
 import type { Corpus, Scorer } from "./scorers.ts";
 
-/** A pattern with more terms is tested by text on every document instead, so it still finds all. */
+/** A pattern with more terms is tested by text on every document, so no match is missed. */
 const EXPANSIONS_MAX = 20_000;
 /** Up to this many terms are looked up in a document one by one. */
 const LOOKUPS_MAX = 8;

@@ -1,4 +1,5 @@
-// Filters on numbers, positions and vectors, which both the query language and command arguments can express.
+// Filters on numbers, positions and vectors, which both the query language and command arguments
+// can express.
 import {
   fieldCalled,
   type IndexDefinition,
@@ -18,7 +19,7 @@ const UNIT_METRES: ReadonlyMap<string, number> = new Map([["m", 1], ["km", 1000]
   0.3048,
 ]]);
 const NEAREST_MAX = 1_000_000;
-/** It matches nothing, and unlike a stop word it is not dropped. */
+/** Matches nothing. Unlike NOTHING, it is not dropped when combined with other filters. */
 export const NO_MATCH: Filter = { kind: "keys", keys: [] };
 
 export interface Bound {
@@ -26,7 +27,7 @@ export interface Bound {
   readonly isOpen: boolean;
 }
 
-/** The position of the field, which must have one of the types. */
+/** Returns the field's position. Throws unless the field exists and has this type. */
 export function fieldNumber(
   definition: IndexDefinition,
   alias: string,

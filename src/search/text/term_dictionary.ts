@@ -1,10 +1,13 @@
-// The inverted index: a term is a word or tag of one field, with the ids of the documents that contain it.
+// The inverted index: a term is a word or tag of one field, with the ids of the documents that
+// contain it.
 //
-//   term   postings (list) · stem entry · sound entry · position in the list of new terms | key: field number, text
+//   term   postings (list) · stem entry · sound entry · position in the list of new terms
+//          | key: field number, text
 //   entry  term | key: kind, field number, word form, 0xff, address of the term
 //
-// Postings are unordered, and each document knows its position in them. Deletion is therefore immediate, with no
-// garbage collection. Word forms are added later, once for each term, so that writers need no stemmer.
+// Postings are unordered, and each document knows its position in them. Deletion is therefore
+// immediate, with no garbage collection. Word forms are added later, once for each term, so that
+// writers need no stemmer.
 import type { IndexHeap } from "../memory/index_heap.ts";
 import { SLOT } from "../memory/index_memory.ts";
 import { KeyTree, keyWords } from "../memory/key_tree.ts";
@@ -25,7 +28,9 @@ export function termKey(field: number, text: string): Uint8Array {
   return key;
 }
 
-/** Like `termKey()`, but valid only until the next call. It allocates nothing for short ASCII words. */
+/**
+ * Like `termKey()`, but valid only until the next call. It allocates nothing for short ASCII words.
+ */
 function temporaryKey(field: number, text: string): Uint8Array {
   if (text.length >= SHORT_KEY_BYTES) return termKey(field, text);
   const key = shortKeys[text.length] ??= new Uint8Array(text.length + 1);
@@ -96,7 +101,7 @@ export class TermDictionary {
     return count === 0 ? 0 : words[list.itemsOf(words, this.#newTerms) + count - 1];
   }
 
-  // ---- with the index locked for writing ------------------------------------------------------------
+  // ---- with the index locked for writing --------------------------------------------------------
 
   /** Finds or creates a term. A posting must be added before the lock is released. */
   intern(field: number, text: string, hasForms: boolean): number {
@@ -117,7 +122,10 @@ export class TermDictionary {
     return list.push(this.heap, term, id);
   }
 
-  /** Returns the id of the document that has moved to the position, or −1. An unused term is deleted. */
+  /**
+   * Returns the id of the document that has moved to the position, or −1. An unused term is
+   * deleted.
+   */
   removePosting(term: number, position: number): number {
     const words = this.#words, { heap } = this, moved = list.removeAt(heap, term, position);
     words[heap.slot + SLOT.postingCount]--;

@@ -36,7 +36,7 @@ export class Tokenizer {
       .filter((word) => !this.#stopwords.has(word));
   }
 
-  /** The same with stop words. */
+  /** Like `words()`, but keeps stop words. */
   split(text: string): string[] {
     const lower = text.toLowerCase(), pattern = this.#pattern, words: string[] = [];
     pattern.lastIndex = 0;

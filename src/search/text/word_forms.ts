@@ -22,7 +22,7 @@ const stemmers = new Map<string, (word: string) => string>([
 ]);
 let loading: Promise<void> | null = null;
 
-/** Returns null if the language is ready, or unknown. */
+/** Loads the language's stemmer. Returns null if it is already loaded, or unknown. */
 export function loadLanguage(language = "english"): Promise<void> | null {
   if (stemmers.has(language) || !LANGUAGES.has(language)) return null;
   return loading ??= import("./snowball_stemmers.ts").then(({ STEMMERS }) => {
@@ -40,7 +40,10 @@ export function soundOf(word: string): string {
   return word.length > WORD_LENGTH_MAX ? "" : doubleMetaphone(word)[0];
 }
 
-/** Adds the word forms of the terms that writers have created. A word that is its own stem needs no entry. */
+/**
+ * Adds the word forms of the terms that writers have created. A word that is its own stem needs no
+ * entry.
+ */
 export function* completeTerms(host: IndexHost, index: SearchIndex): Work {
   const { dictionary } = index;
   while (index.read(() => dictionary.newTerm) !== 0) {

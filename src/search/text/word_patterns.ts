@@ -23,7 +23,10 @@ export function wildcardOf(pattern: string): { prefix: string; test(word: string
   };
 }
 
-/** Whether the Levenshtein distance is at most `distanceMax`. Only a band around the diagonal is computed. */
+/**
+ * Whether the Levenshtein distance is at most `distanceMax`. Only a band around the diagonal is
+ * computed.
+ */
 export function isNear(a: string, b: string, distanceMax: number): boolean {
   if (Math.abs(a.length - b.length) > distanceMax) return false;
   // A row starts at the position of `b` that is `distanceMax` before that of `a`.

@@ -1,5 +1,5 @@
-// Links new vectors into the graph, and repairs it around deleted ones. Only one thread at a time does this for an
-// index, so linked nodes are freed nowhere else.
+// Links new vectors into the graph, and repairs it around deleted ones. Only one thread at a time
+// does this for an index, so linked nodes are freed nowhere else.
 import * as list from "../memory/shared_list.ts";
 import type { SearchIndex } from "../search_index.ts";
 import { GraphLinks, IN_DEGREE, tagOf, TOP_LEVEL } from "./graph_links.ts";
@@ -11,9 +11,14 @@ import type { VectorStore } from "./vector_store.ts";
 const { DOCUMENT, LINKS, TAG } = N;
 const DEFAULT_WIDTH = 80, WIDTH_MAX = 1000;
 const LEVEL_MAX = 8;
-/** Twice as wide as a query's: a vector that is linked into the wrong cluster stays hard to find. */
+/**
+ * Twice as wide as a query's: a vector that is linked into the wrong cluster stays hard to find.
+ */
 const DESCENT_BEAM = beamOf(16);
-/** A node with fewer incoming links is hard to find. It keeps them, and is linked again if deletions take them. */
+/**
+ * A node with fewer incoming links is hard to find. Such a node's links are never replaced, and it
+ * is relinked if deletions take it below this number.
+ */
 const IN_DEGREE_MIN = 4;
 
 interface Candidate {
@@ -55,7 +60,7 @@ export class GraphBuilder {
       index.write(() => this.#unlinkLast());
       return true;
     }
-    // The search is the expensive part, and runs beside queries.
+    // The search is the expensive part, so it runs under the read lock, alongside queries.
     const plan = index.read(() => {
       const count = store.pendingCount;
       if (count === 0 || vectorsMin === 0 || store.count < vectorsMin) return null;
@@ -72,7 +77,7 @@ export class GraphBuilder {
     return true;
   }
 
-  // ---- linking --------------------------------------------------------------------------------------
+  // ---- linking ----------------------------------------------------------------------------------
 
   /** The neighbours for each level that the node will be on. */
   #findNeighbours(node: number): Neighbour[][] {
@@ -183,7 +188,10 @@ export class GraphBuilder {
     if (level === 0) words[words[to + LINKS] + IN_DEGREE]++;
   }
 
-  /** Drops a list's links to deleted nodes, and puts the others into `#members`. Returns their number. */
+  /**
+   * Drops a list's links to deleted nodes, and puts the others into `#members`. Returns their
+   * number.
+   */
   #gather(own: number, level: number): number {
     const words = this.#words, capacity = this.#links.capacityOf(level);
     let count = 0;
@@ -197,9 +205,12 @@ export class GraphBuilder {
     return words[own] = count;
   }
 
-  // ---- unlinking ------------------------------------------------------------------------------------
+  // ---- unlinking --------------------------------------------------------------------------------
 
-  /** Links the neighbours of a deleted node to each other, and frees it. Links from other nodes are left to dangle. */
+  /**
+   * Links the neighbours of a deleted node to each other, and frees it. Links from other nodes are
+   * left to dangle.
+   */
   #unlinkLast(): void {
     const { store } = this, words = this.#words, links = this.#links;
     const last = list.countOf(words, store.deleted) - 1;
@@ -226,7 +237,7 @@ export class GraphBuilder {
     store.free(node);
   }
 
-  /** Gives a node a link from the nearest of the candidates that has none to it yet. */
+  /** Links to `node` from the nearest candidate that does not link to it yet. */
   #bridge(node: number, candidates: readonly number[], level: number): void {
     const words = this.#words, kernel = this.#kernel, tag = words[node + TAG];
     let count = 0;
@@ -256,8 +267,9 @@ export class GraphBuilder {
 }
 
 /**
- * A level's results, followed by the farther ones of the levels above, nearest first. The latter give links between
- * clusters. Otherwise only the first vectors of a graph would have such links, and they would vanish with those vectors.
+ * A level's results, followed by the farther ones of the levels above, nearest first. The latter
+ * give links between clusters. Otherwise only the first vectors of a graph would have such links,
+ * and they would vanish with those vectors.
  */
 function withResults(above: readonly Candidate[], { results }: GraphSearch): Candidate[] {
   const candidates: Candidate[] = [];

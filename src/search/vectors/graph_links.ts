@@ -3,7 +3,8 @@
 //   links   top level · number of incoming links on level 0 | a list for each level
 //   list    count | tags | their costs (float32)
 //
-// A tag is complemented if its link is redundant: a closer neighbour leads there too. Those are replaced first.
+// A tag is complemented if its link is redundant: a closer neighbour leads there too. Those are
+// replaced first.
 import type { VectorField } from "../definition.ts";
 import { LINKS } from "./vector_node.ts";
 
@@ -12,7 +13,7 @@ const LISTS = 2;
 const DEFAULT_M = 16, M_MIN = 4, M_MAX = 256;
 
 export class GraphLinks {
-  /** The capacity of the lists above level 0, which has twice as much. */
+  /** The capacity of a link list above level 0. Lists on level 0 hold twice as many. */
   readonly m: number;
 
   constructor(readonly words: Int32Array, { attributes }: VectorField) {
@@ -24,7 +25,7 @@ export class GraphLinks {
     return level === 0 ? this.m * 2 : this.m;
   }
 
-  /** Also the size of the links of a node whose top level is one less. */
+  /** Returns the offset of a level's list, which is also the size of all lists below it. */
   offsetOf(level: number): number {
     return LISTS + (level === 0 ? 0 : level + (level + 1) * this.m * 2);
   }

@@ -1,7 +1,9 @@
-// A best-first search of the graph. It refers to nodes by tag, so it can be paused while the index is unlocked.
+// A best-first search of the graph. It refers to nodes by tag, so it can be paused while the index
+// is unlocked.
 //
-// A fixed beam wastes time where the nearest vectors stand out, and misses them where they do not. So beyond its beam
-// the search also expands the nodes that are almost as close as the k-th best (Al-Jazzazi et al., 2025).
+// A fixed beam wastes time where the nearest vectors stand out, and misses them where they do not.
+// So beyond its beam the search also expands the nodes that are almost as close as the k-th best
+// (Al-Jazzazi et al., 2025).
 import { itemsOf } from "../memory/shared_list.ts";
 import { GraphLinks } from "./graph_links.ts";
 import { NumberHeap } from "./number_heap.ts";
@@ -15,14 +17,18 @@ const { BIAS, DOCUMENT, GENERATION_BITS, NORM, TAG } = N;
 export interface Beam {
   /** The number of results that are kept. */
   readonly width: number;
-  /** Beyond the beam, nodes within this share of the distance of the `k`-th result are expanded, up to a count. */
+  /**
+   * Beyond the beam, nodes within this share of the distance of the `k`-th result are expanded, up
+   * to a count.
+   */
   readonly margin: Margin | null;
   /**
-   * Nodes below this cost are always expanded, and kept in `within`. They take no room in the beam and extend the
-   * margin and its count, so the search looks as far beyond a range as beyond the same number of nearest nodes.
+   * Nodes below this cost are always expanded, and kept in `within`. They take no room in the beam
+   * and extend the margin and its count, so the search looks as far beyond a range as beyond the
+   * same number of nearest nodes.
    */
   readonly costMax: number;
-  /** Other documents are passed through, but are no results. */
+  /** Filters the results. The search still traverses nodes that it rejects. */
   readonly accepts: ((document: number) => boolean) | null;
 }
 
@@ -121,10 +127,12 @@ export class GraphSearch {
       if (list === 0) continue;
       let count = 0;
       for (let at = list + 1, end = at + words[list]; at < end; at++) {
-        // A stale link leads to an unrelated node. That is harmless, and checking the tag would cost a cache miss.
+        // A stale link leads to an unrelated node. That is harmless, and checking the tag would
+        // cost a cache miss.
         const id = (words[at] ^ words[at] >> 31) >> GENERATION_BITS;
         if (id >= idsEnd) continue;
-        // Counts the node if it is unvisited and not free, without a branch that would be mispredicted half the time.
+        // Counts the node if it is unvisited and not free, without a branch that would be
+        // mispredicted half the time.
         const next = nodes[count] = words[table + id];
         count += (visited[id] ^ round) + 255 >> 8 & 0 - next >>> 31;
         visited[id] = round;

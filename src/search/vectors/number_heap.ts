@@ -1,4 +1,5 @@
-// A binary min-heap of integers by float64 keys, without an object for each item. Negate the keys for a max-heap.
+// A binary min-heap of integers by float64 keys, without an object for each item. Negate the keys
+// for a max-heap.
 
 export class NumberHeap {
   count = 0;

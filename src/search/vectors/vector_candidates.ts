@@ -1,5 +1,6 @@
-// Finds the documents that may be near a query vector, from the codes alone: by scanning, or through the graph. The
-// caller then compares their exact vectors, in the order of their lower bounds.
+// Finds the documents that may be near a query vector, from the codes alone: by scanning, or
+// through the graph. The caller then compares their exact vectors, in the order of their lower
+// bounds.
 import * as list from "../memory/shared_list.ts";
 import { isStepOver, type Work } from "../../runtime/pacing.ts";
 import type { IndexSnapshot } from "../query/index_snapshot.ts";
@@ -26,7 +27,9 @@ const WIDTH_SPARE = 8;
 const EXPANSION_COST = 24;
 const EXPANSIONS_PER_CHECK = 16;
 const DEFAULT_EPSILON = 0.01;
-/** Rounding errors mostly cancel out. The graph relies on that, up to this many standard deviations. */
+/**
+ * Rounding errors mostly cancel out. The graph relies on that, up to this many standard deviations.
+ */
 const DEVIATIONS = 5;
 const SAMPLES = 200;
 /** Below this share of matches, a scan tests the filter before it compares vectors. */
@@ -39,13 +42,18 @@ const acceptAll = () => true;
 export class VectorCandidates {
   /** Document ids by the lower bound of their distance. An id may appear more than once. */
   readonly queue = new NumberHeap();
-  /** Whether the graph was used. Otherwise every document that was left out is farther than `limit`. */
+  /**
+   * Whether the graph was used. Otherwise every document that was left out is farther than `limit`.
+   */
   isApproximate = false;
   limit: number;
   /** The `count` smallest upper bounds, negated. */
   readonly #upperBounds = new NumberHeap();
 
-  /** It looks for the `count` nearest, which may be Infinity, within `radius`. A null filter passes everything. */
+  /**
+   * It looks for the `count` nearest, which may be Infinity, within `radius`. A null filter passes
+   * everything.
+   */
   constructor(
     readonly snapshot: IndexSnapshot,
     readonly probe: VectorProbe,
@@ -68,7 +76,7 @@ export class VectorCandidates {
       return { share, beam: mayUseGraph ? this.#beam(share) : null };
     });
     if (beam !== null) {
-      // First, because a node that is linked during the search might be missed by it.
+      // Read the pending nodes first, because the search might miss one that is linked meanwhile.
       const { words } = index.memory;
       const pending = index.read(() =>
         list.viewOf(words, store.pending).map((node) => words[node + TAG] >> GENERATION_BITS)
@@ -159,7 +167,8 @@ export class VectorCandidates {
       if (isTooWide()) return false;
       const { results } = search, ranked: [number, number][] = [];
       while (results.count > 0) ranked.push([-results.keys[0], store.nodeOf(results.pop())]);
-      // The nearest come first, so that the limit excludes most others before their documents are read.
+      // The nearest come first, so that the limit excludes most others before their documents are
+      // read.
       for (const [cost, node] of ranked.reverse()) {
         if (node !== 0) this.#offer(node, cost, errorShare);
       }

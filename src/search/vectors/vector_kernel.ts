@@ -25,7 +25,7 @@ export class VectorKernel {
   /** The caller puts node addresses here, and finds their costs in `costs`. */
   readonly nodes: Int32Array;
   readonly costs: Float64Array;
-  /** Room for the node of a query, and the query that has written it last. */
+  /** Space for a query's node, and the query that wrote it last. */
   readonly queryNode: number;
   queryOwner: object | null = null;
   readonly #exports: Exports;
@@ -51,7 +51,10 @@ export class VectorKernel {
     return kernels.get(memory)!;
   }
 
-  /** Compares a node with the first `count` of `nodes`. `areCold` says that they are scattered and not in the cache. */
+  /**
+   * Compares a node with the first `count` of `nodes`. `areCold` says that they are scattered and
+   * not in the cache.
+   */
   compare(node: number, count: number, field: VectorField, areCold = false): void {
     if (areCold) this.#exports.prefetch(this.#nodesAt, count, codeWordsOf(field) * 4);
     this.#costsUntil(node, count, field, NaN);

@@ -17,7 +17,10 @@ export function vectorBytesOf({ dimensions, numbers }: VectorField): number {
   return dimensions * NUMBER_BYTES[numbers];
 }
 
-/** Reads a blob, which must be aligned to 8 bytes. For COSINE the result has length 1 or 0. False if it is not finite. */
+/**
+ * Decodes a blob, which must be aligned to 8 bytes, and normalizes it for COSINE. Returns false if
+ * the vector is not finite.
+ */
 export function decodeVector(blob: Uint8Array, field: VectorField, into: Float64Array): boolean {
   const { length } = into;
   into.set(new ARRAYS[field.numbers](blob.buffer as ArrayBuffer, blob.byteOffset, length));
@@ -61,7 +64,9 @@ export function dot(a: Float64Array, b: Float64Array): number {
   return even + odd + (i < a.length ? a[i] * b[i] : 0);
 }
 
-/** The distance of two decoded vectors. By COSINE, a zero vector has distance 1 from every vector. */
+/**
+ * The distance of two decoded vectors. By COSINE, a zero vector has distance 1 from every vector.
+ */
 export function distanceOf(a: Float64Array, b: Float64Array, { metric }: VectorField): number {
   if (metric === "IP") {
     const distance = 1 - dot(a, b);
@@ -78,7 +83,9 @@ function isNonZero(value: number): boolean {
   return value !== 0;
 }
 
-/** The distance that clients see. It has the precision of a float32 unless the vectors are FLOAT64. */
+/**
+ * The distance that clients see. It has the precision of a float32 unless the vectors are FLOAT64.
+ */
 export function reportedDistance(distance: number, { numbers, metric }: VectorField): number {
   const rounded = Math.fround(metric === "L2" ? distance : 1 - Math.fround(1 - distance));
   if (numbers === "FLOAT64" || !Number.isFinite(rounded)) return distance;

@@ -1,20 +1,29 @@
 // The compressed form of a vector: 7 bits for each number, with a known error.
 //
-//   node   low · step · bias · weight · norm · error (float64) | document · tag · links · pending position | codes
+//   node   low · step · bias · weight · norm · error (float64)
+//          | document · tag · links · pending position | codes
 //
-// The vector minus the field's centre is about low + step × code. With the biases, the product of two such vectors
-// gives their cost, which grows linearly with their distance (`vector_kernel.wat`).
+// The vector minus the field's centre is about low + step × code. With the biases, the product of
+// two such vectors gives their cost, which grows linearly with their distance
+// (`vector_kernel.wat`).
 import type { VectorField } from "../definition.ts";
 import type { IndexMemory } from "../memory/index_memory.ts";
 
 /**
- * Offsets of float64s. `weight` is step × the sum of the codes, and `error` the length of what rounding has lost. The
- * error is negated if the bias was computed from codes, and is therefore inexact too.
+ * Offsets in float64s. `weight` is step × the sum of the codes, and `error` is the norm of the
+ * quantization error. The error is negated if the bias was computed from codes, and is therefore
+ * inexact too.
  */
 export const LOW = 0, STEP = 1, BIAS = 2, WEIGHT = 3, NORM = 4, ERROR = 5;
-/** Offsets of words. The document is −1 once the vector is deleted, and the pending position −1 once it is linked. */
+/**
+ * Offsets of words. The document is −1 once the vector is deleted, and the pending position −1 once
+ * it is linked.
+ */
 export const DOCUMENT = 12, TAG = 13, LINKS = 14, PENDING = 15, CODES = 16;
-/** A tag is a node's id followed by a generation, which exposes links to an earlier node with that id. */
+/**
+ * A tag is a node's id followed by a generation, which exposes links to an earlier node with that
+ * id.
+ */
 export const GENERATION_BITS = 7;
 /** The SIMD dot product requires one operand to be at most this. */
 const CODE_MAX = 127;

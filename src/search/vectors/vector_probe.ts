@@ -1,4 +1,5 @@
-// A query vector, prepared for one field: it bounds distances from the codes, and computes exact ones.
+// A query vector, prepared for one field: it bounds distances from the codes, and computes exact
+// ones.
 import type { DocumentSource } from "../documents/document_source.ts";
 import type { DocumentView } from "../documents/document_view.ts";
 import type { IndexMemory } from "../memory/index_memory.ts";
@@ -52,7 +53,10 @@ export class VectorProbe {
     return (distance - this.#base) / this.#factor;
   }
 
-  /** The most by which the distance from a node's codes can be wrong, by Cauchy–Schwarz. It may be NaN. */
+  /**
+   * The most by which the distance from a node's codes can be wrong, by Cauchy–Schwarz. It may be
+   * NaN.
+   */
   errorOf(node: number): number {
     const { doubles } = this.#memory,
       signed = doubles[(node >> 1) + ERROR],

@@ -1,4 +1,5 @@
-// The vectors of one field. Writers only add and retire nodes; `graph_builder.ts` links them in the background.
+// The vectors of one field. Writers only add and retire nodes; `graph_builder.ts` links them in the
+// background.
 import { type IndexDefinition, isLegacy, type VectorField } from "../definition.ts";
 import { type IndexHeap, IndexOverflow } from "../memory/index_heap.ts";
 import { SLOT } from "../memory/index_memory.ts";
@@ -14,7 +15,10 @@ const NODES = 0,
   ENTRY = 12,
   GENERATION = 13,
   AREA_WORDS = 20;
-/** Codes are relative to the median of this many first vectors, because embeddings share a large common part. */
+/**
+ * Codes are relative to the median of this many first vectors, because embeddings share a large
+ * common part.
+ */
 const CENTRE_SAMPLES = 64;
 const IDS_MAX = 2 ** (31 - N.GENERATION_BITS);
 
@@ -25,9 +29,12 @@ export class VectorStore {
   readonly deleted: number;
   /** Whether it gets a graph once it is large. */
   readonly isApproximate: boolean;
-  /** Room for one decoded vector. */
+  /** A buffer for one decoded vector. */
   readonly scratch: Float64Array;
-  /** Nodes of JSON documents end with the exact vector, because parsing it for each query would be slow. */
+  /**
+   * Nodes of JSON documents end with the exact vector, because parsing it for each query would be
+   * slow.
+   */
   readonly #blobWords: number;
   readonly #area: number;
   readonly #words: Int32Array;
@@ -96,7 +103,7 @@ export class VectorStore {
     );
   }
 
-  // ---- with the index locked for writing ------------------------------------------------------------
+  // ---- with the index locked for writing --------------------------------------------------------
 
   /** Stores a finite vector in place of the node `old` (0 for none), and returns its node. */
   put(document: number, blob: Uint8Array, old: number): number {
@@ -106,7 +113,8 @@ export class VectorStore {
     decodeVector(blob, field, this.scratch);
     N.compress(heap.memory, node, this.scratch, this.centre, field);
     if (this.#blobWords > 0) this.blobOf(node).set(blob);
-    // Keeping the id lets a running scan see either version. Links only remain valid for the same codes.
+    // Reuse the old node if its links stay valid, which requires the same codes. Keeping its id
+    // lets a running scan see either version.
     if (old !== 0 && (words[old + N.LINKS] === 0 || this.#hasSameCodes(old, node))) {
       words.copyWithin(old, node, node + N.DOCUMENT);
       words.copyWithin(old + N.CODES, node + N.CODES, node + this.#nodeWords);
@@ -157,7 +165,7 @@ export class VectorStore {
     return true;
   }
 
-  /** The existing nodes are compressed again from their codes, so their errors add up. */
+  /** Chooses the centre, and requantizes the existing nodes from their codes, which adds error. */
   #chooseCentre(): void {
     const { heap, field } = this, { memory } = heap, { dimensions } = field;
     const nodes = [...list.viewOf(this.#words, this.nodes.address)].filter((node) => node > 0);

@@ -1,11 +1,11 @@
-// Accepts clients of TLS, with a new certificate as soon as there is one: the next listener begins before the last one
-// ends, so that nobody is refused.
+// A TLS listener whose certificate can be replaced without refusing any client: the new listener
+// opens before the old one closes.
 import { TLS_LISTENERS_OVERLAP_MS } from "../../limits.ts";
 
-/** The runtime accepts a client that waits already before so many microtasks have run. */
+/** The runtime accepts an already pending connection within this many microtasks. */
 const MICROTASKS = 16;
 
-/** What a server accepts clients from. */
+/** A source of client connections. */
 export interface Acceptor {
   accept(): Promise<Deno.Conn>;
   close(): void;
@@ -18,7 +18,7 @@ export class RenewedListener implements Acceptor {
   readonly #ended = new WeakSet<Acceptor>();
   readonly #waiting: ((accepted: Promise<Deno.Conn>) => void)[] = [];
   readonly #accepted: Promise<Deno.Conn>[] = [];
-  /** Called once the next client is asked for. */
+  /** Callbacks to run at the next `accept()`. */
   readonly #onAsked: (() => void)[] = [];
 
   constructor(listener: Acceptor) {
@@ -34,12 +34,12 @@ export class RenewedListener implements Acceptor {
     return next;
   }
 
-  /** Goes on with another listener on the same port. */
+  /** Switches to a new listener on the same port. */
   renew(listener: Acceptor): void {
     const old = this.#current;
     this.#current = listener;
     void this.#take(listener);
-    // Where clients come more often, `#take()` has ended it by then.
+    // A fallback: with frequent connections, `#acceptLoop()` has closed it by then.
     if (old !== null) setTimeout(() => this.#end(old), TLS_LISTENERS_OVERLAP_MS);
   }
 
@@ -50,7 +50,7 @@ export class RenewedListener implements Acceptor {
     if (old !== null) this.#end(old);
   }
 
-  /** Closes one with a successor; once more does nothing. */
+  /** Closes a replaced listener. Idempotent. */
   #end(listener: Acceptor): void {
     if (this.#ended.has(listener)) return;
     this.#ended.add(listener);
@@ -62,17 +62,18 @@ export class RenewedListener implements Acceptor {
     this.#current?.close();
   }
 
-  /** Each listener has one call of `accept()` under way; what comes while nobody asks waits. */
+  /** Keeps one `accept()` pending on the listener, and queues connections until they are taken. */
   async #take(listener: Acceptor): Promise<void> {
     for (;;) {
       const accepted = listener.accept();
       if (listener !== this.#current && await isWaiting(accepted)) return this.#end(listener);
       const isOpen = await accepted.then(() => true, () => false);
-      // The end of a listener that has a successor is nobody's concern.
+      // A replaced listener is expected to fail when it is closed.
       if (!isOpen && listener !== this.#current) return;
       this.#give(accepted);
       if (!isOpen && this.#isClosed) return;
-      // The caller knows whether it was the client's fault, and pauses if it was not.
+      // After an error, wait for the next `accept()`. The caller backs off unless a client was at
+      // fault.
       while (!isOpen && this.#waiting.length === 0) {
         await new Promise<void>((resolve) => this.#onAsked.push(resolve));
       }
@@ -87,8 +88,8 @@ export class RenewedListener implements Acceptor {
 }
 
 /**
- * Whether no client was there to be accepted. The system refuses those that wait when a listener is closed, so this is the
- * moment for it.
+ * Returns true if no connection was pending. That is the time to close a listener, because the
+ * kernel resets any connections in its backlog.
  */
 async function isWaiting(accepted: Promise<unknown>): Promise<boolean> {
   let isDone = false;

@@ -1,4 +1,4 @@
-// A socket of Node's as a connection of the runtime's, as far as a client's connection needs it.
+// Adapts a Node TLS socket to the part of `Deno.Conn` that client connections use.
 import type { TLSSocket } from "node:tls";
 import { TLS_UNREAD_BYTES_MAX } from "../../limits.ts";
 
@@ -6,7 +6,7 @@ export class SocketConn implements Deno.Conn {
   readonly localAddr: Deno.NetAddr;
   readonly remoteAddr: Deno.NetAddr;
   readonly #socket: TLSSocket;
-  /** What came and was not read yet. */
+  /** Data received but not yet read. */
   readonly #chunks: Uint8Array[] = [];
   #unreadBytes = 0;
   #isOver = false;
@@ -53,7 +53,7 @@ export class SocketConn implements Deno.Conn {
 
   write(bytes: Uint8Array): Promise<number> {
     return new Promise((resolve, reject) => {
-      // The caller's buffer is its own again once it resolves, and the socket may keep what it was given longer.
+      // Copy the bytes: the caller reuses its buffer, and the socket may keep it past the callback.
       this.#socket.write(bytes.slice(), (error) => error ? reject(error) : resolve(bytes.length));
     });
   }

@@ -1,4 +1,4 @@
-// The files of certificate and key, read when they change; knows no connection.
+// Reads the TLS certificate, key and CA files, and detects changes to them.
 import type { Config } from "../../config/config.ts";
 import { decodeText } from "../../config/typed_text.ts";
 
@@ -7,11 +7,11 @@ type TlsConfig = Pick<
   "tlsCertFile" | "tlsKeyFile" | "tlsCaFile" | "tlsPort" | "httpsPort"
 >;
 
-/** Texts in PEM. */
+/** The files' contents, in PEM. */
 export interface TlsTexts {
   readonly cert: string;
   readonly key: string;
-  /** What clients' certificates have to come from; null: they are not asked for. */
+  /** The CAs for client certificates, or null if clients are not asked for one. */
   readonly ca: string | null;
 }
 
@@ -22,7 +22,10 @@ const VERSION_1 =
   "is an X.509 version 1 certificate, which is not supported; reissue it as version 3 by adding " +
   "an extension such as subjectAltName (openssl x509 -req -extfile FILE)";
 
-/** Whether the first certificate lacks the version field, which is tagged [0] and is the first of its signed part. */
+/**
+ * Whether the first certificate lacks the version field, which is tagged [0] and would come first
+ * in its TBSCertificate.
+ */
 function isVersion1(pem: string): boolean {
   const start = /-----BEGIN CERTIFICATE-----\s*([A-Za-z0-9+/]{16})/.exec(pem)?.[1];
   if (start === undefined) return false;
@@ -35,7 +38,7 @@ export class TlsFiles {
   readonly #files: readonly (readonly [flag: string, path: string | null])[];
   #state = "";
 
-  /** Null without a port for TLS. */
+  /** Returns null if no TLS port is configured. */
   static of(config: TlsConfig): TlsFiles | null {
     return config.tlsPort === null && config.httpsPort === null ? null : new TlsFiles(config);
   }
@@ -48,7 +51,7 @@ export class TlsFiles {
     ];
   }
 
-  /** All of them; the error is one line that names the file. */
+  /** Reads all the files. An error is one line that names the file. */
   read(): TlsTexts | { readonly error: string } {
     const texts: (string | null)[] = [];
     this.#state = this.#look();
@@ -60,7 +63,7 @@ export class TlsFiles {
       const name = `${flag} ${JSON.stringify(path)}`;
       try {
         const decoded = decodeText(Deno.readFileSync(path));
-        // Byte-order marks also remain inside a chain that was concatenated.
+        // A concatenated chain may also have byte order marks in the middle.
         const text = "ok" in decoded
           ? decoded.ok.replaceAll("\ufeff", "")
           : Deno.readTextFileSync(path);
@@ -77,12 +80,12 @@ export class TlsFiles {
     return { cert: cert!, key: key!, ca };
   }
 
-  /** Whether any has changed since they were read. */
+  /** Whether any file has changed since `read()`. */
   get isChanged(): boolean {
     return this.#look() !== this.#state;
   }
 
-  /** Links are followed: containers get new certificates by a link that is moved. */
+  /** Follows symlinks, because containers receive new certificates by a symlink swap. */
   #look(): string {
     return this.#files.map(([, path]) => {
       if (path === null) return "";

@@ -1,5 +1,5 @@
-// Opens a listener for TLS on a port that all workers share. The runtime's own is the quicker one, but cannot ask clients
-// for certificates: where that is wanted, Node's does.
+// Opens a TLS listener on a port that all workers share. Deno's listener is faster but cannot
+// request client certificates, so Node's is used for mutual TLS.
 import { createPublicKey, X509Certificate } from "node:crypto";
 import { createServer, type TLSSocket } from "node:tls";
 import type { Config } from "../../config/config.ts";
@@ -10,8 +10,8 @@ import { SocketConn } from "./socket_conn.ts";
 import type { TlsTexts } from "./tls_files.ts";
 
 /**
- * Throws, or rejects, where certificate and key do not belong together, or the port is taken. After `keepaliveS` seconds of
- * silence the system asks a client whether it is there, 0: never; the runtime's own listener has no way to say so.
+ * Throws or rejects if the certificate and key do not match, or the port is in use. `keepaliveS`
+ * returns the TCP keepalive time (0 disables it), which only Node's listener supports.
  */
 export function listenTls(
   hostname: string,
@@ -26,7 +26,10 @@ export function listenTls(
   return Promise.resolve(Deno.listenTls(options));
 }
 
-/** Node's listener accepts unusable certificates and then fails every handshake, so they are checked first. */
+/**
+ * Node's listener accepts unusable certificates and then fails every handshake, so they are checked
+ * first.
+ */
 function checkCertificates(cert: string, key: string, ca: string): void {
   const certified = parsed(
     "--tls-cert-file",
@@ -40,7 +43,10 @@ function checkCertificates(cert: string, key: string, ca: string): void {
   }
 }
 
-/** A PEM file may hold other blocks too, such as EC parameters before a key, or the key before its certificate. */
+/**
+ * A PEM file may hold other blocks too, such as EC parameters before a key, or the key before its
+ * certificate.
+ */
 function firstBlock(pem: string, label: string): string {
   const block = new RegExp(`-----BEGIN ([A-Z ]*${label})-----[^]*?-----END \\1-----`).exec(pem);
   if (block === null) throw new Error(`it has no ${label} block`);
@@ -73,7 +79,7 @@ function listenAsking(
       else first.resolve(conn);
     },
   );
-  // One that fails its handshake is closed by then.
+  // Node has already closed a socket whose handshake failed.
   server.on("tlsClientError", () => {});
   const acceptor: Acceptor = {
     accept: () => {
@@ -91,10 +97,10 @@ function listenAsking(
   return new Promise((resolve, reject) => {
     server.on("error", (error) => {
       reject(error);
-      // Once it listens: a client could not be accepted.
+      // Once the server is listening, an error means that an accept failed.
       waiting.shift()?.reject(error);
     });
-    // Its types lack what the runtime has.
+    // Node's type definitions lack `reusePort`.
     const options = { host, port, reusePort: platform.hasReusePort } as {
       host: string;
       port: number;

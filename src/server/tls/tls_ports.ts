@@ -1,4 +1,4 @@
-// The ports for TLS of one worker: opens them, and takes new certificates without a restart.
+// One worker's TLS ports: opens them, and reloads certificates without a restart.
 import type { Config } from "../../config/config.ts";
 import { TLS_LOOK_MS } from "../../limits.ts";
 import { platform } from "../../runtime/platform.ts";
@@ -13,11 +13,11 @@ const REBIND_TRIES_MAX = 500;
 interface TlsPortsOptions {
   readonly config: Config;
   readonly files: TlsFiles;
-  /** The seconds of silence after which the system asks a client whether it is there. */
+  /** Returns the TCP keepalive time in seconds. */
   keepaliveS(): number;
-  /** Serves who is accepted. */
+  /** Serves the connections that the listener accepts. */
   serve(listener: Acceptor): void;
-  /** Serves HTTP with this certificate on one host, in the place of what did so before. Throws if it cannot. */
+  /** Serves HTTPS on one host with this certificate, replacing any earlier server. May throw. */
   serveHttps(host: string, port: number, texts: TlsTexts): void;
   /** Stops listening for HTTPS on one host. */
   closeHttps(host: string): void;
@@ -35,7 +35,7 @@ export class TlsPorts {
     this.#options = options;
   }
 
-  /** Rejects where a port cannot be had, or certificate and key do not belong together. */
+  /** Rejects if a port cannot be bound, or the certificate and key do not match. */
   async open(): Promise<void> {
     const texts = this.#options.files.read();
     if ("error" in texts) throw new Error(texts.error);
@@ -47,7 +47,9 @@ export class TlsPorts {
     clearInterval(this.#timer);
   }
 
-  /** A certificate and a key that do not match are still being written: the old ones serve until they do. */
+  /**
+   * Reloads changed files. If they do not match, they may be half written, so the old ones stay.
+   */
   async #look(): Promise<void> {
     const { files, log } = this.#options;
     if (!files.isChanged && !this.#isVacant) return;
@@ -67,7 +69,9 @@ export class TlsPorts {
     }
   }
 
-  /** Closes the listeners, once a trial on a free port has shown that the new certificate is usable. */
+  /**
+   * Closes the listeners, once a trial on a free port has shown that the new certificate is usable.
+   */
   async #vacate(texts: TlsTexts): Promise<void> {
     const { config: { hosts, tlsAuthClients }, closeHttps } = this.#options;
     (await listenTls(hosts[0], 0, texts, tlsAuthClients, () => 0)).close();
