@@ -1,11 +1,11 @@
-// Tests of the time that entries expire by, under a clock of the machine that is put back and forward.
+// The expiry clock, under a system clock that steps back and forward.
 
 import assert from "node:assert/strict";
 import { Clock, createClockMemory, fromWallMs, toWallMs } from "../../src/clock.ts";
 
 const HOUR_MS = 3_600_000;
 
-Deno.test("nowMs() goes on where it was when the machine's clock is put back, in every thread", () => {
+Deno.test("nowMs() continues in every thread when the system clock steps back", () => {
   const memory = createClockMemory();
   let wall = 10 * HOUR_MS;
   const first = new Clock(memory, () => wall), second = new Clock(memory, () => wall);
@@ -21,7 +21,7 @@ Deno.test("nowMs() goes on where it was when the machine's clock is put back, in
   assert.equal(second.nowMs(), 10 * HOUR_MS + 3005);
 });
 
-Deno.test("nowMs() takes a clock that jumps forward for time that has passed", () => {
+Deno.test("nowMs() counts a forward jump as elapsed time", () => {
   let wall = 10 * HOUR_MS;
   const clock = new Clock(createClockMemory(), () => wall);
   clock.nowMs();
@@ -30,7 +30,7 @@ Deno.test("nowMs() takes a clock that jumps forward for time that has passed", (
   assert.equal(clock.putBackMs, 0);
 });
 
-Deno.test("nowMs() takes no thread's late look at the clock for a step", () => {
+Deno.test("nowMs() does not mistake another thread's later reading for a step", () => {
   const memory = createClockMemory();
   let wall = 10 * HOUR_MS;
   const clock = new Clock(memory, () => wall);
@@ -51,7 +51,7 @@ Deno.test("nowMs() takes no thread's late look at the clock for a step", () => {
   assert.ok(told <= 10 * HOUR_MS + 2000);
 });
 
-Deno.test("toWallMs() and fromWallMs() translate once the clock was put back, and never is never", () => {
+Deno.test("toWallMs() and fromWallMs() convert times after a step back, and preserve no expiry", () => {
   let wall = 10 * HOUR_MS;
   const clock = new Clock(createClockMemory(), () => wall);
   clock.nowMs();
@@ -67,7 +67,7 @@ Deno.test("toWallMs() and fromWallMs() translate once the clock was put back, an
   assert.equal(toWallMs(7), 7);
 });
 
-Deno.test("raise() puts the clock forward for all threads, and leaves the moments that are told as they are", () => {
+Deno.test("raise() advances the clock for all threads without changing reported times", () => {
   const memory = createClockMemory();
   let wall = 10 * HOUR_MS;
   const clock = new Clock(memory, () => wall), other = new Clock(memory, () => wall);

@@ -1,4 +1,4 @@
-// Turns of servers that start at the same moment, over a pretended machine.
+// Port locks for servers that start at the same time, on a simulated machine.
 
 import assert from "node:assert/strict";
 import { PortClaims } from "../../../src/cli/port_claims.ts";
@@ -23,7 +23,7 @@ function machine(freePorts: readonly number[]) {
 
 const HOSTS = ["127.0.0.1"];
 
-Deno.test("PortClaims has the second server wait until the first listens, and then finds the port in use", async () => {
+Deno.test("PortClaims makes a second server wait until the first listens, and then finds the port in use", async () => {
   const { names, listening, server } = machine([4000]), first = server(), second = server();
   assert.ok("ok" in await first.claim(HOSTS, 7000));
   let hasEnded = false;
@@ -38,7 +38,7 @@ Deno.test("PortClaims has the second server wait until the first listens, and th
   assert.equal(names.size, 0);
 });
 
-Deno.test("PortClaims gives the second server the port if the first ends before it listens", async () => {
+Deno.test("PortClaims grants the port to a second server if the first exits before it listens", async () => {
   const { server } = machine([4000]), first = server(), second = server();
   await first.claim(HOSTS, 7000);
   const claim = second.claim(HOSTS, 7000);
@@ -46,7 +46,7 @@ Deno.test("PortClaims gives the second server the port if the first ends before 
   assert.ok("ok" in await claim);
 });
 
-Deno.test("PortClaims never gives one free port twice for 0", async () => {
+Deno.test("PortClaims never picks the same free port twice for port 0", async () => {
   const { server } = machine([4000, 4000, 4000, 4001, 4001, 4002]),
     one = server(),
     other = server();

@@ -1,4 +1,4 @@
-// The proof that ports are free, over a pretended machine where this one has no such fault.
+// Probing for free ports, on a simulated machine that can inject faults.
 
 import assert from "node:assert/strict";
 import { type Listen, probePorts } from "../../../src/cli/port_probe.ts";
@@ -21,7 +21,7 @@ const lacking = () => Object.assign(new Error("no"), { code: "EAFNOSUPPORT" });
 const notAvailable = () => new Deno.errors.AddrNotAvailable("no");
 const inUse = () => new Deno.errors.AddrInUse("no");
 
-Deno.test("probePorts() skips a family that the machine lacks and keeps no listener", () => {
+Deno.test("probePorts() skips an unavailable address family and leaves no listener open", () => {
   for (const fault of [lacking, notAvailable]) {
     const { listen, bound } = machine({ "::1": fault });
     assert.deepEqual(probePorts(["127.0.0.1", "::1"], 7000, listen), {
@@ -31,7 +31,7 @@ Deno.test("probePorts() skips a family that the machine lacks and keeps no liste
   }
 });
 
-Deno.test("probePorts() refuses when no family is left, and an address that is not here", () => {
+Deno.test("probePorts() fails if no address family is left, or an address is not local", () => {
   const none = probePorts(["::1", "::"], 7000, machine({ "::1": lacking, "::": lacking }).listen);
   assert.ok("error" in none);
   assert.match(none.error, /cannot listen on \[::1\]:7000, \[::\]:7000: .*--host/);
@@ -40,7 +40,7 @@ Deno.test("probePorts() refuses when no family is left, and an address that is n
   assert.match(wrong.error, /cannot listen on 10\.1\.2\.3:7000: .*address not available/);
 });
 
-Deno.test("probePorts() takes for 0 one port that is free on every host, within its tries", () => {
+Deno.test("probePorts() picks one port for 0 that is free on every host, in a limited number of attempts", () => {
   const taken = machine({ "::1": (port) => port < 4002 ? inUse() : null }, [4000, 4001, 4002]);
   assert.deepEqual(probePorts(["127.0.0.1", "::1"], 0, taken.listen), {
     ok: { hosts: ["127.0.0.1", "::1"], port: 4002, skipped: [] },

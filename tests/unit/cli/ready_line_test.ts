@@ -1,4 +1,4 @@
-// The line of the log that says where the server can be reached.
+// The server log line that announces the server's addresses.
 import assert from "node:assert/strict";
 import { readyLine } from "../../../src/cli/ready_line.ts";
 import { parseConfig } from "../../support/parsed_config.ts";
@@ -9,7 +9,7 @@ function lineFor(...argv: string[]): string {
   return readyLine(parsed.ok);
 }
 
-Deno.test("readyLine() names every address, and ends with one of the dashboard that a browser can visit", () => {
+Deno.test("readyLine() lists every address, and ends with a dashboard URL that a browser can open", () => {
   assert.equal(
     lineFor(),
     "ready: 127.0.0.1:6379, [::1]:6379, HTTP on port 7171, 1 worker, maxmemory 512 MiB, " +

@@ -1,8 +1,8 @@
-// The file of users as editors save it.
+// ACL files as text editors save them.
 import assert from "node:assert/strict";
 import { readUserFile } from "../../../src/cli/user_file.ts";
 
-Deno.test("readUserFile() refuses names and passwords that nobody could type, and shows neither", async () => {
+Deno.test("readUserFile() rejects invisible characters in names and passwords, without printing them", async () => {
   const path = await Deno.makeTempFile({ prefix: "mayfly-users-" });
   const read = async (text: string) => {
     await Deno.writeTextFile(path, text);

@@ -1,8 +1,8 @@
-// Who runs a server by itself loads nothing of NATS.
+// A standalone server must not load the NATS packages.
 import assert from "node:assert/strict";
 import { ROOT } from "../../support/serve_task.ts";
 
-Deno.test("only the cluster's thread imports packages of NATS", async () => {
+Deno.test("only the cluster thread imports NATS packages", async () => {
   for (
     const [entry, isImporting] of [["main", false], ["worker_thread", false], [
       "cluster_thread",

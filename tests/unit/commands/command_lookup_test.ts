@@ -19,7 +19,7 @@ function latin1(text: string): Uint8Array {
   return Uint8Array.from(text, (char) => char.charCodeAt(0));
 }
 
-Deno.test("find() gives the row of every command in any case and at any offset", () => {
+Deno.test("find() returns the row of every command in any case and at any offset", () => {
   const lookup = new CommandLookup(NAMES);
   fc.assert(fc.property(
     fc.nat(NAMES.length - 1),
@@ -34,7 +34,7 @@ Deno.test("find() gives the row of every command in any case and at any offset",
   NAMES.forEach((name, row) => assert.equal(find(lookup, latin1(name)), row, name));
 });
 
-Deno.test("find() gives -1 for prefixes, longer names and other bytes in their place", () => {
+Deno.test("find() returns -1 for prefixes, longer names and altered bytes", () => {
   const lookup = new CommandLookup(NAMES);
   const known = new Set(NAMES);
   for (const name of NAMES) {
@@ -61,14 +61,14 @@ Deno.test("find() gives -1 for prefixes, longer names and other bytes in their p
   }
 });
 
-Deno.test("find() gives -1 for no name and for very long ones", () => {
+Deno.test("find() returns -1 for an empty name and for very long ones", () => {
   const lookup = new CommandLookup(NAMES);
   assert.equal(find(lookup, new Uint8Array(0)), -1);
   assert.equal(find(lookup, latin1("g".repeat(1000))), -1);
   assert.equal(find(lookup, latin1("get".repeat(333) + "g")), -1);
 });
 
-Deno.test("find() compares names with other bytes than letters in full", () => {
+Deno.test("find() compares names that contain non-letters in full", () => {
   const lookup = new CommandLookup(["a[b", "x-y", "longer-than-eight", "b.add"]);
   assert.equal(find(lookup, latin1("A[B")), 0);
   assert.equal(find(lookup, latin1("a{b")), -1);
@@ -82,6 +82,6 @@ Deno.test("find() compares names with other bytes than letters in full", () => {
   assert.equal(find(lookup, latin1("b\x0eadd")), -1);
 });
 
-Deno.test("CommandLookup() refuses a name given twice", () => {
+Deno.test("CommandLookup() rejects a duplicate name", () => {
   assert.throws(() => new CommandLookup(["get", "set", "GET"]), /GET is defined twice/);
 });

@@ -35,7 +35,7 @@ Deno.test("parseSyntax() names the position of an error", () => {
   assert.throws(() => parseSyntax("count:number"), /expected a space at offset 5/);
 });
 
-Deno.test("parseSyntax() accepts a damaged syntax or throws a SyntaxError", () => {
+Deno.test("parseSyntax() either accepts a corrupted syntax or throws a SyntaxError", () => {
   const texts = fc.constantFrom(...COMMANDS.all.map(({ definition }) => definition.syntax ?? ""));
   const insertion = fc.string({ unit: fc.constantFrom(..."[]{}()|.:=@#'/ aA1"), maxLength: 3 });
   fc.assert(

@@ -16,7 +16,7 @@ function add(path: EnginePath, key: string, members: readonly string[]): void {
 const range = (from: number, to: number) =>
   Array.from({ length: to - from }, (_, i) => `member:${from + i}`);
 
-Deno.test("SUNIONSTORE with a large set has the members of all, also over one of them", () => {
+Deno.test("SUNIONSTORE with a large set stores all members, even if the destination is a source", () => {
   const path = new EnginePath(), store = new Store(path.memory);
   add(path, "large", range(0, 5_000));
   add(path, "other", range(4_000, 7_000));

@@ -32,7 +32,7 @@ function checkLeft(path: EnginePath): void {
   assert.equal(path.replies("DBSIZE\r\n"), `:${KEYS / 5}\r\n`);
 }
 
-Deno.test("MEMORY PURGE closes the holes that MEMORY DOCTOR and MALLOC-STATS tell of", () => {
+Deno.test("MEMORY PURGE removes the fragmentation that MEMORY DOCTOR and MALLOC-STATS report", () => {
   const path = sparsePath();
   assert.match(path.replies("MEMORY DOCTOR\r\n"), /\d+ % of used memory is fragmentation/);
   const used = allocatorNumber(path, "usedBytes"), holes = allocatorNumber(path, "freeSlotBytes");
@@ -46,7 +46,7 @@ Deno.test("MEMORY PURGE closes the holes that MEMORY DOCTOR and MALLOC-STATS tel
   checkLeft(path);
 });
 
-Deno.test("makeRoomAhead() closes holes in pieces while nobody needs the memory", () => {
+Deno.test("makeRoomAhead() defragments incrementally while memory is not needed", () => {
   const path = sparsePath(), { shards } = path.engine.store;
   const used = allocatorNumber(path, "usedBytes");
   let turns = 0;

@@ -33,7 +33,7 @@ const WAYS: Record<string, readonly string[]> = {
 };
 
 for (const [fill, argumentsOf] of Object.entries(FILLS)) {
-  Deno.test(`whatever replaces a large value of ${fill} leaves it to be freed in slices`, () => {
+  Deno.test(`any command that replaces a large value of ${fill} frees it lazily`, () => {
     const path = new EnginePath(), store = new Store(path.memory), { account } = store;
     const run = (line: string) => {
       const reply = path.replies(`${line}\r\n`);

@@ -74,7 +74,7 @@ const READS = [
   ...["XPENDING k g", "COPY k k2 REPLACE", "JSON.GET k", "SORT k ALPHA", "APPEND k x"],
 ];
 
-Deno.test("RESTORE gives an error or a whole value for payloads that are damaged under a right checksum", async () => {
+Deno.test("RESTORE returns an error or an intact value for corrupt payloads with a valid checksum", async () => {
   const seed = SEED,
     random = randomFrom(seed);
   console.log(`MAYFLY_TEST_SEED=${seed}`);

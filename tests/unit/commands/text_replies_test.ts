@@ -1,4 +1,4 @@
-// What INFO, STATS and CLIENT LIST write, from facts made up here.
+// The output of INFO, STATS and CLIENT LIST, from fixture data.
 import assert from "node:assert/strict";
 import { clientLine, isClientName } from "../../../src/commands/connection/client_line.ts";
 import {
@@ -12,7 +12,7 @@ import { createMetricsMemory, Metrics, WorkerMetrics } from "../../../src/teleme
 import type { Session, Sessions } from "../../../src/session.ts";
 import { type ClientFilter, isChosen } from "../../../src/commands/connection/client_filter.ts";
 
-Deno.test("infoText() parts sections by an empty line and ends lines in CRLF", () => {
+Deno.test("infoText() separates sections by an empty line and ends lines in CRLF", () => {
   assert.equal(infoText([]), "");
   assert.equal(infoText([["Server", [["a", 1], ["b", "x y"]]]]), "# Server\r\na:1\r\nb:x y\r\n");
   assert.equal(
@@ -75,7 +75,7 @@ Deno.test("latencyStats() has disjoint buckets that sum up to what was timed", (
   assert.ok(Math.abs(stats.avg_latency_us - (96 * 2 + 540_000) / 100) < 1);
 });
 
-Deno.test("latencyStats() of nothing is zeros", () => {
+Deno.test("latencyStats() returns zeros without samples", () => {
   const stats = latencyStats(new Metrics(createMetricsMemory(1)).latency());
   assert.equal(stats.p99_latency_us, 0);
   assert.equal(stats.p99_tail_events, 0);
@@ -130,7 +130,7 @@ function session(id: number, changed: Partial<Session> = {}): TestSession {
   };
 }
 
-Deno.test("clientLine() shows what the session knows", () => {
+Deno.test("clientLine() shows the session's state", () => {
   const line = clientLine(session(4), 20_000);
   const fields = new Map(
     line.split(" ").map((field) => {
@@ -159,7 +159,7 @@ Deno.test("clientLine() shows what the session knows", () => {
   assert.ok(clientLine(session(4), 0).includes(" age=0 idle=0 "), "a clock set back");
 });
 
-Deno.test("isChosen() holds only where every filter does", () => {
+Deno.test("isChosen() is true only if every filter matches", () => {
   const one = session(4);
   const now = 20_000;
   const chosen = (...conditions: ClientFilter[]) => isChosen(one, conditions.flat(), now);
@@ -185,7 +185,7 @@ function by(
   return [{ criterion, operand, isNegated }];
 }
 
-Deno.test("isClientName() refuses what would break a line", () => {
+Deno.test("isClientName() rejects characters that would break a line", () => {
   for (const good of ["", "a", "!~", "a=b"]) {
     assert.ok(isClientName(new TextEncoder().encode(good)), good);
   }
@@ -194,7 +194,7 @@ Deno.test("isClientName() refuses what would break a line", () => {
   }
 });
 
-Deno.test("answerClientKill() kills all it chose but the asker, and counts it", () => {
+Deno.test("answerClientKill() kills and counts all matching clients except the caller", () => {
   const all = [session(1), session(2), session(3, { user: "other" })];
   const sessions: Sessions = new Map(all.map((each) => [each.id, each]));
   const question = { filter: by("USER", "default"), askerId: 2, nowMs: 0 };

@@ -1,11 +1,11 @@
-// Commands that go on later, beside each other: others wait for one of them at a time.
+// Time slicing of concurrent long commands: other clients wait for only one slice at a time.
 import assert from "node:assert/strict";
 import { withTurns } from "../../../src/commands/context/turns.ts";
 import type { Services } from "../../../src/commands/services.ts";
 import { untilDone } from "../../../src/runtime/pacing.ts";
 import type { Session } from "../../../src/session.ts";
 
-Deno.test("withTurns() has one of several commands go on each time that others were served", async () => {
+Deno.test("withTurns() resumes one of several commands each time other clients have been served", async () => {
   const log: string[] = [];
   const services = {
     signOfLife: () => {},

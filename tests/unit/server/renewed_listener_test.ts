@@ -1,4 +1,4 @@
-// Listeners of TLS that take turns, and clients that leave before they are accepted.
+// Replacing TLS listeners, and clients that disconnect before they are accepted.
 import assert from "node:assert/strict";
 import { type Acceptor, RenewedListener } from "../../../src/server/tls/renewed_listener.ts";
 
@@ -32,7 +32,7 @@ class Given implements Acceptor {
 
 const connOf = (name: string) => ({ name }) as unknown as Deno.Conn;
 
-Deno.test("RenewedListener goes on at once behind clients that left, and asks no more often than it is asked", async () => {
+Deno.test("RenewedListener continues at once after failed accepts, but only on demand", async () => {
   const left = 200, client = connOf("stays");
   const given = new Given([...Array<string>(left).fill("left"), client]);
   const listener = new RenewedListener(given), beganMs = performance.now();
@@ -48,7 +48,7 @@ Deno.test("RenewedListener goes on at once behind clients that left, and asks no
   await assert.rejects(listener.accept(), /closed/);
 });
 
-Deno.test("RenewedListener accepts by the new listener while the old one ends", async () => {
+Deno.test("RenewedListener accepts on the new listener while the old one closes", async () => {
   const old = new Given([connOf("a")]), next = new Given([connOf("b"), connOf("c")]);
   const listener = new RenewedListener(old);
   assert.deepEqual(await listener.accept(), { name: "a" });
@@ -61,7 +61,7 @@ Deno.test("RenewedListener accepts by the new listener while the old one ends", 
   await assert.rejects(last, /closed/);
 });
 
-Deno.test("RenewedListener closes the old listener when it has accepted all who waited there", async () => {
+Deno.test("RenewedListener closes the old listener once its backlog is empty", async () => {
   const old = new Given([]), listener = new RenewedListener(old);
   listener.renew(new Given([]));
   old.results.push(connOf("b"), connOf("c"));

@@ -1,4 +1,4 @@
-// Clients of TLS that have to show a certificate, and the time after which the system asks them.
+// The mutual TLS listener: TCP keepalive and certificate checks.
 import assert from "node:assert/strict";
 import type { TlsTexts } from "../../../src/server/tls/tls_files.ts";
 import { listenTls } from "../../../src/server/tls/tls_listener.ts";
@@ -8,8 +8,7 @@ import { needs, needsAll, needsLinux } from "../../support/needs.ts";
 import { socketTimer } from "../../support/socket_timer.ts";
 
 Deno.test({
-  name:
-    "listenTls() has the system ask silent clients that showed a certificate, after the time given",
+  name: "listenTls() enables TCP keepalive with the given time for clients with a certificate",
   ...needsAll(needsLinux("/proc"), needs("openssl")),
   async fn() {
     const folder = await Deno.makeTempDir({ prefix: "mayfly-tls-" });

@@ -1,4 +1,4 @@
-// The load benchmark's arithmetic and parsers; starts no server.
+// The load benchmark's statistics and parsers, without a server.
 import assert from "node:assert/strict";
 import { groupChart } from "../../../bench/peers/report/chart.ts";
 import type { Report } from "../../../bench/peers/report/report.ts";
@@ -32,13 +32,13 @@ function sample(run: number, server: string, workload: string, figures: Sample["
   return { run, server, workload, group: workload.split(" ")[0], driver: "generator", figures };
 }
 
-Deno.test("median() takes the middle of any order and the mean of two middles", () => {
+Deno.test("median() returns the middle value in any order, or the mean of the two middle values", () => {
   assert.equal(median([9, 1, 5]), 5);
   assert.equal(median([10, 2, 4, 1]), 3);
   assert.ok(Number.isNaN(median([])));
 });
 
-Deno.test("median() leaves its argument as it was", () => {
+Deno.test("median() does not modify its argument", () => {
   const values = [3, 1, 2];
   median(values);
   assert.deepEqual(values, [3, 1, 2]);
@@ -71,7 +71,7 @@ Deno.test("LatencyHistogram percentileUs() stays within 0.2 % of the sorted samp
   assert.equal(histogram.maxUs, samples.at(-1));
 });
 
-Deno.test("LatencyHistogram record() takes the longest latency and a count", () => {
+Deno.test("LatencyHistogram record() accepts the maximum latency and a count", () => {
   const histogram = new LatencyHistogram();
   assert.ok(Number.isNaN(histogram.percentileUs(0.5)));
   histogram.record(5, 98);
@@ -80,14 +80,14 @@ Deno.test("LatencyHistogram record() takes the longest latency and a count", () 
   assert.ok(histogram.percentileUs(0.99) > 2 ** 31 * 0.998);
 });
 
-Deno.test("cpuUsFromStat() adds user and system ticks behind a name with blanks and parentheses", () => {
+Deno.test("cpuUsFromStat() adds user and system ticks after a name with spaces and parentheses", () => {
   const stat =
     "42 (a) b (c) S 1 42 42 0 -1 4194560 1 0 0 0 1500 250 7 8 20 0 9 0 100 1000 200 18446744073709551615\n";
   assert.equal(cpuUsFromStat(stat), 17_500_000);
   assert.throws(() => cpuUsFromStat("42 (x) S 1"), /CPU time/);
 });
 
-Deno.test("rssBytesFromStatus() reads kilobytes and refuses a status without them", () => {
+Deno.test("rssBytesFromStatus() reads kilobytes and rejects a status without them", () => {
   assert.equal(rssBytesFromStatus("Name:\tx\nVmHWM:\t 900 kB\nVmRSS:\t   512 kB\n"), 524_288);
   assert.throws(() => rssBytesFromStatus("Name:\tx\n"), /resident memory/);
 });
@@ -216,7 +216,7 @@ Deno.test("ReplyScanner counts memcached replies the same however they are cut",
   }
 });
 
-Deno.test("ReplyScanner feed() throws on what is no reply and on an endless line", () => {
+Deno.test("ReplyScanner feed() throws on an invalid reply and on an overlong line", () => {
   assert.throws(() => new ReplyScanner("resp", -1).feed(encoder.encode("hello\r\n")), /hello/);
   assert.throws(() => new ReplyScanner("memcached", -1).feed(encoder.encode("+OK\r\n")), /OK/);
   assert.throws(() => new ReplyScanner("resp", -1).feed(new Uint8Array(5000).fill(43)), /longer/);
@@ -247,7 +247,7 @@ Deno.test("wrongReplies() accepts only a value or an allowed miss for every key"
   assert.match(wrongReplies({ ...good, errors: 1, firstError: "-ERR no" }, 3, 0) ?? "", /-ERR no/);
 });
 
-Deno.test("judge() meets, misses and lacks a bar by the paired figures", () => {
+Deno.test("judge() reports a target as met, missed or missing from the paired results", () => {
   const samples = [1, 2, 3].flatMap((run) => [
     sample(run, "mayfly", "get", { cpuUsPerOp: 0.85 * run }),
     sample(run, "redis", "get", { cpuUsPerOp: run }),
@@ -261,7 +261,7 @@ Deno.test("judge() meets, misses and lacks a bar by the paired figures", () => {
   assert.deepEqual(verdicts("mayfly-2"), ["missing", "missing"]);
 });
 
-Deno.test("judge() takes either of two conditions, and the worst count of errors", () => {
+Deno.test("judge() accepts either of two conditions, and uses the worst error count", () => {
   const figures = {
     p99RatioToAlone: 3,
     p99UsAboveAlone: 150,
@@ -317,7 +317,7 @@ Deno.test("barTable() shows bound, figure and verdict of a missed bar", () => {
   assert.match(row, /^\| get +\| mayfly +\| .*≤ 0\.9 +\| 1\.20 +\| missed +\|$/);
 });
 
-Deno.test("groupTable() shows medians, ratios and only the columns that somebody filled", () => {
+Deno.test("groupTable() shows medians and ratios, and omits empty columns", () => {
   const samples = [1, 2, 3].flatMap((run) => [
     sample(run, "mayfly", "pipeline get", { throughputPerS: 200 * run, cpuUsPerOp: 1 }),
     sample(run, "redis", "pipeline get", { throughputPerS: 100 * run, cpuUsPerOp: 2 }),
@@ -329,7 +329,7 @@ Deno.test("groupTable() shows medians, ratios and only the columns that somebody
   assert.deepEqual(redis.slice(3), ["3", "200", "2.00", "1.00", "1.00"]);
 });
 
-Deno.test("selectGroups() takes names in any order and refuses unknown ones", () => {
+Deno.test("selectGroups() accepts names in any order and rejects unknown ones", () => {
   assert.equal(selectGroups(undefined), WORKLOAD_GROUPS);
   assert.deepEqual(selectGroups("nopipe, pipeline").map(({ name }) => name), [
     "pipeline",
@@ -339,7 +339,7 @@ Deno.test("selectGroups() takes names in any order and refuses unknown ones", ()
   assert.throws(() => selectGroups(","), /known are/);
 });
 
-Deno.test("groupChart() draws each workload of each server to scale, in both schemes, and always the same", () => {
+Deno.test("groupChart() draws each workload and server to scale, in both schemes, deterministically", () => {
   const sample = (workload: string, server: string, cpuUsPerOp: number) => ({
     run: 1,
     group: "pipeline",

@@ -1,4 +1,4 @@
-// What `deploy/` and the workflows hold: units, manifests and steps that their readers take.
+// Validation of the systemd unit, the manifests in `deploy/` and the CI workflows.
 import assert from "node:assert/strict";
 import { Deployment } from "kubernetes-models/apps/v1/Deployment";
 import { StatefulSet } from "kubernetes-models/apps/v1/StatefulSet";
@@ -24,7 +24,7 @@ const MODELS: Record<string, new (data: Manifest) => { validate(): void }> = {
 };
 const VARIABLES = new Set(FLAG_NAMES.map(environmentName));
 
-Deno.test("each Kubernetes manifest has the shape that its kind has, and names variables that exist", () => {
+Deno.test("each Kubernetes manifest has the shape of its kind, and names variables that exist", () => {
   const manifests = ["cache", "common", "stateful"]
     .flatMap((name) => parseAllDocuments(read(`deploy/kubernetes/${name}.yaml`)))
     .map((document) => document.toJS() as Manifest);
@@ -90,7 +90,7 @@ Deno.test("compose.yaml names variables, secrets and volumes that exist", () => 
   assert.deepEqual(mayfly.volumes, Object.keys(volumes).map((name) => `${name}:/data`));
 });
 
-Deno.test("cluster.yaml has three groups of two nodes that find each other, and clients them", () => {
+Deno.test("cluster.yaml has three groups of two nodes that peers and clients can reach", () => {
   const { services, volumes, configs } = parse(read("deploy/cluster.yaml"), { merge: true });
   const nodes = Object.entries<Manifest>(services).filter(([name]) => name.startsWith("node-"));
   const ports = (offset: number) => nodes.map((_, i) => 7001 + offset + i);
@@ -123,7 +123,7 @@ Deno.test("cluster.yaml has three groups of two nodes that find each other, and 
 });
 
 Deno.test({
-  name: "nats-server takes the configuration of cluster.yaml",
+  name: "nats-server accepts the configuration of cluster.yaml",
   ...needs("nats-server"),
   async fn() {
     const { services, configs } = parse(read("deploy/cluster.yaml"), { merge: true });
@@ -155,7 +155,7 @@ Deno.test("the unit finds its password with systemd 247, which lacks the specifi
 });
 
 Deno.test({
-  name: "systemd takes the unit",
+  name: "systemd accepts the unit",
   ...needs("systemd-analyze"),
   async fn() {
     const folder = await Deno.makeTempDir({ prefix: "mayfly-unit-" });
@@ -173,7 +173,7 @@ Deno.test({
   },
 });
 
-Deno.test("workflows pin the runtime that the tests run with, and run only what is there", () => {
+Deno.test("workflows pin the runtime that the tests use, and run only tasks that exist", () => {
   for (const { name } of Deno.readDirSync(`${ROOT}.github/workflows`)) {
     const text = read(`.github/workflows/${name}`), { jobs, permissions } = parse(text);
     assert.deepEqual(permissions, { contents: "read" }, name);

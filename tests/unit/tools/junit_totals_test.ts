@@ -1,4 +1,4 @@
-// Tests of the gate's counting, on reports and output as `deno test` writes them.
+// The test runner's counting, on reports and output as `deno test` writes them.
 
 import assert from "node:assert/strict";
 import { junitTotals, type TestRun } from "../../../tools/gate/junit_totals.ts";
@@ -32,7 +32,7 @@ Deno.test("junitTotals() counts each outcome", () => {
   });
 });
 
-Deno.test("junitTotals() does not count what a filter left out as skipped", () => {
+Deno.test("junitTotals() does not count filtered-out tests as skipped", () => {
   const junit = report(SKIPPED, SKIPPED.replace('"e"', '"g"'));
   const { skipped } = totals({ junit, stdout: "g ... ignored (0ms)\n", filtered: true });
   assert.deepEqual(skipped, ["./a_test.ts: g"]);
@@ -46,12 +46,12 @@ Deno.test("junitTotals() counts a step with its test, and a skipped step as a sk
   assert.deepEqual([red.passed, red.failed, red.skipped], [0, 1, ["./a_test.ts: a > other"]]);
 });
 
-Deno.test("junitTotals() keeps apart tests of the same title in two files", () => {
+Deno.test("junitTotals() distinguishes tests with the same title in two files", () => {
   const other = PASSED.replaceAll("./a_test.ts", "./b_test.ts").replace('"a"', '"a &gt; b"');
   assert.equal(totals({ junit: report(PASSED, other) }).passed, 2);
 });
 
-Deno.test("junitTotals() fails a run that left no report, a cut one, or one without tests", () => {
+Deno.test("junitTotals() fails a run whose report is missing, truncated or empty", () => {
   const whole = report(PASSED);
   assert.deepEqual(totals({ junit: null }).problems, ["the test process wrote no report"]);
   assert.deepEqual(totals({ junit: null }).failed, 1);
@@ -61,7 +61,7 @@ Deno.test("junitTotals() fails a run that left no report, a cut one, or one with
   assert.equal(totals({ junit: report(SKIPPED), filtered: true }).failed, 1);
 });
 
-Deno.test("junitTotals() fails a run that took too long, whatever passed before", () => {
+Deno.test("junitTotals() fails a run that timed out, whatever passed before", () => {
   const late = totals({ junit: report(PASSED), exitCode: 137, timedOut: true });
   assert.deepEqual([late.passed, late.failed], [1, 1]);
 });

@@ -1,5 +1,5 @@
-// Holds the layout: imports point down, the host's API stays at the edges, names and openings. The
-// first test reads the real tree; the others show on made-up sources that every rule turns red.
+// The source layout: import layers, host APIs, file names and header comments. The first test
+// checks the real tree. The others use fixtures to show that every rule can fail.
 
 import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
@@ -38,7 +38,7 @@ Deno.test("layoutOffences() finds nothing in this tree", () => {
   assert.equal(list, "", `${found.length} offences:\n${list}`);
 });
 
-Deno.test("no file takes a URL's pathname for a file's path, which breaks at spaces and on Windows", () => {
+Deno.test("no file uses a URL's pathname as a path, which breaks with spaces and on Windows", () => {
   const found = ["src", "tests", "bench", "tools"].flatMap(sourceFiles)
     .filter(({ text }) => /import\.meta\.url\s*\)\s*\.pathname|`file:\/\/\$\{/.test(text));
   assert.deepEqual(found.map(({ path }) => path), [], "use fileURLToPath() and pathToFileURL()");
@@ -51,7 +51,7 @@ Deno.test("layoutOffences() lets tests import tools, but not the reverse", () =>
   ]);
 });
 
-Deno.test("layoutOffences() lets imports point down", () => {
+Deno.test("layoutOffences() allows imports from lower layers", () => {
   const allowed: [string, string][] = [
     ["src/main.ts", "./cli/wal.ts"],
     ["src/main.ts", "./store/arena.ts"],
@@ -82,7 +82,7 @@ Deno.test("layoutOffences() lets imports point down", () => {
   }
 });
 
-Deno.test("layoutOffences() reports an import that points up or aside", () => {
+Deno.test("layoutOffences() reports an import from a higher or unrelated layer", () => {
   const refused: [string, string][] = [
     ["src/cli/wal.ts", "../main.ts"],
     ["src/cli/wal.ts", "../engine/engine.ts"],
@@ -116,7 +116,7 @@ Deno.test("layoutOffences() reports an import that points up or aside", () => {
   }
 });
 
-Deno.test("layoutOffences() reads every form of import and tells its line", () => {
+Deno.test("layoutOffences() recognizes every form of import and reports its line", () => {
   const up = "1: imports src/engine/engine.ts: store may not import engine";
   for (
     const form of [
@@ -137,7 +137,7 @@ Deno.test("layoutOffences() reads every form of import and tells its line", () =
   assert.deepEqual(offences("src/store/a.ts", "// A file.", '// import "../engine/engine.ts"'), []);
 });
 
-Deno.test("layoutOffences() keeps the store behind its door outside the thread entries", () => {
+Deno.test("layoutOffences() allows only the store's public interface outside the thread entries", () => {
   const deep = 'import { x } from "../store/arena.ts";';
   assert.deepEqual(offences("src/commands/table.ts", "// A file.", deep), [
     "2: imports src/store/arena.ts: src/store/store.ts is the store's only door",
@@ -147,7 +147,7 @@ Deno.test("layoutOffences() keeps the store behind its door outside the thread e
   assert.deepEqual(offences("src/snapshot_thread.ts", "// A.", deep.replace("../", "./")), []);
 });
 
-Deno.test("layoutOffences() keeps Deno and the machine's modules at the edges", () => {
+Deno.test("layoutOffences() confines Deno and Node's system modules to the host layers", () => {
   const lines = ["// Deno in a comment", 'const a = "Deno.exit";', "Deno.exit(1);"];
   for (
     const path of [
@@ -176,7 +176,7 @@ Deno.test("layoutOffences() keeps Deno and the machine's modules at the edges", 
   assert.equal(offences("src/clock.ts", ...template).length, 1);
 });
 
-Deno.test("layoutOffences() refuses specifiers that go around the import map", () => {
+Deno.test("layoutOffences() rejects specifiers that bypass the import map", () => {
   for (const specifier of ["npm:hono", "jsr:@std/cli", "https://deno.land/x/a.ts"]) {
     const found = offences("src/main.ts", "// A file.", `import "${specifier}";`);
     assert.equal(found.length, 1, specifier);
@@ -204,7 +204,7 @@ Deno.test("layoutOffences() reports a file that does not open with a comment", (
   assert.deepEqual(offences("tools/clock.ts", "export {};"), [what]);
 });
 
-Deno.test("layoutOffences() reports words of unfinished work with their lines", () => {
+Deno.test("layoutOffences() reports markers of unfinished work with their lines", () => {
   for (const word of ["TO" + "DO", "FIX" + "ME", "X".repeat(3)]) {
     assert.deepEqual(offences("tests/unit/a_test.ts", "// A.", `const a = 1; // ${word}: b`), [
       `2: unfinished: ${word}`,
@@ -213,7 +213,7 @@ Deno.test("layoutOffences() reports words of unfinished work with their lines", 
   assert.deepEqual(offences("src/clock.ts", "// A.", `const ${"X".repeat(5)} = "to do";`), []);
 });
 
-Deno.test("layoutOffences() keeps the root of src/ for threads' entries and what everybody needs", () => {
+Deno.test("layoutOffences() reserves the root of src/ for thread entries and shared leaves", () => {
   const what =
     "1: the root of src/ holds the entries of threads, limits, clock, session and version alone";
   assert.deepEqual(offences("src/thing.ts", "// A file."), [what]);
@@ -222,7 +222,7 @@ Deno.test("layoutOffences() keeps the root of src/ for threads' entries and what
   ]);
 });
 
-Deno.test("layoutOffences() finds imports that go in a circle, also through types", () => {
+Deno.test("layoutOffences() finds import cycles, including those through types", () => {
   const file = (path: string, target: string): SourceFile => ({
     path: `src/store/${path}.ts`,
     text: `// A file.\nimport type { X } from "./${target}.ts";`,

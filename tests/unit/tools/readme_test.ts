@@ -1,5 +1,5 @@
-// The manual says what there is: its tables come from the code, every setting and task is in it, and its links lead
-// somewhere.
+// The manual matches the code: its tables are generated, it covers every setting and task, and its
+// links resolve.
 
 import assert from "node:assert/strict";
 import { pathToFileURL } from "node:url";
@@ -14,7 +14,7 @@ import { GENERATED_PAGES, withTables } from "../../manual/manual_tables.ts";
 import { anchors, localTargets, PAGES, readPage } from "../../support/manual.ts";
 import { ROOT } from "../../support/serve_task.ts";
 
-Deno.test("the manual's tables of commands and flags are those of the code", () => {
+Deno.test("the manual's tables of commands and flags match the code", () => {
   for (const page of GENERATED_PAGES) {
     const text = readPage(page);
     assert.equal(text, withTables(page, text), "run: deno task manual");
@@ -36,7 +36,7 @@ Deno.test("the page on configuration names every flag, and all that CONFIG SET c
   }
 });
 
-Deno.test("the manual's file of settings is one", () => {
+Deno.test("the manual's example configuration file is valid", () => {
   const [, text] = /^```\n(# mayfly\.conf\n[^]*?)^```$/m.exec(readPage("docs/configuration.md"))!;
   const read = () => ({ ok: text });
   const parsed = parseConfig(["--config", "x"], {}, { coreCount: 2, memoryBytes: 2 ** 30 }, read);
@@ -80,14 +80,14 @@ Deno.test("the page on development has each folder of src/, with what it may imp
   assert.deepEqual(Object.fromEntries(told), Object.fromEntries(held));
 });
 
-Deno.test("the page on development has a profile's example that runs", async () => {
+Deno.test("the profiling example on the development page runs", async () => {
   const [, text] = /^```ts\n([^]*?)^```$/m.exec(readPage("docs/development.md"))!;
   const short = text.replaceAll('"./', `"${pathToFileURL(ROOT)}`).replace("500_000", "10");
   assert.notEqual(short, text);
   await import(`data:application/typescript,${encodeURIComponent(short)}`);
 });
 
-Deno.test("every link and picture of the manual leads to a file and a heading that are there", () => {
+Deno.test("every link and image in the manual points to an existing file and heading", () => {
   for (const page of PAGES) {
     for (const target of localTargets(readPage(page))) {
       const [file, anchor] = target.split("#");
@@ -99,7 +99,7 @@ Deno.test("every link and picture of the manual leads to a file and a heading th
   }
 });
 
-Deno.test("README's table leads to every page", () => {
+Deno.test("the README's table links to every page", () => {
   const linked = new Set(localTargets(readPage("README.md")));
   for (const page of PAGES.slice(1)) assert.ok(linked.has(page), page);
 });

@@ -1,4 +1,4 @@
-// Tests of the scanner that parts code from comments and strings.
+// The scanner that separates code from comments and strings.
 
 import assert from "node:assert/strict";
 import { splitSource } from "../../../tools/lint/source_text.ts";
@@ -25,7 +25,7 @@ Deno.test("splitSource() keeps code in place and blanks comments and strings", (
   }
 });
 
-Deno.test("splitSource() ends on sources that are cut off", () => {
+Deno.test("splitSource() terminates on truncated sources", () => {
   for (const source of ["'a", "`a", "`a ${", "/* a", "x = /a", '"\\', "`\\"]) {
     assert.equal(splitSource(source).code.split("\n").length, 1, source);
   }

@@ -33,7 +33,7 @@ Deno.test("Connection.ask() logs in, and decodes nested replies", async () => {
   assert.equal(seen.written, "*2\r\n$4\r\nAUTH\r\n$1\r\np\r\n*1\r\n$1\r\nX\r\n");
 });
 
-Deno.test("Connection.pipeline() throws the first error and stays in step", async () => {
+Deno.test("Connection.pipeline() throws the first error and stays usable", async () => {
   const { connection } = scripted("+OK\r\n*2\r\n-ERR one\r\n:1\r\n-ERR two\r\n:7\r\n");
   await connection.open();
   await assert.rejects(connection.pipeline([["A"], ["B"], ["C"]]), {

@@ -1,4 +1,4 @@
-// Replies in parts: the same whether they come whole or byte by byte.
+// Reading replies part by part, whether they arrive whole or byte by byte.
 import assert from "node:assert/strict";
 import { ReplyReader } from "../../../../src/cli/client/reply_reader.ts";
 

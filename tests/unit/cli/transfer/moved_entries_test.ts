@@ -111,7 +111,7 @@ async function bring(source: ImportSource, link: RetryingEndpoint): Promise<Impo
   return tally;
 }
 
-Deno.test("entries of all types come through a file, and from server to server, as they were", async () => {
+Deno.test("keys of all types survive export to a file and import from a server unchanged", async () => {
   const from = await filled(), expected = KEYS.length + 1;
   const file = await exported(new ServerSource(linkTo(from), everything));
   const sources = [
@@ -152,7 +152,7 @@ const SAVED: readonly (readonly [call: string, reply: string])[] = [
   ["GET other", "database"],
 ];
 
-Deno.test("files of Redis 8.6 and Valkey 9.1 come whole, and a value of a module is named", async () => {
+Deno.test("files from Redis 8.6 and Valkey 9.1 import completely, and a module value is reported", async () => {
   for (const [name, leftOut] of [["redis-8.6", 1], ["valkey-9.1", 0]] as const) {
     const bytes = Deno.readFileSync(new URL(`../../../fixtures/${name}.rdb`, import.meta.url));
     const source = fileOf(bytes), to = new EnginePath(), tally = await bring(source, linkTo(to));
@@ -167,7 +167,7 @@ Deno.test("files of Redis 8.6 and Valkey 9.1 come whole, and a value of a module
   }
 });
 
-Deno.test("an import goes on with the next entry where a connection breaks, or a server loads its data", async () => {
+Deno.test("an import resumes with the next key after a lost connection or a LOADING error", async () => {
   const from = await filled(), to = new EnginePath();
   let opened = 0;
   // Each ends as a server does that is killed; every third one belongs to a server that has just been started.
@@ -193,7 +193,7 @@ Deno.test("an import goes on with the next entry where a connection breaks, or a
   assert.deepEqual(await contents(to), await contents(await filled()));
 });
 
-Deno.test("a server that wants a password is told of at once, and one that speaks something else too", async () => {
+Deno.test("a server that needs a password or speaks another protocol is reported immediately", async () => {
   for (
     const [reply, expected] of [["-NOAUTH no\r\n", /rejected .*NOAUTH/], [
       "HTTP/1.1\r\n",
@@ -212,7 +212,7 @@ Deno.test("a server that wants a password is told of at once, and one that speak
   }
 });
 
-Deno.test("a key that SCAN gives twice comes once, since Redis loads no file that has one twice", async () => {
+Deno.test("a key that SCAN returns twice is exported once, since Redis rejects duplicate keys", async () => {
   const value = [encode(":-1\r\n$13\r\n"), stringPayload(encode("5")), encode("\r\n")];
   const replies = [
     encode("*2\r\n$1\r\n7\r\n*3\r\n$1\r\na\r\n$1\r\nb\r\n$1\r\na\r\n"),
@@ -238,7 +238,7 @@ Deno.test("a key that SCAN gives twice comes once, since Redis loads no file tha
   assert.deepEqual(keys, ["a", "b", "c"]);
 });
 
-Deno.test("a damaged file is told from a whole one", async () => {
+Deno.test("a corrupt file is distinguished from an intact one", async () => {
   const path = new EnginePath();
   path.replies("SET a value\r\nSET b value\r\n");
   const file = await exported(new ServerSource(linkTo(path), everything));

@@ -1,8 +1,8 @@
-// What a terminal shows while entries are brought.
+// The terminal progress line of import and export.
 import assert from "node:assert/strict";
 import { ProgressLine } from "../../../../src/cli/transfer/progress_line.ts";
 
-Deno.test("ProgressLine tells how far a tool is and how quick, a few times a second", () => {
+Deno.test("ProgressLine shows progress and rate a few times a second", () => {
   const lines: string[] = [];
   let nowMs = 1000;
   const line = new ProgressLine((text) => lines.push(text), () => nowMs);

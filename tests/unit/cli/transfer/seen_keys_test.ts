@@ -1,8 +1,8 @@
-// Keys that a walk has met: compared with a set.
+// The set of keys that a scan has returned, compared with a Set.
 import assert from "node:assert/strict";
 import { SeenKeys } from "../../../../src/cli/transfer/seen_keys.ts";
 
-Deno.test("SeenKeys knows each key once, however many there are and however alike they look", () => {
+Deno.test("SeenKeys reports each key as new once, however many and however similar they are", () => {
   const seen = new SeenKeys(), encoder = new TextEncoder();
   const add = (key: string) => {
     const bytes = encoder.encode(`<${key}>`);

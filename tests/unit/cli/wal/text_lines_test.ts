@@ -1,4 +1,4 @@
-// Lines out of a stream: the same whatever pieces it comes in, and clear errors for what is no line of text.
+// Reading lines from a stream in chunks of any size, and the errors for invalid text.
 import assert from "node:assert/strict";
 import { LineError, type TextLine, textLines } from "../../../../src/cli/wal/text_lines.ts";
 
@@ -22,7 +22,7 @@ function linesOf(text: string | Uint8Array, pieceBytes: number): TextLine[] {
   return [...textLines(reader(text, pieceBytes), 2_000_000)];
 }
 
-Deno.test("textLines() gives the same lines in pieces of every size, with numbers and places", () => {
+Deno.test("textLines() yields the same lines, numbers and offsets for every chunk size", () => {
   const text = "one\n\nthré€ 😀\n\n\nlast";
   for (let pieceBytes = 1; pieceBytes < 30; pieceBytes++) {
     const lines = linesOf(text, pieceBytes);
@@ -34,12 +34,12 @@ Deno.test("textLines() gives the same lines in pieces of every size, with number
   assert.deepEqual(linesOf("a\n", 10).map((line) => line.text), ["a"]);
 });
 
-Deno.test("textLines() takes lines longer than its buffer, and many behind one another", () => {
+Deno.test("textLines() reads lines longer than its buffer, and many consecutive lines", () => {
   const lines = Array.from({ length: 50 }, (_, i) => String(i % 10).repeat(i * 20_011));
   assert.deepEqual(linesOf(lines.join("\n"), 65_536).map((line) => line.text), lines);
 });
 
-Deno.test("textLines() refuses a line that is too long, or not UTF-8, by its number", () => {
+Deno.test("textLines() rejects a line that is too long or not UTF-8, with its number", () => {
   const long = new Uint8Array(3_000_000).fill(97);
   long[1] = 10;
   const cases = [[long, /longer than 2000000/, 2], [Uint8Array.of(97, 10, 0xc3, 10), /UTF-8/, 2]];
@@ -51,7 +51,7 @@ Deno.test("textLines() refuses a line that is too long, or not UTF-8, by its num
   }
 });
 
-Deno.test("textLines() gives the same lines whichever ends they have, and behind a mark", () => {
+Deno.test("textLines() handles every line ending, and a byte order mark", () => {
   for (const end of ["\n", "\r\n", "\r"]) {
     const lines = linesOf(`\ufeff${["one", "", "three"].join(end)}${end}`, 5);
     assert.deepEqual(lines.map(({ text, number }) => [text, number]), [["one", 1], ["", 2], [

@@ -1,4 +1,4 @@
-// How slots are shared out among groups, and which move when these change.
+// The assignment of slots to shard groups, and which slots move when the groups change.
 import assert from "node:assert/strict";
 import { rangesText, slotCount, SLOTS, slotsOf } from "../../../../src/bytes/slots.ts";
 import { planMoves } from "../../../../src/cluster/migration/rebalance_plan.ts";
@@ -17,7 +17,7 @@ Deno.test("ringOwners() gives each group its share", () => {
   }
 });
 
-Deno.test("planMoves() moves slots to a new group alone, and back where they were", () => {
+Deno.test("planMoves() moves slots only to a new group, and back again when it is removed", () => {
   const two = ringOwners([1, 2]), moves = planMoves(two, [1, 2, 3]);
   assert.deepEqual(moves.map(({ from, to }) => [from, to]), [[1, 3], [2, 3]]);
   const moved = moves.reduce((count, { slots }) => count + slotCount(slots), 0);

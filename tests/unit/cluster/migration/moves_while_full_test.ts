@@ -39,7 +39,7 @@ class RoutedClient {
 }
 
 Deno.test({
-  name: "slots move between full groups with all that neither expires nor is flushed",
+  name: "slots migrate between full groups with every key that does not expire or get flushed",
   // What waits on shared memory has no end of its own.
   sanitizeOps: false,
   sanitizeResources: false,

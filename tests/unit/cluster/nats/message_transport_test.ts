@@ -1,4 +1,4 @@
-// Messages between nodes over a line that takes short ones: whole, in order, and none where a piece is lost.
+// Chunked messages between nodes: complete, in order, and dropped if a chunk is lost.
 import assert from "node:assert/strict";
 import { MessageTransport, type PubSub } from "../../../../src/cluster/nats/message_transport.ts";
 
@@ -43,14 +43,14 @@ function createNodes(isLost: (chunk: number) => boolean = () => false) {
   return send;
 }
 
-Deno.test("NodePost sends to one node, to a group's and to all", () => {
+Deno.test("MessageTransport sends to one node, to a group and to all nodes", () => {
   const send = createNodes();
   assert.deepEqual(send(0, "c", "hello, how are you"), ["c 7 hello, how are you a"]);
   assert.deepEqual(send(0, "0", "abc"), ["a 7 abc a", "b 7 abc a"]);
   assert.deepEqual(send(2, "all", ""), ["a 7  c", "b 7  c", "c 7  c"]);
 });
 
-Deno.test("NodePost gives no message that lacks a piece, and the next one whole", () => {
+Deno.test("MessageTransport drops a message that lacks a chunk, and delivers the next one", () => {
   for (const lost of [0, 1, 4]) {
     const send = createNodes((chunk) => chunk === lost);
     assert.deepEqual(send(0, "c", "hello, how are you"), [], `chunk ${lost}`);

@@ -1,9 +1,9 @@
-// When a node leaves a NATS server for another.
+// When a node switches to another NATS server.
 import assert from "node:assert/strict";
 import { ServerWatchdog } from "../../../../src/cluster/nats/server_watchdog.ts";
 import { LOG_SERVER_MS } from "../../../../src/limits.ts";
 
-Deno.test("a server of which nothing comes is left, and one that has a record now and then is kept", () => {
+Deno.test("a silent server is abandoned, and one that occasionally delivers a record is kept", () => {
   let left = 0;
   const watch = new ServerWatchdog(() => left++);
   const recordFailure = (sentAtMs: number, nowMs: number) => {

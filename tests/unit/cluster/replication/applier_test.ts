@@ -1,4 +1,5 @@
-// What the log of a group brings, on a node that follows: whole groups of effects, and none that it does not know.
+// Applying the replication log on a replica: WAL records are atomic, and unknown effects are
+// rejected.
 import assert from "node:assert/strict";
 import { Applier } from "../../../../src/cluster/replication/applier.ts";
 import { type Batch, BATCH_PART, NO_RECORD } from "../../../../src/cluster/replication/batch.ts";
@@ -44,7 +45,7 @@ function createNode() {
   return { applier, get, warnings };
 }
 
-Deno.test("a node that meets a change which it does not know says so, and applies nothing of that group", () => {
+Deno.test("a replica reports an unknown effect and applies nothing from its WAL record", () => {
   const { applier, get } = createNode();
   assert.equal(applier.apply(batchOf(groupOf(put("before", "1")))), null);
   const newer = groupOf(put("new", "1"));
@@ -56,7 +57,7 @@ Deno.test("a node that meets a change which it does not know says so, and applie
   assert.equal(get("new"), null);
 });
 
-Deno.test("a group that comes in pieces is applied with its last one, or not at all", () => {
+Deno.test("a WAL record that arrives in parts is applied with its last part, or not at all", () => {
   const { applier, get } = createNode(), bytes = groupOf(put("a", "1"), put("b", "2"));
   assert.equal(applier.apply(batchOf(bytes.slice(0, 9), BATCH_PART, 0)), null);
   assert.equal(get("a"), null);

@@ -1,8 +1,8 @@
-// How far all replicas are, as replies that wait for them see it.
+// Replication progress, as seen by replies that wait for all replicas.
 import assert from "node:assert/strict";
 import { ReplicaProgress } from "../../../../src/cluster/replication/replica_progress.ts";
 
-Deno.test("AppliedPlaces gives the place that the slowest replica has reached", () => {
+Deno.test("ReplicaProgress returns the cursor that the slowest replica has reached", () => {
   const positions = new ReplicaProgress();
   positions.becomePrimary({ sequence: 10, cursor: 500 });
   assert.equal(positions.appliedByAll([9, 12]), 499, "one has not even what the node began with");
@@ -15,7 +15,7 @@ Deno.test("AppliedPlaces gives the place that the slowest replica has reached", 
   assert.equal(positions.appliedByAll([]), 531, "without replicas nobody is waited for");
 });
 
-Deno.test("AppliedPlaces never gives too much where a replica stays behind for long", () => {
+Deno.test("ReplicaProgress never overestimates a replica that lags for a long time", () => {
   const positions = new ReplicaProgress(), start = 2 ** 31 - 1000;
   positions.becomePrimary({ sequence: 0, cursor: start });
   for (let i = 1; i <= 5000; i++) positions.accept({ sequence: i, cursor: (start + i) | 0 });

@@ -11,7 +11,7 @@ import { SEED } from "../../../support/seed.ts";
 
 const SEQUENCES = 40;
 Deno.test({
-  name: "replicas hold what their primary has, after expiry, eviction and a change of primary",
+  name: "replicas match their primary after expiry, eviction and a failover",
   // What waits on shared memory has no end of its own.
   sanitizeOps: false,
   sanitizeResources: false,

@@ -1,11 +1,11 @@
-// What a replica's workers hear of keys that clients keep copies of.
+// The invalidations that a replica's workers receive for client-side caching.
 import assert from "node:assert/strict";
 import { listedBytes } from "../../../../src/bytes/length_prefixed.ts";
 import { TrackingInvalidator } from "../../../../src/cluster/replication/tracking_invalidator.ts";
 
 const turn = () => new Promise((resolve) => setTimeout(resolve, 0));
 
-Deno.test("CopyFollower tells of each key, and of all where some could not be told or are too many", async () => {
+Deno.test("TrackingInvalidator invalidates each key, or all keys after a failed send or an overflow", async () => {
   const told: string[][] = [];
   let hasTrackingClients = false, isFull = false;
   const follower = new TrackingInvalidator({

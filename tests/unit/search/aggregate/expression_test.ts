@@ -1,4 +1,4 @@
-// Expressions of FILTER and APPLY, and what they come to for a row.
+// Parsing and evaluating FILTER and APPLY expressions.
 import { SearchError } from "../../../../src/search/definition.ts";
 import assert from "node:assert/strict";
 import { readExpression } from "../../../../src/search/aggregate/expression.ts";
@@ -16,7 +16,7 @@ function evaluate(text: string): Value {
   return readExpression(text, lookup)(Object.values(ROW));
 }
 
-Deno.test("expressions are computed by the rank of their signs", () => {
+Deno.test("expressions follow operator precedence", () => {
   const results: Readonly<Record<string, Value>> = {
     "1 + 2 * 3 ^ 2 ^ 0": 7,
     "(1 + 2) * -3": -9,
@@ -56,7 +56,7 @@ Deno.test("expressions are computed by the rank of their signs", () => {
   }
 });
 
-Deno.test("what is no expression is refused with its place", () => {
+Deno.test("an invalid expression is rejected with its offset", () => {
   const errors: Readonly<Record<string, RegExp>> = {
     "": /offset 0$/,
     "1 +": /offset 3$/,
@@ -79,7 +79,7 @@ Deno.test("what is no expression is refused with its place", () => {
   }
 });
 
-Deno.test("a text that grows with each step is NULL before it takes all memory", () => {
+Deno.test("a string that grows with each step becomes NULL before it exhausts memory", () => {
   const ten = `format('${"%s".repeat(10)}', ${Array(10).fill("@name").join(", ")})`;
   const grown = Array.from({ length: 12 }).reduce<Value>((text) => {
     return readExpression(ten, () => ({ index: 0, isNumeric: false }))([text]);

@@ -1,8 +1,8 @@
-// Counting a part in a whole: as a plain look at each place does, and also where that would take hours.
+// Substring counting, compared with a naive search, and on inputs where that would take hours.
 import assert from "node:assert/strict";
 import { countOccurrences } from "../../../../src/search/aggregate/occurrences.ts";
 
-Deno.test("countOccurrences() counts what a look at each place does", () => {
+Deno.test("countOccurrences() agrees with a naive search", () => {
   for (let all = 0; all < 256; all++) {
     for (const part of ["0", "1", "00", "01", "010", "0101", "11011", "000000000"]) {
       const text = all.toString(2).padStart(8, "0");
@@ -13,7 +13,7 @@ Deno.test("countOccurrences() counts what a look at each place does", () => {
   }
 });
 
-Deno.test("countOccurrences() takes no longer where every letter is the same", () => {
+Deno.test("countOccurrences() stays fast when every character is the same", () => {
   const all = "a".repeat(1_000_000);
   assert.equal(countOccurrences(all, "a".repeat(500_000)), 500_001);
   assert.equal(countOccurrences(all, `${"a".repeat(500_000)}b`), 0);

@@ -1,4 +1,4 @@
-// The steps of an aggregation: order, groups, and that none works for long without a pause.
+// The stages of an aggregation: sorting, grouping, and yielding regularly.
 import assert from "node:assert/strict";
 import { readReducer, REDUCERS } from "../../../../src/search/aggregate/reducers.ts";
 import { arrange, type Flow, group, type Stage } from "../../../../src/search/aggregate/stages.ts";
@@ -25,7 +25,7 @@ function run(rows: readonly Row[], ...stages: Stage[]): { rows: Row[]; longest: 
 
 const byNumber = { index: 0, isNumeric: true, isDescending: false };
 
-Deno.test("arrange() gives the first rows in order, equal ones as they came, and those without the column last", () => {
+Deno.test("arrange() returns the first rows in a stable order, with missing values last", () => {
   const rows = Array.from({ length: 500 }, (_, i): Row => [String(i * 37 % 100), i]);
   rows.splice(250, 0, [undefined, -1]);
   const order = (isDescending: boolean) =>
@@ -47,7 +47,7 @@ Deno.test("arrange() gives the first rows in order, equal ones as they came, and
   assert.deepEqual(run(mixed, arrange([texts], 0, 9)).rows.flat(), [1, 2, "10", "a", "b"]);
 });
 
-Deno.test("group() makes a row for each group, and each reducer what Redis's does", () => {
+Deno.test("group() yields a row per group, and each reducer matches Redis", () => {
   const rows: Row[] = [["a", 4, "x"], ["b", 1, "y"], ["a", 2, "x"], ["a", undefined, "z"], [
     null,
     9,
@@ -101,7 +101,7 @@ Deno.test("group() makes a row for each group, and each reducer what Redis's doe
   assert.equal(Object.keys(REDUCERS).length, 12);
 });
 
-Deno.test("group() refuses lists whose values would come to more groups than there is memory for", () => {
+Deno.test("group() rejects lists that would expand to too many groups", () => {
   const list = Array.from({ length: 1000 }, (_, i) => `${i}`),
     count = readReducer("COUNT", [], () => byNumber);
   assert.equal(run([[list, "a"]], group([0, 1], [count])).rows.length, 1000);
