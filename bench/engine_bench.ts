@@ -23,13 +23,13 @@ function keyName(number: number): string {
 
 let state = 12345;
 /** Returns a number from 0 to 1, from a fixed seed. */
-function randomPart(): number {
+function random(): number {
   state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0;
   return state / 2 ** 32;
 }
 
 function randomKey(): string {
-  return keyName(Math.floor(randomPart() * KEYS));
+  return keyName(Math.floor(random() * KEYS));
 }
 
 function command(...words: readonly string[]): string {
@@ -111,7 +111,7 @@ const FIELDS = 20;
 const FIELD_VALUE = "w0000000";
 const fieldName = (number: number) => `feat${String(number).padStart(4, "0")}`;
 const hashName = (number: number) => `hash:${String(number).padStart(12, "0")}`;
-const randomHash = () => hashName(Math.floor(randomPart() * HASHES));
+const randomHash = () => hashName(Math.floor(random() * HASHES));
 const allFields = Array.from({ length: FIELDS }, (_, i) => fieldName(i));
 const pairs = allFields.flatMap((name) => [name, FIELD_VALUE]);
 const CREATED_BYTES = `:${FIELDS}\r\n`.length;

@@ -20,42 +20,42 @@ export function createClockMemory(): SharedArrayBuffer {
 }
 
 const LATEST = 0;
-const PUT_BACK = 1;
+const STEPPED_BACK = 1;
 const LOCK_WORD = 4;
 /** The offset added to the system clock: all its steps back, plus all advances by `raise()`. */
-const AHEAD = 3;
+const OFFSET = 3;
 /** Another thread may have read the clock slightly later. This much is not a step back. */
-const THREADS_APART_MS = 10;
+const THREAD_SKEW_MS = 10;
 /** A longer jump since the last reading is checked again under the lock. */
-const LONG_MS = 1000;
+const LONG_JUMP_MS = 1000;
 
 /** This thread's view of the shared state. The tools have none, so they use the system clock. */
 let shared: Float64Array = new Float64Array(2);
 
 /** Converts an expiry clock time to system time. 0 means no expiry and is preserved. */
 export function toWallMs(ms: number): number {
-  return ms === 0 ? 0 : Math.max(1, ms - shared[PUT_BACK]);
+  return ms === 0 ? 0 : Math.max(1, ms - shared[STEPPED_BACK]);
 }
 
 /** Converts a system time to expiry clock time. */
 export function fromWallMs(wallMs: number): number {
-  return wallMs + shared[PUT_BACK];
+  return wallMs + shared[STEPPED_BACK];
 }
 
 export class Clock {
-  readonly #cells: Float64Array<SharedArrayBuffer>;
+  readonly #state: Float64Array<SharedArrayBuffer>;
   readonly #words: Int32Array<SharedArrayBuffer>;
 
   /** `readWallMs` is an argument so that tests can control the system clock. */
   constructor(memory: SharedArrayBuffer, readonly readWallMs: () => number = Date.now) {
-    this.#cells = new Float64Array(memory);
+    this.#state = new Float64Array(memory);
     this.#words = new Int32Array(memory);
-    shared = this.#cells;
+    shared = this.#state;
   }
 
   /** The total by which the system clock has stepped back since startup. */
   get putBackMs(): number {
-    return this.#cells[PUT_BACK];
+    return this.#state[STEPPED_BACK];
   }
 
   /**
@@ -64,15 +64,15 @@ export class Clock {
    * because it is an aligned float64.
    */
   nowMs(): number {
-    const cells = this.#cells, latest = cells[LATEST];
+    const state = this.#state, latest = state[LATEST];
     // Read the offset first. If another thread notices a step in between, the result is then too
     // early, never too late.
-    const aheadMs = loadFloat(cells, AHEAD), ms = this.readWallMs() + aheadMs;
+    const offsetMs = loadFloat(state, OFFSET), ms = this.readWallMs() + offsetMs;
     const passedMs = ms - latest;
     // Do not store an unchanged time, which would invalidate the cache line on every other core.
-    if (passedMs <= 0 && passedMs >= -THREADS_APART_MS) return latest;
-    if (passedMs < 0 || passedMs > LONG_MS) return this.#look(ms);
-    cells[LATEST] = ms;
+    if (passedMs <= 0 && passedMs >= -THREAD_SKEW_MS) return latest;
+    if (passedMs < 0 || passedMs > LONG_JUMP_MS) return this.#recheck(ms);
+    state[LATEST] = ms;
     return ms;
   }
 
@@ -81,28 +81,28 @@ export class Clock {
    * must not reappear. Does not affect `toWallMs()`. Returns the size of the advance.
    */
   raise(ms: number): number {
-    const cells = this.#cells, words = this.#words;
+    const state = this.#state, words = this.#words;
     // A spin lock, held for only a few instructions.
     while (Atomics.compareExchange(words, LOCK_WORD, 0, 1) !== 0);
-    const missingMs = Math.max(0, ms - this.readWallMs() - cells[AHEAD]);
-    cells[AHEAD] += missingMs;
-    if (missingMs > 0) cells[LATEST] = Math.max(cells[LATEST], ms);
+    const missingMs = Math.max(0, ms - this.readWallMs() - state[OFFSET]);
+    state[OFFSET] += missingMs;
+    if (missingMs > 0) state[LATEST] = Math.max(state[LATEST], ms);
     Atomics.store(words, LOCK_WORD, 0);
     return missingMs;
   }
 
   /** Rereads the time under the lock, in case this thread was descheduled between its two reads. */
-  #look(seenMs: number): number {
-    const cells = this.#cells, words = this.#words;
+  #recheck(seenMs: number): number {
+    const state = this.#state, words = this.#words;
     // The thread that holds the lock is about to correct the time.
     if (Atomics.compareExchange(words, LOCK_WORD, 0, 1) !== 0) {
-      return Math.max(cells[LATEST], seenMs);
+      return Math.max(state[LATEST], seenMs);
     }
-    const latest = cells[LATEST], ms = this.readWallMs() + cells[AHEAD];
-    if (ms >= latest) cells[LATEST] = ms;
-    else if (latest - ms > THREADS_APART_MS) {
-      cells[PUT_BACK] += latest - ms;
-      cells[AHEAD] += latest - ms;
+    const latest = state[LATEST], ms = this.readWallMs() + state[OFFSET];
+    if (ms >= latest) state[LATEST] = ms;
+    else if (latest - ms > THREAD_SKEW_MS) {
+      state[STEPPED_BACK] += latest - ms;
+      state[OFFSET] += latest - ms;
     }
     Atomics.store(words, LOCK_WORD, 0);
     return Math.max(ms, latest);

@@ -59,10 +59,10 @@ const NODE_ID_BYTES = 20;
 
 const fail = (error: string, environment: boolean) =>
   scope.postMessage({ type: "failed", error, environment });
-const say = (level: "info" | "warning" | "error", text: string) =>
+const serverLog = (level: "info" | "warning" | "error", text: string) =>
   scope.postMessage({ type: "log", level, text });
-captureConsole((text) => say("warning", text));
-const errors = new NatsErrorLog((text) => say("warning", text));
+captureConsole((text) => serverLog("warning", text));
+const errors = new NatsErrorLog((text) => serverLog("warning", text));
 tellFailures((error) => fail(error, false), (error) => {
   // The NATS client removes its listeners from a socket that can still fail. It reconnects anyway.
   const isOfSocket = error instanceof Error &&
@@ -103,7 +103,7 @@ async function openNats(config: Config): Promise<Nats | null> {
   try {
     if (config.clusterCredentials !== null) Deno.readFileSync(config.clusterCredentials);
     step = `--cluster: cannot connect to NATS at ${hostsOf(config)}`;
-    const info = (text: string) => say("info", text), readFile = Deno.readFileSync;
+    const info = (text: string) => serverLog("info", text), readFile = Deno.readFileSync;
     const connection = await connectNats({ config, errors, readFile, info });
     void connection.closed().then((error) => {
       if (error) fail(`the connection to NATS has failed permanently: ${messageOf(error)}`, true);
@@ -112,7 +112,7 @@ async function openNats(config: Config): Promise<Nats | null> {
     const addresses = await announcedAddresses(config, () => localHostTo(connection.getServer()));
     step = `--cluster: cannot use JetStream at ${hostsOf(config)}`;
     const jetStream = await openJetStream(connection, config.clusterDomain, errors);
-    const streams = new GroupStreams(jetStream, config, say);
+    const streams = new GroupStreams(jetStream, config, serverLog);
     await streams.open();
     return { connection, streams, ...addresses };
   } catch (error) {
@@ -176,7 +176,10 @@ function startNode(start: LogThreadStart, board: ClusterBoard, nats: Nats): Node
     onUsersChanged: () => tellUsersChanged(false),
     onUsersLoaded: (names) => {
       if (names.length === 0) return;
-      say("info", `the shard group's runtime changes override these users: ${names.join(", ")}`);
+      serverLog(
+        "info",
+        `the shard group's runtime changes override these users: ${names.join(", ")}`,
+      );
       // These clients were admitted under the configured users.
       tellUsersChanged(true);
     },
@@ -202,12 +205,12 @@ function startNode(start: LogThreadStart, board: ClusterBoard, nats: Nats): Node
     onPrimary: (isPrimary) => bus.setPrimary(isPrimary),
     onReady: () => {
       if (!snapshots.hasSeeded && logBytesOf(dataDir) > 0) {
-        say("warning", `the WAL in ${dataDir} is ignored: the shard group has its own data`);
+        serverLog("warning", `the WAL in ${dataDir} is ignored: the shard group has its own data`);
       }
       scope.postMessage({ type: "loaded", serverId: NO_SERVER_ID });
     },
     onBroken: (why) => fail(why, false),
-    say,
+    serverLog,
   });
   bus.listen({
     onHeartbeat: (heartbeat, from) => node.onHeartbeat(heartbeat, from),
@@ -267,7 +270,7 @@ function createLoader(
   store.accessClock.at(Date.now());
   const clockKind = clockKindOf(evictionPolicy, isAdmitting);
   const loader = new FollowedLoader(store, start.config.keyBytesMax, clockKind, compressMinBytes);
-  loader.longNames.onWarning = (text) => say("warning", text);
+  loader.longNames.onWarning = (text) => serverLog("warning", text);
   const invalidator = new TrackingInvalidator({
     hasTrackingClients: trackerLook(start.messagesMemory as MessagesMemory),
     send: (keys) => inboxes.send(0, NODE_TOPIC.changedCopies, keys, NODE_DELIVERY_MS),
@@ -305,7 +308,10 @@ function loadDirectory(
   if (!isBackup && (group !== 1 || logBytesOf(dataDir) === 0)) return null;
   const result = recover(disk, loader);
   if ("error" in result) throw new Error(`${dataDir}: ${result.error}`);
-  say("info", `the shard group starts with the keys in ${dataDir}, unless another node is first`);
+  serverLog(
+    "info",
+    `the shard group starts with the keys in ${dataDir}, unless another node is first`,
+  );
   return manifest;
 }
 

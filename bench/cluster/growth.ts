@@ -22,7 +22,7 @@ export async function growUnderLoad(
 ): Promise<void> {
   const port = ports[0]!, sizes = () => Promise.all(ports.map((port) => ask({ port }, "DBSIZE")));
   await load(port, keys, (i) => ["SET", numberedKey("key", i), VALUE]);
-  printHead();
+  printHeader();
   for (const group of [2, 3]) {
     const write: Write = (client, i) => client.set(numberedKey("key", i % keys), VALUE);
     const row = await underLoad(port, write, () => processes.addGroups([group]));
@@ -50,11 +50,11 @@ export async function moveHashUnderLoad(ports: readonly number[], fields: number
   const row = await underLoad(source!.port, write, () => give(0, "1-16382"));
   const moved = await ask(target!, "HLEN", HASH);
   if (moved !== count) throw new Error(`the hash has ${moved} of ${count} fields`);
-  printHead();
+  printHeader();
   console.log(`| one hash | ${count} fields | ${row}`);
 }
 
-function printHead(): void {
+function printHeader(): void {
   console.log(
     "\n| migration | moved | seconds | writes meanwhile | p99, ms | worst, ms | errors |",
   );

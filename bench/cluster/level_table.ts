@@ -25,33 +25,33 @@ export interface Plan {
 }
 
 /** A configuration to measure: the commands that clients send in addition to the workload. */
-export interface Way {
+export interface Variant {
   readonly name: string;
   readonly opening?: string;
   readonly closing?: string;
   /** Reads are not measured, because this setting does not affect them. */
-  readonly isOfWritesOnly?: boolean;
+  readonly isWriteOnly?: boolean;
 }
 
-const WITH_WAIT = { closing: request(["WAIT", "1", "0"]), isOfWritesOnly: true };
-const atLevel = (level: string): Way => ({
+const WITH_WAIT = { closing: request(["WAIT", "1", "0"]), isWriteOnly: true };
+const atLevel = (level: string): Variant => ({
   name: `group, ${level}`,
   opening: request(["CLIENT", "CONSISTENCY", level]),
 });
 
-export const STANDALONE: Way = { name: "standalone, no persistence" };
+export const STANDALONE: Variant = { name: "standalone, no persistence" };
 
-export const GROUP_WAYS: readonly Way[] = [
+export const GROUP_VARIANTS: readonly Variant[] = [
   ...["ONE", "QUORUM", "ALL", "STRONG"].map(atLevel),
   { ...atLevel("ONE"), ...WITH_WAIT, name: "group, ONE, WAIT 1" },
 ];
 
-export const REDIS_WAYS: readonly Way[] = [
+export const REDIS_VARIANTS: readonly Variant[] = [
   { name: "Redis Cluster" },
   { name: "Redis Cluster, WAIT 1", ...WITH_WAIT },
 ];
 
-export function printHead(): void {
+export function printHeader(): void {
   console.log(
     "| | command | pipeline | per second | share of standalone | p50, ms | p99, ms | server's CPU, µs | others' CPU, µs |",
   );
@@ -59,7 +59,11 @@ export function printHead(): void {
 }
 
 /** The server and the load generator use several times the CPU until their code is optimized. */
-export async function warmUp({ port }: Measured, seconds: number, way?: Way): Promise<void> {
+export async function warmUp(
+  { port }: Measured,
+  seconds: number,
+  variant?: Variant,
+): Promise<void> {
   for (const pipeline of PIPELINES) {
     await generateLoad({
       ...LOAD_DEFAULTS,
@@ -70,7 +74,7 @@ export async function warmUp({ port }: Measured, seconds: number, way?: Way): Pr
       setPercent: 50,
       pipeline,
       seconds,
-      ...way?.opening === undefined ? {} : { opening: way.opening },
+      ...variant?.opening === undefined ? {} : { opening: variant.opening },
     });
   }
 }
@@ -79,22 +83,22 @@ export async function warmUp({ port }: Measured, seconds: number, way?: Way): Pr
  * Prints a row per command and pipeline depth: the run with the median throughput, and the median
  * ratio to the standalone server.
  */
-export async function measure(server: Measured, way: Way, plan: Plan): Promise<void> {
+export async function measure(server: Measured, variant: Variant, plan: Plan): Promise<void> {
   const { seconds, standalone } = plan;
-  for (const setPercent of way.isOfWritesOnly ? [100] : [100, 0]) {
+  for (const setPercent of variant.isWriteOnly ? [100] : [100, 0]) {
     for (const pipeline of PIPELINES) {
       const load = { setPercent, pipeline, seconds }, runs: Run[] = [], shares: number[] = [];
       const isCompared = setPercent === 100 && server !== standalone;
       for (let i = 0; i < plan.runs; i++) {
         const alone = isCompared ? await run(standalone, STANDALONE, load) : null;
-        runs.push(await run(server, way, load));
+        runs.push(await run(server, variant, load));
         if (alone !== null) shares.push(runs[i]!.perSecond / alone.perSecond);
       }
       const { perSecond, figures } = runs.sort((a, b) =>
         a.perSecond - b.perSecond
       )[plan.runs >> 1]!;
       const cells = [
-        way.name,
+        variant.name,
         setPercent === 100 ? "SET" : "GET",
         pipeline,
         Math.round(perSecond).toLocaleString("en"),
@@ -114,7 +118,7 @@ interface Run {
 
 async function run(
   server: Measured,
-  { name, opening, closing }: Way,
+  { name, opening, closing }: Variant,
   load: Pick<LoadSpec, "setPercent" | "pipeline" | "seconds">,
 ): Promise<Run> {
   const cpuUs = () => [

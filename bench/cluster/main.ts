@@ -13,7 +13,14 @@ import { killChildren } from "../peers/servers/children.ts";
 import { describeMachine } from "../peers/report/machine.ts";
 import { findPeers } from "../peers/servers/peers.ts";
 import { growUnderLoad, moveHashUnderLoad } from "./growth.ts";
-import { GROUP_WAYS, measure, printHead, REDIS_WAYS, STANDALONE, warmUp } from "./level_table.ts";
+import {
+  GROUP_VARIANTS,
+  measure,
+  printHeader,
+  REDIS_VARIANTS,
+  STANDALONE,
+  warmUp,
+} from "./level_table.ts";
 import { startRedisPair } from "./redis_pair.ts";
 
 const isToy = Deno.env.get("MAYFLY_BENCH_TOY") !== undefined;
@@ -63,7 +70,7 @@ async function withNodes(
 }
 
 async function compareLevels(): Promise<void> {
-  printHead();
+  printHeader();
   const peers = await findPeers([fileURLToPath(new URL("../..", import.meta.url))], scratchDir);
   const server = await peers.find(({ name }) => name === "mayfly")!.start({ workers: 1 });
   const standalone = { ...server, helperPids: [] }, plan = { seconds, runs, standalone };
@@ -75,14 +82,14 @@ async function compareLevels(): Promise<void> {
     const helperPids = [pidOf(`node ${other}`), ...logs];
     const group = { port: port!, pid: pidOf(`node ${port}`), helperPids };
     // Level ONE warms up the per-command code, and the default level warms up the per-batch code.
-    await warmUp(group, warmSeconds, GROUP_WAYS[0]);
+    await warmUp(group, warmSeconds, GROUP_VARIANTS[0]);
     await warmUp(group, warmSeconds * 3);
-    for (const way of GROUP_WAYS) await measure(group, way, plan);
+    for (const variant of GROUP_VARIANTS) await measure(group, variant, plan);
   });
   const { port, primary, replica, stop } = await startRedisPair(scratchDir);
   const pair = { port, pid: primary.pid, helperPids: [replica.pid] };
   await warmUp(pair, warmSeconds);
-  for (const way of REDIS_WAYS) await measure(pair, way, plan);
+  for (const variant of REDIS_VARIANTS) await measure(pair, variant, plan);
   await stop();
   await server.stop();
 }

@@ -4,7 +4,7 @@ import { type Child, startChild } from "../peers/servers/children.ts";
 import { freePort } from "../peers/servers/peers.ts";
 
 const START_MS_MAX = 20_000;
-const LOOK_MS = 50;
+const POLL_MS = 50;
 
 export interface RedisPair {
   readonly port: number;
@@ -40,8 +40,8 @@ export async function startRedisPair(scratchDir: string): Promise<RedisPair> {
     const [first, second] = [await open(ports[0]!), await open(ports[1]!)];
     const ask = async (client: RespClient, line: string) =>
       String(plain(await client.command(...line.split(" "))));
-    const until = (client: RespClient, line: string, isSo: (reply: string) => boolean) =>
-      eventually(line, async () => isSo(await ask(client, line)));
+    const until = (client: RespClient, line: string, isTrue: (reply: string) => boolean) =>
+      eventually(line, async () => isTrue(await ask(client, line)));
     await ask(first, "CLUSTER ADDSLOTSRANGE 0 16383");
     await ask(second, `CLUSTER MEET 127.0.0.1 ${ports[0]} ${buses[0]}`);
     const id = await ask(first, "CLUSTER MYID");
@@ -66,10 +66,10 @@ async function open(port: number): Promise<RespClient> {
   return client!;
 }
 
-async function eventually(what: string, isSo: () => Promise<boolean>): Promise<void> {
+async function eventually(what: string, isTrue: () => Promise<boolean>): Promise<void> {
   const endMs = performance.now() + START_MS_MAX;
-  while (!await isSo()) {
+  while (!await isTrue()) {
     if (performance.now() > endMs) throw new Error(`not within ${START_MS_MAX} ms: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
+    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
   }
 }

@@ -11,10 +11,10 @@ const WORDS =
     .split(" ");
 
 /** Returns a skewed random index, roughly like word frequencies. */
-const often = (random: Random, count: number) =>
+const skewedIndex = (random: Random, count: number) =>
   Math.floor((random.below(10_000) / 10_000) ** 3 * count);
 /** Returns a roughly normal value, sized like a component of a unit vector. */
-const part = (random: Random) =>
+const component = (random: Random) =>
   (random.below(65_536) + random.below(65_536) + random.below(65_536) - 98_304) / 1_600_000;
 
 function scores(random: Random, bytes: number): string {
@@ -38,7 +38,7 @@ function scores(random: Random, bytes: number): string {
 function completion(random: Random, bytes: number): string {
   let text = "";
   while (text.length < bytes) {
-    text += WORDS[often(random, WORDS.length)] + (random.below(12) === 0 ? ". " : " ");
+    text += WORDS[skewedIndex(random, WORDS.length)] + (random.below(12) === 0 ? ". " : " ");
   }
   const choices = [{ text, index: 0, finish_reason: "stop" }];
   return JSON.stringify({
@@ -49,13 +49,13 @@ function completion(random: Random, bytes: number): string {
 }
 
 function vector(random: Random, bytes: number): Uint8Array<ArrayBuffer> {
-  return new Uint8Array(Float32Array.from({ length: bytes >>> 2 }, () => part(random)).buffer);
+  return new Uint8Array(Float32Array.from({ length: bytes >>> 2 }, () => component(random)).buffer);
 }
 
 function vectorText(random: Random, bytes: number): string {
   const embedding = Array.from(
     { length: Math.ceil(bytes / 9) },
-    () => Number(part(random).toFixed(7)),
+    () => Number(component(random).toFixed(7)),
   );
   return JSON.stringify({ object: "embedding", embedding });
 }
@@ -68,14 +68,14 @@ function vectorBase64(random: Random, bytes: number): string {
 
 /** Generators by name. Each returns the value for a key number, truncated to exactly `bytes`. */
 export const RESULTS: Readonly<Record<string, (key: number, bytes: number) => Uint8Array>> = {
-  "labels and scores, JSON": cut(scores),
-  "completions, JSON": cut(completion),
-  "embeddings, JSON": cut(vectorText),
-  "embeddings, base64": cut(vectorBase64),
+  "labels and scores, JSON": truncated(scores),
+  "completions, JSON": truncated(completion),
+  "embeddings, JSON": truncated(vectorText),
+  "embeddings, base64": truncated(vectorBase64),
   "embeddings, float32": (key, bytes) => vector(randomFrom(key + 1), bytes),
 };
 
-function cut(make: (random: Random, bytes: number) => string) {
+function truncated(make: (random: Random, bytes: number) => string) {
   return (key: number, bytes: number) =>
     encoder.encode(make(randomFrom(key + 1), bytes)).subarray(0, bytes);
 }

@@ -93,7 +93,7 @@ function medians(all: readonly Measured[]): Measured {
   };
 }
 
-const told = ({ perSecond, p99Ms, cpuUs }: Measured) =>
+const format = ({ perSecond, p99Ms, cpuUs }: Measured) =>
   `${Math.round(perSecond)}/s, p99 ${p99Ms.toFixed(2)} ms, ${cpuUs.toFixed(1)} µs of CPU`;
 
 async function run(rounds: number, seconds: number, only: string): Promise<void> {
@@ -135,17 +135,17 @@ async function run(rounds: number, seconds: number, only: string): Promise<void>
         );
       }
       const our = medians(ours), their = medians(theirs);
-      console.log(`${name}\n  mayfly ${told(our)}`);
+      console.log(`${name}\n  mayfly ${format(our)}`);
       const ratio = median(ours.map((each, i) => each.perSecond / theirs[i].perSecond));
       if (barePath === null) {
         const keys = our.perSecond * keysPerRequest;
-        console.log(`  ${Math.round(keys)} keys/s\n  GET /get ${told(their)}`);
+        console.log(`  ${Math.round(keys)} keys/s\n  GET /get ${format(their)}`);
         console.log(`  ${(ratio * keysPerRequest).toFixed(1)} times its keys per second`);
         continue;
       }
       const p99Ratio = median(ours.map((each, i) => each.p99Ms / theirs[i].p99Ms));
       const cpuRatio = median(ours.map((each, i) => each.cpuUs / theirs[i].cpuUs));
-      console.log(`  bare   ${told(their)}`);
+      console.log(`  bare   ${format(their)}`);
       console.log(
         `  throughput ${ratio.toFixed(2)}, p99 ${p99Ratio.toFixed(2)}, CPU ${
           cpuRatio.toFixed(2)

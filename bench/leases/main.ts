@@ -3,7 +3,13 @@
 import { Command } from "commander";
 import { connect, type RespClient } from "../../tests/support/resp_client.ts";
 import { startServer } from "../../tests/support/server.ts";
-import { type Asker, askPlainly, askPolling, askWithLease, askWithSoftEnd } from "./askers.ts";
+import {
+  type Fetcher,
+  fetchPlainly,
+  fetchPolling,
+  fetchWithLease,
+  fetchWithSoftTtl,
+} from "./fetchers.ts";
 import { cpuUsFromStat } from "../peers/servers/process_cpu.ts";
 import { ModelLedger } from "./model_ledger.ts";
 import { createZipf } from "./zipf.ts";
@@ -27,7 +33,7 @@ const {
   seconds,
 } = options;
 
-async function measure(name: string, ask: Asker, flags: readonly string[] = []): Promise<void> {
+async function measure(name: string, ask: Fetcher, flags: readonly string[] = []): Promise<void> {
   await using server = await startServer({ workers: 2, flags });
   const clients: RespClient[] = [];
   for (let i = 0; i < clientCount; i++) {
@@ -64,8 +70,8 @@ console.log(
   "| | requests | model calls | calls for each value that was needed | p99, ms | server's CPU, µs a request |",
 );
 console.log("|---|---|---|---|---|---|");
-await measure("GET and SET", askPlainly);
-await measure("GET and SET with a rule", askPlainly, ["--cache-rule", "answer:* coalesce=10s"]);
-await measure("lock and polling", askPolling);
-await measure("GETLEASE", askWithLease);
-await measure("GETLEASE and a soft TTL", askWithSoftEnd);
+await measure("GET and SET", fetchPlainly);
+await measure("GET and SET with a rule", fetchPlainly, ["--cache-rule", "answer:* coalesce=10s"]);
+await measure("lock and polling", fetchPolling);
+await measure("GETLEASE", fetchWithLease);
+await measure("GETLEASE and a soft TTL", fetchWithSoftTtl);

@@ -5,7 +5,7 @@ export class ModelLedger {
   /** Calls that started while another for the key was running, or while its value was fresh. */
   wasted = 0;
   readonly #modelMs: number;
-  readonly #underWay = new Map<string, number>();
+  readonly #running = new Map<string, number>();
   readonly #freshUntilMs = new Map<string, number>();
 
   constructor(modelMs: number) {
@@ -18,14 +18,14 @@ export class ModelLedger {
     freshMs: number,
     store: (value: string) => Promise<void>,
   ): Promise<void> {
-    const others = this.#underWay.get(key) ?? 0;
+    const others = this.#running.get(key) ?? 0;
     this.calls++;
     if (others > 0 || performance.now() < (this.#freshUntilMs.get(key) ?? 0)) this.wasted++;
-    this.#underWay.set(key, others + 1);
+    this.#running.set(key, others + 1);
     await new Promise((resolve) => setTimeout(resolve, this.#modelMs));
     // Measured from before the write, so the server cannot expire the key any earlier.
     this.#freshUntilMs.set(key, performance.now() + freshMs);
     await store("v".repeat(200));
-    this.#underWay.set(key, this.#underWay.get(key)! - 1);
+    this.#running.set(key, this.#running.get(key)! - 1);
   }
 }

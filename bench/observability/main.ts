@@ -27,7 +27,7 @@ const RUN_SECONDS_MAX = 300;
 const START_MS_MAX = 30_000;
 const DASHBOARD_MS_MAX = 10_000;
 /** The target: at most 5 % overhead. */
-const BAR = 1.05;
+const RATIO_MAX = 1.05;
 /** The server modules to replace, and their stubs in this folder. */
 const SILENT: Readonly<Record<string, string>> = {
   "src/engine/batch_accounts.ts": "silent_accounts.ts",
@@ -155,27 +155,27 @@ async function run(options: Options): Promise<void> {
   console.log(`${machine.cpu}, ${machine.cores} cores, Deno ${machine.deno}`);
   const folder = await Deno.makeTempDir({ prefix: "mayfly_observability_" });
   try {
-    const telling = await start(null), silent = await start(await silentConfig(folder));
+    const instrumented = await start(null), silent = await start(await silentConfig(folder));
     await assertSilent(program, silent, options);
-    const messages = await openDashboard(telling.httpPort);
+    const messages = await openDashboard(instrumented.httpPort);
     for (const workload of WORKLOADS) {
       // Fill and warm up both servers before the first pair.
       const load = { ...workload, command: "set", pipeline: 16, share: 1 } as const;
-      for (const server of [telling, silent]) {
+      for (const server of [instrumented, silent]) {
         await measure(program, server, load, options);
         await measure(program, server, workload, options);
       }
       const ratios: number[] = [], ours: number[] = [], theirs: number[] = [];
       for (let pair = 0; pair < options.pairs; pair++) {
         // Alternate the order, so that drift affects both servers equally.
-        const order = pair % 2 === 0 ? [telling, silent] : [silent, telling];
+        const order = pair % 2 === 0 ? [instrumented, silent] : [silent, instrumented];
         const cpuUs = new Map<Server, number>();
         for (const server of order) {
           cpuUs.set(server, await measure(program, server, workload, options));
         }
-        ours.push(cpuUs.get(telling)!);
+        ours.push(cpuUs.get(instrumented)!);
         theirs.push(cpuUs.get(silent)!);
-        ratios.push(cpuUs.get(telling)! / cpuUs.get(silent)!);
+        ratios.push(cpuUs.get(instrumented)! / cpuUs.get(silent)!);
       }
       const ratio = median(ratios), sorted = ratios.toSorted((a, b) => a - b);
       console.log(
@@ -183,7 +183,9 @@ async function run(options: Options): Promise<void> {
           median(theirs).toFixed(2)
         } µs of CPU; median of ${options.pairs} pairs ${ratio.toFixed(3)} (${
           sorted[0].toFixed(3)
-        } to ${sorted.at(-1)!.toFixed(3)}), ${ratio <= BAR ? "within" : "above"} ${BAR}`,
+        } to ${sorted.at(-1)!.toFixed(3)}), ${
+          ratio <= RATIO_MAX ? "within" : "above"
+        } ${RATIO_MAX}`,
       );
     }
     console.log(`the dashboard got ${messages()} messages meanwhile`);

@@ -1,6 +1,6 @@
 // Reads the --config file, and rewrites it for CONFIG REWRITE.
 import { decodeText, encodeLike } from "../config/typed_text.ts";
-import { isDenied, reasonOf } from "./file_trouble.ts";
+import { isDenied, reasonOf } from "./file_errors.ts";
 
 const FILE_BYTES_MAX = 1_048_576;
 

@@ -2,7 +2,7 @@
 
 import { isPassword } from "../config/flags.ts";
 import { decodeText, hiddenTrouble } from "../config/typed_text.ts";
-import { reasonOf } from "./file_trouble.ts";
+import { reasonOf } from "./file_errors.ts";
 
 /** Enough for 512 characters of UTF-8 and a line ending. */
 const FILE_BYTES_MAX = 4096;

@@ -8,20 +8,20 @@ import { platform } from "../runtime/platform.ts";
 import { type Listen, type ProbedPorts, probePorts } from "./port_probe.ts";
 
 /** How long to wait for another server to release the lock. */
-const TURN_MS_MAX = 30_000;
-const LOOK_MS = 10;
+const LOCK_WAIT_MS_MAX = 30_000;
+const POLL_MS = 10;
 
 /** Binds an abstract Unix socket. Returns null if another process has bound it. */
-type Take = (name: string) => { close(): void } | null;
+type TryLock = (name: string) => { close(): void } | null;
 
 export class PortClaims {
   readonly #listen: Listen;
-  readonly #take: Take;
-  readonly #turns: { close(): void }[] = [];
+  readonly #tryLock: TryLock;
+  readonly #locks: { close(): void }[] = [];
 
-  constructor(listen: Listen = Deno.listen, take: Take = takeName) {
+  constructor(listen: Listen = Deno.listen, tryLock: TryLock = bindAbstractSocket) {
     this.#listen = listen;
-    this.#take = take;
+    this.#tryLock = tryLock;
   }
 
   /**
@@ -32,7 +32,7 @@ export class PortClaims {
     port: number,
     flag?: string,
   ): Promise<{ readonly ok: ProbedPorts } | { readonly error: string }> {
-    const endMs = performance.now() + TURN_MS_MAX;
+    const endMs = performance.now() + LOCK_WAIT_MS_MAX;
     for (;;) {
       let wanted = port;
       if (port === 0) {
@@ -40,31 +40,31 @@ export class PortClaims {
         if ("error" in free) return free;
         wanted = free.ok.port;
       }
-      const turn = this.#take(`\0mayfly-starts-on-port-${wanted}`);
-      if (turn !== null) {
+      const lock = this.#tryLock(`\0mayfly-starts-on-port-${wanted}`);
+      if (lock !== null) {
         // Probe only under the lock: two simultaneous probes would each find the port in use.
         const probed = probePorts(hosts, wanted, this.#listen, flag);
         if ("ok" in probed) {
-          this.#turns.push(turn);
+          this.#locks.push(lock);
           return probed;
         }
-        turn.close();
+        lock.close();
         if (port !== 0) return probed;
       }
       if (performance.now() > endMs) {
         return { error: `timed out waiting for another server that is starting on port ${wanted}` };
       }
-      if (port !== 0) await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
+      if (port !== 0) await new Promise((resolve) => setTimeout(resolve, POLL_MS));
     }
   }
 
   /** Releases the locks. Call once the workers listen, so that other servers' probes fail. */
   release(): void {
-    for (const turn of this.#turns.splice(0)) turn.close();
+    for (const lock of this.#locks.splice(0)) lock.close();
   }
 }
 
-function takeName(path: string): { close(): void } | null {
+function bindAbstractSocket(path: string): { close(): void } | null {
   if (!platform.hasReusePort) return { close() {} };
   try {
     return Deno.listen({ transport: "unix", path });

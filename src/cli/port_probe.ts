@@ -71,11 +71,11 @@ function probeOnce(
 /**
  * These addresses exist whenever their family does. Any other unavailable address may be a typo.
  */
-const ALWAYS_THERE: readonly string[] = ["127.0.0.1", "0.0.0.0", "::1", "::"];
+const LOOPBACK_AND_WILDCARD: readonly string[] = ["127.0.0.1", "0.0.0.0", "::1", "::"];
 
 function lacksFamily(host: string, error: unknown): boolean {
   if ((error as { code?: string }).code === "EAFNOSUPPORT") return true;
-  return error instanceof Deno.errors.AddrNotAvailable && ALWAYS_THERE.includes(host);
+  return error instanceof Deno.errors.AddrNotAvailable && LOOPBACK_AND_WILDCARD.includes(host);
 }
 
 function reasonOf(error: unknown, flag: string): string {

@@ -22,14 +22,14 @@ export function readyLine(config: Config): string {
     `maxmemory ${formatMemorySize(maxmemoryBytes)}`,
     ...dashboardPort === null ? [] : [
       `dashboard ${httpPort === null ? "https" : "http"}://${
-        hostAndPort(visited(hosts), dashboardPort)
+        hostAndPort(dashboardHost(hosts), dashboardPort)
       }/`,
     ],
   ].join(", ");
 }
 
 /** Chooses the host of the dashboard URL, preferring a loopback address. */
-function visited(hosts: readonly string[]): string {
+function dashboardHost(hosts: readonly string[]): string {
   const host = hosts.find(isLoopback) ?? hosts[0];
   // A browser cannot open a wildcard address.
   return host === "0.0.0.0" ? "127.0.0.1" : host === "::" ? "::1" : host;

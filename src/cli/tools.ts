@@ -13,13 +13,13 @@ import { walCommand } from "./wal/wal.ts";
 export { HELP_COLUMNS };
 
 /** A tool's exit code and its one-line error, if any. */
-type ToolEnd = { readonly exitCode: number; readonly error?: string };
+type ToolResult = { readonly exitCode: number; readonly error?: string };
 
 const EXIT_FAILED = 1;
 const EXIT_USAGE = 2;
 
 /** Runs the tool named by `argv[0]`. */
-export async function runTool(argv: readonly string[], output: ToolOutput): Promise<ToolEnd> {
+export async function runTool(argv: readonly string[], output: ToolOutput): Promise<ToolResult> {
   const program = new Command("mayfly").exitOverride();
   for (
     const tool of [
@@ -34,21 +34,21 @@ export async function runTool(argv: readonly string[], output: ToolOutput): Prom
     program.addCommand(layOutHelp(tool, output.columns, output.print));
   }
   try {
-    await program.parseAsync(spelledFor(program, argv), { from: "user" });
+    await program.parseAsync(normalizeFlags(program, argv), { from: "user" });
     return { exitCode: 0 };
   } catch (error) {
     const text = (error as Error).message.replace(/^error: /, "").replace(/\s*\n\s*/g, " ");
     if (error instanceof ToolFailure) return { exitCode: error.exitCode, error: text };
     if (!(error instanceof CommanderError)) return { exitCode: EXIT_FAILED, error: text };
     if (error.exitCode === 0) return { exitCode: 0 };
-    const isOfFlags = /unknownOption|excessArguments/.test(error.code);
-    const step = isOfFlags ? `; mayfly ${argv[0]} --help lists the flags` : "";
+    const isFlagError = /unknownOption|excessArguments/.test(error.code);
+    const step = isFlagError ? `; mayfly ${argv[0]} --help lists the flags` : "";
     return { exitCode: EXIT_USAGE, error: step === "" ? text : text.replace(/\.$/, "") + step };
   }
 }
 
 /** Normalizes the spelling of a tool's flags for commander. Throws a CommanderError if invalid. */
-function spelledFor(program: Command, argv: readonly string[]): string[] {
+function normalizeFlags(program: Command, argv: readonly string[]): string[] {
   const [name, ...rest] = argv;
   const { options, commands } = program.commands.find((tool) => tool.name() === name)!;
   // A tool with subcommands has no flags of its own, and its word order must be preserved.

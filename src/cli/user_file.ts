@@ -1,7 +1,7 @@
 // Reads and writes the --aclfile.
 import { decodeText, hiddenTrouble } from "../config/typed_text.ts";
 import { writeConfigText } from "./config_store.ts";
-import { reasonOf } from "./file_trouble.ts";
+import { reasonOf } from "./file_errors.ts";
 
 const FILE_BYTES_MAX = 67_108_864;
 
@@ -15,8 +15,8 @@ export function readUserFile(path: string): { readonly ok: string } | { readonly
     }
     const text = decodeText(Deno.readFileSync(path));
     if ("error" in text) return { error: `${cannot}: ${text.error}` };
-    const trouble = hiddenLine(text.ok);
-    return trouble === null ? text : { error: `${cannot}: ${trouble}` };
+    const problem = invisibleCharacterError(text.ok);
+    return problem === null ? text : { error: `${cannot}: ${problem}` };
   } catch (error) {
     return { error: `${cannot}: ${reasonOf(error)}` };
   }
@@ -26,13 +26,13 @@ export function readUserFile(path: string): { readonly ok: string } | { readonly
  * Returns an error if a user name or password contains an invisible character, which nobody could
  * type. Checks only handwritten lines, which it recognizes by their cleartext password.
  */
-function hiddenLine(text: string): string | null {
+function invisibleCharacterError(text: string): string | null {
   const lines = text.split(/\r\n|\r|\n/);
   for (let i = 0; i < lines.length; i++) {
     const [, name, ...rules] = lines[i].trim().split(/\s+/);
     const passwords = rules.filter((rule) => rule[0] === ">");
-    const trouble = passwords.length === 0 ? null : hiddenTrouble([name, ...passwords].join(" "));
-    if (trouble !== null) return `line ${i + 1} ${trouble}`;
+    const problem = passwords.length === 0 ? null : hiddenTrouble([name, ...passwords].join(" "));
+    if (problem !== null) return `line ${i + 1} ${problem}`;
   }
   return null;
 }

@@ -1,5 +1,5 @@
 // Loads the state from which a node replays the replication log: a snapshot, seed data or nothing.
-import { type Seed, SnapshotDamaged, type SnapshotPosition } from "./migration/group_snapshots.ts";
+import { type Seed, SnapshotCorrupt, type SnapshotPosition } from "./migration/group_snapshots.ts";
 import type { NodeOptions } from "./node_options.ts";
 import { NO_RECORD } from "./replication/batch.ts";
 import { beginsHistory } from "./replication/log_history.ts";
@@ -23,10 +23,10 @@ export async function loadInitialState(
   if (renewal !== null) {
     const { sequence } = renewal.record;
     const position = await snapshots.load(renewal.snapshot).catch((error) => {
-      throw error instanceof SnapshotDamaged ? new SnapshotDamaged(error.message, sequence) : error;
+      throw error instanceof SnapshotCorrupt ? new SnapshotCorrupt(error.message, sequence) : error;
     });
     if (position !== null) return position;
-    throw new SnapshotDamaged("the snapshot from which the log restarts is missing", sequence);
+    throw new SnapshotCorrupt("the snapshot from which the log restarts is missing", sequence);
   }
   const position = await snapshots.load(undefined);
   if (position !== null) return position;
@@ -37,5 +37,5 @@ export async function loadInitialState(
     return seed === null ? EMPTY : { ...EMPTY, seed };
   }
   if (beginsHistory(logInfo)) return EMPTY;
-  throw new SnapshotDamaged("the log was trimmed, and its snapshot is missing", logInfo.first);
+  throw new SnapshotCorrupt("the log was trimmed, and its snapshot is missing", logInfo.first);
 }

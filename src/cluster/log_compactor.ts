@@ -48,7 +48,7 @@ const EXHAUSTED_MS = 5000;
 const WAIT_OVER_MS = 1000;
 
 export interface CompactorOptions
-  extends Pick<NodeOptions, "snapshots" | "ring" | "log" | "usage" | "store" | "say"> {
+  extends Pick<NodeOptions, "snapshots" | "ring" | "log" | "usage" | "store" | "serverLog"> {
   readonly member: GroupMember;
   readonly sender: BatchSender;
   readonly heartbeats: Heartbeats;
@@ -128,7 +128,7 @@ export class LogCompactor {
   /** Call several times a second on the primary. */
   tick(): void {
     const nowMs = performance.now();
-    this.#boundWaiting(nowMs);
+    this.#limitWaiting(nowMs);
     if (this.#tasks > 0) return;
     const hasShrunk = this.#options.store.account.usedBytes < this.#failedAtBytes * SHRUNK_SHARE;
     if ((nowMs >= this.#retryAtMs || hasShrunk) && this.#isDue(nowMs)) {
@@ -162,7 +162,7 @@ export class LogCompactor {
   }
 
   /** Turns a wait for space into errors once no snapshot is likely to end it. */
-  #boundWaiting(nowMs: number): void {
+  #limitWaiting(nowMs: number): void {
     if (this.#options.ring.takeMissingSpace() === 0) return;
     if (nowMs - this.#missedAtMs > WAIT_OVER_MS) this.#waitingSinceMs = nowMs;
     this.#missedAtMs = nowMs;
@@ -178,7 +178,9 @@ export class LogCompactor {
   #isDue(nowMs: number): boolean {
     const { ring, heartbeats } = this.#options, { logBytes, logRecords } = this.#usage;
     const peers = heartbeats.peers(nowMs);
-    if (logBytes > Math.max(this.#room(WRITABLE_SHARE), ring.capacityBytes >> 3)) return true;
+    if (logBytes > Math.max(this.#freeLogBytes(WRITABLE_SHARE), ring.capacityBytes >> 3)) {
+      return true;
+    }
     if (nowMs - this.#finishedAtMs >= REPEAT_MS) {
       const isRequested = peers.some(({ needsSnapshotAfter = -Infinity }) =>
         needsSnapshotAfter >= this.#snapshotSequence
@@ -203,14 +205,14 @@ export class LogCompactor {
   }
 
   /** How much the log may still grow. Writes leave space for the next snapshot. */
-  #room(share: number): number {
+  #freeLogBytes(share: number): number {
     const { logBytes, logBytesMax, freeBytes } = this.#usage;
-    const logRoom = logBytesMax * share - logBytes;
-    if (share === DELETABLE_SHARE) return Math.min(logRoom, freeBytes * share);
+    const logFreeBytes = logBytesMax * share - logBytes;
+    if (share === DELETABLE_SHARE) return Math.min(logFreeBytes, freeBytes * share);
     const { usedBytes } = this.#options.store.account;
     const nextSnapshotBytes = Math.min(this.#snapshotBytes + logBytes, usedBytes);
     // Halved, because each byte written to the log may be stored again in that snapshot.
-    return Math.min(logRoom, (freeBytes - nextSnapshotBytes) / 2 * share);
+    return Math.min(logFreeBytes, (freeBytes - nextSnapshotBytes) / 2 * share);
   }
 
   async #poll(): Promise<void> {
@@ -221,7 +223,7 @@ export class LogCompactor {
 
   #limitWriters(): void {
     const { ring, store } = this.#options, { logBytes } = this.#usage;
-    let room = this.#room(this.shortage === null ? WRITABLE_SHARE : DELETABLE_SHARE);
+    let room = this.#freeLogBytes(this.shortage === null ? WRITABLE_SHARE : DELETABLE_SHARE);
     // Waiting helps only if a snapshot is due and likely to succeed.
     if (logBytes >= CLUSTER_COMPACT_BYTES_MIN && this.#failures === 0) {
       const dataBytes = Math.max(store.account.usedBytes, this.#snapshotBytes);
@@ -290,20 +292,20 @@ export class LogCompactor {
   }
 
   #setShortage(reason: string | null): void {
-    const { say, onShortage } = this.#options,
+    const { serverLog, onShortage } = this.#options,
       isSame = (reason === null) === (this.shortage === null);
     this.shortage = reason;
     if (isSame) return;
     this.#missedAtMs = this.#exhaustedUntilMs = -Infinity;
     // Stop writes before raising the limit, or they would use the space reserved for deletions.
     if (reason !== null) onShortage();
-    else say("info", "JetStream has space again: writes are accepted");
+    else serverLog("info", "JetStream has space again: writes are accepted");
     this.#limitWriters();
   }
 
   #background(action: string, task: () => Promise<void>): void {
     void this.#run(task).then((error) => {
-      if (error !== null) this.#options.say("warning", `cannot ${action}: ${error}`);
+      if (error !== null) this.#options.serverLog("warning", `cannot ${action}: ${error}`);
     });
   }
 

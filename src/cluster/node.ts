@@ -12,7 +12,7 @@ import { Catalog } from "./catalog.ts";
 import { ClientAccess } from "./client_access.ts";
 import { type InitialState, loadInitialState } from "./initial_state.ts";
 import { LogCompactor } from "./log_compactor.ts";
-import { SnapshotDamaged } from "./migration/group_snapshots.ts";
+import { SnapshotCorrupt } from "./migration/group_snapshots.ts";
 import { SlotManager } from "./migration/slot_manager.ts";
 import type { SlotTableEntry } from "./migration/slot_table.ts";
 import type { NodeOptions } from "./node_options.ts";
@@ -160,16 +160,22 @@ export class Node implements StateActions {
 
   /** Continues with this node's data, at an operator's request. Returns an error, or null. */
   async recover(): Promise<string | null> {
-    const { member } = this, { say } = this.#options, obstacle = member.obstacle(nowMs());
+    const { member } = this, { serverLog } = this.#options, obstacle = member.obstacle(nowMs());
     if (member.isLogFull(nowMs()) || member.role === "primary" && this.#compactor.shortage) {
-      say("warning", "deleting the replication log and its snapshots on request, to free space");
+      serverLog(
+        "warning",
+        "deleting the replication log and its snapshots on request, to free space",
+      );
       await this.#compactor.discardStorage();
       return null;
     }
     if (obstacle === null) return "this node is not waiting for an operator";
     const hasPrimary = this.#heartbeats.peers(nowMs()).some(({ role }) => role === "primary");
     if (obstacle.kind === "gap" && hasPrimary) return "the primary has all data, and will send it";
-    say("warning", `continuing with this node's data at record ${member.last.sequence} on request`);
+    serverLog(
+      "warning",
+      `continuing with this node's data at record ${member.last.sequence} on request`,
+    );
     member.force();
     return null;
   }
@@ -228,7 +234,7 @@ export class Node implements StateActions {
   }
 
   becomePrimary(isRenewed: boolean): void {
-    const { ring, store, settings, board, clock, say, onPrimary } = this.#options;
+    const { ring, store, settings, board, clock, serverLog, onPrimary } = this.#options;
     const catalog = this.#catalog;
     if (isRenewed) this.#sender.reset();
     this.#isClean = false;
@@ -238,7 +244,7 @@ export class Node implements StateActions {
     const raisedMs = clock.raise(fromWallMs(this.member.clockMs));
     if (raisedMs > CLOCK_SKEW_WARNING_MS) {
       const skewS = (raisedMs / 1000).toFixed(1);
-      say("warning", `the previous primary's clock was ${skewS} s ahead: keys expire by it`);
+      serverLog("warning", `the previous primary's clock was ${skewS} s ahead: keys expire by it`);
     }
     this.#heartbeats.becomePrimary();
     store.account.limitBytes = settings.maxmemoryBytes;
@@ -288,13 +294,17 @@ export class Node implements StateActions {
   }
 
   save(): void {
-    const { node, snapshots, say } = this.#options, id = `renewal-${node}-${Math.floor(nowMs())}`;
+    const { node, snapshots, serverLog } = this.#options,
+      id = `renewal-${node}-${Math.floor(nowMs())}`;
     const position = { records: null, coveredBy: 0, slots: this.slots.entries };
-    say("warning", "the replication log has lost records: rebuilding it from this node's data");
+    serverLog(
+      "warning",
+      "the replication log has lost records: rebuilding it from this node's data",
+    );
     snapshots.save(id, () => Promise.resolve(position)).then(
       () => this.member.saved(id, nowMs()),
       ({ message }) => {
-        say("warning", `cannot save the snapshot from which the log restarts: ${message}`);
+        serverLog("warning", `cannot save the snapshot from which the log restarts: ${message}`);
         this.member.saved(null, nowMs());
       },
     );
@@ -303,13 +313,15 @@ export class Node implements StateActions {
   // ---- the store --------------------------------------------------------------------------------
 
   async #load(renewal: Renewal | null): Promise<void> {
-    const { board, store, say } = this.#options;
+    const { board, store, serverLog } = this.#options;
     this.#clients.pause();
     this.#isClean = false;
     board.role = states.NODE_LOADING;
     board.expiryBoundMs = 0;
     if (this.#loadCount++ > 0) {
-      if (this.#loadedAt === null) say("warning", "this node cannot follow the log: reloading");
+      if (this.#loadedAt === null) {
+        serverLog("warning", "this node cannot follow the log: reloading");
+      }
       await sleep(RELOAD_MS);
     }
     for (; !this.#hasEnded; await sleep(RELOAD_MS)) {
@@ -319,7 +331,7 @@ export class Node implements StateActions {
       store.ruleState.hasTransientKeys = false;
       store.account.limitBytes = REPLICA_LIMIT_BYTES;
       const state = await loadInitialState(this.#options, renewal).catch((error) => {
-        if (error instanceof SnapshotDamaged) this.#heartbeats.needsSnapshotAfter = error.sequence;
+        if (error instanceof SnapshotCorrupt) this.#heartbeats.needsSnapshotAfter = error.sequence;
         // A later snapshot may have replaced the renewal's.
         renewal = null;
         this.#loadError = `cannot load the shard group's data: ${error.message}`;
@@ -388,7 +400,7 @@ export class Node implements StateActions {
     if (member.role !== this.#announcedRole) this.#beat();
     if (member.role === "loading") return this.#clients.pause();
     if (member.role === "primary") this.#compactor.tick();
-    else if (!this.#isClean || !member.isCaughtUp || !this.#mayHoldAll()) return;
+    else if (!this.#isClean || !member.isCaughtUp || !this.#mayHaveAllData()) return;
     this.#loadedAt = this.#loadError = this.#heartbeats.needsSnapshotAfter = null;
     if (!this.#clients.isReady) this.#options.onUsersLoaded(this.#catalog.overriddenUsers);
     this.#clients.serve();
@@ -396,7 +408,7 @@ export class Node implements StateActions {
   }
 
   /** An empty replica must not serve while another node is about to rebuild the log. */
-  #mayHoldAll(): boolean {
+  #mayHaveAllData(): boolean {
     if (this.member.last.sequence > 0) return true;
     // The other nodes' heartbeats need time to arrive.
     return nowMs() - this.#startedAtMs >= SUSPECT_MS &&
@@ -405,7 +417,9 @@ export class Node implements StateActions {
 
   /** Reports what keeps the node from working, and restricts a primary's clients accordingly. */
   #checkHealth(): void {
-    const { log, say } = this.#options, { member } = this, obstacle = member.obstacle(nowMs());
+    const { log, serverLog } = this.#options,
+      { member } = this,
+      obstacle = member.obstacle(nowMs());
     const silentMs = nowMs() - this.#committedAtMs, { shortage } = this.#compactor;
     const isPrimary = member.role === "primary", isFull = member.isLogFull(nowMs());
     this.#obstacleSinceMs = obstacle === null ? Infinity : Math.min(this.#obstacleSinceMs, nowMs());
@@ -422,8 +436,8 @@ export class Node implements StateActions {
       problem = describeObstacle(obstacle!);
     }
     if (problem !== this.#problem) {
-      if (problem !== null) say("error", problem);
-      else say("info", "the replication log works again");
+      if (problem !== null) serverLog("error", problem);
+      else serverLog("info", "the replication log works again");
       this.#problem = problem;
       this.#publish();
     }
@@ -440,7 +454,7 @@ export class Node implements StateActions {
     if (nowMs() - this.#spaceFreedAtMs < FREE_SPACE_MS) return;
     this.#spaceFreedAtMs = nowMs();
     this.#compactor.freeSpace().catch(({ message }) =>
-      this.#options.say("warning", `cannot clean up JetStream: ${message}`)
+      this.#options.serverLog("warning", `cannot clean up JetStream: ${message}`)
     );
   }
 
@@ -451,13 +465,13 @@ export class Node implements StateActions {
 
   #beat(): void {
     if (this.#hasEnded) return;
-    const { name, say, announceSlots } = this.#options, { role, last, isAhead } = this.member;
+    const { name, serverLog, announceSlots } = this.#options, { role, last, isAhead } = this.member;
     if (!isAhead && nowMs() - this.#committedAtMs < LEASE_MS) this.#heartbeats.prune(nowMs());
     this.#heartbeats.beat(nowMs());
     this.#publish();
     if (role !== this.#announcedRole) {
       this.#announcedRole = role;
-      say("info", `cluster ${name}: this node is ${role}, epoch ${last.epoch.number}`);
+      serverLog("info", `cluster ${name}: this node is ${role}, epoch ${last.epoch.number}`);
     }
     if (role !== "primary" || nowMs() - this.#slotsAnnouncedAtMs < ANNOUNCE_SLOTS_MS) return;
     this.#slotsAnnouncedAtMs = nowMs();

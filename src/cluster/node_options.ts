@@ -70,5 +70,5 @@ export interface NodeOptions {
   /** Called when the process has to exit. */
   readonly onBroken: (why: string) => void;
   /** Writes to the server log. */
-  readonly say: (level: "info" | "warning" | "error", text: string) => void;
+  readonly serverLog: (level: "info" | "warning" | "error", text: string) => void;
 }

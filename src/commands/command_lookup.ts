@@ -3,7 +3,7 @@
 /** Clears the ASCII case bit in each of four bytes. */
 const FOLD = 0xdfdfdfdf | 0;
 /** Words per bucket: the name's first 8 bytes, its length, and its row + 1 (0 if empty). */
-const PLACE_WORDS = 4;
+const BUCKET_WORDS = 4;
 
 /**
  * An open-addressing table over case-folded names. It is at most a quarter full, so almost every
@@ -27,7 +27,7 @@ export class CommandLookup {
     const bits = Math.ceil(Math.log2(names.length * 4)) + 1;
     this.#shift = 32 - bits;
     this.#mask = 2 ** bits - 1;
-    this.#table = new Int32Array(2 ** bits * PLACE_WORDS);
+    this.#table = new Int32Array(2 ** bits * BUCKET_WORDS);
     this.#names.forEach((name, row) => this.#insert(name, row));
   }
 
@@ -45,16 +45,16 @@ export class CommandLookup {
       if (length < 8) second &= (1 << ((length - 4) << 3)) - 1;
     }
     const table = this.#table, mask = this.#mask;
-    for (let place = placeOf(first, second, this.#shift);; place = (place + 1) & mask) {
-      const at = place * PLACE_WORDS, row = table[at + 3] - 1;
+    for (let bucket = bucketOf(first, second, this.#shift);; bucket = (bucket + 1) & mask) {
+      const at = bucket * BUCKET_WORDS, row = table[at + 3] - 1;
       if (row < 0) return -1;
       if (table[at] !== first || table[at + 1] !== second || table[at + 2] !== length) continue;
       const from = this.#checkFrom[row];
-      if (length <= from || this.#isRest(row, bytes, start, end, from)) return row;
+      if (length <= from || this.#restMatches(row, bytes, start, end, from)) return row;
     }
   }
 
-  #isRest(row: number, bytes: Uint8Array, start: number, end: number, from: number): boolean {
+  #restMatches(row: number, bytes: Uint8Array, start: number, end: number, from: number): boolean {
     const name = this.#names[row];
     for (let i = from; i < end - start; i++) {
       let byte = bytes[start + i];
@@ -68,17 +68,17 @@ export class CommandLookup {
     const view = new DataView(new ArrayBuffer(Math.max(8, name.length)));
     for (let i = 0; i < name.length; i++) view.setUint8(i, name.charCodeAt(i));
     const first = view.getInt32(0, true) & FOLD, second = view.getInt32(4, true) & FOLD;
-    let place = placeOf(first, second, this.#shift);
-    for (let at = place * PLACE_WORDS; this.#table[at + 3] !== 0; at = place * PLACE_WORDS) {
+    let bucket = bucketOf(first, second, this.#shift);
+    for (let at = bucket * BUCKET_WORDS; this.#table[at + 3] !== 0; at = bucket * BUCKET_WORDS) {
       if (this.#names[this.#table[at + 3] - 1] === name) {
         throw new Error(`Cannot build the command table: ${name} is defined twice`);
       }
-      place = (place + 1) & this.#mask;
+      bucket = (bucket + 1) & this.#mask;
     }
-    this.#table.set([first, second, name.length, row + 1], place * PLACE_WORDS);
+    this.#table.set([first, second, name.length, row + 1], bucket * BUCKET_WORDS);
   }
 }
 
-function placeOf(first: number, second: number, shift: number): number {
+function bucketOf(first: number, second: number, shift: number): number {
   return Math.imul(first ^ Math.imul(second, 0x85ebca6b), 0x9e3779b1) >>> shift;
 }

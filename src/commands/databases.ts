@@ -14,13 +14,17 @@ const OUT_OF_INT32 = `ERR value is out of range, value must between ${INT32_MIN}
 
 /**
  * Parses a 32-bit integer argument, as database numbers are. If it is invalid, replies with an
- * error (`refusal`, if given) and returns NaN.
+ * error (`errorText`, if given) and returns NaN.
  */
-export function readInt32(c: CommandContext, index: number, refusal: string | null = null): number {
+export function readInt32(
+  c: CommandContext,
+  index: number,
+  errorText: string | null = null,
+): number {
   const number = c.argInteger(index);
   if (number >= INT32_MIN && number <= INT32_MAX) return number;
   const isNumber = parseBigInteger(c.bytes, c.argStart(index), c.argEnd(index)) !== null;
-  c.reply.error(refusal ?? (isNumber ? OUT_OF_INT32 : NOT_AN_INTEGER));
+  c.reply.error(errorText ?? (isNumber ? OUT_OF_INT32 : NOT_AN_INTEGER));
   return NaN;
 }
 
@@ -49,7 +53,7 @@ export function flushDatabase(c: CommandContext, database: number): void {
   c.store.flush(database, () => {
     // As in Redis, flushing a database also drops its search indexes.
     c.store.searches.removeAll(database);
-    tellGroup(c, () => c.effects?.flush(database));
+    logChange(c, () => c.effects?.flush(database));
   });
 }
 
@@ -59,13 +63,13 @@ export function swapDatabases(c: CommandContext, first: number, second: number):
     settings.swapDatabases(first, second);
     c.store.listeners.replaced(settings.databaseAt(first));
     c.store.listeners.replaced(settings.databaseAt(second));
-    tellGroup(c, () => c.effects?.databases(settings.databaseTable()));
+    logChange(c, () => c.effects?.databases(settings.databaseTable()));
   });
 }
 
 /** Logs the change as its own WAL record, or as part of the current transaction's record. */
-function tellGroup({ isInTransaction, effects }: CommandContext, tell: () => void): void {
-  if (isInTransaction) return tell();
-  tell();
+function logChange({ isInTransaction, effects }: CommandContext, log: () => void): void {
+  if (isInTransaction) return log();
+  log();
   effects?.publish();
 }

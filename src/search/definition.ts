@@ -112,6 +112,6 @@ export function hasOption(definition: IndexDefinition, option: string): boolean 
   return definition.options?.includes(option) === true;
 }
 
-export function fieldCalled(definition: IndexDefinition, alias: string): IndexField | undefined {
+export function fieldByAlias(definition: IndexDefinition, alias: string): IndexField | undefined {
   return definition.fields.find((field) => field.alias === alias);
 }

@@ -209,7 +209,7 @@ export class LocalNode {
       onBroken: (why) => {
         throw new Error(why);
       },
-      say: (level, text) => void this.logLines.push(`${level}: ${text}`),
+      serverLog: (level, text) => void this.logLines.push(`${level}: ${text}`),
     });
   }
 

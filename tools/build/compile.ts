@@ -9,8 +9,8 @@ const DEFAULT_OUTPUT = "dist/mayfly";
  * Returns advice if Deno's error output says that it could not download the executable's runtime,
  * otherwise null.
  */
-export function downloadHint(said: string, version: string): string | null {
-  if (!/\bdenort\b/.test(said)) return null;
+export function downloadHint(errorOutput: string, version: string): string | null {
+  if (!/\bdenort\b/.test(errorOutput)) return null;
   return `
 No executable was made. \`deno compile\` puts the program behind a runtime of its own (denort), which it downloads
 once. Where it cannot, as on a machine without access, unpack denort of Deno ${version} for your platform from the

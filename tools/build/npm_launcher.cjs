@@ -8,7 +8,7 @@ const { join } = require("node:path");
 const process = require("node:process");
 
 const EXIT_ENVIRONMENT = 1;
-const SHELL_LOOK_MS = 500;
+const SHELL_POLL_MS = 500;
 const folder = join(__dirname, "../../dist/npm");
 
 /** @param {Error} error */
@@ -35,12 +35,12 @@ function start() {
  */
 function endWithShell(server) {
   const shell = process.ppid;
-  const look = setInterval(() => {
+  const poll = setInterval(() => {
     if (process.ppid === shell) return;
-    clearInterval(look);
+    clearInterval(poll);
     server.kill("SIGTERM");
-  }, SHELL_LOOK_MS);
-  process.on("SIGHUP", () => clearInterval(look));
+  }, SHELL_POLL_MS);
+  process.on("SIGHUP", () => clearInterval(poll));
 }
 
 try {

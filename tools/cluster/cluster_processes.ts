@@ -5,18 +5,18 @@ import { ROOT, runtimeFlags } from "../build/runtime_flags.ts";
 import { checkoutEntry } from "../build/server_entry.ts";
 import { assertNoHandlerException } from "./handler_exceptions.ts";
 
-const HTTP_ABOVE = 100;
+const HTTP_OFFSET = 100;
 /** Offsets from the first port of NATS's client, route and monitoring ports. */
-const LOG_ABOVE = 200;
-const ROUTE_ABOVE = 210;
-const MONITOR_ABOVE = 220;
-const NOBODY_ABOVE = 219;
+const NATS_OFFSET = 200;
+const ROUTE_OFFSET = 210;
+const MONITOR_OFFSET = 220;
+const UNUSED_OFFSET = 219;
 export const LOGS = 3;
 /** How many ports a cluster uses, starting at the first node's. */
-export const PORTS = MONITOR_ABOVE + LOGS;
+export const PORTS = MONITOR_OFFSET + LOGS;
 const READY_MS = 60_000;
 const STOP_MS = 15_000;
-const LOOK_MS = 100;
+const POLL_MS = 100;
 const LOCK = "authorization { user: nobody, password: locked }\n";
 /** Earlier versions could lose whole streams after a crash. */
 const VERSION_MIN = [2, 10, 23];
@@ -128,7 +128,7 @@ export class ClusterProcesses {
 
   /** The NATS servers' client ports. */
   get logPorts(): number[] {
-    return Array.from({ length: LOGS }, (_, i) => this.#base + LOG_ABOVE + i);
+    return Array.from({ length: LOGS }, (_, i) => this.#base + NATS_OFFSET + i);
   }
 
   #start(
@@ -147,7 +147,7 @@ export class ClusterProcesses {
 
   /** The NATS servers' route ports. */
   get routePorts(): number[] {
-    return Array.from({ length: LOGS }, (_, i) => this.#base + ROUTE_ABOVE + i);
+    return Array.from({ length: LOGS }, (_, i) => this.#base + ROUTE_OFFSET + i);
   }
 
   /**
@@ -157,19 +157,19 @@ export class ClusterProcesses {
   startLog(i: number, routes?: readonly number[]): ClusterProcess {
     const { directory, routePorts } = this, path = `${directory}/nats-${i}.conf`;
     const urls = (routes ?? routePorts).map((port) => `"nats://127.0.0.1:${port}"`).join(", ");
-    const told = routes === undefined
+    const advertise = routes === undefined
       ? ""
-      : `, advertise: "127.0.0.1:${this.#base + NOBODY_ABOVE}"`;
+      : `, advertise: "127.0.0.1:${this.#base + UNUSED_OFFSET}"`;
     Deno.writeTextFileSync(
       path,
       `server_name: n${i}
 listen: "127.0.0.1:${this.logPorts[i]}"
-http: "127.0.0.1:${this.#base + MONITOR_ABOVE + i}"
+http: "127.0.0.1:${this.#base + MONITOR_OFFSET + i}"
 max_payload: 8MB
 jetstream { store_dir: "${this.storeOf(i)}"${this.#sync} }
 cluster { name: mayfly, listen: "127.0.0.1:${
         routePorts[i]
-      }", routes: [${urls}], no_advertise: true${told} }
+      }", routes: [${urls}], no_advertise: true${advertise} }
 `,
     );
     return this.#start(`nats-server ${i}`, this.#nats, ["-c", path], `nats-${i}`);
@@ -195,7 +195,7 @@ cluster { name: mayfly, listen: "127.0.0.1:${
       "--port",
       `${port}`,
       "--http-port",
-      `${port + HTTP_ABOVE}`,
+      `${port + HTTP_OFFSET}`,
       "--persistence",
       "off",
     ];
@@ -214,7 +214,7 @@ cluster { name: mayfly, listen: "127.0.0.1:${
       ["--cluster", urls.join(",")],
       ["--cluster-group", `${group}`],
       ["--port", `${port}`],
-      ["--http-port", `${port + HTTP_ABOVE}`],
+      ["--http-port", `${port + HTTP_OFFSET}`],
       ["--data-dir", `${this.directory}/${port}`],
     ].flat();
     const usual = flags.some((flag) => flag.startsWith("--maxmemory"))
@@ -231,11 +231,11 @@ cluster { name: mayfly, listen: "127.0.0.1:${
   }
 
   logIsReady(i: number): Promise<void> {
-    return this.#untilReady(`nats-server ${i}`, this.#base + MONITOR_ABOVE + i, "healthz");
+    return this.#untilReady(`nats-server ${i}`, this.#base + MONITOR_OFFSET + i, "healthz");
   }
 
   nodeIsReady(port: number): Promise<void> {
-    return this.#untilReady(`node ${port}`, port + HTTP_ABOVE, "readyz");
+    return this.#untilReady(`node ${port}`, port + HTTP_OFFSET, "readyz");
   }
 
   /** Polls the path until it returns 200. */
@@ -253,7 +253,7 @@ cluster { name: mayfly, listen: "127.0.0.1:${
       const process = this.all.get(name)!;
       if (process.hasEnded) throw new Error(`${name} has exited: ${process.lastWords}`);
       if (performance.now() > endMs) throw new Error(`${name} did not become ready in time`);
-      await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
+      await new Promise((resolve) => setTimeout(resolve, POLL_MS));
     }
   }
 

@@ -36,7 +36,7 @@ export function junitTotals(run: TestRun): TestTotals {
   const cases = run.junit === null ? [] : testCases(run.junit);
   const counted = cases.filter((one) => one.outcome === "skipped" || !isStep(one, cases));
   const passed = counted.filter((one) => one.outcome === "passed").length;
-  const redCount = counted.filter((one) => one.outcome === "failed").length;
+  const failedCount = counted.filter((one) => one.outcome === "failed").length;
   const skipped = counted.filter((one) => one.outcome === "skipped")
     // The report also marks filtered-out tests as skipped, but the output does not list them.
     .filter((one) => !run.filtered || run.stdout.includes(`${one.name} ... ignored`))
@@ -46,14 +46,14 @@ export function junitTotals(run: TestRun): TestTotals {
   if (run.timedOut) problems.push("the test process ran out of time and was ended");
   else if (run.junit === null) problems.push("the test process wrote no report");
   else if (!/<\/testsuites>\s*$/.test(run.junit)) problems.push("the report is cut off");
-  else if (passed + redCount + skipped.length === 0 && !run.mayBeEmpty) {
+  else if (passed + failedCount + skipped.length === 0 && !run.mayBeEmpty) {
     problems.push("no tests found");
   }
   problems.push(...lines(run.stdout, /^(\S.*) \(uncaught error\)$/gm, "error outside any test:"));
-  if (run.exitCode !== 0 && redCount === 0 && problems.length === 0) {
+  if (run.exitCode !== 0 && failedCount === 0 && problems.length === 0) {
     problems.push(`exit code ${run.exitCode} that no test explains`);
   }
-  return { passed, failed: redCount + problems.length, skipped, problems };
+  return { passed, failed: failedCount + problems.length, skipped, problems };
 }
 
 function testCases(junit: string): TestCase[] {

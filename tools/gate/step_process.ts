@@ -39,10 +39,10 @@ export async function runStep(
     killGroup(child.pid);
   }, timeoutMs);
   const collected: Uint8Array[] = [];
-  const room = { bytes: OUTPUT_BYTES_MAX };
+  const budget = { bytes: OUTPUT_BYTES_MAX };
   const drained = Promise.all([
-    drain(child.stdout, collected, room),
-    drain(child.stderr, collected, room),
+    drain(child.stdout, collected, budget),
+    drain(child.stderr, collected, budget),
   ]);
   const status = await child.status;
   clearTimeout(timer);
@@ -51,7 +51,7 @@ export async function runStep(
   running.delete(child.pid);
   await drained;
   const text = await new Blob(collected as BlobPart[]).text();
-  const cut = room.bytes <= 0 ? `\n[output cut after ${OUTPUT_BYTES_MAX} bytes]\n` : "";
+  const cut = budget.bytes <= 0 ? `\n[output cut after ${OUTPUT_BYTES_MAX} bytes]\n` : "";
   return { exitCode: status.code, output: text + cut, timedOut };
 }
 
@@ -80,10 +80,10 @@ function killGroup(pid: number): void {
 async function drain(
   stream: ReadableStream<Uint8Array>,
   into: Uint8Array[],
-  room: { bytes: number },
+  budget: { bytes: number },
 ): Promise<void> {
   for await (const chunk of stream) {
-    if (room.bytes > 0) into.push(chunk.subarray(0, room.bytes));
-    room.bytes -= chunk.byteLength;
+    if (budget.bytes > 0) into.push(chunk.subarray(0, budget.bytes));
+    budget.bytes -= chunk.byteLength;
   }
 }

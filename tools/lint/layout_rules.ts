@@ -147,7 +147,7 @@ const SEAMS: ReadonlySet<string> = new Set([
   "src/wal/wal_state.ts",
   "src/wal/ring.ts",
 ]);
-const SPEAK_THROUGH_SEAMS: readonly string[] = [
+const SEAM_USERS: readonly string[] = [
   "engine",
   "commands",
   "keyspace",
@@ -164,7 +164,7 @@ const WIRE_FORMATS: Readonly<Record<string, readonly string[]>> = {
 
 /** The entry modules of threads, which may import anything. */
 const THREAD_ENTRY = /^src\/(?:main|\w+_thread)\.ts$/;
-const STORE_DOOR = "src/store/store.ts";
+const STORE_INTERFACE = "src/store/store.ts";
 /** Lets the main thread reserve the store's memory without loading the rest of the store. */
 const STORE_MEMORY = "src/store/store_memory.ts";
 
@@ -181,7 +181,7 @@ const HOST_FOLDERS: readonly string[] = ["src/cli/", "src/server/", "src/runtime
 const HOST_MODULES =
   /^node:(?:fs|net|os|process|child_process|worker_threads|http2?|https|dgram|tls|dns)(?:\/|$)/;
 
-const EMPTY_NAMES = /^(?:index|util|utils|helper|helpers|type|types|common|misc)$/;
+const VAGUE_NAMES = /^(?:index|util|utils|helper|helpers|type|types|common|misc)$/;
 /** Assembled from pieces, so that this file passes its own rule. */
 const UNFINISHED = new RegExp(`\\b(?:${["TO" + "DO", "FIX" + "ME", "X".repeat(3)].join("|")})\\b`);
 
@@ -194,7 +194,7 @@ export function layoutOffences(files: readonly SourceFile[]): Offence[] {
     if (file.path.startsWith("src/")) {
       const { code, uncommented } = splitSource(file.text);
       found.push(...hostOffences(file, code), ...importOffences(file, uncommented));
-      const what = placeOffence(file.path);
+      const what = locationOffence(file.path);
       if (what !== null) found.push({ path: file.path, line: 1, what });
     } else if (file.path.startsWith("tools/")) found.push(...toolOffences(file));
     return found.sort((a, b) => a.line - b.line);
@@ -209,7 +209,7 @@ function nameOffences({ path }: SourceFile): Offence[] {
     if (!/^[a-z][a-z0-9]*(?:_[a-z0-9]+)*$/.test(stem)) {
       found.push({ path, line: 1, what: `name is not snake_case: ${part}` });
     }
-    if (EMPTY_NAMES.test(stem)) found.push({ path, line: 1, what: `name says nothing: ${part}` });
+    if (VAGUE_NAMES.test(stem)) found.push({ path, line: 1, what: `name says nothing: ${part}` });
     if (UNFINISHED.test(stem.toUpperCase().replaceAll("_", " "))) {
       found.push({ path, line: 1, what: `name of unfinished work: ${part}` });
     }
@@ -283,12 +283,12 @@ function importOffence(path: string, specifier: string): string | null {
     return ROOT_LEAVES.includes(path) ? `imports ${target}: it imports nothing` : null;
   }
   if (ROOT_LEAVES.includes(target)) return null;
-  if (to === "store" && from !== "store" && target !== STORE_DOOR && target !== STORE_MEMORY) {
-    return `imports ${target}: ${STORE_DOOR} is the store's only door`;
+  if (to === "store" && from !== "store" && target !== STORE_INTERFACE && target !== STORE_MEMORY) {
+    return `imports ${target}: ${STORE_INTERFACE} is the store's only door`;
   }
   if (from === to || MAY_IMPORT[from]?.includes(to) === true) return null;
   if (WIRE_FORMATS[target]?.includes(from) === true) return null;
-  if (SEAMS.has(target) && SPEAK_THROUGH_SEAMS.includes(from)) return null;
+  if (SEAMS.has(target) && SEAM_USERS.includes(from)) return null;
   return `imports ${target}: ${from} may not import ${to === "" ? "an entry" : to}`;
 }
 
@@ -304,7 +304,7 @@ function layerOf(path: string): string {
 /**
  * Returns why a file is misplaced, or null. The root is only for thread entries and ROOT_LEAVES.
  */
-function placeOffence(path: string): string | null {
+function locationOffence(path: string): string | null {
   const folder = layerOf(path);
   if (folder !== "") return folder in MAY_IMPORT ? null : "its folder is not in the layout";
   return THREAD_ENTRY.test(path) || ROOT_LEAVES.includes(path)
@@ -328,8 +328,8 @@ function cycleOffences(files: readonly SourceFile[]): Offence[] {
   const walk = (path: string, trail: readonly string[]) => {
     const begin = trail.indexOf(path);
     if (begin >= 0) {
-      const circle = [...trail.slice(begin), path].join(" -> ");
-      found.push({ path: trail[begin]!, line: 1, what: `imports go in a circle: ${circle}` });
+      const cycle = [...trail.slice(begin), path].join(" -> ");
+      found.push({ path: trail[begin]!, line: 1, what: `imports go in a circle: ${cycle}` });
     }
     if (begin >= 0 || done.has(path)) return;
     for (const target of imports.get(path) ?? []) walk(target, [...trail, path]);

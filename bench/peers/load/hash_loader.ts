@@ -28,7 +28,7 @@ export function fieldValue(hash: number, field: number): string {
 
 /** Writes all the hashes. Throws if any reply is an error. */
 export async function loadHashes(port: number, shape: HashShape): Promise<void> {
-  await sendRequests(port, shape.count, (index) => writing(shape, index));
+  await sendRequests(port, shape.count, (index) => hsetWords(shape, index));
 }
 
 /** Throws unless a sample of the hashes has all fields, each with a value of 8 bytes. */
@@ -63,7 +63,7 @@ export async function requireHashes(port: number, shape: HashShape): Promise<voi
   }
 }
 
-function writing(shape: HashShape, index: number): string[] {
+function hsetWords(shape: HashShape, index: number): string[] {
   const words = ["HSET", numberedKey(shape.name, index)];
   for (let field = 0; field < shape.fields; field++) {
     words.push(fieldName(field), fieldValue(index, field));

@@ -51,7 +51,7 @@ function plain(group: string, workload: string, text: string, metric: Metric, at
 /**
  * A target for an inference command's CPU time, relative to the simpler command that it extends.
  */
-function toOlder(command: string, older: string, atMost: number): Bar {
+function toBaseline(command: string, older: string, atMost: number): Bar {
   return {
     group: "inference",
     workload: `inference ${command}`,
@@ -132,10 +132,10 @@ export const BARS: readonly Bar[] = [
     ),
     plain("expiry", workload, "all of them removed within, ms", "expiredWithinMs", 3000),
   ]),
-  toOlder("getlease", "get", 1.2),
-  toOlder("increx", "incr", 1.1),
-  toOlder("msetex", "mset", 1.1),
-  toOlder("mgetx", "mget", 1.3),
+  toBaseline("getlease", "get", 1.2),
+  toBaseline("increx", "incr", 1.1),
+  toBaseline("msetex", "mset", 1.1),
+  toBaseline("mgetx", "mget", 1.3),
   plain("large", "large", "GET p99 beside 64 MiB values, µs", "latencyUsP99", 5000),
 ];
 

@@ -1,7 +1,7 @@
 // Workloads for sets, sorted sets, lists and streams: commands on large ones, and memory use.
-import { type Filling, measureMemory } from "./filled_memory.ts";
+import { type DataSet, measureMemory } from "./filled_memory.ts";
 import { numberedKey, sendRequests } from "../load/request_loader.ts";
-import { runWordWorkload, type WordCommand } from "./word_workload.ts";
+import { type CustomCommand, runCommandWorkload } from "./command_workload.ts";
 import type { Sizes, WorkloadGroup } from "./workload.ts";
 
 const PUSH = ["LPUSH", "jobs", "job:v0000000"];
@@ -15,7 +15,7 @@ const SMALL_ELEMENTS = 20;
 const SMALL_PART = 10;
 const ELEMENTS_PER_REQUEST = 100;
 
-function commandsOf(members: number): WordCommand[] {
+function commandsOf(members: number): CustomCommand[] {
   const middle = members >> 1;
   const words: Record<string, readonly string[]> = {
     sadd: ["SADD", "tags", "member:__rand_int__"],
@@ -63,7 +63,7 @@ function names(letters: string, from: number, to: number): string[] {
   });
 }
 
-function fillings({ manyKeys }: Sizes): Filling[] {
+function fillings({ manyKeys }: Sizes): DataSet[] {
   return Object.entries(ADDING).flatMap(([type, adding]) => {
     const few = Math.ceil(manyKeys / SMALL_PART);
     return [
@@ -96,7 +96,7 @@ export const COLLECTION_GROUP: WorkloadGroup = {
     "per batch, one worker",
   run: (bench) => {
     const members = bench.sizes.keys;
-    return runWordWorkload(bench, {
+    return runCommandWorkload(bench, {
       group: "collections",
       pipeline: 16,
       commands: commandsOf(members),

@@ -16,7 +16,7 @@ import {
   measured,
   type Sample,
   settledRssBytes,
-  type Used,
+  type Usage,
   withServer,
   type WorkloadGroup,
 } from "./workload.ts";
@@ -86,7 +86,7 @@ async function measurePeer(bench: Bench, peer: Peer, run: number): Promise<void>
     let lost = 0;
     let bytesPerConnection: number;
     let beside: LoadResult;
-    let besideUsed: Used;
+    let besideUsed: Usage;
     try {
       const heldBytes = await settledRssBytes(server, sizes.settleMs) - before;
       bytesPerConnection = heldBytes / sizes.idleConnections;
@@ -115,7 +115,7 @@ async function measurePeer(bench: Bench, peer: Peer, run: number): Promise<void>
   });
 }
 
-function figuresOf(result: LoadResult, used: Used): Sample["figures"] {
+function figuresOf(result: LoadResult, used: Usage): Sample["figures"] {
   // Error replies are counted here, since they have a target. Any other wrong reply is a failure.
   const wrong = result.errors > 0 ? null : wrongReplies(result, 1, 0);
   if (wrong !== null) throw new Error(wrong);

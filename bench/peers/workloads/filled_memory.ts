@@ -2,7 +2,7 @@
 import type { RunningServer } from "../servers/peers.ts";
 import { type Bench, settledRssBytes, withServer } from "./workload.ts";
 
-export interface Filling {
+export interface DataSet {
   readonly name: string;
   /** The number of items, by which the memory growth is divided. */
   readonly count: number;
@@ -13,7 +13,7 @@ export interface Filling {
 export async function measureMemory(
   bench: Bench,
   group: string,
-  fillings: readonly Filling[],
+  fillings: readonly DataSet[],
 ): Promise<void> {
   for (let run = 1; run <= bench.sizes.runs; run++) {
     for (const { name, count, fill } of fillings) {

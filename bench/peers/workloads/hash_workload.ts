@@ -2,7 +2,7 @@
 import { fieldName, type HashShape, loadHashes, requireHashes } from "../load/hash_loader.ts";
 import { measureMemory } from "./filled_memory.ts";
 import type { WorkloadGroup } from "./workload.ts";
-import { runWordWorkload } from "./word_workload.ts";
+import { runCommandWorkload } from "./command_workload.ts";
 
 const FIELDS = 20;
 const FIELDS_WIDE = 50;
@@ -33,7 +33,7 @@ export const HASH_GROUP: WorkloadGroup = {
       { name: "hash", count: hashes, fields: FIELDS },
       { name: "wide", count: hashes, fields: FIELDS_WIDE },
     ];
-    await runWordWorkload(bench, {
+    await runCommandWorkload(bench, {
       group: "hashes",
       pipeline: 16,
       commands: Object.entries(COMMANDS).map(([name, words]) => ({

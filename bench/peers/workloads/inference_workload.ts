@@ -1,13 +1,13 @@
 // Inference commands (leases, budgets, multi-key TTLs) compared with the simpler ones they extend.
 import { numberedKey, sendRequests } from "../load/request_loader.ts";
-import { runWordWorkload, type WordCommand } from "./word_workload.ts";
+import { type CustomCommand, runCommandWorkload } from "./command_workload.ts";
 import type { Sizes, WorkloadGroup } from "./workload.ts";
 
 const KEYS_PER_REQUEST = 10;
 const VALUE = "v".repeat(64);
 const DAY = ["EX", "86400"];
 
-function commandsOf({ keys }: Sizes): WordCommand[] {
+function commandsOf({ keys }: Sizes): CustomCommand[] {
   const names = Array.from({ length: KEYS_PER_REQUEST }, () => "key:__rand_int__");
   const pairs = names.flatMap(() => ["pair:__rand_int__", VALUE]);
   const budget = ["INCREX", "budget:__rand_int__", "BYINT", "3", "UBOUND", "1000000000"];
@@ -36,7 +36,7 @@ export const INFERENCE_GROUP: WorkloadGroup = {
   summary: "GETLEASE of fresh values, INCREX, MSETEX and MGETX of 10 keys beside GET, INCR, MSET " +
     "and MGET, 16 requests per batch, one worker",
   run: (bench) => {
-    return runWordWorkload(bench, {
+    return runCommandWorkload(bench, {
       group: "inference",
       pipeline: 16,
       commands: commandsOf(bench.sizes),

@@ -1,6 +1,6 @@
 // Server CPU for the compare-and-delete script with which lock libraries release a lock.
 import { numberedKey, sendRequests } from "../load/request_loader.ts";
-import { runWordWorkload } from "./word_workload.ts";
+import { runCommandWorkload } from "./command_workload.ts";
 import type { WorkloadGroup } from "./workload.ts";
 
 const RELEASE = 'if redis.call("get", KEYS[1]) == ARGV[1] then return redis.call("del", KEYS[1]) ' +
@@ -17,7 +17,7 @@ export const SCRIPT_GROUP: WorkloadGroup = {
     const digest = await crypto.subtle.digest("SHA-1", new TextEncoder().encode(RELEASE));
     const sha = new Uint8Array(digest).toHex();
     const keyCount = bench.sizes.keys;
-    await runWordWorkload(bench, {
+    await runCommandWorkload(bench, {
       group: "scripts",
       pipeline: 16,
       commands: [

@@ -2,7 +2,7 @@
 import { measureMemory } from "./filled_memory.ts";
 import type { RunningServer } from "../servers/peers.ts";
 import { numberedKey, sendRequests } from "../load/request_loader.ts";
-import { runWordWorkload, type WordCommand } from "./word_workload.ts";
+import { type CustomCommand, runCommandWorkload } from "./command_workload.ts";
 import type { WorkloadGroup } from "./workload.ts";
 
 /** Sizes on both sides of each threshold at which the storage format changes. */
@@ -42,7 +42,7 @@ async function setAll({ port }: RunningServer, size: number, count: number): Pro
   await sendRequests(port, count, (index) => ["SET", numberedKey(`s${size}`, index), value]);
 }
 
-function commandsOf(name: string, size: number, count: number): WordCommand[] {
+function commandsOf(name: string, size: number, count: number): CustomCommand[] {
   const key = `s${size}:__rand_int__`, hash = `h${size}:__rand_int__`;
   const reads = { keyCount: count, movedBytes: size };
   const writes = { keyCount: count, valueBytes: size };
@@ -62,7 +62,7 @@ export const SIZE_GROUP: WorkloadGroup = {
     "batch, 8 clients, one worker",
   run: (bench) => {
     const bytes = bench.sizes.largeBytes, sizes = sizesWithin(bytes);
-    return runWordWorkload(bench, {
+    return runCommandWorkload(bench, {
       group: "sizes",
       pipeline: PIPELINE,
       clients: CLIENTS,

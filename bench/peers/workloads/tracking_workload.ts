@@ -1,7 +1,7 @@
 // GET and SET while 1,000 clients use client-side caching and receive invalidations.
 import { numberedKey, request, sendRequests } from "../load/request_loader.ts";
 import { Listeners } from "../load/listeners.ts";
-import { runWordWorkload } from "./word_workload.ts";
+import { runCommandWorkload } from "./command_workload.ts";
 import type { WorkloadGroup } from "./workload.ts";
 
 const CLIENTS = 1000;
@@ -21,7 +21,7 @@ export const TRACKING_GROUP: WorkloadGroup = {
       }).join("");
     };
     try {
-      await runWordWorkload(bench, {
+      await runCommandWorkload(bench, {
         group: "tracking",
         pipeline: 16,
         commands: [

@@ -78,7 +78,7 @@ export interface WorkloadGroup {
 }
 
 /** The server's CPU time and the machine's steal time during a measurement. */
-export interface Used {
+export interface Usage {
   readonly cpuUs: number;
   readonly stealPercent: number;
 }
@@ -87,7 +87,7 @@ export interface Used {
 export async function measured<T>(
   server: RunningServer,
   work: () => Promise<T>,
-): Promise<[T, Used]> {
+): Promise<[T, Usage]> {
   const ticks = machineTicks();
   const cpuUs = processCpuUs(server.pid);
   const result = await work();

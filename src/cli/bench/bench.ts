@@ -89,7 +89,7 @@ export function benchCommand(output: ToolOutput): Command {
     .action(async (options: BenchOptions) => {
       const endpoint = endpointOf(options);
       if (options.seconds !== undefined) {
-        return await load({ ...options, seconds: options.seconds }, endpoint, output);
+        return await runPaced({ ...options, seconds: options.seconds }, endpoint, output);
       }
       let errors = 0, firstError = "";
       for (const kind of options.command) {
@@ -106,13 +106,13 @@ export function benchCommand(output: ToolOutput): Command {
 }
 
 /** Runs a paced load. Throws if any reply was an error or a client was disconnected. */
-async function load(
+async function runPaced(
   options: BenchOptions & { readonly seconds: number },
   endpoint: Endpoint,
   { print, progress }: ToolOutput,
 ): Promise<void> {
   const parts: LoadInterval[] = [];
-  const tell = (interval: LoadInterval, name: string) => {
+  const report = (interval: LoadInterval, name: string) => {
     progress?.("");
     if (options.json) return print(`${JSON.stringify(interval)}\n`);
     const { clients, requests, errors, p50, p99, max } = interval;
@@ -124,9 +124,9 @@ async function load(
   };
   const all = await runPacedLoad(options, () => open(endpoint), (interval) => {
     parts.push(interval);
-    tell(interval, `${interval.seconds} s`);
+    report(interval, `${interval.seconds} s`);
   });
-  tell(all, "all");
+  report(all, "all");
   if (options.html !== undefined) {
     const title = `${endpoint.name}: ${counted(options.clients, "client")}`;
     Deno.writeTextFileSync(options.html, loadPage(title, all, parts));
@@ -159,7 +159,8 @@ async function measure(
     scanner: new ReplyScanner("resp", -1),
     readBuffer: new Uint8Array(READ_BYTES),
   }));
-  const scanners = connections.map(({ scanner }) => scanner), make = requestMaker(kind, options);
+  const scanners = connections.map(({ scanner }) => scanner),
+    encodeBatch = batchEncoder(kind, options);
   const startMs = performance.now();
   let left = options.requests, done = 0, maxMs = 0, shownAtMs = startMs;
   const createSource = () => ({
@@ -167,7 +168,7 @@ async function measure(
     next() {
       this.replyCount = Math.min(options.pipeline, left);
       left -= this.replyCount;
-      return this.replyCount === 0 ? null : make(this.replyCount);
+      return this.replyCount === 0 ? null : encodeBatch(this.replyCount);
     },
     onReplies(sentAtMs: number, nowMs: number) {
       const count = this.replyCount, tookMs = nowMs - sentAtMs;
@@ -208,7 +209,7 @@ async function open(endpoint: Endpoint): Promise<ClientSocket> {
 }
 
 /** Returns a function that encodes a pipeline of `count` commands with random keys. */
-function requestMaker(kind: Kind, options: BenchOptions): (count: number) => Uint8Array {
+function batchEncoder(kind: Kind, options: BenchOptions): (count: number) => Uint8Array {
   const value = "v".repeat(options.valueBytes);
   const key = () => `bench:${String(Math.floor(Math.random() * options.keys)).padStart(10, "0")}`;
   const words: Readonly<Record<Kind, () => string[]>> = {

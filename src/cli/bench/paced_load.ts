@@ -38,7 +38,7 @@ const READ_BYTES = 1024;
 /** One request in this many is a write. */
 const WRITE_EVERY = 5;
 
-class Times {
+class LatencyRecorder {
   readonly #counts = new Float64Array(BUCKETS);
   requests = 0;
   errors = 0;
@@ -70,23 +70,25 @@ export async function runPacedLoad(
   onInterval: (interval: LoadInterval) => void,
 ): Promise<LoadInterval> {
   const { clients, arrivals, rate, seconds } = options, startMs = performance.now();
-  const all = new Times(), connections = new Set<PacedConnection>(), sockets: ClientSocket[] = [];
-  let times = new Times(), isOver = false, opened = 0;
-  const both = (note: (times: Times) => void) => [all, times].forEach(note);
+  const all = new LatencyRecorder(),
+    connections = new Set<PacedConnection>(),
+    sockets: ClientSocket[] = [];
+  let times = new LatencyRecorder(), isOver = false, opened = 0;
+  const recordInBoth = (note: (times: LatencyRecorder) => void) => [all, times].forEach(note);
 
   const run = async () => {
     const socket = await open(), scanner = new ReplyScanner("resp", -1);
     const readBuffer = new Uint8Array(READ_BYTES);
     const connection = new PacedConnection({ socket, scanner, readBuffer }, (dueAtMs, nowMs) => {
-      both((each) => each.add(nowMs - dueAtMs));
-      both((each) => each.errors += scanner.errors);
+      recordInBoth((each) => each.add(nowMs - dueAtMs));
+      recordInBoth((each) => each.errors += scanner.errors);
       scanner.errors = 0;
     });
     sockets.push(socket);
     connections.add(connection);
     void connection.ended.then(() => {
       // Its unanswered requests are lost.
-      if (!isOver) both((each) => each.errors += Math.max(1, connection.pendingCount));
+      if (!isOver) recordInBoth((each) => each.errors += Math.max(1, connection.pendingCount));
       connections.delete(connection);
     });
     // Clients that connected together must not send together.
@@ -104,11 +106,11 @@ export async function runPacedLoad(
   for (let nextS = intervalS;;) {
     const passedS = (performance.now() - startMs) / 1000;
     for (; opened < Math.min(clients, passedS * arrivals + 1); opened++) {
-      void run().catch(() => both((each) => each.errors++));
+      void run().catch(() => recordInBoth((each) => each.errors++));
     }
     if (passedS >= nextS) {
       onInterval(times.end(nextS, connections.size));
-      times = new Times();
+      times = new LatencyRecorder();
       nextS += intervalS;
     }
     if (passedS >= seconds) break;
@@ -116,7 +118,7 @@ export async function runPacedLoad(
   }
   isOver = true;
   const unanswered = await awaitLastReplies(connections), reached = connections.size;
-  both((each) => each.errors += unanswered);
+  recordInBoth((each) => each.errors += unanswered);
   for (const socket of sockets) socket.close();
   return all.end(seconds, reached);
 }

@@ -49,7 +49,7 @@ function portOf({ port, tls }: ClientOptions): number {
   if (port !== undefined) return port;
   const variable = tls ? "MAYFLY_TLS_PORT" : "MAYFLY_PORT", text = readVariable(variable);
   if (!text || isServiceLink(variable, text)) return PORT_DEFAULT;
-  const found = wholeNumberIn(text, 1, PORT_MAX);
+  const found = integerInRange(text, 1, PORT_MAX);
   if (found === null) throw new Error(`${variable} must be an integer from 1 to ${PORT_MAX}`);
   return found;
 }
@@ -57,13 +57,13 @@ function portOf({ port, tls }: ClientOptions): number {
 /** An integer parser for commander, whose error states the range. */
 export function wholeNumber(min: number, max: number): (text: string) => number {
   return (text) => {
-    const value = wholeNumberIn(text, min, max);
+    const value = integerInRange(text, min, max);
     if (value !== null) return value;
     throw new InvalidArgumentError(`It must be an integer from ${min} to ${max}.`);
   };
 }
 
-function wholeNumberIn(text: string, min: number, max: number): number | null {
+function integerInRange(text: string, min: number, max: number): number | null {
   const word = plainWord(text), value = /^\d{1,15}$/.test(word) ? Number(word) : -1;
   return value >= min && value <= max ? value : null;
 }
@@ -83,8 +83,8 @@ function clientPassword(options: ClientOptions): string | null {
   const path = options.passwordFile ?? readVariable("MAYFLY_REQUIREPASS_FILE");
   if (!path) {
     const password = readVariable("MAYFLY_REQUIREPASS") || null;
-    const trouble = password === null ? null : hiddenTrouble(password);
-    if (trouble !== null) throw new Error(`MAYFLY_REQUIREPASS ${trouble}`);
+    const problem = password === null ? null : hiddenTrouble(password);
+    if (problem !== null) throw new Error(`MAYFLY_REQUIREPASS ${problem}`);
     return password;
   }
   const read = readPasswordFile(path);
@@ -111,8 +111,8 @@ export function endpointWith(options: ClientOptions, login: Endpoint["login"]): 
 
 /** Opens a socket without logging in. Throws if that fails, or if the options conflict. */
 export async function openClient(options: ClientOptions): Promise<ClientSocket> {
-  const trouble = tlsTrouble(options);
-  if (trouble !== null) throw new Error(trouble);
+  const problem = tlsOptionError(options);
+  if (problem !== null) throw new Error(problem);
   if (options.unixSocket !== undefined) {
     return await Deno.connect({ transport: "unix", path: options.unixSocket });
   }
@@ -121,12 +121,12 @@ export async function openClient(options: ClientOptions): Promise<ClientSocket> 
 }
 
 /** Describes a combination in which a TLS option would be silently ignored. */
-function tlsTrouble(options: ClientOptions): string | null {
+function tlsOptionError(options: ClientOptions): string | null {
   const { tls, tlsCaCertFile, tlsCertFile, tlsKeyFile, tlsServerName } = options;
-  const isAsked = [tlsCaCertFile, tlsCertFile, tlsKeyFile, tlsServerName].some((one) =>
+  const hasTlsOption = [tlsCaCertFile, tlsCertFile, tlsKeyFile, tlsServerName].some((one) =>
     one !== undefined
   );
-  if (isAsked && !tls) return "TLS options require --tls";
+  if (hasTlsOption && !tls) return "TLS options require --tls";
   if ((tlsCertFile === undefined) !== (tlsKeyFile === undefined)) {
     return "--tls-cert-file and --tls-key-file must be used together";
   }

@@ -42,7 +42,7 @@ export class ReplyReader {
     const { bytes } = this, filled = this.#filled, from = this.#at;
     let at = from;
     while (at < filled && bytes[at] !== NEWLINE) at++;
-    if (at === filled) return this.#lacks(filled - from + 1);
+    if (at === filled) return this.#needMore(filled - from + 1);
     const kind = bytes[from];
     let start = from + 1, end = at - 1;
     if (kind === BULK || kind === INTEGER || kind === LIST) {
@@ -51,7 +51,7 @@ export class ReplyReader {
       if (kind === BULK && this.number >= 0) {
         start = at + 1;
         end = start + this.number;
-        if (end + 2 > filled) return this.#lacks(end + 2 - from);
+        if (end + 2 > filled) return this.#needMore(end + 2 - from);
         at = end + 1;
       }
     } else if (kind !== STATUS && kind !== ERROR && kind !== NULL_TEXT) this.#fail();
@@ -93,7 +93,7 @@ export class ReplyReader {
     return true;
   }
 
-  #lacks(needed: number): false {
+  #needMore(needed: number): false {
     this.#needed = needed;
     return false;
   }

@@ -27,7 +27,7 @@ export async function importIfAppendOnly(
   const { keys, isTruncated, failed } = await importAof(
     paths,
     endpoint,
-    (count) => line.tell(count),
+    (count) => line.report(count),
   ).finally(() => line.clear());
   const lines = [
     `${source}: ${counted(keys, "key")} imported from ${counted(paths.length, "file")} in ${

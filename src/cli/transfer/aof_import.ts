@@ -5,7 +5,7 @@ import { ToolFailure } from "../tool_failure.ts";
 import { AofCommands, EXPIRY_SHIFT_MS, type Words } from "./aof_commands.ts";
 import { CommandBatch } from "./command_batch.ts";
 import { addCommand } from "./import_commands.ts";
-import { LeftOut } from "./left_out.ts";
+import { SkippedKeys } from "./skipped_keys.ts";
 
 const EXIT_FAILED = 1;
 const SCAN_COUNT = "1000";
@@ -16,7 +16,7 @@ type RawReply = Uint8Array | number | null | Error | RawReply[];
 export interface Replayed {
   readonly keys: number;
   readonly isTruncated: boolean;
-  readonly failed: LeftOut;
+  readonly failed: SkippedKeys;
 }
 
 /**
@@ -41,7 +41,7 @@ export async function importAof(
       "append-only files can only be replayed on an empty standalone server; import them into one, then import from it with redis://",
     );
   }
-  const commands = new AofCommands(paths), failed = new LeftOut();
+  const commands = new AofCommands(paths), failed = new SkippedKeys();
   try {
     for (const _ of new AofCommands(paths).all());
   } catch (error) {

@@ -80,7 +80,7 @@ export class CommandBatch {
   /** Starts another command in the current entry. */
   command(name: Uint8Array, words: number): void {
     this.#reserve(FRAME_BYTES);
-    this.#head(STAR, words);
+    this.#writeHeader(STAR, words);
     this.word(name);
   }
 
@@ -104,7 +104,7 @@ export class CommandBatch {
 
   bulk(from: Uint8Array, start: number, end: number): void {
     this.#reserve(end - start + FRAME_BYTES);
-    this.#head(DOLLAR, end - start);
+    this.#writeHeader(DOLLAR, end - start);
     this.#copy(from, start, end);
     this.#endLine();
   }
@@ -112,7 +112,7 @@ export class CommandBatch {
   /** Appends a bulk string of `length` bytes, which `write` fills in place. */
   written(length: number, write: (into: Uint8Array, at: number) => void): void {
     this.#reserve(length + FRAME_BYTES);
-    this.#head(DOLLAR, length);
+    this.#writeHeader(DOLLAR, length);
     write(this.#bytes, this.length);
     this.length += length;
     this.#endLine();
@@ -124,7 +124,7 @@ export class CommandBatch {
     // Leave room for a two-digit length, as timestamps have. Otherwise the digits are moved.
     const bytes = this.#bytes, at = this.length, digitsAt = at + 5;
     const end = writeInteger(bytes, digitsAt, value), count = end - digitsAt;
-    this.#head(DOLLAR, count);
+    this.#writeHeader(DOLLAR, count);
     if (this.length !== digitsAt) bytes.copyWithin(this.length, digitsAt, end);
     this.length += count;
     this.#endLine();
@@ -139,7 +139,7 @@ export class CommandBatch {
     return decoder.decode(this.keyOf(entry));
   }
 
-  #head(kind: number, value: number): void {
+  #writeHeader(kind: number, value: number): void {
     this.#bytes[this.length++] = kind;
     this.length = writeInteger(this.#bytes, this.length, value);
     this.#endLine();

@@ -38,7 +38,7 @@ export async function importDump(host: ImportHost, path: string): Promise<Import
     const progress = new ProgressLine(signOfLife);
     const source = openFile(path, { matches: null, database: null, replaces: true }, progress);
     try {
-      await source.carry(async (batch, database) => {
+      await source.transfer(async (batch, database) => {
         await command("SELECT", String(database));
         await run(batch);
         keys += batch.count;

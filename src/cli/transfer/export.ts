@@ -10,7 +10,7 @@ import {
   wholeNumber,
 } from "../client/client_options.ts";
 import { READ_STRAY_KEYS, strayKeyFilter } from "../cluster/stray_keys.ts";
-import { LeftOut } from "./left_out.ts";
+import { SkippedKeys } from "./skipped_keys.ts";
 import { NewFile } from "./new_file.ts";
 import { ProgressLine } from "./progress_line.ts";
 import { DATABASE_MAX, functionsOf, ServerSource, type SourceReader } from "./server_source.ts";
@@ -27,7 +27,7 @@ interface ExportOptions extends ClientOptions {
 
 /** With several connections, the server keeps replying while the tool writes earlier replies. */
 const CONNECTIONS = 8;
-const NO_FORM = "not representable in Redis 7.0's RDB format";
+const NOT_REPRESENTABLE = "not representable in Redis 7.0's RDB format";
 const FOREIGN_SLOT = "another shard group owns the slot (see --stray-keys)";
 const decoder = new TextDecoder();
 
@@ -68,30 +68,32 @@ async function write(
   verify: () => Promise<void>,
   line: ProgressLine,
 ): Promise<string> {
-  const leftOut = new LeftOut();
+  const skipped = new SkippedKeys();
   const onRefused = (key: string, reason: string) =>
-    leftOut.add(reason.startsWith("MOVED ") ? FOREIGN_SLOT : reason, key);
+    skipped.add(reason.startsWith("MOVED ") ? FOREIGN_SLOT : reason, key);
   let count = 0;
   using file = new NewFile(path);
   const writer = new RdbFileWriter((bytes) => file.write(bytes));
-  const carry = async (reader: SourceReader) => {
+  const transfer = async (reader: SourceReader) => {
     for (;;) {
       const database = await reader.find();
       if (database === null) return;
       await reader.read((key, dumped, expiresAtMs) => {
         const payload = portablePayload(dumped);
-        if (!RdbFileWriter.fits(payload)) return leftOut.add(NO_FORM, decoder.decode(key));
+        if (!RdbFileWriter.fits(payload)) {
+          return skipped.add(NOT_REPRESENTABLE, decoder.decode(key));
+        }
         writer.entry(database, key, payload, expiresAtMs);
         count++;
       });
-      line.tell(count);
+      line.report(count);
     }
   };
   try {
     for (const source of sources) {
       source.onRefused = onRefused;
       const readers = Array.from({ length: CONNECTIONS }, () => source.reader());
-      await Promise.all(readers.map(async (reader) => carry(await reader)));
+      await Promise.all(readers.map(async (reader) => transfer(await reader)));
     }
     await verify();
   } finally {
@@ -106,5 +108,5 @@ async function write(
     lines.push(`  ${counted(codes.length, "function library", "function libraries")}`);
   }
   if (refusal !== null) lines.push(`  function libraries skipped: ${refusal}`);
-  return `${[...lines, ...leftOut.lines()].join("\n")}\n`;
+  return `${[...lines, ...skipped.lines()].join("\n")}\n`;
 }

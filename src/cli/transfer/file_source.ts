@@ -3,11 +3,11 @@ import { RdbFileReader } from "../../rdb/file_reader.ts";
 import { FOOTER_BYTES, writeFooter } from "../../rdb/footer.ts";
 import { CommandBatch } from "./command_batch.ts";
 import { addRestore, addSet } from "./import_commands.ts";
-import type { FunctionsFound, ImportSource, StoreBatch } from "./import_source.ts";
+import type { FunctionLibraries, ImportSource, StoreBatch } from "./import_source.ts";
 import type { ProgressLine } from "./progress_line.ts";
 import { ToolFailure } from "../tool_failure.ts";
 
-export interface FileChoice {
+export interface FileImportOptions {
   /** Selects keys. Null selects all keys. */
   readonly matches: ((key: Uint8Array) => boolean) | null;
   /** Null selects all databases. */
@@ -25,7 +25,11 @@ const STRING = 0;
  * Opens an RDB file and validates all of it first, so that nothing is imported from a corrupt file.
  * Throws a ToolFailure. A pipe is not validated in advance.
  */
-export function openFile(path: string, choice: FileChoice, line: ProgressLine): ImportSource {
+export function openFile(
+  path: string,
+  choice: FileImportOptions,
+  line: ProgressLine,
+): ImportSource {
   const fail = (error: unknown): never => {
     throw new ToolFailure(EXIT_FAILED, `${path} cannot be read: ${(error as Error).message}`);
   };
@@ -61,14 +65,14 @@ interface OpenedFile {
 
 export class FileSource implements ImportSource {
   readonly #reader: RdbFileReader;
-  readonly #choice: FileChoice;
+  readonly #choice: FileImportOptions;
   readonly #file: OpenedFile;
   /** Set if the reader's current key belongs to another database, and so to the next batch. */
   #hasNext = false;
   #isOver = false;
   expired = 0;
 
-  constructor(read: Read, choice: FileChoice, file: OpenedFile) {
+  constructor(read: Read, choice: FileImportOptions, file: OpenedFile) {
     this.#reader = new RdbFileReader(read, !file.isChecked);
     this.#choice = choice;
     this.#file = file;
@@ -78,7 +82,7 @@ export class FileSource implements ImportSource {
     return this.#reader.readBytes / this.#file.size;
   }
 
-  functions(): FunctionsFound {
+  functions(): FunctionLibraries {
     return { codes: this.#reader.libraries, refusal: null };
   }
 
@@ -86,7 +90,7 @@ export class FileSource implements ImportSource {
     this.#file.close();
   }
 
-  async carry(store: StoreBatch): Promise<void> {
+  async transfer(store: StoreBatch): Promise<void> {
     const batch = new CommandBatch();
     for (;;) {
       const database = this.#fill(batch);

@@ -58,7 +58,7 @@ export function importCommand(output: ToolOutput): Command {
       let source: ImportSource | null = null;
       try {
         source = await open(from, options, line, tally);
-        await bring(source, targets, tally, line);
+        await importKeys(source, targets, tally, line);
         await source.verify?.();
         const { codes, refusal } = await source.functions();
         for (const code of codes) await targets[0].loadLibrary(code, options.replace);
@@ -67,7 +67,7 @@ export function importCommand(output: ToolOutput): Command {
         source?.close();
         for (const target of targets) target.close();
       }
-      const { count } = tally.leftOut;
+      const { count } = tally.skipped;
       if (count === 0) return;
       throw new ToolFailure(
         EXIT_FAILED,
@@ -80,7 +80,7 @@ async function open(
   from: string,
   { match, db, replace }: ImportOptions,
   line: ProgressLine,
-  { leftOut }: ImportTally,
+  { skipped }: ImportTally,
 ): Promise<ImportSource> {
   if (/^rediss?:\/\//.test(from)) {
     const { link, database } = parseAddress(from);
@@ -90,7 +90,7 @@ async function open(
     for (const source of sources) {
       source.onRefused = (key, reason) => {
         // In a cluster, MOVED means a stray copy. The key is read from the slot's owner instead.
-        if (!reason.startsWith("MOVED ") || nodes.length === 1) leftOut.add(reason, key);
+        if (!reason.startsWith("MOVED ") || nodes.length === 1) skipped.add(reason, key);
       };
     }
     return Object.assign(new LiveSource(sources, replace), { verify });
@@ -100,7 +100,7 @@ async function open(
   return openFile(from, { matches, database: db ?? null, replaces: replace }, line);
 }
 
-async function bring(
+async function importKeys(
   source: ImportSource,
   targets: readonly (ImportTarget | ClusterTarget)[],
   tally: ImportTally,
@@ -108,9 +108,9 @@ async function bring(
 ): Promise<void> {
   try {
     await Promise.all(targets.map((target) =>
-      source.carry(async (batch, database) => {
+      source.transfer(async (batch, database) => {
         await target.store(batch, database);
-        line.tell(tally.stored, source.part);
+        line.report(tally.stored, source.part);
       })
     ));
   } finally {
@@ -120,7 +120,7 @@ async function bring(
 
 function describe(
   name: string,
-  { stored, libraries, kept, leftOut }: ImportTally,
+  { stored, libraries, kept, skipped }: ImportTally,
   expired: number,
   functionsRefusal: string | null,
   seconds: number,
@@ -136,5 +136,5 @@ function describe(
   if (functionsRefusal !== null) {
     lines.push(`  function libraries skipped: ${functionsRefusal}`);
   }
-  return `${[...lines, ...leftOut.lines()].join("\n")}\n`;
+  return `${[...lines, ...skipped.lines()].join("\n")}\n`;
 }

@@ -2,7 +2,7 @@
 import type { CommandBatch } from "./command_batch.ts";
 
 /** A source's function libraries. */
-export interface FunctionsFound {
+export interface FunctionLibraries {
   /** The source code of each library. */
   readonly codes: readonly Uint8Array[];
   /** Why the libraries could not be read, or null on success. */
@@ -14,11 +14,11 @@ export type StoreBatch = (batch: CommandBatch, database: number) => Promise<void
 
 export interface ImportSource {
   /** Passes batches to `store` until the source is exhausted. Calls may run concurrently. */
-  carry(store: StoreBatch): Promise<void>;
+  transfer(store: StoreBatch): Promise<void>;
   /** Call after `carry()`. Throws if keys may have been missed. */
   verify?(): Promise<void>;
   /** Returns the function libraries. Call after all keys have been read. */
-  functions(): FunctionsFound | Promise<FunctionsFound>;
+  functions(): FunctionLibraries | Promise<FunctionLibraries>;
   /** The number of keys skipped because they had expired. */
   readonly expired: number;
   /** The fraction read so far, from 0 to 1, or NaN if unknown. */

@@ -1,6 +1,6 @@
 // The server that an import writes to, and the import's counters.
 import type { CommandBatch } from "./command_batch.ts";
-import { LeftOut } from "./left_out.ts";
+import { SkippedKeys } from "./skipped_keys.ts";
 import { ERROR, STATUS } from "../client/reply_reader.ts";
 import { ErrorReply } from "../client/connection.ts";
 import { RetryingConnection, type RetryingEndpoint } from "./retrying_connection.ts";
@@ -11,7 +11,7 @@ export class ImportTally {
   libraries = 0;
   /** Keys and libraries skipped because they already existed. */
   kept = 0;
-  readonly leftOut = new LeftOut();
+  readonly skipped = new SkippedKeys();
 }
 
 export class ImportTarget {
@@ -40,7 +40,7 @@ export class ImportTarget {
       else {
         const reason = replies.text();
         if (reason.startsWith("BUSYKEY")) tally.kept++;
-        else if (!willRetry(entry, reason)) tally.leftOut.add(reason, batch.keyTextOf(entry));
+        else if (!willRetry(entry, reason)) tally.skipped.add(reason, batch.keyTextOf(entry));
       }
     });
   }
@@ -54,7 +54,7 @@ export class ImportTarget {
     } catch (error) {
       if (!(error instanceof ErrorReply)) throw error;
       if (/already exists/.test(error.reason)) this.#tally.kept++;
-      else this.#tally.leftOut.add(error.reason, text.split("\n", 1)[0]);
+      else this.#tally.skipped.add(error.reason, text.split("\n", 1)[0]);
     }
   }
 }

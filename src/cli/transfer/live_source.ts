@@ -1,7 +1,7 @@
 // A running server as the source of an import.
 import { CommandBatch } from "./command_batch.ts";
 import { addPayload } from "./import_commands.ts";
-import type { FunctionsFound, ImportSource, StoreBatch } from "./import_source.ts";
+import type { FunctionLibraries, ImportSource, StoreBatch } from "./import_source.ts";
 import { functionsOf, type ServerSource } from "./server_source.ts";
 
 export class LiveSource implements ImportSource {
@@ -21,15 +21,15 @@ export class LiveSource implements ImportSource {
     for (const source of this.#sources) source.close();
   }
 
-  functions(): Promise<FunctionsFound> {
+  functions(): Promise<FunctionLibraries> {
     return functionsOf(this.#sources);
   }
 
-  async carry(store: StoreBatch): Promise<void> {
-    for (const source of this.#sources) await this.#carry(source, store);
+  async transfer(store: StoreBatch): Promise<void> {
+    for (const source of this.#sources) await this.#transfer(source, store);
   }
 
-  async #carry(source: ServerSource, store: StoreBatch): Promise<void> {
+  async #transfer(source: ServerSource, store: StoreBatch): Promise<void> {
     const reader = await source.reader(), batch = new CommandBatch();
     const flush = async (database: number) => {
       if (batch.count > 0) await store(batch, database);

@@ -9,13 +9,13 @@ export class ProgressLine {
   readonly #beganMs: number;
   /** When the transfer began, excluding the time spent validating the file. */
   #workBeganMs: number;
-  #toldMs: number;
+  #shownAtMs: number;
 
   /** `show` is null if there is no terminal. */
   constructor(show: ToolOutput["progress"], nowMs = () => performance.now()) {
     this.#show = show;
     this.#nowMs = nowMs;
-    this.#beganMs = this.#workBeganMs = this.#toldMs = nowMs();
+    this.#beganMs = this.#workBeganMs = this.#shownAtMs = nowMs();
   }
 
   /** The time since the tool started. */
@@ -24,16 +24,16 @@ export class ProgressLine {
   }
 
   /** Reports transfer progress. `part` is the fraction done, from 0 to 1, or NaN if unknown. */
-  tell(entries: number, part = NaN): void {
+  report(entries: number, part = NaN): void {
     if (!this.#isDue()) return;
-    const perSecond = Math.round(entries / (this.#toldMs - this.#workBeganMs) * 1000);
+    const perSecond = Math.round(entries / (this.#shownAtMs - this.#workBeganMs) * 1000);
     this.#show!(`${percent(part)}${entries} keys, ${perSecond} per second`);
   }
 
   /** Reports progress in validating the file. */
   check(entries: number, part: number): void {
     if (entries % 1024 !== 0 || !this.#isDue()) return;
-    this.#workBeganMs = this.#toldMs;
+    this.#workBeganMs = this.#shownAtMs;
     this.#show!(`checking the file: ${percent(part)}${entries} keys`);
   }
 
@@ -44,8 +44,8 @@ export class ProgressLine {
   #isDue(): boolean {
     if (this.#show === null) return false;
     const nowMs = this.#nowMs();
-    if (nowMs - this.#toldMs < PROGRESS_MS) return false;
-    this.#toldMs = nowMs;
+    if (nowMs - this.#shownAtMs < PROGRESS_MS) return false;
+    this.#shownAtMs = nowMs;
     return true;
   }
 }

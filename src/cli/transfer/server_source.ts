@@ -4,7 +4,7 @@ import { readVariable } from "../../process/host.ts";
 import { readFunctions } from "../../rdb/functions.ts";
 import { endpointWith } from "../client/client_options.ts";
 import { batchWord, CommandBatch } from "./command_batch.ts";
-import type { FunctionsFound } from "./import_source.ts";
+import type { FunctionLibraries } from "./import_source.ts";
 import { readPasswordFile } from "../password_file.ts";
 import { ERROR } from "../client/reply_reader.ts";
 import { SeenKeys } from "./seen_keys.ts";
@@ -14,7 +14,7 @@ import { RetryingConnection, type RetryingEndpoint } from "./retrying_connection
 const SCAN_COUNT = "500";
 const PASSWORD_VARIABLE = "MAYFLY_SOURCE_PASSWORD";
 /** Names a file of CA certificates to trust for the source, in addition to the system's. */
-const AUTHORITIES_VARIABLE = "MAYFLY_SOURCE_TLS_CA_CERT_FILE";
+const CA_FILE_VARIABLE = "MAYFLY_SOURCE_TLS_CA_CERT_FILE";
 /** The highest database number in a server's default configuration. */
 export const DATABASE_MAX = 15;
 const LIBRARY_BYTES_MAX = 2 ** 30;
@@ -24,7 +24,7 @@ const NO_FUNCTIONS = /unknown (?:command|subcommand)/i;
 const PTTL = batchWord("PTTL"), DUMP = batchWord("DUMP");
 
 /** Selects the keys to read. */
-export interface SourceChoice {
+export interface SourceFilter {
   /** Null selects all databases. */
   readonly database: number | null;
   /** A SCAN pattern. Null selects all keys. */
@@ -37,7 +37,7 @@ export interface SourceChoice {
  * Receives a key and its DUMP payload, whose buffers are reused afterwards. `expiresAtMs` is 0 if
  * the key has no TTL.
  */
-export type TakeEntry = (
+export type KeyConsumer = (
   key: Uint8Array,
   payload: Uint8Array,
   expiresAtMs: number,
@@ -50,7 +50,7 @@ export function parseAddress(address: string): { link: RetryingEndpoint; databas
     throw new Error(`a password in the URL is visible to other users: use ${PASSWORD_VARIABLE}`);
   }
   const target = { host, port: Number(url.port || 6379) };
-  const tlsCaCertFile = readVariable(AUTHORITIES_VARIABLE) || undefined;
+  const tlsCaCertFile = readVariable(CA_FILE_VARIABLE) || undefined;
   const options = url.protocol !== "rediss:" ? target : {
     ...target,
     tls: true as const,
@@ -76,7 +76,7 @@ function sourcePassword(): string | null {
 }
 
 /** Returns the libraries of all sources, deduplicated by their first line, which has the name. */
-export async function functionsOf(sources: readonly ServerSource[]): Promise<FunctionsFound> {
+export async function functionsOf(sources: readonly ServerSource[]): Promise<FunctionLibraries> {
   const found = await Promise.all(sources.map((source) => source.functions()));
   const nameOf = (code: Uint8Array) => new TextDecoder().decode(code).split("\n", 1)[0];
   const byName = Map.groupBy(found.flatMap(({ codes }) => codes), nameOf);
@@ -88,7 +88,7 @@ export class ServerSource {
   /** Called for each key that the source refuses to dump. */
   onRefused: (key: string, reason: string) => void = () => {};
   readonly #link: RetryingEndpoint;
-  readonly #choice: SourceChoice;
+  readonly #choice: SourceFilter;
   readonly #seen = new SeenKeys();
   readonly #readers: SourceReader[] = [];
   #database: number;
@@ -96,7 +96,7 @@ export class ServerSource {
   #cursor: string | null = "0";
   #finding: Promise<unknown> = Promise.resolve();
 
-  constructor(link: RetryingEndpoint, choice: SourceChoice) {
+  constructor(link: RetryingEndpoint, choice: SourceFilter) {
     this.#link = link;
     this.#choice = choice;
     this.#database = choice.database ?? 0;
@@ -114,7 +114,7 @@ export class ServerSource {
     for (const { link } of this.#readers) link.close();
   }
 
-  async functions(): Promise<FunctionsFound> {
+  async functions(): Promise<FunctionLibraries> {
     const { link } = this.#readers[0], { replies } = link;
     try {
       await link.withRetries(() => link.request(["FUNCTION", "DUMP"]));
@@ -199,7 +199,7 @@ export class SourceReader {
   }
 
   /** Dumps the keys from the last `find()`, skipping any that have been deleted since. */
-  async read(take: TakeEntry): Promise<void> {
+  async read(take: KeyConsumer): Promise<void> {
     const { replies } = this.link, keys = this.#keys;
     let ttlMs = 0, refusal = "";
     await this.link.send(keys, this.#database, 2, (entry, command) => {

@@ -6,7 +6,7 @@ import { ToolFailure } from "../tool_failure.ts";
 /** Exit codes, in addition to 0 for success and 2 for a usage error. */
 export const EXIT_FAILED = 1;
 export const EXIT_TORN = 3;
-export const EXIT_DAMAGED = 4;
+export const EXIT_CORRUPT = 4;
 
 export interface LockedDirectory extends Disposable {
   readonly disk: DirectoryDisk;

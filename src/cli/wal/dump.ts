@@ -8,14 +8,14 @@ import { ToolFailure, type ToolOutput } from "../tool_failure.ts";
 import {
   byteProgress,
   bytesOf,
-  EXIT_DAMAGED,
+  EXIT_CORRUPT,
   EXIT_FAILED,
   EXIT_TORN,
   openStopped,
 } from "./directory.ts";
 import { tornText } from "./verify.ts";
 
-const PIECE_CHARS = 65_536;
+const FLUSH_CHARS = 65_536;
 
 /** Prints all effects up to the first corruption. Fails on a torn write or corruption. */
 export function walDump(path: string, { progress }: ToolOutput): void {
@@ -31,7 +31,7 @@ export function walDump(path: string, { progress }: ToolOutput): void {
   show(allBytes);
   if ("error" in result) {
     const isNewer = lines.isNewer || result.error.includes(": format version ");
-    throw new ToolFailure(isNewer ? EXIT_FAILED : EXIT_DAMAGED, result.error);
+    throw new ToolFailure(isNewer ? EXIT_FAILED : EXIT_CORRUPT, result.error);
   }
   const { cut } = result.ok;
   if (cut !== null) throw new ToolFailure(EXIT_TORN, tornText(path, cut));
@@ -80,6 +80,6 @@ class EffectLines implements GroupTarget {
 
   readonly #write = (text: string): void => {
     this.#text += text;
-    if (this.#text.length >= PIECE_CHARS) this.flush();
+    if (this.#text.length >= FLUSH_CHARS) this.flush();
   };
 }

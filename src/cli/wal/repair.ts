@@ -36,8 +36,8 @@ export function walRepair(path: string, into: string, output: ToolOutput): void 
     repair.run();
     const { files, groups, snapshotGroups, nextSequence } = writer.finish();
     progress(allBytes);
-    for (const line of repair.left) output.print(`skipped: ${line}\n`);
-    if (repair.left.length === 0) output.print("nothing was skipped: the directory is intact\n");
+    for (const line of repair.skipped) output.print(`skipped: ${line}\n`);
+    if (repair.skipped.length === 0) output.print("nothing was skipped: the directory is intact\n");
     const held = `${counted(snapshotGroups, "snapshot record")}, ${counted(groups, "WAL record")}`;
     output.print(
       `${into}: ${counted(files.length, "file")}, ${held}, next sequence ${nextSequence}\n`,
@@ -52,7 +52,7 @@ export function walRepair(path: string, into: string, output: ToolOutput): void 
 
 class Repair {
   /** Report lines that describe the skipped data. */
-  readonly left: string[] = [];
+  readonly skipped: string[] = [];
   readonly #source: LockedDirectory;
   readonly #writer: DirectoryWriter;
   readonly #progress: (doneBytes: number) => void;
@@ -74,14 +74,14 @@ class Repair {
     if (snapshot !== undefined) {
       sequence = sequenceOfName(snapshot, "snapshot")!;
       this.#writer.beginSnapshot();
-      if ((this.#headOf(snapshot)?.firstSequence ?? sequence) !== sequence) {
-        this.#leaveMisnamed(snapshot);
+      if ((this.#headerOf(snapshot)?.firstSequence ?? sequence) !== sequence) {
+        this.#skipMisnamed(snapshot);
       } else {
         const scan = this.#scan(
           snapshot,
           (bytes, start, end) => this.#writer.snapshotGroup(bytes.subarray(start, end)),
         );
-        if (scan.end === "broken") this.#leave(snapshot, scan);
+        if (scan.end === "broken") this.#skip(snapshot, scan);
       }
     }
     this.#copyLog(segments.slice(coveredSegments(segments, sequence)), sequence);
@@ -93,15 +93,15 @@ class Repair {
       const first = sequenceOfName(name, "wal")!;
       const isMissing = i === 0 ? next > 0 && first > next : first !== next;
       if (isMissing) {
-        this.left.push(`${name}: starts at sequence ${first}, expected ${next}`);
-        return this.#leaveAll(segments.slice(i + 1));
+        this.skipped.push(`${name}: starts at sequence ${first}, expected ${next}`);
+        return this.#skipAll(segments.slice(i + 1));
       }
       const scan = this.#copySegment(name, i === 0 ? Math.max(1, next) : 0, snapshotSequence);
-      if (scan === null) return this.#leaveAll(segments.slice(i + 1));
+      if (scan === null) return this.#skipAll(segments.slice(i + 1));
       next = first + scan.groups;
       if (scan.end === "broken") {
-        this.#leave(name, scan);
-        return this.#leaveAll(segments.slice(i + 1));
+        this.#skip(name, scan);
+        return this.#skipAll(segments.slice(i + 1));
       }
     }
   }
@@ -109,10 +109,10 @@ class Repair {
   /** Copies a segment's records from `snapshotSequence` on. Returns null if it is unusable. */
   #copySegment(name: string, beginAt: number, snapshotSequence: number): FileScan | null {
     const first = sequenceOfName(name, "wal")!;
-    const header = this.#headOf(name);
-    if (header !== null && header.firstSequence !== first) return this.#leaveMisnamed(name);
+    const header = this.#headerOf(name);
+    if (header !== null && header.firstSequence !== first) return this.#skipMisnamed(name);
     if (header !== null && (header.flags & AFTER_FAILURE) !== 0 && first > snapshotSequence) {
-      this.left.push(
+      this.skipped.push(
         `${name}: started after a WAL failure without a following snapshot, so it is ignored`,
       );
       return null;
@@ -126,7 +126,7 @@ class Repair {
   }
 
   /** Returns null if the header is unreadable. The scan of the file reports the reason. */
-  #headOf(name: string): FileHeader | null {
+  #headerOf(name: string): FileHeader | null {
     const file = this.#source.disk.openToRead(name), bytes = new Uint8Array(FILE_HEADER_BYTES);
     try {
       const decoded = decodeFileHeader(bytes.subarray(0, file.read(bytes, 0)));
@@ -136,8 +136,8 @@ class Repair {
     }
   }
 
-  #leaveMisnamed(name: string): null {
-    this.left.push(`${name}: its sequence number does not match its name`);
+  #skipMisnamed(name: string): null {
+    this.skipped.push(`${name}: its sequence number does not match its name`);
     return null;
   }
 
@@ -155,14 +155,14 @@ class Repair {
     );
   }
 
-  #leave(name: string, { problem, endOffset, sizeBytes }: FileScan): void {
-    this.left.push(
+  #skip(name: string, { problem, endOffset, sizeBytes }: FileScan): void {
+    this.skipped.push(
       `${name}: ${counted(sizeBytes - endOffset, "byte")} from offset ${endOffset}: ${problem}`,
     );
   }
 
-  #leaveAll(names: readonly string[]): void {
-    for (const name of names) this.left.push(`${name}: follows corrupt or missing data`);
+  #skipAll(names: readonly string[]): void {
+    for (const name of names) this.skipped.push(`${name}: follows corrupt or missing data`);
   }
 }
 

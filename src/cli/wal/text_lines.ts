@@ -74,9 +74,9 @@ function lineText(decoder: TextDecoder, bytes: Uint8Array, lineNumber: number): 
   ) {
     throw new LineError(1, "it is UTF-16, as PowerShell's > writes: save the file as UTF-8");
   }
-  const isMarked = lineNumber === 1 && first === 0xef && second === 0xbb && third === 0xbf;
+  const hasBom = lineNumber === 1 && first === 0xef && second === 0xbb && third === 0xbf;
   try {
-    return decoder.decode(isMarked ? bytes.subarray(3) : bytes);
+    return decoder.decode(hasBom ? bytes.subarray(3) : bytes);
   } catch {
     throw new LineError(lineNumber, "it is not UTF-8: save the file as UTF-8");
   }

@@ -18,7 +18,7 @@ import { ToolFailure, type ToolOutput } from "../tool_failure.ts";
 import {
   byteProgress,
   bytesOf,
-  EXIT_DAMAGED,
+  EXIT_CORRUPT,
   EXIT_FAILED,
   EXIT_TORN,
   type LockedDirectory,
@@ -59,7 +59,7 @@ export async function walVerify(
       throw new ToolFailure(EXIT_FAILED, `${newer}: written by a newer version of mayfly`);
     }
     throw new ToolFailure(
-      EXIT_DAMAGED,
+      EXIT_CORRUPT,
       result.error.replace("run mayfly wal verify for details, or ", ""),
     );
   }

@@ -12,7 +12,7 @@ export const COPY_HEADER = 1;
 /** Effects, to be applied in order. */
 export const COPY_EFFECTS = 2;
 
-const HEAD_BYTES = 5;
+const HEADER_BYTES = 5;
 
 export interface CopyMessage {
   readonly type: number;
@@ -46,31 +46,31 @@ class ByteQueue {
 export class CopyEncoder extends ByteQueue {
   /** The payload must not change afterwards. */
   add(type: number, payload: Uint8Array): void {
-    const head = new Uint8Array(HEAD_BYTES);
-    new DataView(head.buffer).setUint32(0, payload.length, true);
-    head[4] = type;
-    this.push(head);
+    const header = new Uint8Array(HEADER_BYTES);
+    new DataView(header.buffer).setUint32(0, payload.length, true);
+    header[4] = type;
+    this.push(header);
     this.push(payload);
   }
 }
 
 export class CopyDecoder {
   readonly #bytes = new ByteQueue();
-  #head: DataView | null = null;
+  #header: DataView | null = null;
 
   /** Returns the messages that this piece completes. */
   add(piece: Uint8Array): CopyMessage[] {
     const bytes = this.#bytes, messages: CopyMessage[] = [];
     bytes.push(piece);
     for (;;) {
-      if (this.#head === null && bytes.length >= HEAD_BYTES) {
-        const head = bytes.take(HEAD_BYTES);
-        this.#head = new DataView(head.buffer, head.byteOffset);
+      if (this.#header === null && bytes.length >= HEADER_BYTES) {
+        const header = bytes.take(HEADER_BYTES);
+        this.#header = new DataView(header.buffer, header.byteOffset);
       }
-      const length = this.#head?.getUint32(0, true) ?? Infinity;
+      const length = this.#header?.getUint32(0, true) ?? Infinity;
       if (bytes.length < length) return messages;
-      messages.push({ type: this.#head!.getUint8(4), payload: bytes.take(length) });
-      this.#head = null;
+      messages.push({ type: this.#header!.getUint8(4), payload: bytes.take(length) });
+      this.#header = null;
     }
   }
 }

@@ -30,7 +30,7 @@ export interface Seed extends Partial<BackupManifest> {
 export class StorageFull extends Error {}
 
 /** A snapshot is incomplete or corrupt, so that only a newer one can help. */
-export class SnapshotDamaged extends Error {
+export class SnapshotCorrupt extends Error {
   /** `sequence` is the snapshot's position in the log. */
   constructor(message: string, readonly sequence: number) {
     super(message);

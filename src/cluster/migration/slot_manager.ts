@@ -42,7 +42,7 @@ export interface SlotManagerOptions
   catalogVersion(): number;
   log(record: SlotRecord): Promise<boolean>;
   ask(group: number, request: MigrationRequest): Promise<MigrationResponse | null>;
-  say(level: "info" | "warning", text: string): void;
+  serverLog(level: "info" | "warning", text: string): void;
 }
 
 export class SlotManager {
@@ -94,10 +94,10 @@ export class SlotManager {
 
   /** Receives another group's slot table. */
   onSlotTable(group: number, entries: readonly SlotTableEntry[]): void {
-    const { isPrimary, log, say } = this.#options;
+    const { isPrimary, log, serverLog } = this.#options;
     const forfeited = this.#owners.setOtherTable(group, entries);
     if (forfeited.length === 0 || !isPrimary()) return;
-    say(
+    serverLog(
       "warning",
       `group ${group} took ${counted(slotCount(forfeited), "slot")} in a migration that this ` +
         "group's log has lost: giving them up",
@@ -222,12 +222,12 @@ export class SlotManager {
   }
 
   async #dropStrayKeys(): Promise<void> {
-    const { table } = this.#owners, mayGoOn = this.inTerm();
+    const { table } = this.#owners, isInTerm = this.inTerm();
     // Drop only slots that were reported, so the operator has had the chance to export them.
     const isStray = (slot: number) =>
       table.isForeign(slot) && this.#options.board.hasStrayKeys(slot);
-    const count = await this.#deleteSlots(mayGoOn, isStray);
-    this.#options.say("warning", `dropped ${counted(count, "stray key")} on request`);
+    const count = await this.#deleteSlots(isInTerm, isStray);
+    this.#options.serverLog("warning", `dropped ${counted(count, "stray key")} on request`);
     this.#strayKeys.scanSoon();
   }
 
@@ -250,7 +250,7 @@ export class SlotManager {
   }
 
   #copy(slots: readonly SlotRange[]): SlotCopy {
-    const { store, settings, catalog, catalogVersion, say } = this.#options;
+    const { store, settings, catalog, catalogVersion, serverLog } = this.#options;
     const { copy, stopWatching } = this.startCopy(slots);
     let definedVersion = "", catchUpEndsAtMs = Infinity, isDrained = false;
     const next = async (isHeld: boolean) => {
@@ -273,7 +273,7 @@ export class SlotManager {
     return {
       next: (isHeld) =>
         next(isHeld).catch(({ message }: Error) =>
-          void say("warning", `restarting a slot migration: ${message}`)
+          void serverLog("warning", `restarting a slot migration: ${message}`)
         ),
       end: () => {
         stopWatching();
@@ -301,7 +301,7 @@ export class SlotManager {
   }
 
   #import(request: MigrationRequest & { type: "begin" }, isPrimary: () => boolean): Importer {
-    const { ring, batcher, send, say } = this.#options, { slots, from, oldestMs } = request;
+    const { ring, batcher, send, serverLog } = this.#options, { slots, from, oldestMs } = request;
     // Drain first, so that an earlier attempt's deletions are not mistaken for evictions.
     batcher.drain();
     const slotImport = new SlotImport({
@@ -321,7 +321,9 @@ export class SlotManager {
         if (isPrimary()) batcher.drain();
         send();
         const { error } = slotImport;
-        if (error !== null) say("warning", `cannot import slots from group ${from}: ${error}`);
+        if (error !== null) {
+          serverLog("warning", `cannot import slots from group ${from}: ${error}`);
+        }
         return error === null;
       },
       close: () => {

@@ -23,7 +23,7 @@ export interface StrayKeyOptions {
   readonly store: Store;
   readonly clock: Clock;
   readonly board: SlotBoard;
-  say(level: "info" | "warning", text: string): void;
+  serverLog(level: "info" | "warning", text: string): void;
 }
 
 /** The caller must hold the shard's lock. */
@@ -71,7 +71,7 @@ export class StrayKeys {
     if (!this.#hasReportedBlock) {
       this.#hasReportedBlock = true;
       const text = `cannot import slots ${listed(slots)} until their stray keys are dropped`;
-      this.#options.say("warning", text);
+      this.#options.serverLog("warning", text);
     }
     return false;
   }
@@ -109,12 +109,12 @@ export class StrayKeys {
   }
 
   #publish(count: number, slots: Uint8Array<ArrayBuffer>): void {
-    const { board, say } = this.#options, before = this.#count;
+    const { board, serverLog } = this.#options, before = this.#count;
     this.#count = count;
     this.#slots = slots;
     board.setStrayKeys(count, slots);
     if (count > before) {
-      say(
+      serverLog(
         "warning",
         `found ${counted(count, "stray key")} in slots that this shard group does not own ` +
           `(${listed(rangesOf((slot) => slots[slot] !== 0))}): clients cannot reach them. Save ` +
@@ -122,7 +122,7 @@ export class StrayKeys {
       );
     } else if (count === 0 && before > 0) {
       this.#hasReportedBlock = false;
-      say("info", "no stray keys remain");
+      serverLog("info", "no stray keys remain");
     }
   }
 }

@@ -19,7 +19,7 @@ const RETRY_MS = 100;
 const LOG_SHARE = 1 / 3;
 
 type StreamConfig = Pick<Config, "clusterName" | "clusterGroup" | "clusterMaxBytes">;
-type Say = (level: "info" | "warning", text: string) => void;
+type ServerLog = (level: "info" | "warning", text: string) => void;
 
 export class GroupStreams {
   readonly log: JetStreamLog;
@@ -29,10 +29,10 @@ export class GroupStreams {
   readonly #jetStream: JetStream;
   readonly #logStream: ManagedStream;
   readonly #snapshotStream: ManagedStream;
-  readonly #say: Say;
+  readonly #serverLog: ServerLog;
   #restoring: Promise<void> | null = null;
 
-  constructor(jetStream: JetStream, config: StreamConfig, say: Say) {
+  constructor(jetStream: JetStream, config: StreamConfig, serverLog: ServerLog) {
     const { clusterName: cluster, clusterGroup: group, clusterMaxBytes: bytesMax } = config;
     const payloadBytes = jetStream.connection.info?.max_payload ?? RECORD_BYTES_MAX;
     const share = (part: number) => bytesMax === null ? null : Math.floor(bytesMax * part);
@@ -41,7 +41,7 @@ export class GroupStreams {
       subject = subjectOf(cluster, group, "snapshot");
     const restore = () => this.#restore();
     this.#jetStream = jetStream;
-    this.#say = say;
+    this.#serverLog = serverLog;
     this.recordBytesMax = Math.min(RECORD_BYTES_MAX, payloadBytes - MESSAGE_HEADER_BYTES);
     this.#logStream = new ManagedStream(jetStream, log, share(LOG_SHARE));
     this.#snapshotStream = new ManagedStream(
@@ -67,7 +67,10 @@ export class GroupStreams {
   async open(): Promise<void> {
     const { connection, errors } = this.#jetStream, version = connection.info?.version ?? "";
     if (isTooOld(version)) {
-      this.#say("warning", `NATS server ${version} can lose data in a crash: use 2.10.23 or later`);
+      this.#serverLog(
+        "warning",
+        `NATS server ${version} can lose data in a crash: use 2.10.23 or later`,
+      );
     }
     const endMs = performance.now() + OPEN_MS_MAX;
     for (;; await sleep(RETRY_MS)) {
@@ -89,7 +92,7 @@ export class GroupStreams {
         .catch((error) => this.#jetStream.errors.report("apply --cluster-max-bytes", error));
     }
     if (replicas === REPLICAS) return;
-    this.#say(
+    this.#serverLog(
       "warning",
       `JetStream keeps ${counted(replicas, "copy", "copies")} of the shard group's data; ` +
         `it will keep ${REPLICAS} once a cluster of ${REPLICAS} NATS servers is available`,
@@ -111,7 +114,7 @@ export class GroupStreams {
     ) {
       stream.raiseReplicas(info).then(
         (isRaised) =>
-          isRaised && this.#say("info", `${info.config.name} now has ${REPLICAS} copies`),
+          isRaised && this.#serverLog("info", `${info.config.name} now has ${REPLICAS} copies`),
         (error) => this.#jetStream.errors.report(`add copies of ${info.config.name}`, error),
       );
     }
@@ -136,7 +139,10 @@ export class GroupStreams {
     ])
       .then(
         () =>
-          this.#say("warning", "a stream of the shard group was lost and has been created again"),
+          this.#serverLog(
+            "warning",
+            "a stream of the shard group was lost and has been created again",
+          ),
         (error) => this.#jetStream.errors.report("create the lost streams", error),
       ).finally(() => this.#restoring = null);
   }

@@ -12,7 +12,7 @@ import type { DiskFile } from "../../wal/disk/disk_interface.ts";
 import { decodeJson, encodeJson } from "../bigint_json.ts";
 import {
   type CleanUpRules,
-  SnapshotDamaged,
+  SnapshotCorrupt,
   type SnapshotPosition,
   StorageFull,
 } from "../migration/group_snapshots.ts";
@@ -156,7 +156,7 @@ export class SnapshotStore {
   async download(manifest: SnapshotManifest, into: DiskFile | null): Promise<void> {
     const names = { stream: this.#stream, subject: this.#pieceSubject(manifest.id) };
     const damaged = (what: string) =>
-      new SnapshotDamaged(`the snapshot is ${what}`, manifest.records?.at(-1)?.sequence ?? 0);
+      new SnapshotCorrupt(`the snapshot is ${what}`, manifest.records?.at(-1)?.sequence ?? 0);
     let from = manifest.first, pieces = 0, at = 0, checksum = 0;
     for (let failures = 0; pieces < manifest.pieces; failures++) {
       if (failures === DOWNLOAD_ATTEMPTS) throw new Error("the snapshot download was interrupted");

@@ -36,11 +36,11 @@ export function claimAtMs(view: ElectionView, members: Membership, nowMs: number
   const holdsMore = (peer: Peer) =>
     (peer.isAhead === true || peer.last.sequence > logEnd) && compareProgress(peer.last, last) > 0;
   if (peers.some(holdsMore)) return Infinity;
-  const further = peers.filter((peer) => peer.role === "replica" && isBefore(peer, view)).length;
-  if (hasRival) return endReachedAtMs + CLAIM_MS + further * CLAIM_RANK_MS;
+  const rank = peers.filter((peer) => peer.role === "replica" && isBefore(peer, view)).length;
+  if (hasRival) return endReachedAtMs + CLAIM_MS + rank * CLAIM_RANK_MS;
   const hasLivePrimary = members.primary(last.epoch, nowMs) !== null;
   const waitMs = hasResigned ? 0 : hasSeed ? SEED_CLAIM_MS : hasLivePrimary ? STUCK_MS : CLAIM_MS;
-  return Math.max(recordAtMs, endReachedAtMs) + waitMs + further * CLAIM_RANK_MS;
+  return Math.max(recordAtMs, endReachedAtMs) + waitMs + rank * CLAIM_RANK_MS;
 }
 
 /** Whether the peer claims before this node. Ties go to the lower node ID. */

@@ -67,7 +67,7 @@ export class Heartbeats {
       this.#otherGroups.set(group, members);
       return members.onHeartbeat(heartbeat, nowMs);
     }
-    const isNews = this.members.onHeartbeat(heartbeat, nowMs);
+    const hasChanged = this.members.onHeartbeat(heartbeat, nowMs);
     if (heartbeat.node === this.#options.node) return false;
     if (heartbeat.isAsking === true && this.#status().role !== "primary") {
       this.#lastReportAt = heartbeat.last.sequence;
@@ -75,7 +75,7 @@ export class Heartbeats {
       this.report();
     }
     this.#updateReplicaProgress(nowMs);
-    return isNews;
+    return hasChanged;
   }
 
   /** Forgets nodes that are gone. Call only while the log works. */

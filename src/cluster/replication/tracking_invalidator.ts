@@ -16,7 +16,7 @@ export class TrackingInvalidator {
   readonly #options: InvalidatorOptions;
   #keys: Uint8Array[] = [];
   #waitingBytes = 0;
-  #areAll = false;
+  #invalidatesAll = false;
   #isSending = false;
 
   constructor(options: InvalidatorOptions) {
@@ -28,7 +28,7 @@ export class TrackingInvalidator {
   }
 
   changed(_database: number, view: DataView, start: number, end: number): void {
-    if (this.#areAll || !this.isWaiting()) return;
+    if (this.#invalidatesAll || !this.isWaiting()) return;
     this.#waitingBytes += end - start;
     if (this.#waitingBytes > WAITING_BYTES_MAX) return this.replaced();
     this.#keys.push(new Uint8Array(view.buffer, view.byteOffset + start, end - start).slice());
@@ -38,7 +38,7 @@ export class TrackingInvalidator {
   /** All keys were flushed or replaced. */
   replaced(): void {
     if (!this.isWaiting()) return;
-    this.#areAll = true;
+    this.#invalidatesAll = true;
     void this.#sendAll();
   }
 
@@ -47,13 +47,13 @@ export class TrackingInvalidator {
     this.#isSending = true;
     // Batches the changes of this turn of the event loop.
     await Promise.resolve();
-    while (this.#areAll || this.#keys.length > 0) {
-      const message = this.#areAll ? ALL : listBytes(this.#keys);
-      this.#areAll = false;
+    while (this.#invalidatesAll || this.#keys.length > 0) {
+      const message = this.#invalidatesAll ? ALL : listBytes(this.#keys);
+      this.#invalidatesAll = false;
       this.#keys = [];
       this.#waitingBytes = 0;
       // After a lost message the cached values would stay stale forever.
-      if (!await this.#options.send(message)) this.#areAll = true;
+      if (!await this.#options.send(message)) this.#invalidatesAll = true;
     }
     this.#isSending = false;
   }

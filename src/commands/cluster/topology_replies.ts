@@ -14,8 +14,8 @@ import type { CommandContext } from "../context/context.ts";
 const ID_DIGITS = 40;
 
 export function replySlots({ reply }: CommandContext, { groups }: GroupFacts): void {
-  const ranges = groups.filter(isLed)
-    .flatMap((group) => group.slots.map((range) => ({ range, members: shown(group) })))
+  const ranges = groups.filter(hasPrimary)
+    .flatMap((group) => group.slots.map((range) => ({ range, members: servingNodes(group) })))
     .sort((a, b) => a.range[0] - b.range[0]);
   reply.array(ranges.length);
   for (const { range: [first, last], members } of ranges) {
@@ -73,7 +73,7 @@ export function replyFailureReports(c: CommandContext, facts: GroupFacts): void 
 export function replyInfo({ reply }: CommandContext, { groups, epoch }: GroupFacts): void {
   const count = (some: readonly GroupOfSlots[]) =>
     some.reduce((sum, { slots }) => sum + slotCount(slots), 0);
-  const assigned = count(groups), served = count(groups.filter(isLed));
+  const assigned = count(groups), served = count(groups.filter(hasPrimary));
   const members = groups.flatMap(({ members }) => members);
   reply.verbatim(
     [
@@ -127,12 +127,12 @@ function findNode(
   return null;
 }
 
-function isLed({ members }: GroupOfSlots): boolean {
+function hasPrimary({ members }: GroupOfSlots): boolean {
   return members.some(isLeading);
 }
 
 /** The primary, then the live replicas. */
-function shown({ members }: GroupOfSlots): readonly MemberFacts[] {
+function servingNodes({ members }: GroupOfSlots): readonly MemberFacts[] {
   const replicas = members.filter(({ role, health }) => role === "replica" && health === "alive");
   return [members.find(isLeading)!, ...replicas];
 }
@@ -173,9 +173,9 @@ function nodeLine(
     role === "primary" ? "master" : "slave",
     ...health === "dead" ? ["fail"] : health === "suspect" ? ["fail?"] : [],
   ];
-  const above = role === "primary" ? "-" : primary?.node ?? "-";
+  const primaryId = role === "primary" ? "-" : primary?.node ?? "-";
   const link = health === "dead" ? "disconnected" : "connected";
   const owned = member === primary && slots.length > 0 ? ` ${rangesText(slots)}` : "";
   // There is no cluster bus port, because nodes communicate through NATS.
-  return `${node} ${address}@0 ${flags.join(",")} ${above} 0 0 ${epoch} ${link}${owned}`;
+  return `${node} ${address}@0 ${flags.join(",")} ${primaryId} 0 0 ${epoch} ${link}${owned}`;
 }

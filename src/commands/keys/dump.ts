@@ -12,7 +12,7 @@ import { readPayload, TOO_LONG, WRONG_FORMAT, WRONG_PAYLOAD } from "../../rdb/pa
 import { CHANGE, type Command, defineCommand, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { replyPayload } from "../context/long_dump.ts";
-import { stampBefore } from "./entry_clock.ts";
+import { stampBefore } from "./key_access.ts";
 import { kindOf, VALUE_KINDS } from "../value_kinds.ts";
 import { PayloadOverLimit } from "../../rdb/reader.ts";
 
@@ -29,11 +29,11 @@ function dump(c: CommandContext): void {
 
 /** RESTORE key ttl payload [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency] */
 function restore(c: CommandContext): void {
-  let replaces = false, isMoment = false, idleS = -1, useCount = -1;
+  let replaces = false, isAbsolute = false, idleS = -1, useCount = -1;
   for (let i = 4; i < c.argCount; i++) {
     const hasMore = i + 1 < c.argCount;
     if (c.argIs(i, "REPLACE")) replaces = true;
-    else if (c.argIs(i, "ABSTTL")) isMoment = true;
+    else if (c.argIs(i, "ABSTTL")) isAbsolute = true;
     else if (c.argIs(i, "IDLETIME") && hasMore && useCount < 0) {
       idleS = c.argInteger(++i);
       if (idleS !== idleS) return c.failNotInteger();
@@ -70,9 +70,9 @@ function restore(c: CommandContext): void {
   }
   const kind = Object.values(VALUE_KINDS).find((each) => each!.restores(value))!;
   const live = kind.countLive(c, value);
-  const expiresAtMs = ttlMs === 0 ? 0 : ttlMs + (isMoment ? fromWallMs(0) : Math.floor(c.nowMs));
-  const isOver = expiresAtMs !== 0 && expiresAtMs <= c.nowMs;
-  if (isOver || live === 0) {
+  const expiresAtMs = ttlMs === 0 ? 0 : ttlMs + (isAbsolute ? fromWallMs(0) : Math.floor(c.nowMs));
+  const isExpired = expiresAtMs !== 0 && expiresAtMs <= c.nowMs;
+  if (isExpired || live === 0) {
     if (isThere) c.remove(1);
     return c.reply.ok();
   }

@@ -106,12 +106,16 @@ function readCondition(c: CommandContext): Condition | null {
   return condition;
 }
 
-/** `nowExpires` is the current expiry time. 0 means none, which counts as infinitely late. */
-export function isMet({ nx, xx, gt, lt }: Condition, moment: number, nowExpires: number): boolean {
-  if (nx && nowExpires !== 0) return false;
-  if (xx && nowExpires === 0) return false;
-  if (gt && (nowExpires === 0 || moment <= nowExpires)) return false;
-  return !(lt && nowExpires !== 0 && moment >= nowExpires);
+/** `currentExpiry` is the current expiry time. 0 means none, which counts as infinitely late. */
+export function isMet(
+  { nx, xx, gt, lt }: Condition,
+  moment: number,
+  currentExpiry: number,
+): boolean {
+  if (nx && currentExpiry !== 0) return false;
+  if (xx && currentExpiry === 0) return false;
+  if (gt && (currentExpiry === 0 || moment <= currentExpiry)) return false;
+  return !(lt && currentExpiry !== 0 && moment >= currentExpiry);
 }
 
 /** TTL key, PTTL key. Replies −2 if the key is missing, and −1 if it has no TTL. */

@@ -3,7 +3,7 @@ import { BY_FREQUENCY, NO_EVICTION } from "../../config/eviction_policies.ts";
 import { NO_LFU, NO_LRU, SYNTAX } from "../../protocol/error_replies.ts";
 import { type Command, defineCommand, defineContainer, keyAt, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
-import { clockKind, idleS, useCount } from "./entry_clock.ts";
+import { clockKind, idleS, useCount } from "./key_access.ts";
 import { kindOf } from "../value_kinds.ts";
 
 /** OBJECT ENCODING key */

@@ -5,7 +5,7 @@ import { type Command, defineCommand } from "../define_command.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { PATTERN_BYTES_MAX } from "../../bytes/glob.ts";
 import type { NameList } from "../../keyspace/name_list.ts";
-import { KeyWalk } from "./key_walk.ts";
+import { KeyScan } from "./key_scan.ts";
 import { inTurns } from "../context/turns.ts";
 import { VALUE_KINDS } from "../value_kinds.ts";
 import type { Work } from "../../runtime/pacing.ts";
@@ -14,9 +14,9 @@ export const COUNT_DEFAULT = 10;
 /** The cap on COUNT for HSCAN, SSCAN and ZSCAN. More would stall the worker's other clients. */
 export const COUNT_MAX = 100_000;
 /** SCAN examines at least this many keys and hash chains before it returns an empty page. */
-const LOOKS_MAX = 100_000;
+const EMPTY_PAGE_WORK_MIN = 100_000;
 /** The minimum for a short page. Empty chains count too, but a small index needs only one call. */
-const SPARSE_LOOKS = 1_000;
+const SHORT_PAGE_WORK_MIN = 1_000;
 /** SCAN ends a page once its keys take this many bytes, whatever COUNT is. */
 const SCAN_BYTES_MAX = 2 ** 24;
 /** Keys that KEYS examines per step. */
@@ -43,7 +43,7 @@ function scan(c: CommandContext): void {
       if (pattern.length > PATTERN_BYTES_MAX) {
         return c.reply.error(PATTERN_TOO_LONG);
       }
-      pattern = takesAll(pattern) ? null : pattern.slice();
+      pattern = matchesAll(pattern) ? null : pattern.slice();
     } else if (c.argIs(i, "TYPE")) type = typeNamed(c.argText(i + 1).toLowerCase());
     else return c.reply.error(SYNTAX);
   }
@@ -51,19 +51,21 @@ function scan(c: CommandContext): void {
   // As in Redis, scanning an empty database ends at once. So does a cursor that we never issued.
   const isOver = type < 0 || cursor > Number.MAX_SAFE_INTEGER ||
     c.store.entryCounts(database).entries === 0;
-  const walk = new KeyWalk(c.store, database, c.nowMs, { pattern, type }, isOver ? 0 : cursor);
+  const walk = new KeyScan(c.store, database, c.nowMs, { pattern, type }, isOver ? 0 : cursor);
   walk.isOver = isOver;
   inTurns(c, scanSome(walk, count));
 }
 
-function* scanSome(walk: KeyWalk, count: number): Work<Finish> {
+function* scanSome(walk: KeyScan, count: number): Work<Finish> {
   const { found } = walk;
   for (; !walk.isOver && found.bytesTaken <= SCAN_BYTES_MAX; yield null) {
-    const work = walk.looked + walk.chains;
+    const work = walk.examined + walk.chains;
     // Many clients take an empty reply for the end, so one is sent only after much was examined.
-    if (found.count === 0 ? work >= Math.max(count, LOOKS_MAX) : walk.looked >= count) break;
-    if (found.count > 0 && work >= Math.max(count * 10, SPARSE_LOOKS)) break;
-    walk.step(Math.max(1, count - walk.looked));
+    if (found.count === 0 ? work >= Math.max(count, EMPTY_PAGE_WORK_MIN) : walk.examined >= count) {
+      break;
+    }
+    if (found.count > 0 && work >= Math.max(count * 10, SHORT_PAGE_WORK_MIN)) break;
+    walk.step(Math.max(1, count - walk.examined));
   }
   return (reply) => {
     reply.array(2);
@@ -77,14 +79,14 @@ function keys(c: CommandContext): void {
   const pattern = c.argBytes(1);
   if (pattern.length > PATTERN_BYTES_MAX) return c.reply.error(PATTERN_TOO_LONG);
   const { clientOutputBytesMax } = c.services.settings;
-  const filter = { pattern: takesAll(pattern) ? null : pattern.slice(), type: 0 };
+  const filter = { pattern: matchesAll(pattern) ? null : pattern.slice(), type: 0 };
   inTurns(
     c,
-    listKeys(new KeyWalk(c.store, c.session.database, c.nowMs, filter, 0), clientOutputBytesMax),
+    listKeys(new KeyScan(c.store, c.session.database, c.nowMs, filter, 0), clientOutputBytesMax),
   );
 }
 
-function* listKeys(walk: KeyWalk, bytesMax: number): Work<Finish> {
+function* listKeys(walk: KeyScan, bytesMax: number): Work<Finish> {
   for (;; yield null) {
     walk.step(KEYS_STEP);
     if (walk.isOver) return (reply) => replyKeys(reply, walk.found);
@@ -99,7 +101,7 @@ function typeNamed(name: string): number {
 }
 
 /** A lone `*` matches every key, including the empty one. */
-function takesAll(pattern: Uint8Array): boolean {
+function matchesAll(pattern: Uint8Array): boolean {
   return pattern.length === 1 && pattern[0] === STAR;
 }
 

@@ -58,8 +58,8 @@ export function planAggregate(args: readonly Uint8Array[], definition: IndexDefi
 function readCursorOptions(reader: ArgumentReader): CursorOptions {
   let { pageRows, idleMs } = CURSOR_DEFAULTS;
   for (;;) {
-    if (reader.takes("COUNT")) pageRows = reader.integer(1, RESULTS_MAX);
-    else if (reader.takes("MAXIDLE")) idleMs = Math.min(CURSOR_DEFAULTS.idleMs, reader.integer(1));
+    if (reader.accept("COUNT")) pageRows = reader.integer(1, RESULTS_MAX);
+    else if (reader.accept("MAXIDLE")) idleMs = Math.min(CURSOR_DEFAULTS.idleMs, reader.integer(1));
     else return { pageRows, idleMs };
   }
 }

@@ -46,12 +46,12 @@ export class ArgumentReader {
     return this.#option = next;
   }
 
-  takes(option: string): boolean {
+  accept(option: string): boolean {
     return this.next === option && this.option() === option;
   }
 
-  demand(option: string): void {
-    if (!this.takes(option)) fail(`ERR Bad arguments: expected ${option} at position ${this.at}`);
+  expect(option: string): void {
+    if (!this.accept(option)) fail(`ERR Bad arguments: expected ${option} at position ${this.at}`);
   }
 
   /** Rejects the option that was read last. */

@@ -47,9 +47,9 @@ class HybridArguments extends QueryArguments {
   constructor(readonly reader: ArgumentReader) {
     super();
     this.pipeline = new Pipeline(reader);
-    reader.demand("SEARCH");
+    reader.expect("SEARCH");
     this.text = reader.text();
-    while (!reader.takes("VSIM")) {
+    while (!reader.accept("VSIM")) {
       const option = reader.option();
       if (option === "YIELD_SCORE_AS") this.names[0] = reader.text();
       else if (!this.read(option, reader)) reader.failUnknown();
@@ -75,13 +75,13 @@ class HybridArguments extends QueryArguments {
         if (/^YIELD_SCORE_AS$/i.test(name)) this.names[1] = textOf(value);
         else this.vectorAttributes.push([name, value]);
       }
-    } else if (this.vectorFilter === null && reader.takes("FILTER")) {
+    } else if (this.vectorFilter === null && reader.accept("FILTER")) {
       if (/^\d+$/.test(reader.next)) reader.integer();
       this.vectorFilter = reader.text();
       while (/^(?:POLICY|BATCH_SIZE)$/.test(reader.next)) {
         this.vectorAttributes.push([reader.option(), reader.bytes()]);
       }
-    } else if (reader.takes("YIELD_SCORE_AS")) this.names[1] = reader.text();
+    } else if (reader.accept("YIELD_SCORE_AS")) this.names[1] = reader.text();
     else return false;
     return true;
   }

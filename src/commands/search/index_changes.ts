@@ -73,7 +73,7 @@ export const INDEX_CHANGES: Readonly<Record<string, Parser>> = {
   },
 
   "ft.dropindex"(c, args) {
-    const reader = new ArgumentReader(args), deletesKeys = reader.takes("DD");
+    const reader = new ArgumentReader(args), deletesKeys = reader.accept("DD");
     if (!reader.isDone) fail(SYNTAX);
     if (deletesKeys && c.isInTransaction) {
       fail("ERR FT.DROPINDEX DD is not allowed in a transaction");

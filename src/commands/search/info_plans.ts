@@ -1,6 +1,6 @@
 // FT.INFO, FT.TAGVALS and FT.ALIASLIST.
 import { CursorStore } from "../../search/cursor_store.ts";
-import { fieldCalled, type IndexDefinition, type IndexField } from "../../search/definition.ts";
+import { fieldByAlias, type IndexDefinition, type IndexField } from "../../search/definition.ts";
 import { TERM_WORDS } from "../../search/documents/document_view.ts";
 import { SLOT } from "../../search/memory/index_memory.ts";
 import { isStepOver, type Work } from "../../runtime/pacing.ts";
@@ -144,7 +144,7 @@ export function planTagValues(
   definition: IndexDefinition,
 ): QueryPlan<string[]> {
   const name = textOf(args[2]),
-    field = fieldCalled(definition, name) ?? fail(`ERR No such field: ${name}`);
+    field = fieldByAlias(definition, name) ?? fail(`ERR No such field: ${name}`);
   if (field.type !== "TAG") fail(`ERR Not a tag field: ${name}`);
   return {
     requests: [],

@@ -3,7 +3,7 @@
 // byte, like values.
 import { latin1 } from "../../bytes/latin1.ts";
 import { ALL_FIELDS, Columns, type DocumentColumns } from "../../search/aggregate/columns.ts";
-import { readExpression } from "../../search/aggregate/expression.ts";
+import { parseExpression } from "../../search/aggregate/expression.ts";
 import { readReducer } from "../../search/aggregate/reducers.ts";
 import {
   apply,
@@ -83,15 +83,15 @@ export class Pipeline {
         return () => void (this.#arranging().limit = limit);
       }
       case "APPLY": {
-        const text = this.#word(), name = reader.takes("AS") ? this.#word() : text;
+        const text = this.#word(), name = reader.accept("AS") ? this.#word() : text;
         return () => {
-          const term = readExpression(text, (each) => this.#columns.find(each));
+          const term = parseExpression(text, (each) => this.#columns.find(each));
           this.#add(apply(term, this.#columns.add(name)));
         };
       }
       case "FILTER": {
         const text = this.#word();
-        return () => this.#add(filter(readExpression(text, (name) => this.#columns.find(name))));
+        return () => this.#add(filter(parseExpression(text, (name) => this.#columns.find(name))));
       }
       default:
         return null;
@@ -100,7 +100,7 @@ export class Pipeline {
 
   /** `*` or `count name [AS name] ...` */
   #load(): () => void {
-    const names: [name: string, as: string][] = [], isAll = this.reader.takes("*");
+    const names: [name: string, as: string][] = [], isAll = this.reader.accept("*");
     const words = isAll ? [] : this.#list();
     for (let i = 0; i < words.length; i++) {
       const name = words[i].replace(/^@/, ""), isRenamed = words[i + 1]?.toUpperCase() === "AS";
@@ -118,11 +118,11 @@ export class Pipeline {
   #groupBy(): () => void {
     const { reader } = this, names = this.#list().map(columnName);
     const reducers: { name: string; words: string[]; as: string }[] = [];
-    while (reader.takes("REDUCE")) {
+    while (reader.accept("REDUCE")) {
       const name = reader.option(), words = this.#list();
       const generated = `__generated_alias${name}${words.join(",").replaceAll("@", "")}`
         .toLowerCase();
-      reducers.push({ name, words, as: reader.takes("AS") ? this.#word() : generated });
+      reducers.push({ name, words, as: reader.accept("AS") ? this.#word() : generated });
     }
     return () => {
       const before = this.#columns, after = new Columns();
@@ -153,7 +153,7 @@ export class Pipeline {
       sortBy.push({ name: columnName(words[i]), isDescending: direction === "DESC" });
       if (direction === "ASC" || direction === "DESC") i++;
     }
-    const sortedMax = this.reader.takes("MAX") ? this.reader.integer(0, RESULTS_MAX) : 0;
+    const sortedMax = this.reader.accept("MAX") ? this.reader.integer(0, RESULTS_MAX) : 0;
     return () => {
       const columns = sortBy.map(({ name, isDescending }) => ({
         ...this.#columns.find(name),

@@ -52,11 +52,11 @@ function* wholeQuery(
 }
 
 /** Replies with a ShardResult for the keys of the slots that this group owns. */
-export function runShare(c: CommandContext, index: SearchIndex, plan: QueryPlan): void {
-  runWork(c, index, plan, shareOfQuery(c.services, index, plan));
+export function runShardQuery(c: CommandContext, index: SearchIndex, plan: QueryPlan): void {
+  runWork(c, index, plan, shardQuery(c.services, index, plan));
 }
 
-function* shareOfQuery(
+function* shardQuery(
   { searches, cluster }: Services,
   index: SearchIndex,
   plan: QueryPlan,

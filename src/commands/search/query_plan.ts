@@ -1,7 +1,7 @@
 // Query plans, which split a command into work for each shard group and a final merge.
 import { type IndexDefinition, SearchError } from "../../search/definition.ts";
 import { isStepOver, startStep, type Work } from "../../runtime/pacing.ts";
-import { FirstInOrder } from "../../search/query/first_in_order.ts";
+import { TopK } from "../../search/query/top_k.ts";
 import {
   byDistance,
   comparing,
@@ -104,7 +104,7 @@ function* firstOf(
   count: number,
   order: (a: Hit, b: Hit) => number,
 ): Work<Hit[]> {
-  const first = new FirstInOrder(count, order);
+  const first = new TopK(count, order);
   for (const hit of flow) {
     if (hit !== null) first.add(hit);
     if (hit === null || isStepOver()) yield null;

@@ -54,7 +54,7 @@ export function readDefinition(reader: ArgumentReader): SchemaChange {
   let isJson = false, skipsScan = false, language = "english", score = 1;
   let prefixes: string[] = [], stopwords: string[] | null = null;
   const options = new Set<string>();
-  while (!reader.takes("SCHEMA")) {
+  while (!reader.accept("SCHEMA")) {
     if (reader.isDone) fail("ERR No schema found");
     const option = reader.option();
     if (option === "ON") isJson = reader.choice(["HASH", "JSON"]) === "JSON";
@@ -84,8 +84,8 @@ export function readDefinition(reader: ArgumentReader): SchemaChange {
 
 /** FT.ALTER index [SKIPINITIALSCAN] SCHEMA ADD field ... */
 export function readAlteration(reader: ArgumentReader, old: IndexDefinition): IndexDefinition {
-  const scanNumber = (old.scanNumber ?? 0) + (reader.takes("SKIPINITIALSCAN") ? 0 : 1);
-  if (!reader.takes("SCHEMA") || !reader.takes("ADD")) {
+  const scanNumber = (old.scanNumber ?? 0) + (reader.accept("SKIPINITIALSCAN") ? 0 : 1);
+  if (!reader.accept("SCHEMA") || !reader.accept("ADD")) {
     fail("ERR FT.ALTER expects SCHEMA ADD field ...");
   }
   return { ...old, fields: readFields(reader, old.fields, old.isJson ?? false), scanNumber };
@@ -112,7 +112,7 @@ function readFields(
 }
 
 function readField(reader: ArgumentReader, isJson: boolean): IndexField {
-  const name = reader.text(), alias = reader.takes("AS") ? reader.text() : name;
+  const name = reader.text(), alias = reader.accept("AS") ? reader.text() : name;
   if (Math.max(name.length, alias.length) > NAME_LENGTH_MAX) {
     fail(`ERR a field name can have at most ${NAME_LENGTH_MAX} characters`);
   }
@@ -125,8 +125,8 @@ function readField(reader: ArgumentReader, isJson: boolean): IndexField {
   if (type === "TEXT") {
     const own: { weight: number; phonetic?: string } = { weight: 1 };
     readOptions(() => {
-      if (reader.takes("WEIGHT")) own.weight = reader.number();
-      else if (reader.takes("PHONETIC")) {
+      if (reader.accept("WEIGHT")) own.weight = reader.number();
+      else if (reader.accept("PHONETIC")) {
         own.phonetic = reader.choice(["dm:en", "dm:fr", "dm:pt", "dm:es"]);
       } else return false;
       return true;
@@ -136,8 +136,8 @@ function readField(reader: ArgumentReader, isJson: boolean): IndexField {
   if (type === "TAG") {
     const own = { separator: isJson ? "" : ",", isCaseSensitive: false };
     readOptions(() => {
-      if (reader.takes("CASESENSITIVE")) return own.isCaseSensitive = true;
-      if (!reader.takes("SEPARATOR")) return false;
+      if (reader.accept("CASESENSITIVE")) return own.isCaseSensitive = true;
+      if (!reader.accept("SEPARATOR")) return false;
       return (own.separator = reader.text()).length === 1 || reader.failValue("a single character");
     });
     return { type, ...base, ...own };

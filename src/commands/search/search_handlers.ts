@@ -13,7 +13,7 @@ import { checkRights, isResp3, openIndex } from "./index_access.ts";
 import { applyChange, INDEX_CHANGES, type Outcome } from "./index_changes.ts";
 import type { NamedRow } from "./pipeline_arguments.ts";
 import { RESULTS_MAX } from "./query_arguments.ts";
-import { PLANNERS, runLocally, runShare, runWork } from "./query_execution.ts";
+import { PLANNERS, runLocally, runShardQuery, runWork } from "./query_execution.ts";
 import { type DefinitionList, fingerprintOf } from "./shard_protocol.ts";
 
 export { respond } from "./index_access.ts";
@@ -73,7 +73,8 @@ export const handlers = {
   readCursor(c: CommandContext): void {
     const index = openIndex(c, c.argText(2), READS),
       reader = new ArgumentReader(copyArguments(c), 3);
-    const id = reader.integer(), count = reader.takes("COUNT") ? reader.integer(1, RESULTS_MAX) : 0;
+    const id = reader.integer(),
+      count = reader.accept("COUNT") ? reader.integer(1, RESULTS_MAX) : 0;
     if (!reader.isDone) fail(SYNTAX);
     const wantsResp3 = isResp3(c), { nowMs } = c;
     runWork(
@@ -101,7 +102,7 @@ export const handlers = {
     if (index === null || fingerprintOf(index.definition) !== textOf(fingerprint)) {
       return (reply) => reply.bulkText("null");
     }
-    runShare(c, index, PLANNERS[commandName(args)](args, index.definition));
+    runShardQuery(c, index, PLANNERS[commandName(args)](args, index.definition));
   },
 
   /** FT._SHARD DEFINITIONS */

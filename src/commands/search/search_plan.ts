@@ -1,7 +1,7 @@
 // FT.SEARCH.
-import { attributeCalled } from "../../search/aggregate/columns.ts";
+import { resolveAttribute } from "../../search/aggregate/columns.ts";
 import { numberText } from "../../search/aggregate/value.ts";
-import { fieldCalled, type IndexDefinition } from "../../search/definition.ts";
+import { fieldByAlias, type IndexDefinition } from "../../search/definition.ts";
 import type { Work } from "../../runtime/pacing.ts";
 import type { Hit, Hits, Order, SearchRequest } from "../../search/query/hit.ts";
 import type { Query } from "../../search/query/query.ts";
@@ -45,7 +45,7 @@ class SearchArguments extends QueryArguments {
       else if (option === "INFIELDS") this.textFields = reader.list().map(textOf);
       else if (option === "SORTBY") {
         this.sortBy = reader.text().replace(/^@/, "");
-        this.isDescending = !reader.takes("ASC") && reader.takes("DESC");
+        this.isDescending = !reader.accept("ASC") && reader.accept("DESC");
       } else if (option === "FILTER") {
         const field = fieldNumber(definition, reader.text(), "NUMERIC");
         this.filters.push(numberFilter(definition, field, readBound(reader), readBound(reader)));
@@ -60,11 +60,11 @@ class SearchArguments extends QueryArguments {
   }
 }
 
-function readBound(reader: ArgumentReader): { value: number; isOpen: boolean } {
+function readBound(reader: ArgumentReader): { value: number; isExclusive: boolean } {
   const text = reader.text(),
-    isOpen = text[0] === "(",
-    value = numberOf(text.slice(isOpen ? 1 : 0));
-  return Number.isNaN(value) ? reader.failValue("a number") : { value, isOpen };
+    isExclusive = text[0] === "(",
+    value = numberOf(text.slice(isExclusive ? 1 : 0));
+  return Number.isNaN(value) ? reader.failValue("a number") : { value, isExclusive };
 }
 
 function readReturned(list: readonly Uint8Array[]): Returned[] {
@@ -88,7 +88,7 @@ function orderOf(
   }
   const vector = vectors.findIndex(({ distanceName }) => distanceName === sortBy);
   if (vector >= 0) return { by: { vector }, isDescending };
-  const field = fieldCalled(definition, sortBy) ??
+  const field = fieldByAlias(definition, sortBy) ??
     fail(`Property \`${sortBy}\` not loaded nor in schema`);
   return { by: { field: definition.fields.indexOf(field) }, isDescending };
 }
@@ -110,7 +110,7 @@ export function planSearch(args: readonly Uint8Array[], definition: IndexDefinit
     count: count === 0 ? 0 : offset + count,
     offset,
     scorer: options.scorer,
-    attributes: stored.map(({ name }) => attributeCalled(definition, name)),
+    attributes: stored.map(({ name }) => resolveAttribute(definition, name)),
     readsAll: hasContent && returned === null,
     returnsArrays: options.dialect >= 3,
   };

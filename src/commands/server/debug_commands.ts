@@ -2,7 +2,7 @@
 import type { CommandContext } from "../context/context.ts";
 import { type Command, defineCommand, defineContainer } from "../define_command.ts";
 import { SYNTAX } from "../../protocol/error_replies.ts";
-import { idleS } from "../keys/entry_clock.ts";
+import { idleS } from "../keys/key_access.ts";
 import { kindOf } from "../value_kinds.ts";
 import { debugProtocol } from "./debug_protocol.ts";
 

@@ -2,7 +2,7 @@
 // it is first referenced.
 import { latin1 } from "../../bytes/latin1.ts";
 import { parsePath } from "../../json/path_parser.ts";
-import { type Attribute, fieldCalled, type IndexDefinition, SearchError } from "../definition.ts";
+import { type Attribute, fieldByAlias, type IndexDefinition, SearchError } from "../definition.ts";
 import type { Hit } from "../query/hit.ts";
 import type { VectorQuery } from "../query/query.ts";
 import { reportedDistance } from "../vectors/vector_math.ts";
@@ -23,9 +23,9 @@ export const ALL_FIELDS = "";
 const encoder = new TextEncoder(), decoder = new TextDecoder();
 
 /** Resolves a name in RETURN or LOAD to an index field, a hash field or a JSONPath. */
-export function attributeCalled(definition: IndexDefinition, name: string): Attribute {
+export function resolveAttribute(definition: IndexDefinition, name: string): Attribute {
   const isPath = definition.isJson === true && name.startsWith("$");
-  return fieldCalled(definition, name) ??
+  return fieldByAlias(definition, name) ??
     (isPath ? { name, path: parsePath(name).segments } : { name });
 }
 
@@ -82,8 +82,8 @@ export class DocumentColumns extends Columns {
     if (name === KEY) return this.define(as, ({ key }) => latin1(key));
     if (name === SCORE) return this.define(as, ({ score }) => score, true);
     const text = decoder.decode(bytesOf(name));
-    const at = this.attributes.push(attributeCalled(this.definition, text)) - 1;
-    const isNumeric = fieldCalled(this.definition, text)?.type === "NUMERIC";
+    const at = this.attributes.push(resolveAttribute(this.definition, text)) - 1;
+    const isNumeric = fieldByAlias(this.definition, text)?.type === "NUMERIC";
     this.define(
       as,
       ({ values }) => values[at] === null ? undefined : latin1(values[at]),
@@ -100,7 +100,7 @@ export class DocumentColumns extends Columns {
   }
 
   protected override missing(name: string): Column {
-    const isField = fieldCalled(this.definition, decoder.decode(bytesOf(name))) !== undefined;
+    const isField = fieldByAlias(this.definition, decoder.decode(bytesOf(name))) !== undefined;
     if (name !== KEY && name !== SCORE && !this.has(ALL_FIELDS) && !isField) {
       throw new SearchError(`Property \`${name}\` not loaded nor in schema`);
     }

@@ -39,11 +39,11 @@ const COMPARISONS: Readonly<Record<string, (order: number) => boolean>> = {
 };
 
 /** Compiles an expression. Throws a SearchError if it is invalid. */
-export function readExpression(text: string, lookup: Lookup): Term {
-  return new ExpressionReader(text, lookup).read();
+export function parseExpression(text: string, lookup: Lookup): Term {
+  return new ExpressionParser(text, lookup).read();
 }
 
-class ExpressionReader extends SyntaxCursor {
+class ExpressionParser extends SyntaxCursor {
   #depth = 0;
   #values = 0;
 
@@ -66,7 +66,7 @@ class ExpressionReader extends SyntaxCursor {
       throw new SearchError(`ERR an expression has more than ${NESTING_MAX} levels`);
     }
     let term = this.#and();
-    while (this.takes("||")) {
+    while (this.accept("||")) {
       const left = term, right = this.#and();
       term = (row) => isTrue(left(row)) || isTrue(right(row)) ? 1 : 0;
     }
@@ -76,7 +76,7 @@ class ExpressionReader extends SyntaxCursor {
 
   #and(): Term {
     let term = this.#not();
-    while (this.takes("&&")) {
+    while (this.accept("&&")) {
       const left = term, right = this.#not();
       term = (row) => isTrue(left(row)) && isTrue(right(row)) ? 1 : 0;
     }
@@ -85,25 +85,25 @@ class ExpressionReader extends SyntaxCursor {
 
   #not(): Term {
     let count = 0;
-    while (this.takes("!")) count++;
+    while (this.accept("!")) count++;
     const term = this.#comparison();
     if (count === 0) return term;
     return (row) => isTrue(term(row)) === (count % 2 === 0) ? 1 : 0;
   }
 
   #comparison(): Term {
-    const left = this.#sum(), sign = this.takesOneOf(Object.keys(COMPARISONS));
+    const left = this.#sum(), sign = this.acceptOneOf(Object.keys(COMPARISONS));
     if (sign === null) return left;
     const right = this.#sum(), holds = COMPARISONS[sign];
     return (row) => {
       const a = left(row), b = right(row);
       // NULL equals only NULL, and is neither less nor greater than any value.
-      const isSo = a !== null && b !== null
+      const result = a !== null && b !== null
         ? holds(compareValues(a, b))
         : a === b
         ? sign === "=="
         : sign === "!=";
-      return isSo ? 1 : 0;
+      return result ? 1 : 0;
     };
   }
 
@@ -113,29 +113,29 @@ class ExpressionReader extends SyntaxCursor {
 
   #chain(signs: typeof SUMS, next: () => Term): Term {
     let term = next();
-    for (let sign = this.takesOneOf(Object.keys(signs)); sign !== null;) {
+    for (let sign = this.acceptOneOf(Object.keys(signs)); sign !== null;) {
       term = arithmetic(signs[sign], term, next());
-      sign = this.takesOneOf(Object.keys(signs));
+      sign = this.acceptOneOf(Object.keys(signs));
     }
     return term;
   }
 
   #power(): Term {
     const base = this.#value();
-    return !this.takes("^") ? base : arithmetic(POWERS["^"], base, this.#power());
+    return !this.accept("^") ? base : arithmetic(POWERS["^"], base, this.#power());
   }
 
   #value(): Term {
     if (++this.#values > VALUES_MAX) {
       throw new SearchError(`ERR an expression has more than ${VALUES_MAX} values`);
     }
-    if (this.takes("(")) {
+    if (this.accept("(")) {
       const term = this.#or();
-      this.demand(")");
+      this.expect(")");
       return term;
     }
-    if (this.takes("-")) return arithmetic(SUMS["-"], () => 0, this.#power());
-    if (this.takes("@")) {
+    if (this.accept("-")) return arithmetic(SUMS["-"], () => 0, this.#power());
+    if (this.accept("@")) {
       const { index, isNumeric } = this.lookup(this.#name());
       if (!isNumeric) return (row) => row[index] ?? null;
       return (row) => orNull(numberIn(row[index]));
@@ -156,10 +156,10 @@ class ExpressionReader extends SyntaxCursor {
     const called = Object.hasOwn(FUNCTIONS, name.toLowerCase()) && FUNCTIONS[name.toLowerCase()];
     if (!called) throw new SearchError(`ERR Unknown function name '${name}'`);
     const terms: Term[] = [], { least, most, call } = called;
-    this.demand("(");
-    if (!this.takes(")")) {
-      do terms.push(this.#or()); while (this.takes(","));
-      this.demand(")");
+    this.expect("(");
+    if (!this.accept(")")) {
+      do terms.push(this.#or()); while (this.accept(","));
+      this.expect(")");
     }
     if (terms.length < least || terms.length > most) {
       const count = least === most ? `${least}` : `${least} to ${most}`;

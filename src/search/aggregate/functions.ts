@@ -13,7 +13,7 @@ export interface ValueFunction {
 
 const PARTS_MAX = 1024;
 /** Longer results become NULL. Otherwise chained format() calls could grow exponentially. */
-const MADE_TEXT_MAX = 1_000_000;
+const RESULT_LENGTH_MAX = 1_000_000;
 const DAY_S = 86_400;
 const MONTHS =
   "January February March April May June July August September October November December"
@@ -21,18 +21,20 @@ const MONTHS =
 const DAYS = "Sunday Monday Tuesday Wednesday Thursday Friday Saturday".split(" ");
 
 export const FUNCTIONS: Readonly<Record<string, ValueFunction>> = {
-  abs: ofNumber(Math.abs),
-  ceil: ofNumber(Math.ceil),
-  exp: ofNumber(Math.exp),
-  floor: ofNumber(Math.floor),
-  log: ofNumber(Math.log),
-  log2: ofNumber(Math.log2),
-  sqrt: ofNumber(Math.sqrt),
-  lower: ofText((text) => text.replace(/[A-Z]+/g, (part) => part.toLowerCase())),
-  upper: ofText((text) => text.replace(/[a-z]+/g, (part) => part.toUpperCase())),
-  strlen: ofText((text) => text.length),
-  startswith: ofTexts((text, start) => text.startsWith(start) ? 1 : 0),
-  contains: ofTexts((text, part) => part === "" ? text.length + 1 : countOccurrences(text, part)),
+  abs: numberFunction(Math.abs),
+  ceil: numberFunction(Math.ceil),
+  exp: numberFunction(Math.exp),
+  floor: numberFunction(Math.floor),
+  log: numberFunction(Math.log),
+  log2: numberFunction(Math.log2),
+  sqrt: numberFunction(Math.sqrt),
+  lower: stringFunction((text) => text.replace(/[A-Z]+/g, (part) => part.toLowerCase())),
+  upper: stringFunction((text) => text.replace(/[a-z]+/g, (part) => part.toUpperCase())),
+  strlen: stringFunction((text) => text.length),
+  startswith: twoStringFunction((text, start) => text.startsWith(start) ? 1 : 0),
+  contains: twoStringFunction((text, part) =>
+    part === "" ? text.length + 1 : countOccurrences(text, part)
+  ),
   substr: {
     least: 3,
     most: 3,
@@ -41,31 +43,31 @@ export const FUNCTIONS: Readonly<Record<string, ValueFunction>> = {
   format: { least: 1, most: 100, call: format },
   split: { least: 1, most: 3, call: split },
   to_number: { least: 1, most: 1, call: (value) => orNull(numberIn(value)) },
-  to_str: ofText((text) => text),
+  to_str: stringFunction((text) => text),
   exists: { least: 1, most: 1, call: (value) => value === null ? 0 : 1 },
   case: { least: 3, most: 3, call: (when, then, otherwise) => isTrue(when) ? then : otherwise },
   geodistance: { least: 2, most: 4, call: geodistance },
   timefmt: { least: 1, most: 2, call: (seconds, text) => timeText(seconds, text ?? "%FT%TZ") },
-  minute: ofTime((date, seconds) => seconds - date.getUTCSeconds()),
-  hour: ofTime((_, seconds) => seconds - seconds % 3600),
-  day: ofTime((_, seconds) => seconds - seconds % DAY_S),
-  month: ofTime((date) => Date.UTC(date.getUTCFullYear(), date.getUTCMonth()) / 1000),
-  dayofweek: ofTime((date) => date.getUTCDay()),
-  dayofmonth: ofTime((date) => date.getUTCDate()),
-  dayofyear: ofTime(dayOfYear),
-  monthofyear: ofTime((date) => date.getUTCMonth()),
-  year: ofTime((date) => date.getUTCFullYear()),
+  minute: timeFunction((date, seconds) => seconds - date.getUTCSeconds()),
+  hour: timeFunction((_, seconds) => seconds - seconds % 3600),
+  day: timeFunction((_, seconds) => seconds - seconds % DAY_S),
+  month: timeFunction((date) => Date.UTC(date.getUTCFullYear(), date.getUTCMonth()) / 1000),
+  dayofweek: timeFunction((date) => date.getUTCDay()),
+  dayofmonth: timeFunction((date) => date.getUTCDate()),
+  dayofyear: timeFunction(dayOfYear),
+  monthofyear: timeFunction((date) => date.getUTCMonth()),
+  year: timeFunction((date) => date.getUTCFullYear()),
 };
 
-function ofNumber(call: (number: number) => number): ValueFunction {
+function numberFunction(call: (number: number) => number): ValueFunction {
   return { least: 1, most: 1, call: (value) => orNull(call(numberIn(value))) };
 }
 
-function ofText(call: (text: string) => Value): ValueFunction {
+function stringFunction(call: (text: string) => Value): ValueFunction {
   return { least: 1, most: 1, call: (value) => value === null ? null : call(textOf(value)) };
 }
 
-function ofTexts(call: (text: string, other: string) => Value): ValueFunction {
+function twoStringFunction(call: (text: string, other: string) => Value): ValueFunction {
   return {
     least: 2,
     most: 2,
@@ -74,7 +76,7 @@ function ofTexts(call: (text: string, other: string) => Value): ValueFunction {
 }
 
 /** Wraps a function of a Unix time in seconds. An invalid or negative time gives null. */
-function ofTime(call: (date: Date, seconds: number) => number): ValueFunction {
+function timeFunction(call: (date: Date, seconds: number) => number): ValueFunction {
   return {
     least: 1,
     most: 1,
@@ -110,7 +112,7 @@ function part(value: Value, from: number, count: number): Value {
 /** Replaces each `%s` with the next value. */
 function format(pattern: Value, ...values: Value[]): Value {
   let next = 0;
-  return filledIn(textOf(pattern), (sign) => {
+  return expandSpecifiers(textOf(pattern), (sign) => {
     if (sign === "%") return "%";
     return sign !== "s" ? null : next < values.length ? textOf(values[next++]) : "";
   });
@@ -119,14 +121,14 @@ function format(pattern: Value, ...values: Value[]): Value {
 /**
  * Replaces each `%x` with `partOf(x)`, unless that is null. Returns null if the result is too long.
  */
-function filledIn(pattern: string, partOf: (letter: string) => string | null): Value {
+function expandSpecifiers(pattern: string, partOf: (letter: string) => string | null): Value {
   let length = pattern.length;
   const text = pattern.replace(/%(.)/g, (all, letter) => {
     const part = partOf(letter) ?? all;
     length += part.length;
-    return length > MADE_TEXT_MAX ? "" : part;
+    return length > RESULT_LENGTH_MAX ? "" : part;
   });
-  return length > MADE_TEXT_MAX ? null : text;
+  return length > RESULT_LENGTH_MAX ? null : text;
 }
 
 /** Splits at any of the separators, and trims the characters in `strip` from each part. */
@@ -146,19 +148,19 @@ function split(value: Value, separators: Value = ",", strip: Value = " "): Value
   return parts;
 }
 
-function two(number: number): string {
+function twoDigits(number: number): string {
   return String(number).padStart(2, "0");
 }
 
 /** The supported conversion specifiers of strftime(). */
 const TIME_PARTS: Readonly<Record<string, (date: Date) => string>> = {
   Y: (date) => String(date.getUTCFullYear()),
-  y: (date) => two(date.getUTCFullYear() % 100),
-  m: (date) => two(date.getUTCMonth() + 1),
-  d: (date) => two(date.getUTCDate()),
-  H: (date) => two(date.getUTCHours()),
-  M: (date) => two(date.getUTCMinutes()),
-  S: (date) => two(date.getUTCSeconds()),
+  y: (date) => twoDigits(date.getUTCFullYear() % 100),
+  m: (date) => twoDigits(date.getUTCMonth() + 1),
+  d: (date) => twoDigits(date.getUTCDate()),
+  H: (date) => twoDigits(date.getUTCHours()),
+  M: (date) => twoDigits(date.getUTCMinutes()),
+  S: (date) => twoDigits(date.getUTCSeconds()),
   j: (date) => String(dayOfYear(date) + 1).padStart(3, "0"),
   F: (date) => date.toISOString().slice(0, 10),
   T: (date) => date.toISOString().slice(11, 19),
@@ -175,5 +177,5 @@ const TIME_PARTS: Readonly<Record<string, (date: Date) => string>> = {
 function timeText(seconds: Value, pattern: Value): Value {
   const date = new Date(Math.floor(numberIn(seconds)) * 1000);
   if (date.getTime() !== date.getTime()) return null;
-  return filledIn(textOf(pattern), (letter) => TIME_PARTS[letter]?.(date) ?? null);
+  return expandSpecifiers(textOf(pattern), (letter) => TIME_PARTS[letter]?.(date) ?? null);
 }

@@ -6,18 +6,18 @@ export function countOccurrences(all: ArrayLike<string>, part: ArrayLike<string>
   if (part.length > all.length) return 0;
   // The failure function: for each prefix of `part`, the longest proper prefix that is also its
   // suffix.
-  const again = new Int32Array(part.length);
-  const next = (same: number, item: string) => {
-    while (same > 0 && part[same] !== item) same = again[same - 1];
-    return part[same] === item ? same + 1 : 0;
+  const failure = new Int32Array(part.length);
+  const next = (matched: number, item: string) => {
+    while (matched > 0 && part[matched] !== item) matched = failure[matched - 1];
+    return part[matched] === item ? matched + 1 : 0;
   };
-  for (let i = 1; i < part.length; i++) again[i] = next(again[i - 1], part[i]);
+  for (let i = 1; i < part.length; i++) failure[i] = next(failure[i - 1], part[i]);
   let count = 0;
-  for (let i = 0, same = 0; i < all.length; i++) {
-    same = next(same, all[i]);
-    if (same < part.length) continue;
+  for (let i = 0, matched = 0; i < all.length; i++) {
+    matched = next(matched, all[i]);
+    if (matched < part.length) continue;
     count++;
-    same = again[same - 1];
+    matched = failure[matched - 1];
   }
   return count;
 }

@@ -29,15 +29,15 @@ const SAMPLE_MAX = 1000;
 
 export const REDUCERS: Readonly<Record<string, Reducer>> = {
   COUNT: { least: 0, most: 0, begin: () => () => folding(0, (count) => count + 1) },
-  COUNT_DISTINCT: ofDistinct((values) => values.length),
+  COUNT_DISTINCT: distinctReducer((values) => values.length),
   // Exact here, although Redis only estimates it.
-  COUNT_DISTINCTISH: ofDistinct((values) => values.length),
-  TOLIST: ofDistinct((values) => values),
-  SUM: ofNumbers((numbers) => numbers.sum),
+  COUNT_DISTINCTISH: distinctReducer((values) => values.length),
+  TOLIST: distinctReducer((values) => values),
+  SUM: numericReducer((numbers) => numbers.sum),
   MIN: extreme(-1),
   MAX: extreme(1),
-  AVG: ofNumbers((numbers) => numbers.count === 0 ? null : numbers.sum / numbers.count),
-  STDDEV: ofNumbers((numbers) =>
+  AVG: numericReducer((numbers) => numbers.count === 0 ? null : numbers.sum / numbers.count),
+  STDDEV: numericReducer((numbers) =>
     numbers.count < 2 ? 0 : Math.sqrt(numbers.squares / (numbers.count - 1))
   ),
   QUANTILE: { least: 2, most: 3, begin: quantile },
@@ -84,7 +84,7 @@ function folding(begin: number, add: (sum: number) => number): Accumulator {
   return { add: () => void (sum = add(sum)), result: () => sum };
 }
 
-function ofDistinct(result: (values: Value[]) => Value): Reducer {
+function distinctReducer(result: (values: Value[]) => Value): Reducer {
   return {
     least: 1,
     most: 1,
@@ -132,7 +132,7 @@ function extreme(sign: number): Reducer {
   };
 }
 
-class Numbers {
+class RunningStats {
   count = 0;
   sum = 0;
   /** The sum of squared deviations from the mean, updated by Welford's method (1962). */
@@ -142,21 +142,21 @@ class Numbers {
   add(number: number): void {
     this.count++;
     this.sum += number;
-    const apart = number - this.#mean;
-    this.#mean += apart / this.count;
-    this.squares += apart * (number - this.#mean);
+    const delta = number - this.#mean;
+    this.#mean += delta / this.count;
+    this.squares += delta * (number - this.#mean);
   }
 }
 
 /** Creates a reducer over a column's numbers, ignoring other values. */
-function ofNumbers(result: (numbers: Numbers) => Value): Reducer {
+function numericReducer(result: (numbers: RunningStats) => Value): Reducer {
   return {
     least: 1,
     most: 1,
     begin: (args) => {
       const read = args.column(0);
       return () => {
-        const numbers = new Numbers();
+        const numbers = new RunningStats();
         return {
           add: (row) => {
             const number = numberIn(read(row));
@@ -202,14 +202,14 @@ function firstValue(args: ReducerArguments): () => Accumulator {
   }
   const by = words.length > 1 ? args.column(2) : null, sign = order === "ASC" ? 1 : -1;
   return () => {
-    let first: Value = null, least: Value = null, isThere = false;
+    let first: Value = null, least: Value = null, hasValue = false;
     return {
       add: (row) => {
         const key = by?.(row) ?? null;
         const isEarlier = by !== null && key !== null &&
           (least === null || compareValues(key, least) * sign < 0);
-        if (isThere && !isEarlier) return;
-        isThere = true;
+        if (hasValue && !isEarlier) return;
+        hasValue = true;
         first = read(row);
         least = key;
       },

@@ -3,7 +3,7 @@
 // A stream yields null where the caller may pause. A stage that buffers rows yields null at least
 // once every `ROWS_PER_PAUSE` rows of its output.
 import { SearchError } from "../definition.ts";
-import { FirstInOrder } from "../query/first_in_order.ts";
+import { TopK } from "../query/top_k.ts";
 import type { Term } from "./expression.ts";
 import type { Accumulator } from "./reducers.ts";
 import { compareValues, isTrue, numberIn, type Row, textOf, type Value } from "./value.ts";
@@ -59,7 +59,7 @@ interface Ranked {
 }
 
 function* sorted(rows: Flow, columns: readonly SortColumn[], count: number): Flow {
-  const found = new FirstInOrder<Ranked>(
+  const found = new TopK<Ranked>(
     count,
     (a, b) => compareRows(a.row, b.row, columns) || a.at - b.at,
   );
@@ -103,7 +103,7 @@ export function group(columns: readonly number[], reducers: readonly (() => Accu
   return function* (rows) {
     const groups = new Map<string, { readonly key: Row; readonly of: readonly Accumulator[] }>();
     const add = (key: Value[], row: Row) => {
-      const name = key.map(nameOf).join("");
+      const name = key.map(encodeKeyPart).join("");
       let found = groups.get(name);
       if (found === undefined) {
         found = { key, of: reducers.map((create) => create()) };
@@ -145,7 +145,7 @@ function keysOf(values: readonly Value[]): Value[][] {
 }
 
 /** Encodes a value with a length prefix, so that concatenated group keys are unambiguous. */
-function nameOf(value: Value): string {
+function encodeKeyPart(value: Value): string {
   if (value === null) return "-";
   const text = textOf(value);
   return `${text.length}:${text}`;

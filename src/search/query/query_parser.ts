@@ -9,7 +9,7 @@
 //
 // In dialect 1 a run of plain words is one operand, and `|` binds tighter than juxtaposition.
 import {
-  fieldCalled,
+  fieldByAlias,
   hasOption,
   type IndexDefinition,
   isSearchable,
@@ -86,7 +86,7 @@ class QueryParser extends SyntaxCursor {
     const { slop, isInOrder, filters } = this.options;
     let filter = this.#withProximity(this.#expression(), slop, isInOrder);
     if (filters.length > 0) filter = { kind: "and", of: [filter, ...filters] };
-    const nearest = this.takes("=>") ? this.#nearest() : null;
+    const nearest = this.accept("=>") ? this.#nearest() : null;
     if (this.next() !== "") this.failHere();
     return {
       filter,
@@ -104,13 +104,13 @@ class QueryParser extends SyntaxCursor {
 
   #union(read: () => Filter): Filter {
     const of = [read()];
-    while (this.takes("|")) of.push(read());
+    while (this.accept("|")) of.push(read());
     return anyOf(of);
   }
 
   #intersection(read: () => Filter): Filter {
     const of = [read()];
-    while (this.takes(",") || !/^[)|=\]}]?$/.test(this.next())) of.push(read());
+    while (this.accept(",") || !/^[)|=\]}]?$/.test(this.next())) of.push(read());
     return allOf(of);
   }
 
@@ -131,10 +131,10 @@ class QueryParser extends SyntaxCursor {
 
   #primary(): Filter {
     if (this.match(/\*(?![^\s)=|])/y) !== null) return ALL;
-    if (this.takes("-")) return { kind: "not", of: this.#operand() };
-    if (this.takes("~")) return { kind: "optional", of: this.#operand() };
-    if (this.takes("@")) return this.#fieldFilter();
-    if (this.takes("(")) return this.#closed(this.#expression(), ")");
+    if (this.accept("-")) return { kind: "not", of: this.#operand() };
+    if (this.accept("~")) return { kind: "optional", of: this.#operand() };
+    if (this.accept("@")) return this.#fieldFilter();
+    if (this.accept("(")) return this.#closed(this.#expression(), ")");
     if (this.match(/ismissing\s*\(\s*@/iy) !== null) {
       return this.#closed({ kind: "missing", field: this.#field() }, ")");
     }
@@ -146,7 +146,7 @@ class QueryParser extends SyntaxCursor {
   }
 
   #closed<Result>(result: Result, sign: string): Result {
-    this.demand(sign);
+    this.expect(sign);
     return result;
   }
 
@@ -154,10 +154,10 @@ class QueryParser extends SyntaxCursor {
 
   /** Parses the attributes after the opening `{`. */
   *#attributes(): Generator<[name: string, value: string]> {
-    while (!this.takes("}")) {
-      this.demand("$");
+    while (!this.accept("}")) {
+      this.expect("$");
       yield [this.#closed(this.#name(), ":"), this.#value()];
-      this.takes(";");
+      this.accept(";");
     }
   }
 
@@ -198,7 +198,7 @@ class QueryParser extends SyntaxCursor {
   // ---- fields -----------------------------------------------------------------------------------
 
   #field(): number {
-    const name = this.#name(), field = fieldCalled(this.definition, name);
+    const name = this.#name(), field = fieldByAlias(this.definition, name);
     return field === undefined
       ? this.fail(`Unknown field '${name}'`)
       : this.definition.fields.indexOf(field);
@@ -214,11 +214,11 @@ class QueryParser extends SyntaxCursor {
   #fieldFilter(): Filter {
     const { definition } = this, number = this.#field(), field = definition.fields[number];
     if (field.type === "TEXT") return this.#inTextFields(field.alias);
-    const comparison = field.type === "NUMERIC" ? this.takesOneOf(COMPARISONS) : null;
+    const comparison = field.type === "NUMERIC" ? this.acceptOneOf(COMPARISONS) : null;
     if (comparison !== null) return this.#comparison(number, comparison);
-    this.demand(":");
+    this.expect(":");
     if (field.type === "TAG") return this.#tags(number, field);
-    this.demand("[");
+    this.expect("[");
     if (field.type === "VECTOR") return this.#closed(this.#range(field.alias), "]");
     if (field.type === "GEO") {
       const words = Array.from({ length: 4 }, () => this.#value());
@@ -231,8 +231,8 @@ class QueryParser extends SyntaxCursor {
   /** `@a|b:filter` */
   #inTextFields(first: string): Filter {
     const fields = [this.#textField(first)], outer = this.#texts;
-    while (this.takes("|")) fields.push(this.#textField((this.takes("@"), this.#name())));
-    this.demand(":");
+    while (this.accept("|")) fields.push(this.#textField((this.accept("@"), this.#name())));
+    this.expect(":");
     this.#texts = fields.filter((field) => outer.includes(field));
     const filter = this.#operand();
     this.#texts = outer;
@@ -240,22 +240,22 @@ class QueryParser extends SyntaxCursor {
   }
 
   #comparison(field: number, sign: string): Filter {
-    const bound = { value: this.#number(), isOpen: sign.length === 1 };
-    const from = sign[0] === "<" ? { value: -Infinity, isOpen: false } : bound;
-    const to = sign[0] === ">" ? { value: Infinity, isOpen: false } : bound;
+    const bound = { value: this.#number(), isExclusive: sign.length === 1 };
+    const from = sign[0] === "<" ? { value: -Infinity, isExclusive: false } : bound;
+    const to = sign[0] === ">" ? { value: Infinity, isExclusive: false } : bound;
     const of = values.numberFilter(this.definition, field, from, to);
     return sign === "!=" ? { kind: "not", of } : of;
   }
 
   #bound(): values.Bound {
-    this.takes(",");
-    const isOpen = this.takes("(");
-    return { value: this.#number(), isOpen };
+    this.accept(",");
+    const isExclusive = this.accept("(");
+    return { value: this.#number(), isExclusive };
   }
 
   #tags(number: number, field: TagField): Filter {
     // LangChain writes alternatives as ({a}|{b}).
-    if (this.takes("(")) {
+    if (this.accept("(")) {
       if (++this.#depth > NESTING_MAX) {
         this.fail(`The query is nested more than ${NESTING_MAX} levels deep`);
       }
@@ -263,7 +263,7 @@ class QueryParser extends SyntaxCursor {
       this.#depth--;
       return this.#closed(filter, ")");
     }
-    this.demand("{");
+    this.expect("{");
     const filter = this.#closed(this.#union(() => this.#tag(number, field)), "}");
     return isSearchable(this.definition, field) ? filter : values.NO_MATCH;
   }
@@ -300,7 +300,7 @@ class QueryParser extends SyntaxCursor {
     const quoted = this.match(QUOTED);
     if (quoted !== null) return terms.phrase(fields, quoted.slice(1, -1));
     const distance = this.match(/%{1,3}/y)?.length ?? 0;
-    const isOpenBefore = distance === 0 && this.takes("*"),
+    const hasLeadingStar = distance === 0 && this.accept("*"),
       word = this.match(WORD) ?? this.failHere();
     const parameter = word[0] === "$"
       ? decoder.decode(this.#parameter(unescaped(word.slice(1))))
@@ -309,8 +309,10 @@ class QueryParser extends SyntaxCursor {
     if (distance > 0) {
       return this.#closed(terms.fuzzy(fields, source, distance), "%".repeat(distance));
     }
-    const isOpenAfter = this.text[this.at] === "*" && this.takes("*");
-    if (isOpenBefore || isOpenAfter) return terms.affix(fields, source, isOpenBefore, isOpenAfter);
+    const hasTrailingStar = this.text[this.at] === "*" && this.accept("*");
+    if (hasLeadingStar || hasTrailingStar) {
+      return terms.affix(fields, source, hasLeadingStar, hasTrailingStar);
+    }
     return parameter === null
       ? terms.word(fields, word, this.#isPhonetic)
       : terms.parameter(fields, parameter, this.#isPhonetic);
@@ -329,7 +331,7 @@ class QueryParser extends SyntaxCursor {
   // ---- vectors ----------------------------------------------------------------------------------
 
   #range(alias: string): Filter {
-    if (!this.takesWord("VECTOR_RANGE")) this.failHere();
+    if (!this.acceptWord("VECTOR_RANGE")) this.failHere();
     const radius = this.#value(), vector = this.#vector(alias);
     values.setVectorAttribute(vector, "RADIUS", radius);
     this.#ranges.push(vector);
@@ -337,28 +339,28 @@ class QueryParser extends SyntaxCursor {
   }
 
   #nearest(): VectorQuery {
-    this.demand("[");
-    if (!this.takesWord("KNN")) this.failHere();
+    this.expect("[");
+    if (!this.acceptWord("KNN")) this.failHere();
     const count = this.#closed(this.#value(), "@"),
       alias = this.#name(),
       query = this.#vector(alias);
     values.setVectorAttribute(query, "K", count);
     query.distanceName = `__${alias}_score`;
-    while (!this.takes("]")) this.#setVectorAttribute(query, this.#value(), this.#value());
+    while (!this.accept("]")) this.#setVectorAttribute(query, this.#value(), this.#value());
     if (this.match(ATTRIBUTES) === null) return query;
     for (const [name, value] of this.#attributes()) this.#setVectorAttribute(query, name, value);
     return query;
   }
 
   #vector(alias: string): VectorQuery {
-    this.demand("$");
+    this.expect("$");
     return values.vectorQuery(this.definition, alias, this.#parameter(this.#token()));
   }
 
   // ---- tokens -----------------------------------------------------------------------------------
 
   #number(): number {
-    this.space();
+    this.skipSpace();
     const { at } = this, sign = this.match(/[+-](?=\$)/y), value = numberOf(this.#value());
     if (Number.isNaN(value)) this.fail(`Syntax error at offset ${at}: expected a number`);
     return sign === "-" ? -value : value;
@@ -366,7 +368,7 @@ class QueryParser extends SyntaxCursor {
 
   /** A token, or the text of a parameter. */
   #value(): string {
-    return this.takes("$") ? decoder.decode(this.#parameter(this.#token())) : this.#token();
+    return this.accept("$") ? decoder.decode(this.#parameter(this.#token())) : this.#token();
   }
 
   #parameter(name: string): Uint8Array {
@@ -378,7 +380,7 @@ class QueryParser extends SyntaxCursor {
   }
 
   #token(): string {
-    this.space();
+    this.skipSpace();
     return this.until(/[\s;,[\](){}|]/);
   }
 

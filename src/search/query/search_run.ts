@@ -10,7 +10,7 @@ import { reportedDistance } from "../vectors/vector_math.ts";
 import { VectorProbe } from "../vectors/vector_probe.ts";
 import type { Candidate } from "./candidate.ts";
 import { readAll, readSortText, readValue } from "./document_content.ts";
-import { FirstInOrder } from "./first_in_order.ts";
+import { TopK } from "./top_k.ts";
 import {
   byDistance,
   comparing,
@@ -135,7 +135,7 @@ export class SearchRun implements Hits {
   *#first(order: Order): Work<Hit[]> {
     const { snapshot, request: { count, offset } } = this, matcher = this.#matcher;
     const compare = comparing(order),
-      first = new FirstInOrder<Match>(count && count + SPARE_MATCHES, compare);
+      first = new TopK<Match>(count && count + SPARE_MATCHES, compare);
     const { by } = order, { fields } = snapshot.index.definition;
     const needsSource = count > 0 && by !== "score" && "field" in by &&
       fields[by.field].type !== "NUMERIC";
@@ -184,7 +184,7 @@ export class SearchRun implements Hits {
         mayUseGraph,
       );
       const { queue, limit } = found,
-        best = new FirstInOrder<Hit>(count, byDistance),
+        best = new TopK<Hit>(count, byDistance),
         seen = new Set<number>();
       const worst = () => best.count < count ? Infinity : best.last.distances[0];
       while (queue.count > 0 && queue.keys[0] <= worst()) {

@@ -13,31 +13,31 @@ export abstract class SyntaxCursor {
     this.fail(`Syntax error at offset ${this.at}${near === "" ? "" : ` near ${near}`}`);
   }
 
-  protected space(): void {
+  protected skipSpace(): void {
     while (/\s/.test(this.text[this.at] ?? "")) this.at++;
   }
 
   /** The next character. Empty at the end. */
   protected next(): string {
-    this.space();
+    this.skipSpace();
     return this.text[this.at] ?? "";
   }
 
-  protected takes(sign: string): boolean {
-    this.space();
+  protected accept(sign: string): boolean {
+    this.skipSpace();
     if (!this.text.startsWith(sign, this.at)) return false;
     this.at += sign.length;
     return true;
   }
 
   /** Consumes the first of these signs that comes next. Null if none does. */
-  protected takesOneOf(signs: readonly string[]): string | null {
-    return signs.find((sign) => this.takes(sign)) ?? null;
+  protected acceptOneOf(signs: readonly string[]): string | null {
+    return signs.find((sign) => this.accept(sign)) ?? null;
   }
 
   /** Ignores case, and does not match the start of a longer word. */
-  protected takesWord(word: string): boolean {
-    this.space();
+  protected acceptWord(word: string): boolean {
+    this.skipSpace();
     const end = this.at + word.length;
     if (this.text.slice(this.at, end).toUpperCase() !== word || /\w/.test(this.text[end] ?? "")) {
       return false;
@@ -46,13 +46,13 @@ export abstract class SyntaxCursor {
     return true;
   }
 
-  protected demand(sign: string): void {
-    if (!this.takes(sign)) this.failHere();
+  protected expect(sign: string): void {
+    if (!this.accept(sign)) this.failHere();
   }
 
   /** Consumes the match of a sticky pattern. Null if there is none. */
   protected match(pattern: RegExp): string | null {
-    this.space();
+    this.skipSpace();
     pattern.lastIndex = this.at;
     const found = pattern.exec(this.text)?.[0] ?? null;
     this.at += found?.length ?? 0;

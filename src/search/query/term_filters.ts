@@ -53,13 +53,13 @@ export class TermFilters {
   affix(
     fields: readonly number[],
     source: string,
-    isOpenBefore: boolean,
-    isOpenAfter: boolean,
+    hasLeadingStar: boolean,
+    hasTrailingStar: boolean,
   ): Filter {
     const words = this.#tokenizer.split(source), last = words.length - 1;
     return this.#adjacent(
       words.map((word, i) => {
-        const before = isOpenBefore && i === 0, after = isOpenAfter && i === last;
+        const before = hasLeadingStar && i === 0, after = hasTrailingStar && i === last;
         return before || after
           ? affixFilter(fields, word, before, after)
           : this.word(fields, escaped(word));
@@ -80,11 +80,13 @@ export class TermFilters {
 
   /** A tag with its escapes. An unescaped `*` at either end matches any text. */
   tag(number: number, field: TagField, source: string): Filter {
-    const isOpenBefore = source.length > 1 && source[0] === "*";
-    const isOpenAfter = source.length > 1 && source.replace(/\\[^]/g, "_").endsWith("*");
-    const inner = source.slice(isOpenBefore ? 1 : 0, isOpenAfter ? -1 : undefined);
+    const hasLeadingStar = source.length > 1 && source[0] === "*";
+    const hasTrailingStar = source.length > 1 && source.replace(/\\[^]/g, "_").endsWith("*");
+    const inner = source.slice(hasLeadingStar ? 1 : 0, hasTrailingStar ? -1 : undefined);
     const text = normalTag(unescaped(inner), field), fields = [number];
-    if (isOpenBefore || isOpenAfter) return affixFilter(fields, text, isOpenBefore, isOpenAfter);
+    if (hasLeadingStar || hasTrailingStar) {
+      return affixFilter(fields, text, hasLeadingStar, hasTrailingStar);
+    }
     return text === "" ? this.#empty(fields) : { kind: "term", fields, text };
   }
 
@@ -145,10 +147,10 @@ export function escaped(text: string): string {
 function affixFilter(
   fields: readonly number[],
   text: string,
-  isOpenBefore: boolean,
-  isOpenAfter: boolean,
+  hasLeadingStar: boolean,
+  hasTrailingStar: boolean,
 ): Filter {
-  if (!isOpenBefore) return { kind: "pattern", fields, text, test: () => true };
-  const test = (term: string) => isOpenAfter ? term.includes(text) : term.endsWith(text);
+  if (!hasLeadingStar) return { kind: "pattern", fields, text, test: () => true };
+  const test = (term: string) => hasTrailingStar ? term.includes(text) : term.endsWith(text);
   return { kind: "pattern", fields, text: "", test };
 }

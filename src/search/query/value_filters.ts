@@ -1,7 +1,7 @@
 // Filters on numbers, positions and vectors, which both the query language and command arguments
 // can express.
 import {
-  fieldCalled,
+  fieldByAlias,
   type IndexDefinition,
   type IndexField,
   isSearchable,
@@ -24,7 +24,7 @@ export const NO_MATCH: Filter = { kind: "keys", keys: [] };
 
 export interface Bound {
   readonly value: number;
-  readonly isOpen: boolean;
+  readonly isExclusive: boolean;
 }
 
 /** Returns the field's position. Throws unless the field exists and has this type. */
@@ -33,7 +33,7 @@ export function fieldNumber(
   alias: string,
   type: IndexField["type"],
 ): number {
-  const field = fieldCalled(definition, alias);
+  const field = fieldByAlias(definition, alias);
   if (field === undefined) throw new SearchError(`Unknown field '${alias}'`);
   if (field.type !== type) {
     throw new SearchError(`Expected a ${type} field, but '${alias}' is ${field.type}`);
@@ -49,8 +49,8 @@ export function numberFilter(
 ): Filter {
   if (!isSearchable(definition, definition.fields[field])) return NO_MATCH;
   const test = (value: number) =>
-    (from.isOpen ? value > from.value : value >= from.value) &&
-    (to.isOpen ? value < to.value : value <= to.value);
+    (from.isExclusive ? value > from.value : value >= from.value) &&
+    (to.isExclusive ? value < to.value : value <= to.value);
   return { kind: "number", field, test };
 }
 

@@ -15,22 +15,22 @@ export class RenewedListener implements Acceptor {
   /** Null between `vacate()` and `renew()`. */
   #current: Acceptor | null;
   #isClosed = false;
-  readonly #ended = new WeakSet<Acceptor>();
+  readonly #closed = new WeakSet<Acceptor>();
   readonly #waiting: ((accepted: Promise<Deno.Conn>) => void)[] = [];
   readonly #accepted: Promise<Deno.Conn>[] = [];
   /** Callbacks to run at the next `accept()`. */
-  readonly #onAsked: (() => void)[] = [];
+  readonly #onAccept: (() => void)[] = [];
 
   constructor(listener: Acceptor) {
     this.#current = listener;
-    void this.#take(listener);
+    void this.#acceptLoop(listener);
   }
 
   accept(): Promise<Deno.Conn> {
     const first = this.#accepted.shift();
     if (first !== undefined) return first;
     const next = new Promise<Deno.Conn>((resolve) => this.#waiting.push(resolve));
-    for (const call of this.#onAsked.splice(0)) call();
+    for (const call of this.#onAccept.splice(0)) call();
     return next;
   }
 
@@ -38,22 +38,22 @@ export class RenewedListener implements Acceptor {
   renew(listener: Acceptor): void {
     const old = this.#current;
     this.#current = listener;
-    void this.#take(listener);
+    void this.#acceptLoop(listener);
     // A fallback: with frequent connections, `#acceptLoop()` has closed it by then.
-    if (old !== null) setTimeout(() => this.#end(old), TLS_LISTENERS_OVERLAP_MS);
+    if (old !== null) setTimeout(() => this.#closeReplaced(old), TLS_LISTENERS_OVERLAP_MS);
   }
 
   /** Frees the port until `renew()`, for platforms on which two listeners cannot share it. */
   vacate(): void {
     const old = this.#current;
     this.#current = null;
-    if (old !== null) this.#end(old);
+    if (old !== null) this.#closeReplaced(old);
   }
 
   /** Closes a replaced listener. Idempotent. */
-  #end(listener: Acceptor): void {
-    if (this.#ended.has(listener)) return;
-    this.#ended.add(listener);
+  #closeReplaced(listener: Acceptor): void {
+    if (this.#closed.has(listener)) return;
+    this.#closed.add(listener);
     listener.close();
   }
 
@@ -63,24 +63,26 @@ export class RenewedListener implements Acceptor {
   }
 
   /** Keeps one `accept()` pending on the listener, and queues connections until they are taken. */
-  async #take(listener: Acceptor): Promise<void> {
+  async #acceptLoop(listener: Acceptor): Promise<void> {
     for (;;) {
       const accepted = listener.accept();
-      if (listener !== this.#current && await isWaiting(accepted)) return this.#end(listener);
+      if (listener !== this.#current && await isBacklogEmpty(accepted)) {
+        return this.#closeReplaced(listener);
+      }
       const isOpen = await accepted.then(() => true, () => false);
       // A replaced listener is expected to fail when it is closed.
       if (!isOpen && listener !== this.#current) return;
-      this.#give(accepted);
+      this.#deliver(accepted);
       if (!isOpen && this.#isClosed) return;
       // After an error, wait for the next `accept()`. The caller backs off unless a client was at
       // fault.
       while (!isOpen && this.#waiting.length === 0) {
-        await new Promise<void>((resolve) => this.#onAsked.push(resolve));
+        await new Promise<void>((resolve) => this.#onAccept.push(resolve));
       }
     }
   }
 
-  #give(accepted: Promise<Deno.Conn>): void {
+  #deliver(accepted: Promise<Deno.Conn>): void {
     const waiting = this.#waiting.shift();
     if (waiting !== undefined) waiting(accepted);
     else this.#accepted.push(accepted);
@@ -91,7 +93,7 @@ export class RenewedListener implements Acceptor {
  * Returns true if no connection was pending. That is the time to close a listener, because the
  * kernel resets any connections in its backlog.
  */
-async function isWaiting(accepted: Promise<unknown>): Promise<boolean> {
+async function isBacklogEmpty(accepted: Promise<unknown>): Promise<boolean> {
   let isDone = false;
   const end = () => void (isDone = true);
   accepted.then(end, end);

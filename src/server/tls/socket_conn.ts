@@ -9,7 +9,7 @@ export class SocketConn implements Deno.Conn {
   /** Data received but not yet read. */
   readonly #chunks: Uint8Array[] = [];
   #unreadBytes = 0;
-  #isOver = false;
+  #hasEnded = false;
   #wake: (() => void) | null = null;
 
   constructor(socket: TLSSocket) {
@@ -24,7 +24,7 @@ export class SocketConn implements Deno.Conn {
       this.#wake?.();
     });
     const end = () => {
-      this.#isOver = true;
+      this.#hasEnded = true;
       this.#wake?.();
     };
     socket.on("end", end);
@@ -34,7 +34,7 @@ export class SocketConn implements Deno.Conn {
 
   async read(into: Uint8Array): Promise<number | null> {
     while (this.#chunks.length === 0) {
-      if (this.#isOver) return null;
+      if (this.#hasEnded) return null;
       await new Promise<void>((resolve) => this.#wake = resolve);
       this.#wake = null;
     }

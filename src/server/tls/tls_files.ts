@@ -54,7 +54,7 @@ export class TlsFiles {
   /** Reads all the files. An error is one line that names the file. */
   read(): TlsTexts | { readonly error: string } {
     const texts: (string | null)[] = [];
-    this.#state = this.#look();
+    this.#state = this.#fingerprint();
     for (const [flag, path] of this.#files) {
       if (path === null) {
         texts.push(null);
@@ -82,11 +82,11 @@ export class TlsFiles {
 
   /** Whether any file has changed since `read()`. */
   get isChanged(): boolean {
-    return this.#look() !== this.#state;
+    return this.#fingerprint() !== this.#state;
   }
 
   /** Follows symlinks, because containers receive new certificates by a symlink swap. */
-  #look(): string {
+  #fingerprint(): string {
     return this.#files.map(([, path]) => {
       if (path === null) return "";
       try {

@@ -17,11 +17,13 @@ export function listenTls(
   hostname: string,
   port: number,
   texts: TlsTexts,
-  asks: Config["tlsAuthClients"],
+  authClients: Config["tlsAuthClients"],
   keepaliveS: () => number,
 ): Promise<Acceptor> {
   const { cert, key } = texts;
-  if (asks !== "no") return listenAsking(hostname, port, texts, asks === "yes", keepaliveS);
+  if (authClients !== "no") {
+    return listenMutualTls(hostname, port, texts, authClients === "yes", keepaliveS);
+  }
   const options = { hostname, port, cert, key, reusePort: platform.hasReusePort };
   return Promise.resolve(Deno.listenTls(options));
 }
@@ -61,7 +63,7 @@ function parsed<T>(flag: string, parse: () => T): T {
   }
 }
 
-function listenAsking(
+function listenMutualTls(
   host: string,
   port: number,
   { cert, key, ca }: TlsTexts,

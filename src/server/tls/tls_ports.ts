@@ -40,7 +40,7 @@ export class TlsPorts {
     const texts = this.#options.files.read();
     if ("error" in texts) throw new Error(texts.error);
     await this.#listen(texts);
-    this.#timer = setInterval(() => void this.#look(), TLS_LOOK_MS);
+    this.#timer = setInterval(() => void this.#reloadIfChanged(), TLS_LOOK_MS);
   }
 
   close(): void {
@@ -50,7 +50,7 @@ export class TlsPorts {
   /**
    * Reloads changed files. If they do not match, they may be half written, so the old ones stay.
    */
-  async #look(): Promise<void> {
+  async #reloadIfChanged(): Promise<void> {
     const { files, log } = this.#options;
     if (!files.isChanged && !this.#isVacant) return;
     const texts = files.read();

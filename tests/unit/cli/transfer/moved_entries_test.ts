@@ -106,7 +106,7 @@ function fileOf(bytes: Uint8Array, pieceBytes = 10_007): FileSource {
 async function bring(source: ImportSource, link: RetryingEndpoint): Promise<ImportTally> {
   const tally = new ImportTally(), targets = [1, 2].map(() => new ImportTarget(link, tally));
   await Promise.all(
-    targets.map((target) => source.carry((batch, database) => target.store(batch, database))),
+    targets.map((target) => source.transfer((batch, database) => target.store(batch, database))),
   );
   return tally;
 }
@@ -121,7 +121,7 @@ Deno.test("keys of all types survive export to a file and import from a server u
   const before = await contents(await filled());
   for (const source of sources) {
     const to = new EnginePath(), tally = await bring(source, linkTo(to));
-    assert.deepEqual([tally.stored, tally.kept, tally.leftOut.count], [expected, 0, 0]);
+    assert.deepEqual([tally.stored, tally.kept, tally.skipped.count], [expected, 0, 0]);
     assert.deepEqual(await contents(to), before);
     const again = await bring(fileOf(file), linkTo(to));
     assert.deepEqual([again.stored, again.kept], [0, expected]);
@@ -153,11 +153,11 @@ const SAVED: readonly (readonly [call: string, reply: string])[] = [
 ];
 
 Deno.test("files from Redis 8.6 and Valkey 9.1 import completely, and a module value is reported", async () => {
-  for (const [name, leftOut] of [["redis-8.6", 1], ["valkey-9.1", 0]] as const) {
+  for (const [name, skipped] of [["redis-8.6", 1], ["valkey-9.1", 0]] as const) {
     const bytes = Deno.readFileSync(new URL(`../../../fixtures/${name}.rdb`, import.meta.url));
     const source = fileOf(bytes), to = new EnginePath(), tally = await bring(source, linkTo(to));
-    assert.deepEqual([tally.stored, tally.leftOut.count], [15, leftOut], name);
-    if (leftOut > 0) assert.match(tally.leftOut.lines()[0], /module type vectorset .*: "vectors"$/);
+    assert.deepEqual([tally.stored, tally.skipped.count], [15, skipped], name);
+    if (skipped > 0) assert.match(tally.skipped.lines()[0], /module type vectorset .*: "vectors"$/);
     assert.equal(source.functions().codes.length, 1);
     await to.allReplies(encode("SELECT 0\r\n"));
     for (const [call, reply] of SAVED) {
@@ -189,7 +189,7 @@ Deno.test("an import resumes with the next key after a lost connection or a LOAD
   const source = new LiveSource([new ServerSource(linkTo(from, breaking), everything)], true);
   const tally = await bring(source, linkTo(to, breaking));
   assert.ok(opened > 8, `${opened} connections`);
-  assert.deepEqual([tally.stored, tally.kept, tally.leftOut.count], [KEYS.length + 1, 0, 0]);
+  assert.deepEqual([tally.stored, tally.kept, tally.skipped.count], [KEYS.length + 1, 0, 0]);
   assert.deepEqual(await contents(to), await contents(await filled()));
 });
 
@@ -243,7 +243,7 @@ Deno.test("a corrupt file is distinguished from an intact one", async () => {
   path.replies("SET a value\r\nSET b value\r\n");
   const file = await exported(new ServerSource(linkTo(path), everything));
   const store = () => Promise.resolve(), end = file.length;
-  const read = (bytes: Uint8Array) => fileOf(bytes).carry(store);
+  const read = (bytes: Uint8Array) => fileOf(bytes).transfer(store);
   const changed = (at: number, byte: number) => file.map((each, i) => i === at ? byte : each);
   await read(file);
   // As with `rdbchecksum no`.

@@ -10,10 +10,10 @@ Deno.test("ProgressLine shows progress and rate a few times a second", () => {
   nowMs += 1000;
   line.check(2048, 0.5);
   nowMs += 500;
-  line.tell(100, 0.256);
-  line.tell(101, 0.3);
+  line.report(100, 0.256);
+  line.report(101, 0.3);
   nowMs += 500;
-  line.tell(300);
+  line.report(300);
   line.clear();
   assert.deepEqual(lines, [
     "checking the file: 50 %, 2048 keys",

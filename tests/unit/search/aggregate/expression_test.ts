@@ -1,7 +1,7 @@
 // Parsing and evaluating FILTER and APPLY expressions.
 import { SearchError } from "../../../../src/search/definition.ts";
 import assert from "node:assert/strict";
-import { readExpression } from "../../../../src/search/aggregate/expression.ts";
+import { parseExpression } from "../../../../src/search/aggregate/expression.ts";
 import { type Value } from "../../../../src/search/aggregate/value.ts";
 
 const ROW = { name: "Ada Lovelace", n: "7.5", at: "1700000000", big: 12, list: "a, b,,c" };
@@ -13,7 +13,7 @@ function evaluate(text: string): Value {
     if (name !== "absent" && index < 0) throw new SearchError(`no ${name}`);
     return { index: index < 0 ? 99 : index, isNumeric: name === "n" };
   };
-  return readExpression(text, lookup)(Object.values(ROW));
+  return parseExpression(text, lookup)(Object.values(ROW));
 }
 
 Deno.test("expressions follow operator precedence", () => {
@@ -82,13 +82,13 @@ Deno.test("an invalid expression is rejected with its offset", () => {
 Deno.test("a string that grows with each step becomes NULL before it exhausts memory", () => {
   const ten = `format('${"%s".repeat(10)}', ${Array(10).fill("@name").join(", ")})`;
   const grown = Array.from({ length: 12 }).reduce<Value>((text) => {
-    return readExpression(ten, () => ({ index: 0, isNumeric: false }))([text]);
+    return parseExpression(ten, () => ({ index: 0, isNumeric: false }))([text]);
   }, "0123456789");
   assert.equal(grown, "");
   const long = "x".repeat(600_000);
-  assert.equal(readExpression(ten, () => ({ index: 0, isNumeric: false }))([long]), null);
+  assert.equal(parseExpression(ten, () => ({ index: 0, isNumeric: false }))([long]), null);
   assert.equal(
-    readExpression("format('%s!', @t)", () => ({ index: 0, isNumeric: false }))([long]),
+    parseExpression("format('%s!', @t)", () => ({ index: 0, isNumeric: false }))([long]),
     `${long}!`,
   );
 });

@@ -4,7 +4,7 @@ import { isStepOver, type Work } from "../../runtime/pacing.ts";
 /** Up to this many items are sorted without yielding. */
 const SORTED_AT_ONCE_MAX = 1024;
 
-export class FirstInOrder<Item> {
+export class TopK<Item> {
   readonly #heap: Item[] = [];
   readonly #countMax: number;
   readonly #order: (a: Item, b: Item) => number;

@@ -10,7 +10,7 @@ import { NameList } from "../../keyspace/name_list.ts";
 /** Hash chains scanned per lock hold: about a thousand keys. */
 const CHAINS_PER_STEP = 256;
 /** The minimum average chain length outside a resize. Converts a key count to a chain count. */
-const ENTRIES_PER_CHAIN = 4;
+const KEYS_PER_CHAIN = 4;
 
 export interface KeyFilter {
   /** Null for all keys. */
@@ -19,10 +19,10 @@ export interface KeyFilter {
   readonly type: number;
 }
 
-export class KeyWalk {
+export class KeyScan {
   readonly found: NameList;
   /** Keys examined, including those of other databases. */
-  looked = 0;
+  examined = 0;
   /** Hash chains examined, including empty ones. */
   chains = 0;
   isOver = false;
@@ -51,10 +51,10 @@ export class KeyWalk {
     return (this.#bucket >>> 0) * this.#store.shards.length + this.#shard;
   }
 
-  /** Examines up to about `entriesMax` keys. */
-  step(entriesMax: number): void {
+  /** Examines up to about `keysMax` keys. */
+  step(keysMax: number): void {
     const { shards } = this.#store, shard = shards[this.#shard], database = this.#database;
-    const chains = Math.min(CHAINS_PER_STEP, Math.ceil(entriesMax / ENTRIES_PER_CHAIN));
+    const chains = Math.min(CHAINS_PER_STEP, Math.ceil(keysMax / KEYS_PER_CHAIN));
     this.#bucket = this.#store.walkDatabase(shard, this.#bucket, chains, database, this.#visit);
     this.chains += chains;
     if (this.#bucket !== 0) return;
@@ -64,7 +64,7 @@ export class KeyWalk {
 
   readonly #visit = (shard: Shard, ref: number): void => {
     const { pattern, type } = this.#filter;
-    this.looked++;
+    this.examined++;
     if (record.databaseOf(shard, ref) !== this.#database) return;
     if (record.isExpired(shard, ref, this.#nowMs)) return;
     if (type !== 0 && record.typeOf(shard, ref) !== type) return;

@@ -9,7 +9,7 @@ const FIRST_OPERATIONS_MAX = 20_000;
 /** Limits the bytes of the calibration run, and those in flight: large values use fewer clients. */
 const MOVED_BYTES_MAX = 64 << 20;
 
-export interface WordCommand {
+export interface CustomCommand {
   readonly name: string;
   /** `__rand_int__` is replaced by a number below `keyCount`. */
   readonly words: readonly string[];
@@ -26,11 +26,11 @@ export interface WordCommand {
   readonly clearing?: readonly (readonly string[])[];
 }
 
-export interface WordWorkload {
+export interface CommandWorkload {
   readonly group: string;
   readonly pipeline: number;
   readonly clients?: number;
-  readonly commands: readonly WordCommand[];
+  readonly commands: readonly CustomCommand[];
   /** Fills a server with what the commands need. */
   fill(server: RunningServer): Promise<void>;
   /** Throws unless the server holds the expected data. Called before and after the runs. */
@@ -38,7 +38,7 @@ export interface WordWorkload {
 }
 
 /** All servers run side by side, and only the one being measured is under load. */
-export async function runWordWorkload(bench: Bench, workload: WordWorkload): Promise<void> {
+export async function runCommandWorkload(bench: Bench, workload: CommandWorkload): Promise<void> {
   const { group } = workload;
   const executable = await findRedisBenchmark();
   if (executable === null) {
@@ -89,10 +89,10 @@ export async function runWordWorkload(bench: Bench, workload: WordWorkload): Pro
 
 async function measure(
   bench: Bench,
-  workload: WordWorkload,
+  workload: CommandWorkload,
   executable: string,
   server: RunningServer,
-  command: WordCommand,
+  command: CustomCommand,
   run: number,
 ): Promise<void> {
   if (command.isNew === true && !await hasCommand(server.port, command.words[0]!)) return;

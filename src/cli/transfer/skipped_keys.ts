@@ -3,7 +3,7 @@
 /** How many keys are listed per reason. The rest are only counted. */
 const NAMED_MAX = 10;
 
-export class LeftOut {
+export class SkippedKeys {
   count = 0;
   readonly #reasons = new Map<string, { count: number; readonly keys: string[] }>();
 

@@ -3,7 +3,7 @@ import type { RespClient } from "../../tests/support/resp_client.ts";
 import type { ModelLedger } from "./model_ledger.ts";
 
 /** Fetches a key's value, computing it and caching it for `ttlMs` if necessary. */
-export type Asker = (
+export type Fetcher = (
   client: RespClient,
   key: string,
   ttlMs: number,
@@ -14,14 +14,14 @@ export type Asker = (
 const POLL_MS = 25;
 const LEASE_MS = "30000";
 
-export const askPlainly: Asker = async (client, key, ttlMs, model) => {
+export const fetchPlainly: Fetcher = async (client, key, ttlMs, model) => {
   if (await client.command("GET", key) !== null) return;
   await model.compute(key, ttlMs, async (value) => {
     await client.command("SET", key, value, "PX", `${ttlMs}`);
   });
 };
 
-export const askPolling: Asker = async (client, key, ttlMs, model) => {
+export const fetchPolling: Fetcher = async (client, key, ttlMs, model) => {
   while (await client.command("GET", key) === null) {
     if (await client.command("SET", `lock:${key}`, "1", "NX", "PX", LEASE_MS) === null) {
       await new Promise((resolve) => setTimeout(resolve, POLL_MS));
@@ -35,18 +35,18 @@ export const askPolling: Asker = async (client, key, ttlMs, model) => {
   }
 };
 
-/** `lifeOf` converts a TTL into the expiry options of SET. */
-function leased(lifeOf: (ttlMs: number) => readonly string[]): Asker {
+/** `expiryOptions` converts a TTL into the expiry options of SET. */
+function leased(expiryOptions: (ttlMs: number) => readonly string[]): Fetcher {
   return async (client, key, ttlMs, model) => {
     const reply = await client.command("GETLEASE", key, "LEASE", LEASE_MS, "WAIT", "30000", "TIED");
     const [, , token] = reply as [unknown, unknown, number];
     if (token === 0) return;
     await model.compute(key, ttlMs, async (value) => {
-      await client.command("SET", key, value, ...lifeOf(ttlMs), "LEASE", `${token}`);
+      await client.command("SET", key, value, ...expiryOptions(ttlMs), "LEASE", `${token}`);
     });
   };
 }
 
-export const askWithLease = leased((ttlMs) => ["PX", `${ttlMs}`]);
+export const fetchWithLease = leased((ttlMs) => ["PX", `${ttlMs}`]);
 /** The stale value is served for another half TTL while it is being refreshed. */
-export const askWithSoftEnd = leased((ttlMs) => ["SOFTPX", `${ttlMs}`, "PX", `${ttlMs * 1.5}`]);
+export const fetchWithSoftTtl = leased((ttlMs) => ["SOFTPX", `${ttlMs}`, "PX", `${ttlMs * 1.5}`]);
