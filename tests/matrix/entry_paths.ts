@@ -118,7 +118,10 @@ export async function openEntryPaths(server: MatrixServer): Promise<EntryPaths> 
     },
     {
       ...direct("proxied", leaving(proxied), over(proxied)),
-      applies: ({ keySpecs }, state) => keySpecs.length > 0 && state.hasProxy,
+      applies: (command, state) =>
+        command.keySpecs.length > 0 && state.hasProxy &&
+        // The proxy is not paused, and runs its own part of a command for all groups.
+        !(state.name === "paused" && command.has("all_groups")),
       override(command, state, outcome) {
         if (outcome === "cross-slot" && command.definition.mergeReplies) return "runs";
         const isForOwner = outcome === "runs" || outcome === "out of memory";
@@ -190,7 +193,7 @@ function script(name: string, client: EngineClient, declaresKeys: boolean): Entr
 async function openSocket({ http }: MatrixServer) {
   const listener = Deno.serve(
     { hostname: "127.0.0.1", port: 0, onListen: () => {} },
-    (request, client) => http.service.handler.handle(request, client),
+    (request, client) => http.service.handle(request, client),
   );
   let socket: WebSocket, hasLeft = false;
   const connect = async () => {
